@@ -212,9 +212,9 @@ $(O)/obj/rpcrt/transport/http/%.o: private CPPFLAGS += -isystem $(LLSHARE)/inclu
 $(O)/obj/rpcrt/transport/nng/%.o: private CPPFLAGS += $(NNGFLAGS)
 # Much code that seldom runs, or waits for threads.
 SELDOM := $(filter $(patsubst %,$(O)/obj/rpcrt/%.o, \
-            client/certificates client/channel client/channel_place client/config% \
+            client/certificates client/channel client/balance client/service_config% \
             client/connection_life client/endpoint \
-            client/hedge client/intercept client/misuse client/resolve client/retry \
+            client/hedge client/intercept client/misuse client/resolve client/retry% \
             client/sized client/target client/transport \
             core/executor_manual core/metadata core/print core/real \
             core/heap core/thread core/timer core/trace text/decode text/lines text/logfmt \
@@ -236,7 +236,7 @@ $(filter-out $(SELDOM),$(RPCRT)): private SAN += $(if $(filter release,$(VARIANT
 # Calls no code of others, and waits for nothing: only debuggers unwind it, and they have
 # tables of their own.
 INNERMOST := $(filter $(patsubst %,$(O)/obj/rpcrt/%.o,wire/% text/% interceptors/histogram interceptors/metrics \
-            $(patsubst %,client/%,certificates config% connection_write target) \
+            $(patsubst %,client/%,certificates service_config% connection_write target) \
             server/certificate server/details \
             $(patsubst %,transport/%,descriptor dial names pem threads) \
             $(patsubst %,transport/nng/%,address error msg tls_% own/socket own/framer) \

@@ -1,5 +1,5 @@
 /*
- * A call: what its user sets, and what he reads of its outcome.
+ * The fields of a call: what a program sets before a use, and what it reads of the outcome.
  */
 #include "client/misuse.h"
 #include "client/queue.h"

@@ -1,7 +1,7 @@
 /*
  * A channel: its options, its deadlines, its beginning and its end.
  */
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/connection.h"
 #include "client/misuse.h"
 #include "client/resolve.h"

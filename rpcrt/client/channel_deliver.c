@@ -2,7 +2,7 @@
  * How calls that ended get to their owners: outside of the channel's lock, a
  * batch at a time; what completions start is sent when the batch is through.
  */
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/poll.h"
 #include "client/stream.h"
 #include "core/lock.h"

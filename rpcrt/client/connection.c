@@ -5,7 +5,7 @@
  */
 #include "client/connection.h"
 
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/poll.h"
 #include "client/stream.h"
 #include "core/alloc.h"

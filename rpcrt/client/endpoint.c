@@ -4,7 +4,7 @@
  * It runs while there is such work, so that an address that nobody needs costs
  * nothing, and one that does not answer holds up no other.
  */
-#include "client/channel_place.h"
+#include "client/balance.h"
 
 #include "client/connection.h"
 #include "client/poll.h"

@@ -1,7 +1,7 @@
 /*
  * An endpoint: one address of a channel, the connection to it that takes new
  * calls, the thread that makes and frees its connections, and its health. Which
- * endpoint a call goes to is decided in channel_place.h. All is [locked].
+ * endpoint a call goes to is decided in balance.h. All is [locked].
  *
  * What an endpoint is doing, by what is set: nothing (idle), `wanted` or
  * `dialing` (connecting), `current` (ready), or `retry_ns` in the future

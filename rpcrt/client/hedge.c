@@ -5,7 +5,7 @@
  */
 #include "client/hedge.h"
 
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/connection.h"
 #include "core/lock.h"
 

@@ -3,7 +3,7 @@
  */
 #include "client/resolve.h"
 
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "core/alloc.h"
 #include "core/lock.h"
 #include "core/thread.h"

@@ -5,7 +5,7 @@
  */
 #include "client/retry.h"
 
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/call.h"
 #include "client/connection.h"
 #include "client/hedge.h"

@@ -10,7 +10,7 @@
 #ifndef RPCRT_CLIENT_RETRY_H
 #define RPCRT_CLIENT_RETRY_H
 
-#include "client/config.h"
+#include "client/service_config.h"
 #include "core/list.h"
 
 #include <stdbool.h>

@@ -1,7 +1,7 @@
 /*
  * A stream between the frames of the connection, which fill and empty it, and
  * the user's calls: send, receive, close, finish.
- * The start is in use.c.
+ * The start is in call.c.
  */
 #include "client/stream.h"
 

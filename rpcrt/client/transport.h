@@ -1,7 +1,6 @@
 /*
- * The transports that a channel connects by: nng's, and one that another
- * library brings, librpcrt-http. That one is loaded when an address asks for
- * it.
+ * Chooses the transport for a channel's address; transport/link.h defines what a transport is.
+ * There are two: nng's, and that of librpcrt-http, which is loaded when an address asks for it.
  */
 #ifndef RPCRT_CLIENT_TRANSPORT_H
 #define RPCRT_CLIENT_TRANSPORT_H

@@ -1,4 +1,7 @@
-
+/*
+ * Chooses the transport for a server's address; transport/link.h defines what a transport is.
+ * A server has one port for each of its transports.
+ */
 #include "core/alloc.h"
 #include "core/thread.h"
 #include "server/server.h"

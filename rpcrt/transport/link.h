@@ -1,6 +1,7 @@
 /*
- * The interface between the native protocol and a message transport, free of
- * types of the library underneath. transport/nng/ implements it over REQ/REP.
+ * What a transport is: the interface that channels and servers use, free of types of the library
+ * underneath. transport/nng/ implements it over REQ/REP, and transport/http/ fills the two tables
+ * at the end.
  *
  * A client link is one connection: one REQ socket with `slots` contexts, no
  * resending, no redialing; when its pipe goes it is down for good. A server

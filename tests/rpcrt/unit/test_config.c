@@ -2,7 +2,7 @@
  * Service configs: what is read, for whom it is, and that what is wrong is told
  * with its place.
  */
-#include "client/config.h"
+#include "client/service_config.h"
 
 #include "support/faulty_alloc.h"
 

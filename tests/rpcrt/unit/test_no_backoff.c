@@ -2,7 +2,7 @@
  * Service configs that say "0s": gRPC wants more than that, released versions
  * took it.
  */
-#include "client/config.h"
+#include "client/service_config.h"
 
 #include <criterion/criterion.h>
 

@@ -1,9 +1,9 @@
 /*
- * Reads JSON objects by tables of their members, and knows where each stands, for
- * errors. On top of wire/json_scan.h; what members mean is config.c's business.
+ * The JSON reader for a service config. It reads objects by tables of their members, and knows
+ * where each stands, for errors. The members themselves are in service_config.c.
  */
-#ifndef RPCRT_CLIENT_CONFIG_READ_H
-#define RPCRT_CLIENT_CONFIG_READ_H
+#ifndef RPCRT_CLIENT_SERVICE_CONFIG_JSON_H
+#define RPCRT_CLIENT_SERVICE_CONFIG_JSON_H
 
 #include "core/error.h"
 #include "wire/json_scan.h"

@@ -1,9 +1,9 @@
 /*
- * One use of a call, from start to end. A blocking use is a started one that
- * the thread waits for.
+ * How a call starts and ends: one use of it. A blocking use is a started one that the thread
+ * waits for.
  */
 #define _GNU_SOURCE /* sem_clockwait() */
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "client/hedge.h"
 #include "client/poll.h"
 #include "client/misuse.h"

@@ -1,9 +1,9 @@
 /*
  * The members of a service config, and the rules that they must keep.
  */
-#include "client/config.h"
+#include "client/service_config.h"
 
-#include "client/config_read.h"
+#include "client/service_config_json.h"
 #include "core/alloc.h"
 #include "core/ascii.h"
 

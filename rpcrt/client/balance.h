@@ -1,9 +1,9 @@
 /*
- * Which endpoint a call goes to, which are dialed for calls that wait, and what
- * is said when none can be had. All is [locked].
+ * Load balancing: which endpoint a call goes to, which are dialed for calls that wait, and the
+ * error when none can be had. All is [locked].
  */
-#ifndef RPCRT_CLIENT_CHANNEL_PLACE_H
-#define RPCRT_CLIENT_CHANNEL_PLACE_H
+#ifndef RPCRT_CLIENT_BALANCE_H
+#define RPCRT_CLIENT_BALANCE_H
 
 #include "client/endpoint.h"
 

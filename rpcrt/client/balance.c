@@ -2,7 +2,7 @@
  * The choice among endpoints: by the channel's option, passing over those that
  * are ejected as long as there are others.
  */
-#include "client/channel_place.h"
+#include "client/balance.h"
 #include "core/lock.h"
 
 #include "client/connection.h"

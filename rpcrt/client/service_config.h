@@ -6,8 +6,8 @@
  * Fields that are not known here are passed over, as gRPC does; those that are
  * must be right.
  */
-#ifndef RPCRT_CLIENT_CONFIG_H
-#define RPCRT_CLIENT_CONFIG_H
+#ifndef RPCRT_CLIENT_SERVICE_CONFIG_H
+#define RPCRT_CLIENT_SERVICE_CONFIG_H
 
 #include "core/error.h"
 

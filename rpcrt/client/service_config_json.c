@@ -2,7 +2,7 @@
  * The scanner does not build anything: each member's function is called when
  * its value stands at the reading point.
  */
-#include "client/config_read.h"
+#include "client/service_config_json.h"
 
 #include "core/alloc.h"
 #include "core/ascii.h"
