@@ -3,6 +3,7 @@
  */
 #include "wire/json_scan.h"
 
+#include "core/ascii.h"
 #include "core/utf8.h"
 
 #include <rpcrt/limits.h>
@@ -127,16 +128,12 @@ read_unit(struct rpcrt__json_scan *scan, const uint8_t *at, uint32_t *ret_unit)
         return rpcrt__json_refuse(scan, scan->end, "the text ends too early");
     }
     for (i = 0; i < 4; i++) {
-        uint8_t c = at[i];
-        uint8_t letter = (uint8_t)(c | 0x20);
+        unsigned digit = rpcrt__ascii_hex((char)at[i]);
 
-        if (c >= '0' && c <= '9') {
-            unit = unit << 4 | (uint32_t)(c - '0');
-        } else if (letter >= 'a' && letter <= 'f') {
-            unit = unit << 4 | (uint32_t)(letter - 'a' + 10);
-        } else {
+        if (digit >= 16) {
             return rpcrt__json_refuse(scan, at + i, "not a hex digit");
         }
+        unit = unit << 4 | digit;
     }
     *ret_unit = unit;
     return true;

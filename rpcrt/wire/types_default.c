@@ -4,6 +4,7 @@
  */
 #include "wire/types.h"
 
+#include "core/ascii.h"
 #include "core/member.h"
 #include "core/real.h"
 #include "core/utf8.h"
@@ -94,17 +95,10 @@ enum_read(const ProtobufCEnumDescriptor *type, const char *text,
 static unsigned
 digits_read(const char **at, unsigned base, unsigned n_max)
 {
-    static const char digits[] = "0123456789abcdef";
     unsigned number = 0;
 
-    for (; n_max > 0 && **at != '\0'; n_max--, (*at)++) {
-        char c = **at >= 'A' && **at <= 'F' ? (char)(**at - 'A' + 'a') : **at;
-        const char *digit = strchr(digits, c);
-
-        if (digit == NULL || digit >= digits + base) {
-            break;
-        }
-        number = number * base + (unsigned)(digit - digits);
+    for (; n_max > 0 && rpcrt__ascii_hex(**at) < base; n_max--, (*at)++) {
+        number = number * base + rpcrt__ascii_hex(**at);
     }
     return number;
 }
