@@ -218,29 +218,35 @@ service_declaration(struct text *text, const struct service *service)
               "extern RPCRT_STUB const struct rpcrt_service $prefix$_rpc;\n");
 }
 
+/* The accessors of a message's optional fields, and the lookups in its maps. */
+static void
+emit_accessors(struct text *optionals, struct text *finds,
+               const struct message *message)
+{
+    for (size_t i = 0; i < message->n_fields; i++) {
+        const struct field *field = &message->fields[i];
+
+        if (field->proto->proto3_optional && !is_deprecated(field)) {
+            emit_optional(optionals, message, field);
+        } else if (has_text_keys(field) && !is_deprecated(field)) {
+            emit_find(finds, message, field);
+        }
+    }
+}
+
 void
 emit_rpc_header(struct text *text, const struct file *file)
 {
     const struct text_var vars[] = {
         {"c_name", file->c_name}, {"file", file->name}, {NULL, NULL}};
     struct text optionals, names, finds;
-    size_t i, j;
+    size_t i;
 
     text_init(&optionals, text->pool);
     text_init(&names, text->pool);
     text_init(&finds, text->pool);
     for (i = 0; !file->no_generate && i < file->n_messages; i++) {
-        const struct message *message = &file->messages[i];
-
-        for (j = 0; j < message->n_fields; j++) {
-            const struct field *field = &message->fields[j];
-
-            if (field->proto->proto3_optional && !is_deprecated(field)) {
-                emit_optional(&optionals, message, field);
-            } else if (has_text_keys(field) && !is_deprecated(field)) {
-                emit_find(&finds, message, field);
-            }
-        }
+        emit_accessors(&optionals, &finds, &file->messages[i]);
     }
     for (i = 0; !file->no_generate && i < file->n_enums; i++) {
         emit_name(&names, &file->enums[i]);
