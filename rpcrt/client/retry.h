@@ -1,7 +1,7 @@
 /*
  * The attempts of one use of a call: whether there is another one after a
  * failure, when it begins, and its metadata. They are made one after the other
- * (retry.c) or side by side (hedge.c). Streams have one.
+ * (retry.c) or side by side (hedge.c), as the policy says (retry_policy.c). Streams have one.
  *
  * Source of the rules: gRFC A6, but for methods that carry an idempotency key:
  * their attempts go to one instance of the server only, because no other one
@@ -136,6 +136,13 @@ void rpcrt__attempts_schedule(struct rpcrt_call *call, enum rpcrt__next next,
 /* Keep why an attempt failed and be ready for another one. */
 void rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
                             enum rpcrt_origin origin);
+
+/* -- retry_policy.c -------------------------------------------------------- */
+
+/* NULL: one attempt. Whatever is configured, only a method that says it may be
+ * executed again is; and not a stream. */
+const struct rpcrt_retry_policy *
+rpcrt__retry_policy_of(const struct rpcrt_call *call);
 
 /* How many attempts a policy allows. */
 uint32_t rpcrt__attempts_max(const struct rpcrt_retry_policy *policy);

@@ -6,7 +6,7 @@
  * certainly were not executed.
  *
  * The policy comes from the channel's service config, or otherwise from
- * (rpcrt.v1.retry):
+ * (rpcrt.v1.retry). It is a struct rpcrt_retry_policy, which dynamic.h defines:
  *   - A call has up to attempts_max attempts, and never more than
  *     RPCRT_ATTEMPTS_MAX.
  *   - It is retried after a status code in the policy's list. The delay

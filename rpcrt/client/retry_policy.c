@@ -1,0 +1,132 @@
+/*
+ * Retry policies: which one a call has, which failures it retries and how often, the backoff,
+ * the server's pushback, and throttling. This file decides; retry.c and hedge.c make the attempts.
+ */
+#include "client/call.h"
+#include "client/retry.h"
+#include "core/clock.h"
+#include "wire/details.h"
+#include <rpcrt/retry.h>
+#include <stdlib.h>
+
+const struct rpcrt_retry_policy *
+rpcrt__retry_policy_of(const struct rpcrt_call *call)
+{
+    if ((call->method->flags & RPCRT__REPEATABLE) == 0 ||
+        rpcrt__is_stream(call)) {
+        return NULL;
+    }
+    return call->config != NULL && call->config->policy.attempts_max > 0
+               ? &call->config->policy
+               : call->method->retry;
+}
+
+uint32_t
+rpcrt__attempts_max(const struct rpcrt_retry_policy *policy)
+{
+    uint32_t n_max =
+        policy->attempts_max == 0 ? RPCRT_RETRY_ATTEMPTS : policy->attempts_max;
+
+    return n_max < RPCRT_ATTEMPTS_MAX ? n_max : RPCRT_ATTEMPTS_MAX;
+}
+
+bool
+rpcrt__attempts_want(const struct rpcrt_retry_policy *policy,
+                     enum rpcrt_code code)
+{
+    uint32_t codes = policy->codes == 0 && policy->hedging_ms == 0
+                         ? UINT32_C(1) << RPCRT_UNAVAILABLE
+                         : policy->codes;
+
+    return (codes >> code & 1) != 0;
+}
+
+/* -- backoff --------------------------------------------------------------- */
+
+/* gRFC A6: initial * multiplier^(n - 1), cut, with a jitter of a fifth; and
+ * from the initial one again after a time that the server has named. */
+static uint64_t
+backoff_ns(const struct rpcrt_retry_policy *policy, uint32_t n)
+{
+    double factor = policy->backoff_factor > 0 ? policy->backoff_factor
+                                               : RPCRT_RETRY_BACKOFF_FACTOR;
+    double ms = policy->backoff_ms_min > 0 ? policy->backoff_ms_min
+                                           : RPCRT_RETRY_BACKOFF_MIN_MS;
+    double max_ms = policy->backoff_ms_max > 0 ? policy->backoff_ms_max
+                                               : RPCRT_RETRY_BACKOFF_MAX_MS;
+    uint64_t ns;
+
+    for (uint32_t i = 1; i < n && ms < max_ms; i++) {
+        ms *= factor;
+    }
+    ns = (uint64_t)((ms < max_ms ? ms : max_ms) * (double)RPCRT__MS);
+    return ns - ns / 5 + (ns > 0 ? rpcrt__random() % (ns / 5 * 2 + 1) : 0);
+}
+
+uint64_t
+rpcrt__attempts_pause_ns(struct rpcrt__attempts *attempts,
+                         enum rpcrt__pushback pushback, uint32_t pushback_ms)
+{
+    if (pushback == RPCRT__PUSHBACK_AFTER) {
+        attempts->n_backoffs = 0;
+        return pushback_ms * RPCRT__MS;
+    }
+    return backoff_ns(attempts->policy, ++attempts->n_backoffs);
+}
+
+/* -- what the server says of another attempt ------------------------------- */
+
+/* 24 days: for a longer time nobody waits. */
+#define PUSHBACK_MS_MAX (UINT32_MAX / 2)
+
+enum rpcrt__pushback
+rpcrt__pushback_get(const struct rpcrt_call *call, uint32_t *ret_ms)
+{
+    const char *text =
+        rpcrt__metadata_get(&call->reply_metadata, RPCRT_RETRY_PUSHBACK, NULL);
+    uint64_t ms = 0;
+    char *end;
+
+    if (text != NULL) {
+        if (text[0] < '0' || text[0] > '9') {
+            return RPCRT__PUSHBACK_NEVER;
+        }
+        ms = strtoul(text, &end, 10);
+        if (*end != '\0') {
+            return RPCRT__PUSHBACK_NEVER;
+        }
+    } else if (call->details == NULL ||
+               !rpcrt__retry_info_decode(call->details, call->details_size,
+                                         &ms)) {
+        return RPCRT__PUSHBACK_NONE;
+    }
+    if (ms > PUSHBACK_MS_MAX) {
+        return RPCRT__PUSHBACK_NEVER;
+    }
+    *ret_ms = (uint32_t)ms;
+    return RPCRT__PUSHBACK_AFTER;
+}
+
+/* -- throttling ------------------------------------------------------------ */
+
+bool
+rpcrt__throttle_open(const struct rpcrt__throttle *throttle)
+{
+    return throttle->tokens_max == 0 ||
+           throttle->tokens > throttle->tokens_max / 2;
+}
+
+void
+rpcrt__throttle_failed(struct rpcrt__throttle *throttle)
+{
+    throttle->tokens -= throttle->tokens < 1000 ? throttle->tokens : 1000;
+}
+
+void
+rpcrt__throttle_succeeded(struct rpcrt__throttle *throttle)
+{
+    uint32_t room = throttle->tokens_max - throttle->tokens;
+
+    throttle->tokens +=
+        throttle->token_ratio < room ? throttle->token_ratio : room;
+}
