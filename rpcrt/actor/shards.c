@@ -1,3 +1,6 @@
+/*
+ * Taking shards of actors and giving them back, for the thread of membership.h.
+ */
 #include "actor/membership.h"
 
 #include "actor/mailbox.h"

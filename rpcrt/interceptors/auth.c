@@ -1,3 +1,6 @@
+/*
+ * The server's side of rpcrt/auth.h: the interceptor that checks tokens.
+ */
 #include <rpcrt/auth.h>
 
 #include "core/ascii.h"

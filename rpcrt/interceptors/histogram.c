@@ -1,3 +1,6 @@
+/*
+ * Histograms of the times that calls take, for rpcrt/metrics.h.
+ */
 #include "interceptors/metrics_series.h"
 
 /* Bits of the number of a part. */

@@ -1,3 +1,6 @@
+/*
+ * The interceptors of rpcrt/logging.h: one line for each call.
+ */
 #include <rpcrt/logging.h>
 
 #include "text/logfmt.h"
