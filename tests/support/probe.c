@@ -273,10 +273,8 @@ serve_all(struct probe *probe, bed_serve_fn *more, void *self,
           const char *address, const struct rpcrt_tls *tls,
           const struct rpcrt_server_options *options)
 {
-    struct rpcrt_server *server;
+    struct rpcrt_server *server = bed_server(options);
 
-    cr_assert_eq(rpcrt_server_new(options, &server), RPCRT_OK, "%s",
-                 rpcrt_last_error());
     cr_assert_eq(probe_serve(server, &service, probe), RPCRT_OK);
     if (more != NULL) {
         cr_assert_eq(more(server, self), RPCRT_OK);
@@ -367,8 +365,7 @@ open_all(struct bed *bed, const char *transport, bed_serve_fn *more, void *self,
                        strstr(bed->address, "://"));
         bed->address = bed->dialed;
     }
-    cr_assert_eq(rpcrt_channel_new(bed->address, &options, &bed->channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
+    bed->channel = bed_channel(bed->address, &options);
 }
 
 void
@@ -398,6 +395,67 @@ bed_close(struct bed *bed)
         (void)snprintf(path, sizeof path, "%s/socket", bed->folder);
         (void)unlink(path);
         (void)rmdir(bed->folder);
+    }
+}
+
+struct rpcrt_server *
+bed_server(const struct rpcrt_server_options *options)
+{
+    struct rpcrt_server *server;
+
+    cr_assert_eq(rpcrt_server_new(options, &server), RPCRT_OK, "%s",
+                 rpcrt_last_error());
+    return server;
+}
+
+struct rpcrt_channel *
+bed_channel(const char *address, const struct rpcrt_channel_options *options)
+{
+    struct rpcrt_channel *channel;
+
+    cr_assert_eq(rpcrt_channel_new(address, options, &channel), RPCRT_OK, "%s",
+                 rpcrt_last_error());
+    return channel;
+}
+
+struct rpcrt_queue *
+bed_queue(void)
+{
+    struct rpcrt_queue *queue;
+
+    cr_assert_eq(rpcrt_queue_new(&queue), RPCRT_OK, "%s", rpcrt_last_error());
+    return queue;
+}
+
+void
+bed_free_server(struct rpcrt_server **server)
+{
+    rpcrt_server_free(*server);
+}
+
+void
+bed_free_channel(struct rpcrt_channel **channel)
+{
+    rpcrt_channel_free(*channel);
+}
+
+void
+bed_free_queue(struct rpcrt_queue **queue)
+{
+    rpcrt_queue_free(*queue);
+}
+
+void
+bed_calls_open(struct bed_calls *owner, struct rpcrt_call **calls, size_t n)
+{
+    *owner = (struct bed_calls){calls, n};
+}
+
+void
+bed_calls_close(struct bed_calls *owner)
+{
+    for (size_t i = 0; i < owner->n; i++) {
+        rpcrt_call_free(owner->calls[i]);
     }
 }
 

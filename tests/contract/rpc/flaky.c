@@ -224,9 +224,8 @@ dial(struct attempt_ground *ground, const char *service_config)
 {
     struct rpcrt_channel_options options = {.service_config = service_config};
 
-    cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(ground->server, 0),
-                                   &options, &ground->channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
+    ground->channel =
+        bed_channel(rpcrt_server_address(ground->server, 0), &options);
     ground->call = bed_call(ground->channel, BED_TIMEOUT_MS);
 }
 

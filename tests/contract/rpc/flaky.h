@@ -85,5 +85,6 @@ void attempt_ground_open(struct attempt_ground *ground,
 void attempt_ground_dial(struct attempt_ground *ground,
                          const char *service_config);
 void attempt_ground_close(struct attempt_ground *ground);
+#define ATTEMPT_GROUND(...) OPEN(attempt_ground, __VA_ARGS__)
 
 #endif

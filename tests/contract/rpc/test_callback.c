@@ -32,15 +32,6 @@ open_http(struct bed *bed)
     bed_open(bed, "tcp", NULL, NULL);
 }
 
-static struct rpcrt_channel *
-dial(const char *address)
-{
-    struct rpcrt_channel *channel;
-
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
-    return channel;
-}
-
 /* On a channel without a server: nothing but its own end stops it. */
 static struct rpcrt_call *
 patient_call(struct rpcrt_channel *channel, uint32_t timeout_ms)
@@ -80,19 +71,19 @@ free_all(struct rpcrt_call *call, void *arg)
 static void
 free_on_each_thread(const char *address)
 {
-    struct scene scene = {.channel = dial(address)};
+    struct scene scene = {.channel = bed_channel(address, NULL)};
     struct rpcrt_call *call = bed_call(scene.channel, BED_TIMEOUT_MS);
 
     probe_echo_start(call, &request, free_all, &scene);
     bed_await(&scene.n_over, 1);
     cr_assert_eq(scene.code, RPCRT_OK);
 
-    scene.channel = dial(address);
+    scene.channel = bed_channel(address, NULL);
     probe_hang_start(bed_call(scene.channel, 20), &request, free_all, &scene);
     bed_await(&scene.n_over, 2);
     cr_assert_eq(scene.code, RPCRT_DEADLINE_EXCEEDED);
 
-    scene.channel = dial(address);
+    scene.channel = bed_channel(address, NULL);
     call = bed_call(scene.channel, RPCRT_NO_DEADLINE);
     probe_hang_start(call, &request, free_all, &scene);
     rpcrt_call_cancel(call);
@@ -126,7 +117,7 @@ Test(callback, may_free_another_channel_over_http, .timeout = 60)
     struct bed bed;
 
     open_http(&bed);
-    scene.channel = dial(bed.address);
+    scene.channel = bed_channel(bed.address, NULL);
     scene.call = bed_call(scene.channel, BED_TIMEOUT_MS);
     bed_echo(scene.call, 1);
     rpcrt_call_free(scene.call);
@@ -158,7 +149,7 @@ Test(callback, is_told_not_to_wait_for_a_call_over_http, .timeout = 60)
     struct bed bed;
 
     open_http(&bed);
-    scene.channel = dial(bed.address);
+    scene.channel = bed_channel(bed.address, NULL);
     scene.call = bed_call(scene.channel, RPCRT_NO_DEADLINE);
     probe_echo_start(bed_call(bed.channel, BED_TIMEOUT_MS), &request,
                      call_other, &scene);
@@ -173,8 +164,8 @@ Test(callback, is_told_not_to_wait_for_a_call_over_http, .timeout = 60)
 /* The thread that reports the first deadline is the one that watches all. */
 Test(callback, that_waits_does_not_stop_deadlines, .timeout = 60)
 {
-    struct rpcrt_channel *first = dial("inproc://nobody");
-    struct scene scene = {.channel = dial("inproc://nobody")};
+    struct rpcrt_channel *first = bed_channel("inproc://nobody", NULL);
+    struct scene scene = {.channel = bed_channel("inproc://nobody", NULL)};
 
     scene.call = patient_call(scene.channel, 10);
     for (unsigned i = 1; i <= 3; i++) {
@@ -203,21 +194,20 @@ free_other(struct rpcrt_call *call, void *arg)
 
 Test(callback, may_free_a_call_that_ended_with_its_own, .timeout = 60)
 {
-    struct rpcrt_channel *channel = dial("inproc://nobody");
-    struct rpcrt_call *call = patient_call(channel, RPCRT_NO_DEADLINE);
+    struct rpcrt_channel *channel = bed_channel("inproc://nobody", NULL);
+    CALL_OF(call, patient_call(channel, RPCRT_NO_DEADLINE));
     struct scene scene = {.call = patient_call(channel, RPCRT_NO_DEADLINE)};
 
     probe_echo_start(call, &request, free_other, &scene);
     probe_echo_start(scene.call, &request, NULL, NULL);
     rpcrt_channel_free(channel);
     cr_assert_eq(atomic_load(&scene.n_over), 1);
-    rpcrt_call_free(call);
 }
 
 Test(callback, is_told_not_to_free_a_queue_that_it_holds_up, .timeout = 60,
      .init = cr_redirect_stderr)
 {
-    struct rpcrt_channel *channel = dial("inproc://nobody");
+    struct rpcrt_channel *channel = bed_channel("inproc://nobody", NULL);
     struct rpcrt_call *call = patient_call(channel, RPCRT_NO_DEADLINE);
     struct rpcrt_call *queued = patient_call(channel, RPCRT_NO_DEADLINE);
     struct scene scene = {.call = NULL};
@@ -236,13 +226,12 @@ Test(callback, is_told_not_to_free_a_queue_that_it_holds_up, .timeout = 60,
 
 Test(callback, of_a_stream_may_free_its_call, .timeout = 60)
 {
-    struct rpcrt_channel *channel = dial("inproc://nobody");
+    CHANNEL(channel, "inproc://nobody", NULL);
     struct scene scene = {.call = patient_call(channel, 10)};
 
     rpcrt_call_on_event(scene.call, free_other, &scene);
     probe_chat_open(scene.call);
     bed_await(&scene.n_over, 1);
-    rpcrt_channel_free(channel);
 }
 
 /* -- freeing a server ------------------------------------------------------ */
@@ -319,7 +308,7 @@ host_make(struct host *host)
 Test(callback, of_a_call_is_told_not_to_free_its_server, .timeout = 60)
 {
     struct host host = {.server = NULL};
-    struct rpcrt_channel *channel = dial("inproc://host");
+    struct rpcrt_channel *channel = bed_channel("inproc://host", NULL);
     struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     const Probe__V1__EchoReply *reply;
 
@@ -400,11 +389,8 @@ Test(callback, of_a_signal_may_cancel_a_call, .timeout = 60)
 
 Test(callback, of_a_signal_does_not_cancel_the_next_call, .timeout = 60)
 {
-    struct rpcrt_call *call;
-
     BED(bed, "ipc", NULL, NULL);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    CALL(call, bed.channel);
     rpcrt_call_cancel_from_signal(call);
     bed_echo(call, 1);
-    rpcrt_call_free(call);
 }

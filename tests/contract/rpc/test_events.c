@@ -147,26 +147,25 @@ EACH_VENUE(events, bring_all_messages_to_one_callback_at_a_time)
 {
     plan.service = &service;
     VENUE(venue, &plan);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
     const Probe__V1__SumReply *reply;
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_sum_open(call);
     send_messages(call, probe_sum_send, 0, 3000, 16, 0);
     expect_ok(call, probe_sum_finish(call, &reply));
     cr_expect_eq(reply->count, 3000);
     cr_expect_eq(reply->n_wrong, 0);
     cr_expect_eq(atomic_load(&n_wrong), 0);
-    rpcrt_call_free(call);
 }
 
 EACH_VENUE(events, resume_when_a_slow_client_reads_again)
 {
     plan.service = &service;
     VENUE(venue, &plan);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
     struct script script;
     uint32_t n = 0;
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_chat_open(call);
     while (atomic_load(&n_full) == 0) {
         cr_assert_lt(n, 2000, "the server's replies never had to wait");
@@ -181,7 +180,6 @@ EACH_VENUE(events, resume_when_a_slow_client_reads_again)
     script_init(&script, n, 32768, 0);
     expect_messages(call, probe_chat_next, &script, 0, n);
     expect_ok(call, probe_chat_finish(call));
-    rpcrt_call_free(call);
 }
 
 EACH_VENUE(events, report_a_client_that_leaves_and_a_drain)
@@ -189,8 +187,8 @@ EACH_VENUE(events, report_a_client_that_leaves_and_a_drain)
     plan.service = &service;
     VENUE(venue, &plan);
     struct rpcrt_call *leaves = chat_open(&venue, RPCRT_NO_DEADLINE);
-    struct rpcrt_call *stays = chat_open(&venue, RPCRT_NO_DEADLINE);
 
+    CALL_OF(stays, chat_open(&venue, RPCRT_NO_DEADLINE));
     rpcrt_call_free(leaves);
     bed_await(&n_ended, 1);
     cr_expect_eq(atomic_load(&last_code), RPCRT_CANCELLED);
@@ -200,7 +198,6 @@ EACH_VENUE(events, report_a_client_that_leaves_and_a_drain)
         expect_no_more(stays, probe_chat_next);
         expect_code(stays, RPCRT_UNAVAILABLE, probe_chat_finish(stays));
     }
-    rpcrt_call_free(stays);
 }
 
 EACH_VENUE(events, come_from_a_timer)
@@ -274,14 +271,13 @@ Test(events, are_recommended_to_a_nonblocking_handler_that_blocks,
     const struct venue_plan plan = {.service = &blocks,
                                     .mode = VENUE_NONBLOCKING};
     VENUE(venue, &plan);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_chat_open(call);
     expect_no_more(call, probe_chat_next);
     expect_code(call, RPCRT_FAILED_PRECONDITION, probe_chat_finish(call));
     cr_expect_not_null(
         strstr(rpcrt_call_message(call), "rpcrt_ctx_on_event()"));
-    rpcrt_call_free(call);
 }
 
 Test(events, never_come_if_the_handler_answers_after_all, .timeout = 60)
@@ -289,13 +285,12 @@ Test(events, never_come_if_the_handler_answers_after_all, .timeout = 60)
     static const struct probe_service answers = {.sum = change_mind};
     const struct venue_plan plan = {.service = &answers};
     VENUE(venue, &plan);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
     const Probe__V1__SumReply *reply;
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_sum_open(call);
     expect_code(call, RPCRT_ABORTED, probe_sum_finish(call, &reply));
     cr_expect_eq(atomic_load(&n_full) + atomic_load(&n_ended), 0);
-    rpcrt_call_free(call);
 }
 
 static _Atomic(struct rpcrt_ctx *) lingering;
@@ -322,9 +317,9 @@ Test(events, are_over_before_another_thread_sends_the_reply, .timeout = 60)
     static const struct probe_service lingers = {.sum = sum_slowly};
     const struct venue_plan plan = {.service = &lingers};
     VENUE(venue, &plan);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
     const Probe__V1__SumReply *reply;
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_sum_open(call);
     while (atomic_load(&lingering) == NULL) {
         bed_sleep_ms(1);
@@ -332,7 +327,6 @@ Test(events, are_over_before_another_thread_sends_the_reply, .timeout = 60)
     rpcrt_ctx_finish(atomic_load(&lingering), RPCRT_OK);
     expect_ok(call, probe_sum_finish(call, &reply));
     cr_expect_eq(reply->count, 7);
-    rpcrt_call_free(call);
 }
 
 /* -- limits ---------------------------------------------------------------- */
@@ -361,8 +355,8 @@ EACH_VENUE(events, of_a_full_server_end_the_stream_with_the_backlog)
     plan.service = &hoards;
     plan.options.server_bytes_max = 30000;
     VENUE(venue, &plan);
-    struct rpcrt_call *good = chat_open(&venue, RPCRT_NO_DEADLINE);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
+    CALL_OF(good, chat_open(&venue, RPCRT_NO_DEADLINE));
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     const Probe__V1__Step step = step_of(0, 1000);
     const Probe__V1__EchoReply *reply;
     const Probe__V1__SumReply *total;
@@ -379,6 +373,4 @@ EACH_VENUE(events, of_a_full_server_end_the_stream_with_the_backlog)
         cr_assert(probe_chat_next(good, &reply), "%s",
                   rpcrt_call_message(good));
     }
-    rpcrt_call_free(call);
-    rpcrt_call_free(good);
 }

@@ -95,7 +95,7 @@ pair_open(struct pair *pair)
     (void)snprintf(list, sizeof list, "%s,%s",
                    rpcrt_server_address(pair->first.server, 0),
                    rpcrt_server_address(pair->server, 0));
-    cr_assert_eq(rpcrt_channel_new(list, &options, &pair->channel), RPCRT_OK);
+    pair->channel = bed_channel(list, &options);
     pair->call = bed_call(pair->channel, BED_TIMEOUT_MS);
     pair_await(pair);
     pair_tilt(pair);
@@ -113,6 +113,8 @@ pair_close(struct pair *pair)
     attempt_ground_close(&pair->first);
 }
 
+#define PAIR(...) OPEN(pair, __VA_ARGS__)
+
 static void *
 drain(void *server)
 {
@@ -125,11 +127,10 @@ drain(void *server)
 Test(hedge, is_not_needed_where_another_server_takes_over, .timeout = 30)
 {
     struct rpcrt_method plain = flaky_method(FLAKY_PLAIN, NULL);
-    struct pair pair;
     pthread_t thread;
     uint64_t count;
 
-    pair_open(&pair);
+    PAIR(pair);
     for (unsigned i = 0; i < 300; i++) {
         if (i == 100) {
             atomic_store(&pair.first.flaky.leaving, true);
@@ -144,7 +145,6 @@ Test(hedge, is_not_needed_where_another_server_takes_over, .timeout = 30)
     cr_assert_eq(atomic_load(&pair.first.flaky.n_executed) +
                      atomic_load(&pair.second.n_executed),
                  300 + 2 * BUSY);
-    pair_close(&pair);
 }
 
 Test(hedge, goes_to_another_server, .timeout = 30)
@@ -152,10 +152,9 @@ Test(hedge, goes_to_another_server, .timeout = 30)
     static const struct rpcrt_retry_policy twice = {
         .attempts_max = 2, .hedging_ms = 30, .codes = 1u << RPCRT_UNAVAILABLE};
     struct rpcrt_method read = flaky_method(FLAKY_READ, &twice);
-    struct pair pair;
     uint64_t count;
 
-    pair_open(&pair);
+    PAIR(pair);
     for (unsigned i = 0; i < FLAKY_LINES_MAX; i++) {
         pair.first.flaky.lines[i].hang = true;
     }
@@ -166,7 +165,6 @@ Test(hedge, goes_to_another_server, .timeout = 30)
     }
     cr_assert_eq(atomic_load(&pair.first.flaky.n_executed), BUSY + 4);
     cr_assert_eq(atomic_load(&pair.second.n_executed), BUSY + 4);
-    pair_close(&pair);
 }
 
 /* -- races ----------------------------------------------------------------- */
@@ -175,10 +173,9 @@ Test(hedge, is_cancelled_with_all_attempts, .timeout = 30)
 {
     struct rpcrt_method read = flaky_method(FLAKY_READ, &hedged);
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct attempt_ground ground;
     atomic_uint n_done = 0;
 
-    attempt_ground_open(&ground, NULL);
+    ATTEMPT_GROUND(ground, NULL);
     for (unsigned i = 0; i < 3; i++) {
         ground.flaky.lines[i].hang = true;
     }
@@ -188,7 +185,6 @@ Test(hedge, is_cancelled_with_all_attempts, .timeout = 30)
     bed_await(&n_done, 1);
     cr_assert_eq(rpcrt_call_code(ground.call), RPCRT_CANCELLED);
     bed_await(&ground.flaky.n_cancelled, 3);
-    attempt_ground_close(&ground);
 }
 
 Test(hedge, is_freed_and_its_channel_too_while_attempts_run, .timeout = 60)
@@ -268,12 +264,11 @@ Test(hedge, has_one_winner_however_they_race, .timeout = 60)
 {
     struct rpcrt_method read = flaky_method(FLAKY_READ, &fast);
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct rpcrt_call *calls[32];
-    struct attempt_ground ground;
     atomic_uint n_done = 0;
     unsigned n_started = 0;
 
-    attempt_ground_open(&ground, NULL);
+    ATTEMPT_GROUND(ground, NULL);
+    CALL_ARRAY(calls, 32);
     for (unsigned i = 0; i < 32; i++) {
         calls[i] = bed_call(ground.channel, BED_TIMEOUT_MS);
     }
@@ -291,8 +286,4 @@ Test(hedge, has_one_winner_however_they_race, .timeout = 60)
                 ((const Probe__V1__CountReply *)(const void *)reply)->count, 0);
         }
     }
-    for (unsigned i = 0; i < 32; i++) {
-        rpcrt_call_free(calls[i]);
-    }
-    attempt_ground_close(&ground);
 }

@@ -24,15 +24,10 @@ static void
 visit(const char *address, const struct rpcrt_tls *tls)
 {
     const struct rpcrt_channel_options options = {.tls = tls};
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
 
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, address, &options);
+    CALL(call, channel);
     bed_echo(call, 100);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 /* -- who has come ---------------------------------------------------------- */
@@ -99,18 +94,9 @@ folder_remove(void)
 
 TestSuite(local_file, .init = folder_make, .fini = folder_remove);
 
-static struct rpcrt_server *
-server_new(void)
-{
-    struct rpcrt_server *server;
-
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
-    return server;
-}
-
 Test(local_file, has_the_mode_and_group_that_were_asked_for, .timeout = 30)
 {
-    struct rpcrt_server *server = server_new();
+    SERVER(server, NULL);
     gid_t gid = geteuid() == 0 ? 1 : getegid();
     char address[128];
     char group[16];
@@ -124,7 +110,6 @@ Test(local_file, has_the_mode_and_group_that_were_asked_for, .timeout = 30)
     cr_expect_eq(st.st_mode & 07777, 0620, "%o", st.st_mode);
     cr_expect_eq(st.st_gid, gid);
     cr_expect_eq(st.st_uid, geteuid());
-    rpcrt_server_free(server);
 }
 
 Test(local_file, is_refused_when_it_can_not_be_had, .timeout = 30)
@@ -142,8 +127,8 @@ Test(local_file, is_refused_when_it_can_not_be_had, .timeout = 30)
         {"ipc:///tmp/x", 0600, "no such user", NULL, "no user 'no such user'"},
         {"ipc:///tmp/x", 0600, NULL, "-1", "no group '-1'"},
     };
-    struct rpcrt_server *server = server_new();
 
+    SERVER(server, NULL);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         cr_expect_eq(rpcrt_server_listen_ipc(server, rows[i].address,
                                              rows[i].mode, rows[i].owner,
@@ -152,7 +137,6 @@ Test(local_file, is_refused_when_it_can_not_be_had, .timeout = 30)
         cr_expect_not_null(strstr(rpcrt_last_error(), rows[i].why), "%s",
                            rpcrt_last_error());
     }
-    rpcrt_server_free(server);
 }
 
 /* Somebody without rights, who tries all the time until the end of a pipe is
@@ -195,7 +179,7 @@ Test(local_file, lets_nobody_in_before_it_is_closed, .timeout = 60)
         intrude(address + 6, ends[0]);
     }
     for (unsigned i = 0; i < 50; i++) {
-        struct rpcrt_server *server = server_new();
+        struct rpcrt_server *server = bed_server(NULL);
 
         cr_assert_eq(rpcrt_server_listen_ipc(server, address, 0660, NULL, NULL),
                      RPCRT_OK, "%s", rpcrt_last_error());
@@ -215,13 +199,12 @@ Test(local_file, lets_nobody_in_before_it_is_closed, .timeout = 60)
 Test(local, name_without_a_file_is_served, .timeout = 30)
 {
     char address[128];
-    struct rpcrt_server *server;
-    struct rpcrt_server *second = server_new();
+    struct rpcrt_server *second = bed_server(NULL);
 
     (void)snprintf(address, sizeof address, "abstract://rpcrt/test %ld",
                    (long)getpid());
     bed_before_listening = add_look;
-    server = bed_serve(&probe, address, NULL, NULL);
+    SERVER_OF(server, bed_serve(&probe, address, NULL, NULL));
     cr_expect_str_eq(rpcrt_server_address(server, 0), address);
     visit(address, NULL);
     cr_expect_str_eq(seen_address, address);
@@ -229,7 +212,6 @@ Test(local, name_without_a_file_is_served, .timeout = 30)
     cr_expect_eq(seen.pid, getpid());
     cr_expect_eq(rpcrt_server_listen(second, address, NULL), RPCRT_UNAVAILABLE);
     rpcrt_server_free(second);
-    rpcrt_server_free(server);
 }
 
 /* -- sockets of others ----------------------------------------------------- */
@@ -268,14 +250,13 @@ serve_twice(const char *scheme, int fd, const char *dialed_scheme)
     bed_tls(&server_tls, &client_tls);
     (void)snprintf(address, sizeof address, "%s://%d", scheme, fd);
     for (unsigned i = 0; i < 2; i++) {
-        struct rpcrt_server *server;
         char dialed[RPCRT_ADDRESS_SIZE];
 
-        server = bed_serve(&probe, address, secure ? &server_tls : NULL, NULL);
+        SERVER_OF(server, bed_serve(&probe, address,
+                                    secure ? &server_tls : NULL, NULL));
         (void)snprintf(dialed, sizeof dialed, "%s%s", dialed_scheme,
                        strstr(rpcrt_server_address(server, 0), "://"));
         visit(dialed, secure ? &client_tls : NULL);
-        rpcrt_server_free(server);
     }
     cr_expect_eq(close(fd), 0, "it is the caller's");
 }
@@ -300,7 +281,7 @@ Test(local_file, socket_of_somebody_else_is_served_by_http, .timeout = 30)
 
 Test(local_file, socket_that_can_not_have_tls_is_refused, .timeout = 30)
 {
-    struct rpcrt_server *server = server_new();
+    struct rpcrt_server *server = bed_server(NULL);
     int fd = listening_socket(AF_UNIX);
     struct rpcrt_tls tls;
     struct rpcrt_tls client;
@@ -319,7 +300,7 @@ Test(local_file, socket_that_can_not_have_tls_is_refused, .timeout = 30)
 
 Test(local, descriptor_that_is_no_such_socket_is_refused_by_name, .timeout = 30)
 {
-    struct rpcrt_server *server = server_new();
+    SERVER(server, NULL);
     int ends[2];
     const struct {
         int fd;
@@ -347,5 +328,4 @@ Test(local, descriptor_that_is_no_such_socket_is_refused_by_name, .timeout = 30)
                  RPCRT_INVALID_ARGUMENT);
     cr_expect_eq(rpcrt_server_listen(server, "http+fd://", NULL),
                  RPCRT_INVALID_ARGUMENT);
-    rpcrt_server_free(server);
 }

@@ -82,13 +82,11 @@ Test(message, is_made_and_copied_for_a_reply_and_kept, .timeout = 30)
     Node *children[] = {&inner, &inner};
     Node request = SAMPLE__V1__NODE__INIT;
     const ProtobufCMessage *message;
-    struct rpcrt_call *call;
     const Node *reply;
-    struct bed bed;
     Node *kept;
 
-    bed_open_with(&bed, "inproc", serve, NULL);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    BED_WITH(bed, "inproc", serve, NULL);
+    CALL(call, bed.channel);
     inner.label = (char *)(uintptr_t) "inner";
     request.label = (char *)(uintptr_t) "outer";
     request.children = children;
@@ -107,8 +105,6 @@ Test(message, is_made_and_copied_for_a_reply_and_kept, .timeout = 30)
                 rpcrt_call_unary(call, &methods[1], &inner.base, &message));
     cr_assert_not_null(strstr(rpcrt_call_message(call), "not begun"), "%s",
                        rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 Test(message, that_cannot_be_copied_is_null_with_a_text)

@@ -65,6 +65,8 @@ open_owned(struct bed *bed, const char *transport)
     bed_open(bed, transport, NULL, NULL);
 }
 
+#define OWNED_BED(...) OPEN_AS(bed, open_owned, bed_close, __VA_ARGS__)
+
 /* Serve, and take calls that have ended, until so many have; returns how often
  * the thread was woken. */
 static unsigned
@@ -113,12 +115,10 @@ start(struct bed *bed, struct rpcrt_queue *queue, bool may_block)
 EACH_TRANSPORT(owner, one_thread_is_server_and_client, 60)
 {
     struct pollfd idle = {.events = POLLIN};
-    struct rpcrt_queue *queue;
-    struct bed bed;
     unsigned n_turns = 0;
 
-    open_owned(&bed, transport);
-    cr_assert_eq(rpcrt_queue_new(&queue), RPCRT_OK);
+    OWNED_BED(bed, transport);
+    QUEUE(queue);
     for (unsigned i = 0; i < N_CALLS; i++) { /* at once */
         start(&bed, queue, i % 2 == 0);
     }
@@ -133,8 +133,6 @@ EACH_TRANSPORT(owner, one_thread_is_server_and_client, 60)
     cr_expect_eq(poll(&idle, 1, 50), 0, "woken though there is nothing to do");
     cr_expect_eq(atomic_load(&n_begun), 2 * N_CALLS);
     cr_expect_eq(atomic_load(&n_elsewhere), 0);
-    rpcrt_queue_free(queue);
-    bed_close(&bed);
 }
 
 /* The call's time is over before it is answered, by another thread. On a busy
@@ -148,9 +146,9 @@ Test(owner, is_told_that_a_deadline_has_passed, .timeout = 60)
     open_owned(&bed, "tcp");
     some.fd = fd;
     for (uint32_t ms = 100; atomic_load(&n_told) == 0; ms *= 2) {
-        struct rpcrt_call *call = bed_call(bed.channel, ms);
         atomic_uint n_done = 0;
 
+        CALL_OF(call, bed_call(bed.channel, ms));
         request.ms = 5 * ms;
         probe_later_start(call, &request, bed_done, &n_done);
         while (atomic_load(&n_done) == 0 ||
@@ -159,7 +157,6 @@ Test(owner, is_told_that_a_deadline_has_passed, .timeout = 60)
             rpcrt_server_dispatch(bed.server);
         }
         cr_expect_eq(rpcrt_call_code(call), RPCRT_DEADLINE_EXCEEDED);
-        rpcrt_call_free(call);
     }
     cr_expect_eq(atomic_load(&n_elsewhere), 0);
     bed_close(&bed); /* waits for the answer, which has not been made yet */
@@ -182,15 +179,13 @@ call_and_stop(void *arg)
 Test(owner, can_leave_the_loop_to_the_server, .timeout = 30)
 {
     pthread_t client;
-    struct bed bed;
 
-    open_owned(&bed, "ipc");
+    OWNED_BED(bed, "ipc");
     cr_assert_eq(pthread_create(&client, NULL, call_and_stop, &bed), 0);
     cr_expect_eq(rpcrt_server_run(bed.server), 0);
     (void)pthread_join(client, NULL);
     cr_expect_eq(atomic_load(&n_begun), N_CALLS);
     cr_expect_eq(atomic_load(&n_elsewhere), 0);
-    bed_close(&bed);
 }
 
 /* A stream stays open meanwhile, whose handler waits for the next message. */
@@ -200,29 +195,26 @@ call_beside_stream(void *arg)
     Probe__V1__Step step = PROBE__V1__STEP__INIT;
     const Probe__V1__EchoReply *reply;
     struct bed *bed = arg;
-    struct rpcrt_call *stream = bed_call(bed->channel, BED_TIMEOUT_MS);
 
+    CALL(stream, bed->channel);
     probe_chat_open(stream);
     cr_assert(probe_chat_send(stream, &step));
     cr_assert(probe_chat_next(stream, &reply)); /* the handler runs */
     (void)call_and_stop(bed);
     probe_chat_close_send(stream);
     expect_ok(stream, probe_chat_finish(stream));
-    rpcrt_call_free(stream);
     return NULL;
 }
 
 Test(owner, is_not_held_up_by_a_stream, .timeout = 30)
 {
     pthread_t client;
-    struct bed bed;
 
-    open_owned(&bed, "ipc");
+    OWNED_BED(bed, "ipc");
     cr_assert_eq(pthread_create(&client, NULL, call_beside_stream, &bed), 0);
     cr_expect_eq(rpcrt_server_run(bed.server), 0);
     (void)pthread_join(client, NULL);
     cr_expect_eq(atomic_load(&n_elsewhere), 0);
-    bed_close(&bed);
 }
 
 static void *
@@ -248,13 +240,11 @@ interrupt_stream(void *arg)
 Test(owner, is_woken_for_a_stream_that_another_thread_interrupts, .timeout = 60)
 {
     pthread_t client;
-    struct bed bed;
 
-    open_owned(&bed, "ipc");
+    OWNED_BED(bed, "ipc");
     cr_assert_eq(pthread_create(&client, NULL, interrupt_stream, &bed), 0);
     cr_expect_eq(rpcrt_server_run(bed.server), 0);
     (void)pthread_join(client, NULL);
-    bed_close(&bed);
 }
 
 Test(owner, has_to_say_so_before_the_server_listens, .timeout = 30)

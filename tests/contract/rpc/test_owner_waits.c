@@ -59,17 +59,15 @@ Test(owner_waits, run_the_calls_that_are_queued_behind_them, .timeout = 60)
     const struct venue_plan plan = {
         .service = &service, .mode = VENUE_LOOP, .loop_waits = true};
     VENUE(venue, &plan);
-    struct rpcrt_call *stream = bed_call(venue.channel, RPCRT_NO_DEADLINE);
-    struct rpcrt_call *call = bed_call(venue.channel, RPCRT_NO_DEADLINE);
+    CALL_OF(stream, bed_call(venue.channel, RPCRT_NO_DEADLINE));
 
+    CALL_OF(call, bed_call(venue.channel, RPCRT_NO_DEADLINE));
     probe_chat_open(stream);
     await_started(venue.server, 1);
     probe_count_start(call, &request, NULL, NULL);
     await_started(venue.server, 2);
     venue_loop_start(&venue);
     cr_expect_eq(rpcrt_call_wait(call, BED_TIMEOUT_MS), RPCRT_OK);
-    rpcrt_call_free(call);
-    rpcrt_call_free(stream);
 }
 
 #define N_MAX 1000u

@@ -120,11 +120,8 @@ dial_with(enum end end, const struct rpcrt_tls *tls)
                                                   .connect_timeout_ms = 5000,
                                                   .backoff_ms_min = 5000,
                                                   .backoff_ms_max = 5000};
-    struct rpcrt_channel *channel;
 
-    cr_assert_eq(rpcrt_channel_new(ground.dialed[end], &options, &channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    return channel;
+    return bed_channel(ground.dialed[end], &options);
 }
 
 static struct rpcrt_channel *
@@ -140,10 +137,9 @@ call_once(struct rpcrt_channel *channel)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_call *call = bed_call(channel, 10000);
+    CALL_OF(call, bed_call(channel, 10000));
     enum rpcrt_code code = probe_echo(call, &request, &reply);
 
-    rpcrt_call_free(call);
     return code;
 }
 
@@ -151,10 +147,9 @@ call_once(struct rpcrt_channel *channel)
 static bool
 is_trusted(enum end end, const char *authority)
 {
-    struct rpcrt_channel *channel = dial(end, authority);
+    CHANNEL_OF(channel, dial(end, authority));
     enum rpcrt_code code = call_once(channel);
 
-    rpcrt_channel_free(channel);
     return code == RPCRT_OK;
 }
 
@@ -236,10 +231,8 @@ Test(reload, has_a_channel_show_its_new_certificate, .timeout = 60)
                                   .key_file = ground.shown[1]};
 
     for (enum end end = NATIVE; end < N_ENDS; end++) {
-        struct rpcrt_channel *channel;
-
         put_pair(ground.shown, "test/expired-client");
-        channel = dial_with(end, &tls);
+        CHANNEL_OF(channel, dial_with(end, &tls));
         cr_expect_eq(call_once(channel), RPCRT_UNAVAILABLE);
         put_pair(ground.shown, "client");
         cr_assert_eq(rpcrt_channel_reload_tls(channel), RPCRT_OK, "%s",
@@ -249,7 +242,6 @@ Test(reload, has_a_channel_show_its_new_certificate, .timeout = 60)
         put_pair(ground.shown, "test/expired-client");
         cr_assert_eq(rpcrt_channel_reload_tls(channel), RPCRT_OK);
         cr_expect_eq(call_once(channel), RPCRT_OK, "the connection stays");
-        rpcrt_channel_free(channel);
     }
 }
 
@@ -260,10 +252,8 @@ Test(reload, leaves_a_channel_as_it_was_when_a_file_is_wrong, .timeout = 60)
                                   .key_file = ground.shown[1]};
 
     for (enum end end = NATIVE; end < N_ENDS; end++) {
-        struct rpcrt_channel *channel;
-
         put_pair(ground.shown, "client");
-        channel = dial_with(end, &tls);
+        CHANNEL_OF(channel, dial_with(end, &tls));
         cr_expect_eq(rpcrt_channel_check_tls(channel), RPCRT_OK);
         copy_file(bed_cert("server.key"), ground.shown[1]);
         cr_expect_eq(rpcrt_channel_check_tls(channel),
@@ -273,6 +263,5 @@ Test(reload, leaves_a_channel_as_it_was_when_a_file_is_wrong, .timeout = 60)
         cr_expect_not_null(strstr(rpcrt_last_error(), ground.shown[1]), "%s",
                            rpcrt_last_error());
         cr_expect_eq(call_once(channel), RPCRT_OK, "%s", schemes[end]);
-        rpcrt_channel_free(channel);
     }
 }

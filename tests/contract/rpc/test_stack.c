@@ -54,18 +54,14 @@ expect_room(int n_kib)
 {
     Everything request = SAMPLE__V1__EVERYTHING__INIT;
     const ProtobufCMessage *reply;
-    struct rpcrt_call *call;
-    struct bed bed;
 
     bed_before_listening = add;
-    bed_open(&bed, "inproc", NULL, NULL);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    BED(bed, "inproc", NULL, NULL);
+    CALL(call, bed.channel);
     request.i32 = n_kib;
     cr_assert_eq(rpcrt_call_unary(call, &method, &request.base, &reply),
                  RPCRT_OK, "%s", rpcrt_call_message(call));
     cr_expect_eq(((const Everything *)(const void *)reply)->i32, n_kib);
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 Test(stack, has_room_for_four_mebibytes_of_a_handler, .timeout = 30)

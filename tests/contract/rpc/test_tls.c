@@ -90,20 +90,17 @@ try(struct attempt *attempt)
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
     struct probe probe = {.n_counted = 0};
-    struct rpcrt_channel *channel;
-    struct rpcrt_server *server;
-    struct rpcrt_call *call;
     char address[128];
 
     (void)snprintf(address, sizeof address, "%s://127.0.0.1:0",
                    attempt->server_scheme);
-    server = bed_serve(&probe, address, server_tls ? &attempt->server : NULL,
-                       &server_options);
+    SERVER_OF(server,
+              bed_serve(&probe, address, server_tls ? &attempt->server : NULL,
+                        &server_options));
     (void)snprintf(address, sizeof address, "%s%s", attempt->client_scheme,
                    strstr(rpcrt_server_address(server, 0), "://"));
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    call = bed_call(channel, 5000);
+    CHANNEL(channel, address, &options);
+    CALL_OF(call, bed_call(channel, 5000));
     attempt->code = probe_echo(call, &request, &reply);
     (void)snprintf(attempt->message, sizeof attempt->message, "%s",
                    rpcrt_call_message(call));
@@ -115,9 +112,6 @@ try(struct attempt *attempt)
             await_failure(attempt, server);
         }
     }
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    rpcrt_server_free(server);
 }
 
 static void

@@ -70,8 +70,7 @@ desk_open(struct desk *desk)
     cr_assert_eq(rpcrt_server_add_interceptor(desk->server, &guard), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(desk->server, "inproc://desk", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new("inproc://desk", NULL, &desk->channel),
-                 RPCRT_OK);
+    desk->channel = bed_channel("inproc://desk", NULL);
     cr_assert_eq(rpcrt_channel_add_interceptor(desk->channel, &sender),
                  RPCRT_OK);
     desk->call = bed_call(desk->channel, BED_TIMEOUT_MS);
@@ -84,6 +83,8 @@ desk_close(struct desk *desk)
     rpcrt_channel_free(desk->channel);
     rpcrt_server_free(desk->server);
 }
+
+#define DESK(...) OPEN(desk, __VA_ARGS__)
 
 static void
 expect_text(struct desk *desk, const char *text)
@@ -98,9 +99,7 @@ expect_text(struct desk *desk, const char *text)
 
 Test(token, goes_with_each_call_that_has_none, .timeout = 30)
 {
-    struct desk desk;
-
-    desk_open(&desk);
+    DESK(desk);
     expect_text(&desk, "token of 3000");
     expect_text(&desk, "token of 3000");
     rpcrt_call_free(desk.call);
@@ -109,22 +108,19 @@ Test(token, goes_with_each_call_that_has_none, .timeout = 30)
                                               "Bearer other"),
                  RPCRT_OK);
     expect_text(&desk, "token of 5");
-    desk_close(&desk);
 }
 
 Test(token, that_can_not_be_sent_is_told, .timeout = 30)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct desk desk;
 
-    desk_open(&desk);
+    DESK(desk);
     desk.secret[5] = '\n';
     expect_code(desk.call, RPCRT_INVALID_ARGUMENT,
                 probe_hang(desk.call, &request, &reply));
     cr_assert_neq(strstr(rpcrt_call_message(desk.call), "authorization"), NULL,
                   "%s", rpcrt_call_message(desk.call));
-    desk_close(&desk);
 }
 
 /* Clients of rpcrt look at either. */
@@ -134,9 +130,8 @@ Test(retry_after, is_said_in_both_forms, .timeout = 30)
     const Probe__V1__EchoReply *reply;
     const char *trailer;
     uint64_t delay_ms = 0;
-    struct desk desk;
 
-    desk_open(&desk);
+    DESK(desk);
     request.payload.data = (uint8_t *)desk.secret;
     request.payload.len = 1;
     expect_code(desk.call, RPCRT_UNAVAILABLE,
@@ -146,7 +141,6 @@ Test(retry_after, is_said_in_both_forms, .timeout = 30)
     cr_assert(rpcrt_call_retry_info(desk.call, &delay_ms));
     cr_assert_eq(delay_ms, 1500u);
     cr_assert_str_eq(rpcrt_call_message(desk.call), "busy");
-    desk_close(&desk);
 }
 
 /* A program whose token is in the environment may be started without it. */
@@ -155,17 +149,11 @@ Test(token, that_is_not_there_is_not_sent, .timeout = 30)
     const struct rpcrt_client_interceptor none = rpcrt_auth_client(NULL);
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct desk desk;
 
-    desk_open(&desk);
-    cr_assert_eq(rpcrt_channel_new("inproc://desk", NULL, &channel), RPCRT_OK);
+    DESK(desk);
+    CHANNEL(channel, "inproc://desk", NULL);
     cr_assert_eq(rpcrt_channel_add_interceptor(channel, &none), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CALL(call, channel);
     expect_code(call, RPCRT_UNAUTHENTICATED,
                 probe_hang(call, &request, &reply));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    desk_close(&desk);
 }

@@ -66,7 +66,7 @@ start(unsigned i, struct rpcrt_tracer *tracer)
     (void)snprintf(address, sizeof address, "inproc://traced-%u", i);
     cr_assert_eq(rpcrt_server_new(NULL, &service->server), RPCRT_OK);
     cr_assert_eq(probe_serve(service->server, &handlers, service), RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &service->channel), RPCRT_OK);
+    service->channel = bed_channel(address, NULL);
     if (tracer != NULL) {
         struct rpcrt_server_interceptor served = rpcrt_tracer_server(tracer);
         struct rpcrt_client_interceptor called = rpcrt_tracer_client(tracer);
@@ -82,14 +82,28 @@ start(unsigned i, struct rpcrt_tracer *tracer)
     }
 }
 
-static void
-stop_all(void)
+/* Start all services; returns a call to one of them. */
+static struct rpcrt_call *
+chain_open(unsigned called, struct rpcrt_tracer *tracer)
 {
+    for (unsigned i = 0; i < SERVICES; i++) {
+        start(i, tracer);
+    }
+    return bed_call(services[called].channel, BED_TIMEOUT_MS);
+}
+
+static void
+chain_close(struct rpcrt_call **call)
+{
+    rpcrt_call_free(*call);
     for (unsigned i = 0; i < SERVICES; i++) {
         rpcrt_channel_free(services[i].channel);
         rpcrt_server_free(services[i].server);
     }
 }
+
+#define CHAIN(name, ...)                                                       \
+    CLOSED_BY(chain_close) struct rpcrt_call *name = chain_open(__VA_ARGS__)
 
 static void
 buy(struct rpcrt_call *call)
@@ -145,36 +159,23 @@ expect_chain(void)
 
 Test(trace, goes_through_a_chain_of_services, .timeout = 30)
 {
-    struct rpcrt_call *call;
-
-    for (unsigned i = 0; i < SERVICES; i++) {
-        start(i, &tracer);
-    }
-    call = bed_call(services[SHOP].channel, BED_TIMEOUT_MS);
+    CHAIN(call, SHOP, &tracer);
     buy(call);
     expect_chain();
     cr_assert_arr_eq(spans[2 * SERVICES - 1].trace.parent_id, ((uint8_t[8]){0}),
                      8);
-    rpcrt_call_free(call);
-    stop_all();
 }
 
 Test(trace, begins_anew_with_each_use_of_a_call, .timeout = 30)
 {
-    struct rpcrt_call *call;
     uint8_t first[16];
 
-    for (unsigned i = 0; i < SERVICES; i++) {
-        start(i, &tracer);
-    }
-    call = bed_call(services[STORE].channel, BED_TIMEOUT_MS);
+    CHAIN(call, STORE, &tracer);
     buy(call);
     memcpy(first, services[STORE].trace.trace_id, sizeof first);
     buy(call);
     cr_assert_neq(memcmp(first, services[STORE].trace.trace_id, sizeof first),
                   0);
-    rpcrt_call_free(call);
-    stop_all();
 }
 
 Test(trace, of_a_caller_goes_on, .timeout = 30)
@@ -182,15 +183,11 @@ Test(trace, of_a_caller_goes_on, .timeout = 30)
     static char state[10000];
     struct rpcrt_trace own;
     struct rpcrt_trace read;
-    struct rpcrt_call *call;
 
-    for (unsigned i = 0; i < SERVICES; i++) {
-        start(i, &tracer);
-    }
+    CHAIN(call, SHOP, &tracer);
     rpcrt_trace_begin(NULL, &own);
     own.flags = RPCRT_TRACE_SAMPLED;
     own.state = "vendor=opaque";
-    call = bed_call(services[SHOP].channel, BED_TIMEOUT_MS);
     cr_assert_eq(rpcrt_call_set_trace(call, &own), RPCRT_OK);
     for (unsigned i = 0; i < 2; i++) {
         n_spans = 0;
@@ -213,20 +210,14 @@ Test(trace, of_a_caller_goes_on, .timeout = 30)
     cr_assert_not(rpcrt_call_trace(call, &read));
     buy(call);
     cr_assert_str_eq(services[STORE].state, "");
-    rpcrt_call_free(call);
-    stop_all();
 }
 
 Test(trace, passes_through_who_does_not_look, .timeout = 30)
 {
-    struct rpcrt_call *call;
     char text[RPCRT_TRACEPARENT_SIZE];
     char state[640];
 
-    for (unsigned i = 0; i < SERVICES; i++) {
-        start(i, NULL);
-    }
-    call = bed_call(services[SHOP].channel, BED_TIMEOUT_MS);
+    CHAIN(call, SHOP, NULL);
     buy(call);
     cr_assert_not(services[STORE].has_trace);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "traceparent",
@@ -246,8 +237,6 @@ Test(trace, passes_through_who_does_not_look, .timeout = 30)
                  RPCRT_OK);
     buy(call);
     cr_assert_str_eq(services[STORE].state, "a=1,c=3");
-    rpcrt_call_free(call);
-    stop_all();
 }
 
 Test(trace, that_is_malformed_is_replaced_or_dropped, .timeout = 30)
@@ -272,8 +261,7 @@ Test(trace, that_is_malformed_is_replaced_or_dropped, .timeout = 30)
     cr_assert(services[STORE].has_trace);
     rpcrt_trace_format(&services[STORE].trace, text);
     cr_assert_null(strstr(text, TRACE));
-    rpcrt_call_free(call);
-    stop_all();
+    chain_close(&call);
 }
 
 Test(trace, that_is_not_sampled_is_not_told, .timeout = 30)
@@ -281,12 +269,8 @@ Test(trace, that_is_not_sampled_is_not_told, .timeout = 30)
     static struct rpcrt_tracer seldom = {.fn = keep_span,
                                          .sample_one_in = UINT32_MAX};
     struct rpcrt_trace own;
-    struct rpcrt_call *call;
 
-    for (unsigned i = 0; i < SERVICES; i++) {
-        start(i, &seldom);
-    }
-    call = bed_call(services[SHOP].channel, BED_TIMEOUT_MS);
+    CHAIN(call, SHOP, &seldom);
     buy(call);
     cr_assert_eq(n_spans, 0);
     cr_assert(services[STORE].has_trace);
@@ -296,6 +280,4 @@ Test(trace, that_is_not_sampled_is_not_told, .timeout = 30)
     cr_assert_eq(rpcrt_call_set_trace(call, &own), RPCRT_OK);
     buy(call);
     expect_chain();
-    rpcrt_call_free(call);
-    stop_all();
 }

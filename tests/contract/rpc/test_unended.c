@@ -154,7 +154,7 @@ stuck_open_with(struct stuck *stuck, const struct rpcrt_server_options *options)
                  RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(stuck->server, "inproc://stuck", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new("inproc://stuck", NULL, &channel), RPCRT_OK);
+    channel = bed_channel("inproc://stuck", NULL);
     return channel;
 }
 
@@ -190,11 +190,10 @@ begin(struct rpcrt_call *calls[4], struct rpcrt_channel *channel,
 /* One client has left, which does not end its handler. */
 Test(unended, calls_are_named_when_a_drain_is_over, .timeout = 30)
 {
-    struct rpcrt_call *calls[4];
-    struct rpcrt_channel *channel;
     struct stuck stuck;
 
-    channel = stuck_open(&stuck, 0);
+    CHANNEL_OF(channel, stuck_open(&stuck, 0));
+    CALL_ARRAY(calls, 4);
     begin(calls, channel, &stuck);
     rpcrt_call_cancel(calls[0]);
     cr_assert_eq(rpcrt_server_drain(stuck.server, 150),
@@ -209,30 +208,22 @@ Test(unended, calls_are_named_when_a_drain_is_over, .timeout = 30)
     stuck_release(&stuck);
     rpcrt_server_free(stuck.server);
     cr_assert_eq(atomic_load(&stuck.n_lines), 2u);
-    for (unsigned i = 0; i < 4; i++) {
-        rpcrt_call_free(calls[i]);
-    }
-    rpcrt_channel_free(channel);
 }
 
 /* Drain a server whose client has opened a stream and says nothing. */
 static void
 drain_stream(uint32_t timeout_ms, char *ret_line, size_t size)
 {
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     struct stuck stuck;
 
-    channel = stuck_open(&stuck, 0);
-    call = bed_call(channel, RPCRT_NO_DEADLINE);
+    CHANNEL_OF(channel, stuck_open(&stuck, 0));
+    CALL_OF(call, bed_call(channel, RPCRT_NO_DEADLINE));
     probe_chat_open(call);
     bed_await(&stuck.n_begun, 1);
     cr_assert_eq(rpcrt_server_drain(stuck.server, timeout_ms),
                  RPCRT_DEADLINE_EXCEEDED);
     rpcrt_server_free(stuck.server);
     (void)snprintf(ret_line, size, "%s", strchr(stuck.lines[0], '/'));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 /* The handler is right to wait, and its author reads how to end that. */
@@ -287,22 +278,17 @@ free_server(void *arg)
 
 Test(unended, calls_are_named_while_a_server_is_freed, .timeout = 30)
 {
-    struct rpcrt_call *calls[4];
-    struct rpcrt_channel *channel;
     struct stuck stuck;
     pthread_t thread;
 
-    channel = stuck_open(&stuck, 1000);
+    CHANNEL_OF(channel, stuck_open(&stuck, 1000));
+    CALL_ARRAY(calls, 4);
     begin(calls, channel, &stuck);
     cr_assert_eq(pthread_create(&thread, NULL, free_server, stuck.server), 0);
     bed_await(&stuck.n_lines, 2);
     cr_assert_neq(strstr(stuck.lines[0], "still running after 1 s: "), NULL);
     stuck_release(&stuck);
     (void)pthread_join(thread, NULL);
-    for (unsigned i = 0; i < 4; i++) {
-        rpcrt_call_free(calls[i]);
-    }
-    rpcrt_channel_free(channel);
 }
 
 Test(unended, handlers_that_have_answered_are_named_while_a_server_is_freed,

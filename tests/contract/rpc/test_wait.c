@@ -114,9 +114,7 @@ place_open(struct place *place, const char *address,
     cr_assert_eq(rpcrt_server_new(options, &place->server), RPCRT_OK);
     cr_assert_eq(probe_serve(place->server, &service, &place->gate), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(place->server, address, NULL), RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(place->server, 0), NULL,
-                                   &place->channel),
-                 RPCRT_OK);
+    place->channel = bed_channel(rpcrt_server_address(place->server, 0), NULL);
 }
 
 static void
@@ -125,6 +123,8 @@ place_close(struct place *place)
     rpcrt_channel_free(place->channel);
     rpcrt_server_free(place->server);
 }
+
+#define PLACE(...) OPEN(place, __VA_ARGS__)
 
 static struct rpcrt_call *
 start(struct place *place, uint32_t timeout_ms)
@@ -151,23 +151,20 @@ end(struct rpcrt_call *call)
 Test(wait, answers_when_the_event_comes, .timeout = 30)
 {
     struct rpcrt_call *call;
-    struct place place;
 
-    place_open(&place, "inproc://wait", NULL);
+    PLACE(place, "inproc://wait", NULL);
     call = start(&place, RPCRT_NO_DEADLINE);
     bed_await(&place.gate.n_waiting, 1);
     gate_open(&place.gate, 1);
     cr_assert_eq(end(call), RPCRT_OK);
-    place_close(&place);
 }
 
 /* And the lock is free for the next call. */
 Test(wait, ends_with_the_call, .timeout = 30)
 {
     struct rpcrt_call *call;
-    struct place place;
 
-    place_open(&place, "tcp://127.0.0.1:0", NULL);
+    PLACE(place, "tcp://127.0.0.1:0", NULL);
     call = start(&place, RPCRT_NO_DEADLINE);
     bed_await(&place.gate.n_waiting, 1);
     rpcrt_call_cancel(call);
@@ -181,38 +178,31 @@ Test(wait, ends_with_the_call, .timeout = 30)
 
     gate_open(&place.gate, 1);
     cr_assert_eq(end(start(&place, RPCRT_NO_DEADLINE)), RPCRT_OK);
-    place_close(&place);
 }
 
 Test(wait, ends_when_the_server_drains, .timeout = 30)
 {
     struct rpcrt_call *call;
-    struct place place;
 
-    place_open(&place, "tcp://127.0.0.1:0", NULL);
+    PLACE(place, "tcp://127.0.0.1:0", NULL);
     call = start(&place, RPCRT_NO_DEADLINE);
     bed_await(&place.gate.n_waiting, 1);
     cr_assert_eq(rpcrt_server_drain(place.server, BED_TIMEOUT_MS), RPCRT_OK);
     cr_assert_eq(end(call), RPCRT_UNAVAILABLE);
-    place_close(&place);
 }
 
 Test(wait, ends_when_a_stream_is_interrupted, .timeout = 30)
 {
     Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
-    struct rpcrt_call *call;
-    struct place place;
 
-    place_open(&place, "tcp://127.0.0.1:0", NULL);
-    call = bed_call(place.channel, BED_TIMEOUT_MS);
+    PLACE(place, "tcp://127.0.0.1:0", NULL);
+    CALL(call, place.channel);
     probe_pour_open(call, &script);
     bed_await(&place.gate.n_waiting, 1);
     rpcrt_ctx_interrupt(atomic_load(&place.gate.stream), RPCRT_ABORTED,
                         "somebody else watches now");
     expect_code(call, RPCRT_ABORTED, probe_pour_finish(call));
     cr_assert_str_eq(rpcrt_call_message(call), "somebody else watches now");
-    rpcrt_call_free(call);
-    place_close(&place);
 }
 
 /* Who opens the gate must not wait behind those who wait for it. */
@@ -220,9 +210,8 @@ Test(wait, keeps_no_thread_from_others, .timeout = 30)
 {
     struct rpcrt_server_options options = {.workers_max = 2};
     struct rpcrt_call *calls[20];
-    struct place place;
 
-    place_open(&place, "inproc://many", &options);
+    PLACE(place, "inproc://many", &options);
     for (unsigned i = 0; i < 20; i++) {
         calls[i] = start(&place, RPCRT_NO_DEADLINE);
     }
@@ -231,7 +220,6 @@ Test(wait, keeps_no_thread_from_others, .timeout = 30)
     for (unsigned i = 0; i < 20; i++) {
         cr_assert_eq(end(calls[i]), RPCRT_OK);
     }
-    place_close(&place);
 }
 
 /* The program's lock is held by somebody who waits for this very thread: the one
@@ -293,9 +281,8 @@ Test(wait, with_a_timeout_ends_after_it_or_with_the_call, .timeout = 30)
     const Probe__V1__EchoReply *reply;
     uint64_t begun_us = now_us();
     struct rpcrt_call *call;
-    struct place place;
 
-    place_open(&place, "tcp://127.0.0.1:0", NULL);
+    PLACE(place, "tcp://127.0.0.1:0", NULL);
     call = bed_call(place.channel, RPCRT_NO_DEADLINE);
     probe_trickle_open(call, &script);
     while (rpcrt_call_wait_next(call, RPCRT_NO_WAIT) != RPCRT_OK) {
@@ -309,5 +296,4 @@ Test(wait, with_a_timeout_ends_after_it_or_with_the_call, .timeout = 30)
     rpcrt_call_free(call);
     bed_await(&place.gate.n_back, 1);
     cr_expect_eq(atomic_load(&place.gate.code), RPCRT_CANCELLED);
-    place_close(&place);
 }

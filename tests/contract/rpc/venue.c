@@ -68,7 +68,7 @@ venue_open(struct venue *venue, const struct venue_plan *plan)
                  RPCRT_OK, "%s", rpcrt_last_error());
     (void)snprintf(address, sizeof address, "%s%s", plan->http ? "grpc" : "tcp",
                    strstr(rpcrt_server_address(venue->server, 0), "://"));
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &venue->channel), RPCRT_OK);
+    venue->channel = bed_channel(address, NULL);
     if (plan->mode == VENUE_LOOP && !plan->loop_waits) {
         venue_loop_start(venue);
     }

@@ -34,9 +34,7 @@ void venue_loop_start(struct venue *venue);
 void venue_close(struct venue *venue);
 
 /* One that is closed at the end of the block. */
-#define VENUE(name, plan)                                                      \
-    __attribute__((cleanup(venue_close))) struct venue name;                   \
-    venue_open(&(name), plan)
+#define VENUE(...) OPEN(venue, __VA_ARGS__)
 
 #define VENUE_TEST(suite, name, way, ...)                                      \
     Test(suite, name##_##way, .timeout = 120)                                  \

@@ -64,9 +64,8 @@ ground_open(struct ground *ground, const char *transport,
     }
     cr_assert_eq(rpcrt_server_listen(ground->server, address, NULL), RPCRT_OK,
                  "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(ground->server, 0),
-                                   &options->channel, &ground->channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
+    ground->channel =
+        bed_channel(rpcrt_server_address(ground->server, 0), &options->channel);
 }
 
 void

@@ -88,8 +88,7 @@ cache_start(void)
     const struct daemon_options options = {.log = pair.cache_log};
 
     cr_assert(daemon_start(&pair.cache, "KVD", arguments, &options));
-    cr_assert_eq(rpcrt_channel_new(pair.cache.address, NULL, &pair.channel),
-                 RPCRT_OK);
+    pair.channel = bed_channel(pair.cache.address, NULL);
 }
 
 static void
@@ -125,14 +124,13 @@ static enum rpcrt_code
 ask(void)
 {
     Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
-    struct rpcrt_call *call = bed_call(pair.channel, BED_TIMEOUT_MS);
     const Kv__V1__RangeReply *reply;
     uint8_t key[] = "a";
     enum rpcrt_code code;
 
+    CALL(call, pair.channel);
     request.key = (ProtobufCBinaryData){.len = 1, .data = key};
     code = kv_range(call, &request, &reply);
-    rpcrt_call_free(call);
     return code;
 }
 

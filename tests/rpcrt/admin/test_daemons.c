@@ -20,11 +20,8 @@ static struct rpcrt_channel *
 dial(const char *address, const struct rpcrt_tls *tls)
 {
     struct rpcrt_channel_options options = {.tls = tls};
-    struct rpcrt_channel *channel;
 
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    return channel;
+    return bed_channel(address, &options);
 }
 
 /* A kvd that lets nobody do anything without a token, with one more flag. */
@@ -51,11 +48,10 @@ static void
 expect_serving(struct rpcrt_channel *channel, const char *service)
 {
     enum rpcrt_health_status status = RPCRT_HEALTH_UNKNOWN;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
 
+    CALL(call, channel);
     expect_ok(call, rpcrt_health_check(call, service, &status));
     cr_assert_eq(status, RPCRT_HEALTH_SERVING);
-    rpcrt_call_free(call);
 }
 
 /* Ask for the list of services, and count them; the code tells how the stream
@@ -65,9 +61,9 @@ count_services(struct rpcrt_channel *channel, enum rpcrt_code *ret_code)
 {
     Grpc__Reflection__V1__ServerReflectionRequest question;
     const Grpc__Reflection__V1__ServerReflectionResponse *answer;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     size_t n = 0;
 
+    CALL(call, channel);
     grpc__reflection__v1__server_reflection_request__init(&question);
     question.message_request_case =
         GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_LIST_SERVICES;
@@ -82,7 +78,6 @@ count_services(struct rpcrt_channel *channel, enum rpcrt_code *ret_code)
     *ret_code =
         grpc_reflection_v1_server_reflection_server_reflection_info_finish(
             call);
-    rpcrt_call_free(call);
     return n;
 }
 
@@ -192,16 +187,14 @@ Test(daemons, say_that_they_shut_down_and_are_not_kept_from_it)
 static enum rpcrt_code
 check_anew(const char *address, const struct rpcrt_tls *tls)
 {
-    struct rpcrt_channel *channel = dial(address, tls);
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL_OF(channel, dial(address, tls));
+    CALL(call, channel);
     enum rpcrt_health_status status;
     enum rpcrt_code code = rpcrt_health_check(call, "", &status);
 
     cr_expect(code == RPCRT_OK ||
                   strstr(rpcrt_call_message(call), "revoked") != NULL,
               "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return code;
 }
 

@@ -96,11 +96,11 @@ static enum rpcrt_code
 ask(struct rpcrt_channel *channel, const char *token, uint64_t revision)
 {
     Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     const Kv__V1__RangeReply *reply;
     char text[64];
     enum rpcrt_code code;
 
+    CALL(call, channel);
     (void)snprintf(text, sizeof text, "Bearer %s", token);
     request.key.data = (uint8_t *)text;
     request.key.len = 1;
@@ -109,7 +109,6 @@ ask(struct rpcrt_channel *channel, const char *token, uint64_t revision)
         rpcrt_call_set_metadata(call, "authorization", text, strlen(text)),
         RPCRT_OK);
     code = kv_range(call, &request, &reply);
-    rpcrt_call_free(call);
     return code;
 }
 
@@ -149,10 +148,7 @@ Test(manager, is_told_again_and_again_that_the_server_answers)
 /* The connection stays: no call is lost. */
 Test(manager, has_tokens_and_log_level_read_anew)
 {
-    struct rpcrt_channel *channel;
-
-    cr_assert_eq(rpcrt_channel_new(manager.kvd.address, NULL, &channel),
-                 RPCRT_OK);
+    CHANNEL(channel, manager.kvd.address, NULL);
     cr_expect_eq(call_with(channel, "password"), RPCRT_OK);
     cr_expect_eq(call_with(channel, "secret"), RPCRT_UNAUTHENTICATED);
     cr_expect_eq(ask(channel, "password", 99), RPCRT_OUT_OF_RANGE);
@@ -173,5 +169,4 @@ Test(manager, has_tokens_and_log_level_read_anew)
     cr_expect_not(is_logged("code=OUT_OF_RANGE"), "it is no error");
     cr_expect_eq(ask(channel, "secret", 99), RPCRT_OUT_OF_RANGE);
     cr_expect(is_logged("code=OUT_OF_RANGE"));
-    rpcrt_channel_free(channel);
 }

@@ -331,15 +331,14 @@ call_on(void *arg)
     uintptr_t n_lost = 0;
 
     bed_tls(&tls, &client);
-    cr_assert_eq(rpcrt_channel_new(arg, &options, &channel), RPCRT_OK);
+    channel = bed_channel(arg, &options);
     while (!atomic_load(&town.enough)) {
         Kv__V1__PutRequest request = KV__V1__PUT_REQUEST__INIT;
-        struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
         const Kv__V1__PutReply *reply;
 
+        CALL(call, channel);
         request.key = (ProtobufCBinaryData){.len = 3, .data = key};
         n_lost += kv_put(call, &request, &reply) != RPCRT_OK;
-        rpcrt_call_free(call);
     }
     rpcrt_channel_free(channel);
     return (void *)n_lost;

@@ -47,8 +47,7 @@ start(void)
     (void)snprintf(self.tokens, sizeof self.tokens, "%s/tokens", self.folder);
     tokens_write("", "");
     cr_assert(daemon_start(&self.store, "KVD", arguments, NULL));
-    cr_assert_eq(rpcrt_channel_new(self.store.address, NULL, &self.channel),
-                 RPCRT_OK);
+    self.channel = bed_channel(self.store.address, NULL);
 }
 
 static void
@@ -91,14 +90,13 @@ watch(struct rpcrt_channel *channel, const char *token)
 static void
 put(const char *token)
 {
-    struct rpcrt_call *call = call_of(self.channel, token);
     Kv__V1__PutRequest request = KV__V1__PUT_REQUEST__INIT;
     const Kv__V1__PutReply *reply;
     uint8_t key[] = "a";
 
+    CALL_OF(call, call_of(self.channel, token));
     request.key = (ProtobufCBinaryData){.len = 1, .data = key};
     expect_ok(call, kv_put(call, &request, &reply));
-    rpcrt_call_free(call);
 }
 
 static void
@@ -176,8 +174,7 @@ cache_start(const char *tokens)
     daemon_file_write(cache.tokens, tokens);
     daemon_file_write(cache.token, "operator's\n");
     cr_assert(daemon_start(&cache.daemon, "KVD", arguments, NULL));
-    cr_assert_eq(rpcrt_channel_new(cache.daemon.address, NULL, &cache.channel),
-                 RPCRT_OK);
+    cache.channel = bed_channel(cache.daemon.address, NULL);
 }
 
 static void
@@ -212,14 +209,13 @@ Test(rights, to_watch_end_behind_a_cache_too)
 static void
 store_1000_bytes(const char *token)
 {
-    struct rpcrt_call *call = call_of(cache.channel, token);
     Kv__V1__StoreRequest request = KV__V1__STORE_REQUEST__INIT;
     const Kv__V1__StoreReply *reply;
     uint8_t value[1000] = "";
 
+    CALL_OF(call, call_of(cache.channel, token));
     request.value = (ProtobufCBinaryData){.len = sizeof value, .data = value};
     expect_ok(call, kv_store(call, &request, &reply));
-    rpcrt_call_free(call);
 }
 
 static void

@@ -3,6 +3,7 @@
  */
 #include "admin/zoo.server.h"
 #include "tests/support/faulty_alloc.h"
+#include "tests/support/probe.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -38,15 +39,13 @@ Test(server, tells_everybody_that_it_drains)
 Test(server, lists_its_services_in_the_order_of_adding)
 {
     static const struct admin_zoo_zoo_service zoo;
-    struct rpcrt_server *server;
 
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER(server, NULL);
     cr_assert_null(rpcrt_server_service(server, 0));
     cr_assert_eq(admin_zoo_zoo_serve(server, &zoo, NULL), RPCRT_OK);
     cr_assert_eq(admin_zoo_zoo_serve(server, &zoo, NULL), RPCRT_ALREADY_EXISTS);
     cr_assert_eq(rpcrt_server_service(server, 0), &admin_zoo_zoo_rpc);
     cr_assert_null(rpcrt_server_service(server, 1));
-    rpcrt_server_free(server);
 }
 
 Test(server, without_memory_stays_as_it_was)

@@ -129,8 +129,7 @@ void
 fleet_dial(struct fleet *fleet, const char *address,
            const struct rpcrt_channel_options *options)
 {
-    cr_assert_eq(rpcrt_channel_new(address, options, &fleet->channel), RPCRT_OK,
-                 "%s", rpcrt_last_error());
+    fleet->channel = bed_channel(address, options);
     fleet->call = bed_call(fleet->channel, BED_TIMEOUT_MS);
 }
 

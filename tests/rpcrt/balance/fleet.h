@@ -31,6 +31,7 @@ struct fleet {
 void fleet_open(struct fleet *fleet, unsigned n,
                 const struct rpcrt_server_options *server_options);
 void fleet_close(struct fleet *fleet);
+#define FLEET(...) OPEN(fleet, __VA_ARGS__)
 
 /* Make the channel and the call; NULL is every default. */
 void fleet_dial(struct fleet *fleet, const char *address,
@@ -69,6 +70,7 @@ struct silence {
 };
 void silence_open(struct silence *silence);
 void silence_close(struct silence *silence);
+#define SILENCE(name) OPEN(silence, name)
 void nobody(char ret_address[64]);
 
 int64_t now_ms(void);

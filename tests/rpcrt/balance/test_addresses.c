@@ -78,8 +78,7 @@ expect_second(const char *scheme, const char *port, const struct rpcrt_tls *tls)
 
     (void)silent_open(&silent, 7, port);
     (void)snprintf(address, sizeof address, "%s://shop.test:%s", scheme, port);
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
+    channel = bed_channel(address, &options);
     call = bed_call(channel, BED_TIMEOUT_MS);
     bed_echo(call, 10);
     cr_expect_str_eq(rpcrt_call_peer(call), address);
@@ -90,7 +89,6 @@ expect_second(const char *scheme, const char *port, const struct rpcrt_tls *tls)
 
 Test(addresses, a_silent_one_holds_up_no_other, .timeout = 60)
 {
-    struct rpcrt_server *server;
     struct rpcrt_tls server_tls;
     struct rpcrt_tls client_tls;
     struct probe probe = {.n_poured = 0};
@@ -99,7 +97,7 @@ Test(addresses, a_silent_one_holds_up_no_other, .timeout = 60)
     atomic_store(&names_shop, 1u << 7 | 1u << 8);
     bed_tls(&server_tls, &client_tls);
     bed_before_listening = enable_http;
-    server = bed_serve(&probe, "tcp://127.0.0.8:0", NULL, NULL);
+    SERVER_OF(server, bed_serve(&probe, "tcp://127.0.0.8:0", NULL, NULL));
     cr_assert_eq(rpcrt_server_listen(server, "http://127.0.0.8:0", NULL),
                  RPCRT_OK);
     cr_assert_eq(
@@ -112,7 +110,6 @@ Test(addresses, a_silent_one_holds_up_no_other, .timeout = 60)
     expect_second("grpc", ports[1], NULL);
     expect_second("connect", ports[1], NULL);
     expect_second("tls+tcp", ports[2], &client_tls);
-    rpcrt_server_free(server);
 }
 
 /* -- nobody ---------------------------------------------------------------- */
@@ -124,21 +121,17 @@ expect_failure(const char *address, const char *text, const char *other)
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const struct rpcrt_channel_options options = {.connect_timeout_ms = 600};
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     char start[128];
 
     (void)snprintf(start, sizeof start, "connect %s: ", address);
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, address, &options);
+    CALL(call, channel);
     expect_code(call, RPCRT_UNAVAILABLE, probe_echo(call, &request, &reply));
     cr_expect_eq(strncmp(rpcrt_call_message(call), start, strlen(start)), 0,
                  "%s", rpcrt_call_message(call));
     cr_expect(strstr(rpcrt_call_message(call), text) != NULL &&
                   strstr(rpcrt_call_message(call), other) != NULL,
               "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 Test(addresses, those_that_were_tried_are_named, .timeout = 60)

@@ -30,6 +30,8 @@ open_all(struct fleet *fleet, unsigned n,
     }
 }
 
+#define READY_FLEET(...) OPEN_AS(fleet, open_all, fleet_close, __VA_ARGS__)
+
 /* Calls until a server is ejected, or is not any more. */
 static void
 await_ejected(struct fleet *fleet, unsigned ship, bool ejected)
@@ -67,10 +69,9 @@ await_probe(struct fleet *fleet, unsigned ship, int64_t since_ms,
 Test(balance, a_failing_server_gets_no_calls_until_a_probe_succeeds,
      .timeout = 60)
 {
-    struct fleet fleet;
     int64_t since_ms;
 
-    open_all(&fleet, 3, &in_turns);
+    READY_FLEET(fleet, 3, &in_turns);
     atomic_store(&fleet.ships[1].failing, true);
     since_ms = now_ms();
     cr_assert_eq(fleet_count(&fleet, 9), 6u);
@@ -88,16 +89,14 @@ Test(balance, a_failing_server_gets_no_calls_until_a_probe_succeeds,
     cr_assert_eq(fleet_count(&fleet, 30), 30u);
     cr_assert_eq(fleet_calls(&fleet, 0), 10u);
     cr_assert_eq(fleet_calls(&fleet, 1), 10u);
-    fleet_close(&fleet);
 }
 
 Test(balance, the_first_being_ejected_the_second_is_taken, .timeout = 60)
 {
     struct rpcrt_channel_options options = in_turns;
-    struct fleet fleet;
 
     options.balancing = RPCRT_PICK_FIRST;
-    fleet_open(&fleet, 2, NULL);
+    FLEET(fleet, 2, NULL);
     fleet_dial(&fleet, fleet.list, &options);
     atomic_store(&fleet.ships[0].failing, true);
     cr_assert_eq(fleet_count(&fleet, 20), 17u);
@@ -107,28 +106,22 @@ Test(balance, the_first_being_ejected_the_second_is_taken, .timeout = 60)
     (void)fleet_calls(&fleet, 0);
     cr_assert_eq(fleet_count(&fleet, 20), 20u);
     cr_assert_eq(fleet_calls(&fleet, 0), 20u);
-    fleet_close(&fleet);
 }
 
 Test(balance, never_are_all_ejected, .timeout = 60)
 {
-    struct fleet fleet;
-
-    open_all(&fleet, 2, &in_turns);
+    READY_FLEET(fleet, 2, &in_turns);
     atomic_store(&fleet.ships[0].failing, true);
     atomic_store(&fleet.ships[1].failing, true);
     cr_assert_eq(fleet_count(&fleet, 30), 0u);
     cr_assert_neq(fleet_stats(&fleet, fleet.ships[0].address).ejected,
                   fleet_stats(&fleet, fleet.ships[1].address).ejected);
     cr_assert_eq(fleet_calls(&fleet, 0) + fleet_calls(&fleet, 1), 30u);
-    fleet_close(&fleet);
 }
 
 Test(balance, who_is_ejected_is_better_than_nobody, .timeout = 60)
 {
-    struct fleet fleet;
-
-    open_all(&fleet, 2, &in_turns);
+    READY_FLEET(fleet, 2, &in_turns);
     atomic_store(&fleet.ships[0].failing, true);
     await_ejected(&fleet, 0, true);
     atomic_store(&fleet.ships[0].failing, false);
@@ -137,7 +130,6 @@ Test(balance, who_is_ejected_is_better_than_nobody, .timeout = 60)
     cr_assert_eq(fleet_count(&fleet, 1), 1u, "%s",
                  rpcrt_call_message(fleet.call));
     cr_assert_not(fleet_stats(&fleet, fleet.ships[0].address).ejected);
-    fleet_close(&fleet);
 }
 
 Test(balance, other_errors_eject_nobody, .timeout = 60)
@@ -145,10 +137,9 @@ Test(balance, other_errors_eject_nobody, .timeout = 60)
     struct rpcrt_channel_options options = in_turns;
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct fleet fleet;
 
     options.eject_errors = 1;
-    open_all(&fleet, 2, &options);
+    READY_FLEET(fleet, 2, &options);
     for (unsigned i = 0; i < 10; i++) {
         expect_code(fleet.call, RPCRT_UNIMPLEMENTED,
                     probe_missing(fleet.call, &request, &reply));
@@ -158,7 +149,6 @@ Test(balance, other_errors_eject_nobody, .timeout = 60)
                 probe_hang(fleet.call, &request, &reply));
     cr_assert_not(fleet_stats(&fleet, fleet.ships[0].address).ejected);
     cr_assert_not(fleet_stats(&fleet, fleet.ships[1].address).ejected);
-    fleet_close(&fleet);
 }
 
 /* -- silence --------------------------------------------------------------- */
@@ -244,9 +234,8 @@ Test(balance, an_old_connection_is_left_without_an_error, .timeout = 60)
     struct rpcrt_server_stats stats = {.sessions_opened = 0};
     struct rpcrt_call *calls[16];
     atomic_uint n_done = 0;
-    struct fleet fleet;
 
-    fleet_open(&fleet, 1, &old);
+    FLEET(fleet, 1, &old);
     fleet_dial(&fleet, fleet.list, NULL);
     for (unsigned i = 0; i < 16; i++) {
         calls[i] = bed_call(fleet.channel, BED_TIMEOUT_MS);
@@ -263,7 +252,6 @@ Test(balance, an_old_connection_is_left_without_an_error, .timeout = 60)
         rpcrt_call_free(calls[i]);
     }
     cr_assert_eq(fleet_stats(&fleet, fleet.ships[0].address).calls_failed, 0u);
-    fleet_close(&fleet);
 }
 
 Test(balance, a_call_that_outlives_its_connection_ends_after_the_grace,
@@ -272,20 +260,16 @@ Test(balance, a_call_that_outlives_its_connection_ends_after_the_grace,
     static const struct rpcrt_server_options old = {
         .connection_age_ms = 50, .connection_age_grace_ms = 300};
     static const struct rpcrt_channel_options options = {.backoff_ms_max = 10};
-    struct rpcrt_call *hanging;
     atomic_uint n_done = 0;
-    struct fleet fleet;
     int64_t began_ms;
 
-    fleet_open(&fleet, 1, &old);
+    FLEET(fleet, 1, &old);
     fleet_dial(&fleet, fleet.list, &options);
     began_ms = now_ms();
-    hanging = fleet_hang(&fleet, &n_done);
+    CALL_OF(hanging, fleet_hang(&fleet, &n_done));
     bed_await(&n_done, 1);
     cr_assert_geq(now_ms() - began_ms, 300);
     cr_assert_eq(rpcrt_call_code(hanging), RPCRT_UNAVAILABLE);
     cr_assert(rpcrt_call_may_have_run(hanging));
     cr_assert_eq(fleet_count(&fleet, 5), 5u);
-    rpcrt_call_free(hanging);
-    fleet_close(&fleet);
 }

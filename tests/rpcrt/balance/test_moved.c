@@ -21,15 +21,14 @@ static void
 expect_served(struct rpcrt_channel *channel)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     const Probe__V1__EchoReply *reply;
     unsigned n = 0;
 
+    CALL(call, channel);
     while (probe_echo(call, &request, &reply) != RPCRT_OK) {
         cr_assert_lt(n++, 20u, "%s", rpcrt_call_message(call));
         bed_sleep_ms(50);
     }
-    rpcrt_call_free(call);
 }
 
 Test(moved, servers_are_found_by_their_name, .timeout = 60)
@@ -51,7 +50,7 @@ Test(moved, servers_are_found_by_their_name, .timeout = 60)
                        port);
         (void)snprintf(moved, sizeof moved, "http://127.0.0.2%s", port);
         atomic_store(&names_shop, 1u << 1);
-        cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
+        channel = bed_channel(address, NULL);
         expect_served(channel);
         rpcrt_server_free(server);
         atomic_store(&names_shop, 1u << 2);

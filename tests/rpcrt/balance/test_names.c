@@ -15,74 +15,74 @@ static const struct rpcrt_channel_options in_turns = {.balancing =
                                                       .backoff_ms_min = 10,
                                                       .backoff_ms_max = 50};
 
-/* A server on every address of this machine, and its port. */
-static const char *
-open_everywhere(struct bed *bed, char ret_address[2][64])
-{
+/* A server on every address of this machine. */
+struct everywhere {
+    struct probe probe;
+    struct rpcrt_server *server;
     const char *port;
+    char addresses[2][64];
+};
 
-    memset(bed, 0, sizeof *bed);
-    bed->server = bed_serve(&bed->probe, "tcp://0.0.0.0:0", NULL, NULL);
-    port = strrchr(rpcrt_server_address(bed->server, 0), ':') + 1;
+static void
+everywhere_open(struct everywhere *all)
+{
+    memset(all, 0, sizeof *all);
+    all->server = bed_serve(&all->probe, "tcp://0.0.0.0:0", NULL, NULL);
+    all->port = strrchr(rpcrt_server_address(all->server, 0), ':') + 1;
     for (unsigned i = 0; i < 2; i++) {
-        (void)snprintf(ret_address[i], 64, "tcp://127.0.0.%u:%s", i + 1, port);
+        (void)snprintf(all->addresses[i], sizeof all->addresses[i],
+                       "tcp://127.0.0.%u:%s", i + 1, all->port);
     }
-    return port;
 }
+
+static void
+everywhere_close(struct everywhere *all)
+{
+    rpcrt_server_free(all->server);
+}
+
+#define EVERYWHERE(name) OPEN(everywhere, name)
 
 Test(balance, every_address_behind_a_name_gets_calls, .timeout = 60)
 {
-    char addresses[2][64];
     char name[64];
-    struct fleet fleet;
-    struct bed bed;
 
     atomic_store(&names_shop, 1u << 1 | 1u << 2);
-    (void)snprintf(name, sizeof name, "dns:///shop.test:%s",
-                   open_everywhere(&bed, addresses));
-    fleet_open(&fleet, 0, NULL);
+    EVERYWHERE(all);
+    (void)snprintf(name, sizeof name, "dns:///shop.test:%s", all.port);
+    FLEET(fleet, 0, NULL);
     fleet_dial(&fleet, name, &in_turns);
     (void)fleet_count(&fleet, 1);
     fleet_await(&fleet, 2, RPCRT_ENDPOINT_READY, false);
     cr_assert_eq(fleet_count(&fleet, 20), 20u);
-    cr_assert_geq(fleet_stats(&fleet, addresses[0]).calls, 10u);
-    cr_assert_geq(fleet_stats(&fleet, addresses[1]).calls, 10u);
-    fleet_close(&fleet);
-    rpcrt_server_free(bed.server);
+    cr_assert_geq(fleet_stats(&fleet, all.addresses[0]).calls, 10u);
+    cr_assert_geq(fleet_stats(&fleet, all.addresses[1]).calls, 10u);
 }
 
 /* As localhost, which is ::1 and 127.0.0.1 to many systems. */
 Test(balance, a_plain_address_finds_the_server_at_any_of_its_name,
      .timeout = 60)
 {
-    struct rpcrt_call *call;
+    struct probe probe = {.next = NULL};
     char address[64];
-    struct bed bed;
 
-    memset(&bed, 0, sizeof bed);
     atomic_store(&names_shop, 1u << 1 | 1u << 2 | 1u << 3);
-    bed.server = bed_serve(&bed.probe, "tcp://127.0.0.3:0", NULL, NULL);
+    SERVER_OF(server, bed_serve(&probe, "tcp://127.0.0.3:0", NULL, NULL));
     (void)snprintf(address, sizeof address, "tcp://shop.test%s",
-                   strrchr(rpcrt_server_address(bed.server, 0), ':'));
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &bed.channel), RPCRT_OK);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+                   strrchr(rpcrt_server_address(server, 0), ':'));
+    CHANNEL(channel, address, NULL);
+    CALL(call, channel);
     bed_echo(call, 10);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(bed.channel);
-    rpcrt_server_free(bed.server);
 }
 
 Test(balance, a_name_that_moves_is_followed, .timeout = 60)
 {
-    char addresses[2][64];
     char name[64];
-    struct fleet fleet;
-    struct bed bed;
 
     atomic_store(&names_shop, 1u << 1);
-    (void)snprintf(name, sizeof name, "dns:///shop.test:%s",
-                   open_everywhere(&bed, addresses));
-    fleet_open(&fleet, 0, NULL);
+    EVERYWHERE(all);
+    (void)snprintf(name, sizeof name, "dns:///shop.test:%s", all.port);
+    FLEET(fleet, 0, NULL);
     fleet_dial(&fleet, name, &in_turns);
     for (unsigned i = 0; i < 20; i++) {
         int64_t until_ms = now_ms() + BED_TIMEOUT_MS;
@@ -92,14 +92,13 @@ Test(balance, a_name_that_moves_is_followed, .timeout = 60)
             cr_assert_lt(now_ms(), until_ms);
             cr_assert_eq(fleet_count(&fleet, 1), 1u, "%s",
                          rpcrt_call_message(fleet.call));
-        } while (strcmp(rpcrt_call_peer(fleet.call), addresses[i % 2]) != 0);
+        } while (strcmp(rpcrt_call_peer(fleet.call), all.addresses[i % 2]) !=
+                 0);
     }
     /* A name that nobody knows any more changes nothing. */
     atomic_store(&names_shop, 0);
     (void)poll(NULL, 0, 50);
     cr_assert_eq(fleet_count(&fleet, 5), 5u);
-    fleet_close(&fleet);
-    rpcrt_server_free(bed.server);
 }
 
 /* A limit that whoever runs the servers does not know. */
@@ -107,44 +106,34 @@ Test(balance, of_a_name_with_too_many_addresses_the_first_are_used,
      .timeout = 60)
 {
     struct rpcrt_channel_stats stats;
-    char addresses[2][64];
-    struct fleet fleet;
     char name[64];
-    struct bed bed;
 
-    (void)snprintf(name, sizeof name, "dns:///crowd.test:%s",
-                   open_everywhere(&bed, addresses));
-    fleet_open(&fleet, 0, NULL);
+    EVERYWHERE(all);
+    (void)snprintf(name, sizeof name, "dns:///crowd.test:%s", all.port);
+    FLEET(fleet, 0, NULL);
     fleet_dial(&fleet, name, NULL);
     cr_assert_eq(fleet_count(&fleet, 1), 1u, "%s",
                  rpcrt_call_message(fleet.call));
     (void)rpcrt_channel_get_stats(fleet.channel, &stats, NULL, 0);
     cr_assert_eq(stats.n_endpoints, RPCRT_ENDPOINTS_MAX);
-    fleet_close(&fleet);
-    rpcrt_server_free(bed.server);
 }
 
 /* Until it is known, too, the others do the work. */
 Test(balance, a_name_that_nobody_knows_hides_no_other_server, .timeout = 60)
 {
     struct rpcrt_channel_stats stats;
-    char addresses[2][64];
-    struct fleet fleet;
     char list[200];
-    struct bed bed;
 
     atomic_store(&names_shop, 1u << 1);
+    EVERYWHERE(all);
     (void)snprintf(list, sizeof list,
-                   "dns:///nobody.test:1,dns:///shop.test:%s",
-                   open_everywhere(&bed, addresses));
-    fleet_open(&fleet, 0, NULL);
+                   "dns:///nobody.test:1,dns:///shop.test:%s", all.port);
+    FLEET(fleet, 0, NULL);
     fleet_dial(&fleet, list, &in_turns);
     cr_assert_eq(fleet_count(&fleet, 1), 1u, "%s",
                  rpcrt_call_message(fleet.call));
     (void)rpcrt_channel_get_stats(fleet.channel, &stats, NULL, 0);
     cr_assert_not_null(strstr(stats.resolve_error, "nobody.test"));
-    fleet_close(&fleet);
-    rpcrt_server_free(bed.server);
 }
 
 Test(balance, a_look_up_that_hangs_holds_up_no_close, .timeout = 60)

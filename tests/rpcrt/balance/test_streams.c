@@ -24,12 +24,13 @@ open_streams(struct fleet *fleet, struct rpcrt_call *calls[4])
     }
 }
 
+#define STREAM_FLEET(...) OPEN_AS(fleet, open_streams, fleet_close, __VA_ARGS__)
+
 Test(balance, streams_spread_and_stay, .timeout = 60)
 {
     struct rpcrt_call *calls[4];
-    struct fleet fleet;
 
-    open_streams(&fleet, calls);
+    STREAM_FLEET(fleet, calls);
     for (unsigned round = 0; round < 50; round++) {
         for (unsigned i = 0; i < 4; i++) {
             cr_assert(fleet_chat(calls[i]));
@@ -44,17 +45,15 @@ Test(balance, streams_spread_and_stay, .timeout = 60)
     }
     cr_assert_eq(fleet_stats(&fleet, fleet.ships[0].address).calls_in_flight,
                  0u);
-    fleet_close(&fleet);
 }
 
 Test(balance, a_stream_whose_server_is_gone_ends_and_the_others_go_on,
      .timeout = 60)
 {
     struct rpcrt_call *calls[4];
-    struct fleet fleet;
     unsigned n_lost = 0;
 
-    open_streams(&fleet, calls);
+    STREAM_FLEET(fleet, calls);
     for (unsigned i = 0; i < 4; i++) {
         cr_assert(fleet_chat(calls[i]));
     }
@@ -75,5 +74,4 @@ Test(balance, a_stream_whose_server_is_gone_ends_and_the_others_go_on,
         rpcrt_call_free(calls[i]);
     }
     cr_assert_eq(n_lost, 2u);
-    fleet_close(&fleet);
 }

@@ -80,14 +80,13 @@ put_frame(struct bytes *bytes, uint8_t type, uint8_t flags, uint16_t aux,
 void
 put_hello(struct bytes *bytes, uint32_t contexts, uint32_t message_size_max)
 {
-    struct bytes payload = {0};
+    BYTES(payload);
 
     bytes_put_number(&payload, contexts, 4);
     bytes_put_number(&payload, message_size_max, 4);
     bytes_put_number(&payload, 0, 8);
     bytes_put_number(&payload, STREAM_WINDOW, 4);
     put_frame(bytes, HELLO, 0, 0, 0, payload.data, payload.size);
-    bytes_free(&payload);
 }
 
 void
@@ -101,7 +100,7 @@ put_call_with(struct bytes *bytes, uint8_t flags, uint64_t call,
               uint16_t method, uint32_t timeout_ms, uint32_t size,
               const void *request, size_t now)
 {
-    struct bytes payload = {0};
+    BYTES(payload);
 
     bytes_put_number(&payload, timeout_ms, 4);
     bytes_put_number(&payload, size, 4);
@@ -110,7 +109,6 @@ put_call_with(struct bytes *bytes, uint8_t flags, uint64_t call,
     bytes_put_number(&payload, 0, 2);
     bytes_put(&payload, request, now);
     put_frame(bytes, CALL, flags, method, call, payload.data, payload.size);
-    bytes_free(&payload);
 }
 
 void
@@ -139,22 +137,20 @@ void
 put_start(struct bytes *bytes, uint8_t flags, uint64_t call, uint32_t size,
           const void *data, size_t now)
 {
-    struct bytes payload = {0};
+    BYTES(payload);
 
     bytes_put_number(&payload, size, 4);
     bytes_put(&payload, data, now);
     put_frame(bytes, DATA, START | flags, 0, call, payload.data, payload.size);
-    bytes_free(&payload);
 }
 
 void
 put_window(struct bytes *bytes, uint64_t call, uint32_t grant)
 {
-    struct bytes payload = {0};
+    BYTES(payload);
 
     bytes_put_number(&payload, grant, 4);
     put_frame(bytes, WINDOW, 0, 0, call, payload.data, payload.size);
-    bytes_free(&payload);
 }
 
 void

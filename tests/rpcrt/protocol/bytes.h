@@ -5,6 +5,7 @@
 #ifndef TESTS_PROTOCOL_BYTES_H
 #define TESTS_PROTOCOL_BYTES_H
 
+#include "support/scope.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -21,6 +22,10 @@ void bytes_put(struct bytes *bytes, const void *data, size_t size);
 void bytes_put_number(struct bytes *bytes, uint64_t value, unsigned n_bytes);
 void bytes_free(struct bytes *bytes);
 uint64_t bytes_number(const uint8_t *at, unsigned n_bytes);
+
+/* Bytes that are freed at the end of the block: empty, or what `made` returns. */
+#define BYTES(name) CLOSED_BY(bytes_free) struct bytes name = {0}
+#define BYTES_OF(name, made) CLOSED_BY(bytes_free) struct bytes name = (made)
 
 /* -- messages -------------------------------------------------------------- */
 

@@ -47,7 +47,7 @@ expect_goaway(struct peer *liar, enum rpcrt_code code, const char *what,
               const char *words)
 {
     char text[RPCRT_TEXT_SIZE + 1];
-    struct bytes message;
+    BYTES(message);
     struct frame frame;
 
     cr_assert(peer_await(liar, GOAWAY, 0, &message, &frame), "%s: no GOAWAY",
@@ -57,7 +57,6 @@ expect_goaway(struct peer *liar, enum rpcrt_code code, const char *what,
     cr_assert_eq((enum rpcrt_code)frame.aux, code, "%s: %u: %s", what,
                  frame.aux, text);
     cr_assert_not_null(strstr(text, words), "%s: %s", what, text);
-    bytes_free(&message);
     peer_close(liar);
 }
 

@@ -147,11 +147,10 @@ peer_connect(struct peer *peer, const char *address)
 void
 peer_open(struct peer *peer, const char *address, uint32_t contexts)
 {
-    struct bytes message;
     struct frame frame;
 
     peer_connect(peer, address);
-    message = peer_message(peer, 1);
+    BYTES_OF(message, peer_message(peer, 1));
     put_hello(&message, contexts, 4u << 20);
     put_method(&message, ECHO, "/probe.v1.Probe/Echo");
     put_method(&message, COUNT, "/probe.v1.Probe/Count");
@@ -163,7 +162,6 @@ peer_open(struct peer *peer, const char *address, uint32_t contexts)
     cr_assert(peer_send(peer, &message));
     cr_assert(peer_await(peer, HELLO, 0, &message, &frame));
     cr_assert_eq(bytes_number(frame.payload, 4), contexts);
-    bytes_free(&message);
 }
 
 void
@@ -196,10 +194,9 @@ peer_write(struct peer *peer, const void *data, size_t size)
 bool
 peer_send(struct peer *peer, struct bytes *message)
 {
-    struct bytes whole = peer_wrap(peer, message);
+    BYTES_OF(whole, peer_wrap(peer, message));
     bool sent = peer_write(peer, whole.data, whole.size);
 
-    bytes_free(&whole);
     bytes_free(message);
     return sent;
 }
@@ -300,10 +297,9 @@ host_receive(struct host *host, int fd, uint32_t *ret_request,
 bool
 host_reply(int fd, uint32_t request, struct bytes *message)
 {
-    struct bytes whole = wrap(false, request, message);
+    BYTES_OF(whole, wrap(false, request, message));
     bool sent = write_all(fd, whole.data, whole.size);
 
-    bytes_free(&whole);
     bytes_free(message);
     return sent;
 }

@@ -34,10 +34,12 @@ struct peer {
 
 /* Connect and shake hands as REQ. Fails the test. */
 void peer_connect(struct peer *peer, const char *address);
+#define BARE_PEER(...) OPEN_AS(peer, peer_connect, peer_close, __VA_ARGS__)
 
 /* The same and begin a session with K contexts. Fails the test. */
 void peer_open(struct peer *peer, const char *address, uint32_t contexts);
 void peer_close(struct peer *peer);
+#define PEER(...) OPEN(peer, __VA_ARGS__)
 
 /* Begin a message of the session, with the next sequence number. */
 struct bytes peer_message(struct peer *peer, uint16_t keep);
@@ -84,6 +86,7 @@ struct host {
 void host_open(struct host *host, void (*script)(struct host *host, int fd),
                void *arg);
 void host_close(struct host *host);
+#define HOST(...) OPEN(host, __VA_ARGS__)
 
 /* Shake hands as REP. */
 bool host_shake(int fd);

@@ -6,6 +6,7 @@
 #ifndef TESTS_PROTOCOL_SPAWN_H
 #define TESTS_PROTOCOL_SPAWN_H
 
+#include "support/scope.h"
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -42,6 +43,7 @@ struct nursery {
 /* These fail the test when they can't do what they are to. */
 void nursery_open(struct nursery *nursery, const char *name, size_t size);
 void nursery_close(struct nursery *nursery);
+#define NURSERY(...) OPEN(nursery, __VA_ARGS__)
 pid_t nursery_spawn(struct nursery *nursery, const char *address);
 /* What a child said, up to a newline. */
 void nursery_hear(struct nursery *nursery, char *text, size_t size);

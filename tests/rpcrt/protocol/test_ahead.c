@@ -85,7 +85,7 @@ take_answers(struct peer *client, unsigned n, uint64_t asked)
     enum rpcrt_code code = RPCRT_OK;
 
     while (n > 0) {
-        struct bytes message;
+        BYTES(message);
         struct frame frame;
         size_t at = HEADER_SIZE;
 
@@ -97,7 +97,6 @@ take_answers(struct peer *client, unsigned n, uint64_t asked)
                 code = (enum rpcrt_code)frame.payload[0];
             }
         }
-        bytes_free(&message);
     }
     return code;
 }

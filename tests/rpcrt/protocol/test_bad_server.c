@@ -233,9 +233,7 @@ scene_open(struct scene *scene, const struct rpcrt_channel_options *options)
 {
     atomic_init(&scene->next, NULL);
     host_open(&scene->host, lie_next, &scene->next);
-    cr_assert_eq(
-        rpcrt_channel_new(scene->host.address, options, &scene->channel),
-        RPCRT_OK);
+    scene->channel = bed_channel(scene->host.address, options);
     scene->call = bed_call(scene->channel, 5000);
 }
 
@@ -246,6 +244,8 @@ scene_close(struct scene *scene)
     rpcrt_channel_free(scene->channel);
     host_close(&scene->host);
 }
+
+#define SCENE(...) OPEN(scene, __VA_ARGS__)
 
 /* The next call is answered like this, and ends so. */
 static void
@@ -288,7 +288,6 @@ Test(bad_server, loses_its_connection, .timeout = 60)
 
 Test(bad_server, may_answer_strangely, .timeout = 60)
 {
-    struct scene scene;
     size_t size;
 
     memset(novel + 16, 'a', sizeof novel - 16);
@@ -296,7 +295,7 @@ Test(bad_server, may_answer_strangely, .timeout = 60)
     for (size_t i = 16 + 401; i + 1 < sizeof novel; i += 2) {
         memcpy(novel + i, "\xc3\xa9", 2);
     }
-    scene_open(&scene, NULL);
+    SCENE(scene, NULL);
     for (size_t i = 0; i < sizeof oddities / sizeof oddities[0]; i++) {
         /* Only what is refused has not run. */
         expect_end(&scene, &oddities[i].answer, oddities[i].code,
@@ -307,7 +306,6 @@ Test(bad_server, may_answer_strangely, .timeout = 60)
         expect_tofu(scene.call, oddities[i].answer.words);
         cr_assert_eq(atomic_load(&scene.host.n_connections), 1u);
     }
-    scene_close(&scene);
 }
 
 /* A call that comes right after, in the pause before the next attempt, must
@@ -317,16 +315,14 @@ Test(bad_server, makes_the_next_call_unavailable_too, .timeout = 60)
     static const struct rpcrt_channel_options options = {
         .backoff_ms_min = 5000, .backoff_ms_max = 5000};
     static const struct draft lie = ONE(DATA, START | END, 0, 0, "abc");
-    struct scene scene;
 
-    scene_open(&scene, &options);
+    SCENE(scene, &options);
     atomic_store(&scene.next, &lie);
     for (unsigned i = 0; i < 3; i++) {
         expect_code(scene.call, RPCRT_UNAVAILABLE, hear(scene.call, ECHO));
         cr_assert_eq(rpcrt_call_origin(scene.call), RPCRT_ORIGIN_TRANSPORT);
         cr_assert_eq(rpcrt_call_may_have_run(scene.call), i == 0);
     }
-    scene_close(&scene);
 }
 
 /* -- the beginning --------------------------------------------------------- */
@@ -341,23 +337,17 @@ speak_http(struct host *host, int fd)
 
 Test(bad_server, that_speaks_something_else_is_told, .timeout = 60)
 {
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct host host;
     char text[256];
 
-    host_open(&host, speak_http, NULL);
+    HOST(host, speak_http, NULL);
     (void)snprintf(text, sizeof text,
                    "connect %s: the peer does not speak this protocol; it may "
                    "want TLS (tls+tcp://), or speak gRPC (grpc://)",
                    host.address);
-    cr_assert_eq(rpcrt_channel_new(host.address, NULL, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, host.address, NULL);
+    CALL(call, channel);
     expect_code(call, RPCRT_UNAVAILABLE, hear(call, ECHO));
     cr_assert_str_eq(rpcrt_call_message(call), text);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 /* Takes the call that came with the client's HELLO, and is gone. */
@@ -379,45 +369,33 @@ Test(bad_server, that_leaves_before_hello_is_asked_again, .timeout = 60)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     atomic_uint n_early = 0;
-    struct host host;
 
-    host_open(&host, leave_early, &n_early);
-    cr_assert_eq(rpcrt_channel_new(host.address, NULL, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    HOST(host, leave_early, &n_early);
+    CHANNEL(channel, host.address, NULL);
+    CALL(call, channel);
     expect_code(call, RPCRT_UNAVAILABLE, probe_look(call, &request, &reply));
     cr_assert(rpcrt_call_may_have_run(call));
     rpcrt_call_set_wait_for_ready(call, true);
     probe_look_start(call, &request, NULL, NULL);
     bed_await(&n_early, 2);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 Test(bad_server, is_shown_no_token_before_it_has_greeted, .timeout = 60)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     atomic_uint n_early = 0;
-    struct host host;
 
-    host_open(&host, leave_early, &n_early);
-    cr_assert_eq(rpcrt_channel_new(host.address, NULL, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    HOST(host, leave_early, &n_early);
+    CHANNEL(channel, host.address, NULL);
+    CALL(call, channel);
     cr_assert_eq(
         rpcrt_call_set_metadata_text(call, "authorization", "Bearer secret"),
         RPCRT_OK);
     expect_code(call, RPCRT_UNAVAILABLE, probe_look(call, &request, &reply));
     cr_assert_not(rpcrt_call_may_have_run(call));
     cr_assert_eq(atomic_load(&n_early), 0);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 /* Instead of HELLO with up to 16 contexts, and words that the call ends with.
@@ -458,25 +436,18 @@ Test(bad_server, must_begin_with_a_proper_hello, .timeout = 60)
     static const struct rpcrt_channel_options options = {.connect_timeout_ms =
                                                              600000};
     _Atomic(const struct draft *) greeting;
-    struct host host;
 
     atomic_init(&greeting, NULL);
-    host_open(&host, greet, &greeting);
+    HOST(host, greet, &greeting);
     for (size_t i = 0; i < sizeof greetings / sizeof greetings[0]; i++) {
         const struct bad *bad = &greetings[i];
-        struct rpcrt_channel *channel;
-        struct rpcrt_call *call;
 
         atomic_store(&greeting, &bad->draft);
-        cr_assert_eq(rpcrt_channel_new(host.address, &options, &channel),
-                     RPCRT_OK);
-        call = bed_call(channel, BED_TIMEOUT_MS);
+        CHANNEL(channel, host.address, &options);
+        CALL(call, channel);
         expect_code(call, RPCRT_UNAVAILABLE, hear(call, ECHO));
         cr_assert_not(rpcrt_call_may_have_run(call), "%s", bad->words);
         cr_assert_not_null(strstr(rpcrt_call_message(call), bad->words),
                            "%s: %s", bad->words, rpcrt_call_message(call));
-        rpcrt_call_free(call);
-        rpcrt_channel_free(channel);
     }
-    host_close(&host);
 }

@@ -41,7 +41,6 @@ struct range {
 static void
 range_open(struct range *range)
 {
-    struct bytes message;
     struct frame frame;
 
     memset(range, 0, sizeof *range);
@@ -52,12 +51,11 @@ range_open(struct range *range)
     cr_assert_eq(rpcrt_server_listen(range->server, "tcp://127.0.0.1:0", NULL),
                  RPCRT_OK);
     peer_connect(&range->peer, rpcrt_server_address(range->server, 0));
-    message = peer_message(&range->peer, 1);
+    BYTES_OF(message, peer_message(&range->peer, 1));
     put_hello(&message, 4, 1000);
     put_method(&message, 0, "/bomb.v1.Bomb/Take");
     cr_assert(peer_send(&range->peer, &message));
     cr_assert(peer_await(&range->peer, HELLO, 0, &message, &frame));
-    bytes_free(&message);
 }
 
 static void
@@ -66,6 +64,8 @@ range_close(struct range *range)
     peer_close(&range->peer);
     rpcrt_server_free(range->server);
 }
+
+#define RANGE(...) OPEN(range, __VA_ARGS__)
 
 /* Send a request, of up to some megabytes. */
 static void throw(struct range * range, const struct bytes *bomb)
@@ -153,67 +153,58 @@ nested(unsigned depth)
 
 Test(bombs, of_depth_are_refused, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb;
 
-    range_open(&range);
+    RANGE(range);
     bomb = nested(RPCRT_MESSAGE_DEPTH_MAX + 1);
     expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED,
                    "deeper than 100 levels");
     bomb = nested(3000);
     expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED,
                    "deeper than 100 levels");
-    range_close(&range);
 }
 
 Test(bombs, of_groups_are_refused, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb = {0};
 
-    range_open(&range);
+    RANGE(range);
     for (unsigned i = 0; i < 50000; i++) {
         put_field(&bomb, 1000, 3);
     }
     expect_refused(&range, &bomb, RPCRT_INVALID_ARGUMENT, "sample.v1");
-    range_close(&range);
 }
 
 Test(bombs, of_unknown_fields_are_refused, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb = {0};
 
-    range_open(&range);
+    RANGE(range);
     for (unsigned i = 0; i < 1000000; i++) {
         put_field(&bomb, 1000, 0);
         put_varint(&bomb, 1);
     }
     expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED, "unknown fields");
-    range_close(&range);
 }
 
 /* Three bytes of the wire make a message of many in memory. */
 Test(bombs, of_memory_are_refused, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb = {0};
 
-    range_open(&range);
+    RANGE(range);
     while (bomb.size + 3 < (4u << 20)) {
         put_field(&bomb, 29, 2);
         put_varint(&bomb, 0);
     }
     expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED, "memory");
-    range_close(&range);
 }
 
 Test(bombs, of_strings_are_refused, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb = {0};
 
-    range_open(&range);
+    RANGE(range);
     bytes_put(&bomb, "\x7a\x02\xc3\x28", 4);
     expect_refused(&range, &bomb, RPCRT_INVALID_ARGUMENT,
                    "sample.v1.Everything.name: invalid UTF-8");
@@ -223,7 +214,6 @@ Test(bombs, of_strings_are_refused, .timeout = 60)
               5);
     expect_refused(&range, &bomb, RPCRT_INVALID_ARGUMENT,
                    "sample.v1.Everything.name: zero byte");
-    range_close(&range);
 }
 
 Test(bombs, of_lengths_are_refused, .timeout = 60)
@@ -236,9 +226,8 @@ Test(bombs, of_lengths_are_refused, .timeout = 60)
         "\x82",                         /* half a tag */
         "\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", /* a long varint */
     };
-    struct range range;
 
-    range_open(&range);
+    RANGE(range);
     for (size_t i = 0; i < sizeof bombs / sizeof bombs[0]; i++) {
         struct bytes bomb = {0};
 
@@ -246,18 +235,16 @@ Test(bombs, of_lengths_are_refused, .timeout = 60)
         expect_refused(&range, &bomb, RPCRT_INVALID_ARGUMENT,
                        "sample.v1.Everything");
     }
-    range_close(&range);
 }
 
 /* A request that is none of these is taken, on the same connection. */
 Test(bombs, do_not_hurt_the_connection, .timeout = 60)
 {
-    struct range range;
     struct bytes bomb = nested(RPCRT_MESSAGE_DEPTH_MAX + 1);
     struct bytes message;
     struct frame frame;
 
-    range_open(&range);
+    RANGE(range);
     expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED,
                    "deeper than 100 levels");
     bomb = nested(50);
@@ -266,5 +253,4 @@ Test(bombs, do_not_hurt_the_connection, .timeout = 60)
     bytes_free(&message);
     bytes_free(&bomb);
     cr_assert_eq(atomic_load(&range.n_taken), 1u);
-    range_close(&range);
 }

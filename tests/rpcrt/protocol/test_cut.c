@@ -35,17 +35,14 @@ beginning(const char *address)
     struct peer peer = {.ipc = strncmp(address, "ipc", 3) == 0,
                         .request = 0x80000000u,
                         .session = 1};
-    struct bytes message = peer_message(&peer, 1);
+    BYTES_OF(message, peer_message(&peer, 1));
     struct bytes whole = {0};
-    struct bytes wrapped;
 
     put_hello(&message, 4, 1000);
     put_method(&message, 0, "/probe.v1.Probe/Count");
-    wrapped = peer_wrap(&peer, &message);
+    BYTES_OF(wrapped, peer_wrap(&peer, &message));
     bytes_put(&whole, hand, sizeof hand);
     bytes_put(&whole, wrapped.data, wrapped.size);
-    bytes_free(&wrapped);
-    bytes_free(&message);
     return whole;
 }
 
@@ -54,19 +51,15 @@ static struct bytes
 call_in_parts(struct peer *peer)
 {
     const uint8_t request[] = {0x0a, 8, 'p', 'a', 'y', 'l', 'o', 'a', 'd', '!'};
-    struct bytes first = peer_message(peer, 2);
-    struct bytes second = peer_message(peer, 2);
+    BYTES_OF(first, peer_message(peer, 2));
+    BYTES_OF(second, peer_message(peer, 2));
     struct bytes whole;
-    struct bytes rest;
 
     put_call_part(&first, 1, COUNT, sizeof request, request, 4);
     put_frame(&second, DATA, 0, 0, 1, request + 4, sizeof request - 4);
     whole = peer_wrap(peer, &first);
-    rest = peer_wrap(peer, &second);
+    BYTES_OF(rest, peer_wrap(peer, &second));
     bytes_put(&whole, rest.data, rest.size);
-    bytes_free(&first);
-    bytes_free(&second);
-    bytes_free(&rest);
     return whole;
 }
 
@@ -92,14 +85,12 @@ cut_a_call(struct bed *bed)
 
     for (size_t n = 0; n < size; n++) {
         struct peer peer;
-        struct bytes whole;
 
         peer_open(&peer, bed->address, 4);
-        whole = call_in_parts(&peer);
+        BYTES_OF(whole, call_in_parts(&peer));
         size = whole.size;
         raw_write(peer.fd, whole.data, n);
         cut(peer.fd, n);
-        bytes_free(&whole);
     }
     await_sessions(bed->server, 1);
     cr_assert_eq(atomic_load(&bed->probe.n_counted), 0u);
@@ -183,10 +174,9 @@ answer_some(struct script *script, int fd, uint32_t request,
             struct bytes *message)
 {
     struct peer peer = {.request = request - 1};
-    struct bytes whole = peer_wrap(&peer, message);
+    BYTES_OF(whole, peer_wrap(&peer, message));
     bool all = write_some(script, fd, whole.data, whole.size);
 
-    bytes_free(&whole);
     bytes_free(message);
     return all;
 }
@@ -231,20 +221,16 @@ call_once(const char *address, bool *ret_may_have_run)
     static const struct rpcrt_channel_options options = {.contexts = 4};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     enum rpcrt_code code;
 
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK);
-    call = bed_call(channel, 5000);
+    CHANNEL(channel, address, &options);
+    CALL_OF(call, bed_call(channel, 5000));
     code = probe_echo(call, &request, &reply);
     if (code == RPCRT_OK) {
         cr_assert_eq(reply->payload.len, 4);
         cr_assert_arr_eq(reply->payload.data, "tofu", 4);
     }
     *ret_may_have_run = rpcrt_call_may_have_run(call);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return code;
 }
 

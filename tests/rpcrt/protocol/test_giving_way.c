@@ -46,8 +46,7 @@ struct client {
 static void
 client_come(struct client *client, const struct bed *bed, const char *token)
 {
-    cr_assert_eq(rpcrt_channel_new(bed->address, NULL, &client->channel),
-                 RPCRT_OK);
+    client->channel = bed_channel(bed->address, NULL);
     client->call = bed_call(client->channel, BED_TIMEOUT_MS);
     cr_assert_eq(
         rpcrt_call_set_metadata_text(client->call, "authorization", token),
@@ -62,8 +61,7 @@ client_leave(struct client *client)
 }
 
 #define CLIENT(name, bed, token)                                               \
-    __attribute__((cleanup(client_leave))) struct client name;                 \
-    client_come(&(name), bed, "Bearer " token)
+    OPEN_AS(client, client_come, client_leave, name, bed, "Bearer " token)
 
 static enum rpcrt_code
 count(struct client *client)
@@ -98,13 +96,12 @@ await_sessions(struct bed *bed, unsigned n)
 static void
 say(struct peer *peer, struct bytes *message)
 {
-    struct bytes answer;
+    BYTES(answer);
     struct frame frame;
 
     put_frame(message, PING, 0, 0, 0, NULL, 0);
     cr_assert(peer_send(peer, message));
     cr_assert(peer_await(peer, PONG, 0, &answer, &frame));
-    bytes_free(&answer);
 }
 
 /* With a payload of 59,999 bytes. */
@@ -124,13 +121,12 @@ ask_half(struct peer *peer)
 static enum rpcrt_code
 await_end(struct peer *peer, uint8_t type)
 {
-    struct bytes message;
+    BYTES(message);
     struct frame frame;
     enum rpcrt_code code;
 
     cr_assert(peer_await(peer, type, 1, &message, &frame));
     code = type == STATUS ? (enum rpcrt_code)frame.payload[0] : RPCRT_OK;
-    bytes_free(&message);
     return code;
 }
 
@@ -179,6 +175,8 @@ stranger_come(struct peer *peer, const struct bed *bed, enum kind kind)
     say(peer, &message);
 }
 
+#define STRANGER(...) OPEN_AS(peer, stranger_come, peer_close, __VA_ARGS__)
+
 /* -- connections ----------------------------------------------------------- */
 
 /* The stream with a token is the oldest, and silent, but stays. */
@@ -191,17 +189,14 @@ Test(giving_way, strangers_do_for_a_client_with_a_token)
     CLIENT(watcher, &bed, "ann");
     chat(&watcher, &bed, 1);
     for (enum kind kind = MUTE; kind < N_KINDS; kind++) {
-        struct peer stranger;
-
         await_sessions(&bed, 1);
-        stranger_come(&stranger, &bed, kind);
+        STRANGER(stranger, &bed, kind);
         await_sessions(&bed, 2);
         bed_await(&bed.probe.n_streaming, kind == WATCHING ? 2 : 1);
         CLIENT(late, &bed, "bob");
         rpcrt_call_set_wait_for_ready(late.call, true);
         expect_ok(late.call, count(&late));
         cr_assert(peer_ended(&stranger), "kind %d", kind);
-        peer_close(&stranger);
     }
     bed_await(&bed.probe.n_streaming, 1);
 }
@@ -223,20 +218,16 @@ Test(giving_way, clients_with_a_token_do_not)
 Test(giving_way, without_tokens_the_one_does_that_is_waited_for_longest)
 {
     static const struct rpcrt_server_options options = {.sessions_max = 2};
-    struct peer oldest;
-    struct peer slowest;
 
     BED(bed, "tcp", &options, NULL);
-    peer_open(&oldest, bed.address, K);
-    stranger_come(&slowest, &bed, HALF_ASKED);
+    PEER(oldest, bed.address, K);
+    STRANGER(slowest, &bed, HALF_ASKED);
     ask_half(&oldest);
     CLIENT(late, &bed, "bob");
     rpcrt_call_set_wait_for_ready(late.call, true);
     expect_ok(late.call, count(&late));
     cr_assert(peer_ended(&slowest));
     ask_rest(&oldest);
-    peer_close(&oldest);
-    peer_close(&slowest);
 }
 
 /* And the place that a stranger has left is still one for operators. */
@@ -244,19 +235,17 @@ Test(giving_way, strangers_do_on_the_places_for_operators)
 {
     static const struct rpcrt_server_options options = {.sessions_max = 1,
                                                         .sessions_spare = 1};
-    struct peer stranger;
 
     bed_before_listening = ask_for_tokens;
     BED(bed, "tcp", &options, NULL);
     CLIENT(watcher, &bed, "ann");
     chat(&watcher, &bed, 1);
-    stranger_come(&stranger, &bed, HALF_ASKED);
+    STRANGER(stranger, &bed, HALF_ASKED);
     CLIENT(customer, &bed, "bob");
     expect_code(customer.call, RPCRT_RESOURCE_EXHAUSTED, count(&customer));
     cr_assert_str_eq(rpcrt_call_message(customer.call), "kept");
     CLIENT(keeper, &bed, "operator");
     expect_ok(keeper.call, count(&keeper));
-    peer_close(&stranger);
 }
 
 /* The program's other files may have taken what connections were to have. */
@@ -264,12 +253,11 @@ Test(giving_way, idle_ones_do_when_no_descriptor_is_left)
 {
     struct rlimit all;
     struct rlimit none;
-    struct peer idle;
     char greeting[8];
     int fd;
 
     BED(bed, "tcp", NULL, NULL);
-    peer_open(&idle, bed.address, K);
+    PEER(idle, bed.address, K);
     fd = dup(idle.fd);
     cr_assert_eq(getrlimit(RLIMIT_NOFILE, &all), 0);
     none = all;
@@ -281,7 +269,6 @@ Test(giving_way, idle_ones_do_when_no_descriptor_is_left)
     cr_assert_gt(recv(fd, greeting, sizeof greeting, 0), 0);
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &all), 0);
     (void)close(fd);
-    peer_close(&idle);
 }
 
 /* -- unfinished requests --------------------------------------------------- */
@@ -362,10 +349,9 @@ Test(giving_way, unfinished_requests_leave_calls_for_others)
 {
     static const struct rpcrt_server_options options = {.server_calls_max = 8};
     struct bytes message;
-    struct peer stranger;
 
     BED(bed, "tcp", &options, NULL);
-    peer_open(&stranger, bed.address, K);
+    PEER(stranger, bed.address, K);
     message = peer_message(&stranger, 1);
     for (uint64_t call = 1; call <= 8; call++) {
         put_call_part(&message, call, COUNT, 10, NULL, 0);
@@ -376,7 +362,6 @@ Test(giving_way, unfinished_requests_leave_calls_for_others)
     while (count(&late) == RPCRT_RESOURCE_EXHAUSTED) { /* until they are gone */
     }
     expect_ok(late.call, rpcrt_call_code(late.call));
-    peer_close(&stranger);
 }
 
 /* -- threads --------------------------------------------------------------- */
@@ -388,11 +373,10 @@ Test(giving_way, strangers_leave_threads_for_streams_with_a_token)
                                                         .sessions_spare = 1};
     struct bytes message;
     struct frame frame;
-    struct peer stranger;
 
     bed_before_listening = ask_for_tokens;
     BED(bed, "tcp", &options, NULL);
-    peer_open(&stranger, bed.address, K);
+    PEER(stranger, bed.address, K);
     message = peer_message(&stranger, 1);
     for (uint64_t call = 1; call <= 31; call++) {
         if (call <= 16) {
@@ -415,5 +399,4 @@ Test(giving_way, strangers_leave_threads_for_streams_with_a_token)
         probe_chat_close_send(watcher.call);
     } while (rpcrt_call_finish(watcher.call, NULL) == RPCRT_RESOURCE_EXHAUSTED);
     expect_ok(watcher.call, rpcrt_call_code(watcher.call));
-    peer_close(&stranger);
 }

@@ -55,15 +55,13 @@ Test(strange_server, may_take_fewer_contexts, .timeout = 60)
     static uint8_t payload[300000];
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     struct few few = {.n_requests = 0};
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *calls[6];
     atomic_uint n_done = 0;
-    struct host host;
 
-    host_open(&host, take_two_contexts, &few);
-    cr_assert_eq(rpcrt_channel_new(host.address, NULL, &channel), RPCRT_OK);
+    HOST(host, take_two_contexts, &few);
+    CHANNEL(channel, host.address, NULL);
     request.payload.data = payload;
     request.payload.len = sizeof payload;
+    CALL_ARRAY(calls, 6);
     for (unsigned i = 0; i < 6; i++) {
         calls[i] = bed_call(channel, 0);
         probe_echo_start(calls[i], &request, bed_done, &n_done);
@@ -75,11 +73,6 @@ Test(strange_server, may_take_fewer_contexts, .timeout = 60)
     while (atomic_load(&n_done) == 0) {
         nap_ms(1);
     }
-    for (unsigned i = 0; i < 6; i++) {
-        rpcrt_call_free(calls[i]);
-    }
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 /* -- silence --------------------------------------------------------------- */
@@ -135,18 +128,12 @@ expect_lost(void (*script)(struct host *host, int fd))
         .keepalive_ms = 50, .keepalive_timeout_ms = 50};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct host host;
 
-    host_open(&host, script, NULL);
-    cr_assert_eq(rpcrt_channel_new(host.address, &options, &channel), RPCRT_OK);
-    call = bed_call(channel, 0);
+    HOST(host, script, NULL);
+    CHANNEL(channel, host.address, &options);
+    CALL_OF(call, bed_call(channel, 0));
     expect_code(call, RPCRT_UNAVAILABLE, probe_echo(call, &request, &reply));
     cr_assert(rpcrt_call_may_have_run(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 /* The next attempt is due on the same thread that finds the first one lost, and
@@ -162,21 +149,15 @@ Test(strange_server, that_falls_silent_is_asked_again_in_time, .timeout = 20)
     struct rpcrt_method echo = probe_rpc.methods[PROBE_METHOD_ECHO];
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const ProtobufCMessage *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct host host;
 
     echo.flags |= RPCRT_METHOD_IDEMPOTENT;
     echo.retry = &twice;
-    host_open(&host, hold_calls, NULL);
-    cr_assert_eq(rpcrt_channel_new(host.address, &options, &channel), RPCRT_OK);
-    call = bed_call(channel, 0);
+    HOST(host, hold_calls, NULL);
+    CHANNEL(channel, host.address, &options);
+    CALL_OF(call, bed_call(channel, 0));
     expect_code(call, RPCRT_UNAVAILABLE,
                 rpcrt_call_unary(call, &echo, &request.base, &reply));
     cr_assert_eq(rpcrt_call_attempts(call), 2u);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }
 
 Test(strange_server, that_falls_silent_is_noticed, .timeout = 60)
@@ -222,14 +203,12 @@ Test(strange_server, is_pinged_even_without_calls, .timeout = 60)
         .keepalive_ms = 20, .keepalive_timeout_ms = 5000};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     struct late late = {.gone = false};
-    struct rpcrt_channel *channel;
     struct rpcrt_call *call;
     atomic_uint n_done = 0;
-    struct host host;
     int64_t end = now_ms() + PEER_PATIENCE_MS;
 
-    host_open(&host, wait_for_ping, &late);
-    cr_assert_eq(rpcrt_channel_new(host.address, &options, &channel), RPCRT_OK);
+    HOST(host, wait_for_ping, &late);
+    CHANNEL(channel, host.address, &options);
     call = bed_call(channel, 0);
     probe_echo_start(call, &request, bed_done, &n_done);
     bed_await(&host.n_connections, 1);
@@ -239,6 +218,4 @@ Test(strange_server, is_pinged_even_without_calls, .timeout = 60)
         nap_ms(1);
     }
     cr_assert(atomic_load(&late.pinged));
-    rpcrt_channel_free(channel);
-    host_close(&host);
 }

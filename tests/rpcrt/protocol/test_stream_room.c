@@ -99,9 +99,7 @@ field_open(struct field *field)
                  RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(field->server, "tcp://127.0.0.1:0", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(field->server, 0), NULL,
-                                   &field->channel),
-                 RPCRT_OK);
+    field->channel = bed_channel(rpcrt_server_address(field->server, 0), NULL);
 }
 
 static void
@@ -111,6 +109,8 @@ field_close(struct field *field)
     rpcrt_server_free(field->server);
     (void)pthread_mutex_destroy(&field->feeder.lock);
 }
+
+#define FIELD(...) OPEN(field, __VA_ARGS__)
 
 /* Take so many messages at the most; returns how many came. */
 static unsigned
@@ -129,11 +129,9 @@ take(struct rpcrt_call *call, unsigned n_max)
 Test(stream_room, may_be_used_where_it_is_told, .timeout = 60)
 {
     Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
-    struct rpcrt_call *call;
-    struct field field;
 
-    field_open(&field);
-    call = bed_call(field.channel, BED_TIMEOUT_MS);
+    FIELD(field);
+    CALL(call, field.channel);
     for (unsigned round = 1; round <= N_ROUNDS; round++) {
         probe_trickle_open(call, &script);
         cr_assert_eq(take(call, UINT32_MAX), N_MESSAGES);
@@ -141,20 +139,16 @@ Test(stream_room, may_be_used_where_it_is_told, .timeout = 60)
         bed_await(&field.feeder.n_over, round);
     }
     cr_assert_gt(atomic_load(&field.feeder.n_told), 0u);
-    rpcrt_call_free(call);
-    field_close(&field);
 }
 
 Test(stream_room, is_not_told_behind_the_end, .timeout = 60)
 {
     Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
-    struct rpcrt_call *call;
-    struct field field;
 
-    field_open(&field);
+    FIELD(field);
     /* A stream that is complete before it is cancelled ends with OK. */
     field.feeder.n_wanted = UINT32_MAX;
-    call = bed_call(field.channel, BED_TIMEOUT_MS);
+    CALL(call, field.channel);
     for (unsigned round = 1; round <= N_ROUNDS; round++) {
         probe_trickle_open(call, &script);
         (void)take(call, round * 5);
@@ -162,8 +156,6 @@ Test(stream_room, is_not_told_behind_the_end, .timeout = 60)
         expect_code(call, RPCRT_CANCELLED, probe_trickle_finish(call));
         bed_await(&field.feeder.n_over, round);
     }
-    rpcrt_call_free(call);
-    field_close(&field);
 }
 
 /* A connection that ends while handlers send and are told. */
@@ -171,9 +163,8 @@ Test(stream_room, ends_with_the_connection, .timeout = 60)
 {
     Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
     struct rpcrt_call *call;
-    struct field field;
 
-    field_open(&field);
+    FIELD(field);
     for (unsigned round = 1; round <= N_ROUNDS; round++) {
         call = bed_call(field.channel, BED_TIMEOUT_MS);
         probe_trickle_open(call, &script);
@@ -181,9 +172,7 @@ Test(stream_room, ends_with_the_connection, .timeout = 60)
         rpcrt_call_free(call);
         rpcrt_channel_free(field.channel);
         bed_await(&field.feeder.n_over, round);
-        cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(field.server, 0),
-                                       NULL, &field.channel),
-                     RPCRT_OK);
+        field.channel =
+            bed_channel(rpcrt_server_address(field.server, 0), NULL);
     }
-    field_close(&field);
 }

@@ -5,6 +5,7 @@
 #ifndef TESTS_TRANSPORT_LINKS_H
 #define TESTS_TRANSPORT_LINKS_H
 
+#include "support/scope.h"
 #include "transport/link.h"
 #include <pthread.h>
 #include <stdatomic.h>
@@ -58,6 +59,8 @@ void link_server_start(struct link_server *server, const char *transport,
 /* Reply to what is held, newest first. */
 void link_server_reply_all(struct link_server *server);
 void link_server_stop(struct link_server *server);
+#define LINK_SERVER(...)                                                       \
+    OPEN_AS(link_server, link_server_start, link_server_stop, __VA_ARGS__)
 
 /* Dial an address that some server listens on; OK or an error. */
 enum rpcrt_code link_client_dial(struct link_client *client,
@@ -73,5 +76,7 @@ void link_client_load(struct link_client *client);
 /* One round trip on a slot, compared. */
 void link_client_echo(struct link_client *client, unsigned slot, size_t size);
 void link_client_stop(struct link_client *client);
+#define LINK_CLIENT(...)                                                       \
+    OPEN_AS(link_client, link_client_start, link_client_stop, __VA_ARGS__)
 
 #endif

@@ -19,16 +19,12 @@ Test(link, round_trips_keep_every_byte, .timeout = 60)
                                    4096, 16385, 65536, 99999, LINK_MESSAGE_MAX};
     OVER_EACH(transport)
     {
-        struct link_server server;
-        struct link_client client;
-        link_server_start(&server, transport, NULL);
-        link_client_start(&client, &server);
+        LINK_SERVER(server, transport, NULL);
+        LINK_CLIENT(client, &server);
         for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
             link_client_echo(&client, (unsigned)i, sizes[i]);
         }
         cr_assert(raw_await(&server.sent, 10));
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
     raw_assert_no_leaks();
 }
@@ -42,11 +38,9 @@ Test(link, all_slots_can_be_held_at_once, .timeout = 60)
     options.slots_max = LINK_SLOTS + 2;
     OVER_EACH(transport)
     {
-        struct link_server server;
-        struct link_client client;
-        link_server_start(&server, transport, &options);
+        LINK_SERVER(server, transport, &options);
         server.hold = true;
-        link_client_start(&client, &server);
+        LINK_CLIENT(client, &server);
         for (int round = 1; round <= 3; round++) {
             for (unsigned i = 0; i < LINK_SLOTS; i++) {
                 link_client_send(&client, i, 10 + i, (unsigned char)i);
@@ -59,8 +53,6 @@ Test(link, all_slots_can_be_held_at_once, .timeout = 60)
                 cr_assert_eq(rpcrt__msg_body(client.last[i])[0], i);
             }
         }
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 
@@ -70,21 +62,15 @@ Test(link, too_large_a_request_ends_its_connection_only, .timeout = 60)
     options.message_size_max = 1000;
     OVER_EACH(transport)
     {
-        struct link_server server;
-        struct link_client bad;
-        struct link_client good;
-        link_server_start(&server, transport, &options);
-        link_client_start(&bad, &server);
-        link_client_start(&good, &server);
+        LINK_SERVER(server, transport, &options);
+        LINK_CLIENT(bad, &server);
+        LINK_CLIENT(good, &server);
         link_client_echo(&bad, 0, 1000);
         link_client_send(&bad, 0, 1001, 1);
         cr_assert(raw_await(&bad.downs, 1));
         cr_assert(raw_await(&server.gone, 1));
         link_client_echo(&good, 0, 1000);
         cr_assert_eq(atomic_load(&server.requests), 2);
-        link_client_stop(&bad);
-        link_client_stop(&good);
-        link_server_stop(&server);
     }
 }
 
@@ -94,15 +80,11 @@ Test(link, too_large_a_reply_ends_the_connection, .timeout = 60)
     options.message_size_max = LINK_MESSAGE_MAX + 1;
     OVER_EACH(transport)
     {
-        struct link_server server;
-        struct link_client client;
-        link_server_start(&server, transport, &options);
-        link_client_start(&client, &server);
+        LINK_SERVER(server, transport, &options);
+        LINK_CLIENT(client, &server);
         link_client_send(&client, 0, LINK_MESSAGE_MAX + 1, 1);
         cr_assert(raw_await(&client.downs, 1));
         cr_assert_eq(atomic_load(&client.replies), 0);
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 
@@ -113,11 +95,9 @@ Test(link, forgotten_slot_receives_again, .timeout = 60)
     options.slots_max = 1;
     OVER_EACH(transport)
     {
-        struct link_server server;
-        struct link_client client;
-        link_server_start(&server, transport, &options);
+        LINK_SERVER(server, transport, &options);
         server.hold = true;
-        link_client_start(&client, &server);
+        LINK_CLIENT(client, &server);
         for (int i = 0; i < 5; i++) {
             link_client_send(&client, (unsigned)i, 1, 1);
             cr_assert(raw_await(&server.requests, i + 1));
@@ -127,8 +107,6 @@ Test(link, forgotten_slot_receives_again, .timeout = 60)
         }
         server.hold = false;
         link_client_echo(&client, 5, 10);
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 
@@ -159,14 +137,12 @@ Test(link, server_learns_that_a_client_went, .timeout = 60)
 {
     OVER_EACH(transport)
     {
-        struct link_server server;
         struct link_client client;
-        link_server_start(&server, transport, NULL);
+        LINK_SERVER(server, transport, NULL);
         link_client_start(&client, &server);
         link_client_stop(&client);
         cr_assert(raw_await(&server.gone, 1));
         cr_assert_eq(atomic_load(&server.came), 1);
-        link_server_stop(&server);
     }
 }
 
@@ -174,9 +150,8 @@ Test(link, either_end_can_cut, .timeout = 60)
 {
     OVER_EACH(transport)
     {
-        struct link_server server;
         struct link_client client;
-        link_server_start(&server, transport, NULL);
+        LINK_SERVER(server, transport, NULL);
         link_client_start(&client, &server);
         rpcrt__client_link_cut(client.link);
         rpcrt__client_link_cut(client.link);
@@ -189,7 +164,6 @@ Test(link, either_end_can_cut, .timeout = 60)
         cr_assert(raw_await(&client.downs, 1));
         cr_assert(raw_await(&server.gone, 2));
         link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 
@@ -218,8 +192,7 @@ Test(link, slots_of_a_client_that_went_receive_again, .timeout = 60)
     options.slots_max = LINK_SLOTS + options.receiving_min;
     OVER_EACH(transport)
     {
-        struct link_server server;
-        link_server_start(&server, transport, &options);
+        LINK_SERVER(server, transport, &options);
         server.hold = true;
         for (int round = 1; round <= 5; round++) {
             struct link_client client;
@@ -233,7 +206,6 @@ Test(link, slots_of_a_client_that_went_receive_again, .timeout = 60)
             link_server_reply_all(&server);
             cr_assert(raw_await(&server.sent, round * (int)LINK_SLOTS));
         }
-        link_server_stop(&server);
     }
 }
 
@@ -250,8 +222,7 @@ Test(link, client_can_be_freed_under_load, .timeout = 120)
 {
     OVER_EACH(transport)
     {
-        struct link_server server;
-        link_server_start(&server, transport, NULL);
+        LINK_SERVER(server, transport, NULL);
         for (int i = 0; i < rounds(transport); i++) {
             struct link_client client;
             link_client_start(&client, &server);
@@ -262,7 +233,6 @@ Test(link, client_can_be_freed_under_load, .timeout = 120)
             link_client_stop(&client);
         }
         cr_assert(raw_await(&server.gone, rounds(transport)));
-        link_server_stop(&server);
     }
     raw_assert_no_leaks();
 }
@@ -350,10 +320,8 @@ Test(link, bad_peers_are_cut_off_and_others_unharmed, .timeout = 60)
 {
     static const char *const transports[] = {"tcp", "ipc"};
     for (int t = 0; t < 2; t++) {
-        struct link_server server;
-        struct link_client client;
-        link_server_start(&server, transports[t], NULL);
-        link_client_start(&client, &server);
+        LINK_SERVER(server, transports[t], NULL);
+        LINK_CLIENT(client, &server);
         for (int way = 0; way < 5; way++) {
             misbehave(server.address, way);
             link_client_echo(&client, 0, 1000);
@@ -365,8 +333,6 @@ Test(link, bad_peers_are_cut_off_and_others_unharmed, .timeout = 60)
         cr_assert_not_null(strstr(server.warning, "does not speak this"));
         cr_assert_not_null(strstr(server.warning, server.address), "%s",
                            server.warning);
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 

@@ -324,26 +324,23 @@ Test(link_listen, address_in_use_is_told, .timeout = 60)
 {
     static const char *const transports[] = {"inproc", "ipc", "tcp"};
     for (int t = 0; t < 3; t++) {
-        struct link_server first;
         struct rpcrt__server_link *second;
         struct rpcrt__error error;
         char text[400];
-        link_server_start(&first, transports[t], NULL);
+        LINK_SERVER(first, transports[t], NULL);
         cr_assert_eq(try_listen(first.address, &error, &second),
                      RPCRT_UNAVAILABLE);
         (void)snprintf(text, sizeof(text), "listen %s: address already in use",
                        first.address);
         cr_assert_str_eq(error.text, text);
         rpcrt__server_link_free(second);
-        link_server_stop(&first);
     }
 }
 
 Test(link_listen, several_addresses_serve_at_once, .timeout = 60)
 {
-    struct link_server server;
     struct link_client clients[4];
-    link_server_start(&server, "tcp", NULL);
+    LINK_SERVER(server, "tcp", NULL);
     for (int i = 0; i < 4; i++) {
         struct rpcrt__error error;
         char wanted[64];
@@ -375,7 +372,6 @@ Test(link_listen, several_addresses_serve_at_once, .timeout = 60)
     for (int i = 0; i < 4; i++) {
         link_client_stop(&clients[i]);
     }
-    link_server_stop(&server);
 }
 
 Test(link_listen, socket_file_of_a_dead_server_is_taken_over, .timeout = 60)

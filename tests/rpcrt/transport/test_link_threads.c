@@ -23,20 +23,15 @@ await_the_next(struct link_server *server, uint64_t peer)
 Test(link_threads, a_callback_that_blocks_holds_up_no_other, .timeout = 120)
 {
     for (int i = 0; i < LINK_TRANSPORTS; i++) {
-        struct link_server server;
-        struct link_client client;
-
-        link_server_start(&server, link_transports[i], NULL);
+        LINK_SERVER(server, link_transports[i], NULL);
         server.look = await_the_next;
-        link_client_start(&client, &server);
+        LINK_CLIENT(client, &server);
         link_client_send(&client, 0, 10, 'a');
         cr_assert(raw_await(&n_looked, 2 * i + 1));
         link_client_send(&client, 1, 10, 'b');
         cr_assert(raw_await(&client.replies, 2));
         cr_assert_eq(atomic_load(&n_overtaken), i + 1, "over %s",
                      link_transports[i]);
-        link_client_stop(&client);
-        link_server_stop(&server);
     }
 }
 

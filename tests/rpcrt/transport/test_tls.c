@@ -17,11 +17,10 @@ accepted(const char *server_ca, const char *server, bool optional,
 {
     struct rpcrt_tls server_tls = tls_files(server_ca, server);
     struct rpcrt_tls client_tls = tls_files("ca", client);
-    struct tls_pair pair;
     struct tls_client end;
 
     server_tls.client_cert_optional = optional;
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     cr_assert_eq(tls_client_dial(&end, &pair, pair.address, &client_tls, name),
                  RPCRT_OK, "%s", end.error.text);
     tls_client_echo(&end, &pair, 0, 64);
@@ -30,7 +29,6 @@ accepted(const char *server_ca, const char *server, bool optional,
                  "%s", pair.peer_address);
     cr_assert_eq(pair.n_warnings, 0, "%s", pair.warning);
     tls_client_stop(&end);
-    tls_pair_stop(&pair);
 }
 
 Test(tls, client_is_known_by_its_common_name, .timeout = 60)
@@ -91,11 +89,10 @@ Test(tls, messages_of_all_sizes_pass, .timeout = 60)
                                    16385, 32768, 65536, 262144};
     struct rpcrt_tls server_tls = tls_files("ca", "server");
     struct rpcrt_tls client_tls = tls_files("ca", "client");
-    struct tls_pair pair;
     struct tls_client end;
     size_t i;
 
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     cr_assert_eq(tls_client_dial(&end, &pair, pair.address, &client_tls, NULL),
                  RPCRT_OK, "%s", end.error.text);
     for (i = 0; i < 3 * sizeof sizes / sizeof sizes[0]; i++) {
@@ -103,7 +100,6 @@ Test(tls, messages_of_all_sizes_pass, .timeout = 60)
                         sizes[i % (sizeof sizes / sizeof sizes[0])]);
     }
     tls_client_stop(&end);
-    tls_pair_stop(&pair);
 }
 
 /* -- refused --------------------------------------------------------------- */
@@ -126,11 +122,10 @@ refused(const struct refusal *refusal)
         tls_files(refusal->server_ca, refusal->server);
     struct rpcrt_tls client_tls =
         tls_files(refusal->client_ca, refusal->client);
-    struct tls_pair pair;
     struct tls_client end;
 
     server_tls.client_cert_optional = refusal->optional;
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     cr_assert_eq(
         tls_client_dial(&end, &pair, pair.address, &client_tls, refusal->name),
         RPCRT_UNAVAILABLE);
@@ -145,7 +140,6 @@ refused(const struct refusal *refusal)
                        pair.warning);
     cr_expect_eq(pair.n_warnings, 1);
     cr_expect_eq(pair.n_peers, 0);
-    tls_pair_stop(&pair);
 }
 
 Test(tls, server_of_another_authority_is_refused, .timeout = 60)
@@ -273,11 +267,10 @@ Test(tls, reason_always_arrives, .timeout = 120)
     struct rpcrt_tls server_tls = tls_files("ca", "server");
     struct rpcrt_tls no_cert = tls_files("ca", NULL);
     struct rpcrt_tls wrong_ca = tls_files("test/other-ca", "client");
-    struct tls_pair pair;
     struct tls_client end;
     unsigned i;
 
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     for (i = 0; i < 50; i++) {
         cr_assert_eq(tls_client_dial(&end, &pair, pair.address, &no_cert, NULL),
                      RPCRT_UNAVAILABLE);
@@ -292,7 +285,6 @@ Test(tls, reason_always_arrives, .timeout = 120)
                            pair.warning);
     }
     cr_expect_eq(pair.n_warnings, 100);
-    tls_pair_stop(&pair);
 }
 
 /* -- TLS on one side only -------------------------------------------------- */
@@ -300,10 +292,9 @@ Test(tls, reason_always_arrives, .timeout = 120)
 Test(tls, client_without_tls_is_refused_at_once, .timeout = 60)
 {
     struct rpcrt_tls server_tls = tls_files("ca", "server");
-    struct tls_pair pair;
     struct tls_client end;
 
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     if (tls_client_dial(&end, &pair, strchr(pair.address, '+') + 1, NULL,
                         NULL) == RPCRT_OK) {
         cr_assert(tls_pair_await(&pair, &pair.n_down, 1));
@@ -317,24 +308,21 @@ Test(tls, client_without_tls_is_refused_at_once, .timeout = 60)
     cr_expect_not_null(
         strstr(pair.warning, "the client speaks without TLS, as for tcp://"),
         "%s", pair.warning);
-    tls_pair_stop(&pair);
 }
 
 Test(tls, server_without_tls_is_refused_at_once, .timeout = 60)
 {
     struct rpcrt_tls client_tls = tls_files("ca", "client");
     char address[RPCRT_ADDRESS_SIZE + 8];
-    struct tls_pair pair;
     struct tls_client end;
 
-    tls_pair_start(&pair, NULL);
+    TLS_PAIR(pair, NULL);
     (void)snprintf(address, sizeof address, "tls+%s", pair.address);
     cr_assert_eq(tls_client_dial(&end, &pair, address, &client_tls, NULL),
                  RPCRT_UNAVAILABLE);
     cr_expect_not_null(
         strstr(end.error.text, "the server speaks without TLS, as for tcp://"),
         "%s", end.error.text);
-    tls_pair_stop(&pair);
 }
 
 Test(tls, listening_in_vain_can_be_undone, .timeout = 60)
@@ -342,14 +330,12 @@ Test(tls, listening_in_vain_can_be_undone, .timeout = 60)
     struct rpcrt_tls tls = tls_files("ca", "server");
     char address[RPCRT_ADDRESS_SIZE];
     struct rpcrt__error error;
-    struct tls_pair pair;
 
-    tls_pair_start(&pair, &tls);
+    TLS_PAIR(pair, &tls);
     cr_expect_eq(rpcrt__server_link_listen(pair.server, pair.address,
                                            pair.server_tls, &error, address),
                  RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(error.text, "in use"), "%s", error.text);
-    tls_pair_stop(&pair);
 }
 
 /* -- many at once ---------------------------------------------------------- */
@@ -412,10 +398,9 @@ dial_round(const struct rpcrt_tls *server_tls,
     pthread_t threads[THREADS];
     pthread_barrier_t start;
     struct rpcrt__error error;
-    struct tls_pair pair;
     unsigned i;
 
-    tls_pair_start(&pair, server_tls);
+    TLS_PAIR(pair, server_tls);
     cr_assert_eq(rpcrt__tls_identity_new(client_tls, false, &error, &tls),
                  RPCRT_OK, "%s", error.text);
     cr_assert_eq(pthread_barrier_init(&start, NULL, THREADS), 0);
@@ -431,7 +416,6 @@ dial_round(const struct rpcrt_tls *server_tls,
     cr_expect_eq(pair.n_warnings, 0, "%s", pair.warning);
     (void)pthread_barrier_destroy(&start);
     rpcrt__tls_identity_free(tls);
-    tls_pair_stop(&pair);
 }
 
 /* One identity serves many links, made and dialed by many threads. */

@@ -40,31 +40,27 @@ openssl_client_refused(const char *arguments, const char *output_words,
                        const char *warning_words)
 {
     struct rpcrt_tls tls = tls_files("ca", "server");
-    struct tls_pair pair;
     char output[4096];
 
-    tls_pair_start(&pair, &tls);
+    TLS_PAIR(pair, &tls);
     openssl_client(&pair, arguments, output, sizeof output);
     cr_expect_not_null(strstr(output, output_words), "%s", output);
     cr_assert(tls_pair_await(&pair, &pair.n_warnings, 1), "no warning");
     cr_expect_not_null(strstr(pair.warning, warning_words), "%s", pair.warning);
-    tls_pair_stop(&pair);
 }
 
 Test(tls_peers, openssl_client_gets_tls_1_2_with_forward_secrecy, .timeout = 60)
 {
     struct rpcrt_tls tls = tls_files(NULL, "server");
-    struct tls_pair pair;
     char output[4096];
 
-    tls_pair_start(&pair, &tls);
+    TLS_PAIR(pair, &tls);
     openssl_client(&pair, "", output, sizeof output);
     cr_expect_not_null(strstr(output, "Protocol version: TLSv1.2"), "%s",
                        output);
     cr_expect_not_null(strstr(output, "Ciphersuite: ECDHE-ECDSA-"), "%s",
                        output);
     cr_expect_not_null(strstr(output, "Verification: OK"), "%s", output);
-    tls_pair_stop(&pair);
 }
 
 Test(tls_peers, client_of_tls_1_3_only_is_refused, .timeout = 60)
@@ -173,10 +169,9 @@ closed(const char *client, uint64_t bytes, const char *words)
     char target[RPCRT_ADDRESS_SIZE];
     struct proxy_error error;
     struct proxy *proxy;
-    struct tls_pair pair;
     struct tls_client end;
 
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     (void)snprintf(target, sizeof target, "%s", strchr(pair.address, '+') + 1);
     options.target = target;
     cr_assert_eq(proxy_start(&options, &error, &proxy), RPCRT_OK, "%s",
@@ -186,7 +181,6 @@ closed(const char *client, uint64_t bytes, const char *words)
                  RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(end.error.text, words), "%s", end.error.text);
     proxy_stop(proxy);
-    tls_pair_stop(&pair);
 }
 
 /* What the client knows is said then: more than a hello was sent, or less. */
@@ -206,10 +200,9 @@ static void
 says(const void *bytes, size_t size, const char *words)
 {
     struct rpcrt_tls tls = tls_files(NULL, "server");
-    struct tls_pair pair;
     int fd;
 
-    tls_pair_start(&pair, &tls);
+    TLS_PAIR(pair, &tls);
     fd = raw_connect(pair.address);
     raw_write(fd, bytes, size);
     if (words == NULL) {
@@ -219,7 +212,6 @@ says(const void *bytes, size_t size, const char *words)
         cr_expect_not_null(strstr(pair.warning, words), "%s", pair.warning);
         (void)close(fd);
     }
-    tls_pair_stop(&pair);
 }
 
 Test(tls_peers, http_client_is_recognised, .timeout = 60)
@@ -245,11 +237,10 @@ Test(tls_peers, record_without_sense_is_refused, .timeout = 60)
 Test(tls_peers, client_that_leaves_in_the_middle_is_told_of, .timeout = 60)
 {
     struct rpcrt_tls tls = tls_files(NULL, "server");
-    struct tls_pair pair;
     unsigned i;
     int fd;
 
-    tls_pair_start(&pair, &tls);
+    TLS_PAIR(pair, &tls);
     fd = raw_connect(pair.address);
     raw_write(fd, "\x16\3\1\2", 4);
     (void)close(fd);
@@ -267,7 +258,6 @@ Test(tls_peers, client_that_leaves_in_the_middle_is_told_of, .timeout = 60)
     cr_expect_not_null(strstr(pair.warning, "HELLO"), "%s", pair.warning);
     cr_expect_eq(pair.n_warnings, 2);
     (void)close(fd);
-    tls_pair_stop(&pair);
 }
 
 /* A server may be freed while peers are in every state of a handshake. */
@@ -297,17 +287,15 @@ Test(tls_peers, server_is_freed_beside_handshakes, .timeout = 60)
 Test(tls_peers, silence_ends_after_ten_seconds, .timeout = 60)
 {
     struct rpcrt_tls server_tls = tls_files(NULL, "server");
-    struct tls_pair pair;
     int64_t begun;
     char byte;
     int silent;
 
-    tls_pair_start(&pair, &server_tls);
+    TLS_PAIR(pair, &server_tls);
     begun = raw_now_ms();
     silent = raw_connect(pair.address);
     (void)poll(&(struct pollfd){.fd = silent, .events = POLLIN}, 1, -1);
     cr_expect_eq(read(silent, &byte, 1), 0);
     cr_expect_geq(raw_now_ms() - begun, 9000);
     (void)close(silent);
-    tls_pair_stop(&pair);
 }

@@ -5,6 +5,7 @@
 #ifndef TESTS_TRANSPORT_TLS_PAIR_H
 #define TESTS_TRANSPORT_TLS_PAIR_H
 
+#include "support/scope.h"
 #include "transport/link.h"
 #include <pthread.h>
 
@@ -46,6 +47,8 @@ struct tls_client {
 /* Listen on 127.0.0.1; without certificates if tls is NULL. */
 void tls_pair_start(struct tls_pair *pair, const struct rpcrt_tls *tls);
 void tls_pair_stop(struct tls_pair *pair);
+#define TLS_PAIR(...)                                                          \
+    OPEN_AS(tls_pair, tls_pair_start, tls_pair_stop, __VA_ARGS__)
 
 /* Dial, and keep the link if that succeeds. */
 enum rpcrt_code tls_client_dial(struct tls_client *client,
