@@ -5,6 +5,7 @@
  * have fixed numbers.
  */
 #include "rpcrt/protocol/spawn.h"
+#include "support/probe.h"
 
 #include <criterion/criterion.h>
 #include <fcntl.h>
@@ -149,6 +150,35 @@ nursery_hear(struct nursery *nursery, char *text, size_t size)
         n++;
     }
     text[n] = '\0';
+}
+
+static bool
+catches(pid_t pid, int number)
+{
+    unsigned long long caught = 0;
+    char text[256];
+    FILE *status;
+
+    (void)snprintf(text, sizeof text, "/proc/%d/status", (int)pid);
+    status = fopen(text, "r");
+    cr_assert_not_null(status);
+    while (fgets(text, sizeof text, status) != NULL) {
+        if (strncmp(text, "SigCgt:", 7) == 0) {
+            caught = strtoull(text + 7, NULL, 16);
+        }
+    }
+    (void)fclose(status);
+    return (caught >> (number - 1) & 1) != 0;
+}
+
+void
+child_signal(pid_t pid, int number)
+{
+    for (unsigned ms = 0; !catches(pid, number); ms++) {
+        cr_assert_lt(ms, BED_TIMEOUT_MS, "no handler for signal %d", number);
+        bed_sleep_ms(1);
+    }
+    cr_assert_eq(kill(pid, number), 0);
 }
 
 int

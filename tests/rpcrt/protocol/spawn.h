@@ -47,6 +47,9 @@ void nursery_close(struct nursery *nursery);
 pid_t nursery_spawn(struct nursery *nursery, const char *address);
 /* What a child said, up to a newline. */
 void nursery_hear(struct nursery *nursery, char *text, size_t size);
+/* Send a signal once the child has a handler for it. A server answers calls
+ * before rpcrt_server_run() installs one. */
+void child_signal(pid_t pid, int number);
 /* Wait for the end of a child: its exit code, or 128 and the number of the
  * signal that killed it. */
 int child_reap(pid_t pid);
