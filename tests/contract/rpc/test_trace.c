@@ -151,7 +151,10 @@ expect_chain(void)
         if (i > 0) {
             cr_assert_arr_eq(spans[i - 1].trace.parent_id,
                              spans[i].trace.span_id, 8);
-            cr_assert_leq(spans[i].start_us, spans[i - 1].start_us + 2000);
+            cr_assert_geq(spans[i].duration_us, spans[i - 1].duration_us);
+            cr_assert_geq(spans[i].start_us + (int64_t)spans[i].duration_us,
+                          spans[i - 1].start_us +
+                              (int64_t)spans[i - 1].duration_us);
         }
     }
     pthread_mutex_unlock(&lock);
