@@ -358,17 +358,13 @@ walk_stored(struct walk *walk, MDB_cursor *cursor,
                : lmdb_error(ret_error, rc == 0 ? MDB_CORRUPTED : rc, "read");
 }
 
-/* From version to version of a memtable, the first n of them. */
+/* From version to version of a memtable, the first n of them. The writer may be adding more,
+ * which are not on disk yet. With n = 0 the memtable may be NULL. */
 static void
 walk_memtable(struct walk *walk, const struct lmdb_memtable *memtable, size_t n)
 {
-    size_t i;
+    size_t i = lmdb_memtable_count(memtable, n, walk->revision);
 
-    if (memtable == NULL) {
-        return;
-    }
-    n = n < memtable->n_versions ? n : memtable->n_versions;
-    i = lmdb_memtable_count(memtable, n, walk->revision);
     for (; i < n && !walk->ended; i++) {
         const struct lmdb_version *version = memtable->log[i];
 
@@ -383,6 +379,7 @@ lmdb_view_log(const struct lmdb_view *view, struct kvs_log *log,
               struct common_error *ret_error)
 {
     const struct lmdb_memtable *first = lmdb_memtables_first(view->memtables);
+    const struct lmdb_memtable *older = view->memtables.older;
     struct walk walk = {.log = log, .revision = log->after};
     MDB_cursor *cursor = NULL;
     enum rpcrt_code code = RPCRT_OK;
@@ -397,7 +394,7 @@ lmdb_view_log(const struct lmdb_view *view, struct kvs_log *log,
         mdb_cursor_close(cursor);
     }
     if (code == RPCRT_OK) {
-        walk_memtable(&walk, view->memtables.older, SIZE_MAX);
+        walk_memtable(&walk, older, older == NULL ? 0 : older->n_versions);
         walk_memtable(&walk, view->memtables.newer, view->n_newer);
     }
     if (code == RPCRT_OK && !walk.ended) {
