@@ -16,7 +16,8 @@
  *   checkpoint.c putting them into LMDB
  *   gaps.h       intervals whose keys were deleted
  *   writer.c     the one thread that writes: batches, commits, failures
- *   sync.c       the times of commits
+ *   in_place.c   files with allocated space, and the synced write to them
+ *   commit_times.c  how long the last commits took
  */
 #ifndef KV_LMDB_LMDB_H
 #define KV_LMDB_LMDB_H
@@ -329,7 +330,7 @@ int lmdb_tree_step(const struct lmdb_file *file, MDB_txn *txn,
 int lmdb_tree_drop(const struct lmdb_file *file, MDB_txn *txn,
                    const struct kvs_state *state);
 
-/* -- place.c --------------------------------------------------------------- */
+/* -- in_place.c ------------------------------------------------------------ */
 
 /* Make an empty file that the file system writes in place. */
 void lmdb_place_create(const char *path);
@@ -398,7 +399,7 @@ uint64_t lmdb_capacity_take_cut(struct lmdb *lmdb, uint64_t n);
 /* Whether it had room for that. */
 void lmdb_capacity_learn_cut(struct lmdb *lmdb, uint64_t n, bool fitted);
 
-/* -- sync.c ---------------------------------------------------------------- */
+/* -- commit_times.c -------------------------------------------------------- */
 
 uint64_t lmdb_now_us(void);
 /* Remember the time that the disk took since then. */
