@@ -8,7 +8,7 @@
 #include "kv/lease/leases.h"
 #include "common/gate.h"
 #include "common/ids.h"
-#include "kv/store/skiplist.h"
+#include "kv/lease/table.h"
 #include "core/lock.h"
 
 #include <sodium.h>
@@ -21,36 +21,6 @@
 #define ENDINGS_MAX 64u
 /* From a failure to the next attempt. */
 #define RETRY_MS 500
-
-/* -- table ----------------------------------------------------------------- */
-
-/*
- * Leases in memory, by their ids, and in a queue by their ends. A renewal only sets the end; the
- * place in the queue is corrected when the lease has come to its front. One thread at a time.
- */
-
-enum kvs_lease_phase { KVS_LEASE_MAKING, KVS_LEASE_ALIVE, KVS_LEASE_ENDING };
-
-struct kvs_lease {
-    uint64_t id;
-    uint32_t ttl_ms;
-    enum kvs_lease_phase phase;
-    int64_t end_ms; /* it is over after this; a renewal may set a later one */
-    struct kvs_lease_request *revokers; /* that wait for its end */
-    uint64_t deleted;                   /* keys, so far */
-    uint32_t step_max;                  /* keys that are deleted at once */
-    int64_t due_ms;                     /* its order in the queue: <= end_ms */
-    size_t place;                       /* there; SIZE_MAX: not in it */
-    size_t space_size;
-    uint8_t space[]; /* name of its namespace */
-};
-
-struct kvs_lease_table {
-    struct kvs_skiplist by_id;
-    struct kvs_lease **queue; /* a heap by due_ms, with room for all */
-    size_t n_queued;
-    size_t queue_max;
-};
 
 enum kvs_leases_phase {
     KVS_LEASES_STOPPED,
@@ -82,194 +52,6 @@ struct kvs_leases {
     int64_t again_ms;            /* no write before this time */
     bool closing;
 };
-
-#define QUEUE_MIN 64u
-#define NOWHERE SIZE_MAX
-
-/* Make empty; false without memory. */
-static bool
-table_init(struct kvs_lease_table *table)
-{
-    *table = (struct kvs_lease_table){.queue = NULL};
-    return kvs_skiplist_init(&table->by_id);
-}
-
-/* Free everything. */
-static void
-table_fini(struct kvs_lease_table *table)
-{
-    struct kvs_skipnode *node;
-
-    for (node = table->by_id.first[0]; node != NULL; node = node->next[0]) {
-        free(node->value);
-    }
-    kvs_skiplist_fini(&table->by_id);
-    free(table->queue);
-}
-
-static void
-place_set(struct kvs_lease_table *table, size_t place, struct kvs_lease *lease)
-{
-    table->queue[place] = lease;
-    lease->place = place;
-}
-
-/* Move a lease to where it belongs, from a place that is free. */
-static void
-queue_settle(struct kvs_lease_table *table, size_t place,
-             struct kvs_lease *lease)
-{
-    struct kvs_lease **queue = table->queue;
-    size_t next;
-
-    while (place > 0 && lease->due_ms < queue[(place - 1) / 2]->due_ms) {
-        place_set(table, place, queue[(place - 1) / 2]);
-        place = (place - 1) / 2;
-    }
-    while ((next = 2 * place + 1) < table->n_queued) {
-        if (next + 1 < table->n_queued &&
-            queue[next + 1]->due_ms < queue[next]->due_ms) {
-            next++;
-        }
-        if (lease->due_ms <= queue[next]->due_ms) {
-            break;
-        }
-        place_set(table, place, queue[next]);
-        place = next;
-    }
-    place_set(table, place, lease);
-}
-
-static void
-queue_leave(struct kvs_lease_table *table, struct kvs_lease *lease)
-{
-    size_t place = lease->place;
-    struct kvs_lease *last;
-
-    if (place == NOWHERE) {
-        return;
-    }
-    lease->place = NOWHERE;
-    last = table->queue[--table->n_queued];
-    if (last != lease) {
-        queue_settle(table, place, last);
-    }
-}
-
-/* Let a lease end at a time, earlier or later than before; it is queued. */
-static void
-table_end_at(struct kvs_lease_table *table, struct kvs_lease *lease,
-             int64_t end_ms)
-{
-    lease->end_ms = end_ms;
-    lease->due_ms = end_ms;
-    queue_settle(table,
-                 lease->place == NOWHERE ? table->n_queued++ : lease->place,
-                 lease);
-}
-
-/* Take the first lease that is over out of the queue; or NULL. */
-static struct kvs_lease *
-table_take(struct kvs_lease_table *table, int64_t now_ms)
-{
-    while (table->n_queued > 0 && table->queue[0]->due_ms < now_ms) {
-        struct kvs_lease *lease = table->queue[0];
-
-        if (lease->end_ms < now_ms) {
-            queue_leave(table, lease);
-            return lease;
-        }
-        table_end_at(table, lease, lease->end_ms);
-    }
-    return NULL;
-}
-
-/* When the next lease may be over. */
-static int64_t
-table_next_ms(const struct kvs_lease_table *table)
-{
-    return table->n_queued == 0 ? INT64_MAX : table->queue[0]->due_ms + 1;
-}
-
-/* Room in the queue for one more than there are, so that queueing can't fail.
- */
-static bool
-queue_reserve(struct kvs_lease_table *table)
-{
-    size_t n_max = table->queue_max == 0 ? QUEUE_MIN : 2 * table->queue_max;
-    struct kvs_lease **queue;
-
-    if (table->by_id.n_nodes < table->queue_max) {
-        return true;
-    }
-    queue = realloc(table->queue, n_max * sizeof(struct kvs_lease *));
-    if (queue == NULL) {
-        return false;
-    }
-    table->queue = queue;
-    table->queue_max = n_max;
-    return true;
-}
-
-/* Add a lease that is being made, whose id the table does not have; it is not
- * queued. NULL without memory. */
-static struct kvs_lease *
-table_add(struct kvs_lease_table *table, uint64_t id, uint32_t ttl_ms,
-          struct kvs_slice space)
-{
-    uint8_t key[KVS_LEASE_ID_SIZE];
-    struct kvs_lease *lease = calloc(1, sizeof(*lease) + space.size);
-    struct kvs_skipnode *node;
-
-    kvs_put_u64(key, id);
-    node = kvs_skiplist_node_new(&table->by_id,
-                                 (struct kvs_slice){key, sizeof(key)});
-    if (lease == NULL || node == NULL || !queue_reserve(table)) {
-        free(lease);
-        free(node);
-        return NULL;
-    }
-    lease->id = id;
-    lease->ttl_ms = ttl_ms;
-    lease->step_max = KVS_DELETES_MAX;
-    lease->place = NOWHERE;
-    lease->space_size = space.size;
-    memcpy(lease->space, space.data, space.size);
-    node->value = lease;
-    kvs_skiplist_insert(&table->by_id, node);
-    return lease;
-}
-
-static struct kvs_skipnode *
-node_find(const struct kvs_lease_table *table, uint64_t id)
-{
-    uint8_t key[KVS_LEASE_ID_SIZE];
-
-    kvs_put_u64(key, id);
-    return kvs_skiplist_find(&table->by_id,
-                             (struct kvs_slice){key, sizeof(key)});
-}
-
-/* Free a lease. */
-static void
-table_remove(struct kvs_lease_table *table, struct kvs_lease *lease)
-{
-    struct kvs_skipnode *node = node_find(table, lease->id);
-
-    queue_leave(table, lease);
-    kvs_skiplist_remove(&table->by_id, node);
-    free(node);
-    free(lease);
-}
-
-/* The lease with an id, or NULL. */
-static struct kvs_lease *
-table_find(const struct kvs_lease_table *table, uint64_t id)
-{
-    struct kvs_skipnode *node = node_find(table, id);
-
-    return node == NULL ? NULL : node->value;
-}
 
 /* -- whether there is a lease ---------------------------------------------- */
 
@@ -308,7 +90,7 @@ check_counted(const struct kvs_leases *leases, struct common_error *ret_error)
 static struct kvs_lease *
 lease_find(const struct kvs_leases *leases, struct kvs_slice space, uint64_t id)
 {
-    struct kvs_lease *lease = table_find(&leases->table, id);
+    struct kvs_lease *lease = kvs_lease_table_find(&leases->table, id);
     struct kvs_slice owner;
 
     RPCRT__HOLDS(&leases->gate.lock);
@@ -379,15 +161,15 @@ ending_settle(struct kvs_leases *leases, const struct kvs_lease_ending *ending,
 
     RPCRT__HOLDS(&leases->gate.lock);
     if (ending_goes_on(lease, write)) {
-        table_end_at(&leases->table, lease, 0);
+        kvs_lease_table_end_at(&leases->table, lease, 0);
         return;
     }
     revokers_take(lease, &write->error, &write->header, done);
     if (code == RPCRT_OK || code == RPCRT_NOT_FOUND) {
-        table_remove(&leases->table, lease);
+        kvs_lease_table_remove(&leases->table, lease);
         return;
     }
-    table_end_at(&leases->table, lease, leases->clock() + RETRY_MS);
+    kvs_lease_table_end_at(&leases->table, lease, leases->clock() + RETRY_MS);
     if (is_trouble(code)) {
         leases->trouble = write->error;
         leases->again_ms = leases->clock() + RETRY_MS;
@@ -405,9 +187,9 @@ leases_forget(struct kvs_leases *leases, struct kvs_lease_request **list)
 
     RPCRT__HOLDS(&leases->gate.lock);
     (void)refuse(&error);
-    while ((lease = table_take(&leases->table, INT64_MAX)) != NULL) {
+    while ((lease = kvs_lease_table_take(&leases->table, INT64_MAX)) != NULL) {
         revokers_take(lease, &error, &header, list);
-        table_remove(&leases->table, lease);
+        kvs_lease_table_remove(&leases->table, lease);
     }
 }
 
@@ -464,7 +246,7 @@ endings_take(struct kvs_leases *leases)
         return 0;
     }
     while (n < ENDINGS_MAX) {
-        struct kvs_lease *lease = table_take(&leases->table, now_ms);
+        struct kvs_lease *lease = kvs_lease_table_take(&leases->table, now_ms);
 
         if (lease == NULL) {
             break;
@@ -510,10 +292,10 @@ read_visit(void *arg, const struct kvs_entry *entry)
     if (!kvs_lease_record_read(entry, &record)) {
         return true;
     }
-    lease = table_find(&leases->table, record.id);
+    lease = kvs_lease_table_find(&leases->table, record.id);
     if (lease == NULL) {
-        lease =
-            table_add(&leases->table, record.id, record.ttl_ms, record.space);
+        lease = kvs_lease_table_add(&leases->table, record.id, record.ttl_ms,
+                                    record.space);
         if (lease == NULL) {
             (void)common_error_no_memory(&leases->trouble);
             return false;
@@ -521,7 +303,8 @@ read_visit(void *arg, const struct kvs_entry *entry)
         lease->phase = KVS_LEASE_ALIVE;
     }
     if (lease->phase == KVS_LEASE_ALIVE) {
-        table_end_at(&leases->table, lease, leases->clock() + record.ttl_ms);
+        kvs_lease_table_end_at(&leases->table, lease,
+                               leases->clock() + record.ttl_ms);
     }
     return true;
 }
@@ -605,9 +388,9 @@ lease_new(struct kvs_leases *leases, struct kvs_lease_request *request)
         randombytes_buf(&request->id, sizeof(request->id));
         request->id >>= 1;
     } while (request->id == 0 ||
-             table_find(&leases->table, request->id) != NULL);
-    request->lease =
-        table_add(&leases->table, request->id, request->ttl_ms, request->space);
+             kvs_lease_table_find(&leases->table, request->id) != NULL);
+    request->lease = kvs_lease_table_add(&leases->table, request->id,
+                                         request->ttl_ms, request->space);
     return request->lease == NULL ? common_error_no_memory(&request->error)
                                   : RPCRT_OK;
 }
@@ -625,13 +408,13 @@ grant_settle(struct kvs_lease_request *request)
     common_gate_lock(&leases->gate);
     if (leases->phase == KVS_LEASES_STOPPED ||
         (code != RPCRT_OK && !is_trouble(code))) {
-        table_remove(&leases->table, lease);
+        kvs_lease_table_remove(&leases->table, lease);
     } else {
         bool made = code == RPCRT_OK;
 
         lease->phase = made ? KVS_LEASE_ALIVE : KVS_LEASE_ENDING;
-        table_end_at(&leases->table, lease,
-                     made ? leases->clock() + lease->ttl_ms : 0);
+        kvs_lease_table_end_at(&leases->table, lease,
+                               made ? leases->clock() + lease->ttl_ms : 0);
         if (lease->place == 0) {
             common_gate_signal(&leases->gate);
         }
@@ -791,7 +574,7 @@ kvs_leases_revoke(struct kvs_leases *leases, struct kvs_lease_request *request)
             lease->revokers = request;
             if (lease->phase == KVS_LEASE_ALIVE) {
                 lease->phase = KVS_LEASE_ENDING;
-                table_end_at(&leases->table, lease, 0);
+                kvs_lease_table_end_at(&leases->table, lease, 0);
                 common_gate_signal(&leases->gate);
             }
         }
@@ -824,7 +607,7 @@ idle_ms(const struct kvs_leases *leases)
         return INT64_MAX;
     }
     if (leases->phase == KVS_LEASES_COUNTED) {
-        next_ms = table_next_ms(&leases->table);
+        next_ms = kvs_lease_table_next_ms(&leases->table);
     }
     if (next_ms < leases->again_ms) {
         next_ms = leases->again_ms;
@@ -866,7 +649,7 @@ kvs_leases_new(struct kvs_engine *engine, kvs_clock_fn *clock,
         free(leases);
         return common_error_no_memory(ret_error);
     }
-    if (!table_init(&leases->table)) {
+    if (!kvs_lease_table_init(&leases->table)) {
         kvs_leases_free(leases);
         return common_error_no_memory(ret_error);
     }
@@ -898,7 +681,7 @@ kvs_leases_free(struct kvs_leases *leases)
         common_gate_unlock(&leases->gate);
         (void)pthread_join(leases->thread, NULL);
     }
-    table_fini(&leases->table);
+    kvs_lease_table_fini(&leases->table);
     common_gate_fini(&leases->gate);
     free(leases);
 }

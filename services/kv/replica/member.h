@@ -4,10 +4,12 @@
  * other members it serves replication.proto. Files:
  *
  *   member.c   the part that it plays, and how that changes
+ *   state.c    the file with its role and epoch
  *   answers.c  the engine: answers that wait, answers that may be old
  *   find.c     looking for a primary
  *   primary.c  a primary sends its log
  *   replica.c  a replica follows its primary
+ *   orphans.c  changes that a former primary gives up
  *   policy.c   how a primary acknowledges, as the store has it
  *   acks.c     answers that wait for replicas
  *
@@ -235,6 +237,11 @@ void kvs_replica_cut(struct kvs_member *member);
 
 /* The names of files with changes that diverged begin so. */
 #define KVS_DIVERGED "orphans-"
+
+/* Write all changes after a revision to such a file. */
+RPCRT_MUST_CHECK enum rpcrt_code
+kvs_diverged_save(struct kvs_member *member, uint64_t after,
+                  struct common_error *ret_error);
 
 /* -- policy ---------------------------------------------------------------- */
 

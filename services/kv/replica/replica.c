@@ -7,11 +7,8 @@
 #include "kv/replica/member.h"
 #include "kv/upkeep/upkeep.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* Between questions; and for how long one may be without an answer. */
 #define ASK_EVERY_MS 100
@@ -22,158 +19,6 @@
 #define SILENCE_MS 60000
 /* Between looks whether a stream that was cut has ended. */
 #define CUT_MS 100
-
-/* -- changes that diverged ------------------------------------------------- */
-
-/*
- * Changes that a primary had acknowledged, or was about to, when another server took its
- * place without them. The store gives them up to follow the new primary, so they are written
- * to a file first, one a line, for people to decide about:
- *
- *   revision 1207 red put order/17 = 3 cats
- *   revision 1208 red delete cart/ann
- *
- * Bytes that can't be shown, "\" and spaces of keys stand as \xHH. Of the changes before the
- * beginning of the history only the last one of each key is known.
- */
-
-#define PATH_SIZE 4096u
-#define PART_BYTES (1u << 20)
-
-struct writing {
-    FILE *file;
-    uint64_t after; /* only changes after this revision */
-    uint64_t n_changes;
-};
-
-static void
-text_print(FILE *file, struct kvs_slice bytes, bool is_key)
-{
-    size_t i;
-
-    for (i = 0; i < bytes.size; i++) {
-        uint8_t c = bytes.data[i];
-
-        if (c < ' ' || c > '~' || c == '\\' || (is_key && c == ' ')) {
-            (void)fprintf(file, "\\x%02x", c);
-        } else {
-            (void)fputc(c, file);
-        }
-    }
-}
-
-static bool
-change_print(void *arg, const struct kvs_entry *entry)
-{
-    struct writing *writing = arg;
-    const uint8_t *end = memchr(entry->key.data, 0, entry->key.size);
-    size_t size = end == NULL ? 0 : (size_t)(end - entry->key.data);
-    struct kvs_slice key = {entry->key.data + size + 1,
-                            entry->key.size - size - 1};
-
-    if (entry->key.data[0] == '!' || entry->mod_revision <= writing->after) {
-        return true; /* the server's own, or shared */
-    }
-    (void)fprintf(writing->file, "revision %llu %.*s %s ",
-                  (unsigned long long)entry->mod_revision, (int)size,
-                  (const char *)entry->key.data,
-                  entry->version == 0 ? "delete" : "put");
-    text_print(writing->file, key, true);
-    if (entry->version > 0) {
-        (void)fputs(" = ", writing->file);
-        text_print(writing->file, entry->value, false);
-    }
-    (void)fputc('\n', writing->file);
-    writing->n_changes++;
-    return true;
-}
-
-/* Write the changes that are older than the log. */
-static enum rpcrt_code
-store_print(struct kvs_engine *store, uint64_t oldest, struct writing *writing,
-            struct common_error *ret_error)
-{
-    static const uint8_t first = 0;
-    static const uint8_t end = 0xff;
-    const struct kvs_scan scan = {.span = {{&first, 1}, {&end, 1}, false},
-                                  .revision = oldest,
-                                  .visit = change_print,
-                                  .arg = writing};
-    struct kvs_header header;
-
-    return kvs_engine_scan(store, &scan, ret_error, &header);
-}
-
-/* Write all that the log has after a revision. */
-static enum rpcrt_code
-log_print(struct kvs_engine *store, uint64_t after, struct writing *writing,
-          struct common_error *ret_error)
-{
-    struct kvs_log log = {.after = after,
-                          .bytes_max = PART_BYTES,
-                          .visit = change_print,
-                          .arg = writing};
-    struct kvs_header header;
-
-    do {
-        log.after = log.upto > log.after ? log.upto : log.after;
-        if (kvs_engine_log(store, &log, ret_error, &header) != RPCRT_OK) {
-            return ret_error->code;
-        }
-    } while (log.upto > log.after && log.upto < header.revision);
-    errno = EIO; /* if a write before the last has failed */
-    if (ferror(writing->file) != 0 || fflush(writing->file) != 0 ||
-        fsync(fileno(writing->file)) != 0) {
-        return common_error_errno(ret_error, RPCRT_INTERNAL, errno, "write");
-    }
-    return RPCRT_OK;
-}
-
-/* Write all changes after a revision to such a file. */
-static enum rpcrt_code
-diverged_save(struct kvs_member *member, uint64_t after,
-              struct common_error *ret_error)
-{
-    struct writing writing = {.after = after};
-    struct kvs_status status;
-    char path[PATH_SIZE];
-    uint64_t kept = after; /* the log has all after it */
-    int fd;
-    enum rpcrt_code code = RPCRT_OK;
-
-    if (kvs_engine_status(member->store, ret_error, &status) != RPCRT_OK) {
-        return ret_error->code;
-    }
-    (void)snprintf(path, sizeof(path), "%s/" KVS_DIVERGED "%llu-%llu.txt",
-                   member->options.directory,
-                   (unsigned long long)status.header.epoch,
-                   (unsigned long long)after + 1);
-    fd =
-        open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
-    writing.file = fd < 0 ? NULL : fdopen(fd, "w");
-    if (writing.file == NULL) {
-        return common_error_errno(ret_error, RPCRT_INTERNAL, errno, "open %s",
-                                  path);
-    }
-    if (after < status.oldest_revision) {
-        code = store_print(member->store, status.oldest_revision, &writing,
-                           ret_error);
-        kept = status.oldest_revision;
-    }
-    if (code == RPCRT_OK) {
-        code = log_print(member->store, kept, &writing, ret_error);
-    }
-    (void)fclose(writing.file);
-    if (code == RPCRT_OK) {
-        kvs_member_log(member, RPCRT_LOG_WARNING,
-                       "%llu changes of revisions %llu to %llu are in no other "
-                       "store: they are given up, and kept in %s",
-                       (unsigned long long)writing.n_changes,
-                       (unsigned long long)after + 1,
-                       (unsigned long long)status.header.revision, path);
-    }
-    return code;
-}
 
 /* -- following ------------------------------------------------------------- */
 
@@ -393,7 +238,8 @@ snapshot_take(struct kvs_pull *pull, const Kv__V1__FollowReply *first,
             "overwritten: keep its directory, and begin with a new one");
     }
     if (first->shared_revision > 0 &&
-        diverged_save(member, first->shared_revision, ret_error) != RPCRT_OK) {
+        kvs_diverged_save(member, first->shared_revision, ret_error) !=
+            RPCRT_OK) {
         return ret_error->code;
     }
     kvs_member_log(member, RPCRT_LOG_INFO, "receiving the whole store");

@@ -2,16 +2,11 @@
  * Before an engine sees a request it is checked, and gets full keys.
  */
 #include "kv/store/engine.h"
-#include "common/ids.h"
 #include "kv/store/plan.h"
 
 #include <rpcrt/ctx.h>
 #include <semaphore.h>
 #include <sodium.h>
-#include <stdatomic.h>
-
-/* For the next page of a list. */
-#define HOLD_MS 10000
 
 static bool
 quota_visit(void *arg, const struct kvs_entry *entry)
@@ -41,20 +36,10 @@ kvs_engine_look_for_quotas(struct kvs_engine *engine)
     atomic_store(&engine->has_quotas, has_quotas);
 }
 
-/* The engine that keeps the revisions. */
-static struct kvs_engine *
-innermost(struct kvs_engine *engine)
-{
-    while (engine->inner != NULL) {
-        engine = engine->inner;
-    }
-    return engine;
-}
-
 bool
 kvs_engine_has_quotas(struct kvs_engine *engine)
 {
-    return atomic_load(&innermost(engine)->has_quotas);
+    return atomic_load(&kvs_engine_innermost(engine)->has_quotas);
 }
 
 enum rpcrt_code
@@ -477,131 +462,6 @@ kvs_engine_on_change(struct kvs_engine *engine, kvs_changed_fn *fn, void *arg)
 {
     engine->changed = fn;
     engine->changed_arg = arg;
-}
-
-/* -- pins and holds -------------------------------------------------------- */
-
-/* Have the first n pins looked at, before the last of them is used. */
-static void
-pins_reach(struct kvs_engine *engine, size_t n)
-{
-    size_t n_pins = atomic_load(&engine->n_pins);
-
-    while (n_pins < n &&
-           !atomic_compare_exchange_weak(&engine->n_pins, &n_pins, n)) {
-    }
-}
-
-/* Take one of the first n pins. */
-static _Atomic uint64_t *
-pin_take(struct kvs_engine *engine, uint64_t revision, size_t n)
-{
-    size_t i;
-
-    engine = innermost(engine);
-    for (i = 0; i < n; i++) {
-        uint64_t unused = 0;
-
-        pins_reach(engine, i + 1);
-        /* One more, as 0 is a revision too. */
-        if (atomic_compare_exchange_strong(&engine->pins[i], &unused,
-                                           revision + 1)) {
-            return &engine->pins[i];
-        }
-    }
-    return NULL;
-}
-
-_Atomic uint64_t *
-kvs_engine_pin(struct kvs_engine *engine, uint64_t revision)
-{
-    return pin_take(engine, revision, KVS_PINS_MAX);
-}
-
-_Atomic uint64_t *
-kvs_engine_pin_read(struct kvs_engine *engine, uint64_t revision)
-{
-    return pin_take(engine, revision, KVS_PINS_MAX / 2);
-}
-
-void
-kvs_engine_unpin(_Atomic uint64_t *pin)
-{
-    if (pin != NULL) {
-        atomic_store(pin, 0);
-    }
-}
-
-void
-kvs_engine_repin(_Atomic uint64_t *pin, uint64_t revision)
-{
-    if (pin != NULL) {
-        atomic_store(pin, revision + 1);
-    }
-}
-
-void
-kvs_engine_hold(struct kvs_engine *engine, uint64_t revision)
-{
-    int64_t now_ms = common_monotonic_ms();
-    size_t i;
-
-    engine = innermost(engine);
-    for (i = 0; i < KVS_HOLDS_MAX; i++) {
-        struct kvs_hold *hold = &engine->holds[i];
-        uint64_t held = atomic_load(&hold->revision);
-
-        if (held == revision + 1 ||
-            ((held == 0 || atomic_load(&hold->until_ms) <= now_ms) &&
-             atomic_compare_exchange_strong(&hold->revision, &held,
-                                            revision + 1))) {
-            atomic_store(&hold->until_ms, now_ms + HOLD_MS);
-            atomic_store(&engine->holds_some, true);
-            return;
-        }
-    }
-}
-
-/* The oldest revision that is held, if it is older than this one. */
-static uint64_t
-held_oldest(struct kvs_engine *engine, uint64_t revision)
-{
-    int64_t now_ms;
-    bool some = false;
-    size_t i;
-
-    if (!atomic_exchange(&engine->holds_some, false)) {
-        return revision;
-    }
-    now_ms = common_monotonic_ms();
-    for (i = 0; i < KVS_HOLDS_MAX; i++) {
-        uint64_t held = atomic_load(&engine->holds[i].revision);
-
-        if (held > 0 && atomic_load(&engine->holds[i].until_ms) > now_ms) {
-            revision = held - 1 < revision ? held - 1 : revision;
-            some = true;
-        }
-    }
-    if (some) {
-        atomic_store(&engine->holds_some, true);
-    }
-    return revision;
-}
-
-uint64_t
-kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision)
-{
-    size_t n = atomic_load(&engine->n_pins);
-    size_t i;
-
-    for (i = 0; i < n; i++) {
-        uint64_t pinned = atomic_load(&engine->pins[i]);
-
-        if (pinned > 0 && pinned - 1 < revision) {
-            revision = pinned - 1;
-        }
-    }
-    return held_oldest(engine, revision);
 }
 
 void

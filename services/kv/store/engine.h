@@ -398,6 +398,16 @@ void kvs_engine_hold(struct kvs_engine *engine, uint64_t revision);
 /* For engines: the oldest revision to be kept: this one, or an older one that is pinned. */
 uint64_t kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision);
 
+/* The engine that keeps the revisions. */
+static inline struct kvs_engine *
+kvs_engine_innermost(struct kvs_engine *engine)
+{
+    while (engine->inner != NULL) {
+        engine = engine->inner;
+    }
+    return engine;
+}
+
 /* For engines: there are new revisions. */
 static inline void
 kvs_engine_changed(const struct kvs_engine *engine)

@@ -2,7 +2,8 @@
  * The part of a kvd in a cluster: a member (node.h) in the real world, with
  * threads, a clock, a disk and streams to the other members.
  *
- *   cluster.c   the member, its threads, and how it reaches the others
+ *   cluster.c   the member: opening, listening, and its two threads
+ *   links.c     where the other members are
  *   stream.c    messages to one other member
  *   peers.c     the service for other members: messages and snapshots
  *   twins.c     two programs with the data of one member
@@ -188,6 +189,21 @@ struct kvs_link *kvs_cluster_link(struct kvs_cluster *cluster, uint64_t id,
 /* The link with a member; NULL: there is none. [links_lock] */
 struct kvs_link *kvs_cluster_link_find(struct kvs_cluster *cluster,
                                        uint64_t id);
+
+/* The stream to a member, which is there as long as the cluster; NULL: its
+ * address is not known. */
+struct kvs_stream *kvs_cluster_stream(struct kvs_cluster *cluster, uint64_t id);
+
+/* `send` and `address` of struct kvs_node_world; arg is the cluster. */
+void kvs_cluster_send(void *arg, struct kvs_raft_message *message,
+                      const char *address);
+bool kvs_cluster_address(void *arg, uint64_t id,
+                         char ret_address[KVS_ADDRESS_SIZE]);
+
+/* Follow the roster, every KVS_MOVE_TOLD_MS. Members that move at once may find this one, but
+ * not the leader: tell it where they are. */
+#define KVS_MOVE_TOLD_MS 2000
+void kvs_cluster_follow_moves(struct kvs_cluster *cluster);
 
 /* Open an address for calls, as common_peer_open() does. */
 RPCRT_MUST_CHECK enum rpcrt_code

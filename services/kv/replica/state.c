@@ -1,0 +1,105 @@
+/*
+ * Reads and writes kvd.member, the file with a server's role and epoch.
+ */
+#include "kv/replica/member.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define NAME "kvd.member"
+#define PATH_SIZE 4096u
+/* The largest file that is one. */
+#define TEXT_SIZE 1024u
+
+static const char *const roles[] = {
+    [KVS_ROLE_NONE] = "",
+    [KVS_ROLE_PRIMARY] = "primary",
+    [KVS_ROLE_REPLICA] = "replica",
+};
+
+static enum rpcrt_code
+file_error(struct common_error *ret_error, enum rpcrt_code code, int number,
+           const char *what, const char *directory)
+{
+    return common_error_errno(ret_error, code, number, "%s %s/" NAME, what,
+                              directory);
+}
+
+enum rpcrt_code
+kvs_member_state_load(const char *directory, struct common_error *ret_error,
+                      struct kvs_member_state *ret_state)
+{
+    struct kvs_member_state state = {.role = KVS_ROLE_NONE};
+    char path[PATH_SIZE];
+    char role[16] = "";
+    int end = 0; /* of what must be there: an address may be missing */
+    FILE *file;
+    int fd;
+    int n;
+
+    (void)snprintf(path, sizeof(path), "%s/" NAME, directory);
+    fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 && errno == ENOENT) {
+        *ret_state = state;
+        return RPCRT_OK;
+    }
+    file = fd < 0 ? NULL : fdopen(fd, "r");
+    if (file == NULL) {
+        return file_error(ret_error, RPCRT_FAILED_PRECONDITION, errno, "open",
+                          directory);
+    }
+    n = fscanf(file, "role %15s epoch %" SCNu64 " primary%n %255s", role,
+               &state.epoch, &end, state.primary);
+    (void)fclose(file);
+    state.role = strcmp(role, roles[KVS_ROLE_PRIMARY]) == 0   ? KVS_ROLE_PRIMARY
+                 : strcmp(role, roles[KVS_ROLE_REPLICA]) == 0 ? KVS_ROLE_REPLICA
+                                                              : KVS_ROLE_NONE;
+    if (n < 2 || end == 0 || state.role == KVS_ROLE_NONE) {
+        return common_error_set(ret_error, RPCRT_DATA_LOSS,
+                                "%s/" NAME " can't be understood", directory);
+    }
+    *ret_state = state;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+kvs_member_state_save(const char *directory,
+                      const struct kvs_member_state *state,
+                      struct common_error *ret_error)
+{
+    char path[PATH_SIZE];
+    char next[PATH_SIZE];
+    char text[TEXT_SIZE];
+    int size =
+        snprintf(text, sizeof(text), "role %s\nepoch %" PRIu64 "\nprimary %s\n",
+                 roles[state->role], state->epoch, state->primary);
+    int folder = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd;
+    int number;
+    bool ok;
+
+    (void)snprintf(path, sizeof(path), "%s/" NAME, directory);
+    (void)snprintf(next, sizeof(next), "%s/" NAME ".new", directory);
+    fd =
+        open(next, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+    ok = folder >= 0 && fd >= 0;
+    if (ok) {
+        errno = ENOSPC; /* a write that is cut short sets none */
+        ok = write(fd, text, (size_t)size) == size && fsync(fd) == 0 &&
+             rename(next, path) == 0 &&
+             (fsync(folder) == 0 || errno == EINVAL); /* where none can be */
+    }
+    number = errno;
+    if (fd >= 0) {
+        (void)close(fd);
+    }
+    if (folder >= 0) {
+        (void)close(folder);
+    }
+    return ok ? RPCRT_OK
+              : file_error(ret_error, RPCRT_INTERNAL, number, "write",
+                           directory);
+}

@@ -1,0 +1,132 @@
+/*
+ * Keeps old revisions readable while something needs them. A pin lasts until it is released; a
+ * hold expires.
+ */
+#include "common/ids.h"
+#include "kv/store/engine.h"
+
+/* For the next page of a list. */
+#define HOLD_MS 10000
+
+/* Have the first n pins looked at, before the last of them is used. */
+static void
+pins_reach(struct kvs_engine *engine, size_t n)
+{
+    size_t n_pins = atomic_load(&engine->n_pins);
+
+    while (n_pins < n &&
+           !atomic_compare_exchange_weak(&engine->n_pins, &n_pins, n)) {
+    }
+}
+
+/* Take one of the first n pins. */
+static _Atomic uint64_t *
+pin_take(struct kvs_engine *engine, uint64_t revision, size_t n)
+{
+    size_t i;
+
+    engine = kvs_engine_innermost(engine);
+    for (i = 0; i < n; i++) {
+        uint64_t unused = 0;
+
+        pins_reach(engine, i + 1);
+        /* One more, as 0 is a revision too. */
+        if (atomic_compare_exchange_strong(&engine->pins[i], &unused,
+                                           revision + 1)) {
+            return &engine->pins[i];
+        }
+    }
+    return NULL;
+}
+
+_Atomic uint64_t *
+kvs_engine_pin(struct kvs_engine *engine, uint64_t revision)
+{
+    return pin_take(engine, revision, KVS_PINS_MAX);
+}
+
+_Atomic uint64_t *
+kvs_engine_pin_read(struct kvs_engine *engine, uint64_t revision)
+{
+    return pin_take(engine, revision, KVS_PINS_MAX / 2);
+}
+
+void
+kvs_engine_unpin(_Atomic uint64_t *pin)
+{
+    if (pin != NULL) {
+        atomic_store(pin, 0);
+    }
+}
+
+void
+kvs_engine_repin(_Atomic uint64_t *pin, uint64_t revision)
+{
+    if (pin != NULL) {
+        atomic_store(pin, revision + 1);
+    }
+}
+
+void
+kvs_engine_hold(struct kvs_engine *engine, uint64_t revision)
+{
+    int64_t now_ms = common_monotonic_ms();
+    size_t i;
+
+    engine = kvs_engine_innermost(engine);
+    for (i = 0; i < KVS_HOLDS_MAX; i++) {
+        struct kvs_hold *hold = &engine->holds[i];
+        uint64_t held = atomic_load(&hold->revision);
+
+        if (held == revision + 1 ||
+            ((held == 0 || atomic_load(&hold->until_ms) <= now_ms) &&
+             atomic_compare_exchange_strong(&hold->revision, &held,
+                                            revision + 1))) {
+            atomic_store(&hold->until_ms, now_ms + HOLD_MS);
+            atomic_store(&engine->holds_some, true);
+            return;
+        }
+    }
+}
+
+/* The oldest revision that is held, if it is older than this one. */
+static uint64_t
+held_oldest(struct kvs_engine *engine, uint64_t revision)
+{
+    int64_t now_ms;
+    bool some = false;
+    size_t i;
+
+    if (!atomic_exchange(&engine->holds_some, false)) {
+        return revision;
+    }
+    now_ms = common_monotonic_ms();
+    for (i = 0; i < KVS_HOLDS_MAX; i++) {
+        uint64_t held = atomic_load(&engine->holds[i].revision);
+
+        if (held > 0 && atomic_load(&engine->holds[i].until_ms) > now_ms) {
+            revision = held - 1 < revision ? held - 1 : revision;
+            some = true;
+        }
+    }
+    if (some) {
+        atomic_store(&engine->holds_some, true);
+    }
+    return revision;
+}
+
+uint64_t
+kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision)
+{
+    size_t n = atomic_load(&engine->n_pins);
+    size_t i;
+
+    for (i = 0; i < n; i++) {
+        uint64_t pinned = atomic_load(&engine->pins[i]);
+
+        if (pinned > 0 && pinned - 1 < revision) {
+            revision = pinned - 1;
+        }
+    }
+    return held_oldest(engine, revision);
+}
