@@ -7,9 +7,9 @@
 #include "kv/v1/cluster.client.h"
 #include "kv/v1/cluster.server.h"
 
+#include <poll.h>
 #include <rpcrt/dynamic.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define STEP_MS 20
 #define RELAY_MS 5000u
@@ -176,9 +176,7 @@ get_cluster(void *self, struct rpcrt_ctx *ctx,
 static bool
 step_wait(struct rpcrt_ctx *ctx)
 {
-    const struct timespec pause = {0, STEP_MS * 1000000L};
-
-    (void)nanosleep(&pause, NULL);
+    (void)poll(NULL, 0, STEP_MS);
     return !rpcrt_ctx_cancelled(ctx);
 }
 
@@ -268,15 +266,6 @@ id_ask(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx, const char *address,
     return code;
 }
 
-static bool
-is_member(const struct kvs_cluster *cluster, uint64_t id)
-{
-    struct kvs_node_state state;
-
-    kvs_node_get_state(cluster->node, &state);
-    return kvs_configuration_find(&state.configuration, id) != NULL;
-}
-
 /* Members that have found each other again need a moment to choose a leader. False: more of them
  * are needed. */
 static bool
@@ -310,11 +299,11 @@ add_member(void *self, struct rpcrt_ctx *ctx,
         return code;
     }
     code = id_ask(cluster, ctx, request->address, &id);
-    if (code == RPCRT_OK && !is_member(cluster, id) &&
+    if (code == RPCRT_OK && id_find(cluster, id, "") == 0 &&
         rpcrt_ctx_metadata(ctx, KVS_MOVED_METADATA, NULL) != NULL) {
         return fail_unknown(ctx);
     }
-    if (code == RPCRT_OK && is_member(cluster, id)) {
+    if (code == RPCRT_OK && id_find(cluster, id, "") != 0) {
         /* It has moved, and may not know where the others are. */
         (void)kvs_cluster_link(cluster, id, request->address, 0);
         if (!leader_await(cluster, ctx)) {
@@ -472,7 +461,7 @@ news_send(struct watching *watching)
     for (i = 0; i < news.n_events; i++) {
         watching->events[i] = &watching->observed[i].event;
     }
-    news.now_us = (uint64_t)kvs_cluster_now_us();
+    news.now_us = (uint64_t)kvs_now_us();
     news.events = watching->events;
     return kv_cluster_watch_member_reply(watching->ctx, &news);
 }
@@ -480,7 +469,6 @@ news_send(struct watching *watching)
 static enum rpcrt_code
 news_send_all(struct watching *watching)
 {
-    const struct timespec pause = {0, WATCH_PAUSE_MS * 1000000L};
     enum rpcrt_code code = RPCRT_OK;
 
     while (code == RPCRT_OK) {
@@ -492,7 +480,7 @@ news_send_all(struct watching *watching)
                                   "this member is shutting down");
         }
         code = news_send(watching);
-        (void)nanosleep(&pause, NULL);
+        (void)poll(NULL, 0, WATCH_PAUSE_MS);
     }
     return code;
 }

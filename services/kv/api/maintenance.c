@@ -187,24 +187,15 @@ check_report(struct kvs_verify *verify, struct rpcrt_ctx *ctx)
     return kv_maintenance_check_reply(ctx, &reply);
 }
 
-static int64_t
-now_ns(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000000000 + now.tv_nsec;
-}
-
 /* Do a part, and pause for as long as it took. */
 static enum rpcrt_code
 check_some(struct kvs_verify *verify, struct common_error *ret_error)
 {
-    int64_t started_ns = now_ns();
+    int64_t started_us = kvs_now_us();
     enum rpcrt_code code = kvs_verify_part(verify, ret_error);
-    int64_t took_ns = now_ns() - started_ns;
-    const struct timespec pause = {(time_t)(took_ns / 1000000000),
-                                   (long)(took_ns % 1000000000)};
+    int64_t took_us = kvs_now_us() - started_us;
+    const struct timespec pause = {(time_t)(took_us / 1000000),
+                                   (long)(took_us % 1000000) * 1000};
 
     (void)nanosleep(&pause, NULL);
     return code;

@@ -7,8 +7,8 @@
 #include "kv/api/kv.h"
 #include "kv/v1/maintenance.server.h"
 
+#include <poll.h>
 #include <stdio.h>
-#include <time.h>
 
 /* What is as old as this without a leader or a primary is out of date. */
 #define OUTDATED_MS 60000
@@ -25,14 +25,6 @@ struct verdict {
     char why[COMMON_ERROR_SIZE]; /* it may lack changes; empty: it has all */
     bool outdated;
 };
-
-static void
-pause_make(void)
-{
-    const struct timespec pause = {0, LOOK_MS * 1000000L};
-
-    (void)nanosleep(&pause, NULL);
-}
 
 /* age_ms: the state has all that was acknowledged so long ago, or KVS_AGE_UNKNOWN. */
 static void
@@ -85,7 +77,7 @@ replica_judge(struct kvs_member *member, const struct rpcrt_ctx *ctx,
 
     while (age_ms == KVS_AGE_UNKNOWN && common_monotonic_ms() < until_ms &&
            !rpcrt_ctx_cancelled(ctx)) {
-        pause_make();
+        (void)poll(NULL, 0, LOOK_MS);
         age_ms = kvs_member_age(member, trouble);
     }
     if (age_ms != 0 && trouble[0] != '\0') {
@@ -115,7 +107,7 @@ disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
                                   "for one write",
                                   status.still_ms / 1000);
         }
-        pause_make();
+        (void)poll(NULL, 0, LOOK_MS);
     }
     return RPCRT_OK;
 }

@@ -46,7 +46,7 @@ struct kvs_leases {
     struct common_gate gate; /* guards what follows; the thread waits there */
     struct kvs_lease_table table;
     size_t n_endings; /* that are being written */
-    struct kvs_lease_keeper *keepers;
+    struct kvs_list keepers;
     enum kvs_leases_phase phase;
     struct common_error trouble; /* the last error of the store */
     int64_t again_ms;            /* no write before this time */
@@ -344,12 +344,12 @@ void
 kvs_leases_stop(struct kvs_leases *leases)
 {
     struct kvs_lease_request *done = NULL;
-    const struct kvs_lease_keeper *keeper;
 
     common_gate_lock(&leases->gate);
     leases->phase = KVS_LEASES_STOPPED;
     leases_forget(leases, &done);
-    for (keeper = leases->keepers; keeper != NULL; keeper = keeper->next) {
+    KVS_LIST_EACH(struct kvs_lease_keeper, keeper, node, &leases->keepers)
+    {
         keeper->stopped(keeper->arg);
     }
     common_gate_unlock(&leases->gate);
@@ -471,12 +471,7 @@ kvs_leases_join(struct kvs_leases *leases, struct kvs_lease_keeper *keeper,
     common_gate_lock(&leases->gate);
     code = check_counted(leases, ret_error);
     if (code == RPCRT_OK) {
-        keeper->next = leases->keepers;
-        keeper->link = &leases->keepers;
-        if (keeper->next != NULL) {
-            keeper->next->link = &keeper->next;
-        }
-        leases->keepers = keeper;
+        kvs_list_append(&leases->keepers, &keeper->node);
     }
     common_gate_unlock(&leases->gate);
     return code;
@@ -486,10 +481,7 @@ void
 kvs_leases_leave(struct kvs_leases *leases, struct kvs_lease_keeper *keeper)
 {
     common_gate_lock(&leases->gate);
-    *keeper->link = keeper->next;
-    if (keeper->next != NULL) {
-        keeper->next->link = keeper->link;
-    }
+    kvs_list_remove(&keeper->node);
     common_gate_unlock(&leases->gate);
 }
 
@@ -643,7 +635,6 @@ kvs_leases_new(struct kvs_engine *engine, kvs_clock_fn *clock,
                struct common_error *ret_error, struct kvs_leases **ret_leases)
 {
     struct kvs_leases *leases = calloc(1, sizeof(*leases));
-    int rc = 0;
 
     if (leases == NULL || !common_gate_init(&leases->gate)) {
         free(leases);
@@ -655,15 +646,13 @@ kvs_leases_new(struct kvs_engine *engine, kvs_clock_fn *clock,
     }
     leases->engine = engine;
     leases->clock = clock != NULL ? clock : common_monotonic_ms;
-    if (clock == NULL) {
-        rc = pthread_create(&leases->thread, NULL, thread_main, leases);
-        leases->has_thread = rc == 0;
-    }
-    if (rc != 0) {
+    kvs_list_init(&leases->keepers);
+    if (clock == NULL && kvs_thread_start(thread_main, leases, ret_error,
+                                          &leases->thread) != RPCRT_OK) {
         kvs_leases_free(leases);
-        return common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                  "start a thread");
+        return ret_error->code;
     }
+    leases->has_thread = clock == NULL;
     *ret_leases = leases;
     return RPCRT_OK;
 }

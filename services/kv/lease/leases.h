@@ -12,6 +12,7 @@
 #define KV_LEASE_LEASES_H
 
 #include "kv/lease/keys.h"
+#include "kv/store/list.h"
 
 struct kvs_leases;
 struct kvs_lease;
@@ -76,8 +77,7 @@ struct kvs_lease_keeper {
     void (*stopped)(
         void *arg); /* leases are no longer counted; must not wait */
     void *arg;
-    struct kvs_lease_keeper *next; /* theirs */
-    struct kvs_lease_keeper **link;
+    struct kvs_list_node node; /* theirs */
 };
 
 /* Have `stopped` called by kvs_leases_stop(). UNAVAILABLE: that was called already. */

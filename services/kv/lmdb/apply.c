@@ -158,7 +158,7 @@ lmdb_txn_end(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_cut,
              struct lmdb_syncs *syncs)
 {
     int rc = history_cut(file, txn, n_cut, state);
-    uint64_t started_us;
+    int64_t started_us;
 
     if (rc == 0) {
         rc = lmdb_state_put(file, txn, state);
@@ -170,7 +170,7 @@ lmdb_txn_end(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_cut,
         mdb_txn_abort(txn);
         return rc;
     }
-    started_us = lmdb_now_us();
+    started_us = kvs_now_us();
     rc = mdb_txn_commit(txn);
     if (syncs != NULL) {
         lmdb_sync_end(syncs, started_us);

@@ -333,7 +333,7 @@ static int
 frame_write(struct lmdb *lmdb, const struct lmdb_batch *batch)
 {
     struct lmdb_memtable *memtable = lmdb->memtables.newer;
-    uint64_t started_us;
+    int64_t started_us;
     int rc;
 
     if (lmdb->options.repeated) {
@@ -342,7 +342,7 @@ frame_write(struct lmdb *lmdb, const struct lmdb_batch *batch)
     memtable->size =
         lmdb_frame_close(memtable->bytes, batch->at, memtable->size,
                          memtable->id, &batch->state);
-    started_us = lmdb_now_us();
+    started_us = kvs_now_us();
     rc = lmdb_file_write(lmdb->journal.fd, memtable->bytes + batch->at,
                          memtable->size - batch->at,
                          lmdb->journal.turn * (uint64_t)LMDB_JOURNAL_SIZE +

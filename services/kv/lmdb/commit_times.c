@@ -5,21 +5,11 @@
 #include "kv/lmdb/lmdb.h"
 
 #include <stdlib.h>
-#include <time.h>
-
-uint64_t
-lmdb_now_us(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * 1000000u + (uint64_t)now.tv_nsec / 1000u;
-}
 
 void
-lmdb_sync_end(struct lmdb_syncs *syncs, uint64_t started_us)
+lmdb_sync_end(struct lmdb_syncs *syncs, int64_t started_us)
 {
-    uint64_t took_us = lmdb_now_us() - started_us;
+    int64_t took_us = kvs_now_us() - started_us;
 
     (void)pthread_mutex_lock(&syncs->lock);
     syncs->last_us[syncs->commits % LMDB_SYNCS] =

@@ -371,16 +371,6 @@ room_for(const struct kvs_engine_options *options)
 }
 
 static enum rpcrt_code
-writer_start(struct lmdb *lmdb, struct common_error *ret_error)
-{
-    int rc = pthread_create(&lmdb->writer, NULL, lmdb_writer_main, lmdb);
-
-    return rc == 0 ? RPCRT_OK
-                   : common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                        "start the writer");
-}
-
-static enum rpcrt_code
 check_options(const struct kvs_engine_options *options,
               struct common_error *ret_error)
 {
@@ -425,7 +415,8 @@ lmdb_open(const struct kvs_engine_options *options,
         lmdb_capacity_init(lmdb, ret_error) != RPCRT_OK ||
         lmdb_recover(lmdb, ret_error) != RPCRT_OK ||
         lmdb_stored_mark(&lmdb->base, ret_error, &lmdb->mark) != RPCRT_OK ||
-        writer_start(lmdb, ret_error) != RPCRT_OK) {
+        kvs_thread_start(lmdb_writer_main, lmdb, ret_error, &lmdb->writer) !=
+            RPCRT_OK) {
         store_free(lmdb);
         return ret_error->code;
     }

@@ -424,8 +424,6 @@ enum rpcrt_code
 kvs_member_start(struct kvs_member *member, const char *address,
                  struct common_error *ret_error)
 {
-    int rc;
-
     /* Others may ask already. */
     common_gate_lock(&member->gate);
     (void)snprintf(member->address, sizeof(member->address), "%s", address);
@@ -438,11 +436,9 @@ kvs_member_start(struct kvs_member *member, const char *address,
     if (member->state.role == KVS_ROLE_PRIMARY) {
         (void)primary_goes_on(member, &member->state);
     }
-    rc = pthread_create(&member->thread, NULL, member_main, member);
-    member->started = rc == 0;
-    return rc == 0 ? RPCRT_OK
-                   : common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                        "start a thread");
+    member->started = kvs_thread_start(member_main, member, ret_error,
+                                       &member->thread) == RPCRT_OK;
+    return member->started ? RPCRT_OK : ret_error->code;
 }
 
 void

@@ -20,14 +20,6 @@ static const char *const roles[] = {
     [KVS_ROLE_REPLICA] = "replica",
 };
 
-static enum rpcrt_code
-file_error(struct common_error *ret_error, enum rpcrt_code code, int number,
-           const char *what, const char *directory)
-{
-    return common_error_errno(ret_error, code, number, "%s %s/" NAME, what,
-                              directory);
-}
-
 enum rpcrt_code
 kvs_member_state_load(const char *directory, struct common_error *ret_error,
                       struct kvs_member_state *ret_state)
@@ -48,8 +40,8 @@ kvs_member_state_load(const char *directory, struct common_error *ret_error,
     }
     file = fd < 0 ? NULL : fdopen(fd, "r");
     if (file == NULL) {
-        return file_error(ret_error, RPCRT_FAILED_PRECONDITION, errno, "open",
-                          directory);
+        return common_error_errno(ret_error, RPCRT_FAILED_PRECONDITION, errno,
+                                  "open %s/" NAME, directory);
     }
     n = fscanf(file, "role %15s epoch %" SCNu64 " primary%n %255s", role,
                &state.epoch, &end, state.primary);
@@ -100,6 +92,6 @@ kvs_member_state_save(const char *directory,
         (void)close(folder);
     }
     return ok ? RPCRT_OK
-              : file_error(ret_error, RPCRT_INTERNAL, number, "write",
-                           directory);
+              : common_error_errno(ret_error, RPCRT_INTERNAL, number,
+                                   "write %s/" NAME, directory);
 }

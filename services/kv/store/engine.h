@@ -8,6 +8,7 @@
 
 #include "kv/store/model.h"
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 /* Called when there are new revisions. */
@@ -416,6 +417,14 @@ kvs_engine_changed(const struct kvs_engine *engine)
         engine->changed(engine->changed_arg);
     }
 }
+
+/* common_monotonic_ms() in microseconds. */
+int64_t kvs_now_us(void);
+
+/* Start a thread. OK, or RESOURCE_EXHAUSTED. */
+RPCRT_MUST_CHECK enum rpcrt_code
+kvs_thread_start(void *(*run)(void *arg), void *arg,
+                 struct common_error *ret_error, pthread_t *ret_thread);
 
 /* Write the hexadecimal digits of a random id. */
 void kvs_id_make(char ret_id[KVS_ID_DIGITS + 1]);

@@ -115,8 +115,9 @@ kvs_page_begin(struct kvs_page *page, struct kvs_request *request,
 
 /* The key stands behind its entry. */
 bool
-kvs_page_add(struct kvs_page *page, const struct kvs_entry *entry)
+kvs_page_add(void *arg, const struct kvs_entry *entry)
 {
+    struct kvs_page *page = arg;
     const struct kvs_memory *memory = &page->request->memory;
     struct kvs_slice key = kvs_namespace_strip(entry->key, page->space_size);
     bool no_value = page->range->keys_only || entry->value.size == 0;
@@ -149,12 +150,6 @@ kvs_page_add(struct kvs_page *page, const struct kvs_entry *entry)
     return true;
 }
 
-static bool
-page_visit(void *arg, const struct kvs_entry *entry)
-{
-    return kvs_page_add(arg, entry);
-}
-
 /* Read one page of a namespace into a result; *bytes grows by its size. */
 static bool
 plan_page(struct kvs_view *view, struct kvs_request *request,
@@ -166,7 +161,7 @@ plan_page(struct kvs_view *view, struct kvs_request *request,
                                   .revision = range->revision,
                                   .reverse = range->reverse,
                                   .keys_only = range->keys_only,
-                                  .visit = page_visit,
+                                  .visit = kvs_page_add,
                                   .arg = &page};
 
     kvs_page_begin(&page, request, range, space_size, ret_result);

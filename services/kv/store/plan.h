@@ -49,9 +49,9 @@ void kvs_page_begin(struct kvs_page *page, struct kvs_request *request,
                     const struct kvs_range *range, size_t space_size,
                     struct kvs_result *ret_result);
 
-/* Copy an entry. False: it has no room, and so the result has more; or there is no
- * memory. */
-bool kvs_page_add(struct kvs_page *page, const struct kvs_entry *entry);
+/* Copy an entry; a visitor for scans, arg is the page. False: it has no room, and so the
+ * result has more; or there is no memory. */
+bool kvs_page_add(void *arg, const struct kvs_entry *entry);
 
 /* OUT_OF_RANGE if not all changes after a revision are kept: of the oldest one only the
  * state is known. */

@@ -174,19 +174,6 @@ resume(struct kvs_watcher *watcher)
 
 /* -- beginning to watch ---------------------------------------------------- */
 
-/* The latest revision that may be shown. */
-static enum rpcrt_code
-latest_read(struct watch_hub *hub, struct common_error *ret_error,
-            struct kvs_header *ret_latest)
-{
-    /* It comes also with the refusal of a revision that will never be. */
-    struct kvs_log log = {.after = UINT64_MAX};
-    enum rpcrt_code code =
-        kvs_engine_log(hub->engine, &log, ret_error, ret_latest);
-
-    return code == RPCRT_OUT_OF_RANGE ? RPCRT_OK : code;
-}
-
 /* Whether a header is of the history that the hub follows. If another one has begun the hub
  * follows that, without the watchers that have seen revisions outside of it. */
 static bool
@@ -263,7 +250,7 @@ admit(struct kvs_watcher *watcher)
         /* Nothing may be forgotten until the first revision to be read is known. */
         kvs_engine_repin(hub->pin, 0);
     }
-    if (latest_read(hub, &error, &latest) != RPCRT_OK ||
+    if (kvs_engine_latest(hub->engine, &error, &latest) != RPCRT_OK ||
         start_check(watcher, &latest, &error) != RPCRT_OK) {
         kvs_watch_end(watcher, &error);
         return;
@@ -386,7 +373,7 @@ follow_anew(struct watch_hub *hub, const struct common_error *why)
             kvs_watch_end(watcher, why);
         }
     }
-    if (latest_read(hub, &error, &latest) == RPCRT_OK) {
+    if (kvs_engine_latest(hub->engine, &error, &latest) == RPCRT_OK) {
         hub->header.revision = latest.revision;
     }
 }

@@ -186,13 +186,11 @@ kvs_hub_init(struct kvs_hub *hub, const struct kvs_hub_ops *ops)
 enum rpcrt_code
 kvs_hub_start(struct kvs_hub *hub, struct common_error *ret_error)
 {
-    int rc = pthread_create(&hub->thread, NULL, thread_main, hub);
-
-    if (rc != 0) {
+    if (kvs_thread_start(thread_main, hub, ret_error, &hub->thread) !=
+        RPCRT_OK) {
         common_gate_fini(&hub->gate);
         hub->ops->free(hub);
-        return common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                  "start a thread");
+        return ret_error->code;
     }
     return RPCRT_OK;
 }

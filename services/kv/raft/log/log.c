@@ -483,15 +483,10 @@ log_prepare(const char *directory, struct common_error *ret_error)
 static enum rpcrt_code
 writer_start(struct log *log, struct common_error *ret_error)
 {
-    int rc;
-
     log->cut = log->journal->saved.first;
     log->written = log->journal->saved.last;
     log->tail.first = log->written + 1;
-    rc = pthread_create(&log->writer, NULL, writer_main, log);
-    return rc == 0 ? RPCRT_OK
-                   : common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                        "start the log's writer");
+    return kvs_thread_start(writer_main, log, ret_error, &log->writer);
 }
 
 enum rpcrt_code

@@ -7,7 +7,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #define ELECTION_MS 500u
 #define HEARTBEAT_MS 100u
@@ -29,20 +28,11 @@ kvs_cluster_log(const struct kvs_cluster *cluster, enum rpcrt_log_level level,
 
 /* -- the node's world ------------------------------------------------------ */
 
-int64_t
-kvs_cluster_now_us(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 static int64_t
 world_now_us(void *arg)
 {
     (void)arg;
-    return kvs_cluster_now_us();
+    return kvs_now_us();
 }
 
 static uint32_t

@@ -175,9 +175,6 @@ void kvs_cluster_log(const struct kvs_cluster *cluster,
                      enum rpcrt_log_level level, const char *format, ...)
     RPCRT_PRINTF(3, 4);
 
-/* common_monotonic_ms() in microseconds. */
-int64_t kvs_cluster_now_us(void);
-
 /* The link with a member, by the address and the start number that it has sent, 0 if it was
  * another one that told the address. NULL: this member has known too many others. */
 struct kvs_link *kvs_cluster_link(struct kvs_cluster *cluster, uint64_t id,

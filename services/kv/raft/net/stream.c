@@ -201,15 +201,12 @@ stream_main(void *arg)
         struct rpcrt_call *call = NULL;
         enum rpcrt_code code;
 
-        if (common_peer_call(&stream->peer, 0, &call) != RPCRT_OK) {
-            messages_free(messages);
-            pause_make(stream);
-            continue;
-        }
-        if (!call_set(stream, call)) {
+        if (common_peer_call(&stream->peer, 0, &call) != RPCRT_OK ||
+            !call_set(stream, call)) {
             messages_free(messages);
             rpcrt_call_free(call);
-            break;
+            pause_make(stream); /* not if the thread has to end */
+            continue;
         }
         common_stream_begin(stream->peer.credentials, &lasting, call);
         kv_peers_exchange_open(call);
