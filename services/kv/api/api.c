@@ -1,3 +1,6 @@
+/*
+ * Starts and ends all services of a kvd together, and relays calls to other servers.
+ */
 #include "kv/api/kv.h"
 
 #include <rpcrt/dynamic.h>

@@ -1,6 +1,7 @@
 /*
- * The handlers of Kv. A handler makes a job in the call's memory and gives it to the engine,
- * which does it at once or later; the same function then makes the reply.
+ * The handlers of Kv: Put, Range, DeleteRange, Txn, Store, Load and Status. A handler makes a
+ * job in the call's memory and gives it to the engine, which does it at once or later; the same
+ * function then makes the reply.
  */
 #include "kv/api/kv.h"
 #include "kv/convert/replies.h"

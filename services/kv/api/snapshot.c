@@ -1,7 +1,7 @@
 /*
- * The handler of Snapshot takes a thread, and holds the engine only while a part is read. A
- * server that has lost the others goes on sending its store, for whoever has nothing newer, but
- * says that it may be old.
+ * The handler of Snapshot, which sends the whole store for a backup. It takes a thread, and
+ * holds the engine only while a part is read. A server that has lost the others goes on sending
+ * its store, for whoever has nothing newer, but says that it may be old.
  */
 #include "common/ids.h"
 #include "kv/api/kv.h"

@@ -1,7 +1,7 @@
 /*
- * A watch that ends is taken up again where it was; the table stays, and grows older. If
- * the watch can't be taken up there, all of the namespace is forgotten, and the next answer
- * that is kept begins anew.
+ * Keeps the cache up to date with a watch, and measures its age. A watch that ends is taken up
+ * again where it was; the table stays, and grows older. If the watch can't be taken up there,
+ * all of the namespace is forgotten, and the next answer that is kept begins anew.
  */
 #include "common/ids.h"
 #include "kv/cache/inner.h"

@@ -1,7 +1,7 @@
 /*
- * All reads of the same key wait for one answer. It may be too old for a read that came
- * after the question: then that read waits for the next answer, for which the question
- * comes after all reads.
+ * Asks the store for keys that the cache can't answer. All reads of the same key wait for one
+ * answer. It may be too old for a read that came after the question: then that read waits for
+ * the next answer, for which the question comes after all reads.
  */
 #include "common/ids.h"
 #include "kv/cache/inner.h"

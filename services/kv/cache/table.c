@@ -1,3 +1,6 @@
+/*
+ * The cache's table: finds, keeps and evicts keys.
+ */
 #include "kv/cache/inner.h"
 
 #include <sodium.h>

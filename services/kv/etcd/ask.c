@@ -1,6 +1,7 @@
 /*
- * Transactions in etcd's words. etcd lets an operation see the changes of those before it in
- * the list; here all see the state before the transaction. So reads go first.
+ * Translates a transaction into a request for etcd. etcd lets an operation see the changes of
+ * those before it in the list; here all see the state before the transaction. So reads go
+ * first.
  */
 #include "kv/convert/replies.h"
 #include "kv/etcd/inner.h"

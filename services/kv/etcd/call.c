@@ -1,3 +1,6 @@
+/*
+ * Makes calls to etcd, and translates its errors, headers and keys.
+ */
 #include "kv/etcd/inner.h"
 
 /* -- calls ----------------------------------------------------------------- */

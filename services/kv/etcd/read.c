@@ -1,7 +1,6 @@
 /*
- * etcd bounds an answer by the number of keys, never by its size. So a page is
- * read in parts, each as large as the one before lets expect, all at the same
- * revision.
+ * Reads keys from etcd. etcd bounds an answer by the number of keys, never by its size. So a
+ * page is read in parts, each as large as the one before lets expect, all at the same revision.
  */
 #include "kv/etcd/inner.h"
 

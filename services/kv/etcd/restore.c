@@ -1,7 +1,8 @@
 /*
- * Other servers may read the keys of a snapshot while they come, and restoring may be broken
- * off. So until all are there a key says so, and no server opens the store. Revisions begin
- * anew, and keys of leases are left out, as their owners have lost them.
+ * Restores a snapshot into etcd. Other servers may read the keys of a snapshot while they come,
+ * and restoring may be broken off. So until all are there a key says so, and no server opens
+ * the store. Revisions begin anew, and keys of leases are left out, as their owners have lost
+ * them.
  */
 #include "kv/etcd/inner.h"
 

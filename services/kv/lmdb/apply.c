@@ -1,7 +1,7 @@
 /*
- * Changes inside a write transaction: new versions go to the end of the log and to the front
- * of their key's versions in the index. The log leads to the versions that no readable
- * revision needs any more: these are removed.
+ * Writes changes into LMDB, and cuts the history, inside a transaction. New versions go to the
+ * end of the log and to the front of their key's versions in the index. The log leads to the
+ * versions that no readable revision needs any more: these are removed.
  *
  * A snapshot is received into the tree that is not the store's, in many transactions,
  * and the last one makes that tree the store's. Until then readers see the old store, and

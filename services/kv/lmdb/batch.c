@@ -1,3 +1,7 @@
+/*
+ * Makes a batch of writes: plans each one, and syncs them together, to the journal or in one
+ * LMDB transaction.
+ */
 #include "kv/lmdb/lmdb.h"
 #include "common/ids.h"
 

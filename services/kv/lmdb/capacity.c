@@ -1,8 +1,8 @@
 /*
- * The room that is left. A commit must not run out of disk half way, so the disk allocates
- * the space first (posix_fallocate), and LMDB's map is never larger than that: then the map
- * gets full, and LMDB aborts the transaction without a trace. A part of the space is kept
- * for deletions, so that a full store can be emptied.
+ * Reserves disk space, and decides whether a write fits. A commit must not run out of disk half
+ * way, so the disk allocates the space first (posix_fallocate), and LMDB's map is never larger
+ * than that: then the map gets full, and LMDB aborts the transaction without a trace. A part of
+ * the space is kept for deletions, so that a full store can be emptied.
  *
  * Estimates are in pages. One that is too low costs an aborted batch.
  */

@@ -1,3 +1,6 @@
+/*
+ * Writes memtables to LMDB, and publishes the state that readers see.
+ */
 #include "kv/lmdb/lmdb.h"
 #include "common/ids.h"
 

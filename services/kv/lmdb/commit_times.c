@@ -1,6 +1,6 @@
 /*
- * The times of commits, which are most of a write's time, and the first thing to look at
- * when a server is slow.
+ * Keeps the times of the last commits, for `kvctl status` and kvd_commit_seconds. They are most
+ * of a write's time, and the first thing to look at when a server is slow.
  */
 #include "kv/lmdb/lmdb.h"
 

@@ -1,7 +1,7 @@
 /*
- * Files that are written in place. Some file systems never write over old data: they need new
- * space for that, and a full disk has none, whatever was allocated for a file. So they are
- * asked to write in place.
+ * Makes, writes and reads files whose space is allocated in advance, such as journals. Some
+ * file systems never write over old data: they need new space for that, and a full disk has
+ * none, whatever was allocated for a file. So they are asked to write in place.
  */
 #define _GNU_SOURCE /* fallocate() */
 #include "kv/lmdb/lmdb.h"

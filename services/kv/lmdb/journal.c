@@ -1,6 +1,6 @@
 /*
- * After a crash the changes in the journals' file are read into memtables, as if they had
- * just been written, and from there put into LMDB.
+ * Creates and removes the journal, and replays it after a crash: its changes are read into
+ * memtables, and from there put into LMDB. batch.c appends to it.
  */
 #include "kv/lmdb/lmdb.h"
 

@@ -11,7 +11,7 @@
  *   capacity.c   the room that is left, on the disk and in the map
  *   batch.c      writes that are made together: in a transaction, or by write-back
  *   memtable.h   changes that LMDB does not have yet, in memory
- *   journal.c    the same changes in a file, and their recovery after a crash;
+ *   journal.c    the file with the same changes, and their recovery after a crash;
  *                record.h: its bytes
  *   checkpoint.c putting them into LMDB
  *   gaps.h       intervals whose keys were deleted

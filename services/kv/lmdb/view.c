@@ -1,6 +1,6 @@
 /*
- * A state of the store, as a transaction of LMDB and the memtables show it: the index leads to
- * the entries in the log, each of which is verified against its checksum.
+ * Reads keys and the log, as one transaction of LMDB and the memtables show them. The index
+ * leads to the entries in the log, each of which is verified against its checksum.
  */
 #include "kv/lmdb/lmdb.h"
 

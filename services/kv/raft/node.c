@@ -1,7 +1,7 @@
 /*
- * Every function of a member takes the lock, notes what has happened (a write,
- * a message, the time), and ends with kvs_node_run_and_unlock(): there
- * entries are applied, writes proposed, and clients answered.
+ * Opens and closes a member, and runs it when a message arrives or time passes. Every function
+ * takes the lock, notes what has happened (a write, a message, the time), and ends with
+ * kvs_node_run_and_unlock(): there entries are applied, writes proposed, and clients answered.
  */
 #include "kv/raft/node_inner.h"
 

@@ -1,3 +1,7 @@
+/*
+ * Connects a member to its Raft core: starts it from the log, gives it events, and carries out
+ * its actions.
+ */
 #include "kv/raft/node_inner.h"
 
 #include <stdlib.h>

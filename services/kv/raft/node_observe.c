@@ -1,6 +1,7 @@
 /*
- * The last events of a member stand in a ring, which is there only while somebody watches.
- * Watchers copy new events, so the member never waits for them.
+ * Records a member's events for operators who watch it. The last ones stand in a ring, which is
+ * there only while somebody watches. Watchers copy new events, so the member never waits for
+ * them.
  */
 #include "kv/raft/node_inner.h"
 

@@ -1,3 +1,6 @@
+/*
+ * Tracks and reports how a member and its peers are doing: role, health, silence and progress.
+ */
 #include "kv/raft/node_inner.h"
 
 /* A member that was silent for so long is reported, in the log as by kvctl doctor; */

@@ -1,6 +1,7 @@
 /*
- * Each watch is a stream from the other server; one thread takes the messages of all. While
- * a watcher has no room its stream waits, and the other server with it.
+ * Serves watches from another server. Each watch is a stream from the other server; one thread
+ * takes the messages of all. While a watcher has no room its stream waits, and the other server
+ * with it.
  */
 #include "kv/remote/remote.h"
 #include "kv/convert/replies.h"

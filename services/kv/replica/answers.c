@@ -1,6 +1,7 @@
 /*
- * The engine of a member hands requests to the store. Answers of a primary wait for its
- * replicas, see acks.h; answers of a replica are marked with their age, or refused.
+ * The engine that clients of a primary or a replica use. It hands requests to the store.
+ * Answers of a primary wait for its replicas, see acks.h; answers of a replica are marked with
+ * their age, or refused.
  */
 #include "common/ids.h"
 #include "kv/replica/member.h"

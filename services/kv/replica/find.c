@@ -1,3 +1,6 @@
+/*
+ * Finds the primary, by asking the servers that this one knows of.
+ */
 #include "kv/replica/member.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
 /*
- * The server's own keys for replication.
+ * Keeps the acknowledgement policy and the start of each epoch in the store, as keys of the
+ * server's own.
  */
 #include "kv/replica/member.h"
 

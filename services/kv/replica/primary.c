@@ -1,7 +1,6 @@
 /*
- * The replicas that follow a primary. For each the thread of the handler
- * receives what the replica confirms; one more sends the log, or the whole
- * store first.
+ * A primary sends its changes to its replicas. For each replica the thread of the handler
+ * receives what the replica confirms; one more sends the log, or the whole store first.
  */
 #include "common/ids.h"
 #include "kv/convert/replies.h"

@@ -1,6 +1,6 @@
 /*
- * The member's thread receives the log of the primary. Changes are written by the store's
- * own thread, which also confirms them.
+ * A replica follows its primary. The member's thread receives the log. Changes are written by
+ * the store's own thread, which also confirms them.
  */
 #include "common/ids.h"
 #include "kv/convert/replies.h"

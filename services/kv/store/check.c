@@ -1,3 +1,6 @@
+/*
+ * Checks requests against the rules and limits of model.h.
+ */
 #include "kv/store/model.h"
 
 static enum rpcrt_code

@@ -1,3 +1,6 @@
+/*
+ * Turns a client's keys into full keys, which begin with the namespace.
+ */
 #include "kv/store/model.h"
 
 bool

@@ -1,5 +1,5 @@
 /*
- * Records of quotas, byte by byte:
+ * Counts the bytes of each namespace, and enforces its quota. Records of quotas, byte by byte:
  *
  *   !quota   name of a namespace
  *            -> bytes that it may have 8, bytes that it has 8, and while they are being

@@ -1,6 +1,6 @@
 /*
- * Files of snapshots are not trusted: sizes are checked before memory is allocated, and the
- * checksum before the store is shown.
+ * Restores a store from a snapshot file. The file is not trusted: sizes are checked before
+ * memory is allocated, and the checksum before the store is shown.
  */
 #include "kv/upkeep/upkeep.h"
 #include "kv/etcd/etcd.h"

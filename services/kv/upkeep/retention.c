@@ -1,3 +1,6 @@
+/*
+ * Ends the history by its age.
+ */
 #include "kv/upkeep/upkeep.h"
 
 uint32_t

@@ -1,3 +1,6 @@
+/*
+ * Reads a snapshot out of a store, and receives one into a store, part by part.
+ */
 #include "kv/upkeep/upkeep.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
 /*
- * The engine verifies checksums; here keys are compared with their leases. A key with a lease
- * has a record in "!key", under that lease, and the lease has one in "!lease" (see model.h).
+ * Checks a running store for damage, for `kvctl check`. The engine verifies checksums; here
+ * keys are compared with their leases. A key with a lease has a record in "!key", under that
+ * lease, and the lease has one in "!lease" (see model.h).
  */
 #include "kv/upkeep/upkeep.h"
 

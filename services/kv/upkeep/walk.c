@@ -1,3 +1,6 @@
+/*
+ * Visits all keys of a store at one revision, in parts.
+ */
 #include "kv/upkeep/upkeep.h"
 
 enum rpcrt_code

@@ -1,7 +1,7 @@
 /*
- * A watcher goes on from a revision that it has seen, if that is part of the store's
- * history. When another history begins, because another server has taken over, watchers
- * that have seen revisions outside of it are ended.
+ * Sends a store's changes to its watchers. A watcher goes on from a revision that it has seen,
+ * if that is part of the store's history. When another history begins, because another server
+ * has taken over, watchers that have seen revisions outside of it are ended.
  *
  * Watchers that follow get what the hub reads for all. A watcher that is behind, because it
  * began in the past or had no room, waits until a part of the log is read for it. All other

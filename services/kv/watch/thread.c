@@ -1,3 +1,6 @@
+/*
+ * The thread of a hub, and the functions with which other threads begin and end watches.
+ */
 #include "kv/watch/hub.h"
 #include "common/ids.h"
 #include "core/lock.h"

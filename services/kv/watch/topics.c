@@ -1,6 +1,6 @@
 /*
- * Each interval once, with all its watchers, in a tree that finds the intervals around a
- * key, however many others there are.
+ * Finds the watchers of a key. Each interval is kept once, with all its watchers, in a tree
+ * that finds the intervals around a key, however many others there are.
  *
  * The tree is ordered by the first keys. A random rank decides which topic stands above
  * which, so the tree stays flat whatever comes and goes (a treap). Each topic knows how far

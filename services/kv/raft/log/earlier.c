@@ -1,6 +1,6 @@
 /*
- * data.mdb, and the log of format 1 that was in it. Databases: "meta", which has the two
- * records below, and "entries".
+ * Handles a member's data.mdb, and the log of format 1 that was in it. Databases: "meta", which
+ * has the two records below, and "entries".
  *
  *   format -> number 4
  *   member -> id 8, term 8, vote 8, first entry 8, CRC-32 of these 4

@@ -1,6 +1,6 @@
 /*
- * Nothing is ever written over: an acknowledged entry stays on the disk until its whole file
- * goes.
+ * Writes and reads the files of a member's log. Nothing is ever written over: an acknowledged
+ * entry stays on the disk until its whole file goes.
  */
 #include "kv/raft/log/log_inner.h"
 

@@ -1,8 +1,8 @@
 /*
- * A write begins when the one before is on the disk. So where one is not whole the log
- * ends, torn by a crash; unless there is a later one: then the disk has lost something.
- * What a killed process has written may stand in memory alone, so every file is synced
- * before it counts.
+ * Opens the files of a member's log, and finds its end after a crash. A write begins when the
+ * one before is on the disk. So where one is not whole the log ends, torn by a crash; unless
+ * there is a later one: then the disk has lost something. What a killed process has written may
+ * stand in memory alone, so every file is synced before it counts.
  */
 #include "kv/raft/log/log_inner.h"
 

@@ -1,3 +1,6 @@
+/*
+ * The handlers of Peers: receives the messages of other members, and sends them snapshots.
+ */
 #include "kv/raft/net/cluster.h"
 #include "kv/v1/cluster.server.h"
 

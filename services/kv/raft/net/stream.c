@@ -1,3 +1,6 @@
+/*
+ * Sends messages to one other member, over a stream that is reopened when it breaks.
+ */
 #include "kv/raft/net/cluster.h"
 #include "kv/v1/cluster.client.h"
 

@@ -1,9 +1,9 @@
 /*
- * Two programs with the data of one member: a virtual machine that was cloned, or a backup
- * that was started. Each program tells a number that it has made at random when it started. A
- * stream with another one is let in if the program that was known does not answer any more:
- * then the member was restarted, or has moved. Members of earlier versions tell no number, and
- * the latest one counts.
+ * Detects two programs with the data of one member: a virtual machine that was cloned, or a
+ * backup that was started. Each program tells a number that it has made at random when it
+ * started. A stream with another one is let in if the program that was known does not answer
+ * any more: then the member was restarted, or has moved. Members of earlier versions tell no
+ * number, and the latest one counts.
  */
 #include "kv/raft/net/cluster.h"
 #include "common/ids.h"
