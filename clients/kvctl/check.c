@@ -7,21 +7,6 @@
 
 #include <stdio.h>
 
-/* A member that is a list of texts. */
-static void
-json_texts(const char *name, const char *const *texts, size_t n_texts)
-{
-    size_t i;
-
-    output_json_name(name);
-    (void)putchar('[');
-    for (i = 0; i < n_texts; i++) {
-        (void)fputs(i > 0 ? "," : "", stdout);
-        output_json_string(texts[i]);
-    }
-    (void)putchar(']');
-}
-
 static void
 print_found(const struct cli *cli, const Kv__V1__CheckReply *reply)
 {
@@ -31,7 +16,11 @@ print_found(const struct cli *cli, const Kv__V1__CheckReply *reply)
         output_json_begin();
         output_json_number("versions", reply->versions);
         output_json_number("bytes", reply->bytes);
-        json_texts("damages", reply->damages, reply->n_damages);
+        output_json_list_begin("damages");
+        for (i = 0; i < reply->n_damages; i++) {
+            output_json_string(reply->damages[i]);
+        }
+        output_json_list_end();
         output_json_end_line();
         return;
     }

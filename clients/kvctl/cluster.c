@@ -68,17 +68,12 @@ state_json(const Kv__V1__ClusterState *state)
     output_json_bool("changing", state->changing);
     output_json_bool("full", state->full);
     output_json_text("stopped", state->stopped);
-    output_json_name("members");
-    putchar('[');
+    output_json_list_begin("members");
     for (i = 0; i < state->n_members; i++) {
-        if (i > 0) {
-            putchar(',');
-        }
         member_json(state, state->members[i]);
     }
-    putchar(']');
-    output_json_end();
-    putchar('\n');
+    output_json_list_end();
+    output_json_end_line();
     return 0;
 }
 

@@ -20,16 +20,14 @@ print_json(const struct kvctl_findings *findings)
 
     output_json_begin();
     output_json_bool("well", findings->n_items == 0);
-    output_json_name("findings");
-    (void)putchar('[');
+    output_json_list_begin("findings");
     for (i = 0; i < findings->n_items; i++) {
-        (void)fputs(i > 0 ? "," : "", stdout);
         output_json_begin();
         output_json_text("what", findings->items[i].what);
         output_json_text("text", findings->items[i].text);
         output_json_end();
     }
-    (void)putchar(']');
+    output_json_list_end();
     output_json_end_line();
 }
 

@@ -58,12 +58,9 @@ get(struct cli *cli, uint64_t id)
         return 0;
     }
     output_table_begin("WHAT IS");
-    output_table_text("ms");
-    output_table_number(reply->ttl_ms);
-    output_table_text("ms left");
-    output_table_number(reply->left_ms);
-    output_table_text("keys");
-    output_table_number(reply->keys);
+    output_row_number("ms", reply->ttl_ms);
+    output_row_number("ms left", reply->left_ms);
+    output_row_number("keys", reply->keys);
     return cli_table_end(cli, 0);
 }
 

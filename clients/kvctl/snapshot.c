@@ -499,17 +499,12 @@ show(const struct cli *cli, const char *path)
         return 0;
     }
     output_table_begin("WHAT IS");
-    output_table_text("keys");
-    output_table_number(about.n_entries);
-    output_table_text("revision");
-    output_table_number(about.revision);
-    output_table_text("store id");
-    output_table_text(about.store_id);
-    output_table_text("bytes");
-    output_table_number(about.size);
+    output_row_number("keys", about.n_entries);
+    output_row_number("revision", about.revision);
+    output_row_text("store id", about.store_id);
+    output_row_number("bytes", about.size);
     if (about.outdated) {
-        output_table_text("out of date");
-        output_table_text("maybe: its server had lost the others");
+        output_row_text("out of date", "maybe: its server had lost the others");
     }
     return cli_table_end(cli, 0);
 }

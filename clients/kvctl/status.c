@@ -44,34 +44,21 @@ json_more(const Kv__V1__InspectReply *reply)
 /* -- a table --------------------------------------------------------------- */
 
 static void
-row_text(const char *name, const char *text)
-{
-    output_table_text(name);
-    output_table_text(text);
-}
-
-static void
-row_number(const char *name, uint64_t number)
-{
-    output_table_text(name);
-    output_table_number(number);
-}
-
-static void
 table_store(const Kv__V1__StatusReply *reply)
 {
-    row_text("engine", reply->engine);
-    row_text("version", reply->version);
-    row_text("build", reply->build);
-    row_text("store id", reply->header->store_id);
-    row_number("epoch", reply->header->epoch);
-    row_number("revision", reply->header->revision);
-    row_number("oldest revision", reply->oldest_revision);
-    row_number("history", reply->history);
-    row_number("bytes", reply->size);
-    row_number("bytes at most", reply->size_max);
-    row_text("full", reply->full ? "yes" : "no");
-    row_text("stopped", reply->stopped[0] == '\0' ? "no" : reply->stopped);
+    output_row_text("engine", reply->engine);
+    output_row_text("version", reply->version);
+    output_row_text("build", reply->build);
+    output_row_text("store id", reply->header->store_id);
+    output_row_number("epoch", reply->header->epoch);
+    output_row_number("revision", reply->header->revision);
+    output_row_number("oldest revision", reply->oldest_revision);
+    output_row_number("history", reply->history);
+    output_row_number("bytes", reply->size);
+    output_row_number("bytes at most", reply->size_max);
+    output_row_text("full", reply->full ? "yes" : "no");
+    output_row_text("stopped",
+                    reply->stopped[0] == '\0' ? "no" : reply->stopped);
 }
 
 static void
@@ -79,36 +66,37 @@ table_member(const Kv__V1__Member *member)
 {
     size_t i;
 
-    row_text("role", kv__v1__member__role__name(member->role));
-    row_text("primary", member->primary);
-    row_text("trouble", member->trouble[0] == '\0' ? "no" : member->trouble);
+    output_row_text("role", kv__v1__member__role__name(member->role));
+    output_row_text("primary", member->primary);
+    output_row_text("trouble",
+                    member->trouble[0] == '\0' ? "no" : member->trouble);
     for (i = 0; i < member->n_followers; i++) {
         const Kv__V1__Follower *follower = member->followers[i];
 
-        row_text(follower->connected ? "follower" : "follower, away",
-                 follower->address);
-        row_number("  its revision", follower->revision);
+        output_row_text(follower->connected ? "follower" : "follower, away",
+                        follower->address);
+        output_row_number("  its revision", follower->revision);
     }
 }
 
 static void
 table_more(const Kv__V1__InspectReply *reply)
 {
-    row_number("seconds up", reply->up_ms / 1000);
-    row_number("commits", reply->commits);
-    row_number("median commit, us", reply->sync_p50_us);
-    row_number("slowest 1 %, us", reply->sync_p99_us);
-    row_number("slowest, us", reply->sync_max_us);
-    row_number("disk bytes free", reply->disk_free);
-    row_number("leases", reply->leases);
-    row_number("watchers", reply->watchers);
+    output_row_number("seconds up", reply->up_ms / 1000);
+    output_row_number("commits", reply->commits);
+    output_row_number("median commit, us", reply->sync_p50_us);
+    output_row_number("slowest 1 %, us", reply->sync_p99_us);
+    output_row_number("slowest, us", reply->sync_max_us);
+    output_row_number("disk bytes free", reply->disk_free);
+    output_row_number("leases", reply->leases);
+    output_row_number("watchers", reply->watchers);
     if (reply->member != NULL) {
         table_member(reply->member);
     }
     if (reply->cache != NULL) {
-        row_number("cache bytes", reply->cache->size);
-        row_number("cache hits", reply->cache->hits);
-        row_number("cache misses", reply->cache->misses);
+        output_row_number("cache bytes", reply->cache->size);
+        output_row_number("cache hits", reply->cache->hits);
+        output_row_number("cache misses", reply->cache->misses);
     }
 }
 
@@ -129,7 +117,7 @@ print(const struct cli *cli, const Kv__V1__StatusReply *store,
         return 0;
     }
     output_table_begin("WHAT IS");
-    row_text("address", cli->address);
+    output_row_text("address", cli->address);
     table_store(store);
     if (more != NULL) {
         table_more(more);

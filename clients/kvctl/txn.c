@@ -259,14 +259,10 @@ print_json(const Kv__V1__TxnReply *reply)
     output_json_begin();
     kvctl_json_members(reply->header);
     output_json_bool("succeeded", reply->succeeded);
-    output_json_name("replies");
-    (void)putchar('[');
+    output_json_list_begin("replies");
     for (i = 0; i < reply->n_replies; i++) {
         const Kv__V1__OperationReply *one = reply->replies[i];
 
-        if (i > 0) {
-            (void)putchar(',');
-        }
         output_json_begin();
         if (one->kind_case == KV__V1__OPERATION_REPLY__KIND_RANGE) {
             kvctl_json_members(one->range);
@@ -276,7 +272,8 @@ print_json(const Kv__V1__TxnReply *reply)
         }
         output_json_end();
     }
-    (void)printf("]}\n");
+    output_json_list_end();
+    output_json_end_line();
 }
 
 static int

@@ -122,7 +122,6 @@ item_print(void *arg, const ProtobufCMessage *item)
 
     if (*row == NULL) {
         output_json_message(item);
-        (void)putchar('\n');
     } else {
         (*row)(item);
     }

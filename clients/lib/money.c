@@ -260,7 +260,7 @@ money_write(int64_t minor, const char *currency, char ret_text[MONEY_TEXT_SIZE])
     }
 }
 
-void
+const char *
 money_amount(int64_t minor, const char *currency,
              char ret_text[MONEY_AMOUNT_SIZE])
 {
@@ -268,8 +268,9 @@ money_amount(int64_t minor, const char *currency,
 
     if (currency == NULL) {
         (void)snprintf(ret_text, MONEY_AMOUNT_SIZE, "-");
-        return;
+        return ret_text;
     }
     money_write(minor, currency, decimal);
     (void)snprintf(ret_text, MONEY_AMOUNT_SIZE, "%s %.8s", decimal, currency);
+    return ret_text;
 }

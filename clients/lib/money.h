@@ -39,10 +39,10 @@ enum money_form money_plain(const char *text, const char *currency,
 void money_write(int64_t minor, const char *currency,
                  char ret_text[MONEY_TEXT_SIZE]);
 
-/* The same with the currency: "12.50 EUR"; "-" if that is NULL. */
+/* The same with the currency: "12.50 EUR"; "-" if that is NULL. Returns ret_text. */
 #define MONEY_AMOUNT_SIZE 48u
-void money_amount(int64_t minor, const char *currency,
-                  char ret_text[MONEY_AMOUNT_SIZE]);
+const char *money_amount(int64_t minor, const char *currency,
+                         char ret_text[MONEY_AMOUNT_SIZE]);
 
 /* The same of a message Money, of any service; "-" without one. */
 #define MONEY_SHOW(money, ret_text)                                            \

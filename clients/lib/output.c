@@ -60,28 +60,42 @@ is_utf8(const uint8_t *bytes, size_t size)
 
 /* -- JSON ------------------------------------------------------------------ */
 
-/* Whether a comma belongs before the next member. */
+/* Whether a comma belongs before the next member, and before the next item of a list. */
 static bool has_member;
+static bool has_item;
 
 void
 output_json_begin(void)
 {
+    (void)fputs(has_item ? ",{" : "{", stdout);
     has_member = false;
-    (void)putchar('{');
 }
 
 void
 output_json_end(void)
 {
-    has_member = true;
     (void)putchar('}');
+    has_member = has_item = true;
 }
 
 void
 output_json_end_line(void)
 {
-    output_json_end();
-    (void)putchar('\n');
+    (void)puts("}");
+    has_item = false;
+}
+
+void
+output_json_list_begin(const char *name)
+{
+    output_json_name(name);
+    (void)putchar('[');
+}
+
+void
+output_json_list_end(void)
+{
+    (void)putchar(']');
 }
 
 /* JSON; or valid UTF-8 that stands in a string of it. */
@@ -148,6 +162,7 @@ output_json_name(const char *name)
 {
     (void)printf("%s\"%s\":", has_member ? "," : "", name);
     has_member = true;
+    has_item = false;
 }
 
 void
@@ -193,7 +208,9 @@ output_json_text(const char *name, const char *text)
 void
 output_json_string(const char *text)
 {
+    (void)fputs(has_item ? "," : "", stdout);
     json_string((const uint8_t *)text, strlen(text));
+    has_item = true;
 }
 
 static void json_message(const ProtobufCMessage *message,
@@ -250,13 +267,11 @@ json_list(const char *name, const ProtobufCMessage *const *items, size_t n,
 {
     size_t i;
 
-    output_json_name(name);
-    (void)putchar('[');
+    output_json_list_begin(name);
     for (i = 0; i < n; i++) {
-        (void)fputs(i > 0 ? "," : "", stdout);
         json_message(items[i], special);
     }
-    (void)putchar(']');
+    output_json_list_end();
 }
 
 void
@@ -296,12 +311,14 @@ json_message(const ProtobufCMessage *message, output_member_fn *special)
 void
 output_json_message(const ProtobufCMessage *message)
 {
-    json_message(message, NULL);
+    output_json_begin();
+    output_json_members(message, NULL);
+    output_json_end_line();
 }
 
 /* -- texts ----------------------------------------------------------------- */
 
-void
+const char *
 output_time(int64_t at_ms, char ret_text[OUTPUT_TIME_SIZE])
 {
     time_t seconds = (time_t)(at_ms / 1000);
@@ -312,6 +329,7 @@ output_time(int64_t at_ms, char ret_text[OUTPUT_TIME_SIZE])
             0) {
         (void)snprintf(ret_text, OUTPUT_TIME_SIZE, "-");
     }
+    return ret_text;
 }
 
 bool
@@ -444,6 +462,20 @@ output_table_number(uint64_t number)
 
     (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
     output_table_text(text);
+}
+
+void
+output_row_text(const char *what, const char *text)
+{
+    output_table_text(what);
+    output_table_text(text);
+}
+
+void
+output_row_number(const char *what, uint64_t number)
+{
+    output_table_text(what);
+    output_table_number(number);
 }
 
 void

@@ -20,8 +20,8 @@
 
 /* -- JSON ------------------------------------------------------------------ */
 
-/* An object on standard output. Commas between its members are written by
- * themselves, also where the value of one is an object. */
+/* An object on standard output. Commas between its members, and between the
+ * items of a list, are written for you. */
 void output_json_begin(void);
 void output_json_end(void);
 void output_json_end_line(void); /* and the line */
@@ -29,8 +29,11 @@ void output_json_number(const char *name, uint64_t number);
 void output_json_signed(const char *name, int64_t number);
 void output_json_bool(const char *name, bool value);
 void output_json_text(const char *name, const char *text);
-/* A message, its members by their names in the .proto. Messages that are not there, and
- * enums that say nothing, are left out. */
+/* A member that is a list of objects or strings. */
+void output_json_list_begin(const char *name);
+void output_json_list_end(void);
+/* A message as a line, its members by their names in the .proto. Messages that are not
+ * there, and enums that say nothing, are left out. */
 void output_json_message(const ProtobufCMessage *message);
 
 /* Its members alone, and those of the messages in it; `special` may print some in its own
@@ -43,16 +46,17 @@ void output_json_members(const ProtobufCMessage *message,
 void output_json_name(const char *name);
 /* Bytes as a string of base64. */
 void output_base64(FILE *out, const uint8_t *bytes, size_t size);
-/* A text that is no member, as in a list; it is valid UTF-8. */
+/* An item of a list; the text is valid UTF-8. */
 void output_json_string(const char *text);
 /* JSON that others have made. */
 void output_json_put(const char *text, size_t size);
 
 /* -- texts ----------------------------------------------------------------- */
 
-/* Milliseconds since 1970 as "2027-01-31 12:00:00 UTC"; "-" for none. */
+/* Milliseconds since 1970 as "2027-01-31 12:00:00 UTC"; "-" for none. Returns
+ * ret_text. */
 #define OUTPUT_TIME_SIZE 32u
-void output_time(int64_t at_ms, char ret_text[OUTPUT_TIME_SIZE]);
+const char *output_time(int64_t at_ms, char ret_text[OUTPUT_TIME_SIZE]);
 
 /* Length of the UTF-8 character at the beginning of some bytes; 0 if there is
  * none. */
@@ -76,6 +80,10 @@ void output_table_begin(const char *headings);
 
 /* One without headings, whose rows have tabs on a terminal, too. */
 void output_table_begin_plain(size_t n_columns);
+
+/* A row of a table with the two columns "WHAT IS". */
+void output_row_text(const char *what, const char *text);
+void output_row_number(const char *what, uint64_t number);
 
 void output_table_text(const char *text);
 void output_table_number(uint64_t number);

@@ -20,13 +20,11 @@ print(const struct cli *cli, const Payment__V1__GetBalanceReply *reply)
 
         if (cli->json) {
             output_json_message(&balance->base);
-            (void)putchar('\n');
         }
         for (k = 0; k < 3 && !cli->json; k++) {
             char amount[MONEY_AMOUNT_SIZE];
 
-            MONEY_SHOW(cells[k], amount);
-            output_table_text(amount);
+            output_table_text(MONEY_SHOW(cells[k], amount));
         }
     }
 }

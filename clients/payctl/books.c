@@ -59,10 +59,8 @@ print_account(const Payment__V1__Account *account)
 
     output_table_text(payment__v1__account__kind__name(account->kind));
     output_table_text(account->owner);
-    MONEY_SHOW(account->posted, amount);
-    output_table_text(amount);
-    MONEY_SHOW(account->held, amount);
-    output_table_text(amount);
+    output_table_text(MONEY_SHOW(account->posted, amount));
+    output_table_text(MONEY_SHOW(account->held, amount));
 }
 
 static void
@@ -76,10 +74,9 @@ merchant_print(struct merchant *merchant)
     output_table_text(
         payment__v1__account__kind__name(PAYMENT__V1__ACCOUNT__KIND__MERCHANT));
     output_table_text(merchant->name);
-    money_amount(merchant->posted, merchant->currency, amount);
-    output_table_text(amount);
-    money_amount(merchant->held, merchant->currency, amount);
-    output_table_text(amount);
+    output_table_text(
+        money_amount(merchant->posted, merchant->currency, amount));
+    output_table_text(money_amount(merchant->held, merchant->currency, amount));
     *merchant = (struct merchant){.name = ""};
 }
 
@@ -128,7 +125,6 @@ account_add(const struct cli *cli, struct books *books,
     sum->n_accounts++;
     if (cli->json) {
         output_json_message(&account->base);
-        (void)putchar('\n');
     } else if (!output_table_is_on_terminal() ||
                !merchant_add(&books->merchant, account, sum->currency)) {
         print_account(account);

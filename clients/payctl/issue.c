@@ -14,7 +14,6 @@ print(const struct cli *cli, const Payment__V1__IssueCardReply *reply)
 
     if (cli->json) {
         output_json_message(&reply->base);
-        (void)putchar('\n');
     } else {
         MONEY_SHOW(reply->balance, amount);
         (void)printf("%s card ending in %s, with %s\n", reply->card_scheme,

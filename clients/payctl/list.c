@@ -14,11 +14,9 @@ row(const void *item)
 
     output_table_id(payment->id);
     output_table_text(payment__v1__state__name(payment->state));
-    MONEY_SHOW(payment->amount, text);
-    output_table_text(text);
+    output_table_text(MONEY_SHOW(payment->amount, text));
     output_table_text(payment->card_last4);
-    output_time(payment->created_at_ms, text);
-    output_table_text(text);
+    output_table_text(output_time(payment->created_at_ms, text));
     output_table_id(payment->reference);
 }
 

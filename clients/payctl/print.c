@@ -21,8 +21,7 @@ part_add(const char *name, const Payment__V1__PaymentRecord *payment,
     char text[MONEY_AMOUNT_SIZE];
 
     if (payment->amount != NULL && minor != 0) {
-        money_amount(minor, payment->amount->currency, text);
-        row_add(name, text);
+        row_add(name, money_amount(minor, payment->amount->currency, text));
     }
 }
 
@@ -39,8 +38,7 @@ print_table(const Payment__V1__PaymentRecord *payment)
         row_add("declined", payment__v1__reason__name(payment->decline_reason));
     }
     if (payment->amount != NULL) {
-        MONEY_SHOW(payment->amount, text);
-        row_add("amount", text);
+        row_add("amount", MONEY_SHOW(payment->amount, text));
     }
     part_add("captured", payment, payment->captured_minor);
     part_add("refunded", payment, payment->refunded_minor);
@@ -50,8 +48,7 @@ print_table(const Payment__V1__PaymentRecord *payment)
     row_add("merchant", payment->merchant);
     row_add("reference", payment->reference);
     row_add("key", payment->authorize_key);
-    output_time(payment->created_at_ms, text);
-    row_add("created", text);
+    row_add("created", output_time(payment->created_at_ms, text));
 }
 
 int
@@ -66,7 +63,6 @@ payctl_ask(struct cli *cli, const struct rpcrt_method *method,
     }
     if (cli->json) {
         output_json_message(payment);
-        (void)putchar('\n');
         return 0;
     }
     print_table(payment);

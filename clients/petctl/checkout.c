@@ -81,14 +81,12 @@ receipt_print(const Petstore__V1__Order *order)
         item_line(order->items[i]);
     }
     rule('-');
-    MONEY_SHOW(order->total, text);
-    line("TOTAL", text);
+    line("TOTAL", MONEY_SHOW(order->total, text));
     (void)snprintf(card, sizeof(card), "card ending in %.4s",
                    order->card_last4);
     line("PAID", card);
     rule('-');
-    output_time(order->created_at_ms, text);
-    line("date", text);
+    line("date", output_time(order->created_at_ms, text));
     line("order", order->id);
     line("payment", order->payment_id);
     rule('=');

@@ -15,10 +15,8 @@ order_row(const void *item)
     output_table_id(order->id);
     output_table_text(petstore__v1__order_state__name(order->state));
     output_table_number(order->n_items);
-    MONEY_SHOW(order->total, text);
-    output_table_text(text);
-    output_time(order->created_at_ms, text);
-    output_table_text(text);
+    output_table_text(MONEY_SHOW(order->total, text));
+    output_table_text(output_time(order->created_at_ms, text));
 }
 
 static int

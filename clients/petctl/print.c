@@ -114,7 +114,6 @@ petctl_print(const struct cli *cli, const void *thing)
 
     if (cli->json) {
         output_json_message(message);
-        (void)putchar('\n');
         return 0;
     }
     if (message->descriptor == &petstore__v1__cart__descriptor) {

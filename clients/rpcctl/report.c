@@ -171,16 +171,14 @@ json_times(const struct rpcctl_load *load)
                                             percentiles[i].permille)));
     }
     output_json_end();
-    output_json_name("histogram");
-    (void)putchar('[');
+    output_json_list_begin("histogram");
     for (i = 0; i < n; i++) {
-        (void)fputs(i > 0 ? "," : "", stdout);
         output_json_begin();
         json_real("below_ms", ms_of(steps[i].to));
         output_json_number("calls", steps[i].n);
         output_json_end();
     }
-    (void)putchar(']');
+    output_json_list_end();
 }
 
 static void

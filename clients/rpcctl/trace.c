@@ -199,8 +199,7 @@ summary_print(const struct cli *cli, const struct summary *summary)
         return;
     }
     output_table_text(id);
-    output_time(summary->start_us / 1000, text);
-    output_table_text(text);
+    output_table_text(output_time(summary->start_us / 1000, text));
     (void)snprintf(text, sizeof text, "%.2f", (double)summary->us / 1000);
     output_table_text(text);
     output_table_number(summary->n_items);
