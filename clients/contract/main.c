@@ -15,7 +15,6 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define N_OF(array) (sizeof(array) / sizeof((array)[0]))
@@ -307,14 +306,6 @@ server_init(struct cli *cli, struct rule_server *server,
 
 /* -- judging --------------------------------------------------------------- */
 
-static void
-pause_ms(unsigned ms)
-{
-    const struct timespec span = {.tv_nsec = (long)ms * 1000000};
-
-    (void)nanosleep(&span, NULL);
-}
-
 /* Try a rule; returns how long it took, in seconds. */
 static double
 try(const struct rule *rule, const struct rule_server *server,
@@ -331,7 +322,8 @@ try(const struct rule *rule, const struct rule_server *server,
             break;
         }
         /* Not in step with another judge. */
-        pause_ms(tries > 1 ? 20 + (unsigned)(cli_now_ms() * 7919 % 200) : 0);
+        cli_sleep_ms(tries > 1 ? 20 + (unsigned)(cli_now_ms() * 7919 % 200)
+                               : 0);
     } while (--tries > 0);
     return (double)(cli_now_ms() - begin_ms) / 1000;
 }

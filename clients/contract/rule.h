@@ -1,8 +1,8 @@
 /*
  * Rules: what the comments of a .proto promise, each a function that calls a
- * server and says what it expects. They need the generated clients and the
- * library alone. The program rpcrt-contract tries them on any server, the tests
- * on those of this project.
+ * server and says what it expects. They need the generated clients, the library
+ * and clients/lib alone. The program rpcrt-contract tries them on any server,
+ * the tests on those of this project.
  *
  * A process tries one rule. The first thing that is not as expected ends it, so
  * that nothing below has to be given back then; and a server whose answers make

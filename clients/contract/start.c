@@ -6,6 +6,7 @@
  * can wait until the last one has gone and the address is free.
  */
 #include "contract/judge.h"
+#include "lib/cli.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,7 +15,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 /* A server that has not answered by then will not. */
@@ -111,7 +111,6 @@ static bool
 group_start(void)
 {
     struct rule_report *report = own.report;
-    const struct timespec span = {.tv_nsec = PAUSE_MS * 1000000};
     int left = PATIENCE_MS / PAUSE_MS;
     int status = 0;
     pid_t pid = fork();
@@ -139,7 +138,7 @@ group_start(void)
         if (--left == 0) {
             return false; /* with the reason why it can't be reached */
         }
-        (void)nanosleep(&span, NULL);
+        cli_sleep_ms(PAUSE_MS);
     }
     return true;
 }

@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #define WATCH_S 1
@@ -201,13 +200,10 @@ joiner_ask(struct cli *cli, const char *address, char *ret_address, size_t size,
 {
     Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
     const Kv__V1__ClusterState *state = NULL;
-    struct cli other = *cli;
+    struct cli other = cli_for(cli, address);
     bool good = false;
 
     request.alone = true;
-    other.address = address;
-    other.channel = NULL;
-    other.call = NULL;
     if (!cli_connect(&other, ret_exit)) {
         return false;
     }
@@ -219,8 +215,7 @@ joiner_ask(struct cli *cli, const char *address, char *ret_address, size_t size,
         good = snprintf(ret_address, size, "%s", state->address) < (int)size &&
                may_replace(cli, &other, ret_exit);
     }
-    rpcrt_call_free(other.call);
-    rpcrt_channel_free(other.channel);
+    cli_disconnect(&other);
     return good;
 }
 
@@ -269,7 +264,6 @@ static int
 settled_show(struct cli *cli)
 {
     const Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
-    const struct timespec pause = {0, SETTLE_LOOK_MS * 1000000L};
     uint64_t until_ms = cli_now_ms() + SETTLE_MS;
     const Kv__V1__ClusterState *state = NULL;
     enum rpcrt_code code;
@@ -287,7 +281,7 @@ settled_show(struct cli *cli)
             return code == RPCRT_OK ? state_show(cli, state)
                                     : cli_call_failed(cli);
         }
-        (void)nanosleep(&pause, NULL);
+        cli_sleep_ms(SETTLE_LOOK_MS);
     }
 }
 

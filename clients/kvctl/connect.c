@@ -85,10 +85,7 @@ kvctl_connect_state(struct cli *cli, const struct kvctl_state *state,
             !list_turn(cli->address, list)) {
             return true;
         }
-        rpcrt_call_free(cli->call);
-        rpcrt_channel_free(cli->channel);
-        cli->call = NULL;
-        cli->channel = NULL;
+        cli_disconnect(cli);
         cli->address = list;
     }
     return false;
@@ -120,10 +117,7 @@ kvctl_connect_next(const struct cli *cli, char list[KVCTL_LIST_SIZE],
     if (strchr(before, ',') == NULL || !list_turn(before, list)) {
         (void)snprintf(list, KVCTL_LIST_SIZE, "%s", before);
     }
-    *ret_next = *cli;
-    ret_next->address = list;
-    ret_next->channel = NULL;
-    ret_next->call = NULL;
+    *ret_next = cli_for(cli, list);
     return cli_connect(ret_next, &exit_code);
 }
 
@@ -141,12 +135,15 @@ kvctl_call_failed(const struct cli *cli)
 }
 
 const void *
-kvctl_ask(const struct cli *cli, const struct rpcrt_method *method,
+kvctl_ask(struct cli *cli, const struct rpcrt_method *method,
           const ProtobufCMessage *request, int *ret_exit)
 {
     const ProtobufCMessage *reply = NULL;
     const void *const *header;
 
+    if (cli->call == NULL && !kvctl_connect(cli, ret_exit)) {
+        return NULL;
+    }
     if (rpcrt_call_unary(cli->call, method, request, &reply) == RPCRT_OK) {
         header = (const void *)((const uint8_t *)reply +
                                 method->reply->fields[0].offset);

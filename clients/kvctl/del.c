@@ -32,7 +32,7 @@ print_deleted(const struct cli *cli, const Kv__V1__DeleteRangeReply *reply)
 }
 
 static int
-delete_at_once(const struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
+delete_at_once(struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
 {
     int exit_code;
     const Kv__V1__DeleteRangeReply *reply =
@@ -79,7 +79,7 @@ names_add(struct names *names, const ProtobufCBinaryData *key)
 /* Find the keys that are to be deleted, and one more than may be. 0 or the exit
  * code. */
 static int
-names_find(const struct cli *cli, const Kv__V1__DeleteRangeRequest *wanted,
+names_find(struct cli *cli, const Kv__V1__DeleteRangeRequest *wanted,
            struct names *names)
 {
     Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
@@ -111,7 +111,7 @@ names_find(const struct cli *cli, const Kv__V1__DeleteRangeRequest *wanted,
 
 /* Delete some keys in one step; as kvctl_ask(). */
 static const Kv__V1__TxnReply *
-names_delete(const struct cli *cli, ProtobufCBinaryData *keys, size_t n,
+names_delete(struct cli *cli, ProtobufCBinaryData *keys, size_t n,
              int *ret_exit)
 {
     Kv__V1__DeleteRangeRequest requests[STEP_KEYS];
@@ -135,7 +135,7 @@ names_delete(const struct cli *cli, ProtobufCBinaryData *keys, size_t n,
 
 /* Delete what was found, by its name: so what others add meanwhile stays. */
 static int
-delete_named(const struct cli *cli, const struct names *names)
+delete_named(struct cli *cli, const struct names *names)
 {
     Kv__V1__DeleteRangeReply all = KV__V1__DELETE_RANGE_REPLY__INIT;
     const Kv__V1__TxnReply *reply;
@@ -165,7 +165,7 @@ delete_named(const struct cli *cli, const struct names *names)
 }
 
 static int
-delete_some(const struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
+delete_some(struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
 {
     struct names names = {.n = 0};
     int exit_code = names_find(cli, request, &names);
@@ -217,9 +217,6 @@ run(struct cli *cli)
     }
     if ((interval.prefix || interval.from) && !is_meant(cli, cli->argv[0])) {
         return CLI_EXIT_FAILED;
-    }
-    if (!kvctl_connect(cli, &exit_code)) {
-        return exit_code;
     }
     return keys_max == UINT64_MAX ? delete_at_once(cli, &request)
                                   : delete_some(cli, &request);

@@ -44,11 +44,12 @@ bool kvctl_connect_next(const struct cli *cli, char list[KVCTL_LIST_SIZE],
                         struct cli *ret_next);
 
 /* Make a call whose reply has a header, as nearly all replies of a key-value server do.
+ * Without a connection it calls kvctl_connect() first.
  * NULL: the reason has been printed, and the command returns *ret_exit. */
 #define KVCTL_METHOD(name) (&kv_rpc.methods[KV_METHOD_##name])
 #define KVCTL_MAINTENANCE(name)                                                \
     (&kv_maintenance_rpc.methods[KV_MAINTENANCE_METHOD_##name])
-const void *kvctl_ask(const struct cli *cli, const struct rpcrt_method *method,
+const void *kvctl_ask(struct cli *cli, const struct rpcrt_method *method,
                       const ProtobufCMessage *request, int *ret_exit);
 
 /* Print why the last call failed, as cli_call_failed(); or that its reply has no header:

@@ -7,7 +7,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 static bool once;
 
@@ -85,11 +84,8 @@ keep_on(struct cli *cli, uint64_t id, uint32_t ttl_ms, uint64_t asked_ms)
     while (cli_now_ms() < keeper.end_ms) {
         uint64_t next_ms = kvctl_keeper_step(&keeper);
         uint64_t now_ms = cli_now_ms();
-        uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
-        struct timespec wait = {.tv_sec = (time_t)(wait_ms / 1000),
-                                .tv_nsec = (long)(wait_ms % 1000) * 1000000};
 
-        (void)nanosleep(&wait, NULL);
+        cli_sleep_ms(next_ms > now_ms ? next_ms - now_ms : 0);
     }
     if (keeper.ttl_ms == 0) {
         exit_code = say_ended(cli, id);

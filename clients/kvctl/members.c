@@ -18,12 +18,9 @@ member_init(struct member *member, const struct cli *cli, const char *address)
     char asked[MEMBER_ADDRESS_SIZE];
 
     (void)snprintf(asked, sizeof(asked), "%s", address);
-    *member = (struct member){.cli = *cli};
+    *member = (struct member){.cli = cli_for(cli, member->asked)};
     memcpy(member->asked, asked, sizeof(asked));
     memcpy(member->address, asked, sizeof(asked));
-    member->cli.address = member->asked;
-    member->cli.channel = NULL;
-    member->cli.call = NULL;
 }
 
 static void
@@ -104,13 +101,6 @@ member_ask(struct member *member, int *ret_exit)
     return true;
 }
 
-static void
-member_close(struct member *member)
-{
-    rpcrt_call_free(member->cli.call);
-    rpcrt_channel_free(member->cli.channel);
-}
-
 /* Take a member out that was asked by another name before; those behind it were
  * not asked yet. False: it is no such one. */
 static bool
@@ -126,7 +116,7 @@ twin_remove(struct members *members, const struct cli *cli, size_t number)
     if (i == number) {
         return false;
     }
-    member_close(member);
+    cli_disconnect(&member->cli);
     members->n_members--;
     for (i = number; i < members->n_members; i++) {
         member_init(&members->members[i], cli, members->members[i + 1].asked);
@@ -200,7 +190,7 @@ members_free(struct members *members)
     size_t i;
 
     for (i = 0; i < members->n_members; i++) {
-        member_close(&members->members[i]);
+        cli_disconnect(&members->members[i].cli);
     }
     free(members);
 }

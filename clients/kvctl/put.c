@@ -21,15 +21,12 @@ run(struct cli *cli)
     request.key = kvctl_bytes(cli->argv[0]);
     request.value = (ProtobufCBinaryData){value.size, value.data};
     request.lease = lease;
-    if (kvctl_connect(cli, &exit_code)) {
-        reply = kvctl_ask(cli, KVCTL_METHOD(PUT), &request.base, &exit_code);
-        if (reply != NULL) {
-            (void)kvctl_print(cli, reply, "revision %llu",
-                              (unsigned long long)reply->header->revision);
-        }
-    }
+    reply = kvctl_ask(cli, KVCTL_METHOD(PUT), &request.base, &exit_code);
     free(value.data);
-    return exit_code;
+    return reply == NULL
+               ? exit_code
+               : kvctl_print(cli, reply, "revision %llu",
+                             (unsigned long long)reply->header->revision);
 }
 
 static const struct rpcrt__flag flags[] = {

@@ -47,9 +47,6 @@ run(struct cli *cli)
     if ((cli->argc > 0) != (bytes_max != NOT_GIVEN)) {
         return cli_usage(cli, "NAMESPACE and --max BYTES belong together");
     }
-    if (!kvctl_connect(cli, &exit_code)) {
-        return exit_code;
-    }
     if (cli->argc == 0) {
         return list(cli);
     }

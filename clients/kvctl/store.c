@@ -17,14 +17,10 @@ run(struct cli *cli)
         return CLI_EXIT_FAILED;
     }
     request.value = (ProtobufCBinaryData){value.size, value.data};
-    if (kvctl_connect(cli, &exit_code)) {
-        reply = kvctl_ask(cli, KVCTL_METHOD(STORE), &request.base, &exit_code);
-        if (reply != NULL) {
-            (void)kvctl_print(cli, reply, "%s", reply->key);
-        }
-    }
+    reply = kvctl_ask(cli, KVCTL_METHOD(STORE), &request.base, &exit_code);
     free(value.data);
-    return exit_code;
+    return reply == NULL ? exit_code
+                         : kvctl_print(cli, reply, "%s", reply->key);
 }
 
 const struct cli_command command_store =

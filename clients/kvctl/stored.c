@@ -64,9 +64,6 @@ run(struct cli *cli)
     if ((cli->argc > 0) != deletes) {
         return cli_usage(cli, "KEY and --delete belong together");
     }
-    if (!kvctl_connect(cli, &exit_code)) {
-        return exit_code;
-    }
     if (!deletes) {
         return list(cli);
     }

@@ -315,7 +315,7 @@ run(struct cli *cli)
     }
     kv__v1__txn_request__init(&request->message);
     exit_code = request_read(cli, request);
-    if (exit_code == 0 && kvctl_connect(cli, &exit_code)) {
+    if (exit_code == 0) {
         reply = kvctl_ask(cli, KVCTL_METHOD(TXN), &request->message.base,
                           &exit_code);
         if (reply != NULL && cli->json) {

@@ -4,9 +4,8 @@
 #include "kvctl/kvctl.h"
 
 #include <stdio.h>
-#include <time.h>
 
-#define PAUSE_NS 100000000L
+#define PAUSE_MS 100u
 /* A server may refuse for so long, as while it ends, before the user is notified. */
 #define REFUSED_MS 2000u
 
@@ -86,7 +85,6 @@ refusal_note(const struct cli *cli, struct position *position, uint64_t now_ms)
 static bool
 try_again(const struct cli *cli, struct position *position)
 {
-    const struct timespec pause = {.tv_nsec = PAUSE_NS};
     uint64_t now_ms = cli_now_ms();
 
     if (position->store_id[0] == '\0' ||
@@ -102,7 +100,7 @@ try_again(const struct cli *cli, struct position *position)
     if (now_ms - position->broken_ms > cli->timeout_ms) {
         return false;
     }
-    (void)nanosleep(&pause, NULL);
+    cli_sleep_ms(PAUSE_MS);
     return true;
 }
 

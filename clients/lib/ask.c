@@ -62,11 +62,9 @@ cli_ask(struct cli *cli, const struct rpcrt_method *method,
     return *thing;
 }
 
-typedef void item_fn(void *arg, const ProtobufCMessage *item);
-
-/* Visit the items of a page, up to *left. */
-static void
-page_visit(const ProtobufCMessage *reply, item_fn *fn, void *arg,
+/* Visit the items of a page, up to *left; returns the exit code. */
+static int
+page_visit(const ProtobufCMessage *reply, cli_item_fn *fn, void *arg,
            uint64_t *left)
 {
     const ProtobufCFieldDescriptor *items = reply->descriptor->fields;
@@ -74,18 +72,19 @@ page_visit(const ProtobufCMessage *reply, item_fn *fn, void *arg,
     size_t n = *(const size_t *)(const void *)(at + items->quantifier_offset);
     const ProtobufCMessage *const *const *list =
         (const void *)(at + items->offset);
+    int exit_code = 0;
     size_t i;
 
-    for (i = 0; *left > 0 && i < n; i++, (*left)--) {
-        fn(arg, (*list)[i]);
+    for (i = 0; exit_code == 0 && *left > 0 && i < n; i++, (*left)--) {
+        exit_code = fn(arg, (*list)[i]);
     }
+    return exit_code;
 }
 
-/* Visit up to `left` items of a list; returns the exit code. */
-static int
-pages_visit(struct cli *cli, const struct rpcrt_method *method,
-            ProtobufCMessage *request, uint64_t left, item_fn *fn, void *arg,
-            bool *ret_more)
+int
+cli_pages_visit(struct cli *cli, const struct rpcrt_method *method,
+                ProtobufCMessage *request, uint64_t left, cli_item_fn *fn,
+                void *arg, bool *ret_more)
 {
     uint32_t *page_size = member_of(request, "page_size");
     const char **page_token = member_of(request, "page_token");
@@ -93,18 +92,23 @@ pages_visit(struct cli *cli, const struct rpcrt_method *method,
     const char *const *next;
     const ProtobufCMessage *reply;
     int exit_code = 0;
+    uint32_t size_max;
 
     if (page_size == NULL || page_token == NULL) {
         return cli_fail(cli, "%s has no pages", method->path);
     }
+    size_max = *page_size > 0 ? *page_size : CLI_PAGE_SIZE;
     do {
         *page_token = token;
-        *page_size = left < CLI_PAGE_SIZE ? (uint32_t)left : CLI_PAGE_SIZE;
+        *page_size = left < size_max ? (uint32_t)left : size_max;
         reply = call_make(cli, method, request, &exit_code);
         if (reply == NULL) {
             return exit_code;
         }
-        page_visit(reply, fn, arg, &left);
+        exit_code = page_visit(reply, fn, arg, &left);
+        if (exit_code != 0) {
+            return exit_code;
+        }
         next = member_of(reply, "next_page_token");
         if (next == NULL || !cli_page_keep(cli, *next, token)) {
             return CLI_EXIT_FAILED;
@@ -115,8 +119,8 @@ pages_visit(struct cli *cli, const struct rpcrt_method *method,
 }
 
 /* arg: where the function for rows is; that is NULL for JSON. */
-static void
-item_print(void *arg, const ProtobufCMessage *item)
+static int
+item_print(void *arg, const void *item)
 {
     cli_row_fn *const *row = arg;
 
@@ -125,6 +129,7 @@ item_print(void *arg, const ProtobufCMessage *item)
     } else {
         (*row)(item);
     }
+    return 0;
 }
 
 int
@@ -142,9 +147,9 @@ cli_list(struct cli *cli, const struct rpcrt_method *method,
     } else {
         output_table_begin(headings);
     }
-    return cli_table_end(cli, pages_visit(cli, method, request,
-                                          limit == 0 ? UINT64_MAX : limit,
-                                          item_print, &row, ret_more));
+    return cli_table_end(cli, cli_pages_visit(cli, method, request,
+                                              limit == 0 ? UINT64_MAX : limit,
+                                              item_print, &row, ret_more));
 }
 
 struct id_search {
@@ -155,15 +160,15 @@ struct id_search {
 };
 
 /* Only by its end: an id starts with a timestamp, which others may share. */
-static void
-id_match(void *arg, const ProtobufCMessage *item)
+static int
+id_match(void *arg, const void *item)
 {
     const char *const *id = member_of(item, "id");
     struct id_search *search = arg;
     size_t size = strlen(search->part);
 
     if (id == NULL) {
-        return;
+        return 0;
     }
     search->is_whole = search->is_whole || strcmp(*id, search->part) == 0;
     if (strlen(*id) == CLI_ID_SIZE - 1 &&
@@ -171,6 +176,7 @@ id_match(void *arg, const ProtobufCMessage *item)
         memcpy(search->found, *id, CLI_ID_SIZE);
         search->n_found++;
     }
+    return 0;
 }
 
 int
@@ -187,8 +193,8 @@ cli_id_expand(struct cli *cli, const struct rpcrt_method *method,
         size >= CLI_ID_SIZE - 1) {
         return 0;
     }
-    exit_code =
-        pages_visit(cli, method, request, UINT64_MAX, id_match, &search, &more);
+    exit_code = cli_pages_visit(cli, method, request, UINT64_MAX, id_match,
+                                &search, &more);
     if (exit_code != 0 || search.is_whole || search.n_found == 0) {
         return exit_code;
     }

@@ -84,6 +84,15 @@ cli_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+void
+cli_sleep_ms(uint64_t ms)
+{
+    const struct timespec span = {(time_t)(ms / 1000),
+                                  (long)(ms % 1000) * 1000000};
+
+    (void)nanosleep(&span, NULL);
+}
+
 /* -- flags ----------------------------------------------------------------- */
 
 /* A flag of every command, or of the one that was named. */
@@ -556,7 +565,6 @@ cli_main(struct cli *cli, int argc, char **argv)
     if (exit_code == 0) {
         exit_code = run_command(cli);
     }
-    rpcrt_call_free(cli->call);
-    rpcrt_channel_free(cli->channel);
+    cli_disconnect(cli);
     return exit_code;
 }

@@ -110,6 +110,12 @@ const char *cli_token_flag(const struct cli *cli);
  * the reason has been printed, and the command returns *ret_exit. */
 bool cli_connect(struct cli *cli, int *ret_exit);
 
+/* Free the call and the channel, if there are any. */
+void cli_disconnect(struct cli *cli);
+
+/* The same flags for another server, without a connection. */
+struct cli cli_for(const struct cli *cli, const char *address);
+
 /* Take the certificates for an address that can use them. False: a flag is
  * missing, which has been printed. */
 bool cli_tls_choose(const struct cli *cli,
@@ -134,6 +140,15 @@ bool cli_call_new(const struct cli *cli, struct rpcrt_call **ret_call);
  */
 const void *cli_ask(struct cli *cli, const struct rpcrt_method *method,
                     const ProtobufCMessage *request, int *ret_exit);
+
+/* Takes an item of a list; returns 0, or an exit code that ends the list. */
+typedef int cli_item_fn(void *arg, const void *item);
+
+/* Ask for page after page, and visit up to `left` items. The request's page_size is the
+ * largest one to ask for, 0: CLI_PAGE_SIZE. Otherwise as cli_list(). */
+int cli_pages_visit(struct cli *cli, const struct rpcrt_method *method,
+                    ProtobufCMessage *request, uint64_t left, cli_item_fn *fn,
+                    void *arg, bool *ret_more);
 
 typedef void cli_row_fn(const void *item);
 
@@ -213,6 +228,7 @@ bool cli_page_keep(const struct cli *cli, const char *token,
 /* A clock that is never set, in milliseconds, and goes on while the machine
  * sleeps: as leases do. */
 uint64_t cli_now_ms(void);
+void cli_sleep_ms(uint64_t ms);
 
 /* Bytes from the command line or a file. */
 struct cli_bytes {

@@ -158,6 +158,26 @@ cli_connect(struct cli *cli, int *ret_exit)
     return true;
 }
 
+void
+cli_disconnect(struct cli *cli)
+{
+    rpcrt_call_free(cli->call);
+    rpcrt_channel_free(cli->channel);
+    cli->call = NULL;
+    cli->channel = NULL;
+}
+
+struct cli
+cli_for(const struct cli *cli, const char *address)
+{
+    struct cli other = *cli;
+
+    other.address = address;
+    other.channel = NULL;
+    other.call = NULL;
+    return other;
+}
+
 bool
 cli_page_keep(const struct cli *cli, const char *token,
               char ret_token[CLI_PAGE_TOKEN_SIZE])

@@ -26,6 +26,7 @@ struct merchant {
 };
 
 struct books {
+    const struct cli *cli;
     struct merchant merchant;
     struct sum sums[CURRENCIES_MAX];
     size_t n_sums;
@@ -108,9 +109,10 @@ merchant_add(struct merchant *merchant, const Payment__V1__Account *account,
 }
 
 static int
-account_add(const struct cli *cli, struct books *books,
-            const Payment__V1__Account *account)
+account_add(void *arg, const void *item)
 {
+    const Payment__V1__Account *account = item;
+    struct books *books = arg;
     struct sum *sum = account->posted == NULL
                           ? NULL
                           : sum_find(books, account->posted->currency);
@@ -120,45 +122,16 @@ account_add(const struct cli *cli, struct books *books,
                                &sum->posted) ||
         (account->held != NULL &&
          __builtin_add_overflow(sum->held, account->held->minor, &sum->held))) {
-        return cli_fail(cli, "account %s can't be added up", account->id);
+        return cli_fail(books->cli, "account %s can't be added up",
+                        account->id);
     }
     sum->n_accounts++;
-    if (cli->json) {
+    if (books->cli->json) {
         output_json_message(&account->base);
     } else if (!output_table_is_on_terminal() ||
                !merchant_add(&books->merchant, account, sum->currency)) {
         print_account(account);
     }
-    return 0;
-}
-
-/* All pages of accounts. */
-static int
-books_read(struct cli *cli, struct books *books)
-{
-    Payment__V1__ListAccountsRequest request =
-        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
-    const Payment__V1__ListAccountsReply *reply = NULL;
-    char token[CLI_PAGE_TOKEN_SIZE] = "";
-    size_t i;
-
-    do {
-        request.page_token = token;
-        request.page_size = 500;
-        if (payment_list_accounts(cli->call, &request, &reply) != RPCRT_OK) {
-            return cli_call_failed(cli);
-        }
-        for (i = 0; i < reply->n_accounts; i++) {
-            int exit_code = account_add(cli, books, reply->accounts[i]);
-
-            if (exit_code != 0) {
-                return exit_code;
-            }
-        }
-        if (!cli_page_keep(cli, reply->next_page_token, token)) {
-            return CLI_EXIT_FAILED;
-        }
-    } while (token[0] != '\0');
     return 0;
 }
 
@@ -199,16 +172,19 @@ sums_print(const struct cli *cli, struct books *books)
 static int
 run(struct cli *cli)
 {
-    struct books books = {.n_sums = 0};
-    int exit_code = 0;
+    Payment__V1__ListAccountsRequest request =
+        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
+    struct books books = {.cli = cli};
+    int exit_code;
+    bool more;
 
-    if (!cli_connect(cli, &exit_code)) {
-        return exit_code;
-    }
+    request.page_size = 500;
     if (!cli->json) {
         output_table_begin("KIND OWNER >POSTED >HELD");
     }
-    exit_code = books_read(cli, &books);
+    exit_code =
+        cli_pages_visit(cli, PAYCTL_METHOD(LIST_ACCOUNTS), &request.base,
+                        UINT64_MAX, account_add, &books, &more);
     merchant_print(&books.merchant);
     exit_code = cli_table_end(cli, exit_code);
     return exit_code != 0 ? exit_code : sums_print(cli, &books);

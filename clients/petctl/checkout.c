@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 /* -- the receipt ----------------------------------------------------------- */
 
@@ -105,15 +104,6 @@ static struct {
     const char *key;
 } options;
 
-static void
-pause_ms(uint64_t ms)
-{
-    const struct timespec time = {(time_t)(ms / 1000),
-                                  (long)(ms % 1000) * 1000000};
-
-    (void)nanosleep(&time, NULL);
-}
-
 /* Make the call, and again with the same key while there is no answer and
  * --timeout lasts: it is one purchase. Not again if nothing was ever done, nor when the
  * shop itself says that the time is over: it knows why.
@@ -141,7 +131,7 @@ checkout_try(struct cli *cli, const Petstore__V1__CheckoutRequest *request,
             cli_now_ms() + wait_ms >= end_ms) {
             return code;
         }
-        pause_ms(wait_ms);
+        cli_sleep_ms(wait_ms);
         wait_ms = wait_ms * 2 < PAUSE_MS_MAX ? wait_ms * 2 : PAUSE_MS_MAX;
     }
 }

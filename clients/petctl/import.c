@@ -12,7 +12,6 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
 /* -- pets that are there --------------------------------------------------- */
 
@@ -238,7 +237,6 @@ note_taken(struct import *import, const struct catalogue_entry *entry)
 static void
 slot_finish(struct slot *slot)
 {
-    static const struct timespec pause = {0, PAUSE_MS * 1000000L};
     struct import *import = slot->import;
     const Petstore__V1__AddPetReply *reply = NULL;
     enum rpcrt_code code = petstore_add_pet_take(slot->call, &reply);
@@ -246,7 +244,7 @@ slot_finish(struct slot *slot)
 
     if (code != RPCRT_OK && cli_failure_is_passing(slot->call) &&
         slot->tries < TRIES_MAX && import->exit_code == 0) {
-        (void)nanosleep(&pause, NULL);
+        cli_sleep_ms(PAUSE_MS);
         slot_start(slot);
         return;
     }

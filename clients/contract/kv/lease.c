@@ -5,6 +5,7 @@
 #include "contract/kv/keeping.h"
 
 #include "kv/v1/lease.client.h"
+#include "lib/cli.h"
 
 #define kv_lease_grant(...) RULE_ASK(kv_lease_grant, __VA_ARGS__)
 #define kv_lease_revoke(...) RULE_ASK(kv_lease_revoke, __VA_ARGS__)
@@ -42,14 +43,6 @@ clock_ms(void)
 
     (void)clock_gettime(CLOCK_MONOTONIC, &now);
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
-
-static void
-pause_ms(long ms)
-{
-    const struct timespec span = {.tv_nsec = ms * 1000000};
-
-    (void)nanosleep(&span, NULL);
 }
 
 static uint64_t
@@ -133,7 +126,7 @@ expect_end(struct keeping *c, const char *name, uint64_t since_ms,
                     rule_text("no key %s when its lease of %u ms is over", name,
                               ttl_ms),
                     "the key, after %u ms more", PATIENCE_MS);
-        pause_ms(5);
+        cli_sleep_ms(5);
     }
     lived_ms = clock_ms() - since_ms;
     expect_that(
@@ -201,7 +194,7 @@ CONTRACT(a_lease_lives_as_long_as_it_is_kept_alive)
             return;
         }
         kept_ms = asked_ms;
-        pause_ms(50);
+        cli_sleep_ms(50);
     }
     finish(stream);
     expect_end(c, "a", kept_ms, lease.ttl_ms);
@@ -263,7 +256,7 @@ CONTRACT(get_tells_what_is_left)
     expect_eq(reply->keys, 0);
     expect_call(RPCRT_OK, put(c, c->call, "a", id));
     expect_call(RPCRT_OK, put(c, c->call, "b", id));
-    pause_ms(20);
+    cli_sleep_ms(20);
     expect_call(RPCRT_OK, get(c->call, id, &reply));
     expect_eq(reply->ttl_ms, LONG_MS);
     expect_eq(reply->keys, 2);

@@ -6,9 +6,9 @@
  * on with what it does, so that a read-only replica is judged, too.
  */
 #include "contract/kv/keeping.h"
+#include "lib/cli.h"
 
 #include <string.h>
-#include <time.h>
 
 /* A race can go well by chance, so each is run this often. */
 #define ROUNDS 24u
@@ -79,14 +79,6 @@ txn_of(struct together *c, unsigned n_keys, const char *value)
 }
 
 /* -- calls ----------------------------------------------------------------- */
-
-static void
-pause_briefly(void)
-{
-    const struct timespec span = {.tv_nsec = PAUSE_MS * 1000000};
-
-    (void)nanosleep(&span, NULL);
-}
 
 /* A call that was started has to end well. */
 static void
@@ -274,7 +266,7 @@ RULE_OF(together, every_server_takes_reads_and_writes)
             expect_that(left-- > 0, "OK at every server",
                         "%s keeps refusing %s", member->address,
                         writes ? "Range" : "Put");
-            pause_briefly();
+            cli_sleep_ms(PAUSE_MS);
         }
     }
 }
@@ -296,7 +288,7 @@ cause_of(struct together *c, const struct member *at,
                    "early, or this server answers from a copy without checking "
                    "that it is up to date";
         }
-        pause_briefly();
+        cli_sleep_ms(PAUSE_MS);
     }
     return "A second later it still doesn't show the change: is it ever sent "
            "there, or does a cache hide it?";

@@ -3,9 +3,9 @@
  * with nothing charged, repeats, and second cards.
  */
 #include "contract/petstore/shopping.h"
+#include "lib/cli.h"
 
 #include <string.h>
-#include <time.h>
 
 #define FAILED RPCRT_FAILED_PRECONDITION
 
@@ -243,13 +243,12 @@ CONTRACT(a_refused_card_declines_the_order_and_keeps_its_pets)
 static void
 expect_free(struct shopping *c, const char *pet)
 {
-    const struct timespec span = {.tv_nsec = 20000000};
     int i;
 
     for (i = 0; i < 500 &&
                 shopping_status(c, pet) != PETSTORE__V1__PET_STATUS__AVAILABLE;
          i++) {
-        (void)nanosleep(&span, NULL);
+        cli_sleep_ms(20);
     }
     expect_status(pet, AVAILABLE);
 }
