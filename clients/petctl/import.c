@@ -9,7 +9,6 @@
 #include "petctl/catalogue.h"
 
 #include <jansson.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -114,7 +113,6 @@ struct slot {
     struct rpcrt_call *call;
     const struct catalogue_entry *entry; /* NULL: free */
     unsigned tries;
-    bool done; /* under the import's lock */
 };
 
 struct import {
@@ -122,8 +120,7 @@ struct import {
     struct catalogue catalogue;
     struct known known;
     struct progress progress;
-    pthread_mutex_t lock;
-    pthread_cond_t ended;
+    struct rpcrt_queue *ended; /* calls, each with its slot as the tag */
     struct slot slots[JOBS_MAX];
     size_t n_slots;
     size_t n_busy;
@@ -132,19 +129,6 @@ struct import {
     size_t n_updated;
     int exit_code; /* of what makes going on useless; 0: go on */
 };
-
-/* On a thread of the runtime. */
-static void
-slot_done(struct rpcrt_call *call, void *arg)
-{
-    struct slot *slot = arg;
-
-    (void)call;
-    (void)pthread_mutex_lock(&slot->import->lock);
-    slot->done = true;
-    (void)pthread_cond_signal(&slot->import->ended);
-    (void)pthread_mutex_unlock(&slot->import->lock);
-}
 
 static void
 slot_start(struct slot *slot)
@@ -161,31 +145,9 @@ slot_start(struct slot *slot)
     pet.description = slot->entry->description;
     pet.price = &price;
     request.pet = &pet;
-    slot->done = false;
     slot->tries++;
-    petstore_add_pet_start(slot->call, &request, slot_done, slot);
-}
-
-/* Wait until a call has ended, and return its slot. */
-static struct slot *
-slot_wait(struct import *import)
-{
-    struct slot *found = NULL;
-    size_t i;
-
-    (void)pthread_mutex_lock(&import->lock);
-    while (found == NULL) {
-        for (i = 0; i < import->n_slots && found == NULL; i++) {
-            if (import->slots[i].entry != NULL && import->slots[i].done) {
-                found = &import->slots[i];
-            }
-        }
-        if (found == NULL) {
-            (void)pthread_cond_wait(&import->ended, &import->lock);
-        }
-    }
-    (void)pthread_mutex_unlock(&import->lock);
-    return found;
+    petstore_add_pet_start(slot->call, &request, rpcrt_queue_done,
+                           slot->import->ended);
 }
 
 /* Whether a refusal is this entry's own, and the others may yet be taken. */
@@ -233,6 +195,18 @@ note_taken(struct import *import, const struct catalogue_entry *entry)
     }
 }
 
+static void
+refusal_print(const struct slot *slot, const char *before)
+{
+    const struct import *import = slot->import;
+    char text[CLI_FAILURE_SIZE];
+
+    cli_failure_text(import->cli, slot->call, text);
+    progress_clear(&import->progress);
+    catalogue_complain(import->cli, &import->catalogue, slot->entry->line,
+                       slot->entry->number, "%s%s", before, text);
+}
+
 /* Take what a call has brought. Made again if it has no answer. */
 static void
 slot_finish(struct slot *slot)
@@ -240,7 +214,6 @@ slot_finish(struct slot *slot)
     struct import *import = slot->import;
     const Petstore__V1__AddPetReply *reply = NULL;
     enum rpcrt_code code = petstore_add_pet_take(slot->call, &reply);
-    char text[CLI_FAILURE_SIZE];
 
     if (code != RPCRT_OK && cli_failure_is_passing(slot->call) &&
         slot->tries < TRIES_MAX && import->exit_code == 0) {
@@ -255,16 +228,10 @@ slot_finish(struct slot *slot)
     if (code == RPCRT_OK) {
         note_taken(import, slot->entry);
     } else if (is_of_entry(code)) {
-        cli_failure_text(import->cli, slot->call, text);
-        progress_clear(&import->progress);
-        catalogue_complain(import->cli, &import->catalogue, slot->entry->line,
-                           slot->entry->number, "%s", text);
+        refusal_print(slot, "");
         import->catalogue.n_wrong++;
     } else if (import->exit_code == 0) {
-        cli_failure_text(import->cli, slot->call, text);
-        progress_clear(&import->progress);
-        catalogue_complain(import->cli, &import->catalogue, slot->entry->line,
-                           slot->entry->number, "stopped here: %s", text);
+        refusal_print(slot, "stopped here: ");
         import->exit_code = CLI_EXIT_STATUS + (int)code;
     }
     progress_add(&import->progress, 1);
@@ -276,6 +243,7 @@ slot_finish(struct slot *slot)
 static void
 import_run(struct import *import)
 {
+    struct rpcrt_call *call;
     size_t next = 0;
     size_t i;
 
@@ -293,7 +261,10 @@ import_run(struct import *import)
                 slot_start(slot);
             }
         }
-        slot_finish(slot_wait(import));
+        if (rpcrt_queue_wait_any(import->ended, RPCRT_FOREVER, &call) ==
+            RPCRT_OK) {
+            slot_finish(rpcrt_call_tag(call));
+        }
     }
 }
 
@@ -310,6 +281,9 @@ slots_open(struct import *import)
     if (!cli_connect(import->cli, &exit_code)) {
         return exit_code;
     }
+    if (rpcrt_queue_new(&import->ended) != RPCRT_OK) {
+        return cli_fail(import->cli, "out of memory");
+    }
     while (import->n_slots < n) {
         struct slot *slot = &import->slots[import->n_slots];
 
@@ -317,6 +291,7 @@ slots_open(struct import *import)
         if (!cli_call_new(import->cli, &slot->call)) {
             return CLI_EXIT_FAILED;
         }
+        rpcrt_call_set_tag(slot->call, slot);
         import->n_slots++;
     }
     return 0;
@@ -364,8 +339,6 @@ run(struct cli *cli)
                         &import.catalogue)) {
         return CLI_EXIT_FAILED;
     }
-    (void)pthread_mutex_init(&import.lock, NULL);
-    (void)pthread_cond_init(&import.ended, NULL);
     exit_code = slots_open(&import);
     if (exit_code == 0) {
         known_read(cli, &import.known);
@@ -381,8 +354,7 @@ run(struct cli *cli)
     for (i = 0; i < import.n_slots; i++) {
         rpcrt_call_free(import.slots[i].call);
     }
-    (void)pthread_cond_destroy(&import.ended);
-    (void)pthread_mutex_destroy(&import.lock);
+    rpcrt_queue_free(import.ended);
     known_free(&import.known);
     catalogue_free(&import.catalogue);
     return exit_code;
