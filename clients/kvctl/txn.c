@@ -39,28 +39,6 @@ struct request {
         *copies[3][RPCRT__FLAG_LIST_MAX]; /* of the sentences, cut into words */
 };
 
-/* -- words ----------------------------------------------------------------- */
-
-/* Cut off the next word; NULL if there is none. */
-static char *
-word_next(char **rest)
-{
-    char *word = *rest;
-    char *space;
-
-    if (word == NULL) {
-        return NULL;
-    }
-    space = strchr(word, ' ');
-    if (space == NULL) {
-        *rest = NULL;
-    } else {
-        *space = '\0';
-        *rest = space + 1;
-    }
-    return word;
-}
-
 /* -- compares -------------------------------------------------------------- */
 
 static bool
@@ -111,9 +89,9 @@ static bool
 compare_read(char *sentence, Kv__V1__Compare *ret_compare)
 {
     char *rest = sentence;
-    char *target = word_next(&rest);
-    char *key = word_next(&rest);
-    char *sign = word_next(&rest);
+    char *target = strsep(&rest, " ");
+    char *key = strsep(&rest, " ");
+    char *sign = strsep(&rest, " ");
 
     kv__v1__compare__init(ret_compare);
     if (key == NULL || sign == NULL || rest == NULL) {
@@ -130,8 +108,8 @@ static bool
 operation_read(char *sentence, struct operation *ret_operation)
 {
     char *rest = sentence;
-    const char *verb = word_next(&rest);
-    char *key = word_next(&rest);
+    const char *verb = strsep(&rest, " ");
+    char *key = strsep(&rest, " ");
     Kv__V1__Operation *message = &ret_operation->message;
 
     kv__v1__operation__init(message);

@@ -140,15 +140,13 @@ checkout_try(struct cli *cli, const Petstore__V1__CheckoutRequest *request,
 static int
 checkout_unknown(const struct cli *cli, const char *key)
 {
-    char text[CLI_FAILURE_SIZE];
+    int exit_code = cli_call_failed(cli);
 
-    cli_failure_text(cli, cli->call, text);
-    (void)cli_fail(cli, "%s", text);
     (void)cli_fail(cli,
                    "an earlier try may have bought the pets; the same command "
                    "with --key '%s' finds out, and does nothing twice",
                    key);
-    return CLI_EXIT_STATUS + (int)rpcrt_call_code(cli->call);
+    return exit_code;
 }
 
 /* The order is over, and others can buy its pets: say how to begin anew. */

@@ -3,6 +3,7 @@
  */
 #include "petctl/entry.h"
 #include "lib/money.h"
+#include "lib/output.h"
 #include "text/lines.h"
 
 #include <ctype.h>
@@ -18,18 +19,6 @@
 #define DESCRIPTION_LENGTH_MAX 1000u
 
 /* -- entries --------------------------------------------------------------- */
-
-/* Characters of a valid UTF-8 text. */
-static size_t
-length_of(const char *text)
-{
-    size_t length = 0;
-
-    for (; *text != '\0'; text++) {
-        length += ((unsigned char)*text & 0xc0u) != 0x80 ? 1 : 0;
-    }
-    return length;
-}
 
 static bool
 is_blank(const char *text)
@@ -92,9 +81,9 @@ text_read(const json_t *object, const char *member, const char *otherwise,
     if (is_blank(text) && (otherwise == NULL || otherwise[0] != '\0')) {
         return wrong(problem, "%s: is empty", member);
     }
-    if (length_of(text) > length_max) {
+    if (output_width(text) > length_max) {
         return wrong(problem, "%s: %zu characters, %zu are the most", member,
-                     length_of(text), length_max);
+                     output_width(text), length_max);
     }
     if (has_control(text)) {
         return wrong(problem, "%s: has a control character", member);

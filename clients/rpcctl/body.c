@@ -18,6 +18,15 @@
 
 /* -- fields by name -------------------------------------------------------- */
 
+/* The type of a field that is a message; NULL for any other, or without a field. */
+static const ProtobufCMessageDescriptor *
+message_of(const ProtobufCFieldDescriptor *field)
+{
+    return field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE
+               ? field->descriptor
+               : NULL;
+}
+
 /* Whether a name is a field's: "page_size", or "pageSize" as JSON has it. */
 static bool
 is_named(const char *field, const char *name, size_t size)
@@ -70,9 +79,7 @@ field_at(const ProtobufCMessageDescriptor *message, const char *path)
         path += size;
         path += *path == '[' ? strcspn(path, ".") : 0;
         path += *path == '.' ? 1 : 0;
-        message = field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE
-                      ? field->descriptor
-                      : NULL;
+        message = message_of(field);
     }
     return *path == '\0' ? field : NULL;
 }
@@ -104,8 +111,7 @@ string_write(FILE *out, const char *text, size_t size)
 static ProtobufCType
 type_of(const ProtobufCFieldDescriptor *field)
 {
-    const ProtobufCMessageDescriptor *message =
-        field->type == PROTOBUF_C_TYPE_MESSAGE ? field->descriptor : NULL;
+    const ProtobufCMessageDescriptor *message = message_of(field);
 
     if (message != NULL &&
         (strcmp(message->name, "google.protobuf.BytesValue") == 0 ||
@@ -319,11 +325,7 @@ write_node(const struct writing *writing, const struct node *node,
             string_write(out, inner->name, inner->name_size);
             (void)fputc(':', out);
         }
-        write_node(writing, inner, below,
-                   below != NULL && below->type == PROTOBUF_C_TYPE_MESSAGE
-                       ? below->descriptor
-                       : NULL,
-                   depth + 1);
+        write_node(writing, inner, below, message_of(below), depth + 1);
     }
     (void)fputc(node->is_array ? ']' : '}', out);
 }
@@ -394,9 +396,7 @@ fields_offer(const ProtobufCMessageDescriptor *type,
     const char *name = strstr(error->text, unknown);
 
     if (error->path[0] != '\0') {
-        type = field != NULL && field->type == PROTOBUF_C_TYPE_MESSAGE
-                   ? field->descriptor
-                   : NULL;
+        type = message_of(field);
     }
     if (name == NULL || type == NULL) {
         return;
@@ -417,19 +417,17 @@ without_place(const struct rpcrt_json_error *error)
     return colon == NULL ? error->text : colon + 2;
 }
 
-/* Read a text that begins in a line of `where`; 0: it was made of items, and
- * has no places that anybody has seen. */
-static bool
-text_parse(const struct cli *cli, const struct rpcctl_method *what,
-           const char *where, size_t line, const struct cli_bytes *text,
-           ProtobufCMessage **ret_message, int *ret_exit)
+bool
+rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *what,
+                 const char *where, size_t line, const char *text, size_t size,
+                 ProtobufCMessage **ret_message, int *ret_exit)
 {
     const ProtobufCMessageDescriptor *type = what->method->request;
     struct rpcrt__near near = {.best = NULL};
     struct rpcrt_json_error error;
 
-    if (rpcrt_json_parse((const char *)text->data, text->size, type, what->file,
-                         NULL, ret_message, &error) == RPCRT_OK) {
+    if (rpcrt_json_parse(text, size, type, what->file, NULL, ret_message,
+                         &error) == RPCRT_OK) {
         return true;
     }
     fields_offer(type, &error, &near);
@@ -467,17 +465,8 @@ rpcctl_request_read(const struct cli *cli, const struct rpcctl_method *what,
             items_read(cli, what->method->request, argc, argv, &text, ret_exit);
     }
     done = done &&
-           text_parse(cli, what, "request", line, &text, ret_message, ret_exit);
+           rpcctl_text_read(cli, what, "request", line, (const char *)text.data,
+                            text.size, ret_message, ret_exit);
     free(text.data);
     return done;
-}
-
-bool
-rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *what,
-                 const char *where, size_t line, const char *text, size_t size,
-                 ProtobufCMessage **ret_message, int *ret_exit)
-{
-    const struct cli_bytes bytes = {(uint8_t *)(uintptr_t)text, size};
-
-    return text_parse(cli, what, where, line, &bytes, ret_message, ret_exit);
 }

@@ -10,9 +10,6 @@
 
 static bool defaults;
 
-#define STREAMING                                                              \
-    (RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING)
-
 static int
 call_unary(struct cli *cli, const struct rpcctl_method *what,
            const ProtobufCMessage *request)
@@ -88,7 +85,7 @@ run(struct cli *cli)
         return exit_code;
     }
     exit_code =
-        (what.method->flags & STREAMING) != 0
+        (what.method->flags & RPCCTL_STREAMING) != 0
             ? rpcctl_stream(cli, &what, defaults, cli->argc - 1, cli->argv + 1)
             : run_unary(cli, &what, cli->argc - 1, cli->argv + 1);
     rpcrt_channel_free(cli->channel); /* which may still read a late answer */

@@ -122,16 +122,11 @@ interrupt_take(void)
 }
 
 static void *
-signals_wait(void *arg)
+signals_wait(void *signals)
 {
-    sigset_t signals;
     int number;
 
-    (void)arg;
-    (void)sigemptyset(&signals);
-    (void)sigaddset(&signals, SIGINT);
-    (void)sigaddset(&signals, SIGTERM);
-    while (sigwait(&signals, &number) == 0) {
+    while (sigwait(signals, &number) == 0) {
         interrupt_take();
     }
     return NULL;
@@ -140,14 +135,14 @@ signals_wait(void *arg)
 void
 rpcctl_interrupt_begin(void)
 {
+    static sigset_t signals;
     pthread_t thread;
-    sigset_t signals;
 
     (void)sigemptyset(&signals);
     (void)sigaddset(&signals, SIGINT);
     (void)sigaddset(&signals, SIGTERM);
     (void)pthread_sigmask(SIG_BLOCK, &signals, NULL);
-    if (pthread_create(&thread, NULL, signals_wait, NULL) != 0) {
+    if (pthread_create(&thread, NULL, signals_wait, &signals) != 0) {
         (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
         return;
     }

@@ -109,23 +109,30 @@ put_text(const char *before, struct bytes text)
     }
 }
 
+/* A line for each field with that number: a name, and what is said of it. */
 static void
-put_error_info(struct bytes info)
+put_pairs(struct bytes message, unsigned wanted)
 {
     struct bytes content;
     unsigned number;
     uint64_t value;
 
-    put_text("  ErrorInfo: ", field_find(info, 1));
-    put_text(" of ", field_find(info, 2));
-    (void)fputc('\n', stderr);
-    while (field_read(&info, &number, &value, &content)) {
-        if (number == 3) {
+    while (field_read(&message, &number, &value, &content)) {
+        if (number == wanted) {
             put_text("    ", field_find(content, 1));
             put_text(": ", field_find(content, 2));
             (void)fputc('\n', stderr);
         }
     }
+}
+
+static void
+put_error_info(struct bytes info)
+{
+    put_text("  ErrorInfo: ", field_find(info, 1));
+    put_text(" of ", field_find(info, 2));
+    (void)fputc('\n', stderr);
+    put_pairs(info, 3);
 }
 
 static void
@@ -141,18 +148,8 @@ put_retry_info(struct bytes info)
 static void
 put_bad_request(struct bytes request)
 {
-    struct bytes content;
-    unsigned number;
-    uint64_t value;
-
     (void)fputs("  BadRequest:\n", stderr);
-    while (field_read(&request, &number, &value, &content)) {
-        if (number == 1) {
-            put_text("    ", field_find(content, 1));
-            put_text(": ", field_find(content, 2));
-            (void)fputc('\n', stderr);
-        }
-    }
+    put_pairs(request, 1);
 }
 
 static void

@@ -7,9 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define STREAMING                                                              \
-    (RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING)
-
 struct rpcctl_forwarded {
     struct rpcctl_forwarded *next;
     const struct rpcrt_service *real;
@@ -97,7 +94,7 @@ call_prepare(struct relay *relay)
     rpcrt_call_set_parent(relay->call, relay->ctx);
     if (rpcrt_ctx_time_left_ms(relay->ctx) >= 0) {
         rpcrt_call_set_timeout(relay->call, RPCRT_NO_DEADLINE);
-    } else if ((relay->method->flags & STREAMING) != 0) {
+    } else if ((relay->method->flags & RPCCTL_STREAMING) != 0) {
         rpcrt_call_set_timeout(relay->call,
                                (uint32_t)rpcctl_common.deadline_ms);
     }
@@ -262,7 +259,7 @@ forward(const void *table, void *cli, struct rpcrt_ctx *ctx,
     if (code != RPCRT_OK) {
         return code;
     }
-    if ((method->flags & STREAMING) != 0) {
+    if ((method->flags & RPCCTL_STREAMING) != 0) {
         rpcrt_call_on_event(relay->call, on_call_event, ctx);
         rpcrt_call_open(relay->call, method, request);
         return rpcrt_ctx_on_event(ctx, on_event, relay);

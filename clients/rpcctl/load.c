@@ -355,8 +355,7 @@ run(struct cli *cli)
     } else if (rpcctl_method_load(cli, cli->argv[0], &what, &exit_code)) {
         cli->json = cli->json || (format != NULL && *format == 'j');
         load->what = &what;
-        if ((what.method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
-                                   RPCRT_METHOD_SERVER_STREAMING)) != 0) {
+        if ((what.method->flags & RPCCTL_STREAMING) != 0) {
             exit_code = cli_usage(cli, "%s has a stream", cli->argv[0]);
         } else if (rpcctl_request_read(cli, &what, cli->argc - 1, cli->argv + 1,
                                        &request, &exit_code)) {

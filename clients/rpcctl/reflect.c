@@ -15,18 +15,15 @@
 #define RESPONSE(which)                                                        \
     GRPC__REFLECTION__V1__SERVER_REFLECTION_RESPONSE__MESSAGE_RESPONSE_##which
 
-#define STREAMING                                                              \
-    (RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING)
-
 static const struct rpcrt_method methods[] = {
     {.path = "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
      .request = &grpc__reflection__v1__server_reflection_request__descriptor,
      .reply = &grpc__reflection__v1__server_reflection_response__descriptor,
-     .flags = STREAMING},
+     .flags = RPCCTL_STREAMING},
     {.path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
      .request = &grpc__reflection__v1__server_reflection_request__descriptor,
      .reply = &grpc__reflection__v1__server_reflection_response__descriptor,
-     .flags = STREAMING}};
+     .flags = RPCCTL_STREAMING}};
 
 struct reflection {
     struct cli *cli;

@@ -25,12 +25,15 @@ struct rpcctl_common {
 extern struct rpcctl_common rpcctl_common;
 
 /* Each at the end of a file of its name. */
-extern const struct cli_command command_ui;
-extern const struct cli_command command_ls, command_describe, command_template,
-    command_call, command_health, command_load, command_trace,
+extern const struct cli_command command_ui, command_ls, command_describe,
+    command_template, command_call, command_health, command_load, command_trace,
     command_completion;
 
 #define RPCCTL_REQUEST_SIZE_MAX (64u << 20)
+
+/* Flags of a method that has a stream. */
+#define RPCCTL_STREAMING                                                       \
+    (RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING)
 
 /* -- connection: connect.c ------------------------------------------ */
 
@@ -109,7 +112,8 @@ bool rpcctl_request_read(const struct cli *cli,
                          char **argv, ProtobufCMessage **ret_message,
                          int *ret_exit);
 
-/* The same of a JSON text that begins in a line of `where`, from 1. */
+/* The same of a JSON text that begins in a line of `where`, from 1. Line 0: the text
+ * was made of items, so an error names no place in it. */
 bool rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *what,
                       const char *where, size_t line, const char *text,
                       size_t size, ProtobufCMessage **ret_message,

@@ -542,16 +542,12 @@ proxy_start(const struct proxy_options *options, struct proxy_error *ret_error,
     struct proxy *proxy = calloc(1, sizeof(*proxy));
     enum rpcrt_code code;
 
-    if (proxy == NULL) {
-        return proxy_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                               "out of memory");
-    }
-    proxy->listen_fd = proxy->wake_fds[0] = proxy->wake_fds[1] = -1;
-    if (pthread_mutex_init(&proxy->lock, NULL) != 0) {
+    if (proxy == NULL || pthread_mutex_init(&proxy->lock, NULL) != 0) {
         free(proxy);
         return proxy_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                "out of memory");
     }
+    proxy->listen_fd = proxy->wake_fds[0] = proxy->wake_fds[1] = -1;
     code = proxy_open(proxy, options, ret_error);
     if (code == RPCRT_OK &&
         pthread_create(&proxy->thread, NULL, thread_main, proxy) != 0) {
