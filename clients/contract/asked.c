@@ -137,6 +137,23 @@ rule_asked(struct rpcrt_call *call, const char *method,
     return code;
 }
 
+enum rpcrt_code
+rule_ask(struct rpcrt_call *call, const struct rpcrt_method *method,
+         const ProtobufCMessage *request, const void **ret_first)
+{
+    const ProtobufCMessage *reply = NULL;
+    enum rpcrt_code code = rpcrt_call_unary(call, method, request, &reply);
+
+    (void)rule_asked(call, strrchr(method->path, '/') + 1, request, code,
+                     &reply);
+    if (code == RPCRT_OK) {
+        memcpy(ret_first,
+               (const uint8_t *)reply + method->reply->fields[0].offset,
+               sizeof(*ret_first));
+    }
+    return code;
+}
+
 void
 rule_started(struct rpcrt_call *call, const char *method,
              const ProtobufCMessage *request)

@@ -194,6 +194,13 @@ enum rpcrt_code rule_asked(struct rpcrt_call *call, const char *method,
     rule_asked(call, #method, &(request)->base,                                \
                method(call, request, ret_reply), ret_reply)
 
+/* Make a call to a method of a table, and note it. If it ends well, *ret_first is the first
+ * member of its reply, which has to be a message. */
+enum rpcrt_code rule_ask(struct rpcrt_call *call,
+                         const struct rpcrt_method *method,
+                         const ProtobufCMessage *request,
+                         const void **ret_first);
+
 /* Note a call whose answer is still to come. */
 void rule_started(struct rpcrt_call *call, const char *method,
                   const ProtobufCMessage *request);

@@ -33,3 +33,33 @@ test_card_make(const char *begin, size_t length, struct test_card *ret_card)
     ret_card->number[i] =
         (char)('0' + (10 - luhn(ret_card->number, i) % 10) % 10);
 }
+
+Payment__V1__Card
+test_card_message(const struct test_card *card)
+{
+    Payment__V1__Card message = PAYMENT__V1__CARD__INIT;
+
+    message.number = card->number;
+    message.expiry_month = card->month;
+    message.expiry_year = card->year;
+    return message;
+}
+
+enum rpcrt_code
+test_card_issue(struct rpcrt_call *call, const char *key,
+                const struct test_card *card, int64_t minor,
+                const char *currency,
+                const Payment__V1__IssueCardReply **ret_reply)
+{
+    Payment__V1__IssueCardRequest request =
+        PAYMENT__V1__ISSUE_CARD_REQUEST__INIT;
+    Payment__V1__Card message = test_card_message(card);
+    Payment__V1__Money balance = PAYMENT__V1__MONEY__INIT;
+
+    balance.minor = minor;
+    balance.currency = currency;
+    request.idempotency_key = key;
+    request.card = &message;
+    request.balance = &balance;
+    return RULE_ASK(payment_issue_card, call, &request, ret_reply);
+}

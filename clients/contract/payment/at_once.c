@@ -4,6 +4,7 @@
  */
 #include "contract/payment/paying.h"
 
+#include <string.h>
 #include <time.h>
 
 #define N_AT_ONCE 8
@@ -52,6 +53,25 @@ connect_all(struct paying *c)
     }
 }
 
+/* The outcome of a call that was started, which the service may put off: ABORTED. */
+static enum rpcrt_code
+outcome_of(struct rpcrt_call *call, size_t index,
+           const ProtobufCMessage *request)
+{
+    const struct rpcrt_method *method = &payment_rpc.methods[index];
+    const ProtobufCMessage *reply;
+    const void *payment;
+    enum rpcrt_code code;
+
+    expect_call(RPCRT_OK, rpcrt_call_wait(call, -1));
+    code = rule_asked(call, strrchr(method->path, '/') + 1, request,
+                      rpcrt_call_take(call, &reply), &reply);
+    while (code == RPCRT_ABORTED) {
+        code = rule_ask(call, method, request, &payment);
+    }
+    return code;
+}
+
 /* -- one card -------------------------------------------------------------- */
 
 /* One of several Authorize with keys of their own. */
@@ -59,22 +79,6 @@ struct asking {
     struct rpcrt_call *call;
     struct paying_request ask;
 };
-
-/* The outcome, which the service may put off: ABORTED. */
-static enum rpcrt_code
-asking_end(struct asking *asking)
-{
-    const Payment__V1__AuthorizeReply *reply;
-    enum rpcrt_code code;
-
-    expect_call(RPCRT_OK, rpcrt_call_wait(asking->call, -1));
-    code = rule_asked(asking->call, "Authorize", &asking->ask.request.base,
-                      payment_authorize_take(asking->call, &reply), &reply);
-    while (code == RPCRT_ABORTED) {
-        code = payment_authorize(asking->call, &asking->ask.request, &reply);
-    }
-    return code;
-}
 
 /* Ask for 100 of a card eight times at once; returns how many got it. */
 static int
@@ -91,7 +95,8 @@ authorize_at_once(struct paying *c, const struct test_card *card, int round)
         payment_authorize_start(all[i].call, &all[i].ask.request, NULL, NULL);
     }
     for (i = 0; i < N_AT_ONCE; i++) {
-        enum rpcrt_code code = asking_end(&all[i]);
+        enum rpcrt_code code = outcome_of(all[i].call, PAYMENT_METHOD_AUTHORIZE,
+                                          &all[i].ask.request.base);
 
         n += code == RPCRT_OK ? 1 : 0;
         if (code != RPCRT_OK) {
@@ -140,21 +145,6 @@ taking_start(struct paying *c, struct taking *taking, const char *id, int i)
     payment_capture_start(taking->call, &taking->request, NULL, NULL);
 }
 
-static enum rpcrt_code
-taking_end(struct taking *taking)
-{
-    const Payment__V1__CaptureReply *reply;
-    enum rpcrt_code code;
-
-    expect_call(RPCRT_OK, rpcrt_call_wait(taking->call, -1));
-    code = rule_asked(taking->call, "Capture", &taking->request.base,
-                      payment_capture_take(taking->call, &reply), &reply);
-    while (code == RPCRT_ABORTED) {
-        code = payment_capture(taking->call, &taking->request, &reply);
-    }
-    return code;
-}
-
 CONTRACT(what_many_cards_pay_at_once_reaches_the_merchant)
 {
     struct taking all[N_AT_ONCE];
@@ -170,7 +160,8 @@ CONTRACT(what_many_cards_pay_at_once_reaches_the_merchant)
         taking_start(c, &all[i], ids[i], i);
     }
     for (i = 0; i < N_AT_ONCE; i++) {
-        expect_call(RPCRT_OK, taking_end(&all[i]));
+        expect_call(RPCRT_OK, outcome_of(all[i].call, PAYMENT_METHOD_CAPTURE,
+                                         &all[i].request.base));
     }
     expect_eq(paying_earned(c, RED, "EUR"), before + 1000 * N_AT_ONCE);
 }
@@ -189,7 +180,8 @@ CONTRACT(a_payment_is_captured_once_whoever_else_asks)
         taking_start(c, &all[i], c->payment.id, i);
     }
     for (i = 0; i < N_AT_ONCE; i++) {
-        enum rpcrt_code code = taking_end(&all[i]);
+        enum rpcrt_code code = outcome_of(all[i].call, PAYMENT_METHOD_CAPTURE,
+                                          &all[i].request.base);
 
         n += code == RPCRT_OK ? 1 : 0;
         if (code != RPCRT_OK) {

@@ -11,23 +11,12 @@
 
 CONTRACT(a_card_is_issued_with_its_balance)
 {
-    Payment__V1__IssueCardRequest request =
-        PAYMENT__V1__ISSUE_CARD_REQUEST__INIT;
-    Payment__V1__Card part = PAYMENT__V1__CARD__INIT;
-    Payment__V1__Money balance = PAYMENT__V1__MONEY__INIT;
     const Payment__V1__IssueCardReply *reply;
     struct test_card card;
 
     test_card_make("5105", 16, &card);
-    part.number = card.number;
-    part.expiry_month = card.month;
-    part.expiry_year = card.year;
-    balance.minor = 12345;
-    balance.currency = "USD";
-    request.idempotency_key = paying_key(c, "issue");
-    request.card = &part;
-    request.balance = &balance;
-    expect_done(payment_issue_card(paying_as(c, OPERATOR), &request, &reply));
+    expect_done(test_card_issue(paying_as(c, OPERATOR), paying_key(c, "issue"),
+                                &card, 12345, "USD", &reply));
     expect_text(reply->card_last4, card.number + 12);
     expect_text(reply->card_scheme, "mastercard");
     expect_eq(reply->balance->minor, 12345);
@@ -250,11 +239,8 @@ CONTRACT(an_amount_is_never_left_out)
     const Payment__V1__AuthorizeReply *authorized;
     const Payment__V1__IssueCardReply *issued;
     struct test_card card = paying_card(c, 1000, "EUR");
-    Payment__V1__Card part = PAYMENT__V1__CARD__INIT;
+    Payment__V1__Card part = test_card_message(&card);
 
-    part.number = card.number;
-    part.expiry_month = card.month;
-    part.expiry_year = card.year;
     authorize.idempotency_key = issue.idempotency_key = paying_key(c, "a");
     authorize.card = issue.card = &part;
     expect_call(RPCRT_INVALID_ARGUMENT,

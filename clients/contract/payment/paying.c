@@ -110,10 +110,19 @@ paying_authorized(struct paying *c, const char *key)
 
 /* -- calls ----------------------------------------------------------------- */
 
-/* Remember what a reply says. */
+/* Call a method that replies with a payment, and remember that. */
 static enum rpcrt_code
-seen(struct paying *c, const Payment__V1__PaymentRecord *record)
+payment_ask(struct paying *c, enum paying_who who, size_t method,
+            const ProtobufCMessage *request)
 {
+    const void *first = NULL;
+    enum rpcrt_code code = rule_ask(
+        paying_as(c, who), &payment_rpc.methods[method], request, &first);
+    const Payment__V1__PaymentRecord *record = first;
+
+    if (code != RPCRT_OK) {
+        return code;
+    }
     c->payment = (struct paying_payment){
         .state = record->state,
         .amount = record->amount->minor,
@@ -132,41 +141,14 @@ seen(struct paying *c, const Payment__V1__PaymentRecord *record)
     return RPCRT_OK;
 }
 
-static Payment__V1__Card
-card_message(const struct test_card *card)
-{
-    Payment__V1__Card message = PAYMENT__V1__CARD__INIT;
-
-    message.number = card->number;
-    message.expiry_month = card->month;
-    message.expiry_year = card->year;
-    return message;
-}
-
-static Payment__V1__Money
-money_message(int64_t minor, const char *currency)
-{
-    Payment__V1__Money message = PAYMENT__V1__MONEY__INIT;
-
-    message.minor = minor;
-    message.currency = currency;
-    return message;
-}
-
 enum rpcrt_code
 paying_issue(struct paying *c, enum paying_who who, const char *key,
              const struct test_card *card, int64_t minor, const char *currency)
 {
-    Payment__V1__IssueCardRequest request =
-        PAYMENT__V1__ISSUE_CARD_REQUEST__INIT;
-    Payment__V1__Card card_part = card_message(card);
-    Payment__V1__Money money = money_message(minor, currency);
     const Payment__V1__IssueCardReply *reply;
 
-    request.idempotency_key = key;
-    request.card = &card_part;
-    request.balance = &money;
-    return payment_issue_card(paying_as(c, who), &request, &reply);
+    return test_card_issue(paying_as(c, who), key, card, minor, currency,
+                           &reply);
 }
 
 void
@@ -174,8 +156,10 @@ paying_request_init(struct paying_request *ask, const char *key,
                     const struct test_card *card, int64_t minor)
 {
     payment__v1__authorize_request__init(&ask->request);
-    ask->card = card_message(card);
-    ask->money = money_message(minor, "EUR");
+    payment__v1__money__init(&ask->money);
+    ask->card = test_card_message(card);
+    ask->money.minor = minor;
+    ask->money.currency = "EUR";
     ask->request.idempotency_key = key;
     ask->request.card = &ask->card;
     ask->request.amount = &ask->money;
@@ -186,15 +170,12 @@ paying_authorize(struct paying *c, enum paying_who who, const char *key,
                  const struct test_card *card, int64_t minor,
                  const char *currency)
 {
-    const Payment__V1__AuthorizeReply *reply;
     struct paying_request ask;
-    enum rpcrt_code code;
 
     paying_request_init(&ask, key, card, minor);
     ask.money.currency = currency;
     ask.request.reference = "order 7";
-    code = payment_authorize(paying_as(c, who), &ask.request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->payment) : code;
+    return payment_ask(c, who, PAYMENT_METHOD_AUTHORIZE, &ask.request.base);
 }
 
 enum rpcrt_code
@@ -202,24 +183,11 @@ paying_capture(struct paying *c, enum paying_who who, const char *key,
                const char *id, int64_t minor)
 {
     Payment__V1__CaptureRequest request = PAYMENT__V1__CAPTURE_REQUEST__INIT;
-    const Payment__V1__CaptureReply *reply;
-    enum rpcrt_code code;
 
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
-    code = payment_capture(paying_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->payment) : code;
-}
-
-static enum rpcrt_code
-void_call(struct paying *c, enum paying_who who,
-          const Payment__V1__VoidRequest *request)
-{
-    const Payment__V1__VoidReply *reply;
-    enum rpcrt_code code = payment_void(paying_as(c, who), request, &reply);
-
-    return code == RPCRT_OK ? seen(c, reply->payment) : code;
+    return payment_ask(c, who, PAYMENT_METHOD_CAPTURE, &request.base);
 }
 
 enum rpcrt_code
@@ -231,7 +199,7 @@ paying_void(struct paying *c, enum paying_who who, const char *key,
     request.idempotency_key = key;
     request.of_case = PAYMENT__V1__VOID_REQUEST__OF_PAYMENT_ID;
     request.payment_id = id;
-    return void_call(c, who, &request);
+    return payment_ask(c, who, PAYMENT_METHOD_VOID, &request.base);
 }
 
 enum rpcrt_code
@@ -243,7 +211,7 @@ paying_void_key(struct paying *c, enum paying_who who, const char *key,
     request.idempotency_key = key;
     request.of_case = PAYMENT__V1__VOID_REQUEST__OF_AUTHORIZE_KEY;
     request.authorize_key = authorize_key;
-    return void_call(c, who, &request);
+    return payment_ask(c, who, PAYMENT_METHOD_VOID, &request.base);
 }
 
 enum rpcrt_code
@@ -251,14 +219,11 @@ paying_refund(struct paying *c, enum paying_who who, const char *key,
               const char *id, int64_t minor)
 {
     Payment__V1__RefundRequest request = PAYMENT__V1__REFUND_REQUEST__INIT;
-    const Payment__V1__RefundReply *reply;
-    enum rpcrt_code code;
 
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
-    code = payment_refund(paying_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->payment) : code;
+    return payment_ask(c, who, PAYMENT_METHOD_REFUND, &request.base);
 }
 
 enum rpcrt_code
@@ -266,12 +231,9 @@ paying_get(struct paying *c, enum paying_who who, const char *id)
 {
     Payment__V1__GetPaymentRequest request =
         PAYMENT__V1__GET_PAYMENT_REQUEST__INIT;
-    const Payment__V1__GetPaymentReply *reply;
-    enum rpcrt_code code;
 
     request.payment_id = id;
-    code = payment_get_payment(paying_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->payment) : code;
+    return payment_ask(c, who, PAYMENT_METHOD_GET_PAYMENT, &request.base);
 }
 
 enum rpcrt_code

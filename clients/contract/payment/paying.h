@@ -103,10 +103,7 @@ struct paying_payment paying_authorized(struct paying *c, const char *key);
 #define payment_issue_card(...) RULE_ASK(payment_issue_card, __VA_ARGS__)
 #define payment_get_balance(...) RULE_ASK(payment_get_balance, __VA_ARGS__)
 #define payment_authorize(...) RULE_ASK(payment_authorize, __VA_ARGS__)
-#define payment_capture(...) RULE_ASK(payment_capture, __VA_ARGS__)
 #define payment_void(...) RULE_ASK(payment_void, __VA_ARGS__)
-#define payment_refund(...) RULE_ASK(payment_refund, __VA_ARGS__)
-#define payment_get_payment(...) RULE_ASK(payment_get_payment, __VA_ARGS__)
 #define payment_list_payments(...) RULE_ASK(payment_list_payments, __VA_ARGS__)
 #define payment_list_accounts(...) RULE_ASK(payment_list_accounts, __VA_ARGS__)
 

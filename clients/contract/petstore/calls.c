@@ -126,13 +126,21 @@ shopping_cart(struct shopping *c, enum shopping_who who, int64_t *ret_total)
 
 /* -- orders ---------------------------------------------------------------- */
 
-/* Remember what a reply says. */
+/* Call a method that replies with an order, and remember that. */
 static enum rpcrt_code
-seen(struct shopping *c, const Petstore__V1__Order *order)
+order_ask(struct shopping *c, enum shopping_who who, size_t method,
+          const ProtobufCMessage *request)
 {
+    const void *first = NULL;
+    enum rpcrt_code code = rule_ask(
+        shopping_as(c, who), &petstore_rpc.methods[method], request, &first);
+    const Petstore__V1__Order *order = first;
     struct shopping_order *to = &c->order;
     size_t i;
 
+    if (code != RPCRT_OK) {
+        return code;
+    }
     *to = (struct shopping_order){
         .state = order->state,
         .total = order->total->minor,
@@ -164,8 +172,6 @@ shopping_checkout(struct shopping *c, enum shopping_who who, const char *key,
         PETSTORE__V1__CHECKOUT_REQUEST__INIT;
     Petstore__V1__Card part = PETSTORE__V1__CARD__INIT;
     Petstore__V1__Money money = PETSTORE__V1__MONEY__INIT;
-    const Petstore__V1__CheckoutReply *reply;
-    enum rpcrt_code code;
 
     part.number = card->number;
     part.expiry_month = card->month;
@@ -176,8 +182,7 @@ shopping_checkout(struct shopping *c, enum shopping_who who, const char *key,
     request.card = &part;
     request.order_id = order_id == NULL ? "" : order_id;
     request.total = total == 0 ? NULL : &money;
-    code = petstore_checkout(shopping_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->order) : code;
+    return order_ask(c, who, PETSTORE_METHOD_CHECKOUT, &request.base);
 }
 
 enum rpcrt_code
@@ -185,12 +190,9 @@ shopping_order(struct shopping *c, enum shopping_who who, const char *id)
 {
     Petstore__V1__GetOrderRequest request =
         PETSTORE__V1__GET_ORDER_REQUEST__INIT;
-    const Petstore__V1__GetOrderReply *reply;
-    enum rpcrt_code code;
 
     request.order_id = id;
-    code = petstore_get_order(shopping_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->order) : code;
+    return order_ask(c, who, PETSTORE_METHOD_GET_ORDER, &request.base);
 }
 
 enum rpcrt_code
@@ -198,12 +200,9 @@ shopping_cancel(struct shopping *c, enum shopping_who who, const char *id)
 {
     Petstore__V1__CancelOrderRequest request =
         PETSTORE__V1__CANCEL_ORDER_REQUEST__INIT;
-    const Petstore__V1__CancelOrderReply *reply;
-    enum rpcrt_code code;
 
     request.order_id = id;
-    code = petstore_cancel_order(shopping_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->order) : code;
+    return order_ask(c, who, PETSTORE_METHOD_CANCEL_ORDER, &request.base);
 }
 
 enum rpcrt_code
@@ -212,12 +211,9 @@ shopping_customer_order(struct shopping *c, enum shopping_who who,
 {
     Petstore__V1__GetOrderRequest request =
         PETSTORE__V1__GET_ORDER_REQUEST__INIT;
-    const Petstore__V1__GetOrderReply *reply;
-    enum rpcrt_code code;
 
     request.order_id = id;
-    code = petstore_get_customer_order(shopping_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->order) : code;
+    return order_ask(c, who, PETSTORE_METHOD_GET_CUSTOMER_ORDER, &request.base);
 }
 
 enum rpcrt_code
@@ -226,11 +222,8 @@ shopping_customer_cancel(struct shopping *c, enum shopping_who who,
 {
     Petstore__V1__CancelOrderRequest request =
         PETSTORE__V1__CANCEL_ORDER_REQUEST__INIT;
-    const Petstore__V1__CancelOrderReply *reply;
-    enum rpcrt_code code;
 
     request.order_id = id;
-    code =
-        petstore_cancel_customer_order(shopping_as(c, who), &request, &reply);
-    return code == RPCRT_OK ? seen(c, reply->order) : code;
+    return order_ask(c, who, PETSTORE_METHOD_CANCEL_CUSTOMER_ORDER,
+                     &request.base);
 }

@@ -3,8 +3,6 @@
  */
 #include "contract/petstore/shopping.h"
 
-#include "payment/v1/payment.client.h"
-
 #include <rpcrt/details.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,7 +11,6 @@
 #define PASSWORD "the password of everybody"
 
 /* Of the payment service. */
-#define payment_issue_card(...) RULE_ASK(payment_issue_card, __VA_ARGS__)
 #define payment_get_balance(...) RULE_ASK(payment_get_balance, __VA_ARGS__)
 
 /* -- connecting ------------------------------------------------------------ */
@@ -153,24 +150,13 @@ payment_call(struct shopping *c)
 struct test_card
 shopping_card(struct shopping *c, int64_t minor, const char *currency)
 {
-    Payment__V1__IssueCardRequest request =
-        PAYMENT__V1__ISSUE_CARD_REQUEST__INIT;
-    Payment__V1__Card part = PAYMENT__V1__CARD__INIT;
-    Payment__V1__Money money = PAYMENT__V1__MONEY__INIT;
     const Payment__V1__IssueCardReply *reply;
     struct test_card card;
 
     test_card_make("4", 16, &card);
-    part.number = card.number;
-    part.expiry_month = card.month;
-    part.expiry_year = card.year;
-    money.minor = minor;
-    money.currency = currency;
-    request.idempotency_key = shopping_name(c, "%s", card.number);
-    request.card = &part;
-    request.balance = &money;
-    expect_call(RPCRT_OK,
-                payment_issue_card(payment_call(c), &request, &reply));
+    expect_done(test_card_issue(payment_call(c),
+                                shopping_name(c, "%s", card.number), &card,
+                                minor, currency, &reply));
     return card;
 }
 

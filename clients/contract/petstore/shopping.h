@@ -73,20 +73,14 @@ void shopping_restart(struct shopping *c);
     RULE_ASK(petstore_remove_from_cart, __VA_ARGS__)
 #define petstore_get_cart(...) RULE_ASK(petstore_get_cart, __VA_ARGS__)
 #define petstore_checkout(...) RULE_ASK(petstore_checkout, __VA_ARGS__)
-#define petstore_get_order(...) RULE_ASK(petstore_get_order, __VA_ARGS__)
 #define petstore_list_orders(...) RULE_ASK(petstore_list_orders, __VA_ARGS__)
-#define petstore_cancel_order(...) RULE_ASK(petstore_cancel_order, __VA_ARGS__)
 
 /* The call of somebody, who is registered and logged in with the first use.
  * Skips the rule if there is no staff user. */
 struct rpcrt_call *shopping_as(struct shopping *c, enum shopping_who who);
 
-#define petstore_get_customer_order(...)                                       \
-    RULE_ASK(petstore_get_customer_order, __VA_ARGS__)
 #define petstore_list_customer_orders(...)                                     \
     RULE_ASK(petstore_list_customer_orders, __VA_ARGS__)
-#define petstore_cancel_customer_order(...)                                    \
-    RULE_ASK(petstore_cancel_customer_order, __VA_ARGS__)
 #define petstore_get_picture(...) RULE_ASK(petstore_get_picture, __VA_ARGS__)
 #define petstore_set_picture(...) RULE_ASK(petstore_set_picture, __VA_ARGS__)
 #define petstore_change_password(...)                                          \
