@@ -1,7 +1,7 @@
 /*
  * petctl password: change one's password.
  */
-#include "petctl/password.h"
+#include "petctl/password_read.h"
 #include "petctl/petctl.h"
 
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
  * petctl login: open a session. Its token is kept for the commands that follow.
  */
-#include "petctl/password.h"
+#include "petctl/password_read.h"
 #include "petctl/petctl.h"
 #include "text/lines.h"
 

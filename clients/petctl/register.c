@@ -1,7 +1,7 @@
 /*
  * petctl register: become a customer.
  */
-#include "petctl/password.h"
+#include "petctl/password_read.h"
 #include "petctl/petctl.h"
 
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /*
  * Passwords of the command line: from a file, standard input or a terminal.
  */
-#ifndef CLIENTS_PETCTL_PASSWORD_H
-#define CLIENTS_PETCTL_PASSWORD_H
+#ifndef CLIENTS_PETCTL_PASSWORD_READ_H
+#define CLIENTS_PETCTL_PASSWORD_READ_H
 
 #include "lib/cli.h"
 

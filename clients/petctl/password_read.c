@@ -1,7 +1,7 @@
 /*
  * Passwords of the command line: from a file, standard input or a terminal.
  */
-#include "petctl/password.h"
+#include "petctl/password_read.h"
 #include "text/lines.h"
 
 #include <errno.h>
