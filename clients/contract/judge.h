@@ -9,6 +9,11 @@
 
 #include <stdio.h>
 
+#define N_OF(array) (sizeof(array) / sizeof((array)[0]))
+
+/* The rules of kv, payment and petstore (sets.c). */
+extern const struct rule_set rule_sets[];
+
 /* -- trying (try.c) -------------------------------------------------------- */
 
 /* Memory for a report that a child process fills; NULL without. */

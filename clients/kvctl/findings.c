@@ -1,4 +1,3 @@
-#include "kvctl/kvctl.h"
 #include "kvctl/findings.h"
 
 #include <stdarg.h>
@@ -13,20 +12,14 @@
 /* Commits from which a disk can be judged, and when it is slow. */
 #define COMMITS_MIN 100u
 #define SYNC_SLOW_US 50000u
-/* How far a replica may be behind, in time and in revisions. */
+/* How far a replica may be behind, in time. */
 #define BEHIND_MS_MAX 10000u
-#define BEHIND_MAX 10000u
 /* Revisions that are kept beyond the history, for a while, by every snapshot.
  */
 #define HISTORY_HELD_MIN 10000u
 /* Reads from which a cache can be judged. */
 #define CACHE_READS_MIN 10000u
 #define AGE_UNKNOWN UINT32_MAX
-#define SIZE_TEXT_SIZE 32u
-/* The leader hears of each member several times a second. */
-#define SILENT_MS_MAX 3000u
-/* Who lacks entries gets some all the time, however slow it is. */
-#define STILL_MS_MAX 5000u
 /* A replica confirms whole messages, each of which may take seconds on a slow line. */
 #define REPLICA_STILL_MS_MAX 10000u
 
@@ -65,7 +58,7 @@ kvctl_findings_are_slow(const struct kvctl_findings *findings)
 
 /* Bytes for people: "1.5 GB". */
 static const char *
-size_text(uint64_t bytes, char ret_text[SIZE_TEXT_SIZE])
+size_text(uint64_t bytes, char ret_text[KVCTL_TEXT_SIZE])
 {
     static const char *const units[] = {"bytes", "KB", "MB", "GB", "TB"};
     double number = (double)bytes;
@@ -75,7 +68,7 @@ size_text(uint64_t bytes, char ret_text[SIZE_TEXT_SIZE])
         number /= 1000;
         i++;
     }
-    (void)snprintf(ret_text, SIZE_TEXT_SIZE, "%.*f %s",
+    (void)snprintf(ret_text, KVCTL_TEXT_SIZE, "%.*f %s",
                    i > 0 && number < 100 ? 1 : 0, number, units[i]);
     return ret_text;
 }
@@ -120,7 +113,7 @@ is_etcd(const Kv__V1__StatusReply *store)
 static void
 judge_etcd(const Kv__V1__StatusReply *store, struct kvctl_findings *findings)
 {
-    char size[SIZE_TEXT_SIZE];
+    char size[KVCTL_TEXT_SIZE];
 
     if (store->full) {
         kvctl_findings_add(
@@ -162,7 +155,7 @@ judge_refusals(const Kv__V1__InspectReply *reply,
                struct kvctl_findings *findings)
 {
     const Kv__V1__StatusReply *store = reply->store;
-    char size[SIZE_TEXT_SIZE];
+    char size[KVCTL_TEXT_SIZE];
 
     if (store->stopped[0] != '\0' && strcmp(store->engine, "raft") == 0) {
         /* What the others have forgotten they don't know after a restart, either. */
@@ -213,9 +206,9 @@ judge_room(const Kv__V1__InspectReply *reply, struct kvctl_findings *findings)
 {
     const Kv__V1__StatusReply *store = reply->store;
     uint64_t kept = store->header->revision - store->oldest_revision;
-    char size[SIZE_TEXT_SIZE];
-    char size_max[SIZE_TEXT_SIZE];
-    char disk[SIZE_TEXT_SIZE];
+    char size[KVCTL_TEXT_SIZE];
+    char size_max[KVCTL_TEXT_SIZE];
+    char disk[KVCTL_TEXT_SIZE];
 
     if (is_etcd(store)) {
         judge_etcd(store, findings);
@@ -263,7 +256,7 @@ judge_history(const Kv__V1__StatusReply *store, struct kvctl_findings *findings)
 static void
 judge_disk(const Kv__V1__InspectReply *reply, struct kvctl_findings *findings)
 {
-    if (reply->still_ms > STILL_MS_MAX) {
+    if (reply->still_ms > KVCTL_STILL_MS_MAX) {
         kvctl_findings_add(
             findings, "store-still",
             "The disk hangs: the store has waited %u s for one write, and "
@@ -298,8 +291,8 @@ judge_replica(const Kv__V1__Member *member, struct kvctl_findings *findings)
             "if it is lost, 'kvctl promote' a replica.",
             member->primary[0] == '\0' ? "it knows none" : member->primary,
             member->trouble);
-    } else if (stale != NULL &&
-               (stale->age_ms > BEHIND_MS_MAX || stale->behind > BEHIND_MAX)) {
+    } else if (stale != NULL && (stale->age_ms > BEHIND_MS_MAX ||
+                                 stale->behind > KVCTL_BEHIND_MAX)) {
         kvctl_findings_add(
             findings, "behind",
             "This replica is far behind its primary: %llu revisions. Its disk "
@@ -399,7 +392,7 @@ judge_primary(const Kv__V1__Member *member, struct kvctl_findings *findings)
                 follower->address, (unsigned long long)follower->revision,
                 (unsigned long long)revision, follower->still_ms / 1000,
                 absence_meaning(member, follower));
-        } else if (follower->revision + BEHIND_MAX < revision) {
+        } else if (follower->revision + KVCTL_BEHIND_MAX < revision) {
             kvctl_findings_add(
                 findings, "replica-behind",
                 "The replica %s is %llu revisions behind. Its disk or the "
@@ -434,7 +427,7 @@ judge_member(const Kv__V1__Member *member, struct kvctl_findings *findings)
 static void
 judge_cache(const Kv__V1__CacheState *cache, struct kvctl_findings *findings)
 {
-    char size[SIZE_TEXT_SIZE];
+    char size[KVCTL_TEXT_SIZE];
 
     /* It looks there only while somebody reads from it. */
     if (cache->origin[0] != '\0' && cache->age_ms == AGE_UNKNOWN &&
@@ -457,9 +450,8 @@ judge_cache(const Kv__V1__CacheState *cache, struct kvctl_findings *findings)
 
 /* -- certificates ---------------------------------------------------------- */
 
-/* A time for people: "3 days". */
-static const char *
-time_text(int64_t seconds, char ret_text[SIZE_TEXT_SIZE])
+const char *
+kvctl_time_text(int64_t seconds, char ret_text[KVCTL_TEXT_SIZE])
 {
     static const struct {
         int64_t seconds;
@@ -470,7 +462,7 @@ time_text(int64_t seconds, char ret_text[SIZE_TEXT_SIZE])
     while (i < 2 && seconds < 2 * units[i].seconds) {
         i++;
     }
-    (void)snprintf(ret_text, SIZE_TEXT_SIZE, "%lld %s",
+    (void)snprintf(ret_text, KVCTL_TEXT_SIZE, "%lld %s",
                    (long long)(seconds / units[i].seconds), units[i].name);
     return ret_text;
 }
@@ -483,20 +475,20 @@ judge_certificate(const Kv__V1__CertificateState *certificate,
         certificate->authority ? "An authority in" : "The certificate in";
     const char *cure = certificate->authority ? "what it has signed is refused"
                                               : "new connections are refused";
-    char left[SIZE_TEXT_SIZE];
+    char left[KVCTL_TEXT_SIZE];
 
     if (certificate->left_s <= 0) {
         kvctl_findings_add(findings, "certificate-ended",
                            "%s %.300s has ended %s ago: %s. Put a "
                            "new one there, and send SIGHUP to the server.",
                            which, certificate->file,
-                           time_text(-certificate->left_s, left), cure);
+                           kvctl_time_text(-certificate->left_s, left), cure);
     } else if (certificate->due) {
         kvctl_findings_add(findings, "certificate-ends",
                            "%s %.300s ends in %s, then %s. Put a "
                            "new one there, and send SIGHUP to the server.",
                            which, certificate->file,
-                           time_text(certificate->left_s, left), cure);
+                           kvctl_time_text(certificate->left_s, left), cure);
     }
 }
 
@@ -548,257 +540,4 @@ kvctl_findings_make(const Kv__V1__InspectReply *reply,
         judge_cache(reply->cache, findings);
     }
     judge_disk(reply, findings);
-}
-
-/* -- a cluster: what a member says of itself, and the leader of all -------- */
-
-/* A server that is in no cluster refuses everything; true: it is in one. */
-static bool
-judge_own(const Kv__V1__ClusterState *own, struct kvctl_findings *findings)
-{
-    if (own->role == KV__V1__CLUSTER_ROLE__NEW) {
-        kvctl_findings_add(
-            findings, "no-cluster",
-            "This server belongs to no cluster yet, it refuses to read and to "
-            "change anything. Let it join one ('kvctl cluster add' at a member "
-            "of that), or make a cluster of it ('kvctl cluster found').");
-        return false;
-    }
-    if (own->role == KV__V1__CLUSTER_ROLE__OUT && own->stopped[0] == '\0') {
-        kvctl_findings_add(
-            findings, "removed",
-            "This server was removed from its cluster: what it has gets older "
-            "and older. End it; to let it join again, start it with a new "
-            "directory, then 'kvctl cluster add' it at a member.");
-        return false;
-    }
-    if (own->refused[0] != '\0') {
-        kvctl_findings_add(
-            findings, "refused",
-            "The others refuse this server: %.400s. End this one. To make a "
-            "new member of it, start it with a new directory.",
-            own->refused);
-        return false;
-    }
-    return own->stopped[0] == '\0'; /* else the store says so */
-}
-
-/* Only the leader knows how the others are; who can't reach it answers itself.
- */
-static bool
-is_leaders(const Kv__V1__ClusterState *state)
-{
-    return state->leader != 0 && state->id == state->leader;
-}
-
-/* How many voters the leader hears of, and how many there are. */
-struct voters {
-    unsigned n;
-    unsigned n_alive;
-};
-
-static bool
-is_silent(const Kv__V1__ClusterState *state,
-          const Kv__V1__ClusterMemberState *member)
-{
-    return member->member->id != state->leader &&
-           member->heard_ms > SILENT_MS_MAX;
-}
-
-/* The server that was asked has named its own by itself. */
-static void
-judge_certificate_of(const Kv__V1__ClusterMemberState *member,
-                     struct kvctl_findings *findings)
-{
-    char left[SIZE_TEXT_SIZE];
-
-    if (member->certificate_due && member->certificate_left_s <= 0) {
-        kvctl_findings_add(findings, "certificate-ended",
-                           "A certificate of member %.200s has ended %s ago, "
-                           "new connections fail. 'kvctl doctor' there names "
-                           "the file.",
-                           member->member->address,
-                           time_text(-member->certificate_left_s, left));
-    } else if (member->certificate_due) {
-        kvctl_findings_add(findings, "certificate-ends",
-                           "A certificate of member %.200s ends in %s. 'kvctl "
-                           "doctor' there names the file.",
-                           member->member->address,
-                           time_text(member->certificate_left_s, left));
-    }
-}
-
-static struct voters
-voters_count(const Kv__V1__ClusterState *state)
-{
-    struct voters voters = {0, 0};
-    size_t i;
-
-    for (i = 0; i < state->n_members; i++) {
-        const Kv__V1__ClusterMemberState *member = state->members[i];
-
-        voters.n += member->member->voter ? 1 : 0;
-        voters.n_alive += member->member->voter && !is_silent(state, member) &&
-                          member->still_ms <= STILL_MS_MAX;
-    }
-    return voters;
-}
-
-/* Up to here a member has all, in its log and its store. */
-static uint64_t
-entries_of(const Kv__V1__ClusterState *state,
-           const Kv__V1__ClusterMemberState *member)
-{
-    uint64_t n =
-        member->match < state->committed ? member->match : state->committed;
-
-    return member->applied != 0 && member->applied < n ? member->applied : n;
-}
-
-/* Its data came back from an old copy, or is used twice. */
-static void
-judge_copies(const Kv__V1__ClusterMemberState *member,
-             struct kvctl_findings *findings)
-{
-    if (member->twin[0] != '\0') {
-        kvctl_findings_add(
-            findings, "member-cloned",
-            "Two programs run with the data of one member: the one at %.200s "
-            "counts, and the one at %.200s is refused. End that one: it gets "
-            "no changes, and must not take the other's place.",
-            member->member->address, member->twin);
-    }
-    if (member->forgot_s != 0) {
-        kvctl_findings_add(
-            findings, "member-forgot",
-            "Within the last hour member %.200s had forgotten what it had "
-            "confirmed: its data came back from an old copy, or its disk loses "
-            "writes. %s. If nobody has put a copy there, replace that disk.",
-            member->member->address,
-            member->regain != 0
-                ? "The leader sends it what it lacks, and until then it has no "
-                  "vote: keep the others running"
-                : "The leader has sent it what it lacked");
-    }
-}
-
-static void
-judge_other(const Kv__V1__ClusterState *state,
-            const Kv__V1__ClusterMemberState *member,
-            struct kvctl_findings *findings)
-{
-    const char *address = member->member->address;
-    struct voters voters = voters_count(state);
-    unsigned majority = voters.n / 2 + 1;
-
-    if (is_silent(state, member)) {
-        kvctl_findings_add(
-            findings, "member-away",
-            "The leader does not hear of member %.200s. See whether it runs, "
-            "and whether the leader reaches it; if its data is lost, 'kvctl "
-            "cluster remove' it, start it with a new directory, and add it "
-            "anew. %u of %u voters are left, and %u are needed.",
-            address, voters.n_alive, voters.n, majority);
-    } else if (member->still_ms > STILL_MS_MAX) {
-        kvctl_findings_add(
-            findings, "member-still",
-            "Member %.200s does not get on: it has been at entry %llu of %llu "
-            "for %u s. %s, and start it again. %u of %u voters get on, and %u "
-            "are needed.",
-            address, (unsigned long long)entries_of(state, member),
-            (unsigned long long)state->committed, member->still_ms / 1000,
-            member->full ? "Make room on its disk, or give it a larger "
-                           "--map-size"
-                         : "See what its log says, and whether its disk works",
-            voters.n_alive, voters.n, majority);
-    } else if (member->match + BEHIND_MAX < state->committed) {
-        kvctl_findings_add(
-            findings, "member-behind",
-            "Member %.200s is %llu entries behind. Its disk or the network is "
-            "too slow for what is written.",
-            address, (unsigned long long)(state->committed - member->match));
-    } else if (!member->member->voter) {
-        kvctl_findings_add(
-            findings, "member-learns",
-            "Member %.200s still learns, and does not count. If nobody is "
-            "adding it now, 'kvctl cluster add' it again.",
-            address);
-    } else if (member->full) {
-        kvctl_findings_add(findings, "member-full",
-                           "Member %.200s has little room. Make some on its "
-                           "disk, or start it again with a larger --map-size.",
-                           address);
-    }
-}
-
-bool
-kvctl_cluster_is_whole(const Kv__V1__ClusterState *state)
-{
-    size_t i = 0;
-
-    while (i < state->n_members && state->members[i]->member != NULL) {
-        i++;
-    }
-    return state->id != 0 && i == state->n_members;
-}
-
-/* Whether the member that answers may have old data, and so gives no vote. */
-static bool
-has_no_vote(const Kv__V1__ClusterState *own)
-{
-    size_t i = 0;
-
-    while (i < own->n_members && own->members[i]->member->id != own->id) {
-        i++;
-    }
-    return i < own->n_members && own->members[i]->regain != 0;
-}
-
-void
-kvctl_findings_cluster(const Kv__V1__ClusterState *own,
-                       const Kv__V1__ClusterState *state,
-                       struct kvctl_findings *findings)
-{
-    size_t i;
-
-    if (!judge_own(own, findings)) {
-        return;
-    }
-    if (!is_leaders(state)) {
-        kvctl_findings_add(
-            findings, "no-leader",
-            "No leader answers this member: nothing can be changed, nor the "
-            "latest state be read. More than half of its %u voters have to run "
-            "and to reach each other. %s",
-            voters_count(state).n,
-            has_no_vote(own)
-                ? "This one does not count: its data may be old, and it has no "
-                  "vote until a leader has sent it all. Start the others."
-                : "If all have new addresses, tell this one "
-                  "with 'kvctl cluster add ADDRESS' where another one is.");
-        return;
-    }
-    for (i = 0; i < state->n_members; i++) {
-        judge_other(state, state->members[i], findings);
-        judge_copies(state->members[i], findings);
-        if (state->members[i]->member->id != own->id) {
-            judge_certificate_of(state->members[i], findings);
-        }
-    }
-}
-
-bool
-kvctl_findings_may_pass(const Kv__V1__ClusterState *state)
-{
-    size_t i;
-
-    if (!is_leaders(state)) {
-        return true;
-    }
-    for (i = 0; i < state->n_members; i++) {
-        if (state->members[i]->heard_ms == UINT32_MAX) {
-            return true;
-        }
-    }
-    return false;
 }

@@ -1,5 +1,6 @@
 /*
- * Faults of a server as sentences, found in the reply of Inspect.
+ * What kvctl doctor finds wrong, as sentences: with one server (findings.c), and with its
+ * cluster (findings_cluster.c).
  */
 #ifndef CLIENTS_KVCTL_FINDINGS_H
 #define CLIENTS_KVCTL_FINDINGS_H
@@ -12,6 +13,11 @@
 
 #define KVCTL_FINDINGS_MAX 32u
 #define KVCTL_FINDING_SIZE 640u
+
+/* How many revisions a replica or a member may be behind. */
+#define KVCTL_BEHIND_MAX 10000u
+/* A store or a member that has work makes progress within this time, however slow it is. */
+#define KVCTL_STILL_MS_MAX 5000u
 
 struct kvctl_finding {
     const char *what; /* one word, for programs */
@@ -31,7 +37,11 @@ void kvctl_findings_add(struct kvctl_findings *findings, const char *what,
 /* Whether there is nothing but what makes the server slower. */
 bool kvctl_findings_are_slow(const struct kvctl_findings *findings);
 
-/* Judge a server. */
+/* A time for people: "3 days". */
+#define KVCTL_TEXT_SIZE 32u
+const char *kvctl_time_text(int64_t seconds, char ret_text[KVCTL_TEXT_SIZE]);
+
+/* Judge a server by its reply to Inspect. */
 void kvctl_findings_make(const Kv__V1__InspectReply *reply,
                          struct kvctl_findings *findings);
 

@@ -1,7 +1,8 @@
 /*
  * Files of snapshots, in the form of snapshot.proto.
- *   snapshot.c       the command: a file is written, and a folder has the latest ones
- *   snapshot_read.c  a file read through
+ *   snapshot.c         the command, which writes a file
+ *   snapshot_read.c    reads and verifies a file
+ *   snapshot_folder.c  keeps the latest files in a folder
  */
 #ifndef CLIENTS_KVCTL_SNAPSHOT_H
 #define CLIENTS_KVCTL_SNAPSHOT_H
@@ -27,5 +28,19 @@ struct kvctl_snapshot {
  * read, which has been printed. */
 bool kvctl_snapshot_read(const struct cli *cli, const char *path,
                          struct kvctl_snapshot *ret_snapshot);
+
+/* The name of a file in a folder: it says what is in it, so that a file is only
+ * deleted if it was made under this name, and is as it was. False: the store has an
+ * id that is no part of a name, which has been printed. */
+bool kvctl_snapshot_name(const struct cli *cli,
+                         const struct kvctl_snapshot *snapshot,
+                         const char *folder, char ret_path[KVCTL_PATH_SIZE]);
+
+/* Delete the oldest snapshots of the same store in a folder, but for `keep`, of which
+ * this is one. False: one could not be deleted, which has been printed. */
+bool kvctl_snapshot_thin(const struct cli *cli,
+                         const struct kvctl_snapshot *snapshot,
+                         const char *folder, const char *path, uint64_t keep,
+                         uint64_t *ret_deleted);
 
 #endif

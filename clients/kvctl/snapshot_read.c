@@ -1,4 +1,7 @@
-/* See snapshot.h. What stands in the file is believed only once it has been checked. */
+/*
+ * Reads a snapshot's file and verifies it. Nothing in the file is trusted before it has been
+ * checked.
+ */
 #include "kvctl/snapshot.h"
 #include "kv/v1/maintenance.pb-c.h"
 #include "kv/v1/snapshot.pb-c.h"

@@ -10,7 +10,7 @@
 #include "lib/output.h"
 #include "petstore/v1/petstore.client.h"
 
-/* Each at the end of a file of its name, but `cancel` in order.c, and `remove` in staff.c. */
+/* Each at the end of a file of its name, but `cancel` in order.c. */
 extern const struct cli_command command_register, command_login, command_logout,
     command_list, command_show, command_cart, command_checkout, command_orders,
     command_order, command_cancel, command_add, command_update, command_remove,

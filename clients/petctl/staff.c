@@ -1,26 +1,12 @@
 /*
- * petctl remove and staff: who and what leaves the shop.
+ * petctl staff: revoke a staff user's access.
  */
 #include "petctl/petctl.h"
 
 #include <string.h>
 
 static int
-remove_pet(struct cli *cli)
-{
-    Petstore__V1__RemovePetRequest request =
-        PETSTORE__V1__REMOVE_PET_REQUEST__INIT;
-    int exit_code = 0;
-
-    request.pet_id = petctl_trim(cli->argv[0]);
-    return cli_ask(cli, PETCTL_METHOD(REMOVE_PET), &request.base, &exit_code) ==
-                   NULL
-               ? exit_code
-               : cli_done(cli, "%s is gone", request.pet_id);
-}
-
-static int
-remove_staff(struct cli *cli)
+run(struct cli *cli)
 {
     Petstore__V1__RemoveStaffRequest request =
         PETSTORE__V1__REMOVE_STAFF_REQUEST__INIT;
@@ -42,8 +28,6 @@ static const char help[] = "Revokes a staff user's access and ends their "
                            "the file of petstored --staff;\n"
                            "the password that is there now no longer works.";
 
-const struct cli_command command_remove = CLI_COMMAND(
-    "remove", "PET", "remove a pet from the shop (staff)", .run = remove_pet);
 const struct cli_command command_staff =
     CLI_COMMAND("staff", "remove NAME", "revoke a staff user's access (staff)",
-                .help = help, .run = remove_staff);
+                .help = help, .run = run);

@@ -23,7 +23,7 @@ struct proxy_error {
 enum rpcrt_code proxy_error_set(struct proxy_error *error, enum rpcrt_code code,
                                 const char *format, ...) RPCRT_PRINTF(3, 4);
 
-/* -- faults ---------------------------------------------------------------- */
+/* -- faults (faults.c) ----------------------------------------------------- */
 
 /* Of one direction of the proxy, as numbers with names: "drop=5"; and the fate of a
  * message, which the seed decides. No I/O, no memory, no clock. */
@@ -85,7 +85,7 @@ enum proxy_fate proxy_fate_of(const Proxy__V1__WayFaults *faults,
 uint64_t proxy_dice(const struct proxy_place *place, uint64_t what,
                     uint64_t below);
 
-/* -- messages in bytes ----------------------------------------------------- */
+/* -- messages in bytes (framing.c) ----------------------------------------- */
 
 #define PROXY_MESSAGE_MAX (2u << 20)
 #define PROXY_HEAD_SIZE 8u
@@ -136,6 +136,8 @@ bool proxy_framing_end(struct proxy_framing *framing,
 size_t proxy_framing_kept(const struct proxy_framing *framing);
 
 void proxy_framing_fini(struct proxy_framing *framing);
+
+/* -- the flow (flow.c) ----------------------------------------------------- */
 
 /* A flow takes no more when it keeps so many bytes, and goes beyond it by what
  * was read at once: as much as a good line across an ocean has under way, and

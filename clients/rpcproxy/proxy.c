@@ -3,263 +3,16 @@
  * which a byte in the pipe ends.
  */
 #include "rpcproxy/proxy.h"
+#include "rpcproxy/socket.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <time.h>
 #include <unistd.h>
-
-/* -- addresses ------------------------------------------------------------- */
-
-/* A name may have addresses of two families, as localhost has, and a server only one. */
-struct proxy_target {
-    struct sockaddr_storage
-        addresses[2];   /* the first, and one of the other family */
-    socklen_t sizes[2]; /* 0: there is none */
-};
-
-#define SCHEME "tcp://"
-#define IPC_SCHEME "ipc://"
-#define HOST_SIZE 256u
-#define BACKLOG 128
-/* Small, else the kernel takes on behalf of a slow peer what that can not. */
-#define RECEIVE_SIZE 65536
-
-/* Host and port of tcp://HOST:PORT or tcp://[HOST]:PORT. */
-static bool
-address_split(const char *address, char ret_host[HOST_SIZE],
-              const char **ret_port)
-{
-    const char *host = address + strlen(SCHEME);
-    const char *colon = strrchr(address, ':');
-    size_t size;
-
-    if (strncmp(address, SCHEME, strlen(SCHEME)) != 0 || colon <= host) {
-        return false;
-    }
-    size = (size_t)(colon - host);
-    if (host[0] == '[' && host[size - 1] == ']') {
-        host++;
-        size -= 2;
-    }
-    if (size == 0 || size >= HOST_SIZE || colon[1] == '\0') {
-        return false;
-    }
-    memcpy(ret_host, host, size);
-    ret_host[size] = '\0';
-    *ret_port = colon + 1;
-    return true;
-}
-
-/* A socket of this machine, by its path. */
-static enum rpcrt_code
-path_find(const char *path, struct proxy_error *ret_error,
-          struct proxy_target *ret_target)
-{
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-
-    if (path[0] == '\0' || strlen(path) >= sizeof(address.sun_path)) {
-        return proxy_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                               "%s: no path of a socket", path);
-    }
-    memcpy(address.sun_path, path, strlen(path));
-    memcpy(ret_target->addresses, &address, sizeof(address));
-    ret_target->sizes[0] = sizeof(address);
-    return RPCRT_OK;
-}
-
-/* Look an address up; may wait for a name server. The host * is every interface to
- * listen on (AI_PASSIVE), and this machine to connect to (0). INVALID_ARGUMENT or
- * UNAVAILABLE. */
-static enum rpcrt_code
-target_find(const char *address, int flags, struct proxy_error *ret_error,
-            struct proxy_target *ret_target)
-{
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                             .ai_flags = AI_NUMERICSERV | flags};
-    struct addrinfo *found = NULL;
-    const struct addrinfo *at;
-    char host[HOST_SIZE];
-    const char *port;
-    int rc;
-
-    memset(ret_target, 0, sizeof(*ret_target));
-    if (strncmp(address, IPC_SCHEME, strlen(IPC_SCHEME)) == 0) {
-        return path_find(address + strlen(IPC_SCHEME), ret_error, ret_target);
-    }
-    if (!address_split(address, host, &port)) {
-        return proxy_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                               "%s: expected tcp://HOST:PORT or ipc://PATH",
-                               address);
-    }
-    rc = getaddrinfo(host, port, &hints, &found);
-    if (rc != 0) {
-        return proxy_error_set(ret_error, RPCRT_UNAVAILABLE, "%s: %s", address,
-                               gai_strerror(rc));
-    }
-    for (at = found; at != NULL; at = at->ai_next) {
-        unsigned i = at->ai_family == found->ai_family ? 0 : 1;
-
-        if (ret_target->sizes[i] == 0) {
-            memcpy(&ret_target->addresses[i], at->ai_addr, at->ai_addrlen);
-            ret_target->sizes[i] = at->ai_addrlen;
-        }
-    }
-    freeaddrinfo(found);
-    return RPCRT_OK;
-}
-
-/* The address of a socket of ours that listens at `asked`. */
-static bool
-address_print(int fd, const char *asked, char *text, size_t size)
-{
-    struct sockaddr_storage own;
-    socklen_t own_size = sizeof(own);
-    char host[HOST_SIZE];
-    char port[16];
-    bool v6;
-
-    if (strncmp(asked, IPC_SCHEME, strlen(IPC_SCHEME)) == 0) {
-        return snprintf(text, size, "%s", asked) < (int)size;
-    }
-    if (getsockname(fd, (struct sockaddr *)&own, &own_size) != 0 ||
-        getnameinfo((struct sockaddr *)&own, own_size, host, sizeof(host), port,
-                    sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
-        return false;
-    }
-    v6 = own.ss_family == AF_INET6;
-    return snprintf(text, size, SCHEME "%s%s%s:%s", v6 ? "[" : "", host,
-                    v6 ? "]" : "", port) < (int)size;
-}
-
-/* -- sockets --------------------------------------------------------------- */
-
-/* Nothing waits here, and no small write for a larger one. */
-static void
-socket_prepare(int fd)
-{
-    int on = 1;
-    int size = RECEIVE_SIZE;
-
-    (void)fcntl(fd, F_SETFL, O_NONBLOCK);
-    (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
-    (void)setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof(size));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-}
-
-/* Begin to connect; -1 if that fails at once, as it does on this machine where nobody
- * listens. */
-static int
-socket_connect(const struct proxy_target *target)
-{
-    unsigned i;
-
-    for (i = 0; i < 2 && target->sizes[i] > 0; i++) {
-        const struct sockaddr *address = (const void *)&target->addresses[i];
-        int fd = socket(address->sa_family, SOCK_STREAM, 0);
-        int error = 0;
-        socklen_t size = sizeof(error);
-
-        if (fd < 0) {
-            continue;
-        }
-        socket_prepare(fd);
-        if (connect(fd, address, target->sizes[i]) != 0 &&
-            errno != EINPROGRESS) {
-            error = errno;
-        } else {
-            (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
-        }
-        if (error == 0) {
-            return fd;
-        }
-        (void)close(fd);
-        errno = error;
-    }
-    return -1;
-}
-
-/* Remove the file of a socket at which nobody listens any more: a killed program has left
- * it. */
-static void
-path_clear(const struct proxy_target *own)
-{
-    const struct sockaddr_un *address = (const void *)own->addresses;
-    struct stat about;
-    int fd;
-
-    if (address->sun_family != AF_UNIX ||
-        stat(address->sun_path, &about) != 0 || !S_ISSOCK(about.st_mode)) {
-        return;
-    }
-    fd = socket_connect(own);
-    if (fd >= 0) {
-        (void)close(fd);
-    } else if (errno == ECONNREFUSED) {
-        (void)unlink(address->sun_path);
-    }
-}
-
-/* Listen there (port 0: a free one), and the address as a client dials it. */
-static enum rpcrt_code
-socket_listen(const char *address, struct proxy_error *ret_error, int *ret_fd,
-              char *ret_address, size_t size)
-{
-    struct proxy_target own;
-    enum rpcrt_code code = target_find(address, AI_PASSIVE, ret_error, &own);
-    int on = 1;
-    int fd;
-
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    fd = socket(own.addresses[0].ss_family, SOCK_STREAM, 0);
-    if (fd < 0) {
-        return proxy_error_set(ret_error, RPCRT_UNAVAILABLE,
-                               "can't listen on %s: %s", address,
-                               strerror(errno));
-    }
-    socket_prepare(fd);
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    path_clear(&own);
-    if (bind(fd, (struct sockaddr *)own.addresses, own.sizes[0]) != 0 ||
-        listen(fd, BACKLOG) != 0 ||
-        !address_print(fd, address, ret_address, size)) {
-        code =
-            proxy_error_set(ret_error, RPCRT_UNAVAILABLE,
-                            "can't listen on %s: %s", address, strerror(errno));
-        (void)close(fd);
-        return code;
-    }
-    *ret_fd = fd;
-    return RPCRT_OK;
-}
-
-/* Take a connection; -1 if there is none. */
-static int
-socket_accept(int listen_fd)
-{
-    int fd = accept(listen_fd, NULL, NULL);
-
-    if (fd >= 0) {
-        socket_prepare(fd);
-    }
-    return fd;
-}
-
-/* -- the proxy ------------------------------------------------------------- */
 
 #define ADDRESS_SIZE 320u
 #define NS_PER_MS 1000000
@@ -321,14 +74,14 @@ static bool
 pair_accept(struct proxy *proxy, unsigned place)
 {
     struct proxy_pair *pair = malloc(sizeof(*pair));
-    int client_fd = pair == NULL ? -1 : socket_accept(proxy->listen_fd);
+    int client_fd = pair == NULL ? -1 : proxy_socket_accept(proxy->listen_fd);
     int server_fd;
 
     if (client_fd < 0) {
         free(pair);
         return false;
     }
-    server_fd = socket_connect(&proxy->target);
+    server_fd = proxy_socket_connect(&proxy->target);
     proxy_pair_init(pair, &proxy->plan, proxy->stats.ways, proxy->seed,
                     proxy->stats.connections, client_fd, server_fd);
     proxy->stats.connections++;
@@ -500,8 +253,8 @@ static void
 close_all(struct proxy *proxy)
 {
     if (proxy->listen_fd >= 0 &&
-        strncmp(proxy->address, IPC_SCHEME, strlen(IPC_SCHEME)) == 0) {
-        (void)unlink(proxy->address + strlen(IPC_SCHEME));
+        strncmp(proxy->address, PROXY_IPC, strlen(PROXY_IPC)) == 0) {
+        (void)unlink(proxy->address + strlen(PROXY_IPC));
     }
     (void)close(proxy->listen_fd);
     (void)close(proxy->wake_fds[0]);
@@ -518,11 +271,12 @@ proxy_open(struct proxy *proxy, const struct proxy_options *options,
     proxy->seed = options->seed;
     proxy->plan = options->plan;
     if (code == RPCRT_OK) {
-        code = target_find(options->target, 0, ret_error, &proxy->target);
+        code = proxy_target_find(options->target, 0, ret_error, &proxy->target);
     }
     if (code == RPCRT_OK) {
-        code = socket_listen(options->listen, ret_error, &proxy->listen_fd,
-                             proxy->address, sizeof(proxy->address));
+        code =
+            proxy_socket_listen(options->listen, ret_error, &proxy->listen_fd,
+                                proxy->address, sizeof(proxy->address));
     }
     if (code == RPCRT_OK && pipe(proxy->wake_fds) != 0) {
         code = proxy_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,

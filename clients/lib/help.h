@@ -1,0 +1,24 @@
+/*
+ * Prints --help, and knows which environment variables stand for flags.
+ */
+#ifndef CLIENTS_LIB_HELP_H
+#define CLIENTS_LIB_HELP_H
+
+#include "lib/cli.h"
+
+/* The flags that every command has. */
+struct cli_flags {
+    const struct rpcrt__flag *items;
+    size_t n;
+};
+
+/* How the names of variables begin: KVCTL_ADDRESS. */
+const char *cli_variables(const struct cli *cli);
+
+/* Whether a flag has a variable. */
+bool cli_has_variable(const struct cli *cli, const struct rpcrt__flag *flag);
+
+/* Print the help for the program, or for the command that was named. */
+void cli_help_print(const struct cli *cli, const struct cli_flags *common);
+
+#endif

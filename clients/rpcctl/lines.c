@@ -1,0 +1,180 @@
+#include "rpcctl/lines.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define CHUNK ((size_t)16 << 10)
+/* What it may become. */
+#define ROOM RPCRT__DECODED_SIZE(CHUNK)
+
+bool
+lines_init(struct lines *lines, int fd, size_t size_max)
+{
+    *lines = (struct lines){.fd = fd, .size_max = size_max};
+    lines->chunk = malloc(CHUNK);
+    if (lines->chunk == NULL || pipe(lines->stop) != 0) {
+        free(lines->chunk);
+        lines->chunk = NULL;
+        return false;
+    }
+    (void)fcntl(lines->stop[0], F_SETFD, FD_CLOEXEC);
+    (void)fcntl(lines->stop[1], F_SETFD, FD_CLOEXEC);
+    return true;
+}
+
+void
+lines_fini(struct lines *lines)
+{
+    (void)close(lines->stop[0]);
+    (void)close(lines->stop[1]);
+    free(lines->data);
+    free(lines->chunk);
+}
+
+void
+lines_stop(struct lines *lines)
+{
+    (void)!write(lines->stop[1], "", 1);
+}
+
+/* Room for a chunk behind what is there. */
+static bool
+make_room(struct lines *lines)
+{
+    size_t left = lines->size - lines->start;
+    char *grown;
+
+    if (lines->start > 0) {
+        memmove(lines->data, lines->data + lines->start, left);
+        lines->start = 0;
+        lines->size = left;
+    }
+    if (left > lines->size_max) {
+        (void)snprintf(lines->too_long, sizeof lines->too_long,
+                       "a request of more than %zu bytes", lines->size_max);
+        lines->problem = lines->too_long;
+        return false;
+    }
+    if (lines->capacity - lines->size < ROOM) {
+        grown = realloc(lines->data, 2 * lines->capacity + ROOM);
+        if (grown == NULL) {
+            lines->problem = "out of memory";
+            return false;
+        }
+        lines->data = grown;
+        lines->capacity = 2 * lines->capacity + ROOM;
+    }
+    return true;
+}
+
+/* Wait for more; false at the end. */
+static bool
+read_more(struct lines *lines)
+{
+    struct pollfd files[] = {{lines->fd, POLLIN, 0},
+                             {lines->stop[0], POLLIN, 0}};
+    ssize_t size;
+
+    if (!make_room(lines)) {
+        return false;
+    }
+    do {
+        if (poll(files, 2, -1) > 0 && files[1].revents != 0) {
+            return false;
+        }
+        size = read(lines->fd, lines->chunk, CHUNK);
+    } while (size < 0 && (errno == EINTR || errno == EAGAIN));
+    if (size < 0) {
+        lines->problem = strerror(errno);
+    }
+    lines->size +=
+        size > 0
+            ? rpcrt__decode(&lines->decoder, lines->chunk, (size_t)size,
+                            lines->data + lines->size)
+            : rpcrt__decode_end(&lines->decoder, lines->data + lines->size);
+    return size > 0;
+}
+
+static bool
+is_blank(const char *text, size_t size)
+{
+    size_t i;
+
+    for (i = 0; i < size; i++) {
+        if (text[i] != ' ' && text[i] != '\t' && text[i] != '\r') {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* How far a value has been looked at. */
+struct looking {
+    size_t at;
+    size_t depth; /* of braces and brackets */
+    size_t n_lines;
+    bool in_string;
+    bool escaped;
+};
+
+/* Whether a value, or what is none, ends with a line: `at` is then its end. A
+ * string can't go on behind a line's end, so a quote that is missing costs no
+ * more than its line. */
+static bool
+find_end(struct looking *looking, const char *text, size_t size)
+{
+    for (; looking->at < size; looking->at++) {
+        char c = text[looking->at];
+
+        if (c == '\n') {
+            looking->n_lines++;
+            if (looking->in_string || looking->depth == 0) {
+                return true;
+            }
+        } else if (looking->in_string) {
+            looking->in_string = c != '"' || looking->escaped;
+            looking->escaped = c == '\\' && !looking->escaped;
+        } else if (c == '"') {
+            looking->in_string = true;
+        } else if (c == '{' || c == '[') {
+            looking->depth++;
+        } else if ((c == '}' || c == ']') && looking->depth > 0) {
+            looking->depth--;
+        }
+    }
+    return false;
+}
+
+bool
+lines_next(struct lines *lines, const char **ret_text, size_t *ret_size)
+{
+    struct looking looking = {.at = 0};
+
+    for (;;) {
+        char *text = lines->data + lines->start;
+        size_t left = lines->size - lines->start;
+        bool ended = left > 0 && find_end(&looking, text, left);
+
+        if (!ended && !lines->at_end) {
+            lines->at_end = !read_more(lines);
+            continue;
+        }
+        if (lines->problem != NULL || (!ended && left == 0)) {
+            return false;
+        }
+        lines->start += looking.at + (ended ? 1 : 0);
+        lines->number = lines->n_lines + 1;
+        lines->n_lines += looking.n_lines;
+        if (!is_blank(text, looking.at)) {
+            *ret_text = text;
+            *ret_size = looking.at;
+            return true;
+        }
+        looking = (struct looking){.at = 0};
+    }
+}
