@@ -1,5 +1,6 @@
 /*
- * rpcrt-contract: judges a server of somebody else by the rules of its .proto.
+ * rpcrt-contract: tests any server against the rules in its .proto. This file reads the flags,
+ * chooses the rules and runs them one by one.
  */
 #include "lib/cli.h"
 

@@ -1,5 +1,5 @@
 /*
- * Between the files that try a rule: see rule.h.
+ * What rule.c, asked.c, expect.c and shown.c share while a rule runs. Rules include rule.h.
  */
 #ifndef CLIENTS_CONTRACT_RULE_INNER_H
 #define CLIENTS_CONTRACT_RULE_INNER_H

@@ -1,5 +1,5 @@
 /*
- * A server of the judge's own, which it can kill and start again.
+ * rpcrt-contract --start: starts the server under test, kills it, and starts it again.
  *
  * The command runs in a process group of its own, and what is in that group is
  * all that is ever ended. The judge adopts what is left behind there, so that it

@@ -1,5 +1,5 @@
 /*
- * A rule in a process of its own: a server that makes it hang or fall over does
+ * Runs a rule in a process of its own: a server that makes it hang or crash does
  * no more than break that rule.
  */
 #include "contract/judge.h"

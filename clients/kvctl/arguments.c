@@ -1,3 +1,7 @@
+/*
+ * Reads the arguments and flags that several commands of kvctl have: keys, intervals,
+ * revisions.
+ */
 #include "kvctl/kvctl.h"
 
 #include "text/flags.h"

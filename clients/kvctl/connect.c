@@ -1,5 +1,6 @@
 /*
- * The choice among several servers: each is asked for its readiness, and for a key.
+ * kvctl's connection and calls. Of several servers it chooses one by asking each for its
+ * readiness, and for a key.
  */
 #include "kvctl/kvctl.h"
 

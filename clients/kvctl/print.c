@@ -1,3 +1,6 @@
+/*
+ * Prints the replies of a key-value server, as text, tables or JSON.
+ */
 #include "kvctl/kvctl.h"
 
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 /*
- * Calls whose replies are shown as they came. Which members a request has is in its type.
+ * Makes the calls of commands that only print the reply: one call, or all pages of a list.
  */
 #include "lib/cli.h"
 #include "lib/output.h"

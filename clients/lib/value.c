@@ -1,5 +1,6 @@
 /*
- * What arguments stand for: bytes as they are, and texts as people save them.
+ * Reads what an argument stands for: itself, a file (@FILE) or standard input (-), as bytes or
+ * as text.
  */
 #include "lib/cli.h"
 #include "text/decode.h"

@@ -1,3 +1,7 @@
+/*
+ * Reads the arguments and flags that several commands of payctl have: cards, amounts, payment
+ * ids.
+ */
 #include "payctl/payctl.h"
 
 #include <string.h>

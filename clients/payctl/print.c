@@ -1,3 +1,6 @@
+/*
+ * Makes a call and prints the payment in its reply, as a table or as JSON.
+ */
 #include "payctl/payctl.h"
 
 #include <stdio.h>

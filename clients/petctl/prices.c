@@ -1,3 +1,6 @@
+/*
+ * Reads prices and their currency from petctl's command line, and trims its texts.
+ */
 #include "petctl/petctl.h"
 #include "text/lines.h"
 

@@ -1,3 +1,6 @@
+/*
+ * Prints pets, orders and carts, as tables or as JSON.
+ */
 #include "petctl/petctl.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /*
- * Requests from the command line. Items make a tree of names with JSON at its
- * leaves, which is written as one text; whether that fits the message is said
+ * Builds a request from the command line. Items make a tree of names with JSON at
+ * its leaves, which is written as one text; whether that fits the message is said
  * by reading it.
  *
  *   id=7 owner.name=Ann tags[]=a tags[]=b price:=240

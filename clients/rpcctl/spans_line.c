@@ -1,6 +1,8 @@
 /*
- * One line of a log. Whatever stands around them, it looks for key=value and
- * "key":value. A JSON string may hold a whole line in turn, as in the output of
+ * Finds the span in one line of a log. It looks for key=value and "key":value,
+ * whatever stands around them.
+ *
+ * A JSON string may hold a whole line in turn, as in the output of
  * journalctl -o json. A logfmt value never does: msg="..." may quote a client,
  * who must not be able to forge a span.
  */

@@ -1,5 +1,5 @@
 /*
- * The parts of rpcctl ui.
+ * What the files of rpcctl ui share: forwarding calls, and opening a browser.
  */
 #ifndef CLIENTS_RPCCTL_UI_H
 #define CLIENTS_RPCCTL_UI_H

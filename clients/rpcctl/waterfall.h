@@ -1,5 +1,5 @@
 /*
- * One trace on standard output.
+ * Prints one trace, as a waterfall or as JSON.
  */
 #ifndef CLIENTS_RPCCTL_WATERFALL_H
 #define CLIENTS_RPCCTL_WATERFALL_H

@@ -1,3 +1,6 @@
+/*
+ * Reads and checks faults such as "drop=5", and decides from the seed which message they hit.
+ */
 #include "rpcproxy/flow.h"
 
 #include "text/flags.h"

@@ -1,3 +1,6 @@
+/*
+ * Short names for the pet shop's calls: each fills a request and sends it. See shopping.h.
+ */
 #include "contract/petstore/shopping.h"
 
 #include <string.h>
