@@ -75,7 +75,7 @@ read_to_end(struct visitor *visitor)
 Test(http_giving_way, a_request_or_an_answer_that_does_not_go_on)
 {
     static const char *const texts[] = {
-        POST("Echo") "Content-Length: 99\r\n\r\n{",
+        POST("Echo") "Expect: 100-continue\r\nContent-Length: 99\r\n\r\n{",
         POST("Echo") "Content-Length: 22\r\n\r\n{\"replySize\":30000000}"};
     static const struct ground_options options = {
         .server = {.sessions_max = 1, .arena_size_max = 256u << 20},
@@ -85,11 +85,12 @@ Test(http_giving_way, a_request_or_an_answer_that_does_not_go_on)
         GROUND(ground, &options);
         VISITOR(stranger, &ground);
         visitor_say(&stranger, "%s", texts[i]);
+        /* Until its request is read it is idle, and would only be asked to leave. */
+        cr_assert(visitor_hear(&stranger, 1));
         await_sessions(&ground, 1);
-        cr_assert(i == 0 || visitor_hear(&stranger, 1));
         await_place(&ground);
-        cr_assert_lt(read_to_end(&stranger), 30000000);
         await_sessions(&ground, 0);
+        cr_assert_lt(read_to_end(&stranger), 30000000);
     }
 }
 
