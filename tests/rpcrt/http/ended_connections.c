@@ -40,9 +40,8 @@ Test(http_ended_connections, half_a_reply_is_none, .timeout = 60)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct rpcrt_call *call;
         struct visitor client;
-        struct host host;
 
-        host_open_as(&host, cases[i].scheme, NULL);
+        HOST_AS(host, cases[i].scheme, NULL);
         call = host_ask(&host);
         host_accept(&host, &client);
         cr_assert(hear_request(&client, "\r\n\r\n"));
@@ -54,7 +53,6 @@ Test(http_ended_connections, half_a_reply_is_none, .timeout = 60)
         }
         visitor_leave(&client);
         host_expect(call, cases[i].code, NULL);
-        host_close(&host);
     }
 }
 
@@ -91,10 +89,9 @@ Test(http_ended_connections, an_answer_counts_also_to_half_a_request,
      .timeout = 60)
 {
     struct visitor client;
-    struct host host;
     pthread_t thread;
 
-    host_open_as(&host, "connect+proto", NULL);
+    HOST_AS(host, "connect+proto", NULL);
     for (unsigned i = 0; i < 100; i++) {
         cr_assert_eq(pthread_create(&thread, NULL, ask_much, host.channel), 0);
         host_accept(&host, &client);
@@ -105,7 +102,6 @@ Test(http_ended_connections, an_answer_counts_also_to_half_a_request,
         visitor_leave(&client);
         expect_not_found(thread);
     }
-    host_close(&host);
 }
 
 Test(http_ended_connections, so_does_one_of_grpc, .timeout = 60)
@@ -116,13 +112,12 @@ Test(http_ended_connections, so_does_one_of_grpc, .timeout = 60)
     static const uint8_t stream_window[] = {0, 4, 0x7f, 0, 0, 0};
     static const uint8_t window[] = {0x7f, 0, 0, 0};
     struct visitor client;
-    struct host host;
     pthread_t thread;
 
     for (unsigned i = 0; i < 100; i++) {
         struct frame frame;
 
-        host_open(&host, NULL);
+        HOST(host, NULL);
         cr_assert_eq(pthread_create(&thread, NULL, ask_much, host.channel), 0);
         host_greet(&host, &client);
         cr_assert(h2_send(&client, H2_SETTINGS, 0, 0, stream_window,
@@ -136,7 +131,6 @@ Test(http_ended_connections, so_does_one_of_grpc, .timeout = 60)
         host_say(&client, H2_END_STREAM, frame.stream, not_found);
         visitor_leave(&client);
         expect_not_found(thread);
-        host_close(&host);
     }
 }
 
@@ -145,9 +139,8 @@ Test(http_ended_connections, so_does_one_of_grpc, .timeout = 60)
 Test(http_ended_connections, one_that_was_closed_is_not_used, .timeout = 60)
 {
     struct visitor client;
-    struct host host;
 
-    host_open_as(&host, "connect", NULL);
+    HOST_AS(host, "connect", NULL);
     for (unsigned i = 0; i < 200; i++) {
         struct rpcrt_call *call = host_ask(&host);
 
@@ -157,7 +150,6 @@ Test(http_ended_connections, one_that_was_closed_is_not_used, .timeout = 60)
         visitor_leave(&client);
         host_expect(call, RPCRT_OK, NULL);
     }
-    host_close(&host);
 }
 
 /* A call that was sent to a connection which its server closes may have

@@ -1,5 +1,6 @@
 #include "rpcrt/http/ground.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,15 +37,41 @@ ground_close(struct ground *ground)
     rpcrt_server_free(ground->server);
 }
 
+struct rpcrt_channel *
+ground_channel(const struct ground *ground, const char *scheme,
+               const struct rpcrt_channel_options *options)
+{
+    char address[64];
+
+    (void)snprintf(address, sizeof address, "%s://127.0.0.1:%u", scheme,
+                   ground->port);
+    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
+    return bed_channel(address, options);
+}
+
 void
 ground_check(const struct ground *ground)
 {
-    struct visitor visitor;
     struct answer answer;
 
-    visitor_come(&visitor, ground);
+    VISITOR(visitor, ground);
     visitor_call(&visitor, "Echo", "{\"payload\": \"Z29vZA==\"}");
     visitor_expect(&visitor, 200, &answer);
     cr_assert_str_eq(answer.body, "{\"payload\":\"Z29vZA==\"}");
-    visitor_leave(&visitor);
+}
+
+static void *
+drain(void *server)
+{
+    (void)rpcrt_server_drain(server, BED_TIMEOUT_MS);
+    return NULL;
+}
+
+pthread_t
+ground_drain(const struct ground *ground)
+{
+    pthread_t thread;
+
+    cr_assert_eq(pthread_create(&thread, NULL, drain, ground->server), 0);
+    return thread;
 }

@@ -22,6 +22,8 @@ void host_open(struct host *host, const struct rpcrt_channel_options *options);
 void host_open_as(struct host *host, const char *scheme,
                   const struct rpcrt_channel_options *options);
 void host_close(struct host *host);
+#define HOST(...) OPEN(host, __VA_ARGS__)
+#define HOST_AS(...) OPEN_AS(host, host_open_as, host_close, __VA_ARGS__)
 
 /* Begin a call that the test answers. */
 struct rpcrt_call *host_ask(const struct host *host);
@@ -32,10 +34,16 @@ void host_expect(struct rpcrt_call *call, enum rpcrt_code code,
 
 /* Take the channel's next connection, and say nothing. */
 void host_accept(const struct host *host, struct visitor *ret_client);
+#define ACCEPTED_CLIENT(name, host)                                            \
+    CLOSED_BY(visitor_leave) struct visitor name;                              \
+    host_accept(host, &name)
 
 /* The same, and introduce oneself. The client may have one call at a time, so
  * that one which it leaves open stops the next. */
 void host_greet(const struct host *host, struct visitor *ret_client);
+#define GREETED_CLIENT(name, host)                                             \
+    CLOSED_BY(visitor_leave) struct visitor name;                              \
+    host_greet(host, &name)
 
 /* Read on until a new request is whole; returns its stream. */
 uint32_t host_request(struct visitor *client);

@@ -15,9 +15,8 @@ expect_reason(const char *detail, const char *reason, const char *domain)
     struct rpcrt_error_info info;
     struct rpcrt_call *call;
     struct visitor client;
-    struct host host;
 
-    host_open_as(&host, "connect", NULL);
+    HOST_AS(host, "connect", NULL);
     call = host_ask(&host);
     host_accept(&host, &client);
     cr_assert(hear_request(&client, HEAR_EMPTY));
@@ -31,7 +30,6 @@ expect_reason(const char *detail, const char *reason, const char *domain)
     cr_expect_str_eq(info.reason, reason);
     cr_expect_str_eq(info.domain, domain);
     host_expect(call, RPCRT_NOT_FOUND, NULL);
-    host_close(&host);
 }
 
 Test(http_readable_details, tell_the_reason_without_bytes, .timeout = 60)

@@ -34,22 +34,15 @@ expect_call(const char *listen, const char *scheme,
 {
     const struct rpcrt_channel_options options = {.tls = client_tls};
     struct probe probe = {.next = NULL};
-    struct rpcrt_channel *channel;
-    struct rpcrt_server *server;
-    struct rpcrt_call *call;
     char address[128];
 
     bed_before_listening = enable;
-    server = bed_serve(&probe, listen, server_tls, NULL);
+    SERVER_OF(server, bed_serve(&probe, listen, server_tls, NULL));
     (void)snprintf(address, sizeof address, "%s%s", scheme,
                    strstr(rpcrt_server_address(server, 0), "://"));
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, address, &options);
+    CALL(call, channel);
     bed_echo(call, 10);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    rpcrt_server_free(server);
 }
 
 Test(authorities, an_intermediate_one_is_enough, .timeout = 60)
@@ -116,12 +109,11 @@ expect_refused(struct rpcrt_channel *channel, const char *why)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
+    CALL(call, channel);
 
     cr_expect_eq(probe_echo(call, &request, &reply), RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(rpcrt_call_message(call), why), "%s",
                        rpcrt_call_message(call));
-    rpcrt_call_free(call);
 }
 
 Test(authorities, a_refused_client_learns_why, .timeout = 60)
@@ -129,24 +121,20 @@ Test(authorities, a_refused_client_learns_why, .timeout = 60)
     const struct rpcrt_tls server = files("ca.pem", "server.pem", "server.key");
     static const char *const schemes[] = {"grpcs", "connects"};
     struct probe probe = {.next = NULL};
-    struct rpcrt_server *at;
 
     bed_before_listening = enable;
-    at = bed_serve(&probe, "https://127.0.0.1:0", &server, NULL);
+    SERVER_OF(at, bed_serve(&probe, "https://127.0.0.1:0", &server, NULL));
     for (size_t i = 0; i < 2 * N_REFUSED; i++) {
         struct rpcrt_tls tls = files_of_refused(i / 2);
         const struct rpcrt_channel_options options = {.tls = &tls};
-        struct rpcrt_channel *channel;
         char address[128];
 
         (void)snprintf(address, sizeof address, "%s%s", schemes[i % 2],
                        strstr(rpcrt_server_address(at, 0), "://"));
-        cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK);
+        CHANNEL(channel, address, &options);
         expect_refused(channel, refused[i / 2].why);
         expect_refused(channel, refused[i / 2].why);
-        rpcrt_channel_free(channel);
     }
-    rpcrt_server_free(at);
 }
 
 /* A server without HTTP/2. */
@@ -180,16 +168,14 @@ Test(authorities, so_does_one_that_speaks_http_1, .timeout = 60)
     for (size_t i = 0; i < N_REFUSED; i++) {
         struct rpcrt_tls tls = files_of_refused(i);
         const struct rpcrt_channel_options options = {.tls = &tls};
-        struct host host;
         pthread_t thread;
 
-        host_open_as(&host, "connects", &options);
+        HOST_AS(host, "connects", &options);
         cr_assert_eq(pthread_create(&thread, NULL, refuse_all, &host), 0);
         expect_refused(host.channel, refused[i].why);
         expect_refused(host.channel, refused[i].why);
         (void)shutdown(host.fd, SHUT_RDWR);
         (void)pthread_join(thread, NULL);
-        host_close(&host);
     }
 }
 

@@ -10,14 +10,10 @@ Test(http_blank, a_text_that_ends_with_a_blank_keeps_its_code, .timeout = 60)
         "application/grpc", "grpc-status",   "5",
         "grpc-message",     "no such pet: ", NULL};
     struct rpcrt_call *call;
-    struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     host_say(&client, H2_END_STREAM, host_request(&client), trailers);
     host_expect(call, RPCRT_NOT_FOUND, "no such pet:");
-    visitor_leave(&client);
-    host_close(&host);
 }

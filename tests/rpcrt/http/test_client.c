@@ -29,33 +29,23 @@ expect_room(uint32_t n_messages)
 {
     /* The channel wants one message at a time; 20 fit into a stream's part. */
     const struct rpcrt_channel_options options = {.stream_window = 1};
-    char address[RPCRT_ADDRESS_SIZE];
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct ground ground;
     struct script script;
 
-    ground_open(&ground, NULL);
-    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
-    (void)snprintf(address, sizeof address, "grpc://127.0.0.1:%u", ground.port);
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK);
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", &options);
     script_init(&script, n_messages, 50000, 0);
     for (unsigned i = 0; i < 90; i++) {
         unsigned long long before = atomic_load(&ground.probe.n_poured);
 
-        call = bed_call(channel, BED_TIMEOUT_MS);
+        CALL(call, channel);
         probe_pour_open(call, &script.message);
         expect_messages(call, probe_pour_next, &script, 0, 1);
         while (atomic_load(&ground.probe.n_poured) < before + 20) {
             bed_sleep_ms(1);
         }
-        rpcrt_call_free(call);
     }
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CALL(call, channel);
     bed_echo(call, 100000);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    ground_close(&ground);
 }
 
 Test(http_client, cancelled_streams_leave_room_for_others, .timeout = 60)
@@ -102,7 +92,6 @@ Test(http_client, a_reply_survives_its_connection, .timeout = 60)
     static uint8_t bytes[64 << 10];
     const size_t start = sizeof bytes - (sizeof answer - 1);
     struct visitor client;
-    struct host host;
     size_t size;
 
     /* Frames of a type that nobody knows are passed over. */
@@ -116,14 +105,13 @@ Test(http_client, a_reply_survives_its_connection, .timeout = 60)
     for (unsigned i = 0; i < 20; i++) {
         struct rpcrt_call *call;
 
-        host_open(&host, NULL);
+        HOST(host, NULL);
         call = host_ask(&host);
         host_greet(&host, &client);
         cr_assert_eq(host_request(&client), 1u);
         cr_assert(visitor_send(&client, bytes, sizeof bytes));
         host_end(&client);
         host_expect(call, RPCRT_OK, NULL);
-        host_close(&host);
     }
 }
 
@@ -132,14 +120,12 @@ Test(http_client, an_early_answer_ends_the_stream, .timeout = 60)
 {
     const Probe__V1__SumReply *reply;
     struct rpcrt_call *call;
-    struct visitor client;
     struct frame frame;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = bed_call(host.channel, BED_TIMEOUT_MS);
     probe_sum_open(call);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     do {
         cr_assert(h2_next(&client, &frame));
     } while (frame.type != H2_HEADERS);
@@ -148,8 +134,6 @@ Test(http_client, an_early_answer_ends_the_stream, .timeout = 60)
     expect_ok(call, probe_sum_finish(call, &reply));
     rpcrt_call_free(call);
     expect_more(&host, &client);
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 /* -- refusals -------------------------------------------------------------- */
@@ -159,9 +143,8 @@ Test(http_client, a_refused_call_goes_to_another_connection, .timeout = 60)
     static const uint8_t before_all[8];
     struct rpcrt_call *call;
     struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
     host_greet(&host, &client);
     (void)host_request(&client);
@@ -171,7 +154,6 @@ Test(http_client, a_refused_call_goes_to_another_connection, .timeout = 60)
     host_answer(&client, host_request(&client), "0");
     host_expect(call, RPCRT_OK, NULL);
     visitor_leave(&client);
-    host_close(&host);
 }
 
 /* It greets, and takes no call. */
@@ -181,16 +163,12 @@ Test(http_client, a_server_that_shuts_down_says_so, .timeout = 60)
                                     0, 0, 8, H2_GOAWAY,   0, 0, 0, 0, 0,
                                     0, 0, 0, 0,           0, 0, 0, 0};
     struct rpcrt_call *call;
-    struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
-    host_accept(&host, &client);
+    ACCEPTED_CLIENT(client, &host);
     cr_assert(visitor_send(&client, bytes, sizeof bytes));
     host_expect(call, RPCRT_UNAVAILABLE, "the server is shutting down");
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 /* -- statuses and headers -------------------------------------------------- */
@@ -200,9 +178,8 @@ Test(http_client, a_status_that_is_no_number_is_unknown, .timeout = 60)
     static const char *const statuses[] = {"",   "UNAVAILABLE",          "0x0",
                                            "17", "18446744073709551616", "-0"};
     struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
         struct rpcrt_call *call = host_ask(&host);
 
@@ -214,7 +191,6 @@ Test(http_client, a_status_that_is_no_number_is_unknown, .timeout = 60)
     }
     expect_more(&host, &client);
     visitor_leave(&client);
-    host_close(&host);
 }
 
 Test(http_client, early_hints_are_passed_over, .timeout = 60)
@@ -222,20 +198,16 @@ Test(http_client, early_hints_are_passed_over, .timeout = 60)
     static const char *const hints[] = {":status", "103", "link", "</a.css>",
                                         NULL};
     struct rpcrt_call *call;
-    struct visitor client;
-    struct host host;
     uint32_t stream;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     stream = host_request(&client);
     host_say(&client, 0, stream, hints);
     host_say(&client, 0, stream, hints);
     host_answer(&client, stream, "0");
     host_expect(call, RPCRT_OK, NULL);
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 /* As headers, and as the trailers of an answer that has no more. */
@@ -245,13 +217,12 @@ Test(http_client, too_many_headers_are_told, .timeout = 60)
     const char *fields[2 * (HTTP_FIELDS_MAX + 1) + 1] = {
         ":status", "200", "content-type", "application/grpc"};
     struct visitor client;
-    struct host host;
 
     for (size_t i = 4; i < 2 * (HTTP_FIELDS_MAX + 1); i += 2) {
         fields[i] = "name";
         fields[i + 1] = "value";
     }
-    host_open(&host, NULL);
+    HOST(host, NULL);
     for (size_t i = 0; i < 2; i++) {
         struct rpcrt_call *call = host_ask(&host);
 
@@ -263,7 +234,6 @@ Test(http_client, too_many_headers_are_told, .timeout = 60)
     }
     expect_more(&host, &client);
     visitor_leave(&client);
-    host_close(&host);
 }
 
 /* -- servers of something else --------------------------------------------- */
@@ -278,9 +248,8 @@ Test(http_client, pages_are_told_by_their_status, .timeout = 60)
                  {"503", RPCRT_UNAVAILABLE, "HTTP status 503"}};
     static const char page[] = "<h1>Not here</h1>";
     struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const char *const fields[] = {":status", cases[i].status,
                                       "content-type", "text/html", NULL};
@@ -298,31 +267,26 @@ Test(http_client, pages_are_told_by_their_status, .timeout = 60)
     }
     expect_more(&host, &client);
     visitor_leave(&client);
-    host_close(&host);
 }
 
 Test(http_client, a_server_that_is_silent_may_speak_no_http2, .timeout = 60)
 {
     const struct rpcrt_channel_options options = {.connect_timeout_ms = 500};
-    struct host host;
 
-    host_open(&host, &options);
+    HOST(host, &options);
     host_expect(host_ask(&host), RPCRT_UNAVAILABLE,
                 "sends nothing: it may not speak HTTP/2");
-    host_close(&host);
 }
 
 Test(http_client, a_server_that_closes_may_speak_no_http2, .timeout = 60)
 {
     struct rpcrt_call *call;
     struct visitor client;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
     host_accept(&host, &client);
     visitor_leave(&client);
     host_expect(call, RPCRT_UNAVAILABLE,
                 "closed the connection: it may not speak HTTP/2");
-    host_close(&host);
 }

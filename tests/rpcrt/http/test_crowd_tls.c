@@ -162,8 +162,8 @@ Test(crowd_tls, a_client_that_gets_no_turn_waits_twice_as_long)
     cr_assert_eq(getsockname(deaf, (struct sockaddr *)&at, &size), 0);
     (void)snprintf(rest, sizeof rest, "://127.0.0.1:%u", ntohs(at.sin_port));
     for (size_t i = 0; i < 2; i++) {
-        struct rpcrt_channel *channel = dial(i, rest, 20);
-        struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
+        CHANNEL_OF(channel, dial(i, rest, 20));
+        CALL(call, channel);
         const Probe__V1__EchoReply *reply;
 
         for (unsigned n = 0;
@@ -175,8 +175,6 @@ Test(crowd_tls, a_client_that_gets_no_turn_waits_twice_as_long)
             expect_code(call, RPCRT_UNAVAILABLE,
                         probe_echo(call, &request, &reply));
         }
-        rpcrt_call_free(call);
-        rpcrt_channel_free(channel);
     }
     (void)close(deaf);
 }

@@ -20,12 +20,10 @@
 static void
 expect_in_error(const char *details, const char *const *texts)
 {
-    struct ground ground;
-    struct visitor visitor;
     struct answer answer;
 
-    ground_open(&ground, NULL);
-    visitor_come(&visitor, &ground);
+    GROUND(ground, NULL);
+    VISITOR(visitor, &ground);
     visitor_say(&visitor,
                 "POST /probe.v1.Probe/Fail HTTP/1.1\r\nHost: test\r\n"
                 "Content-Type: application/json\r\nContent-Length: %zu\r\n\r\n"
@@ -37,8 +35,6 @@ expect_in_error(const char *details, const char *const *texts)
         cr_assert_not_null(strstr(answer.body, *texts), "'%s' is not in '%s'",
                            *texts, answer.body);
     }
-    visitor_leave(&visitor);
-    ground_close(&ground);
 }
 
 Test(http_details, can_be_read_as_json, .timeout = 30)

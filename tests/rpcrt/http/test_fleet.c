@@ -167,20 +167,15 @@ calls(const struct rpcrt_server *server, size_t kind, struct rpcrt_tls tls)
     const struct rpcrt_channel_options options = {.tls = &tls};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     char address[100];
     bool served;
 
     (void)snprintf(address, sizeof address, "%s%s", schemes[kind],
                    strstr(rpcrt_server_address(server, 0), "://"));
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, address, &options);
+    CALL(call, channel);
     served = probe_echo(call, &request, &reply) == RPCRT_OK;
     (void)snprintf(why, sizeof why, "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return served;
 }
 
@@ -204,11 +199,10 @@ Test(fleet, a_list_counts_once_it_is_reloaded)
     tls.crl_file = crl_file;
     for (size_t i = 0; i < 2 * (size_t)N_KINDS; i++) {
         size_t kind = i % N_KINDS;
-        struct rpcrt_server *server;
 
         tls.client_cert_optional = i >= N_KINDS;
         put_lists("test/crl-empty.pem", NULL, 0);
-        server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
         put_lists("test/crl-empty.pem", "test/crl.pem", 0);
         cr_expect(calls(server, kind, files("test/device")), "%s", why);
         cr_assert_eq(rpcrt_server_reload_tls(server), RPCRT_OK, "%s",
@@ -218,7 +212,6 @@ Test(fleet, a_list_counts_once_it_is_reloaded)
         cr_expect(calls(server, kind, files("client")), "%s", why);
         bed_await(&revoked_logged, 1);
         cr_expect_eq(n_expired, 0);
-        rpcrt_server_free(server);
     }
 }
 
@@ -229,7 +222,7 @@ Test(fleet, an_expired_list_warns_and_still_counts)
     tls.crl_file = crl_file;
     put_lists("test/crl-expired.pem", "test/crl-empty.pem", 0);
     for (size_t kind = 0; kind < N_KINDS; kind++) {
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
 
         cr_expect_eq(n_expired, 1);
         expect_revoked(server, kind, files("test/device"));
@@ -237,7 +230,6 @@ Test(fleet, an_expired_list_warns_and_still_counts)
         cr_expect_eq(n_expired, 1);
         cr_assert_eq(rpcrt_server_reload_tls(server), RPCRT_OK);
         cr_expect_eq(n_expired, 2);
-        rpcrt_server_free(server);
     }
 }
 
@@ -247,14 +239,13 @@ Test(fleet, the_log_of_a_handshake_cannot_free_the_server)
 
     tls.crl_file = path_of("test/crl.pem");
     for (size_t kind = 0; kind < N_KINDS; kind++) {
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
 
         free_refused = 0;
         to_free = server;
         expect_revoked(server, kind, files("test/device"));
         bed_await(&free_refused, 1);
         cr_expect(calls(server, kind, files("client")), "%s", why);
-        rpcrt_server_free(server);
     }
 }
 
@@ -287,11 +278,10 @@ Test(fleet, a_wrong_list_leaves_the_old_one)
 {
     for (size_t kind = 0; kind < N_KINDS; kind++) {
         struct rpcrt_tls tls = files("server");
-        struct rpcrt_server *server;
 
         tls.crl_file = crl_file;
         put_lists("test/crl.pem", NULL, 0);
-        server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
         put_lists("test/crl-empty.pem", "test/crl-forged.pem", 0);
         expect_no_reload(server, "no trusted CA has signed");
         put_lists("test/crl-empty.pem", "test/crl.pem", 100);
@@ -302,7 +292,6 @@ Test(fleet, a_wrong_list_leaves_the_old_one)
         tls.ca_file = NULL;
         cr_expect_eq(rpcrt_server_listen(server, listens[kind], &tls),
                      RPCRT_INVALID_ARGUMENT);
-        rpcrt_server_free(server);
     }
 }
 
@@ -310,14 +299,13 @@ Test(fleet, a_client_rejects_a_revoked_server)
 {
     for (size_t kind = 0; kind < N_KINDS; kind++) {
         const struct rpcrt_tls tls = files("test/chain-server");
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
         struct rpcrt_tls client = files("client");
 
         client.crl_file = path_of("test/crl-empty.pem");
         cr_expect(calls(server, kind, client), "%s", why);
         client.crl_file = path_of("test/crl.pem");
         expect_revoked(server, kind, client);
-        rpcrt_server_free(server);
     }
 }
 
@@ -363,13 +351,12 @@ Test(fleet, a_handler_sees_the_certificate_and_its_fields)
                    serial);
     tls.client_cert_optional = true;
     for (size_t kind = 0; kind < N_KINDS; kind++) {
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
 
         cr_assert(calls(server, kind, files("test/device")), "%s", why);
         expect_seen(fields, der, size);
         cr_assert(calls(server, kind, files(NULL)), "%s", why);
         expect_seen("", der, 0);
-        rpcrt_server_free(server);
     }
 }
 
@@ -414,12 +401,11 @@ Test(fleet, only_a_client_trusts_the_systems_authorities)
     other.ca_file = path_of("test/other-ca.pem");
     cr_assert_eq(setenv("SSL_CERT_FILE", path_of("ca.pem"), 1), 0);
     for (size_t kind = 0; kind < N_KINDS; kind++) {
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
 
         cr_expect(calls(server, kind, client), "%s", why);
         expect_seen("", (const uint8_t *)"", 0); /* it was not asked for one */
         cr_expect_not(calls(server, kind, other));
-        rpcrt_server_free(server);
     }
 }
 
@@ -434,10 +420,9 @@ Test(fleet, the_systems_authorities_can_be_read_and_are_not_ours)
     client.ca_file = NULL;
     cr_assert_eq(unsetenv("SSL_CERT_FILE"), 0);
     for (size_t kind = 0; kind < N_KINDS; kind++) {
-        struct rpcrt_server *server = serve(kind, &tls);
+        SERVER_OF(server, serve(kind, &tls));
 
         cr_expect_not(calls(server, kind, client));
         cr_expect_not_null(strstr(why, "the server's certificate"), "%s", why);
-        rpcrt_server_free(server);
     }
 }

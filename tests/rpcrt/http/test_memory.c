@@ -14,9 +14,7 @@
 static void
 call_by_http1(const struct ground *ground)
 {
-    struct visitor visitor;
-
-    visitor_come(&visitor, ground);
+    VISITOR(visitor, ground);
     visitor_say(&visitor, "POST /probe.v1.Probe/Describe HTTP/1.1\r\n"
                           "Host: test\r\nConnection: close\r\n"
                           "Content-Type: application/json\r\n"
@@ -28,7 +26,6 @@ call_by_http1(const struct ground *ground)
         visitor.from = visitor.to;
     }
     cr_assert_neq(errno, EAGAIN, "neither an answer nor an end");
-    visitor_leave(&visitor);
 }
 
 static void
@@ -46,10 +43,9 @@ call_by_http2(const struct ground *ground)
                  {"Pour", "application/connect+proto", pour, sizeof pour},
                  {"Echo", "application/grpc-web-text", "AAAAAAA=", 8},
                  {"Fail", "application/json", "{\"code\": 5}", 11}};
-    struct visitor visitor;
     struct answer answer;
 
-    h2_come(&visitor, ground);
+    H2_VISITOR(visitor, ground);
     for (uint32_t i = 0; i < 4; i++) {
         uint32_t stream = 2 * i + 1;
 
@@ -63,7 +59,6 @@ call_by_http2(const struct ground *ground)
             break;
         }
     }
-    visitor_leave(&visitor);
 }
 
 static void
@@ -98,9 +93,7 @@ add_page(struct rpcrt_server *server)
 static void
 call_for_page(const struct ground *ground)
 {
-    struct visitor visitor;
-
-    visitor_come(&visitor, ground);
+    VISITOR(visitor, ground);
     visitor_say(&visitor, "GET /ask HTTP/1.1\r\nHost: test\r\n"
                           "Connection: close\r\n\r\n");
     errno = 0;
@@ -108,7 +101,6 @@ call_for_page(const struct ground *ground)
         visitor.from = visitor.to;
     }
     cr_assert_neq(errno, EAGAIN, "neither an answer nor an end");
-    visitor_leave(&visitor);
 }
 
 static void

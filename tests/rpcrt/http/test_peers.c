@@ -13,18 +13,16 @@
 Test(http_peers, a_grpc_server_learns_of_earlier_attempts, .timeout = 60)
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct visitor client;
     struct rpcrt_call *call;
     struct frame frame;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = bed_call(host.channel, BED_TIMEOUT_MS);
     cr_assert_eq(
         rpcrt_call_set_metadata_text(call, RPCRT_PREVIOUS_ATTEMPTS, "2"),
         RPCRT_OK);
     probe_echo_start(call, &request, NULL, NULL);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     do {
         cr_assert(h2_next(&client, &frame));
     } while (frame.type != H2_HEADERS);
@@ -34,8 +32,6 @@ Test(http_peers, a_grpc_server_learns_of_earlier_attempts, .timeout = 60)
     cr_expect_not_null(strstr(frame.fields, "\nprevious-attempts: 2\n"), "%s",
                        frame.fields);
     rpcrt_call_free(call);
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 static enum rpcrt_code
@@ -99,17 +95,13 @@ nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_t burst,
 /* A client may cancel 5,000 calls a second, and each answer has two header frames. */
 Test(http_peers, late_answers_do_not_end_a_connection, .timeout = 60)
 {
-    struct visitor client;
     struct rpcrt_call *call;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     call = host_ask(&host);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     (void)host_request(&client);
     cr_expect_geq(atomic_load(&glitches_a_second), 10000);
     rpcrt_call_free(call);
-    visitor_leave(&client);
-    host_close(&host);
 }
 #endif

@@ -23,30 +23,6 @@ look_where(struct rpcrt_call *call, void *arg)
     atomic_fetch_add(&n_told, 1);
 }
 
-struct ground_channel {
-    struct ground ground;
-    struct rpcrt_channel *channel;
-};
-
-static void
-set_up(struct ground_channel *own)
-{
-    char address[64];
-
-    ground_open(&own->ground, NULL);
-    (void)snprintf(address, sizeof address, "grpc://127.0.0.1:%u",
-                   own->ground.port);
-    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &own->channel), RPCRT_OK);
-}
-
-static void
-tear_down(struct ground_channel *own)
-{
-    rpcrt_channel_free(own->channel);
-    ground_close(&own->ground);
-}
-
 static void *
 wait_for_one(void *arg)
 {
@@ -67,27 +43,21 @@ Test(http_polling, a_waiting_caller_runs_no_completions_of_others,
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     enum { ROUNDS = 100 };
-    struct ground_channel own;
-    struct rpcrt_call *waiting;
-    struct rpcrt_call *others[ROUNDS];
 
-    set_up(&own);
-    waiting = bed_call(own.channel, BED_TIMEOUT_MS);
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    CALL(waiting, channel);
+    CALL_ARRAY(others, ROUNDS);
     for (unsigned i = 0; i < ROUNDS; i++) {
         pthread_t thread;
 
-        others[i] = bed_call(own.channel, BED_TIMEOUT_MS);
+        others[i] = bed_call(channel, BED_TIMEOUT_MS);
         cr_assert_eq(pthread_create(&thread, NULL, wait_for_one, waiting), 0);
         probe_echo_start(others[i], &request, look_where, NULL);
         cr_assert_eq(pthread_join(thread, NULL), 0);
     }
     bed_await(&n_told, ROUNDS);
     cr_assert_eq(atomic_load(&n_wrong), 0);
-    for (unsigned i = 0; i < ROUNDS; i++) {
-        rpcrt_call_free(others[i]);
-    }
-    rpcrt_call_free(waiting);
-    tear_down(&own);
 }
 
 /* How many of ten calls are slow, each after a caller who waits for his. */
@@ -113,20 +83,17 @@ count_slow(struct rpcrt_call *call)
  * and the next one is quick anyway; a busy machine may need another try. */
 Test(http_polling, calls_after_a_waiting_caller_do_not_wait, .timeout = 30)
 {
-    struct ground_channel own;
-    struct rpcrt_call *call;
     unsigned n_slow = 10;
 
-    set_up(&own);
-    call = bed_call(own.channel, BED_TIMEOUT_MS);
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    CALL(call, channel);
     bed_echo(call,
              10); /* so that it stands: a caller that dials does not poll */
     for (unsigned i = 0; i < 5 && n_slow >= 5; i++) {
         n_slow = count_slow(call);
     }
     cr_assert_lt(n_slow, 5, "%u of 10", n_slow);
-    rpcrt_call_free(call);
-    tear_down(&own);
 }
 
 /* -- a server that others wrote -------------------------------------------- */
@@ -142,13 +109,12 @@ ask(void *arg)
 {
     static uint8_t payload[250000];
     const struct asking *asking = arg;
-    struct rpcrt_call *call = bed_call(asking->host->channel, BED_TIMEOUT_MS);
+    CALL(call, asking->host->channel);
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
 
     request.payload = (ProtobufCBinaryData){asking->size, payload};
     expect_ok(call, probe_echo(call, &request, &reply));
-    rpcrt_call_free(call);
     return NULL;
 }
 
@@ -173,13 +139,11 @@ Test(http_polling, a_request_leaves_as_a_whole, .timeout = 30)
 {
     static const uint8_t megabyte[] = {0, 4, 0, 16, 0, 0};
     struct asking asking;
-    struct host host;
-    struct visitor client;
     struct frame frame;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     begin(&asking, &host, 0);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     answer(&asking, &client);
     cr_assert(h2_send(&client, H2_SETTINGS, 0, 0, megabyte, sizeof megabyte));
     cr_assert(h2_send(&client, H2_WINDOW_UPDATE, 0, 0, megabyte + 2, 4));
@@ -190,8 +154,6 @@ Test(http_polling, a_request_leaves_as_a_whole, .timeout = 30)
         begin(&asking, &host, 250000);
         answer(&asking, &client);
     }
-    host_close(&host);
-    visitor_leave(&client);
 }
 
 /* Wait until the channel has noticed that its connection ended. */
@@ -211,9 +173,8 @@ await_end(const struct host *host)
 Test(http_polling, a_connection_that_ended_gets_no_more_calls, .timeout = 30)
 {
     struct asking asking;
-    struct host host;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     for (unsigned i = 0; i < 3; i++) {
         struct visitor client;
 
@@ -225,7 +186,6 @@ Test(http_polling, a_connection_that_ended_gets_no_more_calls, .timeout = 30)
         visitor_leave(&client);
         await_end(&host);
     }
-    host_close(&host);
 }
 
 /* -- callbacks that take long ---------------------------------------------- */
@@ -250,15 +210,13 @@ Test(http_polling, a_deadline_holds_beside_a_slow_completion, .timeout = 30)
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct ground_channel own;
-    struct ground_channel other;
-    struct rpcrt_call *slow;
-    struct rpcrt_call *call;
 
-    set_up(&own);
-    set_up(&other);
-    slow = bed_call(other.channel, BED_TIMEOUT_MS);
-    call = bed_call(own.channel, BED_TIMEOUT_MS);
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    GROUND(other, NULL);
+    GROUND_CHANNEL(to_other, &other, "grpc", NULL);
+    CALL(slow, to_other);
+    CALL(call, channel);
     expect_ok(call, probe_echo(call, &request, &reply));
     expect_ok(call, probe_echo(call, &request, &reply));
     rpcrt_call_set_timeout(call, 300);
@@ -270,10 +228,6 @@ Test(http_polling, a_deadline_holds_beside_a_slow_completion, .timeout = 30)
                 probe_echo(call, &request, &reply));
     atomic_store(&stands, false);
     bed_await(&n_told, 1);
-    rpcrt_call_free(call);
-    rpcrt_call_free(slow);
-    tear_down(&other);
-    tear_down(&own);
 }
 
 /* -- mistakes -------------------------------------------------------------- */
@@ -290,16 +244,15 @@ hang(void *arg)
 
 Test(http_polling, a_second_thread_is_told_that_one_waits, .timeout = 30)
 {
-    struct ground_channel own;
-    struct rpcrt_call *call;
     pthread_t thread;
     int blocked;
 
-    set_up(&own);
-    call = bed_call(own.channel, BED_TIMEOUT_MS);
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    CALL(call, channel);
     bed_echo(call, 1);
     cr_assert_eq(pthread_create(&thread, NULL, hang, call), 0);
-    bed_await(&own.ground.probe.n_hanging, 1);
+    bed_await(&ground.probe.n_hanging, 1);
     do {
         bed_sleep_ms(1);
         blocked = atomic_load(&call->blocked);
@@ -308,6 +261,4 @@ Test(http_polling, a_second_thread_is_told_that_one_waits, .timeout = 30)
     cr_assert_not_null(strstr(rpcrt_call_message(call), "another thread"));
     rpcrt_call_cancel(call);
     cr_assert_eq(pthread_join(thread, NULL), 0);
-    rpcrt_call_free(call);
-    tear_down(&own);
 }

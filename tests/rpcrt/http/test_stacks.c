@@ -37,19 +37,10 @@ Test(http_stacks, the_smallest_are_enough_for_http, .timeout = 30)
 
     rpcrt_set_stack_size(1);
     GROUND(ground, NULL);
-    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     for (size_t i = 0; i < 2; i++) {
-        struct rpcrt_channel *channel;
-        struct rpcrt_call *call;
-        char address[64];
-
-        (void)snprintf(address, sizeof address, "%s://127.0.0.1:%u", schemes[i],
-                       ground.port);
-        cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
-        call = bed_call(channel, BED_TIMEOUT_MS);
+        GROUND_CHANNEL(channel, &ground, schemes[i], NULL);
+        CALL(call, channel);
         bed_echo(call, 200000);
-        rpcrt_call_free(call);
-        rpcrt_channel_free(channel);
     }
 }
 

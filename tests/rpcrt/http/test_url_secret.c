@@ -45,17 +45,15 @@ expect_get(const struct ground *ground, const char *path, const char *host,
         "http",       ":path", path,
         ":authority", host,    origin != NULL ? "origin" : NULL,
         origin,       NULL};
-    struct visitor visitor;
     struct answer answer;
     uint8_t block[512];
 
-    h2_come(&visitor, ground);
+    H2_VISITOR(visitor, ground);
     cr_assert(h2_send(&visitor, H2_HEADERS, H2_END_HEADERS | H2_END_STREAM, 1,
                       block, h2_fields(block, fields)));
     h2_expect(&visitor, 1, status, &answer);
     cr_assert_eq(strncmp(answer.body, text, strlen(text)), 0, "%s",
                  answer.body);
-    visitor_leave(&visitor);
 }
 
 Test(http_url_secret, guards_files_and_allowed_origins_too, .timeout = 30)

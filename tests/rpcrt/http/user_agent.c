@@ -10,26 +10,22 @@ static void
 expect_agent(const char *scheme, const char *own, const char *agent)
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct visitor client;
     struct rpcrt_call *call;
     struct frame frame;
-    struct host host;
 
-    host_open_as(&host, scheme, NULL);
+    HOST_AS(host, scheme, NULL);
     call = bed_call(host.channel, BED_TIMEOUT_MS);
     if (own != NULL) {
         cr_assert_eq(rpcrt_call_set_metadata_text(call, "user-agent", own),
                      RPCRT_OK);
     }
     probe_echo_start(call, &request, NULL, NULL);
-    host_greet(&host, &client);
+    GREETED_CLIENT(client, &host);
     do {
         cr_assert(h2_next(&client, &frame));
     } while (frame.type != H2_HEADERS);
     cr_assert_not_null(strstr(frame.fields, agent), "%s", frame.fields);
     rpcrt_call_free(call);
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 Test(http_user_agent, names_the_program_and_the_library, .timeout = 60)

@@ -23,16 +23,14 @@ expect_answer(const char *scheme, const char *answer, enum rpcrt_code code,
 {
     struct rpcrt_call *call;
     struct visitor client;
-    struct host host;
 
-    host_open_as(&host, scheme, NULL);
+    HOST_AS(host, scheme, NULL);
     call = host_ask(&host);
     host_accept(&host, &client);
     cr_assert(hear_request(&client, "\r\n\r\n"));
     visitor_say(&client, "%s", answer);
     visitor_leave(&client);
     host_expect(call, code, text);
-    host_close(&host);
 }
 
 Test(http_wrong_answers, a_page_is_no_reply, .timeout = 60)
@@ -106,9 +104,8 @@ Test(http_wrong_answers, errors_of_gateways_are_read, .timeout = 60)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct rpcrt_call *call;
         struct visitor client;
-        struct host host;
 
-        host_open_as(&host, "connect", NULL);
+        HOST_AS(host, "connect", NULL);
         call = host_ask(&host);
         host_accept(&host, &client);
         cr_assert(hear_request(&client, HEAR_EMPTY));
@@ -117,7 +114,6 @@ Test(http_wrong_answers, errors_of_gateways_are_read, .timeout = 60)
         cr_assert_eq(rpcrt_call_wait(call, -1), RPCRT_OK);
         cr_assert_str_eq(rpcrt_call_message(call), cases[i].text);
         host_expect(call, cases[i].code, NULL);
-        host_close(&host);
     }
 }
 
@@ -141,15 +137,13 @@ Test(http_wrong_answers, one_of_connect_ends_one_call, .timeout = 60)
     };
     const Probe__V1__SumReply *reply;
     struct rpcrt_call *beside;
-    struct visitor slow;
-    struct host host;
 
-    host_open_as(&host, "connect", NULL);
+    HOST_AS(host, "connect", NULL);
     beside = host_ask(&host);
-    host_accept(&host, &slow);
+    ACCEPTED_CLIENT(slow, &host);
     cr_assert(hear_request(&slow, HEAR_EMPTY));
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct rpcrt_call *call = bed_call(host.channel, BED_TIMEOUT_MS);
+        CALL(call, host.channel);
         struct visitor client;
 
         probe_sum_open(call);
@@ -159,12 +153,9 @@ Test(http_wrong_answers, one_of_connect_ends_one_call, .timeout = 60)
         cr_assert(visitor_send(&client, cases[i].answer, cases[i].size));
         visitor_leave(&client);
         expect_code(call, cases[i].code, probe_sum_finish(call, &reply));
-        rpcrt_call_free(call);
     }
     visitor_say(&slow, "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}");
     host_expect(beside, RPCRT_OK, NULL);
-    visitor_leave(&slow);
-    host_close(&host);
 }
 
 /* HEADERS, what stands in DATA, and the trailers; without the latter the
@@ -191,8 +182,13 @@ say_answer(struct visitor *client, uint32_t stream,
     host_say(client, H2_END_STREAM, stream, answer->trailers);
 }
 
-Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
+/* Let the client have 100 calls at a time. */
+static void
+allow_many(struct visitor *client)
 {
+    cr_assert(h2_send(client, H2_SETTINGS, 0, 0, "\0\3\0\0\0\144", 6));
+}
+
 #define GRPC                                                                   \
     {                                                                          \
         "content-type", "application/grpc"                                     \
@@ -209,6 +205,9 @@ Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
     {                                                                          \
         "grpc-status", code                                                    \
     }
+
+Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
+{
     static const struct grpc_answer cases[] = {
         {"200", GRPC, BYTES("\0\0\0\0\0\0\0\0\0\0"), ENDS("0"),
          RPCRT_UNIMPLEMENTED, "more than one"},
@@ -233,14 +232,12 @@ Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
          "text/html"},
     };
     struct rpcrt_call *beside;
-    struct visitor client;
-    struct host host;
     uint32_t slow;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     beside = host_ask(&host);
-    host_greet(&host, &client);
-    cr_assert(h2_send(&client, H2_SETTINGS, 0, 0, "\0\3\0\0\0\144", 6));
+    GREETED_CLIENT(client, &host);
+    allow_many(&client);
     slow = host_request(&client);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct rpcrt_call *call = host_ask(&host);
@@ -250,8 +247,6 @@ Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
     }
     host_answer(&client, slow, "0");
     host_expect(beside, RPCRT_OK, NULL);
-    visitor_leave(&client);
-    host_close(&host);
 }
 
 /* By the codes of HTTP/2 that say why. */
@@ -266,14 +261,12 @@ Test(http_wrong_answers, a_stream_that_is_broken_off_ends_one_call,
                  {{0, 0, 0, 11}, RPCRT_RESOURCE_EXHAUSTED},
                  {{0, 0, 0, 12}, RPCRT_PERMISSION_DENIED}};
     struct rpcrt_call *beside;
-    struct visitor client;
-    struct host host;
     uint32_t slow;
 
-    host_open(&host, NULL);
+    HOST(host, NULL);
     beside = host_ask(&host);
-    host_greet(&host, &client);
-    cr_assert(h2_send(&client, H2_SETTINGS, 0, 0, "\0\3\0\0\0\144", 6));
+    GREETED_CLIENT(client, &host);
+    allow_many(&client);
     slow = host_request(&client);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct rpcrt_call *call = host_ask(&host);
@@ -284,6 +277,4 @@ Test(http_wrong_answers, a_stream_that_is_broken_off_ends_one_call,
     }
     host_answer(&client, slow, "0");
     host_expect(beside, RPCRT_OK, NULL);
-    visitor_leave(&client);
-    host_close(&host);
 }
