@@ -134,15 +134,39 @@ node_stop(struct node *node)
     rpcrt_channel_free(node->store);
 }
 
-static struct rpcrt_call *
-call_new(struct rpcrt_channel *channel, const char *key)
+struct stack *
+memory_store_start(const char *transport)
 {
-    struct rpcrt_call *call;
+    return stack_start(
+        &(struct stack_options){.engine = "memory", .transport = transport});
+}
 
-    cr_assert_eq(rpcrt_call_new(channel, 20000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key),
-                 RPCRT_OK);
+void
+memory_store_stop(struct stack **stack)
+{
+    stack_stop(*stack);
+}
+
+static struct rpcrt_call *
+call_with(struct rpcrt_channel *channel, uint32_t timeout_ms, const char *name,
+          const char *value)
+{
+    struct rpcrt_call *call = bed_call(channel, timeout_ms);
+
+    cr_assert_eq(rpcrt_call_set_metadata_text(call, name, value), RPCRT_OK);
     return call;
+}
+
+struct rpcrt_call *
+actor_call(struct rpcrt_channel *channel, const char *key, uint32_t timeout_ms)
+{
+    return call_with(channel, timeout_ms, RPCRT_ACTOR_KEY, key);
+}
+
+struct rpcrt_call *
+owner_call(struct rpcrt_channel *store, uint32_t timeout_ms)
+{
+    return call_with(store, timeout_ms, "authorization", "Bearer owner");
 }
 
 static enum rpcrt_code
@@ -162,7 +186,7 @@ account_do_pay(struct rpcrt_channel *channel, const char *key, int64_t amount,
 {
     Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, key);
+    struct rpcrt_call *call = actor_call(channel, key, 20000);
     enum rpcrt_code code;
 
     request.amount = amount;
@@ -174,12 +198,25 @@ account_do_pay(struct rpcrt_channel *channel, const char *key, int64_t amount,
 }
 
 enum rpcrt_code
+account_do_pay_for(struct rpcrt_channel *channel, const char *key,
+                   const char *receipt)
+{
+    Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
+    const Test__Actors__AccountState *reply;
+
+    request.amount = 5;
+    request.receipt = receipt;
+    ACTOR_CALL(call, channel, key, 20000);
+    return account_pay(call, &request, &reply);
+}
+
+enum rpcrt_code
 account_do_move(struct rpcrt_channel *channel, const char *from, const char *to,
                 int64_t amount)
 {
     Test__Actors__MoveRequest request = TEST__ACTORS__MOVE_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, from);
+    struct rpcrt_call *call = actor_call(channel, from, 20000);
 
     request.to = to;
     request.amount = amount;
@@ -191,7 +228,7 @@ account_do_send(struct rpcrt_channel *channel, const char *from,
                 const Test__Actors__SendRequest *request)
 {
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, from);
+    struct rpcrt_call *call = actor_call(channel, from, 20000);
 
     return call_end(call, account_send(call, request, &reply));
 }
@@ -201,7 +238,7 @@ account_do_hold(struct rpcrt_channel *channel, const char *key, uint32_t ms)
 {
     Test__Actors__HoldRequest request = TEST__ACTORS__HOLD_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, key);
+    struct rpcrt_call *call = actor_call(channel, key, 20000);
 
     request.ms = ms;
     return call_end(call, account_hold(call, &request, &reply));
@@ -213,7 +250,7 @@ account_notes(struct rpcrt_channel *channel, const char *key, size_t n)
     static char text[4096];
     Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, key);
+    ACTOR_CALL(call, channel, key, 20000);
     size_t i, tries = 0, size = 0;
     enum rpcrt_code code;
 
@@ -231,7 +268,6 @@ account_notes(struct rpcrt_channel *channel, const char *key, size_t n)
         size += (size_t)snprintf(text + size, sizeof text - size, "%s%s",
                                  i == 0 ? "" : ",", reply->notes[i]);
     }
-    rpcrt_call_free(call);
     return text;
 }
 
@@ -241,8 +277,7 @@ account_balance(struct rpcrt_channel *channel, const char *key)
 {
     Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call = call_new(channel, key);
-    int64_t balance;
+    ACTOR_CALL(call, channel, key, 20000);
     int tries = 0;
 
     while (account_get(call, &request, &reply) != RPCRT_OK) {
@@ -250,9 +285,7 @@ account_balance(struct rpcrt_channel *channel, const char *key)
                   "%s", rpcrt_call_message(call));
         (void)usleep(20000);
     }
-    balance = reply->balance;
-    rpcrt_call_free(call);
-    return balance;
+    return reply->balance;
 }
 
 bool
@@ -272,9 +305,9 @@ account_surely(struct rpcrt_channel *const *channels, size_t n_channels,
     for (i = 0;
          i < 1000 && code != RPCRT_OK && code != RPCRT_FAILED_PRECONDITION;
          i++) {
-        struct rpcrt_call *call = call_new(channels[i % n_channels], key);
+        struct rpcrt_call *call =
+            actor_call(channels[i % n_channels], key, 1000);
 
-        rpcrt_call_set_timeout(call, 1000);
         cr_assert_eq(
             rpcrt_call_set_metadata_text(call, "idempotency-key", once),
             RPCRT_OK);

@@ -8,10 +8,18 @@
 #include "tests/rpcrt/actors/account.h"
 
 #include "actors/account.client.h"
+#include "support/probe.h"
 #include "support/stack.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
+
+/* A store in memory, over "inproc" or "ipc", that stops at the end of the block. */
+struct stack *memory_store_start(const char *transport);
+void memory_store_stop(struct stack **stack);
+#define MEMORY_STORE(name, transport)                                          \
+    CLOSED_BY(memory_store_stop)                                               \
+    struct stack *name = memory_store_start(transport)
 
 struct node {
     struct rpcrt_server *server;
@@ -39,6 +47,17 @@ extern uint32_t node_limit;
 
 /* End it in order. */
 void node_stop(struct node *node);
+#define NODE_ON(...) OPEN_AS(node, node_start, node_stop, __VA_ARGS__)
+#define NODE_AT(...) OPEN_AS(node, node_start_at, node_stop, __VA_ARGS__)
+
+/* A call to the actor with that key. */
+struct rpcrt_call *actor_call(struct rpcrt_channel *channel, const char *key,
+                              uint32_t timeout_ms);
+#define ACTOR_CALL(name, ...) CALL_OF(name, actor_call(__VA_ARGS__))
+
+/* A call to the store with its owner's token. */
+struct rpcrt_call *owner_call(struct rpcrt_channel *store, uint32_t timeout_ms);
+#define OWNER_CALL(name, ...) CALL_OF(name, owner_call(__VA_ARGS__))
 
 /* What a process has: the name of its system, its types, and the times. */
 struct plan {
@@ -81,6 +100,9 @@ bool account_surely(struct rpcrt_channel *const *channels, size_t n_channels,
 /* Call an account; returns the code. Balance: of the reply. */
 enum rpcrt_code account_do_pay(struct rpcrt_channel *channel, const char *key,
                                int64_t amount, int64_t *ret_balance);
+/* Pay 5 for a receipt that others may have, too. */
+enum rpcrt_code account_do_pay_for(struct rpcrt_channel *channel,
+                                   const char *key, const char *receipt);
 enum rpcrt_code account_do_move(struct rpcrt_channel *channel, const char *from,
                                 const char *to, int64_t amount);
 enum rpcrt_code account_do_send(struct rpcrt_channel *channel, const char *from,

@@ -47,36 +47,30 @@ static int64_t
 pay(struct rpcrt_channel *channel, struct who who, const char *account,
     const char *once, int64_t amount)
 {
-    struct rpcrt_call *call = call_as(channel, who, account, once);
+    CALL_OF(call, call_as(channel, who, account, once));
     Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    int64_t result;
 
     request.amount = amount;
     request.secret = "7";
-    result = account_pay(call, &request, &reply) == RPCRT_OK
-                 ? reply->balance
-                 : -(int64_t)rpcrt_call_code(call);
-    rpcrt_call_free(call);
-    return result;
+    return account_pay(call, &request, &reply) == RPCRT_OK
+               ? reply->balance
+               : -(int64_t)rpcrt_call_code(call);
 }
 
 static int64_t
 move(struct rpcrt_channel *channel, struct who who, const char *account,
      const char *once, int64_t amount)
 {
-    struct rpcrt_call *call = call_as(channel, who, account, once);
+    CALL_OF(call, call_as(channel, who, account, once));
     Test__Actors__MoveRequest request = TEST__ACTORS__MOVE_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    int64_t result;
 
     request.to = "eve";
     request.amount = amount;
-    result = account_move(call, &request, &reply) == RPCRT_OK
-                 ? reply->balance
-                 : -(int64_t)rpcrt_call_code(call);
-    rpcrt_call_free(call);
-    return result;
+    return account_move(call, &request, &reply) == RPCRT_OK
+               ? reply->balance
+               : -(int64_t)rpcrt_call_code(call);
 }
 
 struct ground {
@@ -87,8 +81,7 @@ struct ground {
 static void
 ground_open(struct ground *ground)
 {
-    ground->stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    ground->stack = memory_store_start("inproc");
     node_start(&ground->node, ground->stack, &durable, 0);
 }
 
@@ -100,9 +93,7 @@ ground_close(struct ground *ground)
 }
 
 /* One that is closed at the end of the block. */
-#define GROUND(name)                                                           \
-    __attribute__((cleanup(ground_close))) struct ground name;                 \
-    ground_open(&(name))
+#define GROUND(name) OPEN(ground, name)
 
 Test(callers, with_the_same_idempotency_key_get_what_they_asked_for,
      .timeout = 30)
@@ -186,10 +177,9 @@ Test(callers, may_repeat_a_request_of_which_not_all_was_known, .timeout = 30)
                                           .data = newer};
     Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call;
 
     GROUND(ground);
-    call = call_as(ground.node.channel, ann, "jar", "1");
+    CALL_OF(call, call_as(ground.node.channel, ann, "jar", "1"));
     request.amount = 5;
     request.base.n_unknown_fields = 1;
     request.base.unknown_fields = &field;
@@ -198,7 +188,6 @@ Test(callers, may_repeat_a_request_of_which_not_all_was_known, .timeout = 30)
     request.receipt = "r";
     expect_ok(call, account_pay(call, &request, &reply));
     cr_expect_eq(reply->balance, 5);
-    rpcrt_call_free(call);
 }
 
 /* -- in several processes -------------------------------------------------- */
@@ -208,8 +197,7 @@ Test(callers, may_repeat_a_request_of_which_not_all_was_known, .timeout = 30)
 /* By their certificates: a call that is passed on comes with that of a process. */
 Test(callers, stay_themselves_in_all_processes, .timeout = 60)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     struct rpcrt_channel_options options = {.tls = NULL};
     struct rpcrt_channel *channels[2];
     struct rpcrt_tls own, tls;
@@ -243,5 +231,4 @@ Test(callers, stay_themselves_in_all_processes, .timeout = 60)
         rpcrt_channel_free(channels[i]);
         node_stop(&nodes[i]);
     }
-    stack_stop(stack);
 }

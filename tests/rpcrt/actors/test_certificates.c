@@ -36,7 +36,7 @@ count_reached(struct node *node, uint32_t timeout_ms)
     for (int i = 0; i < ACCOUNTS; i++) {
         Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
         const Test__Actors__AccountState *reply;
-        struct rpcrt_call *call = bed_call(node->channel, timeout_ms);
+        CALL_OF(call, bed_call(node->channel, timeout_ms));
         char name[16];
 
         (void)snprintf(name, sizeof name, "account-%d", i);
@@ -44,7 +44,6 @@ count_reached(struct node *node, uint32_t timeout_ms)
         cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, name),
                      RPCRT_OK);
         n += account_pay(call, &request, &reply) == RPCRT_OK;
-        rpcrt_call_free(call);
     }
     return n;
 }
@@ -54,8 +53,7 @@ Test(certificates, of_processes_are_renewed_while_they_run, .timeout = 60)
     char *ca = strdup(bed_cert("ca.pem"));
     const struct rpcrt_tls tls = {
         .ca_file = ca, .cert_file = cert, .key_file = key};
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    struct stack *stack = memory_store_start("inproc");
     struct node nodes[2];
     char folder[64];
 

@@ -114,12 +114,13 @@ asked_close(struct asked *asked)
     rpcrt_server_free(asked->bank);
 }
 
+#define ASKED(...) OPEN(asked, __VA_ARGS__)
+
 Test(elsewhere, a_call_is_repeated_until_its_answer_is_final, .timeout = 30)
 {
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
-    struct asked asked;
 
-    asked_open(&asked, NULL);
+    ASKED(asked, NULL);
     request.to = "ben";
     request.count = 1;
     request.ask = true;
@@ -127,7 +128,6 @@ Test(elsewhere, a_call_is_repeated_until_its_answer_is_final, .timeout = 30)
     cr_expect_str_eq(account_notes(asked.channel, "ada", 1),
                      "UNAUTHENTICATED, maybe done");
     cr_expect_eq(atomic_load(&asked.n_tries), 3);
-    asked_close(&asked);
 }
 
 /* What a client's call leads to can be found by its trace, also when calls get spans
@@ -137,15 +137,12 @@ Test(elsewhere, a_call_is_a_part_of_its_causes_trace, .timeout = 30)
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
     struct rpcrt_call *call;
-    struct asked asked;
 
-    asked_open(&asked, NULL);
+    ASKED(asked, NULL);
     request.to = "ben";
     request.count = 1;
     request.ask = true;
-    cr_assert_eq(rpcrt_call_new(asked.channel, 5000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ada"),
-                 RPCRT_OK);
+    call = actor_call(asked.channel, "ada", 5000);
     cr_assert_eq(rpcrt_call_set_metadata_text(
                      call, "traceparent", "00-" TRACE "-00f067aa0ba902b7-01"),
                  RPCRT_OK);
@@ -153,7 +150,6 @@ Test(elsewhere, a_call_is_a_part_of_its_causes_trace, .timeout = 30)
     rpcrt_call_free(call);
     (void)account_notes(asked.channel, "ada", 1);
     cr_expect_eq(strncmp(asked.trace, "00-" TRACE, 35), 0, "%s", asked.trace);
-    asked_close(&asked);
 }
 
 /* Have an actor ask the bank; the time for an answer is short. */
@@ -175,29 +171,23 @@ ask_for(const struct asked *asked, uint32_t timeout_ms)
 /* Who is told that there is no answer in time knows that it may have been done. */
 Test(elsewhere, a_call_without_an_answer_in_time_may_be_done, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct asked asked;
+    MEMORY_STORE(stack, "inproc");
 
-    asked_open(&asked, stack);
+    ASKED(asked, stack);
     atomic_store(&asked.held, true);
     ask_for(&asked, 1000);
     cr_expect_str_eq(account_notes(asked.channel, "ada", 1),
                      "DEADLINE_EXCEEDED, maybe done");
     atomic_store(&asked.held, false);
-    asked_close(&asked);
-    stack_stop(stack);
 }
 
 /* A question whose time was over before a process took it up is not asked any more. */
 Test(elsewhere, nothing_is_asked_late_after_a_restart, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct asked asked;
+    MEMORY_STORE(stack, "inproc");
     unsigned n_tries;
 
-    asked_open(&asked, stack);
+    ASKED(asked, stack);
     asked.n_away = 1000000;
     ask_for(&asked, 2000);
     actors_close(&asked);
@@ -207,8 +197,6 @@ Test(elsewhere, nothing_is_asked_late_after_a_restart, .timeout = 30)
     cr_expect_str_eq(account_notes(asked.channel, "ada", 1),
                      "DEADLINE_EXCEEDED, maybe done");
     cr_expect_eq(atomic_load(&asked.n_tries), n_tries);
-    asked_close(&asked);
-    stack_stop(stack);
 }
 
 /* A store that begins anew, or from a snapshot, has revisions that it had before: what is
@@ -219,17 +207,13 @@ Test(elsewhere, no_call_is_taken_for_one_of_an_earlier_store, .timeout = 30)
     size_t i;
 
     for (i = 0; i < 2; i++) {
-        struct stack *stack = stack_start(
-            &(struct stack_options){.engine = "memory", .transport = "inproc"});
-        struct asked asked;
+        MEMORY_STORE(stack, "inproc");
 
-        asked_open(&asked, stack);
+        ASKED(asked, stack);
         ask_for(&asked, 0);
         cr_expect_str_eq(account_notes(asked.channel, "ada", 1),
                          "UNAUTHENTICATED, maybe done");
         memcpy(once[i], asked.once, sizeof once[i]);
-        asked_close(&asked);
-        stack_stop(stack);
     }
     cr_expect_str_neq(once[0], once[1]);
 }
@@ -237,11 +221,9 @@ Test(elsewhere, no_call_is_taken_for_one_of_an_earlier_store, .timeout = 30)
 /* The process that asked first may have had an answer. */
 Test(elsewhere, a_refusal_after_a_restart_leaves_a_doubt, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct asked asked;
+    MEMORY_STORE(stack, "inproc");
 
-    asked_open(&asked, stack);
+    ASKED(asked, stack);
     asked.n_away = 1000000;
     ask_for(&asked, 0);
     actors_close(&asked);
@@ -249,6 +231,4 @@ Test(elsewhere, a_refusal_after_a_restart_leaves_a_doubt, .timeout = 30)
     actors_open(&asked);
     cr_expect_str_eq(account_notes(asked.channel, "ada", 1),
                      "UNAUTHENTICATED, maybe done");
-    asked_close(&asked);
-    stack_stop(stack);
 }

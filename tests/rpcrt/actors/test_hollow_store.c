@@ -30,6 +30,11 @@ serve(struct hollow hollows[2], const char *address)
     return server;
 }
 
+/* One that serves until the end of the block. */
+#define HOLLOW_STORE(...)                                                      \
+    SERVER_OF(store, serve(__VA_ARGS__));                                      \
+    (void)store
+
 static void
 keep_line(void *arg, enum rpcrt_log_level level, const char *line)
 {
@@ -40,7 +45,7 @@ keep_line(void *arg, enum rpcrt_log_level level, const char *line)
 Test(hollow_store, is_told_at_the_start, .timeout = 60)
 {
     static struct hollow hollows[2];
-    struct rpcrt_server *store = serve(hollows, "inproc://hollow");
+    HOLLOW_STORE(hollows, "inproc://hollow");
     char log[2000] = "";
     struct rpcrt_actors_options options = {
         .name = "test", .log = keep_line, .log_arg = log};
@@ -58,27 +63,20 @@ Test(hollow_store, is_told_at_the_start, .timeout = 60)
     rpcrt_server_free(options.server);
     rpcrt_actors_free(actors);
     rpcrt_channel_free(options.store);
-    rpcrt_server_free(store);
 }
 
 /* What is paid meanwhile counts once, when the store answers again. */
 Test(hollow_store, loses_no_turn, .timeout = 60)
 {
     static struct hollow hollows[2];
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct rpcrt_channel *behind;
-    struct rpcrt_server *store;
-    struct node node;
+    MEMORY_STORE(stack, "inproc");
     int64_t balance;
     unsigned depth;
 
-    cr_assert_eq(
-        rpcrt_channel_new(stack_address(stack, STACK_KV), NULL, &behind),
-        RPCRT_OK);
+    CHANNEL(behind, stack_address(stack, STACK_KV), NULL);
     hollows[0].behind = hollows[1].behind = behind;
-    store = serve(hollows, "inproc://front");
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    HOLLOW_STORE(hollows, "inproc://front");
+    NODE_AT(node, "inproc://front", &durable, 20000);
     cr_expect_eq(account_balance(node.channel, "ada"), 0); /* it is loaded */
     for (depth = 0; depth < 3; depth++) {
         hollows[0].depth = depth;
@@ -88,37 +86,22 @@ Test(hollow_store, loses_no_turn, .timeout = 60)
         cr_expect_eq(balance, 10 * (depth + 1));
         cr_expect_leq(hollows[0].n_hollow, 0);
     }
-    node_stop(&node);
-    rpcrt_server_free(store);
-    rpcrt_channel_free(behind);
-    stack_stop(stack);
 }
 
 /* What an actor says is never read from an empty reply. */
 Test(hollow_store, makes_no_actor_forget, .timeout = 60)
 {
     static struct hollow hollows[2];
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct rpcrt_channel *behind;
-    struct rpcrt_server *store;
-    struct node node;
-
-    cr_assert_eq(
-        rpcrt_channel_new(stack_address(stack, STACK_KV), NULL, &behind),
-        RPCRT_OK);
+    MEMORY_STORE(stack, "inproc");
+    CHANNEL(behind, stack_address(stack, STACK_KV), NULL);
     hollows[0].behind = hollows[1].behind = behind;
-    store = serve(hollows, "inproc://front");
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    HOLLOW_STORE(hollows, "inproc://front");
+    NODE_AT(node, "inproc://front", &durable, 20000);
     cr_expect_eq(account_do_pay(node.channel, "ada", 10, NULL), RPCRT_OK);
     node_stop(&node);
     node_start_at(&node, "inproc://front", &durable, 20000);
     hollows[0].n_hollow = 1;
     cr_expect_eq(account_balance(node.channel, "ada"), 10);
-    node_stop(&node);
-    rpcrt_server_free(store);
-    rpcrt_channel_free(behind);
-    stack_stop(stack);
 }
 
 /* -- a store that answers some requests, and does not do others ------------ */
@@ -131,8 +114,7 @@ static struct rpcrt_server *front;
 static void
 front_start(void)
 {
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    stack = memory_store_start("inproc");
     cr_assert_eq(
         rpcrt_channel_new(stack_address(stack, STACK_KV), NULL, &behind),
         RPCRT_OK);
@@ -150,55 +132,34 @@ front_stop(void)
 
 TestSuite(odd_store, .init = front_start, .fini = front_stop, .timeout = 60);
 
-static enum rpcrt_code
-pay_for(struct node *node, const char *key, const char *receipt)
-{
-    Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
-    const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call;
-    enum rpcrt_code code;
-
-    request.amount = 5;
-    request.receipt = receipt;
-    cr_assert_eq(rpcrt_call_new(node->channel, 20000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key),
-                 RPCRT_OK);
-    code = account_pay(call, &request, &reply);
-    rpcrt_call_free(call);
-    return code;
-}
-
 /* No state in the store has the turn's stamp, so what it has written must tell. */
 Test(odd_store, leaves_no_doubt_what_became_of_a_turn_in_memory)
 {
-    struct node node;
-
-    node_start_at(&node, "inproc://front", NULL, 20000);
+    NODE_AT(node, "inproc://front", NULL, 20000);
     hollows[0].about = "receipt/";
     hollows[0].done = true;
     hollows[0].n_hollow = 2;
-    cr_expect_eq(pay_for(&node, "ada", "receipt/1"), RPCRT_OK);
+    cr_expect_eq(account_do_pay_for(node.channel, "ada", "receipt/1"),
+                 RPCRT_OK);
     hollows[0].done = false;
     hollows[0].n_hollow = 2;
-    cr_expect_eq(pay_for(&node, "ben", "receipt/1"), RPCRT_ABORTED);
+    cr_expect_eq(account_do_pay_for(node.channel, "ben", "receipt/1"),
+                 RPCRT_ABORTED);
     cr_expect_eq(account_balance(node.channel, "ada"), 5);
     cr_expect_eq(account_balance(node.channel, "ben"), 0);
-    node_stop(&node);
 }
 
 /* The turns that a full store has refused are no failures of the program. */
 Test(odd_store, is_no_reason_to_give_up_a_message)
 {
-    struct node node;
-
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    NODE_AT(node, "inproc://front", &durable, 20000);
     hollows[0].about = "receipt/";
     hollows[0].code = RPCRT_RESOURCE_EXHAUSTED;
     hollows[0].n_hollow = 6;
     atomic_store(&account_fails_in, 7);
-    cr_expect_eq(pay_for(&node, "ada", "receipt/1"), RPCRT_OK);
+    cr_expect_eq(account_do_pay_for(node.channel, "ada", "receipt/1"),
+                 RPCRT_OK);
     cr_expect_leq(atomic_load(&account_fails_in), 0);
-    node_stop(&node);
 }
 
 /* What was under way when a process ended is counted; a count whose answer is lost
@@ -206,11 +167,10 @@ Test(odd_store, is_no_reason_to_give_up_a_message)
 Test(odd_store, counts_the_ends_of_a_process_once)
 {
     Test__Actors__SendRequest later = TEST__ACTORS__SEND_REQUEST__INIT;
-    struct node node;
 
     later.count = 1;
     later.after_ms = 500;
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    NODE_AT(node, "inproc://front", &durable, 20000);
     cr_expect_eq(account_do_send(node.channel, "ada", &later), RPCRT_OK);
     node_stop(&node);
     (void)usleep(600000);
@@ -220,7 +180,6 @@ Test(odd_store, counts_the_ends_of_a_process_once)
     node_start_at(&node, "inproc://front", &durable, 20000);
     cr_expect_str_eq(account_notes(node.channel, "ada", 1), "ada 1");
     cr_expect_leq(hollows[0].n_hollow, 0);
-    node_stop(&node);
 }
 
 /* What a turn has sent arrives, though its client left before the store said that the
@@ -230,19 +189,16 @@ Test(odd_store, keeps_back_no_message_of_a_client_who_has_left)
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
     struct rpcrt_call *call;
-    struct node node;
     int left;
 
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    NODE_AT(node, "inproc://front", &durable, 20000);
     cr_expect_eq(account_balance(node.channel, "ada"), 0); /* it is loaded */
     hollows[0].about = "test/message/";
     hollows[0].done = true;
     hollows[0].n_hollow = 1000;
     request.to = "ben";
     request.count = 1;
-    cr_assert_eq(rpcrt_call_new(node.channel, 300, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ada"),
-                 RPCRT_OK);
+    call = actor_call(node.channel, "ada", 300);
     cr_expect_eq(account_send(call, &request, &reply), RPCRT_DEADLINE_EXCEEDED);
     rpcrt_call_free(call);
     left = atomic_load(&hollows[0].n_hollow);
@@ -251,21 +207,18 @@ Test(odd_store, keeps_back_no_message_of_a_client_who_has_left)
     }
     atomic_store(&hollows[0].n_hollow, 0);
     cr_expect_str_eq(account_notes(node.channel, "ben", 1), "ada 1");
-    node_stop(&node);
 }
 
 /* The program writes the key of the actor's own state; the first refusal is lost. */
 Test(odd_store, is_asked_for_the_impossible_a_few_times)
 {
-    struct node node;
-
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    NODE_AT(node, "inproc://front", &durable, 20000);
     hollows[0].about = "test/actor/test.actors.Account/eve";
     cr_expect_eq(account_balance(node.channel, "eve"), 0);
     hollows[0].n_hollow = 1;
-    cr_expect_eq(pay_for(&node, "eve", hollows[0].about), RPCRT_INTERNAL);
+    cr_expect_eq(account_do_pay_for(node.channel, "eve", hollows[0].about),
+                 RPCRT_INTERNAL);
     cr_expect_eq(account_balance(node.channel, "eve"), 0);
-    node_stop(&node);
 }
 
 static void *
@@ -283,17 +236,12 @@ shards_delete(void)
 {
     Kv__V1__DeleteRangeRequest request = KV__V1__DELETE_RANGE_REQUEST__INIT;
     const Kv__V1__DeleteRangeReply *reply;
-    struct rpcrt_call *call;
     char first[] = "test/shard/", end[] = "test/shard0";
 
     request.key = (ProtobufCBinaryData){strlen(first), (uint8_t *)first};
     request.end = (ProtobufCBinaryData){strlen(end), (uint8_t *)end};
-    cr_assert_eq(rpcrt_call_new(behind, 5000, &call), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_call_set_metadata_text(call, "authorization", "Bearer owner"),
-        RPCRT_OK);
+    OWNER_CALL(call, behind, 5000);
     cr_assert_eq(kv_delete_range(call, &request, &reply), RPCRT_OK);
-    rpcrt_call_free(call);
 }
 
 /* The process had the actor when the turn was made, and not any more when it gets to know
@@ -301,9 +249,8 @@ shards_delete(void)
 Test(odd_store, tells_what_was_done_before_an_actor_moved)
 {
     pthread_t thread;
-    struct node node;
 
-    node_start_at(&node, "inproc://front", &durable, 20000);
+    NODE_AT(node, "inproc://front", &durable, 20000);
     cr_expect_eq(account_balance(node.channel, "ada"), 0); /* it is loaded */
     hollows[0].about = "test/actor/";
     hollows[0].done = true;
@@ -316,5 +263,4 @@ Test(odd_store, tells_what_was_done_before_an_actor_moved)
     atomic_store(&hollows[0].n_hollow, 0);
     (void)pthread_join(thread, NULL);
     cr_expect_eq(account_balance(node.channel, "ada"), 10);
-    node_stop(&node);
 }

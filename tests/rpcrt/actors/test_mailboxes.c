@@ -62,10 +62,9 @@ crowd(enum rpcrt_actor_full full, int64_t *ret_balance)
     const struct rpcrt_actor_options options = {.full = full, .mailbox_max = 3};
     struct caller callers[CALLERS];
     pthread_t holder;
-    struct node node;
     int i, n = 0;
 
-    node_start(&node, NULL, &options, 0);
+    NODE_ON(node, NULL, &options, 0);
     holder = hold_start(node.channel);
     for (i = 0; i < CALLERS; i++) {
         callers[i].channel = node.channel;
@@ -87,7 +86,6 @@ crowd(enum rpcrt_actor_full full, int64_t *ret_balance)
     }
     hold_end(holder);
     *ret_balance = account_balance(node.channel, "ben");
-    node_stop(&node);
     return n;
 }
 
@@ -114,16 +112,12 @@ Test(mailboxes, let_others_wait_only_while_they_are_full, .timeout = 30)
                                                 .mailbox_max = 1};
     Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
     struct caller caller;
-    struct rpcrt_call *call;
     pthread_t holder;
-    struct node node;
 
-    node_start(&node, NULL, &options, 0);
+    NODE_ON(node, NULL, &options, 0);
     holder = hold_start(node.channel);
     caller.channel = node.channel;
-    cr_assert_eq(rpcrt_call_new(node.channel, 500, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ben"),
-                 RPCRT_OK);
+    ACTOR_CALL(call, node.channel, "ben", 500);
     account_pay_start(call, &request, NULL, NULL);
     (void)usleep(100000);
     cr_assert_eq(pthread_create(&caller.thread, NULL, pay_ben, &caller), 0);
@@ -133,8 +127,6 @@ Test(mailboxes, let_others_wait_only_while_they_are_full, .timeout = 30)
     hold_end(holder);
     (void)pthread_join(caller.thread, NULL);
     cr_expect_eq(caller.code, RPCRT_OK);
-    rpcrt_call_free(call);
-    node_stop(&node);
 }
 
 Test(mailboxes, drop_the_oldest, .timeout = 30)
@@ -150,14 +142,12 @@ Test(mailboxes, that_are_full_lose_no_durable_message, .timeout = 30)
 {
     const struct rpcrt_actor_options options = {.durable = true,
                                                 .mailbox_max = 1};
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     char from[2] = "a";
-    struct node node;
     pthread_t holder;
 
-    node_start(&node, stack, &options, 0);
+    NODE_ON(node, stack, &options, 0);
     holder = hold_start(node.channel);
     request.to = "ben";
     request.count = 5;
@@ -167,22 +157,18 @@ Test(mailboxes, that_are_full_lose_no_durable_message, .timeout = 30)
     hold_end(holder);
     (void)account_notes(node.channel, "ben", 30);
     cr_expect_eq(account_balance(node.channel, "ben"), 6 * (1 + 2 + 3 + 4 + 5));
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* Too much to send: customers are told to come back. */
 Test(mailboxes, hold_customers_back_while_too_much_is_unsent, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     const struct rpcrt_actor_options options = {.durable = true};
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
-    struct node node;
     pthread_t holder;
 
     node_limit = 50;
-    node_start(&node, stack, &options, 0);
+    NODE_ON(node, stack, &options, 0);
     holder = hold_start(node.channel);
     request.to = "ben";
     request.count = 60;
@@ -194,8 +180,6 @@ Test(mailboxes, hold_customers_back_while_too_much_is_unsent, .timeout = 30)
     request.after_ms = 600000; /* not to be sent yet */
     cr_expect_eq(account_do_send(node.channel, "ada", &request), RPCRT_OK);
     cr_expect_eq(account_do_pay(node.channel, "eve", 1, NULL), RPCRT_OK);
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* A question that is in no store is withdrawn, too, and its asker is told why. */
@@ -203,9 +187,8 @@ Test(mailboxes, let_no_question_in_whose_time_is_over, .timeout = 30)
 {
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     pthread_t holder;
-    struct node node;
 
-    node_start(&node, NULL, NULL, 0);
+    NODE_ON(node, NULL, NULL, 0);
     holder = hold_start(node.channel);
     request.to = "ben";
     request.count = 1;
@@ -217,5 +200,4 @@ Test(mailboxes, let_no_question_in_whose_time_is_over, .timeout = 30)
     cr_expect_str_eq(account_notes(node.channel, "ada", 1),
                      "DEADLINE_EXCEEDED");
     cr_expect_eq(account_balance(node.channel, "ben"), 0);
-    node_stop(&node);
 }

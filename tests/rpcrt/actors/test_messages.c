@@ -20,8 +20,7 @@ static struct node node;
 static void
 start(void)
 {
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    stack = memory_store_start("inproc");
     node_start(&node, stack, &durable, 0);
 }
 
@@ -153,20 +152,13 @@ keys_below(const char *prefix, const char *end)
 {
     Kv__V1__RangeRequest range = KV__V1__RANGE_REQUEST__INIT;
     const Kv__V1__RangeReply *reply;
-    struct rpcrt_call *call;
-    size_t n;
 
-    cr_assert_eq(rpcrt_call_new(node.store, 5000, &call), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_call_set_metadata_text(call, "authorization", "Bearer owner"),
-        RPCRT_OK);
+    OWNER_CALL(call, node.store, 5000);
     range.key =
         (ProtobufCBinaryData){strlen(prefix), (uint8_t *)(uintptr_t)prefix};
     range.end = (ProtobufCBinaryData){strlen(end), (uint8_t *)(uintptr_t)end};
     cr_assert_eq(kv_range(call, &range, &reply), RPCRT_OK);
-    n = reply->n_entries;
-    rpcrt_call_free(call);
-    return n;
+    return reply->n_entries;
 }
 
 /* Make the only stored message a short timer that a clock one day ahead has set. */
@@ -208,10 +200,7 @@ Test(messages, to_oneself_wait_no_longer_than_their_delay_whatever_the_clock)
 
     request.after_ms = 600000;
     send("ada", &request);
-    cr_assert_eq(rpcrt_call_new(node.store, 30000, &call), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_call_set_metadata_text(call, "authorization", "Bearer owner"),
-        RPCRT_OK);
+    call = owner_call(node.store, 30000);
     timer_misdate(call, request.after_ms);
     rpcrt_call_free(call);
     node_stop(&node);
@@ -274,10 +263,7 @@ Test(messages, with_a_secret_are_not_written)
     request = payments("ben", 1);
     request.secret = "swordfish";
     send("ada", &request);
-    cr_assert_eq(rpcrt_call_new(node.store, 5000, &call), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_call_set_metadata_text(call, "authorization", "Bearer owner"),
-        RPCRT_OK);
+    call = owner_call(node.store, 5000);
     range.end = (ProtobufCBinaryData){1, &zero};
     cr_assert_eq(kv_range(call, &range, &reply), RPCRT_OK);
     cr_expect_gt(reply->n_entries, 0);
@@ -304,9 +290,7 @@ Test(messages, tell_the_end_of_an_actor)
     while (keys_below("test/message/", "test/message0") != 0) {
         (void)usleep(1000); /* until ben has it */
     }
-    cr_assert_eq(rpcrt_call_new(node.channel, 5000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ben"),
-                 RPCRT_OK);
+    call = actor_call(node.channel, "ben", 5000);
     cr_expect_eq(account_close(call, &get, &reply), RPCRT_OK);
     cr_expect_eq(reply->balance, 5);
     rpcrt_call_free(call);
@@ -324,14 +308,11 @@ Test(messages, of_strangers_are_refused)
     const Rpcrt__Actor__V1__Delivered *reply;
 
     for (size_t i = 0; i < sizeof secrets / sizeof secrets[0]; i++) {
-        struct rpcrt_call *call;
-
-        cr_assert_eq(rpcrt_call_new(node.channel, 20000, &call), RPCRT_OK);
+        CALL_OF(call, bed_call(node.channel, 20000));
         cr_assert(secrets[i] == NULL ||
                   rpcrt_call_set_metadata_text(call, "actor-secret",
                                                secrets[i]) == RPCRT_OK);
         cr_expect_eq(actor_node_deliver(call, &request, &reply),
                      RPCRT_PERMISSION_DENIED, "%s", rpcrt_call_message(call));
-        rpcrt_call_free(call);
     }
 }

@@ -44,8 +44,7 @@ sum(struct rpcrt_channel *channel)
 
 Test(processes, share_the_actors_and_pass_calls_on, .timeout = 60)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     struct rpcrt_channel *channels[2];
     struct node nodes[2];
     char names[2][16];
@@ -69,7 +68,6 @@ Test(processes, share_the_actors_and_pass_calls_on, .timeout = 60)
     node_stop(&nodes[0]);
     cr_expect_eq(sum(channels[1]), 10 * ACCOUNTS);
     node_stop(&nodes[1]);
-    stack_stop(stack);
 }
 
 static void *
@@ -88,8 +86,7 @@ send_slowly(void *arg)
 Test(processes, leave_in_the_middle_of_a_turn_and_all_it_sends_arrives,
      .timeout = 60)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     struct node nodes[2];
     pthread_t thread;
 
@@ -107,7 +104,6 @@ Test(processes, leave_in_the_middle_of_a_turn_and_all_it_sends_arrives,
     cr_expect_str_eq(account_notes(nodes[1].channel, "ben", 3),
                      "ada 1,ada 2,ada 3");
     node_stop(&nodes[1]);
-    stack_stop(stack);
 }
 
 /* Three processes, killed one after the other; clients say everything until it is
@@ -116,15 +112,13 @@ Test(processes, do_everything_once_though_they_are_killed, .timeout = 120)
 {
     struct child children[3];
     struct rpcrt_channel *channels[3];
-    struct stack *stack;
     char name[16];
     int i, n_paid = 0;
 
     for (i = 0; i < 3; i++) {
         child_fork(&children[i], &plan);
     }
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     for (i = 0; i < 3; i++) {
         child_start(&children[i], stack_address(stack, STACK_KV));
         channels[i] = children[i].channel;
@@ -142,7 +136,6 @@ Test(processes, do_everything_once_though_they_are_killed, .timeout = 120)
         rpcrt_channel_free(channels[i]);
         child_kill(&children[i]);
     }
-    stack_stop(stack);
 }
 
 /* -- a message that kills -------------------------------------------------- */
@@ -162,14 +155,12 @@ Test(processes, are_not_killed_by_one_message_for_ever, .timeout = 60)
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     struct child children[VICTIMS + 1];
     struct child *last = &children[VICTIMS];
-    struct stack *stack;
     int i;
 
     for (i = 0; i <= VICTIMS; i++) {
         child_fork(&children[i], &short_lived);
     }
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     child_start(&children[0], stack_address(stack, STACK_KV));
     request.to = "ben";
     request.count = 1;
@@ -186,7 +177,6 @@ Test(processes, are_not_killed_by_one_message_for_ever, .timeout = 60)
     cr_expect_str_eq(account_notes(last->channel, "ada", 1), "INTERNAL");
     rpcrt_channel_free(last->channel);
     child_kill(last);
-    stack_stop(stack);
 }
 
 /* -- a store that loses its answers ---------------------------------------- */
@@ -219,8 +209,7 @@ move_about(void *arg)
  * changes were made. */
 Test(processes, lose_and_double_nothing_while_answers_are_lost, .timeout = 120)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     struct proxy_options proxied = {.listen = "ipc:///tmp/x"};
     struct mover movers[MOVERS];
     struct proxy_error error;
@@ -261,7 +250,6 @@ Test(processes, lose_and_double_nothing_while_answers_are_lost, .timeout = 120)
         node_stop(&nodes[i]);
     }
     proxy_stop(proxy);
-    stack_stop(stack);
 }
 
 /* -- a process that sleeps ------------------------------------------------- */
@@ -272,15 +260,13 @@ Test(processes, that_were_frozen_write_nothing_any_more, .timeout = 120)
 {
     struct child children[2];
     struct rpcrt_channel *channels[2];
-    struct stack *stack;
     char name[16];
     int i, j, n_paid = 0;
 
     for (i = 0; i < 2; i++) {
         child_fork(&children[i], &plan);
     }
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     for (i = 0; i < 2; i++) {
         child_start(&children[i], stack_address(stack, STACK_KV));
         channels[i] = children[i].channel;
@@ -303,7 +289,6 @@ Test(processes, that_were_frozen_write_nothing_any_more, .timeout = 120)
         rpcrt_channel_free(channels[i]);
         child_kill(&children[i]);
     }
-    stack_stop(stack);
 }
 
 /* -- a process without a store --------------------------------------------- */
@@ -312,8 +297,7 @@ Test(processes, that_were_frozen_write_nothing_any_more, .timeout = 120)
  * answers nobody. Then it ends, though calls of its own wait for the store. */
 Test(processes, that_are_cut_off_answer_nothing_old, .timeout = 60)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
     struct proxy_options proxied = {0};
@@ -336,14 +320,11 @@ Test(processes, that_are_cut_off_answer_nothing_old, .timeout = 60)
     /* The first one may have asked the other process, and have made ben busy there. */
     cr_expect(account_surely(&nodes[1].channel, 1, "ben", NULL, 3));
     cr_expect(account_surely(&nodes[1].channel, 1, "ada", NULL, 3));
-    cr_assert_eq(rpcrt_call_new(nodes[0].channel, 500, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ada"),
-                 RPCRT_OK);
+    call = actor_call(nodes[0].channel, "ada", 500);
     cr_expect_neq(account_get(call, &request, &reply), RPCRT_OK);
     rpcrt_call_free(call);
     node_stop(&nodes[0]);
     node_stop(&nodes[1]);
-    stack_stop(stack);
 }
 
 /* -- another store --------------------------------------------------------- */

@@ -60,9 +60,7 @@ call_surely(struct rpcrt_channel *channel, const struct rpcrt_service *service,
     enum rpcrt_code code;
     int tries = 0;
 
-    cr_assert_eq(rpcrt_call_new(channel, 2000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key),
-                 RPCRT_OK);
+    call = actor_call(channel, key, 2000);
     do {
         code = rpcrt_call_unary(call, &service->methods[method], request,
                                 ret_reply);
@@ -85,7 +83,6 @@ buy(struct purchase *purchase, char names_[2][48], unsigned customer,
     Bank__Card card = BANK__CARD__INIT;
     const ProtobufCMessage *reply;
     const Shop__OrderState *order;
-    struct rpcrt_call *call;
     char key[16];
     unsigned i;
     int tries;
@@ -98,17 +95,17 @@ buy(struct purchase *purchase, char names_[2][48], unsigned customer,
     for (i = 0; i < 2; i++) {
         item.pet_id = pets[(customer * 5 + round * 3 + i * 8) % PETS];
         item.price = PRICE;
-        call = call_surely(shop_channel, &customer_rpc, CUSTOMER_METHOD_ADD,
-                           names_[0], &item.base, &reply);
-        rpcrt_call_free(call);
+        rpcrt_call_free(call_surely(shop_channel, &customer_rpc,
+                                    CUSTOMER_METHOD_ADD, names_[0], &item.base,
+                                    &reply));
     }
     card.number = round % 3 == 2 ? "4111111111110001" : "4111111111119999";
     checkout.idempotency_key = key;
     checkout.card = &card;
     for (tries = 0; purchase->told == TOLD_NOTHING && tries < 400; tries++) {
-        call =
-            call_surely(shop_channel, &customer_rpc, CUSTOMER_METHOD_CHECKOUT,
-                        names_[0], &checkout.base, &reply);
+        CALL_OF(call, call_surely(shop_channel, &customer_rpc,
+                                  CUSTOMER_METHOD_CHECKOUT, names_[0],
+                                  &checkout.base, &reply));
         order = (const Shop__OrderState *)reply;
         if (order != NULL) {
             purchase->told = order->step == SHOP__ORDER_STATE__STEP__PAID
@@ -119,7 +116,6 @@ buy(struct purchase *purchase, char names_[2][48], unsigned customer,
         } else {
             (void)usleep(50000);
         }
-        rpcrt_call_free(call);
     }
 }
 
@@ -216,12 +212,10 @@ Test(shop, has_right_books_after_its_processes_were_killed, .timeout = 180)
                           .n_purchases = CUSTOMERS * ROUNDS};
     pthread_t threads[CUSTOMERS];
     unsigned numbers[CUSTOMERS], i, n_paid = 0;
-    struct stack *stack;
     const char *store, *wrong = "";
 
     fork_all();
-    stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "ipc"});
+    MEMORY_STORE(stack, "ipc");
     store = stack_address(stack, STACK_KV);
     open_shop(store);
     for (i = 0; i < CUSTOMERS; i++) {
@@ -265,5 +259,4 @@ Test(shop, has_right_books_after_its_processes_were_killed, .timeout = 180)
         child_kill(&banks[i]);
         rpcrt_channel_free(banks[i].channel);
     }
-    stack_stop(stack);
 }

@@ -13,15 +13,13 @@ static const struct rpcrt_actor_options durable = {.durable = true};
 
 Test(turns, keep_a_state_for_each_key, .timeout = 30)
 {
-    struct node node;
     int64_t balance = 0;
 
-    node_start(&node, NULL, NULL, 0);
+    NODE_ON(node, NULL, NULL, 0);
     cr_expect_eq(account_do_pay(node.channel, "ada", 5, &balance), RPCRT_OK);
     cr_expect_eq(account_do_pay(node.channel, "ada", 7, &balance), RPCRT_OK);
     cr_expect_eq(balance, 12);
     cr_expect_eq(account_balance(node.channel, "ben"), 0);
-    node_stop(&node);
 }
 
 Test(turns, are_told_not_to_free_their_system, .timeout = 30,
@@ -39,43 +37,32 @@ Test(turns, are_told_not_to_free_their_system, .timeout = 30,
 
 Test(turns, hold_nothing_but_the_refusal, .timeout = 30)
 {
-    struct node node;
-
-    node_start(&node, NULL, NULL, 0);
+    NODE_ON(node, NULL, NULL, 0);
     cr_expect_eq(account_do_pay(node.channel, "ada", 5, NULL), RPCRT_OK);
     cr_expect_eq(account_do_pay(node.channel, "ada", -6, NULL),
                  RPCRT_FAILED_PRECONDITION);
     cr_expect_eq(account_balance(node.channel, "ada"), 5);
-    node_stop(&node);
 }
 
 Test(turns, ask_others_and_answer_later, .timeout = 30)
 {
-    struct node node;
-
-    node_start(&node, NULL, NULL, 0);
+    NODE_ON(node, NULL, NULL, 0);
     cr_expect_eq(account_do_pay(node.channel, "ada", 5, NULL), RPCRT_OK);
     cr_expect_eq(account_do_move(node.channel, "ada", "ben", 3), RPCRT_OK);
     cr_expect_eq(account_balance(node.channel, "ada"), 2);
     cr_expect_eq(account_balance(node.channel, "ben"), 3);
-    node_stop(&node);
 }
 
 Test(turns, of_durable_actors_outlast_their_process, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct node node;
-
-    node_start(&node, stack, &durable, 0);
+    MEMORY_STORE(stack, "inproc");
+    NODE_ON(node, stack, &durable, 0);
     cr_expect_eq(account_do_pay(node.channel, "ada", 5, NULL), RPCRT_OK);
     cr_expect_eq(account_do_move(node.channel, "ada", "ben", 3), RPCRT_OK);
     node_stop(&node);
     node_start(&node, stack, &durable, 0);
     cr_expect_eq(account_balance(node.channel, "ada"), 2);
     cr_expect_eq(account_balance(node.channel, "ben"), 3);
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* Call an account twice with the same idempotency key. */
@@ -85,12 +72,9 @@ expect_once(struct node *node, const char *to)
     Test__Actors__PayRequest pay = TEST__ACTORS__PAY_REQUEST__INIT;
     Test__Actors__MoveRequest move = TEST__ACTORS__MOVE_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call;
     int i;
 
-    cr_assert_eq(rpcrt_call_new(node->channel, 5000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ada"),
-                 RPCRT_OK);
+    ACTOR_CALL(call, node->channel, "ada", 5000);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "idempotency-key",
                                               to == NULL ? "pay" : "move"),
                  RPCRT_OK);
@@ -103,21 +87,16 @@ expect_once(struct node *node, const char *to)
                      RPCRT_OK, "%s", rpcrt_call_message(call));
         cr_expect_eq(reply->balance, to == NULL ? 5 : 2);
     }
-    rpcrt_call_free(call);
 }
 
 Test(turns, are_not_repeated_for_the_same_idempotency_key, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct node node;
+    MEMORY_STORE(stack, "inproc");
 
-    node_start(&node, stack, &durable, 0);
+    NODE_ON(node, stack, &durable, 0);
     expect_once(&node, NULL);
     expect_once(&node, "ben");
     cr_expect_eq(account_balance(node.channel, "ben"), 3);
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* Whether a payment to an account with this idempotency key is made. */
@@ -130,9 +109,7 @@ pay_once(struct node *node, const char *key, const char *once)
     struct rpcrt_call *call;
 
     pay.amount = 1;
-    cr_assert_eq(rpcrt_call_new(node->channel, 5000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key),
-                 RPCRT_OK);
+    call = actor_call(node->channel, key, 5000);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "idempotency-key", once),
                  RPCRT_OK);
     cr_expect_eq(account_pay(call, &pay, &reply), RPCRT_OK);
@@ -142,48 +119,37 @@ pay_once(struct node *node, const char *key, const char *once)
 
 Test(turns, of_one_actor_are_no_repeats_of_another_ones, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct node node;
+    MEMORY_STORE(stack, "inproc");
 
-    node_start(&node, stack, &durable, 0);
+    NODE_ON(node, stack, &durable, 0);
     cr_expect(pay_once(&node, "a", "b/c"));
     cr_expect(pay_once(&node, "a/b", "c"));
     cr_expect(pay_once(&node, "a/b", "c d"));
     cr_expect(pay_once(&node, "a", "b/c d"));
     cr_expect_not(pay_once(&node, "a/b", "c"));
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* A call that was answered before an update, and is made again after it. */
 Test(turns, are_no_repeats_across_versions, .timeout = 30)
 {
     static char key[] = "test/once/test.actors.Account/a/b/c";
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     Kv__V1__PutRequest kept = KV__V1__PUT_REQUEST__INIT;
     const Kv__V1__PutReply *reply;
     struct rpcrt_channel *store;
     struct rpcrt_call *call;
-    struct node node;
 
     cr_assert_eq(
         rpcrt_channel_new(stack_address(stack, STACK_KV), NULL, &store),
         RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(store, 5000, &call), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_call_set_metadata_text(call, "authorization", "Bearer owner"),
-        RPCRT_OK);
+    call = owner_call(store, 5000);
     kept.key = (ProtobufCBinaryData){strlen(key), (uint8_t *)key};
     cr_assert_eq(kv_put(call, &kept, &reply), RPCRT_OK);
     rpcrt_call_free(call);
     rpcrt_channel_free(store);
-    node_start(&node, stack, &durable, 0);
+    NODE_ON(node, stack, &durable, 0);
     cr_expect_not(pay_once(&node, "a", "b/c"));
     cr_expect(pay_once(&node, "a", "b/d"));
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* One message for each who watches: more than a turn can send. */
@@ -192,59 +158,36 @@ Test(turns, that_are_too_large_end, .timeout = 60)
     Test__Actors__SendRequest watch = TEST__ACTORS__SEND_REQUEST__INIT;
     Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
     const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call;
-    struct node node;
     char name[16];
     unsigned i;
 
-    node_start(&node, NULL, NULL, 0);
+    NODE_ON(node, NULL, NULL, 0);
     watch.to = "ben";
     watch.watch = true;
     for (i = 0; i <= RPCRT_ACTOR_SENDS_MAX; i++) {
         (void)snprintf(name, sizeof name, "watcher-%u", i);
         cr_expect_eq(account_do_send(node.channel, name, &watch), RPCRT_OK);
     }
-    cr_assert_eq(rpcrt_call_new(node.channel, 20000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, "ben"),
-                 RPCRT_OK);
+    ACTOR_CALL(call, node.channel, "ben", 20000);
     cr_expect_eq(account_close(call, &request, &reply),
                  RPCRT_RESOURCE_EXHAUSTED, "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    node_stop(&node);
-}
-
-/* Pay into an account for a receipt that others may have, too. */
-static enum rpcrt_code
-pay_for(struct node *node, const char *key, const char *receipt)
-{
-    Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
-    const Test__Actors__AccountState *reply;
-    struct rpcrt_call *call;
-    enum rpcrt_code code;
-
-    request.amount = 5;
-    request.receipt = receipt;
-    cr_assert_eq(rpcrt_call_new(node->channel, 5000, &call), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key),
-                 RPCRT_OK);
-    code = account_pay(call, &request, &reply);
-    rpcrt_call_free(call);
-    return code;
 }
 
 /* Two actors want to write the same key: one does. */
 Test(turns, hold_only_if_the_store_is_as_they_expect, .timeout = 30)
 {
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
+    MEMORY_STORE(stack, "inproc");
     Test__Actors__SendRequest send = TEST__ACTORS__SEND_REQUEST__INIT;
-    struct node node;
 
-    node_start(&node, stack, &durable, 0);
-    cr_expect_eq(pay_for(&node, "ada", "receipt/1"), RPCRT_OK);
-    cr_expect_eq(pay_for(&node, "ben", "receipt/1"), RPCRT_ABORTED);
-    cr_expect_eq(pay_for(&node, "ada", "receipt/1"), RPCRT_ABORTED);
-    cr_expect_eq(pay_for(&node, "ben", "receipt/2"), RPCRT_OK);
+    NODE_ON(node, stack, &durable, 0);
+    cr_expect_eq(account_do_pay_for(node.channel, "ada", "receipt/1"),
+                 RPCRT_OK);
+    cr_expect_eq(account_do_pay_for(node.channel, "ben", "receipt/1"),
+                 RPCRT_ABORTED);
+    cr_expect_eq(account_do_pay_for(node.channel, "ada", "receipt/1"),
+                 RPCRT_ABORTED);
+    cr_expect_eq(account_do_pay_for(node.channel, "ben", "receipt/2"),
+                 RPCRT_OK);
     send.to = "ben";
     send.count = 2;
     send.amount = 1;
@@ -254,8 +197,6 @@ Test(turns, hold_only_if_the_store_is_as_they_expect, .timeout = 30)
     cr_expect_str_eq(account_notes(node.channel, "eve", 2), "paid,ABORTED");
     cr_expect_eq(account_balance(node.channel, "ada"), 5);
     cr_expect_eq(account_balance(node.channel, "ben"), 6);
-    node_stop(&node);
-    stack_stop(stack);
 }
 
 /* Neither what the store refuses nor what can't be sent there keeps a client, or the
@@ -264,11 +205,9 @@ Test(turns, with_too_much_to_write_end, .timeout = 60)
 {
     static char text[(3 << 19) + 1];
     Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
-    struct stack *stack = stack_start(
-        &(struct stack_options){.engine = "memory", .transport = "inproc"});
-    struct node node;
+    MEMORY_STORE(stack, "inproc");
 
-    node_start(&node, stack, &durable, 0);
+    NODE_ON(node, stack, &durable, 0);
     memset(text, 'x', sizeof text - 1);
     request.to = "ben";
     request.receipt = text;
@@ -277,6 +216,4 @@ Test(turns, with_too_much_to_write_end, .timeout = 60)
                      RPCRT_RESOURCE_EXHAUSTED);
         cr_expect_eq(account_balance(node.channel, "ada"), 0);
     }
-    node_stop(&node);
-    stack_stop(stack);
 }
