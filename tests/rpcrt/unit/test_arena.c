@@ -3,6 +3,7 @@
  */
 #include "core/arena.h"
 #include "support/faulty_alloc.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <stdalign.h>
@@ -22,42 +23,41 @@
 
 #define MIB ((size_t)1 << 20)
 
-static struct rpcrt__arena arena;
-
 static void
-start(size_t size_max)
+start(struct rpcrt__arena *arena, size_t size_max)
 {
     faulty_alloc_install();
-    rpcrt__arena_init(&arena, size_max);
+    rpcrt__arena_init(arena, size_max);
 }
 
 static void
-finish(void)
+finish(struct rpcrt__arena *arena)
 {
-    rpcrt__arena_fini(&arena);
+    rpcrt__arena_fini(arena);
     cr_assert_eq(faulty_alloc_live(), 0);
     faulty_alloc_remove();
 }
 
+/* At the end of the block all its memory must be back. */
+#define ARENA(...) OPEN_AS(rpcrt__arena, start, finish, __VA_ARGS__)
+
 Test(arena, takes_nothing_from_the_heap_before_it_is_used)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_eq(faulty_alloc_count(), 0);
-    finish();
 }
 
 Test(arena, aligns_for_anything)
 {
     size_t size;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (size = 0; size < 100; size++) {
         uintptr_t address = (uintptr_t)rpcrt__arena_alloc(&arena, size);
 
         cr_assert_neq(address, 0);
         cr_assert_eq(address % alignof(max_align_t), 0);
     }
-    finish();
 }
 
 Test(arena, hands_out_memory_that_does_not_overlap)
@@ -66,7 +66,7 @@ Test(arena, hands_out_memory_that_does_not_overlap)
     size_t i;
     size_t j;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (i = 0; i < 500; i++) {
         blocks[i] = rpcrt__arena_alloc(&arena, i);
         cr_assert_not_null(blocks[i]);
@@ -77,38 +77,34 @@ Test(arena, hands_out_memory_that_does_not_overlap)
             cr_assert_eq(blocks[i][j], i & 0xff);
         }
     }
-    finish();
 }
 
 Test(arena, empty_allocations_are_different_pointers)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_neq(rpcrt__arena_alloc(&arena, 0), rpcrt__arena_alloc(&arena, 0));
-    finish();
 }
 
 Test(arena, grows_past_first_block)
 {
     size_t i;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (i = 0; i < 100; i++) {
         cr_assert_not_null(rpcrt__arena_alloc(&arena, 1000));
     }
     cr_assert_geq(faulty_alloc_count(), 2);
     cr_assert_leq(faulty_alloc_count(), 8, "blocks must grow");
     cr_assert_eq(arena.size, faulty_alloc_live_bytes());
-    finish();
 }
 
 Test(arena, large_allocation_leaves_the_rest_of_the_block)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 100000));
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
     cr_assert_eq(faulty_alloc_count(), 2);
-    finish();
 }
 
 Test(arena, ends_exactly_at_its_limit)
@@ -119,7 +115,7 @@ Test(arena, ends_exactly_at_its_limit)
     for (i = 0; i < sizeof limits / sizeof limits[0]; i++) {
         size_t given = 0;
 
-        start(limits[i]);
+        ARENA(arena, limits[i]);
         while (rpcrt__arena_alloc(&arena, 16) != NULL) {
             given += 16;
         }
@@ -128,7 +124,6 @@ Test(arena, ends_exactly_at_its_limit)
         cr_assert_eq(arena.size, faulty_alloc_live_bytes());
         /* All of it was used, but for headers and what is below 16. */
         cr_assert_geq(given + 16 + 64 * faulty_alloc_count(), limits[i]);
-        finish();
     }
 }
 
@@ -136,18 +131,17 @@ Test(arena, one_allocation_can_have_all_but_a_header)
 {
     size_t size = MIB;
 
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_null(rpcrt__arena_alloc(&arena, size));
     cr_assert(arena.exhausted);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, size - 64));
-    finish();
 }
 
 Test(arena, refuses_sizes_that_overflow)
 {
     size_t back;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (back = 0; back < 80; back++) {
         arena.exhausted = false;
         cr_assert_null(rpcrt__arena_alloc(&arena, SIZE_MAX - back));
@@ -155,38 +149,35 @@ Test(arena, refuses_sizes_that_overflow)
     }
     cr_assert_null(rpcrt__arena_copy(&arena, "", SIZE_MAX));
     cr_assert_eq(faulty_alloc_count(), 0);
-    finish();
 }
 
 Test(arena, refuses_sizes_that_overflow_without_a_limit)
 {
     size_t back;
 
-    start(SIZE_MAX);
+    ARENA(arena, SIZE_MAX);
     for (back = 0; back < 80; back++) {
         cr_assert_null(rpcrt__arena_alloc(&arena, SIZE_MAX - back));
     }
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 1));
-    finish();
 }
 
 Test(arena, without_memory_it_is_not_exhausted)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     faulty_alloc_fail_from(0);
     cr_assert_null(rpcrt__arena_alloc(&arena, 16));
     cr_assert_not(arena.exhausted);
     cr_assert_eq(arena.size, 0);
     faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
-    finish();
 }
 
 Test(arena, reset_keeps_one_block_and_steady_state_needs_no_heap)
 {
     size_t i;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (i = 0; i < 10; i++) {
         cr_assert_not_null(rpcrt__arena_alloc(&arena, 1000));
     }
@@ -199,12 +190,11 @@ Test(arena, reset_keeps_one_block_and_steady_state_needs_no_heap)
         rpcrt__arena_reset(&arena);
     }
     cr_assert_eq(faulty_alloc_count(), 0);
-    finish();
 }
 
 Test(arena, reset_does_not_keep_a_large_block)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 500000));
     rpcrt__arena_reset(&arena);
     cr_assert_eq(faulty_alloc_live(), 0);
@@ -213,46 +203,42 @@ Test(arena, reset_does_not_keep_a_large_block)
     rpcrt__arena_reset(&arena);
     cr_assert_eq(faulty_alloc_live(), 1);
     cr_assert_leq(faulty_alloc_live_bytes(), 4096);
-    finish();
 }
 
 Test(arena, reset_forgets_that_it_was_exhausted)
 {
-    start(10000);
+    ARENA(arena, 10000);
     cr_assert_null(rpcrt__arena_alloc(&arena, 10000));
     cr_assert(arena.exhausted);
     rpcrt__arena_reset(&arena);
     cr_assert_not(arena.exhausted);
-    finish();
 }
 
 Test(arena, copy_has_a_zero_byte_behind)
 {
     char *copy;
 
-    start(MIB);
+    ARENA(arena, MIB);
     memset(rpcrt__arena_alloc(&arena, 200), 0xff, 200);
     rpcrt__arena_reset(&arena);
     copy = rpcrt__arena_copy(&arena, "a\0c", 3);
     cr_assert_arr_eq(copy, "a\0c", 4);
     copy = rpcrt__arena_copy(&arena, NULL, 0);
     cr_assert_str_empty(copy);
-    finish();
 }
 
 Test(arena, serves_protobuf_c)
 {
+    ARENA(arena, MIB);
     ProtobufCAllocator *allocator = &arena.allocator;
     void *block;
 
-    start(MIB);
     block = allocator->alloc(allocator->allocator_data, 16);
     cr_assert_not_null(block);
     allocator->free(allocator->allocator_data, block);
     memset(block, 1, 16);
     cr_assert_neq(allocator->alloc(allocator->allocator_data, 16), block);
     cr_assert_eq(faulty_alloc_count(), 1);
-    finish();
 }
 
 /* From the mark on new blocks come before the one being filled, and behind. */
@@ -263,7 +249,7 @@ Test(arena, rewinding_forgets_what_was_allocated_since)
     size_t live;
     char *next;
 
-    start(MIB);
+    ARENA(arena, MIB);
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
         if (sizes[i] > 0) {
             cr_assert_not_null(rpcrt__arena_alloc(&arena, sizes[i]));
@@ -283,7 +269,6 @@ Test(arena, rewinding_forgets_what_was_allocated_since)
             cr_assert_eq(rpcrt__arena_alloc(&arena, 16), next);
         }
     }
-    finish();
 }
 
 Test(arena, is_written_from_its_end_too)
@@ -291,7 +276,7 @@ Test(arena, is_written_from_its_end_too)
     unsigned char *end;
     unsigned char *first;
 
-    start(4096);
+    ARENA(arena, 4096);
     cr_assert_null(rpcrt__arena_open(&arena, &end));
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
     cr_assert_not_null(rpcrt__arena_open(&arena, &end));
@@ -311,16 +296,14 @@ Test(arena, is_written_from_its_end_too)
     rpcrt__arena_close(&arena, end);
     rpcrt__arena_reset(&arena);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 4000));
-    finish();
 }
 
 Test(arena, fini_leaves_an_empty_one)
 {
-    start(MIB);
+    ARENA(arena, MIB);
     cr_assert_not_null(rpcrt__arena_alloc(&arena, 10));
     rpcrt__arena_fini(&arena);
     cr_assert_eq(arena.size, 0);
-    finish();
 }
 
 #ifdef HAS_ASAN
@@ -328,12 +311,11 @@ Test(arena, poisons_what_is_not_handed_out)
 {
     char *block;
 
-    start(MIB);
+    ARENA(arena, MIB);
     block = rpcrt__arena_alloc(&arena, 20);
     cr_assert_not(__asan_address_is_poisoned(block + 19));
     cr_assert(__asan_address_is_poisoned(block + 20));
     rpcrt__arena_reset(&arena);
     cr_assert(__asan_address_is_poisoned(block));
-    finish();
 }
 #endif

@@ -5,6 +5,7 @@
 #include "client/service_config.h"
 
 #include "support/faulty_alloc.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -20,6 +21,15 @@ read_config(const char *json)
                  error.text);
     return config;
 }
+
+static void
+free_config(struct rpcrt__config **config)
+{
+    rpcrt__config_free(*config);
+}
+
+#define CONFIG(name, json)                                                     \
+    CLOSED_BY(free_config) struct rpcrt__config *name = read_config(json)
 
 /* The text of the refusal, without what all have in common. */
 static const char *
@@ -74,17 +84,16 @@ Test(config, takes_the_older_name_of_a_policy_and_a_byte_order_mark)
          RPCRT__CONFIG_PICK_FIRST}};
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct rpcrt__config *config = read_config(cases[i].json);
+        CONFIG(config, cases[i].json);
 
         cr_expect_eq(config->balancing, cases[i].balancing, "%s",
                      cases[i].json);
-        rpcrt__config_free(config);
     }
 }
 
 Test(config, has_what_was_said)
 {
-    struct rpcrt__config *config = read_config(full);
+    CONFIG(config, full);
     const struct rpcrt__config_method *method =
         rpcrt__config_find(config, "/a.B/Any");
 
@@ -102,7 +111,6 @@ Test(config, has_what_was_said)
     cr_assert_eq(config->tokens_max, 10000);
     cr_assert_eq(config->token_ratio, 100);
     cr_assert_eq(config->balancing, RPCRT__CONFIG_ROUND_ROBIN);
-    rpcrt__config_free(config);
 }
 
 Test(config, takes_what_grpc_takes)
@@ -122,7 +130,6 @@ Test(config, takes_what_grpc_takes)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct rpcrt__config *config;
         char json[512];
 
         (void)snprintf(
@@ -131,12 +138,11 @@ Test(config, takes_what_grpc_takes)
             "{\"maxAttempts\": 2, \"nonFatalStatusCodes\": [%s]}}],"
             " \"loadBalancingConfig\": [{\"%s\": {}}]}",
             cases[i].codes, cases[i].policy);
-        config = read_config(json);
+        CONFIG(config, json);
         cr_expect_eq(rpcrt__config_find(config, "/a.B/C")->policy.codes,
                      cases[i].bits, "%s", cases[i].codes);
         cr_expect_eq(config->balancing, cases[i].balancing, "%s",
                      cases[i].policy);
-        rpcrt__config_free(config);
     }
 }
 
@@ -164,11 +170,10 @@ Test(config, is_for_the_most_exact_name)
 
 Test(config, may_be_empty)
 {
-    struct rpcrt__config *config = read_config(" {\"methodConfig\": null} ");
+    CONFIG(config, " {\"methodConfig\": null} ");
 
     cr_assert_null(rpcrt__config_find(config, "/a.B/C"));
     cr_assert_eq(config->tokens_max, 0);
-    rpcrt__config_free(config);
 }
 
 #define METHOD(rest) "{\"methodConfig\": [{" rest "}]}"
@@ -196,65 +201,64 @@ Test(config, that_is_wrong_is_refused_with_its_place)
     }
 }
 
+static const struct {
+    const char *json;
+    const char *refusal;
+} broken_rules[] = {
+    {METHOD("\"timeout\": \"1\""),
+     "methodConfig[0].timeout: not a time like \"1.5s\" "
+     "below 49 days"},
+    {METHOD("\"timeout\": \"-1s\""),
+     "methodConfig[0].timeout: not a time like \"1.5s\" "
+     "below 49 days"},
+    {METHOD("\"waitForReady\": \"yes\""),
+     "methodConfig[0].waitForReady: neither true nor false"},
+    {METHOD("\"name\": [{\"method\": \"M\"}]"),
+     "methodConfig[0].name[0]: a method without its service"},
+    {METHOD("\"name\": [{}, {}]"), "methodConfig[0].name[1]: duplicate name"},
+    {METHOD("\"timeout\": \"1s\", \"timeout\": \"1s\""),
+     "methodConfig[0]: duplicate member"},
+    {METHOD("\"maxRequestMessageBytes\": -1"),
+     "methodConfig[0].maxRequestMessageBytes: not a whole "
+     "number below 2^32"},
+    {METHOD("\"maxRequestMessageBytes\": 4294967296"),
+     "methodConfig[0].maxRequestMessageBytes: not a whole "
+     "number below 2^32"},
+    {RETRY("\"retryableStatusCodes\": [14]"),
+     "methodConfig[0].retryPolicy: no maxAttempts"},
+    {RETRY("\"maxAttempts\": 1, \"retryableStatusCodes\": [14]"),
+     "methodConfig[0].retryPolicy.maxAttempts: less than 2"},
+    {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": []"),
+     "methodConfig[0].retryPolicy: no "
+     "retryableStatusCodes"},
+    {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": [17]"),
+     "methodConfig[0].retryPolicy.retryableStatusCodes[0]: "
+     "not a status code"},
+    {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": [\"UNAVAIL\"]"),
+     "methodConfig[0].retryPolicy.retryableStatusCodes[0]: "
+     "not a status code"},
+    {METHOD("\"hedgingPolicy\": {\"maxAttempts\": 2}, \"retryPolicy\":"
+            "{\"maxAttempts\": 2, \"initialBackoff\": \"1s\","
+            "\"maxBackoff\": \"1s\", \"backoffMultiplier\": 2,"
+            "\"retryableStatusCodes\": [14]}"),
+     "methodConfig[0]: both a retryPolicy and a "
+     "hedgingPolicy"},
+    {"{\"retryThrottling\": {\"maxTokens\": 1001, \"tokenRatio\": 1}}",
+     "retryThrottling: maxTokens is not 1 to 1000"},
+    {"{\"retryThrottling\": {\"maxTokens\": 10}}",
+     "retryThrottling: tokenRatio is not 0.001 to 1000"},
+    {"{\"retryThrottling\": {\"maxTokens\": 10, \"tokenRatio\": 0}}",
+     "retryThrottling.tokenRatio: not above 0"},
+    {"{\"loadBalancingConfig\": [{\"of_others\": {}}]}",
+     "loadBalancingConfig: no known policy"},
+};
+
 Test(config, that_breaks_a_rule_is_refused_with_its_field)
 {
-    static const struct {
-        const char *json;
-        const char *refusal;
-    } wrong[] = {
-        {METHOD("\"timeout\": \"1\""),
-         "methodConfig[0].timeout: not a time like \"1.5s\" "
-         "below 49 days"},
-        {METHOD("\"timeout\": \"-1s\""),
-         "methodConfig[0].timeout: not a time like \"1.5s\" "
-         "below 49 days"},
-        {METHOD("\"waitForReady\": \"yes\""),
-         "methodConfig[0].waitForReady: neither true nor false"},
-        {METHOD("\"name\": [{\"method\": \"M\"}]"),
-         "methodConfig[0].name[0]: a method without its service"},
-        {METHOD("\"name\": [{}, {}]"),
-         "methodConfig[0].name[1]: duplicate name"},
-        {METHOD("\"timeout\": \"1s\", \"timeout\": \"1s\""),
-         "methodConfig[0]: duplicate member"},
-        {METHOD("\"maxRequestMessageBytes\": -1"),
-         "methodConfig[0].maxRequestMessageBytes: not a whole "
-         "number below 2^32"},
-        {METHOD("\"maxRequestMessageBytes\": 4294967296"),
-         "methodConfig[0].maxRequestMessageBytes: not a whole "
-         "number below 2^32"},
-        {RETRY("\"retryableStatusCodes\": [14]"),
-         "methodConfig[0].retryPolicy: no maxAttempts"},
-        {RETRY("\"maxAttempts\": 1, \"retryableStatusCodes\": [14]"),
-         "methodConfig[0].retryPolicy.maxAttempts: less than 2"},
-        {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": []"),
-         "methodConfig[0].retryPolicy: no "
-         "retryableStatusCodes"},
-        {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": [17]"),
-         "methodConfig[0].retryPolicy.retryableStatusCodes[0]: "
-         "not a status code"},
-        {RETRY("\"maxAttempts\": 2, \"retryableStatusCodes\": [\"UNAVAIL\"]"),
-         "methodConfig[0].retryPolicy.retryableStatusCodes[0]: "
-         "not a status code"},
-        {METHOD("\"hedgingPolicy\": {\"maxAttempts\": 2}, \"retryPolicy\":"
-                "{\"maxAttempts\": 2, \"initialBackoff\": \"1s\","
-                "\"maxBackoff\": \"1s\", \"backoffMultiplier\": 2,"
-                "\"retryableStatusCodes\": [14]}"),
-         "methodConfig[0]: both a retryPolicy and a "
-         "hedgingPolicy"},
-        {"{\"retryThrottling\": {\"maxTokens\": 1001, \"tokenRatio\": 1}}",
-         "retryThrottling: maxTokens is not 1 to 1000"},
-        {"{\"retryThrottling\": {\"maxTokens\": 10}}",
-         "retryThrottling: tokenRatio is not 0.001 to 1000"},
-        {"{\"retryThrottling\": {\"maxTokens\": 10, \"tokenRatio\": 0}}",
-         "retryThrottling.tokenRatio: not above 0"},
-        {"{\"loadBalancingConfig\": [{\"of_others\": {}}]}",
-         "loadBalancingConfig: no known policy"},
-    };
+    for (size_t i = 0; i < sizeof broken_rules / sizeof broken_rules[0]; i++) {
+        const char *text = strstr(refusal(broken_rules[i].json), ": ") + 2;
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
-        const char *text = strstr(refusal(wrong[i].json), ": ") + 2;
-
-        cr_expect_str_eq(text, wrong[i].refusal, "%s", text);
+        cr_expect_str_eq(text, broken_rules[i].refusal, "%s", text);
     }
 }
 

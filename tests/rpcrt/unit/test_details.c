@@ -234,17 +234,13 @@ Test(details, come_from_a_handler_to_its_caller, .timeout = 30)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct rpcrt_server *server;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
 
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER(server, NULL);
     cr_assert_eq(probe_serve(server, &refusing, NULL), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(server, "inproc://refusing", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new("inproc://refusing", NULL, &channel),
-                 RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, "inproc://refusing", NULL);
+    CALL(call, channel);
     expect_code(call, RPCRT_FAILED_PRECONDITION,
                 probe_echo(call, &request, &reply));
     cr_expect_str_eq(rpcrt_call_message(call), "only 250");
@@ -258,7 +254,4 @@ Test(details, come_from_a_handler_to_its_caller, .timeout = 30)
     cr_expect_not(rpcrt_call_error_info(call, &info));
     expect_code(call, RPCRT_ABORTED, probe_meet(call, &request, &reply));
     cr_expect_not(rpcrt_call_error_info(call, &info));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    rpcrt_server_free(server);
 }

@@ -340,19 +340,11 @@ check_replies(struct rpcrt_call *call)
 
 Test(details_retry, comes_from_a_handler_to_its_caller, .timeout = 30)
 {
-    struct rpcrt_server *server;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER(server, NULL);
     cr_assert_eq(probe_serve(server, &service, NULL), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(server, "inproc://details", NULL),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new("inproc://details", NULL, &channel),
-                 RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, "inproc://details", NULL);
+    CALL(call, channel);
     check_replies(call);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    rpcrt_server_free(server);
 }

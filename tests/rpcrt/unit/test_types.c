@@ -9,6 +9,7 @@
 #include "kv/v1/kv.rpc.h"
 #include "payment/v1/payment.rpc.h"
 #include "petstore/v1/petstore.rpc.h"
+#include "rpcrt/unit/own_types.h"
 #include "support/faulty_alloc.h"
 #include "support/json.rpc.h"
 #include "support/probe.rpc.h"
@@ -150,7 +151,7 @@ Test(types, do_what_generated_ones_do, .timeout = 120)
     random->state = 1;
     for (i = 0; i < N_GENERATED; i++) {
         const struct rpcrt_file *file = generated[i];
-        struct rpcrt_types *types = types_of(file);
+        TYPES_OF(types, types_of(file));
         const struct rpcrt_file *made = rpcrt_types_file(types, file->name);
 
         cr_assert_eq(made->n_messages, file->n_messages);
@@ -165,7 +166,6 @@ Test(types, do_what_generated_ones_do, .timeout = 120)
                 n_read += compare_message(expected, file, actual, made, random);
             }
         }
-        rpcrt_types_free(types);
     }
     cr_assert_gt(n_read, 1000);
     free(random);
@@ -173,7 +173,7 @@ Test(types, do_what_generated_ones_do, .timeout = 120)
 
 Test(types, services_have_the_paths_and_flags_of_generated_ones)
 {
-    struct rpcrt_types *types = types_of(&kv_v1_kv_proto);
+    TYPES_OF(types, types_of(&kv_v1_kv_proto));
     const struct rpcrt_service *made = rpcrt_types_service(types, kv_rpc.name);
     size_t i;
 
@@ -193,12 +193,11 @@ Test(types, services_have_the_paths_and_flags_of_generated_ones)
                      method->flags & ~(unsigned)RPCRT_METHOD_NONBLOCKING);
         cr_assert_str_eq(file->name, kv_v1_kv_proto.name);
     }
-    rpcrt_types_free(types);
 }
 
 Test(types, secrets_are_redacted)
 {
-    struct rpcrt_types *types = types_of(&petstore_v1_petstore_proto);
+    TYPES_OF(types, types_of(&petstore_v1_petstore_proto));
     const struct rpcrt_file *file =
         rpcrt_types_file(types, petstore_v1_petstore_proto.name);
     const ProtobufCMessageDescriptor *type =
@@ -217,7 +216,6 @@ Test(types, secrets_are_redacted)
     cr_assert_str_eq(shown, "{\"password\":\"[redacted]\"}");
     free(shown);
     protobuf_c_message_free_unpacked(message, NULL);
-    rpcrt_types_free(types);
 }
 
 Test(types, without_memory_it_says_so_and_loses_nothing)

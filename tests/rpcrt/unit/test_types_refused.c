@@ -2,6 +2,8 @@
  * Descriptors made by hand: those that make no sense are refused with a text
  * that says where, and defaults are what they say.
  */
+#include "rpcrt/unit/own_types.h"
+
 #include <rpcrt/rpcrt.h>
 #include <rpcrt/types.h>
 
@@ -110,102 +112,99 @@ build(const struct field_case *c, unsigned n_fields, struct out *file)
     add_text(file, 12, c[-1].syntax);
 }
 
+static const struct field_case odd_fields[] = {
+    {"x", 0, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "a.proto: p.q.M.x: a number"},
+    {"x", 536870912, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "M.x: a number"},
+    {"x", UINT64_MAX, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "M.x: a number"},
+    {"x", 1, 4, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "neither optional"},
+    {"x", 1, 2, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "neither optional"},
+    {"x", 1, 1, 0, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "of no known type"},
+    {"x", 1, 1, 19, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "of no known type"},
+    {"x", 1, 1, 10, ".p.q.M", NULL, 0, NULL, RPCRT_UNIMPLEMENTED,
+     "groups are not supported"},
+    {"x", 1, 1, 11, ".p.q.N", NULL, 0, "proto3", RPCRT_NOT_FOUND,
+     "a.proto: p.q.M.x: there is no type p.q.N"},
+    {"x", 1, 1, 11, "M", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "not given in full"},
+    {"x", 1, 1, 11, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "not given in full"},
+    {"x", 1, 1, 11, ".p.q.E", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "an enum for a message"},
+    {"x", 1, 1, 14, ".p.q.M", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "an enum for a message"},
+    {"x", 1, 1, 5, NULL, NULL, 2, "proto3", RPCRT_OK, NULL},
+    {"x", 1, 1, 5, NULL, NULL, 3, "proto3", RPCRT_INVALID_ARGUMENT,
+     "in a oneof that can't have it"},
+    {"x", 1, 1, 5, NULL, NULL, UINT64_MAX, "proto3", RPCRT_INVALID_ARGUMENT,
+     "in a oneof that can't have it"},
+    {"x", 1, 3, 5, NULL, NULL, 1, "proto3", RPCRT_INVALID_ARGUMENT,
+     "in a oneof that can't have it"},
+    {"a b", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "no proper name"},
+    {"\x1b[2J", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "no proper name"},
+    {"", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
+     "no proper name"},
+    {"x", 1, 1, 5, NULL, "2147483648", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "p.q.M.x: its default"},
+    {"x", 1, 1, 5, NULL, "-2147483648", 0, "proto2", RPCRT_OK, NULL},
+    {"x", 1, 1, 13, NULL, "-1", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 4, NULL, "18446744073709551616", 0, "proto2",
+     RPCRT_INVALID_ARGUMENT, "its default"},
+    {"x", 1, 1, 1, NULL, "1e", 0, "proto2", RPCRT_OK, NULL},
+    {"x", 1, 1, 1, NULL, "one", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 8, NULL, "yes", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 9, NULL, "\xff", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 12, NULL, "a\\", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 14, ".p.q.E", "C", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 1, 11, ".p.q.M", "C", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+    {"x", 1, 3, 5, NULL, "1", 0, "proto2", RPCRT_INVALID_ARGUMENT,
+     "its default"},
+};
+
 Test(types, a_field_that_makes_no_sense_is_named)
 {
-    static const struct field_case cases[] = {
-        {"x", 0, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "a.proto: p.q.M.x: a number"},
-        {"x", 536870912, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "M.x: a number"},
-        {"x", UINT64_MAX, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "M.x: a number"},
-        {"x", 1, 4, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "neither optional"},
-        {"x", 1, 2, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "neither optional"},
-        {"x", 1, 1, 0, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "of no known type"},
-        {"x", 1, 1, 19, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "of no known type"},
-        {"x", 1, 1, 10, ".p.q.M", NULL, 0, NULL, RPCRT_UNIMPLEMENTED,
-         "groups are not supported"},
-        {"x", 1, 1, 11, ".p.q.N", NULL, 0, "proto3", RPCRT_NOT_FOUND,
-         "a.proto: p.q.M.x: there is no type p.q.N"},
-        {"x", 1, 1, 11, "M", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "not given in full"},
-        {"x", 1, 1, 11, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "not given in full"},
-        {"x", 1, 1, 11, ".p.q.E", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "an enum for a message"},
-        {"x", 1, 1, 14, ".p.q.M", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "an enum for a message"},
-        {"x", 1, 1, 5, NULL, NULL, 2, "proto3", RPCRT_OK, NULL},
-        {"x", 1, 1, 5, NULL, NULL, 3, "proto3", RPCRT_INVALID_ARGUMENT,
-         "in a oneof that can't have it"},
-        {"x", 1, 1, 5, NULL, NULL, UINT64_MAX, "proto3", RPCRT_INVALID_ARGUMENT,
-         "in a oneof that can't have it"},
-        {"x", 1, 3, 5, NULL, NULL, 1, "proto3", RPCRT_INVALID_ARGUMENT,
-         "in a oneof that can't have it"},
-        {"a b", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "no proper name"},
-        {"\x1b[2J", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "no proper name"},
-        {"", 1, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-         "no proper name"},
-        {"x", 1, 1, 5, NULL, "2147483648", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "p.q.M.x: its default"},
-        {"x", 1, 1, 5, NULL, "-2147483648", 0, "proto2", RPCRT_OK, NULL},
-        {"x", 1, 1, 13, NULL, "-1", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 4, NULL, "18446744073709551616", 0, "proto2",
-         RPCRT_INVALID_ARGUMENT, "its default"},
-        {"x", 1, 1, 1, NULL, "1e", 0, "proto2", RPCRT_OK, NULL},
-        {"x", 1, 1, 1, NULL, "one", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 8, NULL, "yes", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 9, NULL, "\xff", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 12, NULL, "a\\", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 14, ".p.q.E", "C", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 1, 11, ".p.q.M", "C", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-        {"x", 1, 3, 5, NULL, "1", 0, "proto2", RPCRT_INVALID_ARGUMENT,
-         "its default"},
-    };
     static struct out file;
     size_t i;
 
-    for (i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct rpcrt_types *types = NULL;
-
-        build(&cases[i], 1, &file);
-        if (cases[i].oneof == 2) {
+    for (i = 0; i < sizeof odd_fields / sizeof odd_fields[0]; i++) {
+        build(&odd_fields[i], 1, &file);
+        if (odd_fields[i].oneof == 2) {
             /* There is only one oneof, the first. */
             continue;
         }
-        cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+        TYPES(types);
         cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK,
                      "%s", rpcrt_last_error());
-        cr_assert_eq(rpcrt_types_link(types), cases[i].code, "case %zu: %s", i,
-                     rpcrt_last_error());
-        if (cases[i].text != NULL) {
-            cr_assert_not_null(strstr(rpcrt_last_error(), cases[i].text),
+        cr_assert_eq(rpcrt_types_link(types), odd_fields[i].code,
+                     "case %zu: %s", i, rpcrt_last_error());
+        if (odd_fields[i].text != NULL) {
+            cr_assert_not_null(strstr(rpcrt_last_error(), odd_fields[i].text),
                                "case %zu: %s", i, rpcrt_last_error());
         }
-        rpcrt_types_free(types);
     }
 }
 
 static void
 expect_refused(const struct out *file, enum rpcrt_code code, const char *text)
 {
-    struct rpcrt_types *types = NULL;
     enum rpcrt_code actual;
 
-    cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+    TYPES(types);
     actual = rpcrt_types_add(types, file->bytes, file->size);
     if (actual == RPCRT_OK) {
         actual = rpcrt_types_link(types);
@@ -213,7 +212,6 @@ expect_refused(const struct out *file, enum rpcrt_code code, const char *text)
     cr_assert_eq(actual, code);
     cr_assert_not_null(strstr(rpcrt_last_error(), text), "%s",
                        rpcrt_last_error());
-    rpcrt_types_free(types);
 }
 
 Test(types, two_fields_have_neither_one_number_nor_one_name)
@@ -246,7 +244,6 @@ Test(types, defaults_of_proto2_are_those_of_a_new_message)
          NULL},
         {"e", 8, 1, 14, ".p.q.E", "B", 0, "proto2", RPCRT_OK, NULL}};
     static struct out file;
-    struct rpcrt_types *types = NULL;
     const ProtobufCMessageDescriptor *type;
     const ProtobufCBinaryData *bytes;
     ProtobufCMessage *message;
@@ -254,7 +251,7 @@ Test(types, defaults_of_proto2_are_those_of_a_new_message)
     unsigned i;
 
     build(cases, 8, &file);
-    cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+    TYPES(types);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     cr_assert_eq(rpcrt_types_link(types), RPCRT_OK, "%s", rpcrt_last_error());
     type = rpcrt_types_message(types, "p.q.M");
@@ -274,7 +271,6 @@ Test(types, defaults_of_proto2_are_those_of_a_new_message)
     cr_assert_eq(*(const int32_t *)(const void *)at[7], -2);
     cr_assert_eq(protobuf_c_message_get_packed_size(message), 0);
     protobuf_c_message_free_unpacked(message, NULL);
-    rpcrt_types_free(types);
 }
 
 /* -- files ----------------------------------------------------------------- */
@@ -324,14 +320,13 @@ Test(types, messages_within_messages_have_an_end)
 
 Test(types, a_name_belongs_to_one_file)
 {
-    struct rpcrt_types *types = NULL;
     static struct out file;
     static struct out message;
 
     add_text(&message, 1, "M");
     add_text(&file, 1, "a.proto");
     add_inner(&file, 4, &message);
-    cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+    TYPES(types);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     file.size = 0;
@@ -340,19 +335,17 @@ Test(types, a_name_belongs_to_one_file)
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     cr_assert_eq(rpcrt_types_link(types), RPCRT_ALREADY_EXISTS);
     cr_assert_str_eq(rpcrt_last_error(), "a.proto and b.proto: both have M");
-    rpcrt_types_free(types);
 }
 
 Test(types, imports_that_were_not_added_are_told_once)
 {
-    struct rpcrt_types *types = NULL;
     static struct out file;
 
     add_text(&file, 1, "a.proto");
     add_text(&file, 3, "b.proto");
     add_text(&file, 3, "a.proto");
     add_text(&file, 3, "c.proto");
-    cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+    TYPES(types);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     cr_assert_str_eq(rpcrt_types_missing(types), "b.proto");
     file.size = 0;
@@ -365,7 +358,6 @@ Test(types, imports_that_were_not_added_are_told_once)
     cr_assert_eq(rpcrt_types_link(types), RPCRT_OK);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size),
                  RPCRT_FAILED_PRECONDITION);
-    rpcrt_types_free(types);
 }
 
 /* -- enums and names ------------------------------------------------------- */
@@ -380,7 +372,6 @@ Test(types, names_of_an_enum_may_share_a_number)
     static struct out type;
     static struct out value;
     const ProtobufCEnumDescriptor *made;
-    struct rpcrt_types *types = NULL;
     unsigned i;
 
     add_text(&type, 1, "E");
@@ -392,7 +383,7 @@ Test(types, names_of_an_enum_may_share_a_number)
     }
     add_text(&file, 1, "a.proto");
     add_inner(&file, 5, &type);
-    cr_assert_eq(rpcrt_types_new(&types), RPCRT_OK);
+    TYPES(types);
     cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK);
     cr_assert_eq(rpcrt_types_link(types), RPCRT_OK, "%s", rpcrt_last_error());
     made = rpcrt_types_enum(types, "E");
@@ -408,7 +399,6 @@ Test(types, names_of_an_enum_may_share_a_number)
     cr_assert_str_eq(protobuf_c_enum_descriptor_get_value(made, 2)->name,
                      "TWO");
     cr_assert_null(protobuf_c_enum_descriptor_get_value(made, 1));
-    rpcrt_types_free(types);
 }
 
 Test(types, an_enum_has_values_of_32_bits)
