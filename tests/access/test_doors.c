@@ -108,11 +108,8 @@ static struct rpcrt_channel *
 dial(const char *address, const struct rpcrt_tls *tls)
 {
     const struct rpcrt_channel_options options = {.tls = tls};
-    struct rpcrt_channel *channel;
 
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    return channel;
+    return bed_channel(address, &options);
 }
 
 static void
@@ -165,7 +162,7 @@ static void
 expect_in(struct rpcrt_channel *channel, const struct rpcrt_method *method,
           const char *token, const char *space, enum rpcrt_code expected)
 {
-    struct rpcrt_call *call = call_by(channel, token, space);
+    CALL_OF(call, call_by(channel, token, space));
     uint64_t request[64];
     ProtobufCMessage *message = (ProtobufCMessage *)(void *)request;
     const ProtobufCMessage *reply;
@@ -184,7 +181,6 @@ expect_in(struct rpcrt_channel *channel, const struct rpcrt_method *method,
     }
     cr_expect_eq(code, expected, "%s with '%s': %s", method->path, token,
                  rpcrt_call_message(call));
-    rpcrt_call_free(call);
 }
 
 static void
@@ -275,7 +271,7 @@ Test(doors, peer_listen_and_joining_a_cluster)
     const struct rpcrt_method *get =
         &kv_peers_rpc.methods[KV_PEERS_METHOD_GET_PEER];
     const Kv__V1__ClusterState *state;
-    struct rpcrt_call *call = call_by(self.channel, "keeper", NULL);
+    CALL_OF(call, call_by(self.channel, "keeper", NULL));
     struct rpcrt_tls tls = {.ca_file = bed_cert("ca.pem")};
     struct rpcrt_channel *channel;
 
@@ -289,7 +285,6 @@ Test(doors, peer_listen_and_joining_a_cluster)
     expect_for_operators(channel, &kv_peers_rpc);
     expect_in(channel, get, "keeper", NULL, RPCRT_OK);
     rpcrt_channel_free(channel);
-    rpcrt_call_free(call);
 }
 
 /* Whether a peer with these files is served on a new connection. */
@@ -300,13 +295,11 @@ peer_gets_in(const char *address, const char *cert, const char *key)
     const struct rpcrt_tls tls = {.ca_file = bed_cert("ca.pem"),
                                   .cert_file = bed_cert(cert),
                                   .key_file = bed_cert(key)};
-    struct rpcrt_channel *channel = dial(address, &tls);
-    struct rpcrt_call *call = call_by(channel, "keeper", NULL);
+    CHANNEL_OF(channel, dial(address, &tls));
+    CALL_OF(call, call_by(channel, "keeper", NULL));
     const Kv__V1__ClusterMember *reply;
     bool served = kv_peers_get_peer(call, &request, &reply) == RPCRT_OK;
 
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return served;
 }
 
@@ -314,7 +307,7 @@ Test(doors, peer_listen_and_a_revoked_certificate)
 {
     const Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
     const Kv__V1__ClusterState *state;
-    struct rpcrt_call *call = call_by(self.channel, "keeper", NULL);
+    CALL_OF(call, call_by(self.channel, "keeper", NULL));
 
     expect_ok(call, kv_cluster_get_cluster(call, &request, &state));
     cr_assert(
@@ -325,7 +318,6 @@ Test(doors, peer_listen_and_a_revoked_certificate)
         bed_sleep_ms(20);
     }
     cr_expect(peer_gets_in(state->address, "member.pem", "member.key"));
-    rpcrt_call_free(call);
 }
 
 /* -- by HTTP --------------------------------------------------------------- */

@@ -124,16 +124,12 @@ expect_call(const char *token, enum rpcrt_code expected)
 {
     const Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
     const Kv__V1__StatusReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
 
-    cr_assert_eq(rpcrt_channel_new(self.native, NULL, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    CHANNEL(channel, self.native, NULL);
+    CALL(call, channel);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "authorization", token),
                  RPCRT_OK);
     expect_code(call, expected, kv_status(call, &request, &reply));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 /* How many lines of the log have these words. */

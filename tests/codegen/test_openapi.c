@@ -4,6 +4,7 @@
  */
 #include "codegen/plugin.h"
 #include "petstore/v1/petstore.server.h"
+#include "support/probe.h"
 
 #include <rpcrt/http.h>
 #include <rpcrt/rpcrt.h>
@@ -14,11 +15,10 @@ TestSuite(openapi, .init = plugin_set_up, .fini = plugin_tear_down,
 Test(openapi, is_told_by_a_server_as_the_plugin_writes_it)
 {
     static const struct petstore_service nothing;
-    struct rpcrt_server *server;
 
     protoc("idl", "petstore/v1/petstore.proto");
     cr_assert_eq(result.status, 0, "%s", result.text);
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER(server, NULL);
     cr_assert_eq(petstore_serve(server, &nothing, NULL), RPCRT_OK);
     cr_assert_eq(rpcrt_http_enable(server, NULL), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(server, "http://127.0.0.1:0", NULL),
@@ -27,5 +27,4 @@ Test(openapi, is_told_by_a_server_as_the_plugin_writes_it)
         "diff - '%s/petstore/v1/petstore.openapi.json'",
         rpcrt_server_address(server, 0), out);
     cr_expect_eq(result.status, 0, "%s", result.text);
-    rpcrt_server_free(server);
 }

@@ -336,6 +336,21 @@ ground_close(struct ground *ground)
     free(ground->proxy);
 }
 
+struct common_work *
+ground_work(struct ground *ground)
+{
+    struct common_work *work = common_work_new(ground->store, NULL, NULL);
+
+    cr_assert_not_null(work);
+    return work;
+}
+
+void
+ground_work_free(struct common_work **work)
+{
+    common_work_free(*work);
+}
+
 void
 ground_replace(struct ground *ground)
 {
@@ -424,38 +439,32 @@ const char *
 read_text(struct ground *ground, const char *key)
 {
     static char text[256];
-    struct common_work *work = common_work_new(ground->store, NULL, NULL);
+    WORK(work, ground);
     struct common_record record;
 
-    cr_assert_not_null(work);
     common_read(work, key, &kv__v1__load_request__descriptor, &record);
     expect_work(work, RPCRT_OK, common_read_now(work));
     (void)snprintf(text, sizeof(text), "%s", text_of(&record));
-    common_work_free(work);
     return text;
 }
 
 uint64_t
 read_revision(struct ground *ground, const char *key)
 {
-    struct common_work *work = common_work_new(ground->store, NULL, NULL);
+    WORK(work, ground);
     struct common_record record;
 
-    cr_assert_not_null(work);
     common_read(work, key, &kv__v1__load_request__descriptor, &record);
     expect_work(work, RPCRT_OK, common_read_now(work));
-    common_work_free(work);
     return record.revision;
 }
 
 void
 make_text(struct ground *ground, const char *key, const char *text)
 {
-    struct common_work *work = common_work_new(ground->store, NULL, NULL);
+    WORK(work, ground);
 
-    cr_assert_not_null(work);
     common_expect_nothing(work, key);
     put_text(work, key, text);
     expect_work(work, RPCRT_OK, common_commit(work));
-    common_work_free(work);
 }

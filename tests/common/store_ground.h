@@ -8,6 +8,7 @@
 
 #include "common/store.h"
 #include "kv/v1/kv.client.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <stdatomic.h>
@@ -37,6 +38,13 @@ struct ground {
 /* Times of the store; 0: 200 ms a try, 10 s of patience. */
 void ground_open(struct ground *ground, uint32_t try_ms, uint32_t patience_ms);
 void ground_close(struct ground *ground);
+#define GROUND(...) OPEN(ground, __VA_ARGS__)
+
+/* A work on its store, without a call or an id. */
+struct common_work *ground_work(struct ground *ground);
+void ground_work_free(struct common_work **work);
+#define WORK(name, ground)                                                     \
+    CLOSED_BY(ground_work_free) struct common_work *name = ground_work(ground)
 
 /* What becomes of the next changes (or, by `reads`, of all other requests), in
  * their order; those that follow are answered. */

@@ -6,6 +6,7 @@
 
 #include "petstore/v1/petstore.client.h"
 #include "petstore/v1/petstore.server.h"
+#include "support/probe.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/http.h>
@@ -123,21 +124,17 @@ call_forwarded(const struct rpcrt_server *server)
     Petstore__V1__ListPetsRequest request =
         PETSTORE__V1__LIST_PETS_REQUEST__INIT;
     const Petstore__V1__ListPetsReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     char address[64];
 
     (void)snprintf(address, sizeof address, "grpc%s",
                    rpcrt_server_address(server, 0) + strlen("http"));
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 20000, &call), RPCRT_OK);
+    CHANNEL(channel, address, NULL);
+    CALL_OF(call, bed_call(channel, 20000));
     cr_assert_eq(
         rpcrt_call_set_metadata_text(call, "x-forwarded-for", "203.0.113.9"),
         RPCRT_OK);
     cr_expect_eq(petstore_list_pets(call, &request, &reply),
                  RPCRT_UNIMPLEMENTED, "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 /* The lines that a server logs while a proxy here passes two calls on. */

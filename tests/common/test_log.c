@@ -160,11 +160,10 @@ Test(log, makes_no_id_for_a_call_that_it_leaves_out, .timeout = 60)
 {
     const struct rpcrt_server_options options = {.lazy_call_ids = true};
     struct rpcrt_call *call;
-    struct bed bed;
 
     common_log_set_level(&log_to, RPCRT_LOG_ERROR);
     bed_before_listening = log_calls;
-    bed_open(&bed, "inproc", &options, NULL);
+    BED(bed, "inproc", &options, NULL);
     call = bed_call(bed.channel, BED_TIMEOUT_MS);
     bed_echo(call, 1);
     bed_await(&n_ended, 1);
@@ -179,7 +178,6 @@ Test(log, makes_no_id_for_a_call_that_it_leaves_out, .timeout = 60)
     cr_expect(has_id);
     cr_expect_not_null(strstr(logged(), "/Echo\""), "%s", logged());
     rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 static void

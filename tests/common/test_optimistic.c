@@ -84,7 +84,7 @@ raise_once(struct raise *raise, const char *once)
 static void
 set_elsewhere(const char *text)
 {
-    struct common_work *work = common_work_new(ground.store, NULL, NULL);
+    WORK(work, &ground);
     struct common_record n;
 
     common_read(work, "n", text_type, &n);
@@ -92,7 +92,6 @@ set_elsewhere(const char *text)
     common_expect(work, &n);
     put_text(work, "n", text);
     expect_work(work, RPCRT_OK, common_commit(work));
-    common_work_free(work);
 }
 
 static uint64_t

@@ -41,10 +41,9 @@ Test(peer, sends_nothing_in_the_clear_to_a_name_if_it_has_certificates,
     struct common_error error;
     struct rpcrt_tls server;
     struct rpcrt_tls client;
-    struct bed bed;
 
     bed_tls(&server, &client);
-    bed_open(&bed, "tcp", NULL, NULL);
+    BED(bed, "tcp", NULL, NULL);
     (void)snprintf(name, sizeof(name), "dns:///localhost%s",
                    strrchr(bed.address, ':'));
     cr_expect_eq(call_once(name, &client), RPCRT_UNAVAILABLE);
@@ -55,7 +54,6 @@ Test(peer, sends_nothing_in_the_clear_to_a_name_if_it_has_certificates,
                                   &error, &peer),
                  RPCRT_INVALID_ARGUMENT);
     cr_expect_not_null(strstr(error.text, "-tls-ca FILE is missing"));
-    bed_close(&bed);
 }
 
 /* -- a token that is replaced ---------------------------------------------- */

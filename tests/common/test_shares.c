@@ -115,12 +115,11 @@ check(const char *address)
     Grpc__Health__V1__HealthCheckRequest request =
         GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;
     const Grpc__Health__V1__HealthCheckResponse *reply;
-    struct rpcrt_call *call = call_of(address);
+    CALL_OF(call, call_of(address));
     enum rpcrt_code code = grpc_health_v1_health_check(call, &request, &reply);
 
     cr_expect(code == RPCRT_OK || strstr(rpcrt_call_message(call),
                                          "203.0.113.5 has 3 calls") != NULL);
-    rpcrt_call_free(call);
     return code;
 }
 

@@ -12,15 +12,6 @@ static const ProtobufCMessageDescriptor *const text_type =
     &kv__v1__load_request__descriptor;
 static struct ground ground;
 
-static struct common_work *
-begin(void)
-{
-    struct common_work *work = common_work_new(ground.store, NULL, NULL);
-
-    cr_assert_not_null(work);
-    return work;
-}
-
 static void
 ground_begin(void)
 {
@@ -38,7 +29,7 @@ TestSuite(store, .init = ground_begin, .fini = ground_end, .timeout = 60);
 
 Test(store, reads_what_was_written)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
     struct common_record b;
     struct common_record none;
@@ -57,24 +48,22 @@ Test(store, reads_what_was_written)
     cr_expect_eq(none.revision, 0);
     cr_expect_eq(a.revision, common_work_revision(work));
     cr_expect_eq(b.revision, common_work_revision(work));
-    common_work_free(work);
 }
 
 Test(store, shows_no_mark_to_a_reader)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record record;
 
     make_text(&ground, "a", "one");
     common_read(work, "a", text_type, &record);
     expect_work(work, RPCRT_OK, common_read_now(work));
     cr_expect_eq(record.message->n_unknown_fields, 0);
-    common_work_free(work);
 }
 
 Test(store, keeps_a_key_without_a_value)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record record;
 
     common_expect_nothing(work, "index/a");
@@ -84,12 +73,11 @@ Test(store, keeps_a_key_without_a_value)
     expect_work(work, RPCRT_OK, common_read_now(work));
     cr_expect_neq(record.revision, 0);
     cr_expect_str_eq(text_of(&record), "");
-    common_work_free(work);
 }
 
 Test(store, reads_several_records_in_one_round_trip)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record records[100];
     struct common_store_stats stats;
     char key[32];
@@ -104,12 +92,11 @@ Test(store, reads_several_records_in_one_round_trip)
     cr_expect_eq(stats.requests, 1);
     cr_expect_eq(stats.changes, 0);
     cr_expect_str_eq(records[7].key, "key/7");
-    common_work_free(work);
 }
 
 Test(store, does_nothing_when_a_record_has_changed)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -121,12 +108,11 @@ Test(store, does_nothing_when_a_record_has_changed)
     put_text(work, "b", "two");
     expect_work(work, RPCRT_ABORTED, common_commit(work));
     cr_expect_eq(read_revision(&ground, "b"), 0);
-    common_work_free(work);
 }
 
 Test(store, goes_on_after_it_was_aborted)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -140,12 +126,11 @@ Test(store, goes_on_after_it_was_aborted)
     put_text(work, "a", "two");
     expect_work(work, RPCRT_OK, common_commit(work));
     cr_expect_str_eq(read_text(&ground, "a"), "two");
-    common_work_free(work);
 }
 
 Test(store, deletes_what_is_as_expected)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -155,24 +140,22 @@ Test(store, deletes_what_is_as_expected)
     common_delete(work, "a");
     expect_work(work, RPCRT_OK, common_commit(work));
     cr_expect_eq(read_revision(&ground, "a"), 0);
-    common_work_free(work);
 }
 
 Test(store, refuses_a_change_that_could_take_effect_twice)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     make_text(&ground, "a", "one");
     common_expect_nothing(work, "b");
     put_text(work, "a", "two");
     expect_work(work, RPCRT_INTERNAL, common_commit(work));
     cr_expect_str_eq(read_text(&ground, "a"), "one");
-    common_work_free(work);
 }
 
 Test(store, gives_its_failure_to_all_that_follows)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
 
     common_read(work, NULL, text_type, &a);
@@ -182,7 +165,6 @@ Test(store, gives_its_failure_to_all_that_follows)
     expect_work(work, RPCRT_INTERNAL, common_commit(work));
     expect_work(work, RPCRT_INTERNAL, common_read_now(work));
     cr_expect_eq(read_revision(&ground, "b"), 0);
-    common_work_free(work);
 }
 
 Test(store, names_a_record_that_is_broken)
@@ -194,14 +176,13 @@ Test(store, names_a_record_that_is_broken)
     size_t i;
 
     for (i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
-        struct common_work *work = begin();
+        WORK(work, &ground);
         struct common_record record;
 
         ground_write(&ground, "pet/1", broken[i]);
         common_read(work, "pet/1", text_type, &record);
         expect_work(work, RPCRT_DATA_LOSS, common_read_now(work));
         cr_expect_not_null(strstr(common_work_message(work), "pet/1"));
-        common_work_free(work);
     }
 }
 
@@ -256,7 +237,7 @@ page_text(const struct common_page *page)
 static void
 write_pets(void)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     common_expect_nothing(work, "pet/a");
     put_text(work, "pet/a", "1");
@@ -265,12 +246,11 @@ write_pets(void)
     put_text(work, "pet/d", "4");
     put_text(work, "peu", "5");
     expect_work(work, RPCRT_OK, common_commit(work));
-    common_work_free(work);
 }
 
 Test(store, reads_page_by_page_in_both_directions)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_span span = {.first = "pet/", .limit = 3};
     struct common_page page;
 
@@ -293,12 +273,11 @@ Test(store, reads_page_by_page_in_both_directions)
     expect_work(work, RPCRT_OK, common_scan(work, &span, NULL, &page));
     cr_expect_str_eq(page_text(&page), "bc");
     cr_expect_null(page.records[0].message);
-    common_work_free(work);
 }
 
 Test(store, reads_the_pages_of_one_revision)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_span span = {.first = "pet/", .limit = 2};
     struct common_page page;
 
@@ -311,12 +290,11 @@ Test(store, reads_the_pages_of_one_revision)
     cr_expect_str_eq(page_text(&page), "cd");
     cr_expect_str_eq(text_of(&page.records[0]), "3");
     cr_expect_eq(page.revision, span.revision);
-    common_work_free(work);
 }
 
 Test(store, says_when_a_revision_is_gone)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_span span = {.first = "pet/", .limit = 2, .revision = 1};
     struct common_page page;
     int i;
@@ -326,14 +304,13 @@ Test(store, says_when_a_revision_is_gone)
     }
     expect_work(work, RPCRT_OUT_OF_RANGE,
                 common_scan(work, &span, text_type, &page));
-    common_work_free(work);
 }
 
 /* -- other stores ---------------------------------------------------------- */
 
 Test(store, notices_that_it_was_replaced)
 {
-    struct common_work *work = begin();
+    struct common_work *work = ground_work(&ground);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -351,7 +328,7 @@ Test(store, notices_that_it_was_replaced)
 
 Test(store, refuses_another_store_than_expected)
 {
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_span span = {.first = "pet/", .limit = 2};
     struct common_page page;
     char id[COMMON_ID_SIZE];
@@ -361,5 +338,4 @@ Test(store, refuses_another_store_than_expected)
     common_work_expect_store(work, id);
     expect_work(work, RPCRT_OUT_OF_RANGE,
                 common_scan(work, &span, text_type, &page));
-    common_work_free(work);
 }

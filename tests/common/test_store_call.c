@@ -80,6 +80,8 @@ desk_close(struct desk *desk)
     ground_close(&desk->ground);
 }
 
+#define DESK(...) OPEN(desk, __VA_ARGS__)
+
 static enum rpcrt_code
 ask(struct desk *desk)
 {
@@ -91,23 +93,19 @@ ask(struct desk *desk)
 
 Test(store_call, works_under_the_call_id_of_the_call, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, 0);
+    DESK(desk, 0);
     cr_assert_eq(rpcrt_call_set_metadata_text(desk.call, "call-id", "order-1"),
                  RPCRT_OK);
     expect_code(desk.call, RPCRT_OK, ask(&desk));
     cr_expect_str_eq(ground_call_id(&desk.ground), "order-1");
     cr_expect_str_eq(read_text(&desk.ground, "a"), "written");
-    desk_close(&desk);
 }
 
 Test(store_call, ends_with_the_deadline_of_the_call, .timeout = 60)
 {
     static const enum ground_fate fates[] = {GROUND_HANG};
-    struct desk desk;
 
-    desk_open(&desk, 0);
+    DESK(desk, 0);
     /* All are connected: the next comes to its handler before it is over. */
     expect_code(desk.call, RPCRT_OK, ask(&desk));
     rpcrt_call_set_timeout(desk.call, 1000);
@@ -117,7 +115,6 @@ Test(store_call, ends_with_the_deadline_of_the_call, .timeout = 60)
     /* The caller's clock or the server's may have come first. */
     cr_expect(desk.code == RPCRT_DEADLINE_EXCEEDED ||
               desk.code == RPCRT_CANCELLED);
-    desk_close(&desk);
 }
 
 static void
@@ -131,30 +128,26 @@ Test(store_call, ends_when_the_caller_leaves, .timeout = 60)
 {
     static const enum ground_fate fates[] = {GROUND_HANG};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
-    struct desk desk;
 
-    desk_open(&desk, 0);
+    DESK(desk, 0);
     ground_fates(&desk.ground, true, fates, 1);
     probe_count_start(desk.call, &request, ignore, NULL);
     ground_await(&desk.ground, true);
     rpcrt_call_cancel(desk.call);
     bed_await(&desk.n_ended, 1);
     cr_expect_eq(desk.code, RPCRT_CANCELLED);
-    desk_close(&desk);
 }
 
 Test(store_call, takes_no_more_memory_than_the_call_may, .timeout = 60)
 {
     static char large[VALUE_SIZE + 1];
-    struct desk desk;
 
     memset(large, 'x', VALUE_SIZE);
-    desk_open(&desk, 100000);
+    DESK(desk, 100000);
     make_text(&desk.ground, "a", large);
     expect_code(desk.call, RPCRT_RESOURCE_EXHAUSTED, ask(&desk));
     cr_expect_not_null(strstr(rpcrt_call_message(desk.call), "a: no memory"),
                        "%s", rpcrt_call_message(desk.call));
-    desk_close(&desk);
 }
 
 /* -- without memory -------------------------------------------------------- */
@@ -163,11 +156,10 @@ Test(store_call, takes_no_more_memory_than_the_call_may, .timeout = 60)
 static void
 write_and_read(struct ground *ground, const char *text)
 {
-    struct common_work *work = common_work_new(ground->store, NULL, NULL);
+    WORK(work, ground);
     struct common_record a;
     bool written = false;
 
-    cr_assert_not_null(work);
     common_read(work, "a", text_type, &a);
     if (common_read_now(work) == RPCRT_OK) {
         common_expect(work, &a);
@@ -181,7 +173,6 @@ write_and_read(struct ground *ground, const char *text)
     }
     cr_expect_eq(common_work_message(work)[0] == '\0',
                  common_work_code(work) == RPCRT_OK);
-    common_work_free(work);
 }
 
 Test(store_call, says_so_when_the_runtime_has_no_memory, .timeout = 120)

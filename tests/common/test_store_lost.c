@@ -13,15 +13,6 @@ static const ProtobufCMessageDescriptor *const text_type =
     &kv__v1__load_request__descriptor;
 static struct ground ground;
 
-static struct common_work *
-begin(void)
-{
-    struct common_work *work = common_work_new(ground.store, NULL, NULL);
-
-    cr_assert_not_null(work);
-    return work;
-}
-
 static void
 ground_begin(void)
 {
@@ -53,7 +44,7 @@ static void
 expect_once(enum ground_fate fate)
 {
     enum ground_fate fates[] = {fate, fate};
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_store_stats before;
     struct common_store_stats stats;
     uint64_t revision;
@@ -72,7 +63,6 @@ expect_once(enum ground_fate fate)
     cr_expect_eq(stats.repeats - before.repeats, fate == GROUND_ABORT ? 0 : 2,
                  "%llu repeats",
                  (unsigned long long)(stats.repeats - before.repeats));
-    common_work_free(work);
 }
 
 Test(store_lost, an_answer_that_is_lost_is_found)
@@ -98,20 +88,18 @@ Test(store_lost, an_answer_that_a_gateway_gave_is_none)
 Test(store_lost, an_answer_that_lacks_what_was_asked_for_is_none)
 {
     enum ground_fate fates[] = {GROUND_EMPTY};
-    struct common_work *work;
     struct common_record a, b;
 
     expect_once(GROUND_EMPTY);
     ground_fates(&ground, true, fates, 1);
     cr_expect_str_eq(read_text(&ground, "a"), "two");
     ground_fates(&ground, true, fates, 1);
-    work = begin();
+    WORK(work, &ground);
     common_read(work, "a", text_type, &a);
     common_read(work, "b", text_type, &b);
     expect_work(work, RPCRT_OK, common_read_now(work));
     cr_expect_str_eq(text_of(&a), "two");
     cr_expect_str_eq(text_of(&b), "-");
-    common_work_free(work);
 }
 
 Test(store_lost, what_the_store_aborts_is_sent_again)
@@ -122,7 +110,7 @@ Test(store_lost, what_the_store_aborts_is_sent_again)
 Test(store_lost, what_was_overwritten_meanwhile_is_aborted)
 {
     enum ground_fate fates[] = {GROUND_LOSE};
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     make_text(&ground, "a", "one");
     change(work, "two");
@@ -131,14 +119,13 @@ Test(store_lost, what_was_overwritten_meanwhile_is_aborted)
     expect_work(work, RPCRT_ABORTED, common_commit(work));
     cr_expect_eq(ground_requests(&ground, false), 2);
     cr_expect_str_eq(read_text(&ground, "a"), "three");
-    common_work_free(work);
 }
 
 /* The first put is found again although the second was overwritten. */
 Test(store_lost, a_record_that_stays_proves_the_whole_change)
 {
     enum ground_fate fates[] = {GROUND_LOSE};
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     make_text(&ground, "a", "one");
     common_expect_nothing(work, "idem/1");
@@ -148,14 +135,13 @@ Test(store_lost, a_record_that_stays_proves_the_whole_change)
     ground_intrude(&ground, "a", "three");
     expect_work(work, RPCRT_OK, common_commit(work));
     cr_expect_str_eq(read_text(&ground, "a"), "three");
-    common_work_free(work);
 }
 
 /* The one that was lost was not done, and somebody else came first. */
 Test(store_lost, what_was_never_done_is_not_found)
 {
     enum ground_fate fates[] = {GROUND_REFUSE};
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     make_text(&ground, "a", "one");
     change(work, "two");
@@ -163,7 +149,6 @@ Test(store_lost, what_was_never_done_is_not_found)
     ground_write(&ground, "a", "\x0a\x03six\xc1\xa9\x07other456");
     expect_work(work, RPCRT_ABORTED, common_commit(work));
     cr_expect_str_eq(read_text(&ground, "a"), "six");
-    common_work_free(work);
 }
 
 Test(store_lost, a_read_is_asked_again)
@@ -180,14 +165,13 @@ Test(store_lost, a_read_is_asked_again)
 Test(store_lost, a_full_store_is_not_asked_again)
 {
     enum ground_fate fates[] = {GROUND_SAY_FULL};
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     common_expect_nothing(work, "a");
     put_text(work, "a", "one");
     ground_fates(&ground, false, fates, 1);
     expect_work(work, RPCRT_RESOURCE_EXHAUSTED, common_commit(work));
     cr_expect_eq(ground_requests(&ground, false), 1);
-    common_work_free(work);
 }
 
 /* A refusal of the second try says nothing of the first. */
@@ -195,28 +179,26 @@ Test(store_lost, a_refusal_does_not_hide_that_it_may_have_been_done)
 {
     enum ground_fate fates[] = {GROUND_LOSE, GROUND_SAY_FULL,
                                 GROUND_SAY_STRANGER};
-    struct common_work *work = begin();
+    WORK(work, &ground);
 
     common_expect_nothing(work, "a");
     put_text(work, "a", "one");
     ground_fates(&ground, false, fates, 3);
     expect_work(work, RPCRT_OK, common_commit(work));
     cr_expect_eq(ground_requests(&ground, false), 4);
-    common_work_free(work);
 }
 
 /* A wrong token of this program is nothing that its callers could mend. */
 Test(store_lost, a_wrong_token_is_a_fault_of_this_program)
 {
     enum ground_fate fates[] = {GROUND_SAY_STRANGER};
-    struct common_work *work = begin();
+    WORK(work, &ground);
     struct common_record a;
 
     common_read(work, "a", text_type, &a);
     ground_fates(&ground, true, fates, 1);
     expect_work(work, RPCRT_INTERNAL, common_read_now(work));
     cr_expect_not_null(strstr(common_work_message(work), "UNAUTHENTICATED"));
-    common_work_free(work);
 }
 
 /* -- the end of patience --------------------------------------------------- */
@@ -232,7 +214,7 @@ TestSuite(impatient, .init = open_impatient, .fini = ground_end, .timeout = 60);
 Test(impatient, an_outcome_that_stays_unknown_is_said_to_be)
 {
     enum ground_fate fates[GROUND_FATES_MAX];
-    struct common_work *work = begin();
+    struct common_work *work = ground_work(&ground);
     int64_t start_ms = common_monotonic_ms();
     size_t i;
 
@@ -294,7 +276,7 @@ commit_main(void *arg)
 Test(ending, a_stopped_store_waits_for_nothing)
 {
     enum ground_fate fates[] = {GROUND_HANG};
-    struct common_work *work = begin();
+    struct common_work *work = ground_work(&ground);
     struct common_record a;
     void *ended = NULL;
     pthread_t thread;
@@ -306,7 +288,7 @@ Test(ending, a_stopped_store_waits_for_nothing)
     cr_assert_eq(pthread_join(thread, &ended), 0);
     cr_expect_eq(ended, work);
     common_work_free(work);
-    work = begin();
+    work = ground_work(&ground);
     common_read(work, "a", text_type, &a);
     expect_work(work, RPCRT_CANCELLED, common_read_now(work));
     common_work_free(work);

@@ -57,12 +57,9 @@ runner_main(void *arg)
     unsigned i;
 
     for (i = 0; i < N_ROUNDS; i++) {
-        struct common_work *work =
-            common_work_new(runner->ground->store, NULL, NULL);
+        WORK(work, runner->ground);
 
-        cr_assert_not_null(work);
         raise_once(runner, work, i);
-        common_work_free(work);
     }
     return NULL;
 }
@@ -71,11 +68,10 @@ Test(store_race, raises_a_number_once_for_each_that_is_told_so, .timeout = 120)
 {
     struct runner runners[N_THREADS];
     struct common_store_stats stats;
-    struct ground ground;
     char expected[16];
     unsigned i;
 
-    ground_open(&ground, 10000, 60000);
+    GROUND(ground, 10000, 60000);
     make_text(&ground, "n", "0");
     ground_lose_every(&ground, 5);
     for (i = 0; i < N_THREADS; i++) {
@@ -93,5 +89,4 @@ Test(store_race, raises_a_number_once_for_each_that_is_told_so, .timeout = 120)
     cr_expect_str_eq(read_text(&ground, "n"), expected);
     common_store_get_stats(ground.store, &stats);
     cr_expect_gt(stats.repeats, N_THREADS);
-    ground_close(&ground);
 }

@@ -11,20 +11,6 @@
 static uint8_t one[] = "one", two[] = "two";
 static ProtobufCBinaryData both[] = {{3, one}, {3, two}};
 
-static struct rpcrt_call *
-set_up(struct bed *bed, const char *transport)
-{
-    bed_open_with(bed, transport, conformance_offer, NULL);
-    return bed_call(bed->channel, BED_TIMEOUT_MS);
-}
-
-static void
-tear_down(struct bed *bed, struct rpcrt_call *call)
-{
-    rpcrt_call_free(call);
-    bed_close(bed);
-}
-
 /* The next reply, which tells of so many requests. */
 static void
 expect_reply(struct rpcrt_call *call, const char *data, size_t n_requests)
@@ -42,8 +28,8 @@ expect_reply(struct rpcrt_call *call, const char *data, size_t n_requests)
 /* Each request has its reply, which tells of that request. */
 EACH_TRANSPORT(conformance, full_duplex, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    BED_WITH(bed, transport, conformance_offer, NULL);
+    CALL(call, bed.channel);
     Conformance__BidiStreamRequest request =
         CONFORMANCE__BIDI_STREAM_REQUEST__INIT;
     Conformance__StreamResponseDefinition definition =
@@ -63,15 +49,14 @@ EACH_TRANSPORT(conformance, full_duplex, 30)
     conformance_bidi_stream_close_send(call);
     cr_assert_not(conformance_bidi_stream_next(call, &reply));
     expect_ok(call, conformance_bidi_stream_finish(call));
-    tear_down(&bed, call);
 }
 
 /* All requests come first, and the first reply tells of them; then the error.
  */
 EACH_TRANSPORT(conformance, half_duplex, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    BED_WITH(bed, transport, conformance_offer, NULL);
+    CALL(call, bed.channel);
     Conformance__BidiStreamRequest request =
         CONFORMANCE__BIDI_STREAM_REQUEST__INIT;
     Conformance__StreamResponseDefinition definition =
@@ -96,14 +81,13 @@ EACH_TRANSPORT(conformance, half_duplex, 30)
     expect_code(call, RPCRT_DATA_LOSS, conformance_bidi_stream_finish(call));
     (void)rpcrt_call_details(call, &size);
     cr_assert_eq(size, 0, "what was seen is told twice");
-    tear_down(&bed, call);
 }
 
 /* An error in place of the reply tells what was seen. */
 EACH_TRANSPORT(conformance, client_stream_fails, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    BED_WITH(bed, transport, conformance_offer, NULL);
+    CALL(call, bed.channel);
     Conformance__ClientStreamRequest request =
         CONFORMANCE__CLIENT_STREAM_REQUEST__INIT;
     Conformance__UnaryResponseDefinition definition =
@@ -125,5 +109,4 @@ EACH_TRANSPORT(conformance, client_stream_fails, 30)
     cr_assert_str_eq(rpcrt_call_message(call), "not today");
     (void)rpcrt_call_details(call, &size);
     cr_assert_gt(size, 0);
-    tear_down(&bed, call);
 }

@@ -9,8 +9,6 @@
 /* Details come as they were asked for. */
 EACH_TRANSPORT(extra, fails_with_details, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call;
     char type[] = "grpc.testing.EchoStatus", text[] = "not you";
     uint8_t value[] = {8, 7};
     Interop__Detail detail = INTEROP__DETAIL__INIT;
@@ -21,8 +19,8 @@ EACH_TRANSPORT(extra, fails_with_details, 30)
     size_t size = 0;
     Interop__Status *status;
 
-    bed_open_with(&bed, transport, interop_serve_extra, NULL);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    BED_WITH(bed, transport, interop_serve_extra, NULL);
+    CALL(call, bed.channel);
     detail.type = type;
     detail.value.data = value;
     detail.value.len = sizeof value;
@@ -42,20 +40,16 @@ EACH_TRANSPORT(extra, fails_with_details, 30)
                      "type.googleapis.com/grpc.testing.EchoStatus");
     cr_assert_eq(status->details[0]->value.len, sizeof value);
     interop__status__free_unpacked(status, NULL);
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 /* A handler that waits ends with its call, and not before. */
 EACH_TRANSPORT(extra, waits_as_long_as_the_caller, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call;
     Interop__WaitRequest request = INTEROP__WAIT_REQUEST__INIT;
     const Interop__WaitReply *reply = NULL;
 
-    bed_open_with(&bed, transport, interop_serve_extra, NULL);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    BED_WITH(bed, transport, interop_serve_extra, NULL);
+    CALL(call, bed.channel);
     request.wait_ms = 1;
     expect_ok(call, interop_extra_wait(call, &request, &reply));
     cr_assert_gt(reply->time_left_ms, 0);
@@ -71,6 +65,4 @@ EACH_TRANSPORT(extra, waits_as_long_as_the_caller, 30)
         expect_ok(call, interop_extra_wait(call, &request, &reply));
     } while (reply->given_up == 0);
     cr_assert_eq(reply->given_up, 1);
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }

@@ -46,7 +46,7 @@ static uint8_t zeros[300000];
 
 /* With INTEROP_TARGET, the address of a server that others wrote, that is
  * called. */
-static struct rpcrt_call *
+static void
 set_up(struct bed *bed, const char *transport)
 {
     const char *target = getenv("INTEROP_TARGET");
@@ -59,15 +59,9 @@ set_up(struct bed *bed, const char *transport)
         cr_assert_eq(rpcrt_channel_new(target, NULL, &bed->channel), RPCRT_OK,
                      "%s", rpcrt_last_error());
     }
-    return bed_call(bed->channel, BED_TIMEOUT_MS);
 }
 
-static void
-tear_down(struct bed *bed, struct rpcrt_call *call)
-{
-    rpcrt_call_free(call);
-    bed_close(bed);
-}
+#define INTEROP_BED(...) OPEN_AS(bed, set_up, bed_close, __VA_ARGS__)
 
 /* A payload of zeros. */
 static Grpc__Testing__Payload
@@ -129,29 +123,27 @@ large_unary(struct rpcrt_call *call)
 
 EACH_TRANSPORT(interop, empty_unary, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     Grpc__Testing__Empty request = GRPC__TESTING__EMPTY__INIT;
     const Grpc__Testing__Empty *reply = NULL;
 
     expect_ok(call, empty_call(call, &request, &reply));
     cr_assert_eq(grpc__testing__empty__get_packed_size(reply), 0);
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, large_unary, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
 
     large_unary(call);
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, client_streaming, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingInputCallResponse *reply = NULL;
 
     input_open(call);
@@ -165,13 +157,12 @@ EACH_TRANSPORT(interop, client_streaming, 30)
     }
     expect_ok(call, input_finish(call, &reply));
     cr_assert_eq(reply->aggregated_payload_size, 74922);
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, server_streaming, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     Grpc__Testing__StreamingOutputCallRequest request =
         GRPC__TESTING__STREAMING_OUTPUT_CALL_REQUEST__INIT;
     Grpc__Testing__ResponseParameters parameters[4];
@@ -192,13 +183,12 @@ EACH_TRANSPORT(interop, server_streaming, 30)
     }
     cr_assert_not(output_next(call, &message));
     expect_ok(call, output_finish(call));
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, ping_pong, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
     struct turn turn;
 
@@ -212,13 +202,12 @@ EACH_TRANSPORT(interop, ping_pong, 30)
     duplex_close_send(call);
     cr_assert_not(duplex_next(call, &message));
     expect_ok(call, duplex_finish(call));
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, half_duplex, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
     struct turn turn;
 
@@ -233,20 +222,18 @@ EACH_TRANSPORT(interop, half_duplex, 30)
         expect_payload(message->payload, (size_t)reply_sizes[i]);
     }
     expect_ok(call, half_finish(call));
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, empty_stream, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
 
     duplex_open(call);
     duplex_close_send(call);
     cr_assert_not(duplex_next(call, &message));
     expect_ok(call, duplex_finish(call));
-    tear_down(&bed, call);
 }
 
 /* -- metadata and statuses ------------------------------------------------- */
@@ -269,8 +256,8 @@ expect_metadata(struct rpcrt_call *call)
 
 EACH_TRANSPORT(interop, custom_metadata, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
     struct turn turn;
 
@@ -290,7 +277,6 @@ EACH_TRANSPORT(interop, custom_metadata, 30)
     expect_payload(message->payload, 314159);
     expect_ok(call, duplex_finish(call));
     expect_metadata(call);
-    tear_down(&bed, call);
 }
 
 /* A server that others wrote may leave a blank at the edge as it is, where HTTP may
@@ -337,40 +323,37 @@ expect_status(struct rpcrt_call *call, char *text)
 
 EACH_TRANSPORT(interop, status_code_and_message, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     char text[] = "test status message";
 
     expect_status(call, text);
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, special_status_message, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     char text[] = "\t\ntest with whitespace\r\nand Unicode BMP \xe2\x98\xba "
                   "and non-BMP \xf0\x9f\x98\x88\t\n";
 
     expect_status(call, text);
-    tear_down(&bed, call);
 }
 
 /* HTTP/2 knows no blanks at the edge of a value; gRPC's servers send them. */
 EACH_TRANSPORT(interop, status_message_with_blank_behind, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     char text[] = "no such pet: ";
 
     expect_status(call, text);
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, unimplemented_method_and_service, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     Grpc__Testing__Empty request = GRPC__TESTING__EMPTY__INIT;
     const Grpc__Testing__Empty *reply = NULL;
 
@@ -380,27 +363,25 @@ EACH_TRANSPORT(interop, unimplemented_method_and_service, 30)
     expect_code(call, RPCRT_UNIMPLEMENTED,
                 grpc_testing_unimplemented_service_unimplemented_call(
                     call, &request, &reply));
-    tear_down(&bed, call);
 }
 
 /* -- ends before their time ------------------------------------------------ */
 
 EACH_TRANSPORT(interop, cancel_after_begin, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingInputCallResponse *reply = NULL;
 
     input_open(call);
     rpcrt_call_cancel(call);
     expect_code(call, RPCRT_CANCELLED, input_finish(call, &reply));
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, cancel_after_first_response, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
     struct turn turn;
 
@@ -411,13 +392,12 @@ EACH_TRANSPORT(interop, cancel_after_first_response, 30)
     expect_payload(message->payload, 31415);
     rpcrt_call_cancel(call);
     expect_code(call, RPCRT_CANCELLED, duplex_finish(call));
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, timeout_on_sleeping_server, 30)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
     const Grpc__Testing__StreamingOutputCallResponse *message = NULL;
     struct turn turn;
 
@@ -430,30 +410,26 @@ EACH_TRANSPORT(interop, timeout_on_sleeping_server, 30)
         cr_assert_not(duplex_next(call, &message));
     }
     expect_code(call, RPCRT_DEADLINE_EXCEEDED, duplex_finish(call));
-    tear_down(&bed, call);
 }
 
 /* -- many ------------------------------------------------------------------ */
 
 EACH_TRANSPORT(interop, rpc_soak, 60)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
+    CALL(call, bed.channel);
 
     for (unsigned i = 0; i < 100; i++) {
         large_unary(call);
     }
-    tear_down(&bed, call);
 }
 
 EACH_TRANSPORT(interop, channel_soak, 60)
 {
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
     struct rpcrt_channel_options options = {.tls = NULL};
     struct rpcrt_tls server_tls, client_tls;
 
-    rpcrt_call_free(call);
     if (strcmp(transport, "tls") == 0) {
         bed_tls(&server_tls, &client_tls);
         options.tls = &client_tls;
@@ -462,11 +438,9 @@ EACH_TRANSPORT(interop, channel_soak, 60)
         rpcrt_channel_free(bed.channel);
         cr_assert_eq(rpcrt_channel_new(bed.address, &options, &bed.channel),
                      RPCRT_OK);
-        call = bed_call(bed.channel, BED_TIMEOUT_MS);
+        CALL(call, bed.channel);
         large_unary(call);
-        rpcrt_call_free(call);
     }
-    bed_close(&bed);
 }
 
 #define N_CALLS 1000u
@@ -474,8 +448,7 @@ EACH_TRANSPORT(interop, channel_soak, 60)
 EACH_TRANSPORT(interop, concurrent_large_unary, 60)
 {
     static struct rpcrt_call *calls[N_CALLS];
-    struct bed bed;
-    struct rpcrt_call *call = set_up(&bed, transport);
+    INTEROP_BED(bed, transport);
     Grpc__Testing__SimpleRequest request = GRPC__TESTING__SIMPLE_REQUEST__INIT;
     Grpc__Testing__Payload payload = payload_of(27182);
     const Grpc__Testing__SimpleResponse *reply = NULL;
@@ -492,5 +465,4 @@ EACH_TRANSPORT(interop, concurrent_large_unary, 60)
         expect_payload(reply->payload, 31415);
         rpcrt_call_free(calls[i]);
     }
-    tear_down(&bed, call);
 }
