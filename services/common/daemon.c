@@ -1,10 +1,10 @@
 #include "common/daemon.h"
 
-#include "common/client.h"
+#include "common/client_address.h"
 #include "common/listen.h"
 #include "common/process.h"
 #include "common/reload.h"
-#include "common/shares.h"
+#include "common/client_limits.h"
 #include "common/store.h"
 #include "common/strict.h"
 #include "common/systemd.h"

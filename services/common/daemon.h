@@ -10,7 +10,7 @@
 #include "common/log.h"
 #include "common/metrics.h"
 #include "common/reach.h"
-#include "common/slow.h"
+#include "common/log_slow.h"
 
 #include <rpcrt/health.h>
 #include <rpcrt/metrics.h>
@@ -26,7 +26,7 @@ struct common_daemon {
     struct rpcrt__flag_list listen;
     struct rpcrt__flag_list admin_listen; /* http:// or https:// */
     struct rpcrt__flag_list origins;      /* pages that may call by HTTP */
-    struct rpcrt__flag_list proxies;      /* see client.h */
+    struct rpcrt__flag_list proxies;      /* see client_address.h */
     const char *tls_cert;
     const char *tls_key;
     const char *tls_ca;

@@ -3,8 +3,8 @@
  */
 #include "common/log.h"
 
-#include "common/client.h"
-#include "common/failures.h"
+#include "common/client_address.h"
+#include "common/log_failures.h"
 #include "text/logfmt.h"
 
 #include <poll.h>

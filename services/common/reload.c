@@ -1,7 +1,7 @@
 #include "common/reload.h"
 
 #include "common/certificates.h"
-#include "common/failures.h"
+#include "common/log_failures.h"
 #include "common/guests.h"
 #include "common/ids.h"
 #include "common/process.h"

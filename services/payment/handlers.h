@@ -17,10 +17,10 @@ HANDLER(pay_issue_card, IssueCard);       /* issue.c */
 HANDLER(pay_get_balance, GetBalance);     /* balance.c */
 HANDLER(pay_authorize, Authorize);        /* authorize.c */
 HANDLER(pay_charge, Charge);              /* the same */
-HANDLER(pay_capture, Capture);            /* settle.c */
+HANDLER(pay_capture, Capture);            /* capture_refund.c */
 HANDLER(pay_refund, Refund);              /* the same */
 HANDLER(pay_void, Void);                  /* void.c */
-HANDLER(pay_get_payment, GetPayment);     /* list.c */
+HANDLER(pay_get_payment, GetPayment);     /* payment_list.c */
 HANDLER(pay_list_payments, ListPayments); /* the same */
 HANDLER(pay_list_accounts, ListAccounts); /* accounts.c */
 

@@ -1,12 +1,12 @@
 /*
  * What one step of a payment touches: the payment, its card, the merchant's
  * account. Read from the store, changed in memory by the functions of
- * payment.h, and written back if nobody else has changed any of it.
+ * payment_state.h, and written back if nobody else has changed any of it.
  */
 #ifndef PAYMENT_LEDGER_H
 #define PAYMENT_LEDGER_H
 
-#include "payment/payment.h"
+#include "payment/payment_state.h"
 
 #include "common/store.h"
 

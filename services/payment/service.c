@@ -3,7 +3,7 @@
 
 #include "common/guests.h"
 #include "common/ids.h"
-#include "common/shares.h"
+#include "common/client_limits.h"
 
 /* So many fit between two milliseconds. */
 #define ORDERS_A_MS 4096

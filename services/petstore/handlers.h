@@ -24,7 +24,7 @@ HANDLER(shop_users_change_password, ChangePassword, ChangePassword);
 /* staff.c */
 HANDLER(shop_staff_remove, RemoveStaff, RemoveStaff);
 
-/* pets.c, list.c, pictures.c */
+/* pets.c, pet_list.c, pictures.c */
 HANDLER(shop_pets_add, AddPet, AddPet);
 HANDLER(shop_pets_update, UpdatePet, UpdatePet);
 HANDLER(shop_pets_get, GetPet, GetPet);

@@ -6,7 +6,7 @@
 #include "common/daemon.h"
 #include "common/link.h"
 #include "common/reach.h"
-#include "common/shares.h"
+#include "common/client_limits.h"
 #include "common/strict.h"
 #include "common/web.h"
 #include "common/ticker.h"
@@ -18,7 +18,7 @@
 #include "petstore/rescuer.h"
 #include "petstore/service.h"
 #include "petstore/session.h"
-#include "petstore/sorting.h"
+#include "petstore/pet_repair.h"
 #include "petstore/staff.h"
 
 #include <stdio.h>

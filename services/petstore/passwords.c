@@ -1,6 +1,6 @@
 #include "petstore/passwords.h"
 
-#include "common/client.h"
+#include "common/client_address.h"
 #include "common/gate.h"
 #include "common/ids.h"
 #include "core/lock.h"

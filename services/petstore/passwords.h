@@ -35,7 +35,7 @@ void shop_askers_free(struct shop_askers *askers);
  * Who that is.
  *
  * name     of the user whose password is tried; "" for nobody's
- * address  "10.0.0.7"; "" if customers share it: see common/client.h
+ * address  "10.0.0.7"; "" if customers share it: see common/client_address.h
  */
 struct shop_asker shop_asker_of(const struct shop_askers *askers,
                                 const char *name, const char *address);

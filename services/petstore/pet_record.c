@@ -1,5 +1,5 @@
 #include "petstore/pet_record.h"
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/money.h"
 #include "petstore/refuse.h"
 #include "petstore/text.h"

@@ -1,6 +1,6 @@
 /*
  * Pets in the store. A pet is one record and its entries in the indexes
- * (index.h), which only this file writes, so that they always agree.
+ * (pet_index.h), which only this file writes, so that they always agree.
  */
 #ifndef PETSTORE_PET_RECORD_H
 #define PETSTORE_PET_RECORD_H

@@ -1,5 +1,5 @@
 /*
- * Handlers of run.v1.Run that change something; Watch is in news.c.
+ * Handlers of run.v1.Run that change something; Watch is in watch.c.
  */
 #include "run/service.h"
 

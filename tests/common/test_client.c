@@ -2,7 +2,7 @@
  * Where a call comes from: what a proxy tells that the operator has named, and nobody
  * else.
  */
-#include "common/client.h"
+#include "common/client_address.h"
 
 #include "petstore/v1/petstore.client.h"
 #include "petstore/v1/petstore.server.h"

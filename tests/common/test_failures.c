@@ -1,7 +1,7 @@
 /*
  * Calls that fail by the thousand do not fill the log, and none is forgotten.
  */
-#include "common/failures.h"
+#include "common/log_failures.h"
 
 #include <criterion/criterion.h>
 #include <poll.h>

@@ -3,7 +3,7 @@
  * forge one.
  */
 #include "common/log.h"
-#include "common/slow.h"
+#include "common/log_slow.h"
 
 #include "server/ctx.h"
 #include "support/probe.h"

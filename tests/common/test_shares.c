@@ -2,8 +2,8 @@
  * What the clients of one address, as a proxy tells it, may take: not the places of all
  * others.
  */
-#include "common/client.h"
-#include "common/shares.h"
+#include "common/client_address.h"
+#include "common/client_limits.h"
 #include "common/tokens.h"
 #include "grpc/health/v1/health.client.h"
 #include "tests/support/probe.h"

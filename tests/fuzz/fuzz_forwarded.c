@@ -4,7 +4,7 @@
  * wrote. And networks, as operators name them.
  */
 #include "fuzz/text.h"
-#include "common/client.h"
+#include "common/client_address.h"
 
 #include <stdio.h>
 #include <stdlib.h>

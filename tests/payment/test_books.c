@@ -2,7 +2,7 @@
  * The books: single movements, and 10,000 random steps of payments against a
  * model that knows nothing but sums.
  */
-#include "payment/payment.h"
+#include "payment/payment_state.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * The state machine of payments: every state with every step, and what each
  * does to the accounts.
  */
-#include "payment/payment.h"
+#include "payment/payment_state.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

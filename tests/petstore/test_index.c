@@ -2,7 +2,7 @@
  * Keys of the indexes: their order, their length, and what can be read from
  * them again. And the rules for texts, which keys rely on.
  */
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/text.h"
 
 #include <criterion/criterion.h>

@@ -2,7 +2,7 @@
  * Lists by name, beside a daemon that writes the bytes of names into its keys:
  * whoever changes what, a list has each pet once.
  */
-#include "petstore/sorting.h"
+#include "petstore/pet_repair.h"
 #include "petstore/pet_record.h"
 #include "petstore/text.h"
 #include "tests/petstore/town.h"

@@ -2,7 +2,7 @@
  * Texts that look the same are the same: species, names, searches and
  * passwords, also beside a daemon that knows only ASCII.
  */
-#include "petstore/sorting.h"
+#include "petstore/pet_repair.h"
 #include "petstore/text.h"
 #include "tests/petstore/town.h"
 

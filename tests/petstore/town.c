@@ -4,7 +4,7 @@
 #include "tests/petstore/town.h"
 
 #include "common/ids.h"
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/passwords.h"
 #include "petstore/payment_link.h"
 #include "petstore/pet_record.h"

@@ -1,7 +1,7 @@
 #include "kv/access/access.h"
 #include "common/guests.h"
 #include "common/ids.h"
-#include "common/shares.h"
+#include "common/client_limits.h"
 
 #include <stdio.h>
 

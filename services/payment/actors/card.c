@@ -4,7 +4,7 @@
  */
 #include "payment/actors/turns.h"
 #include "payment/keys.h"
-#include "payment/payment.h"
+#include "payment/payment_state.h"
 #include "payment/service.h"
 
 #include "common/actor_commit.h"

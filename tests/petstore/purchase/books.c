@@ -7,7 +7,7 @@
 #include "common/ids.h"
 #include "payment/record.pb-c.h"
 #include "payment/v1/payment.pb-c.h"
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/record.pb-c.h"
 #include "petstore/v1/petstore.pb-c.h"
 #include "tests/petstore/purchase/ledger.h"

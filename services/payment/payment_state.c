@@ -1,4 +1,4 @@
-#include "payment/payment.h"
+#include "payment/payment_state.h"
 
 #include <string.h>
 

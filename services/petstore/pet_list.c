@@ -1,6 +1,6 @@
 #include "petstore/handlers.h"
 #include "common/ids.h"
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/job.h"
 #include "petstore/money.h"
 #include "petstore/pet_record.h"
@@ -183,7 +183,7 @@ span_make(struct listing *list)
 
 /* A pet that a key of the index leads to. */
 struct found {
-    const char *key; /* the one that it should be, see sorting.h */
+    const char *key; /* the one that it should be, see pet_repair.h */
     struct common_record pet;
     struct common_record other; /* what stands at that, if it is another one */
 };

@@ -1,4 +1,4 @@
-#include "common/failures.h"
+#include "common/log_failures.h"
 
 #include "common/ids.h"
 

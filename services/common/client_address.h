@@ -2,8 +2,8 @@
  * The address of a client, for limits that each address has: also behind proxies that the
  * operator names.
  */
-#ifndef SERVICES_COMMON_CLIENT_H
-#define SERVICES_COMMON_CLIENT_H
+#ifndef SERVICES_COMMON_CLIENT_ADDRESS_H
+#define SERVICES_COMMON_CLIENT_ADDRESS_H
 
 #include "common/error.h"
 #include "common/flags.h"

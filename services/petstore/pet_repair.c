@@ -1,4 +1,4 @@
-#include "petstore/sorting.h"
+#include "petstore/pet_repair.h"
 
 #include "petstore/pet_record.h"
 #include "petstore/text.h"

@@ -1,4 +1,4 @@
-#include "common/slow.h"
+#include "common/log_slow.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -17,10 +17,10 @@
  *
  * Earlier versions, which may serve the same shop, write the bytes of the name
  * instead of its letters. These are the same unless a name goes beyond ASCII:
- * see sorting.h.
+ * see pet_repair.h.
  */
-#ifndef PETSTORE_INDEX_H
-#define PETSTORE_INDEX_H
+#ifndef PETSTORE_PET_INDEX_H
+#define PETSTORE_PET_INDEX_H
 
 #include "petstore/record.pb-c.h"
 

@@ -5,8 +5,8 @@
  * Pure: a step changes the records it is given, all of them or, when it is
  * refused, none. REASON_UNSPECIFIED: the step was made.
  */
-#ifndef PAYMENT_PAYMENT_H
-#define PAYMENT_PAYMENT_H
+#ifndef PAYMENT_PAYMENT_STATE_H
+#define PAYMENT_PAYMENT_STATE_H
 
 #include "payment/books.h"
 

@@ -2,8 +2,8 @@
  * A line in the log for each call that took long, though it went well: those that
  * failed have one anyway. Streams last as long as their client likes.
  */
-#ifndef SERVICES_COMMON_SLOW_H
-#define SERVICES_COMMON_SLOW_H
+#ifndef SERVICES_COMMON_LOG_SLOW_H
+#define SERVICES_COMMON_LOG_SLOW_H
 
 #include "common/log.h"
 

@@ -1,4 +1,4 @@
-#include "common/client.h"
+#include "common/client_address.h"
 
 #include <arpa/inet.h>
 #include <stdatomic.h>

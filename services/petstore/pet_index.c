@@ -1,4 +1,4 @@
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/text.h"
 
 #include <inttypes.h>
@@ -16,7 +16,7 @@ static const char *const orders[] = {"price", "name", "newest"};
 
 #define N_ORDERS (sizeof(orders) / sizeof(orders[0]))
 
-/* Write at most `max` bytes of text as the head of index.h says; what is
+/* Write at most `max` bytes of text as the head of pet_index.h says; what is
  * written has room for two bytes each. */
 static void
 escape(const char *text, size_t max, char *ret)

@@ -3,8 +3,8 @@
  * disk and hide the line with its cause. So of each kind, a method with a code,
  * the first few are logged, then one a second with the number of those left out.
  */
-#ifndef SERVICES_COMMON_FAILURES_H
-#define SERVICES_COMMON_FAILURES_H
+#ifndef SERVICES_COMMON_LOG_FAILURES_H
+#define SERVICES_COMMON_LOG_FAILURES_H
 
 #include "common/log.h"
 

@@ -1,5 +1,5 @@
-#include "common/shares.h"
-#include "common/client.h"
+#include "common/client_limits.h"
+#include "common/client_address.h"
 #include "core/lock.h"
 
 #include <pthread.h>

@@ -1,19 +1,19 @@
 /*
  * Lists by name beside daemons that sort by bytes, where "Ängel" comes behind
- * "Zorro". For names beyond ASCII they write other keys than index.h makes, and
+ * "Zorro". For names beyond ASCII they write other keys than pet_index.h makes, and
  * when they change a pet they leave those that they do not know. Theirs are
  * left here in return. So a pet may have keys of both kinds, and old ones; but
  * one always has the letters of its name, for whoever puts it into a list, or
  * gives it another name, writes his own kind.
  *
  * All daemons read the same lists, in the order of the store, so page tokens
- * are good everywhere. list.c passes over the keys that a pet should not have.
+ * are good everywhere. pet_list.c passes over the keys that a pet should not have.
  * Here they are replaced, for as long as the shop is open.
  */
-#ifndef PETSTORE_SORTING_H
-#define PETSTORE_SORTING_H
+#ifndef PETSTORE_PET_REPAIR_H
+#define PETSTORE_PET_REPAIR_H
 
-#include "petstore/index.h"
+#include "petstore/pet_index.h"
 #include "petstore/service.h"
 
 #include <stdbool.h>

@@ -1,9 +1,9 @@
 /*
- * What clients of one address may take of the places for calls, see client.h: so that one
+ * What clients of one address may take of the places for calls, see client_address.h: so that one
  * client does not shut out the others. Clients without such an address share nothing.
  */
-#ifndef SERVICES_COMMON_SHARES_H
-#define SERVICES_COMMON_SHARES_H
+#ifndef SERVICES_COMMON_CLIENT_LIMITS_H
+#define SERVICES_COMMON_CLIENT_LIMITS_H
 
 #include <rpcrt/server.h>
 #include <stdint.h>
