@@ -1,12 +1,22 @@
 /*
- * The handlers of Payment, by the files that have them; service.c puts them
- * into one table. self is the struct pay_service.
+ * The handlers of Payment, listed by file; handlers.c has their table and
+ * checks the caller's token. In each, self is the struct pay_service.
  */
 #ifndef PAYMENT_HANDLERS_H
 #define PAYMENT_HANDLERS_H
 
+#include "payment/service.h"
 #include "payment/v1/charge.server.h"
 #include "payment/v1/payment.server.h"
+
+/**
+ * Serve. Before the server listens; after pay_secrets_enter().
+ *
+ * service  kept; it and what it names outlive the server
+ * Returns  what payment_serve() returns.
+ */
+RPCRT_MUST_CHECK enum rpcrt_code pay_service_serve(struct rpcrt_server *server,
+                                                   struct pay_service *service);
 
 #define HANDLER(name, method)                                                  \
     enum rpcrt_code name(void *self, struct rpcrt_ctx *ctx,                    \

@@ -10,7 +10,7 @@
 #include "common/ticker.h"
 #include "payment/actors/turns.h"
 #include "payment/expiry.h"
-#include "payment/service.h"
+#include "payment/handlers.h"
 
 #include <stdlib.h>
 #include <string.h>

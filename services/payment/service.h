@@ -1,5 +1,6 @@
 /*
- * The service Payment of payment.proto on a store.
+ * The state that all handlers of paymentd share: store, secrets, tokens, clock.
+ * The handlers are listed in handlers.h.
  */
 #ifndef PAYMENT_SERVICE_H
 #define PAYMENT_SERVICE_H
@@ -39,14 +40,5 @@ int64_t pay_service_now_ms(const struct pay_service *service);
 /* A number for the order of payments: larger than all that this process gave
  * out before, and than those of 4,096 payments in each earlier millisecond. */
 int64_t pay_service_order(struct pay_service *service, int64_t now_ms);
-
-/**
- * Serve. Before the server listens; after pay_secrets_enter().
- *
- * service  kept; it and what it names outlive the server
- * Returns  what payment_serve() returns.
- */
-RPCRT_MUST_CHECK enum rpcrt_code pay_service_serve(struct rpcrt_server *server,
-                                                   struct pay_service *service);
 
 #endif

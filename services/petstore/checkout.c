@@ -1,6 +1,7 @@
 #include "petstore/handlers.h"
 
 #include "common/ids.h"
+#include "petstore/clock.h"
 #include "petstore/money.h"
 #include "petstore/order_record.h"
 #include "petstore/pet_record.h"

@@ -80,6 +80,12 @@ shop_clock_free(struct shop_clock *clock)
 }
 
 int64_t
+shop_now_ms(const struct shop_service *service)
+{
+    return service->now_ms == NULL ? common_now_ms() : service->now_ms();
+}
+
+int64_t
 shop_steady_ms(const struct shop_service *service)
 {
     return service->steady_ms == NULL ? common_monotonic_ms()

@@ -18,6 +18,9 @@
 struct shop_clock *shop_clock_new(void);
 void shop_clock_free(struct shop_clock *clock);
 
+/* The time in records: milliseconds since 1970. */
+int64_t shop_now_ms(const struct shop_service *service);
+
 /* Milliseconds of a clock that is never set. */
 int64_t shop_steady_ms(const struct shop_service *service);
 

@@ -1,14 +1,24 @@
 /*
- * The handlers of Petstore, by the files that have them; service.c puts them into one
- * table. self is the struct shop_service.
+ * The handlers of Petstore, listed by file; handlers.c has their table. In
+ * each, self is the struct shop_service.
  */
 #ifndef PETSTORE_HANDLERS_H
 #define PETSTORE_HANDLERS_H
 
 #include "petstore/record.pb-c.h"
+#include "petstore/service.h"
 #include "petstore/v1/petstore.pb-c.h"
 
 #include <rpcrt/ctx.h>
+
+/**
+ * Serve. Before the server listens, and after shop_start().
+ *
+ * service  kept; it and what it points to outlive the server
+ * Returns  what petstore_serve() returns.
+ */
+RPCRT_MUST_CHECK enum rpcrt_code
+shop_service_serve(struct rpcrt_server *server, struct shop_service *service);
 
 #define HANDLER(name, asked, answered)                                         \
     enum rpcrt_code name(void *self, struct rpcrt_ctx *ctx,                    \

@@ -12,14 +12,15 @@
 #include "common/ticker.h"
 #include "petstore/actors/host.h"
 #include "petstore/clock.h"
+#include "petstore/handlers.h"
 #include "petstore/passwords.h"
 #include "petstore/payment_link.h"
 #include "petstore/pictures.h"
 #include "petstore/rescuer.h"
-#include "petstore/service.h"
 #include "petstore/session.h"
 #include "petstore/pet_repair.h"
 #include "petstore/staff.h"
+#include "petstore/start.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,6 +2,7 @@
 #include "common/store.h"
 #include "common/ids.h"
 #include "petstore/actors/client.h"
+#include "petstore/clock.h"
 #include "petstore/job.h"
 #include "petstore/money.h"
 #include "petstore/pet_record.h"

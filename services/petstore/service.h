@@ -1,6 +1,6 @@
 /*
- * The service Petstore of petstore.proto: what all its handlers share. The
- * handlers themselves are in handlers.h; service.c makes one table of them.
+ * The state that all handlers of petstored share: options, store, payment
+ * client, clocks. The handlers are listed in handlers.h.
  */
 #ifndef PETSTORE_SERVICE_H
 #define PETSTORE_SERVICE_H
@@ -44,30 +44,5 @@ struct shop_service {
     int64_t (*steady_ms)(void);   /* NULL: common_monotonic_ms() */
     struct shop_clock *clock; /* see clock.h; NULL: wall clocks are believed */
 };
-
-/* The time in records: milliseconds since 1970. */
-int64_t shop_now_ms(const struct shop_service *service);
-
-/**
- * Fix the currency with the first start, and make the staff users that a file
- * names and that are missing.
- *
- * staff_file  "NAME PASSWORD" a line, # comments; NULL: none
- * Returns     OK; INVALID_ARGUMENT for what can't be a currency or a user;
- *             FAILED_PRECONDITION if the shop has another currency, the user is
- *             a customer, or the file can't be read; or what the store ends in.
- */
-RPCRT_MUST_CHECK enum rpcrt_code shop_start(const struct shop_service *service,
-                                            const char *staff_file,
-                                            struct common_error *ret_error);
-
-/**
- * Serve. Before the server listens, and after shop_start().
- *
- * service  kept; it and what it points to outlive the server
- * Returns  what petstore_serve() returns.
- */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_service_serve(struct rpcrt_server *server, struct shop_service *service);
 
 #endif

@@ -6,7 +6,7 @@
 #ifndef TESTS_PAYMENT_TILL_H
 #define TESTS_PAYMENT_TILL_H
 
-#include "payment/service.h"
+#include "payment/handlers.h"
 #include "payment/v1/payment.client.h"
 
 #include <criterion/criterion.h>

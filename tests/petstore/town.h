@@ -8,7 +8,8 @@
 
 #include "kv/api/kv.h"
 #include "petstore/record.pb-c.h"
-#include "petstore/service.h"
+#include "petstore/handlers.h"
+#include "petstore/start.h"
 #include "petstore/v1/petstore.client.h"
 #include "tests/support/probe.h"
 

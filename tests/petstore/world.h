@@ -6,6 +6,7 @@
 #ifndef TESTS_PETSTORE_WORLD_H
 #define TESTS_PETSTORE_WORLD_H
 
+#include "petstore/handlers.h"
 #include "petstore/clock.h"
 #include "petstore/rescuer.h"
 #include "petstore/saga.h"

@@ -108,6 +108,22 @@ end(struct step *step, Payment__V1__Reason reason, Payment__Actors__Done *reply)
 
 /* -- cards ----------------------------------------------------------------- */
 
+Payment__Record__Account *
+pay_account_outside(struct rpcrt_actor *actor,
+                    const Payment__Record__Account *account)
+{
+    Payment__Record__Account *outside =
+        rpcrt_actor_alloc(actor, sizeof(*outside));
+
+    if (outside != NULL) {
+        payment__record__account__init(outside);
+        outside->id = rpcrt_actor_format(actor, "x/%s", account->id);
+        outside->kind = PAYMENT__V1__ACCOUNT__KIND__EXTERNAL;
+        outside->currency = account->currency;
+    }
+    return outside;
+}
+
 static enum rpcrt_code
 issue(struct rpcrt_actor *actor, Payment__Actors__CardState *state,
       const Payment__Actors__Step *request, Payment__Actors__Done *reply)

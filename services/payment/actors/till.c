@@ -99,22 +99,6 @@ take(Payment__Actors__TillState *till, const char *card)
 
 /* -- asking ---------------------------------------------------------------- */
 
-Payment__Record__Account *
-pay_account_outside(struct rpcrt_actor *actor,
-                    const Payment__Record__Account *account)
-{
-    Payment__Record__Account *outside =
-        rpcrt_actor_alloc(actor, sizeof(*outside));
-
-    if (outside != NULL) {
-        payment__record__account__init(outside);
-        outside->id = rpcrt_actor_format(actor, "x/%s", account->id);
-        outside->kind = PAYMENT__V1__ACCOUNT__KIND__EXTERNAL;
-        outside->currency = account->currency;
-    }
-    return outside;
-}
-
 /* The first payment opens it. OK, or what the turn returns. */
 static enum rpcrt_code
 open_account(struct rpcrt_actor *actor, Payment__Actors__TillState *till,

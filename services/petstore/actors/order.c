@@ -2,6 +2,7 @@
  * Turns of an order: paying it, or not. See order.h.
  */
 #include "petstore/actors/order.h"
+#include "petstore/clock.h"
 #include "petstore/money.h"
 
 #include <inttypes.h>
