@@ -66,6 +66,11 @@ RPCRT_MUST_CHECK enum rpcrt_code shop_saga_load(struct shop_saga *saga,
 RPCRT_MUST_CHECK enum rpcrt_code
 shop_saga_write(struct shop_saga *saga, const Petstore__Record__Order *next);
 
+/* Call the payment service until a reply means something for the order's state.
+ * OK, or as shop_saga_step() without an answer. */
+RPCRT_MUST_CHECK enum rpcrt_code shop_saga_ask(struct shop_saga *saga,
+                                               enum shop_event *ret_event);
+
 /* Whether nothing is left to do: the order is paid, declined, cancelled or
  * refunded; or, of a checkout, another card is being tried. */
 bool shop_saga_settled(const struct shop_saga *saga);

@@ -60,9 +60,9 @@ mutant() {
     touch "$tree/$2"
 }
 
-done_without() { # CALL: an answer nobody gave
-    printf '%s' "s/$1\\(saga\\);\\n        break;/saga->answer = (struct shop_answer)\
-{.kind = SHOP_ANSWER_DONE, .payment_id = \"\", .card_last4 = \"\"};\\n        break;/"
+done_without() { # STATE: an answer nobody gave
+    printf '%s' "s/(if \\(state == \\w+AUTHORIZING)/if (state == PETSTORE__V1__ORDER_STATE__$1) {\
+saga->answer = (struct shop_answer){.kind = SHOP_ANSWER_DONE};} else \$1/"
 }
 
 mkdir -p "$tree/build"
@@ -72,14 +72,15 @@ if [ ! -d "$tree/build/asan" ]; then
 fi
 
 saga=services/petstore/saga.c
+ask=services/petstore/saga_ask.c
 record=services/petstore/saga_record.c
 state=services/petstore/order_state.c
 
-mutant pays-without-capture "$saga" "$(done_without ask_capture)"
-mutant cancels-without-void "$saga" "$(done_without ask_void)"
-mutant gives-back-nothing "$saga" "$(done_without ask_refund)"
+mutant pays-without-capture "$ask" "$(done_without CAPTURING)"
+mutant cancels-without-void "$ask" "$(done_without CANCELLING)"
+mutant gives-back-nothing "$ask" "$(done_without REFUNDING)"
 mutant cancels-what-is-decided "$saga" \
-    's/(shop_saga_step.*?)if \(shop_saga_state\(saga\) == STATE\(AUTHORIZING\) && saga->card == NULL\) \{\n        return shop_saga_give_up\(saga\);/$1if (saga->card == NULL \&\& shop_saga_state(saga) <= STATE(CAPTURING)) {\n        return follow(saga, SHOP_EVENT_REFUSED);/s'
+    's/(shop_saga_step.*?)(if \(shop_saga_state\(saga\) == STATE\(AUTHORIZING\)\))/$1if (saga->card == NULL \&\& shop_saga_state(saga) <= STATE(CAPTURING)) {\n        return follow(saga, SHOP_EVENT_REFUSED);\n    }\n    $2/s'
 mutant keeps-cancelled-pets "$state" \
     's/(case STATE\(CANCELLED\):\n    case STATE\(REFUNDED\):\n        return PETSTORE__V1__PET_STATUS__)AVAILABLE/$1SOLD/'
 mutant forgets-open-orders "$record" \

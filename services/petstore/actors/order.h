@@ -1,7 +1,7 @@
 /*
- * An order between its files: order.c has how it is made and what customers say to it
- * then, order_transitions.c how it goes from state to state, order_money.c what it says
- * to the payment service. For these alone.
+ * What the three files of an order's actor share: order.c places the order and
+ * handles the customer's messages, order_transitions.c moves it from state to
+ * state, and order_money.c handles the payment service's replies.
  *
  * What happens to an order is an event of order_state.h. Where that leads, pets may have
  * to become something else: the order asks them, and is in its next state when all have
@@ -37,6 +37,10 @@ bool shop_order_go(struct rpcrt_actor *actor,
 void shop_order_answered(struct rpcrt_actor *actor,
                          Petstore__Actors__OrderState *order);
 
+/* Send the Capture, Void or Refund that the state needs. */
+void shop_order_ask(struct rpcrt_actor *actor,
+                    const Petstore__Actors__OrderState *order);
+
 /* Tell those who wait what the order is. */
 void shop_order_tell(struct rpcrt_actor *actor,
                      const Petstore__Actors__OrderState *order);
@@ -57,9 +61,7 @@ int64_t shop_order_count_time(const struct rpcrt_actor *actor,
 
 /* -- order_money.c --------------------------------------------------------- */
 
-/* Ask for what the state demands; for the money with a card. */
-void shop_order_ask(struct rpcrt_actor *actor,
-                    const Petstore__Actors__OrderState *order);
+/* Charge a card. */
 void shop_order_ask_for_money(struct rpcrt_actor *actor,
                               Petstore__Actors__OrderState *order,
                               Payment__V1__Card *card);

@@ -1,10 +1,11 @@
 /*
- * What an order asks the payment service, and what the answers mean. The
- * runtime repeats a call until there is an answer, so only answers that say nothing of
- * the payment are a reason to ask again.
+ * How an order's actor charges a card, and what it makes of each reply of the
+ * payment service. The runtime repeats a call until there is a reply, so the
+ * order asks again only after one that says nothing about the payment.
  */
 #include "petstore/actors/order.h"
 #include "petstore/order_record.h"
+#include "petstore/payment_request.h"
 
 #include "common/ids.h"
 #include "payment/v1/charge.actor.h"
@@ -15,17 +16,7 @@
 
 #define ASK_AGAIN_MS 1000
 
-/* -- questions ------------------------------------------------------------- */
-
-/* A call has one key, whoever makes it again. It names its receiver, too, so that no
- * call waits for another one. */
-static const char *
-pay_key(struct rpcrt_actor *actor, const Petstore__Actors__OrderState *order,
-        const char *call)
-{
-    return rpcrt_actor_format(actor, "%s.%u%s", order->order->id,
-                              order->order->attempt, call);
-}
+/* -- the charge ------------------------------------------------------------ */
 
 /* The same as a Charge has, to only hold the money. */
 static void
@@ -51,81 +42,16 @@ shop_order_ask_for_money(struct rpcrt_actor *actor,
     const struct shop_options *options = &service->options;
     uint32_t timeout_ms =
         (uint32_t)(options->pay_within_ms + options->rescue_after_ms);
-    Payment__V1__ChargeRequest request = PAYMENT__V1__CHARGE_REQUEST__INIT;
-    Payment__V1__Money amount = PAYMENT__V1__MONEY__INIT;
+    struct shop_payment_request request;
 
-    amount.minor = order->order->total;
-    amount.currency = order->order->currency;
-    request.idempotency_key = pay_key(actor, order, "");
-    request.card = card;
-    request.amount = &amount;
-    request.reference = order->order->id;
+    shop_charge_request(order->order, card, &request);
     if (order->two_steps) {
-        ask_authorize(actor, &request, timeout_ms);
+        ask_authorize(actor, &request.charge, timeout_ms);
     } else {
-        payment_direct_charge_ask(actor, request.idempotency_key, &request,
+        payment_direct_charge_ask(actor, request.key, &request.charge,
                                   timeout_ms);
     }
     order->lacks_card = false;
-}
-
-static void
-ask_capture(struct rpcrt_actor *actor,
-            const Petstore__Actors__OrderState *order)
-{
-    Payment__V1__CaptureRequest request = PAYMENT__V1__CAPTURE_REQUEST__INIT;
-
-    request.idempotency_key = pay_key(actor, order, ".capture");
-    request.payment_id = order->order->payment_id;
-    request.minor = order->order->total;
-    payment_capture_ask(actor, request.idempotency_key, &request, 0);
-}
-
-/* By the key of Charge or Authorize, whether or not that has arrived: it may still be on its
- * way. */
-static void
-ask_void(struct rpcrt_actor *actor, const Petstore__Actors__OrderState *order)
-{
-    Payment__V1__VoidRequest request = PAYMENT__V1__VOID_REQUEST__INIT;
-
-    request.idempotency_key = pay_key(actor, order, ".void");
-    request.of_case = PAYMENT__V1__VOID_REQUEST__OF_AUTHORIZE_KEY;
-    request.authorize_key = pay_key(actor, order, "");
-    payment_void_ask(actor, request.idempotency_key, &request, 0);
-}
-
-static void
-ask_refund(struct rpcrt_actor *actor, const Petstore__Actors__OrderState *order)
-{
-    Payment__V1__RefundRequest request = PAYMENT__V1__REFUND_REQUEST__INIT;
-
-    request.idempotency_key =
-        rpcrt_actor_format(actor, "%s.refund", order->order->id);
-    request.payment_id = order->order->payment_id;
-    payment_refund_ask(actor, request.idempotency_key, &request, 0);
-}
-
-void
-shop_order_ask(struct rpcrt_actor *actor,
-               const Petstore__Actors__OrderState *order)
-{
-    switch ((int)order->order->state) {
-    case STATE(CAPTURING):
-        ask_capture(actor, order);
-        break;
-    case STATE(CANCELLING):
-        ask_void(actor, order);
-        break;
-    case STATE(REFUNDING):
-        if (order->order->payment_id[0] == '\0') {
-            ask_void(actor, order); /* an earlier version knew no payment */
-        } else {
-            ask_refund(actor, order);
-        }
-        break;
-    default:
-        break;
-    }
 }
 
 /* -- answers --------------------------------------------------------------- */
@@ -276,9 +202,13 @@ static enum rpcrt_code
 money_answered(struct rpcrt_actor *actor, Petstore__Actors__OrderState *order,
                bool replied, const Payment__V1__PaymentRecord *payment)
 {
-    const char *key = order->order == NULL ? NULL : pay_key(actor, order, "");
+    char key[SHOP_PAYMENT_KEY_SIZE];
 
-    return key == NULL || strcmp(rpcrt_actor_from(actor), key) != 0
+    if (order->order == NULL) {
+        return RPCRT_OK;
+    }
+    shop_charge_key(order->order, key);
+    return strcmp(rpcrt_actor_from(actor), key) != 0
                ? RPCRT_OK
                : answered(actor, order, STATE(AUTHORIZING), replied, payment);
 }

@@ -2,6 +2,9 @@
 #include "petstore/actors/order.h"
 #include "petstore/clock.h"
 #include "petstore/order_record.h"
+#include "petstore/payment_request.h"
+
+#include "payment/v1/payment.actor.h"
 
 #include <inttypes.h>
 
@@ -66,6 +69,30 @@ shop_order_await_card(struct rpcrt_actor *actor,
     int64_t most_ms = service->options.rescue_after_ms;
 
     shop_order_look_later(actor, order, left_ms < most_ms ? left_ms : most_ms);
+}
+
+/* The idempotency key also names the receiver, so that no call waits for another. */
+void
+shop_order_ask(struct rpcrt_actor *actor,
+               const Petstore__Actors__OrderState *order)
+{
+    Petstore__V1__OrderState state =
+        (Petstore__V1__OrderState)order->order->state;
+    struct shop_payment_request request;
+
+    if (state == STATE(REFUNDING) && order->order->payment_id[0] == '\0') {
+        state = STATE(CANCELLING); /* an earlier version knew no payment */
+    }
+    if (!shop_payment_request(order->order, state, &request)) {
+        return;
+    }
+    if (state == STATE(CAPTURING)) {
+        payment_capture_ask(actor, request.key, &request.capture, 0);
+    } else if (state == STATE(CANCELLING)) {
+        payment_void_ask(actor, request.key, &request.void_, 0);
+    } else {
+        payment_refund_ask(actor, request.key, &request.refund, 0);
+    }
 }
 
 /* -- records --------------------------------------------------------------- */
