@@ -38,25 +38,28 @@ struct common_actors_options {
         "With actors: listen here for the other processes of this\n"           \
         "service (tcp://127.0.0.1:0).",                                        \
         &(self)->listen),                                                      \
-        COMMON_TEXT_FLAG(                                                      \
-            "peer-tls-ca", "FILE",                                             \
-            "With tls+tcp:// for --peer-listen: verify peers with these\n"     \
-            "CA certificates (PEM).",                                          \
-            &(self)->tls.ca_file),                                             \
-        COMMON_TEXT_FLAG("peer-tls-cert", "FILE",                              \
-                         "Present this certificate to peers (PEM).",           \
-                         &(self)->tls.cert_file),                              \
-        COMMON_TEXT_FLAG("peer-tls-key", "FILE",                               \
-                         "Use this private key for that certificate (PEM).",   \
-                         &(self)->tls.key_file),                               \
-        COMMON_TEXT_FLAG("peer-tls-crl", "FILE",                               \
-                         "Reject the peers in this revocation list (PEM).",    \
-                         &(self)->tls.crl_file),                               \
+        COMMON_PEER_TLS_FLAGS(&(self)->tls),                                   \
         COMMON_NUMBER_FLAG(                                                    \
             "peer-lease-ms",                                                   \
             "Take over the actors of a process that has been silent for N\n"   \
             "ms (10000).",                                                     \
             &(self)->lease_ms, 500, 3600000)
+
+#define COMMON_PEER_TLS_FLAGS(tls)                                             \
+    COMMON_TEXT_FLAG(                                                          \
+        "peer-tls-ca", "FILE",                                                 \
+        "With tls+tcp:// for --peer-listen: verify peers with these\n"         \
+        "CA certificates (PEM).",                                              \
+        &(tls)->ca_file),                                                      \
+        COMMON_TEXT_FLAG("peer-tls-cert", "FILE",                              \
+                         "Present this certificate to peers (PEM).",           \
+                         &(tls)->cert_file),                                   \
+        COMMON_TEXT_FLAG("peer-tls-key", "FILE",                               \
+                         "Use this private key for that certificate (PEM).",   \
+                         &(tls)->key_file),                                    \
+        COMMON_TEXT_FLAG("peer-tls-crl", "FILE",                               \
+                         "Reject the peers in this revocation list (PEM).",    \
+                         &(tls)->crl_file)
 
 /* Take a share of the actors. OK; INVALID_ARGUMENT, FAILED_PRECONDITION, UNAVAILABLE or
  * RESOURCE_EXHAUSTED, with a text. */

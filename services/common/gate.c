@@ -67,3 +67,11 @@ common_gate_signal(struct common_gate *gate)
 {
     (void)pthread_cond_broadcast(&gate->changed);
 }
+
+void
+common_gate_wake(void *gate)
+{
+    common_gate_lock(gate);
+    common_gate_signal(gate);
+    common_gate_unlock(gate);
+}

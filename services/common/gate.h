@@ -26,4 +26,7 @@ bool common_gate_wait(struct common_gate *gate, uint32_t wait_ms);
 /* Wake all threads that wait, for what was changed under the lock. */
 void common_gate_signal(struct common_gate *gate);
 
+/* The same without holding the lock, for rpcrt_ctx_on_cancel(). */
+void common_gate_wake(void *gate);
+
 #endif

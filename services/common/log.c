@@ -132,7 +132,7 @@ common_log_text(const struct common_log *log, enum rpcrt_log_level level,
 {
     struct line line;
 
-    if (level > log->level) {
+    if (log == NULL || level > log->level) {
         return;
     }
     line_begin(&line, log, level);

@@ -28,7 +28,7 @@ struct common_log {
 /* At any time. Lines that are left out cost next to nothing from then on. */
 void common_log_set_level(struct common_log *log, enum rpcrt_log_level level);
 
-/* Log a text. Any thread. */
+/* Log a text; a NULL log is silent. Any thread. */
 void common_log_text(const struct common_log *log, enum rpcrt_log_level level,
                      const char *text);
 void common_log_format(const struct common_log *log, enum rpcrt_log_level level,

@@ -10,7 +10,6 @@
 #include "payment/handlers.h"
 #include "payment/keys.h"
 #include "payment/ledger.h"
-#include "payment/message.h"
 
 #include "common/ids.h"
 
@@ -97,13 +96,6 @@ authorize_check(void *arg)
                                         "%s", why);
 }
 
-static enum rpcrt_code
-authorize_answer(struct authorize *job, const Payment__Record__Payment *payment)
-{
-    *job->reply = pay_message_payment(job->call.ctx, payment);
-    return *job->reply == NULL ? rpcrt_ctx_no_memory(job->call.ctx) : RPCRT_OK;
-}
-
 /* -- a repeat -------------------------------------------------------------- */
 
 /* Answer from what became of the payment. */
@@ -130,7 +122,7 @@ authorize_again(struct authorize *job, const char *id)
     case PAYMENT__V1__STATE__EXPIRED:
         return pay_refuse(job->call.ctx, PAYMENT__V1__REASON__PAYMENT_EXPIRED);
     default:
-        return authorize_answer(job, payment);
+        return pay_call_answer(&job->call, payment, job->reply);
     }
 }
 
@@ -270,7 +262,7 @@ authorize_by_card(struct authorize *job, struct pay_ledger *ledger)
     return payment->state == PAYMENT__V1__STATE__DECLINED
                ? pay_refuse(job->call.ctx,
                             (Payment__V1__Reason)payment->decline_reason)
-               : authorize_answer(job, payment);
+               : pay_call_answer(&job->call, payment, job->reply);
 }
 
 static enum rpcrt_code
@@ -314,7 +306,7 @@ authorize_new(struct authorize *job)
         return pay_call_failed(&job->call, code);
     }
     return reason == PAYMENT__V1__REASON__REASON_UNSPECIFIED
-               ? authorize_answer(job, payment)
+               ? pay_call_answer(&job->call, payment, job->reply)
                : pay_refuse(job->call.ctx, reason);
 }
 

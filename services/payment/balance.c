@@ -137,26 +137,6 @@ merchant_balance(struct pay_call *call, const char *merchant,
     return RPCRT_OK;
 }
 
-/* Whose balance is asked for, and whether the caller may see it. */
-static enum rpcrt_code
-merchant_named(struct pay_call *call, const char *name,
-               Payment__V1__GetBalanceReply *reply)
-{
-    if (name[0] == '\0' && call->access->role == PAY_MERCHANT) {
-        name = call->access->name;
-    }
-    if (call->access->role == PAY_MERCHANT &&
-        strcmp(name, call->access->name) != 0) {
-        return rpcrt_ctx_fail(call->ctx, RPCRT_PERMISSION_DENIED,
-                              "a merchant sees its own balance alone");
-    }
-    if (!pay_name_ok(name)) {
-        return rpcrt_ctx_fail(call->ctx, RPCRT_INVALID_ARGUMENT,
-                              "merchant: not the name of one");
-    }
-    return merchant_balance(call, name, reply);
-}
-
 struct asking {
     struct pay_call call;
     const Payment__V1__GetBalanceRequest *request;
@@ -167,15 +147,19 @@ static enum rpcrt_code
 balance_get(void *arg)
 {
     struct asking *job = arg;
+    const char *name = "";
+    enum rpcrt_code code;
 
-    switch (job->request->of_case) {
-    case PAYMENT__V1__GET_BALANCE_REQUEST__OF_CARD:
+    if (job->request->of_case == PAYMENT__V1__GET_BALANCE_REQUEST__OF_CARD) {
         return card_balance(&job->call, job->request->card->number, job->reply);
-    case PAYMENT__V1__GET_BALANCE_REQUEST__OF_MERCHANT:
-        return merchant_named(&job->call, job->request->merchant, job->reply);
-    default:
-        return merchant_named(&job->call, "", job->reply);
     }
+    if (job->request->of_case ==
+        PAYMENT__V1__GET_BALANCE_REQUEST__OF_MERCHANT) {
+        name = job->request->merchant;
+    }
+    code = pay_call_merchant(&job->call, "balance", &name);
+    return code == RPCRT_OK ? merchant_balance(&job->call, name, job->reply)
+                            : code;
 }
 
 enum rpcrt_code

@@ -2,6 +2,7 @@
 
 #include "common/ids.h"
 #include "payment/ledger.h"
+#include "payment/message.h"
 
 #include <rpcrt/details.h>
 #include <string.h>
@@ -161,4 +162,28 @@ pay_call_read_payment(struct pay_call *call, const char *id,
         code = RPCRT_NOT_FOUND;
     }
     return code == RPCRT_OK ? RPCRT_OK : pay_call_failed(call, code);
+}
+
+enum rpcrt_code
+pay_call_answer(struct pay_call *call, const Payment__Record__Payment *payment,
+                Payment__V1__PaymentRecord **ret_payment)
+{
+    *ret_payment = pay_message_payment(call->ctx, payment);
+    return *ret_payment == NULL ? rpcrt_ctx_no_memory(call->ctx) : RPCRT_OK;
+}
+
+enum rpcrt_code
+pay_call_merchant(struct pay_call *call, const char *what, const char **name)
+{
+    if (call->access->role == PAY_MERCHANT) {
+        if ((*name)[0] != '\0' && strcmp(*name, call->access->name) != 0) {
+            return rpcrt_ctx_fail(call->ctx, RPCRT_PERMISSION_DENIED,
+                                  "a merchant sees its own %s alone", what);
+        }
+        *name = call->access->name;
+    }
+    return pay_name_ok(*name)
+               ? RPCRT_OK
+               : rpcrt_ctx_fail(call->ctx, RPCRT_INVALID_ARGUMENT,
+                                "merchant: not the name of one");
 }

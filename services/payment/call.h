@@ -5,6 +5,7 @@
 #ifndef PAYMENT_CALL_H
 #define PAYMENT_CALL_H
 
+#include "payment/record.pb-c.h"
 #include "payment/service.h"
 #include "payment/v1/payment.pb-c.h"
 
@@ -56,6 +57,16 @@ struct pay_ledger;
 RPCRT_MUST_CHECK enum rpcrt_code
 pay_call_read_payment(struct pay_call *call, const char *id,
                       struct pay_ledger *ret_ledger);
+
+/* Put a payment into the reply. OK, or RESOURCE_EXHAUSTED. */
+enum rpcrt_code pay_call_answer(struct pay_call *call,
+                                const Payment__Record__Payment *payment,
+                                Payment__V1__PaymentRecord **ret_payment);
+
+/* Check that the caller may see `what` ("balance") of the merchant *name. If a
+ * merchant calls, "" becomes its own name. A failure is handed to the caller. */
+RPCRT_MUST_CHECK enum rpcrt_code
+pay_call_merchant(struct pay_call *call, const char *what, const char **name);
 
 /* -- cards ----------------------------------------------------------------- */
 

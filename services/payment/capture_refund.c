@@ -6,7 +6,6 @@
 #include "payment/handlers.h"
 #include "payment/keys.h"
 #include "payment/ledger.h"
-#include "payment/message.h"
 
 /* Both: they differ in the step. */
 struct settle {
@@ -135,11 +134,9 @@ settle_try(void *arg)
     if (code == RPCRT_OK && done == NULL) {
         code = settle_new(job, &ledger);
     }
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    *job->reply = pay_message_payment(job->call.ctx, &ledger.payment);
-    return *job->reply == NULL ? rpcrt_ctx_no_memory(job->call.ctx) : RPCRT_OK;
+    return code == RPCRT_OK
+               ? pay_call_answer(&job->call, &ledger.payment, job->reply)
+               : code;
 }
 
 static enum rpcrt_code

@@ -37,9 +37,7 @@ get_try(void *arg)
     if (code != RPCRT_OK) {
         return pay_call_failed(&job->call, code);
     }
-    job->reply->payment = pay_message_payment(job->call.ctx, &ledger.payment);
-    return job->reply->payment == NULL ? rpcrt_ctx_no_memory(job->call.ctx)
-                                       : RPCRT_OK;
+    return pay_call_answer(&job->call, &ledger.payment, &job->reply->payment);
 }
 
 enum rpcrt_code
@@ -64,27 +62,6 @@ struct listing {
     char after[COMMON_PAGE_TOKEN_SIZE];
     struct common_span span;
 };
-
-static enum rpcrt_code
-merchant_check(struct listing *job)
-{
-    const struct pay_access *access = job->call.access;
-    const char *name = job->request->merchant;
-
-    if (access->role == PAY_MERCHANT && name[0] == '\0') {
-        name = access->name;
-    }
-    if (access->role == PAY_MERCHANT && strcmp(name, access->name) != 0) {
-        return rpcrt_ctx_fail(job->call.ctx, RPCRT_PERMISSION_DENIED,
-                              "a merchant sees its own payments alone");
-    }
-    if (!pay_name_ok(name)) {
-        return rpcrt_ctx_fail(job->call.ctx, RPCRT_INVALID_ARGUMENT,
-                              "merchant: not the name of one");
-    }
-    job->merchant = name;
-    return RPCRT_OK;
-}
 
 /* Which keys: a token is no proof of where it came from, so its key must be
  * one of this list. */
@@ -162,7 +139,8 @@ list(void *arg)
 {
     struct listing *job = arg;
     struct common_page page;
-    enum rpcrt_code code = merchant_check(job);
+    enum rpcrt_code code =
+        pay_call_merchant(&job->call, "payments", &job->merchant);
 
     if (code == RPCRT_OK) {
         code = span_make(job);
@@ -188,7 +166,8 @@ pay_list_payments(void *self, struct rpcrt_ctx *ctx,
                   const Payment__V1__ListPaymentsRequest *request,
                   Payment__V1__ListPaymentsReply *reply)
 {
-    struct listing job = {.request = request, .reply = reply};
+    struct listing job = {
+        .request = request, .reply = reply, .merchant = request->merchant};
 
     return pay_call_serve(&job.call, self, ctx, PAY_OPERATOR | PAY_MERCHANT,
                           list, NULL, &job);

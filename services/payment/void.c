@@ -7,7 +7,6 @@
 #include "payment/handlers.h"
 #include "payment/keys.h"
 #include "payment/ledger.h"
-#include "payment/message.h"
 
 #include "common/ids.h"
 
@@ -16,7 +15,7 @@
 struct voiding {
     struct pay_call call;
     const Payment__V1__VoidRequest *request;
-    Payment__V1__VoidReply *reply;
+    Payment__V1__PaymentRecord **reply;
     struct pay_once once;
     struct pay_once authorize; /* the key of the Authorize, if it is named */
     bool by_key;
@@ -30,14 +29,6 @@ void_parameters(struct pay_mac *mac, const void *arg)
     pay_mac_number(mac, job->by_key ? 1 : 0);
     pay_mac_text(mac, job->by_key ? job->request->authorize_key
                                   : job->request->payment_id);
-}
-
-static enum rpcrt_code
-void_answer(struct voiding *job, const Payment__Record__Payment *payment)
-{
-    job->reply->payment = pay_message_payment(job->call.ctx, payment);
-    return job->reply->payment == NULL ? rpcrt_ctx_no_memory(job->call.ctx)
-                                       : RPCRT_OK;
 }
 
 /* Make the key of an Authorize useless: in the same commit it is expected that
@@ -70,7 +61,7 @@ void_in_advance(struct voiding *job)
     pay_once_put(&job->call, &job->authorize, id);
     pay_once_put(&job->call, &job->once, id);
     code = common_commit(job->call.work);
-    return code == RPCRT_OK ? void_answer(job, payment)
+    return code == RPCRT_OK ? pay_call_answer(&job->call, payment, job->reply)
                             : pay_call_failed(&job->call, code);
 }
 
@@ -94,7 +85,7 @@ void_by_card(struct voiding *job, struct pay_ledger *ledger, bool returns)
         return code;
     }
     return reason == PAYMENT__V1__REASON__REASON_UNSPECIFIED
-               ? void_answer(job, payment)
+               ? pay_call_answer(&job->call, payment, job->reply)
                : pay_refuse(job->call.ctx, reason);
 }
 
@@ -135,8 +126,9 @@ void_payment(struct voiding *job, struct pay_ledger *ledger)
     }
     pay_once_put(&job->call, &job->once, ledger->payment.id);
     code = common_commit(job->call.work);
-    return code == RPCRT_OK ? void_answer(job, &ledger->payment)
-                            : pay_call_failed(&job->call, code);
+    return code == RPCRT_OK
+               ? pay_call_answer(&job->call, &ledger->payment, job->reply)
+               : pay_call_failed(&job->call, code);
 }
 
 /* The payment that an Authorize with the key named has made; NULL: it has not
@@ -193,8 +185,9 @@ void_try(void *arg)
     if (id == NULL) {
         return void_in_advance(job);
     }
-    return done != NULL ? void_answer(job, &ledger.payment)
-                        : void_payment(job, &ledger);
+    return done != NULL
+               ? pay_call_answer(&job->call, &ledger.payment, job->reply)
+               : void_payment(job, &ledger);
 }
 
 static enum rpcrt_code
@@ -219,7 +212,7 @@ enum rpcrt_code
 pay_void(void *self, struct rpcrt_ctx *ctx,
          const Payment__V1__VoidRequest *request, Payment__V1__VoidReply *reply)
 {
-    struct voiding job = {.request = request, .reply = reply};
+    struct voiding job = {.request = request, .reply = &reply->payment};
 
     job.by_key =
         request->of_case == PAYMENT__V1__VOID_REQUEST__OF_AUTHORIZE_KEY;

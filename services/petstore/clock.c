@@ -240,7 +240,7 @@ warn(const struct shop_service *service, const char *writer, int64_t ahead_ms)
         clock->warned_ms = now_ms;
     }
     (void)pthread_mutex_unlock(&clock->lock);
-    if (!due || service->log == NULL) {
+    if (!due) {
         return;
     }
     if (strcmp(writer, clock->name) == 0) {
@@ -276,7 +276,7 @@ shop_clock_check(const struct shop_service *service,
     (void)pthread_mutex_lock(&clock->lock);
     clock->start = start;
     (void)pthread_mutex_unlock(&clock->lock);
-    if (start.suspect && service->log != NULL) {
+    if (start.suspect) {
         common_log_format(service->log, RPCRT_LOG_WARNING,
                           "by the clock of this server (%s), the last session "
                           "in the store expired %" PRId64 " s ago; unless the "

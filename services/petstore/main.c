@@ -373,20 +373,7 @@ static const struct rpcrt__flag flags[] = {
                      "With actors: listen here for the shop's other petstored\n"
                      "processes (tcp://127.0.0.1:0).",
                      &self.peer_listen),
-    COMMON_TEXT_FLAG(
-        "peer-tls-ca", "FILE",
-        "With tls+tcp:// for --peer-listen: verify peers with these\n"
-        "CA certificates (PEM).",
-        &self.peer_tls.ca_file),
-    COMMON_TEXT_FLAG("peer-tls-cert", "FILE",
-                     "Present this certificate to peers (PEM).",
-                     &self.peer_tls.cert_file),
-    COMMON_TEXT_FLAG("peer-tls-key", "FILE",
-                     "Use this private key for that certificate (PEM).",
-                     &self.peer_tls.key_file),
-    COMMON_TEXT_FLAG("peer-tls-crl", "FILE",
-                     "Reject the peers in this revocation list (PEM).",
-                     &self.peer_tls.crl_file),
+    COMMON_PEER_TLS_FLAGS(&self.peer_tls),
     COMMON_NUMBER_FLAG("session-ms",
                        "Let sessions expire after N ms (43200000).",
                        &self.session_ms, 1, 366 * DAY_MS),

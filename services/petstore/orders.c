@@ -327,13 +327,10 @@ shop_orders_list(void *self, struct rpcrt_ctx *ctx,
 static enum rpcrt_code
 customer_check(const struct shop_job *job, const char *name)
 {
-    struct common_record record = {.message = NULL};
+    struct common_record record;
 
-    if (shop_user_name_ok(name)) {
-        shop_user_read(job->work, name, &record);
-        if (common_read_now(job->work) != RPCRT_OK) {
-            return common_work_fail(job->work, job->ctx);
-        }
+    if (shop_user_find(job->work, name, &record) != RPCRT_OK) {
+        return common_work_fail(job->work, job->ctx);
     }
     return record.message != NULL
                ? RPCRT_OK

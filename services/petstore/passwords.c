@@ -312,16 +312,6 @@ shop_passwords_close(struct shop_passwords *passwords)
 
 /* -- one job among others -------------------------------------------------- */
 
-static void
-wake_all(void *arg)
-{
-    struct shop_passwords *passwords = arg;
-
-    common_gate_lock(&passwords->gate);
-    common_gate_signal(&passwords->gate);
-    common_gate_unlock(&passwords->gate);
-}
-
 /* Wait until a job may run. [locked] */
 static enum rpcrt_code
 job_wait(struct shop_passwords *passwords, struct rpcrt_ctx *ctx,
@@ -370,7 +360,7 @@ job_begin(struct shop_passwords *passwords, const struct shop_hasher *whose,
     enum rpcrt_code code;
 
     if (ctx != NULL) {
-        rpcrt_ctx_on_cancel(ctx, wake_all, passwords);
+        rpcrt_ctx_on_cancel(ctx, common_gate_wake, &passwords->gate);
     }
     common_gate_lock(&passwords->gate);
     if (!shop_askers_enter(passwords->askers, &asker)) {
@@ -557,7 +547,7 @@ shop_password_await_turn(struct shop_passwords *passwords,
     int64_t pause_ms;
     uint64_t ticket;
 
-    rpcrt_ctx_on_cancel(whose->ctx, wake_all, passwords);
+    rpcrt_ctx_on_cancel(whose->ctx, common_gate_wake, &passwords->gate);
     common_gate_lock(&passwords->gate);
     pause_ms = shop_askers_pause_ms(passwords->askers, &asker, UINT64_MAX,
                                     common_monotonic_ms());

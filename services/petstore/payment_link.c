@@ -128,16 +128,6 @@ shop_payment_refuse(struct rpcrt_ctx *ctx)
 
 /* -- waiting --------------------------------------------------------------- */
 
-static void
-wake(void *arg)
-{
-    struct shop_payment *payment = arg;
-
-    common_gate_lock(&payment->gate);
-    common_gate_signal(&payment->gate);
-    common_gate_unlock(&payment->gate);
-}
-
 void
 shop_payment_stop(struct shop_payment *payment)
 {
@@ -165,7 +155,7 @@ shop_payment_wait(struct shop_payment *payment, struct rpcrt_ctx *ctx,
     bool go_on = true;
 
     if (ctx != NULL) {
-        rpcrt_ctx_on_cancel(ctx, wake, payment);
+        rpcrt_ctx_on_cancel(ctx, common_gate_wake, &payment->gate);
     }
     common_gate_lock(&payment->gate);
     while (left_ms > 0) {

@@ -181,14 +181,11 @@ tell(const struct shop_saga *saga, enum rpcrt_log_level level, const char *why)
 {
     const Petstore__Record__Order *order = shop_saga_order(saga);
 
-    if (saga->service->log != NULL) {
-        common_log_format(
-            saga->service->log, level,
-            "order %s of call %s stood still: it is %s%s%s", order->id,
-            order->call_id,
-            petstore__v1__order_state__name(shop_saga_state(saga)),
-            why[0] == '\0' ? "" : " and can't go on yet: ", why);
-    }
+    common_log_format(saga->service->log, level,
+                      "order %s of call %s stood still: it is %s%s%s",
+                      order->id, order->call_id,
+                      petstore__v1__order_state__name(shop_saga_state(saga)),
+                      why[0] == '\0' ? "" : " and can't go on yet: ", why);
 }
 
 /* Bring it to the end of its way, as far as that can be had now. The log says once

@@ -280,11 +280,9 @@ shop_saga_fail(const struct shop_saga *saga, enum rpcrt_code code)
         rpcrt_ctx_set_log_text(ctx, text);
         return code;
     }
-    if (saga->service->log != NULL) {
-        common_log_format(saga->service->log, RPCRT_LOG_ERROR,
-                          "order %s of call %s: %s", order->id, order->call_id,
-                          saga->text);
-    }
+    common_log_format(saga->service->log, RPCRT_LOG_ERROR,
+                      "order %s of call %s: %s", order->id, order->call_id,
+                      saga->text);
     if (shop_saga_state(saga) == STATE(CANCELLING)) {
         return shop_refuse(ctx, RPCRT_FAILED_PRECONDITION, PAYMENT_NOT_POSSIBLE,
                            "the shop can't take payments at present; nothing "

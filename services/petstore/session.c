@@ -53,6 +53,36 @@ ending_key(struct common_work *work, int64_t expires_at_ms, const char *name)
                               (uint64_t)expires_at_ms, name);
 }
 
+static const Petstore__Record__Session *
+session_of(const struct common_record *record)
+{
+    return (const Petstore__Record__Session *)record->message;
+}
+
+/* Delete both keys of a session in the work's next commit. */
+static void
+session_delete(struct common_work *work, const struct common_record *record)
+{
+    const char *name = record->key + sizeof(session_prefix) - 1;
+
+    common_delete(work, record->key);
+    common_delete(work,
+                  ending_key(work, session_of(record)->expires_at_ms, name));
+}
+
+/* Read the sessions behind a key; "": from the first. */
+static enum rpcrt_code
+page_read(struct common_work *work, const char *after,
+          struct common_page *ret_page)
+{
+    const struct common_span span = {.first = session_prefix,
+                                     .after = after[0] == '\0' ? NULL : after,
+                                     .limit = LOOK_MAX};
+
+    return common_scan(work, &span, &petstore__record__session__descriptor,
+                       ret_page);
+}
+
 /* -- whom a call comes from ------------------------------------------------ */
 
 /* The length is a guess if the session doesn't have it. */
@@ -60,8 +90,7 @@ static struct shop_period
 period_of(const struct shop_service *service,
           const struct common_record *record)
 {
-    const Petstore__Record__Session *session =
-        (const Petstore__Record__Session *)record->message;
+    const Petstore__Record__Session *session = session_of(record);
 
     return (struct shop_period){.revision = record->revision,
                                 .until_ms = session->expires_at_ms,
@@ -75,8 +104,7 @@ static bool
 has_expired(const struct shop_service *service, const struct common_work *work,
             const struct common_record *record)
 {
-    const Petstore__Record__Session *session =
-        (const Petstore__Record__Session *)record->message;
+    const Petstore__Record__Session *session = session_of(record);
     const struct shop_period period = period_of(service, record);
 
     return session->length_ms == 0
@@ -89,8 +117,7 @@ session_judge(const struct shop_service *service, struct rpcrt_ctx *ctx,
               const struct common_work *work,
               const struct common_record *record, bool staff_needed)
 {
-    const Petstore__Record__Session *session =
-        (const Petstore__Record__Session *)record->message;
+    const Petstore__Record__Session *session = session_of(record);
 
     if (session == NULL) {
         return shop_refuse(ctx, RPCRT_UNAUTHENTICATED, SESSION_UNKNOWN,
@@ -133,7 +160,7 @@ shop_session_check(const struct shop_service *service, struct rpcrt_ctx *ctx,
     if (common_read_now(work) != RPCRT_OK) {
         return common_work_fail(work, ctx);
     }
-    session = (const Petstore__Record__Session *)record.message;
+    session = session_of(&record);
     code = session_judge(service, ctx, work, &record, staff_needed);
     if (code == RPCRT_OK) {
         *ret_user = (struct shop_user){
@@ -191,13 +218,8 @@ shop_session_open(const struct shop_service *service, struct common_work *work,
 void
 shop_session_close(struct common_work *work, const struct shop_user *user)
 {
-    const Petstore__Record__Session *session =
-        (const Petstore__Record__Session *)user->session.message;
-    const char *name = user->session.key + sizeof(session_prefix) - 1;
-
     common_expect(work, &user->session);
-    common_delete(work, user->session.key);
-    common_delete(work, ending_key(work, session->expires_at_ms, name));
+    session_delete(work, &user->session);
 }
 
 /* -- all of a user --------------------------------------------------------- */
@@ -207,12 +229,8 @@ static enum rpcrt_code
 page_end(struct common_work *work, const char *user, const char *but_key,
          char after[SHOP_SESSION_KEY_SIZE], bool *ret_more)
 {
-    struct common_span span = {.first = session_prefix,
-                               .after = after[0] == '\0' ? NULL : after,
-                               .limit = LOOK_MAX};
     struct common_page page;
-    enum rpcrt_code code =
-        common_scan(work, &span, &petstore__record__session__descriptor, &page);
+    enum rpcrt_code code = page_read(work, after, &page);
     size_t n_ended = 0;
     size_t i;
 
@@ -220,15 +238,11 @@ page_end(struct common_work *work, const char *user, const char *but_key,
         return code;
     }
     for (i = 0; i < page.n_records && n_ended < SWEEP_MAX; i++) {
-        const Petstore__Record__Session *session =
-            (const Petstore__Record__Session *)page.records[i].message;
         const char *key = page.records[i].key;
 
-        if (strcmp(session->user, user) == 0 &&
+        if (strcmp(session_of(&page.records[i])->user, user) == 0 &&
             (but_key == NULL || strcmp(key, but_key) != 0)) {
-            common_delete(work, key);
-            common_delete(work, ending_key(work, session->expires_at_ms,
-                                           key + sizeof(session_prefix) - 1));
+            session_delete(work, &page.records[i]);
             n_ended++;
         }
         (void)snprintf(after, SHOP_SESSION_KEY_SIZE, "%s", key);
@@ -261,21 +275,14 @@ static enum rpcrt_code
 page_find(struct common_work *work, const char *user,
           char after[SHOP_SESSION_KEY_SIZE], bool *ret_found, bool *ret_more)
 {
-    struct common_span span = {.first = session_prefix,
-                               .after = after[0] == '\0' ? NULL : after,
-                               .limit = LOOK_MAX};
     struct common_page page;
-    enum rpcrt_code code =
-        common_scan(work, &span, &petstore__record__session__descriptor, &page);
+    enum rpcrt_code code = page_read(work, after, &page);
 
     if (code != RPCRT_OK) {
         return code;
     }
     for (size_t i = 0; i < page.n_records && !*ret_found; i++) {
-        const Petstore__Record__Session *session =
-            (const Petstore__Record__Session *)page.records[i].message;
-
-        *ret_found = strcmp(session->user, user) == 0;
+        *ret_found = strcmp(session_of(&page.records[i])->user, user) == 0;
         (void)snprintf(after, SHOP_SESSION_KEY_SIZE, "%s", page.records[i].key);
     }
     *ret_more = page.more;
@@ -356,20 +363,15 @@ static bool
 page_sweep(const struct shop_service *service, struct common_work *work,
            struct sweep *sweep)
 {
-    const struct common_span span = {
-        .first = session_prefix,
-        .after = sweep->after[0] == '\0' ? NULL : sweep->after,
-        .limit = LOOK_MAX};
     int64_t asked_ms = shop_steady_ms(service);
     struct common_page page;
     size_t n_ended = 0;
     size_t i;
 
-    if (common_scan(work, &span, &petstore__record__session__descriptor,
-                    &page) != RPCRT_OK) {
+    if (page_read(work, sweep->after, &page) != RPCRT_OK) {
         return false;
     }
-    if (span.after == NULL) {
+    if (sweep->after[0] == '\0') {
         shop_clock_note(service, work, &page, asked_ms);
     }
     for (i = 0; i < page.n_records && n_ended < SWEEP_MAX; i++) {
@@ -381,10 +383,7 @@ page_sweep(const struct shop_service *service, struct common_work *work,
             if (n_ended++ == 0) {
                 common_expect(work, record);
             }
-            common_delete(work, record->key);
-            common_delete(work,
-                          ending_key(work, period.until_ms,
-                                     record->key + sizeof(session_prefix) - 1));
+            session_delete(work, record);
         }
         (void)snprintf(sweep->after, sizeof(sweep->after), "%s", record->key);
     }

@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <sodium.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -159,21 +158,6 @@ struct taking {
     struct common_error *error;
 };
 
-static void RPCRT_PRINTF(3, 4)
-    tell(const struct shop_service *service, enum rpcrt_log_level level,
-         const char *format, ...)
-{
-    char text[512];
-    va_list args;
-
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    if (service->log != NULL) {
-        common_log_format(service->log, level, "%s", text);
-    }
-}
-
 static enum rpcrt_code
 password_is(const struct taking *taking, const char *hash, bool *ret_is)
 {
@@ -249,10 +233,11 @@ take_first(const struct taking *taking, const Petstore__Record__User *user)
     enum rpcrt_code code = password_is(taking, user->password, &works);
 
     if (code == RPCRT_OK && !works) {
-        tell(taking->service, RPCRT_LOG_WARNING,
-             "%s: the password of '%s' there is not the one that works; write "
-             "a new one to set it",
-             taking->path, user->name);
+        common_log_format(
+            taking->service->log, RPCRT_LOG_WARNING,
+            "%s: the password of '%s' there is not the one that works; write "
+            "a new one to set it",
+            taking->path, user->name);
     }
     return code == RPCRT_OK ? take_note(taking, user, false) : code;
 }
@@ -265,9 +250,10 @@ take_new(const struct taking *taking, const Petstore__Record__User *user)
     if (code != RPCRT_OK || user == NULL) {
         return code;
     }
-    tell(taking->service, RPCRT_LOG_INFO,
-         "%s: '%s' has a new password; the sessions that were open have ended",
-         taking->path, user->name);
+    common_log_format(
+        taking->service->log, RPCRT_LOG_INFO,
+        "%s: '%s' has a new password; the sessions that were open have ended",
+        taking->path, user->name);
     code = shop_sessions_end(taking->service, taking->staff->name, NULL);
     return code == RPCRT_OK ? code
                             : common_error_set(taking->error, code,
@@ -296,10 +282,11 @@ take(struct common_work *work, void *arg, struct common_error *ret_error)
     }
     if (!user->staff && user->password[0] != '\0') {
         /* Else anybody could keep the shop from starting, who guesses the name. */
-        tell(taking->service, RPCRT_LOG_WARNING,
-             "%s: '%s' is a customer already, and stays one: choose another "
-             "name",
-             taking->path, user->name);
+        common_log_format(
+            taking->service->log, RPCRT_LOG_WARNING,
+            "%s: '%s' is a customer already, and stays one: choose another "
+            "name",
+            taking->path, user->name);
         return RPCRT_OK;
     }
     if (user->n_file_passwords == 0) {
@@ -307,9 +294,10 @@ take(struct common_work *work, void *arg, struct common_error *ret_error)
     }
     code = is_known(taking, user, &known);
     if (code == RPCRT_OK && known && !user->staff) {
-        tell(taking->service, RPCRT_LOG_WARNING,
-             "%s: '%s' was removed, and this password opens nothing any more",
-             taking->path, user->name);
+        common_log_format(
+            taking->service->log, RPCRT_LOG_WARNING,
+            "%s: '%s' was removed, and this password opens nothing any more",
+            taking->path, user->name);
     }
     return code != RPCRT_OK || known ? code : take_new(taking, user);
 }
@@ -353,10 +341,11 @@ page_look(const struct shop_staff_look *look, const struct shop_staff *file,
         const Petstore__Record__User *user = shop_user_of(&page->records[i]);
 
         if (user->staff && !is_in(file, user->name)) {
-            tell(look->service, RPCRT_LOG_WARNING,
-                 "'%s' is staff, but not in %s; petctl staff remove takes the "
-                 "rights away",
-                 user->name, look->path);
+            common_log_format(
+                look->service->log, RPCRT_LOG_WARNING,
+                "'%s' is staff, but not in %s; petctl staff remove takes the "
+                "rights away",
+                user->name, look->path);
         }
     }
 }
@@ -392,16 +381,13 @@ static enum rpcrt_code
 remove_staff(struct shop_job *job)
 {
     const Petstore__V1__RemoveStaffRequest *request = job->request;
-    struct common_record record = {.message = NULL};
+    struct common_record record;
     const Petstore__Record__User *user;
     Petstore__Record__User next;
     enum rpcrt_code code;
 
-    if (shop_user_name_ok(request->user)) {
-        shop_user_read(job->work, request->user, &record);
-        if (common_read_now(job->work) != RPCRT_OK) {
-            return common_work_fail(job->work, job->ctx);
-        }
+    if (shop_user_find(job->work, request->user, &record) != RPCRT_OK) {
+        return common_work_fail(job->work, job->ctx);
     }
     user = shop_user_of(&record);
     if (user == NULL || (!user->staff && user->password[0] != '\0')) {

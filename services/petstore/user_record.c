@@ -26,6 +26,18 @@ shop_user_read(struct common_work *work, const char *name,
                 &petstore__record__user__descriptor, ret_record);
 }
 
+enum rpcrt_code
+shop_user_find(struct common_work *work, const char *name,
+               struct common_record *ret_record)
+{
+    *ret_record = (struct common_record){.key = NULL};
+    if (!shop_user_name_ok(name)) {
+        return RPCRT_OK;
+    }
+    shop_user_read(work, name, ret_record);
+    return common_read_now(work);
+}
+
 const Petstore__Record__User *
 shop_user_of(const struct common_record *record)
 {

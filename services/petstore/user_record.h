@@ -19,6 +19,11 @@ bool shop_user_password_ok(const char *password);
 void shop_user_read(struct common_work *work, const char *name,
                     struct common_record *ret_record);
 
+/* Read a user now; an invalid name finds none. OK, or the work's failure. */
+RPCRT_MUST_CHECK enum rpcrt_code
+shop_user_find(struct common_work *work, const char *name,
+               struct common_record *ret_record);
+
 /* The user of a record that was read; NULL: there is none. */
 const Petstore__Record__User *shop_user_of(const struct common_record *record);
 

@@ -81,19 +81,6 @@ shop_users_register(void *self, struct rpcrt_ctx *ctx,
 
 /* -- Login ----------------------------------------------------------------- */
 
-/* The record of a user; one without key for a name that nobody can have. */
-static enum rpcrt_code
-user_find(struct common_work *work, const char *name,
-          struct common_record *ret_record)
-{
-    *ret_record = (struct common_record){.key = NULL};
-    if (!shop_user_name_ok(name)) {
-        return RPCRT_OK;
-    }
-    shop_user_read(work, name, ret_record);
-    return common_read_now(work);
-}
-
 static void
 password_forget(char *password)
 {
@@ -261,7 +248,7 @@ login(struct shop_job *job)
     char hash[SHOP_PASSWORD_HASH_SIZE];
     enum rpcrt_code code;
 
-    if (user_find(job->work, request->user, &record) != RPCRT_OK) {
+    if (shop_user_find(job->work, request->user, &record) != RPCRT_OK) {
         return common_work_fail(job->work, job->ctx);
     }
     user = shop_user_of(&record);
@@ -320,7 +307,7 @@ change(struct shop_job *job)
     if (!shop_user_password_ok(request->new_password)) {
         return refuse_password(job->ctx, "new_password");
     }
-    if (user_find(job->work, whose.name, &record) != RPCRT_OK) {
+    if (shop_user_find(job->work, whose.name, &record) != RPCRT_OK) {
         return common_work_fail(job->work, job->ctx);
     }
     code = password_prove(job->service, &whose, shop_user_of(&record),

@@ -64,16 +64,6 @@ host(void *arg, struct rpcrt_actors *system)
                : shop_order_host(system, &shop_order_turns, &durable, service);
 }
 
-static void
-log_line(void *arg, enum rpcrt_log_level level, const char *line)
-{
-    const struct shop_service *service = arg;
-
-    if (service->log != NULL) {
-        common_log_text(service->log, level, line);
-    }
-}
-
 /* -- orders of earlier versions -------------------------------------------- */
 
 /* Orders are listed by user, orders/<user>/<time>/<id>, and all of them under the user
@@ -131,7 +121,7 @@ shop_actors_lists_tick(void *arg)
     if (code == RPCRT_OK && n_missing > 0) {
         code = lists_compare(work, true, &n_missing);
     }
-    if (code != RPCRT_OK && service->log != NULL) {
+    if (code != RPCRT_OK) {
         common_log_format(service->log, RPCRT_LOG_WARNING,
                           "the list of all orders may lack some: %s",
                           common_work_message(work));
@@ -158,8 +148,8 @@ shop_actors_start(const struct shop_actors_options *options,
         .host = host,
         .watch = watch,
         .arg = actors,
-        .log = log_line,
-        .log_arg = service,
+        .log = common_log_line,
+        .log_arg = (void *)(uintptr_t)service->log,
     };
     enum rpcrt_code code;
 

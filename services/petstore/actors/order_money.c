@@ -141,14 +141,12 @@ ask_again(struct rpcrt_actor *actor, const struct shop_answer *answer,
     const struct shop_service *service = rpcrt_actor_self(actor);
 
     if (shop_answer_bars(answer)) {
-        if (service->log != NULL) {
-            common_log_format(service->log, RPCRT_LOG_ERROR,
-                              "order %s of call %s: the payment service does "
-                              "not accept this shop, see --payment-token-file: "
-                              "%s",
-                              order->order->id, order->order->call_id,
-                              rpcrt_actor_message(actor));
-        }
+        common_log_format(service->log, RPCRT_LOG_ERROR,
+                          "order %s of call %s: the payment service does "
+                          "not accept this shop, see --payment-token-file: "
+                          "%s",
+                          order->order->id, order->order->call_id,
+                          rpcrt_actor_message(actor));
     }
     if (answer->kind == SHOP_ANSWER_REFUSED) {
         shop_order_tell(actor, order);

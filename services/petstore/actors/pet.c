@@ -7,6 +7,7 @@
 #include "petstore/pet_record.h"
 #include "petstore/picture_record.h"
 
+#include <rpcrt/message.h>
 #include <string.h>
 
 static void
@@ -41,21 +42,23 @@ picture_drop(struct rpcrt_actor *actor)
     }
 }
 
+/* NULL: there is no pet. */
+static bool
+is_same(const Petstore__Record__Pet *a, const Petstore__Record__Pet *b)
+{
+    return a == NULL || b == NULL ? a == b : rpcrt_equal(&a->base, &b->base);
+}
+
 static enum rpcrt_code
 change(struct rpcrt_actor *actor, Petstore__Actors__PetState *pet,
        const Petstore__Actors__PetChange *request,
        Petstore__Actors__Done *reply)
 {
-    const ProtobufCMessage *now = pet->pet == NULL ? NULL : &pet->pet->base;
-
     (void)reply;
-    if (shop_is_same(actor, now,
-                     request->after == NULL ? NULL : &request->after->base)) {
+    if (is_same(pet->pet, request->after)) {
         return RPCRT_OK; /* it was said before */
     }
-    if (!shop_is_same(actor, now,
-                      request->before == NULL ? NULL
-                                              : &request->before->base)) {
+    if (!is_same(pet->pet, request->before)) {
         return rpcrt_actor_refuse(actor, RPCRT_ABORTED, "CHANGED",
                                   "the pet has changed meanwhile");
     }

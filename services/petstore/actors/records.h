@@ -16,8 +16,4 @@ void shop_record_put(struct rpcrt_actor *actor, const char *key,
 void shop_record_put_key(struct rpcrt_actor *actor, const char *key,
                          bool stands);
 
-/* Whether two messages are the same; NULL is none. */
-bool shop_is_same(struct rpcrt_actor *actor, const ProtobufCMessage *one,
-                  const ProtobufCMessage *other);
-
 #endif
