@@ -194,6 +194,9 @@ RPCRT_MUST_CHECK bool common_daemon_start(struct common_daemon *daemon,
                                           const struct common_program *program,
                                           int argc, char **argv, int *ret_exit);
 
+/* Part of common_daemon_start(): install the signal handlers. */
+void common_daemon_take_signals(void);
+
 /* The log level that flags ask for now. OK, or INVALID_ARGUMENT or
  * FAILED_PRECONDITION with a text that names the flag or the file. */
 RPCRT_MUST_CHECK enum rpcrt_code

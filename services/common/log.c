@@ -3,8 +3,6 @@
  */
 #include "common/log.h"
 
-#include "common/client_address.h"
-#include "common/log_failures.h"
 #include "text/logfmt.h"
 
 #include <poll.h>
@@ -15,12 +13,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#define LINE_SIZE 2048u
-
 static const char *const level_names[] = {"error", "warning", "info", "debug"};
 
 struct line {
-    char bytes[LINE_SIZE];
+    char bytes[COMMON_LOG_LINE_SIZE];
     struct rpcrt__logfmt logfmt; /* in these bytes but the last */
 };
 
@@ -178,67 +174,4 @@ common_log_set_level(struct common_log *log, enum rpcrt_log_level level)
 {
     log->level = level;
     __atomic_store_n(&log->calls.level, level, __ATOMIC_RELAXED);
-}
-
-/* Of the call whose line this thread writes; "": its peer says all. */
-static _Thread_local char client[COMMON_CLIENT_SIZE];
-
-static void
-call_line(void *arg, enum rpcrt_log_level level, const char *fields)
-{
-    const struct common_log *log = arg;
-    char line[LINE_SIZE];
-
-    if (client[0] != '\0') {
-        (void)snprintf(line, sizeof(line), "client=%s %s", client, fields);
-        fields = line;
-    }
-    if (log->failures_only) {
-        common_failures_log(arg, level, fields);
-    } else {
-        common_log_fields(arg, level, fields);
-    }
-}
-
-static void
-call_end(void *arg, struct rpcrt_ctx *ctx,
-         const struct rpcrt_call_record *record)
-{
-    struct common_log *log = arg;
-
-    if (!log->failures_only || record->code != RPCRT_OK) {
-        common_client_forwarded(ctx, client);
-        log->call_end(&log->calls, ctx, record);
-    }
-}
-
-static struct rpcrt_logger
-logger_of(struct common_log *log)
-{
-    return (struct rpcrt_logger){
-        .fn = common_log_fields, .arg = log, .level = log->level};
-}
-
-void
-common_log_span(void *arg, const struct rpcrt_span *span)
-{
-    struct rpcrt_logger logger = logger_of(arg);
-
-    rpcrt_logger_span(&logger, span);
-}
-
-enum rpcrt_code
-common_log_calls(struct common_log *log, struct rpcrt_server *server,
-                 bool failures_only)
-{
-    struct rpcrt_server_interceptor logger;
-
-    log->calls = logger_of(log);
-    log->calls.fn = call_line;
-    log->failures_only = failures_only;
-    logger = rpcrt_logger_server_logfmt(&log->calls, failures_only);
-    log->call_end = logger.end;
-    logger.end = call_end;
-    logger.arg = log;
-    return rpcrt_server_add_interceptor(server, &logger);
 }

@@ -13,6 +13,8 @@
 #include <rpcrt/logging.h>
 #include <stdatomic.h>
 
+#define COMMON_LOG_LINE_SIZE 2048u
+
 struct common_log {
     const char *program;
     int fd;

@@ -1,6 +1,6 @@
 /*
- * The page /metrics, in the text format of Prometheus: calls, which the framework
- * counts, the process, and metrics of the program.
+ * Writes metrics in Prometheus's text format. metrics_page.c collects them for
+ * the page /metrics.
  */
 #ifndef SERVICES_COMMON_METRICS_H
 #define SERVICES_COMMON_METRICS_H
@@ -10,7 +10,16 @@
 struct common_daemon;
 
 /* The page, while it is written. */
-struct common_metrics;
+struct common_metrics {
+    char *text;
+    size_t size;
+    size_t room;
+};
+
+/* Append text; arg is the page. */
+void common_metrics_add(void *arg, const char *text, size_t size);
+void common_metrics_print(struct common_metrics *page, const char *format, ...)
+    RPCRT_PRINTF(2, 3);
 
 /* Adds a program's own metrics. Any thread, while the program serves. */
 typedef void common_metrics_fn(void *arg, struct common_metrics *page);

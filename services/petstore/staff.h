@@ -1,25 +1,17 @@
 /*
- * Staff users: those that a file names, and how they leave.
+ * Staff users in the store: creates those of the staff file, and warns of those
+ * who aren't in it. staff.c also has the handler of RemoveStaff.
  */
 #ifndef PETSTORE_STAFF_H
 #define PETSTORE_STAFF_H
 
 #include "petstore/service.h"
-#include "petstore/v1/petstore.pb-c.h"
+#include "petstore/staff_file.h"
 
 #include <stdbool.h>
 
-struct shop_staff;
-
-/* Read a file, "NAME PASSWORD" a line, # comments. OK; INVALID_ARGUMENT for what can't be
- * a user; FAILED_PRECONDITION if it can't be read. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_staff_open(const char *path,
-                                                 struct common_error *ret_error,
-                                                 struct shop_staff **ret_staff);
-void shop_staff_close(struct shop_staff *staff); /* NULL does nothing */
-
 /**
- * Take the users that it names. A password that the file has not had for a user counts
+ * Take the users that a file names. A password that the file has not had for a user counts
  * from now on, and ends the user's sessions; one that it has had changes nothing.
  *
  * Returns  OK; FAILED_PRECONDITION if a user is a customer; or what the store ends in.

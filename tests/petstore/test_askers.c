@@ -2,7 +2,7 @@
  * Who tries passwords: shares of the places where they are checked, and pauses after many
  * wrong ones.
  */
-#include "petstore/passwords.h"
+#include "petstore/login_limits.h"
 
 #include <criterion/criterion.h>
 

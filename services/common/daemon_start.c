@@ -1,0 +1,214 @@
+/*
+ * The start of a daemon: standard files, flags, limits of the process.
+ */
+#include "common/daemon.h"
+
+#include "common/client_address.h"
+#include "common/process.h"
+#include "common/reload.h"
+#include "common/strict.h"
+#include "common/systemd.h"
+#include "common/tracing.h"
+#include "text/build.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Descriptors beside those of connections, as the library counts them. */
+#define FILES_KEPT 128u
+
+/* -- standard files -------------------------------------------------------- */
+
+/* A pipe or a terminal may have other users, who want to wait: the flag is set
+ * for an opening of our own. */
+static void
+error_never_waits(void)
+{
+    struct stat about;
+    int fd;
+
+    if (fstat(STDERR_FILENO, &about) != 0 ||
+        !(S_ISFIFO(about.st_mode) || S_ISCHR(about.st_mode))) {
+        return;
+    }
+    fd = open("/proc/self/fd/2", O_WRONLY | O_APPEND | O_NONBLOCK | O_NOCTTY);
+    if (fd >= 0) {
+        (void)dup2(fd, STDERR_FILENO);
+        (void)close(fd);
+    }
+}
+
+bool
+common_standard_files_hold(void)
+{
+    int fd;
+
+    do {
+        fd = open("/dev/null", O_RDWR);
+    } while (fd >= 0 && fd <= STDERR_FILENO);
+    if (fd < 0) {
+        return false;
+    }
+    (void)close(fd);
+    error_never_waits();
+    return true;
+}
+
+/* -- the start ------------------------------------------------------------- */
+
+/* Answer --help or --version; returns the exit code. */
+static int
+print_about(const struct common_program *program, bool help)
+{
+    char build[RPCRT__BUILD_SIZE];
+
+    if (help) {
+        common_flags_help(program, stdout);
+    } else {
+        rpcrt__text_build(build);
+        (void)printf("%s %s (build %s)\n", program->name, rpcrt_version(),
+                     build);
+    }
+    return fflush(stdout) != 0 || ferror(stdout) ? EXIT_FAILURE : EXIT_SUCCESS;
+}
+
+/* A connection takes a descriptor. The soft limit is often 1024 for the sake of
+ * programs that use select(). */
+static void
+raise_file_limit(void)
+{
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+        files.rlim_cur = files.rlim_max;
+        (void)setrlimit(RLIMIT_NOFILE, &files);
+    }
+}
+
+static void
+log_few_files(const struct common_daemon *daemon)
+{
+    unsigned long long needed = daemon->connections + FILES_KEPT;
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur < needed) {
+        common_log_format(&daemon->log, RPCRT_LOG_WARNING,
+                          "the process may open %llu files, and --connections "
+                          "%llu needs %llu: raise ulimit -n (systemd: "
+                          "LimitNOFILE), or lower --connections",
+                          (unsigned long long)files.rlim_cur,
+                          (unsigned long long)daemon->connections, needed);
+    }
+}
+
+/* Take the log level, proxies and sockets of systemd from the flags. */
+static bool
+flags_use(struct common_daemon *daemon, struct common_error *ret_error)
+{
+    enum rpcrt_log_level level = daemon->log.level;
+
+    if (daemon->mcp != NULL && strcmp(daemon->mcp, "read") != 0 &&
+        strcmp(daemon->mcp, "all") != 0) {
+        return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "--mcp: expected read or all") == RPCRT_OK;
+    }
+    if (common_daemon_log_level(daemon, ret_error, &level) != RPCRT_OK ||
+        common_proxies_begin(&daemon->proxies, ret_error) != RPCRT_OK ||
+        common_systemd_sockets(&daemon->listen, ret_error) != RPCRT_OK ||
+        common_systemd_sockets(&daemon->admin_listen, ret_error) != RPCRT_OK) {
+        return false;
+    }
+    common_log_set_level(&daemon->log, level);
+    daemon->log.journal = common_systemd_is_journal(daemon->log.fd);
+    return true;
+}
+
+static void
+log_version(const struct common_daemon *daemon)
+{
+    char build[RPCRT__BUILD_SIZE];
+
+    rpcrt__text_build(build);
+    common_log_format(&daemon->log, RPCRT_LOG_INFO, "version %s, build %s",
+                      rpcrt_version(), build);
+}
+
+static void
+log_misspelt(const struct common_daemon *daemon,
+             const struct common_program *program)
+{
+    char name[RPCRT__FLAG_VARIABLE_SIZE];
+    size_t at = 0;
+
+    while (common_flags_misspelt(program, &at, name) != NULL) {
+        common_log_format(
+            &daemon->log, RPCRT_LOG_WARNING,
+            "unknown environment variable %s is ignored; see %s --help", name,
+            program->name);
+    }
+}
+
+bool
+common_daemon_start(struct common_daemon *daemon,
+                    const struct common_program *program, int argc, char **argv,
+                    int *ret_exit)
+{
+    enum common_go_on go_on = COMMON_GO_ON;
+    struct common_error error;
+
+    if (!common_standard_files_hold()) {
+        *ret_exit = EXIT_FAILURE; /* there is no file for a message */
+        return false;
+    }
+    common_process_begin();
+    common_daemon_take_signals();
+    if (common_flags_read(program, argc, argv, &error, &go_on) != RPCRT_OK) {
+        *ret_exit = common_daemon_usage(daemon, error.text);
+        return false;
+    }
+    if (go_on != COMMON_GO_ON) {
+        *ret_exit = print_about(program, go_on == COMMON_HELP);
+        return false;
+    }
+    raise_file_limit();
+    if (!flags_use(daemon, &error)) {
+        *ret_exit = common_daemon_usage(daemon, error.text);
+        return false;
+    }
+    if (daemon->listen.n_items == 0) {
+        *ret_exit =
+            common_daemon_usage(daemon, "--listen: no address; see --help");
+        if (program->example != NULL) {
+            (void)fprintf(stderr, "For example:\n%s\n", program->example);
+        }
+        return false;
+    }
+    *ret_exit = common_tracing_begin(daemon);
+    if (*ret_exit != 0) {
+        return false;
+    }
+    log_version(daemon);
+    log_misspelt(daemon, program);
+    log_few_files(daemon);
+    common_strict_begin(&daemon->log, daemon->strict);
+    common_reload_begin(daemon);
+    return true;
+}
+
+bool
+common_daemon_no_core(const struct common_daemon *daemon)
+{
+    struct rlimit none = {0, 0};
+
+    if (setrlimit(RLIMIT_CORE, &none) != 0 ||
+        prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L) != 0) {
+        (void)common_daemon_fail(daemon, "can't turn core dumps off");
+        return false;
+    }
+    return true;
+}

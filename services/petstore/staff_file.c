@@ -1,0 +1,120 @@
+#include "petstore/staff_file.h"
+
+#include "common/strict.h"
+#include "petstore/user_record.h"
+#include "text/lines.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Take a line apart: blanks around the password go, those in it are its own.
+ * Returns why it can't be used, or NULL. */
+static const char *
+staff_parse(struct shop_staff_line *staff)
+{
+    char *rest = staff->line;
+
+    staff->name = rpcrt__word_next(&rest);
+    staff->password = rpcrt__text_trim(rest);
+    if (staff->password[0] == '\0') {
+        return "expected NAME PASSWORD";
+    }
+    if (!shop_user_name_ok(staff->name)) {
+        return "the name has not 3 to 32 lower-case letters, digits, '-', "
+               "'_', '.', beginning with a letter";
+    }
+    return shop_user_password_ok(staff->password)
+               ? NULL
+               : "the password has not 8 to 256 bytes";
+}
+
+/* Whether a line is blank, or a comment. */
+static bool
+line_is_empty(const char *line)
+{
+    size_t blank;
+
+    while ((blank = rpcrt__blank_size(line)) > 0) {
+        line += blank;
+    }
+    return line[0] == '\0' || line[0] == '#';
+}
+
+/* Returns what is wrong with the line that was read last, or NULL. */
+static const char *
+staff_lines_read(struct rpcrt__lines *lines, struct shop_staff *staff)
+{
+    struct shop_staff_line *user = staff->users;
+    const char *why = NULL;
+
+    while (why == NULL &&
+           rpcrt__lines_next(lines, user->line, sizeof(user->line))) {
+        if (line_is_empty(user->line)) {
+            continue;
+        }
+        why = staff_parse(user++);
+        staff->n_users++;
+        if (staff->n_users == SHOP_STAFF_MAX) {
+            return why != NULL ? why : "more than 63 staff users";
+        }
+    }
+    return why != NULL ? why : lines->problem;
+}
+
+static enum rpcrt_code
+staff_read(const char *path, struct shop_staff *staff,
+           struct common_error *ret_error)
+{
+    struct rpcrt__lines lines = {.file = fopen(path, "re")};
+    const char *why;
+
+    if (lines.file == NULL) {
+        return common_error_errno(ret_error, RPCRT_FAILED_PRECONDITION, errno,
+                                  "%s", path);
+    }
+    /* Unbuffered: no copy of the password stays in memory that is freed. */
+    (void)setvbuf(lines.file, NULL, _IONBF, 0);
+    if (common_file_check(fileno(lines.file), path, COMMON_FILE_SECRET,
+                          ret_error) != RPCRT_OK) {
+        (void)fclose(lines.file);
+        return ret_error->code;
+    }
+    why = staff_lines_read(&lines, staff);
+    (void)fclose(lines.file);
+    if (why != NULL) {
+        return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s:%u: %s",
+                                path, lines.number, why);
+    }
+    return staff->n_users > 0
+               ? RPCRT_OK
+               : common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                  "%s: expected NAME PASSWORD", path);
+}
+
+enum rpcrt_code
+shop_staff_open(const char *path, struct common_error *ret_error,
+                struct shop_staff **ret_staff)
+{
+    struct shop_staff *staff = calloc(1, sizeof(*staff));
+    enum rpcrt_code code = staff == NULL ? common_error_no_memory(ret_error)
+                                         : staff_read(path, staff, ret_error);
+
+    if (code != RPCRT_OK) {
+        shop_staff_close(staff);
+        return code;
+    }
+    staff->path = path;
+    *ret_staff = staff;
+    return RPCRT_OK;
+}
+
+void
+shop_staff_close(struct shop_staff *staff)
+{
+    if (staff != NULL) {
+        sodium_memzero(staff, sizeof(*staff));
+        free(staff);
+    }
+}
