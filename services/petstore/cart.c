@@ -4,6 +4,7 @@
 #include "common/store.h"
 #include "petstore/actors/client.h"
 #include "petstore/money.h"
+#include "petstore/pet_fields.h"
 #include "petstore/pet_record.h"
 #include "petstore/refuse.h"
 #include "petstore/session.h"

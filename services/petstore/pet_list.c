@@ -3,6 +3,7 @@
 #include "petstore/pet_index.h"
 #include "petstore/job.h"
 #include "petstore/money.h"
+#include "petstore/pet_fields.h"
 #include "petstore/pet_record.h"
 #include "petstore/refuse.h"
 #include "petstore/search.h"

@@ -1,6 +1,5 @@
 #include "petstore/pet_record.h"
 #include "petstore/pet_index.h"
-#include "petstore/money.h"
 #include "petstore/refuse.h"
 #include "petstore/text.h"
 
@@ -174,23 +173,4 @@ shop_pet_mend(struct common_work *work, const struct common_record *record,
         entries_change(&none, &entries, entry_write, work);
     }
     common_delete(work, key);
-}
-
-Petstore__V1__Pet *
-shop_pet_message(const struct shop_service *service, struct rpcrt_ctx *ctx,
-                 const Petstore__Record__Pet *record)
-{
-    Petstore__V1__Pet *pet = rpcrt_ctx_alloc(ctx, sizeof(*pet));
-
-    if (pet == NULL) {
-        return NULL;
-    }
-    petstore__v1__pet__init(pet);
-    pet->id = record->id;
-    pet->species = record->species;
-    pet->name = record->name;
-    pet->description = record->description;
-    pet->status = (Petstore__V1__PetStatus)record->status;
-    pet->price = shop_money_make(service, ctx, record->price);
-    return pet->price == NULL ? NULL : pet;
 }

@@ -65,10 +65,4 @@ bool shop_pet_stands(const Petstore__Record__Pet *pet, const char *key);
 void shop_pet_mend(struct common_work *work, const struct common_record *record,
                    const char *key);
 
-/* As a message in the memory of the call, beside the record's; NULL without
- * memory. */
-Petstore__V1__Pet *shop_pet_message(const struct shop_service *service,
-                                    struct rpcrt_ctx *ctx,
-                                    const Petstore__Record__Pet *record);
-
 #endif

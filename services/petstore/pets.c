@@ -1,72 +1,9 @@
 #include "petstore/handlers.h"
-#include "common/store.h"
-#include "common/ids.h"
 #include "petstore/actors/client.h"
-#include "petstore/clock.h"
-#include "petstore/job.h"
-#include "petstore/money.h"
+#include "petstore/pet_fields.h"
 #include "petstore/pet_record.h"
 #include "petstore/picture_record.h"
 #include "petstore/refuse.h"
-#include "petstore/text.h"
-#include "petstore/v1/petstore.rpc.h"
-
-#include <string.h>
-
-#define NAME_MAX_CHARACTERS 80u
-#define DESCRIPTION_MAX 1000u
-
-/* -- rules ----------------------------------------------------------------- */
-
-static enum rpcrt_code
-invalid(struct rpcrt_ctx *ctx, const char *field, const char *why)
-{
-    return shop_refuse(ctx, RPCRT_INVALID_ARGUMENT, PET_INVALID, "%s %s", field,
-                       why);
-}
-
-/* A species as it is kept. Controls are not taken for blanks: they, and what is
- * far too long, are left for texts_check() to refuse. */
-static enum rpcrt_code
-species_take(struct rpcrt_ctx *ctx, const char *text, const char **ret_species)
-{
-    *ret_species = text;
-    if (shop_text_ok(text, 0, (size_t)4 * SHOP_SPECIES_MAX)) {
-        *ret_species = shop_text_form_copy(ctx, text, SHOP_FORM_SPECIES);
-    }
-    return *ret_species == NULL ? rpcrt_ctx_no_memory(ctx) : RPCRT_OK;
-}
-
-/* Whether id and texts of a pet are as petstore.proto says. */
-static enum rpcrt_code
-texts_check(struct rpcrt_ctx *ctx, const Petstore__Record__Pet *pet)
-{
-    if (!shop_pet_id_ok(pet->id)) {
-        return invalid(ctx, "id",
-                       "has not 1 to 64 letters, digits, '-', '_', '.'");
-    }
-    if (!shop_text_ok(pet->species, 1, SHOP_SPECIES_MAX)) {
-        return invalid(ctx, "species",
-                       "has not 1 to 40 characters, controls excluded");
-    }
-    if (!shop_text_ok(pet->name, 1, NAME_MAX_CHARACTERS)) {
-        return invalid(ctx, "name",
-                       "has not 1 to 80 characters, controls excluded");
-    }
-    if (!shop_text_ok(pet->description, 0, DESCRIPTION_MAX)) {
-        return invalid(ctx, "description",
-                       "has more than 1,000 characters, or controls");
-    }
-    return RPCRT_OK;
-}
-
-static enum rpcrt_code
-price_check(const struct shop_job *job, const Petstore__V1__Money *price)
-{
-    const char *why = shop_price_check(job->service, price);
-
-    return why == NULL ? RPCRT_OK : invalid(job->ctx, "price", why);
-}
 
 static enum rpcrt_code
 answer(const struct shop_job *job, const Petstore__Record__Pet *pet,
@@ -100,53 +37,6 @@ pet_write(const struct shop_job *job, const struct common_record *record,
 /* -- AddPet ---------------------------------------------------------------- */
 
 static enum rpcrt_code
-pet_make(const struct shop_job *job, const Petstore__V1__Pet *asked,
-         Petstore__Record__Pet *ret_pet)
-{
-    enum rpcrt_code code;
-
-    petstore__record__pet__init(ret_pet);
-    if (asked == NULL) {
-        return invalid(job->ctx, "pet", "is missing");
-    }
-    ret_pet->id = asked->id;
-    if (asked->id[0] == '\0') {
-        char *id = rpcrt_ctx_alloc(job->ctx, COMMON_ID_SIZE);
-
-        if (id == NULL) {
-            return rpcrt_ctx_no_memory(job->ctx);
-        }
-        common_id_make(id);
-        ret_pet->id = id;
-    }
-    code = species_take(job->ctx, asked->species, &ret_pet->species);
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    ret_pet->name = asked->name;
-    ret_pet->description = asked->description;
-    ret_pet->status = PETSTORE__V1__PET_STATUS__AVAILABLE;
-    ret_pet->added_at_ms = shop_now_ms(job->service);
-    code = texts_check(job->ctx, ret_pet);
-    if (code == RPCRT_OK) {
-        code = price_check(job, asked->price);
-    }
-    if (code == RPCRT_OK) {
-        ret_pet->price = asked->price->minor;
-    }
-    return code;
-}
-
-static bool
-pet_same(const Petstore__Record__Pet *kept, const Petstore__Record__Pet *taken)
-{
-    return kept->price == taken->price &&
-           shop_text_same(kept->species, taken->species, SHOP_FORM_SPECIES) &&
-           shop_text_same(kept->name, taken->name, SHOP_FORM_NAME) &&
-           strcmp(kept->description, taken->description) == 0;
-}
-
-static enum rpcrt_code
 add(struct shop_job *job)
 {
     const Petstore__V1__AddPetRequest *request = job->request;
@@ -159,7 +49,7 @@ add(struct shop_job *job)
     if (pet == NULL) { /* each try is about the same id */
         pet = rpcrt_ctx_alloc(job->ctx, sizeof(*pet));
         code = pet == NULL ? rpcrt_ctx_no_memory(job->ctx)
-                           : pet_make(job, request->pet, pet);
+                           : shop_pet_make(job, request->pet, pet);
         job->kept = pet;
     }
     if (code != RPCRT_OK) {
@@ -170,7 +60,7 @@ add(struct shop_job *job)
         return common_work_fail(job->work, job->ctx);
     }
     old = shop_pet_of(&record);
-    if (old != NULL && !pet_same(old, pet)) {
+    if (old != NULL && !shop_pet_same(old, pet)) {
         return shop_refuse(job->ctx, RPCRT_ALREADY_EXISTS, PET_EXISTS,
                            "there is another pet '%s'", pet->id);
     }
@@ -214,35 +104,6 @@ shop_pets_get(void *self, struct rpcrt_ctx *ctx,
 
 /* -- UpdatePet ------------------------------------------------------------- */
 
-/* What a pet becomes. */
-static enum rpcrt_code
-pet_change(const struct shop_job *job, const Petstore__Record__Pet *before,
-           const Petstore__V1__UpdatePetRequest *asked,
-           Petstore__Record__Pet *ret_after)
-{
-    enum rpcrt_code code = RPCRT_OK;
-
-    *ret_after = *before;
-    if (asked->species[0] != '\0') {
-        code = species_take(job->ctx, asked->species, &ret_after->species);
-    }
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    if (asked->name[0] != '\0') {
-        ret_after->name = asked->name;
-    }
-    if (petstore__v1__update_pet_request__has_description(asked)) {
-        ret_after->description = asked->description;
-    }
-    code = texts_check(job->ctx, ret_after);
-    if (code == RPCRT_OK && asked->price != NULL) {
-        code = price_check(job, asked->price);
-        ret_after->price = asked->price->minor;
-    }
-    return code;
-}
-
 static enum rpcrt_code
 update(struct shop_job *job)
 {
@@ -257,7 +118,7 @@ update(struct shop_job *job)
         code = shop_pet_check_available(job->ctx, shop_pet_of(&record));
     }
     if (code == RPCRT_OK) {
-        code = pet_change(job, shop_pet_of(&record), request, &after);
+        code = shop_pet_update(job, shop_pet_of(&record), request, &after);
     }
     if (code != RPCRT_OK) {
         return code;
