@@ -1,10 +1,7 @@
 /*
- * Records that an actor changes: the expectations, puts and deletions of a work become
- * part of a turn, instead of a commit of its own. So readers find them as always.
- *
- *   common_put(work, key, message) ...
- *   common_change_take(work, &change)       maybe sent to the actor
- *   common_actor_commit(actor, &change)
+ * Lets an actor write records in its turn: the expectations, puts and deletions
+ * of a work (store.h) become part of the turn's commit. Readers find these
+ * records like any others.
  */
 #ifndef SERVICES_COMMON_ACTOR_COMMIT_H
 #define SERVICES_COMMON_ACTOR_COMMIT_H

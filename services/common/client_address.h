@@ -1,6 +1,6 @@
 /*
- * The address of a client, for limits that each address has: also behind proxies that the
- * operator names.
+ * The IP address of the client that makes a call, also behind trusted proxies.
+ * Logs and per-address limits use it.
  */
 #ifndef SERVICES_COMMON_CLIENT_ADDRESS_H
 #define SERVICES_COMMON_CLIENT_ADDRESS_H

@@ -1,6 +1,7 @@
 /*
- * What clients of one address may take of the places for calls, see client_address.h: so that one
- * client does not shut out the others. Clients without such an address share nothing.
+ * Limits the calls and streams of one client address (client_address.h), so
+ * that one client can't shut out the others. Clients without such an address
+ * have no limit.
  */
 #ifndef SERVICES_COMMON_CLIENT_LIMITS_H
 #define SERVICES_COMMON_CLIENT_LIMITS_H

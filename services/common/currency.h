@@ -1,5 +1,5 @@
 /*
- * The currencies that people pay with.
+ * Checks currency codes against those of ISO 4217 that are in use.
  */
 #ifndef SERVICES_COMMON_CURRENCY_H
 #define SERVICES_COMMON_CURRENCY_H

@@ -1,7 +1,7 @@
 /*
- * The life of all daemons: they listen on the addresses of their flags, say so when
- * they serve, report their health and, by reflection, their interface, log and
- * count calls, and end by SIGTERM or SIGINT after the running calls.
+ * What every daemon does: read flags (daemon_start.c), make a server that logs
+ * and counts calls (daemon.c), then listen, report health, and shut down
+ * gracefully after SIGTERM or SIGINT (daemon_run.c).
  */
 #ifndef SERVICES_COMMON_DAEMON_H
 #define SERVICES_COMMON_DAEMON_H

@@ -1,5 +1,5 @@
 /*
- * A lock with a condition whose time-outs no setting of the clock disturbs.
+ * A mutex with a condition variable. Its timeouts use the monotonic clock.
  */
 #ifndef SERVICES_COMMON_GATE_H
 #define SERVICES_COMMON_GATE_H

@@ -1,7 +1,6 @@
 /*
- * Streams of who came in with a token: they end when the token does not open the
- * same any more, for its line in the file is gone or another one, or its date has
- * passed.
+ * Ends a client's streams when its token is revoked, changed or expired. Also
+ * keeps some capacity free for operators.
  */
 #ifndef SERVICES_COMMON_GUESTS_H
 #define SERVICES_COMMON_GUESTS_H

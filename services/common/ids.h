@@ -1,5 +1,5 @@
 /*
- * Ids that are made up, clocks, rules for idempotency keys, and page tokens.
+ * Random ids, the current time, checks of idempotency keys, and page tokens.
  */
 #ifndef SERVICES_COMMON_IDS_H
 #define SERVICES_COMMON_IDS_H

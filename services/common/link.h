@@ -1,6 +1,6 @@
 /*
- * The way from a daemon to a service behind it: where that is, with which token
- * and certificates, as flags. Who opens it gives it all to the channel.
+ * The flags that name a backend, such as --kv: address, token file and
+ * certificates. peer.h connects to it.
  */
 #ifndef SERVICES_COMMON_LINK_H
 #define SERVICES_COMMON_LINK_H

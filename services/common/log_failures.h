@@ -1,7 +1,7 @@
 /*
- * Lines about calls that fail. An outage brings thousands a second, which would fill the
- * disk and hide the line with its cause. So of each kind, a method with a code,
- * the first few are logged, then one a second with the number of those left out.
+ * Rate-limits the log lines of failed calls. An outage brings thousands a
+ * second, which would fill the disk and hide the cause. For each method and
+ * code, the first few are logged, then one a second with the number left out.
  */
 #ifndef SERVICES_COMMON_LOG_FAILURES_H
 #define SERVICES_COMMON_LOG_FAILURES_H

@@ -1,6 +1,6 @@
 /*
- * A line in the log for each call that took long, though it went well: those that
- * failed have one anyway. Streams last as long as their client likes.
+ * Logs successful calls that took long (--log-slow-ms). Failed calls are logged
+ * anyway, and streams last as long as their client likes.
  */
 #ifndef SERVICES_COMMON_LOG_SLOW_H
 #define SERVICES_COMMON_LOG_SLOW_H

@@ -1,7 +1,7 @@
 /*
- * Whose namespace of the key-value store it is: two services must not share
- * one, for their keys would collide. The first to start writes its name under
- * the key "service"; what it keeps there besides is its own matter.
+ * Claims a namespace of the key-value store for one service, because the keys
+ * of two services would collide. The first to start writes its name under the
+ * key "service".
  */
 #ifndef SERVICES_COMMON_OWNERSHIP_H
 #define SERVICES_COMMON_OWNERSHIP_H

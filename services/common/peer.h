@@ -1,5 +1,6 @@
 /*
- * A server that a daemon calls: the channel, and the credentials for it.
+ * A daemon's connection to another server: the channel, its token and its
+ * certificates.
  */
 #ifndef SERVICES_COMMON_PEER_H
 #define SERVICES_COMMON_PEER_H

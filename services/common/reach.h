@@ -1,5 +1,5 @@
 /*
- * How far requests to an address travel, and whether they can be read on the way.
+ * Whether an address is local, and whether traffic to it is encrypted.
  */
 #ifndef SERVICES_COMMON_REACH_H
 #define SERVICES_COMMON_REACH_H

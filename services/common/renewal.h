@@ -1,6 +1,6 @@
 /*
- * All that uses files which SIGHUP has read anew: ports and channels with
- * certificates, and tokens that other servers are shown.
+ * The list of everything that SIGHUP reloads: ports and channels with
+ * certificates, and tokens for other servers.
  */
 #ifndef SERVICES_COMMON_RENEWAL_H
 #define SERVICES_COMMON_RENEWAL_H

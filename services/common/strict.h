@@ -1,7 +1,7 @@
 /*
- * Files and addresses that are more open than they need be: secrets that all users may
- * read, ports that anybody reaches. A program logs a warning and goes on; with --strict
- * it refuses them, at the start and when SIGHUP has files read anew.
+ * Warns of insecure settings, such as world-readable secrets or ports that
+ * anyone can reach. With --strict they are errors, at the start and when SIGHUP
+ * reloads files.
  */
 #ifndef SERVICES_COMMON_STRICT_H
 #define SERVICES_COMMON_STRICT_H

@@ -6,7 +6,8 @@
  *   # options of the service and "until=2027-01-31" (the end of that day, UTC)
  *   merchant red 5e884898da28...1542d8
  *
- * The words before and behind the hash are given to the service.
+ * The words before and behind the hash are given to the service. The token that
+ * a daemon itself sends has a file of its own: see common_token_read().
  */
 #ifndef SERVICES_COMMON_TOKENS_H
 #define SERVICES_COMMON_TOKENS_H

@@ -1,6 +1,6 @@
 /*
- * What every handler needs: who calls, a piece of work on the store, and
- * idempotency keys.
+ * What every handler of paymentd uses: the caller and a work on the store
+ * (call.c), finding a card (card_lookup.c), idempotency keys (idempotency.c).
  */
 #ifndef PAYMENT_CALL_H
 #define PAYMENT_CALL_H

@@ -1,6 +1,6 @@
 /*
- * What follows from a card number and an expiry alone: whether they are
- * well-formed, and the scheme. Nothing here knows whether a card exists.
+ * Validates card numbers and expiry dates, and finds a number's scheme. No I/O:
+ * card_lookup.c finds out whether a card exists.
  */
 #ifndef PAYMENT_CARD_H
 #define PAYMENT_CARD_H

@@ -1,3 +1,6 @@
+/*
+ * Finds a card in the store by its number, under each secret of this process.
+ */
 #include "payment/call.h"
 #include "payment/keys.h"
 #include "payment/record.pb-c.h"

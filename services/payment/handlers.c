@@ -1,3 +1,7 @@
+/*
+ * The tables that map each method of Payment and Direct to its handler, and the
+ * token check that runs before them.
+ */
 #include "payment/handlers.h"
 
 #include "common/client_limits.h"

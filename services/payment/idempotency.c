@@ -1,6 +1,6 @@
 /*
- * The parameters of a call are kept as an HMAC, so that they can be compared and
- * never read.
+ * Idempotency keys: records what a call did, and recognises its repeats. The
+ * parameters are kept as an HMAC, so that they can be compared but never read.
  */
 #include "payment/call.h"
 #include "payment/keys.h"

@@ -1,7 +1,7 @@
 /*
- * What one step of a payment touches: the payment, its card, the merchant's
- * account. Read from the store, changed in memory by the functions of
- * payment_state.h, and written back if nobody else has changed any of it.
+ * Reads and writes the records of one payment step: the payment, its card, the
+ * merchant's account. The functions of payment_state.h change them in memory,
+ * and they are written back unless someone else has changed one.
  */
 #ifndef PAYMENT_LEDGER_H
 #define PAYMENT_LEDGER_H

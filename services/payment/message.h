@@ -1,6 +1,6 @@
 /*
- * Records as messages of payment.proto, in the memory of a call. NULL: no
- * memory.
+ * Converts stored records to the messages of payment.proto, in the memory of a
+ * call. NULL: no memory.
  */
 #ifndef PAYMENT_MESSAGE_H
 #define PAYMENT_MESSAGE_H

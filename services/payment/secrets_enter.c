@@ -1,6 +1,7 @@
 /*
- * For each secret that data was made with the store has an HMAC: enough to
- * recognise the secret, and nothing to learn it from.
+ * Checks the secrets file against the secrets that the store's data was made
+ * with. For each, the store has an HMAC: enough to recognise the secret, but
+ * not to learn it.
  */
 #include "common/store.h"
 #include "payment/record.pb-c.h"

@@ -1,6 +1,7 @@
 /*
- * Handlers of AddToCart, RemoveFromCart and GetCart. A cart is a list of ids
- * and reserves nothing; an order takes it over (checkout.c).
+ * Carts in the store; cart.c also has the handlers of AddToCart, RemoveFromCart
+ * and GetCart. A cart is a list of ids and reserves nothing; an order takes it
+ * over (checkout.c).
  */
 #ifndef PETSTORE_CART_H
 #define PETSTORE_CART_H

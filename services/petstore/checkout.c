@@ -1,3 +1,7 @@
+/*
+ * The handler of Checkout: makes an order of the cart, or gives a declined one
+ * another card, then runs its saga.
+ */
 #include "petstore/handlers.h"
 
 #include "common/ids.h"

@@ -1,3 +1,6 @@
+/*
+ * The table that maps each method of Petstore to its handler.
+ */
 #include "petstore/handlers.h"
 #include "petstore/v1/petstore.server.h"
 

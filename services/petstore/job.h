@@ -1,6 +1,6 @@
 /*
- * What most handlers have in common: they find out who calls, work on the store, and
- * begin anew when somebody else was faster.
+ * How most handlers run: identify the caller, work on the store, and start
+ * again after a conflict.
  */
 #ifndef PETSTORE_JOB_H
 #define PETSTORE_JOB_H

@@ -1,3 +1,6 @@
+/*
+ * The handlers that get, list and cancel orders, for customers and for staff.
+ */
 #include "petstore/handlers.h"
 #include "common/ids.h"
 #include "petstore/job.h"

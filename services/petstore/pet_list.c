@@ -1,3 +1,6 @@
+/*
+ * The handler of ListPets: scans an index, filters the pets, and fills a page.
+ */
 #include "petstore/handlers.h"
 #include "common/ids.h"
 #include "petstore/pet_index.h"

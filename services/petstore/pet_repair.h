@@ -1,5 +1,8 @@
 /*
- * Lists by name beside daemons that sort by bytes, where "Ängel" comes behind
+ * Repairs, in the background, the index keys and species that older versions of
+ * petstored write.
+ *
+ * Those daemons sort lists by the bytes of names, where "Ängel" comes behind
  * "Zorro". For names beyond ASCII they write other keys than pet_index.h makes, and
  * when they change a pet they leave those that they do not know. Theirs are
  * left here in return. So a pet may have keys of both kinds, and old ones; but

@@ -1,3 +1,7 @@
+/*
+ * The handlers of AddPet, GetPet, UpdatePet and RemovePet. pet_fields.c checks
+ * and copies the fields.
+ */
 #include "petstore/handlers.h"
 #include "petstore/actors/client.h"
 #include "petstore/pet_fields.h"

@@ -1,3 +1,6 @@
+/*
+ * Serves the pictures of pets over HTTP, under /shop/pictures/.
+ */
 #include "common/web.h"
 #include "petstore/drawing.h"
 #include "petstore/pictures.h"

@@ -1,5 +1,7 @@
 /*
- * An order on its way. Each step asks the payment service what the order's
+ * The saga of a purchase: drives an order from state to state.
+ *
+ * Each step asks the payment service what the order's
  * state demands, and writes what came of it in one commit that expects the
  * order as it was: of several who drive it one writes, the others read that and
  * go on from there. So any number of drivers bring it to the same end, and each

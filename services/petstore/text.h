@@ -1,6 +1,6 @@
 /*
- * Rules for texts from outside, and the forms in which they are the same. They
- * are UTF-8: the runtime has seen to that.
+ * Validates and normalizes texts from clients, so that they can be compared.
+ * The runtime has already checked that they are UTF-8.
  */
 #ifndef PETSTORE_TEXT_H
 #define PETSTORE_TEXT_H

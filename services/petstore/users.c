@@ -1,3 +1,6 @@
+/*
+ * The handlers of Register, Login, ChangePassword and Logout.
+ */
 #include "petstore/handlers.h"
 #include "common/store.h"
 #include "petstore/job.h"

@@ -1,3 +1,6 @@
+/*
+ * Polls the payment service for the accounts that the control panel shows.
+ */
 #include "run/launcher.h"
 
 #include "common/peer.h"

@@ -1,5 +1,5 @@
 /*
- * What people can do to the shop by one switch.
+ * The switches of the control panel: each breaks one part of the shop.
  */
 #ifndef RUN_FAULT_H
 #define RUN_FAULT_H

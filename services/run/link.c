@@ -1,3 +1,6 @@
+/*
+ * A proxy between two processes, which the control panel can cut or slow down.
+ */
 #include "run/launcher.h"
 
 #include "rpcproxy/proxy.h"

@@ -1,5 +1,5 @@
 /*
- * The service run.v1.Run.
+ * Serves run.v1.Run, the interface of the control panel.
  */
 #ifndef RUN_SERVICE_H
 #define RUN_SERVICE_H

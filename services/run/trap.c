@@ -1,3 +1,7 @@
+/*
+ * Drops the payment service's reply to a purchase, or kills the shop that waits
+ * for it.
+ */
 #include "run/launcher.h"
 
 #include "common/ids.h"

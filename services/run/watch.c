@@ -1,6 +1,6 @@
 /*
- * News are copied with the lock, and sent without it: a client that reads slowly holds up
- * nobody else.
+ * The handler of Watch: streams changes to the control panel. They are copied
+ * under the lock and sent without it, so a slow client holds up no other.
  */
 #include "run/fault.h"
 #include "run/service.h"

@@ -1,3 +1,7 @@
+/*
+ * Moves an order's actor from state to state, and writes its records. See
+ * order.h.
+ */
 #include "petstore/actors/records.h"
 #include "petstore/actors/order.h"
 #include "petstore/clock.h"

@@ -1,3 +1,7 @@
+/*
+ * The handlers of Checkout and CancelOrder in a shop with actors: they send
+ * messages to the order's actor.
+ */
 #include "petstore/handlers.h"
 
 #include "common/store.h"
