@@ -1,7 +1,7 @@
 #!/bin/sh
 # Check the links between pages: a relative one leads to a file that exists, and to
 # a heading of it if it names one; and README.md has a link to every page. The rules
-# that comments of a .proto name are those that rpcrt-contract has.
+# that comments of a .proto name are those that rpcrt-contract has. Also runs names.sh.
 #   sh tests/setup/links.sh
 set -eu
 cd "$(dirname "$0")/../.."
@@ -61,4 +61,5 @@ for table in clients/contract/*/rules.def; do
         fi
     done
 done
+sh tests/setup/names.sh || bad=1
 [ "$bad" -eq 0 ]

@@ -1,0 +1,49 @@
+#!/bin/sh
+# Check that the source files and functions which the pages about the code name in
+# backticks exist. A file is looked for from the top of the tree, or anywhere in the
+# page's part of it; a function() must be defined or called in some source file.
+#   sh tests/setup/names.sh
+set -euf
+cd "$(dirname "$0")/../.."
+
+# PAGE:PART
+pages='rpcrt/docs/internals.md:rpcrt services/kv/README.md:services/kv
+    services/petstore/README.md:services/petstore
+    services/petstore/architecture.md:services/petstore
+    services/petstore/actors/README.md:services/petstore/actors
+    services/payment/architecture.md:services/payment'
+
+bad=0
+complain() {
+    echo "names: $*" >&2
+    bad=1
+}
+
+# quoted PAGE REGEX: the texts in backticks that match
+quoted() {
+    grep -oE "\`$2\`" "$1" | tr -d '`' | sort -u
+}
+
+# has_file NAME: whether a path in $files is or ends with NAME, which may have a *
+has_file() {
+    for file in $files; do
+        # shellcheck disable=SC2254 # a pattern
+        case $file in */$1) return 0 ;; esac
+    done
+    [ -n "$(find "$(dirname "$1")" -maxdepth 1 -path "$1" 2>/dev/null)" ]
+}
+
+for entry in $pages; do
+    page=${entry%:*}
+    part=${entry#*:}
+    files=$(find "$part" -type f)
+    for name in $(quoted "$page" '[a-z][a-z0-9_/*-]*\.(c|h|proto|js|html|py|sh)'); do
+        [ "$name" != taskq.c ] || continue # one of nng's
+        has_file "$name" || complain "$page: there is no file $name"
+    done
+    for name in $(quoted "$page" '[A-Za-z_][A-Za-z0-9_]*\(\)' | tr -d '()'); do
+        grep -rqE --exclude='*.md' "\<$name\(" "$part" rpcrt clients ||
+            complain "$page: there is no function $name()"
+    done
+done
+[ "$bad" -eq 0 ]
