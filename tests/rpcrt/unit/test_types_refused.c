@@ -139,7 +139,8 @@ static const struct field_case odd_fields[] = {
      "an enum for a message"},
     {"x", 1, 1, 14, ".p.q.M", NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
      "an enum for a message"},
-    {"x", 1, 1, 5, NULL, NULL, 2, "proto3", RPCRT_OK, NULL},
+    {"x", 1, 1, 5, NULL, NULL, 2, "proto3", RPCRT_INVALID_ARGUMENT,
+     "in a oneof that can't have it"},
     {"x", 1, 1, 5, NULL, NULL, 3, "proto3", RPCRT_INVALID_ARGUMENT,
      "in a oneof that can't have it"},
     {"x", 1, 1, 5, NULL, NULL, UINT64_MAX, "proto3", RPCRT_INVALID_ARGUMENT,
@@ -183,10 +184,6 @@ Test(types, a_field_that_makes_no_sense_is_named)
 
     for (i = 0; i < sizeof odd_fields / sizeof odd_fields[0]; i++) {
         build(&odd_fields[i], 1, &file);
-        if (odd_fields[i].oneof == 2) {
-            /* There is only one oneof, the first. */
-            continue;
-        }
         TYPES(types);
         cr_assert_eq(rpcrt_types_add(types, file.bytes, file.size), RPCRT_OK,
                      "%s", rpcrt_last_error());
