@@ -62,6 +62,8 @@ mock_close(struct mock *mock)
     (void)close(mock->fd);
 }
 
+#define MOCK(...) OPEN(mock, __VA_ARGS__)
+
 Test(foreign_answers, are_told_as_what_they_are, .timeout = 60)
 {
     static const struct {
@@ -83,39 +85,31 @@ Test(foreign_answers, are_told_as_what_they_are, .timeout = 60)
          "{\"code\":\"foobar\",\"message\":\"oops\"}",
          RPCRT_UNAVAILABLE, ": oops (it may have been done)\n"},
     };
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct mock mock;
         char address[64];
 
-        mock_open(&mock, cases[i].answer);
+        MOCK(mock, cases[i].answer);
         (void)snprintf(address, sizeof address, "%s://127.0.0.1:%u",
                        cases[i].scheme, mock.port);
         EXPECT_EXIT(&front, 64 + (int)cases[i].code,
                     KVCTL(&front, "--address", address, "del", "a"));
         EXPECT_OUT(&front, "");
         EXPECT_IN(front.result.err, cases[i].text);
-        mock_close(&mock);
     }
-    front_close(&front);
 }
 
 Test(foreign_answers, to_a_read_leave_nothing_done, .timeout = 60)
 {
     char address[64];
-    struct front front;
-    struct mock mock;
 
-    front_folder(&front);
-    mock_open(&mock, "HTTP/1.1 503 x\r\ncontent-length: 0\r\n\r\n");
+    BARE_FRONT(front);
+    MOCK(mock, "HTTP/1.1 503 x\r\ncontent-length: 0\r\n\r\n");
     (void)snprintf(address, sizeof address, "connect://127.0.0.1:%u",
                    mock.port);
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
                 KVCTL(&front, "--address", address, "get", "a"));
     cr_expect_null(strstr(front.result.err, "may have been done"), "%s",
                    front.result.err);
-    mock_close(&mock);
-    daemon_folder_remove(front.folder);
 }

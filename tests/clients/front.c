@@ -248,3 +248,13 @@ front_close(struct front *front)
     }
     daemon_folder_remove(front->folder);
 }
+
+void
+front_login_staff(struct front *front)
+{
+    char password[FRONT_PATH_SIZE];
+
+    EXPECT_EXIT(front, 0,
+                PETCTL(front, "login", "sam", "--password-file",
+                       front_path(front, "sam", password)));
+}

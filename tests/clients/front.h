@@ -29,11 +29,13 @@ struct front {
 
 /* A folder alone, for tests that need no daemon. */
 void front_folder(struct front *front);
+#define BARE_FRONT(...) OPEN_AS(front, front_folder, front_close, __VA_ARGS__)
 
 /* Also start kvd and paymentd, and petstored if there is to be a shop; the
  * operator's token is in "operator", the merchant's in "merchant", the password
  * of sam, who is staff, in "sam". */
 void front_open(struct front *front, bool with_shop);
+#define FRONT(...) OPEN(front, __VA_ARGS__)
 
 /* Start kvd alone, where everybody may do everything, with more flags, which
  * end with NULL; false: it ended, and "log" tells why. After front_folder(), or
@@ -77,6 +79,9 @@ int front_run(struct front *front, const char *variable, const char *input,
     cr_assert_not_null(strstr(text, part), "'%s' is not in '%s'", part, text)
 #define EXPECT_NOT_IN(text, part)                                              \
     cr_assert_null(strstr(text, part), "'%s' is in '%s'", part, text)
+
+/* Log in with petctl as sam. */
+void front_login_staff(struct front *front);
 
 /* The value of a text member of JSON, the first with that name. */
 void front_member(const char *json, const char *name, char *ret_value,

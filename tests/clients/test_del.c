@@ -26,9 +26,8 @@ del_all(const char *answer)
 Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
 {
     static const char *const keys[] = {"a", "b1", "b2", "b3", NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(
         front_store(&front, (const char *const[]){"--engine", "memory", NULL}));
     put_all(&front, keys);
@@ -44,5 +43,4 @@ Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
     put_all(&front, keys);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "--prefix", ""));
     EXPECT_OUT(&front, "deleted 4\n");
-    front_close(&front);
 }

@@ -18,16 +18,14 @@
 Test(doctor, finds_a_healthy_server_well, .timeout = 60)
 {
     const char *const flags[] = {"--engine", "memory", NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(front_store(&front, flags));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "doctor"));
     EXPECT_OUT(&front, "All is well.\n");
     EXPECT_EXIT(&front, 0, KVCTL(&front, "doctor", "--json"));
     EXPECT_OUT(&front, "{\"well\":true,\"findings\":[]}\n");
-    front_close(&front);
 }
 
 Test(doctor, knows_a_full_store, .timeout = 60)
@@ -37,9 +35,8 @@ Test(doctor, knows_a_full_store, .timeout = 60)
     static char text[900001];
     char key[2] = "a";
     char at[FRONT_PATH_SIZE];
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(front_store(&front, flags));
     memset(text, 'x', sizeof(text) - 1);
     front_write(&front, "value", text);
@@ -54,7 +51,6 @@ Test(doctor, knows_a_full_store, .timeout = 60)
     EXPECT_IN(front.result.out,
               "{\"well\":false,\"findings\":[{\"what\":\"full\",\"text\":\"The "
               "store is full");
-    front_close(&front);
 }
 
 Test(doctor, knows_a_store_that_has_stopped, .timeout = 60)
@@ -82,14 +78,11 @@ Test(doctor, knows_a_store_that_has_stopped, .timeout = 60)
 
 Test(doctor, knows_when_nobody_answers, .timeout = 60)
 {
-    struct front front;
-
-    front_folder(&front);
+    BARE_FRONT(front);
     EXPECT_EXIT(&front, 1,
                 KVCTL(&front, "doctor", "--address", "tcp://127.0.0.1:1"));
     EXPECT_IN(front.result.out, "The server does not answer: ");
     EXPECT_IN(front.result.out, "tcp://127.0.0.1:1");
-    front_close(&front);
 }
 
 /* -- a stand-in ------------------------------------------------------------ */
@@ -222,6 +215,8 @@ patient_close(struct patient *patient)
     front_close(&patient->front);
 }
 
+#define PATIENT(...) OPEN(patient, __VA_ARGS__)
+
 /* Ask it by a command. The server lasts as long as that, so that its threads never
  * see a change half made. */
 static int
@@ -274,9 +269,7 @@ patient_show(struct patient *patient)
 
 Test(doctor, knows_what_stores_and_disks_suffer_from, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
     patient.store.size = 90000000;
     EXPECT_FINDING(&patient, "nearly-full", "90.0 MB of 100 MB");
@@ -300,7 +293,6 @@ Test(doctor, knows_what_stores_and_disks_suffer_from, .timeout = 60)
     EXPECT_EXIT(&patient.front, 3,
                 patient_show(&patient)); /* slow, and works */
     EXPECT_IN(patient.front.result.out, "about 50 changes a second");
-    patient_close(&patient);
 }
 
 /* What matters most is said, however many findings there are. */
@@ -308,10 +300,9 @@ Test(doctor, names_a_full_store_before_any_number_of_certificates,
      .timeout = 60)
 {
     Kv__V1__CertificateState *certificates[40];
-    struct patient patient;
     size_t i;
 
-    patient_open(&patient);
+    PATIENT(patient);
     patient.store.full = true;
     patient.certificate.due = true;
     for (i = 0; i < 40; i++) {
@@ -321,56 +312,44 @@ Test(doctor, names_a_full_store_before_any_number_of_certificates,
     patient.reply.n_certificates = 40;
     EXPECT_EXIT(&patient.front, 1, patient_ask(&patient, "doctor", NULL));
     EXPECT_IN(patient.front.result.out, "The store is full");
-    patient_close(&patient);
 }
 
 /* What to do is to make room on the disk, not in the store. */
 Test(doctor, knows_why_a_store_is_full, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient.store.full = true;
     EXPECT_FINDING(&patient, "full", "more than --map-size 100 MB");
     patient.store.full = true;
     patient.reply.disk_free = 0;
     EXPECT_FINDING(&patient, "full", "its disk has only 0 bytes left");
-    patient_close(&patient);
 }
 
 Test(doctor, knows_which_certificate_ends, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient.certificate.due = true;
     EXPECT_FINDING(&patient, "certificate-ends", "server.pem ends in 3 days");
     patient.certificate.due = true;
     patient.certificate.left_s = -7200;
     EXPECT_FINDING(&patient, "certificate-ended", "has ended 2 hours ago");
-    patient_close(&patient);
 }
 
 /* All works: the next start is what fails. */
 Test(doctor, knows_what_a_restart_would_cost, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient.reply.gone = true;
     EXPECT_FINDING(&patient, "store-gone", "kvctl snapshot FILE");
     patient.reply.gone = false;
     patient.reply.not_reloaded = "key file server.key: is not the key";
     EXPECT_FINDING(&patient, "not-reloaded", "server.key");
-    patient_close(&patient);
 }
 
 /* Whoever looks at one member need not look at the others. */
 Test(doctor, knows_whose_certificate_ends_in_a_cluster, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient_lead(&patient);
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
     patient.states[1].certificate_due = true;
@@ -385,15 +364,12 @@ Test(doctor, knows_whose_certificate_ends_in_a_cluster, .timeout = 60)
     patient_lead(&patient);
     patient.states[0].certificate_due = true;
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
-    patient_close(&patient);
 }
 
 /* Its disk, room and history are those of the cluster. */
 Test(doctor, knows_what_a_store_in_etcd_suffers_from, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient.store.engine = "etcd";
     patient.reply.disk_free = 0;
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
@@ -402,14 +378,11 @@ Test(doctor, knows_what_a_store_in_etcd_suffers_from, .timeout = 60)
     patient.store.engine = "etcd";
     patient.store.size = 90000000;
     EXPECT_FINDING(&patient, "nearly-full", "--quota-backend-bytes");
-    patient_close(&patient);
 }
 
 Test(doctor, knows_what_replicas_suffer_from, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     patient.reply.member = &patient.member;
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
     patient.member.role = KV__V1__MEMBER__ROLE__REPLICA;
@@ -436,7 +409,6 @@ Test(doctor, knows_what_replicas_suffer_from, .timeout = 60)
     patient.follower.address = "tcp://there:2";
     patient.follower.counts = true;
     EXPECT_FINDING(&patient, "replica-away", "lost if this server is");
-    patient_close(&patient);
 }
 
 /* It would stop again; and may have the only copy of what the others lack. */
@@ -445,11 +417,11 @@ Test(doctor, restarts_no_member_that_others_have_forgotten, .timeout = 60)
     static const char *const reasons[] = {
         "the others have forgotten what is committed here",
         "a leader replaces entry 13, which is committed here"};
-    struct patient patient;
-    const char *out = patient.front.result.out;
     unsigned i;
 
-    patient_open(&patient);
+    PATIENT(patient);
+    const char *out = patient.front.result.out;
+
     patient.store.engine = "raft";
     patient.store.stopped = "Input/output error";
     EXPECT_EXIT(&patient.front, 1, patient_show(&patient));
@@ -462,16 +434,15 @@ Test(doctor, restarts_no_member_that_others_have_forgotten, .timeout = 60)
         cr_expect_lt(strstr(out, "kvctl snapshot --stale FILE"),
                      strstr(out, "cluster remove"));
     }
-    patient_close(&patient);
 }
 
 Test(doctor, names_what_matters_most_first, .timeout = 60)
 {
     const char *orphans[] = {"orphans-7"};
-    struct patient patient;
+
+    PATIENT(patient);
     const char *out = patient.front.result.out;
 
-    patient_open(&patient);
     patient.store.stopped = "Input/output error";
     patient.reply.member = &patient.member;
     patient.member.orphans = orphans;
@@ -486,7 +457,6 @@ Test(doctor, names_what_matters_most_first, .timeout = 60)
     cr_assert_lt(strstr(out, "has stopped"), strstr(out, "orphans-7"));
     cr_assert_lt(strstr(out, "orphans-7"), strstr(out, "The cache has lost"));
     cr_assert_lt(strstr(out, "The cache has lost"), strstr(out, "is slow"));
-    patient_close(&patient);
 }
 
 /* -- other commands that look after servers -------------------------------- */
@@ -494,9 +464,8 @@ Test(doctor, names_what_matters_most_first, .timeout = 60)
 Test(members, tell_that_an_age_is_unknown, .timeout = 60)
 {
     Kv__V1__Header position = KV__V1__HEADER__INIT;
-    struct patient patient;
 
-    patient_open(&patient);
+    PATIENT(patient);
     patient.member.position = &position;
     patient.member.role = KV__V1__MEMBER__ROLE__REPLICA;
     patient.member.stale = &patient.stale;
@@ -504,20 +473,16 @@ Test(members, tell_that_an_age_is_unknown, .timeout = 60)
     patient.stale.behind = 7;
     EXPECT_EXIT(&patient.front, 0, patient_ask(&patient, "members", NULL));
     EXPECT_IN(patient.front.result.out, "of unknown age, 7 revisions behind");
-    patient_close(&patient);
 }
 
 /* Each kind of group has a command of its own: who took the wrong one is told. */
 Test(members, name_the_command_for_a_cluster, .timeout = 60)
 {
-    struct patient patient;
-
-    patient_open(&patient);
+    PATIENT(patient);
     EXPECT_EXIT(&patient.front, 64 + RPCRT_UNIMPLEMENTED,
                 patient_ask(&patient, "members", NULL));
     EXPECT_IN(patient.front.result.err, "'kvctl cluster status'");
     EXPECT_EXIT(&patient.front, 64 + RPCRT_UNIMPLEMENTED,
                 patient_ask(&patient, "cluster", "status"));
     EXPECT_IN(patient.front.result.err, "'kvctl members'");
-    patient_close(&patient);
 }

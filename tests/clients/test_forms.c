@@ -18,9 +18,8 @@ Test(forms, a_name_gets_tls_or_an_error, .timeout = 60)
     const char *ca = bed_cert("ca.pem");
     char name[DAEMON_ADDRESS_SIZE + 8];
     char list[DAEMON_ADDRESS_SIZE];
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(daemon_start(&front.kvd, "KVD", flags, NULL));
     (void)snprintf(name, sizeof(name), "dns:///localhost%s",
                    strrchr(front.kvd.address, ':'));
@@ -44,7 +43,6 @@ Test(forms, a_name_gets_tls_or_an_error, .timeout = 60)
     EXPECT_OUT(&front, "revision 1\n");
     EXPECT_EXIT(&front, 0,
                 KVCTL(&front, "range", "--max-age", "1h", "--address", name));
-    front_close(&front);
 }
 
 /* Who reads of a certificate looks for a flag, and finds it in front. */
@@ -64,9 +62,8 @@ Test(forms, a_refused_certificate_names_the_flag, .timeout = 60)
                                  NULL};
     const char *other[] = {NULL, "health", "--tls-ca",
                            bed_cert("test/other-ca.pem"), NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(daemon_start(&front.kvd, "KVD", flags, NULL));
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
                 KVCTL(&front, "get", "a", "--address", front.kvd.address,
@@ -85,7 +82,6 @@ Test(forms, a_refused_certificate_names_the_flag, .timeout = 60)
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
                 KVCTL(&front, "get", "a", "--address", front.kvd.address));
     EXPECT_IN(front.result.err, "get: --tls-cert FILE and --tls-key FILE are");
-    front_close(&front);
 }
 
 /* -- a shop ---------------------------------------------------------------- */
@@ -230,9 +226,8 @@ expect_flags(struct front *front)
 Test(forms, of_a_shop_are_taken_or_told_how_to_be, .timeout = 60)
 {
     const char *const login[] = {"login", "sam", NULL};
-    struct front front;
 
-    front_open(&front, true);
+    FRONT(front, true);
     EXPECT_EXIT(&front, 0,
                 front_run(&front, "PETCTL", "keeper-of-the-keys\n", login));
     expect_sheets(&front);
@@ -240,20 +235,17 @@ Test(forms, of_a_shop_are_taken_or_told_how_to_be, .timeout = 60)
     expect_bounds(&front);
     expect_passwords(&front);
     expect_flags(&front);
-    front_close(&front);
 }
 
 /* What was typed is done, as it always was; but maybe it was not meant. */
 Test(forms, words_too_many_are_pointed_out, .timeout = 60)
 {
     const char *const flags[] = {"--engine", "memory", NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(front_store(&front, flags));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "txn", "--then", "del a b c"));
     EXPECT_IN(front.result.err, "'del a b c' deletes all keys before 'b c'");
     EXPECT_EXIT(&front, 76, KVCTL(&front, "cluster", "status", "ipc://other"));
     EXPECT_IN(front.result.err, "'ipc://other' changes nothing");
-    front_close(&front);
 }

@@ -62,7 +62,6 @@ expect_written_into(struct front *front, const char *snapshot)
 
 Test(kvctl, keeps_a_store_in_a_file_and_kvd_makes_it_anew, .timeout = 60)
 {
-    struct front front;
     char file[FRONT_PATH_SIZE];
     char again[FRONT_PATH_SIZE];
     char expected[2 * FRONT_PATH_SIZE];
@@ -71,7 +70,7 @@ Test(kvctl, keeps_a_store_in_a_file_and_kvd_makes_it_anew, .timeout = 60)
         {"--restore", file, "--data", again, NULL}};
     size_t i;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)front_path(&front, "snapshot", file);
     (void)front_path(&front, "again", again);
     store_start(&front, NULL);
@@ -92,7 +91,6 @@ Test(kvctl, keeps_a_store_in_a_file_and_kvd_makes_it_anew, .timeout = 60)
         EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "c", "4"));
         EXPECT_OUT(&front, "revision 4\n");
     }
-    front_close(&front);
 }
 
 /* Turn a bit, so far from the beginning, or from the end if that is negative. */
@@ -118,23 +116,20 @@ Test(kvctl, fails_if_a_value_can_not_be_written, .timeout = 60)
         "head -c 100000 /dev/zero | tr '\\0' x >$FOLDER/big\n"
         "$KVCTL put a @$FOLDER/big && ! $KVCTL get a >/dev/full",
         NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     store_start(&front, NULL);
     cr_assert_eq(setenv("SHELL", "/bin/sh", 1), 0);
     cr_assert_eq(setenv("FOLDER", front.folder, 1), 0);
     EXPECT_EXIT(&front, 0, front_run(&front, "SHELL", NULL, script));
     EXPECT_IN(front.result.err, "standard output");
-    front_close(&front);
 }
 
 Test(kvctl, tells_what_a_snapshot_has_and_that_it_is_whole, .timeout = 60)
 {
-    struct front front;
     char file[FRONT_PATH_SIZE];
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)front_path(&front, "snapshot", file);
     store_start(&front, NULL);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
@@ -149,7 +144,6 @@ Test(kvctl, tells_what_a_snapshot_has_and_that_it_is_whole, .timeout = 60)
     EXPECT_IN(front.result.out, "keys\t1\nrevision\t1\n");
     bit_flip(file, 60);
     EXPECT_EXIT(&front, 1, KVCTL(&front, "snapshot", "status", file));
-    front_close(&front);
 }
 
 /* How many files there are in the folder. */
@@ -171,11 +165,10 @@ files_count(const struct front *front)
 /* A file that somebody has named or changed himself is his. */
 Test(kvctl, keeps_the_latest_snapshots_and_all_other_files, .timeout = 60)
 {
-    struct front front;
     char file[FRONT_PATH_SIZE];
     char first[2 * FRONT_PATH_SIZE];
 
-    front_folder(&front);
+    BARE_FRONT(front);
     cr_assert(
         front_store(&front, (const char *const[]){"--engine", "memory", NULL}));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
@@ -200,17 +193,15 @@ Test(kvctl, keeps_the_latest_snapshots_and_all_other_files, .timeout = 60)
                 KVCTL(&front, "snapshot", "--keep", "1", front.folder));
     EXPECT_IN(front.result.out, "older ones deleted: ");
     cr_expect_eq(access(first, F_OK), 0);
-    front_close(&front);
 }
 
 Test(kvctl, leaves_the_old_snapshot_if_a_new_one_fails, .timeout = 60)
 {
-    struct front front;
     char file[FRONT_PATH_SIZE];
     char text[64] = "";
     FILE *stream;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     front_write(&front, "snapshot", "the old one");
     (void)front_path(&front, "snapshot", file);
     EXPECT_EXIT(
@@ -226,19 +217,17 @@ Test(kvctl, leaves_the_old_snapshot_if_a_new_one_fails, .timeout = 60)
                 KVCTL(&front, "--address", "tcp://127.0.0.1:1", "snapshot",
                       "/nowhere/snapshot"));
     EXPECT_IN(front.result.err, "kvctl: snapshot: /nowhere/snapshot");
-    front_close(&front);
 }
 
 Test(kvd, restores_into_an_empty_store_only, .timeout = 60)
 {
-    struct front front;
     char file[FRONT_PATH_SIZE];
     char data[FRONT_PATH_SIZE];
     const char *const words[] = {"--no-auth", "--listen", "tcp://127.0.0.1:0",
                                  "--data",    data,       "--restore",
                                  file,        NULL};
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)front_path(&front, "snapshot", file);
     (void)front_path(&front, "data", data);
     store_start(&front, NULL);
@@ -247,7 +236,6 @@ Test(kvd, restores_into_an_empty_store_only, .timeout = 60)
     store_stop(&front);
     EXPECT_EXIT(&front, 1, front_run(&front, "KVD", NULL, words));
     EXPECT_IN(front.result.err, "the store is not empty");
-    front_close(&front);
 }
 
 /* -- files that are none ----------------------------------------------------
@@ -311,13 +299,12 @@ snapshot_make(struct front *front, struct bytes *ret_bytes)
 
 Test(restore, refuses_a_file_cut_off_or_altered_anywhere, .timeout = 120)
 {
-    struct front front;
     struct bytes whole;
     struct bytes changed;
     struct common_error error;
     size_t i;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     snapshot_make(&front, &whole);
     cr_assert_eq(restore(&front, &whole, &error), RPCRT_OK, "%s", error.text);
     for (i = 0; i < whole.size; i++) {
@@ -333,7 +320,6 @@ Test(restore, refuses_a_file_cut_off_or_altered_anywhere, .timeout = 120)
     changed = whole;
     changed.data[changed.size++] = 0;
     cr_assert_neq(restore(&front, &changed, &error), RPCRT_OK);
-    front_close(&front);
 }
 
 Test(restore, says_what_is_wrong_with_a_file, .timeout = 60)
@@ -352,11 +338,10 @@ Test(restore, says_what_is_wrong_with_a_file, .timeout = 60)
         {"\x15\x0a\x11rpcrt kv snapshot\x10\x01\xff\xff\xff\x7f", 26,
          "is damaged"}};
     struct common_error error;
-    struct front front;
     struct bytes bytes;
     size_t i;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     for (i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
         memcpy(bytes.data, files[i].text, files[i].size);
         bytes.size = files[i].size;
@@ -364,16 +349,13 @@ Test(restore, says_what_is_wrong_with_a_file, .timeout = 60)
         cr_expect_not_null(strstr(error.text, files[i].why), "%zu: %s", i,
                            error.text);
     }
-    front_close(&front);
 }
 
 /* -- history and damages --------------------------------------------------- */
 
 Test(kvctl, forgets_history_when_told_so, .timeout = 60)
 {
-    struct front front;
-
-    front_folder(&front);
+    BARE_FRONT(front);
     store_start(&front, NULL);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "2"));
@@ -395,15 +377,13 @@ Test(kvctl, forgets_history_when_told_so, .timeout = 60)
     EXPECT_EXIT(&front, 2, KVCTL(&front, "compact", "two"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "--json"));
     EXPECT_IN(front.result.out, "\"revision\":3,\"oldest_revision\":3}\n");
-    front_close(&front);
 }
 
 Test(kvd, forgets_history_by_its_age, .timeout = 60)
 {
     const char *const flags[] = {"--history-age", "100ms", NULL};
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     store_start(&front, flags);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "2"));
@@ -411,15 +391,13 @@ Test(kvd, forgets_history_by_its_age, .timeout = 60)
     do {
         EXPECT_EXIT(&front, 0, KVCTL(&front, "status", "--json"));
     } while (strstr(front.result.out, "\"oldest_revision\":2") == NULL);
-    front_close(&front);
 }
 
 Test(kvctl, names_what_is_damaged, .timeout = 60)
 {
-    struct front front;
     char data[FRONT_PATH_SIZE];
 
-    front_folder(&front);
+    BARE_FRONT(front);
     store_start(&front, NULL);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "precious value"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "b", "2"));
@@ -435,5 +413,4 @@ Test(kvctl, names_what_is_damaged, .timeout = 60)
     EXPECT_EXIT(&front, 1, KVCTL(&front, "check", "--json"));
     EXPECT_IN(front.result.out, "{\"versions\":2,");
     EXPECT_IN(front.result.out, "\"damages\":[\"namespace default, key 'a'");
-    front_close(&front);
 }

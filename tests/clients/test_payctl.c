@@ -117,9 +117,8 @@ Test(payctl, takes_a_card_from_standard_input_and_shows_four_digits,
 {
     const char *const words[] = {"issue", "-",          EXPIRY, "--balance",
                                  "50",    "--currency", "EUR",  NULL};
-    struct front front;
 
-    front_open(&front, false);
+    FRONT(front, false);
     EXPECT_EXIT(&front, 0,
                 front_run(&front, "PAYCTL", "4111 1111-1111 1111\n", words));
     EXPECT_OUT(&front, "visa card ending in 1111, with 50.00 EUR\n");
@@ -129,15 +128,13 @@ Test(payctl, takes_a_card_from_standard_input_and_shows_four_digits,
     EXPECT_NOT_IN(front.result.err, "4111");
     EXPECT_EXIT(&front, 2, front_run(&front, "PAYCTL", "\n", words));
     EXPECT_IN(front.result.err, "no card number");
-    front_close(&front);
 }
 
 Test(payctl, moves_money_and_prints_decimals, .timeout = 60)
 {
-    struct front front;
     char id[40];
 
-    front_open(&front, false);
+    FRONT(front, false);
     issue(&front);
     become_merchant(&front);
     authorize(&front, "12.5", id);
@@ -164,17 +161,15 @@ Test(payctl, moves_money_and_prints_decimals, .timeout = 60)
     EXPECT_EXIT(&front, 0, PAYCTL(&front, "list", "--limit", "2"));
     EXPECT_IN(front.result.out, "VOIDED\t1.00 EUR\t1111\t");
     EXPECT_NOT_IN(front.result.out, "CAPTURED");
-    front_close(&front);
 }
 
 Test(payctl, does_a_thing_once_for_a_key, .timeout = 60)
 {
-    struct front front;
     char card[FRONT_PATH_SIZE];
     char first[40];
     char second[40];
 
-    front_open(&front, false);
+    FRONT(front, false);
     issue(&front);
     become_merchant(&front);
     (void)front_at(&front, "good.card", card);
@@ -192,14 +187,11 @@ Test(payctl, does_a_thing_once_for_a_key, .timeout = 60)
                        "--currency", "EUR", "--json"));
     front_member(front.result.out, "id", second, sizeof(second));
     cr_assert_str_neq(first, second);
-    front_close(&front);
 }
 
 Test(payctl, prints_books_that_are_zero, .timeout = 60)
 {
-    struct front front;
-
-    front_open(&front, false);
+    FRONT(front, false);
     issue(&front);
     EXPECT_EXIT(&front, 0, PAYCTL(&front, "books"));
     EXPECT_IN(front.result.out, "CARD\t1111\t100.00 EUR\t0.00 EUR\n");
@@ -210,5 +202,4 @@ Test(payctl, prints_books_that_are_zero, .timeout = 60)
               "{\"sum\":\"EUR\",\"posted\":0,\"held\":0,\"accounts\":2}\n");
     become_merchant(&front);
     EXPECT_EXIT(&front, 64 + RPCRT_PERMISSION_DENIED, PAYCTL(&front, "books"));
-    front_close(&front);
 }

@@ -60,9 +60,8 @@ Test(people, see_a_red_error_and_no_empty_table)
 {
     char address[FRONT_PATH_SIZE + 8];
     char path[FRONT_PATH_SIZE];
-    struct front front;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)snprintf(address, sizeof(address), "ipc://%s",
                    front_path(&front, "nobody", path));
     cr_assert_eq(setenv("TERM", "xterm", 1), 0);
@@ -79,7 +78,6 @@ Test(people, see_a_red_error_and_no_empty_table)
                   64, "%s", screen);
     EXPECT_NOT_IN(screen, "\033");
     EXPECT_NOT_IN(screen, "SPECIES");
-    front_close(&front);
 }
 
 static void
@@ -95,9 +93,8 @@ Test(people, type_short_ids_of_payments_and_see_a_merchant_once)
     char merchant[FRONT_PATH_SIZE];
     char card[FRONT_PATH_SIZE];
     char ids[6][ID_SIZE];
-    struct front front;
 
-    front_open(&front, false);
+    FRONT(front, false);
     issue(&front, front_at(&front, "good.card", card));
     (void)front_path(&front, "merchant", merchant);
     for (size_t i = 0; i < 6; i++) {
@@ -132,21 +129,16 @@ Test(people, type_short_ids_of_payments_and_see_a_merchant_once)
     EXPECT_IN(screen, " 6.00 EUR");
     EXPECT_IN(screen, "MERCHANT");
     EXPECT_NOT_IN(strstr(screen, "MERCHANT") + 1, "MERCHANT");
-    front_close(&front);
 }
 
 Test(people, type_short_ids_of_orders)
 {
-    char password[FRONT_PATH_SIZE];
     char card[FRONT_PATH_SIZE];
     char start[ID_SIZE];
     char id[ID_SIZE];
-    struct front front;
 
-    front_open(&front, true);
-    EXPECT_EXIT(&front, 0,
-                PETCTL(&front, "login", "sam", "--password-file",
-                       front_path(&front, "sam", password)));
+    FRONT(front, true);
+    front_login_staff(&front);
     EXPECT_EXIT(&front, 0,
                 PETCTL(&front, "add", "--id", "tom", "--species", "cat",
                        "--name", "Tom", "--price", "1"));
@@ -170,5 +162,4 @@ Test(people, type_short_ids_of_orders)
     cr_expect_geq(PETCTL(&front, "cancel", start), 64);
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cancel", SHORT(id)));
     EXPECT_IN(front.result.out, "REFUNDED");
-    front_close(&front);
 }

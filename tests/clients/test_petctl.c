@@ -1,6 +1,7 @@
 /*
  * petctl as a program, against a petstored: its flags, output, exit codes and
- * errors. What the service does is tested elsewhere.
+ * errors. What the service does is tested elsewhere, and `import` in
+ * test_petctl_import.c.
  */
 #include "clients/front.h"
 #include "support/terminal.h"
@@ -12,16 +13,6 @@
 #include <unistd.h>
 
 #define EXPIRY "--expiry", "12/2098"
-
-static void
-login_staff(struct front *front)
-{
-    char password[FRONT_PATH_SIZE];
-
-    EXPECT_EXIT(front, 0,
-                PETCTL(front, "login", "sam", "--password-file",
-                       front_path(front, "sam", password)));
-}
 
 static void
 login_customer(struct front *front, const char *name)
@@ -69,9 +60,7 @@ Test(petctl, explains_itself, .timeout = 60)
 
 Test(petctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)
 {
-    struct front front;
-
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)setenv("PETCTL_ADDRESS", "tcp://127.0.0.1:1", 1);
     EXPECT_EXIT(&front, 2, PETCTL(&front, "list", "--sort", "colour"));
     EXPECT_IN(front.result.err, "--sort colour: expected");
@@ -86,7 +75,6 @@ Test(petctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)
     EXPECT_EXIT(&front, 2, PETCTL(&front, "checkout"));
     EXPECT_EXIT(&front, 1, PETCTL(&front, "cart"));
     EXPECT_IN(front.result.err, "log in first");
-    front_close(&front);
 }
 
 static void
@@ -103,12 +91,11 @@ Test(petctl, keeps_the_session_where_only_its_owner_reads, .timeout = 60)
 {
     const char *const new_user[] = {"register", "ann", NULL};
     const char *const words[] = {"login", "ann", NULL};
-    struct front front;
     struct stat status;
     char state[FRONT_PATH_SIZE];
     char path[FRONT_PATH_SIZE];
 
-    front_open(&front, true);
+    FRONT(front, true);
     unsetenv("PETCTL_SESSION_FILE");
     (void)setenv("XDG_STATE_HOME", front_path(&front, "state", state), 1);
     EXPECT_EXIT(&front, 0,
@@ -129,7 +116,6 @@ Test(petctl, keeps_the_session_where_only_its_owner_reads, .timeout = 60)
     EXPECT_EXIT(&front, 0, PETCTL(&front, "logout"));
     cr_assert_neq(access(path, F_OK), 0);
     EXPECT_EXIT(&front, 1, PETCTL(&front, "cart"));
-    front_close(&front);
 }
 
 /* By another name of the same shop, which is another address: once, and at a terminal
@@ -142,9 +128,8 @@ Test(petctl, warns_when_a_session_goes_elsewhere, .timeout = 60)
     const char *file;
     char token[128] = "";
     char text[4096];
-    struct front front;
 
-    front_open(&front, true);
+    FRONT(front, true);
     (void)snprintf(elsewhere, sizeof(elsewhere), "%s,%s",
                    front.petstored.address, front.petstored.address);
     login_customer(&front, "ann");
@@ -165,7 +150,6 @@ Test(petctl, warns_when_a_session_goes_elsewhere, .timeout = 60)
     cr_expect_str_empty(front.result.err);
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cart"));
     EXPECT_IN(front.result.err, warning);
-    front_close(&front);
 }
 
 /* A shop that starts again at another port has a certificate for the same host. By
@@ -187,10 +171,9 @@ Test(petctl, knows_a_shop_by_its_host_and_certificate, .timeout = 60)
     };
     char file[FRONT_PATH_SIZE];
     char kept[256];
-    struct front front;
     size_t i;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)setenv("PETCTL_SESSION_FILE", front_path(&front, "session", file), 1);
     for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         (void)snprintf(kept, sizeof(kept), "token\n%s\n", cases[i].login);
@@ -200,7 +183,6 @@ Test(petctl, knows_a_shop_by_its_host_and_certificate, .timeout = 60)
         cr_expect_eq(strstr(front.result.err, "the session is from") != NULL,
                      cases[i].warns, "%s", front.result.err);
     }
-    daemon_folder_remove(front.folder);
 }
 
 /* "Pets, pictures and pages: everybody, to look at". No session goes to any shop for
@@ -208,10 +190,9 @@ Test(petctl, knows_a_shop_by_its_host_and_certificate, .timeout = 60)
 Test(petctl, shows_pets_to_everybody, .timeout = 60)
 {
     char file[FRONT_PATH_SIZE];
-    struct front front;
 
-    front_open(&front, true);
-    login_staff(&front);
+    FRONT(front, true);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     (void)setenv("PETCTL_SESSION_FILE", front_path(&front, "none", file), 1);
     for (unsigned i = 0; i < 2; i++) {
@@ -223,7 +204,6 @@ Test(petctl, shows_pets_to_everybody, .timeout = 60)
         daemon_file_write(file, "a session that is over\nipc://elsewhere\n");
     }
     EXPECT_EXIT(&front, 64 + RPCRT_UNAUTHENTICATED, PETCTL(&front, "cart"));
-    front_close(&front);
 }
 
 /* Whoever fills the store must not keep out those who can make room. */
@@ -231,32 +211,28 @@ Test(petctl, lets_staff_log_in_when_the_store_is_full, .timeout = 60)
 {
     const char *const enter[] = {"login", "ann", NULL};
     char token[FRONT_PATH_SIZE];
-    struct front front;
 
-    front_open(&front, true);
+    FRONT(front, true);
     login_customer(&front, "ann");
-    login_staff(&front);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     (void)setenv("KVCTL_ADDRESS", front.kvd.address, 1);
     EXPECT_EXIT(&front, 0,
                 KVCTL(&front, "--token-file",
                       front_path(&front, "kv-keeper", token), "quota",
                       "petstore", "--max", "1"));
-    login_staff(&front);
+    front_login_staff(&front);
     EXPECT_EXIT(&front, 0, PETCTL(&front, "remove", "cat-1"));
     EXPECT_EXIT(&front, 64 + RPCRT_RESOURCE_EXHAUSTED,
                 front_run(&front, "PETCTL", "correct horse\n", enter));
     EXPECT_IN(front.result.err, "there is no room for that");
     cr_expect_null(strstr(front.result.err, "kvctl"), "%s", front.result.err);
-    front_close(&front);
 }
 
 Test(petctl, changes_and_lists_pets, .timeout = 60)
 {
-    struct front front;
-
-    front_open(&front, true);
-    login_staff(&front);
+    FRONT(front, true);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     EXPECT_OUT(&front, "pet\tcat-1\nspecies\tcat\nname\tMiso\n"
                        "price\t240.00 EUR\nstatus\tAVAILABLE\n");
@@ -277,7 +253,6 @@ Test(petctl, changes_and_lists_pets, .timeout = 60)
     EXPECT_EXIT(&front, 0, PETCTL(&front, "remove", "cat-1"));
     EXPECT_EXIT(&front, 64 + RPCRT_NOT_FOUND, PETCTL(&front, "show", "cat-1"));
     EXPECT_IN(front.result.err, "petctl: show: PET_UNKNOWN: ");
-    front_close(&front);
 }
 
 /* U+202E would have a terminal write all that follows from right to left. */
@@ -285,10 +260,9 @@ Test(petctl, shows_names_that_can_not_turn_the_line, .timeout = 60)
 {
     const char *const list[] = {"list", NULL};
     char text[4096];
-    struct front front;
 
-    front_open(&front, true);
-    login_staff(&front);
+    FRONT(front, true);
+    front_login_staff(&front);
     EXPECT_EXIT(&front, 0,
                 PETCTL(&front, "add", "--species", "cat", "--price", "5",
                        "--id", "a", "--name", "Re\xe2\x80\xae x"));
@@ -297,7 +271,6 @@ Test(petctl, shows_names_that_can_not_turn_the_line, .timeout = 60)
     EXPECT_IN(text, "  Re x  ");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--json"));
     EXPECT_IN(front.result.out, "\"name\":\"Re\\u202e x\"");
-    front_close(&front);
 }
 
 /* A card that has 300.00 EUR. */
@@ -312,12 +285,11 @@ issue(struct front *front)
 
 Test(petctl, buys_with_another_card_after_a_refusal, .timeout = 60)
 {
-    struct front front;
     char order[40];
 
-    front_open(&front, true);
+    FRONT(front, true);
     issue(&front);
-    login_staff(&front);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     EXPECT_EXIT(&front, 64 + RPCRT_FAILED_PRECONDITION,
                 checkout(&front, "good.card", NULL));
@@ -350,20 +322,18 @@ Test(petctl, buys_with_another_card_after_a_refusal, .timeout = 60)
     EXPECT_IN(front.result.out, "state\tPAID\n");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cancel", order));
     EXPECT_IN(front.result.out, "state\tREFUNDED\n");
-    front_close(&front);
 }
 
 /* A merchant gives money back at the payment service, past the shop. */
 Test(petctl, tells_what_was_given_back_of_a_paid_order, .timeout = 60)
 {
-    struct front front;
     char payment[40];
     char order[40];
     char token[FRONT_PATH_SIZE];
 
-    front_open(&front, true);
+    FRONT(front, true);
     issue(&front);
-    login_staff(&front);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cart", "add", "cat-1"));
     EXPECT_EXIT(&front, 0, checkout(&front, "good.card", NULL));
@@ -381,24 +351,22 @@ Test(petctl, tells_what_was_given_back_of_a_paid_order, .timeout = 60)
     EXPECT_IN(front.result.out, "refunded\t40.00 EUR\n");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "show", "cat-1"));
     EXPECT_IN(front.result.out, "status\tSOLD\n");
-    front_close(&front);
 }
 
 Test(petctl, lets_staff_give_up_the_order_of_a_customer, .timeout = 60)
 {
-    struct front front;
     char order[40];
 
-    front_open(&front, true);
+    FRONT(front, true);
     issue(&front);
-    login_staff(&front);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     login_customer(&front, "ann");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cart", "add", "cat-1"));
     EXPECT_EXIT(&front, 0, checkout(&front, "good.card", NULL));
     EXPECT_EXIT(&front, 64 + RPCRT_PERMISSION_DENIED,
                 PETCTL(&front, "orders", "--customer", "ann"));
-    login_staff(&front);
+    front_login_staff(&front);
     EXPECT_EXIT(&front, 64 + RPCRT_NOT_FOUND,
                 PETCTL(&front, "orders", "--customer", "anne"));
     EXPECT_IN(front.result.err, "petctl: orders: USER_UNKNOWN: ");
@@ -410,19 +378,17 @@ Test(petctl, lets_staff_give_up_the_order_of_a_customer, .timeout = 60)
     EXPECT_IN(front.result.out, "customer\tann\n");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "cancel", "--any", order));
     EXPECT_IN(front.result.out, "state\tREFUNDED\n");
-    front_close(&front);
 }
 
 Test(petctl, puts_up_a_picture_and_writes_it, .timeout = 60)
 {
     static const char png[] = "\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\1\0\0\0\1"
                               "\x08\2\0\0\0";
-    struct front front;
     char path[FRONT_PATH_SIZE];
     FILE *file;
 
-    front_open(&front, true);
-    login_staff(&front);
+    FRONT(front, true);
+    front_login_staff(&front);
     add(&front, "cat-1", "240");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "picture", "cat-1"));
     EXPECT_IN(front.result.out, "<svg ");
@@ -443,160 +409,15 @@ Test(petctl, puts_up_a_picture_and_writes_it, .timeout = 60)
     EXPECT_EXIT(&front, 0, PETCTL(&front, "picture", "cat-1", "--remove"));
     EXPECT_EXIT(&front, 0, PETCTL(&front, "picture", "cat-1"));
     EXPECT_IN(front.result.out, "<svg ");
-    front_close(&front);
-}
-
-static const char wrong_catalogue[] =
-    "[\n"
-    " {\"id\": \"x/1\", \"species\": \"cat\", \"name\": \"A\", "
-    "\"price\": \"1\"},\n\n"
-    " {\"species\": \"cat\", \"name\": \"B\", \"price\": \"1.005\"}, "
-    "{\"species\": \"cat\", \"name\": \"C\", \"price\": 3},\n"
-    " {\"species\": \"\", \"name\": \"D\", \"price\": \"1\"},\n"
-    " {\"name\": \"E\", \"price\": \"1\"}, 7,\n"
-    " {\"species\": \"cat\", \"name\": \"F {[,\\\"\", \"price\": \"1\", "
-    "\"colour\": \"red\"},\n"
-    " {\"id\": \"g\", \"species\": \"cat\", \"name\": \"G\\n\", "
-    "\"price\": \"1\"},\n"
-    " {\"id\": \"h\", \"species\": \"cat\", \"name\": \"H\", "
-    "\"price\": \"0\"},\n"
-    " {\"id\": \"i\", \"species\": \"cat\", \"name\": \"I ]\", "
-    "\"price\": \"1\"},\n"
-    " {\"id\": \"i\", \"species\": \"cat\", \"name\": \"J\", "
-    "\"price\": \"1\"},\n"
-    " {\"id\": \"k\", \"species\": \"cat\", \"name\": \"K\", "
-    "\"price\": \"1\", \"currency\": \"JPY\"}\n"
-    "]\n";
-static const char *const complaints[] = {
-    ":2: entry 1: id: ",
-    ":4: entry 2: price: '1.005'",
-    ":4: entry 3: price: expected a text",
-    ":5: entry 4: species: is empty",
-    ":6: entry 5: species: is missing",
-    ":6: entry 6: expected an object",
-    ":7: entry 7: colour: there is no such field",
-    ":8: entry 8: name: has a control character",
-    ":9: entry 9: price: '0'",
-    ":11: entry 11: id: entry 10 has 'i', too",
-    ":12: entry 12: PET_INVALID: "};
-
-Test(petctl, says_which_entries_of_a_catalogue_are_wrong, .timeout = 60)
-{
-    struct front front;
-    char path[FRONT_PATH_SIZE];
-    size_t i;
-
-    front_open(&front, true);
-    login_staff(&front);
-    front_write(&front, "pets.json", wrong_catalogue);
-    EXPECT_EXIT(
-        &front, 1,
-        PETCTL(&front, "import", front_path(&front, "pets.json", path)));
-    for (i = 0; i < sizeof(complaints) / sizeof(complaints[0]); i++) {
-        EXPECT_IN(front.result.err, complaints[i]);
-    }
-    EXPECT_OUT(&front, "1 of 12 pets are in the shop, 11 entries are wrong\n"
-                       "1 is new\n");
-    EXPECT_EXIT(&front, 0, PETCTL(&front, "list"));
-    EXPECT_OUT(&front, "i\tcat\tI ]\t1.00 EUR\tAVAILABLE\n");
-    front_close(&front);
-}
-
-Test(petctl, adds_nothing_twice_when_a_catalogue_comes_again, .timeout = 60)
-{
-    struct front front;
-    const char *const words[] = {"import", "-", "--json", NULL};
-    char text[4096] = "[";
-    size_t length = 1;
-    unsigned i;
-
-    /* Without ids, and two of a kind are two animals. */
-    for (i = 0; i < 20; i++) {
-        length +=
-            (size_t)snprintf(text + length, sizeof(text) - length,
-                             "%s{\"species\": \"newt\", \"name\": \"N%u\","
-                             " \"price\": \"1.%02u\"}",
-                             i == 0 ? "" : ",\n", i / 2, i / 2);
-    }
-    (void)snprintf(text + length, sizeof(text) - length, "]");
-    front_open(&front, true);
-    login_staff(&front);
-    for (i = 0; i < 2; i++) {
-        EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, words));
-        EXPECT_OUT(&front, i == 0 ? "{\"entries\":20,\"taken\":20,\"wrong\":0,"
-                                    "\"new\":20}\n"
-                                  : "{\"entries\":20,\"taken\":20,\"wrong\":0,"
-                                    "\"new\":0}\n");
-        EXPECT_IN(front.result.err, "petctl: 10 %, 2 of 20, ");
-        EXPECT_IN(front.result.err, "petctl: 100 %, 20 of 20, ");
-    }
-    EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--all", "--json"));
-    for (i = 0, length = 0; front.result.out[length] != '\0'; length++) {
-        i += front.result.out[length] == '\n' ? 1 : 0;
-    }
-    cr_assert_eq(i, 20);
-    front_close(&front);
-}
-
-/* A price is corrected in a spreadsheet that has no ids: it is another pet. */
-Test(petctl, corrects_prices_by_ids_and_tells_of_pets_that_were_there,
-     .timeout = 60)
-{
-    static const char first[] = "species,name,price\nnewt,Olive,91.99\n";
-    static const char again[] = "species,name,price\nnewt,Olive,19.99\n";
-    static const char by_id[] = "id,species,name,price\n%s,newt,Olive,9.99\n";
-    const char *const import[] = {"import", "-", NULL};
-    const char *const update[] = {"import", "-", "--update", NULL};
-    struct front front;
-    char text[200];
-    char id[40];
-
-    front_open(&front, true);
-    login_staff(&front);
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", first, import));
-    EXPECT_OUT(&front, "1 of 1 pets are in the shop, 0 entries are wrong\n"
-                       "1 is new\n");
-    EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--json"));
-    front_member(front.result.out, "id", id, sizeof(id));
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", again, import));
-    EXPECT_IN(front.result.err, "there was a newt 'Olive' already, '");
-    EXPECT_IN(front.result.err, id);
-    (void)snprintf(text, sizeof(text), by_id, id);
-    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, import));
-    EXPECT_IN(front.result.err, "PET_EXISTS");
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, update));
-    EXPECT_OUT(&front, "1 of 1 pets are in the shop, 0 entries are wrong\n"
-                       "0 are new\n1 have another price now\n");
-    EXPECT_EXIT(&front, 0, PETCTL(&front, "show", id));
-    EXPECT_IN(front.result.out, "9.99 EUR");
-    front_close(&front);
-}
-
-Test(petctl, warns_of_cells_without_a_heading_and_goes_on, .timeout = 60)
-{
-    static const char text[] = "species,name,price,\ncat,Zoe,12,50\n"
-                               "cat,Ida,\"12,50\",,\ncat,Max,1,,250.00\n";
-    const char *const import[] = {"import", "-", NULL};
-    struct front front;
-
-    front_open(&front, true);
-    login_staff(&front);
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, import));
-    EXPECT_IN(front.result.out, "3 of 3 pets are in the shop");
-    EXPECT_IN(front.result.err, "row 2, column D: '50' has no heading");
-    EXPECT_IN(front.result.err, "row 4, column E: '250.00' has no heading");
-    cr_expect_null(strstr(front.result.err, "row 3"));
-    front_close(&front);
 }
 
 Test(petctl, changes_a_password_and_lets_staff_go, .timeout = 60)
 {
     const char *const change[] = {"password", NULL};
     const char *const login[] = {"login", "sam", NULL};
-    struct front front;
 
-    front_open(&front, true);
-    login_staff(&front);
+    FRONT(front, true);
+    front_login_staff(&front);
     EXPECT_EXIT(
         &front, 64 + RPCRT_PERMISSION_DENIED,
         front_run(&front, "PETCTL", "not this one\nbattery staple\n", change));
@@ -617,84 +438,4 @@ Test(petctl, changes_a_password_and_lets_staff_go, .timeout = 60)
     EXPECT_OUT(&front, "sam can't log in any more\n");
     EXPECT_EXIT(&front, 64 + RPCRT_UNAUTHENTICATED,
                 front_run(&front, "PETCTL", "battery staple\n", login));
-    front_close(&front);
-}
-
-Test(petctl, has_no_use_for_a_file_that_is_no_catalogue, .timeout = 60)
-{
-    const char *const words[] = {"import", "-", NULL};
-    struct front front;
-
-    front_folder(&front);
-    (void)setenv("PETCTL_ADDRESS", "tcp://127.0.0.1:1", 1);
-    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", "{}", words));
-    EXPECT_IN(front.result.err, "standard input:1: expected an array");
-    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", "[\n{]", words));
-    EXPECT_IN(front.result.err, "standard input:2:");
-    EXPECT_EXIT(&front, 1, PETCTL(&front, "import", "/nowhere"));
-    EXPECT_IN(front.result.err, "petctl: import: /nowhere: ");
-    front_close(&front);
-}
-
-/* Goldfish come by the thousand: each row is a fish of its own. */
-Test(petctl, reads_many_pets_of_a_kind_as_fast_as_others, .timeout = 20)
-{
-    static const char heading[] = "species,name,price\n";
-    static const char fish[] = "goldfish,Finn,2.50\n";
-    static char text[20000 * (sizeof(fish) - 1) + sizeof(heading)];
-    const char *const words[] = {"import", "-", NULL};
-    struct front front;
-    size_t i;
-
-    (void)strcpy(text, heading);
-    for (i = strlen(text); i < sizeof(text) - 1; i += strlen(fish)) {
-        memcpy(text + i, fish, strlen(fish));
-    }
-    front_folder(&front);
-    (void)setenv("PETCTL_ADDRESS", "ipc://nobody", 1);
-    /* Else ASan measures the rest of the file for each cell. */
-    (void)setenv("ASAN_OPTIONS", "strict_string_checks=0", 1);
-    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, words));
-    EXPECT_IN(front.result.err, "log in first");
-    front_close(&front);
-}
-
-/* -- the namespace of another service -------------------------------------- */
-
-Test(namespaces, are_not_shared_by_payments_and_shop, .timeout = 60)
-{
-    struct front front;
-    char files[4][FRONT_PATH_SIZE];
-
-    front_open(&front, true);
-    {
-        const char *const shop[] = {"--listen",
-                                    "tcp://127.0.0.1:0",
-                                    "--kv",
-                                    front.kvd.address,
-                                    "--payment",
-                                    front.paymentd.address,
-                                    "--kv-token-file",
-                                    front_path(&front, "kv-payment", files[0]),
-                                    NULL};
-        const char *const payment[] = {
-            "--listen",
-            "tcp://127.0.0.1:0",
-            "--insecure-plaintext",
-            "--kv",
-            front.kvd.address,
-            "--kv-token-file",
-            front_path(&front, "kv-petstore", files[1]),
-            "--tokens",
-            front_path(&front, "tokens", files[2]),
-            "--secrets",
-            front_path(&front, "secrets", files[3]),
-            NULL};
-
-        EXPECT_EXIT(&front, 1, front_run(&front, "PETSTORED", NULL, shop));
-        EXPECT_IN(front.result.err, "the service 'payment'");
-        EXPECT_EXIT(&front, 1, front_run(&front, "PAYMENTD", NULL, payment));
-        EXPECT_IN(front.result.err, "the service 'petstore'");
-    }
-    front_close(&front);
 }

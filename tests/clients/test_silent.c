@@ -63,12 +63,11 @@ Test(silent, server_is_left_for_the_next_before_a_lease_ends, .timeout = 60)
     static const struct kv_lease_service silent = {.keep_alive = keep_silent};
     static const struct kv_lease_service ended = {.keep_alive = keep_ended};
     struct rpcrt_server *servers[2];
-    struct front front;
     char addresses[2][FRONT_PATH_SIZE + 8];
     char list[sizeof(addresses) + 1];
     atomic_uint n_asked = 0;
 
-    front_folder(&front);
+    BARE_FRONT(front);
     (void)snprintf(addresses[0], sizeof(addresses[0]), "ipc://%s/0",
                    front.folder);
     (void)snprintf(addresses[1], sizeof(addresses[1]), "ipc://%s/1",
@@ -82,5 +81,4 @@ Test(silent, server_is_left_for_the_next_before_a_lease_ends, .timeout = 60)
     cr_expect_eq(n_asked, 2);
     rpcrt_server_free(servers[0]);
     rpcrt_server_free(servers[1]);
-    front_close(&front);
 }

@@ -9,6 +9,7 @@
 #include "common/gate.h"
 #include "kv/cache/cache.h"
 #include "kv/store/model.h"
+#include "support/scope.h"
 
 #define BEHIND_READS_MAX 256u
 #define BEHIND_STORE "0123456789abcdef0123456789abcdef"
@@ -34,6 +35,7 @@ struct behind {
 void behind_open(struct behind *behind,
                  const struct kvs_cache_options *options);
 void behind_close(struct behind *behind);
+#define BEHIND(...) OPEN(behind, __VA_ARGS__)
 
 /* How many reads wait. */
 unsigned behind_reads(struct behind *behind);

@@ -18,19 +18,13 @@
     static void claim(struct store *store);                                    \
     Test(memory, claim, .timeout = 60)                                         \
     {                                                                          \
-        struct store store;                                                    \
-                                                                               \
-        store_init(&store, &kvs_memory_engine, history, size_max);             \
+        STORE(store, &kvs_memory_engine, history, size_max);                   \
         claim(&store);                                                         \
-        store_fini(&store);                                                    \
     }                                                                          \
     Test(lmdb, claim, .timeout = 60)                                           \
     {                                                                          \
-        struct store store;                                                    \
-                                                                               \
-        store_init(&store, &kvs_lmdb_engine, history, size_max);               \
+        STORE(store, &kvs_lmdb_engine, history, size_max);                     \
         claim(&store);                                                         \
-        store_fini(&store);                                                    \
     }                                                                          \
     static void claim(struct store *store)
 

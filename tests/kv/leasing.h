@@ -20,6 +20,15 @@ extern _Atomic int64_t leasing_now_ms;
 /* Begin to count the leases of an engine. */
 struct kvs_leases *leasing_open(struct kvs_engine *engine);
 
+static inline void
+scope_free_leases(struct kvs_leases **leases)
+{
+    kvs_leases_free(*leases);
+}
+
+#define LEASES(name, engine)                                                   \
+    CLOSED_BY(scope_free_leases) struct kvs_leases *name = leasing_open(engine)
+
 /* Let time go by, and leases end. */
 void leasing_pass(struct kvs_leases *leases, int64_t ms);
 

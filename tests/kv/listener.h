@@ -6,6 +6,7 @@
 
 #include "common/gate.h"
 #include "kv/watch/hub.h"
+#include "support/scope.h"
 
 struct listener {
     struct kvs_watcher watcher;
@@ -24,6 +25,16 @@ struct listener {
 };
 
 struct kvs_hub *hub_open(struct kvs_engine *engine, uint64_t backlog_max);
+
+static inline void
+scope_close_hub(struct kvs_hub **hub)
+{
+    kvs_hub_close(*hub);
+}
+
+/* Declare its listeners before it. */
+#define HUB(name, ...)                                                         \
+    CLOSED_BY(scope_close_hub) struct kvs_hub *name = hub_open(__VA_ARGS__)
 
 /* Prepare to follow all keys of all spaces from now on. */
 void listener_init(struct listener *listener, struct kvs_hub *hub);

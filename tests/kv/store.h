@@ -8,6 +8,7 @@
 
 #include "kv/store/engine.h"
 #include "kv/store/model.h"
+#include "support/scope.h"
 
 struct store {
     const struct kvs_engine_ops *ops;
@@ -23,6 +24,7 @@ struct store {
 void store_init(struct store *store, const struct kvs_engine_ops *ops,
                 uint64_t history, uint64_t size_max);
 void store_fini(struct store *store);
+#define STORE(...) OPEN_AS(store, store_init, store_fini, __VA_ARGS__)
 
 /* Close and open again, with the same directory. */
 void store_reopen(struct store *store);

@@ -3,6 +3,7 @@
  * Time is a number here.
  */
 #include "kv/cache/inner.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <sodium.h>
@@ -38,6 +39,8 @@ table_fini(struct table *table)
                  table->cache.n_buckets * sizeof(void *));
     kvs_cache_fini(&table->cache);
 }
+
+#define TABLE(...) OPEN_AS(table, table_init, table_fini, __VA_ARGS__)
 
 static struct kvs_cached *
 place(struct table *table, const char *key)
@@ -115,9 +118,7 @@ show(struct table *table, const char *key, uint32_t max_age_ms, int64_t now_ms)
 
 Test(cache, shows_a_key_until_it_is_too_old, .timeout = 60)
 {
-    struct table table;
-
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     cr_assert_str_eq(show(&table, "a", UINT32_MAX, 100), "?");
     fill(&table, "a", "1", 100, 7);
     fill(&table, "b", NULL, 100, 7);
@@ -127,15 +128,12 @@ Test(cache, shows_a_key_until_it_is_too_old, .timeout = 60)
     cr_assert_eq(table.header.revision, 7);
     cr_assert_str_eq(show(&table, "a", 50, 150), "?");
     cr_assert_str_eq(show(&table, "b", 50, 149), "-");
-    table_fini(&table);
 }
 
 Test(cache, is_as_old_as_the_question_that_the_watcher_has_caught_up_with,
      .timeout = 60)
 {
-    struct table table;
-
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     fill(&table, "a", "1", 100, 7);
     kvs_cache_probe(&table.space, 200, 9);
     kvs_cache_probe(&table.space, 300, 12);
@@ -148,15 +146,13 @@ Test(cache, is_as_old_as_the_question_that_the_watcher_has_caught_up_with,
     cr_assert_eq(table.header.revision, 9);
     kvs_cache_probe(&table.space, 400, 9);
     cr_assert_str_eq(show(&table, "a", 50, 410), "2");
-    table_fini(&table);
 }
 
 Test(cache, drops_an_answer_that_is_older_than_what_it_knows, .timeout = 60)
 {
     struct kvs_cache_answer answer;
-    struct table table;
 
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     fill(&table, "b", "", 100, 5);
     kvs_cache_ask(place(&table, "a"), 100, &answer);
     tell(&table, "a", "new", 8);
@@ -168,14 +164,11 @@ Test(cache, drops_an_answer_that_is_older_than_what_it_knows, .timeout = 60)
     fill(&table, "c", "before it was followed", 90, 4);
     cr_assert_str_eq(show(&table, "c", UINT32_MAX, 110), "?");
     kvs_cache_release(&table.cache, place(&table, "a"));
-    table_fini(&table);
 }
 
 Test(cache, shows_nothing_older_than_what_was_written, .timeout = 60)
 {
-    struct table table;
-
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     fill(&table, "a", "1", 100, 7);
     fill(&table, "b", "1", 100, 7);
     kvs_cache_raise(&table.cache, kvs_slice_text("a"), 9);
@@ -189,16 +182,14 @@ Test(cache, shows_nothing_older_than_what_was_written, .timeout = 60)
     cr_assert_str_eq(show(&table, "b", UINT32_MAX, 100), "?");
     tell(&table, NULL, NULL, 11);
     cr_assert_str_eq(show(&table, "b", UINT32_MAX, 100), "1");
-    table_fini(&table);
 }
 
 Test(cache, forgets_everything_when_another_history_begins, .timeout = 60)
 {
     const struct kvs_header earlier = header_of(1, 20);
     const struct kvs_header later = header_of(2, 6);
-    struct table table;
 
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     fill(&table, "a", "lost", 100, 7);
     cr_assert(kvs_cache_check(&table.cache, &later));
     cr_assert_str_eq(show(&table, "a", UINT32_MAX, 100), "?");
@@ -206,30 +197,25 @@ Test(cache, forgets_everything_when_another_history_begins, .timeout = 60)
     cr_assert(!kvs_cache_check(&table.cache, &earlier));
     fill(&table, "a", "lost", 100, 20);
     cr_assert_str_eq(show(&table, "a", UINT32_MAX, 100), "?");
-    table_fini(&table);
 }
 
 Test(cache, keeps_what_never_changes_at_any_age, .timeout = 60)
 {
-    struct table table;
-
-    table_init(&table, "", SIZE);
+    TABLE(table, "", SIZE);
     fill(&table, "a", "1", 100, 7);
     fill(&table, "b", NULL, 100, 7);
     kvs_cache_raise_all(&table.cache, kvs_slice_text(""), 100);
     cr_assert_str_eq(show(&table, "a", 0, 1000000), "1");
     cr_assert_str_eq(show(&table, "b", 0, 1000000), "?");
-    table_fini(&table);
 }
 
 Test(cache, never_takes_more_than_it_may, .timeout = 60)
 {
     static char value[SIZE / 2];
-    struct table table;
     char key[16];
     unsigned i;
 
-    table_init(&table, "red", SIZE);
+    TABLE(table, "red", SIZE);
     memset(value, 'x', sizeof(value) - 1);
     for (i = 0; i < 10000; i++) {
         (void)snprintf(key, sizeof(key), "%u", i);
@@ -243,7 +229,6 @@ Test(cache, never_takes_more_than_it_may, .timeout = 60)
     fill(&table, "large", value, 100, 7);
     cr_assert_str_eq(show(&table, "large", UINT32_MAX, 100), "?");
     cr_assert_str_neq(show(&table, "9999", UINT32_MAX, 100), "?");
-    table_fini(&table);
 }
 
 /* -- compared with a model ------------------------------------------------- */

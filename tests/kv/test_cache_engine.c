@@ -25,6 +25,8 @@ begin(struct behind *behind, const struct kvs_cache_options *options)
     cr_assert_eq(behind_watcher(behind)->revision, 6);
 }
 
+#define FILLED_BEHIND(...) OPEN_AS(behind, begin, behind_close, __VA_ARGS__)
+
 static void
 pass_ms(int64_t ms)
 {
@@ -48,11 +50,10 @@ static const struct kvs_cache_options refuses = {.refuse = true};
 Test(cached, many_readers_of_one_key_cause_one_question, .timeout = 60)
 {
     static struct asked readers[100];
-    struct behind behind;
     Kv__V1__CacheState state;
     unsigned i;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     for (i = 0; i < 100; i++) {
         asked_begin(&readers[i], &behind, "b", ANY_AGE);
         cr_assert(!readers[i].done);
@@ -67,31 +68,27 @@ Test(cached, many_readers_of_one_key_cause_one_question, .timeout = 60)
     cr_assert_eq(state.misses, 101);
     cr_assert_eq(state.entries, 2);
     cr_assert_str_eq(state.origin, "the origin");
-    behind_close(&behind);
 }
 
 Test(cached, an_answer_loses_against_a_change_that_overtook_it, .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     asked_begin(&reader, &behind, "b", ANY_AGE);
     cr_assert_eq(behind_tell(&behind, "b", "new", 7), RPCRT_OK);
     behind_answer(&behind, "old", 6, 0);
     cr_assert_str_eq(asked_text(&reader), "old");
     cr_assert_str_eq(behind_get(&behind, "b", ANY_AGE), "new");
-    behind_close(&behind);
 }
 
 Test(cached, who_comes_after_a_write_waits_for_an_answer_of_his_own,
      .timeout = 60)
 {
-    struct behind behind;
     struct asked before;
     struct asked after;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     asked_begin(&before, &behind, "b", ANY_AGE);
     behind_put(&behind, "b", 8);
     asked_begin(&after, &behind, "b", ANY_AGE);
@@ -102,17 +99,15 @@ Test(cached, who_comes_after_a_write_waits_for_an_answer_of_his_own,
     behind_answer(&behind, "new", 8, 0);
     cr_assert_str_eq(asked_text(&after), "new");
     cr_assert_str_eq(behind_get(&behind, "b", ANY_AGE), "new");
-    behind_close(&behind);
 }
 
 Test(cached, who_joins_late_gets_nothing_older_than_he_takes, .timeout = 60)
 {
-    struct behind behind;
     struct asked first;
     struct asked late;
     struct asked patient;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     asked_begin(&first, &behind, "b", 1);
     pass_ms(30);
     asked_begin(&late, &behind, "b", 20);
@@ -127,17 +122,15 @@ Test(cached, who_joins_late_gets_nothing_older_than_he_takes, .timeout = 60)
     cr_assert_str_eq(asked_text(&late), "?");
     behind_answer(&behind, "2", 7, 0);
     cr_assert_str_eq(asked_text(&late), "2");
-    behind_close(&behind);
 }
 
 /* -- writing --------------------------------------------------------------- */
 
 Test(cached, what_was_written_through_it_is_seen_at_any_age, .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
     behind_put(&behind, "a", 6);
     asked_begin(&reader, &behind, "a", ANY_AGE);
@@ -145,33 +138,29 @@ Test(cached, what_was_written_through_it_is_seen_at_any_age, .timeout = 60)
     behind_answer(&behind, "new", 6, 0);
     cr_assert_str_eq(asked_text(&reader), "new");
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "new");
-    behind_close(&behind);
 }
 
 /* Nobody answered the first try, so that only the second tells of it. */
 Test(cached, what_was_written_at_the_first_of_two_tries_is_seen_too,
      .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
     behind_put_again(&behind, "a", 6);
     asked_begin(&reader, &behind, "a", ANY_AGE);
     cr_assert(!reader.done);
     behind_answer(&behind, "new", 6, 0);
     cr_assert_str_eq(asked_text(&reader), "new");
-    behind_close(&behind);
 }
 
 Test(cached, a_replica_that_lacks_it_is_asked_for_the_latest_state,
      .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     behind_put(&behind, "b", 9);
     asked_begin(&reader, &behind, "b", ANY_AGE);
     cr_assert_eq(behind.reads[0]->range.max_age_ms, ANY_AGE);
@@ -180,16 +169,13 @@ Test(cached, a_replica_that_lacks_it_is_asked_for_the_latest_state,
     cr_assert_eq(behind.reads[0]->range.max_age_ms, 0);
     behind_answer(&behind, "new", 9, 0);
     cr_assert_str_eq(asked_text(&reader), "new");
-    behind_close(&behind);
 }
 
 /* -- following ------------------------------------------------------------- */
 
 Test(cached, a_watch_that_breaks_is_taken_up_where_it_was, .timeout = 60)
 {
-    struct behind behind;
-
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     cr_assert_eq(behind_tell(&behind, NULL, NULL, 10), RPCRT_OK);
     behind_break(&behind, RPCRT_UNAVAILABLE);
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
@@ -199,21 +185,18 @@ Test(cached, a_watch_that_breaks_is_taken_up_where_it_was, .timeout = 60)
     cr_assert_eq(behind_watcher(&behind)->epoch, 1);
     cr_assert_eq(behind_tell(&behind, "a", "new", 11), RPCRT_OK);
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "new");
-    behind_close(&behind);
 }
 
 Test(cached, forgets_what_it_can_not_follow_any_more, .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
 
-    begin(&behind, &passes);
+    FILLED_BEHIND(behind, &passes);
     behind_break(&behind, RPCRT_OUT_OF_RANGE);
     asked_begin(&reader, &behind, "a", ANY_AGE);
     cr_assert(!reader.done);
     behind_answer(&behind, "new", 20, 0);
     cr_assert_str_eq(asked_text(&reader), "new");
-    behind_close(&behind);
 }
 
 Test(cached, passes_or_refuses_what_it_is_too_old_for, .timeout = 60)
@@ -244,12 +227,11 @@ Test(cached, passes_or_refuses_what_it_is_too_old_for, .timeout = 60)
 
 Test(cached, follows_no_more_namespaces_than_it_may, .timeout = 60)
 {
-    struct behind behind;
     struct asked reader;
     char names[KVS_CACHE_SPACES_MAX + 1][16];
     unsigned i;
 
-    behind_open(&behind, &passes);
+    BEHIND(behind, &passes);
     for (i = 0; i <= KVS_CACHE_SPACES_MAX; i++) {
         (void)snprintf(names[i], sizeof(names[i]), "space%u", i);
         behind.space = names[i];
@@ -265,5 +247,4 @@ Test(cached, follows_no_more_namespaces_than_it_may, .timeout = 60)
         behind.space = names[i];
         cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), names[i]);
     }
-    behind_close(&behind);
 }

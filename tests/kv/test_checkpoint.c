@@ -23,6 +23,8 @@ member_store(struct store *store, uint64_t history)
     store_reopen(store);
 }
 
+#define MEMBER_STORE(...) OPEN_AS(store, member_store, store_fini, __VA_ARGS__)
+
 /* What a member does with an entry that puts one key. */
 static void
 make_put(struct store *store, uint32_t number)
@@ -60,11 +62,10 @@ transactions(const struct store *store)
  * what a newer version has replaced, for all who can read, is not written at all. */
 Test(checkpoint, writes_little_for_many_changes, .timeout = 200)
 {
-    struct store store;
     size_t before;
     uint32_t i;
 
-    member_store(&store, 0);
+    MEMBER_STORE(store, 0);
     before = transactions(&store);
     for (i = 1; i <= CHANGES; i++) {
         make_put(&store, i);
@@ -75,18 +76,16 @@ Test(checkpoint, writes_little_for_many_changes, .timeout = 200)
     cr_expect_lt(store_status(&store).size, 4u << 20);
     store_reopen(&store);
     cr_expect_eq(store_status(&store).header.revision, CHANGES);
-    store_fini(&store);
 }
 
 /* The log is cut behind the mark that is told. */
 Test(checkpoint, tells_what_outlives_a_crash, .timeout = 60)
 {
-    struct store store;
     struct kvs_mark mark;
     struct common_error error;
     struct kvs_header header;
 
-    member_store(&store, 10);
+    MEMBER_STORE(store, 10);
     make_put(&store, 1);
     kvs_engine_checkpoint(store.engine);
     make_put(&store, 2);
@@ -101,7 +100,6 @@ Test(checkpoint, tells_what_outlives_a_crash, .timeout = 60)
         cr_assert_eq(kvs_engine_stored_mark(store.engine, &error, &mark),
                      RPCRT_OK);
     } while (mark.part != 2);
-    store_fini(&store);
 }
 
 /* TSan takes this for a deadlock: a test has the store's lock, and looks at its state. */
@@ -120,12 +118,11 @@ is_running(struct lmdb *lmdb)
 /* On a slow disk the next changes are due before the earlier ones are stored. */
 Test(checkpoint, is_awaited_without_work, .timeout = 60)
 {
-    struct store store;
     struct lmdb *lmdb;
     MDB_txn *txn = NULL;
     clock_t used;
 
-    member_store(&store, 0);
+    MEMBER_STORE(store, 0);
     lmdb = (struct lmdb *)(void *)store.engine;
     make_put(&store, 1);
     cr_assert_eq(mdb_txn_begin(lmdb->file.env, NULL, 0, &txn), 0);
@@ -142,6 +139,5 @@ Test(checkpoint, is_awaited_without_work, .timeout = 60)
     (void)usleep(1000000);
     cr_expect_lt(clock() - used, CLOCKS_PER_SEC / 50);
     mdb_txn_abort(txn);
-    store_fini(&store);
 }
 #endif

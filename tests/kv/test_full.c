@@ -203,13 +203,12 @@ Test(full, keeps_large_values_among_freed_pages, .timeout = 120)
     static uint8_t bytes[LARGE_SIZE];
     const struct kvs_slice value = {bytes, sizeof(bytes)};
     enum rpcrt_code code = RPCRT_OK;
-    struct store store;
     unsigned n_larges = 0;
     unsigned n = 0;
     unsigned i;
     char key[16];
 
-    store_init(&store, &kvs_lmdb_engine, 0, FULL_SIZE);
+    STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
     while (put_some(&store, n, SMALL_AT_ONCE, MIDDLE_SIZE) == RPCRT_OK) {
         n += SMALL_AT_ONCE;
         store_pool_reset(&store);
@@ -237,7 +236,6 @@ Test(full, keeps_large_values_among_freed_pages, .timeout = 120)
         cr_expect_not_null(store_get(&store, key, 0), "%s is lost", key);
         store_pool_reset(&store);
     }
-    store_fini(&store);
 }
 
 /* -- replicas -------------------------------------------------------------- */
@@ -300,12 +298,10 @@ Test(full, follows_a_primary_that_gets_full, .timeout = 120)
     struct kvs_snapshot_step end = {.kind = KVS_SNAPSHOT_END};
     enum rpcrt_code code = RPCRT_OK;
     struct common_error error;
-    struct store primary;
-    struct store replica;
     unsigned n = 0;
 
-    store_init(&primary, &kvs_lmdb_engine, TEST_HISTORY, FULL_SIZE);
-    store_init(&replica, &kvs_lmdb_engine, TEST_HISTORY, FULL_SIZE);
+    STORE(primary, &kvs_lmdb_engine, TEST_HISTORY, FULL_SIZE);
+    STORE(replica, &kvs_lmdb_engine, TEST_HISTORY, FULL_SIZE);
     end.header = store_status(&primary).header;
     cr_assert_eq(kvs_engine_replace(replica.engine, &begin, &error), RPCRT_OK);
     cr_assert_eq(kvs_engine_replace(replica.engine, &end, &error), RPCRT_OK);
@@ -317,6 +313,4 @@ Test(full, follows_a_primary_that_gets_full, .timeout = 120)
         }
     }
     cr_expect_eq(code, RPCRT_RESOURCE_EXHAUSTED);
-    store_fini(&primary);
-    store_fini(&replica);
 }

@@ -59,14 +59,12 @@ step(struct store *store, uint32_t random)
 /* An engine that passes each key tells the same. */
 Test(gaps, hide_no_key, .timeout = 60)
 {
-    struct store lmdb;
-    struct store memory;
     char expected[4096];
     uint32_t random = 17;
     unsigned i;
 
-    store_init(&lmdb, &kvs_lmdb_engine, 500, SIZE);
-    store_init(&memory, &kvs_memory_engine, 500, SIZE);
+    STORE(lmdb, &kvs_lmdb_engine, 500, SIZE);
+    STORE(memory, &kvs_memory_engine, 500, SIZE);
     for (i = 0; i < STEPS; i++) {
         (void)random_below(&random, 2);
         (void)snprintf(expected, sizeof(expected), "%s", step(&memory, random));
@@ -74,8 +72,6 @@ Test(gaps, hide_no_key, .timeout = 60)
         store_pool_reset(&lmdb);
         store_pool_reset(&memory);
     }
-    store_fini(&memory);
-    store_fini(&lmdb);
 }
 
 /* -- while others write ---------------------------------------------------- */
@@ -226,11 +222,10 @@ first_cost(struct store *store)
 
 Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)
 {
-    struct store store;
     double before;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, 1000000, SIZE);
+    STORE(store, &kvs_lmdb_engine, 1000000, SIZE);
     before = first_cost(&store);
     for (i = 0; i < DELETED; i++) {
         (void)store_put(&store, name(i), "job");
@@ -243,5 +238,4 @@ Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)
     }
     (void)first_cost(&store);
     cr_expect_lt(first_cost(&store), 10 * before + 10);
-    store_fini(&store);
 }

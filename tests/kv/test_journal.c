@@ -137,6 +137,8 @@ store_killed(struct store *ret_store)
     kill_after(ret_store, write_run);
 }
 
+#define KILLED_STORE(...) OPEN_AS(store, store_killed, store_fini, __VA_ARGS__)
+
 static const char *
 journal_path(const struct store *store)
 {
@@ -177,9 +179,7 @@ open_code(struct store *store, struct common_error *ret_error)
 /* Released versions know format 2, and nothing of a journal. */
 Test(journal, is_there_only_while_others_refuse_the_store, .timeout = 60)
 {
-    struct store store;
-
-    store_killed(&store);
+    KILLED_STORE(store);
     cr_expect_eq(damage_get(store.directory, "meta", "format"), 3);
     cr_expect_eq(access(journal_path(&store), F_OK), 0);
     store_reopen(&store);
@@ -189,46 +189,38 @@ Test(journal, is_there_only_while_others_refuse_the_store, .timeout = 60)
     store.engine = NULL;
     cr_expect_eq(damage_get(store.directory, "meta", "format"), 2);
     cr_expect_neq(access(journal_path(&store), F_OK), 0);
-    store_fini(&store);
 }
 
 Test(journal, is_missed, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
 
-    store_killed(&store);
+    KILLED_STORE(store);
     cr_assert_eq(unlink(journal_path(&store)), 0);
     cr_expect_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
     cr_expect_not_null(strstr(error.text, "'journal' is missing"), "%s",
                        error.text);
-    store_fini(&store);
 }
 
 Test(journal, tells_where_it_is_damaged, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
 
-    store_killed(&store);
+    KILLED_STORE(store);
     journal_flip(&store, 0);
     cr_expect_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
     cr_expect_not_null(strstr(error.text, "'journal' is damaged at byte 0"),
                        "%s", error.text);
-    store_fini(&store);
 }
 
 /* Nobody can tell whether the last write of all was ever complete. */
 Test(journal, ends_where_it_is_torn, .timeout = 60)
 {
-    struct store store;
-
-    store_killed(&store);
+    KILLED_STORE(store);
     journal_flip(&store, WRITES - 1);
     store_reopen(&store);
     cr_expect_eq(store_status(&store).header.revision, WRITES - 1);
     cr_expect_eq(store_put(&store, "key", "value"), WRITES);
-    store_fini(&store);
 }
 
 /* The journal followed revision 0 of another history. */
@@ -253,14 +245,11 @@ replace_run(void *arg, char ret_text[TRIAL_TEXT_SIZE])
 
 Test(journal, of_a_store_that_was_replaced_is_forgotten, .timeout = 60)
 {
-    struct store store;
-
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     kill_after(&store, replace_run);
     store_reopen(&store);
     cr_expect_eq(store_status(&store).header.revision, 0);
     cr_expect_str_eq(store_value(&store, "key", 0), "-");
-    store_fini(&store);
 }
 
 /* -- reading meanwhile ----------------------------------------------------- */
@@ -417,10 +406,9 @@ Test(journal, is_kept_when_its_first_write_stops_the_store, .timeout = 60)
 {
     struct rlimit limit;
     struct rlimit none;
-    struct store store;
     struct lmdb *lmdb;
 
-    store_init(&store, &kvs_lmdb_engine, 0, 0);
+    STORE(store, &kvs_lmdb_engine, 0, 0);
     lmdb = (struct lmdb *)(void *)store.engine;
     (void)pthread_mutex_lock(&lmdb->making);
     lmdb->capacity.wanted = lmdb->capacity.page_end;
@@ -433,7 +421,6 @@ Test(journal, is_kept_when_its_first_write_stops_the_store, .timeout = 60)
     cr_assert_eq(setrlimit(RLIMIT_AS, &limit), 0);
     store_reopen(&store);
     cr_expect_neq(store_put(&store, "key", "value"), 0);
-    store_fini(&store);
 }
 #endif
 #endif

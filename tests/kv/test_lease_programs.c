@@ -2,6 +2,7 @@
  * Leases and locks by kvctl, at a kvd that may be killed.
  */
 #include "support/daemon.h"
+#include "support/dial.h"
 #include "support/terminal.h"
 
 #include "kv/v1/lease.client.h"
@@ -59,6 +60,8 @@ bench_close(struct bench *bench)
     daemon_folder_remove(bench->folder);
 }
 
+#define BENCH(...) OPEN(bench, __VA_ARGS__)
+
 /* Run a script; returns the exit code. */
 static int
 run(struct bench *bench, const char *script)
@@ -92,9 +95,7 @@ clock_ms(void)
 
 Test(kvctl_lease, makes_and_ends_leases, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "id=$($KVCTL lease grant 1m)\n"
                "$KVCTL put --lease $id a 1 && $KVCTL put --lease=$id b 2\n"
@@ -106,28 +107,22 @@ Test(kvctl_lease, makes_and_ends_leases, .timeout = 60)
                0,
                "revision 2\nrevision 3\nms\t60000\nkeys\t2\nttl_ms 60000\n1\n"
                "deleted 2\n");
-    bench_close(&bench);
 }
 
 Test(kvctl_lease, keeps_a_lease_alive_until_it_has_ended, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "id=$($KVCTL lease grant 2s)\n"
                "$KVCTL lease keep $id & $KVCTL put --lease $id a 1\n"
                "sleep 3; $KVCTL get a; $KVCTL lease revoke $id; wait $!",
                64 + RPCRT_NOT_FOUND, "revision 2\n1deleted 1\n");
     EXPECT_IN(bench.result.err, " has ended\n");
-    bench_close(&bench);
 }
 
 Test(kvctl_lease, refuses_what_makes_no_sense, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench, "$KVCTL lease jump 1", 2, "");
     EXPECT_RUN(&bench, "$KVCTL lease grant soon", 2, "");
     EXPECT_RUN(&bench, "$KVCTL lease grant 50d", 2, "");
@@ -136,16 +131,14 @@ Test(kvctl_lease, refuses_what_makes_no_sense, .timeout = 60)
                "");
     EXPECT_RUN(&bench, "$KVCTL lease keep 1", 64 + RPCRT_NOT_FOUND, "");
     EXPECT_RUN(&bench, "$KVCTL put --lease 1 a b", 64 + RPCRT_NOT_FOUND, "");
-    bench_close(&bench);
 }
 
 Test(kvd, begins_all_leases_anew_after_a_crash, .timeout = 60)
 {
-    struct bench bench;
     int64_t started_ms;
     int64_t over_ms;
 
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench, "$KVCTL put --lease $($KVCTL lease grant 3s) a 1", 0,
                "revision 2\n");
     (void)daemon_end(&bench.daemon, SIGKILL);
@@ -158,7 +151,6 @@ Test(kvd, begins_all_leases_anew_after_a_crash, .timeout = 60)
     } while (run(&bench, "$KVCTL get a") == 0);
     cr_assert_eq(bench.result.exit_code, 64 + RPCRT_NOT_FOUND);
     cr_assert_geq(clock_ms(), started_ms + 3000, "too early");
-    bench_close(&bench);
 }
 
 /* Those who keep them alive send seldom, and would hold it up for long. */
@@ -167,31 +159,23 @@ Test(kvd, ends_at_once_though_leases_are_kept_alive, .timeout = 60)
     Kv__V1__LeaseKeepAliveRequest request =
         KV__V1__LEASE_KEEP_ALIVE_REQUEST__INIT;
     const Kv__V1__LeaseKeepAliveReply *reply = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     struct bench bench;
 
     bench_open(&bench);
-    cr_assert_eq(rpcrt_channel_new(bench.daemon.address, NULL, &channel),
-                 RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 0, &call), RPCRT_OK);
+    DIAL(call, bench.daemon.address, NULL, 0);
     kv_lease_keep_alive_open(call);
     cr_assert(kv_lease_keep_alive_send(call, &request));
     cr_assert(kv_lease_keep_alive_next(call, &reply));
     bench_close(&bench); /* checks that no call had to be cancelled */
     cr_assert_not(kv_lease_keep_alive_next(call, &reply));
     cr_expect_eq(kv_lease_keep_alive_finish(call), RPCRT_UNAVAILABLE);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 /* -- locks ----------------------------------------------------------------- */
 
 Test(kvctl_lock, holds_a_key_while_a_command_runs, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "$KVCTL lock k -- sh -c '$KVCTL range k | cut -f 1,3,4\n"
                "    echo $KVCTL_LOCK_REVISION; exit 3'",
@@ -202,14 +186,11 @@ Test(kvctl_lock, holds_a_key_while_a_command_runs, .timeout = 60)
     EXPECT_RUN(&bench, "$KVCTL lock k -- /no/such/program", 127, "");
     EXPECT_IN(bench.result.err, "/no/such/program: No such file");
     EXPECT_RUN(&bench, "$KVCTL range", 0, "");
-    bench_close(&bench);
 }
 
 Test(kvctl_lock, lets_one_in_at_a_time_with_growing_tokens, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "echo 0 >$FOLDER/n\n"
                "for i in 1 2 3 4 5 6 7 8; do\n"
@@ -219,14 +200,11 @@ Test(kvctl_lock, lets_one_in_at_a_time_with_growing_tokens, .timeout = 60)
                "done; wait\n"
                "cat $FOLDER/n; sort -c -n -u $FOLDER/t",
                0, "8\n");
-    bench_close(&bench);
 }
 
 Test(kvctl_lock, kills_the_command_when_the_lock_is_lost, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "$KVCTL lock --ttl 3s k -- sh -c 'trap \"\" TERM\n"
                "    id=$($KVCTL range k --json | sed s/.*lease...// |\n"
@@ -234,7 +212,6 @@ Test(kvctl_lock, kills_the_command_when_the_lock_is_lost, .timeout = 60)
                "    while :; do sleep 0.1; done'",
                1, "deleted 1\n");
     EXPECT_IN(bench.result.err, "the lock was lost");
-    bench_close(&bench);
 }
 
 Test(kvctl_lock, ends_the_command_when_the_server_is_gone, .timeout = 60)
@@ -254,9 +231,7 @@ Test(kvctl_lock, ends_the_command_when_the_server_is_gone, .timeout = 60)
 
 Test(kvctl_lock, passes_signals_on_and_leaves_no_lock, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     EXPECT_RUN(&bench,
                "$KVCTL lock k -- sh -c 'trap \"echo told; exit 7\" TERM\n"
                "    kill $PPID; while :; do sleep 0.05; done'",
@@ -267,7 +242,6 @@ Test(kvctl_lock, passes_signals_on_and_leaves_no_lock, .timeout = 60)
                "$KVCTL put k mine >/dev/null\n"
                "$KVCTL lock k -- echo never & sleep 0.3; kill $!; wait $!",
                128 + SIGTERM, "");
-    bench_close(&bench);
 }
 
 /* Else it goes on beside the work of whoever has the lock next. */
@@ -278,10 +252,9 @@ Test(kvctl_lock, ends_what_a_script_has_started, .timeout = 60)
         "kill $lock", "kill -9 $lock",
         "kill -STOP $SERVER; sleep 3; kill -CONT $SERVER"};
     char script[512];
-    struct bench bench;
     size_t i;
 
-    bench_open(&bench);
+    BENCH(bench);
     for (i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
         (void)snprintf(
             script, sizeof(script),
@@ -296,7 +269,6 @@ Test(kvctl_lock, ends_what_a_script_has_started, .timeout = 60)
             ends[i]);
         EXPECT_RUN(&bench, script, 0, "");
     }
-    bench_close(&bench);
 }
 
 /* Run a script that has a terminal, as under a login; at "ready" this is typed. */
@@ -314,9 +286,7 @@ expect_at_terminal(const char *script, const char *typed, const char *text)
 
 Test(kvctl_lock, leaves_the_terminal_to_its_command, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     expect_at_terminal(
         "$KVCTL lock k -- sh -c 'echo ready; read x; echo got $x'", "word",
         "got word");
@@ -337,5 +307,4 @@ Test(kvctl_lock, leaves_the_terminal_to_its_command, .timeout = 60)
         "sleep 5; $KVCTL get k >/dev/null && echo held && fg && echo went",
         "\32", "went");
     EXPECT_RUN(&bench, "$KVCTL range", 0, "");
-    bench_close(&bench);
 }

@@ -12,8 +12,7 @@
 
 ENGINE_TEST(ends_leases_when_their_times_are_over)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
-
+    LEASES(leases, store->engine);
     leasing_put(store, "c", leasing_grant(store, leases, 3000));
     leasing_put(store, "a", leasing_grant(store, leases, 1000));
     leasing_put(store, "b", leasing_grant(store, leases, 2000));
@@ -26,12 +25,11 @@ ENGINE_TEST(ends_leases_when_their_times_are_over)
     cr_expect_str_eq(leasing_list(store), "c= d=");
     leasing_pass(leases, 1000);
     cr_expect_str_eq(leasing_list(store), "d=");
-    kvs_leases_free(leases);
 }
 
 ENGINE_TEST(keeps_a_lease_alive_without_a_write)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
+    LEASES(leases, store->engine);
     uint64_t id = leasing_grant(store, leases, TTL_MS);
     uint64_t revision;
     unsigned i;
@@ -47,12 +45,11 @@ ENGINE_TEST(keeps_a_lease_alive_without_a_write)
     leasing_pass(leases, TTL_MS + 1);
     cr_expect_str_eq(leasing_list(store), "");
     cr_expect_eq(leasing_keep(store, leases, id), 0);
-    kvs_leases_free(leases);
 }
 
 ENGINE_TEST(tells_what_a_lease_has)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
+    LEASES(leases, store->engine);
     uint64_t id = leasing_grant(store, leases, TTL_MS);
     struct kvs_lease_state state;
 
@@ -70,12 +67,11 @@ ENGINE_TEST(tells_what_a_lease_has)
     cr_expect_eq(state.left_ms, 0);
     kvs_leases_work(leases);
     cr_expect_eq(leasing_get(store, leases, id, &state), RPCRT_NOT_FOUND);
-    kvs_leases_free(leases);
 }
 
 ENGINE_TEST(knows_leases_only_where_they_were_granted)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
+    LEASES(leases, store->engine);
     uint64_t id = leasing_grant(store, leases, TTL_MS);
     struct kvs_lease_state state;
     uint64_t deleted;
@@ -86,7 +82,6 @@ ENGINE_TEST(knows_leases_only_where_they_were_granted)
     cr_expect_eq(leasing_revoke(store, leases, id, &deleted), RPCRT_NOT_FOUND);
     store->space = "test";
     cr_expect_eq(leasing_keep(store, leases, id), TTL_MS);
-    kvs_leases_free(leases);
 }
 
 /* -- ending ---------------------------------------------------------------- */
@@ -118,7 +113,7 @@ put_many(struct store *store, uint64_t lease, unsigned n_keys)
 
 ENGINE_TEST(ends_a_lease_with_any_number_of_keys)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
+    LEASES(leases, store->engine);
     uint64_t id = leasing_grant(store, leases, TTL_MS);
     struct kvs_lease_state state;
     uint64_t deleted = 0;
@@ -130,20 +125,17 @@ ENGINE_TEST(ends_a_lease_with_any_number_of_keys)
     cr_expect_eq(deleted, 2 * KVS_DELETES_MAX + 5);
     cr_expect_str_eq(leasing_list(store), "");
     cr_expect_eq(leasing_revoke(store, leases, id, &deleted), RPCRT_NOT_FOUND);
-    kvs_leases_free(leases);
 }
 
 Test(leases, are_counted_in_great_numbers, .timeout = 60)
 {
     const unsigned n_leases = 100000;
-    struct kvs_leases *leases;
     struct kvs_lease_state state;
-    struct store store;
     unsigned i;
 
-    store_init(&store, &kvs_memory_engine, 0, UINT64_C(1) << 30);
+    STORE(store, &kvs_memory_engine, 0, UINT64_C(1) << 30);
     leasing_write(&store, n_leases, TTL_MS);
-    leases = leasing_open(store.engine);
+    LEASES(leases, store.engine);
     leasing_pass(leases, TTL_MS - 1);
     for (i = 1; i <= n_leases; i += 2) {
         cr_assert_eq(leasing_keep(&store, leases, i), TTL_MS);
@@ -155,8 +147,6 @@ Test(leases, are_counted_in_great_numbers, .timeout = 60)
     }
     leasing_pass(leases, TTL_MS);
     cr_expect_eq(leasing_get(&store, leases, 1, &state), RPCRT_NOT_FOUND);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 /* -- starting and stopping ------------------------------------------------- */
@@ -183,7 +173,7 @@ ENGINE_TEST(begins_all_times_anew_when_it_starts)
 
 ENGINE_TEST(counts_nothing_while_it_is_stopped)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
+    LEASES(leases, store->engine);
     uint64_t id = leasing_grant(store, leases, TTL_MS);
     struct kvs_lease_state state;
     struct common_error error;
@@ -212,7 +202,6 @@ ENGINE_TEST(counts_nothing_while_it_is_stopped)
     cr_expect_str_eq(leasing_list(store), "a= b=");
     leasing_pass(leases, 1);
     cr_expect_str_eq(leasing_list(store), "");
-    kvs_leases_free(leases);
 }
 
 static void
@@ -227,13 +216,11 @@ Test(leases, tell_who_keeps_them_alive_when_they_stop, .timeout = 60)
 {
     unsigned n_stops[3] = {0, 0, 0};
     struct kvs_lease_keeper keepers[3];
-    struct kvs_leases *leases;
     struct common_error error;
-    struct store store;
     size_t i;
 
-    store_init(&store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
-    leases = leasing_open(store.engine);
+    STORE(store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    LEASES(leases, store.engine);
     for (i = 0; i < 3; i++) {
         keepers[i] = (struct kvs_lease_keeper){.stopped = count_stop,
                                                .arg = &n_stops[i]};
@@ -248,19 +235,15 @@ Test(leases, tell_who_keeps_them_alive_when_they_stop, .timeout = 60)
                  RPCRT_UNAVAILABLE);
     kvs_leases_leave(leases, &keepers[2]);
     kvs_leases_leave(leases, &keepers[0]);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 Test(leases, answer_who_waits_when_they_stop, .timeout = 60)
 {
     struct kvs_lease_request request;
-    struct kvs_leases *leases;
-    struct store store;
     sem_t done;
 
-    store_init(&store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
-    leases = leasing_open(store.engine);
+    STORE(store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    LEASES(leases, store.engine);
     leasing_request(&store, &request, &done);
     request.id = leasing_grant(&store, leases, TTL_MS);
     cr_assert_not(kvs_leases_revoke(leases, &request));
@@ -268,8 +251,6 @@ Test(leases, answer_who_waits_when_they_stop, .timeout = 60)
     kvs_leases_stop(leases);
     cr_expect_eq(sem_trywait(&done), 0);
     cr_expect_eq(request.error.code, RPCRT_UNAVAILABLE);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 /* -- threads --------------------------------------------------------------- */

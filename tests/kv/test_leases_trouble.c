@@ -41,13 +41,12 @@ fill(struct store *store, uint64_t lease)
 
 ENGINE_TEST_WITH(ends_a_lease_that_fills_the_store, 0, UINT64_C(16) << 20)
 {
-    struct kvs_leases *leases = leasing_open(store->engine);
     struct kvs_range one = {.limit = 1};
 
+    LEASES(leases, store->engine);
     fill(store, leasing_grant(store, leases, TTL_MS));
     leasing_pass(leases, TTL_MS + 1);
     cr_expect_str_eq(store_list(store, "", store_open_end, &one), "");
-    kvs_leases_free(leases);
 }
 
 /* -- a store that fails ---------------------------------------------------- */
@@ -105,6 +104,8 @@ moody_open(struct store *store, struct moody *moody)
         (struct moody){.base = {.ops = &moody_ops}, .engine = store->engine};
 }
 
+#define MOODY_STORE(...) OPEN_AS(store, moody_open, store_fini, __VA_ARGS__)
+
 Test(leases, end_as_soon_as_the_store_allows_it, .timeout = 60)
 {
     static const enum rpcrt_code moods[] = {RPCRT_UNAVAILABLE, RPCRT_INTERNAL,
@@ -112,14 +113,12 @@ Test(leases, end_as_soon_as_the_store_allows_it, .timeout = 60)
     size_t i;
 
     for (i = 0; i < sizeof(moods) / sizeof(moods[0]); i++) {
-        struct kvs_leases *leases;
         struct moody moody;
-        struct store store;
         uint64_t deleted;
         uint64_t id;
 
-        moody_open(&store, &moody);
-        leases = leasing_open(&moody.base);
+        MOODY_STORE(store, &moody);
+        LEASES(leases, &moody.base);
         id = leasing_grant(&store, leases, TTL_MS);
         leasing_put(&store, "a", id);
         moody.mood = moods[i];
@@ -137,21 +136,17 @@ Test(leases, end_as_soon_as_the_store_allows_it, .timeout = 60)
         cr_expect_str_eq(leasing_list(&store), "");
         cr_expect_eq(leasing_revoke(&store, leases, id, &deleted),
                      RPCRT_NOT_FOUND);
-        kvs_leases_free(leases);
-        store_fini(&store);
     }
 }
 
 Test(leases, are_revoked_in_the_end_if_it_fails_at_first, .timeout = 60)
 {
-    struct kvs_leases *leases;
     struct moody moody;
-    struct store store;
     uint64_t deleted = 0;
     uint64_t id;
 
-    moody_open(&store, &moody);
-    leases = leasing_open(&moody.base);
+    MOODY_STORE(store, &moody);
+    LEASES(leases, &moody.base);
     id = leasing_grant(&store, leases, TTL_MS);
     leasing_put(&store, "a", id);
     moody.mood = RPCRT_UNAVAILABLE;
@@ -163,8 +158,6 @@ Test(leases, are_revoked_in_the_end_if_it_fails_at_first, .timeout = 60)
     cr_expect_eq(leasing_revoke(&store, leases, id, &deleted), RPCRT_OK);
     cr_expect_eq(deleted, 1);
     cr_expect_str_eq(leasing_list(&store), "");
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 /* Leases that the store has. */
@@ -181,14 +174,12 @@ list_leases(struct store *store)
 
 Test(leases, that_may_have_been_granted_are_ended, .timeout = 60)
 {
-    struct kvs_leases *leases;
     struct moody moody;
-    struct store store;
     enum rpcrt_code code;
     unsigned i;
 
-    moody_open(&store, &moody);
-    leases = leasing_open(&moody.base);
+    MOODY_STORE(store, &moody);
+    LEASES(leases, &moody.base);
     moody.mood = RPCRT_INTERNAL;
     moody.writes_first = true;
     cr_expect_eq(leasing_try(&store, leases, TTL_MS, &code), 0);
@@ -208,27 +199,21 @@ Test(leases, that_may_have_been_granted_are_ended, .timeout = 60)
     leasing_pass(leases, RETRY_MS + 1);
     cr_expect_str_eq(list_leases(&store), "");
     cr_expect_neq(leasing_try(&store, leases, TTL_MS, &code), 0);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 Test(leases, are_read_again_if_that_failed, .timeout = 60)
 {
-    struct kvs_leases *leases;
     struct kvs_lease_state state;
     struct moody moody;
-    struct store store;
 
-    moody_open(&store, &moody);
+    MOODY_STORE(store, &moody);
     leasing_write(&store, 1, TTL_MS);
     moody.mood = RPCRT_DATA_LOSS;
-    leases = leasing_open(&moody.base);
+    LEASES(leases, &moody.base);
     cr_expect_eq(leasing_get(&store, leases, 1, &state), RPCRT_DATA_LOSS);
     moody.mood = RPCRT_OK;
     leasing_pass(leases, RETRY_MS);
     cr_expect_eq(leasing_keep(&store, leases, 1), TTL_MS);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 static void *
@@ -242,20 +227,16 @@ no_alloc(void *arg, size_t size)
 Test(leases, are_not_counted_if_memory_was_short, .timeout = 60)
 {
     struct kvs_lease_request request;
-    struct kvs_leases *leases;
-    struct store store;
     sem_t done;
 
-    store_init(&store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
-    leases = leasing_open(store.engine);
+    STORE(store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    LEASES(leases, store.engine);
     leasing_request(&store, &request, &done);
     request.ttl_ms = TTL_MS;
     request.memory.alloc = no_alloc;
     cr_expect(kvs_leases_grant(leases, &request));
     cr_expect_eq(request.error.code, RPCRT_RESOURCE_EXHAUSTED);
     cr_expect_eq(leasing_keep(&store, leases, request.id), 0);
-    kvs_leases_free(leases);
-    store_fini(&store);
 }
 
 /* -- stopping while a lease is being ended --------------------------------- */
@@ -263,10 +244,9 @@ Test(leases, are_not_counted_if_memory_was_short, .timeout = 60)
 Test(leases, begin_anew_if_their_end_failed_before_a_stop, .timeout = 60)
 {
     struct moody moody;
-    struct store store;
     uint64_t id;
 
-    moody_open(&store, &moody);
+    MOODY_STORE(store, &moody);
     moody.leases = leasing_open(&moody.base);
     id = leasing_grant(&store, moody.leases, TTL_MS);
     leasing_put(&store, "a", id);
@@ -279,7 +259,6 @@ Test(leases, begin_anew_if_their_end_failed_before_a_stop, .timeout = 60)
     cr_expect_eq(leasing_keep(&store, moody.leases, id), TTL_MS);
     cr_expect_str_eq(leasing_list(&store), "a=");
     kvs_leases_free(moody.leases);
-    store_fini(&store);
 }
 
 static void
@@ -292,10 +271,9 @@ start_again(struct kvs_leases *leases)
 Test(leases, end_though_counting_begins_anew_meanwhile, .timeout = 60)
 {
     struct moody moody;
-    struct store store;
     uint64_t id;
 
-    moody_open(&store, &moody);
+    MOODY_STORE(store, &moody);
     moody.leases = leasing_open(&moody.base);
     id = leasing_grant(&store, moody.leases, TTL_MS);
     leasing_put(&store, "a", id);
@@ -304,5 +282,4 @@ Test(leases, end_though_counting_begins_anew_meanwhile, .timeout = 60)
     cr_expect_eq(leasing_keep(&store, moody.leases, id), 0);
     cr_expect_str_eq(leasing_list(&store), "");
     kvs_leases_free(moody.leases);
-    store_fini(&store);
 }

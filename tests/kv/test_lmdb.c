@@ -50,11 +50,10 @@ close_store(struct store *store)
 
 Test(lmdb, finds_everything_again, .timeout = 60)
 {
-    struct store store;
     struct kvs_status before;
     struct kvs_status after;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     store_put(&store, "a", "2");
     store_put(&store, "b", "1");
@@ -69,31 +68,27 @@ Test(lmdb, finds_everything_again, .timeout = 60)
     cr_expect_str_eq(store_value(&store, "a", 1), "1");
     cr_expect_str_eq(store_value(&store, "b", 3), "1");
     cr_expect_eq(store_put(&store, "b", "2"), 5);
-    store_fini(&store);
 }
 
 Test(memory, is_another_store_after_a_restart, .timeout = 60)
 {
-    struct store store;
     struct kvs_status before;
 
-    store_init(&store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     before = store_status(&store);
     store_put(&store, "a", "1");
     store_reopen(&store);
     cr_expect_str_neq(store_status(&store).header.store_id,
                       before.header.store_id);
     cr_expect_eq(store_status(&store).header.revision, 0);
-    store_fini(&store);
 }
 
 Test(lmdb, cuts_a_history_that_became_shorter, .timeout = 60)
 {
-    struct store store;
     struct kvs_range old = {.revision = 1};
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     for (i = 0; i < 100; i++) {
         store_put(&store, "a", "1");
     }
@@ -104,7 +99,6 @@ Test(lmdb, cuts_a_history_that_became_shorter, .timeout = 60)
     cr_expect_str_eq(store_list(&store, "a", NULL, &old), "OUT_OF_RANGE");
     old.revision = 99;
     cr_expect_str_eq(store_list(&store, "a", NULL, &old), "a=1");
-    store_fini(&store);
 }
 
 static void
@@ -117,7 +111,6 @@ count_done(void *arg)
 
 Test(lmdb, finishes_what_is_queued_before_it_closes, .timeout = 60)
 {
-    struct store store;
     struct kvs_write writes[50];
     struct kvs_op ops[50];
     struct kvs_pool pools[50] = {
@@ -126,7 +119,7 @@ Test(lmdb, finishes_what_is_queued_before_it_closes, .timeout = 60)
     unsigned n_done = 0;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     for (i = 0; i < 50; i++) {
         (void)snprintf(keys[i], sizeof(keys[i]), "%02u", i);
         ops[i] =
@@ -149,7 +142,6 @@ Test(lmdb, finishes_what_is_queued_before_it_closes, .timeout = 60)
     }
     store_reopen(&store);
     cr_expect_eq(store_status(&store).header.revision, 50);
-    store_fini(&store);
 }
 
 /* -- who may open what ----------------------------------------------------- */
@@ -164,16 +156,14 @@ Test(lmdb, makes_no_change_that_nobody_waits_for, .timeout = 60)
     const struct kvs_txn txn = {.space = kvs_slice_text("test"),
                                 .then = {&put, 1}};
     struct kvs_write write;
-    struct store store;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     write = (struct kvs_write){.memory = store_memory(&store), .caller = &call};
     cr_expect_eq(kvs_engine_write_wait(store.engine, &txn, &write), RPCRT_OK);
     atomic_store(&call.parent.cancelled, true);
     cr_expect_eq(kvs_engine_write_wait(store.engine, &txn, &write),
                  RPCRT_CANCELLED);
     cr_expect_eq(store_status(&store).header.revision, 1);
-    store_fini(&store);
 }
 
 /* As /proc, some file systems have folders that can't be synced. */
@@ -187,29 +177,26 @@ Test(lmdb, needs_no_folder_that_can_be_synced)
 
 Test(lmdb, belongs_to_one_process_at_a_time, .timeout = 60)
 {
-    struct store store;
     struct kvs_engine *second = NULL;
     struct common_error error;
     char owner[32];
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     cr_expect_eq(kvs_engine_open(store.ops, &store.options, &error, &second),
                  RPCRT_FAILED_PRECONDITION);
     (void)snprintf(owner, sizeof(owner), "pid %ld", (long)getpid());
     cr_expect_not_null(strstr(error.text, store.directory), "%s", error.text);
     cr_expect_not_null(strstr(error.text, owner), "%s", error.text);
     store_put(&store, "a", "1");
-    store_fini(&store);
 }
 
 Test(lmdb, refuses_a_format_it_does_not_know, .timeout = 60)
 {
     const uint8_t next[4] = {0, 0, 0, 4};
     const uint8_t known[4] = {0, 0, 0, 2};
-    struct store store;
     struct common_error error;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     close_store(&store);
     damage_put(store.directory, "meta", "format", next, sizeof(next));
@@ -218,7 +205,6 @@ Test(lmdb, refuses_a_format_it_does_not_know, .timeout = 60)
     damage_put(store.directory, "meta", "format", known, sizeof(known));
     cr_expect_eq(open_code(&store, &error), RPCRT_OK);
     cr_expect_str_eq(store_value(&store, "a", 0), "1");
-    store_fini(&store);
 }
 
 /* A state as format 1 wrote it: without the last field. */
@@ -242,10 +228,9 @@ Test(lmdb, takes_over_what_format_1_has_written, .timeout = 60)
     const uint8_t one[4] = {0, 0, 0, 1};
     uint8_t state[KVS_STATE_SIZE - 1];
     struct kvs_status status;
-    struct store store;
     struct common_error error;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     store_put(&store, "a", "2");
     status = store_status(&store);
@@ -258,29 +243,25 @@ Test(lmdb, takes_over_what_format_1_has_written, .timeout = 60)
     cr_expect_eq(store_put(&store, "a", "3"), 3);
     store_reopen(&store);
     cr_expect_str_eq(store_value(&store, "a", 0), "3");
-    store_fini(&store);
 }
 
 Test(lmdb, refuses_a_state_that_is_damaged, .timeout = 60)
 {
     const uint8_t state[4] = {0, 0, 0, 2};
-    struct store store;
     struct common_error error;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     close_store(&store);
     damage_put(store.directory, "meta", "state", state, sizeof(state));
     cr_expect_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
-    store_fini(&store);
 }
 
 Test(lmdb, refuses_the_data_of_another_program, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
     char path[128];
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     close_store(&store);
     path_of(&store, "data.mdb", path);
     cr_assert_eq(unlink(path), 0);
@@ -288,18 +269,16 @@ Test(lmdb, refuses_the_data_of_another_program, .timeout = 60)
     cr_expect_eq(open_code(&store, &error), RPCRT_FAILED_PRECONDITION);
     cr_expect_not_null(strstr(error.text, "not a key-value store"), "%s",
                        error.text);
-    store_fini(&store);
 }
 
 Test(lmdb, refuses_a_file_that_is_no_database, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
     char path[128];
     char text[16384];
     int fd;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     close_store(&store);
     path_of(&store, "data.mdb", path);
     memset(text, 'x', sizeof(text));
@@ -309,17 +288,15 @@ Test(lmdb, refuses_a_file_that_is_no_database, .timeout = 60)
     close(fd);
     cr_expect_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
     cr_expect_not_null(strstr(error.text, "data.mdb"), "%s", error.text);
-    store_fini(&store);
 }
 
 Test(lmdb, refuses_a_file_that_lost_its_end, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
     char path[128];
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     for (i = 0; i < 100; i++) {
         store_put(&store, "a", "1");
     }
@@ -328,7 +305,6 @@ Test(lmdb, refuses_a_file_that_lost_its_end, .timeout = 60)
     cr_assert_eq(truncate(path, 5 * 4096), 0);
     cr_expect_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
     cr_expect_not_null(strstr(error.text, "lost its end"), "%s", error.text);
-    store_fini(&store);
 }
 
 Test(lmdb, names_a_directory_that_can_not_be_used, .timeout = 60)
@@ -361,14 +337,13 @@ get_code(struct store *store, const char *key, bool keys_only)
 
 Test(lmdb, notices_a_damaged_value, .timeout = 60)
 {
-    struct store store;
     struct kvs_op ops[] = {
         {.kind = KVS_OP_PUT, .key = kvs_slice_text("c")},
         {.kind = KVS_OP_RANGE, .range.span.first = kvs_slice_text("a")}};
     const struct kvs_txn txn = {.then = {ops, 2}};
     struct kvs_write write;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "precious value");
     store_put(&store, "b", "another one");
     close_store(&store);
@@ -381,30 +356,26 @@ Test(lmdb, notices_a_damaged_value, .timeout = 60)
     cr_expect_str_eq(store_value(&store, "c", 0), "-");
     cr_expect_neq(store_put(&store, "a", "a new one"), 0);
     cr_expect_str_eq(store_value(&store, "a", 0), "a new one");
-    store_fini(&store);
 }
 
 Test(lmdb, notices_a_damaged_key, .timeout = 60)
 {
-    struct store store;
     struct kvs_range range = {.limit = 0};
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a-key-of-length", "x");
     close_store(&store);
     cr_assert_gt(damage_flip(store.directory, "a-key-of-length"), 0);
     store_reopen(&store);
     cr_expect_str_eq(store_list(&store, "", store_open_end, &range),
                      "DATA_LOSS");
-    store_fini(&store);
 }
 
 Test(lmdb, goes_on_cutting_behind_a_damaged_record, .timeout = 60)
 {
-    struct store store;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, 5, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, 5, TEST_SIZE);
     store_put(&store, "a-key-of-length", "x");
     close_store(&store);
     cr_assert_gt(damage_flip(store.directory, "a-key-of-length"), 0);
@@ -413,15 +384,13 @@ Test(lmdb, goes_on_cutting_behind_a_damaged_record, .timeout = 60)
         cr_assert_neq(store_put(&store, "b", "1"), 0);
     }
     cr_expect_eq(store_status(&store).oldest_revision, 96);
-    store_fini(&store);
 }
 
 Test(lmdb, looks_for_damage_in_no_more_than_it_is_told, .timeout = 60)
 {
-    struct store store;
     struct common_error error;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     close_store(&store);
     cr_assert_gt(damage_flip(store.directory, "index"), 0);
@@ -429,19 +398,17 @@ Test(lmdb, looks_for_damage_in_no_more_than_it_is_told, .timeout = 60)
     cr_expect_not_null(strstr(error.text, "index"), "%s", error.text);
     store.options.check_max = 1;
     cr_expect_eq(open_code(&store, &error), RPCRT_FAILED_PRECONDITION);
-    store_fini(&store);
 }
 
 /* -- a disk that fails ----------------------------------------------------- */
 
 Test(lmdb, stops_when_the_disk_fails, .timeout = 60)
 {
-    struct store store;
     struct kvs_op op = {.kind = KVS_OP_PUT, .key = kvs_slice_text("b")};
     const struct kvs_txn txn = {.then = {&op, 1}};
     struct kvs_write write;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     damage_disk();
     cr_expect_eq(store_write(&store, &txn, &write), RPCRT_INTERNAL);
@@ -453,7 +420,6 @@ Test(lmdb, stops_when_the_disk_fails, .timeout = 60)
     store_reopen(&store);
     cr_expect_str_eq(store_value(&store, "a", 0), "1");
     cr_expect_eq(store_put(&store, "c", "1"), 2);
-    store_fini(&store);
 }
 
 /* -- a disk that is full --------------------------------------------------- */
@@ -470,12 +436,11 @@ limit_files(uint64_t bytes)
 Test(lmdb, takes_a_full_disk_as_a_full_store, .timeout = 60)
 {
     static uint8_t value[30000];
-    struct store store;
     char key[16];
     unsigned n = 0;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, UINT64_C(1) << 30);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, UINT64_C(1) << 30);
     limit_files(UINT64_C(40) << 20);
     for (;;) {
         enum rpcrt_code code;
@@ -508,5 +473,4 @@ Test(lmdb, takes_a_full_disk_as_a_full_store, .timeout = 60)
                                  (struct kvs_slice){value, sizeof(value)}),
                  RPCRT_OK);
     cr_expect_str_eq(store_status(&store).stopped, "");
-    store_fini(&store);
 }

@@ -295,14 +295,13 @@ step(struct store *store, enum kvs_snapshot_kind kind,
 
 ENGINE_TEST(takes_the_place_of_another_store_by_a_snapshot)
 {
-    struct store other;
     struct copying copying;
     struct kvs_header header;
     const struct kvs_range all = {.limit = 0};
     const struct kvs_entry *entry;
     uint64_t upto;
 
-    store_init(&other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&other, "a", "1");
     put_two(&other, "c", "b");
     store_put(&other, "a", "3");
@@ -334,17 +333,15 @@ ENGINE_TEST(takes_the_place_of_another_store_by_a_snapshot)
         cr_expect_str_eq(store_list(store, "", store_open_end, &all), "c=");
         cr_expect_eq(store_status(store).header.revision, 7);
     }
-    store_fini(&other);
 }
 
 ENGINE_TEST(leaves_no_trace_of_a_snapshot_that_was_not_complete)
 {
-    struct store other;
     struct copying copying;
     struct kvs_header header;
     const struct kvs_range all = {.limit = 0};
 
-    store_init(&other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&other, "wrong", "1");
     (void)take_snapshot(&other, &copying);
     store_put(store, "a", "1");
@@ -359,14 +356,12 @@ ENGINE_TEST(leaves_no_trace_of_a_snapshot_that_was_not_complete)
     header = store_status(store).header;
     cr_assert_eq(step(store, KVS_SNAPSHOT_END, NULL, &header), RPCRT_OK);
     cr_expect_str_eq(store_list(store, "", store_open_end, &all), "");
-    store_fini(&other);
 }
 
 /* -- revisions of others --------------------------------------------------- */
 
 ENGINE_TEST(follows_another_store_revision_by_revision)
 {
-    struct store other;
     struct copying copying;
     struct kvs_header header;
     const struct kvs_range all = {.limit = 0};
@@ -374,7 +369,7 @@ ENGINE_TEST(follows_another_store_revision_by_revision)
     struct common_error error;
     uint64_t upto;
 
-    store_init(&other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     header = store_status(&other).header;
     cr_assert_eq(step(store, KVS_SNAPSHOT_BEGIN, NULL, NULL), RPCRT_OK);
     cr_assert_eq(step(store, KVS_SNAPSHOT_END, NULL, &header), RPCRT_OK);
@@ -403,5 +398,4 @@ ENGINE_TEST(follows_another_store_revision_by_revision)
     header.revision = 7;
     header.store_id[0] ^= 1;
     cr_expect_eq(replicate(store, &header, copying.first), RPCRT_OUT_OF_RANGE);
-    store_fini(&other);
 }

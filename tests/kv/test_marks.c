@@ -85,12 +85,11 @@ Test(marks, name_the_last_change_that_is_there, .timeout = 60)
 {
     uint8_t *value = calloc(1, VALUE_SIZE);
     atomic_uint n_done = 0;
-    struct store store;
     struct marked *all;
     unsigned n_looks = 0;
 
     cr_assert(value);
-    store_init(&store, &kvs_lmdb_engine, 1000, UINT64_C(1) << 30);
+    STORE(store, &kvs_lmdb_engine, 1000, UINT64_C(1) << 30);
     store.options.repeated = true;
     store_reopen(&store);
     all = writes_queue(&store, value, &n_done);
@@ -101,7 +100,6 @@ Test(marks, name_the_last_change_that_is_there, .timeout = 60)
     cr_expect_gt(n_looks, 10);
     writes_free(all);
     free(value);
-    store_fini(&store);
 }
 
 /* A change that finds no room here was made by others. What comes behind it
@@ -110,11 +108,10 @@ Test(marks, end_before_a_change_that_found_no_room, .timeout = 60)
 {
     uint8_t *value = calloc(1, VALUE_SIZE);
     atomic_uint n_done = 0;
-    struct store store;
     struct marked *all;
 
     cr_assert(value);
-    store_init(&store, &kvs_lmdb_engine, 1000, UINT64_C(16) << 20);
+    STORE(store, &kvs_lmdb_engine, 1000, UINT64_C(16) << 20);
     store.options.repeated = true;
     store_reopen(&store);
     all = writes_queue(&store, value, &n_done);
@@ -126,5 +123,4 @@ Test(marks, end_before_a_change_that_found_no_room, .timeout = 60)
     cr_expect_lt(expect_marked(&store), WRITES);
     writes_free(all);
     free(value);
-    store_fini(&store);
 }

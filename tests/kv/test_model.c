@@ -279,15 +279,13 @@ ENGINE_TEST_WITH(agrees_with_the_model, MODEL_HISTORY, TEST_SIZE)
 Test(lmdb, agrees_with_the_model_when_reopened, .timeout = 60)
 {
     static struct model model = {.random = 0xbeef};
-    struct store store;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, MODEL_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, MODEL_HISTORY, TEST_SIZE);
     for (i = 1; i < STEPS; i += PART) {
         steps(&store, &model, i, i + PART);
         store_reopen(&store);
     }
-    store_fini(&store);
 }
 
 /* A process that ends without closing its store. */

@@ -46,6 +46,8 @@ bench_close(struct bench *bench)
     daemon_folder_remove(bench->folder);
 }
 
+#define BENCH(...) OPEN(bench, __VA_ARGS__)
+
 /* Run a program with words; returns the exit code. */
 #define RUN(bench, program, ...)                                               \
     run_words(bench, program, (const char *const[]){__VA_ARGS__, NULL})
@@ -169,15 +171,12 @@ Test(kvd, names_what_it_can_not_use, .timeout = 60)
 
 Test(kvd, shares_its_data_with_nobody, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_neq(RUN(&bench, "KVD", "--listen", "tcp://127.0.0.1:0",
                       "--no-auth", "--data", bench.data),
                   0);
     EXPECT_IN(bench.result.err, bench.data);
     EXPECT_IN(bench.result.err, "in use by another process (pid ");
-    bench_close(&bench);
 }
 
 Test(kvd, takes_its_flags_from_the_environment, .timeout = 60)
@@ -207,10 +206,9 @@ file_read(const char *path, char *ret_text, size_t size)
 
 Test(kvd, logs_calls_with_their_id_and_warns_without_tokens, .timeout = 60)
 {
-    struct bench bench;
     char text[8192];
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(RUN(&bench, "KVCTL", "put", "a", "very secret value"), 0);
     cr_assert_eq(RUN(&bench, "KVCTL", "store", "x"), 0);
     bench.result.out[strcspn(bench.result.out, "\n")] = '\0';
@@ -221,7 +219,6 @@ Test(kvd, logs_calls_with_their_id_and_warns_without_tokens, .timeout = 60)
     EXPECT_IN(text, "code=OK");
     cr_assert_null(strstr(text, "very secret value"));
     cr_assert_null(strstr(text, bench.result.out), "a stored key in the log");
-    bench_close(&bench);
 }
 
 /* -- kvctl ----------------------------------------------------------------- */
@@ -241,9 +238,7 @@ Test(kvctl, explains_itself, .timeout = 60)
 
 Test(kvctl, writes_and_reads_keys, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(RUN(&bench, "KVCTL", "put", "pet/1", "a red cat"), 0);
     EXPECT_OUT(&bench, "revision 1\n");
     cr_assert_eq(RUN(&bench, "KVCTL", "put", "pet/2", "@@home"), 0);
@@ -263,17 +258,15 @@ Test(kvctl, writes_and_reads_keys, .timeout = 60)
     EXPECT_OUT(&bench, "pet/1\ta red cat\t1\t1\n");
     cr_assert_eq(RUN(&bench, "KVCTL", "del", "--prefix", "pet/"), 0);
     EXPECT_OUT(&bench, "deleted 2\n");
-    bench_close(&bench);
 }
 
 Test(kvctl, reads_values_from_files_and_standard_input, .timeout = 60)
 {
     const char *const put[] = {"put", "in", "-", NULL};
-    struct bench bench;
     char path[128];
     FILE *file;
 
-    bench_open(&bench);
+    BENCH(bench);
     daemon_run("KVCTL", put, "line one\nline two\n", &bench.result);
     cr_assert_eq(bench.result.exit_code, 0);
     cr_assert_eq(RUN(&bench, "KVCTL", "get", "in"), 0);
@@ -290,15 +283,13 @@ Test(kvctl, reads_values_from_files_and_standard_input, .timeout = 60)
     EXPECT_IN(bench.result.out, "\"key\":\"bin\",\"value_base64\":\"AP94\"");
     cr_assert_eq(RUN(&bench, "KVCTL", "put", "x", "@/nowhere/file"), 1);
     EXPECT_IN(bench.result.err, "kvctl: put: /nowhere/file: ");
-    bench_close(&bench);
 }
 
 Test(kvctl, stores_and_loads, .timeout = 60)
 {
-    struct bench bench;
     char key[64];
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(RUN(&bench, "KVCTL", "store", "for good"), 0);
     cr_assert_eq(strlen(bench.result.out), 33);
     (void)snprintf(key, sizeof(key), "%.32s", bench.result.out);
@@ -309,14 +300,11 @@ Test(kvctl, stores_and_loads, .timeout = 60)
     cr_assert_eq(
         RUN(&bench, "KVCTL", "load", "0123456789abcdef0123456789abcdef"),
         64 + RPCRT_NOT_FOUND);
-    bench_close(&bench);
 }
 
 Test(kvctl, does_transactions, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(RUN(&bench, "KVCTL", "txn", "--if", "version seat = 0",
                      "--then", "put seat taken by me", "--else", "get seat"),
                  0);
@@ -333,18 +321,16 @@ Test(kvctl, does_transactions, .timeout = 60)
     cr_assert_eq(RUN(&bench, "KVCTL", "txn", "--if", "version seat"), 2);
     EXPECT_IN(bench.result.err, "--if: can't read 'version seat'");
     cr_assert_eq(RUN(&bench, "KVCTL", "txn", "--then", "jump high"), 2);
-    bench_close(&bench);
 }
 
 Test(kvctl, lists_more_than_a_page, .timeout = 60)
 {
-    struct bench bench;
     char value[64];
     const char *line;
     unsigned n = 0;
     unsigned i;
 
-    bench_open(&bench);
+    BENCH(bench);
     for (i = 0; i < 11; i++) {
         char at[128];
         FILE *file;
@@ -364,14 +350,11 @@ Test(kvctl, lists_more_than_a_page, .timeout = 60)
         n++;
     }
     cr_assert_eq(n, 11);
-    bench_close(&bench);
 }
 
 Test(kvctl, names_address_and_cause_of_a_failure, .timeout = 60)
 {
-    struct bench bench;
-
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(RUN(&bench, "KVCTL", "get", "nothing"), 64 + RPCRT_NOT_FOUND);
     EXPECT_IN(bench.result.err, "kvctl: get: ");
     EXPECT_IN(bench.result.err, bench.daemon.address);
@@ -388,7 +371,6 @@ Test(kvctl, names_address_and_cause_of_a_failure, .timeout = 60)
     cr_assert_eq(RUN(&bench, "KVCTL", "--token-file", "/nowhere", "get", "a"),
                  1);
     EXPECT_IN(bench.result.err, "/nowhere");
-    bench_close(&bench);
 }
 
 Test(kvctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)

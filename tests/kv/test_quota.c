@@ -243,15 +243,12 @@ ENGINE_TEST(refuses_what_a_namespace_has_no_room_for)
 
 Test(quota, outlasts_a_restart, .timeout = 60)
 {
-    struct store store;
-
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     quota_give(&store, "test", 1000);
     cr_assert_eq(put(&store, "a", 900), RPCRT_OK);
     store_reopen(&store);
     cr_expect_eq(put(&store, "b", 900), RPCRT_RESOURCE_EXHAUSTED);
     expect_counted(&store, "test");
-    store_fini(&store);
 }
 
 /* On the way of replicas, of new members of a cluster and of backups. */
@@ -260,9 +257,8 @@ ENGINE_TEST(goes_with_a_snapshot)
     struct kvs_snapshot snapshot;
     struct kvs_receiver receiver;
     struct common_error error;
-    struct store other;
 
-    store_init(&other, store->ops, TEST_HISTORY, TEST_SIZE);
+    STORE(other, store->ops, TEST_HISTORY, TEST_SIZE);
     quota_give(store, "test", 1000);
     cr_assert_eq(put(store, "a", 900), RPCRT_OK);
     cr_assert_eq(kvs_snapshot_init(&snapshot, store->engine, &error), RPCRT_OK);
@@ -278,5 +274,4 @@ ENGINE_TEST(goes_with_a_snapshot)
     cr_expect_eq(put(&other, "b", 900), RPCRT_RESOURCE_EXHAUSTED);
     cr_expect_eq(put(&other, "b", 50), RPCRT_OK);
     expect_counted(&other, "test");
-    store_fini(&other);
 }

@@ -119,9 +119,7 @@ ENGINE_TEST(makes_the_same_store_on_every_engine)
     before = digest_of(store);
     cr_assert_gt(before.n, 2 * KVS_PART_ENTRIES_MAX);
     for (i = 0; i < 2; i++) {
-        struct store other;
-
-        store_init(&other, engines[i], TEST_HISTORY, TEST_SIZE);
+        STORE(other, engines[i], TEST_HISTORY, TEST_SIZE);
         copy(store, &other);
         after = digest_of(&other);
         cr_expect_eq(after.n, before.n);
@@ -129,7 +127,6 @@ ENGINE_TEST(makes_the_same_store_on_every_engine)
         cr_expect_eq(store_status(&other).header.revision,
                      store_status(store).header.revision);
         cr_expect_neq(store_put(&other, "0031", "goes on"), 0);
-        store_fini(&other);
     }
 }
 
@@ -191,14 +188,12 @@ file_write(struct store *from, const char *path)
 Test(lmdb, takes_few_commits_to_restore, .timeout = 60)
 {
     struct common_error error = {.text = ""};
-    struct store from;
-    struct store to;
     char path[96];
     char key[16];
     unsigned i;
 
-    store_init(&from, &kvs_memory_engine, 0, TEST_SIZE);
-    store_init(&to, &kvs_lmdb_engine, 0, TEST_SIZE);
+    STORE(from, &kvs_memory_engine, 0, TEST_SIZE);
+    STORE(to, &kvs_lmdb_engine, 0, TEST_SIZE);
     for (i = 0; i < 20000; i++) {
         (void)snprintf(key, sizeof(key), "%05u", i);
         cr_assert_neq(store_put(&from, key, "a"), 0);
@@ -211,8 +206,6 @@ Test(lmdb, takes_few_commits_to_restore, .timeout = 60)
     cr_expect_eq(unlink(path), 0);
     cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);
     cr_expect_leq(store_status(&to).sync.commits, 10);
-    store_fini(&to);
-    store_fini(&from);
 }
 
 /* A backup needs no larger store than the one that it was made of. */
@@ -220,15 +213,13 @@ Test(lmdb, has_room_for_the_snapshot_of_one_that_was_full, .timeout = 60)
 {
     static uint8_t value[100];
     struct common_error error = {.text = ""};
-    struct store from;
-    struct store to;
     unsigned n = 0;
     char path[96];
     char key[16];
     enum rpcrt_code code = RPCRT_OK;
 
-    store_init(&from, &kvs_lmdb_engine, 0, SMALL_SIZE);
-    store_init(&to, &kvs_lmdb_engine, 0, SMALL_SIZE);
+    STORE(from, &kvs_lmdb_engine, 0, SMALL_SIZE);
+    STORE(to, &kvs_lmdb_engine, 0, SMALL_SIZE);
     while (code == RPCRT_OK) {
         (void)snprintf(key, sizeof(key), "%05u", n++);
         code = store_put_bytes(&from, kvs_slice_text(key),
@@ -244,20 +235,15 @@ Test(lmdb, has_room_for_the_snapshot_of_one_that_was_full, .timeout = 60)
                  error.text);
     cr_expect_eq(unlink(path), 0);
     cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);
-    store_fini(&to);
-    store_fini(&from);
 }
 
 ENGINE_TEST(copies_an_empty_store_too)
 {
-    struct store other;
-
-    store_init(&other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&other, "old", "");
     copy(store, &other);
     cr_expect_eq(digest_of(&other).n, 0);
     cr_expect_eq(store_status(&other).header.revision, 0);
-    store_fini(&other);
 }
 
 /* -- while others write ---------------------------------------------------- */
@@ -411,12 +397,11 @@ ENGINE_TEST_WITH(ends_when_the_store_needs_its_room, 1000, SMALL_SIZE)
 
 ENGINE_TEST(ends_when_another_store_takes_the_place)
 {
-    struct store other;
     struct kvs_walk walk;
     struct common_error error;
     bool visited = false;
 
-    store_init(&other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(other, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
     write_more(store, 10);
     write_more(&other, 10);
     cr_assert_eq(kvs_walk_init(&walk, store->engine, &error), RPCRT_OK);
@@ -426,7 +411,6 @@ ENGINE_TEST(ends_when_another_store_takes_the_place)
     cr_expect_eq(kvs_walk_part(&walk, visit_one, &visited, &error),
                  RPCRT_ABORTED);
     kvs_walk_fini(&walk);
-    store_fini(&other);
 }
 
 ENGINE_TEST(lets_so_many_read_the_past_at_once)

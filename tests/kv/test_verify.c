@@ -151,10 +151,9 @@ close_store(struct store *store)
 Test(lmdb, names_what_is_damaged_and_goes_on_behind_it, .timeout = 60)
 {
     static struct kvs_verify verify;
-    struct store store;
     const char *found;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "precious value");
     store_put(&store, "a", "a later one");
     store_put(&store, "b", "another good one");
@@ -169,15 +168,13 @@ Test(lmdb, names_what_is_damaged_and_goes_on_behind_it, .timeout = 60)
                             "namespace test, key 'c\\x0a', revision 4: the "
                             "checksum of its value is wrong\n");
     cr_expect_eq(verify.audit.versions, 5);
-    store_fini(&store);
 }
 
 Test(lmdb, names_a_key_whose_record_is_damaged, .timeout = 60)
 {
     static struct kvs_verify verify;
-    struct store store;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     store_put(&store, "b", "second");
     close_store(&store);
@@ -187,7 +184,6 @@ Test(lmdb, names_a_key_whose_record_is_damaged, .timeout = 60)
     cr_expect_str_eq(
         examine(&store, &verify),
         "namespace test, key 'b', revision 2: its checksum is wrong\n");
-    store_fini(&store);
 }
 
 Test(lmdb, notices_when_index_and_log_differ, .timeout = 60)
@@ -195,10 +191,9 @@ Test(lmdb, notices_when_index_and_log_differ, .timeout = 60)
     static struct kvs_verify verify;
     const struct kvs_place second = {2, 0};
     uint8_t place[KVS_PLACE_SIZE];
-    struct store store;
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     store_put(&store, "a", "1");
     /* More than one part looks at; the newest come first. */
     for (i = 0; i < KVS_PART_ENTRIES_MAX + 10; i++) {
@@ -214,17 +209,15 @@ Test(lmdb, notices_when_index_and_log_differ, .timeout = 60)
                      "namespace test, key 'a', revision 1: the index does not "
                      "lead to it\n"
                      "namespace test, key 'b', revision 2: it is missing\n");
-    store_fini(&store);
 }
 
 Test(lmdb, lists_so_many_damages_and_says_that_there_are_more, .timeout = 60)
 {
     static struct kvs_verify verify;
-    struct store store;
     char key[16];
     unsigned i;
 
-    store_init(&store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     for (i = 0; i < KVS_DAMAGE_LINES_MAX + 5; i++) {
         (void)snprintf(key, sizeof(key), "%u", i);
         store_put(&store, key, "precious value");
@@ -236,5 +229,4 @@ Test(lmdb, lists_so_many_damages_and_says_that_there_are_more, .timeout = 60)
     (void)examine(&store, &verify);
     cr_expect_eq(verify.damage.n_lines, KVS_DAMAGE_LINES_MAX);
     cr_expect(verify.damage.more);
-    store_fini(&store);
 }

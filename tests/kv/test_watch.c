@@ -10,9 +10,9 @@
 
 ENGINE_TEST(tells_the_changes_of_all_spaces)
 {
-    struct kvs_hub *hub = hub_open(store->engine, 1000);
     struct listener listener;
 
+    HUB(hub, store->engine, 1000);
     listener_init(&listener, hub);
     kvs_watch_begin(&listener.watcher);
     cr_expect_str_eq(listener_told(&listener, 0), "");
@@ -27,7 +27,6 @@ ENGINE_TEST(tells_the_changes_of_all_spaces)
     kvs_watch_leave(&listener.watcher);
     listener_await_end(&listener, RPCRT_CANCELLED);
     cr_expect_eq(kvs_hub_watchers(hub), 0);
-    kvs_hub_close(hub);
 }
 
 /* The hub has not read all of the log yet when the second one comes. */
@@ -112,10 +111,10 @@ ENGINE_TEST(lets_who_has_no_room_go_on_later_and_nobody_wait)
 ENGINE_TEST(ends_who_takes_nothing_for_too_long)
 {
     static char value[1000];
-    struct kvs_hub *hub = hub_open(store->engine, 100000);
     struct listener listener;
     unsigned i;
 
+    HUB(hub, store->engine, 100000);
     memset(value, 'v', sizeof(value) - 1);
     listener_init(&listener, hub);
     kvs_watch_begin(&listener.watcher);
@@ -131,7 +130,6 @@ ENGINE_TEST(ends_who_takes_nothing_for_too_long)
     }
     listener_await_end(&listener, RPCRT_RESOURCE_EXHAUSTED);
     cr_expect_not_null(strstr(listener.why.text, "go on from revision 2"));
-    kvs_hub_close(hub);
 }
 
 ENGINE_TEST_WITH(ends_who_is_slower_than_the_history_is_long, 10, TEST_SIZE)
@@ -197,10 +195,10 @@ ENGINE_TEST(tells_each_who_is_behind_what_it_has_missed)
 
 ENGINE_TEST(ends_all_when_the_server_drains)
 {
-    struct kvs_hub *hub = hub_open(store->engine, 1000);
     struct listener first;
     struct listener late;
 
+    HUB(hub, store->engine, 1000);
     listener_init(&first, hub);
     listener_init(&late, hub);
     kvs_watch_begin(&first.watcher);
@@ -209,5 +207,4 @@ ENGINE_TEST(ends_all_when_the_server_drains)
     listener_await_end(&first, RPCRT_UNAVAILABLE);
     kvs_watch_begin(&late.watcher);
     listener_await_end(&late, RPCRT_UNAVAILABLE);
-    kvs_hub_close(hub);
 }

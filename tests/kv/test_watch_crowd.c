@@ -56,6 +56,8 @@ ground_close(struct ground *ground)
     cr_assert_eq(daemon_end(&ground->daemon, SIGTERM), 0);
 }
 
+#define GROUND(...) OPEN(ground, __VA_ARGS__)
+
 static uint64_t
 put(struct ground *ground, size_t size)
 {
@@ -111,12 +113,11 @@ follow(struct rpcrt_call *call, uint64_t *revision, uint64_t upto)
 Test(watch_crowd, a_thousand_are_told_everything, .timeout = 120)
 {
     static struct rpcrt_call *calls[CROWD];
-    struct ground ground;
     uint64_t last = 0;
     uint64_t revision;
     unsigned i;
 
-    ground_open(&ground);
+    GROUND(ground);
     for (i = 0; i < CROWD; i++) {
         calls[i] = watch(&ground, i % CHANNELS, 0);
     }
@@ -129,7 +130,6 @@ Test(watch_crowd, a_thousand_are_told_everything, .timeout = 120)
                   rpcrt_call_message(calls[i]));
         rpcrt_call_free(calls[i]);
     }
-    ground_close(&ground);
 }
 
 static int
@@ -163,8 +163,6 @@ told_within_us(struct ground *ground, struct rpcrt_call *quick,
 
 Test(watch_crowd, who_does_not_read_is_ended_and_nobody_waits, .timeout = 120)
 {
-    struct ground ground;
-    struct rpcrt_call *quick;
     struct rpcrt_call *slow;
     uint64_t alone_us;
     uint64_t beside_us;
@@ -172,8 +170,8 @@ Test(watch_crowd, who_does_not_read_is_ended_and_nobody_waits, .timeout = 120)
     uint64_t seen;
     char next[64];
 
-    ground_open(&ground);
-    quick = watch(&ground, 1, 0);
+    GROUND(ground);
+    CALL_OF(quick, watch(&ground, 1, 0));
     alone_us = told_within_us(&ground, quick, &revision);
     seen = revision;
     slow = watch(&ground, 2, 0);
@@ -190,6 +188,4 @@ Test(watch_crowd, who_does_not_read_is_ended_and_nobody_waits, .timeout = 120)
     slow = watch(&ground, 2, seen + 1);
     cr_assert(follow(slow, &seen, revision));
     rpcrt_call_free(slow);
-    rpcrt_call_free(quick);
-    ground_close(&ground);
 }

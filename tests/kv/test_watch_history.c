@@ -134,9 +134,9 @@ replace(struct store *store, uint64_t epoch, uint64_t begun)
  * at a revision that exists in both, but is not the same. */
 ENGINE_TEST(ends_who_has_seen_what_was_lost)
 {
-    struct kvs_hub *hub = hub_open(store->engine, 1000);
     struct listener listener;
 
+    HUB(hub, store->engine, 1000);
     listener_init(&listener, hub);
     kvs_watch_begin(&listener.watcher);
     store_put(store, "a", "1");
@@ -146,7 +146,6 @@ ENGINE_TEST(ends_who_has_seen_what_was_lost)
     replace(store, 2, 2);
     listener_await_end(&listener, RPCRT_OUT_OF_RANGE);
     cr_expect_not_null(strstr(listener.why.text, "lost with epoch 1"));
-    kvs_hub_close(hub);
 }
 
 /* -- an engine that does not show everything yet --------------------------- */

@@ -45,6 +45,8 @@ desk_close(struct desk *desk)
     daemon_folder_remove(desk->folder);
 }
 
+#define DESK(...) OPEN(desk, __VA_ARGS__)
+
 /* Run kvctl to its end; returns what it printed. */
 #define KVCTL(desk, ...) kvctl(desk, (const char *const[]){__VA_ARGS__, NULL})
 
@@ -58,9 +60,7 @@ kvctl(struct desk *desk, const char *const *words)
 
 Test(kvctl_watch, prints_each_change_on_a_line, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk);
+    DESK(desk);
     KVCTL(&desk, "put", "pet/1", "a cat\n");
     KVCTL(&desk, "put", "order", "1");
     KVCTL(&desk, "put", "pet/2", "a dog");
@@ -79,25 +79,21 @@ Test(kvctl_watch, prints_each_change_on_a_line, .timeout = 60)
     cr_expect_str_eq(KVCTL(&desk, "watch", "--revision", "3", "--keys-only",
                            "--until-revision", "3"),
                      "pet/2\t1\t3\n");
-    desk_close(&desk);
 }
 
 Test(kvctl_watch, says_why_it_can_not_watch, .timeout = 60)
 {
     const char *const words[] = {"watch", "--revision", "7", NULL};
-    struct desk desk;
 
-    desk_open(&desk);
+    DESK(desk);
     daemon_run("KVCTL", words, NULL, &desk.result);
     cr_expect_eq(desk.result.exit_code, 64 + RPCRT_OUT_OF_RANGE);
     cr_expect_not_null(strstr(desk.result.err, "revision 7"));
-    desk_close(&desk);
 }
 
 Test(kvctl_watch, goes_on_when_the_server_comes_back, .timeout = 60)
 {
     static const int signals[] = {SIGKILL, SIGTERM, SIGKILL};
-    struct desk desk;
     char command[512];
     char value[16];
     char line[64];
@@ -105,7 +101,7 @@ Test(kvctl_watch, goes_on_when_the_server_comes_back, .timeout = 60)
     FILE *watch;
     unsigned i;
 
-    desk_open(&desk);
+    DESK(desk);
     (void)snprintf(
         command, sizeof(command),
         "exec %s --timeout 50s watch a --revision 1 --until-revision 4",
@@ -125,5 +121,4 @@ Test(kvctl_watch, goes_on_when_the_server_comes_back, .timeout = 60)
     }
     cr_expect_null(fgets(line, sizeof(line), watch));
     cr_expect_eq(pclose(watch), 0);
-    desk_close(&desk);
 }

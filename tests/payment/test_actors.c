@@ -15,14 +15,9 @@ static struct till till;
 static void
 actors_begin(void)
 {
-    struct rpcrt_call *call;
-
     till_open_model(&till, NULL, true);
     till_server_start(&till, 1);
-    call = till_call(&till, 0, "operator");
-    till_expect(call, till_issue(call, "rich", TILL_NUMBER, 10000), RPCRT_OK,
-                "");
-    rpcrt_call_free(call);
+    till_issue_rich(&till);
 }
 
 static void
@@ -129,9 +124,9 @@ Test(actors, answer_repeats_of_one_call_alike)
 
 Test(actors, end_authorizations_in_time)
 {
-    struct rpcrt_call *call = till_call(&till, 0, "red");
     char id[TILL_ID_SIZE];
 
+    CALL_OF(call, till_call(&till, 0, "red"));
     till_expect(call, till_authorize(call, "a", TILL_NUMBER, 700, id), RPCRT_OK,
                 "");
     atomic_fetch_add(&till.now_ms, 1000);
@@ -141,7 +136,6 @@ Test(actors, end_authorizations_in_time)
     cr_expect_eq(till_state(&till, id), PAYMENT__V1__STATE__EXPIRED);
     till_expect(call, till_capture(call, "c", id, 0), RPCRT_FAILED_PRECONDITION,
                 "PAYMENT_EXPIRED");
-    rpcrt_call_free(call);
     till_check_books(&till);
 }
 

@@ -9,14 +9,8 @@ static struct rpcrt_call *red;
 static void
 charge_begin(void)
 {
-    struct rpcrt_call *operator_call;
-
     till_open(&till, NULL);
-    operator_call = till_call(&till, 0, "operator");
-    till_expect(operator_call,
-                till_issue(operator_call, "rich", TILL_NUMBER, 10000), RPCRT_OK,
-                "");
-    rpcrt_call_free(operator_call);
+    till_issue_rich(&till);
     red = till_call(&till, 0, "red");
 }
 

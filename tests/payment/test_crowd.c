@@ -33,15 +33,11 @@ static struct crowd crowd;
 static void
 crowd_begin(void)
 {
-    struct rpcrt_call *call;
     unsigned i;
 
     till_open(&crowd.till, NULL);
     till_server_start(&crowd.till, 1);
-    call = till_call(&crowd.till, 0, "operator");
-    till_expect(call, till_issue(call, "rich", TILL_NUMBER, 10000), RPCRT_OK,
-                "");
-    rpcrt_call_free(call);
+    till_issue_rich(&crowd.till);
     cr_assert_eq(pthread_barrier_init(&crowd.start, NULL, N_THREADS), 0);
     for (i = 0; i < N_THREADS; i++) {
         crowd.visitors[i] =

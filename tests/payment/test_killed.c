@@ -219,12 +219,11 @@ books_sum(struct rpcrt_call *call, int64_t ret_sums[4], int64_t *ret_held)
 static void
 books_check(int64_t paid)
 {
-    struct rpcrt_call *call =
-        call_new(street.customers[0].channels[0], "operator");
     int64_t sums[4];
     int64_t held;
     unsigned tries = 0;
 
+    CALL_OF(call, call_new(street.customers[0].channels[0], "operator"));
     do {
         books_sum(call, sums, &held);
     } while (sums[PAYMENT__V1__ACCOUNT__KIND__MERCHANT] != paid &&
@@ -232,7 +231,6 @@ books_check(int64_t paid)
     cr_expect_eq(sums[PAYMENT__V1__ACCOUNT__KIND__MERCHANT], paid);
     cr_expect_eq(sums[PAYMENT__V1__ACCOUNT__KIND__CARD], 2 * BALANCE - paid);
     cr_expect_eq(held, 0);
-    rpcrt_call_free(call);
 }
 
 static void

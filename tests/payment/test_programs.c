@@ -4,6 +4,7 @@
  */
 #include "payment/v1/payment.client.h"
 #include "tests/support/daemon.h"
+#include "tests/support/dial.h"
 #include "tests/support/probe.h"
 
 #include <signal.h>
@@ -53,6 +54,8 @@ counter_close(struct counter *counter)
     cr_assert_eq(daemon_end(&counter->kv, SIGTERM), 0);
     daemon_folder_remove(counter->folder);
 }
+
+#define COUNTER(...) OPEN(counter, __VA_ARGS__)
 
 /* Words of a command line with all that is needed besides. */
 #define ARGUMENTS(counter, ...)                                                \
@@ -124,13 +127,12 @@ Test(paymentd, names_the_flag_that_is_missing, .timeout = 60)
 Test(paymentd, listens_in_plaintext_only_where_it_is_told_loudly, .timeout = 60)
 {
     struct daemon_options options = {.log = NULL};
-    struct counter counter;
     struct daemon payment;
     char log[4096] = "";
     char path[96];
     FILE *file;
 
-    counter_open(&counter);
+    COUNTER(counter);
     cr_assert_eq(
         run(&counter, ARGUMENTS(&counter, "--listen", "tcp://127.0.0.1:0")), 2);
     EXPECT_IN(counter.result.err, "--insecure-plaintext");
@@ -154,7 +156,6 @@ Test(paymentd, listens_in_plaintext_only_where_it_is_told_loudly, .timeout = 60)
     (void)fclose(file);
     EXPECT_IN(log, "level=warning");
     EXPECT_IN(log, "PLAINTEXT");
-    counter_close(&counter);
 }
 
 /* Try a call without a token; the service itself must refuse it (true), or
@@ -168,31 +169,24 @@ gets_in(const struct daemon *payment, const char *ca, const char *cert,
     Payment__V1__GetPaymentRequest request =
         PAYMENT__V1__GET_PAYMENT_REQUEST__INIT;
     const Payment__V1__GetPaymentReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
     enum rpcrt_code code;
     bool in;
 
-    cr_assert_eq(rpcrt_channel_new(payment->address, &options, &channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    DIAL(call, payment->address, &options, BED_TIMEOUT_MS);
     code = payment_get_payment(call, &request, &reply);
     in = code == RPCRT_UNAUTHENTICATED;
     cr_assert(in || code == RPCRT_UNAVAILABLE, "%s: %s", rpcrt_code_name(code),
               rpcrt_call_message(call));
     cr_assert_eq(in, rpcrt_call_origin(call) == RPCRT_ORIGIN_HANDLER);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return in;
 }
 
 Test(paymentd, takes_only_clients_with_a_certificate_of_its_ca, .timeout = 60)
 {
-    struct counter counter;
     struct daemon payment;
     const char *ca = bed_cert("ca.pem");
 
-    counter_open(&counter);
+    COUNTER(counter);
     cr_assert_neq(run(&counter, SECURE(&counter, "--log-calls")), 0);
     EXPECT_IN(counter.result.err, "--tls-ca");
 
@@ -208,15 +202,13 @@ Test(paymentd, takes_only_clients_with_a_certificate_of_its_ca, .timeout = 60)
     cr_assert(
         gets_in(&payment, ca, bed_cert("client.pem"), bed_cert("client.key")));
     cr_assert_eq(daemon_end(&payment, SIGTERM), 0);
-    counter_close(&counter);
 }
 
 Test(paymentd, names_what_it_can_not_start_with, .timeout = 60)
 {
-    struct counter counter;
     const char *ca = bed_cert("ca.pem");
 
-    counter_open(&counter);
+    COUNTER(counter);
     cr_assert_neq(run(&counter, SECURE(&counter, "--tls-ca", "/nowhere/ca")),
                   0);
     EXPECT_IN(counter.result.err, "/nowhere/ca");
@@ -232,15 +224,13 @@ Test(paymentd, names_what_it_can_not_start_with, .timeout = 60)
                                        counter.tokens)),
                   0);
     EXPECT_IN(counter.result.err, counter.tokens);
-    counter_close(&counter);
 }
 
 Test(paymentd, refuses_a_store_of_the_other_model, .timeout = 60)
 {
-    struct counter counter;
     struct daemon payment;
 
-    counter_open(&counter);
+    COUNTER(counter);
     cr_assert_eq(
         run(&counter, ARGUMENTS(&counter, "--listen", "tcp://127.0.0.1:0",
                                 "--model", "messages")),
@@ -257,7 +247,6 @@ Test(paymentd, refuses_a_store_of_the_other_model, .timeout = 60)
                                 "--insecure-plaintext")),
         0);
     EXPECT_IN(counter.result.err, "--model actors");
-    counter_close(&counter);
 }
 
 /* Balancers send clients elsewhere before those here have waited in vain. */
@@ -266,12 +255,11 @@ Test(paymentd, is_not_ready_soon_after_its_store_falls_silent, .timeout = 60)
     Payment__V1__GetPaymentRequest request =
         PAYMENT__V1__GET_PAYMENT_REQUEST__INIT;
     struct rpcrt_channel *channel;
-    struct counter counter;
     struct rpcrt_call *call;
     struct daemon payment;
     atomic_uint n_done = 0;
 
-    counter_open(&counter);
+    COUNTER(counter);
     cr_assert(daemon_start(&payment, "PAYMENTD",
                            ARGUMENTS(&counter, "--listen", "tcp://127.0.0.1:0",
                                      "--insecure-plaintext"),
@@ -296,19 +284,16 @@ Test(paymentd, is_not_ready_soon_after_its_store_falls_silent, .timeout = 60)
     rpcrt_call_free(call);
     rpcrt_channel_free(channel);
     cr_assert_eq(daemon_end(&payment, SIGTERM), 0);
-    counter_close(&counter);
 }
 
 Test(paymentd, leaves_no_core, .timeout = 60)
 {
-    struct counter counter;
     struct daemon payment;
 
-    counter_open(&counter);
+    COUNTER(counter);
     daemon_allow_cores();
     cr_assert(daemon_start(&payment, "PAYMENTD",
                            SECURE(&counter, "--tls-ca", bed_cert("ca.pem")),
                            NULL));
     daemon_expect_no_core(&payment);
-    counter_close(&counter);
 }

@@ -116,17 +116,15 @@ Test(rotation, tells_another_secret_with_the_same_id)
 Test(rotation, leaves_payments_that_stand_to_everybody)
 {
     char id[TILL_ID_SIZE];
-    struct rpcrt_call *call;
 
     issue(0, "rich", TILL_NUMBER, RPCRT_OK, "");
-    call = till_call(&till, 0, "red");
+    CALL_OF(call, till_call(&till, 0, "red"));
     till_expect(call, till_authorize(call, "a", TILL_NUMBER, 10, id), RPCRT_OK,
                 "");
     server_start(1, TWO ONE);
     till_expect(call, till_authorize(call, "a", TILL_NUMBER, 10, id), RPCRT_OK,
                 "");
     till_expect(call, till_capture(call, "c", id, 0), RPCRT_OK, "");
-    rpcrt_call_free(call);
     authorize(0, "b", TILL_NUMBER, RPCRT_UNAVAILABLE, "");
     authorize(1, "b", TILL_NUMBER, RPCRT_OK, "");
     till_check_books(&till);

@@ -6,6 +6,7 @@
 
 #include "payment/expiry.h"
 #include "payment/record.pb-c.h"
+#include "tests/support/work.h"
 
 #include <string.h>
 
@@ -15,14 +16,8 @@ static struct rpcrt_call *red;
 static void
 service_begin(void)
 {
-    struct rpcrt_call *operator_call;
-
     till_open(&till, NULL);
-    operator_call = till_call(&till, 0, "operator");
-    till_expect(operator_call,
-                till_issue(operator_call, "rich", TILL_NUMBER, 10000), RPCRT_OK,
-                "");
-    rpcrt_call_free(operator_call);
+    till_issue_rich(&till);
     red = till_call(&till, 0, "red");
 }
 
@@ -57,11 +52,9 @@ static void
 card_lose(void)
 {
     const struct common_span span = {.first = "card/", .limit = 2};
-    struct common_work *work =
-        common_work_new(till.servers[0].service.store, NULL, NULL);
     struct common_page page;
 
-    cr_assert_not_null(work);
+    WORK(work, till.servers[0].service.store, NULL);
     cr_assert_eq(
         common_scan(work, &span, &payment__record__card__descriptor, &page),
         RPCRT_OK);
@@ -69,7 +62,6 @@ card_lose(void)
     common_expect(work, &page.records[0]);
     common_delete(work, page.records[0].key);
     cr_assert_eq(common_commit(work), RPCRT_OK);
-    common_work_free(work);
 }
 
 Test(service, names_a_payment_that_has_no_card)

@@ -9,6 +9,7 @@
 #include "tests/support/daemon.h"
 #include "tests/support/model.h"
 #include "tests/support/tokens.h"
+#include "tests/support/work.h"
 
 #include <sodium.h>
 #include <stdio.h>
@@ -225,6 +226,14 @@ till_call(struct till *till, unsigned i, const char *token)
     return call;
 }
 
+void
+till_issue_rich(struct till *till)
+{
+    CALL_OF(call, till_call(till, 0, "operator"));
+    till_expect(call, till_issue(call, "rich", TILL_NUMBER, 10000), RPCRT_OK,
+                "");
+}
+
 /* -- short names ----------------------------------------------------------- */
 
 void
@@ -379,10 +388,10 @@ till_void_key(struct rpcrt_call *call, const char *key,
 static struct till_balance
 balance_of(struct till *till, const Payment__V1__GetBalanceRequest *request)
 {
-    struct rpcrt_call *call = till_call(till, 0, "operator");
     const Payment__V1__GetBalanceReply *reply;
     struct till_balance balance = {0, 0};
 
+    CALL_OF(call, till_call(till, 0, "operator"));
     till_expect(call, payment_get_balance(call, request, &reply), RPCRT_OK, "");
     if (reply->n_balances > 0) {
         cr_assert_eq(reply->n_balances, 1);
@@ -391,7 +400,6 @@ balance_of(struct till *till, const Payment__V1__GetBalanceRequest *request)
         cr_assert_eq(reply->balances[0]->available->minor,
                      balance.posted - balance.held);
     }
-    rpcrt_call_free(call);
     return balance;
 }
 
@@ -424,16 +432,13 @@ till_state(struct till *till, const char *id)
 {
     Payment__V1__GetPaymentRequest request =
         PAYMENT__V1__GET_PAYMENT_REQUEST__INIT;
-    struct rpcrt_call *call = till_call(till, 0, "operator");
     const Payment__V1__GetPaymentReply *reply;
-    Payment__V1__State state;
 
+    CALL_OF(call, till_call(till, 0, "operator"));
     request.payment_id = id;
     till_expect(call, payment_get_payment(call, &request, &reply), RPCRT_OK,
                 "");
-    state = reply->payment->state;
-    rpcrt_call_free(call);
-    return state;
+    return reply->payment->state;
 }
 
 /* What the journal says of an account. */
@@ -459,15 +464,13 @@ till_check_books(struct till *till)
     static const struct common_span span = {.first = "entry/", .limit = 1000};
     Payment__V1__ListAccountsRequest request =
         PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
-    struct rpcrt_call *call = till_call(till, 0, "operator");
-    struct common_work *work =
-        common_work_new(till->servers[0].service.store, NULL, NULL);
     const Payment__V1__ListAccountsReply *reply;
     struct common_page journal;
     int64_t sum = 0;
     size_t i;
 
-    cr_assert_not_null(work);
+    CALL_OF(call, till_call(till, 0, "operator"));
+    WORK(work, till->servers[0].service.store, NULL);
     cr_assert_eq(
         common_scan(work, &span, &payment__record__entry__descriptor, &journal),
         RPCRT_OK);
@@ -487,6 +490,4 @@ till_check_books(struct till *till)
                   "%s", account->id);
     }
     cr_assert_eq(sum, 0);
-    common_work_free(work);
-    rpcrt_call_free(call);
 }

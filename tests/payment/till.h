@@ -8,6 +8,7 @@
 
 #include "payment/handlers.h"
 #include "payment/v1/payment.client.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -56,6 +57,9 @@ void till_intrude(struct till *till, const char *key, const uint8_t *value,
 
 /* A call of a token's bearer at server i. */
 struct rpcrt_call *till_call(struct till *till, unsigned i, const char *token);
+
+/* The operator issues the card TILL_NUMBER with 10000, under the key "rich". */
+void till_issue_rich(struct till *till);
 
 /* -- short names, with a call that is freed by the caller ------------------ */
 

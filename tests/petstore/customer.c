@@ -4,6 +4,7 @@
 #include "tests/petstore/customer.h"
 
 #include "petstore/session.h"
+#include "tests/support/work.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -11,18 +12,17 @@
 void
 customer_come(struct world *w, const char *name, struct customer *ret_c)
 {
-    struct common_work *work = common_work_new(w->shop.store, NULL, "test");
     struct shop_user user = {.name = name};
     char token[SHOP_TOKEN_SIZE];
     char value[SHOP_TOKEN_SIZE + 8];
 
+    WORK(work, w->shop.store, "test");
     memset(ret_c, 0, sizeof(*ret_c));
     ret_c->w = w;
     (void)snprintf(ret_c->name, sizeof(ret_c->name), "%s", name);
     (void)shop_session_open(&w->shop, work, &user, token);
     cr_assert_eq(common_commit(work), RPCRT_OK, "%s",
                  common_work_message(work));
-    common_work_free(work);
     cr_assert_eq(rpcrt_call_new(w->channel, WORLD_TIMEOUT_MS, &ret_c->call),
                  RPCRT_OK);
     (void)snprintf(value, sizeof(value), "Bearer %s", token);

@@ -19,6 +19,9 @@ struct customer {
 
 void customer_come(struct world *w, const char *name, struct customer *ret_c);
 void customer_leave(struct customer *c);
+#define CUSTOMER(name, ...)                                                    \
+    CLOSED_BY(customer_leave) struct customer name;                            \
+    customer_come(__VA_ARGS__, &name)
 
 /* order_id NULL: the cart. */
 enum rpcrt_code customer_checkout(struct customer *c, const char *key,
@@ -28,6 +31,10 @@ enum rpcrt_code customer_cancel(struct customer *c, const char *order_id);
 /* A world with pets p0 to p9, and anna, who has p0 and p1 in the cart. */
 void customer_shop_open(struct world *w, struct customer *ret_c);
 void customer_shop_close(struct world *w, struct customer *c);
+#define CUSTOMER_SHOP(w, c)                                                    \
+    CLOSED_BY(world_stop) struct world w;                                      \
+    CLOSED_BY(customer_leave) struct customer c;                               \
+    customer_shop_open(&w, &c)
 
 /* A call of a customer ends in a code and, with a refusal, a reason. */
 #define expect_checkout(c, expected, why, expression)                          \

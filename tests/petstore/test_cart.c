@@ -93,13 +93,14 @@ scene_close(struct scene *scene)
     town_close(&scene->town);
 }
 
+#define SCENE(...) OPEN(scene, __VA_ARGS__)
+
 /* With the one that finds the session, unless it is known from before. */
 Test(cart, takes_few_requests_to_the_store, .timeout = 30)
 {
-    struct scene scene;
     uint64_t before;
 
-    scene_open(&scene, 2);
+    SCENE(scene, 2);
     before = shop_requests(&scene.shop);
     cr_assert_str_eq(cart_text(scene.call), "= 0");
     cr_assert_eq(shop_requests(&scene.shop) - before, 2);
@@ -112,7 +113,6 @@ Test(cart, takes_few_requests_to_the_store, .timeout = 30)
     before = shop_requests(&scene.shop);
     cr_assert_str_eq(cart_text(scene.call), "p0 p1 = 200");
     cr_assert_eq(shop_requests(&scene.shop) - before, 3);
-    scene_close(&scene);
 }
 
 /* -- many at once ---------------------------------------------------------- */
@@ -143,14 +143,12 @@ shopper_run(void *arg)
 
 Test(cart, nothing_is_lost_when_many_change_it, .timeout = 60)
 {
-    struct scene scene;
-    struct shop second;
     struct shopper shoppers[THREADS];
     const char *text;
     unsigned i;
 
-    scene_open(&scene, 2 * THREADS);
-    shop_open(&second, &scene.town, "red");
+    SCENE(scene, 2 * THREADS);
+    SHOP(second, &scene.town, "red");
     for (i = 0; i < THREADS; i++) {
         shoppers[i] = (struct shopper){.number = i};
         shoppers[i].call =
@@ -167,8 +165,6 @@ Test(cart, nothing_is_lost_when_many_change_it, .timeout = 60)
     }
     text = cart_text(scene.call);
     cr_assert_not_null(strstr(text, "= 1600"), "%s", text);
-    shop_close(&second);
-    scene_close(&scene);
 }
 
 /* -- deadlines among others ------------------------------------------------ */

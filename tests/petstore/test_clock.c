@@ -5,6 +5,7 @@
 #include "petstore/order_record.h"
 #include "petstore/session.h"
 #include "tests/petstore/customer.h"
+#include "tests/support/work.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -139,7 +140,7 @@ Test(clock, is_believed_about_an_old_order_after_ten_minutes)
 static void
 declined_revision_forget(void)
 {
-    struct common_work *work = common_work_new(w.shop.store, NULL, "test");
+    WORK(work, w.shop.store, "test");
     struct common_page page =
         world_scan(work, "order/", &petstore__record__order__descriptor);
     Petstore__Record__Order order = *shop_order_of(&page.records[0]);
@@ -148,7 +149,6 @@ declined_revision_forget(void)
     common_expect(work, &page.records[0]);
     common_put(work, page.records[0].key, &order.base);
     cr_assert_eq(common_commit(work), RPCRT_OK);
-    common_work_free(work);
 }
 
 Test(clock, goes_on_after_an_earlier_version_took_a_card)
@@ -199,25 +199,19 @@ sessions_open(unsigned n, bool bare)
     char token[SHOP_TOKEN_SIZE];
 
     while (n > 0) {
-        struct common_work *work = common_work_new(w.shop.store, NULL, "test");
-
-        cr_assert_not_null(work);
+        WORK(work, w.shop.store, "test");
         for (unsigned i = 0; i < 40 && n > 0; i++, n--) {
             (void)shop_session_open(&w.shop, work, &user, token);
         }
         cr_assert_eq(common_commit(work), RPCRT_OK);
-        common_work_free(work);
     }
 }
 
 static size_t
 n_keys(const char *prefix)
 {
-    struct common_work *work = common_work_new(w.shop.store, NULL, "test");
-    size_t n = world_scan(work, prefix, NULL).n_records;
-
-    common_work_free(work);
-    return n;
+    WORK(work, w.shop.store, "test");
+    return world_scan(work, prefix, NULL).n_records;
 }
 
 Test(clock, that_is_ahead_at_the_start_logs_nobody_out)
@@ -357,7 +351,7 @@ Test(clock, that_is_right_has_sessions_of_long_ago_deleted)
 
 Test(clock, of_another_server_is_named_once)
 {
-    struct common_work *work = common_work_new(w.shop.store, NULL, "test");
+    WORK(work, w.shop.store, "test");
     const struct shop_period period = {.revision = UINT64_MAX,
                                        .until_ms = shop_now_ms(&w.shop) +
                                                    DAY_MS + PERIOD_MS,
@@ -365,24 +359,21 @@ Test(clock, of_another_server_is_named_once)
                                        .writer = "attic:17"};
     const char *line;
 
-    cr_assert_not_null(work);
     cr_expect_eq(shop_clock_left_ms(&w.shop, work, &period), PERIOD_MS);
     cr_expect_eq(shop_clock_left_ms(&w.shop, work, &period), PERIOD_MS);
     line = strstr(logged(), " s behind that of petstored attic:17;");
     cr_assert_not_null(line, "%s", logged());
     cr_expect_null(strstr(line, "level="));
-    common_work_free(work);
 }
 
 /* A day of marks, one a minute and each with the next revision, of which a server
  * keeps only some. */
 Test(clock, measures_any_age_to_a_tenth_and_never_too_high)
 {
-    struct common_work *work = common_work_new(w.shop.store, NULL, "test");
     struct common_page page = {.revision = 0};
     struct shop_period period = {.length_ms = 2 * DAY_MS, .writer = ""};
 
-    cr_assert_not_null(work);
+    WORK(work, w.shop.store, "test");
     for (; page.revision <= 1440; page.revision++) {
         shop_clock_note(&w.shop, work, &page, shop_steady_ms(&w.shop));
         world_pass(MINUTE_MS);
@@ -396,5 +387,4 @@ Test(clock, measures_any_age_to_a_tenth_and_never_too_high)
         cr_assert(age <= minutes + 4 && age * 10 >= minutes * 9, "%d for %d",
                   (int)age, (int)minutes);
     }
-    common_work_free(work);
 }

@@ -7,6 +7,7 @@
 #include "petstore/pet_record.h"
 #include "petstore/text.h"
 #include "tests/petstore/town.h"
+#include "tests/support/work.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,15 +218,12 @@ Test(list, is_what_sorting_all_pets_gives, .timeout = 120)
                                         {30, 0}, {20, 10}, {INT64_MAX, 0}};
     static const char *const texts[] = {"", "FisH", "da"};
     static struct stock stock;
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     unsigned i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     stock_make(&stock, &shop);
-    call = shop_call(&shop, TOWN_CUSTOMER);
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
     for (i = 0; i < 4 * 6 * 3 * 2 * (N_SPECIES + 1); i++) {
         Petstore__V1__ListPetsRequest request =
             PETSTORE__V1__LIST_PETS_REQUEST__INIT;
@@ -245,9 +243,6 @@ Test(list, is_what_sorting_all_pets_gives, .timeout = 120)
         list_check(call, &stock, &request);
     }
     shop_check_index(&shop);
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* -- the work of a page ---------------------------------------------------- */
@@ -259,9 +254,9 @@ Test(list, is_what_sorting_all_pets_gives, .timeout = 120)
 static void
 crowd_make(struct shop *shop)
 {
-    struct common_work *work = common_work_new(shop->service.store, NULL, NULL);
     unsigned i;
 
+    WORK(work, shop->service.store, NULL);
     for (i = 0; i < CROWD; i++) {
         Petstore__Record__Pet pet = PETSTORE__RECORD__PET__INIT;
         char id[16];
@@ -280,7 +275,6 @@ crowd_make(struct shop *shop)
                          common_work_message(work));
         }
     }
-    common_work_free(work);
 }
 
 Test(list, a_page_looks_at_a_thousand_pets_and_no_more, .timeout = 60)
@@ -289,16 +283,13 @@ Test(list, a_page_looks_at_a_thousand_pets_and_no_more, .timeout = 60)
     Petstore__V1__ListPetsRequest request =
         PETSTORE__V1__LIST_PETS_REQUEST__INIT;
     const Petstore__V1__ListPetsReply *reply;
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     char token[512] = "";
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     crowd_make(&shop);
-    call = shop_call(&shop, TOWN_CUSTOMER);
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
     request.text = "rare";
     for (i = 0; i < 3; i++) {
         uint64_t before = shop_requests(&shop);
@@ -311,9 +302,6 @@ Test(list, a_page_looks_at_a_thousand_pets_and_no_more, .timeout = 60)
         cr_assert_leq(shop_requests(&shop) - before, 10);
         (void)snprintf(token, sizeof(token), "%s", reply->next_page_token);
     }
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(list, a_page_without_text_takes_three_round_trips, .timeout = 60)
@@ -321,15 +309,12 @@ Test(list, a_page_without_text_takes_three_round_trips, .timeout = 60)
     Petstore__V1__ListPetsRequest request =
         PETSTORE__V1__LIST_PETS_REQUEST__INIT;
     const Petstore__V1__ListPetsReply *reply;
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     uint64_t before;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     crowd_make(&shop);
-    call = shop_call(&shop, TOWN_CUSTOMER);
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
     request.page_size = 100;
     request.price_min = 1500;
     request.species = "ANT";
@@ -338,9 +323,6 @@ Test(list, a_page_without_text_takes_three_round_trips, .timeout = 60)
     cr_assert_eq(reply->n_pets, 100);
     cr_assert_eq(reply->pets[0]->price->minor, 1500);
     cr_assert_eq(shop_requests(&shop) - before, 3);
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* -- what is refused ------------------------------------------------------- */
@@ -352,14 +334,11 @@ Test(list, takes_its_own_page_tokens_alone, .timeout = 30)
         PETSTORE__V1__LIST_PETS_REQUEST__INIT;
     const Petstore__V1__ListPetsReply *reply;
     Petstore__Record__Pet pet = PETSTORE__RECORD__PET__INIT;
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     char token[512];
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     pet.species = "cat";
     pet.name = "x";
     pet.price = 1;
@@ -368,7 +347,7 @@ Test(list, takes_its_own_page_tokens_alone, .timeout = 30)
     shop_put(&shop, &pet);
     pet.id = "two";
     shop_put(&shop, &pet);
-    call = shop_call(&shop, TOWN_CUSTOMER);
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
     request.page_size = 1;
     expect_ok(call, petstore_list_pets(call, &request, &reply));
     (void)snprintf(token, sizeof(token), "%s", reply->next_page_token);
@@ -389,7 +368,4 @@ Test(list, takes_its_own_page_tokens_alone, .timeout = 30)
     token[strlen(token) - 2] = '\0';
     expect_refusal(call, RPCRT_INVALID_ARGUMENT, "PAGE_TOKEN_INVALID",
                    petstore_list_pets(call, &request, &reply));
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }

@@ -126,9 +126,9 @@ pay_poorly(uint32_t attempt, const char *key)
     Petstore__Actors__PayRequest pay = PETSTORE__ACTORS__PAY_REQUEST__INIT;
     Payment__V1__Card card = PAYMENT__V1__CARD__INIT;
     const Petstore__Actors__PayReply *reply = NULL;
-    struct rpcrt_call *call = call_new(ORDER, 50000);
     enum rpcrt_code code;
 
+    CALL_OF(call, call_new(ORDER, 50000));
     card.number = FAKE_CARD_POOR;
     pay.user = "anna";
     pay.attempt = attempt;
@@ -136,7 +136,6 @@ pay_poorly(uint32_t attempt, const char *key)
     pay.card = &card;
     code = shop_order_pay(call, &pay, &reply);
     cr_expect(code != RPCRT_OK || reply->order->state == ORDER_STATE(DECLINED));
-    rpcrt_call_free(call);
     return code;
 }
 

@@ -65,6 +65,8 @@ scene_close(struct scene *scene)
     town_close(&scene->town);
 }
 
+#define SCENE(...) OPEN(scene, __VA_ARGS__)
+
 /* The texts of a pet, one of them wrong. */
 Test(pets, each_rule_names_its_field, .timeout = 30)
 {
@@ -77,11 +79,10 @@ Test(pets, each_rule_names_its_field, .timeout = 30)
                   {"description", {"a", "cat", "Mia", "\n", "EUR"}},
                   {"price", {"a", "cat", "Mia", "", "USD"}}};
     const Petstore__V1__AddPetReply *added;
-    struct scene scene;
     struct fine fine;
     size_t i;
 
-    scene_open(&scene);
+    SCENE(scene);
     for (i = 0; i < sizeof(wrongs) / sizeof(wrongs[0]); i++) {
         const char *field = wrongs[i].field;
 
@@ -96,7 +97,6 @@ Test(pets, each_rule_names_its_field, .timeout = 30)
             strncmp(rpcrt_call_message(scene.staff), field, strlen(field)), 0,
             "%s: %s", field, rpcrt_call_message(scene.staff));
     }
-    scene_close(&scene);
 }
 
 Test(pets, the_index_follows_their_state, .timeout = 30)
@@ -105,10 +105,9 @@ Test(pets, the_index_follows_their_state, .timeout = 30)
         PETSTORE__V1__PET_STATUS__AVAILABLE, PETSTORE__V1__PET_STATUS__RESERVED,
         PETSTORE__V1__PET_STATUS__SOLD, PETSTORE__V1__PET_STATUS__AVAILABLE};
     Petstore__Record__Pet pet = PETSTORE__RECORD__PET__INIT;
-    struct scene scene;
     size_t i;
 
-    scene_open(&scene);
+    SCENE(scene);
     pet.id = "mia-1";
     pet.species = "cat";
     pet.name = "Mia";
@@ -117,7 +116,6 @@ Test(pets, the_index_follows_their_state, .timeout = 30)
         shop_put(&scene.shop, &pet);
         shop_check_index(&scene.shop);
     }
-    scene_close(&scene);
 }
 
 /* -- many at once ---------------------------------------------------------- */
@@ -161,13 +159,12 @@ renamer_run(void *arg)
 
 Test(pets, the_index_is_right_when_many_change_one, .timeout = 60)
 {
-    struct scene scene;
     struct fine fine;
     struct renamer renamers[2];
     const Petstore__V1__AddPetReply *added;
     unsigned i;
 
-    scene_open(&scene);
+    SCENE(scene);
     for (i = 0; i < 2; i++) {
         renamers[i].failed = false;
         renamers[i].call = shop_call(&scene.shop, TOWN_STAFF);
@@ -189,5 +186,4 @@ Test(pets, the_index_is_right_when_many_change_one, .timeout = 60)
         rpcrt_call_free(renamers[i].call);
     }
     shop_check_index(&scene.shop);
-    scene_close(&scene);
 }

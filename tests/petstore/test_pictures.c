@@ -4,6 +4,7 @@
  */
 #include "petstore/pet_record.h"
 #include "tests/petstore/town.h"
+#include "tests/support/work.h"
 
 #include <string.h>
 
@@ -41,17 +42,14 @@ expect_type(struct rpcrt_call *call, const char *type)
 static void
 pet_remove(struct shop *shop)
 {
-    struct common_work *work =
-        common_work_new(shop->service.store, NULL, "before");
     struct common_record record;
 
-    cr_assert_not_null(work);
+    WORK(work, shop->service.store, "before");
     shop_pet_read(work, "mia", &record);
     cr_assert_eq(common_read_now(work), RPCRT_OK);
     common_expect(work, &record);
     shop_pet_put(work, shop_pet_of(&record), NULL);
     cr_assert_eq(common_commit(work), RPCRT_OK);
-    common_work_free(work);
 }
 
 Test(pictures, one_that_was_left_behind_is_not_the_next_pets, .timeout = 30)
@@ -62,13 +60,10 @@ Test(pictures, one_that_was_left_behind_is_not_the_next_pets, .timeout = 30)
     Petstore__V1__SetPictureRequest request =
         PETSTORE__V1__SET_PICTURE_REQUEST__INIT;
     const Petstore__V1__SetPictureReply *reply;
-    struct rpcrt_call *staff;
-    struct town town;
-    struct shop shop;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    staff = shop_call(&shop, TOWN_STAFF);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(staff, shop_call(&shop, TOWN_STAFF));
     pet_add(staff);
     request.pet_id = "mia";
     request.data = (ProtobufCBinaryData){sizeof(png), png};
@@ -78,7 +73,4 @@ Test(pictures, one_that_was_left_behind_is_not_the_next_pets, .timeout = 30)
     shop_pass(1);
     pet_add(staff);
     expect_type(staff, "image/svg+xml");
-    rpcrt_call_free(staff);
-    shop_close(&shop);
-    town_close(&town);
 }

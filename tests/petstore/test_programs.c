@@ -46,6 +46,8 @@ bench_close(struct bench *bench)
     daemon_folder_remove(bench->folder);
 }
 
+#define BENCH(...) OPEN(bench, __VA_ARGS__)
+
 #define ARGUMENTS(bench, ...)                                                  \
     {                                                                          \
         "--listen", "tcp://127.0.0.1:0", "--kv", (bench)->kv.address,          \
@@ -91,10 +93,9 @@ Test(petstored, explains_itself, .timeout = 60)
 Test(petstored, names_what_it_can_not_start_with, .timeout = 60)
 {
     const char *const alone[] = {"--listen", "tcp://127.0.0.1:0", NULL};
-    struct bench bench;
     struct daemon shop;
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert_eq(run(&bench, alone), 2);
     EXPECT_IN(bench.result.err, "--kv ADDRESS");
     cr_assert_eq(RUN(&bench, "--currency", "euro"), 1);
@@ -112,7 +113,6 @@ Test(petstored, names_what_it_can_not_start_with, .timeout = 60)
     cr_assert_eq(daemon_end(&shop, SIGTERM), 0);
     cr_assert_eq(RUN(&bench, "--currency", "EUR"), 1);
     EXPECT_IN(bench.result.err, "JPY");
-    bench_close(&bench);
 }
 
 static char *
@@ -120,15 +120,14 @@ login(struct rpcrt_channel *channel)
 {
     Petstore__V1__LoginRequest request = PETSTORE__V1__LOGIN_REQUEST__INIT;
     const Petstore__V1__LoginReply *reply;
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     char bearer[128];
 
+    CALL(call, channel);
     request.user = "keeper";
     request.password = "password of the keeper";
     expect_ok(call, petstore_login(call, &request, &reply));
     cr_assert(reply->staff);
     (void)snprintf(bearer, sizeof(bearer), "Bearer %s", reply->token);
-    rpcrt_call_free(call);
     return strdup(bearer);
 }
 
@@ -138,14 +137,13 @@ Test(petstored, keeps_nothing_of_its_own, .timeout = 60)
 {
     Petstore__V1__GetCartRequest request = PETSTORE__V1__GET_CART_REQUEST__INIT;
     const Petstore__V1__GetCartReply *reply;
-    struct bench bench;
     struct daemon shops[2];
     struct rpcrt_channel *channels[2];
     struct rpcrt_call *call;
     char *bearer;
     size_t i;
 
-    bench_open(&bench);
+    BENCH(bench);
     for (i = 0; i < 2; i++) {
         cr_assert(daemon_start(
             &shops[i], "PETSTORED",
@@ -165,7 +163,6 @@ Test(petstored, keeps_nothing_of_its_own, .timeout = 60)
     rpcrt_channel_free(channels[0]);
     rpcrt_channel_free(channels[1]);
     free(bearer);
-    bench_close(&bench);
 }
 
 /* Start two shops, and a call of the keeper that knows both. */
@@ -217,10 +214,9 @@ Test(petstored, leaves_a_change_to_another_when_it_dies, .timeout = 60)
     struct rpcrt_channel *channel;
     struct daemon shops[2];
     struct rpcrt_call *call;
-    struct bench bench;
     atomic_uint n_done = 0;
 
-    bench_open(&bench);
+    BENCH(bench);
     call = pair_call(&bench, shops, &channel);
     price.minor = 100;
     price.currency = "EUR";
@@ -241,7 +237,6 @@ Test(petstored, leaves_a_change_to_another_when_it_dies, .timeout = 60)
     rpcrt_call_free(call);
     rpcrt_channel_free(channel);
     cr_assert_eq(daemon_end(&shops[1], SIGTERM), 0);
-    bench_close(&bench);
 }
 
 /* Ask until it says so. */
@@ -261,10 +256,9 @@ await_readiness(const struct daemon *shop, const char *status,
 
 Test(petstored, is_not_ready_while_its_store_is_away, .timeout = 60)
 {
-    struct bench bench;
     struct daemon shop;
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert(daemon_start(
         &shop, "PETSTORED",
         (const char *[])ARGUMENTS(&bench, "--rescue-after-ms", "100"), NULL));
@@ -274,7 +268,6 @@ Test(petstored, is_not_ready_while_its_store_is_away, .timeout = 60)
     cr_assert_eq(kill(bench.kv.pid, SIGCONT), 0);
     await_readiness(&shop, "SERVING", &bench.result);
     cr_assert_eq(daemon_end(&shop, SIGTERM), 0);
-    bench_close(&bench);
 }
 
 /* A whole file, of a log say. */
@@ -305,11 +298,10 @@ Test(petstored, continues_a_trace_to_its_store, .timeout = 60)
     struct rpcrt_channel *channel;
     struct daemon_options options;
     struct rpcrt_call *call;
-    struct bench bench;
     struct daemon shop;
     char path[80];
 
-    bench_open(&bench);
+    BENCH(bench);
     (void)snprintf(path, sizeof(path), "%s/log", bench.folder);
     options = (struct daemon_options){.log = path};
     cr_assert(daemon_start(
@@ -331,7 +323,6 @@ Test(petstored, continues_a_trace_to_its_store, .timeout = 60)
                                "side=server "
                                "trace=00-4bf92f3577b34da6a3ce929d0e0e4736-");
     EXPECT_IN(file_text(path), " parent=00f067aa0ba902b7 start_us=");
-    bench_close(&bench);
 }
 
 /* -- too many calls -------------------------------------------------------- */
@@ -412,11 +403,10 @@ Test(petstored, does_in_time_what_it_takes_on, .timeout = 60)
     static struct load load;
     struct daemon proxy;
     struct daemon shop;
-    struct bench bench;
     unsigned n_done;
     unsigned n_late;
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert(daemon_start(&proxy, "RPCPROXY",
                            (const char *[]){"--listen", "tcp://127.0.0.1:0",
                                             "--target", bench.kv.address,
@@ -437,7 +427,6 @@ Test(petstored, does_in_time_what_it_takes_on, .timeout = 60)
     load_free(&load);
     (void)daemon_end(&shop, SIGTERM);
     (void)daemon_end(&proxy, SIGTERM);
-    bench_close(&bench);
 }
 
 /* Five times as many as it does at once. */
@@ -445,9 +434,8 @@ Test(petstored, refuses_nothing_of_a_burst, .timeout = 60)
 {
     static struct load load;
     struct daemon shop;
-    struct bench bench;
 
-    bench_open(&bench);
+    BENCH(bench);
     cr_assert(daemon_start(
         &shop, "PETSTORED",
         (const char *[])ARGUMENTS(&bench, "--hash-passes", "1"), NULL));
@@ -455,21 +443,18 @@ Test(petstored, refuses_nothing_of_a_burst, .timeout = 60)
     cr_expect_eq(load_count(&load, RPCRT_NOT_FOUND), 640 / SLOW);
     load_free(&load);
     cr_assert_eq(daemon_end(&shop, SIGTERM), 0);
-    bench_close(&bench);
 }
 
 Test(petstored, leaves_no_core, .timeout = 60)
 {
-    struct bench bench;
     struct daemon shop;
 
-    bench_open(&bench);
+    BENCH(bench);
     daemon_allow_cores();
     cr_assert(daemon_start(
         &shop, "PETSTORED",
         (const char *[])ARGUMENTS(&bench, "--hash-passes", "1"), NULL));
     daemon_expect_no_core(&shop);
-    bench_close(&bench);
 }
 
 /* It waits for its store; nothing must be waited for to end that. */

@@ -207,13 +207,12 @@ static void
 try_outcome(struct world *w, unsigned pet, const struct outcome *outcome)
 {
     bool decided = outcome->then != outcome->state;
-    struct shop_saga saga;
     enum rpcrt_code code;
     char id[33];
 
     world_pets(w, pet, 1);
     world_order_at(w, pet, outcome->state, id);
-    world_saga(w, NULL, true, &saga);
+    SAGA(saga, w, NULL, true);
     cr_assert_eq(shop_saga_load(&saga, id), RPCRT_OK);
     fake_then(&w->fake, method_of(outcome->state), outcome->script);
     code = shop_saga_step(&saga);
@@ -225,19 +224,16 @@ try_outcome(struct world *w, unsigned pet, const struct outcome *outcome)
                  state_name(world_order_state(w, id)),
                  state_name(outcome->then));
     cr_expect_eq(world_pet_status(w, pet), shop_order_pets(outcome->then));
-    world_saga_end(&saga);
 }
 
 Test(saga, makes_of_each_answer_what_the_table_says, .timeout = 60)
 {
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < sizeof(outcomes) / sizeof(outcomes[0]); i++) {
         try_outcome(&w, i, &outcomes[i]);
     }
-    world_stop(&w);
 }
 
 Test(saga, asks_again_under_the_same_key_after_a_lost_answer, .timeout = 60)
@@ -245,27 +241,23 @@ Test(saga, asks_again_under_the_same_key_after_a_lost_answer, .timeout = 60)
     static const Petstore__V1__OrderState states[] = {
         ORDER_STATE(AUTHORIZING), ORDER_STATE(CAPTURING),
         ORDER_STATE(CANCELLING), ORDER_STATE(REFUNDING)};
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < 4; i++) {
-        struct shop_saga saga;
         char id[33];
 
         world_pets(&w, i, 1);
         world_order_at(&w, i, states[i], id);
-        world_saga(&w, NULL, true, &saga);
+        SAGA(saga, &w, NULL, true);
         cr_assert_eq(shop_saga_load(&saga, id), RPCRT_OK);
         fake_then(&w.fake, method_of(states[i]),
                   (struct fake_script)LOST_ANSWER);
         cr_expect_eq(shop_saga_run(&saga), RPCRT_UNAVAILABLE);
         cr_expect_eq(shop_saga_run(&saga), RPCRT_OK, "%s", saga.text);
         cr_expect_eq(saga.answer.kind, SHOP_ANSWER_DONE);
-        world_saga_end(&saga);
     }
     world_audit(&w, true);
-    world_stop(&w);
 }
 
 /* Another merchant's token: the service has no such payment there, and says so,
@@ -275,17 +267,15 @@ Test(saga, believes_no_answer_about_another_payment, .timeout = 60)
     static const Petstore__V1__OrderState states[] = {ORDER_STATE(CAPTURING),
                                                       ORDER_STATE(CANCELLING),
                                                       ORDER_STATE(REFUNDING)};
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < 3; i++) {
-        struct shop_saga saga;
         char id[33];
 
         world_pets(&w, i, 1);
         world_order_at(&w, i, i == 1 ? ORDER_STATE(CAPTURING) : states[i], id);
-        world_saga(&w, NULL, true, &saga);
+        SAGA(saga, &w, NULL, true);
         cr_assert_eq(shop_saga_load(&saga, id), RPCRT_OK);
         if (i == 1) {
             fake_then(&w.fake, FAKE_CAPTURE,
@@ -298,10 +288,8 @@ Test(saga, believes_no_answer_about_another_payment, .timeout = 60)
         cr_expect_eq(shop_saga_step(&saga), RPCRT_UNAVAILABLE);
         cr_expect_eq(world_order_state(&w, id), states[i]);
         cr_expect_eq(shop_saga_run(&saga), RPCRT_OK, "%s", saga.text);
-        world_saga_end(&saga);
     }
     world_audit(&w, true);
-    world_stop(&w);
 }
 
 /* -- crashes --------------------------------------------------------------- */
@@ -310,10 +298,9 @@ Test(saga, believes_no_answer_about_another_payment, .timeout = 60)
 static void
 drive(struct world *w, unsigned pet, unsigned n_steps, bool give_up_then)
 {
-    struct shop_saga saga;
     unsigned i;
 
-    world_saga(w, NULL, true, &saga);
+    SAGA(saga, w, NULL, true);
     world_order(&saga, pet, 2);
     for (i = 0; i < n_steps && !shop_saga_settled(&saga); i++) {
         cr_assert_eq(shop_saga_step(&saga), RPCRT_OK, "%s", saga.text);
@@ -321,15 +308,13 @@ drive(struct world *w, unsigned pet, unsigned n_steps, bool give_up_then)
     if (give_up_then) {
         (void)!shop_saga_give_up(&saga);
     }
-    world_saga_end(&saga);
 }
 
 Test(saga, left_after_any_step_is_finished_by_a_rescuer, .timeout = 60)
 {
-    struct world w;
     unsigned n_steps;
 
-    world_start(&w);
+    WORLD(w);
     for (n_steps = 0; n_steps < 4; n_steps++) {
         world_pets(&w, 10 * n_steps, 4);
         drive(&w, 10 * n_steps, n_steps, false);
@@ -341,7 +326,6 @@ Test(saga, left_after_any_step_is_finished_by_a_rescuer, .timeout = 60)
                      n_steps == 0 ? PETSTORE__V1__PET_STATUS__AVAILABLE
                                   : PETSTORE__V1__PET_STATUS__SOLD);
     }
-    world_stop(&w);
 }
 
 /* A process that ends between the payment call's effect and its own commit. */
@@ -388,10 +372,9 @@ Test(saga, that_dies_between_payment_and_commit_is_finished, .timeout = 60)
         PETSTORE__V1__PET_STATUS__AVAILABLE, PETSTORE__V1__PET_STATUS__SOLD,
         PETSTORE__V1__PET_STATUS__AVAILABLE,
         PETSTORE__V1__PET_STATUS__AVAILABLE};
-    struct world w;
     unsigned method;
 
-    world_start(&w);
+    WORLD(w);
     for (method = 0; method < FAKE_CHARGE; method++) {
         world_pets(&w, method, 1);
         crash_in(&w, method, (enum fake_method)method);
@@ -400,16 +383,14 @@ Test(saga, that_dies_between_payment_and_commit_is_finished, .timeout = 60)
         world_audit(&w, true);
         cr_expect_eq(world_pet_status(&w, method), ends[method]);
     }
-    world_stop(&w);
 }
 
 Test(saga, whose_authorize_arrives_after_its_void_holds_nothing, .timeout = 60)
 {
     struct shop_saga late;
-    struct world w;
     char id[33];
 
-    world_start(&w);
+    WORLD(w);
     world_pets(&w, 0, 1);
     world_order_at(&w, 0, ORDER_STATE(AUTHORIZING), id);
     world_saga(&w, NULL, true, &late);
@@ -421,5 +402,4 @@ Test(saga, whose_authorize_arrives_after_its_void_holds_nothing, .timeout = 60)
     cr_expect_eq(shop_saga_state(&late), ORDER_STATE(CANCELLED));
     world_saga_end(&late);
     world_audit(&w, true);
-    world_stop(&w);
 }

@@ -39,29 +39,21 @@ cancel_at(struct world *w, struct customer *c, unsigned pet,
 
 Test(cancel, works_in_each_state_but_while_money_is_taken, .timeout = 60)
 {
-    struct customer driver;
-    struct customer c;
-    struct world w;
     unsigned state;
 
-    customer_shop_open(&w, &c);
-    customer_come(&w, "driver", &driver);
+    CUSTOMER_SHOP(w, c);
+    CUSTOMER(driver, &w, "driver");
     for (state = ORDER_STATE(AUTHORIZING); state <= ORDER_STATE(REFUNDED);
          state++) {
         cancel_at(&w, &driver, state, (Petstore__V1__OrderState)state);
     }
     world_rescue(&w);
     world_audit(&w, true);
-    customer_leave(&driver);
-    customer_shop_close(&w, &c);
 }
 
 Test(cancel, goes_on_until_the_money_is_back, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
-
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     fake_then(&w.fake, FAKE_REFUND, lost_call);
@@ -71,7 +63,6 @@ Test(cancel, goes_on_until_the_money_is_back, .timeout = 60)
     world_audit(&w, true);
     expect_checkout(&c, RPCRT_ABORTED, "ORDER_CANCELLED",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
-    customer_shop_close(&w, &c);
 }
 
 /* -- lists ----------------------------------------------------------------- */
@@ -83,13 +74,11 @@ Test(orders, are_listed_from_the_newest_page_by_page, .timeout = 60)
     const Petstore__V1__ListOrdersReply *reply = NULL;
     char ids[5][33];
     char token[512] = "";
-    struct customer c;
-    struct world w;
     char key[4];
     unsigned n = 0;
     unsigned i;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     for (i = 0; i < 5; i++) {
         (void)snprintf(key, sizeof(key), "k%u", i);
         world_cart(&w, "anna", i, 1);
@@ -114,5 +103,4 @@ Test(orders, are_listed_from_the_newest_page_by_page, .timeout = 60)
     request.page_token = "nonsense";
     cr_expect_eq(petstore_list_orders(c.call, &request, &reply),
                  RPCRT_INVALID_ARGUMENT);
-    customer_shop_close(&w, &c);
 }

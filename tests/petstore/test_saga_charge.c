@@ -8,23 +8,18 @@
 
 static const struct fake_script lost_answer = {FAKE_LOSE_ANSWER, RPCRT_OK, ""};
 
-static void
-scene_open(struct world *w, struct customer *c)
-{
-    world_start_direct(w);
-    world_pets(w, 0, 3);
-    customer_come(w, "anna", c);
-    world_cart(w, "anna", 0, 2);
-}
+#define SCENE(w, c)                                                            \
+    DIRECT_WORLD(w);                                                           \
+    world_pets(&w, 0, 3);                                                      \
+    CUSTOMER(c, &w, "anna");                                                   \
+    world_cart(&w, "anna", 0, 2)
 
 Test(charge, pays_an_order, .timeout = 60)
 {
     struct common_store_stats before;
     struct common_store_stats after;
-    struct customer c;
-    struct world w;
 
-    scene_open(&w, &c);
+    SCENE(w, c);
     common_store_get_stats(w.shop.store, &before);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
@@ -38,31 +33,25 @@ Test(charge, pays_an_order, .timeout = 60)
     /* The payment is known, and refunded. */
     expect_checkout(&c, RPCRT_OK, "", customer_cancel(&c, c.order_id));
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(charge, is_asked_for_until_there_is_an_answer, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
-
-    scene_open(&w, &c);
+    SCENE(w, c);
     fake_then(&w.fake, FAKE_CHARGE, lost_answer);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_eq(fake_calls(&w.fake, FAKE_CHARGE), 2);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(charge, comes_back_when_nobody_knows_of_it, .timeout = 60)
 {
     struct shop_rescuer *rescuer;
     struct shop_saga saga;
-    struct world w;
     char id[33];
 
-    world_start_direct(&w);
+    DIRECT_WORLD(w);
     rescuer = shop_rescuer_new(&w.shop);
     cr_assert_not_null(rescuer);
     world_pets(&w, 0, 1);
@@ -78,5 +67,4 @@ Test(charge, comes_back_when_nobody_knows_of_it, .timeout = 60)
     cr_expect_eq(fake_state(&w.fake, id, 1), PAYMENT__V1__STATE__VOIDED);
     world_audit(&w, true);
     shop_rescuer_free(rescuer);
-    world_stop(&w);
 }

@@ -22,10 +22,8 @@ Test(checkout, sells_the_cart_in_few_round_trips, .timeout = 60)
 {
     struct common_store_stats before;
     struct common_store_stats after;
-    struct customer c;
-    struct world w;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     common_store_get_stats(w.shop.store, &before);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
@@ -39,15 +37,11 @@ Test(checkout, sells_the_cart_in_few_round_trips, .timeout = 60)
     /* The cart is empty now. */
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "CART_EMPTY",
                     customer_checkout(&c, "k2", FAKE_CARD, NULL));
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, sells_a_full_cart, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
-
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     world_pets(&w, 20, SHOP_CART_MAX);
     world_cart(&w, "anna", 20, SHOP_CART_MAX);
     expect_checkout(&c, RPCRT_OK, "",
@@ -57,16 +51,13 @@ Test(checkout, sells_a_full_cart, .timeout = 60)
     expect_checkout(&c, RPCRT_OK, "", customer_cancel(&c, c.order_id));
     cr_expect_eq(world_pet_status(&w, 35), AVAILABLE);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, is_done_once_for_a_key, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     memcpy(id, c.order_id, sizeof(id));
@@ -80,16 +71,13 @@ Test(checkout, is_done_once_for_a_key, .timeout = 60)
                     customer_checkout(&c, "k1", FAKE_CARD, id));
     cr_expect_eq(fake_calls(&w.fake, FAKE_AUTHORIZE), 1);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, asks_for_one_total_under_a_key, .timeout = 60)
 {
     Petstore__V1__Money total = PETSTORE__V1__MONEY__INIT;
-    struct customer c;
-    struct world w;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     c.total = &total;
     total.minor = 2 * WORLD_PRICE + 1;
     total.currency = "EUR";
@@ -110,7 +98,6 @@ Test(checkout, asks_for_one_total_under_a_key, .timeout = 60)
     c.total = NULL;
     expect_checkout(&c, RPCRT_ALREADY_EXISTS, "IDEMPOTENCY_KEY_REUSED",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
-    customer_shop_close(&w, &c);
 }
 
 /* -- a payment service that is away ---------------------------------------- */
@@ -125,11 +112,9 @@ payment_leave(struct world *w)
 /* Nobody can have been charged, so nobody has to wait until that is known. */
 Test(checkout, gives_pets_back_if_payment_was_never_reached, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     unsigned i;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     payment_leave(&w);
     for (i = 0; i < 2; i++) {
         expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "PAYMENT_NOT_POSSIBLE",
@@ -138,7 +123,6 @@ Test(checkout, gives_pets_back_if_payment_was_never_reached, .timeout = 60)
         cr_expect_eq(world_n_open(&w), 0);
     }
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 /* There is time left to say so, however short the deadline. A busy machine may need a
@@ -150,17 +134,12 @@ Test(checkout, gives_pets_back_in_time, .timeout = 60)
     for (uint32_t ms = 1000; n_told < 4; ms *= 2) {
         cr_assert_lt(ms, 3000, "only %u of 4 were told", n_told);
         for (n_told = 0; n_told < 4; n_told++) {
-            enum rpcrt_code code;
-            struct customer c;
-            struct world w;
-
-            customer_shop_open(&w, &c);
+            CUSTOMER_SHOP(w, c);
             w.shop.options.rescue_after_ms = 60000;
             payment_leave(&w);
             rpcrt_call_set_timeout(c.call, ms);
-            code = customer_checkout(&c, "k1", FAKE_CARD, NULL);
-            customer_shop_close(&w, &c);
-            if (code != RPCRT_FAILED_PRECONDITION) {
+            if (customer_checkout(&c, "k1", FAKE_CARD, NULL) !=
+                RPCRT_FAILED_PRECONDITION) {
                 break;
             }
         }
@@ -171,14 +150,10 @@ Test(checkout, gives_pets_back_in_time, .timeout = 60)
 Test(checkout, keeps_pets_if_another_call_may_have_reached_payment,
      .timeout = 60)
 {
-    struct shop_saga first;
-    struct shop_saga second;
-    struct world w;
-
-    world_start(&w);
+    WORLD(w);
     world_pets(&w, 0, 1);
-    world_saga(&w, w.shop.store, true, &first);
-    world_saga(&w, w.shop.store, true, &second);
+    SAGA(first, &w, w.shop.store, true);
+    SAGA(second, &w, w.shop.store, true);
     world_order(&first, 0, 1);
     cr_assert_eq(shop_saga_load(&second, shop_saga_order(&first)->id),
                  RPCRT_OK);
@@ -189,9 +164,6 @@ Test(checkout, keeps_pets_if_another_call_may_have_reached_payment,
                  RPCRT_OK);
     cr_expect_eq(shop_saga_step(&first), RPCRT_UNAVAILABLE);
     cr_expect_eq(world_pet_status(&w, 0), RESERVED);
-    world_saga_end(&second);
-    world_saga_end(&first);
-    world_stop(&w);
 }
 
 /* -- keys ------------------------------------------------------------------ */
@@ -199,12 +171,8 @@ Test(checkout, keeps_pets_if_another_call_may_have_reached_payment,
 /* The key of one customer means nothing for another. */
 Test(checkout, keys_are_the_customers_own, .timeout = 60)
 {
-    struct customer c;
-    struct customer other;
-    struct world w;
-
-    customer_shop_open(&w, &c);
-    customer_come(&w, "bert", &other);
+    CUSTOMER_SHOP(w, c);
+    CUSTOMER(other, &w, "bert");
     world_cart(&w, "bert", 4, 1);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
@@ -212,18 +180,12 @@ Test(checkout, keys_are_the_customers_own, .timeout = 60)
                     customer_checkout(&other, "k1", FAKE_CARD, NULL));
     cr_expect_str_neq(c.order_id, other.order_id);
     world_audit(&w, true);
-    customer_leave(&other);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, refuses_a_pet_that_is_gone_and_names_it, .timeout = 60)
 {
-    struct customer c;
-    struct customer other;
-    struct world w;
-
-    customer_shop_open(&w, &c);
-    customer_come(&w, "bert", &other);
+    CUSTOMER_SHOP(w, c);
+    CUSTOMER(other, &w, "bert");
     world_cart(&w, "bert", 1, 1);
     expect_checkout(&other, RPCRT_OK, "",
                     customer_checkout(&other, "k1", FAKE_CARD, NULL));
@@ -233,19 +195,15 @@ Test(checkout, refuses_a_pet_that_is_gone_and_names_it, .timeout = 60)
     cr_expect_eq(world_pet_status(&w, 0), AVAILABLE);
     cr_expect_eq(fake_calls(&w.fake, FAKE_AUTHORIZE), 1);
     world_audit(&w, true);
-    customer_leave(&other);
-    customer_shop_close(&w, &c);
 }
 
 /* -- declined -------------------------------------------------------------- */
 
 Test(checkout, takes_another_card_for_a_declined_order, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
     memcpy(id, c.order_id, sizeof(id));
@@ -265,18 +223,15 @@ Test(checkout, takes_another_card_for_a_declined_order, .timeout = 60)
                     customer_checkout(&c, "k2", FAKE_CARD, id));
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "ORDER_NOT_DECLINED",
                     customer_checkout(&c, "k3", FAKE_CARD, id));
-    customer_shop_close(&w, &c);
 }
 
 /* Nobody keeps pets for ever with cards that are no good. */
 Test(checkout, with_many_bad_cards_does_not_keep_pets_longer, .timeout = 60)
 {
     int64_t half_ms;
-    struct customer c;
-    struct world w;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     half_ms = w.shop.options.pay_within_ms / 2;
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
@@ -290,17 +245,14 @@ Test(checkout, with_many_bad_cards_does_not_keep_pets_longer, .timeout = 60)
     world_rescue(&w);
     cr_expect_eq(world_order_state(&w, id), ORDER_STATE(CANCELLED));
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, of_an_old_key_leaves_the_next_card_alone, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     unsigned n_calls;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
     memcpy(id, c.order_id, sizeof(id));
@@ -316,16 +268,13 @@ Test(checkout, of_an_old_key_leaves_the_next_card_alone, .timeout = 60)
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k2", FAKE_CARD, id));
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, of_an_order_whose_time_is_over_is_refused, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
     memcpy(id, c.order_id, sizeof(id));
@@ -338,17 +287,12 @@ Test(checkout, of_an_order_whose_time_is_over_is_refused, .timeout = 60)
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, of_somebody_elses_order_finds_none, .timeout = 60)
 {
-    struct customer c;
-    struct customer other;
-    struct world w;
-
-    customer_shop_open(&w, &c);
-    customer_come(&w, "bert", &other);
+    CUSTOMER_SHOP(w, c);
+    CUSTOMER(other, &w, "bert");
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
     expect_checkout(&other, RPCRT_NOT_FOUND, "ORDER_UNKNOWN",
@@ -357,18 +301,13 @@ Test(checkout, of_somebody_elses_order_finds_none, .timeout = 60)
                     customer_cancel(&other, c.order_id));
     expect_checkout(&other, RPCRT_NOT_FOUND, "ORDER_UNKNOWN",
                     customer_checkout(&other, "k1", FAKE_CARD, "../shop"));
-    customer_leave(&other);
-    customer_shop_close(&w, &c);
 }
 
 /* -- answers that are lost ------------------------------------------------- */
 
 Test(checkout, goes_on_through_lost_calls_and_answers, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
-
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     fake_then(&w.fake, FAKE_AUTHORIZE, lost_call);
     fake_then(&w.fake, FAKE_AUTHORIZE, lost_answer);
     fake_then(&w.fake, FAKE_CAPTURE, hanging);
@@ -378,16 +317,13 @@ Test(checkout, goes_on_through_lost_calls_and_answers, .timeout = 60)
     cr_expect_eq(fake_calls(&w.fake, FAKE_AUTHORIZE), 3);
     cr_expect_eq(fake_calls(&w.fake, FAKE_CAPTURE), 3);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, that_ran_out_of_time_is_finished_by_its_repeat, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     char id[33];
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     fake_then(&w.fake, FAKE_CAPTURE, hanging);
     fake_then(&w.fake, FAKE_CAPTURE, hanging);
     rpcrt_call_set_timeout(c.call, 200);
@@ -400,15 +336,11 @@ Test(checkout, that_ran_out_of_time_is_finished_by_its_repeat, .timeout = 60)
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_str_eq(c.order_id, id);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, that_ran_out_of_time_before_a_hold_is_cancelled, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
-
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
     rpcrt_call_set_timeout(c.call, 200);
     expect_checkout(&c, RPCRT_DEADLINE_EXCEEDED, "",
@@ -421,18 +353,15 @@ Test(checkout, that_ran_out_of_time_before_a_hold_is_cancelled, .timeout = 60)
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     world_order_id(&w, c.order_id);
     cr_expect_eq(world_order_state(&w, c.order_id), ORDER_STATE(CANCELLED));
-    customer_shop_close(&w, &c);
 }
 
 /* A payment service that is away for longer than a call without a deadline
  * waits: nothing is decided. */
 Test(checkout, without_a_deadline_ends_in_unavailable, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     unsigned i;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     for (i = 0; i < FAKE_SCRIPTS_MAX; i++) {
         fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
     }
@@ -442,24 +371,20 @@ Test(checkout, without_a_deadline_ends_in_unavailable, .timeout = 60)
     cr_expect_eq(world_n_open(&w), 1);
     cr_expect_gt(fake_calls(&w.fake, FAKE_AUTHORIZE), 1);
     world_audit(&w, false);
-    customer_shop_close(&w, &c);
 }
 
 Test(checkout, refused_for_good_is_cancelled, .timeout = 60)
 {
     struct fake_script voided = {FAKE_REFUSE, RPCRT_FAILED_PRECONDITION,
                                  "PAYMENT_EXPIRED"};
-    struct customer c;
-    struct world w;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     fake_then(&w.fake, FAKE_CAPTURE, voided);
     expect_checkout(&c, RPCRT_ABORTED, "ORDER_CANCELLED",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_eq(world_order_state(&w, c.order_id), ORDER_STATE(CANCELLED));
     cr_expect_eq(fake_calls(&w.fake, FAKE_VOID), 1);
     world_audit(&w, true);
-    customer_shop_close(&w, &c);
 }
 
 /* A payment service that hangs leaves threads for those who look around. */
@@ -502,11 +427,9 @@ Test(checkout, ends_at_once_if_the_shop_is_not_accepted, .timeout = 60)
 
 Test(checkout, is_refused_above_a_limit, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     unsigned i;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     for (i = 0; i < SHOP_PAYMENT_PLACES; i++) {
         cr_assert(shop_payment_enter(w.shop.payment));
     }
@@ -521,21 +444,17 @@ Test(checkout, is_refused_above_a_limit, .timeout = 60)
     cr_assert(shop_payment_enter(w.shop.payment));
     expect_checkout(&c, RPCRT_RESOURCE_EXHAUSTED, "",
                     customer_cancel(&c, c.order_id));
-    customer_shop_close(&w, &c);
 }
 
 /* Also on a busy machine, given enough time. */
 Test(checkout, says_in_time_that_the_payment_service_is_silent, .timeout = 60)
 {
-    struct customer c;
-    struct world w;
     bool told = false;
     uint32_t ms;
     size_t i;
 
     for (ms = 400; !told; ms *= 2) {
-        cr_assert_lt(ms, 5000, "%s", rpcrt_call_message(c.call));
-        customer_shop_open(&w, &c);
+        CUSTOMER_SHOP(w, c);
         for (i = 0; i < FAKE_SCRIPTS_MAX; i++) {
             fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
         }
@@ -544,7 +463,7 @@ Test(checkout, says_in_time_that_the_payment_service_is_silent, .timeout = 60)
                         customer_checkout(&c, "k1", FAKE_CARD, NULL));
         told = strstr(rpcrt_call_message(c.call),
                       "no answer from the payment service") != NULL;
-        customer_shop_close(&w, &c);
+        cr_assert(told || 2 * ms < 5000, "%s", rpcrt_call_message(c.call));
     }
 }
 
@@ -573,10 +492,8 @@ stop_meanwhile(void *arg, enum fake_method method)
 Test(checkout, ends_when_the_program_ends, .timeout = 60)
 {
     struct stopping stopping;
-    struct customer c;
-    struct world w;
 
-    customer_shop_open(&w, &c);
+    CUSTOMER_SHOP(w, c);
     stopping.payment = w.shop.payment;
     fake_hook(&w.fake, stop_meanwhile, &stopping);
     fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
@@ -588,5 +505,4 @@ Test(checkout, ends_when_the_program_ends, .timeout = 60)
     (void)pthread_join(stopping.thread, NULL);
     cr_expect_eq(fake_calls(&w.fake, FAKE_AUTHORIZE), 1);
     cr_expect_eq(world_n_open(&w), 1);
-    customer_shop_close(&w, &c);
 }

@@ -30,14 +30,12 @@ finish(struct shop_saga *saga)
 static void
 interleave(struct world *w, unsigned pet, unsigned n_steps, bool card)
 {
-    struct shop_saga first;
-    struct shop_saga second;
     unsigned i;
 
     world_pets(w, pet, 1);
-    world_saga(w, NULL, true, &first);
+    SAGA(first, w, NULL, true);
     world_order(&first, pet, 1);
-    world_saga(w, NULL, card, &second);
+    SAGA(second, w, NULL, card);
     cr_assert_eq(shop_saga_load(&second, shop_saga_order(&first)->id),
                  RPCRT_OK);
     for (i = 0; i < n_steps; i++) {
@@ -46,32 +44,27 @@ interleave(struct world *w, unsigned pet, unsigned n_steps, bool card)
     finish(&second);
     finish(&first);
     cr_expect_eq(shop_saga_state(&first), shop_saga_state(&second));
-    world_saga_end(&first);
-    world_saga_end(&second);
 }
 
 Test(race, of_two_drivers_has_one_end_in_every_order, .timeout = 60)
 {
-    struct world w;
     unsigned n_steps;
 
-    world_start(&w);
+    WORLD(w);
     for (n_steps = 0; n_steps <= 2; n_steps++) {
         interleave(&w, 2 * n_steps, n_steps, true);
         interleave(&w, 2 * n_steps + 1, n_steps, false);
         world_audit(&w, true);
     }
-    world_stop(&w);
 }
 
 Test(race, of_orders_that_saw_the_same_pet_has_one_winner, .timeout = 60)
 {
     const Petstore__Record__Order *orders[2];
     struct shop_saga sagas[2];
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     world_pets(&w, 0, 3);
     for (i = 0; i < 2; i++) {
         world_saga(&w, NULL, true, &sagas[i]);
@@ -84,7 +77,6 @@ Test(race, of_orders_that_saw_the_same_pet_has_one_winner, .timeout = 60)
         world_saga_end(&sagas[i]);
     }
     world_audit(&w, false);
-    world_stop(&w);
 }
 
 /* -- at once --------------------------------------------------------------- */
@@ -102,9 +94,8 @@ static void *
 driver_run(void *arg)
 {
     struct driver *driver = arg;
-    struct shop_saga saga;
 
-    world_saga(driver->w, NULL, driver->card, &saga);
+    SAGA(saga, driver->w, NULL, driver->card);
     cr_assert_eq(shop_saga_load(&saga, driver->order_id), RPCRT_OK);
     if (driver->give_up) {
         (void)!shop_saga_give_up(&saga);
@@ -112,7 +103,6 @@ driver_run(void *arg)
     }
     finish(&saga);
     driver->end = shop_saga_state(&saga);
-    world_saga_end(&saga);
     return NULL;
 }
 
@@ -169,26 +159,22 @@ race(struct world *w, unsigned pet, Petstore__V1__OrderState other)
 
 Test(race, of_three_drivers_at_once_has_one_end, .timeout = 300)
 {
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < RACES; i++) {
         race(&w, i, ORDER_STATE(CAPTURING));
     }
-    world_stop(&w);
 }
 
 Test(race, for_a_payment_in_one_step_has_one_end, .timeout = 300)
 {
-    struct world w;
     unsigned i;
 
-    world_start_direct(&w);
+    DIRECT_WORLD(w);
     for (i = 0; i < RACES; i++) {
         race(&w, i, ORDER_STATE(AUTHORIZING));
     }
-    world_stop(&w);
 }
 
 /* -- customers ------------------------------------------------------------- */
@@ -230,12 +216,11 @@ buy_at_once(struct buyer *buyers, unsigned n)
 Test(race, of_customers_for_one_pet_has_one_winner, .timeout = 120)
 {
     struct buyer buyers[CUSTOMERS] = {{.key = "k"}};
-    struct world w;
     unsigned n_sold = 0;
     char name[16];
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     world_pets(&w, 0, 1);
     for (i = 0; i < CUSTOMERS; i++) {
         (void)snprintf(name, sizeof(name), "user%u", i);
@@ -255,18 +240,16 @@ Test(race, of_customers_for_one_pet_has_one_winner, .timeout = 120)
     cr_expect_eq(n_sold, 1);
     cr_expect_eq(fake_calls(&w.fake, FAKE_AUTHORIZE), 1);
     world_audit(&w, true);
-    world_stop(&w);
 }
 
 /* One customer who presses the button again and again. */
 Test(race, of_repeats_makes_one_order, .timeout = 120)
 {
     struct buyer buyers[CUSTOMERS] = {{.key = "k"}};
-    struct world w;
     unsigned round;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < CUSTOMERS; i++) {
         customer_come(&w, "anna", &buyers[i].c);
     }
@@ -290,7 +273,6 @@ Test(race, of_repeats_makes_one_order, .timeout = 120)
         customer_leave(&buyers[i].c);
     }
     world_audit(&w, true);
-    world_stop(&w);
 }
 
 /* One key, at once for the cart and for an order that was declined. */
@@ -325,10 +307,9 @@ reuse(struct world *w, struct buyer buyers[2], unsigned round)
 Test(race, of_two_purchases_with_one_key_has_one_winner, .timeout = 120)
 {
     struct buyer buyers[2] = {{.key = ""}};
-    struct world w;
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < 2; i++) {
         customer_come(&w, "anna", &buyers[i].c);
     }
@@ -339,5 +320,4 @@ Test(race, of_two_purchases_with_one_key_has_one_winner, .timeout = 120)
         customer_leave(&buyers[i].c);
     }
     world_audit(&w, false);
-    world_stop(&w);
 }

@@ -35,34 +35,28 @@ scene_close(struct scene *scene)
     world_stop(&scene->w);
 }
 
+#define SCENE(...) OPEN(scene, __VA_ARGS__)
+
 Test(rescuer, leaves_alone_what_moves, .timeout = 60)
 {
-    struct scene s;
-
-    scene_open(&s, ORDER_STATE(CAPTURING));
+    SCENE(s, ORDER_STATE(CAPTURING));
     s.w.shop.options.rescue_after_ms = 3600000;
     (void)shop_rescuer_tick(s.rescuer);
     (void)shop_rescuer_tick(s.rescuer);
     cr_expect_eq(world_order_state(&s.w, s.order_id), ORDER_STATE(CAPTURING));
-    scene_close(&s);
 }
 
 Test(rescuer, brings_an_order_to_its_end_in_one_round, .timeout = 60)
 {
-    struct scene s;
-
-    scene_open(&s, ORDER_STATE(AUTHORIZING));
+    SCENE(s, ORDER_STATE(AUTHORIZING));
     (void)shop_rescuer_tick(s.rescuer);
     cr_expect_eq(world_order_state(&s.w, s.order_id), ORDER_STATE(CANCELLED));
     world_audit(&s.w, true);
-    scene_close(&s);
 }
 
 Test(rescuer, waits_for_another_card_until_the_time_is_over, .timeout = 60)
 {
-    struct scene s;
-
-    scene_open(&s, ORDER_STATE(DECLINED));
+    SCENE(s, ORDER_STATE(DECLINED));
     (void)shop_rescuer_tick(s.rescuer);
     cr_expect_eq(world_order_state(&s.w, s.order_id), ORDER_STATE(DECLINED));
     cr_expect_eq(world_pet_status(&s.w, 0), PETSTORE__V1__PET_STATUS__RESERVED);
@@ -70,7 +64,6 @@ Test(rescuer, waits_for_another_card_until_the_time_is_over, .timeout = 60)
     world_rescue(&s.w);
     cr_expect_eq(world_order_state(&s.w, s.order_id), ORDER_STATE(CANCELLED));
     world_audit(&s.w, true);
-    scene_close(&s);
 }
 
 /* A snapshot that is restored in etcd gets new revisions: an order, and its key among
@@ -79,9 +72,8 @@ Test(rescuer, finishes_the_orders_of_a_restored_store, .timeout = 60)
 {
     struct common_record record = {0};
     struct common_work *work;
-    struct scene s;
 
-    scene_open(&s, ORDER_STATE(CAPTURING));
+    SCENE(s, ORDER_STATE(CAPTURING));
     work = common_work_new(s.w.shop.store, NULL, "test");
     cr_assert_not_null(work);
     common_read(work, shop_order_open_key(work, s.order_id),
@@ -94,7 +86,6 @@ Test(rescuer, finishes_the_orders_of_a_restored_store, .timeout = 60)
     world_rescue(&s.w);
     cr_expect_eq(world_order_state(&s.w, s.order_id), ORDER_STATE(PAID));
     world_audit(&s.w, true);
-    scene_close(&s);
 }
 
 /* Lines of a log that have some words. */
@@ -141,11 +132,10 @@ Test(rescuer, tries_again_while_the_payment_service_is_away, .timeout = 60)
     static const Petstore__V1__OrderState states[] = {
         ORDER_STATE(AUTHORIZING), ORDER_STATE(CAPTURING),
         ORDER_STATE(CANCELLING), ORDER_STATE(REFUNDING)};
-    struct world w;
     char id[33];
     unsigned i;
 
-    world_start(&w);
+    WORLD(w);
     for (i = 0; i < 4; i++) {
         world_pets(&w, i, 1);
         world_order_at(&w, i, states[i], id);
@@ -156,5 +146,4 @@ Test(rescuer, tries_again_while_the_payment_service_is_away, .timeout = 60)
         fake_clear(&w.fake);
     }
     world_audit(&w, true);
-    world_stop(&w);
 }

@@ -6,6 +6,7 @@
 #include "petstore/pet_record.h"
 #include "petstore/text.h"
 #include "tests/petstore/town.h"
+#include "tests/support/work.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,10 +126,10 @@ static void
 change(struct shop *shop, const char *id, const Petstore__Record__Pet *after,
        bool earlier)
 {
-    struct common_work *work = common_work_new(shop->service.store, NULL, NULL);
     const Petstore__Record__Pet *before;
     struct common_record record;
 
+    WORK(work, shop->service.store, NULL);
     shop_pet_read(work, id, &record);
     cr_assert_eq(common_read_now(work), RPCRT_OK);
     before = shop_pet_of(&record);
@@ -148,7 +149,6 @@ change(struct shop *shop, const char *id, const Petstore__Record__Pet *after,
         cr_assert_eq(common_commit(work), RPCRT_OK, "%s",
                      common_work_message(work));
     }
-    common_work_free(work);
 }
 
 /* All pages of a list by name: "Anna Bert ", sorted anew if its order does not
@@ -230,15 +230,12 @@ Test(sorting, keeps_each_pet_once_whoever_changes_it, .timeout = 60)
 {
     Petstore__Record__Pet pets[PETS];
     char ids[PETS][2];
-    struct rpcrt_call *call;
-    struct town town;
-    struct shop shop;
     unsigned step;
     unsigned i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, TOWN_CUSTOMER);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
     for (i = 0; i < PETS; i++) {
         petstore__record__pet__init(&pets[i]);
         (void)snprintf(ids[i], sizeof(ids[i]), "%u", i);
@@ -275,7 +272,4 @@ Test(sorting, keeps_each_pet_once_whoever_changes_it, .timeout = 60)
     cr_expect_str_eq(listed(call, "", false),
                      "Anna \xc3\x84ngel \xc3\xa4rger Bert Zorro "
                      "\xc3\x98rsted ");
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }

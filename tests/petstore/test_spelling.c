@@ -91,14 +91,11 @@ Test(spelling, does_not_hide_a_pet_from_a_search, .timeout = 30)
         {"Soren", 1},         {"lion s", 1},      {"cats", 2},
         {"Miz\xc3\xb3, ", 1}, {"\xcc\x81", 4},
     };
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, TOWN_STAFF);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, TOWN_STAFF));
     expect_ok(call, add(call, "1", "cat", "Miso"));
     expect_ok(call, add(call, "2", "Cat", "Lady Button"));
     expect_ok(call, add(call, "3", "dog", "Adi Miz\xc3\xb3, the 2nd"));
@@ -107,23 +104,19 @@ Test(spelling, does_not_hide_a_pet_from_a_search, .timeout = 30)
         cr_expect_eq(listed(call, "", cases[i].text), cases[i].n, "'%s'",
                      cases[i].text);
     }
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(spelling, does_not_part_pets_of_one_species, .timeout = 30)
 {
     static const char *const old[] = {"dog ", "l\xc3\x96we", DECOMPOSED, "cat",
                                       "a species of more than twenty bytes "};
-    struct town town;
     struct shop shop;
     struct shop_spelling spelling = {.service = &shop.service};
     struct rpcrt_call *call;
     char id[] = "a";
     size_t i;
 
-    town_open(&town);
+    TOWN(town);
     shop_open(&shop, &town, "red");
     call = shop_call(&shop, TOWN_STAFF);
     expect_ok(call, add(call, "1", COMPOSED, "Anna"));
@@ -156,5 +149,4 @@ Test(spelling, does_not_part_pets_of_one_species, .timeout = 30)
     shop_check_index(&shop);
     rpcrt_call_free(call);
     shop_close(&shop);
-    town_close(&town);
 }

@@ -13,24 +13,18 @@ static enum rpcrt_code
 start(struct town *town, const char *space, const char *currency,
       const char *staff, struct common_error *ret_error)
 {
-    struct shop shop;
-    enum rpcrt_code code;
-
-    shop_prepare(&shop, town, space);
+    PREPARED_SHOP(shop, town, space);
     shop.service.options.currency = currency;
-    code = shop_start(&shop.service,
+    return shop_start(&shop.service,
                       staff == NULL ? NULL : town_file(town, "staff", staff),
                       ret_error);
-    shop_give_up(&shop);
-    return code;
 }
 
 Test(start, the_currency_is_for_ever, .timeout = 30)
 {
-    struct town town;
     struct common_error error;
 
-    town_open(&town);
+    TOWN(town);
     cr_assert_eq(start(&town, "red", "EUR", NULL, &error), RPCRT_OK);
     cr_assert_eq(start(&town, "red", "EUR", NULL, &error), RPCRT_OK);
     cr_assert_eq(start(&town, "red", "JPY", NULL, &error),
@@ -41,7 +35,6 @@ Test(start, the_currency_is_for_ever, .timeout = 30)
                  RPCRT_INVALID_ARGUMENT);
     cr_assert_eq(start(&town, "blue", "ZZZ", NULL, &error),
                  RPCRT_INVALID_ARGUMENT);
-    town_close(&town);
 }
 
 /* -- staff ----------------------------------------------------------------- */
@@ -89,16 +82,12 @@ Test(start, a_new_password_of_a_staff_file_counts_and_an_old_one_never_again,
     static const char renewed[] = TOWN_STAFF " other password\n";
     Petstore__V1__GetCartRequest request = PETSTORE__V1__GET_CART_REQUEST__INIT;
     const Petstore__V1__GetCartReply *reply;
-    struct rpcrt_call *session;
-    struct rpcrt_call *call;
-    struct town town;
-    struct shop shop;
     char log[2000];
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, NULL);
-    session = shop_call(&shop, TOWN_STAFF);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, NULL));
+    CALL_OF(session, shop_call(&shop, TOWN_STAFF));
     expect_ok(call, login(call, TOWN_PASSWORD));
     restart_with(&town, renewed, log, sizeof(log));
     cr_expect_not_null(strstr(log, "'" TOWN_STAFF "' has a new password"));
@@ -110,10 +99,6 @@ Test(start, a_new_password_of_a_staff_file_counts_and_an_old_one_never_again,
     expect_refusal(call, RPCRT_UNAUTHENTICATED, "LOGIN_REFUSED",
                    login(call, TOWN_PASSWORD));
     expect_ok(call, login(call, "other password"));
-    rpcrt_call_free(session);
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* Versions before did not mind what stood in the file of a user who was there. */
@@ -123,14 +108,11 @@ Test(start, of_an_upgrade_changes_no_password_and_names_those_that_differ,
     Petstore__Record__User before = PETSTORE__RECORD__USER__INIT;
     struct common_record record;
     struct common_work *work;
-    struct rpcrt_call *call;
-    struct town town;
-    struct shop shop;
     char log[2000];
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, NULL);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, NULL));
     work = common_work_new(shop.service.store, NULL, NULL);
     shop_user_read(work, TOWN_STAFF, &record);
     cr_assert_eq(common_read_now(work), RPCRT_OK);
@@ -146,9 +128,6 @@ Test(start, of_an_upgrade_changes_no_password_and_names_those_that_differ,
     expect_ok(call, login(call, TOWN_PASSWORD));
     restart_with(&town, TOWN_STAFF " third password\n", log, sizeof(log));
     expect_ok(call, login(call, "third password"));
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(start, staff_who_left_open_nothing_until_the_file_has_a_new_password,
@@ -159,16 +138,12 @@ Test(start, staff_who_left_open_nothing_until_the_file_has_a_new_password,
     Petstore__V1__RegisterRequest again = PETSTORE__V1__REGISTER_REQUEST__INIT;
     const Petstore__V1__RemoveStaffReply *reply;
     const Petstore__V1__RegisterReply *registered;
-    struct rpcrt_call *session;
-    struct rpcrt_call *call;
-    struct town town;
-    struct shop shop;
     char log[2000];
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, NULL);
-    session = shop_call(&shop, TOWN_STAFF);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, NULL));
+    CALL_OF(session, shop_call(&shop, TOWN_STAFF));
     request.user = TOWN_CUSTOMER;
     rpcrt_call_free(shop_call(&shop, TOWN_CUSTOMER));
     expect_refusal(session, RPCRT_NOT_FOUND, "USER_UNKNOWN",
@@ -189,10 +164,6 @@ Test(start, staff_who_left_open_nothing_until_the_file_has_a_new_password,
                    login(call, TOWN_PASSWORD));
     restart_with(&town, TOWN_STAFF " other password\n", log, sizeof(log));
     expect_ok(call, login(call, "other password"));
-    rpcrt_call_free(session);
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(start, staff_who_are_in_no_file_are_named, .timeout = 30)
@@ -227,23 +198,17 @@ Test(start, a_customer_does_not_become_staff, .timeout = 30)
     Petstore__V1__RemoveStaffRequest request =
         PETSTORE__V1__REMOVE_STAFF_REQUEST__INIT;
     const Petstore__V1__RemoveStaffReply *reply;
-    struct rpcrt_call *call;
-    struct town town;
-    struct shop shop;
     char log[2000];
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     rpcrt_call_free(shop_call(&shop, "anna"));
     restart_with(&town, "anna " TOWN_PASSWORD "\n", log, sizeof(log));
     cr_expect_not_null(strstr(log, "'anna' is a customer already"), "%s", log);
-    call = shop_call(&shop, "anna");
+    CALL_OF(call, shop_call(&shop, "anna"));
     request.user = "anna";
     expect_refusal(call, RPCRT_PERMISSION_DENIED, "STAFF_ONLY",
                    petstore_remove_staff(call, &request, &reply));
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(start, a_bad_staff_file_is_refused_and_not_shown, .timeout = 30)
@@ -251,11 +216,10 @@ Test(start, a_bad_staff_file_is_refused_and_not_shown, .timeout = 30)
     static const char *const bad[] = {"", "\n", "secretsecret\n",
                                       "Keeper secretsecret\n",
                                       "keeper secret7\n"};
-    struct town town;
     struct common_error error;
     size_t i;
 
-    town_open(&town);
+    TOWN(town);
     for (i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         enum rpcrt_code code = start(&town, "red", "EUR", bad[i], &error);
 
@@ -265,7 +229,6 @@ Test(start, a_bad_staff_file_is_refused_and_not_shown, .timeout = 30)
         cr_assert_not_null(strstr(error.text, "/staff"));
         cr_assert_null(strstr(error.text, "secret"));
     }
-    town_close(&town);
 }
 
 Test(start, shops_of_a_town_know_nothing_of_each_other, .timeout = 30)
@@ -273,16 +236,14 @@ Test(start, shops_of_a_town_know_nothing_of_each_other, .timeout = 30)
     Petstore__V1__GetPetRequest request = PETSTORE__V1__GET_PET_REQUEST__INIT;
     Petstore__Record__Pet pet = PETSTORE__RECORD__PET__INIT;
     const Petstore__V1__GetPetReply *reply;
-    struct town town;
     struct shop red[2];
-    struct shop blue;
     struct rpcrt_call *call;
     char *token;
 
-    town_open(&town);
+    TOWN(town);
     shop_open(&red[0], &town, "red");
     shop_open(&red[1], &town, "red");
-    shop_open(&blue, &town, "blue");
+    SHOP(blue, &town, "blue");
     pet.id = "mia";
     pet.name = "Mia";
     pet.species = "cat";
@@ -305,6 +266,4 @@ Test(start, shops_of_a_town_know_nothing_of_each_other, .timeout = 30)
     free(token);
     shop_close(&red[0]);
     shop_close(&red[1]);
-    shop_close(&blue);
-    town_close(&town);
 }

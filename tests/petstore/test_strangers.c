@@ -45,9 +45,8 @@ Test(strangers, who_look_at_pets_are_not_told_where_the_store_is, .timeout = 60)
     struct rpcrt_channel *channel;
     struct rpcrt_server *server;
     struct rpcrt_call *call;
-    struct world w;
 
-    world_start(&w);
+    WORLD(w);
     server = serve_without_store(&w);
     cr_assert_eq(rpcrt_channel_new("inproc://strangers/shop", NULL, &channel),
                  RPCRT_OK);
@@ -59,5 +58,4 @@ Test(strangers, who_look_at_pets_are_not_told_where_the_store_is, .timeout = 60)
     rpcrt_call_free(call);
     rpcrt_channel_free(channel);
     rpcrt_server_free(server);
-    world_stop(&w);
 }

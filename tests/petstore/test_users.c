@@ -7,6 +7,7 @@
 #include "petstore/session.h"
 #include "petstore/user_record.h"
 #include "tests/petstore/town.h"
+#include "tests/support/work.h"
 
 #include <pthread.h>
 #include <stdio.h>
@@ -50,17 +51,14 @@ use(struct rpcrt_call *call)
 static size_t
 count_keys(struct shop *shop, const char *prefix)
 {
-    struct common_work *work = common_work_new(shop->service.store, NULL, NULL);
     struct common_span span = {
         .first = prefix, .keys_only = true, .limit = 1000};
     struct common_page page;
-    size_t n;
 
+    WORK(work, shop->service.store, NULL);
     cr_assert_eq(common_scan(work, &span, NULL, &page), RPCRT_OK, "%s",
                  common_work_message(work));
-    n = page.n_records;
-    common_work_free(work);
-    return n;
+    return page.n_records;
 }
 
 /* -- Register -------------------------------------------------------------- */
@@ -101,14 +99,13 @@ racer_run(void *arg)
 
 Test(users, of_many_who_want_a_name_one_gets_it, .timeout = 60)
 {
-    struct town town;
     struct shop shops[2];
     struct racer racers[RACERS];
     pthread_barrier_t start;
     unsigned won = 0;
     unsigned i;
 
-    town_open(&town);
+    TOWN(town);
     cr_assert_eq(pthread_barrier_init(&start, NULL, RACERS), 0);
     for (i = 0; i < 2; i++) {
         shop_open(&shops[i], &town, "red");
@@ -135,7 +132,6 @@ Test(users, of_many_who_want_a_name_one_gets_it, .timeout = 60)
     (void)pthread_barrier_destroy(&start);
     shop_close(&shops[0]);
     shop_close(&shops[1]);
-    town_close(&town);
 }
 
 /* -- Login ----------------------------------------------------------------- */
@@ -144,14 +140,11 @@ Test(users, of_many_who_want_a_name_one_gets_it, .timeout = 60)
 Test(users, unknown_users_and_wrong_passwords_cost_the_same, .timeout = 30)
 {
     static const char *const users[] = {"anna", "nobody", "no/body", ""};
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, NULL);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, NULL));
     expect_ok(call, register_as(call, "anna", TOWN_PASSWORD));
     for (i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
         uint64_t runs = shop_passwords_stats(shop.service.passwords).runs;
@@ -161,9 +154,6 @@ Test(users, unknown_users_and_wrong_passwords_cost_the_same, .timeout = 30)
         cr_assert_eq(shop_passwords_stats(shop.service.passwords).runs,
                      runs + 1);
     }
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* The hash is of what was sent: a daemon that compares bytes finds it, too. */
@@ -174,14 +164,11 @@ Test(users, a_password_is_the_same_however_its_accents_are_written,
         "caf\xc3\xa9 noir", "cafe\xcc\x81 noir", "CAF\xc3\x89 noir",
         "caf\xc3\xa9 noir "};
     static const char *const users[] = {"composed", "decomposed"};
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
-    call = shop_call(&shop, NULL);
+    TOWN(town);
+    SHOP(shop, &town, "red");
+    CALL_OF(call, shop_call(&shop, NULL));
     for (i = 0; i < 2; i++) {
         expect_ok(call, register_as(call, users[i], passwords[i]));
         expect_ok(call, login_as(call, users[i], passwords[0]));
@@ -191,27 +178,22 @@ Test(users, a_password_is_the_same_however_its_accents_are_written,
         expect_refusal(call, RPCRT_UNAUTHENTICATED, "LOGIN_REFUSED",
                        login_as(call, users[i], passwords[3]));
     }
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(users, a_login_renews_a_hash_with_other_parameters, .timeout = 30)
 {
-    struct town town;
     struct shop old;
-    struct shop new;
     struct rpcrt_call *call;
     uint64_t runs;
 
-    town_open(&town);
+    TOWN(town);
     shop_open(&old, &town, "red");
     call = shop_call(&old, NULL);
     expect_ok(call, register_as(call, "anna", TOWN_PASSWORD));
     rpcrt_call_free(call);
     shop_close(&old);
 
-    shop_open(&new, &town, "red");
+    SHOP(new, &town, "red");
     hash_with(&new, 2, new.service.options.hash_memory,
               new.service.options.hash_passes + 1);
     call = shop_call(&new, NULL);
@@ -221,8 +203,6 @@ Test(users, a_login_renews_a_hash_with_other_parameters, .timeout = 30)
     expect_ok(call, login_as(call, "anna", TOWN_PASSWORD));
     cr_assert_eq(shop_passwords_stats(new.service.passwords).runs, runs + 1);
     rpcrt_call_free(call);
-    shop_close(&new);
-    town_close(&town);
 }
 
 /* What a refused login has cost. */
@@ -243,15 +223,12 @@ Test(users, cost_the_same_whatever_their_hash_was_made_with, .timeout = 60)
         uint64_t memory;
         uint64_t passes;
     } later[] = {{4u << 20, 2}, {1u << 20, 9}, {64u << 10, 1}};
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     hash_with(&shop, 1, 1u << 20, 3);
-    call = shop_call(&shop, NULL);
+    CALL_OF(call, shop_call(&shop, NULL));
     expect_ok(call, register_as(call, "anna", TOWN_PASSWORD));
     for (i = 0; i < sizeof(later) / sizeof(later[0]); i++) {
         uint64_t known;
@@ -265,53 +242,41 @@ Test(users, cost_the_same_whatever_their_hash_was_made_with, .timeout = 60)
                   "%llu and %llu", (unsigned long long)known,
                   (unsigned long long)unknown);
     }
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* -- sessions -------------------------------------------------------------- */
 
 Test(sessions, the_store_knows_no_token, .timeout = 30)
 {
-    struct town town;
-    struct shop shop;
-    struct common_work *work;
     struct common_record record;
     char *token;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     token = shop_token(&shop, TOWN_CUSTOMER);
-    work = common_work_new(shop.service.store, NULL, NULL);
+    WORK(work, shop.service.store, NULL);
     common_read(work, common_work_format(work, "session/%s", token),
                 &petstore__record__session__descriptor, &record);
     cr_assert_eq(common_read_now(work), RPCRT_OK);
     cr_assert_null(record.message);
     cr_assert_eq(count_keys(&shop, "session/"), 1);
-    common_work_free(work);
     free(token);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(sessions, leave_nothing_in_the_store_when_they_end, .timeout = 60)
 {
     Petstore__V1__LogoutRequest request = PETSTORE__V1__LOGOUT_REQUEST__INIT;
     const Petstore__V1__LogoutReply *reply;
-    struct town town;
-    struct shop shop;
     struct rpcrt_call *calls[130];
-    struct rpcrt_call *young;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     for (i = 0; i < 130; i++) {
         calls[i] = shop_call(&shop, TOWN_CUSTOMER);
     }
     shop_pass(shop.service.options.session_ms / 2);
-    young = shop_call(&shop, TOWN_CUSTOMER);
+    CALL_OF(young, shop_call(&shop, TOWN_CUSTOMER));
     expect_ok(calls[0], use(calls[0]));
     cr_assert_not(shop_session_sweep(&shop.service));
     cr_assert_eq(count_keys(&shop, "session/"), 131);
@@ -330,9 +295,6 @@ Test(sessions, leave_nothing_in_the_store_when_they_end, .timeout = 60)
     for (i = 0; i < 130; i++) {
         rpcrt_call_free(calls[i]);
     }
-    rpcrt_call_free(young);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* Those of others are looked at, too, so a page of them must not cost a request each. */
@@ -340,12 +302,10 @@ Test(sessions, of_one_user_end_in_few_requests, .timeout = 60)
 {
     struct common_store_stats before;
     struct common_store_stats after;
-    struct town town;
-    struct shop shop;
     size_t i;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     for (i = 0; i < 130; i++) {
         rpcrt_call_free(shop_call(&shop, TOWN_CUSTOMER));
     }
@@ -358,8 +318,6 @@ Test(sessions, of_one_user_end_in_few_requests, .timeout = 60)
                  RPCRT_OK);
     cr_expect_eq(count_keys(&shop, "session/"), 0);
     cr_expect_eq(count_keys(&shop, "ending/"), 0);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 /* -- many at once ---------------------------------------------------------- */
@@ -416,20 +374,17 @@ Test(passwords, too_many_at_once_are_refused_not_queued, .timeout = 60)
 
 Test(passwords, who_waits_waits_no_longer_than_the_deadline, .timeout = 60)
 {
-    struct town town;
-    struct shop shop;
-    struct rpcrt_call *call;
     struct hasher slow = {.passwords = NULL};
     int64_t began;
 
-    town_open(&town);
-    shop_open(&shop, &town, "red");
+    TOWN(town);
+    SHOP(shop, &town, "red");
     hash_with(&shop, 1, 8u << 20, 250);
     slow.passwords = shop.service.passwords;
     cr_assert_eq(pthread_create(&slow.thread, NULL, hasher_run, &slow), 0);
     while (shop_passwords_stats(slow.passwords).runs == 0) {
     }
-    call = shop_call(&shop, NULL);
+    CALL_OF(call, shop_call(&shop, NULL));
     rpcrt_call_set_timeout(call, 50);
     began = common_monotonic_ms();
     expect_code(call, RPCRT_DEADLINE_EXCEEDED,
@@ -439,9 +394,6 @@ Test(passwords, who_waits_waits_no_longer_than_the_deadline, .timeout = 60)
     cr_assert_eq(rpcrt_server_drain(shop.server, BED_TIMEOUT_MS), RPCRT_OK);
     cr_assert_eq(pthread_join(slow.thread, NULL), 0);
     cr_assert_eq(shop_passwords_stats(slow.passwords).runs, 1);
-    rpcrt_call_free(call);
-    shop_close(&shop);
-    town_close(&town);
 }
 
 Test(passwords, bad_options_are_refused)

@@ -10,6 +10,7 @@
 #include "petstore/pet_record.h"
 #include "tests/support/daemon.h"
 #include "tests/support/tokens.h"
+#include "tests/support/work.h"
 
 #include <sodium.h>
 #include <stdatomic.h>
@@ -186,9 +187,9 @@ shop_token(struct shop *shop, const char *user)
     Petstore__V1__LoginRequest request = PETSTORE__V1__LOGIN_REQUEST__INIT;
     const Petstore__V1__RegisterReply *registered;
     const Petstore__V1__LoginReply *reply;
-    struct rpcrt_call *call = shop_call_with(shop, NULL);
     char *token;
 
+    CALL_OF(call, shop_call_with(shop, NULL));
     who.user = user;
     who.password = TOWN_PASSWORD;
     if (petstore_register(call, &who, &registered) != RPCRT_OK) {
@@ -200,7 +201,6 @@ shop_token(struct shop *shop, const char *user)
     expect_ok(call, petstore_login(call, &request, &reply));
     token = strdup(reply->token);
     cr_assert_not_null(token);
-    rpcrt_call_free(call);
     return token;
 }
 
@@ -231,10 +231,9 @@ shop_reason(const struct rpcrt_call *call)
 void
 shop_put(struct shop *shop, const Petstore__Record__Pet *pet)
 {
-    struct common_work *work = common_work_new(shop->service.store, NULL, NULL);
     struct common_record record;
 
-    cr_assert_not_null(work);
+    WORK(work, shop->service.store, NULL);
     shop_pet_read(work, pet->id, &record);
     cr_assert_eq(common_read_now(work), RPCRT_OK, "%s",
                  common_work_message(work));
@@ -242,7 +241,6 @@ shop_put(struct shop *shop, const Petstore__Record__Pet *pet)
     shop_pet_put(work, shop_pet_of(&record), pet);
     cr_assert_eq(common_commit(work), RPCRT_OK, "%s",
                  common_work_message(work));
-    common_work_free(work);
 }
 
 /* All keys with a prefix, in the work's memory, in order. */
@@ -305,7 +303,7 @@ shop_check_index(struct shop *shop)
     static const char *stored[8192];
     static const char *expected[8192];
     static const char *pets[1024];
-    struct common_work *work = common_work_new(shop->service.store, NULL, NULL);
+    WORK(work, shop->service.store, NULL);
     size_t n_stored = keys_read(work, "list/", stored, 8192);
     size_t n_pets = keys_read(work, "pet/", pets, 1024);
     size_t n_expected = 0;
@@ -324,7 +322,6 @@ shop_check_index(struct shop *shop)
     for (i = 0; i < n_stored; i++) {
         cr_assert_str_eq(stored[i], expected[i]);
     }
-    common_work_free(work);
 }
 
 uint64_t

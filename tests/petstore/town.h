@@ -28,6 +28,7 @@ struct town {
 /* The namespaces of its store: "red" and "blue", with tokens of these names. */
 void town_open(struct town *town);
 void town_close(struct town *town);
+#define TOWN(...) OPEN(town, __VA_ARGS__)
 
 /* A new file of the town with this text; its path lives until the next. */
 const char *town_file(const struct town *town, const char *name,
@@ -43,10 +44,13 @@ struct shop {
 /* A shop in a namespace, with the staff user; it hashes cheaply. */
 void shop_open(struct shop *shop, struct town *town, const char *space);
 void shop_close(struct shop *shop);
+#define SHOP(...) OPEN(shop, __VA_ARGS__)
 
 /* Its store and passwords alone, before anything is started or served. */
 void shop_prepare(struct shop *shop, struct town *town, const char *space);
 void shop_give_up(struct shop *shop);
+#define PREPARED_SHOP(...)                                                     \
+    OPEN_AS(shop, shop_prepare, shop_give_up, __VA_ARGS__)
 
 /* A call of a user who has logged in, registered first if need be; NULL:
  * nobody. */

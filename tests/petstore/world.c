@@ -7,6 +7,7 @@
 #include "kv/api/kv.h"
 #include "petstore/order_record.h"
 #include "petstore/pet_record.h"
+#include "tests/support/work.h"
 
 #include <sodium.h>
 #include <stdatomic.h>
@@ -157,15 +158,6 @@ world_stop(struct world *w)
 
 /* -- the shop's data ------------------------------------------------------- */
 
-static struct common_work *
-work_new(struct world *w)
-{
-    struct common_work *work = common_work_new(w->shop.store, NULL, "test");
-
-    cr_assert_not_null(work);
-    return work;
-}
-
 #define expect_work(work, expression)                                          \
     cr_assert_eq((expression), RPCRT_OK, "%s", common_work_message(work))
 
@@ -183,9 +175,9 @@ world_pet(unsigned number)
 void
 world_pets(struct world *w, unsigned first, unsigned n)
 {
-    struct common_work *work = work_new(w);
     unsigned i;
 
+    WORK(work, w->shop.store, "test");
     for (i = first; i < first + n; i++) {
         Petstore__Record__Pet pet = PETSTORE__RECORD__PET__INIT;
         struct common_record record;
@@ -202,18 +194,17 @@ world_pets(struct world *w, unsigned first, unsigned n)
         shop_pet_put(work, shop_pet_of(&record), &pet);
         expect_work(work, common_commit(work));
     }
-    common_work_free(work);
 }
 
 void
 world_cart(struct world *w, const char *user, unsigned first, unsigned n)
 {
     Petstore__Record__Cart cart = PETSTORE__RECORD__CART__INIT;
-    struct common_work *work = work_new(w);
     const char *ids[SHOP_CART_MAX];
     struct common_record record;
     unsigned i;
 
+    WORK(work, w->shop.store, "test");
     for (i = 0; i < n; i++) {
         ids[i] = common_work_format(work, "p%u", first + i);
     }
@@ -224,28 +215,24 @@ world_cart(struct world *w, const char *user, unsigned first, unsigned n)
     common_expect(work, &record);
     common_put(work, record.key, &cart.base);
     expect_work(work, common_commit(work));
-    common_work_free(work);
 }
 
 Petstore__V1__PetStatus
 world_pet_status(struct world *w, unsigned number)
 {
-    struct common_work *work = work_new(w);
-    Petstore__V1__PetStatus status;
     struct common_record record;
 
+    WORK(work, w->shop.store, "test");
     shop_pet_read(work, world_pet(number), &record);
     expect_work(work, common_read_now(work));
     cr_assert_not_null(record.message);
-    status = (Petstore__V1__PetStatus)shop_pet_of(&record)->status;
-    common_work_free(work);
-    return status;
+    return (Petstore__V1__PetStatus)shop_pet_of(&record)->status;
 }
 
 Petstore__V1__OrderState
 world_order_state(struct world *w, const char *order_id)
 {
-    struct common_work *work = work_new(w);
+    WORK(work, w->shop.store, "test");
     Petstore__V1__OrderState state = ORDER_STATE(ORDER_STATE_UNSPECIFIED);
     struct common_record record;
 
@@ -254,7 +241,6 @@ world_order_state(struct world *w, const char *order_id)
     if (record.message != NULL) {
         state = (Petstore__V1__OrderState)shop_order_of(&record)->state;
     }
-    common_work_free(work);
     return state;
 }
 
@@ -274,22 +260,18 @@ world_scan(struct common_work *work, const char *prefix,
 void
 world_order_id(struct world *w, char ret_id[33])
 {
-    struct common_work *work = work_new(w);
+    WORK(work, w->shop.store, "test");
     struct common_page page = world_scan(work, "order/", NULL);
 
     cr_assert_geq(page.n_records, 1);
     (void)snprintf(ret_id, 33, "%s", page.records[0].key + 6);
-    common_work_free(work);
 }
 
 unsigned
 world_n_open(struct world *w)
 {
-    struct common_work *work = work_new(w);
-    unsigned n = (unsigned)world_scan(work, SHOP_OPEN_PREFIX, NULL).n_records;
-
-    common_work_free(work);
-    return n;
+    WORK(work, w->shop.store, "test");
+    return (unsigned)world_scan(work, SHOP_OPEN_PREFIX, NULL).n_records;
 }
 
 /* -- drivers --------------------------------------------------------------- */
@@ -406,14 +388,11 @@ void
 world_order_at(struct world *w, unsigned pet, Petstore__V1__OrderState state,
                char ret_id[33])
 {
-    struct shop_saga saga;
-
-    world_saga(w, NULL, true, &saga);
+    SAGA(saga, w, NULL, true);
     world_order(&saga, pet, 1);
     go_to(w, &saga, state);
     cr_assert_eq(shop_saga_state(&saga), state);
     (void)snprintf(ret_id, 33, "%s", shop_saga_order(&saga)->id);
-    world_saga_end(&saga);
 }
 
 void

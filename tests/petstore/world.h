@@ -12,6 +12,7 @@
 #include "petstore/saga.h"
 #include "petstore/v1/petstore.client.h"
 #include "tests/petstore/fake_payment.h"
+#include "tests/support/scope.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -38,6 +39,9 @@ struct world {
 void world_start(struct world *w);
 void world_start_direct(struct world *w);
 void world_stop(struct world *w);
+#define WORLD(...) OPEN_AS(world, world_start, world_stop, __VA_ARGS__)
+#define DIRECT_WORLD(...)                                                      \
+    OPEN_AS(world, world_start_direct, world_stop, __VA_ARGS__)
 
 /* Another way to the store: for a process that ends before the others. */
 struct common_store *world_store(const struct world *w);
@@ -85,6 +89,9 @@ void world_rescue(struct world *w);
 void world_saga(struct world *w, struct common_store *store, bool card,
                 struct shop_saga *ret_saga);
 void world_saga_end(struct shop_saga *saga);
+#define SAGA(name, ...)                                                        \
+    CLOSED_BY(world_saga_end) struct shop_saga name;                           \
+    world_saga(__VA_ARGS__, &name)
 
 /* Read pets, and make an order of them to be written. */
 const Petstore__Record__Order *world_order_make(struct shop_saga *saga,

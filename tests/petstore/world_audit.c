@@ -4,6 +4,7 @@
 #include "petstore/order_record.h"
 #include "petstore/pet_record.h"
 #include "tests/petstore/world.h"
+#include "tests/support/work.h"
 
 #include <string.h>
 
@@ -77,7 +78,7 @@ audit_pet(const struct common_page *orders, const Petstore__Record__Pet *pet)
 void
 world_audit(struct world *w, bool settled)
 {
-    struct common_work *work = common_work_new(w->shop.store, NULL, "audit");
+    WORK(work, w->shop.store, "audit");
     struct common_page orders =
         world_scan(work, "order/", &petstore__record__order__descriptor);
     struct common_page pets =
@@ -103,5 +104,4 @@ world_audit(struct world *w, bool settled)
     cr_assert_eq(world_scan(work, "list/free/newest/*", NULL).n_records,
                  n_free);
     cr_assert(!settled || n_open == 0, "%zu orders are open", n_open);
-    common_work_free(work);
 }

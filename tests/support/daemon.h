@@ -6,6 +6,8 @@
 #ifndef TESTS_SUPPORT_DAEMON_H
 #define TESTS_SUPPORT_DAEMON_H
 
+#include "support/scope.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -65,6 +67,16 @@ void daemon_run_in(const char *folder, const char *variable,
 /* A new folder below /tmp, and its removal with the files in it. */
 void daemon_folder_make(char ret_folder[64]);
 void daemon_folder_remove(const char *folder);
+
+static inline void
+scope_remove_folder(char (*folder)[64])
+{
+    daemon_folder_remove(*folder);
+}
+
+#define DAEMON_FOLDER(name)                                                    \
+    CLOSED_BY(scope_remove_folder) char name[64];                              \
+    daemon_folder_make(name)
 
 /* Make a file of a text. */
 void daemon_file_write(const char *path, const char *text);

@@ -46,10 +46,12 @@ struct group {
  * (acknowledge NULL) have no operators that come through links. */
 void group_init(struct group *group, unsigned n_members,
                 const char *acknowledge);
+#define IDLE_GROUP(...) OPEN_AS(group, group_init, group_close, __VA_ARGS__)
 
 /* The same, start all, and wait until member 0 serves and the others follow. */
 void group_open(struct group *group, unsigned n_members,
                 const char *acknowledge);
+#define GROUP(...) OPEN(group, __VA_ARGS__)
 
 /* End all that run by SIGTERM, each must end well; remove everything. */
 void group_close(struct group *group);

@@ -8,6 +8,7 @@
 #define TESTS_SUPPORT_IMAGE_H
 
 #include "support/preload/journal.h"
+#include "support/scope.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +23,7 @@ struct journal {
 
 void journal_read(struct journal *journal, const char *path);
 void journal_free(struct journal *journal);
+#define JOURNAL(...) OPEN_AS(journal, journal_read, journal_free, __VA_ARGS__)
 
 struct disk_event journal_event(const struct journal *journal, size_t n);
 

@@ -16,6 +16,7 @@ struct reader {
 void reader_open(struct reader *reader, const struct group *group,
                  unsigned member);
 void reader_close(struct reader *reader);
+#define READER(...) OPEN(reader, __VA_ARGS__)
 
 enum rpcrt_code reader_put(struct reader *reader, const char *key,
                            const char *value);

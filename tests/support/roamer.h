@@ -20,6 +20,7 @@ struct roamer {
 void roamer_open(struct roamer *roamer, const struct group *group,
                  unsigned member);
 void roamer_close(struct roamer *roamer);
+#define ROAMER(...) OPEN(roamer, __VA_ARGS__)
 
 /* To the member that it asks now. */
 struct rpcrt_call *roamer_call(const struct roamer *roamer);

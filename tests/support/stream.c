@@ -108,9 +108,9 @@ resident_counts(void)
 uint64_t
 echo_least_us(struct rpcrt_channel *channel, size_t n)
 {
-    struct rpcrt_call *call = bed_call(channel, BED_TIMEOUT_MS);
     uint64_t least_us = UINT64_MAX;
 
+    CALL(call, channel);
     for (size_t i = 0; i < n; i++) {
         uint64_t before_us = now_us();
         uint64_t took_us;
@@ -119,7 +119,6 @@ echo_least_us(struct rpcrt_channel *channel, size_t n)
         took_us = now_us() - before_us;
         least_us = took_us < least_us ? took_us : least_us;
     }
-    rpcrt_call_free(call);
     return least_us;
 }
 

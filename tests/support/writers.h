@@ -45,4 +45,15 @@ unsigned writers_orphans(const struct writers *writers,
 
 void writers_free(struct writers *writers);
 
+static inline void
+scope_free_writers(struct writers **writers)
+{
+    writers_free(*writers);
+}
+
+/* The test stops them itself; they are freed at the end of the block. */
+#define WRITERS_ON(name, ...)                                                  \
+    CLOSED_BY(scope_free_writers)                                              \
+    struct writers *name = writers_start(__VA_ARGS__)
+
 #endif

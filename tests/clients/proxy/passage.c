@@ -121,7 +121,7 @@ passage_echo(struct rpcrt_call *call, uint32_t number)
 void
 passage_recover(struct passage *passage)
 {
-    struct rpcrt_call *call = bed_call(passage->channel, BED_TIMEOUT_MS);
+    CALL(call, passage->channel);
     int64_t until_ms = raw_now_ms() + BED_TIMEOUT_MS;
 
     rpcrt_call_set_wait_for_ready(call, true);
@@ -131,5 +131,4 @@ passage_recover(struct passage *passage)
         cr_assert_lt(raw_now_ms(), until_ms, "still %s",
                      rpcrt_call_message(call));
     }
-    rpcrt_call_free(call);
 }

@@ -19,6 +19,7 @@ struct passage {
 void passage_open(struct passage *passage, uint64_t seed,
                   const struct rpcrt_server_options *server_options,
                   const struct rpcrt_channel_options *channel_options);
+#define PASSAGE(...) OPEN(passage, __VA_ARGS__)
 /* The same through socket files, whose connections are told from TCP's. */
 void passage_open_files(struct passage *passage,
                         const struct rpcrt_server_options *server_options,

@@ -40,12 +40,10 @@ hang_start(struct passage *passage, struct hanging *hanging,
 
 Test(proxy_bytes, nothing_is_changed_without_faults, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
     struct proxy_stats stats;
 
-    passage_open(&passage, 1, NULL, NULL);
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    PASSAGE(passage, 1, NULL, NULL);
+    CALL(call, passage.channel);
     bed_echo(call, 0);
     bed_echo(call, 3000000);
     stats = passage_stats(&passage);
@@ -54,18 +52,14 @@ Test(proxy_bytes, nothing_is_changed_without_faults, .timeout = 60)
     cr_assert_gt(stats.ways[PROXY_UP].messages, 3);
     cr_assert_gt(stats.ways[PROXY_DOWN].bytes_written, 3000000);
     cr_assert_eq(stats.ways[PROXY_UP].plain, 0);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, latencies_of_both_ways_add_up, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
     int64_t ms;
 
-    passage_open(&passage, 1, NULL, NULL);
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    PASSAGE(passage, 1, NULL, NULL);
+    CALL(call, passage.channel);
     bed_echo(call, 10);
     passage_set(&passage, "latency-ms=60", "latency-ms=90");
     ms = echo_ms(call, 10);
@@ -75,19 +69,15 @@ Test(proxy_bytes, latencies_of_both_ways_add_up, .timeout = 60)
         ms = echo_ms(call, 10);
     }
     cr_assert_lt(ms, 149, "%d ms without latency", (int)ms);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, jitter_stays_in_its_bounds_and_varies, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
     int64_t least_ms = INT64_MAX;
     int64_t most_ms = 0;
 
-    passage_open(&passage, 1, NULL, NULL);
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    PASSAGE(passage, 1, NULL, NULL);
+    CALL(call, passage.channel);
     bed_echo(call, 10);
     passage_set(&passage, "latency-ms=10,jitter-ms=100", NULL);
     for (unsigned i = 0; i < 10; i++) {
@@ -99,8 +89,6 @@ Test(proxy_bytes, jitter_stays_in_its_bounds_and_varies, .timeout = 60)
     cr_assert(least_ms >= 9 && most_ms < MUCH_MS, "%d to %d ms", (int)least_ms,
               (int)most_ms);
     cr_assert_gt(most_ms - least_ms, 20);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 /* A second's worth of bytes: never faster, and slower by no more than the same
@@ -109,10 +97,10 @@ Test(proxy_bytes, jitter_stays_in_its_bounds_and_varies, .timeout = 60)
 static void
 second_expect(struct passage *passage, const char *up, const char *down)
 {
-    struct rpcrt_call *call = bed_call(passage->channel, BED_TIMEOUT_MS);
     int64_t free_ms = 0;
     int64_t ms = INT64_MAX;
 
+    CALL(call, passage->channel);
     for (unsigned i = 0; i < 5 && ms > 1200 + free_ms; i++) {
         passage_set(passage, NULL, NULL);
         free_ms = echo_ms(call, 1000000);
@@ -122,17 +110,13 @@ second_expect(struct passage *passage, const char *up, const char *down)
     }
     cr_assert_leq(ms, 1200 + free_ms, "%d ms, free %d ms", (int)ms,
                   (int)free_ms);
-    rpcrt_call_free(call);
 }
 
 Test(proxy_bytes, bandwidth_holds_within_a_fifth, .timeout = 60)
 {
-    struct passage passage;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     second_expect(&passage, NULL, "bytes-per-s=1000000");
     second_expect(&passage, "bytes-per-s=1000000", NULL);
-    passage_close(&passage);
 }
 
 /* -- pieces ---------------------------------------------------------------- */
@@ -233,44 +217,34 @@ Test(proxy_bytes, a_large_first_request_lets_its_connection_begin,
     static uint8_t payload[200000];
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
-    struct passage passage;
-    struct rpcrt_call *call;
 
-    passage_open(&passage, 1, NULL, &options);
+    PASSAGE(passage, 1, NULL, &options);
     passage_set(&passage, "bytes-per-s=100000", NULL);
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    CALL(call, passage.channel);
     request.payload.data = payload;
     request.payload.len = sizeof payload;
     expect_ok(call, probe_look(call, &request, &reply));
     cr_assert_eq(reply->payload.len, sizeof payload);
     cr_assert_eq(passage_stats(&passage).connections, 1);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, single_bytes_are_put_together_again, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     passage_set(&passage, "slice-bytes=1", "slice-bytes=1");
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    CALL(call, passage.channel);
     for (size_t size = 0; size < 20000; size = size * 3 + 1) {
         bed_echo(call, size);
     }
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 /* -- ends ------------------------------------------------------------------ */
 
 Test(proxy_bytes, a_reset_ends_calls_as_unavailable, .timeout = 60)
 {
-    struct passage passage;
     struct hanging hanging;
 
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     hang_start(&passage, &hanging, BED_TIMEOUT_MS);
     cr_assert_eq(proxy_reset(passage.proxy, false), 1);
     bed_await(&hanging.n_done, 1);
@@ -282,15 +256,13 @@ Test(proxy_bytes, a_reset_ends_calls_as_unavailable, .timeout = 60)
     passage_recover(&passage);
     cr_assert_eq(passage_stats(&passage).connections, 2);
     cr_assert_eq(passage_stats(&passage).reset, 1);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, a_gentle_end_is_one_too, .timeout = 60)
 {
-    struct passage passage;
     struct hanging hanging;
 
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     hang_start(&passage, &hanging, BED_TIMEOUT_MS);
     cr_assert_eq(proxy_reset(passage.proxy, true), 1);
     bed_await(&hanging.n_done, 1);
@@ -298,7 +270,6 @@ Test(proxy_bytes, a_gentle_end_is_one_too, .timeout = 60)
     bed_await(&passage.probe.n_cancelled, 1);
     rpcrt_call_free(hanging.call);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, a_connection_ends_after_its_bytes, .timeout = 60)
@@ -308,12 +279,11 @@ Test(proxy_bytes, a_connection_ends_after_its_bytes, .timeout = 60)
                                          "close-by-reset=1"};
 
     for (unsigned i = 0; i < 2; i++) {
-        struct passage passage;
         struct rpcrt_call *call;
         uint32_t number = 0;
         struct proxy_stats stats;
 
-        passage_open(&passage, 1, NULL, NULL);
+        PASSAGE(passage, 1, NULL, NULL);
         passage_set(&passage, faults[i], NULL);
         call = bed_call(passage.channel, BED_TIMEOUT_MS);
         while (passage_echo(call, number) == RPCRT_OK) {
@@ -327,20 +297,17 @@ Test(proxy_bytes, a_connection_ends_after_its_bytes, .timeout = 60)
         cr_assert_eq(stats.ways[PROXY_UP].cut, 1);
         rpcrt_call_free(call);
         passage_recover(&passage);
-        passage_close(&passage);
     }
 }
 
 Test(proxy_bytes, a_connection_ends_after_its_messages, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
     uint32_t number = 0;
     struct proxy_stats stats;
 
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     passage_set(&passage, NULL, "close-after-messages=8");
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    CALL(call, passage.channel);
     while (passage_echo(call, number) == RPCRT_OK) {
         number++;
     }
@@ -350,8 +317,6 @@ Test(proxy_bytes, a_connection_ends_after_its_messages, .timeout = 60)
     cr_assert(number > 0 && number < 8 * stats.connections, "%u calls", number);
     cr_assert_geq(stats.ways[PROXY_DOWN].cut, 1);
     cr_assert_geq(stats.ways[PROXY_DOWN].cut + 1, stats.connections);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 /* A proxy before a listener of our own, and both ends of a connection. */
@@ -421,18 +386,13 @@ Test(proxy_bytes, one_side_may_end_before_the_other, .timeout = 60)
 
 Test(proxy_bytes, a_server_that_is_gone_is_unavailable, .timeout = 60)
 {
-    struct passage passage;
-    struct rpcrt_call *call;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     rpcrt_server_free(passage.server);
     passage.server = NULL;
-    call = bed_call(passage.channel, BED_TIMEOUT_MS);
+    CALL(call, passage.channel);
     cr_assert_eq(passage_echo(call, 1), RPCRT_UNAVAILABLE);
     cr_assert(!rpcrt_call_may_have_run(call));
     cr_assert_geq(passage_stats(&passage).unreachable, 1);
-    rpcrt_call_free(call);
-    passage_close(&passage);
 }
 
 /* -- silence --------------------------------------------------------------- */
@@ -444,12 +404,10 @@ Test(proxy_bytes, a_deadline_holds_in_a_blackhole, .timeout = 60)
                                            {"blackhole=1", "blackhole=1"}};
 
     for (unsigned i = 0; i < 3; i++) {
-        struct passage passage;
-        struct rpcrt_call *call;
         int64_t start_ms;
 
-        passage_open(&passage, 1, NULL, NULL);
-        call = bed_call(passage.channel, BED_TIMEOUT_MS);
+        PASSAGE(passage, 1, NULL, NULL);
+        CALL(call, passage.channel);
         cr_assert_eq(passage_echo(call, 1), RPCRT_OK);
         passage_set(&passage, holes[i][0], holes[i][1]);
         rpcrt_call_set_timeout(call, 200);
@@ -461,8 +419,6 @@ Test(proxy_bytes, a_deadline_holds_in_a_blackhole, .timeout = 60)
         cr_assert_eq(passage_echo(call, 3), RPCRT_OK, "%s",
                      rpcrt_call_message(call));
         cr_assert_eq(passage_stats(&passage).connections, 1);
-        rpcrt_call_free(call);
-        passage_close(&passage);
     }
 }
 
@@ -470,10 +426,9 @@ Test(proxy_bytes, a_client_finds_a_blackhole, .timeout = 60)
 {
     static const struct rpcrt_channel_options quick = {
         .keepalive_ms = 100, .keepalive_timeout_ms = 200};
-    struct passage passage;
     struct hanging hanging;
 
-    passage_open(&passage, 1, NULL, &quick);
+    PASSAGE(passage, 1, NULL, &quick);
     hang_start(&passage, &hanging, BED_TIMEOUT_MS);
     passage_set(&passage, NULL, "blackhole=1");
     bed_await(&hanging.n_done, 1);
@@ -482,17 +437,15 @@ Test(proxy_bytes, a_client_finds_a_blackhole, .timeout = 60)
     passage_set(&passage, NULL, NULL);
     rpcrt_call_free(hanging.call);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, a_server_finds_a_blackhole, .timeout = 60)
 {
     static const struct rpcrt_server_options quick = {
         .keepalive_ms = 100, .keepalive_timeout_ms = 200};
-    struct passage passage;
     struct hanging hanging;
 
-    passage_open(&passage, 1, &quick, NULL);
+    PASSAGE(passage, 1, &quick, NULL);
     hang_start(&passage, &hanging, BED_TIMEOUT_MS);
     passage_set(&passage, "blackhole=1", NULL);
     bed_await(&passage.probe.n_cancelled, 1);
@@ -502,20 +455,18 @@ Test(proxy_bytes, a_server_finds_a_blackhole, .timeout = 60)
                  rpcrt_call_message(hanging.call));
     rpcrt_call_free(hanging.call);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 Test(proxy_bytes, a_half_open_connection_is_found, .timeout = 60)
 {
     static const struct rpcrt_server_options quick = {
         .keepalive_ms = 500, .keepalive_timeout_ms = 500};
-    struct passage passage;
     struct hanging hanging;
     struct proxy_plan plan = {.half_open = true};
     struct proxy_error error;
     int64_t start_ms;
 
-    passage_open(&passage, 1, &quick, NULL);
+    PASSAGE(passage, 1, &quick, NULL);
     hang_start(&passage, &hanging, BED_TIMEOUT_MS);
     cr_assert_eq(proxy_set_plan(passage.proxy, &plan, &error), RPCRT_OK);
     start_ms = raw_now_ms();
@@ -525,5 +476,4 @@ Test(proxy_bytes, a_half_open_connection_is_found, .timeout = 60)
     cr_assert_geq(raw_now_ms() - start_ms, 400, "somebody told the server");
     passage_await_open(&passage, 0);
     rpcrt_call_free(hanging.call);
-    passage_close(&passage);
 }

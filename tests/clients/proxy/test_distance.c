@@ -1,6 +1,7 @@
 /*
  * A server that is far away: what can travel together does.
  */
+#include "support/dial.h"
 #include "support/stream.h"
 
 #include <pthread.h>
@@ -26,6 +27,8 @@ open_far(struct bed *bed, const char *http)
 {
     open_at(bed, http, "latency-ms=25");
 }
+
+#define FAR_BED(...) OPEN_AS(bed, open_far, bed_close, __VA_ARGS__)
 
 /* -- calls ----------------------------------------------------------------- */
 
@@ -57,9 +60,8 @@ expect_one_round_trip(const char *http)
 {
     struct rpcrt_call *calls[CALLS];
     uint64_t least_us = UINT64_MAX;
-    struct bed bed;
 
-    open_far(&bed, http);
+    FAR_BED(bed, http);
     for (unsigned i = 0; i < CALLS; i++) {
         calls[i] = bed_call(bed.channel, BED_TIMEOUT_MS);
     }
@@ -75,7 +77,6 @@ expect_one_round_trip(const char *http)
     for (unsigned i = 0; i < CALLS; i++) {
         rpcrt_call_free(calls[i]);
     }
-    bed_close(&bed);
 }
 
 Test(distance, calls_share_a_round_trip, .timeout = 60)
@@ -102,17 +103,12 @@ expect_round_trips(const struct bed *bed, call_fn *ask, unsigned n)
 
     for (unsigned i = 0; i < TRIES && least_us >= (n + 1) * ROUND_TRIP_US;
          i++) {
-        struct rpcrt_channel *channel;
-        struct rpcrt_call *call;
         uint64_t us = now_us();
 
-        cr_assert_eq(rpcrt_channel_new(bed->address, NULL, &channel), RPCRT_OK);
-        call = bed_call(channel, 0);
+        DIAL(call, bed->address, NULL, 0);
         expect_ok(call, ask(call, &request, &reply));
         us = now_us() - us;
         least_us = us < least_us ? us : least_us;
-        rpcrt_call_free(call);
-        rpcrt_channel_free(channel);
     }
     cr_assert_lt(least_us, (n + 1) * ROUND_TRIP_US,
                  "%u us, and not %u round trips", (unsigned)least_us, n);
@@ -120,12 +116,9 @@ expect_round_trips(const struct bed *bed, call_fn *ask, unsigned n)
 
 Test(distance, first_calls_take_few_round_trips, .timeout = 60)
 {
-    struct bed bed;
-
-    open_far(&bed, NULL);
+    FAR_BED(bed, NULL);
     expect_round_trips(&bed, probe_echo, 2);
     expect_round_trips(&bed, probe_look, 1);
-    bed_close(&bed);
 }
 
 /* As much as the server may say at once of a stream, three times. */
@@ -214,11 +207,9 @@ static void
 expect_wide_streams(const char *http)
 {
     uint64_t (*const streams[])(struct rpcrt_call *) = {pour_us, sum_us};
-    struct rpcrt_call *call;
-    struct bed bed;
 
-    open_far(&bed, http);
-    call = bed_call(bed.channel, 0);
+    FAR_BED(bed, http);
+    CALL_OF(call, bed_call(bed.channel, 0));
     for (unsigned i = 0; i < 2 * 2; i++) {
         uint64_t least_us = UINT64_MAX;
 
@@ -230,8 +221,6 @@ expect_wide_streams(const char *http)
         cr_assert_lt(least_us, STREAM_US, "stream %u takes %u us", i,
                      (unsigned)least_us);
     }
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 Test(distance, streams_get_wider_windows, .timeout = 120)
@@ -279,11 +268,9 @@ expect_room_beside(const char *http)
     struct sender senders[STREAMS];
     atomic_ullong n_sent = 0;
     const Probe__V1__SumReply *reply;
-    struct rpcrt_call *call;
-    struct bed bed;
 
-    open_far(&bed, http);
-    call = bed_call(bed.channel, BED_TIMEOUT_MS);
+    FAR_BED(bed, http);
+    CALL(call, bed.channel);
     bed_echo(call, 1);
     for (unsigned i = 0; i < STREAMS; i++) {
         senders[i].call = bed_call(bed.channel, 0);
@@ -305,8 +292,6 @@ expect_room_beside(const char *http)
                     probe_sum_finish(senders[i].call, &reply));
         rpcrt_call_free(senders[i].call);
     }
-    rpcrt_call_free(call);
-    bed_close(&bed);
 }
 
 Test(distance, streams_by_grpc_leave_room_for_a_call, .timeout = 120)

@@ -54,46 +54,36 @@ static enum rpcrt_code
 echo_under(struct passage *passage, const char *up, const char *down,
            uint32_t timeout_ms)
 {
-    struct rpcrt_call *call = bed_call(passage->channel, BED_TIMEOUT_MS);
-    enum rpcrt_code code;
-
+    CALL(call, passage->channel);
     cr_assert_eq(passage_echo(call, 1), RPCRT_OK, "%s",
                  rpcrt_call_message(call));
     passage_set(passage, up, down);
     rpcrt_call_set_timeout(call, timeout_ms);
-    code = passage_echo(call, 2);
-    rpcrt_call_free(call);
-    return code;
+    return passage_echo(call, 2);
 }
 
 /* -- lost ------------------------------------------------------------------ */
 
 Test(proxy_messages, a_lost_request_is_found_by_keepalive, .timeout = 60)
 {
-    struct passage passage;
-
-    passage_open(&passage, 1, NULL, &quick);
+    PASSAGE(passage, 1, NULL, &quick);
     cr_assert_eq(
         echo_under(&passage, "drop=1000,harm-max=1", NULL, BED_TIMEOUT_MS),
         RPCRT_UNAVAILABLE);
     cr_assert_geq(passage_stats(&passage).ways[PROXY_UP].dropped, 1);
     passage_set(&passage, NULL, NULL);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 Test(proxy_messages, a_deadline_holds_when_a_reply_is_lost, .timeout = 60)
 {
-    struct passage passage;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     cr_assert_eq(echo_under(&passage, NULL, "drop=1000,harm-max=1", 200),
                  RPCRT_DEADLINE_EXCEEDED);
     cr_assert_eq(passage_stats(&passage).ways[PROXY_DOWN].dropped, 1);
     passage_set(&passage, NULL, NULL);
     (void)proxy_reset(passage.proxy, false);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 /* -- doubled --------------------------------------------------------------- */
@@ -102,11 +92,10 @@ Test(proxy_messages, a_doubled_request_is_not_executed_twice, .timeout = 60)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__CountReply *reply;
-    struct passage passage;
     struct rpcrt_call *call;
     enum rpcrt_code code;
 
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     call = bed_call(passage.channel, BED_TIMEOUT_MS);
     cr_assert_eq(passage_echo(call, 1), RPCRT_OK);
     passage_set(&passage, "duplicate=1000,harm-max=1", NULL);
@@ -118,33 +107,29 @@ Test(proxy_messages, a_doubled_request_is_not_executed_twice, .timeout = 60)
     passage_set(&passage, NULL, NULL);
     passage_recover(&passage);
     cr_assert_leq(atomic_load(&passage.probe.n_counted), 1);
-    passage_close(&passage);
 }
 
 Test(proxy_messages, doubled_replies_harm_nobody, .timeout = 60)
 {
-    struct passage passage;
     struct crowd crowd;
 
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     passage_set(&passage, NULL, "duplicate=1000");
     for (unsigned i = 0; i < 10; i++) {
         crowd_run(&passage, &crowd);
     }
     cr_assert_eq(passage_stats(&passage).connections, 1);
     cr_assert_gt(passage_stats(&passage).ways[PROXY_DOWN].duplicated, 10);
-    passage_close(&passage);
 }
 
 /* -- overtaken ------------------------------------------------------------- */
 
 Test(proxy_messages, overtaken_messages_harm_nobody, .timeout = 60)
 {
-    struct passage passage;
     struct crowd crowd;
     struct proxy_stats stats;
 
-    passage_open(&passage, 3, NULL, NULL);
+    PASSAGE(passage, 3, NULL, NULL);
     passage_set(&passage, "reorder=200,spare-messages=1",
                 "reorder=200,spare-messages=1");
     for (unsigned i = 0; i < 10; i++) {
@@ -154,7 +139,6 @@ Test(proxy_messages, overtaken_messages_harm_nobody, .timeout = 60)
     cr_assert_eq(stats.connections, 1);
     cr_assert_gt(stats.ways[PROXY_UP].reordered, 2);
     cr_assert_gt(stats.ways[PROXY_DOWN].reordered, 2);
-    passage_close(&passage);
 }
 
 /* -- damaged --------------------------------------------------------------- */
@@ -164,10 +148,9 @@ Test(proxy_messages, overtaken_messages_harm_nobody, .timeout = 60)
 static void
 damage(uint64_t seed)
 {
-    struct passage passage;
     struct rpcrt_call *call;
 
-    passage_open(&passage, seed, NULL, &quick);
+    PASSAGE(passage, seed, NULL, &quick);
     passage_set(&passage, "corrupt=150,corrupt-within=28",
                 "corrupt=150,corrupt-within=28");
     call = bed_call(passage.channel, 500);
@@ -186,7 +169,6 @@ damage(uint64_t seed)
     (void)proxy_reset(passage.proxy, false);
     rpcrt_call_free(call);
     passage_recover(&passage);
-    passage_close(&passage);
 }
 
 Test(proxy_messages, damaged_heads_end_a_session_or_nothing, .timeout = 120)
@@ -203,13 +185,12 @@ Test(proxy_messages, a_server_stands_a_storm, .timeout = 120)
     static const char storm[] =
         "drop=30,duplicate=30,reorder=100,corrupt=100,spare-messages=1,"
         "jitter-ms=3,slice-bytes=1000";
-    struct passage passage;
     struct rpcrt_channel *direct;
     struct rpcrt_call *call;
     struct rpcrt_call *beside;
     unsigned n_answered = 0;
 
-    passage_open(&passage, 5, NULL, &quick);
+    PASSAGE(passage, 5, NULL, &quick);
     cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(passage.server, 0),
                                    NULL, &direct),
                  RPCRT_OK);
@@ -231,5 +212,4 @@ Test(proxy_messages, a_server_stands_a_storm, .timeout = 120)
     rpcrt_call_free(beside);
     rpcrt_call_free(call);
     rpcrt_channel_free(direct);
-    passage_close(&passage);
 }

@@ -5,6 +5,7 @@
 #include "clients/proxy/passage.h"
 
 #include "support/daemon.h"
+#include "support/dial.h"
 #include "support/program.h"
 #include "proxy/v1/proxy.client.h"
 #include "rpcrt/transport/raw.h"
@@ -52,6 +53,8 @@ program_close(struct program *program)
     cr_assert_eq(daemon_end(&program->daemon, SIGTERM), 0);
     daemon_folder_remove(program->folder);
 }
+
+#define PROGRAM(...) OPEN(program, __VA_ARGS__)
 
 static const Proxy__V1__GetStatsReply *
 program_stats(struct program *program)
@@ -122,7 +125,6 @@ Test(proxy_program, takes_flags_from_the_environment_too, .timeout = 60)
 /* A killed one leaves the file of its socket, and one that ends does not. */
 Test(proxy_program, listens_where_another_one_has_ended, .timeout = 60)
 {
-    char folder[64];
     char address[128];
     const char *const flags[] = {"--listen", address, "--target",
                                  "tcp://127.0.0.1:1", NULL};
@@ -132,7 +134,7 @@ Test(proxy_program, listens_where_another_one_has_ended, .timeout = 60)
     struct proxy *proxy = NULL;
     struct daemon daemon;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     (void)snprintf(address, sizeof(address), "ipc://%s/far", folder);
     cr_assert(daemon_start(&daemon, "RPCPROXY", flags, NULL));
     (void)daemon_end(&daemon, SIGKILL);
@@ -141,7 +143,6 @@ Test(proxy_program, listens_where_another_one_has_ended, .timeout = 60)
                  error.text);
     proxy_stop(proxy);
     cr_assert_neq(access(address + 6, F_OK), 0);
-    daemon_folder_remove(folder);
 }
 
 /* A listener on one interface is in the way of one on all, so that this test opens none. */
@@ -178,7 +179,6 @@ pipe_fill(int ret_fds[2])
 /* The signal comes before the program could say where it listens. */
 Test(proxy_program, cleans_up_however_early_it_is_ended, .timeout = 60)
 {
-    char folder[64];
     char listen[128];
     char control[128];
     char page[4096];
@@ -187,7 +187,7 @@ Test(proxy_program, cleans_up_however_early_it_is_ended, .timeout = 60)
     int fds[2];
     pid_t pid;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     (void)snprintf(listen, sizeof(listen), "ipc://%s/far", folder);
     (void)snprintf(control, sizeof(control), "ipc://%s/control", folder);
     pipe_fill(fds);
@@ -203,7 +203,6 @@ Test(proxy_program, cleans_up_however_early_it_is_ended, .timeout = 60)
     cr_assert_eq(program_wait(pid), 0);
     cr_assert_neq(access(listen + 6, F_OK), 0);
     (void)close(fds[0]);
-    daemon_folder_remove(folder);
 }
 
 /* -- controls -------------------------------------------------------------- */
@@ -241,10 +240,9 @@ Test(proxy_program, its_controls_keep_every_field, .timeout = 60)
     const Proxy__V1__GetFaultsReply *reply;
     uint8_t sent[512];
     uint8_t got[512];
-    struct program program;
     size_t size;
 
-    program_open(&program, "tcp://127.0.0.1:1", "0", "latency-ms=4");
+    PROGRAM(program, "tcp://127.0.0.1:1", "0", "latency-ms=4");
     expect_ok(program.call,
               proxy_control_get_faults(program.call, &get, &reply));
     cr_assert_eq(reply->faults->up->latency_ms, 4);
@@ -269,15 +267,13 @@ Test(proxy_program, its_controls_keep_every_field, .timeout = 60)
     expect_code(program.call, RPCRT_INVALID_ARGUMENT,
                 proxy_control_set_faults(program.call, &set, &done));
     cr_assert_not_null(strstr(rpcrt_call_message(program.call), "drop"));
-    program_close(&program);
 }
 
 Test(proxy_program, its_controls_describe_themselves, .timeout = 60)
 {
-    struct program program;
     struct daemon_result result;
 
-    program_open(&program, "tcp://127.0.0.1:1", "0", "latency-ms=4");
+    PROGRAM(program, "tcp://127.0.0.1:1", "0", "latency-ms=4");
     daemon_run("RPCCTL",
                (const char *const[]){program.control, "call", "SetFaults",
                                      "faults.up.blackhole:=true", NULL},
@@ -289,7 +285,6 @@ Test(proxy_program, its_controls_describe_themselves, .timeout = 60)
         &result);
     cr_assert_not_null(strstr(result.out, "\"blackhole\": true"), "%s",
                        result.out);
-    program_close(&program);
 }
 
 Test(proxy_program, passes_tls_as_bytes, .timeout = 60)
@@ -299,19 +294,14 @@ Test(proxy_program, passes_tls_as_bytes, .timeout = 60)
     struct rpcrt_tls server_tls;
     struct rpcrt_tls client_tls;
     struct rpcrt_channel_options options = {.tls = &client_tls};
-    struct bed bed;
     char address[DAEMON_ADDRESS_SIZE + 8];
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
-    struct program program;
 
-    bed_open(&bed, "tls", NULL, NULL);
+    BED(bed, "tls", NULL, NULL);
     bed_tls(&server_tls, &client_tls);
-    program_open(&program, bed.address + strlen("tls+"), "0",
-                 "drop=1000,latency-ms=5,slice-bytes=100");
+    PROGRAM(program, bed.address + strlen("tls+"), "0",
+            "drop=1000,latency-ms=5,slice-bytes=100");
     (void)snprintf(address, sizeof(address), "tls+%s", program.daemon.address);
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK);
-    call = bed_call(channel, BED_TIMEOUT_MS);
+    DIAL(call, address, &options, BED_TIMEOUT_MS);
     bed_echo(call, 50000);
     cr_assert_eq(program_stats(&program)->up->plain, 1);
     cr_assert_eq(program_stats(&program)->down->plain, 1);
@@ -320,10 +310,6 @@ Test(proxy_program, passes_tls_as_bytes, .timeout = 60)
     expect_ok(program.call,
               proxy_control_reset(program.call, &request, &reply));
     cr_assert_eq(reply->connections, 1);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    bed_close(&bed);
-    program_close(&program);
 }
 
 /* -- the seed -------------------------------------------------------------- */
@@ -369,13 +355,12 @@ static void
 pour_through(const char *seed, int listener, const char *target,
              struct poured *ret_poured)
 {
-    struct program program;
     const Proxy__V1__WayStats *up;
     char address[64];
 
     memset(ret_poured, 0, sizeof(*ret_poured));
-    program_open(&program, target, seed,
-                 "drop=50,duplicate=50,reorder=50,corrupt=50,jitter-ms=1");
+    PROGRAM(program, target, seed,
+            "drop=50,duplicate=50,reorder=50,corrupt=50,jitter-ms=1");
     (void)snprintf(address, sizeof(address), "%.63s", program.daemon.address);
     ret_poured->size =
         pour(address, listener, ret_poured->bytes, sizeof(ret_poured->bytes));
@@ -384,7 +369,6 @@ pour_through(const char *seed, int listener, const char *target,
     cr_assert(up->dropped > 0 && up->duplicated > 0 && up->reordered > 0 &&
               up->corrupted > 0);
     ret_poured->stats_size = proxy__v1__way_stats__pack(up, ret_poured->stats);
-    program_close(&program);
 }
 
 Test(proxy_program, the_same_seed_does_the_same, .timeout = 60)

@@ -24,10 +24,10 @@ static const struct rpcrt_channel_options quick = {
 static void
 round_trip(struct passage *passage, uint32_t n, uint32_t size, uint32_t seed)
 {
-    struct rpcrt_call *call = bed_call(passage->channel, 2 * BED_TIMEOUT_MS);
     const Probe__V1__SumReply *reply = NULL;
     struct script script;
 
+    CALL_OF(call, bed_call(passage->channel, 2 * BED_TIMEOUT_MS));
     script_init(&script, n, size, seed);
     probe_pour_open(call, &script.message);
     expect_messages(call, probe_pour_next, &script, 0, n);
@@ -46,14 +46,11 @@ round_trip(struct passage *passage, uint32_t n, uint32_t size, uint32_t seed)
         expect_messages(call, probe_chat_next, &script, i, i + 1);
     }
     expect_ok(call, probe_chat_finish(call));
-    rpcrt_call_free(call);
 }
 
 Test(proxy_streams, arrive_whole_on_a_slow_and_uneven_way, .timeout = 120)
 {
-    struct passage passage;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     passage_set(&passage, "latency-ms=3,jitter-ms=5", "latency-ms=2");
     round_trip(&passage, N, SIZE, 1);
     passage_set(&passage, "bytes-per-s=2000000", "bytes-per-s=2000000");
@@ -61,15 +58,12 @@ Test(proxy_streams, arrive_whole_on_a_slow_and_uneven_way, .timeout = 120)
     passage_set(&passage, "slice-bytes=1", "slice-bytes=1");
     round_trip(&passage, 20, 500, 3);
     cr_assert_eq(passage_stats(&passage).connections, 1);
-    passage_close(&passage);
 }
 
 Test(proxy_streams, arrive_in_order_though_messages_overtake_others,
      .timeout = 120)
 {
-    struct passage passage;
-
-    passage_open(&passage, 3, NULL, NULL);
+    PASSAGE(passage, 3, NULL, NULL);
     passage_set(&passage, "reorder=200,spare-messages=1",
                 "reorder=200,spare-messages=1");
     for (uint32_t seed = 1; seed < 6; seed++) {
@@ -77,18 +71,14 @@ Test(proxy_streams, arrive_in_order_though_messages_overtake_others,
     }
     cr_assert_eq(passage_stats(&passage).connections, 1);
     cr_assert_gt(passage_stats(&passage).ways[PROXY_DOWN].reordered, 2);
-    passage_close(&passage);
 }
 
 Test(proxy_streams, arrive_once_though_messages_come_twice, .timeout = 120)
 {
-    struct passage passage;
-
-    passage_open(&passage, 1, NULL, NULL);
+    PASSAGE(passage, 1, NULL, NULL);
     passage_set(&passage, NULL, "duplicate=1000");
     round_trip(&passage, N, SIZE, 1);
     cr_assert_gt(passage_stats(&passage).ways[PROXY_DOWN].duplicated, 10);
-    passage_close(&passage);
 }
 
 /* -- broken connections ---------------------------------------------------- */
@@ -125,23 +115,20 @@ expect_lost(struct passage *passage, struct rpcrt_call *call)
 
 Test(proxy_streams, end_with_a_connection_that_is_reset, .timeout = 60)
 {
-    struct passage passage;
     struct rpcrt_call *call;
 
     for (unsigned gently = 0; gently < 2; gently++) {
-        passage_open(&passage, 1, NULL, &quick);
+        PASSAGE(passage, 1, NULL, &quick);
         call = bed_call(passage.channel, BED_TIMEOUT_MS);
         begin(call);
         cr_assert_eq(proxy_reset(passage.proxy, gently != 0), 1);
         expect_lost(&passage, call);
-        passage_close(&passage);
     }
 }
 
 Test(proxy_streams, end_wherever_a_connection_breaks, .timeout = 120)
 {
     for (unsigned bytes = 1000; bytes < 200000; bytes += 23456) {
-        struct passage passage;
         struct rpcrt_call *call;
         const Probe__V1__EchoReply *message = NULL;
         struct script script;
@@ -149,7 +136,7 @@ Test(proxy_streams, end_wherever_a_connection_breaks, .timeout = 120)
         uint64_t i;
 
         (void)snprintf(fault, sizeof(fault), "close-after-bytes=%u", bytes);
-        passage_open(&passage, bytes, NULL, &quick);
+        PASSAGE(passage, bytes, NULL, &quick);
         passage_set(&passage, NULL, fault);
         call = bed_call(passage.channel, BED_TIMEOUT_MS);
         script_init(&script, UINT32_MAX, 1000, 0);
@@ -159,7 +146,6 @@ Test(proxy_streams, end_wherever_a_connection_breaks, .timeout = 120)
         }
         cr_assert_leq(i, bytes / 1000);
         expect_lost(&passage, call);
-        passage_close(&passage);
     }
 }
 
@@ -167,17 +153,15 @@ Test(proxy_streams, end_when_the_peer_falls_silent, .timeout = 60)
 {
     static const struct rpcrt_server_options quick_server = {
         .keepalive_ms = 100, .keepalive_timeout_ms = 1000};
-    struct passage passage;
     struct rpcrt_call *call;
 
     for (unsigned up = 0; up < 2; up++) {
-        passage_open(&passage, 1, &quick_server, &quick);
+        PASSAGE(passage, 1, &quick_server, &quick);
         call = bed_call(passage.channel, BED_TIMEOUT_MS);
         begin(call);
         passage_set(&passage, up ? "blackhole=1" : NULL,
                     up ? NULL : "blackhole=1");
         expect_lost(&passage, call);
-        passage_close(&passage);
     }
 }
 
@@ -186,12 +170,11 @@ Test(proxy_streams, end_when_the_peer_falls_silent, .timeout = 60)
 Test(proxy_streams, that_lose_a_message_end_instead_of_skipping_it,
      .timeout = 60)
 {
-    struct passage passage;
     struct rpcrt_call *call;
     const Probe__V1__EchoReply *message = NULL;
     uint64_t i;
 
-    passage_open(&passage, 5, NULL, &quick);
+    PASSAGE(passage, 5, NULL, &quick);
     call = bed_call(passage.channel, 1000);
     begin(call);
     passage_set(&passage, NULL, "drop=1000,harm-max=1");
@@ -205,5 +188,4 @@ Test(proxy_streams, that_lose_a_message_end_instead_of_skipping_it,
     (void)proxy_reset(passage.proxy, false);
     bed_await(&passage.probe.n_streaming, 0);
     passage_recover(&passage);
-    passage_close(&passage);
 }

@@ -25,6 +25,7 @@ struct desk {
 /* Start the server on a transport, with health and reflection; NULL: none. */
 void desk_open(struct desk *desk, const char *transport);
 void desk_close(struct desk *desk);
+#define DESK(...) OPEN(desk, __VA_ARGS__)
 
 /* Write a file of the folder, and tell its path. */
 const char *desk_write(const struct desk *desk, const char *name,

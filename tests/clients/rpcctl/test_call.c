@@ -9,13 +9,10 @@
 static void
 call_on(const char *transport)
 {
-    struct desk desk;
-
-    desk_open(&desk, transport);
+    DESK(desk, transport);
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "call", "probe.v1.Probe/Echo", "payload=hi"));
     EXPECT_OUT(&desk, "{\n  \"payload\": \"aGk=\"\n}\n");
-    desk_close(&desk);
 }
 
 Test(rpcctl, calls_over_ipc, .timeout = 60)
@@ -35,11 +32,10 @@ Test(rpcctl, calls_over_tls, .timeout = 60)
 
 Test(rpcctl, takes_requests_in_many_forms, .timeout = 60)
 {
-    struct desk desk;
     char path[160];
     char at[161];
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     (void)snprintf(
         at, sizeof at, "@%s",
         desk_write(&desk, "request", "{\"payload\":\"aGk=\"}", path));
@@ -62,15 +58,12 @@ Test(rpcctl, takes_requests_in_many_forms, .timeout = 60)
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "call", "Echo", "--json", "--defaults"));
     EXPECT_OUT(&desk, "{\"payload\":\"\",\"called\":\"\"}\n");
-    desk_close(&desk);
 }
 
 /* An item has text for bytes, as for all others; and true and false. */
 Test(rpcctl, takes_items_as_what_their_fields_are, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     /* "hell" would also be base64. */
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "call", "Echo", "payload=hell", "--json"));
@@ -87,14 +80,11 @@ Test(rpcctl, takes_items_as_what_their_fields_are, .timeout = 60)
     /* Nobody has asked for what a pipe brings. */
     EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, "{}", "call", "Echo"));
     EXPECT_IN(desk.result.err, "write @-");
-    desk_close(&desk);
 }
 
 Test(rpcctl, refuses_requests_that_do_not_fit, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "other=1"));
     EXPECT_IN(desk.result.err, "unknown field \"other\"");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "payload"));
@@ -119,7 +109,6 @@ Test(rpcctl, refuses_requests_that_do_not_fit, .timeout = 60)
     EXPECT_IN(desk.result.err, "(did you mean payload?)");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "-H", "no colon"));
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "-H", "a b: c"));
-    desk_close(&desk);
 }
 
 /* ErrorInfo, RetryInfo, BadRequest and something else, as google.rpc.Status. */
@@ -160,9 +149,8 @@ Test(rpcctl, exits_with_64_and_the_code, .timeout = 60)
 Test(rpcctl, shows_the_details_of_a_failure, .timeout = 60)
 {
     char argument[sizeof details + 16];
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     (void)snprintf(argument, sizeof argument, "details:=\"%s\"", details);
     EXPECT_EXIT(
         &desk, 69,
@@ -174,14 +162,11 @@ Test(rpcctl, shows_the_details_of_a_failure, .timeout = 60)
                                "  BadRequest:\n"
                                "    cup.size: too ?[2Jlarge\n"
                                "  google.rpc.Help (3 bytes)\n");
-    desk_close(&desk);
 }
 
 Test(rpcctl, sends_metadata_and_shows_with_v_what_happens, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "call", "Describe", "-v", "-H", "Probe: seen",
                        "-H", "authorization: Bearer xyz", "-H",
@@ -194,21 +179,18 @@ Test(rpcctl, sends_metadata_and_shows_with_v_what_happens, .timeout = 60)
     EXPECT_IN(desk.result.err, "< OK");
     EXPECT_NOT_IN(desk.result.err, "\033");
     EXPECT_NOT_IN(desk.result.out, "\033");
-    desk_close(&desk);
 }
 
 Test(rpcctl, keeps_one_output_for_ever, .timeout = 60)
 {
     char first[sizeof(((struct daemon_result *)0)->out)];
-    struct desk desk;
     int i;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe"));
     memcpy(first, desk.result.out, sizeof first);
     for (i = 0; i < 3; i++) {
         EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe"));
         EXPECT_OUT(&desk, first);
     }
-    desk_close(&desk);
 }

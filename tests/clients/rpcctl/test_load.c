@@ -20,9 +20,7 @@ number(const char *json, const char *name)
 
 Test(load, counts_what_it_calls, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "load", "Count", "--count", "500",
                        "--concurrency", "8", "-o", "json"));
@@ -37,7 +35,6 @@ Test(load, counts_what_it_calls, .timeout = 60)
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "load", "Count", "--count", "20"));
     EXPECT_IN(desk.result.out, "closed loop, 16 calls at a time\n20 calls in ");
     EXPECT_IN(desk.result.out, "  p99.9 ");
-    desk_close(&desk);
 }
 
 /* One handler at a time that takes 5 ms, and a call due every millisecond: the
@@ -45,9 +42,7 @@ Test(load, counts_what_it_calls, .timeout = 60)
  * Who measured from the start of each call would say 5 ms. */
 Test(load, times_from_when_a_call_was_due, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "load", "Wait", "ms:=5", "--rate", "1000",
                        "--count", "200", "--concurrency", "1", "--json"));
@@ -56,32 +51,25 @@ Test(load, times_from_when_a_call_was_due, .timeout = 60)
     cr_assert_gt(number(desk.result.out, "max"), 700);
     cr_assert_gt(number(desk.result.out, "p50"), 300);
     cr_assert_gt(number(desk.result.out, "late"), 100);
-    desk_close(&desk);
 }
 
 Test(load, makes_no_more_of_a_rate_than_was_asked_for, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "load", "Count", "--rate", "4", "--count", "1",
                        "--json"));
     cr_assert_leq(number(desk.result.out, "rate"), 4);
-    desk_close(&desk);
 }
 
 Test(load, keeps_the_rate_that_was_asked_for, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "load", "Count", "--rate", "200", "--duration",
                        "500ms", "--json"));
     cr_assert_eq(number(desk.result.out, "calls"), 100);
     cr_assert_geq(number(desk.result.out, "seconds"), 0.49);
-    desk_close(&desk);
 }
 
 Test(load, tells_how_calls_failed, .timeout = 60)
@@ -137,9 +125,7 @@ complete(struct desk *desk, const char *line)
 
 Test(completion, offers_commands_and_what_the_server_has, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     complete(&desk, "rpcctl ");
     EXPECT_OUT(
         &desk,
@@ -156,5 +142,4 @@ Test(completion, offers_commands_and_what_the_server_has, .timeout = 60)
     EXPECT_OUT(&desk, "probe.v1.FailRequest\n");
     complete(&desk, "rpcctl load --du");
     EXPECT_OUT(&desk, "--duration\n");
-    desk_close(&desk);
 }

@@ -130,43 +130,50 @@ serve_old(struct rpcrt_server *server, void *self)
                                                            self);
 }
 
+static void
+old_open(struct desk *desk, atomic_int *manner)
+{
+    memset(desk, 0, sizeof *desk);
+    bed_open_with(&desk->bed, "ipc", serve_old, manner);
+}
+
+static void
+old_close(struct desk *desk)
+{
+    bed_close(&desk->bed);
+}
+
+#define OLD_DESK(...) OPEN_AS(desk, old_open, old_close, __VA_ARGS__)
+
 Test(reflected, an_old_server_is_asked_in_its_own_version, .timeout = 60)
 {
     atomic_int manner = HONEST;
-    struct desk desk;
 
-    memset(&desk, 0, sizeof desk);
-    bed_open_with(&desk.bed, "ipc", serve_old, &manner);
+    OLD_DESK(desk, &manner);
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
     EXPECT_OUT(&desk, "probe.v1.Probe\n");
     EXPECT_EXIT(
         &desk, 0,
         RPCCTL_REFLECTED(&desk, "call", "Echo", "payload=hi", "--json"));
     EXPECT_OUT(&desk, "{\"payload\":\"aGk=\"}\n");
-    bed_close(&desk.bed);
 }
 
 Test(reflected, a_service_that_is_not_served_is_not_listed, .timeout = 60)
 {
     atomic_int manner = HAS_ANOTHER;
-    struct desk desk;
 
-    memset(&desk, 0, sizeof desk);
-    bed_open_with(&desk.bed, "ipc", serve_old, &manner);
+    OLD_DESK(desk, &manner);
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
     EXPECT_OUT(&desk, "");
     EXPECT_EXIT(&desk, 2, RPCCTL_REFLECTED(&desk, "ls", "probe.v1.Probe"));
     EXPECT_IN(desk.result.err, "no service 'probe.v1.Probe'");
-    bed_close(&desk.bed);
 }
 
 Test(reflected, nonsense_is_told_and_harms_nobody, .timeout = 60)
 {
     atomic_int manner = MALFORMED;
-    struct desk desk;
 
-    memset(&desk, 0, sizeof desk);
-    bed_open_with(&desk.bed, "ipc", serve_old, &manner);
+    OLD_DESK(desk, &manner);
     EXPECT_EXIT(&desk, 1, RPCCTL_REFLECTED(&desk, "ls"));
     EXPECT_IN(desk.result.err, "its reflection: a descriptor");
     atomic_store(&manner, ENDS);
@@ -175,5 +182,4 @@ Test(reflected, nonsense_is_told_and_harms_nobody, .timeout = 60)
     atomic_store(&manner, LISTS);
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
     EXPECT_OUT(&desk, "");
-    bed_close(&desk.bed);
 }

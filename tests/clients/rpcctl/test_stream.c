@@ -56,9 +56,7 @@ run_with(const struct desk *desk, int fd, const char *path,
 static void
 reflected_on(const char *transport)
 {
-    struct desk desk;
-
-    desk_open(&desk, transport);
+    DESK(desk, transport);
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
     EXPECT_OUT(&desk, "grpc.health.v1.Health\n"
                       "grpc.reflection.v1.ServerReflection\n"
@@ -81,7 +79,6 @@ reflected_on(const char *transport)
     EXPECT_OUT(&desk, "{\"payload\":\"aGk=\"}\n");
     EXPECT_EXIT(&desk, 2, RPCCTL_REFLECTED(&desk, "call", "a.b.C/D"));
     EXPECT_IN(desk.result.err, "no method 'a.b.C/D'");
-    desk_close(&desk);
 }
 
 Test(reflected, types_come_over_ipc, .timeout = 60)
@@ -114,9 +111,7 @@ Test(reflected, a_server_without_it_is_told_of, .timeout = 60)
 
 Test(streams, of_a_server_are_lines, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(
         &desk, 0,
         RPCCTL_REFLECTED(&desk, "call", "Pour", "steps:=[{\"nReplies\":3}]"));
@@ -129,17 +124,15 @@ Test(streams, of_a_server_are_lines, .timeout = 60)
     EXPECT_IN(desk.result.err, "DATA_LOSS: spilt");
     EXPECT_EXIT(&desk, 64 + RPCRT_UNIMPLEMENTED,
                 RPCCTL_REFLECTED(&desk, "call", "MissingPour"));
-    desk_close(&desk);
 }
 
 Test(streams, of_a_client_are_lines_too, .timeout = 60)
 {
     static const char steps[] = "{\"payload\":\"AA==\"}\n\n  {}  \n{}";
-    struct desk desk;
     char path[160];
     char at[161];
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, steps, "call", "Sum", "--json"));
     EXPECT_IN(desk.result.out, "{\"count\":\"3\",\"bytes\":\"1\"");
     (void)snprintf(at, sizeof at, "@%s",
@@ -156,14 +149,11 @@ Test(streams, of_a_client_are_lines_too, .timeout = 60)
     EXPECT_IN(desk.result.out, "{\"count\":\"2\"");
     EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, "", "call", "Sum", "--json"));
     EXPECT_OUT(&desk, "{}\n");
-    desk_close(&desk);
 }
 
 Test(streams, end_at_a_line_that_is_no_message, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 2, RPCCTL_IN(&desk, "{}\n{\"x\":1}\n{}", "call", "Sum"));
     EXPECT_IN(desk.result.err, "standard input, line 2: ");
     EXPECT_IN(desk.result.err, "unknown field \"x\"");
@@ -173,46 +163,40 @@ Test(streams, end_at_a_line_that_is_no_message, .timeout = 60)
     EXPECT_IN(desk.result.err, "standard input, line 3: ");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "x=1"));
     EXPECT_EXIT(&desk, 1, RPCCTL(&desk, "call", "Sum", "@/nowhere"));
-    desk_close(&desk);
 }
 
 Test(streams, answer_each_line_as_it_comes, .timeout = 60)
 {
     struct desk_run run;
-    struct desk desk;
 
-    desk_open(&desk, "tcp");
+    DESK(desk, "tcp");
     START(&desk, &run, "call", "Chat");
     write_text(&run, "{\"payload\":\"YQ==\"}\n");
     desk_expect_line(&run, "{\"payload\":\"YQ==\"}");
     write_text(&run, "{\"payload\":\"Yg==\"}\n");
     desk_expect_line(&run, "{\"payload\":\"Yg==\"}");
     cr_assert_eq(desk_end(&run, 0), 0);
-    desk_close(&desk);
 }
 
 /* Nothing comes from standard input any more, and it is not waited for. */
 Test(streams, end_when_the_server_ends_them, .timeout = 60)
 {
     struct desk_run run;
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     START(&desk, &run, "call", "Chat");
     write_text(&run, "{\"stop\":true,\"code\":10,\"text\":\"enough\"}\n");
     cr_assert_eq(program_wait(run.pid), 64 + RPCRT_ABORTED);
     START(&desk, &run, "call", "Sum");
     write_text(&run, "{\"stop\":true,\"code\":10,\"text\":\"enough\"}\n");
     cr_assert_eq(program_wait(run.pid), 64 + RPCRT_ABORTED);
-    desk_close(&desk);
 }
 
 Test(streams, end_with_ctrl_c, .timeout = 60)
 {
     struct desk_run run;
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     START(&desk, &run, "call", "Chat");
     write_text(&run, "{\"payload\":\"YQ==\"}\n");
     desk_expect_line(&run, "{\"payload\":\"YQ==\"}");
@@ -222,16 +206,14 @@ Test(streams, end_with_ctrl_c, .timeout = 60)
     bed_await(&desk.bed.probe.n_hanging, 1);
     cr_assert_eq(desk_end(&run, SIGINT), 64 + RPCRT_CANCELLED);
     bed_await(&desk.bed.probe.n_cancelled, 1);
-    desk_close(&desk);
 }
 
 /* On a busy machine the first deadlines may come before the message. */
 Test(streams, end_at_their_deadline, .timeout = 60)
 {
-    struct desk desk;
     char time[16];
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     for (unsigned ms = 200; desk.result.out[0] == '\0'; ms *= 2) {
         (void)snprintf(time, sizeof time, "%ums", ms);
         EXPECT_EXIT(
@@ -240,14 +222,11 @@ Test(streams, end_at_their_deadline, .timeout = 60)
                              "steps:=[{\"nReplies\":1},{\"stand\":true}]"));
     }
     EXPECT_OUT(&desk, "{}\n");
-    desk_close(&desk);
 }
 
 Test(streams, show_headers_and_trailers_with_v, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL_REFLECTED(&desk, "call", "Pour", "-v", "-H",
                                  "probe-header: seen",
@@ -259,29 +238,23 @@ Test(streams, show_headers_and_trailers_with_v, .timeout = 60)
     EXPECT_IN(desk.result.err, "< trailer probe-trailer: seen\n");
     EXPECT_IN(desk.result.err, "< OK from ipc://");
     EXPECT_IN(desk.result.err, " by the handler, attempt 1\n");
-    desk_close(&desk);
 }
 
 /* No socket may take the number of a file that is closed. */
 Test(streams, end_without_standard_files, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     cr_assert_eq(RUN_WITH(&desk, STDIN_FILENO, NULL, "call", "Chat"), 1);
     cr_assert_eq(RUN_WITH(&desk, STDIN_FILENO, NULL, "call", "Echo", "{}"), 0);
     cr_assert_eq(RUN_WITH(&desk, STDOUT_FILENO, NULL, "ls"), 1);
     cr_assert_eq(RUN_WITH(&desk, STDERR_FILENO, NULL, "ls"), 0);
-    desk_close(&desk);
 }
 
 /* -- health ---------------------------------------------------------------- */
 
 Test(health, is_told_with_an_exit_code, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "health"));
     EXPECT_OUT(&desk, "SERVING\n");
     EXPECT_EXIT(&desk, 69, RPCCTL_REFLECTED(&desk, "health", "no.Such"));
@@ -292,15 +265,13 @@ Test(health, is_told_with_an_exit_code, .timeout = 60)
                 RPCCTL_REFLECTED(&desk, "health", "probe.v1.Probe", "--json"));
     EXPECT_OUT(&desk, "{\"service\":\"probe.v1.Probe\",\"status\":"
                       "\"NOT_SERVING\"}\n");
-    desk_close(&desk);
 }
 
 Test(health, is_watched_until_ctrl_c, .timeout = 60)
 {
     struct desk_run run;
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     START(&desk, &run, "health", "--watch");
     desk_expect_line(&run, "SERVING");
     cr_assert_eq(rpcrt_health_set(desk.health, "", RPCRT_HEALTH_NOT_SERVING),
@@ -310,16 +281,12 @@ Test(health, is_watched_until_ctrl_c, .timeout = 60)
                  RPCRT_OK);
     desk_expect_line(&run, "SERVING");
     cr_assert_eq(desk_end(&run, SIGINT), 0);
-    desk_close(&desk);
 }
 
 Test(health, fails_when_it_can_not_be_told, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     cr_assert_eq(RUN_WITH(&desk, STDOUT_FILENO, "/dev/full", "health"), 1);
     cr_assert_eq(
         RUN_WITH(&desk, STDOUT_FILENO, "/dev/full", "health", "--watch"), 1);
-    desk_close(&desk);
 }

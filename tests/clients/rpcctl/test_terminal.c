@@ -28,9 +28,8 @@ run(const struct desk *desk, const char *const *words, char ret_text[OUT_SIZE])
 Test(terminal, has_colours_unless_they_are_unwanted, .timeout = 60)
 {
     static char text[OUT_SIZE];
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     cr_assert_eq(setenv("TERM", "xterm", 1), 0);
     cr_assert_eq(unsetenv("NO_COLOR"), 0);
     cr_assert_eq(RUN(&desk, text, "call", "Echo", "payload=hi"), 0);
@@ -44,31 +43,26 @@ Test(terminal, has_colours_unless_they_are_unwanted, .timeout = 60)
     cr_assert_eq(setenv("TERM", "dumb", 1), 0);
     cr_assert_eq(RUN(&desk, text, "call", "Echo", "payload=hi"), 0);
     EXPECT_NOT_IN(text, "\033");
-    desk_close(&desk);
 }
 
 Test(terminal, has_headings, .timeout = 60)
 {
     static char text[OUT_SIZE];
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     cr_assert_eq(RUN(&desk, text, "ls", "-l"), 0);
     EXPECT_IN(text, "METHOD");
     EXPECT_NOT_IN(text, "\t");
-    desk_close(&desk);
 }
 
 Test(terminal, sees_how_far_a_load_test_is, .timeout = 60)
 {
     static char text[OUT_SIZE];
-    struct desk desk;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     cr_assert_eq(RUN(&desk, text, "load", "Count", "--duration", "700ms",
                      "--concurrency", "2"),
                  0);
     EXPECT_IN(text, " calls  ");
     EXPECT_IN(text, " 0 failed ");
-    desk_close(&desk);
 }

@@ -40,10 +40,9 @@ static const char others[] =
 
 Test(rpcctl_trace, draws_a_waterfall_from_several_logs, .timeout = 60)
 {
-    struct desk desk;
     char path[160];
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     desk_write(&desk, "shop.log", shop, path);
     EXPECT_EXIT(&desk, 0, TRACE(&desk, bank, path, "-", path));
     /* clang-format off */
@@ -63,7 +62,6 @@ Test(rpcctl_trace, draws_a_waterfall_from_several_logs, .timeout = 60)
               "\"bank\",\"method\":\"/a.v1.A/Charge\",\"side\":\"server\","
               "\"start_us\":1767225600060000,\"us\":10000,\"moved_us\":0,"
               "\"code\":\"ABORTED\",\"message\":\"declined\"}\n");
-    desk_close(&desk);
 }
 
 Test(rpcctl_trace, lists_and_chooses_traces, .timeout = 60)
@@ -75,10 +73,9 @@ Test(rpcctl_trace, lists_and_chooses_traces, .timeout = 60)
         {"--method=a.v1.A/Txn", "-", ID},
         {"--id=4BF90", "-", ID_2},
         {"--id=00-" ID_3 "-0000000000000009-01", "-", ID_3}};
-    struct desk desk;
     char path[160];
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     desk_write(&desk, "shop.log", shop, path);
     for (size_t i = 0; i < sizeof choices / sizeof choices[0]; i++) {
         EXPECT_EXIT(&desk, 0,
@@ -101,14 +98,11 @@ Test(rpcctl_trace, lists_and_chooses_traces, .timeout = 60)
     EXPECT_EXIT(&desk, 1, TRACE(&desk, "", "--method", "harge", path));
     EXPECT_IN(desk.result.err, "no trace matches");
     EXPECT_EXIT(&desk, 2, TRACE(&desk, "", "--id", "Checkout", path));
-    desk_close(&desk);
 }
 
 Test(rpcctl_trace, says_what_is_wrong_with_a_log, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     EXPECT_EXIT(&desk, 1, TRACE(&desk, "hello\nspan=\"/a.v1.A/B\" si", "-"));
     EXPECT_IN(desk.result.err, "skipped 1 cut or damaged span\n");
     EXPECT_IN(desk.result.err, "no spans; start the servers with --trace-one");
@@ -116,18 +110,16 @@ Test(rpcctl_trace, says_what_is_wrong_with_a_log, .timeout = 60)
     EXPECT_IN(desk.result.err, "no-such.log: No such file");
     EXPECT_EXIT(&desk, 1, TRACE(&desk, "", desk.folder));
     EXPECT_IN(desk.result.err, ": Is a directory");
-    desk_close(&desk);
 }
 
 Test(rpcctl_trace, reads_a_daemons_log_and_a_compressed_one, .timeout = 60)
 {
     struct daemon_options options = {.log = NULL};
     struct daemon kvd;
-    struct desk desk;
     char path[160];
     gzFile file;
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     options.log = desk_write(&desk, "store.log", "", path);
     cr_assert(daemon_start(&kvd, "KVD",
                            (const char *[]){"--engine", "memory", "--no-auth",
@@ -143,7 +135,6 @@ Test(rpcctl_trace, reads_a_daemons_log_and_a_compressed_one, .timeout = 60)
     cr_assert(gzputs(file, bank) > 0 && gzclose(file) == Z_OK);
     EXPECT_EXIT(&desk, 0, TRACE(&desk, "", path));
     EXPECT_IN(desk.result.out, " ms\nbank Charge  █");
-    desk_close(&desk);
 }
 
 /* The bank's span in a call of the shop's from 50 to 80 ms, which ends with `code`. */
@@ -165,9 +156,8 @@ Test(rpcctl_trace, moves_only_spans_whose_times_are_impossible, .timeout = 60)
         SPAN("bank", "Txn", "client", "5", "4", "15061000", "8000", "OK")
         SPAN("kvd", "Txn", "server", "6", "5", "10062000", "1000", "OK");
     /* clang-format on */
-    struct desk desk;
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         EXPECT_EXIT(&desk, 0, TRACE(&desk, cases[i][0], "-"));
         if (cases[i][1] != NULL) {
@@ -181,7 +171,6 @@ Test(rpcctl_trace, moves_only_spans_whose_times_are_impossible, .timeout = 60)
     EXPECT_EXIT(&desk, 0, TRACE(&desk, chain, "--json", "-"));
     EXPECT_IN(desk.result.out, "10061000,\"us\":8000,\"moved_us\":-5000000,");
     EXPECT_IN(desk.result.out, "10062000,\"us\":1000,\"moved_us\":0,");
-    desk_close(&desk);
 }
 
 Test(rpcctl_trace, draws_orphans_and_loops, .timeout = 60)
@@ -193,15 +182,13 @@ Test(rpcctl_trace, draws_orphans_and_loops, .timeout = 60)
         SPAN("a", "Own", "server", "3", "3", "00000000", "0", "OK")
         SPAN("a", "Lost", "server", "4", "9", "00000000", "0", "OK");
     /* clang-format on */
-    struct desk desk;
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     EXPECT_EXIT(&desk, 0, TRACE(&desk, log, "-"));
     EXPECT_IN(desk.result.out, "\na One    █");
     EXPECT_IN(desk.result.out, "\n  a Two  █");
     EXPECT_IN(desk.result.out, "\na Own    █");
     EXPECT_IN(desk.result.out, "\na Lost   █");
-    desk_close(&desk);
 }
 
 /* -- forms of logs --------------------------------------------------------- */

@@ -44,9 +44,7 @@ Test(rpcctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)
 
 Test(rpcctl, lists_services_and_methods, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls"));
     EXPECT_OUT(&desk, "probe.v1.Probe\n");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls", "probe.v1.Probe"));
@@ -60,7 +58,6 @@ Test(rpcctl, lists_services_and_methods, .timeout = 60)
               "WaitRequest\",\"reply\":\"probe.v1.EchoReply\",\"client_"
               "streaming\":false,\"server_streaming\":false}\n");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "ls", "probe.v1.Other"));
-    desk_close(&desk);
 }
 
 /* Descriptors with comments, as protoc makes them. */
@@ -79,9 +76,7 @@ make_set(struct desk *desk)
 
 Test(rpcctl, describes_as_in_the_proto, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     make_set(&desk);
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "kv.v1.Kv/Put"));
     EXPECT_IN(desk.result.out, "// Write a key, whether or not it exists.\n");
@@ -123,7 +118,6 @@ Test(rpcctl, describes_as_in_the_proto, .timeout = 60)
                       "  string value = 2;\n"
                       "}\n");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "describe", "sample.json.Nothing"));
-    desk_close(&desk);
 }
 
 /* What describe prints of a whole file is a .proto that protoc takes. */
@@ -131,9 +125,8 @@ Test(rpcctl, describes_so_that_protoc_takes_it, .timeout = 60)
 {
     static const char program[] = "RPCCTL";
     char command[1200];
-    struct desk desk;
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     (void)snprintf(command, sizeof command,
                    "set -e; protoc -Itests/idl -Iidl -I/usr/include "
                    "--descriptor_set_out=%s tests/idl/support/sample2.proto; "
@@ -145,18 +138,14 @@ Test(rpcctl, describes_so_that_protoc_takes_it, .timeout = 60)
                    desk.folder, desk.set, desk.folder, getenv(program),
                    desk.set, desk.folder, desk.folder, desk.folder);
     cr_assert_eq(system(command), 0);
-    desk_close(&desk);
 }
 
 Test(rpcctl, makes_a_template_that_can_be_sent, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "template", "Wait"));
     EXPECT_OUT(&desk, "{\n  \"ms\": 0,\n  \"payload\": \"\"\n}\n");
     EXPECT_EXIT(&desk, 0,
                 RPCCTL(&desk, "call", "Wait", desk.result.out, "--json"));
     EXPECT_OUT(&desk, "{}\n");
-    desk_close(&desk);
 }

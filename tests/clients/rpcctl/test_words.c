@@ -10,10 +10,9 @@
 
 Test(rpcctl_words, have_the_address_before_or_behind_the_command, .timeout = 60)
 {
-    struct desk desk;
     const char *address;
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     address = desk.bed.address;
     EXPECT_EXIT(&desk, 0, RPCCTL_BARE(&desk, "health", address));
     EXPECT_OUT(&desk, "SERVING\n");
@@ -29,14 +28,11 @@ Test(rpcctl_words, have_the_address_before_or_behind_the_command, .timeout = 60)
     EXPECT_EXIT(&desk, 2,
                 RPCCTL_BARE(&desk, address, "call", "Echo", "ipc://other"));
     EXPECT_IN(desk.result.err, "'ipc://other': expected JSON");
-    desk_close(&desk);
 }
 
 Test(rpcctl_words, ask_for_help_in_any_way, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     EXPECT_EXIT(&desk, 0, RPCCTL_BARE(&desk, "-h"));
     EXPECT_IN(desk.result.out, "Usage: rpcctl [ADDRESS]");
     EXPECT_EXIT(&desk, 0, RPCCTL_BARE(&desk, "help"));
@@ -45,16 +41,14 @@ Test(rpcctl_words, ask_for_help_in_any_way, .timeout = 60)
     EXPECT_IN(desk.result.out, "rpcctl call METHOD [REQUEST]...");
     EXPECT_EXIT(&desk, 0, RPCCTL_BARE(&desk, "call", "-h"));
     EXPECT_IN(desk.result.out, "rpcctl call METHOD [REQUEST]...");
-    desk_close(&desk);
 }
 
 /* Each server has methods of grpc.*: nobody means these by Watch. */
 Test(rpcctl_words, name_the_services_own_methods, .timeout = 60)
 {
-    struct desk desk;
     char command[400];
 
-    desk_open(&desk, NULL);
+    DESK(desk, NULL);
     (void)snprintf(command, sizeof command,
                    "protoc -Iidl -Irpcrt/admin -I/usr/include "
                    "--include_imports "
@@ -66,7 +60,6 @@ Test(rpcctl_words, name_the_services_own_methods, .timeout = 60)
     EXPECT_IN(desk.result.out, "\"keysOnly\"");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "template", "Check"));
     EXPECT_IN(desk.result.out, "\"service\"");
-    desk_close(&desk);
 }
 
 /* What bash offers for the last of some words. */
@@ -94,10 +87,9 @@ complete(const struct desk *desk, const char *words, char *ret_text, int size)
 
 Test(rpcctl_words, are_completed_to_short_names_and_full_ones, .timeout = 60)
 {
-    struct desk desk;
     char text[1000];
 
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     complete(&desk, "call Su", text, sizeof text);
     cr_assert_str_eq(text, "Sum\n");
     complete(&desk, "call probe.v1.Probe/Su", text, sizeof text);
@@ -106,14 +98,11 @@ Test(rpcctl_words, are_completed_to_short_names_and_full_ones, .timeout = 60)
     cr_assert_str_eq(text, "Chat ChatLater\n");
     complete(&desk, "trace a.log --sl", text, sizeof text);
     cr_assert_str_eq(text, "--slowest\n");
-    desk_close(&desk);
 }
 
 Test(rpcctl_words, let_large_replies_come, .timeout = 60)
 {
-    struct desk desk;
-
-    desk_open(&desk, "ipc");
+    DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 64 + RPCRT_RESOURCE_EXHAUSTED,
                 RPCCTL(&desk, "call", "Echo", "reply_size:=5000000"));
     EXPECT_IN(desk.result.err, "; --reply-size-max BYTES lets more come\n");
@@ -123,5 +112,4 @@ Test(rpcctl_words, let_large_replies_come, .timeout = 60)
     EXPECT_EXIT(&desk, 2,
                 RPCCTL(&desk, "call", "Echo", "--reply-size-max", "8X"));
     EXPECT_IN(desk.result.err, "a number of bytes like 65536, 64K or 2G");
-    desk_close(&desk);
 }

@@ -56,6 +56,8 @@ watcher_close(struct watcher *watcher)
     stack_stop(watcher->stack);
 }
 
+#define WATCHER(...) OPEN(watcher, __VA_ARGS__)
+
 static const Kv__V1__MemberNews *
 next(const struct watcher *watcher)
 {
@@ -265,29 +267,23 @@ Test(members, are_watched_by_operators_alone, .timeout = 60)
 {
     Kv__V1__WatchMemberRequest request = KV__V1__WATCH_MEMBER_REQUEST__INIT;
     const Kv__V1__MemberNews *news = NULL;
-    struct watcher watcher;
-    struct rpcrt_call *call;
 
-    watcher_open(&watcher);
-    call = call_make(&watcher, "owner");
+    WATCHER(watcher);
+    CALL_OF(call, call_make(&watcher, "owner"));
     kv_cluster_watch_member_open(call, &request);
     cr_expect(!kv_cluster_watch_member_next(call, &news));
     cr_expect_eq(kv_cluster_watch_member_finish(call), RPCRT_PERMISSION_DENIED);
-    rpcrt_call_free(call);
-    watcher_close(&watcher);
 }
 
 Test(members, are_slowed_down_only_if_that_is_allowed, .timeout = 60)
 {
     Kv__V1__SlowDownRequest request = KV__V1__SLOW_DOWN_REQUEST__INIT;
     const Kv__V1__SlowDownReply *reply = NULL;
-    struct watcher watcher;
 
-    watcher_open(&watcher);
+    WATCHER(watcher);
     request.slowdown = 10;
     cr_expect_eq(kv_cluster_slow_down(watcher.watch, &request, &reply),
                  RPCRT_FAILED_PRECONDITION);
     cr_expect_eq(kv_cluster_slow_down(watcher.put, &request, &reply),
                  RPCRT_PERMISSION_DENIED);
-    watcher_close(&watcher);
 }

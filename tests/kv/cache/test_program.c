@@ -6,6 +6,7 @@
 #include "kv/v1/kv.client.h"
 
 #include "tests/support/daemon.h"
+#include "tests/support/dial.h"
 #include "tests/support/tokens.h"
 
 #include <criterion/criterion.h>
@@ -72,6 +73,8 @@ bench_close(struct bench *bench)
     daemon_folder_remove(bench->folder);
 }
 
+#define BENCH(...) OPEN(bench, __VA_ARGS__)
+
 /* Run a program with words; returns the exit code. */
 #define RUN(bench, program, ...)                                               \
     run_words(bench, program, (const char *const[]){__VA_ARGS__, NULL})
@@ -117,10 +120,9 @@ Test(kvd_cache, refuses_flags_that_make_no_sense, .timeout = 60)
 Test(kvd_cache, counts_its_calls_to_the_store, .timeout = 60)
 {
     static char page[1u << 20];
-    struct bench bench;
     struct daemon front;
 
-    bench_open(&bench, "keeper");
+    BENCH(bench, "keeper");
     {
         const char *const arguments[] = {
             "--cache-of",         bench.listen, "--no-auth",
@@ -138,7 +140,6 @@ Test(kvd_cache, counts_its_calls_to_the_store, .timeout = 60)
     /* Two builds may have one version. */
     cr_expect_not_null(strstr(page, "\",build=\""), "%s", page);
     cr_assert_eq(daemon_end(&front, SIGTERM), 0);
-    bench_close(&bench);
 }
 
 Test(kvd_cache, says_whose_fault_it_is, .timeout = 60)
@@ -164,14 +165,13 @@ Test(kvd_cache, says_whose_fault_it_is, .timeout = 60)
 Test(kvd_cache, tells_clients_nothing_of_the_store_behind, .timeout = 60)
 {
     const char *const fields[] = {"get", "put", "status"};
-    struct bench bench;
     struct daemon front;
     char own[96];
     char shown[96];
     char line[256] = "";
     size_t i;
 
-    bench_open(&bench, "keeper");
+    BENCH(bench, "keeper");
     (void)snprintf(own, sizeof(own), "%s/own", bench.folder);
     (void)snprintf(shown, sizeof(shown), "%s/shown", bench.folder);
     token_line("red", "client", "", line, sizeof(line));
@@ -200,7 +200,6 @@ Test(kvd_cache, tells_clients_nothing_of_the_store_behind, .timeout = 60)
     }
     cr_assert_eq(daemon_end(&front, SIGTERM), 0);
     origin_start(&bench);
-    bench_close(&bench);
 }
 
 /* Everything that needs the store itself, by which operators look after it. */
@@ -244,16 +243,11 @@ get(struct rpcrt_call *call)
 
 Test(kvd_cache, forgets_a_store_that_was_replaced, .timeout = 60)
 {
-    struct bench bench;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     char seen = '1';
     unsigned i;
 
-    bench_open(&bench, "keeper");
-    cr_assert_eq(rpcrt_channel_new(bench.cache.address, NULL, &channel),
-                 RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 5000, &call), RPCRT_OK);
+    BENCH(bench, "keeper");
+    DIAL(call, bench.cache.address, NULL, 5000);
     cr_assert_eq(RUN(&bench, "KVCTL", "put", "a", "1"), 0);
     cr_assert_eq(get(call), '1');
     cr_assert_neq(daemon_end(&bench.origin, SIGKILL), 0);
@@ -266,7 +260,4 @@ Test(kvd_cache, forgets_a_store_that_was_replaced, .timeout = 60)
         cr_assert_neq(get(call), '1', "it is back");
     }
     cr_assert_eq(get(call), '-');
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    bench_close(&bench);
 }

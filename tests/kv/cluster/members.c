@@ -5,6 +5,7 @@
 
 #include "common/ids.h"
 #include "kv/v1/cluster.client.h"
+#include "support/dial.h"
 
 #include <criterion/criterion.h>
 #include <poll.h>
@@ -96,21 +97,14 @@ member_state(const struct group *group, unsigned member,
 {
     Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
     const Kv__V1__ClusterState *reply = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     bool ok;
 
     request.alone = true;
-    cr_assert_eq(rpcrt_channel_new(group->members[member].client_address, NULL,
-                                   &channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, ASK_MS, &call), RPCRT_OK);
+    DIAL(call, group->members[member].client_address, NULL, ASK_MS);
     ok = kv_cluster_get_cluster(call, &request, &reply) == RPCRT_OK;
     if (ok) {
         state_fill(reply, ret_state);
     }
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return ok;
 }
 

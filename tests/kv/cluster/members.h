@@ -14,11 +14,14 @@
 /* Start all, and make a cluster of the first. Flags as below. */
 void members_found(struct group *group, unsigned n_members,
                    const char *const *flags);
+#define FOUNDED_CLUSTER(...)                                                   \
+    OPEN_AS(group, members_found, group_close, __VA_ARGS__)
 
 /* Start all, and make them one cluster. With flags for each: see group.h; they
  * end with NULL. */
 void members_open(struct group *group, unsigned n_members,
                   const char *const *flags);
+#define CLUSTER(...) OPEN_AS(group, members_open, group_close, __VA_ARGS__)
 
 /* Run `kvctl cluster VERB [ARGUMENT]` at a member, with a time for it. */
 void members_run(const struct group *group, unsigned member, const char *verb,

@@ -53,9 +53,8 @@ put(const struct group *group, const char *key)
 Test(backups, are_new_or_fail, .timeout = 120)
 {
     struct daemon_result result;
-    struct group group;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     /* A follower has all that was acknowledged, also when it has just started. */
     group_end(&group, 2, SIGTERM);
     put(&group, "a");
@@ -83,5 +82,4 @@ Test(backups, are_new_or_fail, .timeout = 120)
     cr_expect_eq(backup(&group, 0, "--", &result), 1, "%s", result.out);
     cr_expect_not_null(strstr(result.err, "--stale"), "%s", result.err);
     cr_expect_eq(count(&group), 2);
-    group_close(&group);
 }

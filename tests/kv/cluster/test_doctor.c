@@ -5,6 +5,7 @@
 #include "kv/cluster/faults.h"
 #include "kv/cluster/members.h"
 #include "common/ids.h"
+#include "support/dial.h"
 #include "support/preload/trouble.h"
 #include "common/daemon.h"
 
@@ -50,14 +51,9 @@ static enum rpcrt_health_status
 health(const char *address, const char *service)
 {
     enum rpcrt_health_status status = RPCRT_HEALTH_UNKNOWN;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
 
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 20000, &call), RPCRT_OK);
+    DIAL(call, address, NULL, 20000);
     cr_assert_eq(rpcrt_health_check(call, service, &status), RPCRT_OK);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return status;
 }
 
@@ -80,11 +76,10 @@ restore(struct group *group, unsigned member, const char *snapshot)
 Test(doctor, knows_what_ails_a_cluster, .timeout = 120)
 {
     struct daemon_result result;
-    struct group group;
     char snapshot[128];
     char both[2 * DAEMON_ADDRESS_SIZE];
 
-    members_found(&group, 3, NULL);
+    FOUNDED_CLUSTER(group, 3, NULL);
     (void)snprintf(snapshot, sizeof(snapshot), "%s/snapshot", group.folder);
     (void)snprintf(both, sizeof(both), "%s,%s", AT(&group, 1), AT(&group, 0));
 
@@ -119,7 +114,6 @@ Test(doctor, knows_what_ails_a_cluster, .timeout = 120)
     cr_expect_eq(health(AT(&group, 0), COMMON_READINESS),
                  RPCRT_HEALTH_NOT_SERVING);
     cr_expect_eq(health(AT(&group, 0), "kv.v1.Kv"), RPCRT_HEALTH_SERVING);
-    group_close(&group);
 }
 
 static void
@@ -143,11 +137,10 @@ trouble(const struct group *group, unsigned member, const char *name,
 Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
 {
     struct daemon_result result;
-    struct group group;
     int64_t began_ms;
 
     faults_prepare();
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     trouble(&group, 1, TROUBLE_SLOW_DISK, true);
     trouble(&group, 2, TROUBLE_STILL_DISK, true);
     cr_assert_eq(RUN(AT(&group, 0), &result, "put", "key", "1"), 0, "%s",
@@ -169,20 +162,16 @@ Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
            health(AT(&group, 2), COMMON_READINESS) != RPCRT_HEALTH_SERVING) {
         (void)poll(NULL, 0, LOOK_MS);
     }
-    group_close(&group);
 }
 
 /* The others send it nothing any more, not even that. */
 Test(doctor, knows_a_member_that_was_removed, .timeout = 120)
 {
-    struct group group;
-
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     members_do(&group, 0, "remove", "ipc://m2.socket");
     await_finding(AT(&group, 2), "was removed from its cluster");
     cr_expect_eq(health(AT(&group, 2), "kv.v1.Kv"), RPCRT_HEALTH_NOT_SERVING);
     group_end(&group, 2, SIGKILL);
     group_start(&group, 2);
     await_finding(AT(&group, 2), "was removed from its cluster");
-    group_close(&group);
 }

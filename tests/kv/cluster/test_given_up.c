@@ -61,10 +61,9 @@ give_up(struct group *group, const char *protocol)
     const Kv__V1__RangeReply *reply = NULL;
     struct reader client;
     struct reader hasty;
-    struct reader other;
 
     client_open(&client, group, leader, protocol);
-    reader_open(&other, group, (leader + 1) % MEMBERS);
+    READER(other, group, (leader + 1) % MEMBERS);
     expect_put(&client, "key", "first");
     hasty.channel = client.channel;
     cr_assert_eq(rpcrt_call_new(hasty.channel, PATIENCE_MS, &hasty.call),
@@ -82,7 +81,6 @@ give_up(struct group *group, const char *protocol)
                  protocol == NULL ? "native" : protocol);
     rpcrt_call_free(hasty.call);
     reader_close(&client);
-    reader_close(&other);
     members_await(group);
 }
 
@@ -90,12 +88,10 @@ give_up(struct group *group, const char *protocol)
 Test(given_up, changes_do_not_come_back_when_a_leader_wakes_up, .timeout = 120)
 {
     static const char *const flags[] = {"--listen", "http://127.0.0.1:0", NULL};
-    struct group group;
 
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
-    members_open(&group, MEMBERS, flags);
+    CLUSTER(group, MEMBERS, flags);
     give_up(&group, NULL);
     give_up(&group, "connect");
     give_up(&group, "grpc");
-    group_close(&group);
 }

@@ -75,10 +75,9 @@ Test(leader, is_replaced_before_clients_notice_more_than_a_delay,
      .timeout = 300)
 {
     int64_t times_ms[LOSSES];
-    struct group group;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     for (i = 0; i < LOSSES; i++) {
         times_ms[i] = loss_try(&group, i);
         cr_log_info("a delay of %d ms\n", (int)times_ms[i]);
@@ -86,7 +85,6 @@ Test(leader, is_replaced_before_clients_notice_more_than_a_delay,
     qsort(times_ms, LOSSES, sizeof(*times_ms), times_compare);
     cr_assert_lt(times_ms[LOSSES / 2], 5000);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* -- a slow line ----------------------------------------------------------- */
@@ -123,12 +121,10 @@ Test(leader, stays_while_much_is_written_over_slow_lines, .timeout = 120)
 {
     struct member_state before;
     struct member_state after;
-    struct reader reader;
-    struct group group;
     unsigned leader;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     leader = members_leader(&group, 0);
     cr_assert(member_state(&group, leader, &before));
     for (i = 0; i < 3; i++) {
@@ -136,15 +132,13 @@ Test(leader, stays_while_much_is_written_over_slow_lines, .timeout = 120)
             group_link(&group, leader, i, "bytes-per-s=500000", NULL);
         }
     }
-    reader_open(&reader, &group, leader);
+    READER(reader, &group, leader);
     for (i = 0; i < ROUNDS; i++) {
         round_put(reader.channel);
     }
-    reader_close(&reader);
     cr_assert(member_state(&group, leader, &after));
     cr_expect(after.leads);
     cr_expect_eq(after.term, before.term);
-    group_close(&group);
 }
 
 /* -- calls that have to wait ----------------------------------------------- */
@@ -229,20 +223,16 @@ past_try(struct group *group, struct reader *other, unsigned leader)
 
 Test(leader, of_the_past_does_not_answer_reads, .timeout = 120)
 {
-    struct group group;
-    struct reader other;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     for (i = 0; i < 3; i++) {
         unsigned leader = members_leader(&group, 0);
 
-        reader_open(&other, &group, (leader + 1) % 3);
+        READER(other, &group, (leader + 1) % 3);
         past_try(&group, &other, leader);
-        reader_close(&other);
         members_await(&group);
     }
-    group_close(&group);
 }
 
 /* -- the loss of most members ---------------------------------------------- */
@@ -270,12 +260,10 @@ Test(leader, without_a_majority_answers_unavailable_and_loses_nothing,
      .timeout = 300)
 {
     struct writers_count count;
-    struct writers *writers;
-    struct group group;
     unsigned leader;
 
-    members_open(&group, 3, NULL);
-    writers = writers_start(&group, 2, WRITERS_ANYWHERE);
+    CLUSTER(group, 3, NULL);
+    WRITERS_ON(writers, &group, 2, WRITERS_ANYWHERE);
     writers_await(writers, 50);
     leader = members_leader(&group, 0);
     group_isolate(&group, leader);
@@ -289,8 +277,6 @@ Test(leader, without_a_majority_answers_unavailable_and_loses_nothing,
     count = writers_count(writers, &group, leader);
     cr_assert_eq(count.lost, 0, "%u of %u lost", count.lost,
                  count.acknowledged);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* A member that starts does not hear its leader at once, above all from afar: it must not hold an
@@ -301,13 +287,12 @@ Test(leader, stays_while_distant_followers_start_again, .timeout = 120)
     static const char *const flags[] = {"--election-ms", "1000", NULL};
     struct member_state before;
     struct member_state after;
-    struct group group;
     unsigned leader;
     unsigned from;
     unsigned to;
     unsigned i;
 
-    members_open(&group, 3, flags);
+    CLUSTER(group, 3, flags);
     for (from = 0; from < 3; from++) {
         for (to = 0; to < 3; to++) {
             if (from != to) {
@@ -329,5 +314,4 @@ Test(leader, stays_while_distant_followers_start_again, .timeout = 120)
     cr_assert(member_state(&group, leader, &after));
     cr_expect(after.leads);
     cr_expect_eq(after.term, before.term);
-    group_close(&group);
 }

@@ -82,15 +82,13 @@ Test(leases, live_on_without_the_leader_if_they_are_kept_alive, .timeout = 120)
     static uint8_t zero;
     struct watching watching = {.end = {1, &zero}};
     uint64_t revision = 0;
-    struct group group;
-    struct roamer roamer;
     unsigned follower;
     unsigned leader;
     int64_t began_ms;
     uint64_t kept;
 
-    members_open(&group, 3, NULL);
-    roamer_open(&roamer, &group, 0);
+    CLUSTER(group, 3, NULL);
+    ROAMER(roamer, &group, 0);
     cr_assert_eq(watching_read(&watching, roamer_call(&roamer)), RPCRT_OK);
     kept = lease_grant(&roamer);
     lease_use(&roamer, kept, 'k');
@@ -120,8 +118,6 @@ Test(leases, live_on_without_the_leader_if_they_are_kept_alive, .timeout = 120)
     cr_assert_eq(watching.n_changes, 4);
     rpcrt_call_cancel(roamer_call(&roamer));
     watching_reset(&watching);
-    roamer_close(&roamer);
-    group_close(&group);
 }
 
 /* The stream is that of one member, which passes on what it is asked. */
@@ -132,14 +128,12 @@ Test(leases, are_kept_alive_by_the_same_stream_under_another_leader,
         KV__V1__LEASE_KEEP_ALIVE_REQUEST__INIT;
     const Kv__V1__LeaseKeepAliveReply *reply = NULL;
     struct rpcrt_call *stream;
-    struct group group;
-    struct roamer roamer;
     unsigned leader;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     leader = members_leader(&group, 0);
-    roamer_open(&roamer, &group, (leader + 1) % 3);
+    ROAMER(roamer, &group, (leader + 1) % 3);
     request.id = lease_grant(&roamer);
     stream = roamer_call(&roamer);
     rpcrt_call_set_timeout(stream, 0);
@@ -153,6 +147,4 @@ Test(leases, are_kept_alive_by_the_same_stream_under_another_leader,
     }
     group_resume(&group, leader);
     rpcrt_call_cancel(stream);
-    roamer_close(&roamer);
-    group_close(&group);
 }

@@ -17,13 +17,11 @@ static void
 expect_filled(const struct group *group, unsigned member, const char *key)
 {
     const Kv__V1__RangeReply *reply = NULL;
-    struct reader reader;
 
-    reader_open(&reader, group, member);
+    READER(reader, group, member);
     cr_assert_eq(reader_get(&reader, key, 0, &reply), RPCRT_OK, "%s",
                  rpcrt_call_message(reader.call));
     cr_assert_eq(reply->n_entries, 1, "member %u has no %s", member, key);
-    reader_close(&reader);
 }
 
 /* Nobody else has to be asked: if reads waited for the next heartbeat instead,
@@ -33,18 +31,14 @@ Test(members, alone_answer_reads_at_once, .timeout = 60)
     static const char *const flags[] = {"--heartbeat-ms", "2000",
                                         "--election-ms", "10000", NULL};
     const Kv__V1__RangeReply *reply = NULL;
-    struct reader reader;
-    struct group group;
     unsigned i;
 
-    members_open(&group, 1, flags);
-    reader_open(&reader, &group, 0);
+    CLUSTER(group, 1, flags);
+    READER(reader, &group, 0);
     reader_fill(&reader, "key", 1);
     for (i = 0; i < 100; i++) {
         cr_assert_eq(reader_get(&reader, "key/0", 0, &reply), RPCRT_OK);
     }
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* End a member, and lose its disk. */
@@ -99,10 +93,9 @@ Test(members, alone_with_one_that_learns_come_back, .timeout = 60)
 Test(members, killed_at_once_come_back_with_their_data, .timeout = 120)
 {
     struct reader reader;
-    struct group group;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     reader_open(&reader, &group, 1);
     reader_fill(&reader, "kept", 30);
     reader_close(&reader);
@@ -117,7 +110,6 @@ Test(members, killed_at_once_come_back_with_their_data, .timeout = 120)
     }
     members_await(&group);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* A member without its data has forgotten for whom it voted and what it has
@@ -126,11 +118,9 @@ Test(members, without_their_data_are_others, .timeout = 120)
 {
     struct member_state before;
     struct member_state after;
-    struct reader reader;
-    struct group group;
     int64_t until_ms;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     cr_assert(member_state(&group, 2, &before));
     disk_lose(&group, 2);
     group_start(&group, 2);
@@ -140,7 +130,7 @@ Test(members, without_their_data_are_others, .timeout = 120)
 
     /* With it there would be a majority. */
     group_end(&group, 1, SIGKILL);
-    reader_open(&reader, &group, 0);
+    READER(reader, &group, 0);
     cr_assert_eq(reader_put(&reader, "key", "of one"), RPCRT_UNAVAILABLE);
     group_start(&group, 1);
     /* Until there is a leader again it is refused at once. */
@@ -150,18 +140,14 @@ Test(members, without_their_data_are_others, .timeout = 120)
                      rpcrt_call_message(reader.call));
         (void)poll(NULL, 0, 50);
     }
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* Their leaders would have the same terms. */
 Test(members, of_another_cluster_are_not_added, .timeout = 60)
 {
     struct daemon_result result;
-    struct reader reader;
-    struct group group;
 
-    members_open(&group, 2, NULL);
+    CLUSTER(group, 2, NULL);
     members_do(&group, 0, "remove", "ipc://m1.socket");
     disk_lose(&group, 1);
     group_start(&group, 1);
@@ -169,23 +155,19 @@ Test(members, of_another_cluster_are_not_added, .timeout = 60)
     members_run(&group, 0, "add", group.members[1].client_address, &result);
     cr_assert_eq(result.exit_code, 64 + RPCRT_FAILED_PRECONDITION, "%s",
                  result.err);
-    reader_open(&reader, &group, 0);
+    READER(reader, &group, 0);
     cr_assert_eq(reader_put(&reader, "key", "value"), RPCRT_OK);
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* Each is taken out and comes back as a new one, the leader too. */
 Test(members, are_exchanged_one_by_one_while_clients_write, .timeout = 120)
 {
     struct writers_count count;
-    struct writers *writers;
     struct member_state state;
-    struct group group;
     unsigned i;
 
-    members_open(&group, 3, NULL);
-    writers = writers_start(&group, 2, WRITERS_ANYWHERE);
+    CLUSTER(group, 3, NULL);
+    WRITERS_ON(writers, &group, 2, WRITERS_ANYWHERE);
     for (i = 0; i < 3; i++) {
         char address[32];
 
@@ -206,8 +188,6 @@ Test(members, are_exchanged_one_by_one_while_clients_write, .timeout = 120)
     count = writers_count(writers, &group, 0);
     cr_assert_eq(count.lost, 0, "%u of %u lost", count.lost,
                  count.acknowledged);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* If it removed itself, nobody would lead until the others hold an election. */
@@ -215,17 +195,15 @@ Test(members, that_lead_hand_over_before_they_are_removed, .timeout = 60)
 {
     struct daemon_result result;
     struct member_state state;
-    struct group group;
     unsigned leader;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     leader = members_leader(&group, 0);
     cr_assert(member_state(&group, leader, &state));
     members_run(&group, (leader + 1) % 3, "remove", state.address, &result);
     cr_assert_eq(result.exit_code, 0, "%s", result.err);
     cr_assert_not_null(strstr(result.out, "\tleader\t"), "%s", result.out);
     cr_assert_null(strstr(result.out, state.address), "%s", result.out);
-    group_close(&group);
 }
 
 /* With one that lives and one that is dead there would be no majority, ever. */
@@ -233,10 +211,8 @@ Test(members, are_kept_while_the_others_are_dead, .timeout = 60)
 {
     static const char *const flags[] = {"--election-ms", "1000", NULL};
     struct daemon_result result;
-    struct reader reader;
-    struct group group;
 
-    members_open(&group, 3, flags);
+    CLUSTER(group, 3, flags);
     group_end(&group, 2, SIGKILL);
     (void)poll(NULL, 0, 6000);
     members_run(&group, 0, "remove", "ipc://m1.socket", &result);
@@ -244,11 +220,9 @@ Test(members, are_kept_while_the_others_are_dead, .timeout = 60)
                  result.err);
     members_do(&group, 0, "remove", "ipc://m2.socket");
     members_do(&group, 0, "remove", "ipc://m1.socket");
-    reader_open(&reader, &group, 0);
+    READER(reader, &group, 0);
     cr_assert_eq(reader_put(&reader, "key", "value"), RPCRT_OK, "%s",
                  rpcrt_call_message(reader.call));
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* -- changes at a member that is removed ----------------------------------- */
@@ -306,10 +280,9 @@ Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
 {
     struct refused refused = {.longest_ms = 0};
     struct member_state state;
-    struct group group;
     char line[128];
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     cr_assert(member_state(&group, 2, &state));
     reader_open(&refused.reader, &group, 2);
     cr_assert_eq(
@@ -326,5 +299,4 @@ Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
                    (unsigned long long)state.id);
     log_await(&group, 0, line);
     log_await(&group, 1, line);
-    group_close(&group);
 }

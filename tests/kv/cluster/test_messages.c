@@ -4,6 +4,7 @@
 #include "kv/cluster/members.h"
 #include "kv/raft/message.h"
 #include "kv/v1/cluster.client.h"
+#include "support/dial.h"
 #include "support/reader.h"
 
 #include <criterion/criterion.h>
@@ -17,14 +18,9 @@ message_send(const struct group *group, unsigned member,
 {
     static char address[] = "ipc://nobody";
     const Kv__V1__ExchangeReply *reply = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     enum rpcrt_code code;
 
-    cr_assert_eq(
-        rpcrt_channel_new(group->members[member].peer_address, NULL, &channel),
-        RPCRT_OK, "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, 10000, &call), RPCRT_OK);
+    DIAL(call, group->members[member].peer_address, NULL, 10000);
     if (message->address[0] == '\0') {
         message->address = address;
     }
@@ -32,24 +28,20 @@ message_send(const struct group *group, unsigned member,
     cr_expect(kv_peers_exchange_send(call, message));
     code = kv_peers_exchange_finish(call, &reply);
     (void)snprintf(ret_why, 256, "%s", rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
     return code;
 }
 
 Test(messages, of_another_version_are_refused, .timeout = 60)
 {
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
-    struct group group;
     char why[256];
 
-    members_open(&group, 1, NULL);
+    CLUSTER(group, 1, NULL);
     message.from = 1;
     message.version = KVS_RAFT_MESSAGE_VERSION + 1;
     cr_expect_eq(message_send(&group, 0, &message, why),
                  RPCRT_FAILED_PRECONDITION);
     cr_expect_not_null(strstr(why, "run the same kvd on both"), "%s", why);
-    group_close(&group);
 }
 
 /* If it got into the log all members would stop, and again at each start. */
@@ -58,11 +50,9 @@ Test(messages, with_a_proposal_that_is_none_stop_nobody, .timeout = 60)
     static uint8_t bytes[64] = {1};
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
     struct member_state state;
-    struct reader reader;
-    struct group group;
     char why[256];
 
-    members_open(&group, 1, NULL);
+    CLUSTER(group, 1, NULL);
     cr_assert(member_state(&group, 0, &state));
     message.type = KV__V1__CLUSTER_MESSAGE__TYPE__PROPOSE;
     message.from = 1;
@@ -74,21 +64,18 @@ Test(messages, with_a_proposal_that_is_none_stop_nobody, .timeout = 60)
     message.data.len = sizeof(bytes);
     bytes[28] = 1; /* a write, of which only zeros are there */
     cr_expect_eq(message_send(&group, 0, &message, why), RPCRT_OK, "%s", why);
-    reader_open(&reader, &group, 0);
+    READER(reader, &group, 0);
     cr_assert_eq(reader_put(&reader, "key", "value"), RPCRT_OK, "%s",
                  rpcrt_call_message(reader.call));
-    reader_close(&reader);
-    group_close(&group);
 }
 
 Test(messages, from_the_member_itself_are_not_answered, .timeout = 60)
 {
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
     struct member_state state;
-    struct group group;
     char why[256];
 
-    group_init(&group, 1, NULL);
+    IDLE_GROUP(group, 1, NULL);
     group_start(&group, 0);
     cr_assert(member_state(&group, 0, &state));
     message.type = KV__V1__CLUSTER_MESSAGE__TYPE__VOTE;
@@ -102,7 +89,6 @@ Test(messages, from_the_member_itself_are_not_answered, .timeout = 60)
     cr_expect_eq(message_send(&group, 0, &message, why), RPCRT_OK, "%s", why);
     cr_assert(member_state(&group, 0, &state));
     cr_expect_eq(state.term, 0);
-    group_close(&group);
 }
 
 /* Whoever wants a vote for this term is told its own, or takes it over. */
@@ -122,18 +108,12 @@ Test(messages, that_came_damaged_are_ignored, .timeout = 60)
     static char address[] = "ipc://nobody";
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
     const Kv__V1__ExchangeReply *reply = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     struct member_state state;
-    struct group group;
 
-    group_init(&group, 1, NULL);
+    IDLE_GROUP(group, 1, NULL);
     group_start(&group, 0);
     cr_assert(member_state(&group, 0, &state));
-    cr_assert_eq(
-        rpcrt_channel_new(group.members[0].peer_address, NULL, &channel),
-        RPCRT_OK, "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, 10000, &call), RPCRT_OK);
+    DIAL(call, group.members[0].peer_address, NULL, 10000);
     message.type = KV__V1__CLUSTER_MESSAGE__TYPE__VOTE;
     message.from = state.id + 1;
     message.to = state.id;
@@ -150,16 +130,12 @@ Test(messages, that_came_damaged_are_ignored, .timeout = 60)
                  rpcrt_call_message(call));
     cr_assert(member_state(&group, 0, &state));
     cr_expect_eq(state.term, 6);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    group_close(&group);
 }
 
 /* Else operators look for a network that is broken. */
 Test(messages, from_ever_new_addresses_are_reported, .timeout = 60)
 {
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
-    struct group group;
     char address[32];
     char why[256];
     char path[128];
@@ -168,7 +144,7 @@ Test(messages, from_ever_new_addresses_are_reported, .timeout = 60)
     unsigned i;
     FILE *log;
 
-    members_open(&group, 1, NULL);
+    CLUSTER(group, 1, NULL);
     message.from = 1;
     message.version = KVS_RAFT_MESSAGE_VERSION;
     message.address = address;
@@ -184,5 +160,4 @@ Test(messages, from_ever_new_addresses_are_reported, .timeout = 60)
     }
     (void)fclose(log);
     cr_expect_eq(n, 1);
-    group_close(&group);
 }

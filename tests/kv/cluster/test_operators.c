@@ -39,35 +39,31 @@ Test(operators, are_told_that_nobody_would_find_a_member, .timeout = 60)
 /* One that is dead has all entries too, if nothing was written since. */
 Test(operators, let_somebody_lead_who_lives, .timeout = 60)
 {
-    struct group group;
     unsigned leader;
     unsigned dead;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     leader = members_leader(&group, 0);
     dead = leader == 0 ? 1 : 0; /* the first one that could be chosen */
     group_end(&group, dead, SIGKILL);
     (void)poll(NULL, 0, 1000); /* the others are heard of meanwhile */
     members_do(&group, leader, "transfer", NULL);
     cr_expect_eq(members_leader(&group, 0), 3 - leader - dead);
-    group_close(&group);
 }
 
 /* A script reads there who leads now. */
 Test(operators, are_shown_the_new_leader, .timeout = 120)
 {
     struct daemon_result result;
-    struct group group;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     for (i = 0; i < 6; i++) {
         members_run(&group, i % 3, "transfer", NULL, &result);
         cr_assert_eq(result.exit_code, 0, "%s", result.err);
         cr_expect_not_null(strstr(result.out, "leader"), "%s", result.out);
         cr_expect_null(strstr(result.out, "never"), "%s", result.out);
     }
-    group_close(&group);
 }
 
 /* Whether a member has logged a line with a text. */
@@ -93,11 +89,10 @@ has_logged(const struct group *group, unsigned member, const char *text)
 Test(operators, see_a_cluster_whose_leader_stands_still, .timeout = 60)
 {
     struct daemon_result result;
-    struct group group;
     unsigned leader;
     unsigned other;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     leader = members_leader(&group, 0);
     other = leader == 0 ? 1 : 0;
     group_pause(&group, leader);
@@ -105,7 +100,6 @@ Test(operators, see_a_cluster_whose_leader_stands_still, .timeout = 60)
     cr_expect_eq(result.exit_code, 0, "%s", result.err);
     cr_expect_not(has_logged(&group, other, "rpcrt_ctx_fail()"));
     group_resume(&group, leader);
-    group_close(&group);
 }
 
 /* -- two at once ----------------------------------------------------------- */
@@ -131,10 +125,9 @@ Test(operators, who_add_two_members_at_once_get_both, .timeout = 120)
 {
     struct addition additions[2];
     pthread_t threads[2];
-    struct group group;
     unsigned i;
 
-    members_found(&group, 3, NULL);
+    FOUNDED_CLUSTER(group, 3, NULL);
     for (i = 0; i < 2; i++) {
         additions[i] = (struct addition){.group = &group, .member = i + 1};
         cr_assert_eq(pthread_create(&threads[i], NULL, add_main, &additions[i]),
@@ -146,7 +139,6 @@ Test(operators, who_add_two_members_at_once_get_both, .timeout = 120)
                      additions[i].result.err);
     }
     members_await(&group);
-    group_close(&group);
 }
 
 /* -- while much is written ------------------------------------------------- */
@@ -161,10 +153,9 @@ Test(operators, add_a_member_while_more_is_written_than_the_log_keeps,
     struct addition addition = {.member = 1};
     struct writers *writers;
     struct reader reader;
-    struct group group;
     pthread_t thread;
 
-    members_found(&group, 2, flags);
+    FOUNDED_CLUSTER(group, 2, flags);
     reader_open(&reader, &group, 0);
     reader_fill(&reader, "key", 2000);
     reader_close(&reader);
@@ -182,7 +173,6 @@ Test(operators, add_a_member_while_more_is_written_than_the_log_keeps,
     group_link(&group, 1, 0, NULL, NULL);
     members_await(&group);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* A thousandth of the entries that a log may have, and all of its room. */
@@ -191,16 +181,14 @@ Test(operators, write_large_values_for_longer_than_the_log_has_room,
 {
     static const char *const flags[] = {"--log-size", "16M", NULL};
     char *value = malloc(100001);
-    struct reader reader;
-    struct group group;
     unsigned n_refused = 0;
     unsigned i;
 
     cr_assert(value);
     memset(value, 'v', 100000);
     value[100000] = '\0';
-    members_found(&group, 1, flags);
-    reader_open(&reader, &group, 0);
+    FOUNDED_CLUSTER(group, 1, flags);
+    READER(reader, &group, 0);
     for (i = 0; i < 400; i++) {
         enum rpcrt_code code = reader_put(&reader, "key", value);
 
@@ -210,7 +198,5 @@ Test(operators, write_large_values_for_longer_than_the_log_has_room,
                       (code == RPCRT_RESOURCE_EXHAUSTED && n_refused < 20),
                   "%u: %s", i, rpcrt_call_message(reader.call));
     }
-    reader_close(&reader);
-    group_close(&group);
     free(value);
 }

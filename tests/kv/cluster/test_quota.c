@@ -57,10 +57,9 @@ fill(const struct group *group, unsigned n_members, const char *prefix)
 Test(quota, is_the_same_for_all_members, .timeout = 120)
 {
     struct daemon_result result;
-    struct group group;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     cr_assert_eq(RUN(&group, 0, &result, "quota", "default", "--max", "2K"), 0,
                  "%s", result.err);
     cr_expect_eq(fill(&group, 3, "a"), 6);
@@ -75,7 +74,6 @@ Test(quota, is_the_same_for_all_members, .timeout = 120)
         cr_expect_str_eq(result.out, "default\t1812\t2048\n");
     }
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* -- with members of earlier versions -------------------------------------- */
@@ -248,11 +246,10 @@ Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
     const struct kvs_memory memory = kvs_pool_memory(&pool);
     struct common_error error;
     struct kvs_write write;
-    char folder[64];
     char directory[80];
     bool done;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     (void)snprintf(directory, sizeof(directory), "%s/log", folder);
     member_open(directory);
     quota_end(&memory, &write); /* nothing was heard of it */
@@ -279,5 +276,4 @@ Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
     kvs_node_close(alone.node);
     kvs_engine_close(alone.store);
     kvs_pool_reset(&pool);
-    daemon_folder_remove(folder);
 }

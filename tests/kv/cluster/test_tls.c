@@ -3,6 +3,7 @@
  */
 #include "kv/cluster/members.h"
 #include "kv/v1/cluster.client.h"
+#include "support/dial.h"
 #include "support/probe.h"
 #include "support/reader.h"
 
@@ -60,17 +61,9 @@ peer_ask(const char *address, const char *name)
     const Kv__V1__ClusterMember *reply = NULL;
     struct rpcrt_tls tls = tls_of(name);
     const struct rpcrt_channel_options options = {.tls = &tls};
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
-    enum rpcrt_code code;
 
-    cr_assert_eq(rpcrt_channel_new(address, &options, &channel), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, 10000, &call), RPCRT_OK);
-    code = kv_peers_get_peer(call, &request, &reply);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    return code;
+    DIAL(call, address, &options, 10000);
+    return kv_peers_get_peer(call, &request, &reply);
 }
 
 Test(tls, lets_members_agree_and_nobody_else_in, .timeout = 120)
@@ -80,10 +73,9 @@ Test(tls, lets_members_agree_and_nobody_else_in, .timeout = 120)
     struct daemon_result result;
     struct member_state state;
     struct reader reader;
-    struct group group;
     unsigned i;
 
-    group_init(&group, 4, NULL);
+    IDLE_GROUP(group, 4, NULL);
     for (i = 0; i < 3; i++) {
         secure_start(&group, i, "member");
     }
@@ -105,5 +97,4 @@ Test(tls, lets_members_agree_and_nobody_else_in, .timeout = 120)
         cr_assert_neq(result.exit_code, 0, "%s was added", wrong[i]);
         group_end(&group, 3, SIGKILL);
     }
-    group_close(&group);
 }

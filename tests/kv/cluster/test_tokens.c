@@ -175,14 +175,11 @@ lease_grant(void)
 {
     Kv__V1__LeaseGrantRequest request = KV__V1__LEASE_GRANT_REQUEST__INIT;
     const Kv__V1__LeaseGrantReply *reply = NULL;
-    struct rpcrt_call *call = call_to(0);
-    uint64_t lease;
 
+    CALL_OF(call, call_to(0));
     request.ttl_ms = TTL_MS;
     expect_ok(call, kv_lease_grant(call, &request, &reply));
-    lease = reply->id;
-    rpcrt_call_free(call);
-    return lease;
+    return reply->id;
 }
 
 /* -- the order ------------------------------------------------------------- */
@@ -235,15 +232,12 @@ status(unsigned place, const char *authorization)
 {
     const Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
     const Kv__V1__StatusReply *reply = NULL;
-    struct rpcrt_call *call = bed_call(self.channels[place], BED_TIMEOUT_MS);
-    enum rpcrt_code code;
 
+    CALL(call, self.channels[place]);
     cr_assert_eq(
         rpcrt_call_set_metadata_text(call, "authorization", authorization),
         RPCRT_OK);
-    code = kv_status(call, &request, &reply);
-    rpcrt_call_free(call);
-    return code;
+    return kv_status(call, &request, &reply);
 }
 
 Test(tokens, of_members_change_while_clients_go_on, .timeout = 120)

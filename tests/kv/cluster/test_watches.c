@@ -25,10 +25,9 @@ expect_change(const struct group *group, unsigned member, uint64_t revision)
 {
     Kv__V1__WatchRequest request = KV__V1__WATCH_REQUEST__INIT;
     const Kv__V1__WatchReply *reply = NULL;
-    struct reader watcher;
     char key[] = "key";
 
-    reader_open(&watcher, group, member);
+    READER(watcher, group, member);
     request.key.data = (uint8_t *)key;
     request.key.len = 3;
     request.revision = revision;
@@ -39,18 +38,16 @@ expect_change(const struct group *group, unsigned member, uint64_t revision)
     } while (reply->n_changes == 0);
     cr_expect_eq(reply->changes[0]->mod_revision, revision);
     rpcrt_call_cancel(watcher.call);
-    reader_close(&watcher);
 }
 
 /* What waited for the disk when all were killed had been shown. */
 Test(watches, go_on_where_they_were_when_all_members_come_back, .timeout = 120)
 {
     struct reader writer;
-    struct group group;
     uint64_t seen = 0;
     unsigned i;
 
-    members_open(&group, 3, NULL);
+    CLUSTER(group, 3, NULL);
     reader_open(&writer, &group, 0);
     for (i = 0; i < 50; i++) {
         seen = put(&writer, "seen");
@@ -71,7 +68,6 @@ Test(watches, go_on_where_they_were_when_all_members_come_back, .timeout = 120)
         expect_change(&group, i, seen + 1);
     }
     reader_close(&writer);
-    group_close(&group);
 }
 
 /* OUT_OF_RANGE would say that his history is gone, and he had to read all keys
@@ -79,20 +75,17 @@ Test(watches, go_on_where_they_were_when_all_members_come_back, .timeout = 120)
 Test(watches, go_on_at_any_member, .timeout = 120)
 {
     Kv__V1__WatchRequest request = KV__V1__WATCH_REQUEST__INIT;
-    struct reader writer;
-    struct reader watcher;
-    struct group group;
     char key[] = "key";
     unsigned i;
 
-    members_open(&group, 3, NULL);
-    reader_open(&writer, &group, 0);
+    CLUSTER(group, 3, NULL);
+    READER(writer, &group, 0);
     request.key.data = (uint8_t *)key;
     request.key.len = 3;
     for (i = 0; i < ROUNDS; i++) {
         const Kv__V1__WatchReply *reply = NULL;
 
-        reader_open(&watcher, &group, i % 3);
+        READER(watcher, &group, i % 3);
         request.revision = put(&writer, "seen") + 1;
         kv_watch_open(watcher.call, &request);
         (void)put(&writer, "new");
@@ -102,10 +95,7 @@ Test(watches, go_on_at_any_member, .timeout = 120)
         } while (reply->n_changes == 0);
         cr_expect_eq(reply->changes[0]->mod_revision, request.revision);
         rpcrt_call_cancel(watcher.call);
-        reader_close(&watcher);
     }
-    reader_close(&writer);
-    group_close(&group);
 }
 
 /* The others may change what he watches. */
@@ -113,12 +103,10 @@ Test(watches, end_at_a_member_that_is_cut_off, .timeout = 120)
 {
     Kv__V1__WatchRequest request = KV__V1__WATCH_REQUEST__INIT;
     const Kv__V1__WatchReply *reply = NULL;
-    struct reader watcher;
-    struct group group;
     char key[] = "key";
 
-    members_open(&group, 3, NULL);
-    reader_open(&watcher, &group, 2);
+    CLUSTER(group, 3, NULL);
+    READER(watcher, &group, 2);
     request.key.data = (uint8_t *)key;
     request.key.len = 3;
     rpcrt_call_set_timeout(watcher.call, 0);
@@ -134,6 +122,4 @@ Test(watches, end_at_a_member_that_is_cut_off, .timeout = 120)
         kv_watch_open(watcher.call, &request);
     } while (!kv_watch_next(watcher.call, &reply));
     rpcrt_call_cancel(watcher.call);
-    reader_close(&watcher);
-    group_close(&group);
 }

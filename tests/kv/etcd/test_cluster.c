@@ -6,6 +6,7 @@
 #include "kv/etcd/etcd.h"
 #include "kv/etcd/rpc.client.h"
 #include "kv/store/model.h"
+#include "support/dial.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/http.h>
@@ -129,24 +130,16 @@ put_foreign(const char *key)
     Etcdserverpb__RequestOp *ops = &op;
     Etcdserverpb__TxnRequest txn = ETCDSERVERPB__TXN_REQUEST__INIT;
     const Etcdserverpb__TxnResponse *reply;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
-    uint64_t revision;
 
     put.key = (ProtobufCBinaryData){strlen(key), (uint8_t *)(uintptr_t)key};
     op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
     op.request_put = &put;
     txn.success = &ops;
     txn.n_success = 1;
-    cr_assert_eq(rpcrt_channel_new(getenv("CONTRACT_ETCD"), NULL, &channel),
-                 RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 10000, &call), RPCRT_OK);
+    DIAL(call, getenv("CONTRACT_ETCD"), NULL, 10000);
     cr_assert_eq(etcd_txn(call, &txn, &reply), RPCRT_OK, "%s",
                  rpcrt_call_message(call));
-    revision = (uint64_t)reply->header->revision;
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    return revision;
+    return (uint64_t)reply->header->revision;
 }
 
 /* Neither are keys that begin as the store's do but for a byte. */

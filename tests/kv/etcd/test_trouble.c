@@ -5,6 +5,7 @@
 #include "kv/api/kv.h"
 #include "kv/v1/lease.client.h"
 #include "support/daemon.h"
+#include "support/scope.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -172,6 +173,8 @@ keeping_end(struct keeping *keeping)
     rpcrt_server_free(keeping->server);
 }
 
+#define KEEPING(...) OPEN_AS(keeping, keeping_start, keeping_end, __VA_ARGS__)
+
 /* False: the stream has ended. */
 static bool
 keep(struct keeping *keeping)
@@ -189,28 +192,23 @@ keep(struct keeping *keeping)
 /* Whoever keeps one alive has to hear in time that etcd does not, to ask elsewhere. */
 Test(etcd, is_not_waited_for_longer_than_a_lease_lasts)
 {
-    struct keeping keeping;
-
-    keeping_start(&keeping);
+    KEEPING(keeping);
     cr_expect_not(keep(&keeping));
     cr_expect_eq(kv_lease_keep_alive_finish(keeping.call), RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(rpcrt_call_message(keeping.call), "for 1000 ms"),
                        "%s", rpcrt_call_message(keeping.call));
-    keeping_end(&keeping);
 }
 
 /* A stream lasts as long as its client, and needs no more memory than at first. */
 Test(etcd, keeps_leases_alive_without_end)
 {
-    struct keeping keeping;
     unsigned i;
 
-    keeping_start(&keeping);
+    KEEPING(keeping);
     atomic_store(&fake.keeps, true);
     for (i = 0; i < 2000; i++) {
         cr_assert(keep(&keeping), "%u times", i);
     }
-    keeping_end(&keeping);
 }
 
 /* -- changes --------------------------------------------------------------- */

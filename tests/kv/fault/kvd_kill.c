@@ -38,13 +38,12 @@ Test(kvd, loses_nothing_acknowledged_when_killed, .timeout = 300)
 {
     static struct load load;
     struct daemon daemon;
-    char folder[64];
     uint32_t n_acknowledged = 0;
     uint32_t first = 0;
     unsigned i;
 
     srandom(1);
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     start(&daemon, folder);
     /* On a busy machine it is killed more often before it has written much. */
     for (i = 0; i < ROUNDS || n_acknowledged <= ROUNDS * 10; i++) {
@@ -58,7 +57,6 @@ Test(kvd, loses_nothing_acknowledged_when_killed, .timeout = 300)
     }
     load_check(&load, daemon.address, 0);
     cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
-    daemon_folder_remove(folder);
 }
 
 static void
@@ -74,11 +72,10 @@ Test(kvd, ends_with_0_after_its_running_calls, .timeout = 120)
 {
     static struct load load;
     struct daemon daemon;
-    char folder[64];
     uint32_t n_acknowledged = 0;
     uint32_t i;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     for (i = 0; i < 5; i++) {
         start(&daemon, folder);
         load_run(&load, daemon.address, 20 + 10 * i, end_it, &daemon,
@@ -88,5 +85,4 @@ Test(kvd, ends_with_0_after_its_running_calls, .timeout = 120)
     load_check(&load, daemon.address, 0);
     cr_assert_gt(n_acknowledged, 0);
     cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
-    daemon_folder_remove(folder);
 }

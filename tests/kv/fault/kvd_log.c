@@ -3,6 +3,7 @@
  * says later what is missing, and no signal but those that ask for it ends it.
  */
 #include "support/daemon.h"
+#include "support/dial.h"
 
 #include "kv/v1/kv.client.h"
 
@@ -61,16 +62,11 @@ put(const char *address)
 {
     Kv__V1__PutRequest request = KV__V1__PUT_REQUEST__INIT;
     const Kv__V1__PutReply *reply;
-    struct rpcrt_channel *channel;
-    struct rpcrt_call *call;
 
     request.key = (ProtobufCBinaryData){1, (uint8_t *)(char[]){"k"}};
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &channel), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, 20000, &call), RPCRT_OK);
+    DIAL(call, address, NULL, 20000);
     cr_assert_eq(kv_put(call, &request, &reply), RPCRT_OK, "%s",
                  rpcrt_call_message(call));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 static void
@@ -87,7 +83,6 @@ expect_dev_null(const struct daemon *daemon, int fd)
 Test(kvd, serves_whatever_becomes_of_its_standard_files, .timeout = 60)
 {
     struct daemon daemon;
-    char folder[64];
     char data[128];
     char log[128];
     const char *const arguments[] = {"--data",    data,
@@ -98,7 +93,7 @@ Test(kvd, serves_whatever_becomes_of_its_standard_files, .timeout = 60)
     int status;
     int fd;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     (void)snprintf(data, sizeof(data), "%s/data", folder);
     (void)snprintf(log, sizeof(log), "%s/log", folder);
     fd = full_pipe(log);
@@ -114,5 +109,4 @@ Test(kvd, serves_whatever_becomes_of_its_standard_files, .timeout = 60)
     status = daemon_end(&daemon, SIGTERM);
     cr_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0, "%d", status);
     (void)close(fd);
-    daemon_folder_remove(folder);
 }

@@ -4,6 +4,7 @@
  * must always know what the store has: see contract/kv/watching.h.
  */
 #include "support/daemon.h"
+#include "support/dial.h"
 #include "contract/kv/watching.h"
 
 #include <criterion/criterion.h>
@@ -240,17 +241,11 @@ first_write(const struct ground *ground)
 {
     Kv__V1__PutRequest request = KV__V1__PUT_REQUEST__INIT;
     const Kv__V1__PutReply *reply;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     uint8_t key[8];
 
     request.key = key_of(key, 0);
-    cr_assert_eq(rpcrt_channel_new(ground->daemon.address, NULL, &channel),
-                 RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(channel, TIMEOUT_MS, &call), RPCRT_OK);
+    DIAL(call, ground->daemon.address, NULL, TIMEOUT_MS);
     cr_assert_eq(kv_put(call, &request, &reply), RPCRT_OK);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }
 
 static void

@@ -63,6 +63,8 @@ ground_close(struct ground *ground)
     history_fini(&ground->history);
 }
 
+#define GROUND(...) OPEN(ground, __VA_ARGS__)
+
 static size_t
 count(const struct history *history, enum history_outcome outcome)
 {
@@ -86,14 +88,12 @@ static void
 stands_the_load(const char *engine)
 {
     struct clients_options options = load;
-    struct ground ground;
 
-    ground_open(&ground, engine);
+    GROUND(ground, engine);
     options.servers[0].address = ground.daemon.address;
     clients_end(clients_start(&options, &ground.history));
     cr_assert_gt(count(&ground.history, HISTORY_DONE), 100);
     expect_linear(&ground.history);
-    ground_close(&ground);
 }
 
 Test(kvd, is_linearizable_in_memory, .timeout = 60)
@@ -110,10 +110,9 @@ Test(kvd, is_linearizable_when_it_is_killed, .timeout = 60)
 {
     struct clients_options options = load;
     struct clients *clients;
-    struct ground ground;
     unsigned i;
 
-    ground_open(&ground, "lmdb");
+    GROUND(ground, "lmdb");
     options.servers[0].address = ground.daemon.address;
     clients = clients_start(&options, &ground.history);
     for (i = 0; i < N_KILLS; i++) {
@@ -124,7 +123,6 @@ Test(kvd, is_linearizable_when_it_is_killed, .timeout = 60)
     clients_end(clients);
     cr_assert_gt(count(&ground.history, HISTORY_UNKNOWN), 0);
     expect_linear(&ground.history);
-    ground_close(&ground);
 }
 
 /* -- a server with old states ---------------------------------------------- */
@@ -211,11 +209,11 @@ run_with_old_reads(struct ground *ground)
 
 Test(old_reads, are_found_out, .timeout = 60)
 {
-    struct ground ground;
-    struct history *history = &ground.history;
     size_t i;
 
-    ground_open(&ground, "memory");
+    GROUND(ground, "memory");
+    struct history *history = &ground.history;
+
     run_with_old_reads(&ground);
     cr_assert_eq(linear_check(history, LINEAR_MEMORY_MAX).verdict,
                  LINEAR_WRONG);
@@ -225,5 +223,4 @@ Test(old_reads, are_found_out, .timeout = 60)
         history->ops[i].age_ms = HISTORY_ANY_AGE;
     }
     expect_linear(history);
-    ground_close(&ground);
 }

@@ -7,6 +7,7 @@
 #define TESTS_CORE_CREW_H
 
 #include "kv/raft/core/core.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 
@@ -93,6 +94,16 @@ struct crew {
  * that has them; the others have nothing. None runs. */
 struct crew *crew_new(unsigned seed, size_t n, size_t n_voters);
 void crew_free(struct crew *crew);
+
+static inline void
+scope_free_crew(struct crew **crew)
+{
+    crew_free(*crew);
+}
+
+#define CREW_OF(name, made)                                                    \
+    CLOSED_BY(scope_free_crew) struct crew *name = (made)
+
 /* Whether the core that is tried does. */
 bool crew_knows_pre_votes(void);
 

@@ -66,7 +66,7 @@ Test(copies, of_a_member_that_are_old_get_what_it_had_confirmed)
 
     for (seed = 1; seed <= SEEDS; seed++) {
         uint64_t late;
-        struct crew *crew = crew_with_copy(seed, copy, &late);
+        CREW_OF(crew, crew_with_copy(seed, copy, &late));
         uint64_t leader = crew_leader(crew);
         uint64_t term = crew->members[leader].told.term;
 
@@ -81,7 +81,6 @@ Test(copies, of_a_member_that_are_old_get_what_it_had_confirmed)
         cr_expect_eq(crew->members[late].core->ops->regain(
                          crew->members[leader].core, late),
                      0);
-        crew_free(crew);
     }
     free(copy);
 }
@@ -95,7 +94,7 @@ Test(copies, that_are_old_give_no_vote_that_would_lose_entries)
 
     for (seed = 1; seed <= SEEDS / 4; seed++) {
         uint64_t late;
-        struct crew *crew = crew_with_copy(seed, copy, &late);
+        CREW_OF(crew, crew_with_copy(seed, copy, &late));
         uint64_t leader = crew_leader(crew);
         uint64_t away = 6 - leader - late;
         unsigned ms;
@@ -127,7 +126,6 @@ Test(copies, that_are_old_give_no_vote_that_would_lose_entries)
         cr_expect_eq(crew->members[late].told.regain, 0);
         crew_crash(crew, crew_leader(crew));
         crew_await_peace(crew); /* it votes again */
-        crew_free(crew);
     }
     free(copy);
 }
@@ -141,7 +139,7 @@ Test(copies, that_are_old_have_to_get_as_much_from_the_next_leader)
 
     for (seed = 1; seed <= SEEDS / 4; seed++) {
         uint64_t late;
-        struct crew *crew = crew_with_copy(seed, copy, &late);
+        CREW_OF(crew, crew_with_copy(seed, copy, &late));
         uint64_t leader = crew_leader(crew);
         uint64_t away = 6 - leader - late;
         const struct kvs_core *core;
@@ -171,7 +169,6 @@ Test(copies, that_are_old_have_to_get_as_much_from_the_next_leader)
             named = core->ops->regain(core, late);
         }
         cr_expect_geq(named, needed, "seed %u", seed);
-        crew_free(crew);
     }
     free(copy);
 }

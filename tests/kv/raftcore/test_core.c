@@ -324,11 +324,11 @@ Test(core, who_hears_nobody_lets_another_one_lead, .timeout = 60)
     unsigned seed;
 
     for (seed = 1; seed <= 100; seed++) {
-        struct crew *crew = crew_new(seed, 3, 3);
         uint64_t deaf;
         unsigned ms = 0;
         size_t i;
 
+        CREW_OF(crew, crew_new(seed, 3, 3));
         crew_start_all(crew);
         deaf = crew_await_leader(crew);
         for (i = 1; i <= 3; i++) {
@@ -338,7 +338,6 @@ Test(core, who_hears_nobody_lets_another_one_lead, .timeout = 60)
             cr_assert_lt(ms++, 30 * CREW_ELECTION_MS, "seed %u", seed);
             crew_run(crew, 1);
         }
-        crew_free(crew);
     }
 }
 
@@ -367,12 +366,12 @@ append(struct crew *crew, uint64_t leader, uint64_t term, uint64_t before,
  * was committed, or there would be no second one. */
 Test(core, goes_back_to_the_configuration_before, .timeout = 60)
 {
-    struct crew *crew = crew_new(1, 5, 3);
     struct kvs_configuration configuration;
     struct kvs_log_entry *entries[3];
     struct kvs_log_entry *other;
     size_t i;
 
+    CREW_OF(crew, crew_new(1, 5, 3));
     crew_start(crew, 1);
     configuration = *told(crew, 1)->configuration;
     entries[0] = kvs_log_entry_new(KVS_LOG_EMPTY, 2, 2, kvs_slice_text(""));
@@ -393,7 +392,6 @@ Test(core, goes_back_to_the_configuration_before, .timeout = 60)
         kvs_log_entry_free(entries[i]);
     }
     kvs_log_entry_free(other);
-    crew_free(crew);
 }
 
 /* What a leader tells members that have all entries. */

@@ -26,10 +26,10 @@ Test(elections, a_member_that_was_cut_off_disturbs_no_leader)
     unsigned seed;
 
     for (seed = 1; seed <= SEEDS; seed++) {
-        struct crew *crew = crew_of_three(seed);
         uint64_t leader;
         uint64_t term;
 
+        CREW_OF(crew, crew_of_three(seed));
         crew_start_all(crew);
         leader = crew_await_leader(crew);
         crew_await_peace(crew);
@@ -41,7 +41,6 @@ Test(elections, a_member_that_was_cut_off_disturbs_no_leader)
         crew_await_peace(crew);
         cr_expect_eq(crew_leader(crew), leader);
         cr_expect_eq(crew->members[leader].told.term, term);
-        crew_free(crew);
     }
 }
 
@@ -52,11 +51,11 @@ Test(elections, members_that_stood_still_keep_their_leader)
     unsigned seed;
 
     for (seed = 1; seed <= SEEDS; seed++) {
-        struct crew *crew = crew_of_three(seed);
         uint64_t leader;
         uint64_t term;
         uint64_t id;
 
+        CREW_OF(crew, crew_of_three(seed));
         crew_start_all(crew);
         leader = crew_await_leader(crew);
         crew_await_peace(crew);
@@ -71,7 +70,6 @@ Test(elections, members_that_stood_still_keep_their_leader)
         crew_run(crew, 5 * CREW_ELECTION_MS);
         cr_expect_eq(crew_leader(crew), leader);
         cr_expect_eq(crew->members[leader].told.term, term);
-        crew_free(crew);
     }
 }
 
@@ -81,8 +79,7 @@ Test(elections, a_leader_that_crashed_is_replaced_before_it_would_be_missed)
     unsigned seed;
 
     for (seed = 1; seed <= SEEDS; seed++) {
-        struct crew *crew = crew_of_three(seed);
-
+        CREW_OF(crew, crew_of_three(seed));
         crew_start_all(crew);
         (void)crew_await_leader(crew);
         crew_await_peace(crew);
@@ -90,7 +87,6 @@ Test(elections, a_leader_that_crashed_is_replaced_before_it_would_be_missed)
         for (; crew_leader(crew) == 0; ms++) {
             crew_run(crew, 1);
         }
-        crew_free(crew);
     }
     cr_expect_lt(ms / SEEDS, CREW_ELECTION_MS / 2);
 }
@@ -102,7 +98,7 @@ Test(elections, a_candidate_learns_that_its_term_is_over)
     unsigned seed;
 
     for (seed = 1; seed <= SEEDS; seed++) {
-        struct crew *crew = crew_of_three(seed);
+        CREW_OF(crew, crew_of_three(seed));
         struct kvs_log_entry *entry =
             kvs_log_entry_new(KVS_LOG_COMMAND, 1, 2, kvs_slice_text("write"));
 
@@ -113,6 +109,5 @@ Test(elections, a_candidate_learns_that_its_term_is_over)
         crew_start(crew, 1);
         crew_start(crew, 2);
         cr_expect_eq(crew_await_leader(crew), 1);
-        crew_free(crew);
     }
 }

@@ -87,11 +87,11 @@ static void
 run_seed(unsigned seed)
 {
     size_t n_voters = 1 + 2 * (seed % 3);
-    struct crew *crew = crew_new(seed, n_voters + seed / 3 % 4, n_voters);
     bool used[CREW_MAX + 1] = {false};
     unsigned ms;
     size_t i;
 
+    CREW_OF(crew, crew_new(seed, n_voters + seed / 3 % 4, n_voters));
     crew->pre_votes = seed % 2 == 0 && crew_knows_pre_votes();
     crew->loss = crew_chance(crew, 3) * 30;
     crew->net_ms = 1 + crew_chance(crew, 30);
@@ -111,7 +111,6 @@ run_seed(unsigned seed)
     }
     crew_start_all(crew);
     crew_await_peace(crew);
-    crew_free(crew);
 }
 
 Test(trouble, leaves_all_logs_the_same, .timeout = 600)

@@ -6,6 +6,7 @@
 #define TESTS_RAFTLOG_OWNER_H
 
 #include "kv/raft/log/log.h"
+#include "support/scope.h"
 
 #include <pthread.h>
 
@@ -27,6 +28,7 @@ struct owner {
 /* Open a log in a new folder; and remove both. */
 void owner_init(struct owner *owner);
 void owner_fini(struct owner *owner);
+#define OWNER(...) OPEN_AS(owner, owner_init, owner_fini, __VA_ARGS__)
 
 /* Open it again, in the same folder; must be closed. Returns the code. */
 enum rpcrt_code owner_open(struct owner *owner, uint64_t size_max);

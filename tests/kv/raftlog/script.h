@@ -30,6 +30,7 @@ struct script {
 
 void script_init(struct script *script);
 void script_fini(struct script *script);
+#define SCRIPT(...) OPEN_AS(script, script_init, script_fini, __VA_ARGS__)
 
 /* Run the steps in a new process; `fail` is for journal.h, or NULL. */
 void script_run(struct script *script, const char *fail);

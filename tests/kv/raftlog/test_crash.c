@@ -64,56 +64,44 @@ Test(crash, loses_nothing_that_was_told, .timeout = 600)
 {
     unsigned n_images = number("DISK_IMAGES", IMAGES);
     unsigned seed = number("DISK_SEED", 1);
-    struct journal journal;
-    struct script script;
 
-    script_init(&script);
+    SCRIPT(script);
     script_run(&script, NULL);
     cr_expect_eq(script_kept(&script, UINT64_MAX), SCRIPT_STEPS);
-    journal_read(&journal, script.journal);
+    JOURNAL(journal, script.journal);
     for (; n_images > 0; n_images--, seed++) {
         expect_survived(&script, &journal, event_from(&journal, seed), seed);
     }
-    journal_free(&journal);
-    script_fini(&script);
 }
 
 Test(crash, leaves_no_half_made_log, .timeout = 600)
 {
-    struct journal journal;
-    struct script script;
     unsigned i;
 
-    script_init(&script);
+    SCRIPT(script);
     script_run(&script, NULL);
-    journal_read(&journal, script.journal);
+    JOURNAL(journal, script.journal);
     for (i = 0; i < MAKING * TRIES; i++) {
         expect_survived(&script, &journal, i / TRIES, i);
     }
-    journal_free(&journal);
-    script_fini(&script);
 }
 
 /* The test itself: a disk that only says that it syncs is found out. */
 Test(crash, is_noticed_on_a_disk_that_syncs_nothing, .timeout = 60)
 {
-    struct journal journal;
-    struct script script;
     char text[TRIAL_TEXT_SIZE];
     unsigned n_right = 0;
     unsigned seed;
 
-    script_init(&script);
+    SCRIPT(script);
     script_run(&script, NULL);
-    journal_read(&journal, script.journal);
+    JOURNAL(journal, script.journal);
     journal.syncs_nothing = true;
     for (seed = 0; seed < 40; seed++) {
         n_right += crash_at(&script, &journal, event_from(&journal, seed), seed,
                             text) == TRIAL_RIGHT;
     }
     cr_expect_lt(n_right, 20, "%u", n_right);
-    journal_free(&journal);
-    script_fini(&script);
 }
 
 /* -- failures -------------------------------------------------------------- */
@@ -122,18 +110,16 @@ Test(crash, is_noticed_on_a_disk_that_syncs_nothing, .timeout = 60)
 static bool
 fail_at(unsigned n, int error, unsigned *n_stopped)
 {
-    struct journal journal;
-    struct script script;
     char text[TRIAL_TEXT_SIZE];
     char fail[32];
     bool failed = false;
     unsigned n_kept;
     size_t i;
 
-    script_init(&script);
+    SCRIPT(script);
     (void)snprintf(fail, sizeof(fail), "%u %d", n, error);
     script_run(&script, fail);
-    journal_read(&journal, script.journal);
+    JOURNAL(journal, script.journal);
     for (i = 0; i < journal.n_events; i++) {
         failed = failed || journal_event(&journal, i).kind >= DISK_FAILED;
     }
@@ -142,8 +128,6 @@ fail_at(unsigned n, int error, unsigned *n_stopped)
     expect_survived(&script, &journal, journal.n_events, n);
     cr_expect_eq(script_judge(&script, script.disk, n_kept, text), TRIAL_RIGHT,
                  "errno %d at operation %u: %s", error, n, text);
-    journal_free(&journal);
-    script_fini(&script);
     return failed;
 }
 

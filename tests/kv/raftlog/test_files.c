@@ -38,11 +38,10 @@ Test(files, are_for_one_at_a_time, .timeout = 60)
 {
     char text[TRIAL_TEXT_SIZE];
     char pid[32];
-    struct owner owner;
     struct owner second;
     struct trial trial = {open_again, &second, 30, false};
 
-    owner_init(&owner);
+    OWNER(owner);
     second = owner;
     cr_expect_eq(trial_run(&trial, text), TRIAL_REFUSED);
     (void)snprintf(pid, sizeof(pid), "pid %ld", (long)getpid());
@@ -51,7 +50,6 @@ Test(files, are_for_one_at_a_time, .timeout = 60)
     /* The same process is a second one too. */
     cr_expect_eq(owner_open(&second, OWNER_SIZE_MAX),
                  RPCRT_FAILED_PRECONDITION);
-    owner_fini(&owner);
 }
 
 /* Write a record over one of the log's. */
@@ -97,11 +95,10 @@ file_copy(const char *from, const char *to)
 Test(files, of_another_version_are_left_alone, .timeout = 60)
 {
     static const uint8_t format[] = {0, 0, 0, 3};
-    struct owner owner;
     char file[128];
     char copy[128];
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     meta_put(owner.directory, "format", format, sizeof(format));
     (void)snprintf(file, sizeof(file), "%s/data.mdb", owner.directory);
@@ -110,17 +107,15 @@ Test(files, of_another_version_are_left_alone, .timeout = 60)
     cr_expect_eq(owner_open(&owner, OWNER_SIZE_MAX), RPCRT_FAILED_PRECONDITION);
     cr_expect(strstr(owner.error.text, "format 3"), "%s", owner.error.text);
     cr_expect(image_files_equal(file, copy));
-    owner_fini(&owner);
 }
 
 Test(files, with_a_damaged_vote_are_refused, .timeout = 60)
 {
     static const uint8_t wrong[36] = {1, 2, 3};
-    struct owner owner;
     char path[128];
     int fd;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     (void)snprintf(path, sizeof(path), "%s/member", owner.directory);
     fd = open(path, O_WRONLY);
@@ -134,7 +129,6 @@ Test(files, with_a_damaged_vote_are_refused, .timeout = 60)
     cr_expect_eq(owner_open(&owner, OWNER_SIZE_MAX), RPCRT_DATA_LOSS);
     cr_assert_eq(unlink(path), 0);
     cr_expect_eq(owner_open(&owner, OWNER_SIZE_MAX), RPCRT_DATA_LOSS);
-    owner_fini(&owner);
 }
 
 Test(files, of_a_store_are_no_log, .timeout = 60)
@@ -142,9 +136,8 @@ Test(files, of_a_store_are_no_log, .timeout = 60)
     struct kvs_engine_options options = {.size_max = OWNER_SIZE_MAX};
     struct kvs_engine *engine = NULL;
     struct common_error error;
-    struct owner owner;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     options.directory = owner.directory;
     cr_expect_eq(kvs_engine_open(&kvs_lmdb_engine, &options, &error, &engine),
@@ -155,7 +148,6 @@ Test(files, of_a_store_are_no_log, .timeout = 60)
                  RPCRT_OK);
     kvs_engine_close(engine);
     cr_expect_eq(owner_open(&owner, OWNER_SIZE_MAX), RPCRT_FAILED_PRECONDITION);
-    owner_fini(&owner);
 }
 
 /* -- a bit turns over ------------------------------------------------------ */

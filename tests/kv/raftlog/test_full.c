@@ -38,11 +38,10 @@ fill(struct owner *owner, uint64_t index, size_t size)
 
 Test(full, is_said_before_it_is, .timeout = 60)
 {
-    struct owner owner;
     uint64_t index = 1;
     uint64_t stuck;
 
-    owner_init(&owner);
+    OWNER(owner);
     while (!owner_status(&owner).full) {
         cr_assert_eq(
             owner_wait(&owner, owner_append(&owner, 1, index++, 1, ENTRY)),
@@ -54,17 +53,15 @@ Test(full, is_said_before_it_is, .timeout = 60)
     cr_expect_gt(stuck - index, OWNER_SIZE_MAX / 16 / ENTRY, "%llu",
                  (unsigned long long)(stuck - index));
     cr_expect(owner_status(&owner).full);
-    owner_fini(&owner);
 }
 
 Test(full, ends_by_a_cut, .timeout = 60)
 {
-    struct owner owner;
     uint64_t first = 1;
     uint64_t last = 0;
     int round;
 
-    owner_init(&owner);
+    OWNER(owner);
     for (round = 0; round < 6; round++) {
         /* Entries of all sizes, so that pages are free here and there. */
         uint64_t stuck = fill(&owner, first, round % 2 == 0 ? 100000 : 1500);
@@ -78,16 +75,14 @@ Test(full, ends_by_a_cut, .timeout = 60)
     /* The largest entry needs no pages that are neighbours. */
     last = owner_append(&owner, 1, first, 1, 4 << 20);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
-    owner_fini(&owner);
 }
 
 Test(full, ends_by_a_reset, .timeout = 60)
 {
     struct common_error error;
-    struct owner owner;
     int round;
 
-    owner_init(&owner);
+    OWNER(owner);
     for (round = 0; round < 4; round++) {
         uint64_t first = owner_saved(&owner).first;
 
@@ -96,33 +91,29 @@ Test(full, ends_by_a_reset, .timeout = 60)
                      RPCRT_OK);
         cr_expect_eq(owner_saved(&owner).last, 999999);
     }
-    owner_fini(&owner);
 }
 
 Test(full, is_told_to_who_closes, .timeout = 60)
 {
-    struct owner owner;
     uint64_t stuck;
 
-    owner_init(&owner);
+    OWNER(owner);
     stuck = fill(&owner, 1, 1000000);
     owner_close(&owner);
     cr_expect_eq(owner_wait(&owner, stuck), RPCRT_RESOURCE_EXHAUSTED);
     owner_reopen(&owner);
     cr_expect_eq(owner_saved(&owner).last, stuck - 1);
     cr_expect(owner_status(&owner).full);
-    owner_fini(&owner);
 }
 
 /* There is room for it only where the tail was, and what waits is no longer
  * wanted. */
 Test(full, lets_a_tail_be_replaced, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
     uint64_t stuck;
 
-    owner_init(&owner);
+    OWNER(owner);
     stuck = fill(&owner, 1, 1000000);
     cr_assert_gt(stuck, 8);
     last = owner_append(&owner, 2, stuck - 3, 1, 1500000);
@@ -131,16 +122,14 @@ Test(full, lets_a_tail_be_replaced, .timeout = 60)
     last = owner_append(&owner, 3, 3, 1, 4 << 20);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     cr_expect_eq(owner_saved(&owner).last, 3);
-    owner_fini(&owner);
 }
 
 Test(full, can_come_by_a_smaller_limit, .timeout = 60)
 {
     struct common_error error;
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     cr_assert_eq(owner_open(&owner, 4 * OWNER_SIZE_MAX), RPCRT_OK);
     (void)owner_append(&owner, 1, 1, 40, 1000000);
@@ -152,16 +141,12 @@ Test(full, can_come_by_a_smaller_limit, .timeout = 60)
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     cr_expect_eq(owner.log->ops->reset(owner.log, 1, &error), RPCRT_OK);
     cr_expect_not(owner_status(&owner).full);
-    owner_fini(&owner);
 }
 
 Test(full, has_a_least_size, .timeout = 60)
 {
-    struct owner owner;
-
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     cr_expect_eq(owner_open(&owner, 1000), RPCRT_INVALID_ARGUMENT);
     cr_expect_eq(owner_open(&owner, 0), RPCRT_OK);
-    owner_fini(&owner);
 }

@@ -46,17 +46,15 @@ reset(struct owner *owner, uint64_t first)
 
 Test(log, begins_empty, .timeout = 60)
 {
-    struct owner owner;
     struct kvs_log_saved saved;
 
-    owner_init(&owner);
+    OWNER(owner);
     saved = owner_saved(&owner);
     cr_expect_neq(saved.member, 0);
     cr_expect(saved.term == 0 && saved.vote == 0);
     cr_expect(saved.first == 1 && saved.last == 0);
     expect_none(&owner, 0);
     expect_none(&owner, 1);
-    owner_fini(&owner);
 }
 
 Test(log, gives_each_member_an_id, .timeout = 60)
@@ -73,12 +71,11 @@ Test(log, gives_each_member_an_id, .timeout = 60)
 
 Test(log, keeps_everything_when_it_is_opened_again, .timeout = 60)
 {
-    struct owner owner;
     struct kvs_log_saved before;
     struct kvs_log_saved saved;
     uint64_t i;
 
-    owner_init(&owner);
+    OWNER(owner);
     cr_expect_eq(vote(&owner, 7, 42), RPCRT_OK);
     for (i = 1; i <= ENTRIES; i++) {
         (void)owner_append(&owner, i, i, 1, i * 10);
@@ -92,7 +89,6 @@ Test(log, keeps_everything_when_it_is_opened_again, .timeout = 60)
     for (i = 1; i <= ENTRIES; i++) {
         expect_term(&owner, i, i);
     }
-    owner_fini(&owner);
 }
 
 /* Around the size of a record, and of a page; the largest takes thousands. */
@@ -101,11 +97,10 @@ Test(log, takes_entries_of_any_size, .timeout = 60)
     static const size_t sizes[] = {0,    1,    1998, 1999,    2000,
                                    4014, 4015, 4016, 1 << 16, 4 << 20};
     const size_t n = sizeof(sizes) / sizeof(sizes[0]);
-    struct owner owner;
     uint64_t last = 0;
     size_t i;
 
-    owner_init(&owner);
+    OWNER(owner);
     for (i = 0; i < n; i++) {
         last = owner_append(&owner, 3, i + 1, 1, sizes[i]);
     }
@@ -120,20 +115,18 @@ Test(log, takes_entries_of_any_size, .timeout = 60)
         cr_expect(entry->size == sizes[i] && owner_entry_ok(entry));
         kvs_log_entry_free(entry);
     }
-    owner_fini(&owner);
 }
 
 Test(log, keeps_the_kind_of_an_entry, .timeout = 60)
 {
     const enum kvs_log_entry_kind kinds[] = {KVS_LOG_EMPTY, KVS_LOG_COMMAND,
                                              KVS_LOG_CONFIGURATION};
-    struct owner owner;
     struct kvs_log_entry *entries[3];
     struct kvs_log_entry *entry = NULL;
     struct common_error error;
     size_t i;
 
-    owner_init(&owner);
+    OWNER(owner);
     for (i = 0; i < 3; i++) {
         entries[i] = kvs_log_entry_new(kinds[i], 1, i + 1, kvs_slice_text("x"));
     }
@@ -146,18 +139,16 @@ Test(log, keeps_the_kind_of_an_entry, .timeout = 60)
         cr_expect_eq(entry->kind, kinds[i]);
         kvs_log_entry_free(entry);
     }
-    owner_fini(&owner);
 }
 
 /* The checksum is that of the member that proposed the data. */
 Test(log, never_takes_data_that_is_not_what_was_proposed, .timeout = 60)
 {
-    struct owner owner;
     struct kvs_log_entry *entry = owner_entry(1, 1, 100);
     struct kvs_log_entry *read = NULL;
     struct common_error error;
 
-    owner_init(&owner);
+    OWNER(owner);
     entry->checksum =
         kvs_log_checksum((struct kvs_slice){entry->data, entry->size});
     owner.log->ops->append(owner.log, &entry, 1, 0);
@@ -174,15 +165,13 @@ Test(log, never_takes_data_that_is_not_what_was_proposed, .timeout = 60)
     owner_reopen(&owner);
     cr_expect_eq(owner_saved(&owner).last, 1);
     kvs_log_entry_free(entry);
-    owner_fini(&owner);
 }
 
 Test(log, replaces_a_tail, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     (void)owner_append(&owner, 1, 1, 20, 3000);
     last = owner_append(&owner, 2, 8, 3, 10);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
@@ -195,16 +184,14 @@ Test(log, replaces_a_tail, .timeout = 60)
     owner_reopen(&owner);
     cr_expect_eq(owner_saved(&owner).last, 1);
     expect_term(&owner, 1, 3);
-    owner_fini(&owner);
 }
 
 Test(log, syncs_for_many_at_once, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last = 0;
     uint64_t i;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_hold(&owner, true);
     for (i = 1; i <= ENTRIES; i++) {
         last = owner_append(&owner, 1, i, 1, 100);
@@ -214,16 +201,14 @@ Test(log, syncs_for_many_at_once, .timeout = 60)
     cr_expect_leq(owner.n_notified, 3, "%u", owner.n_notified);
     cr_expect_leq(owner_status(&owner).sync.commits, 3);
     cr_expect_eq(owner_saved(&owner).last, ENTRIES);
-    owner_fini(&owner);
 }
 
 /* While the writer is held up nothing that is appended can be written. */
 Test(log, shows_what_was_appended_at_once, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_hold(&owner, true);
     last = owner_append(&owner, 1, 1, 10, 10);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
@@ -237,15 +222,13 @@ Test(log, shows_what_was_appended_at_once, .timeout = 60)
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     expect_term(&owner, 6, 2);
     expect_term(&owner, 15, 2);
-    owner_fini(&owner);
 }
 
 Test(log, forgets_what_is_cut, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     last = owner_append(&owner, 1, 1, 10000, 100);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     owner.log->ops->cut(owner.log, 9001);
@@ -259,15 +242,13 @@ Test(log, forgets_what_is_cut, .timeout = 60)
     cr_expect_eq(owner_saved(&owner).first, 9001);
     expect_term(&owner, 9001, 1);
     expect_term(&owner, 10001, 1);
-    owner_fini(&owner);
 }
 
 Test(log, can_be_cut_to_nothing_and_goes_on, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     (void)owner_append(&owner, 1, 1, 50, 5000);
     owner.log->ops->cut(owner.log, 1000); /* there are only 50 */
     owner_wait_first(&owner, 51);
@@ -277,16 +258,14 @@ Test(log, can_be_cut_to_nothing_and_goes_on, .timeout = 60)
     last = owner_append(&owner, 2, 51, 1, 100);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     expect_term(&owner, 51, 2);
-    owner_fini(&owner);
 }
 
 /* The cut reaches into entries that are still to be written. */
 Test(log, is_cut_behind_a_tail_that_is_being_replaced, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_hold(&owner, true);
     last = owner_append(&owner, 1, 1, 10, 10);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
@@ -298,16 +277,14 @@ Test(log, is_cut_behind_a_tail_that_is_being_replaced, .timeout = 60)
     expect_none(&owner, 14);
     expect_term(&owner, 15, 2);
     expect_term(&owner, 24, 2);
-    owner_fini(&owner);
 }
 
 /* What is replaced is written first, and takes a transaction of its own. */
 Test(log, is_cut_only_when_the_tail_is_replaced, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     owner_close(&owner);
     cr_assert_eq(owner_open(&owner, 8 * OWNER_SIZE_MAX), RPCRT_OK);
     owner_hold(&owner, true);
@@ -321,15 +298,13 @@ Test(log, is_cut_only_when_the_tail_is_replaced, .timeout = 60)
     owner_wait_first(&owner, 6);
     cr_expect_eq(owner_saved(&owner).last, 7);
     expect_term(&owner, 6, 2);
-    owner_fini(&owner);
 }
 
 Test(log, begins_anew_when_it_is_reset, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     (void)owner_append(&owner, 1, 1, 100, 3000);
     cr_expect_eq(reset(&owner, 5000), RPCRT_OK);
     cr_expect(owner_saved(&owner).first == 5000 &&
@@ -345,15 +320,13 @@ Test(log, begins_anew_when_it_is_reset, .timeout = 60)
     cr_expect_eq(reset(&owner, 3), RPCRT_OK); /* backwards too */
     cr_expect_eq(owner_saved(&owner).first, 3);
     cr_expect_eq(reset(&owner, 0), RPCRT_INVALID_ARGUMENT);
-    owner_fini(&owner);
 }
 
 Test(log, keeps_a_vote_at_once, .timeout = 60)
 {
-    struct owner owner;
     uint64_t i;
 
-    owner_init(&owner);
+    OWNER(owner);
     for (i = 1; i <= 20; i++) {
         (void)owner_append(&owner, i, i, 1, 100);
         cr_expect_eq(vote(&owner, i, i + 100), RPCRT_OK);
@@ -361,16 +334,14 @@ Test(log, keeps_a_vote_at_once, .timeout = 60)
                   owner_saved(&owner).vote == i + 100);
         cr_expect_eq(owner_saved(&owner).last, i); /* in order */
     }
-    owner_fini(&owner);
 }
 
 /* Somebody has made a mistake: better no log than one with a hole. */
 Test(log, stops_before_it_gets_a_hole, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     last = owner_append(&owner, 1, 1, 5, 10);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_OK);
     last = owner_append(&owner, 1, 7, 1, 10);
@@ -382,16 +353,13 @@ Test(log, stops_before_it_gets_a_hole, .timeout = 60)
     owner_reopen(&owner);
     cr_expect_eq(owner.error.code, RPCRT_OK);
     cr_expect(owner_saved(&owner).last == 5 && owner_saved(&owner).term == 0);
-    owner_fini(&owner);
 }
 
 Test(log, refuses_entries_without_measure, .timeout = 60)
 {
-    struct owner owner;
     uint64_t last;
 
-    owner_init(&owner);
+    OWNER(owner);
     last = owner_append(&owner, 1, 1, 1, (16u << 20) + 1);
     cr_expect_eq(owner_wait(&owner, last), RPCRT_INTERNAL);
-    owner_fini(&owner);
 }

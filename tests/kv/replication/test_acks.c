@@ -2,6 +2,7 @@
  * When a primary may answer: the rules of acks.h, without servers.
  */
 #include "kv/replica/acks.h"
+#include "support/scope.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -73,25 +74,24 @@ is_confirmed(const struct told *told)
     return told->n_told == 1 && told->confirmed;
 }
 
+#define ACKS(...) OPEN_AS(kvs_acks, kvs_acks_init, kvs_acks_fini, __VA_ARGS__)
+
 Test(acks, async_waits_for_nobody)
 {
-    struct kvs_acks acks;
     struct told told;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ASYNC, 2);
     cr_assert(hold(&acks, &told, 5));
     cr_assert_eq(told.n_told, 0);
     cr_assert_eq(kvs_acks_revision(&acks, 5), 5);
-    kvs_acks_fini(&acks);
 }
 
 Test(acks, semi_sync_waits_for_one)
 {
-    struct kvs_acks acks;
     struct told told;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_SEMI_SYNC, 2);
     cr_assert(!hold(&acks, &told, 5));
     cr_assert_eq(n_probes, 1);
@@ -103,15 +103,13 @@ Test(acks, semi_sync_waits_for_one)
     cr_assert(!is_confirmed(&told));
     confirm(&acks, "b", 6, true);
     cr_assert(is_confirmed(&told));
-    kvs_acks_fini(&acks);
 }
 
 Test(acks, all_waits_for_all)
 {
-    struct kvs_acks acks;
     struct told told;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 3);
     cr_assert(!hold(&acks, &told, 5));
     confirm(&acks, "a", 5, true);
@@ -119,15 +117,12 @@ Test(acks, all_waits_for_all)
     cr_assert(!is_confirmed(&told));
     confirm(&acks, "c", 5, true);
     cr_assert(is_confirmed(&told));
-    kvs_acks_fini(&acks);
 }
 
 /* Watchers and replicas see only what enough replicas have. */
 Test(acks, tell_what_cannot_get_lost)
 {
-    struct kvs_acks acks;
-
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 2);
     cr_assert_eq(kvs_acks_revision(&acks, 9), 0);
     confirm(&acks, "a", 8, true);
@@ -139,16 +134,14 @@ Test(acks, tell_what_cannot_get_lost)
     confirm(&acks, "a", 8, true);
     confirm(&acks, "b", 6, true);
     cr_assert_eq(kvs_acks_revision(&acks, 9), 8);
-    kvs_acks_fini(&acks);
 }
 
 Test(acks, answer_nothing_more_when_closed)
 {
-    struct kvs_acks acks;
     struct told before;
     struct told behind;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_SEMI_SYNC, 1);
     cr_assert(!hold(&acks, &before, 5));
     kvs_acks_close(&acks);
@@ -157,17 +150,15 @@ Test(acks, answer_nothing_more_when_closed)
     cr_assert(behind.n_told == 1 && !behind.confirmed);
     confirm(&acks, "a", 5, true);
     cr_assert(!is_confirmed(&behind));
-    kvs_acks_fini(&acks);
 }
 
 /* A server is the primary again, after another one was: what it had worked out
  * before may be outdated, and so is what replicas confirm of it. */
 Test(acks, forget_an_earlier_epoch)
 {
-    struct kvs_acks acks;
     struct told told;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 1);
     kvs_acks_close(&acks);
     begin(&acks, EPOCH + 2, KVS_ACK_ASYNC, 1);
@@ -178,33 +169,28 @@ Test(acks, forget_an_earlier_epoch)
     kvs_acks_confirm(&acks, EPOCH, "a", 5, 100);
     cr_assert_eq(kvs_acks_revision(&acks, 5), 0);
     kvs_acks_leave(&acks, EPOCH, "a", false);
-    kvs_acks_fini(&acks);
 }
 
 /* What a replica had before it was started again may be gone with its disk. */
 Test(acks, begin_anew_with_a_replica_that_comes_back)
 {
-    struct kvs_acks acks;
-
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 1);
     confirm(&acks, "a", 5, true);
     kvs_acks_leave(&acks, EPOCH, "a", false);
     cr_assert_eq(kvs_acks_revision(&acks, 5), 5);
     kvs_acks_leave(&acks, EPOCH, "a", true);
     cr_assert_eq(kvs_acks_revision(&acks, 5), 0);
-    kvs_acks_fini(&acks);
 }
 
 /* Each has its own time, whoever stands before it. */
 Test(acks, give_up_in_time)
 {
-    struct kvs_acks acks;
     struct told patient;
     struct told hasty;
     struct told last;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 1);
     cr_assert(!hold(&acks, &patient, 5));
     hasty =
@@ -216,17 +202,15 @@ Test(acks, give_up_in_time)
     cr_assert(!hold(&acks, &last, 5));
     confirm(&acks, "a", 5, true);
     cr_assert(is_confirmed(&patient) && is_confirmed(&last));
-    kvs_acks_fini(&acks);
 }
 
 /* Changes that nobody could confirm are not made; but a replica may be away for
  * a moment. */
 Test(acks, refuse_changes_without_replicas)
 {
-    struct kvs_acks acks;
     struct common_error error;
 
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_ALL, 1);
     cr_assert_eq(kvs_acks_check(&acks, 500, &error), RPCRT_OK);
     cr_assert_eq(kvs_acks_check(&acks, 5000, &error), RPCRT_UNAVAILABLE);
@@ -235,19 +219,15 @@ Test(acks, refuse_changes_without_replicas)
     kvs_acks_leave(&acks, EPOCH, "a", false);
     cr_assert_eq(kvs_acks_check(&acks, 6500, &error), RPCRT_OK);
     cr_assert_eq(kvs_acks_check(&acks, 7500, &error), RPCRT_UNAVAILABLE);
-    kvs_acks_fini(&acks);
 }
 
 /* The same server by another address confirms nothing, and the log of the primary says so. */
 Test(acks, count_for_the_addresses_of_the_policy_alone)
 {
-    struct kvs_acks acks;
-
-    kvs_acks_init(&acks, on_probe, NULL);
+    ACKS(acks, on_probe, NULL);
     begin(&acks, EPOCH, KVS_ACK_SEMI_SYNC, 2);
     cr_expect(kvs_acks_counts(&acks, EPOCH, "b"));
     cr_expect_not(kvs_acks_counts(&acks, EPOCH, "c"));
     begin(&acks, EPOCH, KVS_ACK_ASYNC, 0);
     cr_expect(kvs_acks_counts(&acks, EPOCH, "c"));
-    kvs_acks_fini(&acks);
 }

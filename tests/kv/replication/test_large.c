@@ -108,11 +108,10 @@ Test(large, revisions_reach_the_replicas, .timeout = 120)
     const Kv__V1__DeleteRangeReply *reply;
     uint8_t end = 0;
     struct reader reader;
-    struct group group;
     char folder[128];
     unsigned i;
 
-    group_init(&group, 3, "all");
+    IDLE_GROUP(group, 3, "all");
     group_path(&group, 0, "", folder, sizeof(folder));
     cr_assert_eq(mkdir(folder, 0700), 0);
     store_fill(folder);
@@ -132,7 +131,6 @@ Test(large, revisions_reach_the_replicas, .timeout = 120)
     reader_close(&reader);
     group_await(&group, 0);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* -- a slow line ----------------------------------------------------------- */

@@ -24,13 +24,10 @@ cut_off(const char *acknowledge)
 {
     struct group_promotion promotion = {.member = 1};
     struct outcome outcome;
-    struct writers *writers;
-    struct writers *others;
-    struct group group;
     unsigned before;
 
-    group_open(&group, 3, acknowledge);
-    writers = writers_start(&group, WRITERS, 0);
+    GROUP(group, 3, acknowledge);
+    WRITERS_ON(writers, &group, WRITERS, 0);
     writers_await(writers, 100);
     group_isolate(&group, 0);
     if (!group_promote(&group, &promotion)) {
@@ -40,7 +37,7 @@ cut_off(const char *acknowledge)
         cr_assert(group_promote(&group, &promotion), "%s", promotion.why);
     }
     before = writers_answered(writers);
-    others = writers_start(&group, WRITERS, promotion.winner);
+    WRITERS_ON(others, &group, WRITERS, promotion.winner);
     writers_await(others, 100);
     outcome.late = writers_answered(writers) - before;
     writers_stop(writers);
@@ -51,9 +48,6 @@ cut_off(const char *acknowledge)
     cr_assert_eq(writers_count(others, &group, 0).lost, 0);
     outcome.count = writers_count(writers, &group, 0);
     outcome.orphans = writers_orphans(writers, &group, 0);
-    writers_free(writers);
-    writers_free(others);
-    group_close(&group);
     return outcome;
 }
 
@@ -91,11 +85,9 @@ Test(levels, all_loses_nothing_of_a_primary_that_is_cut_off, .timeout = 120)
 Test(levels, all_needs_one_survivor, .timeout = 120)
 {
     struct group_promotion promotion = {.member = 2};
-    struct writers *writers;
-    struct group group;
 
-    group_open(&group, 3, "all");
-    writers = writers_start(&group, WRITERS, WRITERS_ANYWHERE);
+    GROUP(group, 3, "all");
+    WRITERS_ON(writers, &group, WRITERS, WRITERS_ANYWHERE);
     writers_await(writers, 200);
     group_end(&group, 0, SIGKILL);
     group_end(&group, 1, SIGKILL);
@@ -111,8 +103,6 @@ Test(levels, all_needs_one_survivor, .timeout = 120)
     group_await(&group, 2);
     stores_expect_equal(&group);
     cr_assert_eq(writers_count(writers, &group, 0).lost, 0);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* With `semi-sync` all replicas are needed, as any of them may be the only one
@@ -120,12 +110,10 @@ Test(levels, all_needs_one_survivor, .timeout = 120)
 Test(levels, semi_sync_needs_all_replicas, .timeout = 120)
 {
     struct group_promotion promotion = {.member = 2};
-    struct writers *writers;
-    struct group group;
 
-    group_open(&group, 3, "semi-sync");
+    GROUP(group, 3, "semi-sync");
     group_isolate(&group, 2); /* it stays behind */
-    writers = writers_start(&group, WRITERS, WRITERS_ANYWHERE);
+    WRITERS_ON(writers, &group, WRITERS, WRITERS_ANYWHERE);
     writers_await(writers, 200);
     group_end(&group, 0, SIGKILL);
     group_end(&group, 1, SIGKILL);
@@ -142,6 +130,4 @@ Test(levels, semi_sync_needs_all_replicas, .timeout = 120)
     group_await(&group, 1);
     stores_expect_equal(&group);
     cr_assert_eq(writers_count(writers, &group, 2).lost, 0);
-    writers_free(writers);
-    group_close(&group);
 }

@@ -170,11 +170,10 @@ Test(promotions, by_operators_who_do_not_meet_end_in_one_history,
         {.operator_number = 0, .member = 1, .acknowledge = "async"},
         {.operator_number = 1, .member = 2, .acknowledge = "async"}};
     struct writers *writers[2];
-    struct group group;
     unsigned winner;
     unsigned i;
 
-    group_open(&group, 3, "all");
+    GROUP(group, 3, "all");
     group_end(&group, 0, SIGKILL);
     group_link(&group, 1, 2, "blackhole=1", "blackhole=1");
     group_link(&group, 2, 1, "blackhole=1", "blackhole=1");
@@ -203,7 +202,6 @@ Test(promotions, by_operators_who_do_not_meet_end_in_one_history,
                  writers_orphans(writers[2 - winner], &group, 3 - winner));
     writers_free(writers[0]);
     writers_free(writers[1]);
-    group_close(&group);
 }
 
 /* -- wrong ones ------------------------------------------------------------ */
@@ -242,9 +240,8 @@ Test(promotions, of_members_that_were_behind_are_undone_whole, .timeout = 120)
 {
     struct group_promotion promotion = {.member = 1, .accept_loss = true};
     struct reader reader;
-    struct group group;
 
-    group_open(&group, 3, "async");
+    GROUP(group, 3, "async");
     group_isolate(&group, 1);
     reader_open(&reader, &group, 0);
     reader_fill(&reader, "missed", 20);
@@ -271,7 +268,6 @@ Test(promotions, of_members_that_were_behind_are_undone_whole, .timeout = 120)
     group_start(&group, 1);
     group_await(&group, promotion.winner);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* Somebody else's store, configured as a replica by mistake, is neither
@@ -281,14 +277,13 @@ Test(promotions, do_not_choose_the_store_of_another_group, .timeout = 120)
     struct group_promotion promotion = {.member = 1};
     struct group_state state;
     struct reader reader;
-    struct group group;
     char folder[128];
     const char *const arguments[] = {
         "--data", "../data", "--no-auth", "--listen", "ipc://../own.socket",
         NULL};
     const struct daemon_options options = {.folder = folder};
 
-    group_init(&group, 3, "semi-sync");
+    IDLE_GROUP(group, 3, "semi-sync");
     group_path(&group, 2, "", folder, sizeof(folder));
     cr_assert_eq(mkdir(folder, 0700), 0);
     cr_assert(
@@ -314,7 +309,6 @@ Test(promotions, do_not_choose_the_store_of_another_group, .timeout = 120)
     cr_assert_geq(state.revision, 30);
     cr_assert_not_null(strstr(state.trouble, "another store"), "%s",
                        state.trouble);
-    group_close(&group);
 }
 
 /* What an operator has decided counts more than the flags of a time before. */
@@ -322,9 +316,8 @@ Test(promotions, outlive_the_flags_of_the_first_start, .timeout = 120)
 {
     struct group_promotion promotion = {.member = 0, .acknowledge = "async"};
     struct reader reader;
-    struct group group;
 
-    group_open(&group, 2, "all");
+    GROUP(group, 2, "all");
     group_switch(&group, 1);
     group_end(&group, 1, SIGKILL);
     promotion.accept_loss = true;
@@ -339,7 +332,6 @@ Test(promotions, outlive_the_flags_of_the_first_start, .timeout = 120)
     cr_assert_eq(reader_put(&reader, "behind", ""), RPCRT_OK, "%s",
                  rpcrt_call_message(reader.call));
     reader_close(&reader);
-    group_close(&group);
 }
 
 /* All members end at once and start again, in any order. */

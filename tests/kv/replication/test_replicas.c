@@ -37,13 +37,10 @@ log_count(const struct group *group, unsigned member, const char *text)
 Test(replicas, answer_only_who_takes_an_age, .timeout = 60)
 {
     const Kv__V1__RangeReply *reply;
-    struct reader primary;
-    struct reader reader;
-    struct group group;
 
-    group_open(&group, 2, "all");
-    reader_open(&primary, &group, 0);
-    reader_open(&reader, &group, 1);
+    GROUP(group, 2, "all");
+    READER(primary, &group, 0);
+    READER(reader, &group, 1);
     cr_assert_eq(reader_put(&primary, "a", "1"), RPCRT_OK);
     cr_assert_eq(reader_get(&reader, "a", 0, &reply), RPCRT_UNAVAILABLE);
     cr_assert_not_null(strstr(rpcrt_call_message(reader.call), "m0.socket"),
@@ -56,9 +53,6 @@ Test(replicas, answer_only_who_takes_an_age, .timeout = 60)
     cr_assert_not_null(reply->header->stale);
     cr_assert_eq(reader_get(&primary, "a", 0, &reply), RPCRT_OK);
     cr_assert_null(reply->header->stale);
-    reader_close(&primary);
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* Run kvctl at several servers; returns what it printed. */
@@ -78,9 +72,8 @@ Test(replicas, are_passed_over_by_kvctl, .timeout = 60)
 {
     struct daemon_result result;
     char list[3 * DAEMON_ADDRESS_SIZE];
-    struct group group;
 
-    group_open(&group, 3, "all");
+    GROUP(group, 3, "all");
     (void)snprintf(
         list, sizeof(list), "%s,%s,%s", group.members[1].client_address,
         group.members[2].client_address, group.members[0].client_address);
@@ -90,18 +83,16 @@ Test(replicas, are_passed_over_by_kvctl, .timeout = 60)
     group_end(&group, 0, SIGTERM);
     cr_assert_str_eq(print(list, &result, "get", "--max-age=1m", "a"), "1");
     group_start(&group, 0);
-    group_close(&group);
 }
 
 /* Who makes backups at a replica must hear that it does not follow. */
 Test(replicas, make_backups_only_if_they_follow, .timeout = 60)
 {
     struct daemon_result result;
-    struct group group;
     char path[128];
     const char *words[] = {"--address", NULL, "snapshot", path, NULL, NULL};
 
-    group_open(&group, 2, "async");
+    GROUP(group, 2, "async");
     (void)snprintf(path, sizeof(path), "%s/backup", group.folder);
     words[1] = group.members[1].client_address;
     daemon_run("KVCTL", words, NULL, &result);
@@ -122,19 +113,16 @@ Test(replicas, make_backups_only_if_they_follow, .timeout = 60)
     words[4] = "--stale";
     daemon_run("KVCTL", words, NULL, &result);
     cr_expect_eq(result.exit_code, 0, "%s", result.err);
-    group_close(&group);
 }
 
 /* Without news the age grows; who does not take that is refused. */
 Test(replicas, tell_how_old_their_state_is, .timeout = 60)
 {
     const Kv__V1__RangeReply *reply;
-    struct reader reader;
-    struct group group;
     int64_t cut_ms;
 
-    group_open(&group, 2, "semi-sync");
-    reader_open(&reader, &group, 1);
+    GROUP(group, 2, "semi-sync");
+    READER(reader, &group, 1);
     while (reader_get(&reader, "a", 1000, &reply) != RPCRT_OK) {
         (void)poll(NULL, 0, 10);
     }
@@ -149,8 +137,6 @@ Test(replicas, tell_how_old_their_state_is, .timeout = 60)
                  rpcrt_call_message(reader.call));
     cr_assert_geq(reply->header->stale->age_ms, 1000);
     group_rejoin(&group, 1);
-    reader_close(&reader);
-    group_close(&group);
 }
 
 /* A replica without any history can still show a state that is not its
@@ -158,19 +144,17 @@ Test(replicas, tell_how_old_their_state_is, .timeout = 60)
 Test(replicas, answer_without_history, .timeout = 60)
 {
     const Kv__V1__RangeReply *reply;
-    struct writers *writers;
     struct reader reader;
-    struct group group;
     unsigned i;
 
-    group_init(&group, 3, "all");
+    IDLE_GROUP(group, 3, "all");
     group.members[1].flags[0] = "--history";
     group.members[1].flags[1] = "0";
     for (i = 0; i < 3; i++) {
         group_start(&group, i);
     }
     group_await(&group, 0);
-    writers = writers_start(&group, 4, 0);
+    WRITERS_ON(writers, &group, 4, 0);
     writers_await(writers, 50);
     reader_open(&reader, &group, 1);
     for (i = 0; i < 500; i++) {
@@ -181,26 +165,19 @@ Test(replicas, answer_without_history, .timeout = 60)
     }
     reader_close(&reader);
     writers_stop(writers);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* Thousands of small changes that were missed come in large messages. */
 Test(replicas, that_were_away_catch_up, .timeout = 120)
 {
-    struct writers *writers;
-    struct group group;
-
-    group_open(&group, 3, "async");
+    GROUP(group, 3, "async");
     group_end(&group, 2, SIGKILL);
-    writers = writers_start(&group, 8, 0);
+    WRITERS_ON(writers, &group, 8, 0);
     writers_await(writers, 4000);
     writers_stop(writers);
     group_start(&group, 2);
     group_await(&group, 0);
     stores_expect_equal(&group);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* Wait until the first member has nothing older than a revision. It keeps what
@@ -210,27 +187,23 @@ await_cut(const struct group *group, uint64_t revision)
 {
     Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
     const Kv__V1__StatusReply *reply;
-    struct reader reader;
 
-    reader_open(&reader, group, 0);
+    READER(reader, group, 0);
     do {
         (void)poll(NULL, 0, 5);
         cr_assert_eq(kv_status(reader.call, &request, &reply), RPCRT_OK, "%s",
                      rpcrt_call_message(reader.call));
     } while (reply->oldest_revision < revision);
-    reader_close(&reader);
 }
 
 /* Who comes too late for the log gets the whole store, once, however much is
  * written meanwhile. */
 Test(replicas, that_are_too_far_behind_get_the_whole_store, .timeout = 120)
 {
-    struct writers *writers;
     struct reader reader;
-    struct group group;
     unsigned i;
 
-    group_init(&group, 3, "async");
+    IDLE_GROUP(group, 3, "async");
     group.members[0].flags[0] = "--history";
     group.members[0].flags[1] = "10";
     for (i = 0; i < 3; i++) {
@@ -241,7 +214,7 @@ Test(replicas, that_are_too_far_behind_get_the_whole_store, .timeout = 120)
     reader_open(&reader, &group, 0);
     reader_fill(&reader, "missed", 100);
     reader_close(&reader);
-    writers = writers_start(&group, 8, 0);
+    WRITERS_ON(writers, &group, 8, 0);
     writers_await(writers, 100);
     await_cut(&group, 100);
     group_link(&group, 2, 0, "latency-ms=30", "latency-ms=30");
@@ -253,8 +226,6 @@ Test(replicas, that_are_too_far_behind_get_the_whole_store, .timeout = 120)
                  "%u times: at first, and when it came back",
                  log_count(&group, 2, "has the whole store"));
     stores_expect_equal(&group);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* A primary that dies while it sends its store leaves the replica with the old
@@ -264,10 +235,9 @@ Test(replicas, keep_their_store_until_the_next_is_whole, .timeout = 120)
     const Kv__V1__RangeReply *reply;
     struct group_promotion promotion = {.member = 1};
     struct reader reader;
-    struct group group;
     unsigned i;
 
-    group_init(&group, 3, "async");
+    IDLE_GROUP(group, 3, "async");
     for (i = 0; i < 3; i++) {
         group.members[i].flags[0] = "--history";
         group.members[i].flags[1] = "10";
@@ -296,7 +266,6 @@ Test(replicas, keep_their_store_until_the_next_is_whole, .timeout = 120)
     group_start(&group, 0);
     group_await(&group, 1);
     stores_expect_equal(&group);
-    group_close(&group);
 }
 
 /* What a replaced primary had acknowledged is in its file, also where its
@@ -304,11 +273,9 @@ Test(replicas, keep_their_store_until_the_next_is_whole, .timeout = 120)
 Test(replicas, keep_all_orphans, .timeout = 120)
 {
     struct group_promotion promotion = {.member = 1, .accept_loss = true};
-    struct writers *writers;
-    struct group group;
     unsigned i;
 
-    group_init(&group, 2, "async");
+    IDLE_GROUP(group, 2, "async");
     for (i = 0; i < 2; i++) {
         group.members[i].flags[0] = "--history";
         group.members[i].flags[1] = "10";
@@ -316,7 +283,7 @@ Test(replicas, keep_all_orphans, .timeout = 120)
     }
     group_await(&group, 0);
     group_isolate(&group, 0);
-    writers = writers_start(&group, 4, 0);
+    WRITERS_ON(writers, &group, 4, 0);
     writers_await(writers, 200);
     cr_assert(group_promote(&group, &promotion), "%s", promotion.why);
     writers_stop(writers);
@@ -328,8 +295,6 @@ Test(replicas, keep_all_orphans, .timeout = 120)
                  writers_count(writers, &group, 0).lost, "%u of %u",
                  writers_orphans(writers, &group, 0),
                  writers_count(writers, &group, 0).lost);
-    writers_free(writers);
-    group_close(&group);
 }
 
 /* A replica without room does not stop the others, and comes back when it has
@@ -339,11 +304,10 @@ Test(replicas, with_a_full_disk_fall_behind, .timeout = 120)
     static char value[100000];
     struct group_state state;
     struct reader reader;
-    struct group group;
     unsigned i;
 
     memset(value, 'v', sizeof(value) - 1);
-    group_init(&group, 3, "semi-sync");
+    IDLE_GROUP(group, 3, "semi-sync");
     group.members[2].flags[0] = "--map-size";
     group.members[2].flags[1] = "16M";
     for (i = 0; i < 3; i++) {
@@ -367,5 +331,4 @@ Test(replicas, with_a_full_disk_fall_behind, .timeout = 120)
     group_start(&group, 2);
     group_await(&group, 0);
     stores_expect_equal(&group);
-    group_close(&group);
 }

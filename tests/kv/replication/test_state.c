@@ -56,9 +56,8 @@ Test(state, comes_back_as_it_was)
 {
     struct kvs_member_state state;
     char address[KVS_ADDRESS_SIZE];
-    char folder[64];
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     cr_assert_eq(load(folder).role, KVS_ROLE_NONE);
     memset(address, 'x', sizeof(address));
     address[sizeof(address) - 1] = '\0';
@@ -72,7 +71,6 @@ Test(state, comes_back_as_it_was)
     cr_assert_eq(state.role, KVS_ROLE_PRIMARY);
     cr_assert_eq(state.epoch, 3);
     cr_assert_str_eq(state.primary, "");
-    daemon_folder_remove(folder);
 }
 
 /* Half of the next one may lie beside it; but nothing is guessed. */
@@ -83,10 +81,9 @@ Test(state, is_whole_or_refused)
         "role primary\nepoch 5\n"};
     struct kvs_member_state state;
     struct common_error error;
-    char folder[64];
     size_t i;
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     keep(folder, KVS_ROLE_REPLICA, 4, "a");
     file_write(folder, "kvd.member.new", "role pri");
     cr_assert_eq(load(folder).epoch, 4);
@@ -95,7 +92,6 @@ Test(state, is_whole_or_refused)
         cr_assert_eq(kvs_member_state_load(folder, &error, &state),
                      RPCRT_DATA_LOSS, "'%s'", texts[i]);
     }
-    daemon_folder_remove(folder);
 }
 
 Test(state, that_cannot_be_written_is_none)
@@ -103,16 +99,14 @@ Test(state, that_cannot_be_written_is_none)
     const struct kvs_member_state state = {.role = KVS_ROLE_REPLICA,
                                            .epoch = 5};
     struct common_error error;
-    char folder[64];
     char path[128];
 
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     keep(folder, KVS_ROLE_REPLICA, 4, "a");
     (void)snprintf(path, sizeof(path), "%s/kvd.member.new", folder);
     cr_assert_eq(mkdir(path, 0700), 0);
     cr_assert_eq(kvs_member_state_save(folder, &state, &error), RPCRT_INTERNAL);
     cr_assert_eq(load(folder).epoch, 4);
-    daemon_folder_remove(folder);
 }
 
 /* Promise one epoch after the other, and note each that is kept. */
@@ -136,11 +130,10 @@ Test(state, survives_a_kill_at_any_moment, .timeout = 60)
     atomic_uint_least64_t *kept =
         mmap(NULL, sizeof(*kept), PROT_READ | PROT_WRITE,
              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    char folder[64];
     unsigned i;
 
     cr_assert_neq(kept, MAP_FAILED);
-    daemon_folder_make(folder);
+    DAEMON_FOLDER(folder);
     srandom(1);
     for (i = 0; i < 100; i++) {
         pid_t pid = fork();
@@ -162,5 +155,4 @@ Test(state, survives_a_kill_at_any_moment, .timeout = 60)
         atomic_store(kept, load(folder).epoch);
     }
     cr_assert_eq(munmap(kept, sizeof(*kept)), 0);
-    daemon_folder_remove(folder);
 }

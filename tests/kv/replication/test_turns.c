@@ -171,6 +171,8 @@ alone_close(struct alone *alone)
     daemon_folder_remove(alone->folder);
 }
 
+#define ALONE(...) OPEN(alone, __VA_ARGS__)
+
 static void *
 memory_alloc(void *arg, size_t size)
 {
@@ -316,10 +318,9 @@ seal(void *arg)
 Test(turns, wait_for_writes_under_way, .timeout = 60)
 {
     struct client client;
-    struct alone alone;
     pthread_t operator;
 
-    alone_open(&alone);
+    ALONE(alone);
     client_start(&client, &alone, client_write);
     cr_assert_eq(pthread_create(&operator, NULL, seal, &alone), 0);
     while (atomic_load(&alone.member->epoch) != 0) {
@@ -333,7 +334,6 @@ Test(turns, wait_for_writes_under_way, .timeout = 60)
     cr_assert_eq(pthread_join(operator, NULL), 0);
     (void)client_end(&client);
     cr_assert_eq(revision_of(&alone), alone.revision);
-    alone_close(&alone);
 }
 
 /* A read that was begun as an outdated primary is not answered by the new one
@@ -343,16 +343,14 @@ Test(turns, do_not_answer_what_was_read_before, .timeout = 60)
     static const struct kvs_ack_policy policy = {.mode = KVS_ACK_ASYNC};
     struct common_error error;
     struct client client;
-    struct alone alone;
 
-    alone_open(&alone);
+    ALONE(alone);
     client_start(&client, &alone, client_read);
     cr_assert_eq(kvs_member_seal(alone.member, 5, 0, &error), RPCRT_OK);
     cr_assert_eq(kvs_member_promote(alone.member, 5, &policy, &error), RPCRT_OK,
                  "%s", error.text);
     slow_open(&alone.slow);
     cr_assert_eq(client_end(&client), RPCRT_UNAVAILABLE);
-    alone_close(&alone);
 }
 
 /* A replica that is to have all that was acknowledged before a time. */
@@ -373,9 +371,8 @@ Test(turns, do_not_make_an_answer_younger, .timeout = 60)
 {
     struct common_error error;
     struct client client;
-    struct alone alone;
 
-    alone_open(&alone);
+    ALONE(alone);
     client_start(&client, &alone, client_write);
     slow_open(&alone.slow);
     cr_assert_eq(client_end(&client), RPCRT_OK);
@@ -390,5 +387,4 @@ Test(turns, do_not_make_an_answer_younger, .timeout = 60)
     cr_assert_eq(client_end(&client), RPCRT_OK);
     cr_assert(client.header.stale);
     cr_assert_geq(client.header.age_ms, 5000);
-    alone_close(&alone);
 }

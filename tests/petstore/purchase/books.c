@@ -11,6 +11,7 @@
 #include "petstore/record.pb-c.h"
 #include "petstore/v1/petstore.pb-c.h"
 #include "tests/petstore/purchase/ledger.h"
+#include "tests/support/work.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,15 +45,13 @@ order_of(const struct common_record *record)
 static size_t
 open_orders(struct world *world)
 {
-    struct common_work *work = common_work_new(world->shops, NULL, NULL);
     struct ledger open;
     size_t n;
 
-    cr_assert_not_null(work);
+    WORK(work, world->shops, NULL);
     ledger_read(work, "open/", NULL, &open);
     n = open.n_items;
     ledger_free(&open);
-    common_work_free(work);
     return n;
 }
 

@@ -97,17 +97,15 @@ buy_under_faults(const char *engine, const char *model, unsigned n_faults)
                                        .poor = &poor};
     unsigned seed = setting("PURCHASE_SEED", (unsigned)time(NULL));
     struct books books = {.n_pets = 0};
-    struct visitor staff;
-    struct world world;
 
     (void)fprintf(stderr, "purchases: %u faults, PURCHASE_SEED=%u\n", n_faults,
                   seed);
     test_card_make("4929", 16, &rich);
     test_card_make("4929", 16, &poor);
-    world_open(&world, &options);
+    WORLD(world, &options);
     world_issue(&world, &rich, INT64_C(1000000000));
     world_issue(&world, &poor, 1);
-    visitor_open(&staff, &world, seed);
+    VISITOR(staff, &world, seed);
     visitor_enter(&staff, "boss", WORLD_STAFF_PASSWORD, false);
     /* A busy machine sells less in a round: more rounds prove as much. */
     for (unsigned round = 0; round < n_faults || (books.n_paid <= n_faults &&
@@ -131,8 +129,6 @@ buy_under_faults(const char *engine, const char *model, unsigned n_faults)
                   told.n_items, books.n_orders, books.n_paid, books.n_refunded,
                   books.n_sold, books.n_pets);
     cr_assert_gt(books.n_paid, n_faults, "too little was bought to prove much");
-    visitor_close(&staff);
-    world_close(&world);
 }
 
 Test(purchases, add_up_whatever_is_killed_or_paused, .timeout = 3000)

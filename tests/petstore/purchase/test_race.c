@@ -23,14 +23,12 @@ race(const char *engine)
                                              .rich = &rich};
     struct customers *customers;
     struct books books;
-    struct visitor staff;
-    struct world world;
     unsigned n_paid = 0;
 
     test_card_make("4929", 16, &rich);
-    world_open(&world, &options);
+    WORLD(world, &options);
     world_issue(&world, &rich, INT64_C(1000000));
-    visitor_open(&staff, &world, 1);
+    VISITOR(staff, &world, 1);
     visitor_enter(&staff, "boss", WORLD_STAFF_PASSWORD, false);
     for (unsigned i = 0; i < PETS; i++) {
         visitor_add_pet(&staff, i, 1000);
@@ -49,8 +47,6 @@ race(const char *engine)
     cr_assert_eq(books.n_orders, PETS, "a refused customer has an order");
     cr_assert_eq(books.n_payments, PETS, "a refused customer's card was asked");
     cr_assert_eq(books.taken, (int64_t)PETS * 1000);
-    visitor_close(&staff);
-    world_close(&world);
 }
 
 Test(race, of_fifty_customers_for_twenty_pets_sells_each_once_memory,

@@ -136,16 +136,14 @@ Test(secrets, stand_in_no_log_and_no_file, .timeout = 120)
                                              .rich = &rich,
                                              .poor = &poor};
     struct books books;
-    struct visitor staff;
-    struct world world;
     struct customers *customers;
 
     test_card_make("492900123456789", 16, &rich);
     test_card_make("492900987654321", 16, &poor);
-    world_open(&world, &options);
+    WORLD(world, &options);
     world_issue(&world, &rich, 1000000);
     world_issue(&world, &poor, 1);
-    visitor_open(&staff, &world, 1);
+    VISITOR(staff, &world, 1);
     visitor_enter(&staff, "boss", WORLD_STAFF_PASSWORD, false);
     for (unsigned i = 0; i < PETS; i++) {
         visitor_add_pet(&staff, i, 1000);
@@ -165,6 +163,4 @@ Test(secrets, stand_in_no_log_and_no_file, .timeout = 120)
     expect_nowhere(&world, staff.token + strlen("Bearer "));
     expect_nowhere(&world, "kv of shop");
     expect_nowhere(&world, "kv of payment");
-    visitor_close(&staff);
-    world_close(&world);
 }

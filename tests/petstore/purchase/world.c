@@ -6,6 +6,7 @@
 #include "common/ids.h"
 #include "kv/v1/cluster.client.h"
 #include "payment/v1/payment.client.h"
+#include "support/dial.h"
 #include "support/model.h"
 #include "support/probe.h"
 #include "support/tokens.h"
@@ -262,22 +263,14 @@ part_leads(const struct world *world, enum world_part part)
 {
     Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
     const Kv__V1__ClusterState *state = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
-    bool leads;
 
     request.alone = true;
-    cr_assert_eq(rpcrt_channel_new(world->parts[part].address, NULL, &channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, BED_TIMEOUT_MS, &call), RPCRT_OK);
+    DIAL(call, world->parts[part].address, NULL, BED_TIMEOUT_MS);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "authorization",
                                               "Bearer kv of keeper"),
                  RPCRT_OK);
-    leads = kv_cluster_get_cluster(call, &request, &state) == RPCRT_OK &&
-            state->role == KV__V1__CLUSTER_ROLE__LEADER;
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
-    return leads;
+    return kv_cluster_get_cluster(call, &request, &state) == RPCRT_OK &&
+           state->role == KV__V1__CLUSTER_ROLE__LEADER;
 }
 
 enum world_part
@@ -359,14 +352,9 @@ world_issue(struct world *world, const struct test_card *card, int64_t balance)
     Payment__V1__IssueCardRequest request =
         PAYMENT__V1__ISSUE_CARD_REQUEST__INIT;
     const Payment__V1__IssueCardReply *reply = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
     char key[COMMON_ID_SIZE];
 
-    cr_assert_eq(rpcrt_channel_new(world->parts[WORLD_PAYMENTD].address,
-                                   &options, &channel),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_call_new(channel, BED_TIMEOUT_MS, &call), RPCRT_OK);
+    DIAL(call, world->parts[WORLD_PAYMENTD].address, &options, BED_TIMEOUT_MS);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "authorization",
                                               "Bearer the operator"),
                  RPCRT_OK);
@@ -380,6 +368,4 @@ world_issue(struct world *world, const struct test_card *card, int64_t balance)
     request.card = &printed;
     request.balance = &money;
     expect_ok(call, payment_issue_card(call, &request, &reply));
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
 }

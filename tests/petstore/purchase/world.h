@@ -55,6 +55,7 @@ void world_open(struct world *world, const struct world_options *options);
 
 /* SIGTERM to all, each must end well; the folder is removed. */
 void world_close(struct world *world);
+#define WORLD(...) OPEN(world, __VA_ARGS__)
 
 /* End a part by a signal, or start it again at the address that it had. */
 void world_end(struct world *world, enum world_part part, int signal_number);
@@ -80,6 +81,7 @@ struct visitor {
 /* Somebody who comes with that seed for what is left to chance. */
 void visitor_open(struct visitor *visitor, struct world *world, unsigned seed);
 void visitor_close(struct visitor *visitor);
+#define VISITOR(...) OPEN(visitor, __VA_ARGS__)
 
 /* Go to one of the shops by chance; returns the call, with the session. */
 struct rpcrt_call *visitor_choose(struct visitor *visitor);

@@ -1,0 +1,178 @@
+/*
+ * petctl import: catalogues in JSON and from spreadsheets, and what is wrong
+ * in them.
+ */
+#include "clients/front.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+static const char wrong_catalogue[] =
+    "[\n"
+    " {\"id\": \"x/1\", \"species\": \"cat\", \"name\": \"A\", "
+    "\"price\": \"1\"},\n\n"
+    " {\"species\": \"cat\", \"name\": \"B\", \"price\": \"1.005\"}, "
+    "{\"species\": \"cat\", \"name\": \"C\", \"price\": 3},\n"
+    " {\"species\": \"\", \"name\": \"D\", \"price\": \"1\"},\n"
+    " {\"name\": \"E\", \"price\": \"1\"}, 7,\n"
+    " {\"species\": \"cat\", \"name\": \"F {[,\\\"\", \"price\": \"1\", "
+    "\"colour\": \"red\"},\n"
+    " {\"id\": \"g\", \"species\": \"cat\", \"name\": \"G\\n\", "
+    "\"price\": \"1\"},\n"
+    " {\"id\": \"h\", \"species\": \"cat\", \"name\": \"H\", "
+    "\"price\": \"0\"},\n"
+    " {\"id\": \"i\", \"species\": \"cat\", \"name\": \"I ]\", "
+    "\"price\": \"1\"},\n"
+    " {\"id\": \"i\", \"species\": \"cat\", \"name\": \"J\", "
+    "\"price\": \"1\"},\n"
+    " {\"id\": \"k\", \"species\": \"cat\", \"name\": \"K\", "
+    "\"price\": \"1\", \"currency\": \"JPY\"}\n"
+    "]\n";
+static const char *const complaints[] = {
+    ":2: entry 1: id: ",
+    ":4: entry 2: price: '1.005'",
+    ":4: entry 3: price: expected a text",
+    ":5: entry 4: species: is empty",
+    ":6: entry 5: species: is missing",
+    ":6: entry 6: expected an object",
+    ":7: entry 7: colour: there is no such field",
+    ":8: entry 8: name: has a control character",
+    ":9: entry 9: price: '0'",
+    ":11: entry 11: id: entry 10 has 'i', too",
+    ":12: entry 12: PET_INVALID: "};
+
+Test(petctl, says_which_entries_of_a_catalogue_are_wrong, .timeout = 60)
+{
+    char path[FRONT_PATH_SIZE];
+    size_t i;
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    front_write(&front, "pets.json", wrong_catalogue);
+    EXPECT_EXIT(
+        &front, 1,
+        PETCTL(&front, "import", front_path(&front, "pets.json", path)));
+    for (i = 0; i < sizeof(complaints) / sizeof(complaints[0]); i++) {
+        EXPECT_IN(front.result.err, complaints[i]);
+    }
+    EXPECT_OUT(&front, "1 of 12 pets are in the shop, 11 entries are wrong\n"
+                       "1 is new\n");
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "list"));
+    EXPECT_OUT(&front, "i\tcat\tI ]\t1.00 EUR\tAVAILABLE\n");
+}
+
+Test(petctl, adds_nothing_twice_when_a_catalogue_comes_again, .timeout = 60)
+{
+    const char *const words[] = {"import", "-", "--json", NULL};
+    char text[4096] = "[";
+    size_t length = 1;
+    unsigned i;
+
+    /* Without ids, and two of a kind are two animals. */
+    for (i = 0; i < 20; i++) {
+        length +=
+            (size_t)snprintf(text + length, sizeof(text) - length,
+                             "%s{\"species\": \"newt\", \"name\": \"N%u\","
+                             " \"price\": \"1.%02u\"}",
+                             i == 0 ? "" : ",\n", i / 2, i / 2);
+    }
+    (void)snprintf(text + length, sizeof(text) - length, "]");
+    FRONT(front, true);
+    front_login_staff(&front);
+    for (i = 0; i < 2; i++) {
+        EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, words));
+        EXPECT_OUT(&front, i == 0 ? "{\"entries\":20,\"taken\":20,\"wrong\":0,"
+                                    "\"new\":20}\n"
+                                  : "{\"entries\":20,\"taken\":20,\"wrong\":0,"
+                                    "\"new\":0}\n");
+        EXPECT_IN(front.result.err, "petctl: 10 %, 2 of 20, ");
+        EXPECT_IN(front.result.err, "petctl: 100 %, 20 of 20, ");
+    }
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--all", "--json"));
+    for (i = 0, length = 0; front.result.out[length] != '\0'; length++) {
+        i += front.result.out[length] == '\n' ? 1 : 0;
+    }
+    cr_assert_eq(i, 20);
+}
+
+/* A price is corrected in a spreadsheet that has no ids: it is another pet. */
+Test(petctl, corrects_prices_by_ids_and_tells_of_pets_that_were_there,
+     .timeout = 60)
+{
+    static const char first[] = "species,name,price\nnewt,Olive,91.99\n";
+    static const char again[] = "species,name,price\nnewt,Olive,19.99\n";
+    static const char by_id[] = "id,species,name,price\n%s,newt,Olive,9.99\n";
+    const char *const import[] = {"import", "-", NULL};
+    const char *const update[] = {"import", "-", "--update", NULL};
+    char text[200];
+    char id[40];
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", first, import));
+    EXPECT_OUT(&front, "1 of 1 pets are in the shop, 0 entries are wrong\n"
+                       "1 is new\n");
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--json"));
+    front_member(front.result.out, "id", id, sizeof(id));
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", again, import));
+    EXPECT_IN(front.result.err, "there was a newt 'Olive' already, '");
+    EXPECT_IN(front.result.err, id);
+    (void)snprintf(text, sizeof(text), by_id, id);
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, import));
+    EXPECT_IN(front.result.err, "PET_EXISTS");
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, update));
+    EXPECT_OUT(&front, "1 of 1 pets are in the shop, 0 entries are wrong\n"
+                       "0 are new\n1 have another price now\n");
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "show", id));
+    EXPECT_IN(front.result.out, "9.99 EUR");
+}
+
+Test(petctl, warns_of_cells_without_a_heading_and_goes_on, .timeout = 60)
+{
+    static const char text[] = "species,name,price,\ncat,Zoe,12,50\n"
+                               "cat,Ida,\"12,50\",,\ncat,Max,1,,250.00\n";
+    const char *const import[] = {"import", "-", NULL};
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, import));
+    EXPECT_IN(front.result.out, "3 of 3 pets are in the shop");
+    EXPECT_IN(front.result.err, "row 2, column D: '50' has no heading");
+    EXPECT_IN(front.result.err, "row 4, column E: '250.00' has no heading");
+    cr_expect_null(strstr(front.result.err, "row 3"));
+}
+
+Test(petctl, has_no_use_for_a_file_that_is_no_catalogue, .timeout = 60)
+{
+    const char *const words[] = {"import", "-", NULL};
+
+    BARE_FRONT(front);
+    (void)setenv("PETCTL_ADDRESS", "tcp://127.0.0.1:1", 1);
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", "{}", words));
+    EXPECT_IN(front.result.err, "standard input:1: expected an array");
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", "[\n{]", words));
+    EXPECT_IN(front.result.err, "standard input:2:");
+    EXPECT_EXIT(&front, 1, PETCTL(&front, "import", "/nowhere"));
+    EXPECT_IN(front.result.err, "petctl: import: /nowhere: ");
+}
+
+/* Goldfish come by the thousand: each row is a fish of its own. */
+Test(petctl, reads_many_pets_of_a_kind_as_fast_as_others, .timeout = 20)
+{
+    static const char heading[] = "species,name,price\n";
+    static const char fish[] = "goldfish,Finn,2.50\n";
+    static char text[20000 * (sizeof(fish) - 1) + sizeof(heading)];
+    const char *const words[] = {"import", "-", NULL};
+    size_t i;
+
+    (void)strcpy(text, heading);
+    for (i = strlen(text); i < sizeof(text) - 1; i += strlen(fish)) {
+        memcpy(text + i, fish, strlen(fish));
+    }
+    BARE_FRONT(front);
+    (void)setenv("PETCTL_ADDRESS", "ipc://nobody", 1);
+    /* Else ASan measures the rest of the file for each cell. */
+    (void)setenv("ASAN_OPTIONS", "strict_string_checks=0", 1);
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, words));
+    EXPECT_IN(front.result.err, "log in first");
+}
