@@ -346,12 +346,6 @@ ground_work(struct ground *ground)
 }
 
 void
-ground_work_free(struct common_work **work)
-{
-    common_work_free(*work);
-}
-
-void
 ground_replace(struct ground *ground)
 {
     cr_assert_eq(ground->proxy->behind, ground->server);
@@ -439,7 +433,7 @@ const char *
 read_text(struct ground *ground, const char *key)
 {
     static char text[256];
-    WORK(work, ground);
+    WORK(work, ground->store, NULL);
     struct common_record record;
 
     common_read(work, key, &kv__v1__load_request__descriptor, &record);
@@ -451,7 +445,7 @@ read_text(struct ground *ground, const char *key)
 uint64_t
 read_revision(struct ground *ground, const char *key)
 {
-    WORK(work, ground);
+    WORK(work, ground->store, NULL);
     struct common_record record;
 
     common_read(work, key, &kv__v1__load_request__descriptor, &record);
@@ -462,7 +456,7 @@ read_revision(struct ground *ground, const char *key)
 void
 make_text(struct ground *ground, const char *key, const char *text)
 {
-    WORK(work, ground);
+    WORK(work, ground->store, NULL);
 
     common_expect_nothing(work, key);
     put_text(work, key, text);

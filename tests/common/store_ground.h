@@ -8,7 +8,7 @@
 
 #include "common/store.h"
 #include "kv/v1/kv.client.h"
-#include "support/scope.h"
+#include "support/work.h"
 
 #include <criterion/criterion.h>
 #include <stdatomic.h>
@@ -42,9 +42,6 @@ void ground_close(struct ground *ground);
 
 /* A work on its store, without a call or an id. */
 struct common_work *ground_work(struct ground *ground);
-void ground_work_free(struct common_work **work);
-#define WORK(name, ground)                                                     \
-    CLOSED_BY(ground_work_free) struct common_work *name = ground_work(ground)
 
 /* What becomes of the next changes (or, by `reads`, of all other requests), in
  * their order; those that follow are answered. */

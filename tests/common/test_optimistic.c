@@ -84,7 +84,7 @@ raise_once(struct raise *raise, const char *once)
 static void
 set_elsewhere(const char *text)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record n;
 
     common_read(work, "n", text_type, &n);

@@ -29,7 +29,7 @@ TestSuite(store, .init = ground_begin, .fini = ground_end, .timeout = 60);
 
 Test(store, reads_what_was_written)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
     struct common_record b;
     struct common_record none;
@@ -52,7 +52,7 @@ Test(store, reads_what_was_written)
 
 Test(store, shows_no_mark_to_a_reader)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record record;
 
     make_text(&ground, "a", "one");
@@ -63,7 +63,7 @@ Test(store, shows_no_mark_to_a_reader)
 
 Test(store, keeps_a_key_without_a_value)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record record;
 
     common_expect_nothing(work, "index/a");
@@ -77,7 +77,7 @@ Test(store, keeps_a_key_without_a_value)
 
 Test(store, reads_several_records_in_one_round_trip)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record records[100];
     struct common_store_stats stats;
     char key[32];
@@ -96,7 +96,7 @@ Test(store, reads_several_records_in_one_round_trip)
 
 Test(store, does_nothing_when_a_record_has_changed)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -112,7 +112,7 @@ Test(store, does_nothing_when_a_record_has_changed)
 
 Test(store, goes_on_after_it_was_aborted)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -130,7 +130,7 @@ Test(store, goes_on_after_it_was_aborted)
 
 Test(store, deletes_what_is_as_expected)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
 
     make_text(&ground, "a", "one");
@@ -144,7 +144,7 @@ Test(store, deletes_what_is_as_expected)
 
 Test(store, refuses_a_change_that_could_take_effect_twice)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     make_text(&ground, "a", "one");
     common_expect_nothing(work, "b");
@@ -155,7 +155,7 @@ Test(store, refuses_a_change_that_could_take_effect_twice)
 
 Test(store, gives_its_failure_to_all_that_follows)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
 
     common_read(work, NULL, text_type, &a);
@@ -176,7 +176,7 @@ Test(store, names_a_record_that_is_broken)
     size_t i;
 
     for (i = 0; i < sizeof(broken) / sizeof(broken[0]); i++) {
-        WORK(work, &ground);
+        WORK(work, ground.store, NULL);
         struct common_record record;
 
         ground_write(&ground, "pet/1", broken[i]);
@@ -237,7 +237,7 @@ page_text(const struct common_page *page)
 static void
 write_pets(void)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     common_expect_nothing(work, "pet/a");
     put_text(work, "pet/a", "1");
@@ -250,7 +250,7 @@ write_pets(void)
 
 Test(store, reads_page_by_page_in_both_directions)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_span span = {.first = "pet/", .limit = 3};
     struct common_page page;
 
@@ -277,7 +277,7 @@ Test(store, reads_page_by_page_in_both_directions)
 
 Test(store, reads_the_pages_of_one_revision)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_span span = {.first = "pet/", .limit = 2};
     struct common_page page;
 
@@ -294,7 +294,7 @@ Test(store, reads_the_pages_of_one_revision)
 
 Test(store, says_when_a_revision_is_gone)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_span span = {.first = "pet/", .limit = 2, .revision = 1};
     struct common_page page;
     int i;
@@ -328,7 +328,7 @@ Test(store, notices_that_it_was_replaced)
 
 Test(store, refuses_another_store_than_expected)
 {
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_span span = {.first = "pet/", .limit = 2};
     struct common_page page;
     char id[COMMON_ID_SIZE];

@@ -156,7 +156,7 @@ Test(store_call, takes_no_more_memory_than_the_call_may, .timeout = 60)
 static void
 write_and_read(struct ground *ground, const char *text)
 {
-    WORK(work, ground);
+    WORK(work, ground->store, NULL);
     struct common_record a;
     bool written = false;
 

@@ -44,7 +44,7 @@ static void
 expect_once(enum ground_fate fate)
 {
     enum ground_fate fates[] = {fate, fate};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_store_stats before;
     struct common_store_stats stats;
     uint64_t revision;
@@ -94,7 +94,7 @@ Test(store_lost, an_answer_that_lacks_what_was_asked_for_is_none)
     ground_fates(&ground, true, fates, 1);
     cr_expect_str_eq(read_text(&ground, "a"), "two");
     ground_fates(&ground, true, fates, 1);
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     common_read(work, "a", text_type, &a);
     common_read(work, "b", text_type, &b);
     expect_work(work, RPCRT_OK, common_read_now(work));
@@ -110,7 +110,7 @@ Test(store_lost, what_the_store_aborts_is_sent_again)
 Test(store_lost, what_was_overwritten_meanwhile_is_aborted)
 {
     enum ground_fate fates[] = {GROUND_LOSE};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     make_text(&ground, "a", "one");
     change(work, "two");
@@ -125,7 +125,7 @@ Test(store_lost, what_was_overwritten_meanwhile_is_aborted)
 Test(store_lost, a_record_that_stays_proves_the_whole_change)
 {
     enum ground_fate fates[] = {GROUND_LOSE};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     make_text(&ground, "a", "one");
     common_expect_nothing(work, "idem/1");
@@ -141,7 +141,7 @@ Test(store_lost, a_record_that_stays_proves_the_whole_change)
 Test(store_lost, what_was_never_done_is_not_found)
 {
     enum ground_fate fates[] = {GROUND_REFUSE};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     make_text(&ground, "a", "one");
     change(work, "two");
@@ -165,7 +165,7 @@ Test(store_lost, a_read_is_asked_again)
 Test(store_lost, a_full_store_is_not_asked_again)
 {
     enum ground_fate fates[] = {GROUND_SAY_FULL};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     common_expect_nothing(work, "a");
     put_text(work, "a", "one");
@@ -179,7 +179,7 @@ Test(store_lost, a_refusal_does_not_hide_that_it_may_have_been_done)
 {
     enum ground_fate fates[] = {GROUND_LOSE, GROUND_SAY_FULL,
                                 GROUND_SAY_STRANGER};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
 
     common_expect_nothing(work, "a");
     put_text(work, "a", "one");
@@ -192,7 +192,7 @@ Test(store_lost, a_refusal_does_not_hide_that_it_may_have_been_done)
 Test(store_lost, a_wrong_token_is_a_fault_of_this_program)
 {
     enum ground_fate fates[] = {GROUND_SAY_STRANGER};
-    WORK(work, &ground);
+    WORK(work, ground.store, NULL);
     struct common_record a;
 
     common_read(work, "a", text_type, &a);

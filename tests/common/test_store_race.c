@@ -57,7 +57,7 @@ runner_main(void *arg)
     unsigned i;
 
     for (i = 0; i < N_ROUNDS; i++) {
-        WORK(work, runner->ground);
+        WORK(work, runner->ground->store, NULL);
 
         raise_once(runner, work, i);
     }

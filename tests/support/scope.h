@@ -8,7 +8,7 @@
 #include <rpcrt/call.h>
 
 /* Before a variable: `close` gets its address. */
-#define CLOSED_BY(close) __attribute__((cleanup(close)))
+#define CLOSED_BY(close) __attribute__((cleanup(close), unused))
 
 /* Declares `struct kind name`, and calls kind_open(&name, ...) now and kind_close(&name) at the
  * end. Each kind has a macro that says this: BED(bed, "tcp", NULL, NULL). */
