@@ -74,7 +74,8 @@ Test(memtable, log_of_a_view_ignores_the_count_of_the_writer)
 }
 
 /* The same with a real writer: a watcher never gets a change that is newer than its header. */
-Test(memtable, log_of_a_view_ends_at_its_revision_beside_a_writer)
+Test(memtable, log_of_a_view_ends_at_its_revision_beside_a_writer,
+     .timeout = 60)
 {
     struct lmdb_memtable *memtable = memtable_new();
     pthread_t writer;

@@ -226,9 +226,10 @@ Test(callback, is_told_not_to_free_a_queue_that_it_holds_up, .timeout = 60,
 
 Test(callback, of_a_stream_may_free_its_call, .timeout = 60)
 {
-    CHANNEL(channel, "inproc://nobody", NULL);
-    struct scene scene = {.call = patient_call(channel, 10)};
+    struct scene scene = {.call = NULL};
 
+    CHANNEL(channel, "inproc://nobody", NULL);
+    scene.call = patient_call(channel, 10);
     rpcrt_call_on_event(scene.call, free_other, &scene);
     probe_chat_open(scene.call);
     bed_await(&scene.n_over, 1);

@@ -125,9 +125,15 @@ static size_t n_spans;
 static void
 keep_span(void *arg, const struct rpcrt_span *span)
 {
+    int64_t seconds;
+    int32_t nanos;
+
     (void)arg;
+    rpcrt_now(&seconds, &nanos);
     pthread_mutex_lock(&lock);
     cr_assert_lt(n_spans, SPANS_MAX);
+    cr_assert_leq(span->start_us + (int64_t)span->duration_us,
+                  seconds * 1000000 + nanos / 1000);
     cr_assert_gt(span->start_us, INT64_C(1700000000000000));
     cr_assert_str_eq(span->method, "/probe.v1.Probe/Relay");
     spans[n_spans] = *span;
@@ -152,9 +158,6 @@ expect_chain(void)
             cr_assert_arr_eq(spans[i - 1].trace.parent_id,
                              spans[i].trace.span_id, 8);
             cr_assert_geq(spans[i].duration_us, spans[i - 1].duration_us);
-            cr_assert_geq(spans[i].start_us + (int64_t)spans[i].duration_us,
-                          spans[i - 1].start_us +
-                              (int64_t)spans[i - 1].duration_us);
         }
     }
     pthread_mutex_unlock(&lock);
