@@ -137,7 +137,8 @@ RPCRT    := $(call obj,$(filter-out rpcrt/text/build.c rpcrt/text/flags.c rpcrt/
               rpcrt/admin/% rpcrt/actor/% rpcrt/transport/http/% \
               rpcrt/transport/nng/$(if $(TLS_LIBS),no_tls.c,tls_%) rpcrt/transport/nng/$(if $(NNGLIB),stock.c,own/%),\
               $(wildcard rpcrt/*/*.c rpcrt/*/*/*.c rpcrt/*/*/*/*.c)))
-HTTP     := $(call obj,$(wildcard rpcrt/transport/http/*.c)) $(O)/obj/gen/explorer/files.o
+HTTP     := $(call obj,$(wildcard rpcrt/transport/http/*.c rpcrt/transport/http/*/*.c)) \
+            $(O)/obj/gen/explorer/files.o
 LLHTTP   := $(LLHTTPSRC:$(LLSHARE)/%.c=$(O)/obj/%.o)
 # What tells others of a .proto, by the plugin and by the HTTP port.
 DESCRIBE := $(patsubst %,core/%,real utf8) $(patsubst %,wire/%,fields json_buffer json_write openapi \
@@ -347,7 +348,7 @@ $(LIB)-actor.so.$(VERSION): $(O)/obj/librpcrt-actor.o | $(LIB).so.$(VERSION)
 	$(call SHARED,-L$(O)/lib -lrpcrt -lprotobuf-c)
 
 # The page at /rpc is inside the HTTP library.
-EXPLORER := rpcrt/transport/http/explorer
+EXPLORER := rpcrt/transport/http/server/explorer
 $(GEN)/explorer/files.c: $(EXPLORER).sh $(EXPLORER) $(foreach e,html css js,$(wildcard $(EXPLORER)/*.$(e)))
 	$(call say,GEN,$@)
 	$(Q)mkdir -p $(@D) && sh $< $(sort $(filter $(EXPLORER)/%,$^)) >$@

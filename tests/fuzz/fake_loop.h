@@ -9,7 +9,7 @@
 #include "fuzz/fake_link.h"
 
 #include "core/alloc.h"
-#include "transport/http/exchange.h"
+#include "transport/http/server/exchange.h"
 
 /* The port, once the server listens, and the connection that there is. */
 static struct http_port *fake_port;

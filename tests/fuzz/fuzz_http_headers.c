@@ -3,7 +3,7 @@
  * Metadata comes back as it was, and small forms are read as they are written.
  * The first byte chooses the method.
  */
-#include "transport/http/parsed_request.h"
+#include "transport/http/server/parsed_request.h"
 #include "transport/http/text.h"
 
 #include <stdlib.h>

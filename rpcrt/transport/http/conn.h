@@ -6,7 +6,7 @@
 #define RPCRT_TRANSPORT_HTTP_CONN_H
 
 #include "transport/http/buffer.h"
-#include "transport/http/port.h"
+#include "transport/http/server/http_port.h"
 #include "wire/way.h"
 
 struct http_exchange;

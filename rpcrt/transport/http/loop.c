@@ -4,7 +4,7 @@
 #include "core/clock.h"
 #include "core/lock.h"
 #include "core/thread.h"
-#include "transport/http/exchange.h"
+#include "transport/http/server/exchange.h"
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>

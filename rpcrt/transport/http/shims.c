@@ -5,7 +5,7 @@
  */
 #include "core/alloc.h"
 #include "core/thread.h"
-#include "transport/http/port.h"
+#include "transport/http/server/http_port.h"
 #include <string.h>
 
 void *

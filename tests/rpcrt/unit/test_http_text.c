@@ -1,7 +1,7 @@
 /*
  * Small forms of the HTTP port, as others write them.
  */
-#include "transport/http/parsed_request.h"
+#include "transport/http/server/parsed_request.h"
 #include "transport/http/text.h"
 
 #include <criterion/criterion.h>

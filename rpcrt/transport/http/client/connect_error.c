@@ -1,0 +1,233 @@
+/*
+ * The status of a failed call by Connect: from Connect's error JSON, or from
+ * the response of a gateway or proxy.
+ */
+#include "http/connect.pb-c.h"
+#include "http/connect.rpc.h"
+#include "transport/http/client/json.h"
+#include "transport/http/client/http_link.h"
+#include "transport/http/text.h"
+#include <stdio.h>
+#include <string.h>
+
+/* -- details --------------------------------------------------------------- */
+
+/* A field that is bytes: its number, its size, and they. */
+static bool
+add_field(struct http_buffer *out, uint8_t number, const void *bytes,
+          size_t size)
+{
+    uint8_t head[11] = {(uint8_t)(number << 3 | 2)};
+    size_t n = 1;
+    size_t left = size;
+
+    while (left > 0x7f) {
+        head[n++] = (uint8_t)(left | 0x80);
+        left >>= 7;
+    }
+    head[n++] = (uint8_t)left;
+    return http_buffer_add(out, head, n) && http_buffer_add(out, bytes, size);
+}
+
+static const Google__Protobuf__Struct *
+object_of(const Google__Protobuf__Value *value)
+{
+    return value != NULL && value->kind_case ==
+                                GOOGLE__PROTOBUF__VALUE__KIND_STRUCT_VALUE
+               ? value->struct_value
+               : NULL;
+}
+
+/* Add a text of an object as a field; nothing if it has none of that name. */
+static bool
+add_text(struct http_buffer *out, uint8_t number,
+         const Google__Protobuf__Struct *object, const char *name)
+{
+    for (size_t i = 0; i < object->n_fields; i++) {
+        const Google__Protobuf__Value *value = object->fields[i]->value;
+
+        if (strcmp(object->fields[i]->key, name) == 0 && value != NULL &&
+            value->kind_case == GOOGLE__PROTOBUF__VALUE__KIND_STRING_VALUE) {
+            return add_field(out, number, value->string_value,
+                             strlen(value->string_value));
+        }
+    }
+    return true;
+}
+
+/* The bytes of a detail. Servers written by hand may send the reason of an
+ * error in `debug` alone: it counts as well. */
+static bool
+add_value(struct http_buffer *out, const Http__ConnectDetail *detail)
+{
+    const Google__Protobuf__Struct *object = object_of(detail->debug);
+
+    if (detail->value.len > 0 || object == NULL ||
+        strcmp(detail->type, "google.rpc.ErrorInfo") != 0) {
+        return http_buffer_add(out, detail->value.data, detail->value.len);
+    }
+    return add_text(out, 1, object, "reason") &&
+           add_text(out, 2, object, "domain");
+}
+
+/* Connect's details as a google.rpc.Status. */
+static bool
+add_details(struct http_buffer *out, uint8_t code,
+            const Http__ConnectError *error)
+{
+    const uint8_t head[] = {1 << 3, code};
+    bool added = http_buffer_add(out, head, sizeof head) &&
+                 add_field(out, 2, error->message, strlen(error->message));
+
+    for (size_t i = 0; added && i < error->n_details; i++) {
+        const Http__ConnectDetail *detail = error->details[i];
+        struct http_buffer url = {.bytes = NULL};
+        struct http_buffer any = {.bytes = NULL};
+        struct http_buffer value = {.bytes = NULL};
+
+        added =
+            http_add_text(&url, "type.googleapis.com/") &&
+            http_add_text(&url, detail->type) &&
+            add_field(&any, 1, http_buffer_at(&url), http_buffer_size(&url)) &&
+            add_value(&value, detail) &&
+            add_field(&any, 2, http_buffer_at(&value),
+                      http_buffer_size(&value)) &&
+            add_field(out, 3, http_buffer_at(&any), http_buffer_size(&any));
+        http_buffer_free(&url);
+        http_buffer_free(&any);
+        http_buffer_free(&value);
+    }
+    return added;
+}
+
+/* -- Connect's errors ------------------------------------------------------ */
+
+static bool
+has_code(const Http__ConnectError *error)
+{
+    return http_name_code(error->code) != RPCRT_UNKNOWN ||
+           strcmp(error->code, "unknown") == 0;
+}
+
+void
+http_connect_error(struct http_connect *connect,
+                   const Http__ConnectError *error,
+                   const struct http_fields *trailers)
+{
+    bool known = has_code(error); /* else a gateway may have sent it */
+    struct rpcrt__status status = {
+        .code = (uint8_t)(known ? http_name_code(error->code)
+                                : http_status_code(connect->status)),
+        .origin = known ? RPCRT_ORIGIN_HANDLER : RPCRT_ORIGIN_RUNTIME,
+        .text = (const uint8_t *)error->message,
+        .text_size = (uint32_t)strlen(error->message)};
+    struct http_buffer details = {.bytes = NULL};
+
+    if (error->n_details > 0 && add_details(&details, status.code, error)) {
+        status.details = http_buffer_at(&details);
+        status.details_size = (uint32_t)http_buffer_size(&details);
+    }
+    http_connect_end(connect, &status, trailers);
+    http_buffer_free(&details);
+}
+
+/* -- errors of gateways ---------------------------------------------------- */
+
+/* The text for people in JSON that is no error of Connect's; NULL if none is
+ * found. Gateways have it as "message", alone or within "error"; OAuth and RFC
+ * 9457 have names of their own. */
+static const char *
+find_text(const Google__Protobuf__Struct *object, unsigned depth)
+{
+    static const char *const names[] = {"message", "error_description",
+                                        "detail", "error", "title"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        for (size_t j = 0; j < object->n_fields; j++) {
+            const Google__Protobuf__Value *value = object->fields[j]->value;
+            const char *text = NULL;
+
+            if (value == NULL ||
+                strcmp(object->fields[j]->key, names[i]) != 0) {
+                continue;
+            }
+            if (value->kind_case ==
+                GOOGLE__PROTOBUF__VALUE__KIND_STRING_VALUE) {
+                text = value->string_value;
+            } else if (value->kind_case ==
+                           GOOGLE__PROTOBUF__VALUE__KIND_STRUCT_VALUE &&
+                       depth > 0) {
+                text = find_text(value->struct_value, depth - 1);
+            }
+            if (text != NULL && text[0] != '\0') {
+                return text;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* The beginning of a body in one line, and the target of a redirection without
+ * its query, which may be secret. */
+static void
+quote(const struct http_connect *connect, char ret_text[RPCRT_TEXT_SIZE])
+{
+    const char *place = http_fields_get(&connect->fields, "location");
+    size_t size = http_buffer_size(&connect->body);
+    char leads[128] = "";
+
+    if (place != NULL) {
+        (void)snprintf(leads, sizeof leads, " to %.*s",
+                       (int)strcspn(place, "?#"), place);
+    }
+    (void)snprintf(ret_text, RPCRT_TEXT_SIZE, "HTTP status %u%s%s%.*s",
+                   connect->status, leads, size > 0 ? ": " : "",
+                   (int)(size < 200 ? size : 200),
+                   (const char *)http_buffer_at(&connect->body));
+    for (char *c = ret_text; *c != '\0'; c++) {
+        *c = (char)(*c == '\n' || *c == '\r' || *c == '\t' ? ' ' : *c);
+    }
+}
+
+static void
+fail_by_gateway(struct http_connect *connect)
+{
+    char text[RPCRT_TEXT_SIZE];
+    struct http_budget budget;
+    struct rpcrt__error why;
+    ProtobufCMessage *message = http_json_read(
+        &budget, &google__protobuf__struct__descriptor, &http_connect_proto,
+        http_buffer_at(&connect->body), http_buffer_size(&connect->body), &why);
+    const char *said =
+        message == NULL ? NULL : find_text((const void *)message, 1);
+
+    if (said == NULL) {
+        quote(connect, text);
+    }
+    http_connect_give_up(connect, http_status_code(connect->status), false,
+                         said != NULL ? said : text);
+    if (message != NULL) {
+        protobuf_c_message_free_unpacked(message, &budget.allocator);
+    }
+}
+
+void
+http_connect_fail(struct http_connect *connect,
+                  const struct http_fields *trailers)
+{
+    struct http_budget budget;
+    struct rpcrt__error why;
+    ProtobufCMessage *message = http_json_read(
+        &budget, &http__connect_error__descriptor, &http_connect_proto,
+        http_buffer_at(&connect->body), http_buffer_size(&connect->body), &why);
+    const Http__ConnectError *error = (const void *)message;
+
+    if (error != NULL && (has_code(error) || error->message[0] != '\0')) {
+        http_connect_error(connect, error, trailers);
+    } else {
+        fail_by_gateway(connect);
+    }
+    if (message != NULL) {
+        protobuf_c_message_free_unpacked(message, &budget.allocator);
+    }
+}

@@ -1,0 +1,100 @@
+/*
+ * Connecting to a server, on a thread that may wait for it.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "transport/http/socket.h"
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <unistd.h>
+
+/* Wait until a socket is ready; false if the dial is given up. */
+static bool
+await(const struct http_link *link, int fd, short events)
+{
+    struct pollfd files[] = {{.fd = fd, .events = events},
+                             {.fd = link->stop, .events = POLLIN}};
+
+    while (poll(files, 2, -1) < 0 && errno == EINTR) {
+    }
+    return files[1].revents == 0;
+}
+
+static enum rpcrt_code
+fail(const struct http_link *link, struct rpcrt__error *ret_error,
+     const char *why)
+{
+    return rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "connect %s: %s",
+                            link->address, why);
+}
+
+struct http_secure *
+http_link_secure(const struct http_link *link, int fd, const char *offer)
+{
+    char host[RPCRT_ADDRESS_SIZE];
+    char port[8];
+
+    http_address_split(link->address, host, port);
+    return http_secure_new(link->identity, fd,
+                           link->server_name != NULL ? link->server_name : host,
+                           offer);
+}
+
+static enum rpcrt_code
+shake(struct http_link *link, int fd, struct rpcrt__error *ret_error,
+      struct http_secure **ret_secure)
+{
+    struct http_secure *secure = http_link_secure(
+        link, fd, link->h2 ? HTTP_OFFER_2 : HTTP_OFFER_2 HTTP_OFFER_1);
+    char why[RPCRT_TEXT_SIZE] = RPCRT__NO_HANDSHAKE;
+    enum http_step step = secure == NULL ? HTTP_FAILED : HTTP_READS;
+
+    while (step == HTTP_READS || step == HTTP_WRITES) {
+        step = http_secure_shake(secure, why);
+        if ((step == HTTP_READS && !await(link, fd, POLLIN)) ||
+            (step == HTTP_WRITES && !await(link, fd, POLLOUT))) {
+            step = HTTP_FAILED;
+        }
+    }
+    if (step == HTTP_DONE && link->h2 && !http_secure_is_h2(secure)) {
+        step = HTTP_FAILED;
+        (void)snprintf(why, sizeof why, "the server does not offer HTTP/2");
+    }
+    if (step != HTTP_DONE) {
+        http_secure_free(secure);
+        return fail(link, ret_error, why);
+    }
+    link->h2 = http_secure_is_h2(secure);
+    *ret_secure = secure;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+http_dial(struct http_link *link, struct rpcrt__error *ret_error, int *ret_fd,
+          struct http_secure **ret_secure)
+{
+    const struct rpcrt__channel_end *end = link->arg;
+    char host[RPCRT_ADDRESS_SIZE];
+    char port[8];
+    struct rpcrt__error why;
+    enum rpcrt_code code;
+
+    http_address_split(link->address, host, port);
+    code = end->dial(host, port, link->stop, &why, ret_fd);
+    if (code != RPCRT_OK) {
+        return rpcrt__error_set(ret_error, code, "connect %s: %s",
+                                link->address, why.text);
+    }
+    http_socket_prepare(*ret_fd, 0);
+    if (link->identity != NULL) {
+        code = shake(link, *ret_fd, ret_error, ret_secure);
+        if (code != RPCRT_OK) {
+            (void)close(*ret_fd);
+        }
+    }
+    if (code == RPCRT_OK && link->h2) {
+        http_socket_prepare(*ret_fd, end->keepalive_timeout_ms);
+    }
+    return code;
+}

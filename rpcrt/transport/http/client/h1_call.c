@@ -1,0 +1,423 @@
+/*
+ * The life of a call by Connect, and its request.
+ */
+#include "transport/http/client/h1_call.h"
+
+#include "core/alloc.h"
+#include "core/clock.h"
+#include "transport/http/client/json.h"
+#include "transport/http/client/h1_conn.h"
+#include "transport/http/client/http_link.h"
+#include "transport/http/text.h"
+#include "wire/flow.h"
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Many servers close connections that were idle for 5 s: just before that a
+ * request could get lost. */
+#define IDLE_MS 4000u
+/* An address that lets a connection wait for longer may belong to another
+ * machine by now. */
+#define SILENT_MS 1000u
+
+/* -- the end --------------------------------------------------------------- */
+
+static void
+call_free(struct http_h1_call *call)
+{
+    if (call->by_call.id != 0) {
+        (void)rpcrt__idmap_remove(&call->link->calls, call->by_call.id);
+        call->link->n_calls--;
+    }
+    rpcrt__list_remove(&call->node);
+    http_buffer_free(&call->request);
+    http_connect_fini(&call->connect);
+    rpcrt__free(call);
+}
+
+/* End the call, and its connection if the response is not complete. */
+static void
+leave(struct http_h1_call *call)
+{
+    if (call->h1 != NULL) {
+        if (rpcrt__now_ns() - call->h1->idle_ns > SILENT_MS * RPCRT__MS) {
+            http_h1_check_address(call->h1);
+        }
+        http_h1_reset(call->h1);
+    }
+    call_free(call);
+}
+
+static void
+lose(struct http_h1_call *call, const char *why, bool sent)
+{
+    char text[RPCRT_TEXT_SIZE];
+
+    (void)snprintf(text, sizeof text, "connect %s: %.200s", call->link->address,
+                   why);
+    http_connect_give_up(&call->connect, RPCRT_UNAVAILABLE, !sent, text);
+    leave(call);
+}
+
+/* -- connections ----------------------------------------------------------- */
+
+/* One that is idle, or a new one; NULL with errno, 0 if there are enough. */
+static struct http_h1_conn *
+find_conn(struct http_link *link)
+{
+    struct http_h1_calls *calls = &link->h1_calls;
+    uint64_t now_ns = rpcrt__now_ns();
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+
+    RPCRT__LIST_EACH(node, following, &calls->conns)
+    {
+        struct http_h1_conn *h1 =
+            RPCRT__ELEMENT(node, struct http_h1_conn, node);
+
+        if (h1->call == NULL) {
+            if (now_ns - h1->idle_ns < IDLE_MS * RPCRT__MS &&
+                http_h1_is_open(h1)) {
+                return h1;
+            }
+            http_h1_close(h1);
+        }
+    }
+    errno = 0;
+    return calls->n_conns < HTTP_H1_CONNS_MAX ? http_h1_dial(link) : NULL;
+}
+
+/* Give waiting calls connections, as far as there are some. */
+static void
+assign(struct http_link *link)
+{
+    struct http_h1_calls *calls = &link->h1_calls;
+
+    while (!rpcrt__list_empty(&calls->waiting)) {
+        struct http_h1_call *call =
+            RPCRT__ELEMENT(calls->waiting.next, struct http_h1_call, node);
+        struct http_h1_conn *h1 = find_conn(link);
+
+        if (h1 == NULL) {
+            char room[HTTP_ERRNO_SIZE];
+            int error = errno;
+
+            if (calls->n_conns > 0) {
+                return;
+            }
+            http_link_leave(calls->conn, HTTP_H1_ADDRESS_LOST);
+            lose(call, http_errno_text(error, room), false);
+        } else if (!http_buffer_add(&h1->out, http_buffer_at(&call->request),
+                                    http_buffer_size(&call->request))) {
+            lose(call, "no memory", false);
+        } else if (!http_h1_send(h1, call)) {
+            http_h1_close(h1); /* it was over before; the next one */
+        } else {
+            call->h1 = h1;
+            http_buffer_free(&call->request);
+            rpcrt__list_remove(&call->node);
+            rpcrt__list_append(&calls->running, &call->node);
+            http_h1_call_drained(call); /* messages sent while the call
+                                           waited */
+        }
+    }
+}
+
+static void
+wait_for_conn(struct http_h1_call *call)
+{
+    rpcrt__list_remove(&call->node);
+    rpcrt__list_append(&call->link->h1_calls.waiting, &call->node);
+    assign(call->link);
+}
+
+/* -- the request ----------------------------------------------------------- */
+
+static bool
+add_head(struct http_h1_call *call, const struct rpcrt__call_open *open)
+{
+    struct http_buffer *out = &call->request;
+    struct http_fields fields = {.n = 0};
+    bool added = http_connect_headers(&call->connect, open, &fields) &&
+                 http_add_text(out, "POST ") &&
+                 http_add_text(out, call->connect.method->path) &&
+                 http_add_text(out, " HTTP/1.1\r\nhost: ") &&
+                 http_add_text(out, call->link->authority) &&
+                 http_add_text(out, "\r\ncontent-type: ") &&
+                 http_add_text(out, http_connect_type(&call->connect)) &&
+                 http_add_text(out, "\r\n") && http_fields_write(&fields, out);
+
+    http_fields_free(&fields);
+    return added;
+}
+
+/* Add a message as part of the body: as a chunk, or behind its
+ * content-length. */
+static enum rpcrt_code
+add_message(struct http_h1_call *call, struct http_buffer *message,
+            struct rpcrt__error *ret_error)
+{
+    struct http_buffer *out =
+        call->h1 != NULL ? &call->h1->out : &call->request;
+    struct http_buffer part = {.bytes = NULL};
+    enum rpcrt_code code =
+        http_connect_add(&call->connect, message, &part, ret_error);
+    size_t size = http_buffer_size(&part);
+    char line[48];
+
+    (void)snprintf(line, sizeof line,
+                   call->connect.client_streams ? "%zx\r\n"
+                                                : "content-length: %zu\r\n\r\n",
+                   size);
+    if (code == RPCRT_OK &&
+        (!http_add_text(out, line) ||
+         !http_buffer_add(out, http_buffer_at(&part), size) ||
+         (call->connect.client_streams && !http_add_text(out, "\r\n")))) {
+        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "no memory for the request");
+    }
+    http_buffer_free(&part);
+    return code;
+}
+
+/* False: the call has ended. */
+static bool
+send_message(struct http_h1_call *call, struct http_buffer *message)
+{
+    struct rpcrt__error why;
+
+    if (add_message(call, message, &why) != RPCRT_OK) {
+        http_connect_give_up(&call->connect, why.code, call->h1 == NULL,
+                             why.text);
+        leave(call);
+        return false;
+    }
+    if (!call->connect.client_streams) {
+        call->ended = true;
+        wait_for_conn(call);
+    }
+    return true;
+}
+
+bool
+http_h1_call_open(struct http_conn *conn, struct http_order *order)
+{
+    struct http_link *link = conn->link;
+    struct http_h1_call *call = rpcrt__calloc(1, sizeof *call);
+
+    if (call == NULL) {
+        return false;
+    }
+    call->link = link;
+    rpcrt__list_init(&call->node);
+    rpcrt__list_append(&link->h1_calls.running, &call->node);
+    rpcrt__idmap_add(&link->calls, &call->by_call, order->call);
+    link->n_calls++;
+    http_connect_init(&call->connect, link, order);
+    if (call->connect.client_streams && call->connect.server_streams) {
+        http_connect_give_up(
+            &call->connect, RPCRT_UNIMPLEMENTED, true,
+            "a bidirectional stream needs HTTP/2: connect+h2:// or grpc://");
+        call_free(call);
+        return true;
+    }
+    if (!add_head(call, &order->open)) {
+        return false;
+    }
+    if (order->has_message) {
+        (void)send_message(call, &order->message);
+        return true;
+    }
+    if (!http_add_text(&call->request, "transfer-encoding: chunked\r\n\r\n")) {
+        return false;
+    }
+    wait_for_conn(call);
+    return true;
+}
+
+/* The next message of a stream, or its end. */
+static bool
+on_message(struct http_h1_call *call, struct http_order *order)
+{
+    if (order->has_message) {
+        call->taken += http_buffer_size(&order->message) + RPCRT__MESSAGE_COST;
+        if (!send_message(call, &order->message)) {
+            return true;
+        }
+    }
+    if (order->ends) {
+        call->ended = true;
+        if (!http_add_text(call->h1 != NULL ? &call->h1->out : &call->request,
+                           "0\r\n\r\n")) {
+            return false;
+        }
+    }
+    if (call->h1 != NULL) {
+        http_h1_push(call->h1);
+        http_h1_call_drained(call);
+    }
+    return true;
+}
+
+void
+http_h1_call_drained(struct http_h1_call *call)
+{
+    size_t taken = call->taken;
+
+    if (call->connect.client_streams && taken >= HTTP_WINDOW / 2 &&
+        http_buffer_size(&call->h1->out) <= HTTP_WINDOW / 2) {
+        call->taken = 0;
+        http_link_window(call->link, call->by_call.id, taken);
+    }
+}
+
+bool
+http_h1_call_order(struct http_h1_call *call, struct http_order *order)
+{
+    struct http_link *link = call->link;
+
+    if (order->cancels) {
+        leave(call);
+        assign(link);
+        return true;
+    }
+    if (order->window > 0) {
+        call->connect.window += order->window;
+        http_h1_call_go_on(call);
+        return true;
+    }
+    return on_message(call, order);
+}
+
+/* -- callbacks of its connection ------------------------------------------- */
+
+void
+http_h1_call_go_on(struct http_h1_call *call)
+{
+    struct http_link *link = call->link;
+
+    if (!http_connect_take(&call->connect)) {
+        leave(call);
+        assign(link);
+    } else if (call->h1 != NULL) {
+        http_h1_rest(call->h1,
+                     call->connect.window <= 0 &&
+                         http_buffer_size(&call->connect.body) > HTTP_WINDOW);
+    }
+}
+
+void
+http_h1_call_answered(struct http_h1_call *call)
+{
+    struct http_link *link = call->link;
+
+    call->h1 = NULL;
+    call->connect.whole = true;
+    http_h1_call_go_on(call);
+    assign(link);
+}
+
+void
+http_h1_call_lost(struct http_h1_call *call, const char *why, bool sent)
+{
+    struct http_link *link = call->link;
+
+    call->h1 = NULL;
+    if (http_connect_take(&call->connect)) {
+        lose(call, why, sent);
+    } else {
+        call_free(call); /* the response had ended the call */
+    }
+    assign(link);
+}
+
+/* -- the connection for orders --------------------------------------------- */
+
+void
+http_h1_calls_init(struct http_h1_calls *calls)
+{
+    calls->fd = -1;
+    rpcrt__list_init(&calls->conns);
+    rpcrt__list_init(&calls->dead);
+    rpcrt__list_init(&calls->waiting);
+    rpcrt__list_init(&calls->running);
+}
+
+bool
+http_h1_calls_dialed(struct http_h1_calls *calls, int fd,
+                     struct http_secure *secure)
+{
+    calls->fd = fd;
+    calls->secure = secure;
+    calls->server_size = sizeof calls->server;
+    return getpeername(fd, (struct sockaddr *)&calls->server,
+                       &calls->server_size) == 0;
+}
+
+void
+http_h1_calls_fini(struct http_h1_calls *calls)
+{
+    if (calls->fd >= 0) {
+        http_secure_free(calls->secure);
+        (void)close(calls->fd);
+    }
+}
+
+static bool
+start(struct http_conn *conn)
+{
+    struct http_link *link = conn->link;
+    struct http_h1_calls *calls = &link->h1_calls;
+    int fd = calls->fd;
+
+    calls->conn = conn;
+    calls->fd = -1;
+    if (http_h1_take(link, fd, calls->secure) == NULL) {
+        return false;
+    }
+    http_link_greeted(link);
+    return true;
+}
+
+static void
+stop(struct http_conn *conn)
+{
+    struct http_h1_calls *calls = &conn->link->h1_calls;
+    struct rpcrt__list *lists[] = {&calls->waiting, &calls->running};
+
+    while (!rpcrt__list_empty(&calls->conns)) {
+        http_h1_close(
+            RPCRT__ELEMENT(calls->conns.next, struct http_h1_conn, node));
+    }
+    http_h1_free_dead(calls);
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        while (!rpcrt__list_empty(lists[i])) {
+            call_free(
+                RPCRT__ELEMENT(lists[i]->next, struct http_h1_call, node));
+        }
+    }
+}
+
+static bool
+read_bytes(struct http_conn *conn, const uint8_t *bytes, size_t size)
+{
+    (void)conn;
+    (void)bytes;
+    (void)size;
+    return false; /* an eventfd has no peer */
+}
+
+static bool
+write_bytes(struct http_conn *conn)
+{
+    http_h1_free_dead(&conn->link->h1_calls);
+    return true;
+}
+
+const struct http_version http_version_1_client = {.number = 1,
+                                                   .start = start,
+                                                   .stop = stop,
+                                                   .read = read_bytes,
+                                                   .write = write_bytes};

@@ -1,0 +1,72 @@
+/*
+ * HTTP/1.1 as a client, by llhttp: a socket that carries one request after the
+ * other. It belongs to the loop of its link.
+ */
+#ifndef RPCRT_TRANSPORT_HTTP_H1_CLIENT_H
+#define RPCRT_TRANSPORT_HTTP_H1_CLIENT_H
+
+#include "transport/http/buffer.h"
+#include "transport/http/server/http_port.h"
+#include <llhttp.h>
+
+struct http_link;
+struct http_h1_call;
+struct http_h1_calls;
+
+struct http_h1_conn {
+    struct http_source source;
+    struct rpcrt__list node; /* in calls->conns: the latest to be idle first */
+    struct http_link *link;
+    struct http_h1_call *call; /* whose answer it waits for; NULL: idle */
+    int fd;
+    struct http_secure *secure;
+    bool connected;
+    bool shakes;        /* hands, of TLS */
+    bool rests;         /* reads nothing, until some of it was taken */
+    bool keeps;         /* the connection, for another request */
+    bool whole;         /* the answer is here */
+    bool broken;        /* the socket has refused bytes of a request */
+    unsigned events;    /* that are waited for */
+    uint64_t idle_ns;   /* since then */
+    unsigned n_answers; /* that it has carried */
+    llhttp_t parser;
+    struct http_buffer out;
+    struct http_buffer name; /* of the header at hand */
+    struct http_buffer value;
+};
+
+/* One more connection to the link's server: by a socket that is connected, or
+ * by a new one. NULL with errno. */
+struct http_h1_conn *http_h1_take(struct http_link *link, int fd,
+                                  struct http_secure *secure);
+struct http_h1_conn *http_h1_dial(struct http_link *link);
+
+/* Whether an idle connection can be used: the server may have closed it, or
+ * have sent unexpected bytes. */
+bool http_h1_is_open(const struct http_h1_conn *h1);
+
+/* Send a request, which is in `out`, for a call. False: the connection is gone, nothing
+ * of the request has left, and the caller closes it. */
+RPCRT_MUST_CHECK bool http_h1_send(struct http_h1_conn *h1,
+                                   struct http_h1_call *call);
+
+/* Send on, as there is more in `out`. */
+void http_h1_push(struct http_h1_conn *h1);
+
+/* Stop reading, or go on with it. */
+void http_h1_rest(struct http_h1_conn *h1, bool rests);
+
+/* Of a connection that is to be closed: if it was not established, the server may have moved.
+ * New calls then go to another link, which looks its name up anew. */
+#define HTTP_H1_ADDRESS_LOST "no further connection to the server could be made"
+void http_h1_check_address(const struct http_h1_conn *h1);
+
+void http_h1_close(struct http_h1_conn *h1);
+
+/* Close by a reset: the server notices at once, also if it does not read. */
+void http_h1_reset(struct http_h1_conn *h1);
+
+/* Free closed connections. Not while events are dispatched. */
+void http_h1_free_dead(struct http_h1_calls *calls);
+
+#endif

@@ -1,0 +1,540 @@
+/*
+ * A gRPC call on HTTP/2: its request and its response.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "core/alloc.h"
+#include "core/ascii.h"
+#include "core/clock.h"
+#include "transport/http/server/parsed_request.h"
+#include "transport/http/text.h"
+#include "wire/flow.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* How much earlier than here a deadline may be over at the server. */
+#define EARLY_MS 10u
+
+/* -- life ------------------------------------------------------------------ */
+
+static void
+leave_calls(struct http_request *request)
+{
+    struct http_link *link = request->conn->link;
+
+    if (request->by_call.id != 0) {
+        (void)rpcrt__idmap_remove(&link->calls, request->by_call.id);
+        request->by_call.id = 0;
+        link->n_calls--;
+    }
+}
+
+bool
+http_request_leave(struct http_request *request)
+{
+    size_t size = http_buffer_size(&request->in) + request->held;
+
+    request->held = 0;
+    http_buffer_clear(&request->in);
+    return size == 0 || http_h2_taken(request, size);
+}
+
+void
+http_request_over(struct http_request *request)
+{
+    leave_calls(request);
+    request->over = true;
+}
+
+void
+http_request_free(struct http_request *request)
+{
+    leave_calls(request);
+    rpcrt__list_remove(&request->node);
+    request->conn->n_exchanges--;
+    request->conn->grown -= request->ahead.grown;
+    http_buffer_free(&request->out);
+    http_buffer_free(&request->in);
+    http_fields_free(&request->fields);
+    http_body_fini(&request->body);
+    if (request->connect != NULL) {
+        http_connect_fini(request->connect);
+        rpcrt__free(request->connect);
+    }
+    rpcrt__free(request);
+}
+
+/* -- the request ----------------------------------------------------------- */
+
+/* gRPC takes at most 8 digits. */
+static const char *
+write_timeout(uint32_t ms, char room[HTTP_DIGITS_SIZE])
+{
+    return ms < 100000000 ? http_digits(ms, 'm', room)
+                          : http_digits(ms / 1000 + 1, 'S', room);
+}
+
+bool
+http_request_start(struct http_request *request, const char *path,
+                   const char *type)
+{
+    const struct http_link *link = request->conn->link;
+    struct http_fields *fields = &request->fields;
+
+    return http_fields_set(fields, ":method", "POST") &&
+           http_fields_set(fields, ":scheme",
+                           link->identity != NULL ? "https" : "http") &&
+           http_fields_set(fields, ":path", path) &&
+           http_fields_set(fields, ":authority", link->authority) &&
+           http_fields_set(fields, "content-type", type);
+}
+
+static bool
+add_headers(struct http_request *request, const struct http_order *order)
+{
+    const struct rpcrt__call_open *open = &order->open;
+    struct http_fields *fields = &request->fields;
+    char room[HTTP_DIGITS_SIZE];
+
+    return http_request_start(request, order->method->path,
+                              "application/grpc") &&
+           http_fields_set(fields, "te", "trailers") &&
+           http_fields_set(fields, "grpc-accept-encoding", "identity, gzip") &&
+           (open->timeout_ms == 0 ||
+            http_fields_set(fields, "grpc-timeout",
+                            write_timeout(open->timeout_ms, room))) &&
+           (!request->packs ||
+            http_fields_set(fields, "grpc-encoding", "gzip")) &&
+           http_request_metadata(open, "grpc", fields);
+}
+
+bool
+http_request_open(struct http_conn *conn, struct http_order *order)
+{
+    struct http_link *link = conn->link;
+    unsigned flags = order->method->flags;
+    struct http_request *request = rpcrt__calloc(1, sizeof *request);
+
+    if (request == NULL) {
+        return false;
+    }
+    request->conn = conn;
+    request->client_streams = (flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
+    request->server_streams = (flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
+    request->window = link->stream_window;
+    request->due_ns =
+        rpcrt__deadline_ns(rpcrt__now_ns(), order->open.timeout_ms);
+    rpcrt__list_append(&conn->exchanges, &request->node);
+    conn->n_exchanges++;
+    rpcrt__idmap_add(&link->calls, &request->by_call, order->call);
+    link->n_calls++;
+    if (link->connects) {
+        return http_request_connect_open(request, order);
+    }
+    http_body_init(&request->body, true, true, link->reply_size_max, NULL);
+    request->packs = http_request_packs(&order->open);
+    request->ended = order->ends;
+    return (!order->has_message ||
+            http_link_envelope(link, &order->message, request->packs,
+                               &request->out)) &&
+           add_headers(request, order) && http_h2_submit(request);
+}
+
+/* The next message of a stream, or its end. */
+static bool
+on_message(struct http_request *request, struct http_order *order)
+{
+    size_t size = http_buffer_size(&order->message);
+
+    if (order->has_message) {
+        request->taken += size + RPCRT__MESSAGE_COST;
+        if (!http_link_envelope(request->conn->link, &order->message,
+                                request->packs, &request->out)) {
+            return false;
+        }
+    }
+    request->ended = order->ends;
+    return http_h2_more(request);
+}
+
+/* Let the channel send more of a stream once this is on its way. */
+void
+http_request_drained(struct http_request *request)
+{
+    size_t taken = request->taken;
+
+    if (request->by_call.id != 0 && taken >= HTTP_WINDOW / 2 &&
+        http_buffer_size(&request->out) <= HTTP_WINDOW / 2) {
+        request->taken = 0;
+        http_link_window(request->conn->link, request->by_call.id, taken);
+    }
+}
+
+/* -- the end --------------------------------------------------------------- */
+
+/* The call has ended so. */
+static bool
+end_call(struct http_request *request, struct rpcrt__status *status)
+{
+    status->call = request->by_call.id;
+    request->over = true;
+    if (status->call != 0) {
+        leave_calls(request);
+        http_link_status(request->conn->link, status);
+    }
+    return true;
+}
+
+static bool
+end_with_text(struct http_request *request, enum rpcrt_code code, bool refused,
+              const char *text)
+{
+    struct rpcrt__status status = http_own_status(code, text);
+
+    status.refused = refused;
+    return end_call(request, &status);
+}
+
+/* End the call, and the stream. */
+static bool
+give_up(struct http_request *request, enum rpcrt_code code, const char *text)
+{
+    return end_with_text(request, code, false, text) && http_h2_cancel(request);
+}
+
+/* The code in grpc-status. */
+static enum rpcrt_code
+read_code(const char *text)
+{
+    size_t digits = strspn(text, "0123456789");
+    unsigned long number = strtoul(text, NULL, 10);
+
+    return digits > 0 && text[digits] == '\0' && number <= RPCRT_UNAUTHENTICATED
+               ? (enum rpcrt_code)number
+               : RPCRT_UNKNOWN;
+}
+
+/* By gRPC's trailers. */
+static bool
+end_by_trailers(struct http_request *request, enum rpcrt_code code)
+{
+    const char *message = http_fields_get(&request->fields, "grpc-message");
+    const char *details =
+        http_fields_get(&request->fields, "grpc-status-details-bin");
+    struct http_buffer text = {.bytes = NULL};
+    struct http_buffer metadata = {.bytes = NULL};
+    struct http_buffer bytes = {.bytes = NULL};
+    struct rpcrt__status status = {.code = (uint8_t)code};
+    bool well;
+
+    http_link_metadata(&request->fields, &metadata, &status.n_metadata);
+    if (message != NULL &&
+        !http_add_unpercent(&text, message, strlen(message))) {
+        http_buffer_clear(&text);
+    }
+    if (details != NULL &&
+        !http_add_unbase64(&bytes, details, strlen(details))) {
+        http_buffer_clear(&bytes);
+    }
+    status.text = http_buffer_at(&text);
+    status.text_size = (uint32_t)http_buffer_size(&text);
+    status.metadata = http_buffer_at(&metadata);
+    status.metadata_size = (uint32_t)http_buffer_size(&metadata);
+    status.details = http_buffer_at(&bytes);
+    status.details_size = (uint32_t)http_buffer_size(&bytes);
+    if (http_fields_get(&request->fields, HTTP_BY_RUNTIME) != NULL) {
+        status.origin = RPCRT_ORIGIN_RUNTIME;
+    }
+    status.refused =
+        http_fields_get(&request->fields, HTTP_NOT_EXECUTED) != NULL;
+    well = end_call(request, &status);
+    http_buffer_free(&text);
+    http_buffer_free(&metadata);
+    http_buffer_free(&bytes);
+    return well;
+}
+
+/* With OK there has to be a reply, and all of it. */
+static bool
+finish_well(struct http_request *request)
+{
+    struct http_piece piece;
+    struct rpcrt__error why;
+    bool found;
+
+    if (http_body_end(&request->body, &found, &piece, &why) != RPCRT_OK) {
+        return end_with_text(request, RPCRT_INTERNAL, false, why.text);
+    }
+    if (!request->server_streams && request->n_replies == 0) {
+        return end_with_text(request, RPCRT_UNIMPLEMENTED, false,
+                             "the server ended with OK, and without a reply");
+    }
+    return end_by_trailers(request, RPCRT_OK);
+}
+
+static bool
+finish(struct http_request *request)
+{
+    const char *code = http_fields_get(&request->fields, "grpc-status");
+    char text[80];
+
+    if (request->over) {
+        return true;
+    }
+    if (request->overfull) {
+        return end_with_text(request, RPCRT_RESOURCE_EXHAUSTED, false,
+                             HTTP_TOO_MANY_FIELDS);
+    }
+    if (code == NULL ||
+        (request->status != 200 && read_code(code) == RPCRT_OK)) {
+        (void)snprintf(text, sizeof text,
+                       "the server answered with HTTP status %u, and %s "
+                       "grpc-status",
+                       request->status, code == NULL ? "no" : "OK as");
+        return end_with_text(request, http_status_code(request->status), false,
+                             text);
+    }
+    return read_code(code) == RPCRT_OK
+               ? finish_well(request)
+               : end_by_trailers(request, read_code(code));
+}
+
+/* -- the answer ------------------------------------------------------------ */
+
+static void
+read_status(struct http_request *request)
+{
+    const char *status = http_fields_get(&request->fields, ":status");
+
+    if (status != NULL) {
+        request->status = (unsigned)strtoul(status, NULL, 10);
+    }
+}
+
+/* "application/grpc+proto", with more behind ";", in any letters. */
+static bool
+is_grpc(const char *type)
+{
+    return type != NULL && rpcrt__ascii_same_n(type, "application/grpc", 16) &&
+           strchr("+; \t", type[16]) != NULL; /* or nothing follows */
+}
+
+/* Headers that may not be gRPC's. A grpc-status counts all the same, also from
+ * a proxy. */
+static bool
+take_foreign(struct http_request *request, const char *type)
+{
+    const char *code = http_fields_get(&request->fields, "grpc-status");
+    char text[RPCRT_TEXT_SIZE];
+
+    if (code != NULL && read_code(code) != RPCRT_OK) {
+        return end_by_trailers(request, read_code(code)) &&
+               http_h2_cancel(request);
+    }
+    (void)snprintf(text, sizeof text,
+                   "the server does not speak gRPC here: HTTP status %u, "
+                   "content type %.100s",
+                   request->status, type != NULL ? type : "none");
+    return give_up(request, http_status_code(request->status), text);
+}
+
+bool
+http_request_headers(struct http_request *request)
+{
+    const char *type = http_fields_get(&request->fields, "content-type");
+
+    read_status(request);
+    if (request->status / 100 == 1) { /* the answer comes later */
+        request->status = 0;
+        http_fields_clear(&request->fields);
+        return true;
+    }
+    if (request->connect != NULL) {
+        return http_request_connect_continue(request);
+    }
+    if (request->overfull) {
+        return give_up(request, RPCRT_RESOURCE_EXHAUSTED, HTTP_TOO_MANY_FIELDS);
+    }
+    if (!is_grpc(type) ||
+        (request->status != 200 &&
+         http_fields_get(&request->fields, "grpc-status") != NULL)) {
+        return take_foreign(request, type);
+    }
+    if (request->by_call.id != 0) {
+        http_link_headers(request->conn->link, request->by_call.id,
+                          &request->fields);
+    }
+    http_fields_clear(&request->fields); /* for the trailers */
+    return true;
+}
+
+/* Hand on a part of a reply. */
+static bool
+pass(struct http_request *request, const struct http_piece *piece)
+{
+    if (piece->starts) {
+        if (request->n_replies++ > 0 && !request->server_streams) {
+            return give_up(request, RPCRT_UNIMPLEMENTED,
+                           "the server sent more than one reply");
+        }
+        request->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
+    }
+    if (request->by_call.id != 0) {
+        http_link_data(request->conn->link, request->by_call.id, piece);
+    }
+    return true;
+}
+
+static bool
+read_body(struct http_request *request, const uint8_t *bytes, size_t size,
+          size_t *ret_used)
+{
+    size_t all = size;
+
+    while (size > 0 && !request->over) {
+        struct http_piece piece;
+        struct rpcrt__error why;
+        size_t used;
+        bool found;
+
+        if (request->server_streams && request->window <= 0 &&
+            http_body_is_between(&request->body)) {
+            break;
+        }
+        if (http_body_read(&request->body, bytes, size, &used, &found, &piece,
+                           &why) != RPCRT_OK) {
+            *ret_used = all;
+            return give_up(request,
+                           why.code == RPCRT_RESOURCE_EXHAUSTED
+                               ? why.code
+                               : RPCRT_INTERNAL,
+                           why.text);
+        }
+        if (found && !pass(request, &piece)) {
+            return false;
+        }
+        bytes += used;
+        size -= used;
+    }
+    *ret_used = request->over ? all : all - size;
+    return true;
+}
+
+bool
+http_request_data(struct http_request *request, const uint8_t *bytes,
+                  size_t size)
+{
+    size_t used = 0;
+
+    if (request->connect != NULL) {
+        return http_request_connect_receive(request, bytes, size);
+    }
+    if (request->status != 200) { /* a page; trailers may have a grpc-status */
+        return http_h2_taken(request, size);
+    }
+    if (http_buffer_size(&request->in) == 0 &&
+        !read_body(request, bytes, size, &used)) {
+        return false;
+    }
+    return (used == 0 || http_h2_taken(request, used)) &&
+           (used == size ||
+            http_buffer_add(&request->in, bytes + used, size - used));
+}
+
+bool
+http_request_end(struct http_request *request)
+{
+    read_status(request);
+    request->ends = true;
+    if (request->connect != NULL) {
+        return http_request_connect_continue(request);
+    }
+    return http_buffer_size(&request->in) > 0 || finish(request);
+}
+
+/* The channel takes more of a stream. */
+static bool
+resume(struct http_request *request)
+{
+    size_t size = http_buffer_size(&request->in);
+    size_t used = 0;
+
+    if (size == 0) {
+        return true;
+    }
+    if (!read_body(request, http_buffer_at(&request->in), size, &used)) {
+        return false;
+    }
+    http_buffer_drop(&request->in, used);
+    return (used == 0 || http_h2_taken(request, used)) &&
+           (!request->ends || used < size || finish(request));
+}
+
+bool
+http_request_reset(struct http_request *request, uint32_t code)
+{
+    char text[80];
+
+    if (request->over) {
+        return true;
+    }
+    switch (code) {
+    case 7: /* REFUSED_STREAM */
+        return end_with_text(request, RPCRT_UNAVAILABLE, true,
+                             "the server takes no more calls here");
+    case 8: /* CANCEL: also what a server has for a call whose time is over */
+        return rpcrt__now_ns() + EARLY_MS * RPCRT__MS > request->due_ns
+                   ? end_with_text(
+                         request, RPCRT_DEADLINE_EXCEEDED, false,
+                         "the server gave the call up: its time is over")
+                   : end_with_text(request, RPCRT_CANCELLED, false,
+                                   "the server cancelled the call");
+    case 11: /* ENHANCE_YOUR_CALM */
+        return end_with_text(request, RPCRT_RESOURCE_EXHAUSTED, false,
+                             "the server says that it is asked for too much");
+    case 12: /* INADEQUATE_SECURITY */
+        return end_with_text(request, RPCRT_PERMISSION_DENIED, false,
+                             "the server wants better TLS for this call");
+    default:
+        (void)snprintf(text, sizeof text,
+                       "the server ended the call with HTTP/2's code %u",
+                       (unsigned)code);
+        return end_with_text(request, RPCRT_INTERNAL, false, text);
+    }
+}
+
+static bool
+take_order(struct http_request *request, struct http_order *order)
+{
+    if (order->cancels) {
+        http_request_over(request);
+        return http_h2_cancel(request);
+    }
+    if (order->window > 0 && request->connect != NULL) {
+        request->connect->window += order->window;
+        return http_request_connect_continue(request);
+    }
+    if (order->window > 0) {
+        request->window += order->window;
+        return resume(request);
+    }
+    if (!(request->connect != NULL ? http_request_connect_send(request, order)
+                                   : on_message(request, order))) {
+        return false;
+    }
+    http_request_drained(request);
+    return true;
+}
+
+bool
+http_request_order(struct http_request *request, struct http_order *order)
+{
+    bool well = take_order(request, order);
+
+    if (request->closed && request->over) {
+        well = http_request_leave(request) && well;
+        http_request_free(request);
+    }
+    return well;
+}

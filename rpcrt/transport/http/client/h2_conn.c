@@ -1,0 +1,325 @@
+/*
+ * HTTP/2 as a client, by nghttp2; see h2.c for the server's side.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "transport/http/h2_common.h"
+#include <nghttp2/nghttp2.h>
+#include <string.h>
+
+#define STREAM_WINDOW (1 << 20)
+#define CONN_WINDOW (64 << 20)
+#define STREAM_LAST 0x7fff0000u
+/* The initial windows of rpcrt's own port, see h2.c, which no other known
+ * server has: so the channel knows that pings are welcome. */
+#define PORT_STREAM_WINDOW (256u << 10)
+#define PORT_CONN_WINDOW (16 << 20)
+
+/* -- answers --------------------------------------------------------------- */
+
+static int
+on_header(nghttp2_session *session, const nghttp2_frame *frame,
+          const uint8_t *name, size_t name_size, const uint8_t *value,
+          size_t value_size, uint8_t flags, void *arg)
+{
+    struct http_request *request =
+        nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+
+    (void)flags;
+    (void)arg;
+    if (request != NULL && !http_fields_add(&request->fields, name, name_size,
+                                            value, value_size)) {
+        request->overfull = true;
+    }
+    return 0;
+}
+
+static bool
+is_port(nghttp2_session *session, const nghttp2_frame *frame)
+{
+    return frame->hd.stream_id == 0 &&
+           frame->window_update.window_size_increment ==
+               PORT_CONN_WINDOW - NGHTTP2_INITIAL_CONNECTION_WINDOW_SIZE &&
+           nghttp2_session_get_remote_settings(
+               session, NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) ==
+               PORT_STREAM_WINDOW;
+}
+
+/* gRPC's servers send this GOAWAY after too many pings. */
+static bool
+wants_calm(const nghttp2_goaway *frame)
+{
+    static const char words[] = "too_many_pings";
+
+    return frame->error_code == NGHTTP2_ENHANCE_YOUR_CALM &&
+           frame->opaque_data_len == sizeof words - 1 &&
+           memcmp(frame->opaque_data, words, sizeof words - 1) == 0;
+}
+
+static void
+report_pings(const struct http_conn *conn, bool free)
+{
+    struct rpcrt__channel_end *end = conn->link->arg;
+
+    end->on_pings(end, free);
+}
+
+static int
+on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+    struct http_conn *conn = arg;
+    struct http_request *request;
+    bool ends = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
+    bool well = true;
+
+    switch (frame->hd.type) {
+    case NGHTTP2_SETTINGS:
+        if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+            http_h2_answered(conn);
+        }
+        http_link_greeted(conn->link);
+        return 0;
+    case NGHTTP2_WINDOW_UPDATE:
+        if (is_port(session, frame)) {
+            report_pings(conn, true);
+        }
+        return 0;
+    case NGHTTP2_GOAWAY:
+        if (wants_calm(&frame->goaway)) {
+            report_pings(conn, false);
+        }
+        http_link_leave(conn, "the server is shutting down");
+        return 0;
+    case NGHTTP2_PING:
+        if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+            http_link_deliver(conn->link, &(struct rpcrt__response){.call = 0});
+        }
+        return 0;
+    case NGHTTP2_HEADERS:
+    case NGHTTP2_DATA:
+        break;
+    default:
+        return 0;
+    }
+    request =
+        nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+    if (request == NULL) {
+        return 0;
+    }
+    if (frame->hd.type == NGHTTP2_HEADERS && !ends && request->status == 0) {
+        well = http_request_headers(request);
+    }
+    if (!well || !ends) {
+        return http_h2_result(well);
+    }
+    if (!http_request_end(request)) {
+        return http_h2_result(false);
+    }
+    /* Until the client has ended its half, too, the stream counts as open. */
+    return request->ended && http_buffer_size(&request->out) == 0
+               ? 0
+               : nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE,
+                                           frame->hd.stream_id,
+                                           NGHTTP2_NO_ERROR);
+}
+
+static int
+on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
+        const uint8_t *bytes, size_t size, void *arg)
+{
+    struct http_request *request =
+        nghttp2_session_get_stream_user_data(session, stream);
+
+    (void)flags;
+    (void)arg;
+    if (request == NULL) {
+        return nghttp2_session_consume(session, stream, size);
+    }
+    return http_h2_result(http_request_data(request, bytes, size));
+}
+
+static int
+on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
+                void *arg)
+{
+    struct http_request *request =
+        nghttp2_session_get_stream_user_data(session, stream);
+    bool well;
+
+    (void)arg;
+    if (request == NULL) {
+        return 0;
+    }
+    if (request->ends && !request->over && code == NGHTTP2_NO_ERROR) {
+        request->closed = true; /* the channel has not taken all of it */
+        return nghttp2_session_set_stream_user_data(session, stream, NULL);
+    }
+    well = http_request_leave(request) && http_request_reset(request, code);
+    http_request_free(request);
+    return http_h2_result(well);
+}
+
+/* -- requests -------------------------------------------------------------- */
+
+/* Over a distance let a single reply arrive in one flight, however large: its
+ * bytes are consumed at once, so no other stream waits for its part of the
+ * connection's window. */
+static bool
+widen(struct http_request *request)
+{
+    const struct http_conn *conn = request->conn;
+    size_t size = conn->link->reply_size_max + HTTP_ENVELOPE_SIZE;
+
+    if (request->wide || request->server_streams ||
+        !rpcrt__way_is_far(&conn->way)) {
+        return true;
+    }
+    request->wide = true;
+    return size <= STREAM_WINDOW ||
+           nghttp2_session_set_local_window_size(
+               http_h2_session(conn), NGHTTP2_FLAG_NONE, request->stream,
+               size < CONN_WINDOW ? (int32_t)size : CONN_WINDOW) == 0;
+}
+
+static ssize_t
+read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes, size_t room,
+         uint32_t *flags, nghttp2_data_source *source, void *arg)
+{
+    struct http_request *request = source->ptr;
+    size_t size = http_buffer_size(&request->out);
+
+    (void)session;
+    (void)stream;
+    (void)arg;
+    if (!widen(request)) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+    size = size < room ? size : room;
+    if (size > 0) {
+        memcpy(bytes, http_buffer_at(&request->out), size);
+        http_buffer_drop(&request->out, size);
+        http_request_drained(request);
+    }
+    if (request->ended && http_buffer_size(&request->out) == 0) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+    } else if (size == 0) {
+        request->waits = true;
+        return NGHTTP2_ERR_DEFERRED;
+    }
+    return (ssize_t)size;
+}
+
+bool
+http_h2_submit(struct http_request *request)
+{
+    const nghttp2_data_provider body = {.source.ptr = request,
+                                        .read_callback = read_out};
+    nghttp2_nv list[HTTP_FIELDS_MAX];
+
+    /* Streams have numbers of 31 bits: the next calls go elsewhere in time. */
+    if (nghttp2_session_get_next_stream_id(http_h2_session(request->conn)) >
+        STREAM_LAST) {
+        http_link_leave(request->conn, "there were 2^30 calls");
+    }
+    request->stream = nghttp2_submit_request(
+        http_h2_session(request->conn), NULL, list,
+        http_fields_list(&request->fields, list), &body, request);
+    http_fields_clear(&request->fields); /* for the answer */
+    return request->stream >= 0;
+}
+
+bool
+http_h2_more(struct http_request *request)
+{
+    if (!request->waits) {
+        return true;
+    }
+    request->waits = false;
+    return nghttp2_session_resume_data(http_h2_session(request->conn),
+                                       request->stream) != NGHTTP2_ERR_NOMEM;
+}
+
+bool
+http_h2_taken(struct http_request *request, size_t size)
+{
+    nghttp2_session *session = http_h2_session(request->conn);
+
+    return request->server_streams
+               ? http_h2_consume(request->conn, request->stream,
+                                 &request->ahead, size, request->body.left)
+               : widen(request) &&
+                     nghttp2_session_consume(session, request->stream, size) !=
+                         NGHTTP2_ERR_NOMEM;
+}
+
+bool
+http_h2_cancel(struct http_request *request)
+{
+    return request->closed ||
+           nghttp2_submit_rst_stream(http_h2_session(request->conn),
+                                     NGHTTP2_FLAG_NONE, request->stream,
+                                     NGHTTP2_CANCEL) == 0;
+}
+
+/* -- the connection -------------------------------------------------------- */
+
+static bool
+start(struct http_conn *conn)
+{
+    static const struct http_h2_side side = {.on_header = on_header,
+                                             .on_frame_recv = on_frame_recv,
+                                             .on_data = on_data,
+                                             .on_stream_close = on_stream_close,
+                                             .stream_window = STREAM_WINDOW,
+                                             .conn_window = CONN_WINDOW};
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW}};
+
+    return http_h2_start(conn, &side, settings,
+                         sizeof settings / sizeof settings[0]);
+}
+
+struct reading {
+    struct http_conn *conn;
+    const uint8_t *bytes;
+    size_t size;
+    bool well;
+};
+
+static void
+read_them(void *arg)
+{
+    struct reading *reading = arg;
+    struct http_conn *conn = reading->conn;
+
+    reading->well =
+        nghttp2_session_mem_recv(http_h2_session(conn), reading->bytes,
+                                 reading->size) >= 0;
+}
+
+/* The channel hears all of it at once. */
+static bool
+read_bytes(struct http_conn *conn, const uint8_t *bytes, size_t size)
+{
+    struct reading reading = {.conn = conn, .bytes = bytes, .size = size};
+
+    conn->link->events.on_responses(conn->link->arg, read_them, &reading);
+    return reading.well;
+}
+
+static bool
+write_bytes(struct http_conn *conn)
+{
+    nghttp2_session *session = http_h2_session(conn);
+
+    return nghttp2_session_send(session) == 0 &&
+           (nghttp2_session_want_read(session) != 0 ||
+            nghttp2_session_want_write(session) != 0);
+}
+
+const struct http_version http_version_2_client = {.number = 2,
+                                                   .start = start,
+                                                   .stop = http_h2_stop,
+                                                   .read = read_bytes,
+                                                   .write = write_bytes};

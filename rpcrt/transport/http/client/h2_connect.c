@@ -1,0 +1,128 @@
+/*
+ * A call by Connect on a connection of HTTP/2.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "core/alloc.h"
+#include "wire/flow.h"
+
+/* -- the request ----------------------------------------------------------- */
+
+static bool
+submit(struct http_request *request, const char *path,
+       const struct rpcrt__call_open *open)
+{
+    return http_request_start(request, path,
+                              http_connect_type(request->connect)) &&
+           http_connect_headers(request->connect, open, &request->fields) &&
+           http_h2_submit(request);
+}
+
+/* End the request if its response has ended the call; false: the connection is
+ * to end. */
+static bool
+settle(struct http_request *request, bool goes_on)
+{
+    const struct http_connect *connect = request->connect;
+
+    if (goes_on) {
+        return true;
+    }
+    http_request_over(request);
+    return !connect->given_up || connect->whole || http_h2_cancel(request);
+}
+
+/* Send a message. */
+static bool
+send_message(struct http_request *request, struct http_buffer *message)
+{
+    struct rpcrt__error why;
+
+    if (http_connect_add(request->connect, message, &request->out, &why) ==
+        RPCRT_OK) {
+        return true;
+    }
+    http_connect_give_up(request->connect, why.code, false, why.text);
+    return settle(request, false);
+}
+
+bool
+http_request_connect_open(struct http_request *request,
+                          struct http_order *order)
+{
+    request->connect = rpcrt__calloc(1, sizeof *request->connect);
+    if (request->connect == NULL) {
+        return false;
+    }
+    http_connect_init(request->connect, request->conn->link, order);
+    if (!submit(request, order->method->path, &order->open)) {
+        return false;
+    }
+    request->ended = order->ends;
+    return !order->has_message || send_message(request, &order->message);
+}
+
+bool
+http_request_connect_send(struct http_request *request,
+                          struct http_order *order)
+{
+    size_t size = http_buffer_size(&order->message);
+
+    if (order->has_message) {
+        request->taken += size + RPCRT__MESSAGE_COST;
+        if (!send_message(request, &order->message)) {
+            return false;
+        }
+    }
+    request->ended = order->ends;
+    return http_h2_more(request);
+}
+
+/* -- the answer ------------------------------------------------------------ */
+
+/* Take status and headers once they have come; Connect has no trailers. */
+static void
+take_head(struct http_request *request)
+{
+    struct http_connect *connect = request->connect;
+
+    if (connect->status == 0) {
+        connect->status = request->status;
+        connect->overfull = request->overfull;
+        connect->fields = request->fields;
+        request->fields = (struct http_fields){.n = 0};
+    }
+}
+
+bool
+http_request_connect_continue(struct http_request *request)
+{
+    struct http_connect *connect = request->connect;
+    size_t size;
+
+    if (!request->over) {
+        take_head(request);
+        connect->whole = request->ends;
+        if (!settle(request, http_connect_take(connect))) {
+            return false;
+        }
+    }
+    /* The window opens for the rest of a message, also if that is larger than
+     * the window, but for no further message until the channel takes some. */
+    if (!request->over && connect->server_streams && connect->window <= 0) {
+        return true;
+    }
+    size = request->held;
+    request->held = 0;
+    return size == 0 || http_h2_taken(request, size);
+}
+
+bool
+http_request_connect_receive(struct http_request *request, const void *bytes,
+                             size_t size)
+{
+    request->held += size;
+    return (request->over ||
+            http_connect_receive(request->connect, bytes, size)) &&
+           http_request_connect_continue(request);
+}

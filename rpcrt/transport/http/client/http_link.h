@@ -1,0 +1,243 @@
+/*
+ * A channel's connection to any HTTP server. It takes the channel's calls as
+ * structs; to the server it is a client of gRPC (h2_call.c) or of Connect, on
+ * HTTP/2 (h2_connect.c) or HTTP/1.1 (h1_call.c).
+ *
+ * The channel's thread dials it; then it belongs to a loop like the connections
+ * of a server's port.
+ */
+#ifndef RPCRT_TRANSPORT_HTTP_LINK_H
+#define RPCRT_TRANSPORT_HTTP_LINK_H
+
+#include "transport/http/body.h"
+#include "transport/http/conn.h"
+#include "transport/http/fields.h"
+#include "transport/http/client/h1_call.h"
+
+enum http_link_state {
+    HTTP_LINK_NEW,
+    HTTP_LINK_DIALS, /* until the server's SETTINGS have come */
+    HTTP_LINK_UP,
+    HTTP_LINK_DOWN
+};
+
+/* Room before a message for the 5 bytes that may stand there. */
+#define HTTP_MESSAGE_ROOM HTTP_ENVELOPE_SIZE
+
+/* An order of the channel for a call; 0: send a ping. */
+struct http_order {
+    struct rpcrt__list node;
+    uint64_t call;
+    const struct rpcrt_method *method; /* the call begins; or NULL */
+    struct rpcrt__call_open open;
+    struct http_buffer metadata;
+    bool has_message; /* behind HTTP_MESSAGE_ROOM */
+    struct http_buffer message;
+    bool ends;    /* no message follows */
+    bool cancels; /* the call has ended in the channel */
+    uint32_t window;
+};
+
+struct http_link {
+    struct rpcrt__client_link_events events;
+    void *arg;
+    char address[RPCRT_ADDRESS_SIZE];
+    char authority[RPCRT_ADDRESS_SIZE]; /* "host:port", by name if there is one
+                                         */
+    char *server_name;                  /* for TLS; NULL: the host */
+    struct http_tls *identity;
+    int stop;    /* an eventfd: ends a dial */
+    int wake_fd; /* another: wakes a thread that polls */
+    struct http_port *port;
+    atomic_ullong moved;
+
+    pthread_mutex_t lock; /* guards the next six */
+    struct rpcrt__list orders;
+    pthread_cond_t changed;
+    enum http_link_state state;
+    bool greeted;            /* the server has spoken, whatever came then */
+    struct rpcrt__error why; /* it is down */
+    uint64_t peer;           /* its number in the loop; 0: none yet */
+
+    uint32_t reply_size_max;
+    uint32_t stream_window; /* that the channel gives each stream */
+
+    /* The loop's. */
+    struct rpcrt__idmap calls; /* requests, by the number of their call */
+    size_t n_calls;
+    struct http_gzip *gzip; /* packs requests; NULL: none yet */
+    bool connects;          /* by Connect, */
+    bool json;              /* with messages as JSON */
+    bool h2;                /* on one connection of HTTP/2; else: */
+    struct http_h1_calls h1_calls;
+};
+
+/* -- responses for the channel: http_link.c ------------------------------------- */
+
+/* Have it hear something. Completions may run. */
+void http_link_deliver(const struct http_link *link,
+                       const struct rpcrt__response *response);
+
+/* The metadata among headers, as the channel takes it. Headers that metadata
+ * can't hold are left out; if too many remain, all are. */
+void http_link_metadata(const struct http_fields *fields,
+                        struct http_buffer *out, uint16_t *ret_n);
+
+/* Headers of a call, if there is metadata among them; a part of a reply; how it
+ * ended. Texts that are too long for a status are cut, details left out. */
+void http_link_headers(const struct http_link *link, uint64_t call,
+                       const struct http_fields *fields);
+void http_link_data(const struct http_link *link, uint64_t call,
+                    const struct http_piece *piece);
+void http_link_status(const struct http_link *link,
+                      struct rpcrt__status *status);
+/* Its stream may send so many more bytes. */
+void http_link_window(const struct http_link *link, uint64_t call,
+                      size_t bytes);
+
+/* Move new calls to another connection; running ones end here. */
+void http_link_leave(struct http_conn *conn, const char *why);
+
+/* Whether it has ordered something; and take that. False: the connection is to end.
+ */
+bool http_link_waits(struct http_link *link);
+RPCRT_MUST_CHECK bool http_link_take(struct http_conn *conn);
+
+/* The loop has the connection, by a number. False: the dial was given up. */
+RPCRT_MUST_CHECK bool http_link_adopted(struct http_link *link, uint64_t peer);
+
+/* The server has begun to speak. */
+void http_link_greeted(struct http_link *link);
+
+/* The connection has ended, and its requests have been freed. `said` is the server's reason;
+ * NULL: it gave none. */
+void http_link_closed(struct http_link *link, const char *said);
+
+/* -- requests, however they are sent: request.c --------------------- */
+
+/* Add the program's metadata and the user agent: `protocol` is "grpc" or
+ * "connect". */
+RPCRT_MUST_CHECK bool http_request_metadata(const struct rpcrt__call_open *open,
+                                            const char *protocol,
+                                            struct http_fields *fields);
+
+/* Whether the messages are to be packed: see rpcrt_http_pack_requests(). */
+bool http_request_packs(const struct rpcrt__call_open *open);
+
+/* Add a whole message, packed by gzip; or behind the 5 bytes that messages of
+ * streams have, and packed only if it gets smaller by that: the message may be empty
+ * afterwards. False without memory. */
+RPCRT_MUST_CHECK bool http_link_pack(struct http_link *link,
+                                     const struct http_buffer *message,
+                                     struct http_buffer *out);
+RPCRT_MUST_CHECK bool http_link_envelope(struct http_link *link,
+                                         struct http_buffer *message,
+                                         bool packs, struct http_buffer *out);
+
+/* -- a call ---------------------------------------------------------------- */
+
+struct http_request {
+    struct rpcrt__list node; /* in conn->exchanges */
+    struct rpcrt__idnode by_call;
+    struct http_conn *conn;
+    int32_t stream;
+    struct http_ahead ahead;
+    uint64_t due_ns; /* its deadline */
+    bool server_streams;
+    bool client_streams;
+    bool wide; /* its stream has room for the largest reply */
+
+    bool packs;             /* its messages */
+    struct http_buffer out; /* body that waits to be sent */
+    size_t taken;           /* bytes that the channel was not granted anew */
+    bool ended;             /* `out` has the end */
+    bool waits;             /* nghttp2 asks for more when there is */
+
+    struct http_fields fields; /* headers, then trailers */
+    bool overfull;             /* there were more than have room */
+    unsigned status;           /* of HTTP; 0: no headers yet */
+    struct http_body body;
+    struct http_buffer in; /* bytes that wait for the window */
+    int64_t window;        /* that the channel gives the stream */
+    unsigned n_replies;
+    struct http_connect *connect; /* in place of those four; NULL: gRPC */
+    size_t held; /* bytes that HTTP/2's window was not given back */
+    bool ends;   /* the whole answer is here */
+    bool over;   /* the channel knows how it ended */
+    bool closed; /* HTTP/2 has forgotten it */
+};
+
+/* Begin the request. False: the connection is to end. */
+bool http_request_open(struct http_conn *conn, struct http_order *order);
+
+/* Carry out a later order for the call. */
+bool http_request_order(struct http_request *request, struct http_order *order);
+
+/* -- responses, from h2_conn.c ------------------------------------------- */
+
+bool http_request_headers(struct http_request *request);
+bool http_request_data(struct http_request *request, const uint8_t *bytes,
+                       size_t size);
+/* The end; trailers are in `fields`. */
+bool http_request_end(struct http_request *request);
+/* It ended before, by a code of HTTP/2. */
+bool http_request_reset(struct http_request *request, uint32_t code);
+void http_request_drained(struct http_request *request);
+/* Drop the rest of the response: unread it would hold a part of the
+ * connection's window for good. */
+bool http_request_leave(struct http_request *request);
+void http_request_free(struct http_request *request);
+
+/* -- for calls by Connect: h2_connect.c ------------------------------- */
+
+/* The fields that every request has, and its content type. */
+RPCRT_MUST_CHECK bool http_request_start(struct http_request *request,
+                                         const char *path, const char *type);
+/* The channel knows how the call ended. */
+void http_request_over(struct http_request *request);
+
+RPCRT_MUST_CHECK bool http_request_connect_open(struct http_request *request,
+                                                struct http_order *order);
+RPCRT_MUST_CHECK bool http_request_connect_send(struct http_request *request,
+                                                struct http_order *order);
+RPCRT_MUST_CHECK bool http_request_connect_receive(struct http_request *request,
+                                                   const void *bytes,
+                                                   size_t size);
+RPCRT_MUST_CHECK bool
+http_request_connect_continue(struct http_request *request);
+
+/* -- HTTP/2 as a client: h2_conn.c --------------------------------------- */
+
+extern const struct http_version http_version_2_client;
+/* Send a request: its headers are in `fields`. */
+bool http_h2_submit(struct http_request *request);
+bool http_h2_more(struct http_request *request);
+bool http_h2_taken(struct http_request *request, size_t size);
+bool http_h2_cancel(struct http_request *request);
+
+/* -- callers that do the loop's work: poll.c ------------------------------- */
+
+bool http_link_poll(void *arg);
+void http_link_wake(void *arg);
+
+/* -- dialing: dial.c ------------------------------------------------------- */
+
+/* Connect, over TLS if there is an identity, by which the server chooses the
+ * version of HTTP for Connect; blocks until that is done, its
+ * time is over, or `stop` can be read. UNAVAILABLE or RESOURCE_EXHAUSTED, with a
+ * text. */
+RPCRT_MUST_CHECK enum rpcrt_code http_dial(struct http_link *link,
+                                           struct rpcrt__error *ret_error,
+                                           int *ret_fd,
+                                           struct http_secure **ret_secure);
+
+/* TLS as a client, to be shaken hands for, with the protocols to be offered as
+ * ALPN has them; NULL without memory. */
+#define HTTP_OFFER_2 "\x02h2"
+#define HTTP_OFFER_1 "\x08http/1.1"
+struct http_secure *http_link_secure(const struct http_link *link, int fd,
+                                     const char *offer);
+
+extern const struct rpcrt__client_transport http_client_transport;
+
+#endif

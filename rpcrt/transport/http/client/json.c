@@ -1,0 +1,133 @@
+#include "transport/http/client/json.h"
+
+#include "core/alloc.h"
+#include "wire/pack.h"
+#include <rpcrt/json.h>
+
+static void *
+spend(void *arg, size_t size)
+{
+    struct http_budget *budget = arg;
+
+    if (size > budget->left) {
+        return NULL;
+    }
+    budget->left -= size;
+    return rpcrt__alloc(size > 0 ? size : 1);
+}
+
+static void
+give_back(void *arg, void *block)
+{
+    (void)arg;
+    rpcrt__free(block);
+}
+
+static void
+budget_init(struct http_budget *budget)
+{
+    budget->allocator = (ProtobufCAllocator){spend, give_back, budget};
+    budget->left = RPCRT_ARENA_SIZE_MAX;
+}
+
+const struct rpcrt_file *
+http_json_file(const struct rpcrt_method *method)
+{
+    if ((method->flags & RPCRT_METHOD_IN_FILE) == 0) {
+        return NULL;
+    }
+    while (method->path != NULL) {
+        method++;
+    }
+    return (const void *)method->request;
+}
+
+enum rpcrt_code
+http_json_add(const ProtobufCMessageDescriptor *type,
+              const struct rpcrt_file *file, const struct http_buffer *message,
+              struct http_buffer *out, struct rpcrt__error *ret_error)
+{
+    struct http_budget budget;
+    const struct rpcrt_json_options options = {.allocator = &budget.allocator};
+    struct rpcrt_json_error why;
+    ProtobufCMessage *unpacked;
+    char *text = NULL;
+    size_t size = 0;
+    enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
+
+    budget_init(&budget);
+    unpacked = protobuf_c_message_unpack(type, &budget.allocator,
+                                         http_buffer_size(message),
+                                         http_buffer_at(message));
+    if (unpacked == NULL) {
+        return rpcrt__error_set(ret_error, code,
+                                "no memory for the message as JSON");
+    }
+    code = rpcrt_json_print(unpacked, file, &options, &text, &size, &why);
+    protobuf_c_message_free_unpacked(unpacked, &budget.allocator);
+    if (code != RPCRT_OK) {
+        return rpcrt__error_set(ret_error, code, "%s", why.text);
+    }
+    if (!http_buffer_add(out, text, size)) {
+        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "no memory for the message as JSON");
+    }
+    rpcrt__free(text);
+    return code;
+}
+
+ProtobufCMessage *
+http_json_read(struct http_budget *budget,
+               const ProtobufCMessageDescriptor *type,
+               const struct rpcrt_file *file, const uint8_t *text, size_t size,
+               struct rpcrt__error *ret_error)
+{
+    const struct rpcrt_json_options options = {.ignore_unknown = true,
+                                               .allocator = &budget->allocator};
+    struct rpcrt_json_error why = {.text = "no JSON"};
+    ProtobufCMessage *message = NULL;
+    enum rpcrt_code code = RPCRT_INVALID_ARGUMENT;
+
+    budget_init(budget);
+    if (size > 0) {
+        code = rpcrt_json_parse((const char *)text, size, type, file, &options,
+                                &message, &why);
+    }
+    if (code != RPCRT_OK) {
+        (void)rpcrt__error_set(
+            ret_error, code == RPCRT_RESOURCE_EXHAUSTED ? code : RPCRT_INTERNAL,
+            "the server's answer: %s", why.text);
+        return NULL;
+    }
+    return message;
+}
+
+enum rpcrt_code
+http_json_pack(const ProtobufCMessageDescriptor *type,
+               const struct rpcrt_file *file, const uint8_t *text, size_t size,
+               size_t size_max, struct rpcrt__error *ret_error,
+               uint8_t **ret_bytes, uint32_t *ret_size)
+{
+    struct http_budget budget;
+    ProtobufCMessage *message =
+        http_json_read(&budget, type, file, text, size, ret_error);
+    uint8_t *bytes;
+
+    if (message == NULL) {
+        return ret_error->code;
+    }
+    size = rpcrt__packed_size(message);
+    bytes = size > size_max ? NULL : rpcrt__alloc(size + 1);
+    if (bytes != NULL) {
+        rpcrt__pack_checked(message, size, bytes);
+        *ret_size = (uint32_t)size;
+        *ret_bytes = bytes;
+    }
+    protobuf_c_message_free_unpacked(message, &budget.allocator);
+    return bytes != NULL
+               ? RPCRT_OK
+               : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                  "a reply of %zu bytes, the client takes %zu "
+                                  "(message_size_max)",
+                                  size, size_max);
+}

@@ -1,0 +1,166 @@
+/*
+ * Requests of gRPC and Connect: the program's headers, and messages compressed
+ * by gzip.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "transport/http/server/parsed_request.h"
+#include "transport/http/text.h"
+#include <rpcrt/http.h>
+#include <rpcrt/interceptor.h>
+#include <rpcrt/retry.h>
+#include <string.h>
+
+/* Metadata that marks the calls of a channel that packs. Like all names that
+ * begin so, it does not become a header. */
+#define PACK_MARK "rpcrt-pack"
+
+/* -- headers --------------------------------------------------------------- */
+
+/* An entry of a call's metadata; NULL if there is none. */
+static const uint8_t *
+find_metadata(const struct rpcrt__call_open *open, const char *name,
+              size_t *ret_size)
+{
+    const uint8_t *metadata = open->metadata;
+    size_t size = open->metadata_size;
+    struct http_entry entry;
+
+    while (http_metadata_next(&metadata, &size, &entry)) {
+        if (entry.key_size == strlen(name) &&
+            memcmp(entry.key, name, entry.key_size) == 0) {
+            *ret_size = entry.value_size;
+            return entry.value;
+        }
+    }
+    return NULL;
+}
+
+/* The program's name for itself stands before the library's. */
+static bool
+add_agent(const struct rpcrt__call_open *open, const char *protocol,
+          struct http_fields *fields)
+{
+    struct http_buffer text = {.bytes = NULL};
+    size_t size = 0;
+    const uint8_t *own = find_metadata(open, "user-agent", &size);
+    bool added;
+
+    while (size > 0 && *own == ' ') {
+        own++;
+        size--;
+    }
+    added = (size == 0 || (http_buffer_add(&text, own, size) &&
+                           http_add_text(&text, " "))) &&
+            http_add_text(&text, protocol) &&
+            http_add_text(&text, "-c-rpcrt/" RPCRT_VERSION_TEXT) &&
+            http_fields_add(fields, "user-agent", 10, http_buffer_at(&text),
+                            http_buffer_size(&text));
+    http_buffer_free(&text);
+    return added;
+}
+
+/* gRPC servers know the number of earlier attempts under their own name. */
+static bool
+add_attempts(const struct rpcrt__call_open *open, struct http_fields *fields)
+{
+    size_t size = 0;
+    const uint8_t *n = find_metadata(open, RPCRT_PREVIOUS_ATTEMPTS, &size);
+
+    return n == NULL || http_fields_add(fields, HTTP_GRPC_ATTEMPTS,
+                                        sizeof HTTP_GRPC_ATTEMPTS - 1, n, size);
+}
+
+bool
+http_request_metadata(const struct rpcrt__call_open *open, const char *protocol,
+                      struct http_fields *fields)
+{
+    return add_agent(open, protocol, fields) &&
+           (strcmp(protocol, "grpc") != 0 || add_attempts(open, fields)) &&
+           http_metadata_write(open->metadata, open->metadata_size, "", fields);
+}
+
+/* -- gzip ------------------------------------------------------------------ */
+
+bool
+http_request_packs(const struct rpcrt__call_open *open)
+{
+    size_t size;
+
+    return find_metadata(open, PACK_MARK, &size) != NULL;
+}
+
+static enum rpcrt_code
+mark(void *arg, struct rpcrt_call *call, const char *method)
+{
+    (void)arg;
+    (void)method;
+    return rpcrt_call_set_metadata_text(call, PACK_MARK, "gzip") == RPCRT_OK
+               ? RPCRT_OK
+               : rpcrt_call_refuse(call, RPCRT_RESOURCE_EXHAUSTED,
+                                   "no room for one more entry of metadata");
+}
+
+enum rpcrt_code
+rpcrt_http_pack_requests(struct rpcrt_channel *channel)
+{
+    static const struct rpcrt_client_interceptor marks = {.begin = mark};
+
+    return rpcrt_channel_add_interceptor(channel, &marks);
+}
+
+bool
+http_link_pack(struct http_link *link, const struct http_buffer *message,
+               struct http_buffer *out)
+{
+    if (link->gzip == NULL) {
+        link->gzip = http_gzip_new(true);
+    }
+    if (link->gzip != NULL &&
+        http_gzip_pack(link->gzip, http_buffer_at(message),
+                       http_buffer_size(message), true, out)) {
+        return true;
+    }
+    http_gzip_free(link->gzip); /* it may have begun */
+    link->gzip = NULL;
+    return false;
+}
+
+/* Put a message behind its 5 bytes, for which there may be room before it: then it need
+ * not be copied. */
+static bool
+put_envelope(struct http_buffer *message, unsigned flags,
+             struct http_buffer *out)
+{
+    uint8_t head[HTTP_ENVELOPE_SIZE];
+
+    http_envelope_write(head, flags, http_buffer_size(message));
+    if (http_buffer_size(out) > 0 || message->from < sizeof head) {
+        return http_buffer_add(out, head, sizeof head) &&
+               http_buffer_add(out, http_buffer_at(message),
+                               http_buffer_size(message));
+    }
+    message->from -= sizeof head;
+    memcpy(message->bytes + message->from, head, sizeof head);
+    http_buffer_free(out);
+    *out = *message;
+    *message = (struct http_buffer){.bytes = NULL};
+    return true;
+}
+
+bool
+http_link_envelope(struct http_link *link, struct http_buffer *message,
+                   bool packs, struct http_buffer *out)
+{
+    struct http_buffer packed = {.bytes = NULL};
+    bool added = !packs || http_link_pack(link, message, &packed);
+
+    if (added && packs &&
+        http_buffer_size(&packed) < http_buffer_size(message)) {
+        added = put_envelope(&packed, HTTP_ENVELOPE_PACKED, out);
+    } else if (added) {
+        added = put_envelope(message, 0, out);
+    }
+    http_buffer_free(&packed);
+    return added;
+}

@@ -1,0 +1,622 @@
+/*
+ * Answers: the headers, data and status of a call in the form of each protocol.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "core/ascii.h"
+#include "core/clock.h"
+#include "transport/http/server/debug.h"
+#include "transport/http/text.h"
+#include "wire/fields.h"
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* -- the head -------------------------------------------------------------- */
+
+const char *
+http_date(void)
+{
+    static _Thread_local time_t latest;
+    static _Thread_local char text[80];
+    /* strftime() would use the names of the program's locale. */
+    static const char days[] = "SunMonTueWedThuFriSat";
+    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    time_t now = time(NULL);
+    struct tm date;
+
+    if (now != latest && gmtime_r(&now, &date) != NULL) {
+        latest = now;
+        (void)snprintf(text, sizeof text,
+                       "%.3s, %02d %.3s %d %02d:%02d:%02d GMT",
+                       days + 3 * (size_t)date.tm_wday, date.tm_mday,
+                       months + 3 * (size_t)date.tm_mon, date.tm_year + 1900,
+                       date.tm_hour, date.tm_min, date.tm_sec);
+    }
+    return text;
+}
+
+static const char *
+accept_name(enum http_dialect dialect)
+{
+    return dialect == DIALECT_CONNECT_STREAM ? "connect-accept-encoding"
+                                             : "grpc-accept-encoding";
+}
+
+static const char *
+encoding_name(enum http_dialect dialect)
+{
+    return dialect == DIALECT_CONNECT          ? "content-encoding"
+           : dialect == DIALECT_CONNECT_STREAM ? "connect-content-encoding"
+                                               : "grpc-encoding";
+}
+
+/* Whether an answer of that size is compressed. All of gRPC's clients announce
+ * gzip, most of them on fast links: for them the handler has to ask for it. */
+static bool
+wants_packing(const struct http_exchange *exchange, size_t size)
+{
+    return exchange->parsed.takes_gzip &&
+           (exchange->packs ||
+            (exchange->parsed.dialect != DIALECT_GRPC &&
+             size >= exchange->conn->port->settings->options.gzip_size_min));
+}
+
+/* Put the protocol's headers before the handler's, whose names can't be the
+ * same. */
+static bool
+begin_head(struct http_exchange *exchange, unsigned status, const char *type)
+{
+    exchange->begun = true;
+    exchange->status = status;
+    exchange->packs = http_fields_hide(&exchange->head, HTTP_PACK);
+    return http_fields_set(&exchange->head, "date", http_date()) &&
+           (type == NULL ||
+            http_fields_set(&exchange->head, "content-type", type)) &&
+           http_origin_mark(exchange);
+}
+
+static bool
+set_length(struct http_exchange *exchange, size_t size)
+{
+    char room[HTTP_DIGITS_SIZE];
+
+    return http_fields_set(&exchange->head, "content-length",
+                           http_digits(size, 0, room));
+}
+
+/* Streams and gRPC name the compression of messages in the headers, before the
+ * first message. */
+bool
+http_answer_begin(struct http_exchange *exchange)
+{
+    enum http_dialect dialect = exchange->parsed.dialect;
+
+    if (exchange->begun || dialect == DIALECT_CONNECT ||
+        dialect == DIALECT_HEALTH || dialect == DIALECT_PAGE ||
+        dialect == DIALECT_MCP) {
+        return true;
+    }
+    if (!begin_head(exchange, 200, exchange->parsed.type)) {
+        return false;
+    }
+    if (exchange->parsed.takes_gzip &&
+        (dialect != DIALECT_GRPC || exchange->packs) &&
+        !http_fields_set(&exchange->head, encoding_name(dialect), "gzip")) {
+        return false;
+    }
+    return http_fields_set(&exchange->head, accept_name(dialect), "gzip") &&
+           exchange->conn->version->more(exchange);
+}
+
+/* -- messages -------------------------------------------------------------- */
+
+/* Add to the body what stands for the bytes in it. */
+static bool
+put(struct http_exchange *exchange, const void *bytes, size_t size)
+{
+    return exchange->parsed.text
+               ? http_add_base64(&exchange->out, bytes, size, true)
+               : http_buffer_add(&exchange->out, bytes, size);
+}
+
+static bool
+put_envelope(struct http_exchange *exchange, unsigned flags, size_t size)
+{
+    uint8_t head[HTTP_ENVELOPE_SIZE];
+
+    http_envelope_write(head, flags, size);
+    return put(exchange, head, sizeof head);
+}
+
+static bool
+start_packing(struct http_exchange *exchange)
+{
+    struct http_loop *loop = exchange->conn->loop;
+
+    exchange->packing = true;
+    if (exchange->gzip == NULL) {
+        exchange->gzip =
+            loop->spare_gzip != NULL ? loop->spare_gzip : http_gzip_new(true);
+        loop->spare_gzip = NULL;
+    }
+    return exchange->gzip != NULL;
+}
+
+/* Behind a message: zlib's state is too large to wait for the next one. */
+static void
+stop_packing(struct http_exchange *exchange)
+{
+    struct http_loop *loop = exchange->conn->loop;
+
+    http_gzip_free(loop->spare_gzip);
+    loop->spare_gzip = exchange->gzip;
+    exchange->gzip = NULL;
+    exchange->packing = false;
+    http_buffer_free(&exchange->held);
+}
+
+/* A message that stands behind its size. */
+static bool
+enveloped_data(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    uint32_t size = data->message_size;
+    bool last;
+
+    if (data->starts) {
+        exchange->message_left = size;
+        exchange->packing = false;
+        if (wants_packing(exchange, size) && size > 0) {
+            if (!start_packing(exchange)) {
+                return false;
+            }
+        } else if (!put_envelope(exchange, 0, size)) {
+            return false;
+        }
+    }
+    exchange->message_left -= data->size;
+    last = exchange->message_left == 0;
+    if (!exchange->packing) {
+        return put(exchange, data->bytes, data->size);
+    }
+    if (!http_gzip_pack(exchange->gzip, data->bytes, data->size, last,
+                        &exchange->held)) {
+        return false;
+    }
+    if (last) {
+        size = (uint32_t)http_buffer_size(&exchange->held);
+        if (!put_envelope(exchange, HTTP_ENVELOPE_PACKED, size) ||
+            !put(exchange, http_buffer_at(&exchange->held), size)) {
+            return false;
+        }
+        stop_packing(exchange);
+    }
+    return true;
+}
+
+/* Give the head of a unary Connect call that has gone well: its trailers are
+ * there. */
+static bool
+begin_bare(struct http_exchange *exchange, size_t size,
+           const struct rpcrt__status *status)
+{
+    exchange->message_left = size;
+    if (!http_metadata_write(status->metadata, status->metadata_size,
+                             "trailer-", &exchange->head) ||
+        !begin_head(exchange, 200, exchange->parsed.type)) {
+        return false;
+    }
+    /* Caches that follow RFC 9111 keep it from others without this, too. */
+    if (exchange->parsed.get &&
+        http_fields_get(&exchange->request, "authorization") != NULL &&
+        !http_fields_set(&exchange->head, "cache-control", "private")) {
+        return false;
+    }
+    if (wants_packing(exchange, size) && size > 0) {
+        return start_packing(exchange) &&
+               http_fields_set(&exchange->head, "content-encoding", "gzip") &&
+               http_fields_set(&exchange->head, "vary", "accept-encoding");
+    }
+    return set_length(exchange, size);
+}
+
+static bool
+put_bare(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    exchange->message_left -= data->size;
+    return exchange->packing
+               ? http_gzip_pack(exchange->gzip, data->bytes, data->size,
+                                exchange->message_left == 0, &exchange->out)
+               : http_buffer_add(&exchange->out, data->bytes, data->size);
+}
+
+/* A message that is a line. */
+static bool
+put_line(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    if (data->starts) {
+        exchange->message_left = data->message_size;
+    }
+    exchange->message_left -= data->size;
+    return (exchange->begun ||
+            begin_head(exchange, 200, exchange->parsed.type)) &&
+           http_buffer_add(&exchange->out, data->bytes, data->size) &&
+           (exchange->message_left > 0 ||
+            http_add_text(&exchange->out, "\n")) &&
+           exchange->conn->version->more(exchange);
+}
+
+bool
+http_answer_data(struct http_exchange *exchange, const struct rpcrt__data *data,
+                 const struct rpcrt__status *status)
+{
+    if (exchange->parsed.lines) {
+        return put_line(exchange, data);
+    }
+    if (exchange->parsed.dialect == DIALECT_HEALTH) {
+        return http_health_data(exchange, data->bytes, data->size);
+    }
+    if (exchange->parsed.dialect == DIALECT_PAGE ||
+        exchange->parsed.dialect == DIALECT_MCP) {
+        return http_buffer_add(&exchange->held, data->bytes, data->size);
+    }
+    if (exchange->parsed.dialect != DIALECT_CONNECT) {
+        return http_answer_begin(exchange) && enveloped_data(exchange, data) &&
+               exchange->conn->version->more(exchange);
+    }
+    return (!data->starts ||
+            begin_bare(exchange, data->message_size, status)) &&
+           put_bare(exchange, data) && exchange->conn->version->more(exchange);
+}
+
+/* -- the end --------------------------------------------------------------- */
+
+static bool
+finish(struct http_exchange *exchange)
+{
+    const struct http_conn *conn = exchange->conn;
+
+    exchange->finished = true;
+    exchange->ignored = true; /* if the request goes on */
+    exchange->moved_ns = rpcrt__now_ns();
+    http_loop_due(conn->loop,
+                  exchange->moved_ns +
+                      conn->port->settings->options.stall_timeout_ms *
+                          RPCRT__MS);
+    return conn->version->more(exchange);
+}
+
+/* Fields for channels of rpcrt: whether the server's runtime ended the call,
+ * and whether its handler ran. */
+static bool
+add_marks(const struct http_exchange *exchange,
+          const struct rpcrt__status *status, struct http_fields *fields)
+{
+    return (status->code == RPCRT_OK ||
+            status->origin != RPCRT_ORIGIN_RUNTIME ||
+            http_fields_set(fields, HTTP_BY_RUNTIME, "1")) &&
+           (!exchange->refused ||
+            http_fields_set(fields, HTTP_NOT_EXECUTED, "1"));
+}
+
+/* gRPC's status as fields. */
+static bool
+add_status(const struct http_exchange *exchange,
+           const struct rpcrt__status *status, struct http_fields *fields)
+{
+    struct http_buffer text = {.bytes = NULL};
+    char room[HTTP_DIGITS_SIZE];
+    bool added = http_fields_set(fields, "grpc-status",
+                                 http_digits(status->code, 0, room)) &&
+                 add_marks(exchange, status, fields);
+    if (added && status->text_size > 0) {
+        added = http_add_percent(&text, status->text, status->text_size) &&
+                http_fields_add(fields, "grpc-message", 12,
+                                http_buffer_at(&text), http_buffer_size(&text));
+        http_buffer_clear(&text);
+    }
+    if (added && status->details_size > 0) {
+        added = http_add_base64(&text, status->details, status->details_size,
+                                false) &&
+                http_fields_add(fields, "grpc-status-details-bin", 23,
+                                http_buffer_at(&text), http_buffer_size(&text));
+    }
+    http_buffer_free(&text);
+    return added && http_metadata_write(status->metadata, status->metadata_size,
+                                        "", fields);
+}
+
+static bool
+end_grpc(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    if (!exchange->begun) {
+        /* Nothing but trailers: they stand in the head. */
+        return begin_head(exchange, 200, exchange->parsed.type) &&
+               http_fields_set(&exchange->head, "grpc-accept-encoding",
+                               "gzip") &&
+               add_status(exchange, status, &exchange->head) &&
+               finish(exchange);
+    }
+    return add_status(exchange, status, &exchange->trailers) &&
+           finish(exchange);
+}
+
+/* The trailers are the last message, as text. */
+static bool
+end_web(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    struct http_buffer text = {.bytes = NULL};
+    bool added = http_answer_begin(exchange) &&
+                 add_status(exchange, status, &exchange->trailers);
+
+    for (size_t i = 0; added && i < exchange->trailers.n; i++) {
+        added =
+            http_add_text(&text, http_field_name(&exchange->trailers, i)) &&
+            http_add_text(&text, ": ") &&
+            http_add_text(&text, http_field_value(&exchange->trailers, i)) &&
+            http_add_text(&text, "\r\n");
+    }
+    http_fields_clear(&exchange->trailers);
+    added = added &&
+            put_envelope(exchange, HTTP_ENVELOPE_TRAILERS,
+                         http_buffer_size(&text)) &&
+            put(exchange, http_buffer_at(&text), http_buffer_size(&text));
+    http_buffer_free(&text);
+    return added && finish(exchange);
+}
+
+/* -- Connect's errors ------------------------------------------------------ */
+
+/* One google.protobuf.Any of the details. */
+static bool
+add_detail(struct http_buffer *json, struct rpcrt__fields any, bool first)
+{
+    static const char prefix[] = "type.googleapis.com/";
+    struct rpcrt__fields type = {NULL, NULL};
+    struct rpcrt__fields value = {NULL, NULL};
+    struct rpcrt__wire_field field;
+
+    while (any.at < any.end && rpcrt__fields_next(&any, &field)) {
+        type = rpcrt__field_is(&field, 1) ? field.bytes : type;
+        value = rpcrt__field_is(&field, 2) ? field.bytes : value;
+    }
+    if ((size_t)(type.end - type.at) >= sizeof prefix - 1 &&
+        memcmp(type.at, prefix, sizeof prefix - 1) == 0) {
+        type.at += sizeof prefix - 1;
+    }
+    return http_add_text(json,
+                         first ? ",\"details\":[{\"type\":" : ",{\"type\":") &&
+           http_add_json_string(json, type.at, (size_t)(type.end - type.at)) &&
+           http_add_text(json, ",\"value\":\"") &&
+           http_add_base64(json, value.at, (size_t)(value.end - value.at),
+                           false) &&
+           http_add_text(json, "\"") && http_debug_add(json, type, value) &&
+           http_add_text(json, "}");
+}
+
+static bool
+add_error(struct http_buffer *json, const struct rpcrt__status *status)
+{
+    struct rpcrt__fields details = {status->details, status->details};
+    struct rpcrt__wire_field field;
+    bool first = true;
+
+    if (!http_add_text(json, "{\"code\":\"") ||
+        !http_add_text(json, http_code_name((enum rpcrt_code)status->code)) ||
+        !http_add_text(json, "\"")) {
+        return false;
+    }
+    if (status->text_size > 0 &&
+        (!http_add_text(json, ",\"message\":") ||
+         !http_add_json_string(json, status->text, status->text_size))) {
+        return false;
+    }
+    if (status->details_size > 0) {
+        details.end += status->details_size;
+    }
+    while (details.at < details.end && rpcrt__fields_next(&details, &field)) {
+        if (rpcrt__field_is(&field, 3)) {
+            if (!add_detail(json, field.bytes, first)) {
+                return false;
+            }
+            first = false;
+        }
+    }
+    return http_add_text(json, first ? "}" : "]}");
+}
+
+/* The trailers of a stream: {"metadata":{"key":["value"]}}. */
+static bool
+add_metadata(struct http_buffer *json, const struct http_fields *fields)
+{
+    bool added = true;
+
+    for (size_t i = 0; added && i < fields->n; i++) {
+        added =
+            http_add_text(json, i == 0 ? "\"metadata\":{" : ",") &&
+            http_add_json_string(json,
+                                 (const uint8_t *)http_field_name(fields, i),
+                                 fields->list[i].name_size) &&
+            http_add_text(json, ":[") &&
+            http_add_json_string(json,
+                                 (const uint8_t *)http_field_value(fields, i),
+                                 fields->list[i].value_size) &&
+            http_add_text(json, "]");
+    }
+    return added && (fields->n == 0 || http_add_text(json, "}"));
+}
+
+static bool
+end_connect_stream(struct http_exchange *exchange,
+                   const struct rpcrt__status *status)
+{
+    struct http_buffer json = {.bytes = NULL};
+    bool failed = status->code != RPCRT_OK;
+    bool added =
+        http_answer_begin(exchange) &&
+        http_metadata_write(status->metadata, status->metadata_size, "",
+                            &exchange->trailers) &&
+        add_marks(exchange, status, &exchange->trailers) &&
+        http_add_text(&json, failed ? "{\"error\":" : "{") &&
+        (!failed || add_error(&json, status)) &&
+        (!failed || exchange->trailers.n == 0 || http_add_text(&json, ",")) &&
+        add_metadata(&json, &exchange->trailers) && http_add_text(&json, "}");
+
+    http_fields_clear(&exchange->trailers);
+    added =
+        added &&
+        put_envelope(exchange, HTTP_ENVELOPE_END, http_buffer_size(&json)) &&
+        put(exchange, http_buffer_at(&json), http_buffer_size(&json));
+    http_buffer_free(&json);
+    return added && finish(exchange);
+}
+
+/* Each 401 needs a header that names a way to authenticate (RFC 9110, 15.5.2);
+ * some clients take one without it for a broken answer. */
+static bool
+add_challenge(struct http_exchange *exchange, unsigned http_status)
+{
+    return http_status != 401 ||
+           http_fields_get(&exchange->head, "www-authenticate") != NULL ||
+           http_fields_set(&exchange->head, "www-authenticate", "Bearer");
+}
+
+static bool
+fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
+             unsigned http_status)
+{
+    struct http_buffer json = {.bytes = NULL};
+    bool added;
+
+    if (exchange->begun) {
+        /* Half of the reply has been sent: a missing end is the only sign of
+         * failure left. */
+        return exchange->conn->version->reset(exchange, false);
+    }
+    added = begin_head(exchange, http_status, "application/json") &&
+            add_challenge(exchange, http_status) &&
+            add_marks(exchange, status, &exchange->head) &&
+            http_metadata_write(status->metadata, status->metadata_size,
+                                "trailer-", &exchange->head) &&
+            add_error(&json, status);
+    added = added && set_length(exchange, http_buffer_size(&json)) &&
+            http_buffer_add(&exchange->out, http_buffer_at(&json),
+                            http_buffer_size(&json));
+    http_buffer_free(&json);
+    return added && finish(exchange);
+}
+
+/* A failure before the first line is an ordinary error response. */
+static bool
+end_lines(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    bool failed = status->code != RPCRT_OK;
+
+    if (!exchange->begun) {
+        return failed ? fail_connect(
+                            exchange, status,
+                            http_code_status((enum rpcrt_code)status->code))
+                      : http_answer_plain(exchange, 200, exchange->parsed.type,
+                                          NULL, 0);
+    }
+    return (!failed || (http_add_text(&exchange->out, "{\"error\":") &&
+                        add_error(&exchange->out, status) &&
+                        http_add_text(&exchange->out, "}\n"))) &&
+           finish(exchange);
+}
+
+static bool
+end_connect(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    return status->code == RPCRT_OK
+               ? finish(exchange)
+               : fail_connect(exchange, status,
+                              http_code_status((enum rpcrt_code)status->code));
+}
+
+bool
+http_answer_status(struct http_exchange *exchange,
+                   const struct rpcrt__status *status)
+{
+    if (exchange->finished) {
+        return true;
+    }
+    switch (exchange->parsed.dialect) {
+    case DIALECT_GRPC:
+        return end_grpc(exchange, status);
+    case DIALECT_GRPC_WEB:
+        return end_web(exchange, status);
+    case DIALECT_CONNECT_STREAM:
+        return end_connect_stream(exchange, status);
+    case DIALECT_HEALTH:
+        return http_health_end(exchange, status->code);
+    case DIALECT_PAGE:
+        return http_page_end(exchange, (enum rpcrt_code)status->code);
+    case DIALECT_MCP:
+        return http_mcp_end(exchange, status);
+    case DIALECT_CONNECT:
+    case DIALECT_PLAIN:
+        break;
+    }
+    return exchange->parsed.lines ? end_lines(exchange, status)
+                                  : end_connect(exchange, status);
+}
+
+/* -- without a call -------------------------------------------------------- */
+
+/* Whether the client looks for Connect's errors. */
+static bool
+speaks_connect(const struct http_exchange *exchange)
+{
+    const char *type = http_fields_get(&exchange->request, "content-type");
+
+    return (exchange->parsed.dialect == DIALECT_CONNECT ||
+            exchange->parsed.dialect == DIALECT_CONNECT_STREAM) &&
+           (type == NULL || !rpcrt__ascii_same_n(type, "application/grpc", 16));
+}
+
+bool
+http_answer_refusal(struct http_exchange *exchange,
+                    const struct http_refusal *why)
+{
+    enum http_dialect dialect = exchange->parsed.dialect;
+    const struct rpcrt__status status =
+        http_own_status(why->error.code, why->error.text);
+
+    /* Wrong method, media type or version: the HTTP status tells clients of any
+     * protocol. */
+    bool by_http =
+        why->status == 405 || why->status == 415 || why->status == 505;
+
+    exchange->refused = true;
+    if (why->name != NULL &&
+        !http_fields_set(&exchange->head, why->name, why->value)) {
+        return false;
+    }
+    if (by_http && !speaks_connect(exchange)) {
+        return http_answer_plain(exchange, why->status,
+                                 "text/plain; charset=utf-8", why->error.text,
+                                 status.text_size);
+    }
+    if ((dialect == DIALECT_GRPC || dialect == DIALECT_GRPC_WEB ||
+         dialect == DIALECT_CONNECT_STREAM) &&
+        !by_http && (why->status != 404 || dialect != DIALECT_CONNECT_STREAM)) {
+        return http_answer_status(exchange, &status);
+    }
+    return fail_connect(exchange, &status, why->status);
+}
+
+bool
+http_answer_plain(struct http_exchange *exchange, unsigned status,
+                  const char *type, const void *body, size_t size)
+{
+    bool has_body = status != 204 && status != 304;
+
+    if (exchange->begun) {
+        return true;
+    }
+    return begin_head(exchange, status, type) &&
+           (!has_body || (set_length(exchange, size) &&
+                          http_buffer_add(&exchange->out, body, size))) &&
+           finish(exchange);
+}

@@ -1,0 +1,163 @@
+#include "transport/http/server/debug.h"
+
+#include "transport/http/text.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+static bool
+add_string(struct http_buffer *json, struct rpcrt__fields text)
+{
+    return http_add_json_string(json, text.at, (size_t)(text.end - text.at));
+}
+
+/* Add the texts of a message that are not empty, as members; names[i] is that
+ * of field i + 1. */
+static bool
+add_texts(struct http_buffer *json, struct rpcrt__fields message,
+          const char *const *names, unsigned n_names)
+{
+    const char *comma = "";
+    bool added = true;
+
+    for (unsigned i = 0; added && i < n_names; i++) {
+        struct rpcrt__fields text = rpcrt__fields_last(message, i + 1);
+
+        if (text.at < text.end) {
+            added = http_add_text(json, comma) && http_add_text(json, "\"") &&
+                    http_add_text(json, names[i]) &&
+                    http_add_text(json, "\":") && add_string(json, text);
+            comma = ",";
+        }
+    }
+    return added;
+}
+
+static bool
+add_violation(struct http_buffer *json, struct rpcrt__fields violation)
+{
+    static const char *const names[] = {"field", "description", "reason"};
+
+    return http_add_text(json, "{") && add_texts(json, violation, names, 3) &&
+           http_add_text(json, "}");
+}
+
+static bool
+add_entry(struct http_buffer *json, struct rpcrt__fields entry)
+{
+    return add_string(json, rpcrt__fields_last(entry, 1)) &&
+           http_add_text(json, ":") &&
+           add_string(json, rpcrt__fields_last(entry, 2));
+}
+
+/* Add a member that holds all fields of a number; nothing if there are none. */
+static bool
+add_all(struct http_buffer *json, struct rpcrt__fields message, unsigned number,
+        const char *begin, const char *end,
+        bool (*add)(struct http_buffer *json, struct rpcrt__fields bytes))
+{
+    const char *before = begin;
+    struct rpcrt__wire_field field;
+
+    while (message.at < message.end && rpcrt__fields_next(&message, &field)) {
+        if (!rpcrt__field_is(&field, number)) {
+            continue;
+        }
+        if (!http_add_text(json, before) || !add(json, field.bytes)) {
+            return false;
+        }
+        before = ",";
+    }
+    return before == begin || http_add_text(json, end);
+}
+
+static bool
+add_bad_request(struct http_buffer *json, struct rpcrt__fields value)
+{
+    return add_all(json, value, 1, "\"fieldViolations\":[", "]", add_violation);
+}
+
+static bool
+add_error_info(struct http_buffer *json, struct rpcrt__fields value)
+{
+    static const char *const names[] = {"reason", "domain"};
+    size_t size = http_buffer_size(json);
+
+    return add_texts(json, value, names, 2) &&
+           add_all(json, value, 3,
+                   http_buffer_size(json) > size ? ",\"metadata\":{"
+                                                 : "\"metadata\":{",
+                   "}", add_entry);
+}
+
+/* A Duration has as many digits as it needs: none, 3, 6 or 9. */
+static bool
+add_retry_info(struct http_buffer *json, struct rpcrt__fields value)
+{
+    struct rpcrt__fields delay = rpcrt__fields_last(value, 1);
+    uint64_t nanos = rpcrt__fields_number(delay, 2);
+    char text[64];
+    int size;
+
+    if (nanos >= 1000000000) {
+        return true; /* below zero, or nonsense */
+    }
+    size =
+        snprintf(text, sizeof text, "\"retryDelay\":\"%" PRId64 ".%09" PRIu64,
+                 (int64_t)rpcrt__fields_number(delay, 1), nanos);
+    while (nanos % 1000 == 0 && text[size - 1] != '.') {
+        nanos /= 1000;
+        size -= 3;
+    }
+    size -= text[size - 1] == '.' ? 1 : 0;
+    return http_buffer_add(json, text, (size_t)size) &&
+           http_add_text(json, "s\"");
+}
+
+bool
+http_debug_add(struct http_buffer *json, struct rpcrt__fields type,
+               struct rpcrt__fields value)
+{
+    static const struct {
+        const char *type;
+        bool (*add)(struct http_buffer *json, struct rpcrt__fields value);
+    } known[] = {{"google.rpc.BadRequest", add_bad_request},
+                 {"google.rpc.ErrorInfo", add_error_info},
+                 {"google.rpc.RetryInfo", add_retry_info}};
+    size_t size = (size_t)(type.end - type.at);
+
+    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+        if (strlen(known[i].type) == size &&
+            memcmp(known[i].type, type.at, size) == 0) {
+            return http_add_text(json, ",\"debug\":{") &&
+                   known[i].add(json, value) && http_add_text(json, "}");
+        }
+    }
+    return true;
+}
+
+struct rpcrt__fields
+http_debug_reason(const uint8_t *details, size_t size)
+{
+    static const char type[] = "google.rpc.ErrorInfo";
+    struct rpcrt__fields rest = {details, details};
+    struct rpcrt__fields reason = {details, details};
+    struct rpcrt__wire_field field;
+
+    if (size > 0) {
+        rest.end += size;
+    }
+    while (rest.at < rest.end && rpcrt__fields_next(&rest, &field)) {
+        struct rpcrt__fields url;
+
+        if (!rpcrt__field_is(&field, 3)) { /* of google.rpc.Status */
+            continue;
+        }
+        url = rpcrt__fields_last(field.bytes, 1);
+        if ((size_t)(url.end - url.at) >= sizeof type - 1 &&
+            memcmp(url.end - (sizeof type - 1), type, sizeof type - 1) == 0) {
+            reason = rpcrt__fields_last(rpcrt__fields_last(field.bytes, 2), 1);
+        }
+    }
+    return reason;
+}

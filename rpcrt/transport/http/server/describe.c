@@ -1,0 +1,197 @@
+
+#include "transport/http/server/http_port.h"
+#include "transport/http/text.h"
+#include <string.h>
+
+/* Files that are known already, to be added once each. */
+struct files {
+    struct rpcrt__schema *schema;   /* or NULL */
+    struct rpcrt__json_buffer list; /* const struct rpcrt_file * */
+};
+
+static void
+add_file(struct files *files, const struct rpcrt_file *file)
+{
+    const struct rpcrt_file *const *known = (const void *)files->list.data;
+    size_t n = files->list.size / sizeof *known;
+
+    while (n > 0 && known[n - 1] != file) {
+        n--;
+    }
+    if (n > 0) {
+        return;
+    }
+    rpcrt__json_buffer_add(&files->list, &file, sizeof file);
+    if (files->schema != NULL) {
+        rpcrt__schema_add_file(files->schema, file->descriptor,
+                               file->descriptor_size);
+    }
+    for (size_t i = 0; i < file->n_imports && !files->list.failed; i++) {
+        add_file(files, file->imports[i]);
+    }
+}
+
+/* Whether a service is the program's, and not one of gRPC's own. */
+static bool
+is_own(const struct rpcrt_service *service)
+{
+    return strncmp(service->name, "grpc.", 5) != 0;
+}
+
+/* Add the program's services. False without memory. */
+static bool
+add_services(struct http_texts *texts, const struct rpcrt_server *server,
+             struct rpcrt__schema *schema)
+{
+    struct files files = {.schema = schema};
+    const struct rpcrt_service *service;
+    bool added;
+
+    rpcrt__json_buffer_init(&files.list, &http_heap);
+    for (size_t i = 0; (service = rpcrt_server_service(server, i)) != NULL;
+         i++) {
+        texts->reflects |= strncmp(service->name, "grpc.reflection.", 16) == 0;
+        if (is_own(service) && service->file != NULL) {
+            add_file(&files, service->file);
+            rpcrt__schema_add_service(schema, service->name);
+        }
+    }
+    added = !files.list.failed;
+    rpcrt__json_buffer_fini(&files.list);
+    return added;
+}
+
+/* -- descriptors ----------------------------------------------------------- */
+
+/* One element of FileDescriptorSet.file, which has the number 1. */
+static bool
+add_descriptor(struct http_buffer *out, const struct rpcrt_file *file)
+{
+    uint8_t head[11] = {1u << 3 | 2u};
+    size_t n = 1;
+    size_t size = file->descriptor_size;
+
+    for (; size >= 0x80; size >>= 7) {
+        head[n++] = (uint8_t)(size | 0x80);
+    }
+    head[n++] = (uint8_t)size;
+    return http_buffer_add(out, head, n) &&
+           http_buffer_add(out, file->descriptor, file->descriptor_size);
+}
+
+bool
+http_add_descriptors(struct http_buffer *out, const struct rpcrt_server *server)
+{
+    struct files files = {.schema = NULL};
+    const struct rpcrt_service *service;
+    const struct rpcrt_file *const *list;
+    bool added;
+
+    rpcrt__json_buffer_init(&files.list, &http_heap);
+    for (size_t i = 0; (service = rpcrt_server_service(server, i)) != NULL;
+         i++) {
+        if (service->file != NULL) {
+            add_file(&files, service->file);
+        }
+    }
+    list = (const void *)files.list.data;
+    added = !files.list.failed;
+    for (size_t i = 0; added && i < files.list.size / sizeof *list; i++) {
+        added = add_descriptor(out, list[i]);
+    }
+    rpcrt__json_buffer_fini(&files.list);
+    return added;
+}
+
+/* -- tools ----------------------------------------------------------------- */
+
+static bool
+add_string(struct http_buffer *out, const char *text)
+{
+    return http_add_json_string(out, (const uint8_t *)text, strlen(text));
+}
+
+/* The server's name and instructions: the program's, or made from the services
+ * and their comments. */
+static bool
+introduce(struct http_texts *texts, const struct http_settings *settings)
+{
+    const struct http_offer *offer = settings->offer;
+    const struct rpcrt_service *first;
+    const char *name = offer->name;
+
+    for (size_t i = 0;
+         name == NULL &&
+         (first = rpcrt_server_service(settings->server, i)) != NULL;
+         i++) {
+        name = is_own(first) ? first->name : NULL;
+    }
+    return http_add_text(&texts->identity, "{\"name\":") &&
+           add_string(&texts->identity, name != NULL ? name : "rpcrt") &&
+           http_add_text(&texts->identity, ",\"version\":") &&
+           add_string(&texts->identity,
+                      offer->version != NULL ? offer->version : "0") &&
+           http_add_text(&texts->identity, "}") &&
+           (offer->instructions != NULL
+                ? add_string(&texts->instructions, offer->instructions)
+                : http_buffer_add(&texts->instructions, texts->tools.about.data,
+                                  texts->tools.about.size));
+}
+
+/* A name that stands for two methods. */
+static enum rpcrt_code
+check_names(const struct rpcrt__schema_tools *tools,
+            struct rpcrt__error *ret_error)
+{
+    const struct rpcrt__schema_tool *list = (const void *)tools->list.data;
+    size_t n = tools->list.size / sizeof *list;
+
+    for (size_t i = 0; i < n; i++) {
+        for (size_t j = 0; j < i; j++) {
+            if (list[i].name.size == list[j].name.size &&
+                memcmp(list[i].name.data, list[j].name.data,
+                       list[i].name.size) == 0) {
+                return rpcrt__error_set(
+                    ret_error, RPCRT_INVALID_ARGUMENT,
+                    "http: two tools are named %.*s, that of %.*s and that of "
+                    "%.*s: give one another name",
+                    (int)list[i].name.size, list[i].name.data,
+                    (int)list[j].service.size, list[j].service.data,
+                    (int)list[i].service.size, list[i].service.data);
+            }
+        }
+    }
+    return RPCRT_OK;
+}
+
+/* -- both ------------------------------------------------------------------ */
+
+enum rpcrt_code
+http_texts_make(struct http_texts *texts, const struct http_settings *settings,
+                struct rpcrt__error *ret_error)
+{
+    const struct http_offer *offer = settings->offer;
+    struct rpcrt__schema schema;
+    bool made;
+
+    rpcrt__schema_init(&schema, &http_heap);
+    made =
+        add_services(texts, settings->server, &schema) &&
+        rpcrt__schema_openapi(&schema, NULL, &texts->openapi) &&
+        (offer == NULL ||
+         (rpcrt__schema_tools_make(&schema, offer->read_only, &texts->tools) &&
+          introduce(texts, settings)));
+    rpcrt__schema_fini(&schema);
+    return made ? check_names(&texts->tools, ret_error)
+                : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                   "http: no memory to describe the services");
+}
+
+void
+http_texts_free(struct http_texts *texts)
+{
+    rpcrt__json_buffer_fini(&texts->openapi);
+    rpcrt__schema_tools_free(&texts->tools);
+    http_buffer_free(&texts->identity);
+    http_buffer_free(&texts->instructions);
+}

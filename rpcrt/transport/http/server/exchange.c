@@ -1,0 +1,705 @@
+/*
+ * The request's way: from the bytes of a body to a call of the server; and the
+ * life of an exchange. route.c reads its headers.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "core/alloc.h"
+#include "core/clock.h"
+#include "transport/http/text.h"
+#include "wire/flow.h"
+#include <string.h>
+
+/* Exchanges that a loop keeps for the next requests. */
+#define IDLE_MAX 1024u
+/* Of each of their buffers; larger ones are given back. */
+#define RESTING_SIZE 4096u
+/* How long a client that has its answer may pause within its request. Some lose
+ * the answer if the request is reset behind it. */
+#define PAUSE_MS 1000u
+
+/* -- life ------------------------------------------------------------------ */
+
+struct http_exchange *
+http_exchange_new(struct http_conn *conn, int32_t stream)
+{
+    const struct rpcrt_http_options *options = &conn->port->settings->options;
+    struct http_loop *loop = conn->loop;
+    struct rpcrt__list *node = rpcrt__list_take(&loop->idle_exchanges);
+    struct http_exchange *exchange;
+
+    if (node != NULL) {
+        loop->n_idle--;
+        exchange = RPCRT__ELEMENT(node, struct http_exchange, node);
+    } else {
+        exchange = rpcrt__calloc(1, sizeof *exchange);
+    }
+    if (exchange == NULL) {
+        return NULL;
+    }
+    exchange->conn = conn;
+    exchange->stream = stream;
+    exchange->moved_ns = rpcrt__now_ns();
+    exchange->slow_ns = exchange->moved_ns;
+    conn->active_ns = exchange->moved_ns;
+    http_loop_due(loop, exchange->moved_ns + (options->headers_timeout_ms <
+                                                      options->stall_timeout_ms
+                                                  ? options->headers_timeout_ms
+                                                  : options->stall_timeout_ms) *
+                                                 RPCRT__MS);
+    rpcrt__list_append(&conn->exchanges, &exchange->node);
+    conn->n_exchanges++;
+    return exchange;
+}
+
+/* Empty a buffer that may rest for long. */
+static void
+empty(struct http_buffer *buffer)
+{
+    http_buffer_clear(buffer);
+    if (buffer->room > RESTING_SIZE) {
+        http_buffer_free(buffer);
+    }
+}
+
+/* All but the memory of its buffers. */
+static void
+make_new(struct http_exchange *exchange)
+{
+    struct http_exchange kept = {.request = exchange->request,
+                                 .metadata = exchange->metadata,
+                                 .in = exchange->in,
+                                 .head = exchange->head,
+                                 .trailers = exchange->trailers,
+                                 .out = exchange->out,
+                                 .held = exchange->held};
+
+    http_body_fini(&exchange->body);
+    http_gzip_free(exchange->gzip);
+    http_fields_clear(&kept.request);
+    http_fields_clear(&kept.head);
+    http_fields_clear(&kept.trailers);
+    empty(&kept.metadata);
+    empty(&kept.in);
+    empty(&kept.out);
+    empty(&kept.held);
+    *exchange = kept;
+}
+
+void
+http_exchange_forget(struct http_exchange *exchange)
+{
+    http_fields_free(&exchange->request);
+    http_fields_free(&exchange->head);
+    http_fields_free(&exchange->trailers);
+    http_buffer_free(&exchange->metadata);
+    http_buffer_free(&exchange->in);
+    http_buffer_free(&exchange->out);
+    http_buffer_free(&exchange->held);
+    rpcrt__free(exchange);
+}
+
+static const struct rpcrt__server_calls *
+server_of(const struct http_exchange *exchange)
+{
+    return exchange->conn->port->events.calls;
+}
+
+/* The exchange forgets its call; with `cancels` the server ends it, too. */
+static void
+close_call(struct http_exchange *exchange, bool cancels)
+{
+    struct http_conn *conn = exchange->conn;
+
+    if (exchange->by_call.id == 0) {
+        return;
+    }
+    if (cancels && conn->session != NULL) {
+        server_of(exchange)->cancel(conn->session, exchange->by_call.id);
+    }
+    (void)rpcrt__idmap_remove(&conn->calls, exchange->by_call.id);
+    exchange->by_call.id = 0;
+}
+
+/* The server learns of a change when it runs next. */
+static void
+set_unfinished(struct http_exchange *exchange, size_t size)
+{
+    if (exchange->unfinished != size) {
+        exchange->conn->unfinished += size - exchange->unfinished;
+        exchange->conn->asks = true;
+        exchange->unfinished = size;
+    }
+}
+
+void
+http_exchange_free(struct http_exchange *exchange)
+{
+    struct http_conn *conn = exchange->conn;
+    struct http_loop *loop = conn->loop;
+
+    close_call(exchange, true);
+    conn->held -= exchange->weight;
+    set_unfinished(exchange, 0);
+    conn->active_ns = rpcrt__now_ns();
+    conn->n_exchanges--;
+    if (conn->leaving) {
+        http_loop_due(loop, conn->active_ns + HTTP_LEAVE_MS * RPCRT__MS);
+    }
+    conn->grown -= exchange->ahead.grown;
+    rpcrt__list_remove(&exchange->node);
+    make_new(exchange);
+    if (loop->n_idle < IDLE_MAX) {
+        rpcrt__list_init(&exchange->node);
+        rpcrt__list_prepend(&loop->idle_exchanges, &exchange->node);
+        loop->n_idle++;
+    } else {
+        http_exchange_forget(exchange);
+    }
+}
+
+/* -- opening a call -------------------------------------------------------- */
+
+/* End the exchange with an error of the runtime; the rest of the request is
+ * ignored. */
+static bool
+fail(struct http_exchange *exchange, const struct rpcrt__error *why)
+{
+    const struct rpcrt__status status = http_own_status(why->code, why->text);
+
+    close_call(exchange, true);
+    exchange->ignored = true;
+    return exchange->finished || http_answer_status(exchange, &status);
+}
+
+bool
+http_exchange_open(struct http_exchange *exchange, uint32_t size,
+                   const uint8_t *bytes, size_t n)
+{
+    struct http_conn *conn = exchange->conn;
+    const struct rpcrt__call_open open = {
+        .call = ++conn->last_call,
+        .json = (uint8_t)((exchange->parsed.json ? RPCRT__JSON : 0) |
+                          (exchange->parsed.strict ? RPCRT__JSON_STRICT : 0) |
+                          (exchange->parsed.dialect == DIALECT_MCP
+                               ? RPCRT__JSON_TOLD
+                               : 0)),
+        .timeout_ms = exchange->parsed.timeout_ms,
+        .message_size = size,
+        .metadata_size = (uint32_t)http_buffer_size(&exchange->metadata),
+        .n_metadata = (uint16_t)exchange->n_metadata,
+        .metadata = http_buffer_at(&exchange->metadata),
+        .data = bytes,
+        .data_size = (uint32_t)n};
+    struct rpcrt__error why;
+    enum rpcrt_code code =
+        server_of(exchange)->open(conn->session, exchange->served, &open, &why);
+
+    conn->asks = true;
+    exchange->opened = true;
+    http_buffer_clear(&exchange->metadata);
+    if (http_exchange_lasts(exchange)) {
+        http_buffer_free(&exchange->metadata);
+    }
+    if (code != RPCRT_OK) {
+        struct rpcrt__status status = http_own_status(code, why.text);
+
+        status.refused = true;
+        return http_exchange_over(exchange, &status);
+    }
+    rpcrt__idmap_add(&conn->calls, &exchange->by_call, open.call);
+    exchange->window = conn->port->stream_window;
+    return true;
+}
+
+/* -- the body -------------------------------------------------------------- */
+
+/* Hand over bytes of a message; or the end of the client's stream. */
+static bool
+add_data(struct http_exchange *exchange, const struct http_piece *piece,
+         bool ends)
+{
+    const struct rpcrt__data data = {.call = exchange->by_call.id,
+                                     .starts = piece->starts,
+                                     .ends = ends,
+                                     .message_size = piece->size,
+                                     .size = (uint32_t)piece->n,
+                                     .bytes = piece->bytes};
+
+    exchange->conn->asks = true;
+    return server_of(exchange)->data(exchange->conn->session, &data);
+}
+
+/* A part of the one request. */
+static bool
+send_request(struct http_exchange *exchange, const struct http_piece *piece)
+{
+    if (piece->starts) {
+        return http_exchange_open(exchange, piece->size, piece->bytes,
+                                  piece->n);
+    }
+    return exchange->by_call.id == 0 || add_data(exchange, piece, false);
+}
+
+/* The same. Where another message may follow, which is an error, the handler
+ * must not run before the body has ended: so the last part waits for that. */
+static bool
+pass_request(struct http_exchange *exchange, const struct http_piece *piece)
+{
+    struct rpcrt__error why;
+
+    if (!exchange->body.enveloped) {
+        return send_request(exchange, piece);
+    }
+    if (exchange->last.ends) {
+        (void)rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
+                               "%s takes one message, more came",
+                               exchange->method->path);
+        return fail(exchange, &why);
+    }
+    if (!piece->ends) {
+        return send_request(exchange, piece);
+    }
+    exchange->last = *piece;
+    return http_buffer_add(&exchange->held, piece->bytes, piece->n);
+}
+
+static bool
+pass(struct http_exchange *exchange, const struct http_piece *piece)
+{
+    if (exchange->parsed.dialect == DIALECT_MCP) {
+        return http_mcp_ask(exchange, piece->bytes, piece->n);
+    }
+    if (!http_exchange_streams(exchange)) {
+        return pass_request(exchange, piece);
+    }
+    if (exchange->by_call.id == 0) {
+        return true; /* as above */
+    }
+    if (piece->starts) {
+        exchange->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
+    }
+    return (!piece->starts && piece->n == 0) ||
+           add_data(exchange, piece, false);
+}
+
+/* Read as much of the bytes as can go on. */
+static bool
+read_body(struct http_exchange *exchange, const uint8_t *bytes, size_t size,
+          size_t *ret_used)
+{
+    size_t all = size;
+
+    while (size > 0 && !exchange->ignored) {
+        struct http_piece piece;
+        struct rpcrt__error why;
+        size_t used;
+        bool found;
+        enum rpcrt_code code;
+
+        if (http_exchange_streams(exchange) && exchange->window <= 0 &&
+            http_body_is_between(&exchange->body)) {
+            break;
+        }
+        code = http_body_read(&exchange->body, bytes, size, &used, &found,
+                              &piece, &why);
+        if (code != RPCRT_OK) {
+            if (!fail(exchange, &why)) {
+                return false;
+            }
+            break;
+        }
+        if (found && !pass(exchange, &piece)) {
+            return false;
+        }
+        bytes += used;
+        size -= used;
+    }
+    *ret_used = exchange->ignored ? all : all - size;
+    return true;
+}
+
+bool
+http_exchange_weigh(struct http_exchange *exchange)
+{
+    struct http_conn *conn = exchange->conn;
+    size_t weight = http_buffer_size(&exchange->body.whole) +
+                    http_buffer_size(&exchange->in) +
+                    http_buffer_size(&exchange->held) +
+                    http_buffer_size(&exchange->out);
+
+    conn->held = conn->held - exchange->weight + weight;
+    exchange->weight = weight;
+    set_unfinished(exchange,
+                   exchange->ended || exchange->complete || exchange->ignored
+                       ? 0
+                       : http_body_unfinished(&exchange->body) +
+                             (exchange->last.ends ? exchange->last.n : 0));
+    return conn->held <= conn->port->settings->options.held_bytes_max;
+}
+
+/* Pass on what waited for the end of the body. */
+static bool
+send_last(struct http_exchange *exchange)
+{
+    struct http_piece piece = exchange->last;
+    bool sent;
+
+    piece.bytes = http_buffer_at(&exchange->held);
+    sent = send_request(exchange, &piece);
+    http_buffer_clear(&exchange->held);
+    (void)http_exchange_weigh(exchange); /* it can only have become less */
+    return sent;
+}
+
+/* The client sends no more, and all that it sent is on its way. */
+static bool
+end_request(struct http_exchange *exchange)
+{
+    static const struct http_piece none = {.bytes = (const uint8_t *)""};
+    struct http_piece piece;
+    struct rpcrt__error why;
+    bool found = false;
+    enum rpcrt_code code;
+
+    if (exchange->complete) {
+        return true; /* a window that was opened late brings us here again */
+    }
+    exchange->complete = true;
+    code = http_body_end(&exchange->body, &found, &piece, &why);
+    if (code == RPCRT_OK && ((found && !pass(exchange, &piece)) ||
+                             (exchange->last.ends && !send_last(exchange)))) {
+        return false;
+    }
+    if (code == RPCRT_OK && !exchange->opened) {
+        code = rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
+                                "%s takes one message, none came",
+                                exchange->method->path);
+    }
+    if (code != RPCRT_OK) {
+        return fail(exchange, &why);
+    }
+    return !http_exchange_streams(exchange) || exchange->by_call.id == 0 ||
+           add_data(exchange, &none, true);
+}
+
+/* Go on with what had to wait for the window. */
+static bool
+resume(struct http_exchange *exchange)
+{
+    size_t size = http_buffer_size(&exchange->in);
+    size_t used = 0;
+    size_t freed;
+
+    if (size > 0) {
+        if (!read_body(exchange, http_buffer_at(&exchange->in), size, &used)) {
+            return false;
+        }
+        http_buffer_drop(&exchange->in, used);
+        if (used == size && http_exchange_lasts(exchange)) {
+            http_buffer_free(&exchange->in);
+        }
+        freed = used;
+        if (exchange->parsed.text) {
+            /* Flow control gets the bytes of base64 back all at once. */
+            freed = used == size ? exchange->held_back : 0;
+        }
+        exchange->held_back -= freed;
+        if (freed > 0 && !exchange->conn->version->taken(exchange, freed)) {
+            return false;
+        }
+    }
+    return !exchange->ended || exchange->ignored || used < size ||
+           end_request(exchange);
+}
+
+/* End a call, and free what it holds. */
+static bool
+let_go(struct http_exchange *exchange, const struct rpcrt__error *why)
+{
+    http_body_fini(&exchange->body);
+    if (exchange->parsed.dialect != DIALECT_MCP) { /* whose answer needs it */
+        http_buffer_free(&exchange->held);
+    }
+    set_unfinished(exchange, 0);
+    return fail(exchange, why);
+}
+
+/* End a call that would take too much. */
+static bool
+check_weight(struct http_exchange *exchange)
+{
+    struct rpcrt__error why;
+
+    if (http_exchange_weigh(exchange) || exchange->ignored) {
+        return true;
+    }
+    (void)rpcrt__error_set(
+        &why, RPCRT_RESOURCE_EXHAUSTED,
+        "messages that have to be whole fill the %u bytes "
+        "that the server keeps for a connection (held_bytes_max)",
+        exchange->conn->port->settings->options.held_bytes_max);
+    return let_go(exchange, &why);
+}
+
+bool
+http_exchange_drop(struct http_exchange *exchange)
+{
+    static const struct rpcrt__error why = {RPCRT_RESOURCE_EXHAUSTED,
+                                            RPCRT__TOO_MUCH_UNFINISHED};
+
+    return exchange->unfinished == 0 || let_go(exchange, &why);
+}
+
+/* Add the bytes of a group of base64; the last one may lack its padding. */
+static bool
+take_group(struct http_exchange *exchange)
+{
+    size_t size = exchange->n_group;
+    struct rpcrt__error why;
+
+    exchange->n_group = 0;
+    if (http_add_unbase64(&exchange->in, exchange->group, size)) {
+        return true;
+    }
+    (void)rpcrt__error_set(&why, RPCRT_INVALID_ARGUMENT,
+                           "the body is not base64");
+    return fail(exchange, &why);
+}
+
+/* Base64 may be cut anywhere, and padded wherever the client pleased: whole
+ * groups of four letters are read. */
+static bool
+take_text(struct http_exchange *exchange, const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size && !exchange->ignored; i++) {
+        exchange->group[exchange->n_group++] = (char)bytes[i];
+        if (exchange->n_group == sizeof exchange->group &&
+            !take_group(exchange)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
+http_exchange_data(struct http_exchange *exchange, const uint8_t *bytes,
+                   size_t size)
+{
+    size_t used = 0;
+
+    /* To send is no sign of reading an answer that waits for that. */
+    if (!exchange->finished || exchange->answered_ns != 0) {
+        exchange->moved_ns = rpcrt__now_ns();
+        exchange->slow_ns += size * RPCRT__MS;
+    }
+    if (exchange->ignored) { /* the client is to get to its end */
+        return exchange->conn->version->taken(exchange, size);
+    }
+    if (exchange->parsed.text) {
+        exchange->held_back += size;
+        return take_text(exchange, bytes, size) && resume(exchange) &&
+               check_weight(exchange);
+    }
+    if (http_buffer_size(&exchange->in) == 0 &&
+        !read_body(exchange, bytes, size, &used)) {
+        return false;
+    }
+    if (used > 0 && !exchange->conn->version->taken(exchange, used)) {
+        return false;
+    }
+    exchange->held_back += size - used;
+    return (used == size ||
+            http_buffer_add(&exchange->in, bytes + used, size - used)) &&
+           check_weight(exchange);
+}
+
+bool
+http_exchange_end(struct http_exchange *exchange)
+{
+    exchange->ended = true;
+    set_unfinished(exchange, 0);
+    if (exchange->n_group > 0 && !exchange->ignored) {
+        return take_group(exchange) && resume(exchange);
+    }
+    if (exchange->ignored || http_buffer_size(&exchange->in) > 0) {
+        return true;
+    }
+    return end_request(exchange);
+}
+
+bool
+http_exchange_whole(struct http_exchange *exchange, const uint8_t *bytes,
+                    size_t size)
+{
+    size_t used;
+
+    return read_body(exchange, bytes, size, &used) &&
+           (exchange->ignored || end_request(exchange));
+}
+
+/* -- time ------------------------------------------------------------------ */
+
+bool
+http_exchange_answered(struct http_exchange *exchange)
+{
+    size_t size = exchange->held_back;
+
+    http_body_fini(&exchange->body);
+    http_buffer_free(&exchange->held);
+    http_buffer_free(&exchange->in);
+    exchange->held_back = 0;
+    (void)http_exchange_weigh(exchange);
+    exchange->answered_ns = rpcrt__now_ns();
+    exchange->moved_ns = exchange->answered_ns;
+    http_loop_due(exchange->conn->loop, http_exchange_due_ns(exchange));
+    return size == 0 || exchange->conn->version->taken(exchange, size);
+}
+
+uint64_t
+http_exchange_due_ns(const struct http_exchange *exchange)
+{
+    const struct rpcrt_http_options *options =
+        &exchange->conn->port->settings->options;
+    uint64_t stall_ns = options->stall_timeout_ms * RPCRT__MS;
+    uint64_t since_ns = exchange->moved_ns;
+
+    if (exchange->answered_ns != 0) {
+        uint64_t pause_ns = exchange->moved_ns + PAUSE_MS * RPCRT__MS;
+
+        return pause_ns < exchange->answered_ns + stall_ns
+                   ? pause_ns
+                   : exchange->answered_ns + stall_ns;
+    }
+    if (exchange->finished /* the client is to read it */
+            ? !exchange->started || http_buffer_size(&exchange->out) == 0
+            : exchange->begun || exchange->ended || exchange->ignored ||
+                  (exchange->opened && http_exchange_streams(exchange))) {
+        return RPCRT__NEVER;
+    }
+    if (!exchange->finished && exchange->slow_ns < since_ns) {
+        since_ns = exchange->slow_ns;
+    }
+    if (exchange->finished || exchange->method != NULL) {
+        return since_ns + stall_ns;
+    }
+    /* Without the rest of its headers a connection of HTTP/2 ends, with all
+     * calls that run there. */
+    return since_ns +
+           (exchange->conn->leaving && exchange->conn->n_exchanges == 1
+                ? HTTP_LEAVE_MS
+                : options->headers_timeout_ms) *
+               RPCRT__MS;
+}
+
+bool
+http_exchange_give_up(struct http_exchange *exchange)
+{
+    static const struct http_refusal why = {
+        .status = 408,
+        .error = {RPCRT_DEADLINE_EXCEEDED, "the rest of the request did not "
+                                           "come in time"}};
+
+    if (exchange->finished) {
+        return exchange->conn->version->reset(exchange, false);
+    }
+    /* HTTP/2 can't answer a request before its headers are complete. */
+    if (exchange->method == NULL && exchange->conn->version->number == 2) {
+        return false;
+    }
+    close_call(exchange, true);
+    return http_exchange_refuse(exchange, &why);
+}
+
+/* -- output of the call ---------------------------------------------------- */
+
+/* Take as much of a reply as has room; the session keeps the rest. */
+static bool
+take_data(struct http_exchange *exchange, struct rpcrt__said *said)
+{
+    struct rpcrt__data part = said->data;
+
+    if (part.starts && http_exchange_lasts(exchange)) {
+        http_buffer_borrow(&exchange->out, &exchange->conn->loop->spare_body);
+    }
+    while (part.starts || said->n_taken < said->data.size) {
+        size_t waiting = http_buffer_size(&exchange->out);
+        size_t room = waiting < HTTP_WINDOW ? HTTP_WINDOW - waiting : 0;
+        uint32_t left = said->data.size - said->n_taken;
+
+        if (room == 0 && left > 0) {
+            exchange->full = true;
+            return true;
+        }
+        part.size = left < room ? left : (uint32_t)room;
+        if (!http_answer_data(exchange, &part, &said->status)) {
+            return false;
+        }
+        said->n_taken += part.size;
+        part.bytes += part.size;
+        part.starts = false;
+    }
+    return http_buffer_size(&exchange->held) == 0 || check_weight(exchange);
+}
+
+bool
+http_exchange_take_output(struct http_exchange *exchange,
+                          struct rpcrt__said *said)
+{
+    if (said->headers != NULL &&
+        (!http_metadata_add(said->headers, &exchange->head) ||
+         !http_answer_begin(exchange))) {
+        return false;
+    }
+    if (said->window > 0) {
+        exchange->window += said->window;
+        if (!resume(exchange)) {
+            return false;
+        }
+    }
+    if (exchange->by_call.id == 0) { /* ended by an error in the request */
+        said->n_taken = said->data.size;
+        return true;
+    }
+    return take_data(exchange, said) &&
+           (said->n_taken < said->data.size || !said->data.ends ||
+            exchange->by_call.id == 0 ||
+            http_exchange_over(exchange, &said->status));
+}
+
+bool
+http_exchange_over(struct http_exchange *exchange,
+                   const struct rpcrt__status *status)
+{
+    exchange->refused = status->refused;
+    close_call(exchange, false);
+    /* A client of gRPC sends it again elsewhere, as it would not have been
+     * read. */
+    if (status->refused && exchange->conn->leaving &&
+        exchange->parsed.dialect == DIALECT_GRPC && !exchange->started) {
+        exchange->ignored = true;
+        return exchange->conn->version->reset(exchange, true);
+    }
+    /* A client that does not read would never reach the end. */
+    if (status->code == RPCRT_DEADLINE_EXCEEDED &&
+        status->origin == RPCRT_ORIGIN_RUNTIME && exchange->started &&
+        http_buffer_size(&exchange->out) > 0) {
+        return exchange->conn->version->reset(exchange, false);
+    }
+    return http_answer_status(exchange, status);
+}
+
+void
+http_exchange_drained(struct http_exchange *exchange)
+{
+    struct http_conn *conn = exchange->conn;
+
+    if (!exchange->full && http_exchange_lasts(exchange)) {
+        http_buffer_return(&exchange->out, &conn->loop->spare_body);
+    }
+    if (exchange->full && http_buffer_size(&exchange->out) <= HTTP_WINDOW / 2) {
+        exchange->full = false;
+        conn->asks = true;
+        server_of(exchange)->room(conn->session, exchange->by_call.id);
+    }
+}

@@ -1,0 +1,126 @@
+/*
+ * The explorer, a web page that calls the server's methods: its files, and what
+ * it needs to know about the server. page.c decides who gets them.
+ */
+#include "transport/http/server/explorer.h"
+
+#include "transport/http/server/exchange.h"
+#include "transport/http/text.h"
+#include <string.h>
+
+/* The page talks to its own server only, and no other page can frame it. */
+#define POLICY                                                                 \
+    "default-src 'none'; script-src 'self'; style-src 'self'; "                \
+    "connect-src 'self'; img-src data:; base-uri 'none'; "                     \
+    "form-action 'none'; frame-ancestors 'none'"
+
+static bool
+answer(struct http_exchange *exchange, const char *type, const void *body,
+       size_t size)
+{
+    struct http_fields *head = &exchange->head;
+
+    return http_fields_set(head, "content-security-policy", POLICY) &&
+           http_fields_set(head, "x-content-type-options", "nosniff") &&
+           http_fields_set(head, "referrer-policy", "no-referrer") &&
+           http_fields_set(head, "cache-control", "no-cache") &&
+           http_page_copy(exchange, type, body, size);
+}
+
+/* Answer with a buffer if it could be made, and free it. */
+static bool
+answer_made(struct http_exchange *exchange, const char *type,
+            struct http_buffer *body, bool made)
+{
+    bool well = made && answer(exchange, type, http_buffer_at(body),
+                               http_buffer_size(body));
+
+    http_buffer_free(body);
+    return well;
+}
+
+static bool
+answer_file(struct http_exchange *exchange,
+            const struct http_explorer_file *file)
+{
+    struct http_buffer plain = {.bytes = NULL};
+    struct rpcrt__error why;
+    struct http_gzip *gzip;
+    bool made;
+
+    if (!http_fields_set(&exchange->head, "vary", "accept-encoding")) {
+        return false;
+    }
+    if (http_fields_has_word(&exchange->request, "accept-encoding", "gzip")) {
+        return http_fields_set(&exchange->head, "content-encoding", "gzip") &&
+               answer(exchange, file->type, file->gzip, file->size);
+    }
+    gzip = http_gzip_new(false);
+    made = gzip != NULL && http_gzip_unpack(gzip, file->gzip, file->size,
+                                            1u << 20, &plain, &why) == RPCRT_OK;
+    http_gzip_free(gzip);
+    return answer_made(exchange, file->type, &plain, made);
+}
+
+/* The services, and the flags that rpcctl and curl need to call them. */
+static bool
+add_server(struct http_buffer *out, const struct http_exchange *exchange)
+{
+    const struct http_conn *conn = exchange->conn;
+    const struct rpcrt_service *service;
+    bool secure = conn->secure != NULL;
+    bool mutual = secure && http_secure_has_certificate(conn->secure);
+    bool added = http_add_text(out, "{\"services\":[");
+
+    for (size_t i = 0; added && (service = rpcrt_server_service(
+                                     conn->port->settings->server, i)) != NULL;
+         i++) {
+        added = http_add_text(out, i > 0 ? "," : "") &&
+                http_add_json_string(out, (const uint8_t *)service->name,
+                                     strlen(service->name));
+    }
+    return added && http_add_text(out, "],\"reflection\":") &&
+           http_add_text(out, conn->port->texts.reflects ? "true" : "false") &&
+           http_add_text(out, conn->port->settings->options.explorer_websocket
+                                  ? ",\"websocket\":true"
+                                  : "") &&
+           http_add_text(out, mutual   ? ",\"tls\":\"mutual\"}"
+                              : secure ? ",\"tls\":\"server\"}"
+                                       : "}");
+}
+
+static bool
+is_named(const char *name, size_t size, const char *wanted)
+{
+    return strlen(wanted) == size && memcmp(name, wanted, size) == 0;
+}
+
+bool
+http_explorer_answer(struct http_exchange *exchange, const char *name,
+                     size_t size, bool *ret_found)
+{
+    struct http_buffer body = {.bytes = NULL};
+
+    *ret_found = true;
+    if (size == 0) { /* the page's relative URLs need it without the slash */
+        return http_fields_set(&exchange->head, "location", "../rpc") &&
+               http_answer_plain(exchange, 302, "text/plain", "../rpc\n", 7);
+    }
+    if (is_named(name, size, "server.json")) {
+        return answer_made(exchange, "application/json", &body,
+                           add_server(&body, exchange));
+    }
+    if (is_named(name, size, "descriptors")) {
+        return answer_made(exchange, "application/proto", &body,
+                           http_add_descriptors(
+                               &body, exchange->conn->port->settings->server));
+    }
+    for (const struct http_explorer_file *file = http_explorer_files;
+         file->name != NULL; file++) {
+        if (is_named(name, size, file->name)) {
+            return answer_file(exchange, file);
+        }
+    }
+    *ret_found = false;
+    return true;
+}

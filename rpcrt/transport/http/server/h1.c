@@ -1,0 +1,583 @@
+/*
+ * HTTP/1.1, by llhttp. Requests of a connection are answered one after the
+ * other; pipelined ones wait.
+ */
+#define _GNU_SOURCE /* memmem() */
+#include "transport/http/server/exchange.h"
+
+#include "core/alloc.h"
+#include "core/ascii.h"
+#include "transport/http/text.h"
+#include <llhttp.h>
+#include <stdio.h>
+#include <string.h>
+
+/* Bytes read ahead: of pipelined requests, or of a body that the server does
+ * not take yet. */
+#define AHEAD_MAX (64u << 10)
+#define GO_ON "HTTP/1.1 100 Continue\r\n\r\n"
+
+/* Why a request is malformed. */
+struct complaint {
+    unsigned status;
+    const char *text;
+};
+
+struct http_h1 {
+    llhttp_t parser; /* first: callbacks know it alone */
+    struct http_conn *conn;
+    struct http_exchange *exchange; /* that is answered, or comes */
+    struct http_buffer name;        /* of the header at hand */
+    struct http_buffer value;
+    struct http_buffer path;
+    struct http_buffer rest; /* pipelined requests */
+    size_t headers_size;
+    bool too_large;
+    const struct complaint *complaint;
+    bool past_headers; /* trailers, which are ignored */
+    bool whole;        /* the request is here */
+    bool keeps;        /* the connection, for another one */
+    bool chunked;      /* the answer */
+    bool head_alone;   /* the answer has no body */
+};
+
+static struct http_h1 *
+h1_of(llhttp_t *parser)
+{
+    return (struct http_h1 *)(void *)parser;
+}
+
+/* HTTP/1.0 has no chunks, no 100 Continue and no Host, and closes connections
+ * unless both sides agree otherwise. */
+static bool
+is_old(const struct http_h1 *h1)
+{
+    return h1->parser.http_major == 0 ||
+           (h1->parser.http_major == 1 && h1->parser.http_minor == 0);
+}
+
+/* -- requests -------------------------------------------------------------- */
+
+/* Count bytes of the headers, and keep them. Of too many the end is not waited
+ * for. */
+static int
+add_header_bytes(struct http_h1 *h1, struct http_buffer *buffer,
+                 const char *bytes, size_t size)
+{
+    h1->headers_size += size;
+    h1->too_large =
+        h1->headers_size > h1->conn->port->settings->options.headers_size_max;
+    return !h1->too_large && http_buffer_add(buffer, bytes, size) ? 0
+                                                                  : HPE_USER;
+}
+
+static int
+on_begin(llhttp_t *parser)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    h1->exchange = http_exchange_new(h1->conn, 0);
+    http_buffer_clear(&h1->path);
+    http_buffer_clear(&h1->name);
+    http_buffer_clear(&h1->value);
+    h1->headers_size = 0;
+    h1->too_large = false;
+    h1->past_headers = false;
+    h1->whole = false;
+    return h1->exchange != NULL ? 0 : -1;
+}
+
+static int
+on_url(llhttp_t *parser, const char *bytes, size_t size)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    return add_header_bytes(h1, &h1->path, bytes, size);
+}
+
+static int
+on_field(llhttp_t *parser, const char *bytes, size_t size)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    return add_header_bytes(h1, &h1->name, bytes, size);
+}
+
+static int
+on_value(llhttp_t *parser, const char *bytes, size_t size)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    return add_header_bytes(h1, &h1->value, bytes, size);
+}
+
+static int
+on_value_complete(llhttp_t *parser)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    h1->headers_size += 32;
+    if (h1->past_headers) {
+        http_buffer_clear(&h1->name);
+        http_buffer_clear(&h1->value);
+    } else {
+        h1->too_large =
+            !http_fields_take(&h1->exchange->request, &h1->name, &h1->value);
+    }
+    return h1->too_large ? HPE_USER : 0;
+}
+
+/* Headers that HTTP wants refused: two readers could understand them in two
+ * ways. */
+static const struct complaint *
+find_complaint(const struct http_h1 *h1)
+{
+    static const struct complaint no_host = {400,
+                                             "HTTP/1.1 needs the header Host."};
+    static const struct complaint two_hosts = {
+        400, "A request has one header Host."};
+    static const struct complaint coding = {
+        501, "The server takes no Transfer-Encoding but chunked."};
+    const struct http_fields *request = &h1->exchange->request;
+    unsigned n_hosts = 0;
+
+    for (size_t i = 0; i < request->n; i++) {
+        const char *name = http_field_name(request, i);
+
+        if (strcmp(name, "host") == 0) {
+            n_hosts++;
+        } else if ((h1->parser.flags & F_CHUNKED) != 0 &&
+                   strcmp(name, "transfer-encoding") == 0 &&
+                   !rpcrt__ascii_same(http_field_value(request, i),
+                                      "chunked")) {
+            return &coding;
+        }
+    }
+    return n_hosts > 1                   ? &two_hosts
+           : n_hosts == 0 && !is_old(h1) ? &no_host
+                                         : NULL;
+}
+
+/* A proxy's request has the whole URL, whose host counts. NULL: too many
+ * headers, or no memory. */
+static const char *
+path_of(struct http_h1 *h1, size_t *ret_size)
+{
+    const char *path = (const char *)http_buffer_at(&h1->path);
+    size_t size = http_buffer_size(&h1->path);
+    const char *host =
+        size > 0 && *path != '/' ? memmem(path, size, "://", 3) : NULL;
+
+    if (host != NULL) {
+        const char *end = path + size;
+        const char *slash = memchr(host + 3, '/', (size_t)(end - host - 3));
+
+        if (!http_fields_add(
+                &h1->exchange->request, ":authority", 10, host + 3,
+                (size_t)((slash != NULL ? slash : end) - host - 3))) {
+            return NULL;
+        }
+        path = slash != NULL ? slash : "/";
+        size = slash != NULL ? (size_t)(end - slash) : 1;
+    }
+    *ret_size = size;
+    return path;
+}
+
+static int
+on_headers(llhttp_t *parser)
+{
+    struct http_h1 *h1 = h1_of(parser);
+    struct http_exchange *exchange = h1->exchange;
+    const char *verb =
+        llhttp_method_name((llhttp_method_t)llhttp_get_method(parser));
+    size_t size;
+    const char *path = path_of(h1, &size);
+    bool well;
+
+    parser->upgrade = 0; /* h1_write() does that */
+    h1->complaint = find_complaint(h1);
+    if (h1->complaint != NULL) {
+        return -1;
+    }
+    h1->past_headers = true;
+    /* A proxy that forwards chunks over HTTP/1.0 may not know where they
+     * end. */
+    h1->keeps = llhttp_should_keep_alive(parser) != 0 &&
+                !(is_old(h1) && (parser->flags & F_CHUNKED) != 0);
+    if (path == NULL ||
+        !http_fields_add(&exchange->request, ":method", 7, verb,
+                         strlen(verb)) ||
+        !http_fields_add(&exchange->request, ":path", 5, path, size)) {
+        h1->too_large = true;
+        return -1;
+    }
+    /* nginx forwards requests by HTTP/1.0, without any header that names a
+     * proxy. */
+    if (is_old(h1) && http_fields_get(&exchange->request, "host") != NULL &&
+        !http_fields_set(&exchange->request, "via", "1.0")) {
+        h1->too_large = true;
+        return -1;
+    }
+    well = http_exchange_route(exchange);
+    if (well && !exchange->ignored && !is_old(h1) &&
+        http_fields_has_word(&exchange->request, "expect", "100-continue")) {
+        well = http_add_text(&h1->conn->out, GO_ON);
+    }
+    return well ? 0 : -1;
+}
+
+static int
+on_body(llhttp_t *parser, const char *bytes, size_t size)
+{
+    struct http_exchange *exchange = h1_of(parser)->exchange;
+
+    return http_exchange_data(exchange, (const uint8_t *)bytes, size)
+               ? 0
+               : HPE_USER;
+}
+
+static int
+on_complete(llhttp_t *parser)
+{
+    struct http_h1 *h1 = h1_of(parser);
+
+    h1->whole = true;
+    return h1->exchange->upgrades || http_exchange_end(h1->exchange)
+               ? HPE_PAUSED
+               : -1;
+}
+
+static const llhttp_settings_t callbacks = {.on_message_begin = on_begin,
+                                            .on_url = on_url,
+                                            .on_header_field = on_field,
+                                            .on_header_value = on_value,
+                                            .on_header_value_complete =
+                                                on_value_complete,
+                                            .on_headers_complete = on_headers,
+                                            .on_body = on_body,
+                                            .on_message_complete = on_complete};
+
+/* -- the connection -------------------------------------------------------- */
+
+static bool
+h1_start(struct http_conn *conn)
+{
+    struct http_h1 *h1 = rpcrt__calloc(1, sizeof *h1);
+
+    if (h1 == NULL) {
+        return false;
+    }
+    llhttp_init(&h1->parser, HTTP_REQUEST, &callbacks);
+    h1->conn = conn;
+    conn->http = h1;
+    return true;
+}
+
+static void
+h1_stop(struct http_conn *conn)
+{
+    struct http_h1 *h1 = conn->http;
+
+    if (h1 != NULL) {
+        http_buffer_free(&h1->name);
+        http_buffer_free(&h1->value);
+        http_buffer_free(&h1->path);
+        http_buffer_free(&h1->rest);
+        rpcrt__free(h1);
+    }
+}
+
+/* A request that can't be read gets the plainest answer, and that is the last
+ * one. */
+static bool
+complain(struct http_h1 *h1, unsigned status, const char *what,
+         const char *reason)
+{
+    struct http_conn *conn = h1->conn;
+    char text[200];
+    char head[200];
+
+    if (h1->exchange != NULL && h1->exchange->started) {
+        return false; /* an answer is on its way already */
+    }
+    (void)snprintf(text, sizeof text, "%s%s\n", what, reason);
+    (void)snprintf(head, sizeof head,
+                   "HTTP/1.1 %u %s\r\ndate: %s\r\nconnection: close\r\n"
+                   "content-type: text/plain\r\ncontent-length: %zu\r\n\r\n",
+                   status, http_status_reason(status), http_date(),
+                   strlen(text));
+    conn->finished = true;
+    return http_add_text(&conn->out, head) && http_add_text(&conn->out, text);
+}
+
+/* Parse up to the end of a request. */
+static bool
+parse(struct http_h1 *h1, const uint8_t *bytes, size_t size, size_t *ret_used)
+{
+    llhttp_errno_t rc = llhttp_execute(&h1->parser, (const char *)bytes, size);
+    const char *reason;
+    char limits[100];
+
+    *ret_used = size;
+    if (rc == HPE_OK) {
+        return true;
+    }
+    if (h1->too_large) {
+        (void)snprintf(limits, sizeof limits, HTTP_HEADERS_MOST ".",
+                       h1->conn->port->settings->options.headers_size_max,
+                       HTTP_FIELDS_MAX);
+        return complain(h1, 431,
+                        "More headers than the server takes: ", limits);
+    }
+    if (h1->complaint != NULL) {
+        return complain(h1, h1->complaint->status, h1->complaint->text, "");
+    }
+    if (rc == HPE_PAUSED) {
+        *ret_used =
+            (size_t)(llhttp_get_error_pos(&h1->parser) - (const char *)bytes);
+        return true;
+    }
+    if (rc == HPE_USER || rc == HPE_CB_MESSAGE_BEGIN ||
+        rc == HPE_CB_HEADERS_COMPLETE || rc == HPE_CB_MESSAGE_COMPLETE) {
+        return false;
+    }
+    reason = llhttp_get_error_reason(&h1->parser);
+    return complain(h1, 400, "This is not an HTTP request: ",
+                    reason != NULL ? reason : "it is malformed");
+}
+
+static bool
+h1_read(struct http_conn *conn, const uint8_t *bytes, size_t size)
+{
+    struct http_h1 *h1 = conn->http;
+    size_t used = 0;
+
+    if (conn->finished) {
+        return true;
+    }
+    if (!h1->whole && !parse(h1, bytes, size, &used)) {
+        return false;
+    }
+    return conn->finished ||
+           http_buffer_add(&h1->rest, bytes + used, size - used);
+}
+
+/* -- answers --------------------------------------------------------------- */
+
+/* How the client sees where the body ends. */
+static const char *
+frame_body(struct http_h1 *h1, const struct http_exchange *exchange)
+{
+    const char *verb = http_fields_get(&exchange->request, ":method");
+
+    h1->head_alone = exchange->status == 204 || exchange->status == 304 ||
+                     (verb != NULL && strcmp(verb, "HEAD") == 0);
+    if (h1->head_alone ||
+        http_fields_get(&exchange->head, "content-length") != NULL) {
+        return "";
+    }
+    if (is_old(h1)) {
+        h1->keeps = false;
+        return "";
+    }
+    h1->chunked = true;
+    return "transfer-encoding: chunked\r\n";
+}
+
+static bool
+write_head(struct http_h1 *h1, struct http_exchange *exchange)
+{
+    struct http_buffer *out = &h1->conn->out;
+    char room[HTTP_DIGITS_SIZE];
+    const char *framing;
+    bool added;
+
+    exchange->started = true;
+    h1->chunked = false;
+    framing = frame_body(h1, exchange);
+    /* The rest of a refused request would be parsed as the next one. */
+    h1->keeps = h1->keeps && h1->whole && !h1->conn->leaving;
+    added = http_add_text(out, "HTTP/1.1 ") &&
+            http_add_text(out, http_digits(exchange->status, ' ', room)) &&
+            http_add_text(out, http_status_reason(exchange->status)) &&
+            http_buffer_add(out, "\r\n", 2) && http_add_text(out, framing) &&
+            http_add_text(out, !h1->keeps   ? "connection: close\r\n"
+                               : is_old(h1) ? "connection: keep-alive\r\n"
+                                            : "");
+    return added && http_fields_write(&exchange->head, out) &&
+           http_buffer_add(out, "\r\n", 2);
+}
+
+static bool
+write_body(struct http_h1 *h1, struct http_exchange *exchange)
+{
+    struct http_buffer *out = &h1->conn->out;
+    size_t size = http_buffer_size(&exchange->out);
+    char line[24];
+
+    if (size == 0 || h1->head_alone) {
+        http_buffer_clear(&exchange->out);
+        return true;
+    }
+    (void)snprintf(line, sizeof line, "%zx\r\n", size);
+    if ((h1->chunked && !http_add_text(out, line)) ||
+        !http_buffer_add(out, http_buffer_at(&exchange->out), size) ||
+        (h1->chunked && !http_buffer_add(out, "\r\n", 2))) {
+        return false;
+    }
+    http_buffer_clear(&exchange->out);
+    http_exchange_drained(exchange);
+    return true;
+}
+
+/* The answer is written: take the next request, if there may be one. */
+static bool
+go_on(struct http_h1 *h1)
+{
+    struct http_conn *conn = h1->conn;
+    struct http_buffer rest = h1->rest;
+    size_t used = 0;
+    bool well;
+
+    http_exchange_free(h1->exchange);
+    h1->exchange = NULL;
+    if (!h1->keeps) {
+        conn->finished = true;
+        return true;
+    }
+    h1->whole = false;
+    llhttp_resume(&h1->parser);
+    if (http_buffer_size(&rest) == 0) {
+        return true;
+    }
+    h1->rest = (struct http_buffer){.bytes = NULL};
+    well = parse(h1, http_buffer_at(&rest), http_buffer_size(&rest), &used);
+    if (used < http_buffer_size(&rest)) {
+        http_buffer_drop(&rest, used);
+        h1->rest = rest;
+    } else {
+        http_buffer_free(&rest);
+    }
+    return well;
+}
+
+/* Leave the connection to a WebSocket. */
+static bool
+upgrade(struct http_h1 *h1)
+{
+    struct http_exchange *exchange = h1->exchange;
+    struct http_buffer early = h1->rest;
+    bool well;
+
+    h1->rest = (struct http_buffer){.bytes = NULL};
+    h1_stop(h1->conn);
+    well = http_websocket_start(exchange, &early);
+    http_buffer_free(&early);
+    return well;
+}
+
+static bool
+h1_write(struct http_conn *conn)
+{
+    struct http_h1 *h1 = conn->http;
+
+    while (!conn->finished && h1->exchange != NULL && h1->exchange->begun &&
+           !h1->exchange->upgrades &&
+           http_buffer_size(&conn->out) < HTTP_OUT_SIZE) {
+        struct http_exchange *exchange = h1->exchange;
+
+        if ((!exchange->started && !write_head(h1, exchange)) ||
+            !write_body(h1, exchange)) {
+            return false;
+        }
+        if (!exchange->finished) {
+            break;
+        }
+        if ((h1->chunked && !http_add_text(&conn->out, "0\r\n\r\n")) ||
+            !go_on(h1)) {
+            return false;
+        }
+    }
+    if (!conn->finished && h1->exchange != NULL && h1->exchange->upgrades) {
+        return upgrade(h1);
+    }
+    if ((conn->leaving && h1->exchange == NULL) ||
+        (conn->half_closed && !h1->whole)) {
+        conn->finished = true;
+    }
+    conn->reads_enough = http_buffer_size(&h1->rest) > AHEAD_MAX ||
+                         (h1->exchange != NULL &&
+                          http_buffer_size(&h1->exchange->in) > AHEAD_MAX);
+    return true;
+}
+
+/* -- the rest -------------------------------------------------------------- */
+
+bool
+http_serial_more(struct http_exchange *exchange)
+{
+    (void)exchange; /* h1_write() looks by itself */
+    return true;
+}
+
+bool
+http_serial_taken(struct http_exchange *exchange, size_t size)
+{
+    (void)exchange;
+    (void)size;
+    return true;
+}
+
+/* A missing end shows the client that an answer that was begun has failed. One
+ * that was not begun is replaced by an error. */
+bool
+http_serial_reset(struct http_exchange *exchange, bool refused)
+{
+    (void)exchange;
+    (void)refused;
+    return false;
+}
+
+bool
+http_serial_ping(struct http_conn *conn)
+{
+    conn->asks = true; /* there is no way to ask the client */
+    return true;
+}
+
+bool
+http_serial_leave(struct http_conn *conn)
+{
+    (void)conn; /* the next answer has "connection: close" */
+    return true;
+}
+
+/* A client that has closed the connection looks the same as one that has only finished
+ * sending. But it refuses what comes: the rest of an answer, or this, which the other one
+ * ignores. To a stream nothing may come for long. */
+static bool
+h1_listens(struct http_conn *conn)
+{
+    const struct http_h1 *h1 = conn->http;
+    const struct http_exchange *exchange = h1->exchange;
+
+    if (h1->whole && exchange != NULL && !exchange->started && !is_old(h1)) {
+        return http_add_text(&conn->out, GO_ON);
+    }
+    return http_buffer_size(&conn->out) > 0 ||
+           (exchange != NULL && exchange->started &&
+            http_fields_get(&exchange->head, "content-length") != NULL);
+}
+
+const struct http_version http_version_1 = {.number = 1,
+                                            .start = h1_start,
+                                            .stop = h1_stop,
+                                            .read = h1_read,
+                                            .write = h1_write,
+                                            .more = http_serial_more,
+                                            .taken = http_serial_taken,
+                                            .reset = http_serial_reset,
+                                            .ping = http_serial_ping,
+                                            .leave = http_serial_leave,
+                                            .listens = h1_listens};

@@ -1,0 +1,455 @@
+/*
+ * HTTP/2, by nghttp2. Its callbacks hand over calls, which are run when it has
+ * returned.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "core/clock.h"
+#include "transport/http/h2_common.h"
+#include "transport/http/text.h"
+#include <string.h>
+
+/* Receive windows of a new stream and of the connection. Channels recognize
+ * this port by the two, see h2_conn.c. */
+#define STREAM_WINDOW (256 << 10)
+#define CONN_WINDOW (16 << 20)
+/* Queued frames above which no more requests are read. */
+#define QUEUE_MAX 10000u
+#define FRAME_HEAD_SIZE 9u
+
+/* The PING whose acknowledgement proves that the client has read the GOAWAY. */
+static const uint8_t leaving_mark[8] = {'l', 'e', 'a', 'v', 'i', 'n', 'g', 0};
+
+/* -- requests -------------------------------------------------------------- */
+
+static int
+on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame,
+                 void *arg)
+{
+    struct http_exchange *exchange;
+
+    if (frame->hd.type != NGHTTP2_HEADERS ||
+        frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
+        return 0;
+    }
+    exchange = http_exchange_new(arg, frame->hd.stream_id);
+    if (exchange == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    return nghttp2_session_set_stream_user_data(session, frame->hd.stream_id,
+                                                exchange);
+}
+
+static int
+on_header(nghttp2_session *session, const nghttp2_frame *frame,
+          const uint8_t *name, size_t name_size, const uint8_t *value,
+          size_t value_size, uint8_t flags, void *arg)
+{
+    struct http_exchange *exchange =
+        nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+    const struct http_conn *conn = arg;
+
+    (void)flags;
+    if (exchange == NULL || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
+        return 0;
+    }
+    exchange->headers_size += name_size + value_size + 32;
+    if (exchange->headers_size >
+            conn->port->settings->options.headers_size_max ||
+        !http_fields_add(&exchange->request, name, name_size, value,
+                         value_size)) {
+        exchange->headers_size = SIZE_MAX / 2; /* it stays too large */
+    }
+    return 0;
+}
+
+/* Send 100 Continue to a client that waits for it. */
+static bool
+ask_for_body(const struct http_exchange *exchange)
+{
+    uint8_t name[] = ":status";
+    uint8_t value[] = "100";
+    const nghttp2_nv status = {.name = name,
+                               .value = value,
+                               .namelen = sizeof name - 1,
+                               .valuelen = sizeof value - 1};
+
+    return exchange->ignored ||
+           !http_fields_has_word(&exchange->request, "expect",
+                                 "100-continue") ||
+           nghttp2_submit_headers(http_h2_session(exchange->conn),
+                                  NGHTTP2_FLAG_NONE, exchange->stream, NULL,
+                                  &status, 1, NULL) == 0;
+}
+
+/* A stream may be idle for long. gRPC's response depends on no header of its
+ * request but the origin. */
+static void
+shed_request(struct http_exchange *exchange)
+{
+    if (exchange->parsed.dialect == DIALECT_GRPC &&
+        http_exchange_lasts(exchange) &&
+        http_fields_get(&exchange->request, "origin") == NULL) {
+        http_fields_free(&exchange->request);
+    }
+}
+
+/* Whether the headers are complete, and few enough. */
+static bool
+begin(struct http_exchange *exchange, bool has_body)
+{
+    struct http_refusal why = {.status = 431};
+
+    if (exchange->headers_size >= SIZE_MAX / 2) {
+        exchange->ignored = true;
+        (void)rpcrt__error_set(
+            &why.error, RPCRT_RESOURCE_EXHAUSTED,
+            "more headers than the server takes: " HTTP_HEADERS_MOST,
+            exchange->conn->port->settings->options.headers_size_max,
+            HTTP_FIELDS_MAX);
+        return http_answer_refusal(exchange, &why);
+    }
+    if (http_fields_get(&exchange->request, ":path") == NULL &&
+        !http_fields_set(&exchange->request, ":path", "*")) {
+        return false;
+    }
+    if (!http_exchange_route(exchange) ||
+        (has_body && !ask_for_body(exchange))) {
+        return false;
+    }
+    shed_request(exchange);
+    return true;
+}
+
+/* Send the last GOAWAY: calls behind the one that it names can go elsewhere. */
+static int
+send_last(struct http_conn *conn)
+{
+    nghttp2_session *session = http_h2_session(conn);
+
+    conn->knows_last = true;
+    return nghttp2_submit_goaway(
+        session, NGHTTP2_FLAG_NONE,
+        nghttp2_session_get_last_proc_stream_id(session), NGHTTP2_NO_ERROR,
+        NULL, 0);
+}
+
+static int
+on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+    struct http_conn *conn = arg;
+    struct http_exchange *exchange;
+    bool well = true;
+
+    if (frame->hd.type == NGHTTP2_PING) {
+        if ((frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
+            return 0;
+        }
+        if (memcmp(frame->ping.opaque_data, leaving_mark,
+                   sizeof leaving_mark) != 0) {
+            conn->asks = true;
+            return 0;
+        }
+        return send_last(conn);
+    }
+    if (frame->hd.type == NGHTTP2_SETTINGS &&
+        (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
+        http_h2_answered(conn);
+    }
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) {
+        return 0;
+    }
+    exchange =
+        nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+    if (exchange == NULL) {
+        return 0;
+    }
+    if (frame->hd.type == NGHTTP2_HEADERS &&
+        frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+        well =
+            begin(exchange, (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0);
+    }
+    if (well && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        well = http_exchange_end(exchange);
+    }
+    return http_h2_result(well);
+}
+
+static int
+on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
+        const uint8_t *bytes, size_t size, void *arg)
+{
+    struct http_exchange *exchange =
+        nghttp2_session_get_stream_user_data(session, stream);
+
+    (void)flags;
+    (void)arg;
+    if (exchange == NULL) {
+        return nghttp2_session_consume(session, stream, size);
+    }
+    return http_h2_result(http_exchange_data(exchange, bytes, size));
+}
+
+static int
+on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
+                void *arg)
+{
+    struct http_exchange *exchange =
+        nghttp2_session_get_stream_user_data(session, stream);
+
+    (void)code;
+    (void)arg;
+    if (exchange != NULL) {
+        size_t left = exchange->held_back;
+
+        http_exchange_free(exchange);
+        return left > 0 ? nghttp2_session_consume_connection(session, left) : 0;
+    }
+    return 0;
+}
+
+/* -- answers --------------------------------------------------------------- */
+
+/* nghttp2 asks how much follows in the body. The bytes bypass its buffer, most
+ * of which then stays untouched and takes no memory. */
+static ssize_t
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type is nghttp2's */
+read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes, size_t room,
+         uint32_t *flags, nghttp2_data_source *source, void *arg)
+{
+    struct http_exchange *exchange = source->ptr;
+    size_t size = http_buffer_size(&exchange->out);
+    nghttp2_nv list[HTTP_FIELDS_MAX];
+
+    (void)bytes;
+    (void)arg;
+    size = size < room ? size : room;
+    if (size > 0) {
+        *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
+    }
+    if (exchange->finished && http_buffer_size(&exchange->out) == size) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+        if (exchange->trailers.n > 0) {
+            *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+            if (nghttp2_submit_trailer(
+                    session, stream, list,
+                    http_fields_list(&exchange->trailers, list)) != 0) {
+                return NGHTTP2_ERR_CALLBACK_FAILURE;
+            }
+        }
+    } else if (size == 0) {
+        exchange->waits = true;
+        return NGHTTP2_ERR_DEFERRED;
+    }
+    return (ssize_t)size;
+}
+
+/* Write the frame that read_out() has announced. */
+static int
+send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
+         size_t size, nghttp2_data_source *source, void *arg)
+{
+    struct http_exchange *exchange = source->ptr;
+    struct http_conn *conn = arg;
+    uint8_t *at;
+
+    (void)session;
+    (void)frame;
+    if (http_buffer_size(&conn->out) >= HTTP_OUT_SIZE) {
+        return NGHTTP2_ERR_WOULDBLOCK;
+    }
+    at = http_buffer_reserve(&conn->out, FRAME_HEAD_SIZE + size);
+    if (at == NULL) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+    memcpy(at, head, FRAME_HEAD_SIZE);
+    memcpy(at + FRAME_HEAD_SIZE, http_buffer_at(&exchange->out), size);
+    http_buffer_extend(&conn->out, FRAME_HEAD_SIZE + size);
+    http_buffer_drop(&exchange->out, size);
+    if (http_buffer_size(&exchange->out) > 0) {
+        exchange->moved_ns = rpcrt__now_ns(); /* the rest may have to wait */
+    }
+    http_exchange_drained(exchange);
+    return 0;
+}
+
+/* Submit the head of the response. That of a stream is not kept, here or in the
+ * table for compression. */
+static bool
+respond(struct http_exchange *exchange)
+{
+    const nghttp2_data_provider body = {.source.ptr = exchange,
+                                        .read_callback = read_out};
+    nghttp2_nv list[HTTP_FIELDS_MAX + 1];
+    uint8_t name[] = ":status";
+    char room[HTTP_DIGITS_SIZE];
+    const char *status = http_digits(exchange->status, 0, room);
+    size_t n = 1 + http_fields_list(&exchange->head, list + 1);
+    bool lasts = http_exchange_lasts(exchange);
+    bool bare = exchange->finished && http_buffer_size(&exchange->out) == 0 &&
+                exchange->trailers.n == 0;
+    int rc;
+
+    list[0] = (nghttp2_nv){.name = name,
+                           .value = (uint8_t *)(uintptr_t)status,
+                           .namelen = sizeof name - 1,
+                           .valuelen = strlen(status)};
+    for (size_t i = 1; lasts && i < n; i++) {
+        list[i].flags = NGHTTP2_NV_FLAG_NO_INDEX;
+    }
+    rc =
+        nghttp2_submit_response(http_h2_session(exchange->conn),
+                                exchange->stream, list, n, bare ? NULL : &body);
+    if (lasts) {
+        http_fields_free(&exchange->head);
+    }
+    return rc == 0;
+}
+
+static bool
+h2_more(struct http_exchange *exchange)
+{
+    nghttp2_session *session = http_h2_session(exchange->conn);
+    const char *verb;
+
+    if (exchange->started) {
+        if (!exchange->waits) {
+            return true;
+        }
+        exchange->waits = false;
+        return nghttp2_session_resume_data(session, exchange->stream) !=
+               NGHTTP2_ERR_NOMEM;
+    }
+    exchange->started = true;
+    verb = http_fields_get(&exchange->request, ":method");
+    if (verb != NULL && strcmp(verb, "HEAD") == 0) {
+        http_buffer_clear(&exchange->out);
+    }
+    return respond(exchange);
+}
+
+/* After an answer that is complete before its request, the client may stop
+ * sending. Once the first GOAWAY is sent, send a PING: its acknowledgement
+ * proves that the client has read it. Not earlier: nghttp2 sends PINGs ahead of
+ * other frames. */
+static int
+on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
+{
+    struct http_exchange *exchange;
+
+    (void)arg;
+    if (frame->hd.type == NGHTTP2_GOAWAY &&
+        frame->goaway.last_stream_id == INT32_MAX) {
+        return nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, leaving_mark);
+    }
+    if ((frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) ||
+        (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0) {
+        return 0;
+    }
+    exchange =
+        nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+    return http_h2_result(exchange == NULL || exchange->ended ||
+                          http_exchange_answered(exchange));
+}
+
+/* -- the connection -------------------------------------------------------- */
+
+static bool
+h2_start(struct http_conn *conn)
+{
+    static const struct http_h2_side side = {.on_begin_headers =
+                                                 on_begin_headers,
+                                             .on_header = on_header,
+                                             .on_frame_recv = on_frame_recv,
+                                             .on_data = on_data,
+                                             .on_stream_close = on_stream_close,
+                                             .on_frame_send = on_frame_send,
+                                             .send_data = send_out,
+                                             .stream_window = STREAM_WINDOW,
+                                             .conn_window = CONN_WINDOW};
+    const struct rpcrt_http_options *options = &conn->port->settings->options;
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, options->streams_max},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW},
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, options->headers_size_max}};
+
+    return http_h2_start(conn, &side, settings,
+                         sizeof settings / sizeof settings[0]);
+}
+
+/* With grpc_pass it adds no header. But it takes no table for headers and an endless
+ * window, as no browser, tool or scraper does. */
+bool
+http_h2_is_proxy(const struct http_conn *conn)
+{
+    nghttp2_session *session = http_h2_session(conn);
+
+    return nghttp2_session_get_remote_settings(
+               session, NGHTTP2_SETTINGS_HEADER_TABLE_SIZE) == 0 &&
+           nghttp2_session_get_remote_settings(
+               session, NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE) == INT32_MAX;
+}
+
+static bool
+h2_read(struct http_conn *conn, const uint8_t *bytes, size_t size)
+{
+    return nghttp2_session_mem_recv(http_h2_session(conn), bytes, size) >= 0;
+}
+
+static bool
+h2_write(struct http_conn *conn)
+{
+    nghttp2_session *session = conn->http;
+
+    /* The client has not acknowledged the PING in time. */
+    if (conn->finished && !conn->knows_last && send_last(conn) != 0) {
+        return false;
+    }
+    if (nghttp2_session_send(session) != 0) {
+        return false;
+    }
+    if (http_buffer_size(&conn->out) < HTTP_OUT_SIZE) {
+        conn->finished = (conn->knows_last && conn->n_exchanges == 0) ||
+                         (nghttp2_session_want_read(session) == 0 &&
+                          nghttp2_session_want_write(session) == 0);
+    }
+    /* Each request can mean an answer, also one that is refused. */
+    conn->reads_enough =
+        nghttp2_session_get_outbound_queue_size(session) > QUEUE_MAX;
+    return true;
+}
+
+static bool
+h2_taken(struct http_exchange *exchange, size_t size)
+{
+    return http_h2_consume(exchange->conn, exchange->stream, &exchange->ahead,
+                           size, exchange->body.left);
+}
+
+static bool
+h2_reset(struct http_exchange *exchange, bool refused)
+{
+    return nghttp2_submit_rst_stream(http_h2_session(exchange->conn),
+                                     NGHTTP2_FLAG_NONE, exchange->stream,
+                                     refused ? NGHTTP2_REFUSED_STREAM
+                                     : exchange->answered_ns != 0
+                                         ? NGHTTP2_NO_ERROR
+                                         : NGHTTP2_CANCEL) == 0;
+}
+
+static bool
+h2_leave(struct http_conn *conn)
+{
+    return nghttp2_submit_shutdown_notice(http_h2_session(conn)) == 0;
+}
+
+const struct http_version http_version_2 = {.number = 2,
+                                            .start = h2_start,
+                                            .stop = http_h2_stop,
+                                            .read = h2_read,
+                                            .write = h2_write,
+                                            .more = h2_more,
+                                            .taken = h2_taken,
+                                            .reset = h2_reset,
+                                            .ping = http_h2_ping,
+                                            .leave = h2_leave};

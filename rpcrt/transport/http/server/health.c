@@ -1,0 +1,76 @@
+/*
+ * /healthz and /readyz, for load balancers and supervisors that do not speak
+ * gRPC: the status of the whole server in grpc.health.v1, and that of
+ * "readiness" if there is such a service. A server without a health service is
+ * healthy while it answers.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "wire/fields.h"
+#include <string.h>
+
+#define CHECK "/grpc.health.v1.Health/Check"
+#define READINESS "readiness"
+#define SERVING 1
+
+static bool
+answer(struct http_exchange *exchange, bool well, const char *text)
+{
+    return http_fields_set(&exchange->head, "cache-control", "no-store") &&
+           http_answer_plain(exchange, well ? 200 : 503,
+                             "text/plain; charset=utf-8", text, strlen(text));
+}
+
+bool
+http_health_begin(struct http_exchange *exchange, bool readiness)
+{
+    uint8_t request[2 + sizeof READINESS];
+    uint8_t *end = request;
+
+    exchange->served = http_port_find(exchange->conn->port, CHECK,
+                                      sizeof CHECK - 1, &exchange->method);
+    /* Not on each connection that is leaving: the server may only replace it. */
+    if (exchange->conn->session == NULL ||
+        atomic_load(&exchange->conn->port->settings->drains)) {
+        return answer(exchange, !readiness, "takes no new calls\n");
+    }
+    if (exchange->method == NULL) {
+        return answer(exchange, true, "ok\n");
+    }
+    exchange->parsed.dialect = DIALECT_HEALTH;
+    exchange->asks_readiness = readiness;
+    if (readiness) {
+        end = rpcrt__put_text_field(request, 1, READINESS);
+    }
+    return http_exchange_open(exchange, (uint32_t)(end - request), request,
+                              (size_t)(end - request));
+}
+
+bool
+http_health_data(struct http_exchange *exchange, const uint8_t *bytes, size_t n)
+{
+    struct rpcrt__fields reply = {bytes, bytes + n};
+    struct rpcrt__wire_field field;
+
+    exchange->serves = false;
+    while (reply.at < reply.end && rpcrt__fields_next(&reply, &field)) {
+        if (field.number == 1 && field.type == RPCRT__WIRE_VARINT) {
+            exchange->serves = field.value == SERVING;
+        }
+    }
+    return true;
+}
+
+bool
+http_health_end(struct http_exchange *exchange, unsigned code)
+{
+    if (code == RPCRT_NOT_FOUND && exchange->asks_readiness) {
+        exchange->asks_readiness = false;
+        return http_exchange_open(exchange, 0, NULL, 0);
+    }
+    if (code != RPCRT_OK) {
+        return answer(exchange, false, "not serving\n");
+    }
+    return answer(exchange, exchange->serves,
+                  exchange->serves ? "ok\n" : "not serving\n");
+}

@@ -1,0 +1,527 @@
+/*
+ * GET and OPTIONS of paths that are no method: the program's pages, and
+ * built-in ones.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "core/ascii.h"
+#include "transport/http/text.h"
+#include "wire/maps.h"
+#include "wire/pack.h"
+#include <string.h>
+
+struct rpcrt_http_request {
+    struct http_exchange *exchange;
+    struct http_buffer path; /* without its query */
+    bool answered;
+    bool well;
+};
+
+/* -- for the functions of pages -------------------------------------------- */
+
+const char *
+rpcrt_http_request_path(const struct rpcrt_http_request *request)
+{
+    return (const char *)http_buffer_at(&request->path);
+}
+
+const char *
+rpcrt_http_request_header(const struct rpcrt_http_request *request,
+                          const char *name)
+{
+    return http_fields_get(&request->exchange->request, name);
+}
+
+void
+rpcrt_http_set_header(struct rpcrt_http_request *request, const char *name,
+                      const char *value)
+{
+    char small[64];
+    size_t size = strlen(name);
+
+    if (size == 0 || size >= sizeof small || request->answered) {
+        return;
+    }
+    for (size_t i = 0; i <= size; i++) {
+        if (name[i] != '\0' && !rpcrt__ascii_is_alnum(name[i]) &&
+            name[i] != '-') {
+            return;
+        }
+        small[i] = rpcrt__ascii_lower(name[i]);
+    }
+    for (const char *c = value; *c != '\0'; c++) {
+        if ((unsigned char)*c < ' ' || *c == '\x7f') {
+            return;
+        }
+    }
+    request->well = http_fields_set(&request->exchange->head, small, value) &&
+                    request->well;
+}
+
+void
+rpcrt_http_answer(struct rpcrt_http_request *request, unsigned status,
+                  const char *type, const void *body, size_t size)
+{
+    if (!request->answered) {
+        request->answered = true;
+        request->well =
+            http_answer_plain(request->exchange, status, type, body, size) &&
+            request->well;
+    }
+}
+
+/* Make the request that a function of the program gets, false without memory;
+ * and finish it after the function has returned. */
+static bool
+request_begin(struct http_exchange *exchange,
+              struct rpcrt_http_request *ret_request)
+{
+    const char *path = http_fields_get(&exchange->request, ":path");
+
+    *ret_request =
+        (struct rpcrt_http_request){.exchange = exchange, .well = true};
+    if (http_buffer_add(&ret_request->path, path, strcspn(path, "?")) &&
+        http_buffer_add(&ret_request->path, "", 1) &&
+        http_fields_join(&exchange->request)) {
+        return true;
+    }
+    http_buffer_free(&ret_request->path);
+    return false;
+}
+
+static bool
+request_end(struct rpcrt_http_request *request)
+{
+    static const char text[] = "The page did not answer.\n";
+
+    rpcrt_http_answer(request, 500, "text/plain", text, sizeof text - 1);
+    http_buffer_free(&request->path);
+    return request->well;
+}
+
+/* -- pages that a method answers ------------------------------------------- */
+
+bool
+http_page_end(struct http_exchange *exchange, enum rpcrt_code code)
+{
+    struct rpcrt_http_request request;
+    ProtobufCMessage *reply = NULL;
+
+    if (!request_begin(exchange, &request)) {
+        return false;
+    }
+    if (code == RPCRT_OK) {
+        reply = rpcrt__unpack_whole(exchange->method->reply, &http_heap,
+                                    http_buffer_size(&exchange->held),
+                                    http_buffer_at(&exchange->held));
+        code = reply == NULL ? RPCRT_RESOURCE_EXHAUSTED : RPCRT_OK;
+    }
+    http_buffer_clear(&exchange->held);
+    exchange->on_reply(exchange->on_reply_arg, &request, code, reply);
+    protobuf_c_message_free_unpacked(reply, &http_heap);
+    return request_end(&request);
+}
+
+/* Call the method; false if the connection is to end. */
+static bool
+ask(struct http_exchange *exchange, const ProtobufCMessage *message)
+{
+    size_t size = rpcrt__packed_size(message);
+    struct http_buffer packed = {.bytes = NULL};
+    uint8_t *at = http_buffer_reserve(&packed, size);
+    bool well = at != NULL;
+
+    if (well) {
+        rpcrt__pack_checked(message, size, at);
+        well = http_exchange_open(exchange, (uint32_t)size, at, size);
+    }
+    http_buffer_free(&packed);
+    return well;
+}
+
+void
+rpcrt_http_ask(struct rpcrt_http_request *request,
+               const struct rpcrt_method *method,
+               const ProtobufCMessage *message, rpcrt_http_reply_fn *fn,
+               void *arg)
+{
+    struct http_exchange *exchange = request->exchange;
+    const struct http_conn *conn = exchange->conn;
+
+    if (request->answered) {
+        return;
+    }
+    request->answered = true;
+    exchange->served = http_port_find(conn->port, method->path,
+                                      strlen(method->path), &exchange->method);
+    exchange->parsed.dialect = DIALECT_PAGE;
+    exchange->on_reply = fn;
+    exchange->on_reply_arg = arg;
+    if (exchange->method == NULL || http_exchange_streams(exchange)) {
+        request->well = http_page_end(exchange, RPCRT_UNIMPLEMENTED);
+    } else if (conn->session == NULL) {
+        request->well = http_page_end(exchange, RPCRT_UNAVAILABLE);
+    } else {
+        request->well = ask(exchange, message) && request->well;
+    }
+}
+
+/* -- /rpc ------------------------------------------------------------------ */
+
+/* Messages within messages within messages: deeper ones are left empty. */
+#define SAMPLE_DEPTH 3u
+
+static bool add_sample(struct http_buffer *out,
+                       const ProtobufCMessageDescriptor *type, unsigned depth);
+
+static bool
+add_value(struct http_buffer *out, const ProtobufCFieldDescriptor *field,
+          unsigned depth)
+{
+    const ProtobufCEnumDescriptor *list = field->descriptor;
+
+    switch (field->type) {
+    case PROTOBUF_C_TYPE_STRING:
+    case PROTOBUF_C_TYPE_BYTES:
+        return http_add_text(out, "\"\"");
+    case PROTOBUF_C_TYPE_BOOL:
+        return http_add_text(out, "false");
+    case PROTOBUF_C_TYPE_ENUM: /* the first one often stands for none */
+        return http_add_text(out, "\"") &&
+               http_add_text(out, list->values[list->n_values > 1].name) &&
+               http_add_text(out, "\"");
+    case PROTOBUF_C_TYPE_MESSAGE:
+        return add_sample(out, field->descriptor, depth + 1);
+    default:
+        return http_add_text(out, "0");
+    }
+}
+
+/* Whether a field is a map: protoc makes its entries within the message. */
+static bool
+is_map(const ProtobufCMessageDescriptor *type,
+       const ProtobufCFieldDescriptor *field)
+{
+    const ProtobufCMessageDescriptor *entry = field->descriptor;
+    size_t outer = strlen(type->name);
+    size_t size;
+
+    if (field->type != PROTOBUF_C_TYPE_MESSAGE ||
+        field->label != PROTOBUF_C_LABEL_REPEATED || entry->n_fields != 2 ||
+        strncmp(entry->name, type->name, outer) != 0 ||
+        entry->name[outer] != '.') {
+        return false;
+    }
+    size = strlen(entry->name);
+    return size > outer + 5 && strcmp(entry->name + size - 5, "Entry") == 0 &&
+           strcmp(entry->fields[0].name, "key") == 0 &&
+           strcmp(entry->fields[1].name, "value") == 0;
+}
+
+/* Whether a field belongs into the sample: not those of a oneof, nor Google's
+ * types, which have forms of their own in JSON. */
+static bool
+is_sampled(const ProtobufCMessageDescriptor *type,
+           const ProtobufCFieldDescriptor *field)
+{
+    const ProtobufCMessageDescriptor *inner = field->descriptor;
+
+    return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 &&
+           (field->type != PROTOBUF_C_TYPE_MESSAGE ||
+            (strncmp(inner->name, "google.", 7) != 0 &&
+             (!is_map(type, field) || is_sampled(inner, &inner->fields[1]))));
+}
+
+/* A map with one entry, whose key is a text in JSON. */
+static bool
+add_map(struct http_buffer *out, const ProtobufCMessageDescriptor *entry,
+        unsigned depth)
+{
+    const char *quote =
+        entry->fields[0].type == PROTOBUF_C_TYPE_STRING ? "" : "\"";
+
+    return http_add_text(out, "{") && http_add_text(out, quote) &&
+           add_value(out, &entry->fields[0], depth) &&
+           http_add_text(out, quote) && http_add_text(out, ": ") &&
+           add_value(out, &entry->fields[1], depth) && http_add_text(out, "}");
+}
+
+/* A message with an element in each list, as JSON. */
+static bool
+add_sample(struct http_buffer *out, const ProtobufCMessageDescriptor *type,
+           unsigned depth)
+{
+    bool first = true;
+    bool added = http_add_text(out, "{");
+
+    for (unsigned i = 0; added && depth < SAMPLE_DEPTH && i < type->n_fields;
+         i++) {
+        const ProtobufCFieldDescriptor *field = &type->fields[i];
+        bool map = is_map(type, field);
+        bool list = field->label == PROTOBUF_C_LABEL_REPEATED && !map;
+
+        if (is_sampled(type, field)) {
+            added = http_add_text(out, first ? "\"" : ", \"") &&
+                    http_add_text(out, field->name) &&
+                    http_add_text(out, list ? "\": [" : "\": ") &&
+                    (map ? add_map(out, field->descriptor, depth)
+                         : add_value(out, field, depth)) &&
+                    http_add_text(out, list ? "]" : "");
+            first = false;
+        }
+    }
+    return added && http_add_text(out, "}");
+}
+
+/* Where the client has reached the server, if it can stand in a command. */
+static const char *
+host_of(const struct http_exchange *exchange)
+{
+    const char *host = http_host_get(exchange);
+
+    if (host == NULL || host[0] == '\0' ||
+        host[strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                          "0123456789.-:[]")] != '\0') {
+        host = strstr(exchange->conn->listener->address, "://") + 3;
+    }
+    return host;
+}
+
+static bool
+has_secret(const struct http_exchange *exchange)
+{
+    return exchange->conn->port->settings->secret[0] != '\0';
+}
+
+static bool
+add_method(struct http_buffer *out, const struct http_exchange *exchange,
+           const struct rpcrt_method *method)
+{
+    bool secure = exchange->conn->secure != NULL;
+    bool mutual = secure && http_secure_has_certificate(exchange->conn->secure);
+    bool streams = (method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
+
+    if ((method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0) {
+        return http_add_text(out, "# ") && http_add_text(out, method->path) &&
+               http_add_text(out, " takes a stream: call it by rpcctl, or a "
+                                  "client of gRPC or Connect\n");
+    }
+    return http_add_text(out, "curl ") &&
+           http_add_text(out, streams ? "-N " : "") &&
+           http_add_text(out, secure ? "--cacert CA.pem " : "") &&
+           http_add_text(out, mutual ? "--cert CERT.pem --key KEY.pem " : "") &&
+           http_add_text(out, "-d '") && add_sample(out, method->request, 0) &&
+           http_add_text(out, "' -H 'content-type: application/json' ") &&
+           http_add_text(out, secure ? "https://" : "http://") &&
+           http_add_text(out, host_of(exchange)) &&
+           http_add_text(out, has_secret(exchange) ? "/SECRET" : "") &&
+           http_add_text(out, method->path) && http_add_text(out, "\n");
+}
+
+static bool
+list_services(struct http_exchange *exchange)
+{
+    const struct rpcrt_server *server = exchange->conn->port->settings->server;
+    const struct rpcrt_service *service;
+    struct http_buffer out = {.bytes = NULL};
+    bool well = http_add_text(
+        &out,
+        "# One line a method, with all fields; leave out what you don't need.\n"
+        "# Where a token is needed add\n"
+        "#   -H 'authorization: Bearer TOKEN'\n# Bytes are base64 in "
+        "JSON: \"$(printf hello | base64)\".\n");
+
+    for (size_t i = 0;
+         well && (service = rpcrt_server_service(server, i)) != NULL; i++) {
+        well = http_add_text(&out, "\n# ") &&
+               http_add_text(&out, service->name) && http_add_text(&out, "\n");
+        for (size_t j = 0; well && j < service->n_methods; j++) {
+            well = add_method(&out, exchange, &service->methods[j]);
+        }
+    }
+    well =
+        well &&
+        http_fields_set(&exchange->head, "x-content-type-options", "nosniff") &&
+        http_answer_plain(exchange, 200, "text/plain; charset=utf-8",
+                          http_buffer_at(&out), http_buffer_size(&out));
+    http_buffer_free(&out);
+    return well;
+}
+
+/* -- finding --------------------------------------------------------------- */
+
+/* The page of a path that this listener gives; NULL if there is none. */
+static const struct http_page *
+find_page(const struct http_port *port, const char *path, size_t size,
+          bool local)
+{
+    const struct http_page *page;
+
+    for (page = port->settings->pages; page != NULL; page = page->next) {
+        size_t own = strlen(page->path);
+
+        if (strncmp(page->path, path, own) == 0 &&
+            (size == own || (size > own && page->path[own - 1] == '/' &&
+                             page->audience != RPCRT_HTTP_FILE)) &&
+            (local || page->audience != RPCRT_HTTP_LOCAL)) {
+            return page;
+        }
+    }
+    return NULL;
+}
+
+bool
+http_page_is_file(const struct http_exchange *exchange)
+{
+    const struct http_port *port = exchange->conn->port;
+    const char *path = http_fields_get(&exchange->request, ":path");
+    size_t size = strcspn(path, "?");
+    const struct http_page *page = find_page(port, path, size, false);
+    const struct rpcrt_method *method;
+
+    return page != NULL && page->audience == RPCRT_HTTP_FILE &&
+           strcmp(http_fields_get(&exchange->request, ":method"), "GET") == 0 &&
+           http_port_find(port, path, size, &method) == NULL;
+}
+
+static bool
+is_path(const char *path, size_t size, const char *wanted)
+{
+    return strlen(wanted) == size && memcmp(path, wanted, size) == 0;
+}
+
+bool
+http_page_shows_methods(const struct http_exchange *exchange)
+{
+    const struct http_port *port = exchange->conn->port;
+
+    return !port->settings->options.hide_methods && http_is_at_home(exchange) &&
+           find_page(port, "/rpc", 4, true) == NULL;
+}
+
+/* Each answer is a copy, which counts for the connection until it is sent. */
+bool
+http_page_copy(struct http_exchange *exchange, const char *type,
+               const void *body, size_t size)
+{
+    static const char busy[] = "Take the answers that wait first.\n";
+    struct http_conn *conn = exchange->conn;
+    bool well;
+
+    if (conn->held + size > conn->port->settings->options.held_bytes_max) {
+        (void)http_fields_hide(&exchange->head, "content-encoding");
+        return http_answer_plain(exchange, 503, "text/plain", busy,
+                                 sizeof busy - 1);
+    }
+    well = http_answer_plain(exchange, 200, type, body, size);
+    (void)http_exchange_weigh(exchange);
+    return well;
+}
+
+/* Answer /rpc and the paths below it. Browsers get the explorer. */
+static bool
+show_methods(struct http_exchange *exchange, const char *path, size_t size,
+             bool *ret_found)
+{
+    static const char index[] = "index.html";
+
+    if (size > 4) {
+        return http_explorer_answer(exchange, path + 5, size - 5, ret_found);
+    }
+    return http_fields_set(&exchange->head, "vary", "accept") &&
+           (http_fields_has_word(&exchange->request, "accept", "text/html")
+                ? http_explorer_answer(exchange, index, sizeof index - 1,
+                                       ret_found)
+                : list_services(exchange));
+}
+
+/* Below a secret, the location is relative, so that it keeps the secret. */
+static bool
+redirect_to_methods(struct http_exchange *exchange)
+{
+    return http_fields_set(&exchange->head, "location",
+                           has_secret(exchange) ? "rpc" : "/rpc") &&
+           http_answer_plain(exchange, 302, "text/plain", "/rpc\n", 5);
+}
+
+/* Answer OPTIONS. Some load balancers check the server by OPTIONS of "/" or
+ * "*": that is answered like /readyz. */
+static bool
+answer_options(struct http_exchange *exchange, const char *path, size_t size,
+               bool *ret_found)
+{
+    bool whole = is_path(path, size, "/") || is_path(path, size, "*");
+    bool local = http_is_at_home(exchange);
+
+    *ret_found =
+        whole || find_page(exchange->conn->port, path, size, local) != NULL;
+    return !*ret_found ||
+           (http_fields_set(&exchange->head, "allow", "GET, HEAD, OPTIONS") &&
+            (whole ? http_health_begin(exchange, true)
+                   : http_answer_plain(exchange, 204, "text/plain", NULL, 0)));
+}
+
+/* Answer with a page of the program. */
+static bool
+answer_own(struct http_exchange *exchange, const struct http_page *page)
+{
+    struct rpcrt_http_request request;
+
+    if (!request_begin(exchange, &request)) {
+        return false;
+    }
+    page->fn(page->arg, &request);
+    return request_end(&request);
+}
+
+bool
+http_page_answer(struct http_exchange *exchange, bool *ret_found)
+{
+    static const char not_here[] =
+        "This page is for this machine alone, without a proxy.\n"
+        "Others get it at an address that rpcrt_http_admin() names, or "
+        "--admin-listen.\n";
+    const struct http_port *port = exchange->conn->port;
+    bool hidden = port->settings->options.hide_methods;
+    const char *verb = http_fields_get(&exchange->request, ":method");
+    const char *path = http_fields_get(&exchange->request, ":path");
+    size_t size = strcspn(path, "?");
+    bool local = http_is_at_home(exchange);
+    const struct http_page *page;
+
+    if (strcmp(verb, "OPTIONS") == 0) {
+        return answer_options(exchange, path, size, ret_found);
+    }
+    *ret_found = strcmp(verb, "GET") == 0 || strcmp(verb, "HEAD") == 0;
+    if (!*ret_found) {
+        return true;
+    }
+    page = find_page(port, path, size, local);
+    if (page != NULL) {
+        return answer_own(exchange, page);
+    }
+    if (is_path(path, size, "/healthz") || is_path(path, size, "/readyz")) {
+        return http_health_begin(exchange, path[1] == 'r');
+    }
+    if ((is_path(path, size, "/rpc") || strncmp(path, "/rpc/", 5) == 0) &&
+        http_page_shows_methods(exchange)) {
+        return show_methods(exchange, path, size, ret_found);
+    }
+    if (is_path(path, size, "/openapi.json") &&
+        (port->texts.reflects || http_page_shows_methods(exchange))) {
+        return http_page_copy(exchange, "application/json",
+                              port->texts.openapi.data,
+                              port->texts.openapi.size);
+    }
+    if (local && !hidden && is_path(path, size, "/")) {
+        return redirect_to_methods(exchange);
+    }
+    if (!local && ((!hidden && (is_path(path, size, "/rpc") ||
+                                is_path(path, size, "/openapi.json"))) ||
+                   find_page(port, path, size, true) != NULL)) {
+        return http_answer_plain(exchange, 404, "text/plain", not_here,
+                                 sizeof not_here - 1);
+    }
+    *ret_found = false;
+    return true;
+}

@@ -1,0 +1,302 @@
+#include "transport/http/server/parsed_request.h"
+
+#include "core/ascii.h"
+#include "transport/http/text.h"
+#include <stdio.h>
+#include <string.h>
+
+/* -- media types ----------------------------------------------------------- */
+
+static const struct {
+    const char *type;
+    enum http_dialect dialect;
+    bool text;
+    bool json;
+} types[] = {
+    {"application/grpc", DIALECT_GRPC, false, false},
+    {"application/grpc+proto", DIALECT_GRPC, false, false},
+    {"application/grpc+json", DIALECT_GRPC, false, true},
+    {"application/json", DIALECT_CONNECT, false, true},
+    {"application/proto", DIALECT_CONNECT, false, false},
+    {"application/connect+proto", DIALECT_CONNECT_STREAM, false, false},
+    {"application/connect+json", DIALECT_CONNECT_STREAM, false, true},
+    {"application/grpc-web", DIALECT_GRPC_WEB, false, false},
+    {"application/grpc-web+proto", DIALECT_GRPC_WEB, false, false},
+    {"application/grpc-web+json", DIALECT_GRPC_WEB, false, true},
+    {"application/grpc-web-text", DIALECT_GRPC_WEB, true, false},
+    {"application/grpc-web-text+proto", DIALECT_GRPC_WEB, true, false},
+};
+
+/* Parameters behind ";" do not count: all text is UTF-8. */
+static bool
+find_type(const char *text, struct http_parsed_request *parsed)
+{
+    size_t size = strcspn(text, "; \t");
+
+    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
+        if (strlen(types[i].type) == size &&
+            rpcrt__ascii_same_n(types[i].type, text, size)) {
+            parsed->type = types[i].type;
+            parsed->dialect = types[i].dialect;
+            parsed->text = types[i].text;
+            parsed->json = types[i].json;
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *
+http_query_get(const char *query, const char *name, size_t *ret_size)
+{
+    size_t name_size = strlen(name);
+
+    while (*query != '\0') {
+        size_t size = strcspn(query, "&");
+
+        if (size > name_size && query[name_size] == '=' &&
+            memcmp(query, name, name_size) == 0) {
+            *ret_size = size - name_size - 1;
+            return query + name_size + 1;
+        }
+        query += size + (query[size] == '&');
+    }
+    return NULL;
+}
+
+/* -- refusals -------------------------------------------------------------- */
+
+static bool
+refuse(struct http_refusal *why, unsigned status, enum rpcrt_code code,
+       const char *format, const char *text)
+{
+    char line[RPCRT_TEXT_SIZE];
+
+    (void)snprintf(line, sizeof line, "%s", text);
+    why->status = status;
+    why->error.code = code;
+    (void)snprintf(why->error.text, sizeof why->error.text, "%s%s", format,
+                   line);
+    return false;
+}
+
+/* Refuse by an HTTP status that Connect has no code for. */
+static bool
+refuse_with(struct http_refusal *why, unsigned status, const char *name,
+            const char *value, const char *text)
+{
+    why->name = name;
+    why->value = value;
+    return refuse(why, status, RPCRT_UNKNOWN, text, "");
+}
+
+/* -- parts of it ----------------------------------------------------------- */
+
+bool
+http_coding_read(const char *name, size_t size, bool *ret_packed)
+{
+    static const char *const names[] = {"", "identity", "gzip", "x-gzip"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strlen(names[i]) == size &&
+            rpcrt__ascii_same_n(names[i], name, size)) {
+            *ret_packed = i > 1;
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool
+read_encoding(const struct http_fields *request,
+              struct http_parsed_request *parsed, struct http_refusal *why)
+{
+    static const struct {
+        const char *of;
+        const char *accepts;
+    } names[] = {[DIALECT_GRPC] = {"grpc-encoding", "grpc-accept-encoding"},
+                 [DIALECT_GRPC_WEB] = {"grpc-encoding", "grpc-accept-encoding"},
+                 [DIALECT_CONNECT] = {"content-encoding", "accept-encoding"},
+                 [DIALECT_CONNECT_STREAM] = {"connect-content-encoding",
+                                             "connect-accept-encoding"}};
+    const char *encoding = http_fields_get(request, names[parsed->dialect].of);
+
+    parsed->takes_gzip =
+        http_fields_has_word(request, names[parsed->dialect].accepts, "gzip");
+    if (encoding == NULL ||
+        http_coding_read(encoding, strlen(encoding), &parsed->packed)) {
+        return true;
+    }
+    why->name = names[parsed->dialect].accepts;
+    why->value = "gzip";
+    return refuse(why, 501, RPCRT_UNIMPLEMENTED,
+                  "the server can only decompress gzip, not ", encoding);
+}
+
+static bool
+read_timeout(const struct http_fields *request,
+             struct http_parsed_request *parsed, struct http_refusal *why)
+{
+    bool grpc =
+        parsed->dialect == DIALECT_GRPC || parsed->dialect == DIALECT_GRPC_WEB;
+    const char *name = grpc ? "grpc-timeout" : "connect-timeout-ms";
+    const char *text = http_fields_get(request, name);
+
+    if (text == NULL) {
+        return true;
+    }
+    if (!(grpc ? http_timeout_grpc(text, &parsed->timeout_ms)
+               : http_timeout_connect(text, &parsed->timeout_ms))) {
+        return refuse(
+            why, 400, RPCRT_INVALID_ARGUMENT,
+            grpc ? "grpc-timeout is not a time: "
+                 : "connect-timeout-ms is not a number of milliseconds: ",
+            text);
+    }
+    if (parsed->timeout_ms == 0) {
+        parsed->timeout_ms = 1; /* it is over, and 0 would mean none */
+    }
+    return true;
+}
+
+static bool
+check_version(const char *version, const char *wanted, struct http_refusal *why)
+{
+    return version == NULL || strcmp(version, wanted) == 0 ||
+           refuse(why, 400, RPCRT_INVALID_ARGUMENT,
+                  "the server speaks version 1 of Connect's protocol, not ",
+                  version);
+}
+
+/* Whether such a method can be called that way. */
+static bool
+check_kind(struct http_parsed_request *parsed,
+           const struct rpcrt_method *method, unsigned version,
+           struct http_refusal *why)
+{
+    unsigned streams = method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
+                                        RPCRT_METHOD_SERVER_STREAMING);
+    bool both = streams ==
+                (RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING);
+
+    /* Clients of Connect get an error instead. */
+    if (parsed->dialect == DIALECT_CONNECT && parsed->strict &&
+        streams == RPCRT_METHOD_SERVER_STREAMING) {
+        parsed->lines = true;
+        parsed->type = "application/x-ndjson";
+        return true;
+    }
+    if (parsed->dialect == DIALECT_CONNECT && streams != 0) {
+        return refuse_with(
+            why, 415, "accept-post",
+            "application/connect+json, application/connect+proto",
+            "this method streams: call it with rpcctl, or a gRPC or Connect "
+            "client");
+    }
+    if (parsed->dialect == DIALECT_CONNECT_STREAM && streams == 0) {
+        return refuse_with(why, 415, "accept-post",
+                           "application/json, application/proto",
+                           "this method does not stream: its content type is "
+                           "application/json or application/proto");
+    }
+    if (version == 1 && (both || parsed->dialect == DIALECT_GRPC)) {
+        return refuse(why, 505, RPCRT_UNIMPLEMENTED,
+                      both ? "a bidirectional stream needs HTTP/2"
+                           : "gRPC needs HTTP/2; gRPC-Web does not",
+                      "");
+    }
+    return true;
+}
+
+/* A call whose message stands in the query. */
+static bool
+get_parse(const struct http_fields *request, const struct rpcrt_method *method,
+          struct http_parsed_request *parsed, struct http_refusal *why)
+{
+    const char *query = strchr(http_fields_get(request, ":path"), '?');
+    size_t size = 0;
+    const char *encoding =
+        query == NULL ? NULL : http_query_get(query + 1, "encoding", &size);
+    const char *value;
+
+    parsed->dialect = DIALECT_CONNECT;
+    parsed->type = "application/json";
+    if ((method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) == 0) {
+        return refuse_with(why, 405, "allow", "POST",
+                           "this method may have side effects: use POST");
+    }
+    parsed->get = true;
+    if (encoding == NULL ||
+        !((size == 4 && memcmp(encoding, "json", 4) == 0) ||
+          (size == 5 && memcmp(encoding, "proto", 5) == 0))) {
+        return refuse(why, 415, RPCRT_UNKNOWN,
+                      "a GET needs ?encoding=json&message=%7B%7D, or "
+                      "encoding=proto; or POST the message",
+                      "");
+    }
+    parsed->json = size == 4;
+    parsed->type = parsed->json ? "application/json" : "application/proto";
+    value = http_query_get(query + 1, "connect", &size);
+    parsed->strict = parsed->json && value == NULL; /* as below */
+    if (value != NULL && (size != 2 || memcmp(value, "v1", 2) != 0)) {
+        return refuse(why, 400, RPCRT_INVALID_ARGUMENT,
+                      "the server speaks connect=v1", "");
+    }
+    value = http_query_get(query + 1, "compression", &size);
+    parsed->takes_gzip =
+        http_fields_has_word(request, "accept-encoding", "gzip");
+    if (value != NULL && !http_coding_read(value, size, &parsed->packed)) {
+        return refuse(why, 501, RPCRT_UNIMPLEMENTED,
+                      "the server can only decompress gzip", "");
+    }
+    return check_kind(parsed, method, 0, why) &&
+           read_timeout(request, parsed, why);
+}
+
+bool
+http_parse_request(const struct http_fields *request,
+                   const struct rpcrt_method *method, unsigned version,
+                   struct http_parsed_request *ret_parsed,
+                   struct http_refusal *ret_why)
+{
+    const char *verb = http_fields_get(request, ":method");
+    const char *type = http_fields_get(request, "content-type");
+    const char *connect;
+    bool connects;
+    bool known;
+
+    memset(ret_parsed, 0, sizeof *ret_parsed);
+    memset(ret_why, 0, sizeof *ret_why);
+    known = type != NULL && find_type(type, ret_parsed);
+    if (method == NULL) {
+        const char *path = http_fields_get(request, ":path");
+
+        return refuse(
+            ret_why, 404, RPCRT_UNIMPLEMENTED,
+            "no such method (on loopback, GET /rpc lists them): ", path);
+    }
+    if (strcmp(verb, "GET") == 0) {
+        return get_parse(request, method, ret_parsed, ret_why);
+    }
+    if (strcmp(verb, "POST") != 0) {
+        return refuse_with(ret_why, 405, "allow", "POST",
+                           "use POST to call a method");
+    }
+    if (!known) {
+        return refuse_with(ret_why, 415, "accept-post",
+                           "application/json, application/proto, "
+                           "application/grpc, application/grpc-web",
+                           "missing or unknown content type; for JSON, use -H "
+                           "'content-type: application/json'");
+    }
+    connects = ret_parsed->dialect == DIALECT_CONNECT ||
+               ret_parsed->dialect == DIALECT_CONNECT_STREAM;
+    connect =
+        connects ? http_fields_get(request, "connect-protocol-version") : NULL;
+    /* Requests of programs have the version, and may have newer fields. */
+    ret_parsed->strict = ret_parsed->json && connects && connect == NULL;
+    return check_kind(ret_parsed, method, version, ret_why) &&
+           check_version(connect, "1", ret_why) &&
+           read_encoding(request, ret_parsed, ret_why) &&
+           read_timeout(request, ret_parsed, ret_why);
+}

@@ -1,0 +1,222 @@
+/*
+ * Which page, tool or method a request is for, by its headers; a call of a method begins
+ * here, if it may.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "transport/http/text.h"
+#include <string.h>
+
+bool
+http_exchange_refuse(struct http_exchange *exchange,
+                     const struct http_refusal *why)
+{
+    exchange->ignored = true;
+    return http_answer_refusal(exchange, why);
+}
+
+static bool
+refuse(struct http_exchange *exchange, unsigned status, enum rpcrt_code code,
+       const char *text)
+{
+    struct http_refusal why = {.status = status};
+
+    (void)rpcrt__error_set(&why.error, code, "%s", text);
+    return http_exchange_refuse(exchange, &why);
+}
+
+/* The message of a GET, from its query. */
+static bool
+take_query(struct http_exchange *exchange)
+{
+    const char *query =
+        strchr(http_fields_get(&exchange->request, ":path"), '?') + 1;
+    size_t size = 0;
+    const char *message = http_query_get(query, "message", &size);
+    size_t flag_size = 0;
+    const char *flag = http_query_get(query, "base64", &flag_size);
+    struct http_buffer text = {.bytes = NULL};
+    struct http_buffer plain = {.bytes = NULL};
+    bool good = message == NULL || http_add_unquoted(&text, message, size);
+    bool well;
+
+    if (good && flag != NULL && flag_size == 1 && *flag == '1') {
+        good = http_add_unbase64(&plain, (const char *)http_buffer_at(&text),
+                                 http_buffer_size(&text));
+        http_buffer_free(&text);
+        text = plain;
+    }
+    if (good) {
+        well = http_exchange_whole(exchange, http_buffer_at(&text),
+                                   http_buffer_size(&text));
+        /* a body of the GET itself is ignored */
+        exchange->ignored = true;
+    } else {
+        well = refuse(exchange, 400, RPCRT_INVALID_ARGUMENT,
+                      "the message in the query can't be read");
+    }
+    http_buffer_free(&text);
+    return well;
+}
+
+bool
+http_exchange_metadata(struct http_exchange *exchange, struct http_refusal *why)
+{
+    const char *name = NULL;
+
+    exchange->n_metadata =
+        http_metadata_read(&exchange->request, &exchange->metadata, &name);
+    if (exchange->n_metadata >= 0 &&
+        http_buffer_size(&exchange->metadata) <= RPCRT_METADATA_BYTES_MAX) {
+        return true;
+    }
+    if (exchange->n_metadata >= 0) {
+        why->status = 431;
+        (void)rpcrt__error_set(&why->error, RPCRT_RESOURCE_EXHAUSTED,
+                               "more than 8 KiB of headers for the call");
+    } else if (name != NULL) {
+        why->status = 400;
+        (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,
+                               "the header %s is not base64", name);
+    } else {
+        why->status = 429;
+        (void)rpcrt__error_set(&why->error, RPCRT_RESOURCE_EXHAUSTED,
+                               "no memory for the headers");
+    }
+    return false;
+}
+
+/* The size in content-length; false without one, or if a frame can't hold
+ * it. */
+static bool
+bare_size(const struct http_exchange *exchange, uint32_t *ret_size)
+{
+    const char *text = http_fields_get(&exchange->request, "content-length");
+
+    return text != NULL && http_timeout_connect(text, ret_size);
+}
+
+/* Refuse a request by its announced size. */
+static bool
+check_size(const struct http_exchange *exchange, uint32_t size,
+           struct http_refusal *why)
+{
+    size_t size_max = exchange->conn->port->request_size_max;
+
+    if (exchange->parsed.dialect != DIALECT_CONNECT || size <= size_max) {
+        return true;
+    }
+    why->status = http_code_status(RPCRT_RESOURCE_EXHAUSTED);
+    (void)rpcrt__error_set(
+        &why->error, RPCRT_RESOURCE_EXHAUSTED,
+        "a request of %u bytes%s, the server takes %zu (message_size_max)",
+        size, exchange->parsed.json ? " of JSON" : "", size_max);
+    return false;
+}
+
+/* Whether a header by which proxies judge a request stands there more than
+ * once: they may have used another one. */
+static bool
+is_ambiguous(const struct http_fields *request, struct http_refusal *why)
+{
+    static const char *const single[] = {"host", "origin"};
+
+    for (size_t i = 0; i < sizeof single / sizeof single[0]; i++) {
+        unsigned n = 0;
+
+        for (size_t j = 0; j < request->n; j++) {
+            n += strcmp(http_field_name(request, j), single[i]) == 0;
+        }
+        if (n > 1) {
+            why->status = 400;
+            (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,
+                                   "%u headers \"%s\": there may be one", n,
+                                   single[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A request that is for no page. */
+static bool
+begin_call(struct http_exchange *exchange)
+{
+    const struct http_conn *conn = exchange->conn;
+    struct http_refusal why = {.status = 0};
+    uint32_t size;
+    bool sized;
+
+    if (exchange->method != NULL && http_websocket_is_asked(exchange) &&
+        !http_websocket_accept(exchange, &why)) {
+        return http_exchange_refuse(exchange, &why);
+    }
+    if (exchange->method != NULL &&
+        strcmp(http_fields_get(&exchange->request, ":method"), "GET") == 0 &&
+        !http_host_is_ours(exchange)) {
+        return refuse(exchange, 421, RPCRT_PERMISSION_DENIED,
+                      "only POST is allowed at this host name, unless the "
+                      "server lists it as an origin");
+    }
+    if (!http_parse_request(&exchange->request, exchange->method,
+                            exchange->upgrades ? 2 : conn->version->number,
+                            &exchange->parsed, &why) ||
+        !http_exchange_metadata(exchange, &why)) {
+        return http_exchange_refuse(exchange, &why);
+    }
+    if (conn->session == NULL) {
+        return refuse(exchange, http_code_status(RPCRT_UNAVAILABLE),
+                      RPCRT_UNAVAILABLE, HTTP_NO_NEW_CLIENTS);
+    }
+    sized = !exchange->parsed.get && bare_size(exchange, &size);
+    if (sized && !check_size(exchange, size, &why)) {
+        return http_exchange_refuse(exchange, &why);
+    }
+    http_body_init(&exchange->body, exchange->parsed.dialect != DIALECT_CONNECT,
+                   exchange->parsed.packed, conn->port->request_size_max,
+                   sized ? &size : NULL);
+    if (http_exchange_streams(exchange) &&
+        !http_exchange_open(exchange, 0, NULL, 0)) {
+        return false;
+    }
+    return !exchange->parsed.get || take_query(exchange);
+}
+
+bool
+http_exchange_route(struct http_exchange *exchange)
+{
+    struct http_conn *conn = exchange->conn;
+    const char *path = http_fields_get(&exchange->request, ":path");
+    struct http_refusal why = {.status = 0};
+    bool found;
+
+    if (is_ambiguous(&exchange->request, &why)) {
+        return http_exchange_refuse(exchange, &why);
+    }
+    if (conn->port->settings->secret[0] != '\0') {
+        bool well = http_secret_check(exchange, &found);
+
+        if (!found) {
+            return well;
+        }
+        path = http_fields_get(&exchange->request, ":path");
+    }
+    if (!http_origin_is_welcome(exchange) && !http_page_is_file(exchange)) {
+        exchange->ignored = true;
+        return http_origin_answer(exchange);
+    }
+    exchange->served =
+        http_port_find(conn->port, path, strcspn(path, "?"), &exchange->method);
+    if (exchange->method == NULL && http_mcp_is_asked(exchange)) {
+        return http_mcp_begin(exchange);
+    }
+    if (exchange->method == NULL) {
+        bool well = http_page_answer(exchange, &found);
+
+        exchange->ignored = found;
+        if (found || !well) {
+            return well;
+        }
+    }
+    return begin_call(exchange);
+}

@@ -1,0 +1,160 @@
+/*
+ * A connection's session with the server: exchange.c hands over calls, and
+ * their output and the server's orders are taken here.
+ */
+#include "transport/http/server/exchange.h"
+
+#include "core/lock.h"
+
+/* The end of a call without a reply. */
+struct http_end {
+    uint64_t call;
+    uint8_t code;
+    bool refused;
+    uint16_t text_size;
+    char text[RPCRT_TEXT_SIZE];
+};
+
+bool
+http_session_join(struct http_conn *conn, const struct rpcrt__peer_info *info)
+{
+    const struct http_port *port = conn->port;
+
+    rpcrt__idmap_init(&conn->calls);
+    if (port->events.on_peer(port->arg, conn->by_peer.id, info)) {
+        conn->session = port->events.calls->join(port->arg, conn->by_peer.id);
+    }
+    return conn->session != NULL;
+}
+
+void
+http_session_leave(struct http_conn *conn)
+{
+    const struct http_port *port = conn->port;
+
+    if (conn->session != NULL) {
+        port->events.on_peer_gone(port->arg, conn->by_peer.id);
+        port->events.calls->leave(conn->session);
+        conn->session = NULL;
+    }
+    http_buffer_free(&conn->ends);
+}
+
+/* -- from other threads: [loop's lock] ------------------------------------- */
+
+void
+http_session_end(struct http_conn *conn, const struct rpcrt__status *status)
+{
+    struct http_end end = {.call = status->call,
+                           .code = status->code,
+                           .refused = status->refused,
+                           .text_size = (uint16_t)status->text_size};
+
+    RPCRT__HOLDS(&conn->loop->lock);
+    memcpy(end.text, status->text, status->text_size);
+    conn->cut = !http_buffer_add(&conn->ends, &end, sizeof end) || conn->cut;
+}
+
+/* -- output of the calls --------------------------------------------------- */
+
+static struct http_exchange *
+find_exchange(const struct http_conn *conn, uint64_t call)
+{
+    struct rpcrt__idnode *node = rpcrt__idmap_find(&conn->calls, call);
+
+    return node == NULL ? NULL
+                        : RPCRT__ELEMENT(node, struct http_exchange, by_call);
+}
+
+static bool
+take_ends(struct http_conn *conn)
+{
+    struct http_buffer ends;
+    bool well = true;
+
+    pthread_mutex_lock(&conn->loop->lock);
+    ends = conn->ends;
+    conn->ends = (struct http_buffer){.bytes = NULL};
+    pthread_mutex_unlock(&conn->loop->lock);
+    while (well && http_buffer_size(&ends) > 0) {
+        struct http_exchange *exchange;
+        struct http_end end;
+
+        memcpy(&end, http_buffer_at(&ends), sizeof end);
+        http_buffer_drop(&ends, sizeof end);
+        exchange = find_exchange(conn, end.call);
+        if (exchange != NULL) {
+            const struct rpcrt__status status = {.call = end.call,
+                                                 .refused = end.refused,
+                                                 .code = end.code,
+                                                 .origin = RPCRT_ORIGIN_RUNTIME,
+                                                 .text =
+                                                     (const uint8_t *)end.text,
+                                                 .text_size = end.text_size};
+
+            well = http_exchange_over(exchange, &status);
+        }
+    }
+    http_buffer_free(&ends);
+    return well;
+}
+
+static bool
+drop_unfinished(struct http_conn *conn)
+{
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+
+    RPCRT__LIST_EACH(node, following, &conn->exchanges)
+    {
+        if (!http_exchange_drop(
+                RPCRT__ELEMENT(node, struct http_exchange, node))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* The memory of calls is theirs again only when all was looked at. */
+static bool
+take_said(struct http_conn *conn)
+{
+    const struct rpcrt__server_calls *server = conn->port->events.calls;
+    struct rpcrt__said said = {.ctx = NULL};
+    bool well = true;
+
+    while (server->next(conn->session, &said)) {
+        struct http_exchange *exchange = find_exchange(conn, said.data.call);
+
+        if (exchange == NULL || !well) {
+            said.n_taken = said.data.size; /* drop it */
+        } else {
+            well = http_exchange_take_output(exchange, &said);
+        }
+    }
+    return well;
+}
+
+bool
+http_session_run(struct http_conn *conn)
+{
+    bool well = true;
+
+    while (well && http_session_waits(conn)) {
+        unsigned words;
+
+        if (conn->asks) {
+            conn->asks = false;
+            conn->runs = true;
+            conn->port->events.calls->run(conn->session, conn->unfinished);
+            conn->runs = false;
+        }
+        words = atomic_exchange(&conn->words, 0);
+        well = ((words & HTTP_WORD_END) == 0 || take_ends(conn)) &&
+               ((words & RPCRT__WORD_DROP) == 0 || drop_unfinished(conn)) &&
+               ((words & RPCRT__WORD_PING) == 0 || conn->version->ping(conn)) &&
+               ((words & RPCRT__WORD_LEAVE) == 0 || http_conn_leave(conn)) &&
+               take_said(conn);
+    }
+    return well;
+}
