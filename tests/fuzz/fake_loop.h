@@ -1,6 +1,6 @@
 /*
  * What the HTTP port needs of threads, sockets and TLS, for a fuzzer that is
- * the one connection: defines what loop.c, conn.c, listen.c and tls.c do. One
+ * the one connection: defines what loop.c, server/listen.c and tls.c do. One
  * file of a program includes it.
  */
 #ifndef TESTS_FUZZ_FAKE_LOOP_H
@@ -9,35 +9,36 @@
 #include "fuzz/fake_link.h"
 
 #include "core/alloc.h"
+#include "transport/http/address.h"
 #include "transport/http/server/exchange.h"
 
 /* The port, once the server listens, and the connection that there is. */
 static struct http_port *fake_port;
-static struct http_conn *fake_conn;
+static struct http_inbound *fake_conn;
 
 /* -- loops ----------------------------------------------------------------- */
 
 enum rpcrt_code
-http_loops_start(struct http_port *port, unsigned n_loops)
+http_loops_start(struct http_loops *loops, unsigned n)
 {
     static struct http_loop loop = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-    (void)n_loops;
-    rpcrt__list_init(&loop.idle_exchanges);
-    port->loops = &loop;
-    port->n_loops = 1;
-    fake_port = port;
+    (void)n;
+    rpcrt__list_init(&loop.idle);
+    loops->each = &loop;
+    loops->n = 1;
+    fake_port = RPCRT__ELEMENT(loops, struct http_port, loops);
     return RPCRT_OK;
 }
 
 void
-http_loops_stop(struct http_port *port)
+http_loops_stop(struct http_loops *loops)
 {
-    (void)port;
+    (void)loops;
 }
 
-const struct http_port *
-http_loops_here(void)
+const struct http_loop *
+http_loop_here(void)
 {
     return NULL;
 }
@@ -49,71 +50,43 @@ http_loop_due(struct http_loop *loop, uint64_t due_ns)
     (void)due_ns;
 }
 
-/* The connection of a number, the loop locked; NULL, and nothing is locked, if it
- * is gone. */
-static inline struct http_conn *
-fake_lock(struct http_port *port, uint64_t peer)
+struct http_conn *
+http_loop_lock(struct http_loops *loops, uint64_t peer)
 {
-    pthread_mutex_lock(&port->loops[0].lock);
-    if (fake_conn != NULL && fake_conn->by_peer.id == peer) {
-        return fake_conn;
+    pthread_mutex_lock(&loops->each->lock);
+    if (fake_conn != NULL && fake_conn->base.by_peer.id == peer) {
+        return &fake_conn->base;
     }
-    pthread_mutex_unlock(&port->loops[0].lock);
+    pthread_mutex_unlock(&loops->each->lock);
     return NULL;
 }
 
 void
-http_loop_wake(void *link, uint64_t peer, enum rpcrt__word word)
+http_loop_unlock(struct http_conn *conn)
 {
-    struct http_port *port = link;
-    struct http_conn *conn = fake_lock(port, peer);
+    pthread_mutex_unlock(&conn->loop->lock);
+}
+
+void
+http_loop_wake(void *loops, uint64_t peer, enum rpcrt__word word)
+{
+    struct http_conn *conn = http_loop_lock(loops, peer);
 
     if (conn != NULL) {
         atomic_fetch_or(&conn->words, word);
-        pthread_mutex_unlock(&conn->loop->lock);
+        http_loop_unlock(conn);
     }
 }
 
 void
-http_loop_end(void *link, uint64_t peer, const struct rpcrt__status *status)
+http_loop_cut(void *loops, uint64_t peer)
 {
-    struct http_port *port = link;
-    struct http_conn *conn = fake_lock(port, peer);
-
-    if (conn != NULL) {
-        http_session_end(conn, status);
-        atomic_fetch_or(&conn->words, HTTP_WORD_END);
-        pthread_mutex_unlock(&conn->loop->lock);
-    }
-}
-
-void
-http_loop_cut(void *link, uint64_t peer)
-{
-    struct http_port *port = link;
-    struct http_conn *conn = fake_lock(port, peer);
+    struct http_conn *conn = http_loop_lock(loops, peer);
 
     if (conn != NULL) {
         conn->cut = true;
-        pthread_mutex_unlock(&conn->loop->lock);
+        http_loop_unlock(conn);
     }
-}
-
-bool
-http_conn_leave(struct http_conn *conn)
-{
-    if (conn->leaving) {
-        return true;
-    }
-    conn->leaving = true;
-    return conn->version->leave(conn);
-}
-
-bool
-http_conn_turn_away(struct http_conn *conn)
-{
-    (void)conn;
-    abort(); /* there is one connection */
 }
 
 /* -- addresses and TLS: any, and none -------------------------------------- */
@@ -193,23 +166,23 @@ fake_connect(unsigned version, bool admin)
 {
     static struct http_listener listener = {.address = "http://fuzzer:1"};
     static uint64_t n_peers;
-    struct http_conn *conn = calloc(1, sizeof *conn);
+    struct http_inbound *conn = calloc(1, sizeof *conn);
     const struct rpcrt__peer_info info = {.address = "http://fuzzer"};
 
     if (conn == NULL) {
         abort();
     }
-    conn->loop = &fake_port->loops[0];
+    conn->base.loop = fake_port->loops.each;
     conn->port = fake_port;
     listener.admin = admin;
     conn->listener = &listener;
     conn->state = HTTP_CONN_OPEN;
-    conn->by_peer.id = UINT64_C(1) << 63 | ++n_peers;
+    conn->base.by_peer.id = UINT64_C(1) << 63 | ++n_peers;
     rpcrt__list_init(&conn->exchanges);
     conn->version = version == 1 ? &http_version_1 : &http_version_2;
-    pthread_mutex_lock(&conn->loop->lock);
+    pthread_mutex_lock(&conn->base.loop->lock);
     fake_conn = conn;
-    pthread_mutex_unlock(&conn->loop->lock);
+    pthread_mutex_unlock(&conn->base.loop->lock);
     if (!conn->version->start(conn) || !http_session_join(conn, &info)) {
         abort();
     }
@@ -218,21 +191,21 @@ fake_connect(unsigned version, bool admin)
 static inline void
 fake_disconnect(void)
 {
-    struct http_conn *conn = fake_conn;
+    struct http_inbound *conn = fake_conn;
     struct rpcrt__list *node;
     struct rpcrt__list *following;
 
-    pthread_mutex_lock(&conn->loop->lock);
+    pthread_mutex_lock(&conn->base.loop->lock);
     fake_conn = NULL;
-    pthread_mutex_unlock(&conn->loop->lock);
+    pthread_mutex_unlock(&conn->base.loop->lock);
     http_session_leave(conn);
-    conn->version->stop(conn);
+    conn->version->stop(&conn->base);
     RPCRT__LIST_EACH(node, following, &conn->exchanges)
     {
         http_exchange_free(RPCRT__ELEMENT(node, struct http_exchange, node));
     }
     rpcrt__idmap_fini(&conn->calls);
-    http_buffer_free(&conn->out);
+    http_buffer_free(&conn->base.out);
     free(conn);
 }
 
@@ -241,15 +214,15 @@ fake_disconnect(void)
 static inline bool
 fake_settle(void)
 {
-    struct http_conn *conn = fake_conn;
+    struct http_inbound *conn = fake_conn;
     bool moves = true;
 
     for (unsigned turn = 0; moves && turn < 1000; turn++) {
         if (!http_session_run(conn) || !conn->version->write(conn)) {
             return false;
         }
-        moves = http_buffer_size(&conn->out) > 0;
-        http_buffer_clear(&conn->out);
+        moves = http_buffer_size(&conn->base.out) > 0;
+        http_buffer_clear(&conn->base.out);
     }
     if (moves) {
         abort(); /* it says something for ever */

@@ -1,3 +1,6 @@
+/*
+ * Finding the messages in a body, as its bytes arrive.
+ */
 #include "transport/http/body.h"
 
 #include <string.h>

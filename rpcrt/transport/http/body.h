@@ -1,5 +1,5 @@
 /*
- * Messages in the body of a request: the bare body of a unary Connect call, or
+ * Messages in a request or response: the bare body of a unary Connect call, or
  * any number of messages that each stand behind 5 bytes, a flag and their size.
  * No I/O; whatever comes does no harm.
  */

@@ -1,3 +1,6 @@
+/*
+ * Growing and shrinking a buffer, with librpcrt's allocator.
+ */
 #include "transport/http/buffer.h"
 
 #include "core/alloc.h"

@@ -1,3 +1,6 @@
+/*
+ * Reading revocation lists, and checking certificates against them.
+ */
 #include "transport/http/crl.h"
 
 #include "transport/pem.h"

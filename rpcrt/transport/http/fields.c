@@ -1,3 +1,6 @@
+/*
+ * Adding, finding and joining header fields.
+ */
 #define _GNU_SOURCE /* memmem() */
 #include "transport/http/fields.h"
 

@@ -1,3 +1,6 @@
+/*
+ * Compressing and decompressing messages, with zlib.
+ */
 #include "transport/http/body.h"
 
 #include "core/alloc.h"

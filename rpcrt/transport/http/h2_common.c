@@ -1,3 +1,6 @@
+/*
+ * HTTP/2 for both sides: nghttp2's session, its memory, and receive windows.
+ */
 #include "transport/http/h2_common.h"
 
 #include "core/alloc.h"

@@ -42,6 +42,7 @@ RPCRT_MUST_CHECK bool http_h2_start(struct http_conn *conn,
                                     const nghttp2_settings_entry *settings,
                                     size_t n_settings);
 void http_h2_stop(struct http_conn *conn);
+bool http_h2_ping(struct http_conn *conn);
 
 /* Our settings were acknowledged. */
 void http_h2_answered(struct http_conn *conn);

@@ -1,21 +1,19 @@
+/*
+ * An event loop's thread, and how other threads reach its connections.
+ */
 #include "transport/http/conn.h"
 
 #include "core/alloc.h"
 #include "core/clock.h"
 #include "core/lock.h"
 #include "core/thread.h"
-#include "transport/http/server/exchange.h"
-#include <sys/epoll.h>
+#include "transport/http/body.h"
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #define EVENTS 64
 /* Times are looked at no more often than that. */
 #define TICK_MS 100u
-/* So many connections of a loop have that long for their first bytes, even if the port is
- * full. */
-#define NEW_MAX 8u
-#define NEW_MS 1000u
 /* Numbers of other transports than nng's have this bit; then comes the loop's.
  */
 #define PEER_MARK (UINT64_C(1) << 63)
@@ -33,21 +31,6 @@ http_loop_watch(struct http_loop *loop, struct http_source *source, int fd,
     struct epoll_event event = {.events = events, .data.ptr = source};
 
     return epoll_ctl(loop->epoll, EPOLL_CTL_ADD, fd, &event) == 0;
-}
-
-void
-http_loop_change(struct http_loop *loop, struct http_source *source, int fd,
-                 unsigned events)
-{
-    struct epoll_event event = {.events = events, .data.ptr = source};
-
-    (void)epoll_ctl(loop->epoll, EPOLL_CTL_MOD, fd, &event);
-}
-
-void
-http_loop_unwatch(const struct http_loop *loop, int fd)
-{
-    (void)epoll_ctl(loop->epoll, EPOLL_CTL_DEL, fd, NULL);
 }
 
 void
@@ -97,59 +80,15 @@ mark_ready(struct http_loop *loop, struct http_conn *conn)
 }
 
 void
-http_loop_again(struct http_loop *loop, struct http_conn *conn)
+http_loop_again(struct http_conn *conn)
 {
-    pthread_mutex_lock(&loop->lock);
-    (void)mark_ready(loop, conn);
-    pthread_mutex_unlock(&loop->lock);
+    pthread_mutex_lock(&conn->loop->lock);
+    (void)mark_ready(conn->loop, conn);
+    pthread_mutex_unlock(&conn->loop->lock);
 }
 
 void
-http_loop_add(struct http_loop *loop, struct http_conn *conn)
-{
-    uint64_t number = atomic_fetch_add(&loop->port->last_peer, 1) + 1;
-    bool first;
-
-    pthread_mutex_lock(&loop->lock);
-    rpcrt__idmap_add(&loop->by_peer, &conn->by_peer,
-                     PEER_MARK | loop->number << LOOP_SHIFT | number);
-    first = mark_ready(loop, conn);
-    pthread_mutex_unlock(&loop->lock);
-    if (first) {
-        wake(loop);
-    }
-}
-
-void
-http_loop_remove(struct http_loop *loop, struct http_conn *conn)
-{
-    pthread_mutex_lock(&loop->lock);
-    (void)rpcrt__idmap_remove(&loop->by_peer, conn->by_peer.id);
-    rpcrt__list_remove(&conn->ready);
-    pthread_mutex_unlock(&loop->lock);
-    rpcrt__list_remove(&conn->node);
-    rpcrt__list_append(&loop->dead, &conn->node);
-}
-
-/* The connection of a number, its loop locked; NULL, and nothing is locked, if
- * it is gone. */
-static struct http_conn *
-lock_conn(struct http_port *port, uint64_t peer)
-{
-    struct http_loop *loop = &port->loops[(peer & ~PEER_MARK) >> LOOP_SHIFT];
-    struct rpcrt__idnode *node;
-
-    pthread_mutex_lock(&loop->lock);
-    node = rpcrt__idmap_find(&loop->by_peer, peer);
-    if (node == NULL) {
-        pthread_mutex_unlock(&loop->lock);
-        return NULL;
-    }
-    return RPCRT__ELEMENT(node, struct http_conn, by_peer);
-}
-
-static void
-unlock_conn(struct http_conn *conn)
+http_loop_unlock(struct http_conn *conn)
 {
     struct http_loop *loop = conn->loop;
     bool first = mark_ready(loop, conn);
@@ -161,118 +100,83 @@ unlock_conn(struct http_conn *conn)
 }
 
 void
-http_loop_cut(void *link, uint64_t peer)
+http_loop_add(struct http_conn *conn)
 {
-    struct http_port *port = link;
-    struct http_conn *conn = lock_conn(port, peer);
+    struct http_loop *loop = conn->loop;
+    uint64_t number = atomic_fetch_add(&loop->group->last_peer, 1) + 1;
 
-    if (conn != NULL) {
-        conn->cut = true;
-        unlock_conn(conn);
-    }
-}
-
-/* The oldest connection without a session: it has sent nothing yet, or has had its last
- * answer. A few that have just come are spared. One that gives way already counts if
- * `again`. */
-static struct http_conn *
-find_placeless(const struct http_loop *loop, bool again)
-{
-    uint64_t new_ns = rpcrt__now_ns() - NEW_MS * RPCRT__MS;
-    struct http_conn *oldest_new = NULL;
-    struct rpcrt__list *node;
-    unsigned n_new = 0;
-
-    for (node = loop->conns.next; node != &loop->conns; node = node->next) {
-        struct http_conn *conn = RPCRT__ELEMENT(node, struct http_conn, node);
-
-        if (conn->session != NULL || (conn->yields && !again)) {
-            continue;
-        }
-        if (conn->state >= HTTP_CONN_OPEN || conn->active_ns < new_ns ||
-            conn->yields) {
-            return conn;
-        }
-        oldest_new = n_new++ == 0 ? conn : oldest_new;
-    }
-    return n_new > NEW_MAX ? oldest_new : NULL;
-}
-
-/* Returns its number; 0: there is none. */
-static uint64_t
-yield_one(const struct http_loop *loop, bool again)
-{
-    struct http_conn *conn = find_placeless(loop, again);
-
-    if (conn == NULL) {
-        return 0;
-    }
-    atomic_fetch_sub(&conn->port->n_conns, conn->yields ? 0 : 1);
-    conn->yields = true;
-    return conn->by_peer.id;
-}
-
-bool
-http_loops_make_place(struct http_port *port, bool again)
-{
-    unsigned first = atomic_load(&port->next_loop); /* it gets the new one */
-    uint64_t peer = 0;
-
-    for (unsigned i = 0; i < port->n_loops && peer == 0; i++) {
-        struct http_loop *loop = &port->loops[(first + i) % port->n_loops];
-
-        if (loop == here) {
-            peer = yield_one(loop, again);
-        } else if (pthread_mutex_trylock(&loop->run) == 0) {
-            peer = yield_one(loop, again);
-            pthread_mutex_unlock(&loop->run);
-        }
-    }
-    if (peer != 0) {
-        http_loop_cut(port, peer);
-    }
-    return peer != 0;
+    pthread_mutex_lock(&loop->lock);
+    rpcrt__idmap_add(&loop->by_peer, &conn->by_peer,
+                     PEER_MARK | loop->number << LOOP_SHIFT | number);
+    http_loop_unlock(conn);
 }
 
 void
-http_loop_wake(void *link, uint64_t peer, enum rpcrt__word word)
+http_loop_remove(struct http_conn *conn)
 {
-    struct http_port *port = link;
-    struct http_conn *conn = lock_conn(port, peer);
+    struct http_loop *loop = conn->loop;
+
+    if (conn->by_peer.id != 0) { /* else no other thread can find it */
+        pthread_mutex_lock(&loop->lock);
+        (void)rpcrt__idmap_remove(&loop->by_peer, conn->by_peer.id);
+        rpcrt__list_remove(&conn->ready);
+        pthread_mutex_unlock(&loop->lock);
+    }
+    rpcrt__list_remove(&conn->node);
+    rpcrt__list_append(&loop->dead, &conn->node);
+}
+
+struct http_conn *
+http_loop_lock(struct http_loops *loops, uint64_t peer)
+{
+    struct http_loop *loop = &loops->each[(peer & ~PEER_MARK) >> LOOP_SHIFT];
+    struct rpcrt__idnode *node;
+
+    pthread_mutex_lock(&loop->lock);
+    node = rpcrt__idmap_find(&loop->by_peer, peer);
+    if (node == NULL) {
+        pthread_mutex_unlock(&loop->lock);
+        return NULL;
+    }
+    return RPCRT__ELEMENT(node, struct http_conn, by_peer);
+}
+
+void
+http_loop_cut(void *loops, uint64_t peer)
+{
+    struct http_conn *conn = http_loop_lock(loops, peer);
+
+    if (conn != NULL) {
+        conn->cut = true;
+        http_loop_unlock(conn);
+    }
+}
+
+void
+http_loop_wake(void *loops, uint64_t peer, enum rpcrt__word word)
+{
+    struct http_conn *conn = http_loop_lock(loops, peer);
 
     if (conn != NULL) {
         atomic_fetch_or(&conn->words, word);
         if (here == conn->loop && conn->runs) {
             pthread_mutex_unlock(&conn->loop->lock);
         } else {
-            unlock_conn(conn);
+            http_loop_unlock(conn);
         }
     }
 }
 
-void
-http_loop_end(void *link, uint64_t peer, const struct rpcrt__status *status)
-{
-    struct http_port *port = link;
-    struct http_conn *conn = lock_conn(port, peer);
-
-    if (conn != NULL) {
-        http_session_end(conn, status);
-        atomic_fetch_or(&conn->words, HTTP_WORD_END);
-        unlock_conn(conn);
-    }
-}
-
 struct http_conn *
-http_loop_enter(struct http_port *port, uint64_t peer)
+http_loop_enter(struct http_loops *loops, uint64_t peer)
 {
-    struct http_loop *loop = &port->loops[(peer & ~PEER_MARK) >> LOOP_SHIFT];
+    struct http_loop *loop = &loops->each[(peer & ~PEER_MARK) >> LOOP_SHIFT];
     struct http_conn *conn;
 
     if (pthread_mutex_trylock(&loop->run) != 0) {
         return NULL;
     }
-    conn = lock_conn(port, peer);
+    conn = http_loop_lock(loops, peer);
     if (conn == NULL) {
         pthread_mutex_unlock(&loop->run);
         return NULL;
@@ -329,18 +233,17 @@ static void
 tick(struct http_loop *loop)
 {
     uint64_t now_ns = rpcrt__now_ns();
-    struct rpcrt__list *node;
-    struct rpcrt__list *following;
 
     if (now_ns < loop->tick_ns) {
         return;
     }
     loop->tick_ns = RPCRT__NEVER; /* ticks may set an earlier time */
-    RPCRT__LIST_EACH(node, following, &loop->conns)
+    RPCRT__EACH(struct http_conn, conn, node, &loop->conns)
     {
-        http_loop_due(
-            loop, http_conn_tick(RPCRT__ELEMENT(node, struct http_conn, node),
-                                 now_ns));
+        if (conn->ops->tick != NULL &&
+            !conn->ops->tick(conn, now_ns, &loop->tick_ns)) {
+            http_conn_close(conn);
+        }
     }
     if (loop->tick_ns < now_ns + TICK_MS * RPCRT__MS) {
         loop->tick_ns = now_ns + TICK_MS * RPCRT__MS;
@@ -410,15 +313,15 @@ run(void *arg)
 /* -- starting and stopping ------------------------------------------------- */
 
 static bool
-start_one(struct http_port *port, struct http_loop *loop, uint64_t number)
+start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number)
 {
-    loop->port = port;
+    loop->group = loops;
     loop->number = number;
     loop->woken.ready = on_woken;
     loop->tick_ns = RPCRT__NEVER;
     rpcrt__list_init(&loop->conns);
     rpcrt__list_init(&loop->dead);
-    rpcrt__list_init(&loop->idle_exchanges);
+    rpcrt__list_init(&loop->idle);
     rpcrt__list_init(&loop->ready);
     rpcrt__idmap_init(&loop->by_peer);
     (void)pthread_mutex_init(&loop->lock, NULL);
@@ -432,27 +335,27 @@ start_one(struct http_port *port, struct http_loop *loop, uint64_t number)
 }
 
 enum rpcrt_code
-http_loops_start(struct http_port *port, unsigned n_loops)
+http_loops_start(struct http_loops *loops, unsigned n)
 {
-    port->loops = rpcrt__calloc(n_loops, sizeof *port->loops);
-    if (port->loops == NULL) {
+    loops->each = rpcrt__calloc(n, sizeof *loops->each);
+    if (loops->each == NULL) {
         return RPCRT_RESOURCE_EXHAUSTED;
     }
-    while (port->n_loops < n_loops) {
-        struct http_loop *loop = &port->loops[port->n_loops];
+    while (loops->n < n) {
+        struct http_loop *loop = &loops->each[loops->n];
 
-        port->n_loops++;
-        if (!start_one(port, loop, port->n_loops - 1)) {
+        loops->n++;
+        if (!start_one(loops, loop, loops->n - 1)) {
             return RPCRT_RESOURCE_EXHAUSTED;
         }
     }
     return RPCRT_OK;
 }
 
-const struct http_port *
-http_loops_here(void)
+const struct http_loop *
+http_loop_here(void)
 {
-    return here != NULL ? here->port : NULL;
+    return here;
 }
 
 static void
@@ -467,8 +370,8 @@ stop_one(struct http_loop *loop)
         wake(loop);
         (void)pthread_join(loop->thread, NULL);
     }
-    while ((node = rpcrt__list_take(&loop->idle_exchanges)) != NULL) {
-        http_exchange_forget(RPCRT__ELEMENT(node, struct http_exchange, node));
+    while ((node = rpcrt__list_take(&loop->idle)) != NULL) {
+        loop->group->forget(node);
     }
     http_buffer_free(&loop->spare_out);
     http_buffer_free(&loop->spare_body);
@@ -485,12 +388,12 @@ stop_one(struct http_loop *loop)
 }
 
 void
-http_loops_stop(struct http_port *port)
+http_loops_stop(struct http_loops *loops)
 {
-    for (unsigned i = 0; i < port->n_loops; i++) {
-        stop_one(&port->loops[i]);
+    for (unsigned i = 0; i < loops->n; i++) {
+        stop_one(&loops->each[i]);
     }
-    rpcrt__free(port->loops);
-    port->loops = NULL;
-    port->n_loops = 0;
+    rpcrt__free(loops->each);
+    loops->each = NULL;
+    loops->n = 0;
 }

@@ -1,7 +1,7 @@
 /*
  * Headers that belong to a call, as metadata, and back.
  */
-#include "transport/http/server/parsed_request.h"
+#include "transport/http/metadata.h"
 
 #include "core/metadata.h"
 #include "transport/http/text.h"

@@ -1,3 +1,6 @@
+/*
+ * Guarding calls of OpenSSL against its cleanup at exit().
+ */
 #define _GNU_SOURCE /* dladdr() */
 #include "transport/http/openssl.h"
 

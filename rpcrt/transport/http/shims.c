@@ -5,8 +5,7 @@
  */
 #include "core/alloc.h"
 #include "core/thread.h"
-#include "transport/http/server/http_port.h"
-#include <string.h>
+#include "transport/http/library.h"
 
 void *
 rpcrt__alloc(size_t size)

@@ -1,9 +1,13 @@
+/*
+ * A socket's options, and single reads and writes.
+ */
 #include "transport/http/socket.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 /* Without a byte for so many seconds the machine is asked whether it is there,
  * so often, and so many seconds apart. */
@@ -63,4 +67,13 @@ http_socket_write(int fd, struct http_secure *secure, const void *bytes,
     return secure != NULL ? http_secure_write(secure, bytes, size, ret_size)
                           : result_of(send(fd, bytes, size, MSG_NOSIGNAL),
                                       HTTP_WRITES, ret_size);
+}
+
+void
+http_socket_close(int fd, struct http_secure *secure)
+{
+    http_secure_free(secure);
+    if (fd >= 0) {
+        (void)close(fd);
+    }
 }

@@ -21,4 +21,7 @@ enum http_step http_socket_write(int fd, struct http_secure *secure,
                                  const void *bytes, size_t size,
                                  size_t *ret_size);
 
+/* Close it, and free `secure`. They may be -1 and NULL. */
+void http_socket_close(int fd, struct http_secure *secure);
+
 #endif

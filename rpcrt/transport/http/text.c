@@ -1,5 +1,9 @@
+/*
+ * Reading and writing codes, timeouts, percent-encoding and base64.
+ */
 #include "transport/http/text.h"
 
+#include "core/ascii.h"
 #include "core/metadata.h"
 #include "core/utf8.h"
 #include <stdio.h>
@@ -425,4 +429,19 @@ http_add_unbase64(struct http_buffer *out, const char *text, size_t size)
     }
     http_buffer_extend(out, n);
     return true;
+}
+
+bool
+http_coding_read(const char *name, size_t size, bool *ret_packed)
+{
+    static const char *const names[] = {"", "identity", "gzip", "x-gzip"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strlen(names[i]) == size &&
+            rpcrt__ascii_same_n(names[i], name, size)) {
+            *ret_packed = i > 1;
+            return true;
+        }
+    }
+    return false;
 }

@@ -32,6 +32,10 @@ bool http_timeout_grpc(const char *text, uint32_t *ret_ms);
 /* "250": at most 10 digits. */
 bool http_timeout_connect(const char *text, uint32_t *ret_ms);
 
+/* Whether a message that is packed so can be read. Names of codings may be in any
+ * letters. */
+bool http_coding_read(const char *name, size_t size, bool *ret_packed);
+
 /* Add a text as grpc-message: with %XX for bytes that are not printable ASCII,
  * "%", and blanks at the edges. */
 RPCRT_MUST_CHECK bool http_add_percent(struct http_buffer *out,

@@ -1,3 +1,6 @@
+/*
+ * TLS with OpenSSL: a listener's or channel's certificates, then its connections.
+ */
 #include "transport/http/tls.h"
 
 #include "core/alloc.h"

@@ -4,8 +4,8 @@
  * the message; messages of a stream have a prefix of 5 bytes each, and an end
  * message follows.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_CONNECT_H
-#define RPCRT_TRANSPORT_HTTP_CONNECT_H
+#ifndef RPCRT_TRANSPORT_HTTP_CLIENT_CONNECT_H
+#define RPCRT_TRANSPORT_HTTP_CLIENT_CONNECT_H
 
 #include "core/error.h"
 #include "transport/http/fields.h"
@@ -50,7 +50,7 @@ http_connect_is_stream(const struct http_connect *connect)
     return connect->client_streams || connect->server_streams;
 }
 
-/* -- the request: connect_request.c -------------------------------------------- */
+/* -- the request: connect_request.c ---------------------------------------- */
 
 /* The content type, such as "application/connect+json". */
 const char *http_connect_type(const struct http_connect *connect);
@@ -65,7 +65,7 @@ RPCRT_MUST_CHECK enum rpcrt_code
 http_connect_add(struct http_connect *connect, struct http_buffer *message,
                  struct http_buffer *out, struct rpcrt__error *ret_error);
 
-/* -- the answer: connect_response.c ------------------------------------------ */
+/* -- the answer: connect_response.c ---------------------------------------- */
 
 /* More of its body. False without memory. */
 RPCRT_MUST_CHECK bool http_connect_receive(struct http_connect *connect,

@@ -7,7 +7,6 @@
 #include "http/connect.rpc.h"
 #include "transport/http/client/json.h"
 #include "transport/http/client/http_link.h"
-#include "transport/http/server/parsed_request.h"
 #include "transport/http/text.h"
 #include "wire/flow.h"
 #include <stdio.h>

@@ -1,8 +1,9 @@
 /*
- * Connecting to a server, on a thread that may wait for it.
+ * Dialing a link's first connection, on a thread that may wait for it.
  */
 #include "transport/http/client/http_link.h"
 
+#include "transport/http/address.h"
 #include "transport/http/socket.h"
 #include <errno.h>
 #include <poll.h>
@@ -32,13 +33,12 @@ fail(const struct http_link *link, struct rpcrt__error *ret_error,
 struct http_secure *
 http_link_secure(const struct http_link *link, int fd, const char *offer)
 {
-    char host[RPCRT_ADDRESS_SIZE];
-    char port[8];
+    struct http_address parts;
 
-    http_address_split(link->address, host, port);
-    return http_secure_new(link->identity, fd,
-                           link->server_name != NULL ? link->server_name : host,
-                           offer);
+    (void)http_address_split(link->address, &parts);
+    return http_secure_new(
+        link->identity, fd,
+        link->server_name != NULL ? link->server_name : parts.host, offer);
 }
 
 static enum rpcrt_code
@@ -75,13 +75,12 @@ http_dial(struct http_link *link, struct rpcrt__error *ret_error, int *ret_fd,
           struct http_secure **ret_secure)
 {
     const struct rpcrt__channel_end *end = link->arg;
-    char host[RPCRT_ADDRESS_SIZE];
-    char port[8];
+    struct http_address parts;
     struct rpcrt__error why;
     enum rpcrt_code code;
 
-    http_address_split(link->address, host, port);
-    code = end->dial(host, port, link->stop, &why, ret_fd);
+    (void)http_address_split(link->address, &parts);
+    code = end->dial(parts.host, parts.port, link->stop, &why, ret_fd);
     if (code != RPCRT_OK) {
         return rpcrt__error_set(ret_error, code, "connect %s: %s",
                                 link->address, why.text);

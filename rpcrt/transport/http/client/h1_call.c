@@ -1,19 +1,15 @@
 /*
- * The life of a call by Connect, and its request.
+ * A Connect call over HTTP/1.1: its request, and the connection that it gets.
  */
 #include "transport/http/client/h1_call.h"
 
 #include "core/alloc.h"
 #include "core/clock.h"
-#include "transport/http/client/json.h"
 #include "transport/http/client/h1_conn.h"
-#include "transport/http/client/http_link.h"
 #include "transport/http/text.h"
 #include "wire/flow.h"
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
 /* Many servers close connections that were idle for 5 s: just before that a
  * request could get lost. */
@@ -69,20 +65,15 @@ find_conn(struct http_link *link)
 {
     struct http_h1_calls *calls = &link->h1_calls;
     uint64_t now_ns = rpcrt__now_ns();
-    struct rpcrt__list *node;
-    struct rpcrt__list *following;
 
-    RPCRT__LIST_EACH(node, following, &calls->conns)
+    RPCRT__EACH(struct http_h1_conn, h1, base.node, &calls->conns)
     {
-        struct http_h1_conn *h1 =
-            RPCRT__ELEMENT(node, struct http_h1_conn, node);
-
         if (h1->call == NULL) {
             if (now_ns - h1->idle_ns < IDLE_MS * RPCRT__MS &&
                 http_h1_is_open(h1)) {
                 return h1;
             }
-            http_h1_close(h1);
+            http_conn_close(&h1->base);
         }
     }
     errno = 0;
@@ -107,13 +98,14 @@ assign(struct http_link *link)
             if (calls->n_conns > 0) {
                 return;
             }
-            http_link_leave(calls->conn, HTTP_H1_ADDRESS_LOST);
+            http_link_leave(link, HTTP_H1_ADDRESS_LOST);
             lose(call, http_errno_text(error, room), false);
-        } else if (!http_buffer_add(&h1->out, http_buffer_at(&call->request),
+        } else if (!http_buffer_add(&h1->base.out,
+                                    http_buffer_at(&call->request),
                                     http_buffer_size(&call->request))) {
             lose(call, "no memory", false);
         } else if (!http_h1_send(h1, call)) {
-            http_h1_close(h1); /* it was over before; the next one */
+            http_conn_close(&h1->base); /* it was over before; the next one */
         } else {
             call->h1 = h1;
             http_buffer_free(&call->request);
@@ -160,7 +152,7 @@ add_message(struct http_h1_call *call, struct http_buffer *message,
             struct rpcrt__error *ret_error)
 {
     struct http_buffer *out =
-        call->h1 != NULL ? &call->h1->out : &call->request;
+        call->h1 != NULL ? &call->h1->base.out : &call->request;
     struct http_buffer part = {.bytes = NULL};
     enum rpcrt_code code =
         http_connect_add(&call->connect, message, &part, ret_error);
@@ -202,9 +194,8 @@ send_message(struct http_h1_call *call, struct http_buffer *message)
 }
 
 bool
-http_h1_call_open(struct http_conn *conn, struct http_order *order)
+http_h1_call_open(struct http_link *link, struct http_order *order)
 {
-    struct http_link *link = conn->link;
     struct http_h1_call *call = rpcrt__calloc(1, sizeof *call);
 
     if (call == NULL) {
@@ -249,7 +240,8 @@ on_message(struct http_h1_call *call, struct http_order *order)
     }
     if (order->ends) {
         call->ended = true;
-        if (!http_add_text(call->h1 != NULL ? &call->h1->out : &call->request,
+        if (!http_add_text(call->h1 != NULL ? &call->h1->base.out
+                                            : &call->request,
                            "0\r\n\r\n")) {
             return false;
         }
@@ -267,7 +259,7 @@ http_h1_call_drained(struct http_h1_call *call)
     size_t taken = call->taken;
 
     if (call->connect.client_streams && taken >= HTTP_WINDOW / 2 &&
-        http_buffer_size(&call->h1->out) <= HTTP_WINDOW / 2) {
+        http_buffer_size(&call->h1->base.out) <= HTTP_WINDOW / 2) {
         call->taken = 0;
         http_link_window(call->link, call->by_call.id, taken);
     }
@@ -340,7 +332,6 @@ http_h1_calls_init(struct http_h1_calls *calls)
 {
     calls->fd = -1;
     rpcrt__list_init(&calls->conns);
-    rpcrt__list_init(&calls->dead);
     rpcrt__list_init(&calls->waiting);
     rpcrt__list_init(&calls->running);
 }
@@ -356,68 +347,50 @@ http_h1_calls_dialed(struct http_h1_calls *calls, int fd,
                        &calls->server_size) == 0;
 }
 
-void
-http_h1_calls_fini(struct http_h1_calls *calls)
-{
-    if (calls->fd >= 0) {
-        http_secure_free(calls->secure);
-        (void)close(calls->fd);
-    }
-}
-
 static bool
 start(struct http_conn *conn)
 {
-    struct http_link *link = conn->link;
+    struct http_link *link = conn->owner;
     struct http_h1_calls *calls = &link->h1_calls;
     int fd = calls->fd;
+    struct http_secure *secure = calls->secure;
 
-    calls->conn = conn;
+    if (!http_link_adopted(link)) {
+        return false;
+    }
     calls->fd = -1;
-    if (http_h1_take(link, fd, calls->secure) == NULL) {
+    calls->secure = NULL;
+    if (http_h1_take(link, fd, secure) == NULL) {
         return false;
     }
     http_link_greeted(link);
-    return true;
+    return http_link_take(link);
+}
+
+static bool
+on_orders(struct http_conn *conn, unsigned events)
+{
+    (void)events;
+    return http_link_take(conn->owner);
 }
 
 static void
 stop(struct http_conn *conn)
 {
-    struct http_h1_calls *calls = &conn->link->h1_calls;
-    struct rpcrt__list *lists[] = {&calls->waiting, &calls->running};
+    struct http_h1_calls *calls = &((struct http_link *)conn->owner)->h1_calls;
 
-    while (!rpcrt__list_empty(&calls->conns)) {
-        http_h1_close(
-            RPCRT__ELEMENT(calls->conns.next, struct http_h1_conn, node));
+    RPCRT__EACH(struct http_conn, each, node, &calls->conns)
+    {
+        http_conn_close(each);
     }
-    http_h1_free_dead(calls);
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        while (!rpcrt__list_empty(lists[i])) {
-            call_free(
-                RPCRT__ELEMENT(lists[i]->next, struct http_h1_call, node));
-        }
+    rpcrt__list_move(&calls->waiting, &calls->running);
+    RPCRT__EACH(struct http_h1_call, call, node, &calls->running)
+    {
+        call_free(call);
     }
 }
 
-static bool
-read_bytes(struct http_conn *conn, const uint8_t *bytes, size_t size)
-{
-    (void)conn;
-    (void)bytes;
-    (void)size;
-    return false; /* an eventfd has no peer */
-}
-
-static bool
-write_bytes(struct http_conn *conn)
-{
-    http_h1_free_dead(&conn->link->h1_calls);
-    return true;
-}
-
-const struct http_version http_version_1_client = {.number = 1,
-                                                   .start = start,
-                                                   .stop = stop,
-                                                   .read = read_bytes,
-                                                   .write = write_bytes};
+const struct http_conn_ops http_h1_orders_ops = {.start = start,
+                                                 .ready = on_orders,
+                                                 .stop = stop,
+                                                 .closed = http_link_closed};

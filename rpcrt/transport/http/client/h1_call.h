@@ -2,37 +2,24 @@
  * A call by Connect over HTTP/1.1: a POST, with messages as JSON by default, as
  * servers written by hand take it.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_H1_CALL_H
-#define RPCRT_TRANSPORT_HTTP_H1_CALL_H
+#ifndef RPCRT_TRANSPORT_HTTP_CLIENT_H1_CALL_H
+#define RPCRT_TRANSPORT_HTTP_CLIENT_H1_CALL_H
 
-#include "core/idmap.h"
-#include "core/list.h"
 #include "transport/http/client/connect.h"
-#include <rpcrt/status.h>
+#include "transport/http/conn.h"
 #include <sys/socket.h>
-
-struct http_conn;
-struct http_h1_conn;
-struct http_link;
-struct http_secure;
-struct http_version;
-struct http_order;
-struct rpcrt__status;
-struct rpcrt_method;
 
 /* Connections of a link at once; further calls wait for one. */
 #define HTTP_H1_CONNS_MAX 100u
 
 /* A link's connections and calls. */
 struct http_h1_calls {
-    struct http_conn *conn; /* a connection without a network, for orders */
     struct sockaddr_storage server;
     socklen_t server_size;
     int fd; /* that was dialed, for the first connection; -1: it has it */
     struct http_secure *secure;
-    struct rpcrt__list conns;
+    struct rpcrt__list conns; /* the latest to be idle first */
     unsigned n_conns;
-    struct rpcrt__list dead;    /* connections that events may still name */
     struct rpcrt__list waiting; /* for a connection */
     struct rpcrt__list running; /* or not complete yet */
     bool keeps;         /* the server: a connection has carried two answers */
@@ -56,12 +43,12 @@ void http_h1_calls_init(struct http_h1_calls *calls);
  * server has reset it already, so that its address can't be read. */
 RPCRT_MUST_CHECK bool http_h1_calls_dialed(struct http_h1_calls *calls, int fd,
                                            struct http_secure *secure);
-void http_h1_calls_fini(struct http_h1_calls *calls);
 
-extern const struct http_version http_version_1_client;
+/* For link->conn, which has no socket: it only takes the channel's orders. */
+extern const struct http_conn_ops http_h1_orders_ops;
 
 /* Begin a call, then do what else the channel has for it. False without memory. */
-RPCRT_MUST_CHECK bool http_h1_call_open(struct http_conn *conn,
+RPCRT_MUST_CHECK bool http_h1_call_open(struct http_link *link,
                                         struct http_order *order);
 RPCRT_MUST_CHECK bool http_h1_call_order(struct http_h1_call *call,
                                          struct http_order *order);

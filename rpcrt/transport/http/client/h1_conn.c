@@ -1,14 +1,14 @@
+/*
+ * The client's HTTP/1.1 connections: dialing further ones, parsing responses with
+ * llhttp, and deciding whether a connection is kept.
+ */
 #include "transport/http/client/h1_conn.h"
 
-#include "core/alloc.h"
 #include "core/clock.h"
-#include "transport/http/client/http_link.h"
 #include "transport/http/socket.h"
 #include "transport/http/text.h"
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/epoll.h>
 #include <unistd.h>
 
 /* Reads before the loop turns to other connections and to the callers who take
@@ -95,13 +95,13 @@ static const llhttp_settings_t callbacks = {.on_header_field = on_name,
                                             .on_body = on_body,
                                             .on_message_complete = on_complete};
 
-/* Bytes came. False: they are none of an answer. */
+/* False: the answer is whole, or the bytes are none of an answer. */
 static bool
-parse(struct http_h1_conn *h1, const uint8_t *bytes, size_t size, char *ret_why)
+parse(struct http_conn *conn, const uint8_t *bytes, size_t size)
 {
+    struct http_h1_conn *h1 = RPCRT__ELEMENT(conn, struct http_h1_conn, base);
     llhttp_errno_t rc;
 
-    atomic_fetch_add(&h1->link->moved, size);
     if (h1->call == NULL) {
         return false;
     }
@@ -109,14 +109,6 @@ parse(struct http_h1_conn *h1, const uint8_t *bytes, size_t size, char *ret_why)
     if (rc == HPE_PAUSED) {
         h1->keeps = h1->keeps && llhttp_get_error_pos(&h1->parser) ==
                                      (const char *)bytes + size;
-        return true;
-    }
-    if (rc != HPE_OK) {
-        const char *reason = llhttp_get_error_reason(&h1->parser);
-
-        (void)snprintf(ret_why, RPCRT_TEXT_SIZE,
-                       "the server's response is not HTTP: %s",
-                       reason != NULL ? reason : "it is malformed");
     }
     return rc == HPE_OK;
 }
@@ -137,74 +129,45 @@ end_answer(struct http_h1_conn *h1, bool well)
 }
 
 /* False: the connection is over. Unread bytes stay in the socket, also with
- * TLS: each read takes a whole record. */
+ * TLS: each read takes a whole record. An end behind the bytes is read at once,
+ * before more of the request is sent to a server that has closed. */
 static bool
 read_all(struct http_h1_conn *h1, char *ret_why)
 {
-    uint8_t *bytes = h1->link->h1_calls.conn->loop->h1_call_bytes;
+    enum http_input input = http_conn_read(&h1->base, TURNS, true);
 
-    for (unsigned turn = 0; turn < TURNS && !h1->whole; turn++) {
-        size_t size = 0;
-        enum http_step step =
-            http_socket_read(h1->fd, h1->secure, bytes, HTTP_READ_SIZE, &size);
-
-        if (step == HTTP_READS || step == HTTP_WRITES) {
-            return true;
-        }
-        if (step != HTTP_DONE) {
-            if (h1->call != NULL) {
-                end_answer(h1, step == HTTP_CLOSED && !h1->broken);
-            }
-            return h1->whole;
-        }
-        if (!parse(h1, bytes, size, ret_why)) {
-            return false;
-        }
+    if (input == HTTP_INPUT_EMPTY || input == HTTP_INPUT_MORE || h1->whole) {
+        return true;
     }
-    return true;
-}
+    if (h1->call != NULL && input == HTTP_INPUT_STOPPED) {
+        const char *reason = llhttp_get_error_reason(&h1->parser);
 
-/* -- the socket ------------------------------------------------------------ */
-
-static void
-want(struct http_h1_conn *h1, unsigned events)
-{
-    if (h1->events != events) {
-        h1->events = events;
-        http_loop_change(h1->link->h1_calls.conn->loop, &h1->source, h1->fd,
-                         events);
+        (void)snprintf(ret_why, RPCRT_TEXT_SIZE,
+                       "the server's response is not HTTP: %s",
+                       reason != NULL ? reason : "it is malformed");
+    } else if (h1->call != NULL) {
+        end_answer(h1, input != HTTP_INPUT_LOST && !h1->broken);
     }
+    return h1->whole;
 }
 
-/* Set the events to wait for. */
-static void
-wait_for_more(struct http_h1_conn *h1)
-{
-    want(h1, (h1->rests ? 0 : EPOLLIN) |
-                 (http_buffer_size(&h1->out) > 0 ? EPOLLOUT : 0));
-}
+/* -- events ---------------------------------------------------------------- */
 
-/* Send as much as the socket takes. After an error the server may have answered
- * before it closed: the bytes read from now on decide how the call ends. */
+/* Send as much as the socket takes, and wait for more. After an error the server
+ * may have answered before it closed: the bytes read from now on decide how the
+ * call ends. */
 static void
 flush(struct http_h1_conn *h1)
 {
-    while (http_buffer_size(&h1->out) > 0) {
-        size_t size = 0;
-        enum http_step step =
-            http_socket_write(h1->fd, h1->secure, http_buffer_at(&h1->out),
-                              http_buffer_size(&h1->out), &size);
+    uint64_t sent = h1->base.sent;
 
-        if (step != HTTP_DONE) {
-            h1->broken = step == HTTP_CLOSED || step == HTTP_FAILED;
-            return;
-        }
-        http_buffer_drop(&h1->out, size);
-        atomic_fetch_add(&h1->link->moved, size);
-        if (h1->call != NULL && h1->call->h1 == h1) {
-            http_h1_call_drained(h1->call);
-        }
+    if (!h1->whole) {
+        h1->broken = !http_conn_flush(&h1->base);
     }
+    if (h1->base.sent != sent && h1->call != NULL && h1->call->h1 == h1) {
+        http_h1_call_drained(h1->call);
+    }
+    http_conn_wait(&h1->base, h1->base.reads_enough ? 0 : EPOLLIN);
 }
 
 /* Whether the socket is connected by now; false if that failed. */
@@ -214,7 +177,7 @@ connected(struct http_h1_conn *h1, char *ret_why)
     socklen_t size = sizeof errno;
     int error = 0;
 
-    (void)getsockopt(h1->fd, SOL_SOCKET, SO_ERROR, &error, &size);
+    (void)getsockopt(h1->base.fd, SOL_SOCKET, SO_ERROR, &error, &size);
     if (error != 0) {
         char room[HTTP_ERRNO_SIZE];
 
@@ -234,23 +197,19 @@ go_on(struct http_h1_conn *h1, unsigned events, char *ret_why)
         return false;
     }
     if (h1->shakes) {
-        enum http_step step = http_secure_shake(h1->secure, ret_why);
+        enum http_step step = http_secure_shake(h1->base.secure, ret_why);
 
-        want(h1, step == HTTP_WRITES ? EPOLLOUT : EPOLLIN);
+        http_conn_want(&h1->base, step == HTTP_WRITES ? EPOLLOUT : EPOLLIN);
         if (step != HTTP_DONE) {
             return step == HTTP_READS || step == HTTP_WRITES;
         }
         h1->shakes = false;
         events |= EPOLLIN;
     }
-    if ((events & (EPOLLIN | EPOLLHUP | EPOLLERR)) != 0 &&
-        !read_all(h1, ret_why)) {
+    if ((events & HTTP_READABLE) != 0 && !read_all(h1, ret_why)) {
         return false;
     }
-    if (!h1->whole) {
-        flush(h1);
-    }
-    wait_for_more(h1);
+    flush(h1);
     return true;
 }
 
@@ -280,7 +239,7 @@ void
 http_h1_check_address(const struct http_h1_conn *h1)
 {
     if (!h1->connected || h1->shakes) {
-        http_link_leave(h1->link->h1_calls.conn, HTTP_H1_ADDRESS_LOST);
+        http_link_leave(h1->link, HTTP_H1_ADDRESS_LOST);
     }
 }
 
@@ -289,44 +248,41 @@ static void
 be_free(struct http_h1_conn *h1)
 {
     struct http_h1_calls *calls = &h1->link->h1_calls;
-    bool ended = h1->call->ended && http_buffer_size(&h1->out) == 0;
+    bool ended = h1->call->ended && http_buffer_size(&h1->base.out) == 0;
 
     h1->call = NULL;
     h1->whole = false;
-    h1->rests = false;
+    h1->base.reads_enough = false;
     calls->keeps = calls->keeps || h1->n_answers > 0;
     h1->n_answers++;
     if (h1->keeps && ended && !closes(calls)) {
         h1->idle_ns = rpcrt__now_ns();
-        rpcrt__list_remove(&h1->node);
-        rpcrt__list_prepend(&calls->conns, &h1->node);
+        rpcrt__list_remove(&h1->base.node);
+        rpcrt__list_prepend(&calls->conns, &h1->base.node);
     } else {
-        http_h1_close(h1);
+        http_conn_close(&h1->base);
     }
 }
 
-static void
-on_ready(struct http_source *source, unsigned events)
+/* It closes the connection itself, so that the next call can have its place. */
+static bool
+on_ready(struct http_conn *conn, unsigned events)
 {
-    struct http_h1_conn *h1 =
-        RPCRT__ELEMENT(source, struct http_h1_conn, source);
+    struct http_h1_conn *h1 = RPCRT__ELEMENT(conn, struct http_h1_conn, base);
     char why[RPCRT_TEXT_SIZE] = "the server closed the connection without an "
                                 "answer";
     struct http_h1_call *call = h1->call;
 
-    if (h1->fd < 0) {
-        return;
-    }
     if (!go_on(h1, events, why)) {
         /* A server that has answered has not refused this end's certificate. */
         bool answers =
             h1->n_answers > 0 || (call != NULL && call->connect.status != 0);
         bool sent = h1->connected && !h1->shakes &&
-                    (answers || !http_secure_is_refused(h1->secure, why));
+                    (answers || !http_secure_is_refused(h1->base.secure, why));
 
         learn_from_end(h1);
         http_h1_check_address(h1);
-        http_h1_close(h1);
+        http_conn_close(&h1->base);
         if (call != NULL) {
             http_h1_call_lost(call, why, sent);
         }
@@ -336,38 +292,43 @@ on_ready(struct http_source *source, unsigned events)
     } else if (call != NULL && call->connect.status != 0) {
         http_h1_call_go_on(call);
     }
+    return true;
 }
 
 /* -- life ------------------------------------------------------------------ */
 
+static void
+stop(struct http_conn *conn)
+{
+    struct http_h1_conn *h1 = RPCRT__ELEMENT(conn, struct http_h1_conn, base);
+
+    http_buffer_free(&h1->name);
+    http_buffer_free(&h1->value);
+    h1->link->h1_calls.n_conns--;
+}
+
 struct http_h1_conn *
 http_h1_take(struct http_link *link, int fd, struct http_secure *secure)
 {
-    struct http_h1_calls *calls = &link->h1_calls;
-    struct http_h1_conn *h1 = rpcrt__calloc(1, sizeof *h1);
+    static const struct http_conn_ops ops = {
+        .ready = on_ready, .read = parse, .stop = stop};
+    struct http_loop *loop = link->conn->loop;
+    struct http_h1_conn *h1 = http_conn_new(sizeof *h1, &ops, loop, fd, secure);
 
-    if (h1 == NULL) {
-        http_secure_free(secure);
-        (void)close(fd);
-        errno = ENOMEM;
-        return NULL;
+    if (h1 != NULL) {
+        h1->base.moved = &link->moved;
+        h1->link = link;
+        h1->connected = true;
+        h1->idle_ns = rpcrt__now_ns();
+        rpcrt__list_prepend(&link->h1_calls.conns, &h1->base.node);
+        link->h1_calls.n_conns++;
+        if (http_loop_watch(loop, &h1->base.source, fd, h1->base.events)) {
+            return h1;
+        }
+        http_conn_close(&h1->base);
     }
-    h1->source.ready = on_ready;
-    h1->link = link;
-    h1->fd = fd;
-    h1->secure = secure;
-    h1->connected = true;
-    h1->events = EPOLLIN;
-    h1->idle_ns = rpcrt__now_ns();
-    rpcrt__list_init(&h1->node);
-    rpcrt__list_prepend(&calls->conns, &h1->node);
-    calls->n_conns++;
-    if (!http_loop_watch(calls->conn->loop, &h1->source, fd, h1->events)) {
-        http_h1_close(h1);
-        errno = ENOMEM;
-        return NULL;
-    }
-    return h1;
+    errno = ENOMEM;
+    return NULL;
 }
 
 struct http_h1_conn *
@@ -404,7 +365,7 @@ http_h1_dial(struct http_link *link)
     if (h1 != NULL) {
         h1->connected = false;
         h1->shakes = secure != NULL;
-        want(h1, EPOLLIN | EPOLLOUT);
+        http_conn_want(&h1->base, EPOLLIN | EPOLLOUT);
     }
     return h1;
 }
@@ -415,7 +376,8 @@ http_h1_is_open(const struct http_h1_conn *h1)
     uint8_t byte;
     size_t size;
 
-    if (http_socket_read(h1->fd, h1->secure, &byte, 1, &size) == HTTP_READS) {
+    if (http_socket_read(h1->base.fd, h1->base.secure, &byte, 1, &size) ==
+        HTTP_READS) {
         return true;
     }
     learn_from_end(h1);
@@ -425,7 +387,7 @@ http_h1_is_open(const struct http_h1_conn *h1)
 bool
 http_h1_send(struct http_h1_conn *h1, struct http_h1_call *call)
 {
-    size_t size = http_buffer_size(&h1->out);
+    size_t size = http_buffer_size(&h1->base.out);
 
     llhttp_init(&h1->parser, HTTP_RESPONSE, &callbacks);
     h1->parser.data = h1;
@@ -433,7 +395,7 @@ http_h1_send(struct http_h1_conn *h1, struct http_h1_call *call)
     http_buffer_clear(&h1->value);
     h1->call = call;
     http_h1_push(h1);
-    if (h1->broken && http_buffer_size(&h1->out) == size) {
+    if (h1->broken && http_buffer_size(&h1->base.out) == size) {
         h1->call = NULL;
         return false;
     }
@@ -445,35 +407,16 @@ http_h1_push(struct http_h1_conn *h1)
 {
     if (h1->connected && !h1->shakes) {
         flush(h1);
-        wait_for_more(h1);
     }
 }
 
 void
 http_h1_rest(struct http_h1_conn *h1, bool rests)
 {
-    if (h1->rests != rests) {
-        h1->rests = rests;
-        wait_for_more(h1);
+    if (h1->base.reads_enough != rests) {
+        h1->base.reads_enough = rests;
+        http_conn_wait(&h1->base, rests ? 0 : EPOLLIN);
     }
-}
-
-/* Events that wait may still name it: it is freed later. */
-void
-http_h1_close(struct http_h1_conn *h1)
-{
-    struct http_h1_calls *calls = &h1->link->h1_calls;
-
-    http_loop_unwatch(calls->conn->loop, h1->fd);
-    http_secure_free(h1->secure);
-    (void)close(h1->fd);
-    h1->fd = -1;
-    http_buffer_free(&h1->out);
-    http_buffer_free(&h1->name);
-    http_buffer_free(&h1->value);
-    rpcrt__list_remove(&h1->node);
-    rpcrt__list_append(&calls->dead, &h1->node);
-    calls->n_conns--;
 }
 
 void
@@ -481,16 +424,7 @@ http_h1_reset(struct http_h1_conn *h1)
 {
     const struct linger at_once = {.l_onoff = 1};
 
-    (void)setsockopt(h1->fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-    http_h1_close(h1);
-}
-
-void
-http_h1_free_dead(struct http_h1_calls *calls)
-{
-    struct rpcrt__list *node;
-
-    while ((node = rpcrt__list_take(&calls->dead)) != NULL) {
-        rpcrt__free(RPCRT__ELEMENT(node, struct http_h1_conn, node));
-    }
+    (void)setsockopt(h1->base.fd, SOL_SOCKET, SO_LINGER, &at_once,
+                     sizeof at_once);
+    http_conn_close(&h1->base);
 }

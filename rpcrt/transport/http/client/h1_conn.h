@@ -1,36 +1,25 @@
 /*
- * HTTP/1.1 as a client, by llhttp: a socket that carries one request after the
- * other. It belongs to the loop of its link.
+ * One of a link's HTTP/1.1 connections, which carries one request after the other.
+ * It has no number on the loop: the link has it in a list, and closes it.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_H1_CLIENT_H
-#define RPCRT_TRANSPORT_HTTP_H1_CLIENT_H
+#ifndef RPCRT_TRANSPORT_HTTP_CLIENT_H1_CONN_H
+#define RPCRT_TRANSPORT_HTTP_CLIENT_H1_CONN_H
 
-#include "transport/http/buffer.h"
-#include "transport/http/server/http_port.h"
+#include "transport/http/client/http_link.h"
 #include <llhttp.h>
 
-struct http_link;
-struct http_h1_call;
-struct http_h1_calls;
-
 struct http_h1_conn {
-    struct http_source source;
-    struct rpcrt__list node; /* in calls->conns: the latest to be idle first */
+    struct http_conn base;
     struct http_link *link;
     struct http_h1_call *call; /* whose answer it waits for; NULL: idle */
-    int fd;
-    struct http_secure *secure;
     bool connected;
     bool shakes;        /* hands, of TLS */
-    bool rests;         /* reads nothing, until some of it was taken */
     bool keeps;         /* the connection, for another request */
     bool whole;         /* the answer is here */
     bool broken;        /* the socket has refused bytes of a request */
-    unsigned events;    /* that are waited for */
     uint64_t idle_ns;   /* since then */
     unsigned n_answers; /* that it has carried */
     llhttp_t parser;
-    struct http_buffer out;
     struct http_buffer name; /* of the header at hand */
     struct http_buffer value;
 };
@@ -61,12 +50,7 @@ void http_h1_rest(struct http_h1_conn *h1, bool rests);
 #define HTTP_H1_ADDRESS_LOST "no further connection to the server could be made"
 void http_h1_check_address(const struct http_h1_conn *h1);
 
-void http_h1_close(struct http_h1_conn *h1);
-
 /* Close by a reset: the server notices at once, also if it does not read. */
 void http_h1_reset(struct http_h1_conn *h1);
-
-/* Free closed connections. Not while events are dispatched. */
-void http_h1_free_dead(struct http_h1_calls *calls);
 
 #endif

@@ -1,12 +1,12 @@
 /*
- * A gRPC call on HTTP/2: its request and its response.
+ * A call over HTTP/2: its life, and its request and response in gRPC. h2_connect.c
+ * has what differs in Connect.
  */
 #include "transport/http/client/http_link.h"
 
 #include "core/alloc.h"
 #include "core/ascii.h"
 #include "core/clock.h"
-#include "transport/http/server/parsed_request.h"
 #include "transport/http/text.h"
 #include "wire/flow.h"
 #include <stdio.h>
@@ -21,7 +21,7 @@
 static void
 leave_calls(struct http_request *request)
 {
-    struct http_link *link = request->conn->link;
+    struct http_link *link = request->link;
 
     if (request->by_call.id != 0) {
         (void)rpcrt__idmap_remove(&link->calls, request->by_call.id);
@@ -52,8 +52,7 @@ http_request_free(struct http_request *request)
 {
     leave_calls(request);
     rpcrt__list_remove(&request->node);
-    request->conn->n_exchanges--;
-    request->conn->grown -= request->ahead.grown;
+    request->link->conn->grown -= request->ahead.grown;
     http_buffer_free(&request->out);
     http_buffer_free(&request->in);
     http_fields_free(&request->fields);
@@ -79,7 +78,7 @@ bool
 http_request_start(struct http_request *request, const char *path,
                    const char *type)
 {
-    const struct http_link *link = request->conn->link;
+    const struct http_link *link = request->link;
     struct http_fields *fields = &request->fields;
 
     return http_fields_set(fields, ":method", "POST") &&
@@ -110,23 +109,21 @@ add_headers(struct http_request *request, const struct http_order *order)
 }
 
 bool
-http_request_open(struct http_conn *conn, struct http_order *order)
+http_request_open(struct http_link *link, struct http_order *order)
 {
-    struct http_link *link = conn->link;
     unsigned flags = order->method->flags;
     struct http_request *request = rpcrt__calloc(1, sizeof *request);
 
     if (request == NULL) {
         return false;
     }
-    request->conn = conn;
+    request->link = link;
     request->client_streams = (flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
     request->server_streams = (flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
     request->window = link->stream_window;
     request->due_ns =
         rpcrt__deadline_ns(rpcrt__now_ns(), order->open.timeout_ms);
-    rpcrt__list_append(&conn->exchanges, &request->node);
-    conn->n_exchanges++;
+    rpcrt__list_append(&link->requests, &request->node);
     rpcrt__idmap_add(&link->calls, &request->by_call, order->call);
     link->n_calls++;
     if (link->connects) {
@@ -149,8 +146,8 @@ on_message(struct http_request *request, struct http_order *order)
 
     if (order->has_message) {
         request->taken += size + RPCRT__MESSAGE_COST;
-        if (!http_link_envelope(request->conn->link, &order->message,
-                                request->packs, &request->out)) {
+        if (!http_link_envelope(request->link, &order->message, request->packs,
+                                &request->out)) {
             return false;
         }
     }
@@ -167,7 +164,7 @@ http_request_drained(struct http_request *request)
     if (request->by_call.id != 0 && taken >= HTTP_WINDOW / 2 &&
         http_buffer_size(&request->out) <= HTTP_WINDOW / 2) {
         request->taken = 0;
-        http_link_window(request->conn->link, request->by_call.id, taken);
+        http_link_window(request->link, request->by_call.id, taken);
     }
 }
 
@@ -181,7 +178,7 @@ end_call(struct http_request *request, struct rpcrt__status *status)
     request->over = true;
     if (status->call != 0) {
         leave_calls(request);
-        http_link_status(request->conn->link, status);
+        http_link_status(request->link, status);
     }
     return true;
 }
@@ -362,8 +359,7 @@ http_request_headers(struct http_request *request)
         return take_foreign(request, type);
     }
     if (request->by_call.id != 0) {
-        http_link_headers(request->conn->link, request->by_call.id,
-                          &request->fields);
+        http_link_headers(request->link, request->by_call.id, &request->fields);
     }
     http_fields_clear(&request->fields); /* for the trailers */
     return true;
@@ -381,7 +377,7 @@ pass(struct http_request *request, const struct http_piece *piece)
         request->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
     }
     if (request->by_call.id != 0) {
-        http_link_data(request->conn->link, request->by_call.id, piece);
+        http_link_data(request->link, request->by_call.id, piece);
     }
     return true;
 }

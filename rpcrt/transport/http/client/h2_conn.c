@@ -1,16 +1,15 @@
 /*
- * HTTP/2 as a client, by nghttp2; see h2.c for the server's side.
+ * The client's HTTP/2 connection, with nghttp2: it sends requests and reads responses.
  */
 #include "transport/http/client/http_link.h"
 
+#include "core/clock.h"
 #include "transport/http/h2_common.h"
-#include <nghttp2/nghttp2.h>
-#include <string.h>
 
 #define STREAM_WINDOW (1 << 20)
 #define CONN_WINDOW (64 << 20)
 #define STREAM_LAST 0x7fff0000u
-/* The initial windows of rpcrt's own port, see h2.c, which no other known
+/* The initial windows of rpcrt's own port, see server/h2.c, which no other known
  * server has: so the channel knows that pings are welcome. */
 #define PORT_STREAM_WINDOW (256u << 10)
 #define PORT_CONN_WINDOW (16 << 20)
@@ -57,9 +56,9 @@ wants_calm(const nghttp2_goaway *frame)
 }
 
 static void
-report_pings(const struct http_conn *conn, bool free)
+report_pings(const struct http_link *link, bool free)
 {
-    struct rpcrt__channel_end *end = conn->link->arg;
+    struct rpcrt__channel_end *end = link->arg;
 
     end->on_pings(end, free);
 }
@@ -77,22 +76,23 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
             http_h2_answered(conn);
         }
-        http_link_greeted(conn->link);
+        http_link_greeted(conn->owner);
         return 0;
     case NGHTTP2_WINDOW_UPDATE:
         if (is_port(session, frame)) {
-            report_pings(conn, true);
+            report_pings(conn->owner, true);
         }
         return 0;
     case NGHTTP2_GOAWAY:
         if (wants_calm(&frame->goaway)) {
-            report_pings(conn, false);
+            report_pings(conn->owner, false);
         }
-        http_link_leave(conn, "the server is shutting down");
+        http_link_leave(conn->owner, "the server is shutting down");
         return 0;
     case NGHTTP2_PING:
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
-            http_link_deliver(conn->link, &(struct rpcrt__response){.call = 0});
+            http_link_deliver(conn->owner,
+                              &(struct rpcrt__response){.call = 0});
         }
         return 0;
     case NGHTTP2_HEADERS:
@@ -167,8 +167,8 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
 static bool
 widen(struct http_request *request)
 {
-    const struct http_conn *conn = request->conn;
-    size_t size = conn->link->reply_size_max + HTTP_ENVELOPE_SIZE;
+    const struct http_conn *conn = request->link->conn;
+    size_t size = request->link->reply_size_max + HTTP_ENVELOPE_SIZE;
 
     if (request->wide || request->server_streams ||
         !rpcrt__way_is_far(&conn->way)) {
@@ -217,12 +217,12 @@ http_h2_submit(struct http_request *request)
     nghttp2_nv list[HTTP_FIELDS_MAX];
 
     /* Streams have numbers of 31 bits: the next calls go elsewhere in time. */
-    if (nghttp2_session_get_next_stream_id(http_h2_session(request->conn)) >
-        STREAM_LAST) {
-        http_link_leave(request->conn, "there were 2^30 calls");
+    if (nghttp2_session_get_next_stream_id(
+            http_h2_session(request->link->conn)) > STREAM_LAST) {
+        http_link_leave(request->link, "there were 2^30 calls");
     }
     request->stream = nghttp2_submit_request(
-        http_h2_session(request->conn), NULL, list,
+        http_h2_session(request->link->conn), NULL, list,
         http_fields_list(&request->fields, list), &body, request);
     http_fields_clear(&request->fields); /* for the answer */
     return request->stream >= 0;
@@ -235,17 +235,17 @@ http_h2_more(struct http_request *request)
         return true;
     }
     request->waits = false;
-    return nghttp2_session_resume_data(http_h2_session(request->conn),
+    return nghttp2_session_resume_data(http_h2_session(request->link->conn),
                                        request->stream) != NGHTTP2_ERR_NOMEM;
 }
 
 bool
 http_h2_taken(struct http_request *request, size_t size)
 {
-    nghttp2_session *session = http_h2_session(request->conn);
+    nghttp2_session *session = http_h2_session(request->link->conn);
 
     return request->server_streams
-               ? http_h2_consume(request->conn, request->stream,
+               ? http_h2_consume(request->link->conn, request->stream,
                                  &request->ahead, size, request->body.left)
                : widen(request) &&
                      nghttp2_session_consume(session, request->stream, size) !=
@@ -256,29 +256,12 @@ bool
 http_h2_cancel(struct http_request *request)
 {
     return request->closed ||
-           nghttp2_submit_rst_stream(http_h2_session(request->conn),
+           nghttp2_submit_rst_stream(http_h2_session(request->link->conn),
                                      NGHTTP2_FLAG_NONE, request->stream,
                                      NGHTTP2_CANCEL) == 0;
 }
 
 /* -- the connection -------------------------------------------------------- */
-
-static bool
-start(struct http_conn *conn)
-{
-    static const struct http_h2_side side = {.on_header = on_header,
-                                             .on_frame_recv = on_frame_recv,
-                                             .on_data = on_data,
-                                             .on_stream_close = on_stream_close,
-                                             .stream_window = STREAM_WINDOW,
-                                             .conn_window = CONN_WINDOW};
-    const nghttp2_settings_entry settings[] = {
-        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
-        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW}};
-
-    return http_h2_start(conn, &side, settings,
-                         sizeof settings / sizeof settings[0]);
-}
 
 struct reading {
     struct http_conn *conn;
@@ -302,24 +285,107 @@ read_them(void *arg)
 static bool
 read_bytes(struct http_conn *conn, const uint8_t *bytes, size_t size)
 {
+    const struct http_link *link = conn->owner;
     struct reading reading = {.conn = conn, .bytes = bytes, .size = size};
 
-    conn->link->events.on_responses(conn->link->arg, read_them, &reading);
+    link->events.on_responses(link->arg, read_them, &reading);
     return reading.well;
 }
 
+bool
+http_h2_receive(struct http_conn *conn)
+{
+    enum http_input input = http_conn_read(conn, HTTP_TURNS, false);
+
+    if (input == HTTP_INPUT_MORE) {
+        http_conn_read_later(conn);
+    }
+    return input == HTTP_INPUT_EMPTY || input == HTTP_INPUT_MORE;
+}
+
 static bool
-write_bytes(struct http_conn *conn)
+write_bytes(struct http_conn *conn, bool *ret_more)
 {
     nghttp2_session *session = http_h2_session(conn);
 
-    return nghttp2_session_send(session) == 0 &&
+    *ret_more = false;
+    return http_link_take(conn->owner) && nghttp2_session_send(session) == 0 &&
            (nghttp2_session_want_read(session) != 0 ||
             nghttp2_session_want_write(session) != 0);
 }
 
-const struct http_version http_version_2_client = {.number = 2,
-                                                   .start = start,
-                                                   .stop = http_h2_stop,
-                                                   .read = read_bytes,
-                                                   .write = write_bytes};
+static bool
+on_ready(struct http_conn *conn, unsigned events)
+{
+    struct http_link *link = conn->owner;
+    enum http_step step;
+
+    if ((events & HTTP_READABLE) != 0 && !http_h2_receive(conn)) {
+        (void)http_conn_flush(conn);
+        return false;
+    }
+    step = http_conn_write(conn);
+    if (step ==
+        HTTP_CLOSED) { /* the server may have answered before it closed */
+        (void)http_h2_receive(conn);
+    } else if (step == HTTP_DONE) {
+        link->polled_until_ns = 0;
+        http_conn_wait(conn, EPOLLIN);
+    }
+    return step == HTTP_DONE;
+}
+
+/* The loop takes the socket back after a while without a poll. The channel has all
+ * other timeouts. */
+static bool
+tick(struct http_conn *conn, uint64_t now_ns, uint64_t *next_ns)
+{
+    struct http_link *link = conn->owner;
+
+    if (link->polled_until_ns > now_ns) {
+        *next_ns = rpcrt__earlier(*next_ns, link->polled_until_ns);
+    } else if (link->polled_until_ns != 0) {
+        link->polled_until_ns = 0;
+        http_conn_want(conn, EPOLLIN);
+    }
+    return true;
+}
+
+static bool
+start(struct http_conn *conn)
+{
+    static const struct http_h2_side side = {.on_header = on_header,
+                                             .on_frame_recv = on_frame_recv,
+                                             .on_data = on_data,
+                                             .on_stream_close = on_stream_close,
+                                             .stream_window = STREAM_WINDOW,
+                                             .conn_window = CONN_WINDOW};
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_ENABLE_PUSH, 0},
+        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW}};
+
+    return http_link_adopted(conn->owner) &&
+           http_h2_start(conn, &side, settings,
+                         sizeof settings / sizeof settings[0]) &&
+           on_ready(conn, 0); /* a client speaks first */
+}
+
+static void
+stop(struct http_conn *conn)
+{
+    struct http_link *link = conn->owner;
+
+    http_h2_stop(conn);
+    RPCRT__EACH(struct http_request, request, node, &link->requests)
+    {
+        http_request_free(request);
+    }
+}
+
+const struct http_conn_ops http_h2_ops = {.start = start,
+                                          .ready = on_ready,
+                                          .read = read_bytes,
+                                          .write = write_bytes,
+                                          .tick = tick,
+                                          .stop = stop,
+                                          .closed = http_link_closed};

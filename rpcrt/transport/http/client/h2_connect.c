@@ -1,5 +1,5 @@
 /*
- * A call by Connect on a connection of HTTP/2.
+ * A Connect call over HTTP/2: what differs from gRPC in h2_call.c.
  */
 #include "transport/http/client/http_link.h"
 
@@ -54,7 +54,7 @@ http_request_connect_open(struct http_request *request,
     if (request->connect == NULL) {
         return false;
     }
-    http_connect_init(request->connect, request->conn->link, order);
+    http_connect_init(request->connect, request->link, order);
     if (!submit(request, order->method->path, &order->open)) {
         return false;
     }

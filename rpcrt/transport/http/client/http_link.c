@@ -1,190 +1,66 @@
 /*
- * A link's life, the calls that its channel orders, and the responses.
+ * The client's entry: the transport's table for channels. It opens and ends links,
+ * and passes the channel's orders to the loop.
  */
 #include "transport/http/client/http_link.h"
 
 #include "core/alloc.h"
-#include "core/utf8.h"
-#include "transport/http/server/parsed_request.h"
+#include "transport/http/address.h"
+#include "transport/http/h2_common.h"
 #include "transport/http/socket.h"
+#include <rpcrt/http.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* -- loops for all links of the process ------------------------------------ */
+/* -- one loop for all links of the process --------------------------------- */
 
 static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct http_port *shared; /* while there are links */
+static struct http_loops *shared; /* while there are links */
 static unsigned n_links;
 
 static void
-ignore_warning(void *arg, const char *line, bool handshake)
+loops_free(struct http_loops *loops)
 {
-    (void)arg;
-    (void)line;
-    (void)handshake;
-}
-
-static struct http_port *
-port_new(void)
-{
-    static struct http_settings settings = {
-        .options = {.stall_timeout_ms = RPCRT_HTTP_STALL_TIMEOUT_MS}};
-    struct http_port *port = rpcrt__calloc(1, sizeof *port);
-
-    if (port != NULL) {
-        port->settings = &settings;
-        port->events.on_warning = ignore_warning;
-        if (http_loops_start(port, 1) != RPCRT_OK) {
-            http_loops_stop(port);
-            rpcrt__free(port);
-            port = NULL;
-        }
+    if (loops != NULL) {
+        http_loops_stop(loops);
+        rpcrt__free(loops);
     }
-    return port;
 }
 
-/* The port of all links, with one user more; NULL without memory or thread. */
-static struct http_port *
-port_take(void)
+/* The loop, with one user more; NULL without memory or thread. */
+static struct http_loops *
+loops_take(void)
 {
-    struct http_port *port;
+    struct http_loops *loops;
 
     pthread_mutex_lock(&shared_lock);
-    if (shared == NULL) {
-        shared = port_new();
+    if (shared == NULL && (shared = rpcrt__calloc(1, sizeof *shared)) != NULL) {
+        shared->owner = &http_client_transport;
+        if (http_loops_start(shared, 1) != RPCRT_OK) {
+            loops_free(shared);
+            shared = NULL;
+        }
     }
-    port = shared;
-    n_links += port != NULL;
+    loops = shared;
+    n_links += loops != NULL;
     pthread_mutex_unlock(&shared_lock);
-    return port;
+    return loops;
 }
 
 static void
-port_give(void)
+loops_give(void)
 {
-    struct http_port *port = NULL;
+    struct http_loops *loops = NULL;
 
     pthread_mutex_lock(&shared_lock);
     if (--n_links == 0) {
-        port = shared;
+        loops = shared;
         shared = NULL;
     }
     pthread_mutex_unlock(&shared_lock);
-    if (port != NULL) {
-        http_loops_stop(port);
-        rpcrt__free(port);
-    }
-}
-
-/* -- responses for the channel --------------------------------------------- */
-
-void
-http_link_deliver(const struct http_link *link,
-                  const struct rpcrt__response *response)
-{
-    link->events.on_response(link->arg, response);
-}
-
-void
-http_link_metadata(const struct http_fields *fields, struct http_buffer *out,
-                   uint16_t *ret_n)
-{
-    int n = http_metadata_read(fields, out, NULL);
-
-    /* The channel ends a call with more than metadata can hold. */
-    if (n < 0 || http_buffer_size(out) > RPCRT_METADATA_BYTES_MAX) {
-        n = UINT16_MAX;
-    }
-    if (n > (int)RPCRT_METADATA_ENTRIES_MAX) {
-        http_buffer_clear(out);
-    }
-    *ret_n = (uint16_t)n;
-}
-
-void
-http_link_headers(const struct http_link *link, uint64_t call,
-                  const struct http_fields *fields)
-{
-    struct http_buffer metadata = {.bytes = NULL};
-    struct rpcrt__headers headers = {.call = call};
-
-    http_link_metadata(fields, &metadata, &headers.n_metadata);
-    headers.metadata = http_buffer_at(&metadata);
-    headers.metadata_size = (uint32_t)http_buffer_size(&metadata);
-    if (headers.n_metadata > 0) {
-        http_link_deliver(link, &(struct rpcrt__response){.headers = &headers});
-    }
-    http_buffer_free(&metadata);
-}
-
-void
-http_link_data(const struct http_link *link, uint64_t call,
-               const struct http_piece *piece)
-{
-    const struct rpcrt__data data = {
-        .call = call,
-        .starts = piece->starts,
-        .message_size = piece->size,
-        .size = (uint32_t)piece->n,
-        .bytes = piece->n > 0 ? piece->bytes : (const uint8_t *)""};
-
-    http_link_deliver(link, &(struct rpcrt__response){.data = &data});
-}
-
-void
-http_link_window(const struct http_link *link, uint64_t call, size_t bytes)
-{
-    http_link_deliver(link, &(struct rpcrt__response){
-                                .call = call, .window = (uint32_t)bytes});
-}
-
-void
-http_link_leave(struct http_conn *conn, const char *why)
-{
-    if (!conn->leaving) {
-        conn->leaving = true;
-        http_link_deliver(conn->link, &(struct rpcrt__response){.leaves = why});
-    }
-}
-
-/* Copy the text of a status from the server, up to the size that a status can
- * have. Bytes that are not UTF-8 could not stand in a message of the
- * program's. */
-static uint32_t
-copy_text(char text[RPCRT_TEXT_SIZE], const uint8_t *from, size_t size)
-{
-    uint32_t n = 0;
-
-    while (size > 0) {
-        size_t step = rpcrt__utf8_character_size(from, size);
-        bool well = step > 0 && *from != '\0';
-
-        step = well ? step : 1;
-        if (step >= RPCRT_TEXT_SIZE - n) {
-            break;
-        }
-        memcpy(text + n, well ? (const char *)from : "?", step);
-        n += (uint32_t)step;
-        from += step;
-        size -= step;
-    }
-    return n;
-}
-
-void
-http_link_status(const struct http_link *link, struct rpcrt__status *status)
-{
-    char text[RPCRT_TEXT_SIZE];
-
-    status->text_size = copy_text(text, status->text, status->text_size);
-    status->text = (const uint8_t *)text;
-    if (status->details_size > RPCRT_DETAILS_SIZE_MAX) {
-        status->details_size = 0;
-    }
-    http_link_deliver(link, &(struct rpcrt__response){.status = status});
+    loops_free(loops);
 }
 
 /* -- orders of the channel, under its lock --------------------------------- */
@@ -206,7 +82,7 @@ give(struct http_link *link, struct http_order *order, bool polls)
     rpcrt__list_append(&link->orders, &order->node);
     pthread_mutex_unlock(&link->lock);
     if (!polls) {
-        http_loop_wake(link->port, link->peer, 0);
+        http_loop_wake(link->loops, link->peer, 0);
     }
     return true;
 }
@@ -312,17 +188,16 @@ order_ping(void *arg)
 /* -- taking the orders ----------------------------------------------------- */
 
 static bool
-take_order(struct http_conn *conn, struct http_order *order)
+take_order(struct http_link *link, struct http_order *order)
 {
-    struct http_link *link = conn->link;
     struct rpcrt__idnode *node;
 
     if (order->method != NULL) {
-        return link->h2 ? http_request_open(conn, order)
-                        : http_h1_call_open(conn, order);
+        return link->h2 ? http_request_open(link, order)
+                        : http_h1_call_open(link, order);
     }
     if (order->call == 0 && link->h2) {
-        return http_h2_ping(conn);
+        return http_h2_ping(link->conn);
     }
     if (order->call == 0) { /* HTTP/1.1 has nothing like it */
         http_link_deliver(link, &(struct rpcrt__response){.call = 0});
@@ -350,22 +225,18 @@ http_link_waits(struct http_link *link)
 }
 
 bool
-http_link_take(struct http_conn *conn)
+http_link_take(struct http_link *link)
 {
-    struct http_link *link = conn->link;
     struct rpcrt__list orders;
-    struct rpcrt__list *node;
+    struct http_order *order;
     bool well = true;
 
     rpcrt__list_init(&orders);
     pthread_mutex_lock(&link->lock);
     rpcrt__list_move(&link->orders, &orders);
     pthread_mutex_unlock(&link->lock);
-    while ((node = rpcrt__list_take(&orders)) != NULL) {
-        struct http_order *order =
-            RPCRT__ELEMENT(node, struct http_order, node);
-
-        well = well && take_order(conn, order);
+    while ((order = RPCRT__TAKE(struct http_order, node, &orders)) != NULL) {
+        well = well && take_order(link, order);
         order_free(order);
     }
     return well;
@@ -404,9 +275,9 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
           struct rpcrt__error *ret_error, void **ret_link)
 {
     struct http_link *link = rpcrt__calloc(1, sizeof *link);
-    struct http_port *port = link == NULL ? NULL : port_take();
+    struct http_loops *loops = link == NULL ? NULL : loops_take();
 
-    if (port == NULL) {
+    if (loops == NULL) {
         rpcrt__free(link);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "connect %s: no memory or no thread",
@@ -417,7 +288,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     link->identity = identity;
     (void)snprintf(link->address, sizeof link->address, "%s", options->address);
     read_authority(link, options->server_name);
-    link->port = port;
+    link->loops = loops;
     link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     read_scheme(link);
@@ -429,6 +300,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     (void)pthread_cond_init(&link->changed, NULL);
     rpcrt__idmap_init(&link->calls);
     rpcrt__list_init(&link->orders);
+    rpcrt__list_init(&link->requests);
     link->reply_size_max = options->reply_size_max;
     link->stream_window = options->stream_window;
     if (link->stop < 0 || link->wake_fd < 0 ||
@@ -442,13 +314,13 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
 }
 
 bool
-http_link_adopted(struct http_link *link, uint64_t peer)
+http_link_adopted(struct http_link *link)
 {
     uint64_t count;
     bool wanted;
 
     pthread_mutex_lock(&link->lock);
-    link->peer = peer;
+    link->peer = link->conn->by_peer.id;
     wanted = read(link->stop, &count, sizeof count) < 0;
     pthread_mutex_unlock(&link->lock);
     return wanted;
@@ -467,8 +339,9 @@ http_link_greeted(struct http_link *link)
 }
 
 void
-http_link_closed(struct http_link *link, const char *said)
+http_link_closed(struct http_conn *conn, const char *said)
 {
+    struct http_link *link = conn->owner;
     bool was_up;
     struct rpcrt__error why;
 
@@ -515,36 +388,34 @@ static enum rpcrt_code
 dial(void *arg, struct rpcrt__error *ret_error)
 {
     struct http_link *link = arg;
+    struct http_loop *loop = link->loops->each;
     struct http_secure *secure = NULL;
+    struct http_conn *conn;
     enum rpcrt_code code;
     int fd = -1;
 
     code = http_dial(link, ret_error, &fd, &secure);
-    if (code == RPCRT_OK && !link->h2) {
-        if (!http_h1_calls_dialed(&link->h1_calls, fd, secure)) {
-            return fail_reset(link, ret_error);
-        }
-        secure = NULL;
-        fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK); /* never ready */
-        if (fd < 0) {
-            code = rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE,
-                                    "connect %s: no file descriptor",
-                                    link->address);
-        }
-    }
     if (code != RPCRT_OK) {
         return code;
     }
-    pthread_mutex_lock(&link->lock);
-    link->state = HTTP_LINK_DIALS;
-    pthread_mutex_unlock(&link->lock);
-    if (!http_conn_dialed(shared, link, fd, secure)) {
-        pthread_mutex_lock(&link->lock);
-        link->state = HTTP_LINK_DOWN;
-        pthread_mutex_unlock(&link->lock);
+    if (!link->h2 && !http_h1_calls_dialed(&link->h1_calls, fd, secure)) {
+        return fail_reset(link, ret_error);
+    }
+    conn =
+        link->h2
+            ? http_conn_new(sizeof *conn, &http_h2_ops, loop, fd, secure)
+            : http_conn_new(sizeof *conn, &http_h1_orders_ops, loop, -1, NULL);
+    if (conn == NULL) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "connect %s: no memory", link->address);
     }
+    conn->owner = link;
+    conn->moved = &link->moved;
+    link->conn = conn;
+    pthread_mutex_lock(&link->lock);
+    link->state = HTTP_LINK_DIALS;
+    pthread_mutex_unlock(&link->lock);
+    http_loop_add(conn);
     /* A server that is closing takes connections, too: it counts when it has
      * spoken. */
     pthread_mutex_lock(&link->lock);
@@ -578,7 +449,7 @@ cut(void *arg)
     }
     pthread_mutex_unlock(&link->lock);
     if (peer != 0) {
-        http_loop_cut(shared, peer);
+        http_loop_cut(link->loops, peer);
     }
     http_link_wake(link);
 }
@@ -600,12 +471,12 @@ free_link(void *arg)
         (void)pthread_cond_wait(&link->changed, &link->lock);
     }
     pthread_mutex_unlock(&link->lock);
-    port_give();
+    loops_give();
     while (!rpcrt__list_empty(&link->orders)) {
         order_free(RPCRT__ELEMENT(rpcrt__list_take(&link->orders),
                                   struct http_order, node));
     }
-    http_h1_calls_fini(&link->h1_calls);
+    http_socket_close(link->h1_calls.fd, link->h1_calls.secure);
     rpcrt__idmap_fini(&link->calls);
     http_gzip_free(link->gzip);
     if (link->stop >= 0) {
@@ -620,13 +491,12 @@ free_link(void *arg)
     rpcrt__free(link);
 }
 
-/* A server's port has other events. */
 static bool
 is_here(void)
 {
-    const struct http_port *port = http_loops_here();
+    const struct http_loop *loop = http_loop_here();
 
-    return port != NULL && port->events.on_warning == ignore_warning;
+    return loop != NULL && loop->group->owner == &http_client_transport;
 }
 
 /* -- the table ------------------------------------------------------------- */

@@ -1,18 +1,18 @@
 /*
- * A channel's connection to any HTTP server. It takes the channel's calls as
- * structs; to the server it is a client of gRPC (h2_call.c) or of Connect, on
- * HTTP/2 (h2_connect.c) or HTTP/1.1 (h1_call.c).
+ * A channel's link to an HTTP server. What a transport is stands in transport/link.h.
  *
- * The channel's thread dials it; then it belongs to a loop like the connections
- * of a server's port.
+ * The link takes the channel's calls as structs. To the server it is a client of gRPC
+ * (h2_call.c) or of Connect, over HTTP/2 (h2_connect.c) or HTTP/1.1 (h1_call.c). The
+ * channel's thread dials it; then it belongs to the loop that all links share.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_LINK_H
-#define RPCRT_TRANSPORT_HTTP_LINK_H
+#ifndef RPCRT_TRANSPORT_HTTP_CLIENT_HTTP_LINK_H
+#define RPCRT_TRANSPORT_HTTP_CLIENT_HTTP_LINK_H
 
 #include "transport/http/body.h"
 #include "transport/http/conn.h"
-#include "transport/http/fields.h"
+#include "transport/http/metadata.h"
 #include "transport/http/client/h1_call.h"
+#include <rpcrt/gen.h>
 
 enum http_link_state {
     HTTP_LINK_NEW,
@@ -48,7 +48,7 @@ struct http_link {
     struct http_tls *identity;
     int stop;    /* an eventfd: ends a dial */
     int wake_fd; /* another: wakes a thread that polls */
-    struct http_port *port;
+    struct http_loops *loops;
     atomic_ullong moved;
 
     pthread_mutex_t lock; /* guards the next six */
@@ -63,7 +63,11 @@ struct http_link {
     uint32_t stream_window; /* that the channel gives each stream */
 
     /* The loop's. */
-    struct rpcrt__idmap calls; /* requests, by the number of their call */
+    struct http_conn *conn;      /* that has the number, and takes the orders */
+    bool leaving;                /* new calls go to another link */
+    uint64_t polled_until_ns;    /* see poll.c; 0: the loop reads the socket */
+    struct rpcrt__list requests; /* of HTTP/2 */
+    struct rpcrt__idmap calls;   /* requests, by the number of their call */
     size_t n_calls;
     struct http_gzip *gzip; /* packs requests; NULL: none yet */
     bool connects;          /* by Connect, */
@@ -72,7 +76,7 @@ struct http_link {
     struct http_h1_calls h1_calls;
 };
 
-/* -- responses for the channel: http_link.c ------------------------------------- */
+/* -- responses for the channel: response.c --------------------------------- */
 
 /* Have it hear something. Completions may run. */
 void http_link_deliver(const struct http_link *link,
@@ -96,24 +100,26 @@ void http_link_window(const struct http_link *link, uint64_t call,
                       size_t bytes);
 
 /* Move new calls to another connection; running ones end here. */
-void http_link_leave(struct http_conn *conn, const char *why);
+void http_link_leave(struct http_link *link, const char *why);
 
-/* Whether it has ordered something; and take that. False: the connection is to end.
- */
+/* -- orders and life: http_link.c ------------------------------------------ */
+
+/* Whether the channel has ordered something; and take that. False: the connection
+ * is to end. */
 bool http_link_waits(struct http_link *link);
-RPCRT_MUST_CHECK bool http_link_take(struct http_conn *conn);
+RPCRT_MUST_CHECK bool http_link_take(struct http_link *link);
 
-/* The loop has the connection, by a number. False: the dial was given up. */
-RPCRT_MUST_CHECK bool http_link_adopted(struct http_link *link, uint64_t peer);
+/* The loop has the connection, and its number is known. False: the dial was given up. */
+RPCRT_MUST_CHECK bool http_link_adopted(struct http_link *link);
 
 /* The server has begun to speak. */
 void http_link_greeted(struct http_link *link);
 
 /* The connection has ended, and its requests have been freed. `said` is the server's reason;
  * NULL: it gave none. */
-void http_link_closed(struct http_link *link, const char *said);
+void http_link_closed(struct http_conn *conn, const char *said);
 
-/* -- requests, however they are sent: request.c --------------------- */
+/* -- requests, however they are sent: request.c ---------------------------- */
 
 /* Add the program's metadata and the user agent: `protocol` is "grpc" or
  * "connect". */
@@ -134,12 +140,12 @@ RPCRT_MUST_CHECK bool http_link_envelope(struct http_link *link,
                                          struct http_buffer *message,
                                          bool packs, struct http_buffer *out);
 
-/* -- a call ---------------------------------------------------------------- */
+/* -- a call over HTTP/2: h2_call.c ----------------------------------------- */
 
 struct http_request {
-    struct rpcrt__list node; /* in conn->exchanges */
+    struct rpcrt__list node; /* in link->requests */
     struct rpcrt__idnode by_call;
-    struct http_conn *conn;
+    struct http_link *link;
     int32_t stream;
     struct http_ahead ahead;
     uint64_t due_ns; /* its deadline */
@@ -168,12 +174,12 @@ struct http_request {
 };
 
 /* Begin the request. False: the connection is to end. */
-bool http_request_open(struct http_conn *conn, struct http_order *order);
+bool http_request_open(struct http_link *link, struct http_order *order);
 
 /* Carry out a later order for the call. */
 bool http_request_order(struct http_request *request, struct http_order *order);
 
-/* -- responses, from h2_conn.c ------------------------------------------- */
+/* -- responses, from h2_conn.c --------------------------------------------- */
 
 bool http_request_headers(struct http_request *request);
 bool http_request_data(struct http_request *request, const uint8_t *bytes,
@@ -188,7 +194,7 @@ void http_request_drained(struct http_request *request);
 bool http_request_leave(struct http_request *request);
 void http_request_free(struct http_request *request);
 
-/* -- for calls by Connect: h2_connect.c ------------------------------- */
+/* -- for calls by Connect: h2_connect.c ------------------------------------ */
 
 /* The fields that every request has, and its content type. */
 RPCRT_MUST_CHECK bool http_request_start(struct http_request *request,
@@ -206,9 +212,11 @@ RPCRT_MUST_CHECK bool http_request_connect_receive(struct http_request *request,
 RPCRT_MUST_CHECK bool
 http_request_connect_continue(struct http_request *request);
 
-/* -- HTTP/2 as a client: h2_conn.c --------------------------------------- */
+/* -- HTTP/2 as a client: h2_conn.c ----------------------------------------- */
 
-extern const struct http_version http_version_2_client;
+extern const struct http_conn_ops http_h2_ops;
+/* Read what has come. False: the connection is to end. */
+bool http_h2_receive(struct http_conn *conn);
 /* Send a request: its headers are in `fields`. */
 bool http_h2_submit(struct http_request *request);
 bool http_h2_more(struct http_request *request);

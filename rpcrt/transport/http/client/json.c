@@ -1,3 +1,6 @@
+/*
+ * Converting a call's messages to JSON and back.
+ */
 #include "transport/http/client/json.h"
 
 #include "core/alloc.h"

@@ -1,8 +1,8 @@
 /*
  * Messages between protobuf's format, in which a channel has them, and JSON.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_JSON_H
-#define RPCRT_TRANSPORT_HTTP_JSON_H
+#ifndef RPCRT_TRANSPORT_HTTP_CLIENT_JSON_H
+#define RPCRT_TRANSPORT_HTTP_CLIENT_JSON_H
 
 #include "core/error.h"
 #include "transport/http/buffer.h"

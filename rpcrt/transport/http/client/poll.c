@@ -1,14 +1,56 @@
 /*
- * A thread that waits for the only call of a link sends the request and reads
- * the response itself, without a change of threads. Meanwhile, and for a while
- * afterwards, the loop watches the socket for its end alone, as each response
- * would wake it, too.
+ * Polling: the thread that waits for a link's only call does the loop's work.
+ *
+ * It sends the request and reads the response itself, without a change of threads.
+ * Meanwhile, and for a while afterwards, the loop watches the socket for its end
+ * alone, as each response would wake it, too.
  */
 #include "transport/http/client/http_link.h"
 
+#include "core/clock.h"
 #include <errno.h>
 #include <poll.h>
 #include <unistd.h>
+
+/* How long the loop leaves the socket to callers that poll. */
+#define POLLED_MS 100u
+
+/* Send pending requests, or a first part; returns whether all is sent. The loop sends
+ * the rest. It also closes a failed connection, as that runs callbacks of other calls. */
+static bool
+push(struct http_link *link)
+{
+    struct http_conn *conn = link->conn;
+    bool ignored;
+    bool well = conn->ops->write(conn, &ignored);
+    bool more = http_buffer_size(&conn->out) >= HTTP_OUT_SIZE;
+
+    if (well && !http_conn_flush(conn)) {
+        (void)http_h2_receive(conn); /* the server may have answered first */
+        well = false;
+    }
+    if (!well) {
+        http_loop_cut(link->loops, link->peer);
+    } else if (more || http_buffer_size(&conn->out) > 0) {
+        http_loop_again(conn);
+        well = false;
+    }
+    return well;
+}
+
+/* Take the socket from the loop if there is only one call. */
+static void
+rest_loop(struct http_link *link)
+{
+    if (link->n_calls != 1) {
+        http_loop_again(link->conn);
+        return;
+    }
+    link->polled_until_ns = rpcrt__now_ns() + POLLED_MS * RPCRT__MS;
+    http_loop_due(link->conn->loop, link->polled_until_ns);
+    /* The next call is not for a server that left. */
+    http_conn_want(link->conn, EPOLLRDHUP);
+}
 
 /* Wait for bytes, or for http_link_wake(). */
 static bool
@@ -28,24 +70,28 @@ bool
 http_link_poll(void *arg)
 {
     struct http_link *link = arg;
-    struct http_conn *conn = http_loop_enter(link->port, link->peer);
+    struct http_conn *conn = http_loop_enter(link->loops, link->peer);
     bool polls = false;
     int fd = -1;
 
     if (conn != NULL) {
-        if (link->h2 && http_link_waits(link)) {
-            http_conn_push(conn);
+        if (link->h2 && http_link_waits(link) && push(link)) {
+            rest_loop(link);
         }
-        fd = conn->polled_ns != 0 && link->n_calls == 1 ? conn->fd : -1;
+        fd = link->polled_until_ns != 0 && link->n_calls == 1 ? conn->fd : -1;
         http_loop_leave(conn->loop);
     }
-    conn = fd >= 0 && await(link, fd) ? http_loop_enter(link->port, link->peer)
+    conn = fd >= 0 && await(link, fd) ? http_loop_enter(link->loops, link->peer)
                                       : NULL;
     if (conn != NULL) {
-        polls = http_conn_pull(conn);
+        if (http_h2_receive(conn)) {
+            polls = push(link);
+        } else {
+            http_loop_cut(link->loops, link->peer);
+        }
         http_loop_leave(conn->loop);
     } else {
-        http_loop_wake(link->port, link->peer, 0);
+        http_loop_wake(link->loops, link->peer, 0);
     }
     return polls;
 }

@@ -1,10 +1,9 @@
 /*
- * Requests of gRPC and Connect: the program's headers, and messages compressed
- * by gzip.
+ * What the client puts in every request, gRPC or Connect: the program's headers, and
+ * messages, which gzip may compress. h2_call.c and h1_call.c send it.
  */
 #include "transport/http/client/http_link.h"
 
-#include "transport/http/server/parsed_request.h"
 #include "transport/http/text.h"
 #include <rpcrt/http.h>
 #include <rpcrt/interceptor.h>

@@ -10,7 +10,7 @@
 #include "core/sized.h"
 #include "core/thread.h"
 #include "transport/http/otlp/exporter.h"
-#include "transport/http/server/http_port.h"
+#include "transport/http/library.h"
 #include <inttypes.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>

@@ -1,14 +1,14 @@
 /*
- * The parts of the exporter in otlp.c: OTLP's messages, and one request to a
+ * The parts of the exporter in exporter.c: OTLP's messages, and one request to a
  * collector.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_OTLP_H
-#define RPCRT_TRANSPORT_HTTP_OTLP_H
+#ifndef RPCRT_TRANSPORT_HTTP_OTLP_EXPORTER_H
+#define RPCRT_TRANSPORT_HTTP_OTLP_EXPORTER_H
 
 #include "core/error.h"
 #include <rpcrt/trace.h>
 
-/* -- messages: otlp_encode.c ----------------------------------------------- */
+/* -- messages: encode.c ---------------------------------------------------- */
 
 /* With their zero byte. Longer names are cut. */
 #define OTLP_NAME_SIZE 256u
@@ -35,7 +35,7 @@ size_t otlp_encode_span(const struct rpcrt_span *span,
 /* How many spans an ExportTraceServiceResponse rejects. */
 uint64_t otlp_decode_rejected(const uint8_t *bytes, size_t size);
 
-/* -- requests: otlp_post.c ------------------------------------------------- */
+/* -- requests: post.c ------------------------------------------------------ */
 
 struct otlp_url {
     char authority[OTLP_NAME_SIZE];

@@ -132,7 +132,7 @@ put_envelope(struct http_exchange *exchange, unsigned flags, size_t size)
 static bool
 start_packing(struct http_exchange *exchange)
 {
-    struct http_loop *loop = exchange->conn->loop;
+    struct http_loop *loop = exchange->conn->base.loop;
 
     exchange->packing = true;
     if (exchange->gzip == NULL) {
@@ -147,7 +147,7 @@ start_packing(struct http_exchange *exchange)
 static void
 stop_packing(struct http_exchange *exchange)
 {
-    struct http_loop *loop = exchange->conn->loop;
+    struct http_loop *loop = exchange->conn->base.loop;
 
     http_gzip_free(loop->spare_gzip);
     loop->spare_gzip = exchange->gzip;
@@ -274,12 +274,12 @@ http_answer_data(struct http_exchange *exchange, const struct rpcrt__data *data,
 static bool
 finish(struct http_exchange *exchange)
 {
-    const struct http_conn *conn = exchange->conn;
+    const struct http_inbound *conn = exchange->conn;
 
     exchange->finished = true;
     exchange->ignored = true; /* if the request goes on */
     exchange->moved_ns = rpcrt__now_ns();
-    http_loop_due(conn->loop,
+    http_loop_due(conn->base.loop,
                   exchange->moved_ns +
                       conn->port->settings->options.stall_timeout_ms *
                           RPCRT__MS);

@@ -1,3 +1,6 @@
+/*
+ * Writing error details as JSON.
+ */
 #include "transport/http/server/debug.h"
 
 #include "transport/http/text.h"

@@ -2,8 +2,8 @@
  * Details of a failure as Connect shows them to people and to pages: the member
  * `debug`, which is the same as the bytes of `value`, in JSON.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_DEBUG_H
-#define RPCRT_TRANSPORT_HTTP_DEBUG_H
+#ifndef RPCRT_TRANSPORT_HTTP_SERVER_DEBUG_H
+#define RPCRT_TRANSPORT_HTTP_SERVER_DEBUG_H
 
 #include "transport/http/buffer.h"
 #include "wire/fields.h"

@@ -1,4 +1,6 @@
-
+/*
+ * Describing the services when the port opens: OpenAPI, tools, descriptors.
+ */
 #include "transport/http/server/http_port.h"
 #include "transport/http/text.h"
 #include <string.h>

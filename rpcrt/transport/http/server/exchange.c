@@ -21,11 +21,11 @@
 /* -- life ------------------------------------------------------------------ */
 
 struct http_exchange *
-http_exchange_new(struct http_conn *conn, int32_t stream)
+http_exchange_new(struct http_inbound *conn, int32_t stream)
 {
     const struct rpcrt_http_options *options = &conn->port->settings->options;
-    struct http_loop *loop = conn->loop;
-    struct rpcrt__list *node = rpcrt__list_take(&loop->idle_exchanges);
+    struct http_loop *loop = conn->base.loop;
+    struct rpcrt__list *node = rpcrt__list_take(&loop->idle);
     struct http_exchange *exchange;
 
     if (node != NULL) {
@@ -87,8 +87,11 @@ make_new(struct http_exchange *exchange)
 }
 
 void
-http_exchange_forget(struct http_exchange *exchange)
+http_exchange_forget(struct rpcrt__list *node)
 {
+    struct http_exchange *exchange =
+        RPCRT__ELEMENT(node, struct http_exchange, node);
+
     http_fields_free(&exchange->request);
     http_fields_free(&exchange->head);
     http_fields_free(&exchange->trailers);
@@ -109,7 +112,7 @@ server_of(const struct http_exchange *exchange)
 static void
 close_call(struct http_exchange *exchange, bool cancels)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
 
     if (exchange->by_call.id == 0) {
         return;
@@ -135,8 +138,8 @@ set_unfinished(struct http_exchange *exchange, size_t size)
 void
 http_exchange_free(struct http_exchange *exchange)
 {
-    struct http_conn *conn = exchange->conn;
-    struct http_loop *loop = conn->loop;
+    struct http_inbound *conn = exchange->conn;
+    struct http_loop *loop = conn->base.loop;
 
     close_call(exchange, true);
     conn->held -= exchange->weight;
@@ -146,15 +149,15 @@ http_exchange_free(struct http_exchange *exchange)
     if (conn->leaving) {
         http_loop_due(loop, conn->active_ns + HTTP_LEAVE_MS * RPCRT__MS);
     }
-    conn->grown -= exchange->ahead.grown;
+    conn->base.grown -= exchange->ahead.grown;
     rpcrt__list_remove(&exchange->node);
     make_new(exchange);
     if (loop->n_idle < IDLE_MAX) {
         rpcrt__list_init(&exchange->node);
-        rpcrt__list_prepend(&loop->idle_exchanges, &exchange->node);
+        rpcrt__list_prepend(&loop->idle, &exchange->node);
         loop->n_idle++;
     } else {
-        http_exchange_forget(exchange);
+        http_exchange_forget(&exchange->node);
     }
 }
 
@@ -176,7 +179,7 @@ bool
 http_exchange_open(struct http_exchange *exchange, uint32_t size,
                    const uint8_t *bytes, size_t n)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
     const struct rpcrt__call_open open = {
         .call = ++conn->last_call,
         .json = (uint8_t)((exchange->parsed.json ? RPCRT__JSON : 0) |
@@ -322,7 +325,7 @@ read_body(struct http_exchange *exchange, const uint8_t *bytes, size_t size,
 bool
 http_exchange_weigh(struct http_exchange *exchange)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
     size_t weight = http_buffer_size(&exchange->body.whole) +
                     http_buffer_size(&exchange->in) +
                     http_buffer_size(&exchange->held) +
@@ -552,7 +555,7 @@ http_exchange_answered(struct http_exchange *exchange)
     (void)http_exchange_weigh(exchange);
     exchange->answered_ns = rpcrt__now_ns();
     exchange->moved_ns = exchange->answered_ns;
-    http_loop_due(exchange->conn->loop, http_exchange_due_ns(exchange));
+    http_loop_due(exchange->conn->base.loop, http_exchange_due_ns(exchange));
     return size == 0 || exchange->conn->version->taken(exchange, size);
 }
 
@@ -620,7 +623,8 @@ take_data(struct http_exchange *exchange, struct rpcrt__said *said)
     struct rpcrt__data part = said->data;
 
     if (part.starts && http_exchange_lasts(exchange)) {
-        http_buffer_borrow(&exchange->out, &exchange->conn->loop->spare_body);
+        http_buffer_borrow(&exchange->out,
+                           &exchange->conn->base.loop->spare_body);
     }
     while (part.starts || said->n_taken < said->data.size) {
         size_t waiting = http_buffer_size(&exchange->out);
@@ -692,10 +696,10 @@ http_exchange_over(struct http_exchange *exchange,
 void
 http_exchange_drained(struct http_exchange *exchange)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
 
     if (!exchange->full && http_exchange_lasts(exchange)) {
-        http_buffer_return(&exchange->out, &conn->loop->spare_body);
+        http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
     }
     if (exchange->full && http_buffer_size(&exchange->out) <= HTTP_WINDOW / 2) {
         exchange->full = false;

@@ -1,17 +1,17 @@
 /*
  * A request and its answer: between the bytes of HTTP and a call of the server.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_EXCHANGE_H
-#define RPCRT_TRANSPORT_HTTP_EXCHANGE_H
+#ifndef RPCRT_TRANSPORT_HTTP_SERVER_EXCHANGE_H
+#define RPCRT_TRANSPORT_HTTP_SERVER_EXCHANGE_H
 
 #include "transport/http/body.h"
-#include "transport/http/conn.h"
+#include "transport/http/server/inbound.h"
 #include "transport/http/server/parsed_request.h"
 
 struct http_exchange {
     struct rpcrt__list node; /* in conn->exchanges, or the loop's idle ones */
     struct rpcrt__idnode by_call; /* id 0: no call is open */
-    struct http_conn *conn;
+    struct http_inbound *conn;
     int32_t stream; /* of HTTP/2 */
     struct http_ahead ahead;
     uint64_t moved_ns;
@@ -66,13 +66,14 @@ struct http_exchange {
 };
 
 /* A request begins: one from the loop's store, or NULL without memory. */
-struct http_exchange *http_exchange_new(struct http_conn *conn, int32_t stream);
+struct http_exchange *http_exchange_new(struct http_inbound *conn,
+                                        int32_t stream);
 
 /* It is over, answered or not: a call that still runs is cancelled. */
 void http_exchange_free(struct http_exchange *exchange);
 
-/* Free one that a loop has kept. */
-void http_exchange_forget(struct http_exchange *exchange);
+/* Free one that a loop has kept, by its node. */
+void http_exchange_forget(struct rpcrt__list *node);
 
 /* The headers are here. These return false if the connection is to end. */
 bool http_exchange_route(struct http_exchange *exchange);
@@ -258,7 +259,7 @@ bool http_origin_mark(struct http_exchange *exchange);
  * request. False if the connection is to end. */
 bool http_secret_check(struct http_exchange *exchange, bool *ret_passed);
 
-/* -- texts of refusals ------------------------------------------------------- */
+/* -- texts of refusals ----------------------------------------------------- */
 
 #define HTTP_NO_NEW_CLIENTS                                                    \
     "the server takes no new clients: it has as many as it may "               \

@@ -66,10 +66,10 @@ answer_file(struct http_exchange *exchange,
 static bool
 add_server(struct http_buffer *out, const struct http_exchange *exchange)
 {
-    const struct http_conn *conn = exchange->conn;
+    const struct http_inbound *conn = exchange->conn;
     const struct rpcrt_service *service;
-    bool secure = conn->secure != NULL;
-    bool mutual = secure && http_secure_has_certificate(conn->secure);
+    bool secure = conn->base.secure != NULL;
+    bool mutual = secure && http_secure_has_certificate(conn->base.secure);
     bool added = http_add_text(out, "{\"services\":[");
 
     for (size_t i = 0; added && (service = rpcrt_server_service(

@@ -2,8 +2,8 @@
  * The files of the explorer, the page at /rpc. explorer.sh makes the table from
  * the folder explorer/.
  */
-#ifndef RPCRT_TRANSPORT_HTTP_EXPLORER_H
-#define RPCRT_TRANSPORT_HTTP_EXPLORER_H
+#ifndef RPCRT_TRANSPORT_HTTP_SERVER_EXPLORER_H
+#define RPCRT_TRANSPORT_HTTP_SERVER_EXPLORER_H
 
 #include <stddef.h>
 #include <stdint.h>

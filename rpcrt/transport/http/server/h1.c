@@ -1,6 +1,6 @@
 /*
- * HTTP/1.1, by llhttp. Requests of a connection are answered one after the
- * other; pipelined ones wait.
+ * The server's HTTP/1.1, with llhttp: it reads requests and writes answers. Requests
+ * of a connection are answered one after the other; pipelined ones wait.
  */
 #define _GNU_SOURCE /* memmem() */
 #include "transport/http/server/exchange.h"
@@ -25,7 +25,7 @@ struct complaint {
 
 struct http_h1 {
     llhttp_t parser; /* first: callbacks know it alone */
-    struct http_conn *conn;
+    struct http_inbound *conn;
     struct http_exchange *exchange; /* that is answered, or comes */
     struct http_buffer name;        /* of the header at hand */
     struct http_buffer value;
@@ -222,7 +222,7 @@ on_headers(llhttp_t *parser)
     well = http_exchange_route(exchange);
     if (well && !exchange->ignored && !is_old(h1) &&
         http_fields_has_word(&exchange->request, "expect", "100-continue")) {
-        well = http_add_text(&h1->conn->out, GO_ON);
+        well = http_add_text(&h1->conn->base.out, GO_ON);
     }
     return well ? 0 : -1;
 }
@@ -261,7 +261,7 @@ static const llhttp_settings_t callbacks = {.on_message_begin = on_begin,
 /* -- the connection -------------------------------------------------------- */
 
 static bool
-h1_start(struct http_conn *conn)
+h1_start(struct http_inbound *conn)
 {
     struct http_h1 *h1 = rpcrt__calloc(1, sizeof *h1);
 
@@ -270,7 +270,7 @@ h1_start(struct http_conn *conn)
     }
     llhttp_init(&h1->parser, HTTP_REQUEST, &callbacks);
     h1->conn = conn;
-    conn->http = h1;
+    conn->base.http = h1;
     return true;
 }
 
@@ -294,7 +294,7 @@ static bool
 complain(struct http_h1 *h1, unsigned status, const char *what,
          const char *reason)
 {
-    struct http_conn *conn = h1->conn;
+    struct http_inbound *conn = h1->conn;
     char text[200];
     char head[200];
 
@@ -308,7 +308,8 @@ complain(struct http_h1 *h1, unsigned status, const char *what,
                    status, http_status_reason(status), http_date(),
                    strlen(text));
     conn->finished = true;
-    return http_add_text(&conn->out, head) && http_add_text(&conn->out, text);
+    return http_add_text(&conn->base.out, head) &&
+           http_add_text(&conn->base.out, text);
 }
 
 /* Parse up to the end of a request. */
@@ -348,9 +349,9 @@ parse(struct http_h1 *h1, const uint8_t *bytes, size_t size, size_t *ret_used)
 }
 
 static bool
-h1_read(struct http_conn *conn, const uint8_t *bytes, size_t size)
+h1_read(struct http_inbound *conn, const uint8_t *bytes, size_t size)
 {
-    struct http_h1 *h1 = conn->http;
+    struct http_h1 *h1 = conn->base.http;
     size_t used = 0;
 
     if (conn->finished) {
@@ -388,7 +389,7 @@ frame_body(struct http_h1 *h1, const struct http_exchange *exchange)
 static bool
 write_head(struct http_h1 *h1, struct http_exchange *exchange)
 {
-    struct http_buffer *out = &h1->conn->out;
+    struct http_buffer *out = &h1->conn->base.out;
     char room[HTTP_DIGITS_SIZE];
     const char *framing;
     bool added;
@@ -412,7 +413,7 @@ write_head(struct http_h1 *h1, struct http_exchange *exchange)
 static bool
 write_body(struct http_h1 *h1, struct http_exchange *exchange)
 {
-    struct http_buffer *out = &h1->conn->out;
+    struct http_buffer *out = &h1->conn->base.out;
     size_t size = http_buffer_size(&exchange->out);
     char line[24];
 
@@ -435,7 +436,7 @@ write_body(struct http_h1 *h1, struct http_exchange *exchange)
 static bool
 go_on(struct http_h1 *h1)
 {
-    struct http_conn *conn = h1->conn;
+    struct http_inbound *conn = h1->conn;
     struct http_buffer rest = h1->rest;
     size_t used = 0;
     bool well;
@@ -471,20 +472,20 @@ upgrade(struct http_h1 *h1)
     bool well;
 
     h1->rest = (struct http_buffer){.bytes = NULL};
-    h1_stop(h1->conn);
+    h1_stop(&h1->conn->base);
     well = http_websocket_start(exchange, &early);
     http_buffer_free(&early);
     return well;
 }
 
 static bool
-h1_write(struct http_conn *conn)
+h1_write(struct http_inbound *conn)
 {
-    struct http_h1 *h1 = conn->http;
+    struct http_h1 *h1 = conn->base.http;
 
     while (!conn->finished && h1->exchange != NULL && h1->exchange->begun &&
            !h1->exchange->upgrades &&
-           http_buffer_size(&conn->out) < HTTP_OUT_SIZE) {
+           http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
         struct http_exchange *exchange = h1->exchange;
 
         if ((!exchange->started && !write_head(h1, exchange)) ||
@@ -494,7 +495,7 @@ h1_write(struct http_conn *conn)
         if (!exchange->finished) {
             break;
         }
-        if ((h1->chunked && !http_add_text(&conn->out, "0\r\n\r\n")) ||
+        if ((h1->chunked && !http_add_text(&conn->base.out, "0\r\n\r\n")) ||
             !go_on(h1)) {
             return false;
         }
@@ -506,9 +507,9 @@ h1_write(struct http_conn *conn)
         (conn->half_closed && !h1->whole)) {
         conn->finished = true;
     }
-    conn->reads_enough = http_buffer_size(&h1->rest) > AHEAD_MAX ||
-                         (h1->exchange != NULL &&
-                          http_buffer_size(&h1->exchange->in) > AHEAD_MAX);
+    conn->base.reads_enough = http_buffer_size(&h1->rest) > AHEAD_MAX ||
+                              (h1->exchange != NULL &&
+                               http_buffer_size(&h1->exchange->in) > AHEAD_MAX);
     return true;
 }
 
@@ -539,33 +540,19 @@ http_serial_reset(struct http_exchange *exchange, bool refused)
     return false;
 }
 
-bool
-http_serial_ping(struct http_conn *conn)
-{
-    conn->asks = true; /* there is no way to ask the client */
-    return true;
-}
-
-bool
-http_serial_leave(struct http_conn *conn)
-{
-    (void)conn; /* the next answer has "connection: close" */
-    return true;
-}
-
 /* A client that has closed the connection looks the same as one that has only finished
  * sending. But it refuses what comes: the rest of an answer, or this, which the other one
  * ignores. To a stream nothing may come for long. */
 static bool
-h1_listens(struct http_conn *conn)
+h1_listens(struct http_inbound *conn)
 {
-    const struct http_h1 *h1 = conn->http;
+    const struct http_h1 *h1 = conn->base.http;
     const struct http_exchange *exchange = h1->exchange;
 
     if (h1->whole && exchange != NULL && !exchange->started && !is_old(h1)) {
-        return http_add_text(&conn->out, GO_ON);
+        return http_add_text(&conn->base.out, GO_ON);
     }
-    return http_buffer_size(&conn->out) > 0 ||
+    return http_buffer_size(&conn->base.out) > 0 ||
            (exchange != NULL && exchange->started &&
             http_fields_get(&exchange->head, "content-length") != NULL);
 }
@@ -578,6 +565,4 @@ const struct http_version http_version_1 = {.number = 1,
                                             .more = http_serial_more,
                                             .taken = http_serial_taken,
                                             .reset = http_serial_reset,
-                                            .ping = http_serial_ping,
-                                            .leave = http_serial_leave,
                                             .listens = h1_listens};

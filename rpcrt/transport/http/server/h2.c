@@ -1,6 +1,6 @@
 /*
- * HTTP/2, by nghttp2. Its callbacks hand over calls, which are run when it has
- * returned.
+ * The server's HTTP/2, with nghttp2: it reads requests and writes answers. Its
+ * callbacks hand over calls, which are run when it has returned.
  */
 #include "transport/http/server/exchange.h"
 
@@ -47,7 +47,7 @@ on_header(nghttp2_session *session, const nghttp2_frame *frame,
 {
     struct http_exchange *exchange =
         nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
-    const struct http_conn *conn = arg;
+    const struct http_inbound *conn = arg;
 
     (void)flags;
     if (exchange == NULL || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
@@ -77,7 +77,7 @@ ask_for_body(const struct http_exchange *exchange)
     return exchange->ignored ||
            !http_fields_has_word(&exchange->request, "expect",
                                  "100-continue") ||
-           nghttp2_submit_headers(http_h2_session(exchange->conn),
+           nghttp2_submit_headers(http_h2_session(&exchange->conn->base),
                                   NGHTTP2_FLAG_NONE, exchange->stream, NULL,
                                   &status, 1, NULL) == 0;
 }
@@ -123,9 +123,9 @@ begin(struct http_exchange *exchange, bool has_body)
 
 /* Send the last GOAWAY: calls behind the one that it names can go elsewhere. */
 static int
-send_last(struct http_conn *conn)
+send_last(struct http_inbound *conn)
 {
-    nghttp2_session *session = http_h2_session(conn);
+    nghttp2_session *session = http_h2_session(&conn->base);
 
     conn->knows_last = true;
     return nghttp2_submit_goaway(
@@ -137,7 +137,7 @@ send_last(struct http_conn *conn)
 static int
 on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
 {
-    struct http_conn *conn = arg;
+    struct http_inbound *conn = arg;
     struct http_exchange *exchange;
     bool well = true;
 
@@ -154,7 +154,7 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
     }
     if (frame->hd.type == NGHTTP2_SETTINGS &&
         (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
-        http_h2_answered(conn);
+        http_h2_answered(&conn->base);
     }
     if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) {
         return 0;
@@ -250,21 +250,21 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
          size_t size, nghttp2_data_source *source, void *arg)
 {
     struct http_exchange *exchange = source->ptr;
-    struct http_conn *conn = arg;
+    struct http_inbound *conn = arg;
     uint8_t *at;
 
     (void)session;
     (void)frame;
-    if (http_buffer_size(&conn->out) >= HTTP_OUT_SIZE) {
+    if (http_buffer_size(&conn->base.out) >= HTTP_OUT_SIZE) {
         return NGHTTP2_ERR_WOULDBLOCK;
     }
-    at = http_buffer_reserve(&conn->out, FRAME_HEAD_SIZE + size);
+    at = http_buffer_reserve(&conn->base.out, FRAME_HEAD_SIZE + size);
     if (at == NULL) {
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
     memcpy(at, head, FRAME_HEAD_SIZE);
     memcpy(at + FRAME_HEAD_SIZE, http_buffer_at(&exchange->out), size);
-    http_buffer_extend(&conn->out, FRAME_HEAD_SIZE + size);
+    http_buffer_extend(&conn->base.out, FRAME_HEAD_SIZE + size);
     http_buffer_drop(&exchange->out, size);
     if (http_buffer_size(&exchange->out) > 0) {
         exchange->moved_ns = rpcrt__now_ns(); /* the rest may have to wait */
@@ -298,7 +298,7 @@ respond(struct http_exchange *exchange)
         list[i].flags = NGHTTP2_NV_FLAG_NO_INDEX;
     }
     rc =
-        nghttp2_submit_response(http_h2_session(exchange->conn),
+        nghttp2_submit_response(http_h2_session(&exchange->conn->base),
                                 exchange->stream, list, n, bare ? NULL : &body);
     if (lasts) {
         http_fields_free(&exchange->head);
@@ -309,7 +309,7 @@ respond(struct http_exchange *exchange)
 static bool
 h2_more(struct http_exchange *exchange)
 {
-    nghttp2_session *session = http_h2_session(exchange->conn);
+    nghttp2_session *session = http_h2_session(&exchange->conn->base);
     const char *verb;
 
     if (exchange->started) {
@@ -355,7 +355,7 @@ on_frame_send(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
 /* -- the connection -------------------------------------------------------- */
 
 static bool
-h2_start(struct http_conn *conn)
+h2_start(struct http_inbound *conn)
 {
     static const struct http_h2_side side = {.on_begin_headers =
                                                  on_begin_headers,
@@ -373,16 +373,16 @@ h2_start(struct http_conn *conn)
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, options->headers_size_max}};
 
-    return http_h2_start(conn, &side, settings,
+    return http_h2_start(&conn->base, &side, settings,
                          sizeof settings / sizeof settings[0]);
 }
 
 /* With grpc_pass it adds no header. But it takes no table for headers and an endless
  * window, as no browser, tool or scraper does. */
 bool
-http_h2_is_proxy(const struct http_conn *conn)
+http_h2_is_proxy(const struct http_inbound *conn)
 {
-    nghttp2_session *session = http_h2_session(conn);
+    nghttp2_session *session = http_h2_session(&conn->base);
 
     return nghttp2_session_get_remote_settings(
                session, NGHTTP2_SETTINGS_HEADER_TABLE_SIZE) == 0 &&
@@ -391,15 +391,16 @@ http_h2_is_proxy(const struct http_conn *conn)
 }
 
 static bool
-h2_read(struct http_conn *conn, const uint8_t *bytes, size_t size)
+h2_read(struct http_inbound *conn, const uint8_t *bytes, size_t size)
 {
-    return nghttp2_session_mem_recv(http_h2_session(conn), bytes, size) >= 0;
+    return nghttp2_session_mem_recv(http_h2_session(&conn->base), bytes,
+                                    size) >= 0;
 }
 
 static bool
-h2_write(struct http_conn *conn)
+h2_write(struct http_inbound *conn)
 {
-    nghttp2_session *session = conn->http;
+    nghttp2_session *session = conn->base.http;
 
     /* The client has not acknowledged the PING in time. */
     if (conn->finished && !conn->knows_last && send_last(conn) != 0) {
@@ -408,13 +409,13 @@ h2_write(struct http_conn *conn)
     if (nghttp2_session_send(session) != 0) {
         return false;
     }
-    if (http_buffer_size(&conn->out) < HTTP_OUT_SIZE) {
+    if (http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
         conn->finished = (conn->knows_last && conn->n_exchanges == 0) ||
                          (nghttp2_session_want_read(session) == 0 &&
                           nghttp2_session_want_write(session) == 0);
     }
     /* Each request can mean an answer, also one that is refused. */
-    conn->reads_enough =
+    conn->base.reads_enough =
         nghttp2_session_get_outbound_queue_size(session) > QUEUE_MAX;
     return true;
 }
@@ -422,14 +423,14 @@ h2_write(struct http_conn *conn)
 static bool
 h2_taken(struct http_exchange *exchange, size_t size)
 {
-    return http_h2_consume(exchange->conn, exchange->stream, &exchange->ahead,
-                           size, exchange->body.left);
+    return http_h2_consume(&exchange->conn->base, exchange->stream,
+                           &exchange->ahead, size, exchange->body.left);
 }
 
 static bool
 h2_reset(struct http_exchange *exchange, bool refused)
 {
-    return nghttp2_submit_rst_stream(http_h2_session(exchange->conn),
+    return nghttp2_submit_rst_stream(http_h2_session(&exchange->conn->base),
                                      NGHTTP2_FLAG_NONE, exchange->stream,
                                      refused ? NGHTTP2_REFUSED_STREAM
                                      : exchange->answered_ns != 0
@@ -438,9 +439,9 @@ h2_reset(struct http_exchange *exchange, bool refused)
 }
 
 static bool
-h2_leave(struct http_conn *conn)
+h2_leave(struct http_inbound *conn)
 {
-    return nghttp2_submit_shutdown_notice(http_h2_session(conn)) == 0;
+    return nghttp2_submit_shutdown_notice(http_h2_session(&conn->base)) == 0;
 }
 
 const struct http_version http_version_2 = {.number = 2,

@@ -1,9 +1,11 @@
+/*
+ * The steps of a client's TLS handshake, before a loop gets the connection.
+ */
 #include "transport/http/server/handshake.h"
 
 #include "core/alloc.h"
 #include "transport/descriptor.h"
-#include "transport/http/conn.h"
-#include <sys/epoll.h>
+#include "transport/http/server/inbound.h"
 #include <unistd.h>
 
 #define SCHEME "https://"
@@ -68,7 +70,7 @@ go_on(struct rpcrt__handshaker *handshaker, int fd, void **state)
         http_secure_free(shaking->secure);
         shaking->secure = NULL;
     }
-    http_conn_accept(listener, fd, shaking->address, shaking->secure);
+    http_inbound_accept(listener, fd, shaking->address, shaking->secure);
     rpcrt__free(shaking);
     return 0;
 }

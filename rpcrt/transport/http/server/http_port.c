@@ -1,15 +1,16 @@
 /*
- * The library's own functions, and the port that librpcrt sees.
+ * The server's entry: the public functions that set up an HTTP port, and the
+ * transport's table for librpcrt.
  */
 #define RPCRT_NO_INLINE
-#include "transport/http/server/http_port.h"
+#include "transport/http/server/exchange.h"
 
 #include "core/alloc.h"
 #include "core/sized.h"
+#include "transport/http/address.h"
 #include <rpcrt/transport.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 /* Sessions above the limit that are being refused, as in server/. */
 #define REFUSED_MAX 64u
@@ -17,8 +18,6 @@
 /* Tools, and bytes of their list, above which the log has a warning. */
 #define TOOLS_MAX 64u
 #define TOOLS_SIZE_MAX (64u << 10)
-
-const struct rpcrt__host *_Atomic http_host;
 
 /* -- what a program sets --------------------------------------------------- */
 
@@ -328,14 +327,14 @@ rpcrt_http_offer_tools(struct rpcrt_server *server,
         server, options, RPCRT__SIZE_UP_TO(struct rpcrt_http_tools, read_only));
 }
 
-/* -- the link -------------------------------------------------------------- */
+/* -- the port -------------------------------------------------------------- */
 
 static void
 port_free(void *link)
 {
     struct http_port *port = link;
 
-    http_loops_stop(port);
+    http_loops_stop(&port->loops);
     http_listeners_free(port);
     http_texts_free(&port->texts);
     rpcrt__free(port);
@@ -389,6 +388,7 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
     (void)rpcrt__error_set(ret_error, code,
                            "http: no memory or no thread to start with");
     if (port != NULL) {
+        port->loops.forget = http_exchange_forget;
         port->settings = context;
         port->settings->opened = true;
         port->events = *events;
@@ -401,7 +401,8 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
         port->stream_window = options->stream_window;
         code = http_texts_make(&port->texts, port->settings, ret_error);
         if (code == RPCRT_OK) {
-            code = http_loops_start(port, port->settings->options.threads);
+            code =
+                http_loops_start(&port->loops, port->settings->options.threads);
         }
     }
     if (code != RPCRT_OK) {
@@ -432,7 +433,7 @@ http_port_warn(const struct http_port *port, bool handshake, const char *format,
 static bool
 port_is_here(void *link)
 {
-    return http_loops_here() == link;
+    return http_loop_here() != NULL && http_loop_here()->group == link;
 }
 
 static const char *const schemes[] = {"http://", "https://", "http+fd://",
@@ -448,7 +449,7 @@ const struct rpcrt__server_transport http_transport = {
     .open = port_open,
     .listen = http_listen,
     .wake = http_loop_wake,
-    .end = http_loop_end,
+    .end = http_session_end,
     .cut = http_loop_cut,
     .free = port_free,
     .close = free_settings,

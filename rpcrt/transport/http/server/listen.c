@@ -1,14 +1,16 @@
 /*
- * Addresses of the port, and the connections that come.
+ * The port's listeners: accepting connections, and making room when it is full.
  */
-#define _GNU_SOURCE /* accept4(), memrchr() */
-#include "transport/http/conn.h"
+#define _GNU_SOURCE /* accept4() */
+#include "transport/http/server/inbound.h"
 
+#include "transport/http/address.h"
 #include "transport/http/server/handshake.h"
 #include "transport/http/socket.h"
 #include "transport/http/text.h"
 
 #include "core/alloc.h"
+#include "core/clock.h"
 #include "text/loopback.h"
 #include "transport/descriptor.h"
 #include <errno.h>
@@ -16,9 +18,6 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -30,136 +29,77 @@
 /* Descriptors that connections without a session leave to other ports, and to the
  * program. */
 #define FILES_KEPT 64u
+/* So many connections of a loop have that long for their first bytes, even if the port is
+ * full. */
+#define NEW_MAX 8u
+#define NEW_MS 1000u
 
-/* -- addresses ------------------------------------------------------------- */
+/* -- making room ----------------------------------------------------------- */
 
-/* The descriptor's number in "http+fd://3"; NULL in other addresses. */
-static const char *
-descriptor_of(const char *address)
+/* The oldest connection without a session: it has sent nothing yet, or has had its last
+ * answer. A few that have just come are spared, and so is one that asks for its place. One
+ * that gives way already counts if `again`. */
+static struct http_inbound *
+find_placeless(struct http_loop *loop, bool again)
 {
-    return strncmp(address, "http+fd://", 10) == 0    ? address + 10
-           : strncmp(address, "https+fd://", 11) == 0 ? address + 11
-                                                      : NULL;
+    uint64_t new_ns = rpcrt__now_ns() - NEW_MS * RPCRT__MS;
+    struct http_inbound *oldest_new = NULL;
+    unsigned n_new = 0;
+
+    for (struct rpcrt__list *node = loop->conns.next; node != &loop->conns;
+         node = node->next) {
+        struct http_inbound *conn =
+            RPCRT__ELEMENT(node, struct http_inbound, base.node);
+
+        if (conn->session != NULL || conn->state == HTTP_CONN_SHAKEN ||
+            (conn->yields && !again)) {
+            continue;
+        }
+        if (conn->state >= HTTP_CONN_OPEN || conn->active_ns < new_ns ||
+            conn->yields) {
+            return conn;
+        }
+        oldest_new = n_new++ == 0 ? conn : oldest_new;
+    }
+    return n_new > NEW_MAX ? oldest_new : NULL;
 }
 
-/* "http://host:port", taken apart. */
-struct address {
-    bool secure;
-    char host[RPCRT_ADDRESS_SIZE];
-    char port[8];
-};
-
-static enum rpcrt_code
-refuse(struct rpcrt__error *ret_error, const char *address, const char *why)
+/* Returns its number; 0: there is none. */
+static uint64_t
+yield_one(struct http_loop *loop, bool again)
 {
-    return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s: %s",
-                            address, why);
+    struct http_inbound *conn = find_placeless(loop, again);
+
+    if (conn == NULL) {
+        return 0;
+    }
+    atomic_fetch_sub(&conn->port->n_conns, conn->yields ? 0 : 1);
+    conn->yields = true;
+    return conn->base.by_peer.id;
 }
 
-/* The options between a scheme and its "://". */
+/* End a connection that has no session, for another one; with `again`, one that is being
+ * ended will do. False: there is none. */
 static bool
-words_are_known(const char *words)
+make_place(struct http_port *port, bool again)
 {
-    static const char *const known[] = {"://", "+proto://", "+h2://",
-                                        "+proto+h2://", NULL};
-    size_t i = 0;
+    unsigned first = atomic_load(&port->next_loop); /* it gets the new one */
+    uint64_t peer = 0;
 
-    while (known[i] != NULL &&
-           strncmp(words, known[i], strlen(known[i])) != 0) {
-        i++;
-    }
-    return known[i] != NULL;
-}
+    for (unsigned i = 0; i < port->loops.n && peer == 0; i++) {
+        struct http_loop *loop = &port->loops.each[(first + i) % port->loops.n];
 
-static const char *
-take_apart(const char *text, struct address *ret_address)
-{
-    const char *words = text + strcspn(text, "+:");
-    const char *host;
-    size_t size;
-    const char *colon;
-    size_t digits;
-
-    /* https:// grpcs:// connects:// connects+h2:// */
-    ret_address->secure = words[-1] == 's';
-    if (descriptor_of(text) != NULL) {
-        return rpcrt__descriptor_number(descriptor_of(text)) < 0
-                   ? "expected the number of a descriptor, as in http+fd://3"
-                   : NULL;
+        if (loop == http_loop_here()) {
+            peer = yield_one(loop, again);
+        } else if (pthread_mutex_trylock(&loop->run) == 0) {
+            peer = yield_one(loop, again);
+            pthread_mutex_unlock(&loop->run);
+        }
     }
-    if (!words_are_known(words)) {
-        return "behind connect there may be +proto, +h2 or +proto+h2, and then "
-               "comes ://";
+    if (peer != 0) {
+        http_loop_cut(&port->loops, peer);
     }
-    host = strstr(words, "://") + 3;
-    size = strlen(host);
-    if (size > 0 && host[size - 1] == '/') {
-        size--; /* as browsers write it */
-    }
-    colon = memrchr(host, ':', size);
-    if (colon == NULL ||
-        memchr(colon, ']', size - (size_t)(colon - host)) != NULL) {
-        return "the port is missing";
-    }
-    digits = size - (size_t)(colon + 1 - host);
-    if (digits == 0 || digits > 5 ||
-        strspn(colon + 1, "0123456789") != digits) {
-        return "the port must be a number from 0 to 65535, with nothing after "
-               "it";
-    }
-    memcpy(ret_address->port, colon + 1, digits);
-    ret_address->port[digits] = '\0';
-    size = (size_t)(colon - host);
-    if (size > 1 && host[0] == '[' && host[size - 1] == ']') {
-        host++;
-        size -= 2;
-    } else if (memchr(host, ':', size) != NULL) {
-        return "IPv6 addresses go in brackets";
-    }
-    if (size == 0) {
-        return "the host is missing";
-    }
-    if (host[0] == '*') {
-        return "to listen on every interface write 0.0.0.0 or [::]";
-    }
-    memcpy(ret_address->host, host, size);
-    ret_address->host[size] = '\0';
-    return atoi(ret_address->port) > 65535
-               ? "the port must be a number from 0 to 65535"
-               : NULL;
-}
-
-enum rpcrt_code
-http_check(const char *address, bool tls, struct rpcrt__error *ret_error)
-{
-    struct address parts;
-    const char *why;
-
-    if (strlen(address) >= RPCRT_ADDRESS_SIZE) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "%.40s...: longer than %u bytes", address,
-                                RPCRT_ADDRESS_SIZE - 1);
-    }
-    why = take_apart(address, &parts);
-    if (why == NULL && parts.secure && !tls) {
-        why = "needs certificates: a client those of authorities to trust, a "
-              "server its own";
-    }
-    if (why == NULL && !parts.secure && tls) {
-        why = "certificates are given, but this address does not use them";
-    }
-    return why == NULL ? RPCRT_OK : refuse(ret_error, address, why);
-}
-
-void
-http_address_split(const char *address, char ret_host[RPCRT_ADDRESS_SIZE],
-                   char ret_port[8])
-{
-    struct address parts;
-
-    (void)take_apart(address, &parts);
-    memcpy(ret_host, parts.host, RPCRT_ADDRESS_SIZE);
-    memcpy(ret_port, parts.port, sizeof parts.port);
+    return peer != 0;
 }
 
 /* -- connections ----------------------------------------------------------- */
@@ -200,7 +140,7 @@ turn_one_away(struct http_port *port, int fd, const char *address, bool plain)
         (void)send(fd, words, strlen(words), MSG_DONTWAIT | MSG_NOSIGNAL);
     }
     if (plain && port->n_surplus < SURPLUS_MAX) {
-        http_conn_see_off(port, fd);
+        http_inbound_see_off(port, fd);
     } else {
         (void)close(fd);
     }
@@ -216,11 +156,11 @@ find_room(struct http_port *port)
     struct rlimit files;
 
     if (n >= port->conns_max) {
-        return http_loops_make_place(port, false);
+        return make_place(port, false);
     }
     if (getrlimit(RLIMIT_NOFILE, &files) == 0 &&
         n + FILES_KEPT >= files.rlim_cur && n >= files.rlim_cur / 2) {
-        (void)http_loops_make_place(port, false);
+        (void)make_place(port, false);
     }
     return true;
 }
@@ -229,7 +169,7 @@ bool
 http_port_keeps(struct http_port *port, const char *address)
 {
     if (atomic_load(&port->n_conns) <= port->conns_max ||
-        http_loops_make_place(port, false)) {
+        make_place(port, false)) {
         return true;
     }
     port->events.on_turned_away(port->arg, address, "the port is full");
@@ -243,7 +183,7 @@ free_file(struct http_port *port)
 {
     enum rpcrt__shed shed = http_host->handshakes_shed(port->handshakes);
 
-    return shed == RPCRT__SHED_SOON || http_loops_make_place(port, true) ||
+    return shed == RPCRT__SHED_SOON || make_place(port, true) ||
            (shed == RPCRT__SHED_NONE && port->events.on_no_files(port->arg));
 }
 
@@ -279,7 +219,7 @@ on_connection(struct http_source *source, unsigned events)
             http_host->handshakes_add(port->handshakes, &listener->handshaker,
                                       fd);
         } else {
-            http_conn_accept(listener, fd, address, NULL);
+            http_inbound_accept(listener, fd, address, NULL);
         }
     }
 }
@@ -321,7 +261,7 @@ static enum rpcrt_code
 take_descriptor(struct http_listener *listener, const char *address,
                 struct rpcrt__error *ret_error)
 {
-    int fd = rpcrt__descriptor_number(descriptor_of(address));
+    int fd = rpcrt__descriptor_number(http_address_descriptor(address));
     struct sockaddr_storage bound;
     enum rpcrt_code code =
         rpcrt__descriptor_copy(address, fd, ret_error, &listener->fd, &bound);
@@ -350,12 +290,12 @@ bind_to(struct http_listener *listener, const char *address,
     struct sockaddr_storage bound;
     socklen_t size = sizeof bound;
     struct addrinfo *list;
-    struct address parts;
+    struct http_address parts;
     char reason[HTTP_ERRNO_SIZE];
     unsigned port;
     int rc;
 
-    (void)take_apart(address, &parts);
+    (void)http_address_split(address, &parts);
     rc = getaddrinfo(parts.host, parts.port, &hints, &list);
     if (rc != 0) {
         return fail(ret_error, address, gai_strerror(rc));
@@ -409,15 +349,16 @@ http_listen(void *link, const char *address, void *identity,
     http_handshaker_init(listener);
     listener->fd = -1;
     listener->spare = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    code = descriptor_of(address) != NULL
+    code = http_address_descriptor(address) != NULL
                ? take_descriptor(listener, address, ret_error)
                : bind_to(listener, address, ret_error);
     for (admin = port->settings->admins; admin != NULL; admin = admin->next) {
         listener->admin =
             listener->admin || strcmp(admin->address, address) == 0;
     }
-    if (code == RPCRT_OK && !http_loop_watch(&port->loops[0], &listener->source,
-                                             listener->fd, EPOLLIN)) {
+    if (code == RPCRT_OK &&
+        !http_loop_watch(port->loops.each, &listener->source, listener->fd,
+                         EPOLLIN)) {
         code = fail(ret_error, address, "no memory");
     }
     if (code != RPCRT_OK) {

@@ -715,7 +715,7 @@ http_mcp_begin(struct http_exchange *exchange)
 {
     /* Until the tool is known: of a method without streams. */
     static const struct rpcrt_method none = {.path = PATH};
-    const struct http_conn *conn = exchange->conn;
+    const struct http_inbound *conn = exchange->conn;
     struct http_refusal why = {.status = 0};
     bool packed;
 

@@ -146,7 +146,7 @@ rpcrt_http_ask(struct rpcrt_http_request *request,
                void *arg)
 {
     struct http_exchange *exchange = request->exchange;
-    const struct http_conn *conn = exchange->conn;
+    const struct http_inbound *conn = exchange->conn;
 
     if (request->answered) {
         return;
@@ -297,8 +297,9 @@ static bool
 add_method(struct http_buffer *out, const struct http_exchange *exchange,
            const struct rpcrt_method *method)
 {
-    bool secure = exchange->conn->secure != NULL;
-    bool mutual = secure && http_secure_has_certificate(exchange->conn->secure);
+    bool secure = exchange->conn->base.secure != NULL;
+    bool mutual =
+        secure && http_secure_has_certificate(exchange->conn->base.secure);
     bool streams = (method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
 
     if ((method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0) {
@@ -405,7 +406,7 @@ http_page_copy(struct http_exchange *exchange, const char *type,
                const void *body, size_t size)
 {
     static const char busy[] = "Take the answers that wait first.\n";
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
     bool well;
 
     if (conn->held + size > conn->port->settings->options.held_bytes_max) {

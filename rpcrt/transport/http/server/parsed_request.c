@@ -1,3 +1,6 @@
+/*
+ * Parsing a request's headers: protocol, format, compression, deadline.
+ */
 #include "transport/http/server/parsed_request.h"
 
 #include "core/ascii.h"
@@ -91,21 +94,6 @@ refuse_with(struct http_refusal *why, unsigned status, const char *name,
 }
 
 /* -- parts of it ----------------------------------------------------------- */
-
-bool
-http_coding_read(const char *name, size_t size, bool *ret_packed)
-{
-    static const char *const names[] = {"", "identity", "gzip", "x-gzip"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strlen(names[i]) == size &&
-            rpcrt__ascii_same_n(names[i], name, size)) {
-            *ret_packed = i > 1;
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool
 read_encoding(const struct http_fields *request,

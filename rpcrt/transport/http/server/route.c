@@ -142,7 +142,7 @@ is_ambiguous(const struct http_fields *request, struct http_refusal *why)
 static bool
 begin_call(struct http_exchange *exchange)
 {
-    const struct http_conn *conn = exchange->conn;
+    const struct http_inbound *conn = exchange->conn;
     struct http_refusal why = {.status = 0};
     uint32_t size;
     bool sized;
@@ -185,7 +185,7 @@ begin_call(struct http_exchange *exchange)
 bool
 http_exchange_route(struct http_exchange *exchange)
 {
-    struct http_conn *conn = exchange->conn;
+    struct http_inbound *conn = exchange->conn;
     const char *path = http_fields_get(&exchange->request, ":path");
     struct http_refusal why = {.status = 0};
     bool found;

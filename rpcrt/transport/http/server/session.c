@@ -4,7 +4,7 @@
  */
 #include "transport/http/server/exchange.h"
 
-#include "core/lock.h"
+#include "core/clock.h"
 
 /* The end of a call without a reply. */
 struct http_end {
@@ -16,49 +16,69 @@ struct http_end {
 };
 
 bool
-http_session_join(struct http_conn *conn, const struct rpcrt__peer_info *info)
+http_session_join(struct http_inbound *conn,
+                  const struct rpcrt__peer_info *info)
 {
     const struct http_port *port = conn->port;
 
     rpcrt__idmap_init(&conn->calls);
-    if (port->events.on_peer(port->arg, conn->by_peer.id, info)) {
-        conn->session = port->events.calls->join(port->arg, conn->by_peer.id);
+    if (port->events.on_peer(port->arg, conn->base.by_peer.id, info)) {
+        conn->session =
+            port->events.calls->join(port->arg, conn->base.by_peer.id);
     }
     return conn->session != NULL;
 }
 
 void
-http_session_leave(struct http_conn *conn)
+http_session_leave(struct http_inbound *conn)
 {
     const struct http_port *port = conn->port;
 
     if (conn->session != NULL) {
-        port->events.on_peer_gone(port->arg, conn->by_peer.id);
+        port->events.on_peer_gone(port->arg, conn->base.by_peer.id);
         port->events.calls->leave(conn->session);
         conn->session = NULL;
     }
     http_buffer_free(&conn->ends);
 }
 
-/* -- from other threads: [loop's lock] ------------------------------------- */
+bool
+http_session_drain(struct http_inbound *conn)
+{
+    if (conn->leaving) {
+        return true;
+    }
+    conn->leaving = true;
+    conn->active_ns = rpcrt__now_ns();
+    http_loop_due(conn->base.loop, conn->active_ns + HTTP_LEAVE_MS * RPCRT__MS);
+    return conn->version->leave == NULL || conn->version->leave(conn);
+}
+
+/* -- from other threads ---------------------------------------------------- */
 
 void
-http_session_end(struct http_conn *conn, const struct rpcrt__status *status)
+http_session_end(void *link, uint64_t peer, const struct rpcrt__status *status)
 {
+    struct http_conn *base = http_loop_lock(link, peer);
     struct http_end end = {.call = status->call,
                            .code = status->code,
                            .refused = status->refused,
                            .text_size = (uint16_t)status->text_size};
 
-    RPCRT__HOLDS(&conn->loop->lock);
-    memcpy(end.text, status->text, status->text_size);
-    conn->cut = !http_buffer_add(&conn->ends, &end, sizeof end) || conn->cut;
+    if (base != NULL) {
+        memcpy(end.text, status->text, status->text_size);
+        base->cut =
+            !http_buffer_add(&http_inbound_of(base)->ends, &end, sizeof end) ||
+            base->cut;
+        atomic_fetch_or(&base->words, HTTP_WORD_END);
+        http_loop_unlock(base);
+    }
 }
 
 /* -- output of the calls --------------------------------------------------- */
 
 static struct http_exchange *
-find_exchange(const struct http_conn *conn, uint64_t call)
+find_exchange(const struct http_inbound *conn, uint64_t call)
 {
     struct rpcrt__idnode *node = rpcrt__idmap_find(&conn->calls, call);
 
@@ -67,15 +87,15 @@ find_exchange(const struct http_conn *conn, uint64_t call)
 }
 
 static bool
-take_ends(struct http_conn *conn)
+take_ends(struct http_inbound *conn)
 {
     struct http_buffer ends;
     bool well = true;
 
-    pthread_mutex_lock(&conn->loop->lock);
+    pthread_mutex_lock(&conn->base.loop->lock);
     ends = conn->ends;
     conn->ends = (struct http_buffer){.bytes = NULL};
-    pthread_mutex_unlock(&conn->loop->lock);
+    pthread_mutex_unlock(&conn->base.loop->lock);
     while (well && http_buffer_size(&ends) > 0) {
         struct http_exchange *exchange;
         struct http_end end;
@@ -100,24 +120,28 @@ take_ends(struct http_conn *conn)
 }
 
 static bool
-drop_unfinished(struct http_conn *conn)
+drop_unfinished(struct http_inbound *conn)
 {
-    struct rpcrt__list *node;
-    struct rpcrt__list *following;
-
-    RPCRT__LIST_EACH(node, following, &conn->exchanges)
+    RPCRT__EACH(struct http_exchange, exchange, node, &conn->exchanges)
     {
-        if (!http_exchange_drop(
-                RPCRT__ELEMENT(node, struct http_exchange, node))) {
+        if (!http_exchange_drop(exchange)) {
             return false;
         }
     }
     return true;
 }
 
+/* Without pings in its version of HTTP a client counts as having answered. */
+static bool
+ping(struct http_inbound *conn)
+{
+    conn->asks = conn->asks || conn->version->ping == NULL;
+    return conn->version->ping == NULL || conn->version->ping(&conn->base);
+}
+
 /* The memory of calls is theirs again only when all was looked at. */
 static bool
-take_said(struct http_conn *conn)
+take_said(struct http_inbound *conn)
 {
     const struct rpcrt__server_calls *server = conn->port->events.calls;
     struct rpcrt__said said = {.ctx = NULL};
@@ -136,7 +160,7 @@ take_said(struct http_conn *conn)
 }
 
 bool
-http_session_run(struct http_conn *conn)
+http_session_run(struct http_inbound *conn)
 {
     bool well = true;
 
@@ -145,15 +169,15 @@ http_session_run(struct http_conn *conn)
 
         if (conn->asks) {
             conn->asks = false;
-            conn->runs = true;
+            conn->base.runs = true;
             conn->port->events.calls->run(conn->session, conn->unfinished);
-            conn->runs = false;
+            conn->base.runs = false;
         }
-        words = atomic_exchange(&conn->words, 0);
+        words = atomic_exchange(&conn->base.words, 0);
         well = ((words & HTTP_WORD_END) == 0 || take_ends(conn)) &&
                ((words & RPCRT__WORD_DROP) == 0 || drop_unfinished(conn)) &&
-               ((words & RPCRT__WORD_PING) == 0 || conn->version->ping(conn)) &&
-               ((words & RPCRT__WORD_LEAVE) == 0 || http_conn_leave(conn)) &&
+               ((words & RPCRT__WORD_PING) == 0 || ping(conn)) &&
+               ((words & RPCRT__WORD_LEAVE) == 0 || http_session_drain(conn)) &&
                take_said(conn);
     }
     return well;

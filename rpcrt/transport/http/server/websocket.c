@@ -210,7 +210,7 @@ write_handshake(struct http_buffer *out, const struct http_fields *request)
 /* -- frames to the client -------------------------------------------------- */
 
 static bool
-write_frame(struct http_conn *conn, enum opcode opcode, const uint8_t *bytes,
+write_frame(struct http_inbound *conn, enum opcode opcode, const uint8_t *bytes,
             size_t size)
 {
     uint8_t head[10] = {(uint8_t)(FINAL | opcode), (uint8_t)size};
@@ -222,21 +222,21 @@ write_frame(struct http_conn *conn, enum opcode opcode, const uint8_t *bytes,
     for (unsigned i = 0; i < n; i++) {
         head[2 + i] = (uint8_t)((uint64_t)size >> 8 * (n - 1 - i));
     }
-    return http_buffer_add(&conn->out, head, 2 + n) &&
-           http_buffer_add(&conn->out, bytes, size);
+    return http_buffer_add(&conn->base.out, head, 2 + n) &&
+           http_buffer_add(&conn->base.out, bytes, size);
 }
 
 /* Write the last frame. A call that still runs is cancelled. */
 static bool
-write_close(struct http_conn *conn, enum close_code code)
+write_close(struct http_inbound *conn, enum close_code code)
 {
-    struct websocket *socket = conn->http;
+    struct websocket *socket = conn->base.http;
     const uint8_t bytes[] = {(uint8_t)(code >> 8), (uint8_t)code};
 
     http_exchange_free(socket->exchange);
     socket->exchange = NULL;
     conn->finished = true;
-    conn->reads_enough = false;
+    conn->base.reads_enough = false;
     return write_frame(conn, OP_CLOSE, bytes, sizeof bytes);
 }
 
@@ -257,16 +257,17 @@ write_head(struct http_exchange *exchange)
 }
 
 static bool
-websocket_write(struct http_conn *conn)
+websocket_write(struct http_inbound *conn)
 {
-    const struct websocket *socket = conn->http;
+    const struct websocket *socket = conn->base.http;
     struct http_exchange *exchange = socket->exchange;
 
     if (conn->finished) {
         return true;
     }
-    conn->reads_enough = http_buffer_size(&exchange->in) > HTTP_WINDOW;
-    if (!exchange->begun || http_buffer_size(&conn->out) >= HTTP_OUT_SIZE) {
+    conn->base.reads_enough = http_buffer_size(&exchange->in) > HTTP_WINDOW;
+    if (!exchange->begun ||
+        http_buffer_size(&conn->base.out) >= HTTP_OUT_SIZE) {
         return true;
     }
     if (!exchange->started && !write_head(exchange)) {
@@ -352,9 +353,9 @@ read_payload(struct websocket *socket, const uint8_t *bytes, size_t size,
 }
 
 static bool
-end_frame(struct http_conn *conn)
+end_frame(struct http_inbound *conn)
 {
-    struct websocket *socket = conn->http;
+    struct websocket *socket = conn->base.http;
     enum opcode opcode = opcode_of(socket);
     enum opcode message = socket->message;
 
@@ -363,7 +364,7 @@ end_frame(struct http_conn *conn)
         return write_close(conn, CLOSE_NORMAL);
     }
     if (opcode == OP_PING) { /* a client that doesn't read misses some pongs */
-        return http_buffer_size(&conn->out) >= HTTP_OUT_SIZE ||
+        return http_buffer_size(&conn->base.out) >= HTTP_OUT_SIZE ||
                write_frame(conn, OP_PONG, socket->control,
                            (size_t)socket->size);
     }
@@ -375,9 +376,9 @@ end_frame(struct http_conn *conn)
 }
 
 static bool
-websocket_read(struct http_conn *conn, const uint8_t *bytes, size_t size)
+websocket_read(struct http_inbound *conn, const uint8_t *bytes, size_t size)
 {
-    struct websocket *socket = conn->http;
+    struct websocket *socket = conn->base.http;
 
     while (size > 0 && !conn->finished) {
         size_t used = 1;
@@ -418,19 +419,17 @@ http_websocket_start(struct http_exchange *exchange,
                                                 .write = websocket_write,
                                                 .more = http_serial_more,
                                                 .taken = http_serial_taken,
-                                                .reset = http_serial_reset,
-                                                .ping = http_serial_ping,
-                                                .leave = http_serial_leave};
-    struct http_conn *conn = exchange->conn;
+                                                .reset = http_serial_reset};
+    struct http_inbound *conn = exchange->conn;
     struct websocket *socket = rpcrt__calloc(1, sizeof *socket);
 
     conn->version = &version;
-    conn->http = socket;
+    conn->base.http = socket;
     if (socket == NULL) {
         return false;
     }
     socket->exchange = exchange;
-    return write_handshake(&conn->out, &exchange->request) &&
+    return write_handshake(&conn->base.out, &exchange->request) &&
            websocket_read(conn, http_buffer_at(early),
                           http_buffer_size(early)) &&
            websocket_write(conn);

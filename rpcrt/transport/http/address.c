@@ -1,0 +1,114 @@
+/*
+ * Parsing and checking addresses.
+ */
+#define _GNU_SOURCE /* memrchr() */
+#include "transport/http/address.h"
+
+#include "transport/descriptor.h"
+#include <stdlib.h>
+#include <string.h>
+
+const char *
+http_address_descriptor(const char *address)
+{
+    return strncmp(address, "http+fd://", 10) == 0    ? address + 10
+           : strncmp(address, "https+fd://", 11) == 0 ? address + 11
+                                                      : NULL;
+}
+
+/* The options between a scheme and its "://". */
+static bool
+words_are_known(const char *words)
+{
+    static const char *const known[] = {"://", "+proto://", "+h2://",
+                                        "+proto+h2://", NULL};
+    size_t i = 0;
+
+    while (known[i] != NULL &&
+           strncmp(words, known[i], strlen(known[i])) != 0) {
+        i++;
+    }
+    return known[i] != NULL;
+}
+
+const char *
+http_address_split(const char *text, struct http_address *ret_address)
+{
+    const char *words = text + strcspn(text, "+:");
+    const char *host;
+    size_t size;
+    const char *colon;
+    size_t digits;
+
+    /* https:// grpcs:// connects:// connects+h2:// */
+    ret_address->secure = words[-1] == 's';
+    if (http_address_descriptor(text) != NULL) {
+        return rpcrt__descriptor_number(http_address_descriptor(text)) < 0
+                   ? "expected the number of a descriptor, as in http+fd://3"
+                   : NULL;
+    }
+    if (!words_are_known(words)) {
+        return "behind connect there may be +proto, +h2 or +proto+h2, and then "
+               "comes ://";
+    }
+    host = strstr(words, "://") + 3;
+    size = strlen(host);
+    if (size > 0 && host[size - 1] == '/') {
+        size--; /* as browsers write it */
+    }
+    colon = memrchr(host, ':', size);
+    if (colon == NULL ||
+        memchr(colon, ']', size - (size_t)(colon - host)) != NULL) {
+        return "the port is missing";
+    }
+    digits = size - (size_t)(colon + 1 - host);
+    if (digits == 0 || digits > 5 ||
+        strspn(colon + 1, "0123456789") != digits) {
+        return "the port must be a number from 0 to 65535, with nothing after "
+               "it";
+    }
+    memcpy(ret_address->port, colon + 1, digits);
+    ret_address->port[digits] = '\0';
+    size = (size_t)(colon - host);
+    if (size > 1 && host[0] == '[' && host[size - 1] == ']') {
+        host++;
+        size -= 2;
+    } else if (memchr(host, ':', size) != NULL) {
+        return "IPv6 addresses go in brackets";
+    }
+    if (size == 0) {
+        return "the host is missing";
+    }
+    if (host[0] == '*') {
+        return "to listen on every interface write 0.0.0.0 or [::]";
+    }
+    memcpy(ret_address->host, host, size);
+    ret_address->host[size] = '\0';
+    return atoi(ret_address->port) > 65535
+               ? "the port must be a number from 0 to 65535"
+               : NULL;
+}
+
+enum rpcrt_code
+http_check(const char *address, bool tls, struct rpcrt__error *ret_error)
+{
+    struct http_address parts;
+    const char *why;
+
+    if (strlen(address) >= RPCRT_ADDRESS_SIZE) {
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "%.40s...: longer than %u bytes", address,
+                                RPCRT_ADDRESS_SIZE - 1);
+    }
+    why = http_address_split(address, &parts);
+    if (why == NULL && parts.secure && !tls) {
+        why = "needs certificates: a client those of authorities to trust, a "
+              "server its own";
+    }
+    if (why == NULL && !parts.secure && tls) {
+        why = "certificates are given, but this address does not use them";
+    }
+    return why == NULL ? RPCRT_OK
+                       : rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                          "%s: %s", address, why);
+}

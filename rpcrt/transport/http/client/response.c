@@ -1,0 +1,112 @@
+/*
+ * Passing a response to the channel, whatever the protocol: headers, data, status.
+ */
+#include "transport/http/client/http_link.h"
+
+#include "core/utf8.h"
+
+void
+http_link_deliver(const struct http_link *link,
+                  const struct rpcrt__response *response)
+{
+    link->events.on_response(link->arg, response);
+}
+
+void
+http_link_metadata(const struct http_fields *fields, struct http_buffer *out,
+                   uint16_t *ret_n)
+{
+    int n = http_metadata_read(fields, out, NULL);
+
+    /* The channel ends a call with more than metadata can hold. */
+    if (n < 0 || http_buffer_size(out) > RPCRT_METADATA_BYTES_MAX) {
+        n = UINT16_MAX;
+    }
+    if (n > (int)RPCRT_METADATA_ENTRIES_MAX) {
+        http_buffer_clear(out);
+    }
+    *ret_n = (uint16_t)n;
+}
+
+void
+http_link_headers(const struct http_link *link, uint64_t call,
+                  const struct http_fields *fields)
+{
+    struct http_buffer metadata = {.bytes = NULL};
+    struct rpcrt__headers headers = {.call = call};
+
+    http_link_metadata(fields, &metadata, &headers.n_metadata);
+    headers.metadata = http_buffer_at(&metadata);
+    headers.metadata_size = (uint32_t)http_buffer_size(&metadata);
+    if (headers.n_metadata > 0) {
+        http_link_deliver(link, &(struct rpcrt__response){.headers = &headers});
+    }
+    http_buffer_free(&metadata);
+}
+
+void
+http_link_data(const struct http_link *link, uint64_t call,
+               const struct http_piece *piece)
+{
+    const struct rpcrt__data data = {
+        .call = call,
+        .starts = piece->starts,
+        .message_size = piece->size,
+        .size = (uint32_t)piece->n,
+        .bytes = piece->n > 0 ? piece->bytes : (const uint8_t *)""};
+
+    http_link_deliver(link, &(struct rpcrt__response){.data = &data});
+}
+
+void
+http_link_window(const struct http_link *link, uint64_t call, size_t bytes)
+{
+    http_link_deliver(link, &(struct rpcrt__response){
+                                .call = call, .window = (uint32_t)bytes});
+}
+
+void
+http_link_leave(struct http_link *link, const char *why)
+{
+    if (!link->leaving) {
+        link->leaving = true;
+        http_link_deliver(link, &(struct rpcrt__response){.leaves = why});
+    }
+}
+
+/* Copy the text of a status from the server, up to the size that a status can
+ * have. Bytes that are not UTF-8 could not stand in a message of the
+ * program's. */
+static uint32_t
+copy_text(char text[RPCRT_TEXT_SIZE], const uint8_t *from, size_t size)
+{
+    uint32_t n = 0;
+
+    while (size > 0) {
+        size_t step = rpcrt__utf8_character_size(from, size);
+        bool well = step > 0 && *from != '\0';
+
+        step = well ? step : 1;
+        if (step >= RPCRT_TEXT_SIZE - n) {
+            break;
+        }
+        memcpy(text + n, well ? (const char *)from : "?", step);
+        n += (uint32_t)step;
+        from += step;
+        size -= step;
+    }
+    return n;
+}
+
+void
+http_link_status(const struct http_link *link, struct rpcrt__status *status)
+{
+    char text[RPCRT_TEXT_SIZE];
+
+    status->text_size = copy_text(text, status->text, status->text_size);
+    status->text = (const uint8_t *)text;
+    if (status->details_size > RPCRT_DETAILS_SIZE_MAX) {
+        status->details_size = 0;
+    }
+    http_link_deliver(link, &(struct rpcrt__response){.status = status});
+}
