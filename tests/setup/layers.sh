@@ -1,5 +1,5 @@
 #!/bin/sh
-# Check that #includes, and calls within services/kv, go one way:
+# Check that #includes, and calls within services/kv and the HTTP library, go one way:
 #   services, clients -> generated code -> rpcrt -> libraries
 # and that what does no I/O includes nothing to do it with. A program's own
 # list of what it may include is in the Makefile (-I); this names the trespass.
@@ -25,6 +25,40 @@ refuse() {
     # shellcheck disable=SC2086 # folders are words, and may be patterns
     includes $1 | awk -F'\t' -v headers="^($2)" -v why="$3" '
         $3 ~ headers { print $1 ":" $2 ": includes " $3 ": " why }' >>"$found"
+}
+
+# refuse_calls TOP FOLDER...: calls between these folders of TOP go from above to below. What is
+# built tells: a symbol that a folder needs is defined in none before it. "." is TOP itself, and
+# folders that are joined by "," stand side by side: they need nothing of each other.
+refuse_calls() {
+    top=$1
+    shift
+    for folder in $(echo "$*" | tr , ' '); do
+        for source in "$top/$folder"/*.c; do
+            object=build/release/obj/${source%.c}.o
+            find "$object" -newer "$source" 2>/dev/null || : # not built
+        done
+    done | xargs -r nm -A -g -P | awk -v top="$top" -v floors="$*" '
+        BEGIN {
+            for (i = split(floors, floor); i > 0; i--) {
+                for (j = split(floor[i], folders, ","); j > 0; j--) { rank[top "/" folders[j]] = i }
+            }
+        }
+        {
+            gsub(/^build\/release\/obj\/|\.o:$/, "", $1)
+            folder = $1
+            sub(/\/[^\/]*$/, "", folder)
+            if ($3 == "U") { needs[$1, $2] = folder } else { home[$2] = folder }
+        }
+        END {
+            for (need in needs) {
+                split(need, part, SUBSEP)
+                if (part[2] in home && home[part[2]] != needs[need] &&
+                    rank[home[part[2]]] <= rank[needs[need]]) {
+                    print part[1] ".c: calls " part[2] " of " home[part[2]] "/, which is not below it"
+                }
+            }
+        }' | sed 's|/\./|/|g' >>"$found"
 }
 
 sockets='sys/socket|sys/un\.h|netinet/|arpa/|netdb'
@@ -119,29 +153,22 @@ find services/kv -mindepth 2 -name '*.c' -exec dirname '{}' + | sort -u |
             echo "$folder: has no place among the folders of services/kv"
     done >>"$found"
 
-# Calls go the same way. What is built tells: a symbol that a folder needs is
-# defined in none above it.
-for room in $rooms; do
-    for source in services/kv/"$room"/*.c; do
-        object=build/release/obj/${source%.c}.o
-        find "$object" -newer "$source" 2>/dev/null || : # not built
+# shellcheck disable=SC2086 # words
+refuse_calls services/kv $rooms
+
+# The HTTP library: what its folders share knows none of them, and they don't know each other.
+http=rpcrt/transport/http
+sides=
+for folder in "$http"/*/; do
+    side=$(basename "$folder")
+    sides=$sides${sides:+,}$side
+    refuse "$http/*.[ch]" "(transport/http/)?$side/" 'shared files know neither side'
+    for other in "$http"/*/; do
+        [ "$other" = "$folder" ] || refuse "$other" "(transport/http|\\.\\.)/$side/" \
+            'the folders of the HTTP library do not know each other'
     done
-done | xargs -r nm -A -g -P | awk -v rooms="$rooms" '
-    BEGIN { for (i = split(rooms, room); i > 0; i--) { rank[room[i]] = i } }
-    {
-        gsub(/^.*services\/kv\/|\.o:$/, "", $1)
-        folder = $1
-        sub(/\/[^\/]*$/, "", folder)
-        if ($3 == "U") { needs[$1, $2] = rank[folder] } else { home[$2] = folder }
-    }
-    END {
-        for (need in needs) {
-            split(need, part, SUBSEP)
-            if (part[2] in home && rank[home[part[2]]] < needs[need]) {
-                print "services/kv/" part[1] ".c: calls " part[2] " of kv/" home[part[2]] "/ above it"
-            }
-        }
-    }' >>"$found"
+done
+refuse_calls "$http" "$sides" .
 
 # What does no I/O.
 refuse "rpcrt/core rpcrt/wire" "$sockets|$waits|$files" 'core/ and wire/ do no I/O'
