@@ -85,9 +85,7 @@ http_fields_take(struct http_fields *fields, struct http_buffer *name,
     bool added;
 
     for (size_t i = 0; i < name_size; i++) {
-        letters[i] =
-            (char)(letters[i] >= 'A' && letters[i] <= 'Z' ? letters[i] | 0x20
-                                                          : letters[i]);
+        letters[i] = rpcrt__ascii_lower(letters[i]);
     }
     added = http_fields_add(fields, letters, name_size, http_buffer_at(value),
                             http_buffer_size(value));

@@ -249,16 +249,6 @@ http_add_plain(struct http_buffer *out, const char *text, size_t size)
     return add_escaped(out, (const uint8_t *)text, size, false);
 }
 
-static int
-hex_value(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    c = (char)(c | 0x20);
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* A "%" that begins no code stays, or is a mistake. */
 static bool
 replace_percent(struct http_buffer *out, const char *text, size_t size,
@@ -271,10 +261,11 @@ replace_percent(struct http_buffer *out, const char *text, size_t size,
         return false;
     }
     for (size_t i = 0; i < size; i++) {
-        if (text[i] == '%' && size - i > 2 && hex_value(text[i + 1]) >= 0 &&
-            hex_value(text[i + 2]) >= 0) {
-            at[n++] =
-                (uint8_t)(hex_value(text[i + 1]) << 4 | hex_value(text[i + 2]));
+        if (text[i] == '%' && size - i > 2 &&
+            rpcrt__ascii_hex(text[i + 1]) < 16 &&
+            rpcrt__ascii_hex(text[i + 2]) < 16) {
+            at[n++] = (uint8_t)(rpcrt__ascii_hex(text[i + 1]) << 4 |
+                                rpcrt__ascii_hex(text[i + 2]));
             i += 2;
         } else if (text[i] == '%' && strict) {
             return false;
