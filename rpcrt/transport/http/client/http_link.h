@@ -1,5 +1,5 @@
 /*
- * A channel's link to an HTTP server. What a transport is stands in transport/link.h.
+ * A channel's link to an HTTP server. transport/link.h defines what a transport is.
  *
  * The link takes the channel's calls as structs. To the server it is a client of gRPC
  * (h2_call.c) or of Connect, over HTTP/2 (h2_connect.c) or HTTP/1.1 (h1_call.c). The

@@ -1,5 +1,5 @@
 /*
- * The parts of the exporter in exporter.c: OTLP's messages, and one request to a
+ * The parts that exporter.c is built from: OTLP's messages, and one request to a
  * collector.
  */
 #ifndef RPCRT_TRANSPORT_HTTP_OTLP_EXPORTER_H

@@ -10,7 +10,7 @@
 #include <string.h>
 
 /* Receive windows of a new stream and of the connection. Channels recognize
- * this port by the two, see h2_conn.c. */
+ * this port by the two, see client/h2_conn.c. */
 #define STREAM_WINDOW (256 << 10)
 #define CONN_WINDOW (16 << 20)
 /* Queued frames above which no more requests are read. */

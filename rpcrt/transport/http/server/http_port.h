@@ -1,5 +1,5 @@
 /*
- * A server's HTTP port. What a transport is stands in transport/link.h.
+ * A server's HTTP port. transport/link.h defines what a transport is.
  *
  * This file has the program's settings, and the port with its listeners and loops.
  */
