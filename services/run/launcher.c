@@ -7,6 +7,10 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+/* Between two looks at logs and processes. */
+#define LOOK_MS 50
+#define WORDS 5u
+
 /* -- logs ------------------------------------------------------------------ */
 
 /* Lines that come bit by bit: of a pipe, or of a file to which somebody logs. */
@@ -67,12 +71,6 @@ rund_log_close(struct rund_log *log)
         log->fd = 0;
     }
 }
-
-/* -- the launcher ---------------------------------------------------------- */
-
-/* Between two looks at logs and processes. */
-#define LOOK_MS 50
-#define WORDS 5u
 
 /* -- orders ---------------------------------------------------------------- */
 

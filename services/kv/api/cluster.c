@@ -461,7 +461,7 @@ news_send(struct watching *watching)
     for (i = 0; i < news.n_events; i++) {
         watching->events[i] = &watching->observed[i].event;
     }
-    news.now_us = (uint64_t)kvs_now_us();
+    news.now_us = (uint64_t)kvs_now_us(CLOCK_BOOTTIME);
     news.events = watching->events;
     return kv_cluster_watch_member_reply(watching->ctx, &news);
 }

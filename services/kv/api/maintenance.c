@@ -191,9 +191,9 @@ check_report(struct kvs_verify *verify, struct rpcrt_ctx *ctx)
 static enum rpcrt_code
 check_some(struct kvs_verify *verify, struct common_error *ret_error)
 {
-    int64_t started_us = kvs_now_us();
+    int64_t started_us = kvs_now_us(CLOCK_MONOTONIC);
     enum rpcrt_code code = kvs_verify_part(verify, ret_error);
-    int64_t took_us = kvs_now_us() - started_us;
+    int64_t took_us = kvs_now_us(CLOCK_MONOTONIC) - started_us;
     const struct timespec pause = {(time_t)(took_us / 1000000),
                                    (long)(took_us % 1000000) * 1000};
 

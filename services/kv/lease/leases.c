@@ -647,8 +647,9 @@ kvs_leases_new(struct kvs_engine *engine, kvs_clock_fn *clock,
     leases->engine = engine;
     leases->clock = clock != NULL ? clock : common_monotonic_ms;
     kvs_list_init(&leases->keepers);
-    if (clock == NULL && kvs_thread_start(thread_main, leases, ret_error,
-                                          &leases->thread) != RPCRT_OK) {
+    if (clock == NULL &&
+        kvs_thread_start("a thread", thread_main, leases, ret_error,
+                         &leases->thread) != RPCRT_OK) {
         kvs_leases_free(leases);
         return ret_error->code;
     }

@@ -170,7 +170,7 @@ lmdb_txn_end(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_cut,
         mdb_txn_abort(txn);
         return rc;
     }
-    started_us = kvs_now_us();
+    started_us = kvs_now_us(CLOCK_MONOTONIC);
     rc = mdb_txn_commit(txn);
     if (syncs != NULL) {
         lmdb_sync_end(syncs, started_us);

@@ -9,7 +9,7 @@
 void
 lmdb_sync_end(struct lmdb_syncs *syncs, int64_t started_us)
 {
-    int64_t took_us = kvs_now_us() - started_us;
+    int64_t took_us = kvs_now_us(CLOCK_MONOTONIC) - started_us;
 
     (void)pthread_mutex_lock(&syncs->lock);
     syncs->last_us[syncs->commits % LMDB_SYNCS] =

@@ -415,8 +415,8 @@ lmdb_open(const struct kvs_engine_options *options,
         lmdb_capacity_init(lmdb, ret_error) != RPCRT_OK ||
         lmdb_recover(lmdb, ret_error) != RPCRT_OK ||
         lmdb_stored_mark(&lmdb->base, ret_error, &lmdb->mark) != RPCRT_OK ||
-        kvs_thread_start(lmdb_writer_main, lmdb, ret_error, &lmdb->writer) !=
-            RPCRT_OK) {
+        kvs_thread_start("the writer", lmdb_writer_main, lmdb, ret_error,
+                         &lmdb->writer) != RPCRT_OK) {
         store_free(lmdb);
         return ret_error->code;
     }

@@ -401,7 +401,7 @@ void lmdb_capacity_learn_cut(struct lmdb *lmdb, uint64_t n, bool fitted);
 
 /* -- commit_times.c -------------------------------------------------------- */
 
-/* Remember the time that the disk took since a time of kvs_now_us(). */
+/* Remember the time that the disk took since a time of kvs_now_us(CLOCK_MONOTONIC). */
 void lmdb_sync_end(struct lmdb_syncs *syncs, int64_t started_us);
 
 void lmdb_sync_sum(struct lmdb_syncs *syncs, struct kvs_sync *ret_sync);

@@ -436,8 +436,8 @@ kvs_member_start(struct kvs_member *member, const char *address,
     if (member->state.role == KVS_ROLE_PRIMARY) {
         (void)primary_goes_on(member, &member->state);
     }
-    member->started = kvs_thread_start(member_main, member, ret_error,
-                                       &member->thread) == RPCRT_OK;
+    member->started = kvs_thread_start("a thread", member_main, member,
+                                       ret_error, &member->thread) == RPCRT_OK;
     return member->started ? RPCRT_OK : ret_error->code;
 }
 

@@ -7,7 +7,6 @@
 #include <rpcrt/ctx.h>
 #include <semaphore.h>
 #include <sodium.h>
-#include <time.h>
 
 static bool
 quota_visit(void *arg, const struct kvs_entry *entry)
@@ -463,35 +462,4 @@ kvs_engine_on_change(struct kvs_engine *engine, kvs_changed_fn *fn, void *arg)
 {
     engine->changed = fn;
     engine->changed_arg = arg;
-}
-
-/* -- clock, threads, ids --------------------------------------------------- */
-
-int64_t
-kvs_now_us(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_BOOTTIME, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
-enum rpcrt_code
-kvs_thread_start(void *(*run)(void *arg), void *arg,
-                 struct common_error *ret_error, pthread_t *ret_thread)
-{
-    int rc = pthread_create(ret_thread, NULL, run, arg);
-
-    return rc == 0 ? RPCRT_OK
-                   : common_error_errno(ret_error, RPCRT_RESOURCE_EXHAUSTED, rc,
-                                        "start a thread");
-}
-
-void
-kvs_id_make(char ret_id[KVS_ID_DIGITS + 1])
-{
-    uint8_t bytes[KVS_ID_BYTES];
-
-    randombytes_buf(bytes, sizeof(bytes));
-    (void)sodium_bin2hex(ret_id, KVS_ID_DIGITS + 1, bytes, sizeof(bytes));
 }

@@ -10,6 +10,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 
 /* Called when there are new revisions. */
 typedef void kvs_changed_fn(void *arg);
@@ -418,12 +419,13 @@ kvs_engine_changed(const struct kvs_engine *engine)
     }
 }
 
-/* common_monotonic_ms() in microseconds. */
-int64_t kvs_now_us(void);
+/* CLOCK_MONOTONIC for how long work took. CLOCK_BOOTTIME also counts while the machine is
+ * suspended, as common_monotonic_ms() does. */
+int64_t kvs_now_us(clockid_t clock);
 
-/* Start a thread. OK, or RESOURCE_EXHAUSTED. */
+/* Start a thread; `what` names it in the error. OK, or RESOURCE_EXHAUSTED. */
 RPCRT_MUST_CHECK enum rpcrt_code
-kvs_thread_start(void *(*run)(void *arg), void *arg,
+kvs_thread_start(const char *what, void *(*run)(void *arg), void *arg,
                  struct common_error *ret_error, pthread_t *ret_thread);
 
 /* Write the hexadecimal digits of a random id. */

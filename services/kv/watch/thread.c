@@ -189,8 +189,8 @@ kvs_hub_init(struct kvs_hub *hub, const struct kvs_hub_ops *ops)
 enum rpcrt_code
 kvs_hub_start(struct kvs_hub *hub, struct common_error *ret_error)
 {
-    if (kvs_thread_start(thread_main, hub, ret_error, &hub->thread) !=
-        RPCRT_OK) {
+    if (kvs_thread_start("a thread", thread_main, hub, ret_error,
+                         &hub->thread) != RPCRT_OK) {
         common_gate_fini(&hub->gate);
         hub->ops->free(hub);
         return ret_error->code;

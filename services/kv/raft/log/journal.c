@@ -342,7 +342,7 @@ entries_write(struct log_journal *journal, struct kvs_log_entry *const *entries,
 {
     struct log_part *part = &journal->parts[journal->n_parts - 1];
     uint64_t seed = log_seed(journal->seed, part->name);
-    int64_t started_us = kvs_now_us();
+    int64_t started_us = kvs_now_us(CLOCK_MONOTONIC);
     uint8_t *bytes = malloc(size);
     uint8_t *at = bytes;
     size_t i;

@@ -486,7 +486,8 @@ writer_start(struct log *log, struct common_error *ret_error)
     log->cut = log->journal->saved.first;
     log->written = log->journal->saved.last;
     log->tail.first = log->written + 1;
-    return kvs_thread_start(writer_main, log, ret_error, &log->writer);
+    return kvs_thread_start("the log's writer", writer_main, log, ret_error,
+                            &log->writer);
 }
 
 enum rpcrt_code

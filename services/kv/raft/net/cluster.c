@@ -32,7 +32,7 @@ static int64_t
 world_now_us(void *arg)
 {
     (void)arg;
-    return kvs_now_us();
+    return kvs_now_us(CLOCK_BOOTTIME);
 }
 
 static uint32_t
