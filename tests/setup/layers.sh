@@ -1,5 +1,5 @@
 #!/bin/sh
-# Check that #includes, and calls within services/kv and the HTTP library, go one way:
+# Check that #includes, and calls within the services and the HTTP library, go one way:
 #   services, clients -> generated code -> rpcrt -> libraries
 # and that what does no I/O includes nothing to do it with. A program's own
 # list of what it may include is in the Makefile (-I); this names the trespass.
@@ -27,6 +27,13 @@ refuse() {
         $3 ~ headers { print $1 ":" $2 ": includes " $3 ": " why }' >>"$found"
 }
 
+# objects SOURCE...: their objects, as far as they are built.
+objects() {
+    for source; do
+        find "build/release/obj/${source%.c}.o" -newer "$source" 2>/dev/null || :
+    done
+}
+
 # refuse_calls TOP FOLDER...: calls between these folders of TOP go from above to below. What is
 # built tells: a symbol that a folder needs is defined in none before it. "." is TOP itself, and
 # folders that are joined by "," stand side by side: they need nothing of each other.
@@ -34,10 +41,7 @@ refuse_calls() {
     top=$1
     shift
     for folder in $(echo "$*" | tr , ' '); do
-        for source in "$top/$folder"/*.c; do
-            object=build/release/obj/${source%.c}.o
-            find "$object" -newer "$source" 2>/dev/null || : # not built
-        done
+        objects "$top/$folder"/*.c
     done | xargs -r nm -A -g -P | awk -v top="$top" -v floors="$*" '
         BEGIN {
             for (i = split(floors, floor); i > 0; i--) {
@@ -169,6 +173,22 @@ for folder in "$http"/*/; do
     done
 done
 refuse_calls "$http" "$sides" .
+
+# The files of these services call each other one way, so each can be read from the bottom up.
+for service in common payment petstore run; do
+    # shellcheck disable=SC2046 # words
+    objects $(find "services/$service" -name '*.c') | xargs -r nm -A -g -P | awk '
+        { gsub(/^build\/release\/obj\/|o:$/, "", $1) }
+        $3 == "U" { needs[$1, $2] }
+        $3 != "U" { home[$2] = $1 }
+        END {
+            for (need in needs) {
+                split(need, part, SUBSEP)
+                if (part[2] in home) { print part[1] "c", home[part[2]] "c" }
+            }
+        }' | LC_ALL=C tsort 2>&1 >/dev/null |
+        sed -n 's/^tsort: \(services.*\)/\1: is in a ring of files that call each other/p' >>"$found"
+done
 
 # What does no I/O.
 refuse "rpcrt/core rpcrt/wire" "$sockets|$waits|$files" 'core/ and wire/ do no I/O'
