@@ -1,6 +1,8 @@
 /*
- * Makes, writes and reads files whose space is allocated in advance, such as journals. Some
- * file systems never write over old data: they need new space for that, and a full disk has
+ * Makes, writes and reads files whose space is allocated in advance, such as journals. They are
+ * opened with O_DSYNC, so each write is a sync.
+ *
+ * Some file systems never write over old data: they need new space for that, and a full disk has
  * none, whatever was allocated for a file. So they are asked to write in place.
  */
 #define _GNU_SOURCE /* fallocate() */
@@ -69,8 +71,8 @@ file_allocate(const char *path, uint64_t size)
 }
 
 int
-lmdb_file_make(const char *directory, const char *path, uint64_t size,
-               int *ret_fd)
+lmdb_place_make(const char *directory, const char *path, uint64_t size,
+                int *ret_fd)
 {
     struct common_error error;
     int rc = file_allocate(path, size);
@@ -89,7 +91,7 @@ lmdb_file_make(const char *directory, const char *path, uint64_t size,
 }
 
 int
-lmdb_file_write(int fd, const uint8_t *bytes, size_t size, uint64_t at)
+lmdb_place_write(int fd, const uint8_t *bytes, size_t size, uint64_t at)
 {
     size_t done = 0;
 
@@ -105,7 +107,7 @@ lmdb_file_write(int fd, const uint8_t *bytes, size_t size, uint64_t at)
 }
 
 int
-lmdb_file_read(int fd, uint8_t *bytes, size_t size, uint64_t at)
+lmdb_place_read(int fd, uint8_t *bytes, size_t size, uint64_t at)
 {
     size_t done = 0;
 

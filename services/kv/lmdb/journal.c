@@ -57,7 +57,7 @@ lmdb_journal_begin(struct lmdb *lmdb)
         return 0;
     }
     path_make(lmdb, path);
-    if (lmdb_file_make(lmdb->file.directory, path, FILE_SIZE, &journal->fd) !=
+    if (lmdb_place_make(lmdb->file.directory, path, FILE_SIZE, &journal->fd) !=
         0) {
         journal->off = true;
         lmdb_warn(lmdb, "there can be no journal: writes take longer");
@@ -120,7 +120,7 @@ journal_load(const struct lmdb *lmdb, struct common_error *ret_error,
     }
     *ret_bytes = calloc(1, FILE_SIZE);
     rc = *ret_bytes == NULL ? ENOMEM
-                            : lmdb_file_read(fd, *ret_bytes, FILE_SIZE, 0);
+                            : lmdb_place_read(fd, *ret_bytes, FILE_SIZE, 0);
     (void)close(fd);
     /* Bytes lost in a crash read as zeros. */
     return rc == 0 || rc == ENODATA ? RPCRT_OK

@@ -337,11 +337,11 @@ void lmdb_place_create(const char *path);
 
 /* Replace a file by a new one, with all its space allocated. Its writes are on the disk when
  * they return. These return 0 or an errno. */
-int lmdb_file_make(const char *directory, const char *path, uint64_t size,
-                   int *ret_fd);
-int lmdb_file_write(int fd, const uint8_t *bytes, size_t size, uint64_t at);
+int lmdb_place_make(const char *directory, const char *path, uint64_t size,
+                    int *ret_fd);
+int lmdb_place_write(int fd, const uint8_t *bytes, size_t size, uint64_t at);
 /* ENODATA: the file is too short, and was read up to its end. */
-int lmdb_file_read(int fd, uint8_t *bytes, size_t size, uint64_t at);
+int lmdb_place_read(int fd, uint8_t *bytes, size_t size, uint64_t at);
 
 /* Whether the file system writes a file in place: else a full disk may have no room for
  * deletions. */

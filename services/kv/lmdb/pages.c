@@ -384,7 +384,7 @@ pages_see(struct walk *walk, size_t first, size_t n)
 static bool
 bytes_read(struct walk *walk, size_t page_no, uint8_t *bytes, size_t size)
 {
-    int rc = lmdb_file_read(walk->fd, bytes, size, page_no * walk->page_size);
+    int rc = lmdb_place_read(walk->fd, bytes, size, page_no * walk->page_size);
 
     return rc == 0 || damaged(walk, page_no,
                               rc == ENODATA ? "is missing" : "can't be read");

@@ -98,10 +98,10 @@ log_member_write(struct log_journal *journal)
     int rc;
 
     log_member_encode(&member, bytes);
-    rc = lmdb_file_write(journal->fd, bytes, sizeof(bytes), 0);
+    rc = lmdb_place_write(journal->fd, bytes, sizeof(bytes), 0);
     if (rc == 0) {
-        rc = lmdb_file_write(journal->fd, bytes, sizeof(bytes),
-                             LOG_MEMBER_PLACE);
+        rc = lmdb_place_write(journal->fd, bytes, sizeof(bytes),
+                              LOG_MEMBER_PLACE);
     }
     if (rc != 0) {
         return fail(journal, rc);
@@ -202,7 +202,7 @@ part_create(struct log_journal *journal, uint64_t size)
     int rc;
 
     log_part_path(journal->directory, part.name, path);
-    rc = lmdb_file_make(journal->directory, path, size, &part.fd);
+    rc = lmdb_place_make(journal->directory, path, size, &part.fd);
     if (rc == 0 && (rc = log_part_add(journal, &part)) != 0) {
         (void)close(part.fd);
         (void)unlink(path);
@@ -359,7 +359,7 @@ entries_write(struct log_journal *journal, struct kvs_log_entry *const *entries,
         log_entry_encode(entries[i], seed, &head, at);
         at += log_entry_size(entries[i]->size);
     }
-    rc = lmdb_file_write(part->fd, bytes, size, part->end);
+    rc = lmdb_place_write(part->fd, bytes, size, part->end);
     lmdb_sync_end(&journal->syncs, started_us);
     free(bytes);
     if (rc != 0) {

@@ -202,7 +202,7 @@ part_read(const struct log_part *part, uint8_t **ret_bytes)
     }
     rc = fsync(part->fd) != 0
              ? errno
-             : lmdb_file_read(part->fd, *ret_bytes, part->size, 0);
+             : lmdb_place_read(part->fd, *ret_bytes, part->size, 0);
     return rc == ENODATA ? EIO : rc;
 }
 
