@@ -109,7 +109,8 @@ enum http_input {
 enum http_input http_conn_read(struct http_conn *conn, unsigned turns,
                                bool thorough);
 
-/* Have the loop go on reading after the other connections. */
+/* Have the loop go on reading after the other connections. This function and
+ * http_conn_write() are for a connection that has a number. */
 void http_conn_read_later(struct http_conn *conn);
 
 /* Send what the socket takes of `out`. False: it takes no more, ever. */

@@ -80,7 +80,7 @@ struct http_conn;
 
 /* Look at times no later than that. */
 void http_loop_due(struct http_loop *loop, uint64_t due_ns);
-/* Run a connection again after the others. */
+/* Run a connection again after the others. It must have a number. */
 void http_loop_again(struct http_conn *conn);
 /* Remove it from the numbers; it is freed once no event can name it. */
 void http_loop_remove(struct http_conn *conn);

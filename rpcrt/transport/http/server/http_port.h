@@ -92,9 +92,8 @@ struct http_listener {
 };
 
 struct http_port {
-    struct http_loops
-        loops; /* first: librpcrt passes the port to http_loop_wake()
-                                and http_loop_cut() */
+    /* First, because librpcrt passes the port to http_loop_wake() and http_loop_cut(). */
+    struct http_loops loops;
     struct http_settings *settings;
     struct rpcrt__server_link_events events;
     void *arg;
@@ -110,6 +109,7 @@ struct http_port {
     unsigned n_surplus;
     struct http_texts texts;
 };
+_Static_assert(offsetof(struct http_port, loops) == 0, "see its comment");
 
 /* The method of a path, without its query; NULL if none is served. */
 static inline struct rpcrt__served *
