@@ -10,6 +10,7 @@ sources() {
 }
 
 # By `make format`, the braces of a function have lines of their own, in the first column.
+# shellcheck disable=SC2016 # programs for awk
 found=$(
     sources rpcrt codegen services clients tests | xargs awk '
         $0 == "{" { start = FNR }
