@@ -24,9 +24,14 @@ renew() {
     done
 }
 
+# make_daemons FILE: the mutant's object is dated back. Otherwise it would stay in the daemons of
+# the next run, and all mutants would be caught for it.
 make_daemons() {
     make -C "$tree" --no-print-directory BUILD=build VARIANT=asan \
         build/asan/bin/paymentd build/asan/bin/petstored >"$tree/log" 2>&1
+    made=$?
+    touch -c -t 200001010000 "$tree/build/asan/obj/${1%.c}.o"
+    return "$made"
 }
 
 # mutant NAME FILE PERL: in FILE the expression must change something.
@@ -41,7 +46,7 @@ mutant() {
         missed=$((missed + 1))
         return
     fi
-    if ! make_daemons; then
+    if ! make_daemons "$2"; then
         cat "$tree/log" >&2
         missed=$((missed + 1))
     elif PAYMENTD=$tree/build/asan/bin/paymentd \
@@ -57,12 +62,11 @@ mutant() {
         caught=$((caught + 1))
     fi
     cp -p "$2" "$tree/$2"
-    touch "$tree/$2"
 }
 
 done_without() { # STATE: an answer nobody gave
     printf '%s' "s/(if \\(state == \\w+AUTHORIZING)/if (state == PETSTORE__V1__ORDER_STATE__$1) {\
-saga->answer = (struct shop_answer){.kind = SHOP_ANSWER_DONE};} else \$1/"
+saga->answer = (struct shop_answer){.kind = SHOP_ANSWER_DONE, .taken = true};} else \$1/"
 }
 
 mkdir -p "$tree/build"
@@ -76,11 +80,11 @@ ask=services/petstore/saga_ask.c
 record=services/petstore/saga_record.c
 state=services/petstore/order_state.c
 
-mutant pays-without-capture "$ask" "$(done_without CAPTURING)"
+mutant pays-without-charge "$ask" "$(done_without AUTHORIZING)"
 mutant cancels-without-void "$ask" "$(done_without CANCELLING)"
 mutant gives-back-nothing "$ask" "$(done_without REFUNDING)"
-mutant cancels-what-is-decided "$saga" \
-    's/(shop_saga_step.*?)(if \(shop_saga_state\(saga\) == STATE\(AUTHORIZING\)\))/$1if (saga->card == NULL \&\& shop_saga_state(saga) <= STATE(CAPTURING)) {\n        return follow(saga, SHOP_EVENT_REFUSED);\n    }\n    $2/s'
+mutant forgets-what-was-asked "$saga" \
+    's/return shop_saga_give_up\(saga\);/return follow(saga, SHOP_EVENT_UNASKED);/'
 mutant keeps-cancelled-pets "$state" \
     's/(case STATE\(CANCELLED\):\n    case STATE\(REFUNDED\):\n        return PETSTORE__V1__PET_STATUS__)AVAILABLE/$1SOLD/'
 mutant forgets-open-orders "$record" \
