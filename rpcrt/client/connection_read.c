@@ -12,6 +12,9 @@
 
 /* Of a reply that is unpacked where it arrives. */
 #define SMALL_SIZE 1024u
+/* A goaway that follows the dial sooner counts as a failure to connect, so no server
+ * makes a channel dial without a pause. */
+#define AGE_MIN_NS (10 * RPCRT__MS)
 
 static struct rpcrt_call *
 find_call(const struct rpcrt__connection *connection, uint64_t id)
@@ -94,6 +97,9 @@ on_goaway(struct rpcrt__connection *connection, unsigned number,
     }
     if (connection->state == RPCRT__CONNECTION_UP) {
         connection->state = RPCRT__CONNECTION_DRAINING;
+        connection->retired =
+            connection->welcome &&
+            rpcrt__now_ns() - connection->endpoint->dial_began_ns >= AGE_MIN_NS;
     }
     return RPCRT_OK;
 }
@@ -444,5 +450,6 @@ rpcrt__connection_read(struct rpcrt__connection *connection,
             code = on_frame(connection, &frame, delivery, ret_error);
         }
     }
+    connection->welcome |= connection->state == RPCRT__CONNECTION_UP;
     return code;
 }

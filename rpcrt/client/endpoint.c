@@ -334,7 +334,8 @@ set_current(struct rpcrt__endpoint *endpoint,
 }
 
 /* The connection that took new calls is lost, or takes no more: the next one
- * can be made at once if this one was good for something, or stood long. */
+ * can be made at once if this one was good for something, was retired by its
+ * server, or stood long. */
 static void
 lose_current(struct rpcrt__endpoint *endpoint)
 {
@@ -343,7 +344,7 @@ lose_current(struct rpcrt__endpoint *endpoint)
 
     set_current(endpoint, NULL);
     endpoint->last_error = connection->error;
-    if (connection->useful ||
+    if (connection->useful || connection->retired ||
         now_ns - connection->up_ns >
             endpoint->channel->options.backoff_ms_max * RPCRT__MS) {
         endpoint->n_failures = 0;
@@ -414,6 +415,7 @@ connect_succeeded(struct rpcrt__endpoint *endpoint,
     RPCRT__HOLDS(&endpoint->channel->lock);
     set_current(endpoint, connection);
     connection->up_ns = rpcrt__now_ns();
+    connection->welcome = true;
     endpoint->connects++;
     endpoint->n_doublings = 0;
     endpoint->retry_ns = 0;
@@ -483,6 +485,9 @@ connect_once(struct rpcrt__endpoint *endpoint)
         if (code == RPCRT_OK) {
             connect_succeeded(endpoint, connection);
             connection = NULL;
+        } else if (connection != NULL && connection->retired) {
+            /* Before this thread woke up: calls wait for the next one. */
+            endpoint->last_error = error;
         } else {
             connect_failed(endpoint, &error);
             rpcrt__channel_give_up(channel, &delivery);

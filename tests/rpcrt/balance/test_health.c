@@ -241,17 +241,40 @@ Test(balance, an_old_connection_is_left_without_an_error, .timeout = 60)
         calls[i] = bed_call(fleet.channel, BED_TIMEOUT_MS);
         probe_count_start(calls[i], &request, again, &n_done);
     }
-    while (stats.sessions_closed < 6) {
+    while (stats.sessions_closed < 6 && atomic_load(&n_done) < UINT32_MAX / 2) {
         rpcrt_server_get_stats(fleet.ships[0].server, &stats);
         (void)poll(NULL, 0, 1);
     }
-    cr_assert_lt(atomic_load(&n_done), UINT32_MAX / 2);
-    cr_assert_eq(stats.sessions_cut, 0u);
-    cr_assert_leq(stats.sessions_opened - stats.sessions_closed, 2u);
+    cr_assert_lt(atomic_load(&n_done), UINT32_MAX / 2, "a call has failed");
     for (unsigned i = 0; i < 16; i++) {
         rpcrt_call_free(calls[i]);
     }
+    do { /* the client leaves each of them */
+        (void)poll(NULL, 0, 1);
+        rpcrt_server_get_stats(fleet.ships[0].server, &stats);
+    } while (stats.sessions > 0);
+    cr_assert_eq(stats.sessions_cut, 0u);
     cr_assert_eq(fleet_stats(&fleet, fleet.ships[0].address).calls_failed, 0u);
+}
+
+/* No call has ended on it: all take longer than it lives. */
+Test(balance, the_next_connection_is_made_at_once_after_an_old_one,
+     .timeout = 60)
+{
+    static const struct rpcrt_server_options old = {.connection_age_ms = 50};
+    /* Longer than the test may take. */
+    static const struct rpcrt_channel_options options = {
+        .backoff_ms_min = 600000, .backoff_ms_max = 600000};
+    atomic_uint n_done = 0;
+
+    FLEET(fleet, 1, &old);
+    fleet_dial(&fleet, fleet.list, &options);
+    CALL_OF(hanging, fleet_hang(&fleet, &n_done));
+    bed_await(&fleet.ships[0].n_hanging, 1);
+    fleet_await(&fleet, 0, RPCRT_ENDPOINT_READY, false);
+    cr_assert_eq(fleet_count(&fleet, 1), 1u, "%s",
+                 rpcrt_call_message(fleet.call));
+    cr_assert_eq(atomic_load(&n_done), 0u);
 }
 
 Test(balance, a_call_that_outlives_its_connection_ends_after_the_grace,
@@ -259,12 +282,11 @@ Test(balance, a_call_that_outlives_its_connection_ends_after_the_grace,
 {
     static const struct rpcrt_server_options old = {
         .connection_age_ms = 50, .connection_age_grace_ms = 300};
-    static const struct rpcrt_channel_options options = {.backoff_ms_max = 10};
     atomic_uint n_done = 0;
     int64_t began_ms;
 
     FLEET(fleet, 1, &old);
-    fleet_dial(&fleet, fleet.list, &options);
+    fleet_dial(&fleet, fleet.list, NULL);
     began_ms = now_ms();
     CALL_OF(hanging, fleet_hang(&fleet, &n_done));
     bed_await(&n_done, 1);
