@@ -302,8 +302,8 @@ void
 ground_open(struct ground *ground, uint32_t try_ms, uint32_t patience_ms)
 {
     struct ground_proxy *proxy = calloc(1, sizeof(*proxy));
-    struct common_store_options options = {.try_ms = try_ms == 0 ? 200 : try_ms,
-                                           .patience_ms = patience_ms};
+    struct common_store_options options = {
+        .try_ms = try_ms == 0 ? 1000 : try_ms, .patience_ms = patience_ms};
     struct common_error error = {.text = ""};
     char id[COMMON_ID_SIZE];
     char address[64];

@@ -35,7 +35,7 @@ struct ground {
     struct common_store *store;
 };
 
-/* Times of the store; 0: 200 ms a try, 10 s of patience. */
+/* Times of the store; 0: 1 s a try, 10 s of patience. */
 void ground_open(struct ground *ground, uint32_t try_ms, uint32_t patience_ms);
 void ground_close(struct ground *ground);
 #define GROUND(...) OPEN(ground, __VA_ARGS__)

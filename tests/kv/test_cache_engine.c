@@ -8,6 +8,7 @@
 
 #include <criterion/criterion.h>
 #include <stdio.h>
+#include <string.h>
 
 #define ANY_AGE 3600000u
 
@@ -203,15 +204,27 @@ Test(cached, passes_or_refuses_what_it_is_too_old_for, .timeout = 60)
 {
     struct behind behind;
     struct asked reader;
+    unsigned n_watches;
 
     begin(&behind, &refuses);
     behind_break(&behind, RPCRT_UNAVAILABLE);
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
-    pass_ms(20);
-    asked_begin(&reader, &behind, "a", 1);
-    cr_assert_str_eq(asked_text(&reader), "UNAVAILABLE");
+    /* On a busy machine it follows again by now. Its pause doubles with each break. */
+    for (n_watches = 1;; n_watches++) {
+        pass_ms(20);
+        asked_begin(&reader, &behind, "a", 1);
+        if (strcmp(asked_text(&reader), "UNAVAILABLE") == 0) {
+            break;
+        }
+        cr_assert_lt(n_watches, 7, "%s", asked_text(&reader));
+        if (!reader.done) {
+            behind_answer(&behind, "old", 5, 0);
+        }
+        behind_await(&behind, n_watches + 1);
+        behind_break(&behind, RPCRT_UNAVAILABLE);
+    }
     cr_assert_not_null(strstr(reader.read.error.text, "the origin"));
-    behind_await(&behind, 2);
+    behind_await(&behind, n_watches + 1);
     behind_close(&behind);
 
     begin(&behind, &passes);

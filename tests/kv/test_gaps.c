@@ -205,19 +205,29 @@ Test(gaps, are_not_noted_where_a_key_has_come_meanwhile)
 #define DELETED 20000u
 #define READS 100u
 
+/* Of this thread alone: the store's own may still be writing. */
+static double
+processor_us(void)
+{
+    struct timespec now;
+
+    cr_assert_eq(clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now), 0);
+    return (double)now.tv_sec * 1e6 + (double)now.tv_nsec / 1e3;
+}
+
 /* Processor time of reading the first job. */
 static double
 first_cost(struct store *store)
 {
     const struct kvs_range range = {.limit = 1};
-    clock_t started = clock();
+    double started = processor_us();
     unsigned i;
 
     for (i = 0; i < READS; i++) {
         (void)store_list(store, "job/", "job0", &range);
         store_pool_reset(store);
     }
-    return (double)(clock() - started) / READS;
+    return (processor_us() - started) / READS;
 }
 
 Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)

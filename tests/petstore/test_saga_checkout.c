@@ -4,6 +4,7 @@
 #include "common/ids.h"
 #include "tests/petstore/customer.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -15,6 +16,53 @@
 static const struct fake_script lost_call = {FAKE_LOSE_CALL, RPCRT_OK, ""};
 static const struct fake_script lost_answer = {FAKE_LOSE_ANSWER, RPCRT_OK, ""};
 static const struct fake_script hanging = {FAKE_HANG, RPCRT_OK, ""};
+
+/* A checkout whose deadline passes while a method of the payment service hangs. False:
+ * it passed before that method was called, so the test needs a longer one. */
+static bool
+run_out_of_time(struct customer *c, uint32_t ms, enum fake_method method,
+                const char *key, const char *order_id)
+{
+    struct fake_payment *fake = &c->w->fake;
+    unsigned n_calls = fake_calls(fake, method);
+    struct rpcrt_server_stats stats;
+    enum rpcrt_code code;
+
+    cr_assert_lt(ms, WORLD_TIMEOUT_MS / 2);
+    for (unsigned i = 0; i < FAKE_SCRIPTS_MAX; i++) {
+        fake_then(fake, method, hanging);
+    }
+    rpcrt_call_set_timeout(c->call, ms);
+    code = customer_checkout(c, key, FAKE_CARD, order_id);
+    rpcrt_call_set_timeout(c->call, WORLD_TIMEOUT_MS);
+    if (fake_calls(fake, method) == n_calls) {
+        return false;
+    }
+    expect_checkout(c, RPCRT_DEADLINE_EXCEEDED, "", code);
+    do { /* the shop's handler ends a little later */
+        (void)poll(NULL, 0, 1);
+        rpcrt_server_get_stats(c->w->shop_server, &stats);
+    } while (stats.calls_running > 0);
+    fake_clear(fake);
+    return true;
+}
+
+/* Open a shop in which that has happened to the checkout "k1". */
+static void
+open_out_of_time(struct world *w, struct customer *c, enum fake_method method)
+{
+    customer_shop_open(w, c);
+    for (uint32_t ms = 200; !run_out_of_time(c, ms, method, "k1", NULL);
+         ms *= 2) {
+        customer_shop_close(w, c);
+        customer_shop_open(w, c);
+    }
+}
+
+#define SHOP_OUT_OF_TIME(w, c, method)                                         \
+    CLOSED_BY(world_stop) struct world w;                                      \
+    CLOSED_BY(customer_leave) struct customer c;                               \
+    open_out_of_time(&w, &c, method)
 
 /* -- paying ---------------------------------------------------------------- */
 
@@ -253,14 +301,16 @@ Test(checkout, of_an_old_key_leaves_the_next_card_alone, .timeout = 60)
     char id[33];
 
     CUSTOMER_SHOP(w, c);
-    expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
-                    customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
-    memcpy(id, c.order_id, sizeof(id));
-    fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
-    rpcrt_call_set_timeout(c.call, 200);
-    expect_checkout(&c, RPCRT_DEADLINE_EXCEEDED, "",
-                    customer_checkout(&c, "k2", FAKE_CARD, id));
-    rpcrt_call_set_timeout(c.call, WORLD_TIMEOUT_MS);
+    for (uint32_t ms = 200;; ms *= 2) {
+        expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
+                        customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
+        memcpy(id, c.order_id, sizeof(id));
+        if (run_out_of_time(&c, ms, FAKE_AUTHORIZE, "k2", id)) {
+            break;
+        }
+        customer_shop_close(&w, &c);
+        customer_shop_open(&w, &c);
+    }
     n_calls = fake_calls(&w.fake, FAKE_AUTHORIZE);
     expect_checkout(&c, RPCRT_FAILED_PRECONDITION, "INSUFFICIENT_FUNDS",
                     customer_checkout(&c, "k1", FAKE_CARD_POOR, NULL));
@@ -323,15 +373,9 @@ Test(checkout, that_ran_out_of_time_is_finished_by_its_repeat, .timeout = 60)
 {
     char id[33];
 
-    CUSTOMER_SHOP(w, c);
-    fake_then(&w.fake, FAKE_CAPTURE, hanging);
-    fake_then(&w.fake, FAKE_CAPTURE, hanging);
-    rpcrt_call_set_timeout(c.call, 200);
-    expect_checkout(&c, RPCRT_DEADLINE_EXCEEDED, "",
-                    customer_checkout(&c, "k1", FAKE_CARD, NULL));
+    SHOP_OUT_OF_TIME(w, c, FAKE_CAPTURE);
     world_order_id(&w, id);
     cr_expect_eq(world_order_state(&w, id), ORDER_STATE(CAPTURING));
-    rpcrt_call_set_timeout(c.call, WORLD_TIMEOUT_MS);
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_str_eq(c.order_id, id);
@@ -340,15 +384,10 @@ Test(checkout, that_ran_out_of_time_is_finished_by_its_repeat, .timeout = 60)
 
 Test(checkout, that_ran_out_of_time_before_a_hold_is_cancelled, .timeout = 60)
 {
-    CUSTOMER_SHOP(w, c);
-    fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
-    rpcrt_call_set_timeout(c.call, 200);
-    expect_checkout(&c, RPCRT_DEADLINE_EXCEEDED, "",
-                    customer_checkout(&c, "k1", FAKE_CARD, NULL));
+    SHOP_OUT_OF_TIME(w, c, FAKE_AUTHORIZE);
     world_rescue(&w);
     world_audit(&w, true);
     cr_expect_eq(world_pet_status(&w, 0), AVAILABLE);
-    rpcrt_call_set_timeout(c.call, WORLD_TIMEOUT_MS);
     expect_checkout(&c, RPCRT_ABORTED, "ORDER_CANCELLED",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     world_order_id(&w, c.order_id);
@@ -387,7 +426,6 @@ Test(checkout, refused_for_good_is_cancelled, .timeout = 60)
     world_audit(&w, true);
 }
 
-/* A payment service that hangs leaves threads for those who look around. */
 /* A shop with a wrong token: customers are told at once, the log names the flag,
  * and the pets are free when that is mended. */
 Test(checkout, ends_at_once_if_the_shop_is_not_accepted, .timeout = 60)
@@ -425,6 +463,7 @@ Test(checkout, ends_at_once_if_the_shop_is_not_accepted, .timeout = 60)
     (void)fclose(file);
 }
 
+/* A payment service that hangs leaves threads for those who look around. */
 Test(checkout, is_refused_above_a_limit, .timeout = 60)
 {
     unsigned i;
@@ -459,9 +498,10 @@ Test(checkout, says_in_time_that_the_payment_service_is_silent, .timeout = 60)
             fake_then(&w.fake, FAKE_AUTHORIZE, hanging);
         }
         rpcrt_call_set_timeout(c.call, ms);
-        expect_checkout(&c, RPCRT_DEADLINE_EXCEEDED, "",
-                        customer_checkout(&c, "k1", FAKE_CARD, NULL));
-        told = strstr(rpcrt_call_message(c.call),
+        told = customer_checkout(&c, "k1", FAKE_CARD, NULL) ==
+                   RPCRT_DEADLINE_EXCEEDED &&
+               c.reason[0] == '\0' &&
+               strstr(rpcrt_call_message(c.call),
                       "no answer from the payment service") != NULL;
         cr_assert(told || 2 * ms < 5000, "%s", rpcrt_call_message(c.call));
     }

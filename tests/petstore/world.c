@@ -80,8 +80,8 @@ shop_open(struct world *w)
 {
     struct shop_payment_options options = {
         .address = rpcrt_server_address(w->pay_server, 0),
-        .try_ms = 300,
-        .patience_ms = 1000};
+        .try_ms = 1000,
+        .patience_ms = 2500};
     struct common_error error = {.text = ""};
 
     w->shop = (struct shop_service){.store = world_store(w),

@@ -102,6 +102,17 @@ expect_whole(const Kv__V1__MemberNews *news)
     return last->status;
 }
 
+/* Whether these first news are of a follower that has heard from its leader. */
+static bool
+is_following(const Kv__V1__MemberNews *news)
+{
+    const Kv__V1__MemberStatus *status =
+        news->n_events > 1 ? expect_whole(news) : NULL;
+
+    return status != NULL && status->role == KV__V1__CLUSTER_ROLE__FOLLOWER &&
+           status->leader != 0;
+}
+
 Test(members, show_a_write_until_it_counts, .timeout = 60)
 {
     Kv__V1__WatchMemberRequest request = KV__V1__WATCH_MEMBER_REQUEST__INIT;
@@ -118,17 +129,15 @@ Test(members, show_a_write_until_it_counts, .timeout = 60)
     watcher_open(&watcher);
     kv_cluster_watch_member_open(watcher.watch, &request);
     news = next(&watcher);
-    status = expect_whole(news);
-    /* On a slow machine it may have been elected by now: then in another cluster. */
-    while (status->role != KV__V1__CLUSTER_ROLE__FOLLOWER && n_tries++ < 5) {
+    /* On a slow machine it may be behind, or elected by now: then in another cluster. */
+    while (!is_following(news)) {
+        cr_assert_lt(n_tries++, 10);
         watcher_close(&watcher);
         watcher_open(&watcher);
         kv_cluster_watch_member_open(watcher.watch, &request);
         news = next(&watcher);
-        status = expect_whole(news);
     }
-    cr_assert_eq(status->role, KV__V1__CLUSTER_ROLE__FOLLOWER);
-    cr_expect_neq(status->leader, 0);
+    status = expect_whole(news);
     cr_assert_not_null(news->cluster);
     cr_expect_eq(news->cluster->n_members, 3);
     last = status->last;

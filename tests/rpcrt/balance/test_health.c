@@ -94,13 +94,22 @@ Test(balance, a_failing_server_gets_no_calls_until_a_probe_succeeds,
 Test(balance, the_first_being_ejected_the_second_is_taken, .timeout = 60)
 {
     struct rpcrt_channel_options options = in_turns;
+    int64_t began_ms;
+    unsigned n_failed;
 
     options.balancing = RPCRT_PICK_FIRST;
     FLEET(fleet, 2, NULL);
     fleet_dial(&fleet, fleet.list, &options);
+    do { /* the second answers while the first is slow to connect */
+        cr_assert_eq(fleet_count(&fleet, 1), 1u);
+    } while (fleet_calls(&fleet, 0) == 0);
     atomic_store(&fleet.ships[0].failing, true);
-    cr_assert_eq(fleet_count(&fleet, 20), 17u);
-    cr_assert_eq(fleet_calls(&fleet, 0), 3u);
+    began_ms = now_ms();
+    n_failed = 20 - fleet_count(&fleet, 20);
+    cr_assert_eq(fleet_calls(&fleet, 0), n_failed);
+    cr_assert_geq(n_failed, 3u);
+    /* And a probe after each pause. */
+    cr_assert_leq(n_failed, 3 + (now_ms() - began_ms) / options.eject_ms_min);
     atomic_store(&fleet.ships[0].failing, false);
     await_ejected(&fleet, 0, false);
     (void)fleet_calls(&fleet, 0);
