@@ -14,7 +14,8 @@ sh "$clients/setup.sh" "${2-}"
 work=$(mktemp -d)
 trap 'stop; rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
-export MATRIX=all
+# One test at a time: they share the server, where a call would wait behind another's thousand.
+export MATRIX=all CRITERION_JOBS=1
 if [ "${2-}" = node ]; then
     # Each answer has headers that only HTTP knows.
     connect_node odd

@@ -84,7 +84,7 @@ done
 
 sh "$here/clients/run.sh" "http://$h2" grpc
 sh "$here/clients/run.sh" "http://$h1" 1.1
-export MATRIX=all
+export MATRIX=all CRITERION_JOBS=1 # as in client.sh
 INTEROP_TARGET=grpc://$h2 "$suite" --filter 'interop/*_tcp'
 INTEROP_TARGET=connect://$h1 "$suite" \
     --filter 'interop/@(empty_unary|large_unary|*_streaming|*_soak|concurrent*)_tcp'
