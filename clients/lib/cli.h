@@ -236,6 +236,14 @@ struct cli_bytes {
     size_t size;
 };
 
+/* The bytes of a file, at most size_max. False: the reason has been printed. */
+bool cli_file(const struct cli *cli, const char *path, size_t size_max,
+              struct cli_bytes *ret_bytes);
+
+/* The same, but "-" is standard input. */
+bool cli_input(const struct cli *cli, const char *path, size_t size_max,
+               struct cli_bytes *ret_bytes);
+
 /* What an argument stands for: "-" is standard input, "@FILE" a file, "@@x"
  * the text "@x", everything else itself. At most size_max bytes. False: the
  * reason has been printed. */

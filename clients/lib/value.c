@@ -45,25 +45,41 @@ file_read(const struct cli *cli, const char *name, FILE *file, size_t size_max,
 }
 
 bool
+cli_file(const struct cli *cli, const char *path, size_t size_max,
+         struct cli_bytes *ret_bytes)
+{
+    FILE *file = fopen(path, "rbe");
+    bool ok;
+
+    if (file == NULL) {
+        (void)cli_fail(cli, "%s: %s", path, strerror(errno));
+        return false;
+    }
+    ok = file_read(cli, path, file, size_max, ret_bytes);
+    (void)fclose(file);
+    return ok;
+}
+
+bool
+cli_input(const struct cli *cli, const char *path, size_t size_max,
+          struct cli_bytes *ret_bytes)
+{
+    return strcmp(path, "-") == 0
+               ? file_read(cli, "standard input", stdin, size_max, ret_bytes)
+               : cli_file(cli, path, size_max, ret_bytes);
+}
+
+bool
 cli_value(const struct cli *cli, const char *argument, size_t size_max,
           struct cli_bytes *ret_bytes)
 {
     size_t size;
-    FILE *file;
-    bool ok;
 
     if (strcmp(argument, "-") == 0) {
-        return file_read(cli, "standard input", stdin, size_max, ret_bytes);
+        return cli_input(cli, argument, size_max, ret_bytes);
     }
     if (argument[0] == '@' && argument[1] != '@') {
-        file = fopen(argument + 1, "rbe");
-        if (file == NULL) {
-            (void)cli_fail(cli, "%s: %s", argument + 1, strerror(errno));
-            return false;
-        }
-        ok = file_read(cli, argument + 1, file, size_max, ret_bytes);
-        (void)fclose(file);
-        return ok;
+        return cli_file(cli, argument + 1, size_max, ret_bytes);
     }
     argument += argument[0] == '@' ? 1 : 0;
     size = strlen(argument);

@@ -178,11 +178,8 @@ text_load(const struct cli *cli, const char *path, const char *name,
           struct cli_bytes *ret_text)
 {
     static const char zip[] = "PK\x03\x04";
-    char argument[4096];
 
-    (void)snprintf(argument, sizeof(argument), "%s%s",
-                   strcmp(path, "-") == 0 ? "" : "@", path);
-    if (!cli_value(cli, argument, FILE_SIZE_MAX, ret_text)) {
+    if (!cli_input(cli, path, FILE_SIZE_MAX, ret_text)) {
         return false;
     }
     if (ret_text->size > 4 && memcmp(ret_text->data, zip, 4) == 0) {

@@ -57,11 +57,7 @@ change(struct cli *cli, const char *pet_id, const struct cli_bytes *file)
 static bool
 file_load(const struct cli *cli, const char *path, struct cli_bytes *ret_file)
 {
-    char argument[4096];
-
-    (void)snprintf(argument, sizeof(argument), "%s%s",
-                   strcmp(path, "-") == 0 ? "" : "@", path);
-    if (!cli_value(cli, argument, FILE_SIZE_MAX, ret_file)) {
+    if (!cli_input(cli, path, FILE_SIZE_MAX, ret_file)) {
         return false;
     }
     if (ret_file->size == 0) {

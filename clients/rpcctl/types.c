@@ -18,16 +18,9 @@ static bool
 file_load(struct cli *cli, const char *name, struct rpcrt_types *types)
 {
     struct cli_bytes bytes = {NULL, 0};
-    char argument[4096];
     bool done;
 
-    if (snprintf(argument, sizeof argument, "@%s", name) >=
-        (int)sizeof argument) {
-        (void)cli_fail(cli, "%s: a name of more than %zu bytes", name,
-                       sizeof argument - 2);
-        return false;
-    }
-    if (!cli_value(cli, argument, DESCRIPTORS_SIZE_MAX, &bytes)) {
+    if (!cli_file(cli, name, DESCRIPTORS_SIZE_MAX, &bytes)) {
         return false;
     }
     done = rpcrt_types_add_set(types, bytes.data, bytes.size) == RPCRT_OK;

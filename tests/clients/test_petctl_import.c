@@ -61,6 +61,16 @@ Test(petctl, says_which_entries_of_a_catalogue_are_wrong, .timeout = 60)
     EXPECT_OUT(&front, "i\tcat\tI ]\t1.00 EUR\tAVAILABLE\n");
 }
 
+Test(petctl, takes_an_at_sign_as_part_of_a_file_name, .timeout = 60)
+{
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 1, PETCTL(&front, "import", "@nowhere.csv"));
+    EXPECT_IN(front.result.err, " @nowhere.csv: No such file");
+    EXPECT_EXIT(&front, 1, PETCTL(&front, "picture", "rex", "@nowhere.png"));
+    EXPECT_IN(front.result.err, " @nowhere.png: No such file");
+}
+
 Test(petctl, adds_nothing_twice_when_a_catalogue_comes_again, .timeout = 60)
 {
     const char *const words[] = {"import", "-", "--json", NULL};

@@ -40,6 +40,9 @@ Test(rpcctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)
     EXPECT_EXIT(&desk, 1,
                 RPCCTL_BARE(&desk, "--descriptors", "/nowhere", "ls"));
     EXPECT_IN(desk.result.err, "/nowhere: No such file");
+    EXPECT_EXIT(&desk, 1,
+                RPCCTL_BARE(&desk, "--descriptors", "@nowhere", "ls"));
+    EXPECT_IN(desk.result.err, " @nowhere: No such file");
 }
 
 Test(rpcctl, lists_services_and_methods, .timeout = 60)
