@@ -59,8 +59,7 @@ struct rpcrt__connection {
     bool ping_due;
     bool pong_due;
     bool useful;     /* a call was answered */
-    bool welcome;    /* the server's greeting is over, and had no goaway */
-    bool retired;    /* a goaway came later: the server wants a new one */
+    bool retired;    /* the server has asked for a new one, without an error */
     bool polled;     /* by a caller, which must end before it is freed */
     uint64_t gap_ns; /* since when a reply is missing; 0: none is */
     uint64_t up_ns;  /* since when it takes calls */

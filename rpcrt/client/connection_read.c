@@ -12,9 +12,6 @@
 
 /* Of a reply that is unpacked where it arrives. */
 #define SMALL_SIZE 1024u
-/* A goaway that follows the dial sooner counts as a failure to connect, so no server
- * makes a channel dial without a pause. */
-#define AGE_MIN_NS (10 * RPCRT__MS)
 
 static struct rpcrt_call *
 find_call(const struct rpcrt__connection *connection, uint64_t id)
@@ -97,9 +94,6 @@ on_goaway(struct rpcrt__connection *connection, unsigned number,
     }
     if (connection->state == RPCRT__CONNECTION_UP) {
         connection->state = RPCRT__CONNECTION_DRAINING;
-        connection->retired =
-            connection->welcome &&
-            rpcrt__now_ns() - connection->endpoint->dial_began_ns >= AGE_MIN_NS;
     }
     return RPCRT_OK;
 }
@@ -381,6 +375,7 @@ rpcrt__connection_take(struct rpcrt__connection *connection,
         return on_status(connection, response->status, delivery, ret_error);
     }
     if (response->leaves != NULL) {
+        connection->retired = response->orderly != 0;
         return on_goaway(connection, RPCRT_UNAVAILABLE,
                          (const uint8_t *)response->leaves,
                          strlen(response->leaves), ret_error);
@@ -403,6 +398,7 @@ on_frame(struct rpcrt__connection *connection, const struct rpcrt__frame *frame,
     case RPCRT__FRAME_HELLO:
         return on_hello(connection, frame, ret_error);
     case RPCRT__FRAME_GOAWAY:
+        connection->retired = frame->aux == RPCRT_UNAVAILABLE;
         return on_goaway(connection, frame->aux, frame->payload, frame->size,
                          ret_error);
     case RPCRT__FRAME_STATUS:
@@ -450,6 +446,5 @@ rpcrt__connection_read(struct rpcrt__connection *connection,
             code = on_frame(connection, &frame, delivery, ret_error);
         }
     }
-    connection->welcome |= connection->state == RPCRT__CONNECTION_UP;
     return code;
 }

@@ -23,6 +23,8 @@
  * place. So it waits twice as long the next time. An address that does not even
  * connect keeps its limit: its return would be noticed late. */
 #define DOUBLINGS_MAX 4u
+/* A server that retires a connection sooner after the dial is turning it away. */
+#define AGE_MIN_NS (10 * RPCRT__MS)
 
 static void work(struct rpcrt__endpoint *endpoint);
 static void *run(void *arg);
@@ -344,7 +346,9 @@ lose_current(struct rpcrt__endpoint *endpoint)
 
     set_current(endpoint, NULL);
     endpoint->last_error = connection->error;
-    if (connection->useful || connection->retired ||
+    if (connection->useful ||
+        (connection->retired &&
+         now_ns - endpoint->dial_began_ns >= AGE_MIN_NS) ||
         now_ns - connection->up_ns >
             endpoint->channel->options.backoff_ms_max * RPCRT__MS) {
         endpoint->n_failures = 0;
@@ -415,7 +419,6 @@ connect_succeeded(struct rpcrt__endpoint *endpoint,
     RPCRT__HOLDS(&endpoint->channel->lock);
     set_current(endpoint, connection);
     connection->up_ns = rpcrt__now_ns();
-    connection->welcome = true;
     endpoint->connects++;
     endpoint->n_doublings = 0;
     endpoint->retry_ns = 0;
@@ -485,9 +488,6 @@ connect_once(struct rpcrt__endpoint *endpoint)
         if (code == RPCRT_OK) {
             connect_succeeded(endpoint, connection);
             connection = NULL;
-        } else if (connection != NULL && connection->retired) {
-            /* Before this thread woke up: calls wait for the next one. */
-            endpoint->last_error = error;
         } else {
             connect_failed(endpoint, &error);
             rpcrt__channel_give_up(channel, &delivery);

@@ -76,7 +76,11 @@ struct rpcrt__response {
     const struct rpcrt__data *data;
     const struct rpcrt__status *status; /* the end */
     uint64_t call;                      /* which may send so many more bytes: */
-    uint32_t window;
+    union {
+        uint32_t window;
+        /* With `leaves`: the server asks for it, without an error. */
+        uint32_t orderly;
+    };
     /* No call is taken any more, and why. Then comes how those ended that were not
      * taken, and at least a sign of life. */
     const char *leaves;

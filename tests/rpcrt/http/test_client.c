@@ -156,6 +156,35 @@ Test(http_client, a_refused_call_goes_to_another_connection, .timeout = 60)
     visitor_leave(&client);
 }
 
+/* The server ends a connection during its first call, with a code of HTTP/2. */
+static void
+send_away(const struct host *host, uint8_t code)
+{
+    const uint8_t after_first[8] = {0, 0, 0, 1, 0, 0, 0, code};
+    struct rpcrt_call *call = host_ask(host);
+    struct visitor client;
+
+    host_greet(host, &client);
+    (void)host_request(&client);
+    bed_sleep_ms(10); /* the least age */
+    cr_assert(
+        h2_send(&client, H2_GOAWAY, 0, 0, after_first, sizeof after_first));
+    host_end(&client);
+    host_expect(call, RPCRT_UNAVAILABLE, NULL);
+}
+
+Test(http_client, only_a_goaway_with_an_error_causes_a_backoff, .timeout = 60)
+{
+    /* Longer than the test may take. */
+    static const struct rpcrt_channel_options options = {
+        .backoff_ms_min = 600000, .backoff_ms_max = 600000};
+
+    HOST(host, &options);
+    send_away(&host, 0); /* NO_ERROR */
+    send_away(&host, 1); /* PROTOCOL_ERROR */
+    host_expect(host_ask(&host), RPCRT_UNAVAILABLE, "shutting down");
+}
+
 /* It greets, and takes no call. */
 Test(http_client, a_server_that_shuts_down_says_so, .timeout = 60)
 {

@@ -98,7 +98,7 @@ assign(struct http_link *link)
             if (calls->n_conns > 0) {
                 return;
             }
-            http_link_leave(link, HTTP_H1_ADDRESS_LOST);
+            http_link_leave(link, HTTP_H1_ADDRESS_LOST, false);
             lose(call, http_errno_text(error, room), false);
         } else if (!http_buffer_add(&h1->base.out,
                                     http_buffer_at(&call->request),

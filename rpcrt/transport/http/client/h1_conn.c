@@ -239,7 +239,7 @@ void
 http_h1_check_address(const struct http_h1_conn *h1)
 {
     if (!h1->connected || h1->shakes) {
-        http_link_leave(h1->link, HTTP_H1_ADDRESS_LOST);
+        http_link_leave(h1->link, HTTP_H1_ADDRESS_LOST, false);
     }
 }
 

@@ -87,7 +87,8 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
         if (wants_calm(&frame->goaway)) {
             report_pings(conn->owner, false);
         }
-        http_link_leave(conn->owner, "the server is shutting down");
+        http_link_leave(conn->owner, "the server is shutting down",
+                        frame->goaway.error_code == NGHTTP2_NO_ERROR);
         return 0;
     case NGHTTP2_PING:
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
@@ -219,7 +220,7 @@ http_h2_submit(struct http_request *request)
     /* Streams have numbers of 31 bits: the next calls go elsewhere in time. */
     if (nghttp2_session_get_next_stream_id(
             http_h2_session(request->link->conn)) > STREAM_LAST) {
-        http_link_leave(request->link, "there were 2^30 calls");
+        http_link_leave(request->link, "there were 2^30 calls", false);
     }
     request->stream = nghttp2_submit_request(
         http_h2_session(request->link->conn), NULL, list,

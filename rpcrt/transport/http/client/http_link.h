@@ -99,8 +99,9 @@ void http_link_status(const struct http_link *link,
 void http_link_window(const struct http_link *link, uint64_t call,
                       size_t bytes);
 
-/* Move new calls to another connection; running ones end here. */
-void http_link_leave(struct http_link *link, const char *why);
+/* Move new calls to another connection; running ones end here. `orderly`: the server
+ * asks for that, and nothing has failed. */
+void http_link_leave(struct http_link *link, const char *why, bool orderly);
 
 /* -- orders and life: http_link.c ------------------------------------------ */
 

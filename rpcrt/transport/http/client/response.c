@@ -66,11 +66,12 @@ http_link_window(const struct http_link *link, uint64_t call, size_t bytes)
 }
 
 void
-http_link_leave(struct http_link *link, const char *why)
+http_link_leave(struct http_link *link, const char *why, bool orderly)
 {
     if (!link->leaving) {
         link->leaving = true;
-        http_link_deliver(link, &(struct rpcrt__response){.leaves = why});
+        http_link_deliver(
+            link, &(struct rpcrt__response){.leaves = why, .orderly = orderly});
     }
 }
 
