@@ -9,7 +9,7 @@ built=$(cd "$1" && pwd)
 # shellcheck source=tests/setup/terminal.sh
 . "$here/../setup/terminal.sh"
 trap 'kill $terminal 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
-make_run="env -u MAKEFLAGS -u MAKELEVEL PATH='/usr/bin:$PATH' make -C '$here/../..' run O='$built' AGAIN=@:"
+make_run="env -u MAKEFLAGS -u MAKELEVEL PATH='/usr/bin:$PATH' make -C '$here/../..' run O='$built' SUBMAKE=@:"
 
 # refused TEXT COMMAND
 refused() {

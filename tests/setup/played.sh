@@ -14,7 +14,7 @@ browser=
 trap 'kill $terminal $browser 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
 
 # All is built already.
-make_run="env -u MAKEFLAGS -u MAKELEVEL make -C '$here/../..' run O='$(cd "$1/.." && pwd)' AGAIN=@:"
+make_run="env -u MAKEFLAGS -u MAKELEVEL make -C '$here/../..' run O='$(cd "$1/.." && pwd)' SUBMAKE=@:"
 
 # On a desktop, with that BROWSER.
 open_shop() {

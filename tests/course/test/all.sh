@@ -26,7 +26,7 @@ fail() {
 typed() {
     wanted=$1 code=0
     shift
-    make -s -C "$top" O="$built" AGAIN=@: "$@" >out 2>&1 </dev/null || code=$?
+    make -s -C "$top" O="$built" SUBMAKE=@: "$@" >out 2>&1 </dev/null || code=$?
     [ "$code" -eq "$wanted" ] || fail "make $* ends with $code"
 }
 
