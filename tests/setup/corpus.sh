@@ -3,6 +3,7 @@
 # as one archive, tests/fuzz/corpus/FUZZER.tar.gz.
 #   sh tests/setup/corpus.sh open FUZZER FOLDER   unpack them into an empty folder
 #   sh tests/setup/corpus.sh keep FUZZER FOLDER   keep what the folder has instead
+#   sh tests/setup/corpus.sh replay FUZZER PROGRAM   run the program on them
 set -eu
 verb=$1
 archive=tests/fuzz/corpus/$2.tar.gz
@@ -12,6 +13,12 @@ open)
     rm -rf "$folder"
     mkdir -p "$folder"
     tar -xzf "$archive" -C "$folder"
+    ;;
+replay)
+    folder=$(mktemp -d)
+    trap 'rm -rf "$folder"' EXIT
+    tar -xzf "$archive" -C "$folder"
+    "$3" "$folder"
     ;;
 keep)
     # The same files make the same archive.

@@ -48,7 +48,7 @@ typed() {
 typed 'make install-lib'
 typed 'sh tests/setup/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.
-typed 'sh .ci/install build deb sim'
+typed 'sh .ci/install build deb unit'
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
 typed 'make demo'
 typed 'make deb'

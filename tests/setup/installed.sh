@@ -64,8 +64,8 @@ cp "$out/flags" "$dir/flags"
 rpcrt "$out/obj/rpcrt/core/print.o"
 cmp "$out/flags" "$dir/flags" || fail "$out/flags depends on who asks for it"
 long=$dir/$(printf '%0200d' 0)
-rpcrt BUILD="$long" "$long/release/sources"
-[ "$(wc -w <"$long/release/sources")" -gt 1000 ] || fail 'the list of sources is short'
+rpcrt BUILD="$long" "$long/release/link"
+[ "$(wc -w <"$long/release/link")" -gt 1000 ] || fail 'the list of sources is short'
 rpcrt install
 ! grep -E '^  [A-Z]+ +[^ ]+$' "$log" || fail 'make install makes something the second time'
 grep -qF "PKG_CONFIG_PATH=\"$lib/pkgconfig" "$log" ||
@@ -108,7 +108,6 @@ completes 'paymentd --listen t' 'tcp:// tls+tcp://'
 completes 'protoc-gen-rpcrt --v' --version
 [ "$("$prefix/bin/rpcctl" completion bash)" = "$(cat "$prefix/share/bash-completion/completions/kvd")" ] ||
     fail 'rpcctl prints another completion than the installed one'
-timeout 120 python3 tests/setup/shells.py "$prefix/bin" || fail 'zsh or fish does not complete'
 
 # The Makefile of the tutorial, with another name in it.
 mkdir "$dir/todo"

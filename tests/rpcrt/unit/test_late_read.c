@@ -66,7 +66,7 @@ run(const char *source, const char *options, char *told, size_t size)
     cr_assert_not_null(mkdtemp(folder));
     (void)snprintf(command, sizeof command,
                    "%s -g -fsanitize=address -Irpcrt -Irpcrt/include "
-                   "-Ibuild/gen -x c -o %s/late - -x none %s/obj/inside.a "
+                   "-Ibuild/gen -x c -o %s/late - -x none %s/obj/runtime.a "
                    "-lprotobuf-c -lpthread -ldl 2>&1",
                    compiler != NULL ? compiler : "cc", folder,
                    built != NULL ? built : "build/release");

@@ -1,0 +1,4 @@
+#!/bin/sh
+# Run `make demo`'s script on a terminal, without its pauses.
+#   LEVEL=local MODEL=calls sh tests/setup/demo.sh PROGRAMS
+PACE=0 exec /usr/bin/python3 -B tests/setup/terminal.py sh services/run/demo.sh "$1"
