@@ -4,6 +4,7 @@
  */
 #include "rpcrt/balance/fleet.h"
 #include "rpcrt/balance/names.h"
+#include "support/port.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -67,7 +68,8 @@ Test(balance, a_plain_address_finds_the_server_at_any_of_its_name,
     char address[64];
 
     atomic_store(&names_shop, 1u << 1 | 1u << 2 | 1u << 3);
-    SERVER_OF(server, bed_serve(&probe, "tcp://127.0.0.3:0", NULL, NULL));
+    SERVER_OF(server,
+              bed_serve(&probe, port_keep("tcp://127.0.0.3:0"), NULL, NULL));
     (void)snprintf(address, sizeof address, "tcp://shop.test%s",
                    strrchr(rpcrt_server_address(server, 0), ':'));
     CHANNEL(channel, address, NULL);
