@@ -4,6 +4,7 @@
 #include "clients/proxy/passage.h"
 
 #include "rpcrt/transport/raw.h"
+#include "support/port.h"
 
 static void
 begin(struct passage *passage, struct proxy_options *options,
@@ -30,7 +31,7 @@ passage_open(struct passage *passage, uint64_t seed,
     struct proxy_options options = {.listen = "tcp://127.0.0.1:0",
                                     .seed = seed};
 
-    begin(passage, &options, "tcp://127.0.0.1:0", server_options,
+    begin(passage, &options, port_keep("tcp://127.0.0.1:0"), server_options,
           channel_options);
 }
 

@@ -3,6 +3,7 @@
  * method any policy.
  */
 #include "flaky.h"
+#include "support/port.h"
 
 #include <rpcrt/gen.h>
 #include <rpcrt/interceptor.h>
@@ -234,7 +235,7 @@ attempt_ground_open(struct attempt_ground *ground, const char *service_config)
 {
     flaky_init(&ground->flaky);
     ground->server =
-        flaky_serve(&ground->flaky, "tcp://127.0.0.1:0", NULL, NULL);
+        flaky_serve(&ground->flaky, port_keep("tcp://127.0.0.1:0"), NULL, NULL);
     dial(ground, service_config);
 }
 

@@ -1,6 +1,7 @@
 /*
  * Handlers that wait for an event by rpcrt_ctx_wait().
  */
+#include "support/port.h"
 #include "support/stream.h"
 
 #include <limits.h>
@@ -113,7 +114,8 @@ place_open(struct place *place, const char *address,
     gate_init(&place->gate);
     cr_assert_eq(rpcrt_server_new(options, &place->server), RPCRT_OK);
     cr_assert_eq(probe_serve(place->server, &service, &place->gate), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(place->server, address, NULL), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(place->server, port_keep(address), NULL),
+                 RPCRT_OK);
     place->channel = bed_channel(rpcrt_server_address(place->server, 0), NULL);
 }
 

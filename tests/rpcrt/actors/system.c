@@ -4,6 +4,7 @@
 #include "tests/rpcrt/actors/system.h"
 
 #include "common/ids.h"
+#include "support/port.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -113,9 +114,9 @@ node_start_secure(struct node *node, struct stack *stack,
     common_id_make(id);
     (void)snprintf(inside, sizeof inside, "inproc://%s", id);
     cr_assert_eq(rpcrt_server_listen(system.server, inside, NULL), RPCRT_OK);
-    cr_assert_eq(
-        rpcrt_server_listen(system.server, "tls+tcp://127.0.0.1:0", tls),
-        RPCRT_OK, "%s", rpcrt_last_error());
+    cr_assert_eq(rpcrt_server_listen(system.server,
+                                     port_keep("tls+tcp://127.0.0.1:0"), tls),
+                 RPCRT_OK, "%s", rpcrt_last_error());
     cr_assert_eq(rpcrt_actors_start(node->actors,
                                     rpcrt_server_address(system.server, 1)),
                  RPCRT_OK);

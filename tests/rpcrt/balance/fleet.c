@@ -2,6 +2,7 @@
  * See fleet.h.
  */
 #include "rpcrt/balance/fleet.h"
+#include "support/port.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -116,8 +117,8 @@ fleet_open(struct fleet *fleet, unsigned n,
     for (unsigned i = 0; i < n; i++) {
         size_t used = strlen(fleet->list);
 
-        (void)snprintf(fleet->ships[i].address, RPCRT_ADDRESS_SIZE,
-                       "tcp://127.0.0.1:0");
+        (void)snprintf(fleet->ships[i].address, RPCRT_ADDRESS_SIZE, "%s",
+                       port_keep("tcp://127.0.0.1:0"));
         fleet_raise(fleet, i);
         (void)snprintf(fleet->list + used, sizeof fleet->list - used, "%s%s",
                        i == 0 ? "" : ",",
@@ -262,12 +263,6 @@ void
 silence_close(struct silence *silence)
 {
     (void)close(silence->fd);
-}
-
-void
-nobody(char ret_address[64])
-{
-    (void)close(listen_anywhere(ret_address));
 }
 
 int64_t

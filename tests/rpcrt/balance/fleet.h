@@ -62,8 +62,7 @@ struct rpcrt_endpoint_stats fleet_stats(struct fleet *fleet,
 void fleet_await(struct fleet *fleet, unsigned n,
                  enum rpcrt_endpoint_state state, bool calling);
 
-/* An address where connections are taken and nothing is ever said, and one that
- * nobody listens on. */
+/* A listener that takes connections and never answers. */
 struct silence {
     int fd;
     char address[64];
@@ -71,7 +70,6 @@ struct silence {
 void silence_open(struct silence *silence);
 void silence_close(struct silence *silence);
 #define SILENCE(name) OPEN(silence, name)
-void nobody(char ret_address[64]);
 
 int64_t now_ms(void);
 

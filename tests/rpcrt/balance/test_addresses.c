@@ -3,6 +3,7 @@
  * which lead nowhere.
  */
 #include "rpcrt/balance/names.h"
+#include "support/port.h"
 #include "support/probe.h"
 
 #include <arpa/inet.h>
@@ -21,12 +22,12 @@ struct silent {
     int fds[QUEUED + 1];
 };
 
-/* At 127.0.0.NUMBER; port "0" takes any. Returns the port. */
-static unsigned
-silent_open(struct silent *silent, unsigned number, const char *port)
+/* Listen at 127.0.0.NUMBER on a held port, and fill the queue. */
+static void
+silent_open(struct silent *silent, unsigned number, uint16_t port)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_port = htons((uint16_t)atoi(port)),
+                                  .sin_port = htons(port),
                                   .sin_addr.s_addr =
                                       htonl(INADDR_LOOPBACK - 1 + number)};
     struct sockaddr *at = (void *)&address;
@@ -37,15 +38,14 @@ silent_open(struct silent *silent, unsigned number, const char *port)
 
         cr_assert_geq(fd, 0);
         if (i == 0) {
+            port_share(fd);
             cr_assert_eq(bind(fd, at, size), 0);
             cr_assert_eq(listen(fd, 0), 0);
-            cr_assert_eq(getsockname(fd, at, &size), 0);
         } else {
             (void)connect(fd, at, size);
         }
         silent->fds[i] = fd;
     }
-    return ntohs(address.sin_port);
 }
 
 static void
@@ -68,7 +68,7 @@ enable_http(struct rpcrt_server *server)
 /* One call by a name whose first address is silent, and whose second one is a
  * server's. */
 static void
-expect_second(const char *scheme, const char *port, const struct rpcrt_tls *tls)
+expect_second(const char *scheme, uint16_t port, const struct rpcrt_tls *tls)
 {
     const struct rpcrt_channel_options options = {.tls = tls};
     struct rpcrt_channel *channel;
@@ -76,8 +76,8 @@ expect_second(const char *scheme, const char *port, const struct rpcrt_tls *tls)
     struct rpcrt_call *call;
     char address[64];
 
-    (void)silent_open(&silent, 7, port);
-    (void)snprintf(address, sizeof address, "%s://shop.test:%s", scheme, port);
+    silent_open(&silent, 7, port);
+    (void)snprintf(address, sizeof address, "%s://shop.test:%u", scheme, port);
     channel = bed_channel(address, &options);
     call = bed_call(channel, BED_TIMEOUT_MS);
     bed_echo(call, 10);
@@ -92,19 +92,21 @@ Test(addresses, a_silent_one_holds_up_no_other, .timeout = 60)
     struct rpcrt_tls server_tls;
     struct rpcrt_tls client_tls;
     struct probe probe = {.n_poured = 0};
-    const char *ports[3];
+    uint16_t ports[3];
 
     atomic_store(&names_shop, 1u << 7 | 1u << 8);
     bed_tls(&server_tls, &client_tls);
     bed_before_listening = enable_http;
-    SERVER_OF(server, bed_serve(&probe, "tcp://127.0.0.8:0", NULL, NULL));
-    cr_assert_eq(rpcrt_server_listen(server, "http://127.0.0.8:0", NULL),
-                 RPCRT_OK);
+    SERVER_OF(server,
+              bed_serve(&probe, port_keep("tcp://127.0.0.8:0"), NULL, NULL));
     cr_assert_eq(
-        rpcrt_server_listen(server, "tls+tcp://127.0.0.8:0", &server_tls),
+        rpcrt_server_listen(server, port_keep("http://127.0.0.8:0"), NULL),
         RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(server, port_keep("tls+tcp://127.0.0.8:0"),
+                                     &server_tls),
+                 RPCRT_OK);
     for (unsigned i = 0; i < 3; i++) {
-        ports[i] = strrchr(rpcrt_server_address(server, i), ':') + 1;
+        ports[i] = port_number(rpcrt_server_address(server, i));
     }
     expect_second("tcp", ports[0], NULL);
     expect_second("grpc", ports[1], NULL);
@@ -138,8 +140,9 @@ Test(addresses, those_that_were_tried_are_named, .timeout = 60)
 {
     static const char *const schemes[] = {"tcp", "grpc"};
     struct silent silent;
-    unsigned port = silent_open(&silent, 7, "0");
+    uint16_t port = port_number(port_refusing());
 
+    silent_open(&silent, 7, port);
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     atomic_store(&names_shop, 1u << 7 | 1u << 8);
     for (unsigned i = 0; i < 2; i++) {

@@ -3,6 +3,7 @@
  * protocol the channel speaks.
  */
 #include "rpcrt/balance/names.h"
+#include "support/port.h"
 #include "support/probe.h"
 
 #include <rpcrt/http.h>
@@ -41,7 +42,7 @@ Test(moved, servers_are_found_by_their_name, .timeout = 60)
         struct probe probe = {.next = NULL};
         struct rpcrt_channel *channel;
         struct rpcrt_server *server =
-            bed_serve(&probe, "http://127.0.0.1:0", NULL, NULL);
+            bed_serve(&probe, port_keep("http://127.0.0.1:0"), NULL, NULL);
         const char *port = strrchr(rpcrt_server_address(server, 0), ':');
         char address[64];
         char moved[64];

@@ -1,4 +1,5 @@
 #include "rpcrt/http/ground.h"
+#include "support/port.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,8 +26,8 @@ ground_open(struct ground *ground, const struct ground_options *options)
     memset(ground, 0, sizeof *ground);
     opening = options != NULL ? options : &none;
     bed_before_listening = enable;
-    ground->server =
-        bed_serve(&ground->probe, "http://127.0.0.1:0", NULL, &opening->server);
+    ground->server = bed_serve(&ground->probe, port_keep("http://127.0.0.1:0"),
+                               NULL, &opening->server);
     ground->address = rpcrt_server_address(ground->server, 0);
     ground->port = (uint16_t)atoi(strrchr(ground->address, ':') + 1);
 }

@@ -1,4 +1,5 @@
 #include "rpcrt/http/host.h"
+#include "support/port.h"
 
 #include <netinet/in.h>
 #include <nghttp2/nghttp2.h>
@@ -18,22 +19,24 @@ host_open_as(struct host *host, const char *scheme,
              const struct rpcrt_channel_options *options)
 {
     const struct timeval patience = {.tv_sec = BED_TIMEOUT_MS / 1000};
+    /* Hold the port on ::1 too, for tests that dial localhost. */
+    const uint16_t port = port_number(port_refusing());
     struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_port = htons(port),
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
 
     host->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     cr_assert_geq(host->fd, 0);
+    port_share(host->fd);
     (void)setsockopt(host->fd, SOL_SOCKET, SO_RCVTIMEO, &patience,
                      sizeof patience);
     cr_assert_eq(
         bind(host->fd, (const struct sockaddr *)(const void *)&address, size),
         0);
     cr_assert_eq(listen(host->fd, 16), 0);
-    cr_assert_eq(
-        getsockname(host->fd, (struct sockaddr *)(void *)&address, &size), 0);
     (void)snprintf(host->address, sizeof host->address, "%s://127.0.0.1:%u",
-                   scheme, ntohs(address.sin_port));
+                   scheme, port);
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     cr_assert_eq(rpcrt_channel_new(host->address, options, &host->channel),
                  RPCRT_OK, "%s", rpcrt_last_error());

@@ -4,6 +4,7 @@
 #include "rpcrt/transport/links.h"
 #include "rpcrt/transport/raw.h"
 #include "rpcrt/transport/tls_pair.h"
+#include "support/port.h"
 
 const char *const link_transports[LINK_TRANSPORTS] = {"inproc", "ipc", "tcp",
                                                       "tls"};
@@ -122,6 +123,7 @@ link_server_start(struct link_server *server, const char *transport,
     } else {
         (void)snprintf(address, sizeof(address), "tcp://127.0.0.1:0");
     }
+    server->port_fd = port_hold(address, sizeof(address));
     cr_assert_eq(rpcrt__server_link_new(options != NULL ? options : &usual,
                                         &events, server, &error, &server->link),
                  RPCRT_OK, "%s", error.text);
@@ -154,6 +156,7 @@ void
 link_server_stop(struct link_server *server)
 {
     rpcrt__server_link_free(server->link);
+    port_release(server->port_fd);
     while (server->held_count > 0) {
         rpcrt__msg_free(server->held[--server->held_count].msg);
     }

@@ -21,6 +21,7 @@ struct link_server {
     struct rpcrt__server_link *link;
     struct rpcrt__tls_identity *tls;
     char address[RPCRT_ADDRESS_SIZE]; /* to dial */
+    int port_fd;                      /* holds the TCP port, or -1 */
     bool refuse;                      /* whoever comes */
     bool hold;                        /* requests, instead of echoing them */
     /* Sees each request first, and drops it by false; or NULL. */

@@ -5,6 +5,7 @@
 #include "support/faulty_alloc.h"
 #include "rpcrt/transport/links.h"
 #include "rpcrt/transport/raw.h"
+#include "support/port.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -108,9 +109,8 @@ dial_fails(const char *address, const char *text)
 
 Test(link_dial, nobody_there_is_told_by_address, .timeout = 60)
 {
-    char address[64];
+    const char *address = port_refusing();
     char text[256];
-    (void)close(raw_listen(address));
     (void)snprintf(text, sizeof(text), "connect %s: connection refused",
                    address);
     dial_fails(address, text);
@@ -350,8 +350,9 @@ Test(link_listen, several_addresses_serve_at_once, .timeout = 60)
         } else if (i == 1) {
             raw_ipc_address(wanted);
         } else {
-            (void)snprintf(wanted, sizeof(wanted), "tcp://%s:0",
-                           i == 2 ? "localhost" : "0.0.0.0");
+            (void)snprintf(wanted, sizeof(wanted), "%s",
+                           i == 2 ? port_keep("tcp://localhost:0")
+                                  : "tcp://0.0.0.0:0");
         }
         cr_assert_eq(
             rpcrt__server_link_listen(server.link, wanted, NULL, &error, bound),
