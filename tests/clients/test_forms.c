@@ -4,6 +4,7 @@
  */
 #include "clients/front.h"
 
+#include "support/port.h"
 #include "support/probe.h"
 
 #include <stdio.h>
@@ -13,8 +14,12 @@
 
 Test(forms, a_name_gets_tls_or_an_error, .timeout = 60)
 {
-    const char *const flags[] = {"--no-auth", "--engine",          "memory",
-                                 "--listen",  "tcp://127.0.0.1:0", NULL};
+    const char *const flags[] = {"--no-auth",
+                                 "--engine",
+                                 "memory",
+                                 "--listen",
+                                 port_keep("tcp://127.0.0.1:0"),
+                                 NULL};
     const char *ca = bed_cert("ca.pem");
     char name[DAEMON_ADDRESS_SIZE + 8];
     char list[DAEMON_ADDRESS_SIZE];

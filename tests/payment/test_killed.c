@@ -5,6 +5,7 @@
 #include "payment/v1/payment.client.h"
 #include "tests/payment/till.h"
 #include "tests/support/daemon.h"
+#include "tests/support/port.h"
 #include "tests/support/tokens.h"
 
 #include <pthread.h>
@@ -50,6 +51,8 @@ server_start(unsigned i)
                                      "--insecure-plaintext",
                                      "--model",
                                      "actors",
+                                     "--peer-listen",
+                                     port_keep("tcp://127.0.0.1:0"),
                                      "--peer-lease-ms",
                                      "600",
                                      NULL};

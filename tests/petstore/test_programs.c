@@ -5,6 +5,7 @@
 #include "common/ids.h"
 #include "petstore/v1/petstore.client.h"
 #include "tests/support/daemon.h"
+#include "tests/support/port.h"
 #include "tests/support/probe.h"
 
 #include <signal.h>
@@ -50,9 +51,9 @@ bench_close(struct bench *bench)
 
 #define ARGUMENTS(bench, ...)                                                  \
     {                                                                          \
-        "--listen", "tcp://127.0.0.1:0", "--kv", (bench)->kv.address,          \
-            "--payment", "tcp://127.0.0.1:1", "--hash-memory", "8K",           \
-            __VA_ARGS__, NULL                                                  \
+        "--listen", port_keep("tcp://127.0.0.1:0"), "--kv",                    \
+            (bench)->kv.address, "--payment", "tcp://127.0.0.1:1",             \
+            "--hash-memory", "8K", __VA_ARGS__, NULL                           \
     }
 
 /* Run it with words; it must end by itself. */

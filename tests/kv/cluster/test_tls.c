@@ -4,6 +4,7 @@
 #include "kv/cluster/members.h"
 #include "kv/v1/cluster.client.h"
 #include "support/dial.h"
+#include "support/port.h"
 #include "support/probe.h"
 #include "support/reader.h"
 
@@ -39,7 +40,7 @@ secure_start(struct group *group, unsigned member, const char *name)
                                      "--listen",
                                      self->client_address,
                                      "--peer-listen",
-                                     "tls+tcp://127.0.0.1:0",
+                                     port_keep("tls+tcp://127.0.0.1:0"),
                                      "--peer-tls-ca",
                                      tls.ca_file,
                                      "--peer-tls-cert",

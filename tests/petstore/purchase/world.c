@@ -8,6 +8,7 @@
 #include "payment/v1/payment.client.h"
 #include "support/dial.h"
 #include "support/model.h"
+#include "support/port.h"
 #include "support/probe.h"
 #include "support/tokens.h"
 
@@ -149,9 +150,13 @@ static void
 argue_paymentd(struct arguments *arguments, const struct world *world)
 {
     const char *before = world->parts[WORLD_PAYMENTD].address;
+    char first[64] = "tls+tcp://127.0.0.1:0";
 
-    argue(arguments, "--listen",
-          before[0] == '\0' ? "tls+tcp://127.0.0.1:0" : before);
+    if (before[0] == '\0') {
+        /* Hold the port until the test ends: paymentd restarts on it. */
+        (void)port_hold(first, sizeof(first));
+    }
+    argue(arguments, "--listen", before[0] == '\0' ? first : before);
     argue(arguments, "--tls-ca", bed_cert("ca.pem"));
     argue(arguments, "--tls-cert", bed_cert("server.pem"));
     argue(arguments, "--tls-key", bed_cert("server.key"));
@@ -161,6 +166,7 @@ argue_paymentd(struct arguments *arguments, const struct world *world)
     argue_path(arguments, world, "--secrets", "in/secrets");
     if (model_is_actors()) {
         argue(arguments, "--model", "actors");
+        argue(arguments, "--peer-listen", port_keep("tcp://127.0.0.1:0"));
         /* A cluster may need longer than that to find a leader. */
         argue_number(arguments, "--peer-lease-ms",
                      is_cluster(world) ? 4000 : 1000);
@@ -186,6 +192,10 @@ argue_petstored(struct arguments *arguments, const struct world *world,
     argue_number(arguments, "--pay-within-ms", world->options.pay_within_ms);
     argue(arguments, "--model",
           world->options.model == NULL ? "calls" : world->options.model);
+    if (world->options.model != NULL &&
+        strcmp(world->options.model, "actors") == 0) {
+        argue(arguments, "--peer-listen", port_keep("tcp://127.0.0.1:0"));
+    }
     argue(arguments, "--hash-memory", "8K");
     argue(arguments, "--hash-passes", "1");
 }
