@@ -8,6 +8,7 @@
 #include "kv/v1/maintenance.server.h"
 #include "kv/v1/replication.server.h"
 #include "tests/support/damage.h"
+#include "tests/support/port.h"
 #include "tests/support/stack.h"
 
 #include <stdio.h>
@@ -78,11 +79,12 @@ Test(doctor, knows_a_store_that_has_stopped, .timeout = 60)
 
 Test(doctor, knows_when_nobody_answers, .timeout = 60)
 {
+    const char *nobody = port_refusing();
+
     BARE_FRONT(front);
-    EXPECT_EXIT(&front, 1,
-                KVCTL(&front, "doctor", "--address", "tcp://127.0.0.1:1"));
+    EXPECT_EXIT(&front, 1, KVCTL(&front, "doctor", "--address", nobody));
     EXPECT_IN(front.result.out, "The server does not answer: ");
-    EXPECT_IN(front.result.out, "tcp://127.0.0.1:1");
+    EXPECT_IN(front.result.out, nobody);
 }
 
 /* -- a stand-in ------------------------------------------------------------ */

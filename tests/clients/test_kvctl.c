@@ -6,6 +6,7 @@
 #include "tests/support/damage.h"
 
 #include "kv/upkeep/upkeep.h"
+#include "support/port.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -199,23 +200,23 @@ Test(kvctl, leaves_the_old_snapshot_if_a_new_one_fails, .timeout = 60)
 {
     char file[FRONT_PATH_SIZE];
     char text[64] = "";
+    const char *nobody = port_refusing();
     FILE *stream;
 
     BARE_FRONT(front);
     front_write(&front, "snapshot", "the old one");
     (void)front_path(&front, "snapshot", file);
-    EXPECT_EXIT(
-        &front, 64 + RPCRT_UNAVAILABLE,
-        KVCTL(&front, "--address", "tcp://127.0.0.1:1", "snapshot", file));
+    EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
+                KVCTL(&front, "--address", nobody, "snapshot", file));
     stream = fopen(file, "r");
     cr_assert_not_null(stream);
     cr_assert_not_null(fgets(text, sizeof(text), stream));
     (void)fclose(stream);
     cr_expect_str_eq(text, "the old one");
     cr_expect_eq(files_count(&front), 1);
-    EXPECT_EXIT(&front, 1,
-                KVCTL(&front, "--address", "tcp://127.0.0.1:1", "snapshot",
-                      "/nowhere/snapshot"));
+    EXPECT_EXIT(
+        &front, 1,
+        KVCTL(&front, "--address", nobody, "snapshot", "/nowhere/snapshot"));
     EXPECT_IN(front.result.err, "kvctl: snapshot: /nowhere/snapshot");
 }
 

@@ -5,6 +5,7 @@
 #include "tests/common/store_ground.h"
 
 #include "common/ids.h"
+#include "support/port.h"
 
 #include <pthread.h>
 #include <string.h>
@@ -235,7 +236,7 @@ Test(impatient, an_outcome_that_stays_unknown_is_said_to_be)
 Test(impatient, a_store_that_is_not_there_is_named)
 {
     struct common_store_options options = {
-        .address = "tcp://127.0.0.1:1", .try_ms = 100, .patience_ms = 200};
+        .address = port_refusing(), .try_ms = 100, .patience_ms = 200};
     struct common_store *store = NULL;
     struct common_error error = {.text = ""};
     struct common_record a;
@@ -247,8 +248,9 @@ Test(impatient, a_store_that_is_not_there_is_named)
     cr_assert_not_null(work);
     common_read(work, "a", text_type, &a);
     expect_work(work, RPCRT_UNAVAILABLE, common_read_now(work));
-    cr_expect_not_null(strstr(common_work_message(work), "127.0.0.1:1"), "%s",
-                       common_work_message(work));
+    cr_expect_not_null(
+        strstr(common_work_message(work), options.address + strlen("tcp://")),
+        "%s", common_work_message(work));
     common_work_free(work);
     common_store_close(store);
 }

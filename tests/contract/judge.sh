@@ -83,7 +83,7 @@ grep -q '^ *asked  *without a token: Login {' out
 
 # A server that fails at the first question is named with that, and what it has printed.
 code=0
-rpcrt-contract payment connect://127.0.0.1:1 --start 'echo no money today; exit 5' >out 2>err || code=$?
+rpcrt-contract payment "ipc://$dir/nobody" --start 'echo no money today; exit 5' >out 2>err || code=$?
 expect '78 0' "$code $(wc -l <out)"
 grep -q 'exit code 5$' err
 grep -qx 'no money today' err

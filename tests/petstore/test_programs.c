@@ -52,7 +52,7 @@ bench_close(struct bench *bench)
 #define ARGUMENTS(bench, ...)                                                  \
     {                                                                          \
         "--listen", port_keep("tcp://127.0.0.1:0"), "--kv",                    \
-            (bench)->kv.address, "--payment", "tcp://127.0.0.1:1",             \
+            (bench)->kv.address, "--payment", port_refusing(),                 \
             "--hash-memory", "8K", __VA_ARGS__, NULL                           \
     }
 
@@ -416,8 +416,8 @@ Test(petstored, does_in_time_what_it_takes_on, .timeout = 60)
     cr_assert(daemon_start(&shop, "PETSTORED",
                            (const char *[]){"--listen", "tcp://127.0.0.1:0",
                                             "--kv", proxy.address, "--payment",
-                                            "tcp://127.0.0.1:1",
-                                            "--hash-memory", "8K", NULL},
+                                            port_refusing(), "--hash-memory",
+                                            "8K", NULL},
                            NULL));
     load_run(&load, &shop, LOAD_CALLS_MAX, 20);
     n_done = load_count(&load, RPCRT_NOT_FOUND);
@@ -461,13 +461,13 @@ Test(petstored, leaves_no_core, .timeout = 60)
 /* It waits for its store; nothing must be waited for to end that. */
 Test(petstored, ends_while_it_starts, .timeout = 60)
 {
-    static const char *const words[] = {
+    const char *const words[] = {
         "-c",
-        "\"$PETSTORED\" --listen tcp://127.0.0.1:0 --kv tcp://127.0.0.1:1 "
-        "--payment tcp://127.0.0.1:1 --hash-memory 8K & "
+        "\"$PETSTORED\" --listen tcp://127.0.0.1:0 --kv \"$0\" "
+        "--payment \"$0\" --hash-memory 8K & "
         "until grep -q 'SigCgt:.*[4-7c-f]...$' /proc/$!/status; do :; done; "
         "kill -TERM $!; wait $!",
-        NULL};
+        port_refusing(), NULL};
     struct bench bench;
     int64_t began = common_monotonic_ms();
 

@@ -7,6 +7,7 @@
 
 #include "tests/support/daemon.h"
 #include "tests/support/dial.h"
+#include "tests/support/port.h"
 #include "tests/support/tokens.h"
 
 #include <criterion/criterion.h>
@@ -205,7 +206,7 @@ Test(kvd_cache, tells_clients_nothing_of_the_store_behind, .timeout = 60)
 /* Everything that needs the store itself, by which operators look after it. */
 Test(kvd_cache, names_who_can_do_what_it_can_not, .timeout = 60)
 {
-    const struct common_link link = {.address = "tcp://127.0.0.1:1"};
+    const struct common_link link = {.address = port_refusing()};
     const struct kvs_scan scan = {.revision = 0};
     struct common_error error = {.text = ""};
     struct kvs_remote *origin = NULL;
