@@ -22,7 +22,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from ground import Cluster, Ground, Program, certificate, fill, free_port, own_mounts, say, wait_for
+from ground import Cluster, Ground, Program, certificate, fill, own_mounts, say, wait_for
 from sentences import AWAY, DEAD, NEW, REFUSED, SENTENCES, WARNED, WELL, Told
 
 Accident = Callable[[Ground], Iterator[Told]]
@@ -160,8 +160,8 @@ def majority_lost(ground: Ground) -> Iterator[Told]:
 
 def etcd_killed(ground: Ground) -> Iterator[Told]:
     """Two of three members, behind a server that keeps nothing itself."""
-    peers = [f"http://127.0.0.1:{free_port()}" for _ in range(3)]
-    clients = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+    peers = [f"http://127.0.0.1:{ground.hold_port()}" for _ in range(3)]
+    clients = [f"127.0.0.1:{ground.hold_port()}" for _ in range(3)]
     members = []
     for n, peer in enumerate(peers):
         command = ["etcd", "--name", f"etcd{n}", "--data-dir", f"etcd{n}.data"]

@@ -16,7 +16,7 @@ import tempfile
 import urllib.parse
 from pathlib import Path
 
-from ground import Cluster, Ground, Program, certificate, fill, free_port, own_mounts, say
+from ground import Cluster, Ground, Program, certificate, fill, own_mounts, say
 from ground import wait_for
 
 SERVICES = Path(__file__).resolve().parents[3] / "services" / "prometheus"
@@ -46,7 +46,7 @@ class Prometheus:
             ],
         }
         (ground.folder / "prometheus.yml").write_text(json.dumps(config))
-        address = f"127.0.0.1:{free_port()}"
+        address = f"127.0.0.1:{ground.hold_port()}"
         self.program = Program(
             ground,
             "prometheus",

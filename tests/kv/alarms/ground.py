@@ -38,13 +38,6 @@ def wait_for(what: str, is_so: Callable[[], object], patience_s: float = PATIENC
         time.sleep(0.05)
 
 
-def free_port() -> int:
-    """For a program that can't say which one it has taken."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return int(probe.getsockname()[1])
-
-
 def clock() -> dict[str, str]:
     """The environment of a process whose clock can be set, by FAKETIME or a file."""
     return {
@@ -80,8 +73,6 @@ class Program:
 
     def start(self) -> None:
         command = [self.ground.program(self.command[0]), *self.command[1:]]
-        if self.http:
-            command = [self.http if word == "http://127.0.0.1:0" else word for word in command]
         with self.log_file().open("a") as log:
             self.process = subprocess.Popen(
                 command,
@@ -211,6 +202,7 @@ class Ground:
         self.programs = programs.resolve()
         self.running: list[Program] = []
         self.disks: list[Path] = []
+        self.ports = contextlib.ExitStack()  # closes the sockets of hold_port()
         self.token = ""  # an operator's, for calls; see use_token()
 
     def program(self, name: str) -> str:
@@ -229,9 +221,20 @@ class Ground:
         for program in reversed(self.running):
             program.end(signal.SIGKILL)
         self.running.clear()
+        self.ports.close()
         for folder in self.disks:
             subprocess.run(["umount", folder], check=True)
         self.disks.clear()
+
+    def hold_port(self) -> int:
+        """Return a port of 127.0.0.1 that the kernel gives to no other program until close().
+
+        The socket doesn't listen, so a server with SO_REUSEADDR can start and restart there.
+        """
+        holder = self.ports.enter_context(socket.socket())
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind(("127.0.0.1", 0))
+        return int(holder.getsockname()[1])
 
     def disk(self, name: str, size: str) -> Path:
         """A disk of its own, at a folder of that name."""
@@ -282,7 +285,7 @@ class Ground:
         """A server at ipc://NAME, with pages at its `http`."""
         command = ["kvd", "--listen", f"ipc://{self.folder}/{name}"]
         command += ["--tokens", "tokens"] if self.token else ["--no-auth"]
-        command += ["--listen", "http://127.0.0.1:0"]
+        command += ["--listen", f"http://127.0.0.1:{self.hold_port()}"]
         if "--engine" not in flags and "--cache-of" not in flags:
             flags = ("--data", f"{name}.data", *flags)
         return self.start(name, [*command, *flags], environment)
@@ -342,9 +345,9 @@ class Cluster:
         for name in self.names:
             inside = f"ipc://{ground.folder}/{name}.inside"
             if tcp:
-                inside = f"tcp://127.0.0.1:{free_port()}"
+                inside = f"tcp://127.0.0.1:{ground.hold_port()}"
             if tls:
-                inside = f"tls+tcp://127.0.0.1:{free_port()}"
+                inside = f"tls+tcp://127.0.0.1:{ground.hold_port()}"
             own = ["--engine", "raft", "--data", f"{name}.data", "--log-size", "16M"]
             own += ["--map-size", "16M", "--peer-listen", inside]
             if ground.token:
@@ -355,7 +358,7 @@ class Cluster:
             if links:
                 outside = f"ipc://{ground.folder}/{name}.outside"
                 if tcp:
-                    outside = f"tcp://127.0.0.1:{free_port()}"
+                    outside = f"tcp://127.0.0.1:{ground.hold_port()}"
                 command = ["rpcproxy", "--listen", outside, "--target", inside]
                 command += ["--control", f"ipc://{ground.folder}/{name}.faults"]
                 ground.start(f"{name}.proxy", command)
