@@ -17,6 +17,7 @@ says() {
     wanted=$1 text=$2
     shift 2
     code=0
+    echo "raftsim $*"
     raftsim "$@" >out 2>&1 || code=$?
     if [ "$code" -ne "$wanted" ] || ! grep -qE -e "$text" out; then
         echo "steps.sh: raftsim $* ends with $code, and should say '$text':"

@@ -5,6 +5,7 @@
  */
 #include <rpcrt/actor.h>
 #include <rpcrt/rpcrt.h>
+#include <rpcrt/transport.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -67,6 +68,10 @@ main(void)
     expect(rpcrt_actors_new(&options, &actors) == RPCRT_INVALID_ARGUMENT &&
                strstr(rpcrt_last_error(), "name") != NULL,
            "rpcrt_last_error() says that the actors need a name");
+
+    expect(rpcrt_transport_host(0) == NULL &&
+               strstr(rpcrt_last_error(), "different versions") != NULL,
+           "an add-on of another version is rejected with a message");
 
     options.name = "test";
     expect(rpcrt_actors_new(&options, &actors) == RPCRT_OK, "the actors start");

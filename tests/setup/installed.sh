@@ -27,6 +27,7 @@ fail() {
     exit 1
 }
 rpcrt() {
+    echo "make $*"
     make --no-print-directory VARIANT=release PREFIX="$prefix" LIBDIR="$lib" \
         SYSTEMD_UNITS="$units" "$@" >"$log" 2>&1 ||
         fail "make $* failed"

@@ -74,6 +74,7 @@ renew
 if [ ! -d "$tree/build/asan" ]; then
     cp -rp "$build/gen" "$build/host" "$build/asan" "$tree/build/" 2>/dev/null
 fi
+cp -rpu "$build/nng-src" "$build/llhttp" "$tree/build/" 2>/dev/null
 
 saga=services/petstore/saga.c
 ask=services/petstore/saga_ask.c

@@ -150,6 +150,7 @@ try_pages() {
     shift
     [ "$1" = README.md ] || cp "$prefix"/share/doc/rpcrt/examples/* .
     for page in "$@"; do
+        echo "trying $page"
         take_files
         [ "$page" != rpcrt/docs/tutorial.md ] || build_named
         run_commands

@@ -11,6 +11,7 @@ unset MAKEFLAGS MFLAGS MAKELEVEL BUILD VARIANT NNG_SOURCE
 cp -a Makefile README.md .ci clients codegen idl rpcrt services tests "$dir"
 mkdir -p "$dir/build/release/obj"
 cp -a "$built/gen" "$built/host" "$built/man" "$built/nng-src" "$dir/build"
+[ ! -d "$built/llhttp" ] || cp -a "$built/llhttp" "$dir/build"
 tar -c -C "$built" --format=pax --exclude='release/tests' --exclude='release/obj/tests' release |
     tar -x -C "$dir/build"
 cd "$dir"
@@ -54,6 +55,10 @@ claim='changed flags'
 build -n CFLAGS=-DOTHER all
 did 'CC release/obj/rpcrt/core/arena.o' 'CC release/obj/gen/' 'LINK release/bin/kvd'
 did_not 'NNG|GEN|CC host/'
+# A sub-make must see the flags that its parent sees.
+[ "$(CPPFLAGS=-DX make -n all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" -eq \
+    "$(CPPFLAGS=-DX make -n build-all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" ] ||
+    fail 'CPPFLAGS from the environment grows'
 build -n LDFLAGS=-Wl,-O1 all
 did 'LINK release/lib/librpcrt.so' 'LINK release/lib/librpcrt-kv.so' 'LINK release/bin/protoc-gen-rpcrt'
 did_not 'CC|NNG|GEN'

@@ -23,7 +23,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 CORES = len(os.sched_getaffinity(0))
-SKIPPED = 77
+# Our tools exit with 77 for INTERNAL, so a suite must also say that it is skipped.
+SKIP_CODE, SKIP_LINE = 77, re.compile('skipped: |left out: ')
 KILL_AFTER_S = 10
 # A sanitizer's report fails a suite, because criterion ignores what a test prints while it exits.
 REPORT = re.compile(r'ERROR: (Address|Leak|Thread|Undefined)[A-Za-z]*Sanitizer|WARNING: ThreadSanitizer'
@@ -61,6 +62,7 @@ class Result:
     seconds: float
     cpu_seconds: float
     reasons: list[str]
+    skipped: str
 
 
 class Run:
@@ -74,13 +76,15 @@ class Run:
         self.started = self.progressed = time.monotonic()
         self.log_size = 0
         self.stopped: float | None = None
+        self.ending: tuple[int, float] | None = None
 
-    def signal(self, number: int) -> None:
-        """Signal the suite and the processes that it started."""
+    def signal(self, number: int) -> bool:
+        """Signal the suite and the processes that it started. Return whether any is left."""
         try:
             os.killpg(self.process.pid, number)
         except ProcessLookupError:
-            pass
+            return False
+        return True
 
     def stop(self) -> None:
         """Ask the suite to end. poll() kills it if it doesn't."""
@@ -91,19 +95,24 @@ class Run:
 
     def poll(self, timeout_s: float) -> tuple[int, float] | None:
         """Return the exit code and CPU time once the suite has ended. Stop it if it is stuck."""
-        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
-        if pid != 0:
-            self.process.returncode = os.waitstatus_to_exitcode(status)
-            return self.process.returncode, usage.ru_utime + usage.ru_stime
         now = time.monotonic()
-        size = os.fstat(self.log.fileno()).st_size
-        if size != self.log_size:
-            self.log_size, self.progressed = size, now
-        if now - self.progressed > timeout_s:
+        if self.ending is None:
+            pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+            if pid != 0:
+                self.process.returncode = os.waitstatus_to_exitcode(status)
+                self.ending = self.process.returncode, usage.ru_utime + usage.ru_stime
+        if self.stopped is None:
+            size = os.fstat(self.log.fileno()).st_size
+            if size != self.log_size:
+                self.log_size, self.progressed = size, now
+            if self.ending is not None or now - self.progressed <= timeout_s:
+                return self.ending
             self.stop()
-        if self.stopped is not None and now - self.stopped > KILL_AFTER_S:
+        elif now - self.stopped > KILL_AFTER_S:
             self.signal(signal.SIGKILL)
-        return None
+            return self.ending
+        # The shell dies at once, while its children may still be cleaning up.
+        return None if self.signal(0) else self.ending
 
     def lines(self) -> list[str]:
         """Return the suite's output, without colours."""
@@ -152,7 +161,7 @@ def count(suite: Suite, code: int, lines: list[str]) -> tuple[int, int]:
         if code == 0 and not sums:
             lines.append('run.py: criterion printed no summary')
             failed = 1
-    if code not in (0, SKIPPED) or any(map(REPORT.search, lines)):
+    if code != 0 or any(map(REPORT.search, lines)):
         failed = max(failed, 1)
     return passed, failed
 
@@ -165,18 +174,16 @@ def finish(run: Run, code: int, cpu_seconds: float, timeout_s: float) -> Result:
         code = 1
         lines.append(f'run.py: stopped after {timeout_s:g} s without output; the last line was: '
                      + ''.join(output[-1:]))
-    passed, failed = count(run.suite, code, lines)
+    skipped = lines[-1] if code == SKIP_CODE and lines and SKIP_LINE.search(lines[-1]) else ''
+    passed, failed = (0, 0) if skipped else count(run.suite, code, lines)
     reasons = []
     if failed:
         reasons = list(filter(REASON.search, lines))[:20] or lines[-5:] or ['it printed nothing']
         say('\n'.join(lines))
     seconds = time.monotonic() - run.started
-    if code == SKIPPED and not failed:
-        say(f'{run.suite.name:25} skipped: ' + ''.join(lines[-1:]))
-    else:
-        say(f'{run.suite.name:25} {passed:4} passed, {failed} failed {seconds:4.0f} s, '
-            f'{cpu_seconds:6.1f} s of processor')
-    return Result(run.suite, passed, failed, seconds, cpu_seconds, reasons)
+    say(f'{run.suite.name:25} {passed:4} passed, {failed} failed {seconds:4.0f} s, '
+        f'{cpu_seconds:6.1f} s of processor')
+    return Result(run.suite, passed, failed, seconds, cpu_seconds, reasons, skipped)
 
 
 def status(runs: list[Run]) -> str:
@@ -261,6 +268,7 @@ def main() -> int:
         Path(os.environ['COSTS']).write_text(''.join(
             f'{r.seconds:.0f} {r.cpu_seconds:.1f} {r.passed} {r.suite.name}\n' for r in results))
     passed, failed = sum(r.passed for r in results), sum(r.failed for r in results)
+    summary += [f'skipped: {r.suite.name}: {r.skipped}' for r in results if r.skipped]
     summary += [f'failure: {r.suite.name}: {line}' for r in results for line in r.reasons]
     if os.environ.get('TEST') and passed + failed == 0:
         summary.append(f'failure: no test matches TEST={os.environ["TEST"]}; write it as GROUP/NAME, '
@@ -268,7 +276,7 @@ def main() -> int:
     summary.append(f'all together: {time.monotonic() - started:.0f} s, '
                    f'{sum(r.cpu_seconds for r in results):.0f} s of processor')
     say('\n'.join(summary + [f'{passed} passed, {failed} failed']))
-    return int(failed > 0 or passed == 0)
+    return int(failed > 0 or not any(r.passed or r.skipped for r in results))
 
 
 if __name__ == '__main__':

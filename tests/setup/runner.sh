@@ -31,9 +31,10 @@ chmod +x "$dir/tests/fake"
 cat tests/suites.txt - >"$SUITES" <<'END'
 x-good     -            kvd  curl  true
 x-bad      -            -    -     echo 'FAIL  the reason'; seq 9; false
-x-skipped  -            -    -     echo no mirror; exit 77
+x-skipped  -            -    -     echo left out: no mirror; exit 77
+x-internal -            -    -     echo kvctl: INTERNAL; exit 77
 x-leaks    -            -    -     echo 'ERROR: LeakSanitizer: detected memory leaks'
-x-stuck    -            -    -     echo waiting; sleep 600 & echo $! >$O/pid; wait
+x-stuck    -            -    -     echo waiting; (trap '' TERM; exec sleep 600) & echo $! >$O/pid; wait
 x-slow     -            -    -     for i in $(seq 60); do echo $i; sleep 0.1; done
 x-unsteady check,retry  -    -     ! mkdir $O/tried
 x-fake     -            -    -     $O/tests/fake
@@ -41,7 +42,8 @@ END
 
 expect 0 '^1 passed, 0 failed$' ONLY=x-good
 expect 1 '^failure: x-bad: FAIL  the reason$' ONLY='x-good x-b*'
-expect 0 '^x-skipped +skipped: no mirror$' ONLY='x-good x-skipped'
+expect 0 '^skipped: x-skipped: left out: no mirror$' ONLY=x-skipped
+expect 1 '^failure: x-internal: kvctl: INTERNAL$' ONLY='x-good x-internal'
 expect 1 '^failure: x-leaks: ' ONLY=x-leaks
 expect 1 'criterion printed no summary' ONLY=x-fake SAY=
 expect 1 '^3 passed, 2 failed$' ONLY=x-fake SAY='[====] Synthesis: Tested: 5 | Passing: 3 |'

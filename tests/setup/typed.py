@@ -163,7 +163,7 @@ def without_packages(typist, folder):
     for line in ('make', 'make run', 'make lesson N=1', 'make install PREFIX=$HOME/rpcrt', 'make deb',
                  'make test'):
         typist.run(f'{path_set}{line} </dev/null', 2)
-        if not re.match(rf'.*\n.* type: apt-get install .*{MISSING}\n', typist.output()):
+        if not re.match(rf'.*\n.* type: apt-get install .*{MISSING}\b', typist.output()):
             raise Failed('does not begin with what to install')
     typist.begin(path_set + 'make demo')
     typist.wait(rb'type: apt-get install .*\r\nPassword:')

@@ -127,7 +127,7 @@ download() {
 
 suggest_alternatives() {
     [ $? -eq 0 ] && return
-    : >"$src/none"
+    [ -d "$src/tree/src" ] || : >"$src/none"
     say "without this source: NNG_SOURCE=DIR names a tree of nng $versions;" \
         'make NNG=system links the library of the distribution (libnng-dev), which is slower and' \
         'can do less'

@@ -6,6 +6,9 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "${BUILD:=$here/../../../build}/interop"
 out=$(cd "$BUILD/interop" && pwd)
+# Two suites may run this at once, and they share mypy's cache.
+exec 8>"$out/.mypy-lock"
+flock 8
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" "$here/../../../rpcrt/man"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)

@@ -67,7 +67,7 @@ run(const char *source, const char *options, char *told, size_t size)
     (void)snprintf(command, sizeof command,
                    "%s -g -fsanitize=address -Irpcrt -Irpcrt/include "
                    "-Ibuild/gen -x c -o %s/late - -x none %s/obj/runtime.a "
-                   "-lprotobuf-c -lpthread -ldl 2>&1",
+                   "-lprotobuf-c -lpthread -ldl -lgcov 2>&1",
                    compiler != NULL ? compiler : "cc", folder,
                    built != NULL ? built : "build/release");
     out = popen(command, "w");
