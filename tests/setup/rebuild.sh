@@ -104,13 +104,13 @@ build build/gen/kv/v1/kv.pb-c.h
 ! ls build/gen/kv/v1/gone.* 2>/dev/null || fail 'make install would install these files'
 [ -e build/gen/kv/v1/lease.pb-c.h ] || fail 'the outputs of other files are gone too'
 
-# The marker is in a function that librpcrt calls.
+# Put a marker into a message that librpcrt contains.
 claim='another NNG_SOURCE'
 cp -R build/nng-src/tree patched
-sed -i 's/"Out of memory"/"Out of patched memory"/' patched/src/nng.c
+sed -i 's/indicative of a BUG/from the patched nng/' patched/src/core/panic.c
 build NNG_SOURCE=patched "$lib"
 did NNG 'CC release/obj/rpcrt/transport/nng/own/'
-grep -q 'Out of patched memory' "$lib" || fail 'the library has the old nng'
+grep -q 'from the patched nng' "$lib" || fail 'the library has the old nng'
 settles NNG_SOURCE=patched "$lib"
 settles "$lib"
 echo >>patched/src/nng.c
@@ -129,5 +129,5 @@ rm -r "$folders"
 [ ! -d download ] || { mkdir build/nng-src && mv download build/nng-src; }
 build "$lib"
 did GET NNG 'CC release/obj/rpcrt/transport/nng/own/'
-! grep -q 'Out of patched memory' "$lib" || fail 'the library has the old nng'
+! grep -q 'from the patched nng' "$lib" || fail 'the library has the old nng'
 settles "$lib"

@@ -122,7 +122,7 @@ class Run:
 
 
 class Idle:
-    """Measures how much of the machine is unused. Time at a low priority counts as unused."""
+    """Measures how much of the machine is unused."""
 
     def __init__(self) -> None:
         self.since = time.monotonic()
@@ -136,7 +136,7 @@ class Idle:
                 ticks = [int(word) for word in file.readline().split()[1:9]]
         except OSError:
             return 0, 0
-        return ticks[1] + ticks[3], sum(ticks)
+        return ticks[3], sum(ticks)
 
     def has_spare_core(self) -> bool:
         """Return whether half a core was unused in the last two seconds; at most once in that time."""

@@ -2,18 +2,21 @@
 # A library without TLS: it needs no mbedTLS, serves and calls by ipc://, and refuses
 # addresses with TLS by a text that names the reason.
 #   sh tests/setup/without_tls.sh BUILD
-# BUILD/no-tls keeps what was built for the next time.
+# BUILD has the release build. The program goes to BUILD/no-tls.
 set -eu
 cd "$(dirname "$0")/../.."
 
-build=$1/no-tls
-program=$build/release/tests/small/call
-# nng's source is there already.
-[ -e "$build/nng-src/download" ] || [ ! -e "$1/nng-src/download" ] || {
-    mkdir -p "$build/nng-src"
-    cp -R "$1/nng-src/download" "$build/nng-src/"
-}
-make PACKAGES=own BUILD="$build" VARIANT=release TLS=no CFLAGS='-O0 -g0' "$program"
+out=$1/no-tls
+program=$out/tests/small/call
+# Start from the release build's objects: TLS=no changes which of them are linked, not their flags.
+# The paths in their .d files have to follow.
+rm -rf "$out"
+mkdir -p "$out/obj/gen"
+cp -a "$1"/release/flags "$1"/release/nng* "$out"
+cp -a "$1/release/obj/rpcrt" "$out/obj"
+cp -a "$1/release/obj/gen/google" "$out/obj/gen"
+find "$out/obj" -name '*.d' -exec sed -i "s|$1/release/|$out/|g" {} +
+make PACKAGES=own BUILD="$1" O="$out" VARIANT=release TLS=no "$program"
 
 folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
