@@ -45,31 +45,31 @@ settles() {
     did_not .
 }
 
-build all
+build build-all
 claim='an unchanged tree'
 settles all
-settles -n all
-settles WERROR=1 all
+settles -n build-all
+settles WERROR=1 build-all
 
 claim='changed flags'
-build -n CFLAGS=-DOTHER all
+build -n CFLAGS=-DOTHER build-all
 did 'CC release/obj/rpcrt/core/arena.o' 'CC release/obj/gen/' 'LINK release/bin/kvd'
 did_not 'NNG|GEN|CC host/'
 # A sub-make must see the flags that its parent sees.
 [ "$(CPPFLAGS=-DX make -n all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" -eq \
     "$(CPPFLAGS=-DX make -n build-all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" ] ||
     fail 'CPPFLAGS from the environment grows'
-build -n LDFLAGS=-Wl,-O1 all
+build -n LDFLAGS=-Wl,-O1 build-all
 did 'LINK release/lib/librpcrt.so' 'LINK release/lib/librpcrt-kv.so' 'LINK release/bin/protoc-gen-rpcrt'
 did_not 'CC|NNG|GEN'
-build -n CC=cc HOSTCC=gcc all
+build -n CC=cc HOSTCC=gcc build-all
 did NNG 'CC release/obj/rpcrt/core/arena.o'
 did_not 'GET|GEN'
-build -n HOSTCC=cc all
+build -n HOSTCC=cc build-all
 did 'CC host/codegen/' 'LINK host/protoc-gen-rpcrt'
-build -n TLS=no all
+build -n TLS=no build-all
 did 'CC release/obj/rpcrt/transport/nng/no_tls.o' 'LINK release/lib/librpcrt.so'
-build -n NNG=system all
+build -n NNG=system build-all
 did 'CC release/obj/rpcrt/transport/nng/listen.o' 'LINK release/lib/librpcrt.so'
 did_not 'CC release/obj/rpcrt/core/'
 
@@ -78,13 +78,13 @@ for file in release/obj/rpcrt/core/arena.o release/obj/librpcrt.o release/obj/he
     gen/explorer/files.c host/protoc-gen-rpcrt man/man3 release/obj/rpcrt/core/arena.d; do
     claim="a missing $file"
     mv "build/$file" aside
-    build -n all
+    build -n build-all
     did .
     mv aside "build/$file"
 done
 claim='a missing link'
 rm "$lib" "$lib.0"
-build all
+build build-all
 ls -L "$lib" "$lib.0" >log || fail 'it is still missing'
 
 claim='a removed source file'
@@ -127,7 +127,7 @@ folders=$(tr '\n' ' ' <rpcrt/docs/platforms.md | sed -n 's/.*security update, re
 [ ! -d build/nng-src/download ] || mv build/nng-src/download .
 rm -r "$folders"
 [ ! -d download ] || { mkdir build/nng-src && mv download build/nng-src; }
-build "$lib"
-did GET NNG 'CC release/obj/rpcrt/transport/nng/own/'
-! grep -q 'from the patched nng' "$lib" || fail 'the library has the old nng'
-settles "$lib"
+build -n "$lib"
+did GET NNG 'CC release/obj/rpcrt/transport/nng/own/' 'LINK release/lib/librpcrt.so'
+build build/nng-src/tree/.origin
+! grep -q 'from the patched nng' build/nng-src/tree/src/core/panic.c || fail 'the source is the old one'
