@@ -74,7 +74,7 @@ program=$build/release/tests/small/call
 lto=
 [ "$arch" != armhf ] || lto=-flto
 make PACKAGES=own WERROR=1 BUILD="$build" VARIANT=release CC="$cross-gcc" HOSTCC=gcc \
-    CFLAGS="$lto -isystem $root/usr/include" LDFLAGS="-L$root/usr/lib/$libraries" "$program"
+    CFLAGS="$lto -g0 -isystem $root/usr/include" LDFLAGS="-L$root/usr/lib/$libraries" "$program"
 
 # The loader is told where its C library is: this machine may have one of another version,
 # with which threads turn in a circle.

@@ -128,6 +128,6 @@ folders=$(tr '\n' ' ' <rpcrt/docs/platforms.md | sed -n 's/.*security update, re
 rm -r "$folders"
 [ ! -d download ] || { mkdir build/nng-src && mv download build/nng-src; }
 build -n "$lib"
-did GET NNG 'CC release/obj/rpcrt/transport/nng/own/' 'LINK release/lib/librpcrt.so'
+did GET NNG
 build build/nng-src/tree/.origin
 ! grep -q 'from the patched nng' build/nng-src/tree/src/core/panic.c || fail 'the source is the old one'

@@ -196,17 +196,37 @@ def clone(folder):
         shutil.copytree(source, os.path.join(folder, 'build/nng-src/download'))
 
 
+def reuse_objects(folder):
+    """Copy the release build's objects and generated code, which take minutes to compile again.
+
+    nng, its transport, the links and the manual pages are still built in the clone. The suite
+    debian-13 builds everything from nothing.
+    """
+    built, copy = os.path.join(TOP, 'build'), os.path.join(folder, 'build')
+    if os.environ.get('BUILD', 'build') != 'build':
+        return  # the dependency files name another folder
+    parts = ['gen', 'host'] + [f'release/obj/{name}' for name in ('clients', 'codegen', 'gen', 'rpcrt', 'services')]
+    for part in parts:
+        shutil.copytree(os.path.join(built, part), os.path.join(copy, part))
+    shutil.copy(os.path.join(built, 'release/flags'), os.path.join(copy, 'release'))
+    now = time.time_ns()
+    for parent, _, names in os.walk(copy):
+        for name in names:
+            os.utime(os.path.join(parent, name), ns=(now, now))
+
+
 def open_terminal(home):
     """In a clone in somebody's home: nobody's, if root runs this."""
     folder = os.path.join(home, 'rpcrt')
     clone(folder)
+    reuse_objects(folder)
     user = pwd.getpwnam('nobody' if os.getuid() == 0 else pwd.getpwuid(os.getuid()).pw_name)
     if os.getuid() == 0:
         subprocess.run(['chown', '-R', f'{user.pw_uid}:{user.pw_gid}', home], check=True)
     environment = {'HOME': home, 'USER': user.pw_name, 'LOGNAME': user.pw_name, 'SHELL': '/bin/bash',
                    'PATH': '/usr/local/bin:/usr/bin:/bin', 'LANG': 'C.UTF-8',
-                   # For time: short pauses, programs that are slower, and larger packages.
-                   'PACE': '1', 'CFLAGS': '-O0 -g0', 'DPKG_DEB_COMPRESSOR_TYPE': 'none'}
+                   # Save time with short pauses and larger packages.
+                   'PACE': '1', 'DPKG_DEB_COMPRESSOR_TYPE': 'none'}
     return Terminal(folder, user if os.getuid() == 0 else None, environment)
 
 
