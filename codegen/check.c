@@ -6,6 +6,7 @@
 #include "check.h"
 
 #include "actor.h"
+#include "editions.h"
 #include "names.h"
 #include "retry.h"
 #include "scope.h"
@@ -282,12 +283,7 @@ check_file(const struct checker *checker)
         problems_add(checker->problems, &file->element,
                      "package '%s' is malformed", file->package);
     }
-    if (strcmp(file->syntax, "proto2") != 0 &&
-        strcmp(file->syntax, "proto3") != 0) {
-        problems_add(checker->problems, &file->element,
-                     "syntax '%s' is not supported; proto2 and proto3 are",
-                     file->syntax);
-    }
+    editions_check(checker->model->pool, file, checker->problems);
     for (i = 0; i < file->n_imports; i++) {
         const struct file *imported = file->imports[i].file;
 

@@ -4,8 +4,11 @@
  */
 #include "emit.h"
 
+#include "defaults.h"
+#include "editions.h"
 #include "names.h"
 #include "retry.h"
+#include "wire/descriptor.h"
 
 #include <string.h>
 
@@ -49,6 +52,35 @@ field_type(struct pool *pool, const struct message *message,
     return message->file->const_strings ? "const char *" : "char *";
 }
 
+/* Write the body of x__has_f(). It agrees with rpcrt__member_count(). */
+static void
+emit_has(struct text *text, const struct text_var *vars,
+         const struct field *field, bool by_value)
+{
+    bool too_long = strlen("    return message-> == ;") +
+                        strlen(vars[4].value) + strlen(vars[5].value) >
+                    80;
+
+    if (!by_value) {
+        text_emit(text, vars, "    return message->$case$ ==");
+        text_emit(text, vars, too_long ? "\n           $set$;\n" : " $set$;\n");
+    } else if (field->message_type != NULL) {
+        text_emit(text, vars, "    return message->$member$ != NULL;\n");
+    } else if (!field->is_binary && (int)field->proto->type == TYPE_STRING) {
+        text_emit(text, vars,
+                  "    return message->$member$ != NULL &&\n"
+                  "           (message->$case$ == $set$ ||\n"
+                  "            message->$member$ != $unset$);\n");
+    } else {
+        text_emit(text, vars,
+                  "    const $value$ = $unset$;\n"
+                  "\n"
+                  "    return message->$case$ == $set$ ||\n"
+                  "           memcmp(&message->$member$, &value, sizeof value) "
+                  "!= 0;\n");
+    }
+}
+
 static void
 emit_optional(struct text *text, const struct message *message,
               const struct field *field)
@@ -66,19 +98,19 @@ emit_optional(struct text *text, const struct message *message,
                             name_c_upper(pool, field->name))},
         {"member", field->member},
         {"not_set", pool_format(pool, "%s__NOT_SET", field->oneof->c_upper)},
+        {"unset", field->message_type != NULL
+                      ? "NULL"
+                      : defaults_initializer(pool, message, field)},
         {NULL, NULL},
     };
-    bool too_long = strlen("    return message-> == ;") +
-                        strlen(vars[4].value) + strlen(vars[5].value) >
-                    80;
+    bool by_value = editions_is_set_by_value(message, field);
 
     text_emit(text, vars,
               "\n"
               "static inline bool\n"
               "$lower$__has_$field$(@const $message$ *message@)\n"
-              "{\n"
-              "    return message->$case$ ==");
-    text_emit(text, vars, too_long ? "\n           $set$;\n" : " $set$;\n");
+              "{\n");
+    emit_has(text, vars, field, by_value);
     text_emit(text, vars,
               "}\n"
               "\n"
@@ -91,7 +123,15 @@ emit_optional(struct text *text, const struct message *message,
               "\n"
               "static inline void\n"
               "$lower$__clear_$field$(@$message$ *message@)\n"
-              "{\n"
+              "{\n");
+    if (by_value) {
+        text_emit(text, vars,
+                  field->is_binary ? "    const $value$ = $unset$;\n"
+                                     "\n"
+                                     "    message->$member$ = value;\n"
+                                   : "    message->$member$ = $unset$;\n");
+    }
+    text_emit(text, vars,
               "    message->$case$ = $not_set$;\n"
               "}\n");
 }
@@ -254,12 +294,16 @@ emit_rpc_header(struct text *text, const struct file *file)
     emit_banner(text, file,
                 " * Its tables; programs include the client or the server "
                 "header.\n");
-    emit_header_begin(text, file, "rpc",
-                      pool_format(text->pool,
-                                  "#include <rpcrt/gen.h>\n"
-                                  "%s#include \"%s.pb-c.h\"\n",
-                                  finds.size > 0 ? "#include <string.h>\n" : "",
-                                  file->stem));
+    emit_header_begin(
+        text, file, "rpc",
+        pool_format(text->pool,
+                    "#include <rpcrt/gen.h>\n"
+                    "%s#include \"%s.pb-c.h\"\n",
+                    finds.size > 0 || (optionals.size > 0 &&
+                                       file->edition >= EDITION_2023)
+                        ? "#include <string.h>\n"
+                        : "",
+                    file->stem));
     text_emit(text, vars,
               "\n"
               "/** The file $file$. */\n"

@@ -10,11 +10,12 @@
  */
 #include "fixes.h"
 
+#include "defaults.h"
+#include "editions.h"
 #include "emit.h"
 #include "names.h"
+#include "wire/descriptor.h"
 
-#include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct line {
@@ -198,6 +199,9 @@ first_of(const struct fixer *fixer, size_t index)
         if (field->oneof != &message->oneofs[index]) {
             continue;
         }
+        if (editions_is_set_by_value(message, field)) {
+            return defaults_initializer(fixer->text.pool, message, field);
+        }
         if (field->is_binary) {
             return "{0,NULL}";
         }
@@ -208,27 +212,14 @@ first_of(const struct fixer *fixer, size_t index)
     return "0";
 }
 
-/* Add one number or name of a list of values. INFINITY and NAN would need an
- * include, and these headers include others within extern "C". */
+/* Add one number or name of a list of values. */
 static void
 add_value(struct fixer *fixer, const char *value, size_t size)
 {
-    static const char *const values[][2] = {
-        {"inf", "(1.0f / 0.0f)"},
-        {"-inf", "-(1.0f / 0.0f)"},
-        {"nan", "(0.0f / 0.0f)"},
-        {"-9223372036854775808ll", "(-9223372036854775807ll - 1)"},
-    };
-    size_t i;
+    const char *literal = defaults_literal(value, size);
 
-    for (i = 0; i < sizeof values / sizeof values[0]; i++) {
-        if (strlen(values[i][0]) == size &&
-            memcmp(value, values[i][0], size) == 0) {
-            text_add(&fixer->text, values[i][1]);
-            return;
-        }
-    }
-    text_add_bytes(&fixer->text, value, size);
+    text_add_bytes(&fixer->text, literal != NULL ? literal : value,
+                   literal != NULL ? strlen(literal) : size);
 }
 
 /* Add "    , 0, inf, TOY__BOX__KIND__NOT_SET, {0} }", or what follows the "="
@@ -264,40 +255,6 @@ add_values(struct fixer *fixer, struct line line)
     }
 }
 
-/* The default value of a float or a double with the fewest digits that give it
- * back. protoc-gen-c writes 6 or 15, and -0 as an integer. NULL for other fields,
- * and for inf and nan. */
-static const char *
-exact_default(struct pool *pool, const struct field *field)
-{
-    const Google__Protobuf__FieldDescriptorProto *proto = field->proto;
-    bool is_float = proto->type ==
-                    GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__TYPE__TYPE_FLOAT;
-    const char *text = proto->default_value;
-    double value;
-    int digits;
-
-    if (text == NULL ||
-        (!is_float &&
-         proto->type !=
-             GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__TYPE__TYPE_DOUBLE)) {
-        return NULL;
-    }
-    value = is_float ? strtof(text, NULL) : strtod(text, NULL);
-    if (!isfinite(value)) {
-        return NULL;
-    }
-    for (digits = is_float ? 6 : 15; digits <= 17; digits++) {
-        text = pool_format(pool, "%.*g", digits, value);
-        if (value == (is_float ? strtof(text, NULL) : strtod(text, NULL))) {
-            break;
-        }
-    }
-    return pool_format(pool, "%s%s%s", text,
-                       strpbrk(text, ".e") == NULL ? ".0" : "",
-                       is_float ? "f" : "");
-}
-
 /* Take the next item off a list, with the comma and the blanks before it. An
  * item may have braces of its own. Empty at the end of the list. */
 static struct line
@@ -322,6 +279,18 @@ take_item(struct fixer *fixer, struct line *line)
     return item;
 }
 
+/* Return what replaces protoc-gen-c's initializer of a field; NULL to keep it. */
+static const char *
+better_initializer(const struct fixer *fixer, const struct field *field)
+{
+    if (fixer->file->has_stand_in && !field->is_binary &&
+        (int)field->proto->type == TYPE_STRING &&
+        (int)field->proto->label == LABEL_OPTIONAL) {
+        return defaults_initializer(fixer->text.pool, fixer->message, field);
+    }
+    return defaults_exact_real(fixer->text.pool, field);
+}
+
 /* "    , 0, 1.5, 0,NULL, TOY__BOX__KIND__NOT_SET, {0} }": the members of the
  * latest message in their order, then its oneofs. */
 static void
@@ -332,7 +301,7 @@ add_initializer(struct fixer *fixer, struct line line)
 
     for (i = 0; message != NULL && i < message->n_fields; i++) {
         const struct field *field = &message->fields[i];
-        const char *exact = exact_default(fixer->text.pool, field);
+        const char *exact = better_initializer(fixer, field);
         struct line item;
 
         if (field->oneof != NULL) {
@@ -377,7 +346,7 @@ exact_constant(const struct fixer *fixer, struct line declaration)
                 is_joined(declaration, message->c_lower,
                           pool_format(pool, "__%s__default_value ",
                                       name_c_lower(pool, field->name)))) {
-                return exact_default(pool, field);
+                return defaults_exact_real(pool, field);
             }
         }
     }
@@ -475,6 +444,7 @@ fixes_apply(const struct model *model, const char *file_name,
     if (fixer.file == NULL) {
         return content;
     }
+    content = editions_fix(model->pool, fixer.file, content);
     text_init(&fixer.text, model->pool);
     while (*content != '\0') {
         const char *end = strchr(content, '\n');

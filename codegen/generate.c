@@ -4,6 +4,7 @@
 #include "generate.h"
 
 #include "check.h"
+#include "editions.h"
 #include "emit.h"
 #include "model.h"
 #include "names.h"
@@ -96,6 +97,7 @@ rewrite_file(struct pool *pool, const struct file *file,
 {
     size_t i;
 
+    editions_make_stand_in(pool, file, proto);
     if (file->const_strings && proto->options != NULL) {
         options_set_const_strings(pool, proto->options);
     }
@@ -143,7 +145,8 @@ is_import(const Google__Protobuf__SourceCodeInfo__Location *location)
 {
     return location->n_path > 0 && (location->path[0] == FILE_IMPORT ||
                                     location->path[0] == FILE_PUBLIC_IMPORT ||
-                                    location->path[0] == FILE_WEAK_IMPORT);
+                                    location->path[0] == FILE_WEAK_IMPORT ||
+                                    location->path[0] == FILE_OPTION_IMPORT);
 }
 
 /* Leave what documents a declaration, and where it stands. */
@@ -176,8 +179,9 @@ messages_descriptor(struct pool *pool, const struct file *file,
     /* A copy; what was unpacked once can be unpacked again. */
     Google__Protobuf__FileDescriptorProto *proto = (void *)wire_unpack(
         pool, &google__protobuf__file_descriptor_proto__descriptor,
-        wire_pack(pool, &file->proto->base));
+        wire_pack(pool, &file->written->base));
 
+    editions_drop_option_imports(proto);
     if (proto->source_code_info != NULL) {
         keep_comments(proto->source_code_info);
         if (!with_comments || proto->source_code_info->n_location == 0) {

@@ -4,6 +4,7 @@
  */
 #include "model.h"
 
+#include "editions.h"
 #include "names.h"
 #include "options.h"
 #include "problems.h"
@@ -214,6 +215,8 @@ read_enum(struct reader *reader, const char *scope,
     size_t i;
 
     item->element = source_name(&reader->source, &reader->path, name);
+    item->file = reader->file;
+    item->starts_nonzero = proto->n_value > 0 && proto->value[0]->number != 0;
     item->c_type = name_c_type(reader->pool, c_name);
     item->c_lower = name_c_lower(reader->pool, c_name);
     item->c_upper = name_c_upper(reader->pool, c_name);
@@ -544,12 +547,11 @@ read_file(struct pool *pool, const struct parameters *parameters,
     struct file_options options = options_of_file(pool, proto->options);
     struct reader reader = {pool, parameters, file, {0}, {{0}, 0}, NULL};
 
-    file->proto = proto;
+    editions_read(pool, file, proto);
     file->name = text_or_empty(proto->name);
     file->stem = stem_of(pool, file->name);
     file->c_name = name_of_path(pool, file->stem);
     file->package = text_or_empty(proto->package);
-    file->syntax = proto->syntax == NULL ? "proto2" : proto->syntax;
     file->element = (struct element){file->name, file->name, 1, 1, NULL};
     file->has_actors = parameters->actors;
     file->no_generate = options.no_generate;
@@ -562,6 +564,10 @@ read_file(struct pool *pool, const struct parameters *parameters,
     source_init(&reader.source, pool, proto);
     file->comment =
         source_comment(&reader.source, &(struct source_path){{FILE_SYNTAX}, 1});
+    if (file->comment[0] == '\0') {
+        file->comment = source_comment(
+            &reader.source, &(struct source_path){{FILE_EDITION}, 1});
+    }
     read_contents(&reader);
 }
 
@@ -587,6 +593,7 @@ model_build(struct model *model, struct pool *pool,
         }
     }
     model_resolve(model);
+    editions_resolve(model);
 }
 
 bool
@@ -611,7 +618,7 @@ model_companion(const struct message *message, const struct field *field)
     }
     if (proto->label ==
             GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_OPTIONAL &&
-        strcmp(message->file->syntax, "proto2") == 0 && field->oneof == NULL &&
+        message->file->edition == EDITION_PROTO2 && field->oneof == NULL &&
         !is_pointer) {
         return "has_";
     }

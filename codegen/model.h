@@ -7,6 +7,7 @@
 #define CODEGEN_MODEL_H
 
 #include "problems.h"
+#include "wire/editions.h"
 
 #include <google/protobuf/compiler/plugin.pb-c.h>
 #include <stdbool.h>
@@ -50,13 +51,15 @@ const char *parameters_name(const struct parameters_names *names,
 
 struct enumeration {
     struct element element;
+    const struct file *file;
     const char *c_type;  /* Kv__V1__Kind */
     const char *c_lower; /* kv__v1__kind */
     const char *c_upper; /* KV__V1__KIND */
     struct element *values;
     const char **value_names; /* as in the .proto */
     size_t n_values;
-    bool has_int_max; /* among its values */
+    bool has_int_max;    /* among its values */
+    bool starts_nonzero; /* its first value, which is the default, is not 0 */
 };
 
 /* A name that only some programs can use, see system_names.h. That of a field
@@ -152,9 +155,13 @@ struct file {
     const char *c_name; /* kv_v1_kv */
     const char *package;
     const char *c_package; /* in the place of the option; NULL: as there */
-    const char *syntax;
-    const char *comment; /* the one before "syntax"; "" without */
-    const Google__Protobuf__FileDescriptorProto *proto;
+    unsigned edition;      /* EDITION_PROTO2 and so on; 0 if not supported */
+    struct rpcrt__features features; /* that its fields inherit */
+    const char *comment;             /* the one before "syntax"; "" without */
+    const Google__Protobuf__FileDescriptorProto
+        *proto; /* see editions_read() */
+    const Google__Protobuf__FileDescriptorProto
+        *written; /* as protoc sent it */
     size_t index;
     bool wanted;      /* to be generated */
     bool has_actors;  /* with x.actor.h, as all files of a run */
@@ -162,6 +169,8 @@ struct file {
     bool const_strings;
     bool use_oneof_field_name;
     bool extends_options;
+    bool has_stand_in;     /* protoc-gen-c gets it as proto2: see editions.h */
+    bool packs_with_rpcrt; /* protobuf-c would miss assigned values */
     struct import *imports;
     size_t n_imports;
     struct message *messages; /* nested ones too, inner before outer */

@@ -96,6 +96,9 @@ model_is_options_type(const char *type_name)
     static const char ending[] = "Options";
     size_t size = type_name == NULL ? 0 : strlen(type_name);
 
+    if (size > 0 && strcmp(type_name, ".google.protobuf.FeatureSet") == 0) {
+        return true; /* a language's own features, as in go_features.proto */
+    }
     return size >= sizeof scope + sizeof ending - 2 &&
            memcmp(type_name, scope, sizeof scope - 1) == 0 &&
            strcmp(type_name + size - (sizeof ending - 1), ending) == 0;

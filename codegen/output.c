@@ -56,6 +56,26 @@ output_add_messages(struct output *output, struct bytes response)
     return true;
 }
 
+/* Parts of CodeGeneratorResponse that Debian's plugin.proto lacks. */
+enum {
+    FEATURE_EDITIONS = 2,
+    RESPONSE_EDITION_MIN = 3,
+    RESPONSE_EDITION_MAX = 4
+};
+
+/* Append the range of supported editions. protoc rejects files outside it. */
+static struct bytes
+add_editions(struct pool *pool, struct bytes response)
+{
+    uint8_t *bytes = pool_alloc(pool, response.size + 8), *at;
+
+    memcpy(bytes, response.data, response.size);
+    at = rpcrt__put_varint_field(bytes + response.size, RESPONSE_EDITION_MIN,
+                                 EDITION_PROTO2);
+    at = rpcrt__put_varint_field(at, RESPONSE_EDITION_MAX, EDITION_2024);
+    return (struct bytes){bytes, (size_t)(at - bytes)};
+}
+
 struct bytes
 output_serialize(const struct output *output)
 {
@@ -66,6 +86,7 @@ output_serialize(const struct output *output)
 
     response.has_supported_features = true;
     response.supported_features =
+        FEATURE_EDITIONS |
         GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__FEATURE__FEATURE_PROTO3_OPTIONAL;
     if (output->error != NULL) {
         response.error = pool_copy(pool, output->error, strlen(output->error));
@@ -84,5 +105,5 @@ output_serialize(const struct output *output)
         file->content = pool_copy(pool, from->content, strlen(from->content));
         response.file[i] = file;
     }
-    return wire_pack(pool, &response.base);
+    return add_editions(pool, wire_pack(pool, &response.base));
 }

@@ -5,6 +5,7 @@
 #include "core/member.h"
 
 #include <rpcrt/gen.h>
+#include <rpcrt/pack.h>
 #include <string.h>
 
 /* Files with imports that are looked into for one field. */
@@ -61,6 +62,26 @@ is_default(const ProtobufCFieldDescriptor *field, const void *member)
     }
 }
 
+/* Return whether a field with RPCRT_FIELD_SET_BY_VALUE is present: its case is set, or
+ * its value is not the one that X__INIT gave it. Pointers are compared, not contents,
+ * so an assigned "" counts. */
+static bool
+is_set_or_assigned(const ProtobufCFieldDescriptor *field, const void *member,
+                   bool is_set)
+{
+    static const ProtobufCBinaryData zero; /* the largest type of a member */
+    const void *unset = field->default_value;
+
+    if (field->type == PROTOBUF_C_TYPE_STRING ||
+        field->type == PROTOBUF_C_TYPE_MESSAGE) {
+        const void *pointer = *(const void *const *)member;
+
+        return pointer != NULL && (is_set || pointer != unset);
+    }
+    return is_set || memcmp(member, unset != NULL ? unset : &zero,
+                            rpcrt__element_size(field->type)) != 0;
+}
+
 size_t
 rpcrt__member_count(const ProtobufCFieldDescriptor *field,
                     const ProtobufCMessage *message)
@@ -70,6 +91,10 @@ rpcrt__member_count(const ProtobufCFieldDescriptor *field,
 
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
         return *(const size_t *)quantifier;
+    }
+    if ((field->flags & RPCRT_FIELD_SET_BY_VALUE) != 0) {
+        return is_set_or_assigned(field, member,
+                                  *(const uint32_t *)quantifier == field->id);
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
         *(const uint32_t *)quantifier != field->id) {

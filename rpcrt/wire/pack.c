@@ -11,6 +11,7 @@
 #include "core/utf8.h"
 #include "wire/wire_types.h"
 #include <rpcrt/limits.h>
+#include <rpcrt/pack.h>
 
 #include <string.h>
 
@@ -338,6 +339,9 @@ is_present(const ProtobufCFieldDescriptor *field, const char *message,
 
     if (field->label == PROTOBUF_C_LABEL_REQUIRED) {
         return true;
+    }
+    if ((field->flags & RPCRT_FIELD_SET_BY_VALUE) != 0) {
+        return rpcrt__member_count(field, (const void *)message) > 0;
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         return *(const uint32_t *)quantifier == field->id &&

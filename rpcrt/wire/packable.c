@@ -6,6 +6,7 @@
 #include "wire/packable.h"
 
 #include "core/utf8.h"
+#include <rpcrt/pack.h>
 
 /* How deep the message is within others, and what it must not point to. */
 struct look {
@@ -67,9 +68,11 @@ is_value_plain(const ProtobufCFieldDescriptor *field, const char *message,
     const void *value = message + field->offset;
     const void *which = message + field->quantifier_offset;
     const void *inner;
+    bool in_oneof = (field->flags & (PROTOBUF_C_FIELD_FLAG_ONEOF |
+                                     RPCRT_FIELD_SET_BY_VALUE)) ==
+                    PROTOBUF_C_FIELD_FLAG_ONEOF;
 
-    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
-        *(const uint32_t *)which != field->id) {
+    if (in_oneof && *(const uint32_t *)which != field->id) {
         return true;
     }
     if (field->type == PROTOBUF_C_TYPE_BYTES) {
@@ -77,7 +80,7 @@ is_value_plain(const ProtobufCFieldDescriptor *field, const char *message,
     }
     inner = *(const void *const *)value;
     if (inner == NULL) {
-        return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0;
+        return !in_oneof;
     }
     return is_inner_plain(field, inner, look);
 }

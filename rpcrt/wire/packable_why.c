@@ -6,6 +6,7 @@
 
 #include "core/asan.h"
 #include "core/utf8.h"
+#include <rpcrt/pack.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -246,7 +247,8 @@ is_set(const ProtobufCFieldDescriptor *field, const char *message)
         return false;
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
-        return *(const uint32_t *)quantifier == field->id;
+        return *(const uint32_t *)quantifier == field->id ||
+               (field->flags & RPCRT_FIELD_SET_BY_VALUE) != 0;
     }
     return points || field->label != PROTOBUF_C_LABEL_OPTIONAL ||
            *(const protobuf_c_boolean *)quantifier != 0;

@@ -12,6 +12,7 @@
 #include "wire/guard.h"
 #include "wire/maps.h"
 #include "wire/wire_types.h"
+#include <rpcrt/pack.h>
 
 #include <string.h>
 
@@ -334,7 +335,8 @@ is_complete(const ProtobufCMessageDescriptor *type,
             const ProtobufCFieldDescriptor *field,
             const ProtobufCFieldDescriptor *end)
 {
-    if (field < end && type->fields->label == PROTOBUF_C_LABEL_NONE) {
+    if (field < end && type->fields->label == PROTOBUF_C_LABEL_NONE &&
+        (type->fields->flags & RPCRT_FIELD_BESIDE_REQUIRED) == 0) {
         return true; /* proto3 requires none */
     }
     while (field < end && !is_required(field)) {

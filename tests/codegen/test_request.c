@@ -96,9 +96,9 @@ Test(request, may_be_empty)
     cr_expect_eq(output.n_files, 0);
     cr_expect_eq(output.messages_request.size, 0);
     response = output_serialize(&output);
-    /* supported_features: proto3 optional */
-    cr_expect_eq(response.size, 2);
-    cr_expect_arr_eq(response.data, "\x10\x01", 2);
+    /* Features: proto3 optional and editions. Editions: proto2 to 2024. */
+    cr_expect_eq(response.size, 8);
+    cr_expect_arr_eq(response.data, "\x10\x03\x18\xe6\x07\x20\xe9\x07", 8);
 }
 
 Test(request, of_other_bytes_is_refused)
@@ -176,13 +176,13 @@ Test(request, nested_without_end_is_refused_and_crashes_nothing)
     free(data);
 }
 
-Test(request, for_editions_is_refused)
+Test(request, for_an_unknown_syntax_is_refused)
 {
-    static char editions[] = "editions";
+    static char syntax[] = "proto4";
 
-    file.syntax = editions;
-    expect_error("in.proto:1:1: in.proto: syntax 'editions' is not supported; "
-                 "proto2 and proto3 are");
+    file.syntax = syntax;
+    expect_error("in.proto:1:1: in.proto: the syntax is not supported: use "
+                 "proto2, proto3, or edition 2023 or 2024");
 }
 
 Test(request, for_a_file_that_is_not_there_is_refused)

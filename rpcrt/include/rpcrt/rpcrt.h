@@ -47,6 +47,7 @@
 #include <rpcrt/logging.h>
 #include <rpcrt/message.h>
 #include <rpcrt/metrics.h>
+#include <rpcrt/pack.h>
 #include <rpcrt/print.h>
 #include <rpcrt/queue.h>
 #include <rpcrt/retry.h>

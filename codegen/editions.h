@@ -1,0 +1,43 @@
+/*
+ * Editions 2023 and 2024. Their C has one shape, that of proto3, whichever features
+ * a file uses, so that editing one field never changes the C of another.
+ *
+ * protoc-gen-c knows no editions, and in proto3 it rejects defaults, required fields
+ * and closed enums. So it gets a proto2 stand-in with the wanted struct layout, and
+ * editions_fixes.c turns its output into that of proto3.
+ */
+#ifndef CODEGEN_EDITIONS_H
+#define CODEGEN_EDITIONS_H
+
+#include "model.h"
+
+/** Set a file's edition, features and descriptors. In file->proto, a field with
+ * explicit presence becomes a proto3 `optional` field, and LEGACY_REQUIRED becomes
+ * the label `required`. */
+void editions_read(struct pool *pool, struct file *file,
+                   const Google__Protobuf__FileDescriptorProto *proto);
+
+/** Set has_stand_in and packs_with_rpcrt in all files. Types must be resolved. */
+void editions_resolve(struct model *model);
+
+/** Report an unsupported edition, and DELIMITED fields. */
+void editions_check(struct pool *pool, const struct file *file,
+                    struct problems *problems);
+
+/** Rewrite a copy of a file's descriptor as its proto2 stand-in, if it needs one. */
+void editions_make_stand_in(struct pool *pool, const struct file *file,
+                            Google__Protobuf__FileDescriptorProto *copy);
+
+/** Remove edition 2024's `import option` statements from a descriptor. */
+void editions_drop_option_imports(Google__Protobuf__FileDescriptorProto *proto);
+
+/** Return whether assigning a value to the field makes it present. */
+bool editions_is_set_by_value(const struct message *message,
+                              const struct field *field);
+
+/** Correct a .pb-c.h or .pb-c.c file that protoc-gen-c wrote; see
+ * editions_fixes.c. */
+const char *editions_fix(struct pool *pool, const struct file *file,
+                         const char *content);
+
+#endif

@@ -1,0 +1,215 @@
+/*
+ * Turns protoc-gen-c's output for a proto2 stand-in (see editions.h) into its output
+ * for proto3, and adds what editions need:
+ *
+ *   field descriptors  proto3's label and default string, and rpcrt's flags
+ *   x__pack()          calls rpcrt, which sends assigned values
+ *
+ * fixes.c corrects the X__INIT macros.
+ */
+#include "editions.h"
+
+#include "text.h"
+#include "wire/descriptor.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* The lines of a ProtobufCFieldDescriptor, counted from its opening brace. */
+enum { LINE_NUMBER = 2, LINE_LABEL = 3, LINE_DEFAULT = 8, LINE_FLAGS = 9 };
+
+struct fixer {
+    const struct file *file;
+    const struct message *message; /* whose field descriptors come next */
+    const struct field *field;     /* whose descriptor is being read */
+    bool in_fields;
+    bool has_required; /* the message has a required field */
+    unsigned line;     /* within the field's descriptor */
+    struct text text;
+};
+
+static bool
+starts_with(const char *line, const char *start)
+{
+    return strncmp(line, start, strlen(start)) == 0;
+}
+
+/* Add the line with a new start, if it has the old one. */
+static bool
+replace_start(struct fixer *fixer, const char *line, const char *old_start,
+              const char *new_start)
+{
+    if (!starts_with(line, old_start)) {
+        return false;
+    }
+    text_add(&fixer->text, new_start);
+    text_add(&fixer->text, line + strlen(old_start));
+    return true;
+}
+
+static bool
+is_required(const struct field *field)
+{
+    return (int)field->proto->label == LABEL_REQUIRED;
+}
+
+/* Find the message of "toy__box__field_descriptors[3] =". The search starts at the
+ * previous message, because they come in the order of the file. */
+static void
+enter_message(struct fixer *fixer, const char *name)
+{
+    const struct file *file = fixer->file;
+    size_t at =
+        fixer->message == NULL ? 0 : (size_t)(fixer->message - file->messages);
+
+    for (size_t i = 0; i < file->n_messages; i++) {
+        const struct message *message =
+            &file->messages[(at + i) % file->n_messages];
+
+        if (starts_with(name, message->c_lower) &&
+            starts_with(name + strlen(message->c_lower),
+                        "__field_descriptors[")) {
+            fixer->message = message;
+            fixer->field = NULL;
+            fixer->in_fields = true;
+            fixer->has_required = false;
+            for (size_t j = 0; j < message->n_fields; j++) {
+                fixer->has_required |= is_required(&message->fields[j]);
+            }
+            return;
+        }
+    }
+}
+
+/* Find a field by its number, starting at the previous field. */
+static void
+enter_field(struct fixer *fixer, long number)
+{
+    const struct message *message = fixer->message;
+    size_t at =
+        fixer->field == NULL ? 0 : (size_t)(fixer->field - message->fields);
+
+    fixer->field = NULL;
+    for (size_t i = 0; i < message->n_fields && fixer->field == NULL; i++) {
+        const struct field *field =
+            &message->fields[(at + i) % message->n_fields];
+
+        fixer->field = field->proto->number == number ? field : NULL;
+    }
+}
+
+static const char *
+flags_of(const struct fixer *fixer)
+{
+    bool beside_required = fixer->has_required && !is_required(fixer->field) &&
+                           (int)fixer->field->proto->label != LABEL_REPEATED;
+
+    return pool_format(fixer->text.pool, "    0%s%s",
+                       editions_is_set_by_value(fixer->message, fixer->field)
+                           ? " | RPCRT_FIELD_SET_BY_VALUE"
+                           : "",
+                       beside_required ? " | RPCRT_FIELD_BESIDE_REQUIRED" : "");
+}
+
+/* Add a line of a field descriptor if it needs a change; return whether it did. */
+static bool
+fix_field_line(struct fixer *fixer, const char *line)
+{
+    static const char no_label[] = "    PROTOBUF_C_LABEL_NONE,";
+    const struct field *field = fixer->field;
+
+    fixer->line = starts_with(line, "  {") ? 0 : fixer->line + 1;
+    fixer->in_fields = !starts_with(line, "};");
+    if (fixer->line == LINE_NUMBER) {
+        enter_field(fixer, strtol(line, NULL, 10));
+    }
+    if (field == NULL || is_required(field)) {
+        return false;
+    }
+    switch (fixer->line) {
+    case LINE_LABEL:
+        return replace_start(fixer, line, "    PROTOBUF_C_LABEL_OPTIONAL,",
+                             no_label) ||
+               replace_start(fixer, line, "    PROTOBUF_C_LABEL_REQUIRED,",
+                             no_label);
+    case LINE_DEFAULT:
+        return (int)field->proto->type == TYPE_STRING && !field->is_binary &&
+               replace_start(fixer, line, "    NULL,",
+                             "    &protobuf_c_empty_string,");
+    case LINE_FLAGS:
+        return replace_start(fixer, line, "    0", flags_of(fixer));
+    default:
+        return false;
+    }
+}
+
+static bool
+fix_stand_in_line(struct fixer *fixer, const char *line)
+{
+    static const char fields[] = "static const ProtobufCFieldDescriptor ";
+
+    if (fixer->in_fields) {
+        return fix_field_line(fixer, line);
+    }
+    if (starts_with(line, fields)) {
+        enter_message(fixer, line + strlen(fields));
+    }
+    return replace_start(fixer, line, "#if PROTOBUF_C_VERSION_NUMBER < 1000000",
+                         "#if PROTOBUF_C_VERSION_NUMBER < 1003000");
+}
+
+static bool
+fix_pack_line(struct fixer *fixer, const char *line)
+{
+    return replace_start(fixer, line,
+                         "  return protobuf_c_message_get_packed_size (",
+                         "  return rpcrt_packed_size (") ||
+           replace_start(fixer, line, "  return protobuf_c_message_pack (",
+                         "  return rpcrt_pack (") ||
+           replace_start(fixer, line,
+                         "  return protobuf_c_message_pack_to_buffer (",
+                         "  return rpcrt_pack_to_buffer (");
+}
+
+/* Return whether the .pb-c.c file uses a name from <rpcrt/pack.h>. */
+static bool
+needs_pack_header(const struct file *file)
+{
+    bool needs = file->packs_with_rpcrt;
+
+    for (size_t i = 0; file->has_stand_in && i < file->n_messages; i++) {
+        for (size_t j = 0; j < file->messages[i].n_fields; j++) {
+            needs |= is_required(&file->messages[i].fields[j]);
+        }
+    }
+    return needs;
+}
+
+const char *
+editions_fix(struct pool *pool, const struct file *file, const char *content)
+{
+    struct fixer fixer = {.file = file};
+
+    if (!file->has_stand_in && !file->packs_with_rpcrt) {
+        return content;
+    }
+    text_init(&fixer.text, pool);
+    text_add(&fixer.text, "");
+    while (*content != '\0') {
+        size_t size = strcspn(content, "\n");
+        const char *line;
+
+        size += content[size] == '\n';
+        line = pool_copy(pool, content, size);
+        content += size;
+        if (starts_with(line, "/* Do not generate deprecated warnings") &&
+            needs_pack_header(file)) {
+            text_add(&fixer.text, "#include <rpcrt/pack.h>\n\n");
+        }
+        if (!(file->has_stand_in && fix_stand_in_line(&fixer, line)) &&
+            !(file->packs_with_rpcrt && fix_pack_line(&fixer, line))) {
+            text_add(&fixer.text, line);
+        }
+    }
+    return fixer.text.data;
+}

@@ -1,0 +1,50 @@
+/*
+ * Serialize a message of any type. These functions work like protobuf-c's
+ * protobuf_c_message_pack() and its relatives, but they also send a value that you
+ * assigned to a field of an editions file without its setter. The generated
+ * x__pack() calls them for such files.
+ *
+ *   uint8_t *bytes = malloc(rpcrt_packed_size(message) + 1);
+ *
+ *   if (bytes != NULL)
+ *       size = rpcrt_pack(message, bytes);
+ *
+ * Like protobuf-c's functions, they don't check the message: it must be initialized
+ * and must not contain itself.
+ */
+#ifndef RPCRT_PACK_H
+#define RPCRT_PACK_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <rpcrt/api.h>
+#include <stddef.h>
+#include <stdint.h>
+
+RPCRT_BEGIN_DECLS
+
+/** Return the number of bytes that rpcrt_pack() writes. */
+RPCRT_API size_t rpcrt_packed_size(const ProtobufCMessage *message);
+
+/** Serialize a message into `bytes`, which must have room for
+ * rpcrt_packed_size(). Returns that size. */
+RPCRT_API size_t rpcrt_pack(const ProtobufCMessage *message, uint8_t *bytes);
+
+/**
+ * Serialize a message and append it to a buffer.
+ *
+ * Returns  the size; 0 also if out of memory: see rpcrt_last_error().
+ */
+RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
+                                      ProtobufCBuffer *buffer);
+
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field is present if
+ * its value is not the default, even if its case is not set. */
+#define RPCRT_FIELD_SET_BY_VALUE (1u << 16)
+
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field has proto3's
+ * label, but its message has required fields. */
+#define RPCRT_FIELD_BESIDE_REQUIRED (1u << 17)
+
+RPCRT_END_DECLS
+
+#endif
