@@ -288,9 +288,9 @@ check_file(const struct checker *checker)
         const struct file *imported = file->imports[i].file;
 
         if (imported == NULL || !is_file_name(imported->name)) {
-            problems_add(checker->problems, &file->element,
-                         "import '%s' can't be used",
-                         file->proto->dependency[i]);
+            problems_add(
+                checker->problems, &file->element, "import '%s' can't be used",
+                imported != NULL ? imported->name : file->proto->dependency[i]);
         }
     }
 }

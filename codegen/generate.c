@@ -43,6 +43,22 @@ renumber(const struct file *file, int32_t *indexes, size_t n_indexes)
     return kept;
 }
 
+/* Append the imports that the model added to those of the .proto. */
+static void
+add_imports(struct pool *pool, const struct file *file,
+            Google__Protobuf__FileDescriptorProto *proto)
+{
+    char **names = pool_array(pool, file->n_imports, sizeof *names);
+
+    for (size_t i = 0; i < file->n_imports; i++) {
+        names[i] = i < proto->n_dependency
+                       ? proto->dependency[i]
+                       : pool_format(pool, "%s", file->imports[i].file->name);
+    }
+    proto->dependency = names;
+    proto->n_dependency = file->n_imports;
+}
+
 static void
 drop_imports(const struct file *file,
              Google__Protobuf__FileDescriptorProto *proto)
@@ -113,6 +129,7 @@ rewrite_file(struct pool *pool, const struct file *file,
     }
     proto->n_service = 0;
     proto->n_extension = drop_extensions(proto->extension, proto->n_extension);
+    add_imports(pool, file, proto);
     drop_imports(file, proto);
 }
 
@@ -188,8 +205,9 @@ messages_descriptor(struct pool *pool, const struct file *file,
             proto->source_code_info = NULL;
         }
     }
-    /* Extensions of options are part of the descriptor: what they extend must
-     * remain imported. */
+    add_imports(pool, file, proto);
+    /* Declarations of options need their imports. Reflection removes those
+     * that it can't serve: see rpcrt/admin/files.c. */
     if (!file->extends_options) {
         drop_imports(file, proto);
     }

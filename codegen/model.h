@@ -171,7 +171,7 @@ struct file {
     bool extends_options;
     bool has_stand_in;     /* protoc-gen-c gets it as proto2: see editions.h */
     bool packs_with_rpcrt; /* protobuf-c would miss assigned values */
-    struct import *imports;
+    struct import *imports; /* those of the .proto, then any that were added */
     size_t n_imports;
     struct message *messages; /* nested ones too, inner before outer */
     size_t n_messages;
@@ -200,7 +200,8 @@ void model_resolve(struct model *model);
 enum model_reach {
     MODEL_EXPORTED, /* public ones */
     MODEL_VISIBLE,  /* its own, and public ones of those */
-    MODEL_INCLUDED  /* all that its headers include */
+    MODEL_VISIBLE_IN_C, /* as MODEL_VISIBLE, but no public import that may be dropped */
+    MODEL_INCLUDED /* all that its headers include */
 };
 
 /** A file, and those that are reached from it, each once: hostile imports may go in

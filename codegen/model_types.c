@@ -239,6 +239,31 @@ resolve_imports(const struct model *model, struct file *file)
     }
 }
 
+/* Check whether generated code leaves out an import of this file, unless it uses
+ * one of the file's types. */
+static bool
+is_droppable(const struct file *file)
+{
+    return file->extends_options ||
+           strcmp(file->name, "google/protobuf/descriptor.proto") == 0;
+}
+
+static bool
+is_followed(const struct import *import, enum model_reach reach, bool is_direct)
+{
+    switch (reach) {
+    case MODEL_INCLUDED:
+        return !import->is_dropped;
+    case MODEL_VISIBLE:
+        return is_direct || import->is_public;
+    case MODEL_VISIBLE_IN_C:
+        return is_direct || (import->is_public && !is_droppable(import->file));
+    case MODEL_EXPORTED:
+    default:
+        return import->is_public;
+    }
+}
+
 const struct file *const *
 model_files(const struct model *model, const struct file *file,
             enum model_reach reach)
@@ -253,12 +278,9 @@ model_files(const struct model *model, const struct file *file,
     for (i = 0; i < n; i++) {
         for (j = 0; j < files[i]->n_imports; j++) {
             const struct import *import = &files[i]->imports[j];
-            bool follow =
-                reach == MODEL_INCLUDED
-                    ? !import->is_dropped
-                    : import->is_public || (reach == MODEL_VISIBLE && i == 0);
 
-            if (follow && import->file != NULL && !seen[import->file->index]) {
+            if (import->file != NULL && !seen[import->file->index] &&
+                is_followed(import, reach, i == 0)) {
                 seen[import->file->index] = true;
                 files[n++] = import->file;
             }
@@ -290,10 +312,34 @@ drop_imports(const struct resolver *resolver)
     for (i = 0; i < file->n_imports; i++) {
         const struct file *imported = file->imports[i].file;
 
-        if (imported != NULL &&
-            (imported->extends_options ||
-             strcmp(imported->name, "google/protobuf/descriptor.proto") == 0)) {
+        if (imported != NULL && is_droppable(imported)) {
             file->imports[i].is_dropped = !is_used(resolver, imported);
+        }
+    }
+}
+
+/* Import a used file directly if it is visible only through a public import that
+ * the code of another file may have dropped. */
+static void
+add_imports(const struct resolver *resolver)
+{
+    const struct model *model = resolver->model;
+    struct file *file = resolver->file;
+    const struct file *const *visible =
+        model_files(model, file, MODEL_VISIBLE_IN_C);
+    bool *is_visible =
+        pool_array(model->pool, model->n_files, sizeof *is_visible);
+    struct import *imports = pool_array(
+        model->pool, file->n_imports + model->n_files, sizeof *imports);
+
+    for (; *visible != NULL; visible++) {
+        is_visible[(*visible)->index] = true;
+    }
+    file->imports =
+        memcpy(imports, file->imports, file->n_imports * sizeof *imports);
+    for (size_t i = 0; i < model->n_files; i++) {
+        if (resolver->used[i] && !is_visible[i]) {
+            imports[file->n_imports++].file = &model->files[i];
         }
     }
 }
@@ -317,6 +363,7 @@ model_resolve(struct model *model)
         resolve_services(&resolver);
         if (model->files[i].wanted) {
             drop_imports(&resolver);
+            add_imports(&resolver);
         }
     }
     for (i = 0; i < model->n_files; i++) {

@@ -3,6 +3,7 @@
  * differ in the name of their package alone. The answers are the descriptors in
  * the generated code of the services.
  */
+#include "admin/files.h"
 #include "grpc/reflection/v1/reflection.pb-c.h"
 #include "grpc/reflection/v1/reflection.server.h"
 #include "grpc/reflection/v1alpha/reflection.rpc.h"
@@ -12,13 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-/* A list of .proto files without repetitions, each with all that it imports. */
-struct files { /* all zero is an empty one */
-    const struct rpcrt_file **items;
-    size_t n_items;
-    size_t room;
-};
 
 /* One answer, with the memory that it needs until it is sent. */
 struct answer {
@@ -33,77 +27,6 @@ struct answer {
     char text[320];
     size_t numbers_room;
 };
-
-/* -- files with their imports ---------------------------------------------- */
-
-#define ROOM_MIN 16u
-
-/* Two programs' worth of generated code may both have a file: the name
- * counts. */
-static bool
-has(const struct files *files, const struct rpcrt_file *file)
-{
-    size_t i;
-
-    for (i = 0; i < files->n_items; i++) {
-        if (strcmp(files->items[i]->name, file->name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool
-add_one(struct files *files, const struct rpcrt_file *file)
-{
-    const struct rpcrt_file **items;
-    size_t room;
-
-    if (files->n_items == files->room) {
-        room = files->room == 0 ? ROOM_MIN : files->room * 2;
-        items = realloc(files->items, room * sizeof items[0]);
-        if (items == NULL) {
-            return false;
-        }
-        files->items = items;
-        files->room = room;
-    }
-    files->items[files->n_items++] = file;
-    return true;
-}
-
-/* Add a file, then its imports, and so on. False without memory. */
-static bool
-files_add(struct files *files, const struct rpcrt_file *file)
-{
-    size_t next = files->n_items;
-    size_t i;
-
-    if (has(files, file)) {
-        return true;
-    }
-    if (!add_one(files, file)) {
-        return false;
-    }
-    for (; next < files->n_items; next++) {
-        const struct rpcrt_file *importer = files->items[next];
-
-        for (i = 0; i < importer->n_imports; i++) {
-            if (!has(files, importer->imports[i]) &&
-                !add_one(files, importer->imports[i])) {
-                return false;
-            }
-        }
-    }
-    return true;
-}
-
-static void
-files_fini(struct files *files)
-{
-    free(files->items);
-    *files = (struct files){NULL, 0, 0};
-}
 
 /* -- answers --------------------------------------------------------------- */
 
@@ -132,12 +55,14 @@ answer_error(struct answer *answer, enum rpcrt_code code, const char *what,
 
 /* -- files ----------------------------------------------------------------- */
 
+/* Answer with a file and everything that it imports. */
 static bool
-answer_file(struct answer *answer, const struct rpcrt_file *file)
+answer_file(struct answer *answer, const struct rpcrt__files *served,
+            const struct rpcrt_file *file)
 {
     Grpc__Reflection__V1__FileDescriptorResponse *reply = &answer->files;
-    struct files files = {NULL, 0, 0};
-    bool ok = files_add(&files, file);
+    struct rpcrt__files files = {NULL, 0, 0};
+    bool ok = rpcrt__files_with_imports(&files, served, file);
     size_t i;
 
     if (ok) {
@@ -152,20 +77,21 @@ answer_file(struct answer *answer, const struct rpcrt_file *file)
             .data = (uint8_t *)(uintptr_t)files.items[i]->descriptor};
         reply->n_file_descriptor_proto++;
     }
-    files_fini(&files);
+    rpcrt__files_fini(&files);
     answer->message.message_response_case = ANSWERED(FILE_DESCRIPTOR_RESPONSE);
     answer->message.file_descriptor_response = reply;
     return ok;
 }
 
 static bool
-answer_name(struct answer *answer, const struct files *files, const char *name)
+answer_name(struct answer *answer, const struct rpcrt__files *files,
+            const char *name)
 {
     size_t i;
 
     for (i = 0; i < files->n_items; i++) {
         if (strcmp(files->items[i]->name, name) == 0) {
-            return answer_file(answer, files->items[i]);
+            return answer_file(answer, files, files->items[i]);
         }
     }
     return answer_error(answer, RPCRT_NOT_FOUND, "no file", name);
@@ -173,7 +99,7 @@ answer_name(struct answer *answer, const struct files *files, const char *name)
 
 /* NULL if no file declares it. */
 static const struct rpcrt_file *
-find_symbol(const struct files *files, const char *symbol)
+find_symbol(const struct rpcrt__files *files, const char *symbol)
 {
     struct rpcrt__fields ignored;
     size_t i;
@@ -187,13 +113,13 @@ find_symbol(const struct files *files, const char *symbol)
 }
 
 static bool
-answer_symbol(struct answer *answer, const struct files *files,
+answer_symbol(struct answer *answer, const struct rpcrt__files *files,
               const char *symbol)
 {
     const struct rpcrt_file *file = find_symbol(files, symbol);
 
     return file != NULL
-               ? answer_file(answer, file)
+               ? answer_file(answer, files, file)
                : answer_error(answer, RPCRT_NOT_FOUND, "no symbol", symbol);
 }
 
@@ -206,7 +132,7 @@ is_other_number(void *arg, int32_t number)
 }
 
 static bool
-answer_extension(struct answer *answer, const struct files *files,
+answer_extension(struct answer *answer, const struct rpcrt__files *files,
                  const Grpc__Reflection__V1__ExtensionRequest *asked)
 {
     int32_t number = asked->extension_number;
@@ -215,7 +141,7 @@ answer_extension(struct answer *answer, const struct files *files,
     for (i = 0; i < files->n_items; i++) {
         if (!rpcrt__file_each_extension(files->items[i], asked->containing_type,
                                         is_other_number, &number)) {
-            return answer_file(answer, files->items[i]);
+            return answer_file(answer, files, files->items[i]);
         }
     }
     return answer_error(answer, RPCRT_NOT_FOUND, "no such extension of",
@@ -245,7 +171,8 @@ add_number(void *arg, int32_t number)
 }
 
 static bool
-answer_numbers(struct answer *answer, const struct files *files, char *type)
+answer_numbers(struct answer *answer, const struct rpcrt__files *files,
+               char *type)
 {
     size_t i;
 
@@ -305,7 +232,7 @@ answer_services(struct answer *answer, const struct rpcrt_server *server)
  */
 static bool
 reflected_make(struct answer *answer, const struct rpcrt_server *server,
-               const struct files *files,
+               const struct rpcrt__files *files,
                const Grpc__Reflection__V1__ServerReflectionRequest *request)
 {
     memset(answer, 0, sizeof *answer);
@@ -347,22 +274,8 @@ reflected_fini(struct answer *answer)
 
 /* -- the service ----------------------------------------------------------- */
 
-static bool
-collect(const struct rpcrt_server *server, struct files *files)
-{
-    const struct rpcrt_service *service;
-    bool ok = true;
-    size_t i;
-
-    for (i = 0; ok && (service = rpcrt_server_service(server, i)) != NULL;
-         i++) {
-        ok = service->file == NULL || files_add(files, service->file);
-    }
-    return ok;
-}
-
 static enum rpcrt_code
-answer_one(const struct rpcrt_server *server, const struct files *files,
+answer_one(const struct rpcrt_server *server, const struct rpcrt__files *files,
            struct rpcrt_ctx *ctx,
            const Grpc__Reflection__V1__ServerReflectionRequest *request)
 {
@@ -386,10 +299,10 @@ answer_all(void *self, struct rpcrt_ctx *ctx)
 {
     const struct rpcrt_server *server = self;
     const Grpc__Reflection__V1__ServerReflectionRequest *request;
-    struct files files = {NULL, 0, 0};
+    struct rpcrt__files files = {NULL, 0, 0};
     enum rpcrt_code code = RPCRT_OK;
 
-    if (!collect(server, &files)) {
+    if (!rpcrt__files_served(&files, server)) {
         code = rpcrt_ctx_no_memory(ctx);
     }
     while (code == RPCRT_OK) {
@@ -401,7 +314,7 @@ answer_all(void *self, struct rpcrt_ctx *ctx)
         }
         code = answer_one(server, &files, ctx, request);
     }
-    files_fini(&files);
+    rpcrt__files_free_served(&files);
     return code;
 }
 

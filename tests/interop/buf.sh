@@ -1,7 +1,9 @@
 #!/bin/sh
 # Have Buf read idl/: it finds what would break programs that were generated from a released
-# version, in any language, and runs our plugin as protoc does.
+# version, in any language, and runs our plugin as protoc does. It also calls a server through
+# reflection.
 #   sh tests/interop/buf.sh PROGRAMS
+# The folder PROGRAMS has the plugin and interop-server.
 set -eu
 cd "$(dirname "$0")/../.."
 PATH=$(cd "$1" && pwd):$PATH
@@ -10,7 +12,10 @@ export BUILD
 sh tests/interop/clients/setup.sh node
 buf=$BUILD/interop/node_modules/.bin/buf
 dir=$(mktemp -d)
-trap 'rm -rf "$dir"' EXIT
+work=$dir
+# shellcheck source=tests/interop/start.sh
+. tests/interop/start.sh
+trap 'stop; rm -rf "$dir"' EXIT
 # It keeps what it has read, and would ask a registry for what it lacks.
 export HOME="$dir" BUF_CACHE_DIR="$dir/cache"
 passed=0
@@ -42,5 +47,12 @@ judge 'buf generate' diff -r ../protoc gen
 for released in "$OLDPWD"/tests/released/*/idl.binpb.gz; do
     judge "since $(basename "${released%/*}")" "$buf" breaking ../today.binpb --against "$released"
 done
+
+# The .proto of this service declares options.
+start interop-server --labels . http://127.0.0.1:0
+unset http_proxy all_proxy HTTP_PROXY ALL_PROXY
+judge 'buf curl' "$buf" curl --protocol grpc --http2-prior-knowledge -o reply.json \
+    -d '{"mark": {"text": "new"}}' "${address##* }/admin.labels.Labels/Print"
+judge 'buf curl' grep '"text": *"new"' reply.json
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -34,7 +34,7 @@ trap 'exit 130' HUP INT TERM
 sh "$here/../../services/run/certs.sh" "$BUILD/certs"
 cd "$dir"
 daemon_name=interop-server
-daemon_start 2 "$program" "$BUILD/certs" http://127.0.0.1:0 https://127.0.0.1:0
+daemon_start 2 "$program" --labels "$BUILD/certs" http://127.0.0.1:0 https://127.0.0.1:0
 # Nothing is asked of a proxy.
 unset http_proxy https_proxy grpc_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
@@ -68,6 +68,9 @@ for address in $addresses; do
         expect 0 "$service interop\.Extra" $how "$server" list
         expect 0 'Waits as long as asked.* rpc Wait \( \.interop\.WaitRequest \)' \
             $how "$server" describe interop.Extra.Wait
+        # The .proto of this service declares options.
+        expect 0 'width = 1 \[.*labels\.unit\) = "mm"' $how "$server" describe admin.labels.Label
+        expect 0 '"text": "new"' $how -d '{"mark": {"text": "new"}}' "$server" admin.labels.Labels/Print
         expect 0 '"body": "AAAA"' $how -d '{"responseSize": 3}' "$server" $service/UnaryCall
         expect 0 'body: "\\000\\000"' $how -format text -d 'response_size: 2' "$server" $service/UnaryCall
         expect 0 '"AA==" .*"AAA=" .*"AAAA"' $how \

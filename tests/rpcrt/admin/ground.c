@@ -3,6 +3,7 @@
  */
 #include "tests/rpcrt/admin/ground.h"
 
+#include "admin/labels.server.h"
 #include "admin/zoo.server.h"
 #include "petstore/v1/petstore.server.h"
 #include <semaphore.h>
@@ -42,6 +43,7 @@ ground_open(struct ground *ground, const char *transport,
 {
     static const struct admin_zoo_zoo_service zoo = {.wait = wait_for_cancel};
     static const struct petstore_service petstore;
+    static const struct admin_labels_labels_service labels;
     static const struct ground_options none;
     char address[64] = "tcp://127.0.0.1:0";
 
@@ -57,6 +59,10 @@ ground_open(struct ground *ground, const char *transport,
     cr_assert_eq(rpcrt_health_new(&ground->health), RPCRT_OK);
     cr_assert_eq(admin_zoo_zoo_serve(ground->server, &zoo, ground), RPCRT_OK);
     cr_assert_eq(petstore_serve(ground->server, &petstore, NULL), RPCRT_OK);
+    if (options->with_labels) {
+        cr_assert_eq(admin_labels_labels_serve(ground->server, &labels, NULL),
+                     RPCRT_OK);
+    }
     cr_assert_eq(rpcrt_reflection_serve(ground->server), RPCRT_OK);
     if (!options->no_health) {
         cr_assert_eq(rpcrt_health_serve(ground->server, ground->health),
