@@ -159,6 +159,7 @@ run(struct cli *cli)
     }
     if (symbol == NULL) {
         exit_code = describe_all(cli, types);
+        (void)rpcctl_skipped_print(cli, NULL);
     } else {
         const char *name = rpcrt_types_file_of(types, symbol) != NULL
                                ? symbol
@@ -167,6 +168,7 @@ run(struct cli *cli)
         file = rpcrt_types_file_of(types, name);
         if (file != NULL) {
             exit_code = describe(cli, file, name) ? 0 : CLI_EXIT_FAILED;
+            (void)rpcctl_skipped_print(cli, name);
         }
     }
     rpcrt_types_free(types);

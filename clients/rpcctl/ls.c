@@ -5,6 +5,7 @@
 #include "rpcctl/rpcctl.h"
 #include "text/near.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 static bool long_list;
@@ -50,6 +51,18 @@ json_method(const struct rpcrt_method *method)
     output_json_end_line();
 }
 
+static void
+name_print(const struct cli *cli, const char *name)
+{
+    if (cli->json) {
+        output_json_begin();
+        output_json_text("service", name);
+        output_json_end_line();
+    } else {
+        (void)puts(name);
+    }
+}
+
 /* One service, or its methods. */
 static void
 service_print(const struct cli *cli, const struct rpcrt_service *service,
@@ -57,12 +70,8 @@ service_print(const struct cli *cli, const struct rpcrt_service *service,
 {
     size_t i;
 
-    if (!methods && !cli->json) {
-        (void)puts(service->name);
-    } else if (!methods) {
-        output_json_begin();
-        output_json_text("service", service->name);
-        output_json_end_line();
+    if (!methods) {
+        name_print(cli, service->name);
     } else if (!cli->json && long_list) {
         methods_add(service);
     } else {
@@ -99,6 +108,37 @@ service_unknown(const struct cli *cli, const struct rpcrt_types *types,
 }
 
 static int
+compare_names(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* List the services that the server names. No descriptor is read, so none can get in
+ * the way. */
+static int
+list_served(struct cli *cli)
+{
+    struct rpcctl_names served = {NULL, 0};
+    int exit_code = CLI_EXIT_FAILED;
+
+    if (!rpcctl_connect(cli, &exit_code) ||
+        !rpcctl_reflect(cli, NULL, NULL, &served, &exit_code)) {
+        return exit_code;
+    }
+    if (served.n_items > 0) {
+        qsort(served.items, served.n_items, sizeof *served.items,
+              compare_names);
+    }
+    for (size_t i = 0; i < served.n_items; i++) {
+        if (i == 0 || strcmp(served.items[i], served.items[i - 1]) != 0) {
+            name_print(cli, served.items[i]);
+        }
+    }
+    rpcctl_names_free(&served);
+    return 0;
+}
+
+static int
 run(struct cli *cli)
 {
     const char *wanted = cli->argc > 0 ? cli->argv[0] : NULL;
@@ -109,6 +149,9 @@ run(struct cli *cli)
     size_t n = 0;
     size_t i;
 
+    if (wanted == NULL && !long_list && rpcctl_common.descriptors == NULL) {
+        return list_served(cli);
+    }
     if (!rpcctl_types_load(cli, wanted, &types, &served, &exit_code)) {
         return exit_code;
     }
@@ -121,8 +164,13 @@ run(struct cli *cli)
             n++;
         }
     }
-    if (wanted != NULL && n == 0) {
+    if (n == 0 && rpcctl_skipped_print(cli, NULL) > 0) {
+        exit_code = cli_fail(cli, "no service can be listed");
+    } else if (wanted != NULL && n == 0) {
         exit_code = service_unknown(cli, types, &served, wanted);
+    }
+    if (n > 0 && (wanted != NULL || long_list)) {
+        (void)rpcctl_skipped_print(cli, wanted);
     }
     if (long_list && !cli->json && n > 0) {
         exit_code = cli_table_end(cli, exit_code);

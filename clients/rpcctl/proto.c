@@ -11,6 +11,7 @@
 enum { FILE_MESSAGE = 4, FILE_ENUM = 5, FILE_SERVICE = 6 };
 enum { MESSAGE_FIELD = 2, MESSAGE_NESTED = 3, MESSAGE_ENUM = 4 };
 enum { MESSAGE_ONEOF = 8, SERVICE_METHOD = 2, ENUM_VALUE = 2 };
+enum { LABEL_REPEATED = 3, TYPE_GROUP = 10 };
 /* Of our options. */
 enum { OPTION_SENSITIVE = 58100 };
 
@@ -107,29 +108,29 @@ put_comments(struct rpcctl_proto *proto)
     }
 }
 
+/* Return a name from a descriptor, or "?" if it is missing or unsafe to print. */
+static const char *
+word_of(const char *text)
+{
+    const char *c = text != NULL ? text : "";
+    size_t size;
+
+    for (; *c != '\0' && rpcrt__text_control(c, &size) == 0; c += size) {
+    }
+    return c == text || text == NULL || *c != '\0' ? "?" : text;
+}
+
 const char *
 rpcctl_proto_type(const struct rpcctl_proto *proto, const char *name)
 {
     const char *package = proto->file->package;
     size_t size = package != NULL ? strlen(package) : 0;
 
-    if (name == NULL) {
-        return "?";
-    }
+    name = word_of(name);
     name += *name == '.' ? 1 : 0;
     return size > 0 && strncmp(name, package, size) == 0 && name[size] == '.'
                ? name + size + 1
                : name;
-}
-
-static const char *
-word_of(const char *text)
-{
-    const char *c = text != NULL ? text : "";
-
-    for (; (unsigned char)*c >= 0x20 && *c != 0x7f; c++) {
-    }
-    return c == text || text == NULL || *c != '\0' ? "?" : text;
 }
 
 /* -- what may stand in several --------------------------------------------- */
@@ -176,7 +177,7 @@ put_enum(struct rpcctl_proto *proto,
     size_t i;
 
     put_comments(proto);
-    put(proto, "enum %s {\n", type->name);
+    put(proto, "enum %s {\n", word_of(type->name));
     proto->indent++;
     if (type->options != NULL && type->options->allow_alias) {
         put(proto, "option allow_alias = true;\n");
@@ -188,7 +189,7 @@ put_enum(struct rpcctl_proto *proto,
 
         path_enter(proto, ENUM_VALUE, i);
         put_comments(proto);
-        put(proto, "%s = %d%s;\n", value->name, value->number,
+        put(proto, "%s = %d%s;\n", word_of(value->name), value->number,
             value->options != NULL && value->options->deprecated
                 ? " [deprecated = true]"
                 : "");
@@ -230,16 +231,21 @@ static const Google__Protobuf__DescriptorProto *
 map_entry(const Google__Protobuf__DescriptorProto *message,
           const Google__Protobuf__FieldDescriptorProto *field)
 {
-    const char *name =
-        field->type_name != NULL ? strrchr(field->type_name, '.') : NULL;
+    const char *name = word_of(field->type_name);
     size_t i;
 
-    for (i = 0; name != NULL && i < message->n_nested_type; i++) {
+    if ((int)field->label != LABEL_REPEATED) {
+        return NULL;
+    }
+    if (strchr(name, '.') != NULL) {
+        name = strrchr(name, '.') + 1;
+    }
+    for (i = 0; i < message->n_nested_type; i++) {
         const Google__Protobuf__DescriptorProto *inner =
             message->nested_type[i];
 
         if (inner->options != NULL && inner->options->map_entry &&
-            inner->n_field == 2 && strcmp(inner->name, name + 1) == 0) {
+            inner->n_field == 2 && strcmp(word_of(inner->name), name) == 0) {
             return inner;
         }
     }
@@ -305,7 +311,7 @@ put_option(struct rpcctl_proto *proto, bool *is_first, const char *name,
 static bool
 has_json_name(const Google__Protobuf__FieldDescriptorProto *field)
 {
-    const char *usual = field->name;
+    const char *usual = word_of(field->name);
     const char *name = field->json_name;
 
     if (name == NULL) {
@@ -382,6 +388,18 @@ put_options(struct rpcctl_proto *proto,
 
 /* -- messages: fields ------------------------------------------------------ */
 
+/* Return the comment for a field that rpcctl can't send or show, or "". */
+static const char *
+support_note(const Google__Protobuf__FieldDescriptorProto *field)
+{
+    if (field->extendee != NULL || *word_of(field->name) == '.') {
+        return " // an extension: not supported";
+    }
+    return field->has_type && (int)field->type == TYPE_GROUP
+               ? " // a group or DELIMITED field: not supported"
+               : "";
+}
+
 static void
 put_field(struct rpcctl_proto *proto,
           const Google__Protobuf__DescriptorProto *message, size_t i,
@@ -399,9 +417,9 @@ put_field(struct rpcctl_proto *proto,
         put(proto, "%s%s", in_oneof ? "" : label_text(proto, field),
             type_text(proto, field));
     }
-    (void)fprintf(proto->out, " %s = %d", field->name, field->number);
+    (void)fprintf(proto->out, " %s = %d", word_of(field->name), field->number);
     put_options(proto, field);
-    (void)fputs(";\n", proto->out);
+    (void)fprintf(proto->out, ";%s\n", support_note(field));
     path_leave(proto);
 }
 
@@ -491,7 +509,7 @@ put_message(struct rpcctl_proto *proto,
     size_t i;
 
     put_comments(proto);
-    put(proto, "message %s {\n", message->name);
+    put(proto, "message %s {\n", word_of(message->name));
     proto->indent++;
     put_deprecated(proto,
                    message->options != NULL && message->options->deprecated);
@@ -519,7 +537,7 @@ put_method(struct rpcctl_proto *proto,
 
     level = level < 3 ? level : 0;
     put_comments(proto);
-    put(proto, "rpc %s(%s%s) returns (%s%s)", method->name,
+    put(proto, "rpc %s(%s%s) returns (%s%s)", word_of(method->name),
         method->client_streaming ? "stream " : "",
         rpcctl_proto_type(proto, method->input_type),
         method->server_streaming ? "stream " : "",
@@ -544,7 +562,7 @@ put_service(struct rpcctl_proto *proto,
     size_t i;
 
     put_comments(proto);
-    (void)fprintf(proto->out, "service %s {\n", service->name);
+    (void)fprintf(proto->out, "service %s {\n", word_of(service->name));
     proto->indent++;
     put_deprecated(proto,
                    service->options != NULL && service->options->deprecated);

@@ -96,6 +96,31 @@ files_get(const struct reflection *reflection, unsigned which, const char *text)
     return ADDED;
 }
 
+/* Ask for the file of a symbol. Node's reflection knows a symbol outside any package
+ * only with a leading dot. */
+static enum outcome
+symbol_get(const struct reflection *reflection, const char *symbol)
+{
+    enum outcome outcome =
+        files_get(reflection, REQUEST(FILE_CONTAINING_SYMBOL), symbol);
+    char dotted[RPCRT_TEXT_SIZE];
+
+    if (outcome != UNKNOWN) {
+        return outcome;
+    }
+    (void)snprintf(dotted, sizeof dotted, ".%s", symbol);
+    return files_get(reflection, REQUEST(FILE_CONTAINING_SYMBOL), dotted);
+}
+
+/* Whether a name from the server is safe to print. */
+static bool
+is_symbol(const char *name)
+{
+    return *name != '\0' &&
+           name[strspn(name, "abcdefghijklmnopqrstuvwxyz"
+                             "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.")] == '\0';
+}
+
 /* Keep the names of all services. */
 static enum outcome
 services_get(struct reflection *reflection)
@@ -115,7 +140,8 @@ services_get(struct reflection *reflection)
     reflection->services.items = calloc(list->n_service + 1, sizeof(char *));
     for (i = 0; reflection->services.items != NULL && i < list->n_service;
          i++) {
-        char *name = strdup(list->service[i]->name);
+        const char *given = list->service[i]->name;
+        char *name = is_symbol(given) ? strdup(given + (*given == '.')) : NULL;
 
         if (name != NULL) {
             reflection->services.items[reflection->services.n_items++] = name;
@@ -133,15 +159,16 @@ fetch(struct reflection *reflection, const char *symbol)
     const char *missing;
     size_t i;
 
+    if (reflection->types == NULL) {
+        return services_get(reflection);
+    }
     if (symbol != NULL) {
-        outcome =
-            files_get(reflection, REQUEST(FILE_CONTAINING_SYMBOL), symbol);
+        outcome = symbol_get(reflection, symbol);
     }
     if (outcome == UNKNOWN) {
         outcome = services_get(reflection);
         for (i = 0; i < reflection->services.n_items && outcome < OVER; i++) {
-            outcome = files_get(reflection, REQUEST(FILE_CONTAINING_SYMBOL),
-                                reflection->services.items[i]);
+            outcome = symbol_get(reflection, reflection->services.items[i]);
         }
     } else if (outcome == ADDED && reflection->wants_services) {
         outcome = services_get(reflection);

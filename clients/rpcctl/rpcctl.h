@@ -80,8 +80,12 @@ bool rpcctl_types_load(struct cli *cli, const char *symbol,
                        struct rpcrt_types **ret_types,
                        struct rpcctl_names *ret_served, int *ret_exit);
 
+/* Warn of the definitions that were left out of the types, and return how many
+ * warnings were printed. If symbol is not NULL, only of those that name it. */
+size_t rpcctl_skipped_print(const struct cli *cli, const char *symbol);
+
 /* Ask the server for types, and, if served is not NULL, for the names of its
- * services; it must be connected. */
+ * services; it must be connected. If types is NULL, it asks only for the names. */
 bool rpcctl_reflect(struct cli *cli, const char *symbol,
                     struct rpcrt_types *types, struct rpcctl_names *served,
                     int *ret_exit);
@@ -142,6 +146,9 @@ enum rpcctl_how {
 /* Print a message to standard output. False: the reason has been printed. */
 bool rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
                   const struct rpcrt_file *file, unsigned how);
+
+/* Print a warning on standard error. The text may quote the server. */
+void rpcctl_warn(const struct cli *cli, const char *text);
 
 /* With -v: print on standard error what is sent, without secrets, and the outcome of a
  * call. */

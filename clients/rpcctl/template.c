@@ -164,6 +164,7 @@ run(struct cli *cli)
     if (!rpcctl_method_load(cli, cli->argv[0], &what, &exit_code)) {
         return exit_code;
     }
+    (void)rpcctl_skipped_print(cli, what.method->request->name);
     out = open_memstream(&bytes, &size);
     if (out != NULL) {
         put_message(out, what.method->request, NULL);

@@ -10,6 +10,45 @@
 
 #define DESCRIPTORS_SIZE_MAX (32u << 20)
 #define NAME_SIZE 512u
+#define SKIPPED_MAX 1024u
+#define SKIPPED_SHOWN 10u
+
+/* -- definitions that were left out ---------------------------------------- */
+
+/* The reasons wait here, since most don't concern the method that is called. */
+static struct {
+    char reasons[SKIPPED_MAX][RPCRT_TEXT_SIZE];
+    size_t n_reasons;
+} skipped;
+
+static void
+skipped_add(void *arg, const char *reason)
+{
+    (void)arg;
+    if (skipped.n_reasons < SKIPPED_MAX) {
+        (void)snprintf(skipped.reasons[skipped.n_reasons++], RPCRT_TEXT_SIZE,
+                       "left out: %s", reason);
+    }
+}
+
+size_t
+rpcctl_skipped_print(const struct cli *cli, const char *symbol)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < skipped.n_reasons; i++) {
+        if (symbol != NULL && strstr(skipped.reasons[i], symbol) == NULL) {
+            continue;
+        }
+        if (n < SKIPPED_SHOWN || rpcctl_common.verbose) {
+            rpcctl_warn(cli, skipped.reasons[i]);
+        } else if (n == SKIPPED_SHOWN) {
+            rpcctl_warn(cli, "more was left out; -v lists it");
+        }
+        n++;
+    }
+    return n;
+}
 
 /* -- loading --------------------------------------------------------------- */
 
@@ -50,6 +89,8 @@ rpcctl_types_load(struct cli *cli, const char *symbol,
         (void)cli_fail(cli, "%s", rpcrt_last_error());
         return false;
     }
+    skipped.n_reasons = 0;
+    rpcrt_types_skip_invalid(types, skipped_add, NULL);
     if (file != NULL
             ? !file_load(cli, file, types)
             : !rpcctl_connect(cli, ret_exit) ||
@@ -187,7 +228,9 @@ rpcctl_method_load(struct cli *cli, const char *name,
         return false;
     }
     if (!method_find(cli, full, ret_method)) {
-        *ret_exit = CLI_EXIT_USAGE;
+        /* The method may be among what was left out. */
+        *ret_exit = rpcctl_skipped_print(cli, NULL) > 0 ? CLI_EXIT_FAILED
+                                                        : CLI_EXIT_USAGE;
         rpcrt_types_free(ret_method->types);
         return false;
     }

@@ -210,6 +210,7 @@ run(struct cli *cli)
         !rpcctl_types_load(cli, NULL, &ui.types, &ui.served, &exit_code)) {
         return exit_code;
     }
+    (void)rpcctl_skipped_print(cli, NULL);
     exit_code = serve(&ui);
     rpcrt_server_free(ui.server);
     rpcrt_channel_free(cli->channel); /* which may still read a late answer */

@@ -36,6 +36,9 @@ enum { OPTION_SENSITIVE = 58100, OPTION_REQUIRED = 58101 };
 enum { OPTION_LEVEL = 34, LEVEL_NO_SIDE_EFFECTS = 1, LEVEL_IDEMPOTENT = 2 };
 enum { OPTION_ONCE = 58102, OPTION_TOOL = 58103 };
 
+/* Why a field of TYPE_GROUP can't be used. */
+#define RPCRT__NO_GROUPS "groups and DELIMITED fields are not supported"
+
 /* Kinds of parts of a descriptor. */
 enum rpcrt__part {
     RPCRT__PART_NONE, /* none that is read */
@@ -60,6 +63,17 @@ rpcrt__is_map_entry(struct rpcrt__fields message)
 {
     return rpcrt__fields_number(rpcrt__fields_last(message, MESSAGE_OPTIONS),
                                 OPTION_MAP_ENTRY) != 0;
+}
+
+/* Whether a field is an extension. protobuf.js lists extensions among the fields,
+ * both where they are declared and, by their full name, in the extended message. */
+static inline bool
+rpcrt__is_extension(struct rpcrt__fields proto)
+{
+    struct rpcrt__fields name = rpcrt__fields_last(proto, ITEM_NAME);
+
+    return rpcrt__fields_count(proto, FIELD_EXTENDEE) > 0 ||
+           (name.at < name.end && *name.at == '.');
 }
 
 /* Find a declaration of a file by its full name, "kv.v1.Kv.Put": a message alone; or

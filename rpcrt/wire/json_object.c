@@ -9,10 +9,11 @@
 #include <stdio.h>
 #include <string.h>
 
-/* With a name as it stands in the text. */
+/* Reject a member that is no usable field. `name` is as it stands in the text, and
+ * `reason` is NULL if the .proto doesn't declare it. */
 static bool
 refuse_name(struct rpcrt__json_parse *parse, const uint8_t *at,
-            const char *problem, struct rpcrt__json_slice name)
+            const char *reason, struct rpcrt__json_slice name)
 {
     size_t size = name.size;
 
@@ -20,8 +21,10 @@ refuse_name(struct rpcrt__json_parse *parse, const uint8_t *at,
         size = rpcrt__utf8_cut(name.data, 64);
     }
     if (parse->scan.problem == NULL) {
-        (void)snprintf(parse->text, sizeof parse->text, "%s \"%.*s\"", problem,
-                       (int)size, name.data);
+        (void)snprintf(parse->text, sizeof parse->text, "%s \"%.*s\"%s%s",
+                       reason != NULL ? "field" : "unknown field", (int)size,
+                       name.data, reason != NULL ? ": " : "",
+                       reason != NULL ? reason : "");
         (void)rpcrt__json_parse_refuse(parse, at, parse->text);
     }
     return false;
@@ -176,12 +179,13 @@ parse_members(struct rpcrt__json_parse *parse,
 
     while (rpcrt__json_next(&parse->scan, '}', &first)) {
         const ProtobufCFieldDescriptor *field;
+        const char *reason;
 
         if (!rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
             return false;
         }
         at = (const uint8_t *)raw.data - 1;
-        field = rpcrt__json_field_by_name(type, name);
+        field = rpcrt__json_field_by_name(type, name, &reason);
         if (field != NULL) {
             rpcrt__json_parse_enter(parse)->field = field->name;
             if (!parse_field(parse, type, field, base, at, depth)) {
@@ -190,7 +194,7 @@ parse_members(struct rpcrt__json_parse *parse,
             rpcrt__json_parse_leave(parse);
         } else if (!parse->ignore_unknown &&
                    !(in_any && rpcrt__json_is_type_name(name))) {
-            return refuse_name(parse, at, "unknown field", raw);
+            return refuse_name(parse, at, reason, raw);
         } else if (!rpcrt__json_skip(&parse->scan)) {
             return false;
         }

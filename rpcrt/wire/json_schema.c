@@ -288,9 +288,11 @@ rpcrt__json_is_sensitive(const struct rpcrt__json_type *type,
 
 /* One FieldDescriptorProto. */
 struct field_names {
+    struct rpcrt__fields proto;
     uint64_t number;
     struct rpcrt__json_slice name;
     struct rpcrt__json_slice json_name;
+    bool is_extension;
 };
 
 /* The next field of a DescriptorProto. */
@@ -304,11 +306,14 @@ next_field(struct rpcrt__fields *proto, struct field_names *ret_names)
         return false;
     }
     memset(ret_names, 0, sizeof *ret_names);
+    ret_names->proto = field;
     while (field.at < field.end && rpcrt__fields_next(&field, &part)) {
         if (rpcrt__field_is(&part, ITEM_NAME)) {
             ret_names->name = slice_of(&part);
         } else if (rpcrt__field_is(&part, FIELD_JSON_NAME)) {
             ret_names->json_name = slice_of(&part);
+        } else if (rpcrt__field_is(&part, FIELD_EXTENDEE)) {
+            ret_names->is_extension = true;
         } else if (part.number == FIELD_NUMBER &&
                    part.type == RPCRT__WIRE_VARINT) {
             ret_names->number = part.value;
@@ -340,7 +345,7 @@ name_ahead(struct rpcrt__fields *proto, uint32_t number)
     struct field_names names = {.number = 0};
 
     while (next_field(proto, &names)) {
-        if (names.number == number) {
+        if (names.number == number && !names.is_extension) {
             return names.json_name;
         }
     }
@@ -391,14 +396,28 @@ find_by_ordinary_name(const ProtobufCMessageDescriptor *descriptor,
     return NULL;
 }
 
+/* Say why a declared field is not in its message's descriptor. */
+static const char *
+why_left_out(struct rpcrt__fields field)
+{
+    if (rpcrt__fields_number(field, FIELD_TYPE) == TYPE_GROUP) {
+        return RPCRT__NO_GROUPS;
+    }
+    return rpcrt__is_extension(field)
+               ? "extensions are not supported"
+               : "its definition is invalid, or its type is missing";
+}
+
 const ProtobufCFieldDescriptor *
 rpcrt__json_field_by_name(const struct rpcrt__json_type *type,
-                          struct rpcrt__json_slice name)
+                          struct rpcrt__json_slice name,
+                          const char **ret_reason)
 {
     struct rpcrt__fields proto = type->proto;
-    struct field_names names = {.number = 0};
-    uint64_t number = 0;
+    struct field_names names = {.number = 0}, found = names;
+    const ProtobufCFieldDescriptor *field;
 
+    *ret_reason = NULL;
     if (proto.at == NULL) {
         return find_by_ordinary_name(type->descriptor, name);
     }
@@ -406,15 +425,22 @@ rpcrt__json_field_by_name(const struct rpcrt__json_type *type,
         if (names.json_name.size > 0
                 ? slice_is(name, names.json_name.data, names.json_name.size)
                 : is_camel(names.name, name)) {
-            number = names.number;
+            found = names;
             break;
         }
         if (slice_is(name, names.name.data, names.name.size)) {
-            number = names.number;
+            found = names;
         }
     }
-    return number > 0 && number <= UINT32_MAX
-               ? protobuf_c_message_descriptor_get_field(type->descriptor,
-                                                         (unsigned)number)
-               : NULL;
+    if (found.number == 0 || found.number > UINT32_MAX) {
+        return NULL;
+    }
+    field = protobuf_c_message_descriptor_get_field(type->descriptor,
+                                                    (unsigned)found.number);
+    /* An extension may share its number with a field of the message. */
+    if (field == NULL || found.is_extension) {
+        *ret_reason = why_left_out(found.proto);
+        return NULL;
+    }
+    return field;
 }

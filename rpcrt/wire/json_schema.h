@@ -77,10 +77,13 @@ rpcrt__json_field_name(struct rpcrt__json_type *type,
                        const ProtobufCFieldDescriptor *field,
                        struct rpcrt__json_buffer *scratch);
 
-/* The field that has a name in JSON, or in the .proto; NULL if none has. */
+/* Find a field by its name in JSON or in the .proto; NULL if there is none. If the
+ * .proto declares the field but rpcrt_types_link() left it out, ret_reason receives
+ * why; otherwise NULL. */
 const ProtobufCFieldDescriptor *
 rpcrt__json_field_by_name(const struct rpcrt__json_type *type,
-                          struct rpcrt__json_slice name);
+                          struct rpcrt__json_slice name,
+                          const char **ret_reason);
 
 /* The next character of a name in lowerCamelCase; 0 at its end. */
 static inline char

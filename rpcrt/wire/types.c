@@ -91,7 +91,7 @@ types_make_service(struct rpcrt_types *types,
     if (methods == NULL) {
         return;
     }
-    for (; rpcrt__fields_find(&rest, SERVICE_METHOD, &proto); n++) {
+    while (rpcrt__fields_find(&rest, SERVICE_METHOD, &proto)) {
         methods[n].path =
             path_make(types, symbol, rpcrt__fields_last(proto, ITEM_NAME));
         methods[n].request = message_of(
@@ -99,8 +99,10 @@ types_make_service(struct rpcrt_types *types,
         methods[n].reply =
             message_of(types, symbol, rpcrt__fields_last(proto, METHOD_REPLY));
         methods[n].flags = flags_of(proto);
+        n += !rpcrt__types_skip(types);
     }
-    methods[n].request = (const void *)&symbol->file->file;
+    methods[n] =
+        (struct rpcrt_method){.request = (const void *)&symbol->file->file};
     symbol->made.service.name = symbol->name;
     symbol->made.service.methods = methods;
     symbol->made.service.n_methods = n;
@@ -137,6 +139,26 @@ rpcrt__types_refuse(struct rpcrt_types *types,
 {
     return rpcrt__types_fail(types, RPCRT_INVALID_ARGUMENT, "%s: %s: %s",
                              symbol->file->own.name, symbol->name, what);
+}
+
+bool
+rpcrt__types_skip(struct rpcrt_types *types)
+{
+    if (types->skip == NULL || rpcrt__types_ok(types) ||
+        types->error.code == RPCRT_RESOURCE_EXHAUSTED) {
+        return false;
+    }
+    types->skip(types->skip_arg, types->error.text);
+    types->error.code = RPCRT_OK;
+    return true;
+}
+
+void
+rpcrt_types_skip_invalid(struct rpcrt_types *types, rpcrt_types_skip_fn *fn,
+                         void *arg)
+{
+    types->skip = fn;
+    types->skip_arg = arg;
 }
 
 void *
@@ -341,6 +363,7 @@ rpcrt_types_add(struct rpcrt_types *types, const void *descriptor, size_t size)
         }
         proto = (struct rpcrt__fields){copy, copy + size};
         file_add(types, proto);
+        (void)rpcrt__types_skip(types);
     }
     return result_of(types);
 }
@@ -351,7 +374,9 @@ rpcrt_types_add_set(struct rpcrt_types *types, const void *set, size_t size)
     struct rpcrt__fields files = {set, (const uint8_t *)set + size}, file;
     enum rpcrt_code code = RPCRT_OK;
 
-    (void)is_sound(types, files, RPCRT__PART_SET);
+    if (!is_sound(types, files, RPCRT__PART_SET)) {
+        return result_of(types);
+    }
     while (code == RPCRT_OK && rpcrt__fields_find(&files, SET_FILE, &file)) {
         code = rpcrt_types_add(types, file.at, (size_t)(file.end - file.at));
     }
@@ -365,8 +390,12 @@ rpcrt_types_missing(struct rpcrt_types *types)
 
     while (rpcrt__types_ok(types)) {
         while (rpcrt__fields_find(&types->asked_rest, FILE_IMPORT, &name)) {
-            if (file_find(types, name) == NULL) {
-                return file_name(types, name);
+            const char *missing =
+                file_find(types, name) == NULL ? file_name(types, name) : NULL;
+
+            if (!rpcrt__types_skip(types) &&
+                (missing != NULL || !rpcrt__types_ok(types))) {
+                return missing;
             }
         }
         if ((types->asked == NULL ? types->files : types->asked->next) ==
@@ -391,8 +420,9 @@ make_all(struct rpcrt_types *types, enum rpcrt__types_kind kind,
 
     for (symbol = types->symbols; symbol != NULL && rpcrt__types_ok(types);
          symbol = symbol->next) {
-        if (symbol->kind == kind) {
+        if (symbol->kind == kind && !symbol->skipped) {
             make(types, symbol);
+            symbol->skipped = rpcrt__types_skip(types);
         }
     }
 }
@@ -455,15 +485,15 @@ services_list(struct rpcrt_types *types)
 enum rpcrt_code
 rpcrt_types_link(struct rpcrt_types *types)
 {
-    if (!types->linked) {
+    if (!types->linked && rpcrt__types_ok(types)) {
         rpcrt__types_collect(types);
         make_all(types, RPCRT__TYPES_ENUM, rpcrt__types_make_enum);
         make_all(types, RPCRT__TYPES_MESSAGE, rpcrt__types_make_message);
         make_all(types, RPCRT__TYPES_SERVICE, types_make_service);
         files_finish(types);
         services_list(types);
-        types->linked = true;
     }
+    types->linked = true;
     return result_of(types);
 }
 
@@ -476,7 +506,9 @@ find(const struct rpcrt_types *types, const char *name,
 {
     const struct rpcrt__types_symbol *symbol = rpcrt__types_find(types, name);
 
-    return symbol != NULL && symbol->kind == kind ? &symbol->made : NULL;
+    return symbol != NULL && symbol->kind == kind && !symbol->skipped
+               ? &symbol->made
+               : NULL;
 }
 
 const ProtobufCMessageDescriptor *

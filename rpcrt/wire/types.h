@@ -51,7 +51,10 @@ struct rpcrt__types_symbol {
     const char *name; /* in full */
     struct rpcrt__types_file *file;
     struct rpcrt__fields proto;
+    size_t order; /* its index in the list */
     enum rpcrt__types_kind kind;
+    bool is_map_entry;
+    bool skipped; /* invalid or a duplicate: `made` must not be used */
     union {
         ProtobufCMessageDescriptor message;
         ProtobufCEnumDescriptor enumeration;
@@ -74,6 +77,8 @@ struct rpcrt_types {
     size_t n_symbols;
     const struct rpcrt_service **services;
     size_t n_services;
+    rpcrt_types_skip_fn *skip; /* NULL: invalid definitions are errors */
+    void *skip_arg;
     bool linked;
 };
 
@@ -90,6 +95,10 @@ bool rpcrt__types_fail(struct rpcrt_types *types, enum rpcrt_code code,
 bool rpcrt__types_refuse(struct rpcrt_types *types,
                          const struct rpcrt__types_symbol *symbol,
                          const char *what);
+
+/* Report and clear the error, if the program skips invalid definitions. Returns
+ * true if it did, and the caller then leaves out the current definition. */
+bool rpcrt__types_skip(struct rpcrt_types *types);
 
 /* Zeroed memory for n items of a size; NULL: it has failed. */
 void *rpcrt__types_alloc(struct rpcrt_types *types, size_t n, size_t size);
@@ -112,8 +121,9 @@ void rpcrt__types_collect(struct rpcrt_types *types);
 struct rpcrt__types_symbol *rpcrt__types_find(const struct rpcrt_types *types,
                                               const char *name);
 
-/* The symbol that a reference like ".kv.v1.PutRequest" names; NULL: there is none,
- * which has failed. `where` is a symbol of `file`. */
+/* Find the message or enum that a type name refers to: a full name such as
+ * ".kv.v1.PutRequest", or one relative to `where`, the full name of a field or a
+ * service in `file`. Sets the error and returns NULL if there is none. */
 struct rpcrt__types_symbol *
 rpcrt__types_resolve(struct rpcrt_types *types,
                      const struct rpcrt__types_file *file, const char *where,
@@ -143,6 +153,7 @@ struct rpcrt__types_field {
     uint64_t type;
     uint64_t oneof; /* index + 1; 0: none */
     bool has_default;
+    bool is_proto3; /* it follows proto3's rules for presence */
     bool packed;
     bool deprecated;
     bool sensitive;

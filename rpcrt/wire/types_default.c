@@ -54,11 +54,13 @@ real_read(const char *text, bool is_float, double *ret_number)
 {
     size_t sign = *text == '-' ? 1 : 0;
 
-    if (strcmp(text + sign, "inf") == 0) {
+    /* The second spellings are those of protobuf.js. */
+    if (strcmp(text + sign, "inf") == 0 ||
+        strcmp(text + sign, "Infinity") == 0) {
         *ret_number = sign > 0 ? -(double)INFINITY : (double)INFINITY;
         return true;
     }
-    if (strcmp(text + sign, "nan") == 0) {
+    if (strcmp(text + sign, "nan") == 0 || strcmp(text + sign, "NaN") == 0) {
         *ret_number = (double)NAN;
         return true;
     }

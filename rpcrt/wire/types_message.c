@@ -146,6 +146,18 @@ static const ProtobufCType c_types[TYPE_LAST + 1] = {
 /* In the place of an int32. */
 #define NO_ONEOF (UINT64_C(1) << 32)
 
+/* Whether a field shows that it comes from proto2. protobuf.js calls every file
+ * proto3, but keeps defaults, and writes `packed` on all proto2 fields. Without
+ * presence, a zero would not be sent, and the receiver would see the default or
+ * miss a required field. */
+static bool
+has_proto2_marks(const struct rpcrt__types_field *field,
+                 struct rpcrt__fields options)
+{
+    return field->has_default || field->label == LABEL_REQUIRED ||
+           rpcrt__fields_number_or(options, OPTION_PACKED, 1) == 0;
+}
+
 static void
 field_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
            struct rpcrt__fields proto, struct rpcrt__types_field *field)
@@ -162,6 +174,8 @@ field_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     field->label = rpcrt__fields_number_or(proto, FIELD_LABEL, LABEL_OPTIONAL);
     field->type = rpcrt__fields_number(proto, FIELD_TYPE);
     field->oneof = oneof == NO_ONEOF ? 0 : (uint64_t)(uint32_t)oneof + 1;
+    field->is_proto3 =
+        symbol->file->is_proto3 && !has_proto2_marks(field, options);
     field->packed = rpcrt__fields_number_or(options, OPTION_PACKED,
                                             symbol->file->is_proto3) != 0;
     field->deprecated = rpcrt__fields_number(options, OPTION_DEPRECATED) != 0;
@@ -195,7 +209,10 @@ fields_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     }
     fields = rpcrt__types_alloc(types, n_max + 1, sizeof *fields);
     while (fields != NULL && rpcrt__fields_find(&rest, MESSAGE_FIELD, &proto)) {
-        field_read(types, symbol, proto, &fields[n++]);
+        if (!rpcrt__is_extension(proto)) {
+            field_read(types, symbol, proto, &fields[n]);
+            n += !rpcrt__types_skip(types);
+        }
     }
     if (!rpcrt__types_ok(types)) {
         return NULL;
@@ -216,6 +233,7 @@ refuse(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
                              what);
 }
 
+/* Whether a field can be part of its message. Sets the error if it is invalid. */
 static bool
 field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
             const struct rpcrt__types_field *field, size_t n_oneofs)
@@ -223,16 +241,16 @@ field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     if (field->number == 0 || field->number > RPCRT__TYPES_NUMBER_MAX) {
         return refuse(types, symbol, field, "a number that no field can have");
     }
-    if (field->label < LABEL_OPTIONAL || field->label > LABEL_REPEATED ||
-        (field->label == LABEL_REQUIRED && symbol->file->is_proto3)) {
+    if (field->label < LABEL_OPTIONAL || field->label > LABEL_REPEATED) {
         return refuse(types, symbol, field, "neither optional nor repeated");
     }
     if (field->type == TYPE_GROUP) {
-        return rpcrt__types_fail(
-            types, RPCRT_UNIMPLEMENTED, "%s: %s.%s: groups are not supported",
-            symbol->file->own.name, symbol->name, field->name);
+        /* Left out in any case; an error only in order to be reported. */
+        return types->skip != NULL &&
+               refuse(types, symbol, field, RPCRT__NO_GROUPS);
     }
-    if (field->type == 0 || field->type > TYPE_LAST) {
+    if ((field->type == 0 && field->type_name.at == field->type_name.end) ||
+        field->type > TYPE_LAST) {
         return refuse(types, symbol, field, "of no known type");
     }
     if (field->oneof > n_oneofs ||
@@ -245,7 +263,7 @@ field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
 /* -- making ---------------------------------------------------------------- */
 
 static ProtobufCLabel
-label_of(const struct rpcrt__types_field *field, bool is_proto3)
+label_of(const struct rpcrt__types_field *field)
 {
     switch (field->label) {
     case LABEL_REPEATED:
@@ -253,7 +271,8 @@ label_of(const struct rpcrt__types_field *field, bool is_proto3)
     case LABEL_REQUIRED:
         return PROTOBUF_C_LABEL_REQUIRED;
     default:
-        return is_proto3 ? PROTOBUF_C_LABEL_NONE : PROTOBUF_C_LABEL_OPTIONAL;
+        return field->is_proto3 ? PROTOBUF_C_LABEL_NONE
+                                : PROTOBUF_C_LABEL_OPTIONAL;
     }
 }
 
@@ -267,10 +286,11 @@ is_packed(const struct rpcrt__types_field *field,
            made->type != PROTOBUF_C_TYPE_MESSAGE && field->packed;
 }
 
-/* The message or enum that a field is of. */
+/* Find a field's message or enum. Sets the field's type if the descriptor gives
+ * only the type name. */
 static const void *
 reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
-          const struct rpcrt__types_field *field)
+          struct rpcrt__types_field *field)
 {
     const char *where = rpcrt__types_join(types, symbol->name, field->name);
     const struct rpcrt__types_symbol *found =
@@ -281,6 +301,10 @@ reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     if (found == NULL) {
         return NULL;
     }
+    if (field->type == 0) {
+        field->type =
+            found->kind == RPCRT__TYPES_ENUM ? TYPE_ENUM : TYPE_MESSAGE;
+    }
     if ((found->kind == RPCRT__TYPES_ENUM) != (field->type == TYPE_ENUM)) {
         (void)refuse(types, symbol, field, "an enum for a message, or so");
     }
@@ -289,16 +313,16 @@ reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
 
 static void
 field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
-           const struct rpcrt__types_field *field,
-           ProtobufCFieldDescriptor *made)
+           struct rpcrt__types_field *field, ProtobufCFieldDescriptor *made)
 {
-    bool is_proto3 = symbol->file->is_proto3;
-
-    made->name = field->name;
+    *made = (ProtobufCFieldDescriptor){.name = field->name};
+    if (field->type == 0 || field->type == TYPE_MESSAGE ||
+        field->type == TYPE_ENUM) {
+        made->descriptor = reference(types, symbol, field);
+    }
     made->id = (uint32_t)field->number;
-    made->label = label_of(field, is_proto3);
+    made->label = label_of(field);
     made->type = c_types[field->type];
-    made->flags = 0;
     if (field->oneof > 0) {
         made->flags |= PROTOBUF_C_FIELD_FLAG_ONEOF;
     }
@@ -307,9 +331,6 @@ field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     }
     if (field->deprecated) {
         made->flags |= PROTOBUF_C_FIELD_FLAG_DEPRECATED;
-    }
-    if (field->type == TYPE_MESSAGE || field->type == TYPE_ENUM) {
-        made->descriptor = reference(types, symbol, field);
     }
     /* protobuf-c would write defaults of a oneof over each other. */
     if (!rpcrt__types_ok(types) || field->oneof > 0) {
@@ -370,6 +391,8 @@ sort_by_name(struct rpcrt_types *types,
                                     "%s: %s: two fields are named %s",
                                     symbol->file->own.name, symbol->name,
                                     names[i].name);
+            /* Both stay, since their numbers tell them apart. */
+            (void)rpcrt__types_skip(types);
         }
     }
     return sorted;
@@ -426,23 +449,26 @@ rpcrt__types_make_message(struct rpcrt_types *types,
                           struct rpcrt__types_symbol *symbol)
 {
     size_t n_oneofs = rpcrt__fields_count(symbol->proto, MESSAGE_ONEOF);
-    unsigned n = 0;
-    const struct rpcrt__types_field *fields = fields_read(types, symbol, &n);
+    unsigned n_declared = 0;
+    struct rpcrt__types_field *fields = fields_read(types, symbol, &n_declared);
     ProtobufCFieldDescriptor *made =
-        rpcrt__types_alloc(types, (size_t)n + 1, sizeof *made);
+        rpcrt__types_alloc(types, (size_t)n_declared + 1, sizeof *made);
+    unsigned n = 0;
     size_t size;
-    unsigned i;
 
-    for (i = 0; i < n && rpcrt__types_ok(types); i++) {
-        if (!field_check(types, symbol, &fields[i], n_oneofs)) {
-            return;
+    /* The fields that are kept move to the front. */
+    for (unsigned i = 0; i < n_declared && rpcrt__types_ok(types); i++) {
+        bool usable;
+
+        fields[n] = fields[i];
+        usable =
+            field_check(types, symbol, &fields[n], n_oneofs) &&
+            (n == 0 || fields[n].number != fields[n - 1].number ||
+             refuse(types, symbol, &fields[n], "another field has its number"));
+        if (usable) {
+            field_make(types, symbol, &fields[n], &made[n]);
         }
-        if (i > 0 && fields[i].number == fields[i - 1].number) {
-            (void)refuse(types, symbol, &fields[i],
-                         "another field has its number");
-            return;
-        }
-        field_make(types, symbol, &fields[i], &made[i]);
+        n += !rpcrt__types_skip(types) && usable;
     }
     if (!rpcrt__types_ok(types)) {
         return;

@@ -91,8 +91,10 @@ symbol_add(struct rpcrt_types *types, struct rpcrt__types_file *file,
     symbol->file = file;
     symbol->proto = proto;
     symbol->kind = kind;
+    symbol->order = types->n_symbols;
     if (kind == RPCRT__TYPES_MESSAGE) {
         symbol->made.message.short_name = name;
+        symbol->is_map_entry = rpcrt__is_map_entry(proto);
         file->own.n_messages++;
     }
     *types->symbols_end = symbol;
@@ -112,6 +114,7 @@ symbols_add(struct rpcrt_types *types, struct rpcrt__types_file *file,
     while (rpcrt__types_ok(types) &&
            rpcrt__fields_find(&scope, number, &proto)) {
         (void)symbol_add(types, file, where, kind, proto);
+        (void)rpcrt__types_skip(types);
     }
 }
 
@@ -132,6 +135,9 @@ messages_add(struct rpcrt_types *types, struct rpcrt__types_file *file,
                 types, RPCRT_INVALID_ARGUMENT,
                 "%s: messages are declared more than %u levels deep in others",
                 file->own.name, RPCRT_MESSAGE_DEPTH_MAX);
+        }
+        if (rpcrt__types_skip(types)) {
+            continue;
         }
         if (!rpcrt__types_ok(types)) {
             return;
@@ -165,13 +171,44 @@ compare_symbols(const void *a, const void *b)
     return strcmp((*left)->name, (*right)->name);
 }
 
+/* Sort by name, and keep duplicates in the order of their files. */
+static int
+compare_in_order(const void *a, const void *b)
+{
+    const struct rpcrt__types_symbol *const *left = a;
+    const struct rpcrt__types_symbol *const *right = b;
+    int order = compare_symbols(a, b);
+
+    return order != 0 ? order : (*left)->order < (*right)->order ? -1 : 1;
+}
+
+/* Remove all but the first definition of each name from the sorted index. */
+static void
+drop_duplicates(struct rpcrt_types *types)
+{
+    struct rpcrt__types_symbol **sorted = types->by_name;
+    size_t n = 0;
+
+    for (size_t i = 0; i < types->n_symbols; i++) {
+        if (n == 0 || compare_symbols(&sorted[n - 1], &sorted[i]) != 0) {
+            sorted[n++] = sorted[i];
+            continue;
+        }
+        (void)rpcrt__types_fail(types, RPCRT_ALREADY_EXISTS,
+                                "%s and %s: both have %s",
+                                sorted[n - 1]->file->own.name,
+                                sorted[i]->file->own.name, sorted[i]->name);
+        sorted[i]->skipped = rpcrt__types_skip(types);
+    }
+    types->n_symbols = n;
+}
+
 void
 rpcrt__types_collect(struct rpcrt_types *types)
 {
     struct rpcrt__types_file *file;
     struct rpcrt__types_symbol *symbol;
     size_t n = 0;
-    size_t i;
 
     for (file = types->files; file != NULL; file = file->next) {
         file_collect(types, file);
@@ -186,17 +223,8 @@ rpcrt__types_collect(struct rpcrt_types *types)
         types->by_name[n++] = symbol;
     }
     qsort(types->by_name, n, sizeof(struct rpcrt__types_symbol *),
-          compare_symbols);
-    for (i = 1; i < n; i++) {
-        const struct rpcrt__types_symbol *twin = types->by_name[i];
-
-        if (compare_symbols(&types->by_name[i - 1], &types->by_name[i]) == 0) {
-            (void)rpcrt__types_fail(types, RPCRT_ALREADY_EXISTS,
-                                    "%s and %s: both have %s",
-                                    types->by_name[i - 1]->file->own.name,
-                                    twin->file->own.name, twin->name);
-        }
-    }
+          compare_in_order);
+    drop_duplicates(types);
 }
 
 /* -- finding --------------------------------------------------------------- */
@@ -216,6 +244,97 @@ rpcrt__types_find(const struct rpcrt_types *types, const char *name)
     return found != NULL ? *found : NULL;
 }
 
+/* Whether a map entry was generated for the field `where`: Order.ByNameEntry or
+ * Order.ByName for Order.by_name. */
+static bool
+is_entry_of(const struct rpcrt__types_symbol *entry, const char *where)
+{
+    const char *name = entry->name;
+
+    for (;; name++, where++) {
+        name += strspn(name, "_");
+        where += strspn(where, "_");
+        if (*where == '\0') {
+            return *name == '\0' || strcmp(name, "Entry") == 0;
+        }
+        if (*name == '\0' || (*name | 0x20) != (*where | 0x20)) {
+            return false;
+        }
+    }
+}
+
+/* Whether a name is the file's package, or a package around it. */
+static bool
+is_own_package(const struct rpcrt__types_file *file, const char *name)
+{
+    size_t size = strlen(name);
+
+    return strncmp(file->package, name, size) == 0 &&
+           (file->package[size] == '\0' || file->package[size] == '.');
+}
+
+/*
+ * Look up a relative name as protoc does: the innermost scope that has the name's
+ * first component decides.
+ *
+ * Other files' packages hide nothing, because protoc sees only imported files and
+ * protobuf.js lists no imports. Nor do map entries: protobuf.js names the entry of
+ * `map<string, Item> item` "Item".
+ */
+static struct rpcrt__types_symbol *
+find_relative(const struct rpcrt_types *types,
+              const struct rpcrt__types_file *file, const char *where,
+              const char *name)
+{
+    char full[2 * RPCRT__TYPES_NAME_MAX + 2];
+    size_t scope = strnlen(where, RPCRT__TYPES_NAME_MAX);
+    size_t first = strcspn(name, ".");
+
+    do {
+        struct rpcrt__types_symbol *symbol;
+        bool decides;
+
+        while (scope > 0 && where[scope - 1] != '.') {
+            scope--;
+        }
+        memcpy(full, where, scope);
+        memcpy(full + scope, name, first);
+        full[scope + first] = '\0';
+        symbol = rpcrt__types_find(types, full);
+        if (symbol != NULL && symbol->is_map_entry &&
+            !is_entry_of(symbol, where)) {
+            continue;
+        }
+        if (name[first] == '\0') {
+            decides = symbol != NULL && symbol->kind != RPCRT__TYPES_SERVICE;
+        } else {
+            decides = symbol != NULL || is_own_package(file, full);
+            memcpy(full + scope, name, strlen(name) + 1);
+            symbol = rpcrt__types_find(types, full);
+            decides = decides || symbol != NULL;
+        }
+        if (decides) {
+            return symbol;
+        }
+    } while (scope-- > 0);
+    return NULL;
+}
+
+static bool
+is_type_name(struct rpcrt__fields bytes)
+{
+    size_t size = (size_t)(bytes.end - bytes.at);
+
+    for (size_t i = 0; i < size; i++) {
+        uint8_t c = bytes.at[i];
+
+        if (!is_letter(c) && c != '.' && (c < '0' || c > '9')) {
+            return false;
+        }
+    }
+    return size > 0 && size <= RPCRT__TYPES_NAME_MAX;
+}
+
 struct rpcrt__types_symbol *
 rpcrt__types_resolve(struct rpcrt_types *types,
                      const struct rpcrt__types_file *file, const char *where,
@@ -223,24 +342,24 @@ rpcrt__types_resolve(struct rpcrt_types *types,
 {
     char name[RPCRT__TYPES_NAME_MAX + 1];
     size_t size = (size_t)(reference.end - reference.at);
-    struct rpcrt__types_symbol *symbol = NULL;
+    struct rpcrt__types_symbol *symbol;
 
-    /* protoc writes them all in full, with a dot in front. */
-    if (size < 2 || size > RPCRT__TYPES_NAME_MAX || *reference.at != '.' ||
-        memchr(reference.at, '\0', size) != NULL) {
+    if (!is_type_name(reference)) {
         (void)rpcrt__types_fail(types, RPCRT_INVALID_ARGUMENT,
-                                "%s: %s: its type is not given in full",
+                                "%s: %s: its type name is missing or invalid",
                                 file->own.name, where);
         return NULL;
     }
-    memcpy(name, reference.at + 1, size - 1);
-    name[size - 1] = '\0';
-    symbol = rpcrt__types_find(types, name);
-    if (symbol == NULL || symbol->kind == RPCRT__TYPES_SERVICE) {
+    memcpy(name, reference.at, size);
+    name[size] = '\0';
+    symbol = name[0] == '.' ? rpcrt__types_find(types, name + 1)
+                            : find_relative(types, file, where, name);
+    if (symbol == NULL || symbol->kind == RPCRT__TYPES_SERVICE ||
+        symbol->skipped) {
         (void)rpcrt__types_fail(types, RPCRT_NOT_FOUND,
                                 "%s: %s: there is no type %s; is a file "
                                 "missing?",
-                                file->own.name, where, name);
+                                file->own.name, where, name + (name[0] == '.'));
         return NULL;
     }
     return symbol;

@@ -13,7 +13,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void
-check(const struct rpcrt_file *file)
+check(const struct rpcrt_file *file, bool is_whole)
 {
     Google__Protobuf__FileDescriptorProto *descriptor =
         google__protobuf__file_descriptor_proto__unpack(
@@ -33,7 +33,8 @@ check(const struct rpcrt_file *file)
     rpcctl_proto_init(&proto, out, descriptor);
     rpcctl_proto_file(&proto);
     if (fclose(out) != 0 ||
-        (parse_proto_takes(file->descriptor, file->descriptor_size) &&
+        (is_whole &&
+         parse_proto_takes(file->descriptor, file->descriptor_size) &&
          !parse_proto_same(file->descriptor, file->descriptor_size, text,
                            size))) {
         abort();
@@ -42,18 +43,28 @@ check(const struct rpcrt_file *file)
     google__protobuf__file_descriptor_proto__free_unpacked(descriptor, NULL);
 }
 
+static void
+skip(void *is_whole, const char *reason)
+{
+    (void)reason;
+    *(bool *)is_whole = false;
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    bool is_whole = true;
     struct rpcrt_types *types = NULL;
 
     if (rpcrt_types_new(&types) != RPCRT_OK) {
         abort();
     }
+    rpcrt_types_skip_invalid(types, skip, &is_whole);
     if (rpcrt_types_add(types, data, size) == RPCRT_OK) {
         /* Its imports are left out. */
-        if (rpcrt_types_link(types) == RPCRT_OK) {
-            check(rpcrt_types_file_at(types, 0));
+        if (rpcrt_types_link(types) == RPCRT_OK &&
+            rpcrt_types_file_at(types, 0) != NULL) {
+            check(rpcrt_types_file_at(types, 0), is_whole);
         }
     }
     rpcrt_types_free(types);

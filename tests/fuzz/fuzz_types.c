@@ -50,8 +50,17 @@ use(const ProtobufCMessageDescriptor *descriptor, const struct rpcrt_file *file,
     rpcrt__arena_fini(&arena);
 }
 
-int
-LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void
+skip(void *arg, const char *reason)
+{
+    (void)arg;
+    if (*reason == '\0') {
+        abort();
+    }
+}
+
+static void
+link_and_use(const uint8_t *data, size_t size, bool skips)
 {
     struct rpcrt_types *types = NULL;
     enum rpcrt_code code;
@@ -59,8 +68,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t j;
 
     if (rpcrt_types_new(&types) != RPCRT_OK) {
-        return 0;
+        return;
     }
+    rpcrt_types_skip_invalid(types, skips ? skip : NULL, NULL);
     code = rpcrt_types_add_set(types, data, size);
     while (code == RPCRT_OK && rpcrt_types_missing(types) != NULL) {
     }
@@ -83,5 +93,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         }
     }
     rpcrt_types_free(types);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    link_and_use(data, size, false);
+    link_and_use(data, size, true);
     return 0;
 }

@@ -21,7 +21,11 @@
  * policy, whatever their .proto says.
  *
  * Descriptors may come from untrusted sources. proto2 and proto3 are supported.
- * Groups, editions and extensions are not; extensions remain unknown fields.
+ * Editions are not.
+ *
+ * Type names may be relative. Extensions and groups (DELIMITED fields in
+ * editions) are left out of their messages, so their data remains unknown
+ * fields.
  */
 #ifndef RPCRT_TYPES_H
 #define RPCRT_TYPES_H
@@ -51,6 +55,20 @@ rpcrt_types_new(struct rpcrt_types **ret_types);
 /** Free a set of types. This includes all descriptors, files, services and
  * names that came from it. NULL does nothing. */
 RPCRT_API void rpcrt_types_free(struct rpcrt_types *types);
+
+/** Receives the reason why a definition is skipped. It names the file and the
+ * symbol, and is valid until the callback returns. */
+typedef void rpcrt_types_skip_fn(void *arg, const char *reason);
+
+/**
+ * Skip invalid definitions instead of failing, so that the others can be used.
+ * From now on, adding and linking leave out each file, type, field or method
+ * that is invalid, is defined twice, or needs a missing type. They call fn for
+ * it, and for each group. They still fail for a malformed set, and with
+ * RESOURCE_EXHAUSTED.
+ */
+RPCRT_API void rpcrt_types_skip_invalid(struct rpcrt_types *types,
+                                        rpcrt_types_skip_fn *fn, void *arg);
 
 /**
  * Add one file. The descriptor is copied. You may add its imports later. Adding
@@ -84,9 +102,9 @@ RPCRT_API const char *rpcrt_types_missing(struct rpcrt_types *types);
  *
  * Returns  OK; INVALID_ARGUMENT for an invalid definition; NOT_FOUND for a type
  *          that no file defines; ALREADY_EXISTS for a name that is defined
- *          twice; UNIMPLEMENTED for a group; RESOURCE_EXHAUSTED as for
- *          rpcrt_types_add(). rpcrt_last_error() has the message, which names
- *          the file and the symbol. After a failure, you can only free the set.
+ *          twice; RESOURCE_EXHAUSTED as for rpcrt_types_add().
+ *          rpcrt_last_error() has the message, which names the file and the
+ *          symbol. After a failure, you can only free the set.
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_types_link(struct rpcrt_types *types);

@@ -164,7 +164,7 @@ Test(reflected, a_service_that_is_not_served_is_not_listed, .timeout = 60)
 
     OLD_DESK(desk, &manner);
     EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
-    EXPECT_OUT(&desk, "");
+    EXPECT_OUT(&desk, "probe.v1.Another\n");
     EXPECT_EXIT(&desk, 2, RPCCTL_REFLECTED(&desk, "ls", "probe.v1.Probe"));
     EXPECT_IN(desk.result.err, "no service 'probe.v1.Probe'");
 }
@@ -174,12 +174,14 @@ Test(reflected, nonsense_is_told_and_harms_nobody, .timeout = 60)
     atomic_int manner = MALFORMED;
 
     OLD_DESK(desk, &manner);
-    EXPECT_EXIT(&desk, 1, RPCCTL_REFLECTED(&desk, "ls"));
-    EXPECT_IN(desk.result.err, "its reflection: a descriptor");
+    EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
+    EXPECT_OUT(&desk, "probe.v1.Probe\n");
+    EXPECT_EXIT(&desk, 1, RPCCTL_REFLECTED(&desk, "ls", "-l"));
+    EXPECT_IN(desk.result.err, "left out: a descriptor that is malformed");
     atomic_store(&manner, ENDS);
-    EXPECT_EXIT(&desk, 64 + RPCRT_ABORTED, RPCCTL_REFLECTED(&desk, "ls"));
+    EXPECT_EXIT(&desk, 64 + RPCRT_ABORTED, RPCCTL_REFLECTED(&desk, "ls", "-l"));
     EXPECT_IN(desk.result.err, "ABORTED: no more");
     atomic_store(&manner, LISTS);
-    EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls"));
+    EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls", "-l"));
     EXPECT_OUT(&desk, "");
 }

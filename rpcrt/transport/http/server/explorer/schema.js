@@ -5,7 +5,7 @@ import { kindOf, snake } from "./values.js";
 const TYPES = ["", "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", "message",
   "message", "bytes", "uint32", "enum", "sfixed32", "sfixed64", "sint32", "sint64"];
 // Field numbers of options: rpcrt/v1/options.proto, descriptor.proto, google/api/field_behavior.proto.
-const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEBUG_REDACT = 16, MAP_ENTRY = 7, FIELD_BEHAVIOR = 1052;
+const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEBUG_REDACT = 16, MAP_ENTRY = 7, PACKED = 2, FIELD_BEHAVIOR = 1052;
 /** Names of secrets in snake_case, for a .proto that marks none. */
 const SECRET_NAME = /(^|_)(password|passphrase|secret|(access|api|private|secret)_?key|(?<!(^|_)page_)token)s?$/;
 
@@ -106,19 +106,20 @@ class File {
 export class Field {
   /** @param {Message} owner @param {Wire} wire @param {number} index @param {string[]} oneofs */
   constructor(owner, wire, index, oneofs) {
-    const options = wire.one(8), oneof = wire.number(9), typeName = wire.text(6).slice(1);
+    const options = wire.one(8), oneof = wire.number(9), typeName = owner.schema.resolve(wire.text(6), owner.name, wire.text(1));
     this.owner = owner;
     this.index = index;
     this.name = wire.text(1);
     this.jsonName = wire.text(10) || this.name.replace(/_+(.?)/g, (_, letter) => letter.toUpperCase());
-    this.type = TYPES[wire.number(5) ?? 11] ?? "message";
+    this.type = TYPES[wire.number(5) ?? (owner.schema.enums.has(typeName) ? 14 : 11)] ?? "message";
     this.typeName = typeName;
     this.repeated = wire.number(4) === 3;
     /** proto3's `optional`. */
     this.optional = Boolean(wire.number(17));
     this.oneof = oneof === undefined || this.optional ? "" : oneofs[oneof];
     /** Whether the receiver can tell a default value from none. */
-    this.hasPresence = !this.repeated && (oneof !== undefined || !owner.file.proto3 || this.type === "message");
+    this.hasPresence = !this.repeated && (oneof !== undefined || !owner.file.proto3 || this.type === "message" ||
+      wire.all(7).length > 0 || wire.number(4) === 2 || options.number(PACKED) === 0); // proto2, which protobuf.js calls proto3
     /** proto2's `required`. */
     this.protoRequired = wire.number(4) === 2;
     this.required = this.protoRequired || Boolean(options.number(REQUIRED)) || options.numbers(FIELD_BEHAVIOR).includes(2);
@@ -154,6 +155,9 @@ export class Field {
   }
 }
 
+/** Whether a field is neither a group (DELIMITED) nor an extension, which protobuf.js lists among the fields. @param {Wire} field */
+const isSupported = (field) => field.number(5) !== 10 && !field.text(2) && !field.text(1).startsWith(".");
+
 export class Message {
   /** @type {Field[] | undefined} */
   #fields;
@@ -170,7 +174,7 @@ export class Message {
   get fields() {
     if (!this.#fields) {
       const oneofs = this.wire.each(8).map((oneof) => oneof.text(1));
-      this.#fields = this.wire.each(2).map((field, i) => new Field(this, field, i, oneofs));
+      this.#fields = this.wire.each(2).flatMap((field, i) => isSupported(field) ? new Field(this, field, i, oneofs) : []);
     }
     return this.#fields;
   }
@@ -190,8 +194,8 @@ export class Method {
     this.place = place;
     this.name = wire.text(1);
     this.path = `${service.name}/${this.name}`;
-    this.requestName = wire.text(2).slice(1);
-    this.replyName = wire.text(3).slice(1);
+    this.requestName = schema.resolve(wire.text(2), service.name);
+    this.replyName = schema.resolve(wire.text(3), service.name);
     this.clientStreams = Boolean(wire.number(5));
     this.serverStreams = Boolean(wire.number(6));
     this.readOnly = wire.one(4).number(34) === 1;
@@ -212,14 +216,30 @@ export class Schema {
 
   /** @param {Uint8Array} bytes */
   constructor(bytes) {
-    for (const wire of new Wire(bytes).each(1)) {
-      const file = new File(wire), scope = wire.text(2) && `${wire.text(2)}.`;
-      this.#addTypes(file, scope, "4", wire.each(4), wire.each(5));
+    const files = new Wire(bytes).each(1).map((wire) => ({ wire, file: new File(wire), scope: wire.text(2) && `${wire.text(2)}.` }));
+    for (const { wire, file, scope } of files) this.#addTypes(file, scope, "4", wire.each(4), wire.each(5));
+    for (const { wire, file, scope } of files) {
       wire.each(6).forEach((one, i) => {
         const service = { name: scope + one.text(1), prefix: one.one(3).text(C_PREFIX) };
         this.services.set(service.name, one.each(2).map((method, j) => new Method(this, file, service, `6,${i},2,${j}`, method)));
       });
     }
+  }
+
+  /**
+   * Returns the full name of a type. A relative name is looked up from the innermost scope outwards.
+   * A map entry matches only its own field: protobuf.js names the entry of `map<string, Item> item` "Item".
+   * @param {string} name @param {string} scope @param {string} [field]
+   */
+  resolve(name, scope, field = "") {
+    if (!name || name.startsWith(".")) return name.slice(1);
+    const plain = (/** @type {string} */ text) => text.replaceAll("_", "").toLowerCase(), own = plain(`${scope}.${field}`);
+    for (const parts = scope.split("."); parts.length > 0; parts.pop()) {
+      const full = [...parts, name].join("."), message = this.messages.get(full);
+      if (message?.wire.one(7).number(MAP_ENTRY) && ![own, `${own}entry`].includes(plain(full))) continue;
+      if (message || this.enums.has(full)) return full;
+    }
+    return name;
   }
 
   /** @param {File} file @param {string} scope @param {string} path @param {Wire[]} messages @param {Wire[]} enums */

@@ -1,0 +1,121 @@
+/*
+ * Descriptors as other tools write them: relative type names, the habits of
+ * protobuf.js, groups, and definitions that can't be linked. Each test describes the
+ * probe service in protobuf's text format, with types of its own.
+ */
+#include "clients/rpcctl/desk.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+/* A field without `type`, which its type name then decides. */
+#define REFER(name, number, type_name)                                         \
+    "field { name: '" name "' number: " #number " type_name: '" type_name "' " \
+    "} "
+#define SCALAR(name, number, rest)                                             \
+    "field { name: '" name "' number: " #number " type: " rest " } "
+
+/* Replace the desk's descriptors: Echo takes and returns Box, in package probe.v1.
+ * The server echoes the bytes of Box's field 1. */
+static void
+declare(struct desk *desk, const char *definitions, const char *other_files)
+{
+    char command[300];
+    FILE *protoc;
+
+    (void)snprintf(command, sizeof command,
+                   "protoc --encode=google.protobuf.FileDescriptorSet "
+                   "google/protobuf/descriptor.proto >%s",
+                   desk->set);
+    protoc = popen(command, "w");
+    cr_assert_not_null(protoc);
+    (void)fprintf(protoc,
+                  "file { name: 'a.proto' package: 'probe.v1' syntax: 'proto3' "
+                  "service { name: 'Probe' method { name: 'Echo' "
+                  "input_type: 'Box' output_type: 'v1.Box' } } %s } %s",
+                  definitions, other_files);
+    cr_assert_eq(pclose(protoc), 0);
+}
+
+/* clang-format off */
+
+Test(foreign, the_innermost_scope_decides_a_relative_name, .timeout = 60)
+{
+    DESK(desk, NULL);
+    declare(&desk,
+        "message_type { name: 'Item' " SCALAR("outer", 1, "TYPE_BOOL")
+        "  nested_type { name: 'Part' } }"
+        "enum_type { name: 'Colour' value { name: 'RED' number: 0 } }"
+        "message_type { name: 'Box' "
+        "  nested_type { name: 'Item' " SCALAR("inner", 1, "TYPE_BOOL") "}"
+        REFER("a", 1, "Item") REFER("b", 2, "v1.Item") REFER("c", 3, "Colour")
+        REFER("d", 4, "common.Money") REFER("hidden", 5, "Item.Part")
+        REFER("e", 6, "Probe") "}",
+        "file { name: 'b.proto' package: 'probe.common' message_type { name: 'Money' } }"
+        "file { name: 'c.proto' message_type { name: 'Probe' } }");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "template", "Echo", "--json"));
+    EXPECT_OUT(&desk, "{\"a\":{\"inner\":false},\"b\":{\"outer\":false},"
+                      "\"c\":\"RED\",\"d\":{},\"e\":{}}\n");
+    /* Box.Item hides the Item that has a Part. */
+    EXPECT_IN(desk.result.err, "Box.hidden: there is no type Item.Part");
+}
+
+Test(foreign, the_habits_of_protobuf_js_are_understood, .timeout = 60)
+{
+    DESK(desk, "ipc");
+    declare(&desk,
+        "message_type { name: 'Box' " REFER("order", 1, "Order") "}"
+        "message_type { name: 'Item' " SCALAR("name", 1, "TYPE_STRING") "}"
+        "message_type { name: 'Order' "
+        "  field { name: 'item' number: 1 label: LABEL_REPEATED type_name: 'Item' }"
+        "  nested_type { name: 'Item' options { map_entry: true } "
+        SCALAR("key", 1, "TYPE_STRING") REFER("value", 2, "Item") "}"
+        REFER("first", 2, "Item")
+        SCALAR("limit", 3, "TYPE_DOUBLE default_value: 'Infinity'")
+        SCALAR("paid", 4, "TYPE_BOOL options { packed: false }")
+        SCALAR("note", 1, "TYPE_STRING extendee: '.probe.v1.Item'")
+        SCALAR(".probe.v1.colour", 100, "TYPE_STRING") "}", "");
+    /* Zeros of proto2 fields are sent, although the file says proto3. */
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", "--json", "order.item.k.name=a",
+                                 "order.first.name=b", "order.limit:=0", "order.paid:=false"));
+    EXPECT_OUT(&desk, "{\"order\":{\"item\":{\"k\":{\"name\":\"a\"}},"
+                      "\"first\":{\"name\":\"b\"},\"limit\":0,\"paid\":false}}\n");
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "order.note=a"));
+    EXPECT_IN(desk.result.err, "field \"note\": extensions are not supported");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "probe.v1.Order"));
+    EXPECT_IN(desk.result.out, "  map<string, Item> item = 1;\n  Item first = 2;\n");
+    EXPECT_IN(desk.result.out, " = 100; // an extension: not supported\n");
+}
+
+Test(foreign, what_cannot_be_linked_stops_nothing_else, .timeout = 60)
+{
+    DESK(desk, "ipc");
+    declare(&desk,
+        "message_type { name: 'Box' nested_type { name: 'Part' } "
+        SCALAR("text", 1, "TYPE_STRING") SCALAR("part", 2, "TYPE_GROUP type_name: 'Part'")
+        REFER("lost", 3, ".gone.Type") REFER("empty", 4, "Empty")
+        SCALAR("\\033[2J", 5, "TYPE_BOOL") "}"
+        "enum_type { name: 'Empty' }"
+        "service { name: 'Broken' method { name: 'Get' input_type: 'Gone' output_type: 'Box' } }",
+        "file { name: 'copy.proto' package: 'probe.v1' message_type { name: 'Box' } }"
+        "file { name: 'a.proto' }");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", "text=a", "--json"));
+    EXPECT_OUT(&desk, "{\"text\":\"a\"}\n");
+    cr_assert_str_empty(desk.result.err);
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "part:={}"));
+    EXPECT_IN(desk.result.err, "field \"part\": groups and DELIMITED fields are not supported");
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "lost:={}"));
+    EXPECT_IN(desk.result.err, "its type is missing");
+    EXPECT_EXIT(&desk, 1, RPCCTL(&desk, "call", "Broken/Get"));
+    EXPECT_IN(desk.result.err, "probe.v1.Broken: there is no type Gone");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls"));
+    EXPECT_OUT(&desk, "probe.v1.Broken\nprobe.v1.Probe\n");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls", "-l"));
+    EXPECT_OUT(&desk, "probe.v1.Probe/Echo\tprobe.v1.Box\tprobe.v1.Box\n");
+    EXPECT_IN(desk.result.err, "left out: a.proto and copy.proto: both have probe.v1.Box");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe"));
+    EXPECT_IN(desk.result.out, "part = 2; // a group or DELIMITED field");
+    EXPECT_NOT_IN(desk.result.out, "\033");
+}
+
+/* clang-format on */
