@@ -6,7 +6,7 @@
 #include "actor/once.h"
 #include "core/alloc.h"
 #include "core/lock.h"
-#include "wire/maps.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include <rpcrt/details.h>
 #include <stdio.h>
@@ -61,8 +61,8 @@ fill(struct rpcrt__client_call *client)
 {
     const ProtobufCBinaryData *body = &client->outcome->reply;
     ProtobufCAllocator allocator = {ctx_alloc, ctx_free, client->ctx};
-    const ProtobufCMessage *reply = rpcrt__unpack_whole(
-        client->method->reply, &allocator, body->len, body->data);
+    const ProtobufCMessage *reply = rpcrt__decode_trusted(
+        client->method->reply, body->data, body->len, &allocator);
 
     if (reply == NULL) {
         return rpcrt_ctx_no_memory(client->ctx);

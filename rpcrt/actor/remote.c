@@ -3,6 +3,7 @@
 #include "actor/node.client.h"
 #include "core/alloc.h"
 #include "core/lock.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include <rpcrt/details.h>
 #include <stdio.h>
@@ -383,8 +384,8 @@ rpcrt__remote_call(struct rpcrt__lane *lane, struct rpcrt__peer *peer)
         method = foreign_method(peer, envelope->method);
     }
     if (method != NULL) {
-        request = protobuf_c_message_unpack(
-            method->request, NULL, envelope->body.len, envelope->body.data);
+        request = rpcrt__decode_trusted(method->request, envelope->body.data,
+                                        envelope->body.len, NULL);
     }
 
     if (attempt == NULL || request == NULL ||

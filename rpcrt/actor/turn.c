@@ -7,7 +7,7 @@
 #include "core/alloc.h"
 #include "core/lock.h"
 #include "core/member.h"
-#include "wire/maps.h"
+#include "wire/decode.h"
 #include <rpcrt/limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,8 +26,8 @@ read_state(struct rpcrt_actor *turn)
     const struct rpcrt__live *live = turn->live;
 
     turn->state =
-        rpcrt__unpack_whole(live->host->type->state, &turn->arena.allocator,
-                            live->state_size, live->value);
+        rpcrt__decode_trusted(live->host->type->state, live->value,
+                              live->state_size, &turn->arena.allocator);
     turn->waiting = rpcrt__actor__v1__state__unpack(
         &turn->arena.allocator, live->size - live->state_size,
         live->value == NULL ? NULL : live->value + live->state_size);
@@ -85,8 +85,9 @@ read_body(struct rpcrt_actor *turn, uint32_t number,
 
         descriptor = question->service->methods[question->method].reply;
     }
-    *ret_body = rpcrt__unpack_whole(descriptor, &turn->arena.allocator,
-                                    envelope->body.len, envelope->body.data);
+    *ret_body =
+        rpcrt__decode_trusted(descriptor, envelope->body.data,
+                              envelope->body.len, &turn->arena.allocator);
     return *ret_body != NULL;
 }
 

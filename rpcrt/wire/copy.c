@@ -4,6 +4,7 @@
 #include "wire/copy.h"
 
 #include "core/alloc.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include "wire/packable.h"
 #include <rpcrt/message.h>
@@ -26,8 +27,8 @@ rpcrt__message_copy(const ProtobufCMessage *message,
     bytes = rpcrt__alloc(size);
     if (bytes != NULL) {
         rpcrt__pack_checked(message, size, bytes);
-        copy = protobuf_c_message_unpack(message->descriptor, allocator, size,
-                                         bytes);
+        copy =
+            rpcrt__decode_trusted(message->descriptor, bytes, size, allocator);
         rpcrt__free(bytes);
     }
     if (copy == NULL) {

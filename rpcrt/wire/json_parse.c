@@ -7,7 +7,7 @@
 
 #include "core/sized.h"
 #include "core/utf8.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 #include "wire/json_forms.h"
 #include "wire/json_scalar.h"
 
@@ -355,19 +355,15 @@ unpack(struct rpcrt__json_parse *parse,
        ProtobufCAllocator *allocator, ProtobufCMessage **ret_message,
        struct rpcrt_json_error *error)
 {
-    static uint8_t nothing[1];
-    const uint8_t *data = parse->out.size > 0 ? parse->out.data : nothing;
     struct rpcrt__error reason;
     ProtobufCMessage *message;
 
-    if (rpcrt__guard_check(descriptor, data, parse->out.size, &reason) !=
-        RPCRT_OK) {
+    if (rpcrt__decode_message(descriptor, parse->out.data, parse->out.size,
+                              allocator, &message, &reason) != RPCRT_OK) {
         memset(error, 0, sizeof *error);
         memcpy(error->text, reason.text, sizeof error->text);
         return reason.code;
     }
-    message =
-        protobuf_c_message_unpack(descriptor, allocator, parse->out.size, data);
     if (message == NULL) {
         (void)rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
         describe(parse, descriptor->name, error);

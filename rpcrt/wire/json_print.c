@@ -8,7 +8,7 @@
 #include "core/member.h"
 #include "core/sized.h"
 #include "text/enum.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 #include "wire/json_buffer.h"
 #include "wire/json_forms.h"
 #include "wire/json_schema.h"
@@ -470,12 +470,10 @@ print_any(struct print *print, const ProtobufCMessage *message, unsigned depth)
                                "google.protobuf.Any: no type \"%s\"", url.data);
         return false;
     }
-    if (rpcrt__guard_check(descriptor, bytes->data, bytes->len,
-                           &print->error) != RPCRT_OK) {
+    if (rpcrt__decode_message(descriptor, bytes->data, bytes->len, allocator,
+                              &content, &print->error) != RPCRT_OK) {
         return false;
     }
-    content = protobuf_c_message_unpack(descriptor, allocator, bytes->len,
-                                        bytes->data);
     if (content == NULL) {
         return refuse(print, RPCRT_RESOURCE_EXHAUSTED, message, "no memory");
     }

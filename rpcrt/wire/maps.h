@@ -21,10 +21,9 @@ bool rpcrt__is_map(const ProtobufCMessageDescriptor *type,
 bool rpcrt__map_has_gaps(const ProtobufCFieldDescriptor *field,
                          const ProtobufCMessage *message);
 
-/* protobuf_c_message_unpack(), but no map has gaps. Use it for every message that
- * the program gets to see. The allocator must not be NULL. */
-ProtobufCMessage *rpcrt__unpack_whole(const ProtobufCMessageDescriptor *type,
-                                      ProtobufCAllocator *allocator,
-                                      size_t size, const uint8_t *bytes);
+/* Return whether `part`, the key or the value of a map entry, is absent and needs its default.
+ * proto3's numbers and strings never do: they start with theirs. */
+bool rpcrt__map_is_gap(const ProtobufCFieldDescriptor *part,
+                       const ProtobufCMessage *entry);
 
 #endif

@@ -1,7 +1,6 @@
 /*
- * One pass that checks and fills, guided by protobuf-c's descriptor, where the
- * guard and protobuf-c need four. Whatever is unusual makes it give up: there
- * is one place that decides what such bytes mean, and it is not this one.
+ * The fast path: decodes an ordinary message in one pass. It gives up on anything unusual, and
+ * leaves decode.c to decide what such bytes mean.
  *
  * Each function that reads returns what follows, or NULL to give up.
  */
@@ -9,11 +8,12 @@
 
 #include "core/member.h"
 #include "core/utf8.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 #include "wire/maps.h"
 #include "wire/wire_types.h"
 #include <rpcrt/pack.h>
 
+#include <rpcrt/message.h>
 #include <string.h>
 
 #define VARINT_SIZE_MAX 10
@@ -75,41 +75,13 @@ read_length(const uint8_t *at, const uint8_t *end)
     return length;
 }
 
-/* Negative numbers are the odd ones. */
-static inline uint64_t
-unzigzag(uint64_t value)
-{
-    return value >> 1 ^ (0 - (value & 1));
-}
-
 static inline const uint8_t *
 read_number(ProtobufCType type, const uint8_t *at, const uint8_t *end,
             void *value)
 {
     struct number number = read_varint(at, end, VARINT_SIZE_MAX);
 
-    switch (type) {
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_UINT64:
-        *(uint64_t *)value = number.value;
-        return number.at;
-    case PROTOBUF_C_TYPE_INT32:
-    case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_ENUM:
-        *(uint32_t *)value = (uint32_t)number.value;
-        return number.at;
-    case PROTOBUF_C_TYPE_BOOL:
-        *(protobuf_c_boolean *)value = number.value != 0;
-        return number.at;
-    case PROTOBUF_C_TYPE_SINT32:
-        *(uint32_t *)value = (uint32_t)unzigzag((uint32_t)number.value);
-        return number.at;
-    case PROTOBUF_C_TYPE_SINT64:
-        *(uint64_t *)value = unzigzag(number.value);
-        return number.at;
-    default:
-        return NULL;
-    }
+    return rpcrt__store_varint(type, number.value, value) ? number.at : NULL;
 }
 
 static const uint8_t *
@@ -449,16 +421,31 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
               ProtobufCMessage **ret_message, struct rpcrt__error *ret_error)
 {
     ProtobufCMessage *message = rpcrt__unpack_plain(type, bytes, size, arena);
-    enum rpcrt_code code = RPCRT_OK;
 
     if (message == NULL) {
-        code = rpcrt__guard_check(type, bytes, size, ret_error);
-        if (code == RPCRT_OK) {
-            message = rpcrt__unpack_whole(type, &arena->allocator, size, bytes);
-        }
+        return rpcrt__decode_message(type, bytes, size, &arena->allocator,
+                                     ret_message, ret_error);
     }
-    if (code == RPCRT_OK) {
-        *ret_message = message;
+    *ret_message = message;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_unpack_message(const ProtobufCMessageDescriptor *type, const void *bytes,
+                     size_t size, ProtobufCAllocator *allocator,
+                     ProtobufCMessage **ret_message)
+{
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__error error;
+
+    if (rpcrt__decode_message(type, bytes, size, allocator, &message, &error) !=
+        RPCRT_OK) {
+        return rpcrt__last_error_set(&error);
     }
-    return code;
+    if (message == NULL) {
+        return rpcrt__fail(RPCRT_RESOURCE_EXHAUSTED,
+                           "no memory for a message of %zu bytes", size);
+    }
+    *ret_message = message;
+    return RPCRT_OK;
 }

@@ -15,7 +15,7 @@
  * Check and unpack a message.
  *
  * ret_message  NULL, and OK returned, if it does not fit into the arena
- * Returns      OK, or what rpcrt__guard_check() says of it
+ * Returns      OK, or an error of rpcrt__decode_message()
  */
 RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
@@ -25,7 +25,7 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
 /*
  * The quick way alone, for messages as programs write them: known fields in the
  * order of their numbers, each once, and maps without gaps. It may give up on
- * any other, and does on every one that the guard refuses; then it returns NULL,
+ * any other, and does on every one that rpcrt__decode_message() rejects; then it returns NULL,
  * and the arena is as it was.
  */
 ProtobufCMessage *rpcrt__unpack_plain(const ProtobufCMessageDescriptor *type,

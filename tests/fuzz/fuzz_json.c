@@ -9,7 +9,7 @@
 #include "support/json.rpc.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.rpc.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 
 #include <rpcrt/gen.h>
 #include <stdlib.h>
@@ -109,14 +109,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     data++;
     size--;
     if ((data[-1] & 0x10) != 0) {
-        if (rpcrt__guard_check(subject->descriptor, data, size, &reason) ==
-            RPCRT_OK) {
-            message = protobuf_c_message_unpack(subject->descriptor,
-                                                &arena.allocator, size, data);
-            if (message != NULL) {
-                (void)!rpcrt_json_print(message, subject->file, &options, &text,
-                                        NULL, &error);
-            }
+        if (rpcrt__decode_message(subject->descriptor, data, size,
+                                  &arena.allocator, &message,
+                                  &reason) == RPCRT_OK &&
+            message != NULL) {
+            (void)!rpcrt_json_print(message, subject->file, &options, &text,
+                                    NULL, &error);
         }
     } else if (rpcrt_json_parse((const char *)data, size, subject->descriptor,
                                 subject->file, &options, &message,

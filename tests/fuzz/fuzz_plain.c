@@ -1,5 +1,5 @@
 /*
- * Messages are unpacked and packed in one pass as the guard and protobuf-c do
+ * Messages are unpacked and packed in one pass as the decoder and protobuf-c do
  * it in several: the same verdict, the same message, the same bytes. The first
  * byte chooses the type, the second how a careless program bends the message.
  */

@@ -1,6 +1,6 @@
 /*
  * Descriptors from anybody: they make types or are refused with a text. What
- * they make, protobuf-c, the guard and JSON use without harm: the bytes of the
+ * they make, protobuf-c, the decoder and JSON use without harm: the bytes of the
  * descriptor itself are read as each of its messages.
  */
 #include <rpcrt/json.h>
@@ -8,7 +8,7 @@
 #include <rpcrt/types.h>
 
 #include "core/arena.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 
 #include <rpcrt/gen.h>
 #include <stdlib.h>
@@ -32,11 +32,9 @@ use(const ProtobufCMessageDescriptor *descriptor, const struct rpcrt_file *file,
 
     rpcrt__arena_init(&arena, (size_t)1 << 22);
     options.allocator = &arena.allocator;
-    if (rpcrt__guard_check(descriptor, data, size, &error) == RPCRT_OK) {
-        message =
-            protobuf_c_message_unpack(descriptor, &arena.allocator, size, data);
-    }
-    if (message != NULL) {
+    if (rpcrt__decode_message(descriptor, data, size, &arena.allocator,
+                              &message, &error) == RPCRT_OK &&
+        message != NULL) {
         size = protobuf_c_message_get_packed_size(message);
         packed = rpcrt__arena_alloc(&arena, size);
         if (packed != NULL &&

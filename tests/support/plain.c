@@ -4,8 +4,7 @@
 #include "support/plain.h"
 
 #include "core/member.h"
-#include "wire/guard.h"
-#include "wire/maps.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include "wire/pack_arena.h"
 #include "wire/packable.h"
@@ -111,7 +110,7 @@ is_same(const ProtobufCMessage *a, const ProtobufCMessage *b)
 
 /* -- unpacking ------------------------------------------------------------- */
 
-/* `expected` is NULL where the guard refuses. */
+/* `expected` is NULL where the decoder rejects. */
 static const char *
 compare_unpacked(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
                  size_t size, const ProtobufCMessage *expected)
@@ -132,7 +131,7 @@ compare_unpacked(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
             difference = "who gives up leaves the arena as it was";
         }
     } else if (expected == NULL) {
-        difference = "what the guard refuses is not unpacked";
+        difference = "what the decoder rejects is not unpacked";
     } else if (!is_same(message, expected)) {
         difference = "both ways lead to the same message";
     }
@@ -384,12 +383,11 @@ plain_difference(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     const char *difference;
 
     rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
-    if (rpcrt__guard_check(type, bytes, size, &error) == RPCRT_OK) {
-        message = rpcrt__unpack_whole(type, &arena.allocator, size, bytes);
-        if (message == NULL) {
-            rpcrt__arena_fini(&arena);
-            return NULL; /* there is no room for it */
-        }
+    if (rpcrt__decode_message(type, bytes, size, &arena.allocator, &message,
+                              &error) == RPCRT_OK &&
+        message == NULL) {
+        rpcrt__arena_fini(&arena);
+        return NULL; /* the message doesn't fit into the arena */
     }
     difference = compare_unpacked(type, bytes, size, message);
     if (difference == NULL && message != NULL) {

@@ -1,6 +1,6 @@
 /*
  * What is done in one pass (wire/unpack.h, wire/pack.h) beside what decides: the
- * guard, packable.h and protobuf-c.
+ * decoder, packable.h and protobuf-c.
  */
 #ifndef TESTS_SUPPORT_PLAIN_H
 #define TESTS_SUPPORT_PLAIN_H

@@ -144,9 +144,7 @@ RPCRT_API const char *rpcrt_call_message(const struct rpcrt_call *call);
 /**
  * Return who ended the call. This distinguishes a handler's INVALID_ARGUMENT
  * from the runtime's. The runtime uses that code for a request that the server
- * can't parse, where gRPC uses INTERNAL. That includes a message in which a
- * singular message field occurs twice: protobuf would merge the two, but
- * protobuf-c can't.
+ * can't parse, where gRPC uses INTERNAL.
  */
 RPCRT_API enum rpcrt_origin rpcrt_call_origin(const struct rpcrt_call *call);
 

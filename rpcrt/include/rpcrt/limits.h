@@ -72,8 +72,8 @@
 #define RPCRT_METHOD_PATH_MAX 255u
 #define RPCRT_METHODS_PER_SESSION_MAX 1024u
 #define RPCRT_MESSAGE_DEPTH_MAX 100u
-/* Fields of a message and its nested messages that are not in the reader's
- * .proto. */
+/* No longer enforced: only the message size and the call's memory limit the
+ * number of unknown fields. */
 #define RPCRT_UNKNOWN_FIELDS_MAX 4096u
 #define RPCRT_DETAILS_SIZE_MAX (8u << 10)
 /* Size of a status message with its zero byte. Longer ones are truncated. */

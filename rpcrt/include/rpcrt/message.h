@@ -18,6 +18,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <rpcrt/api.h>
+#include <rpcrt/status.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -73,6 +74,24 @@ RPCRT_API void *rpcrt_ctx_reply_copy(struct rpcrt_ctx *ctx,
  * Owner    the caller, who frees it with x__free_unpacked(copy, NULL).
  */
 RPCRT_API void *rpcrt_copy_message(const ProtobufCMessage *message);
+
+/**
+ * Parse a serialized message as calls do. Unlike x__unpack(), this limits the
+ * depth, checks strings, merges a message field that occurs twice, keeps groups
+ * as unknown fields, and says why it fails.
+ *
+ * allocator    where the message goes; NULL for malloc(). A message can take
+ *              fifty times the size of its bytes
+ * Returns      OK; INVALID_ARGUMENT if the bytes are malformed;
+ *              RESOURCE_EXHAUSTED above RPCRT_MESSAGE_DEPTH_MAX or if out of
+ *              memory. rpcrt_last_error() names the field and the offset.
+ * Owner        the caller, who frees the message with
+ *              x__free_unpacked(message, allocator).
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_unpack_message(const ProtobufCMessageDescriptor *type, const void *bytes,
+                     size_t size, ProtobufCAllocator *allocator,
+                     ProtobufCMessage **ret_message);
 
 /**
  * Return whether two messages have the same type and contents. The order of map

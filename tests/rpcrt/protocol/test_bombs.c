@@ -172,19 +172,23 @@ Test(bombs, of_groups_are_refused, .timeout = 60)
     for (unsigned i = 0; i < 50000; i++) {
         put_field(&bomb, 1000, 3);
     }
-    expect_refused(&range, &bomb, RPCRT_INVALID_ARGUMENT, "sample.v1");
+    expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED, "nested deeper");
 }
 
+/* Only the call's memory limits unknown fields. Two bytes of the wire take about 40 there. */
 Test(bombs, of_unknown_fields_are_refused, .timeout = 60)
 {
+    const unsigned n = 2000000;
     struct bytes bomb = {0};
 
     RANGE(range);
-    for (unsigned i = 0; i < 1000000; i++) {
-        put_field(&bomb, 1000, 0);
+    put_field(&bomb, 17, 2);
+    put_varint(&bomb, 2 * n);
+    for (unsigned i = 0; i < n; i++) {
+        put_field(&bomb, 15, 0);
         put_varint(&bomb, 1);
     }
-    expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED, "unknown fields");
+    expect_refused(&range, &bomb, RPCRT_RESOURCE_EXHAUSTED, "memory");
 }
 
 /* Three bytes of the wire make a message of many in memory. */

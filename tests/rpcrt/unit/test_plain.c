@@ -1,5 +1,5 @@
 /*
- * Messages are unpacked and packed in one pass as the guard and protobuf-c do
+ * Messages are unpacked and packed in one pass as the decoder and protobuf-c do
  * it in several: random ones of all types, whole and damaged, and bytes that no
  * program writes. fuzz_plain.c looks for more.
  */

@@ -17,7 +17,7 @@
 #include "support/random_message.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.rpc.h"
-#include "wire/guard.h"
+#include "wire/decode.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/gen.h>
@@ -107,22 +107,21 @@ compare_message(const ProtobufCMessageDescriptor *expected,
 {
     struct rpcrt__error error;
     struct rpcrt__error made_error;
-    enum rpcrt_code code =
-        rpcrt__guard_check(expected, in->bytes, in->size, &error);
-    ProtobufCMessage *message;
-    ProtobufCMessage *made_message;
+    ProtobufCMessage *message = NULL;
+    ProtobufCMessage *made_message = NULL;
+    enum rpcrt_code code = rpcrt__decode_message(expected, in->bytes, in->size,
+                                                 NULL, &message, &error);
     uint8_t *packed;
     uint8_t *made_packed;
     size_t size;
 
-    cr_assert_eq(rpcrt__guard_check(actual, in->bytes, in->size, &made_error),
+    cr_assert_eq(rpcrt__decode_message(actual, in->bytes, in->size, NULL,
+                                       &made_message, &made_error),
                  code);
     if (code != RPCRT_OK) {
         cr_assert_str_eq(made_error.text, error.text);
         return false;
     }
-    message = protobuf_c_message_unpack(expected, NULL, in->size, in->bytes);
-    made_message = protobuf_c_message_unpack(actual, NULL, in->size, in->bytes);
     cr_assert_not_null(message);
     cr_assert_not_null(made_message);
     size = protobuf_c_message_get_packed_size(message);

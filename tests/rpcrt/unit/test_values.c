@@ -3,7 +3,7 @@
  * absent parts, and enum values at the ends of the range.
  */
 #include "support/gaps.rpc.h"
-#include "wire/maps.h"
+#include "wire/decode.h"
 #include "wire/unpack.h"
 #include <rpcrt/json.h>
 #include <rpcrt/limits.h>
@@ -153,9 +153,9 @@ Test(values, filling_gaps_survives_each_failing_allocation)
         ProtobufCAllocator allocator = {take, give, &budget};
 
         cr_assert_lt(n, 100);
-        cart =
-            rpcrt__unpack_whole(&sample__gaps__cart__descriptor, &allocator, 8,
-                                (const uint8_t *)"\x0a\0\x12\0\x2a\2\x0a\0");
+        cart = rpcrt__decode_trusted(
+            &sample__gaps__cart__descriptor,
+            (const uint8_t *)"\x0a\0\x12\0\x2a\2\x0a\0", 8, &allocator);
         cr_assert_eq(cart == NULL, budget.left < 0);
         protobuf_c_message_free_unpacked(cart, &allocator);
         cr_assert_eq(budget.live, 0);

@@ -4,6 +4,7 @@
 #include "transport/http/client/json.h"
 
 #include "core/alloc.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include <rpcrt/json.h>
 
@@ -59,9 +60,9 @@ http_json_add(const ProtobufCMessageDescriptor *type,
     enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
 
     budget_init(&budget);
-    unpacked = protobuf_c_message_unpack(type, &budget.allocator,
-                                         http_buffer_size(message),
-                                         http_buffer_at(message));
+    unpacked =
+        rpcrt__decode_trusted(type, http_buffer_at(message),
+                              http_buffer_size(message), &budget.allocator);
     if (unpacked == NULL) {
         return rpcrt__error_set(ret_error, code,
                                 "no memory for the message as JSON");

@@ -6,7 +6,7 @@
 
 #include "core/ascii.h"
 #include "transport/http/text.h"
-#include "wire/maps.h"
+#include "wire/decode.h"
 #include "wire/pack.h"
 #include <string.h>
 
@@ -111,9 +111,9 @@ http_page_end(struct http_exchange *exchange, enum rpcrt_code code)
         return false;
     }
     if (code == RPCRT_OK) {
-        reply = rpcrt__unpack_whole(exchange->method->reply, &http_heap,
-                                    http_buffer_size(&exchange->held),
-                                    http_buffer_at(&exchange->held));
+        reply = rpcrt__decode_trusted(
+            exchange->method->reply, http_buffer_at(&exchange->held),
+            http_buffer_size(&exchange->held), &http_heap);
         code = reply == NULL ? RPCRT_RESOURCE_EXHAUSTED : RPCRT_OK;
     }
     http_buffer_clear(&exchange->held);

@@ -1,12 +1,13 @@
 /*
- * The guard before unpacking: what it refuses, in which words, and that
- * protobuf-c can unpack what passes.
+ * The binary decoder: which bytes it accepts, what they mean, and how it words errors.
  */
-#include "wire/guard.h"
+#include "wire/decode.h"
+#include "core/arena.h"
 #include "support/sample.pb-c.h"
 #include "support/sample2.pb-c.h"
 
 #include <criterion/criterion.h>
+#include <rpcrt/rpcrt.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,29 +19,55 @@ static const ProtobufCMessageDescriptor *wide = &sample__v2__wide__descriptor;
 
 static struct rpcrt__error error;
 
-/* Checks a copy that ends where its memory does, so that AddressSanitizer sees
- * a look beyond it. */
-static enum rpcrt_code
-check(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
-      size_t size)
+/* Decode a copy that ends where its memory does, so that ASan sees a read past the end. Returns
+ * NULL, and sets `error`, if the bytes are rejected. */
+static ProtobufCMessage *
+decode(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
+       size_t size)
 {
     uint8_t *copy = malloc(size > 0 ? size : 1);
-    ProtobufCMessage *message;
+    ProtobufCMessage *message = NULL;
     enum rpcrt_code code;
 
     cr_assert_not_null(copy);
     memcpy(copy, bytes, size);
-    error.text[0] = '\0';
-    code = rpcrt__guard_check(descriptor, copy, size, &error);
-    if (code == RPCRT_OK) {
-        message = protobuf_c_message_unpack(descriptor, NULL, size, copy);
-        cr_assert_not_null(message);
-        protobuf_c_message_free_unpacked(message, NULL);
-    } else {
-        cr_assert_eq(error.code, code);
-    }
+    error = (struct rpcrt__error){RPCRT_OK, ""};
+    code =
+        rpcrt__decode_message(descriptor, copy, size, NULL, &message, &error);
+    cr_assert_eq(error.code, code);
+    cr_assert_eq(message != NULL, code == RPCRT_OK);
     free(copy);
-    return code;
+    return message;
+}
+
+static enum rpcrt_code
+check(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
+      size_t size)
+{
+    protobuf_c_message_free_unpacked(decode(descriptor, bytes, size), NULL);
+    return error.code;
+}
+
+/* Expect that the decoded message, and a copy of it, pack into `expected`. */
+static void
+expect_read_as(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
+               size_t size, const void *expected, size_t expected_size)
+{
+    ProtobufCMessage *messages[2] = {decode(descriptor, bytes, size)};
+    uint8_t *packed = malloc(expected_size + 1);
+
+    cr_assert_not_null(messages[0], "%s", error.text);
+    messages[1] = rpcrt_copy_message(messages[0]);
+    cr_assert_not_null(messages[1], "%s", rpcrt_last_error());
+    cr_assert(rpcrt_equal(messages[0], messages[1]));
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert_eq(protobuf_c_message_get_packed_size(messages[i]),
+                     expected_size);
+        (void)protobuf_c_message_pack(messages[i], packed);
+        cr_assert_arr_eq(packed, expected, expected_size);
+        protobuf_c_message_free_unpacked(messages[i], NULL);
+    }
+    free(packed);
 }
 
 static void
@@ -61,10 +88,13 @@ expect_refused(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
 
 #define TAKEN(descriptor, bytes)                                               \
     expect_taken(descriptor, bytes, sizeof(bytes) - 1)
+#define READ_AS(descriptor, bytes, expected)                                   \
+    expect_read_as(descriptor, bytes, sizeof(bytes) - 1, expected,             \
+                   sizeof(expected) - 1)
 #define REFUSED(descriptor, bytes, text)                                       \
     expect_refused(descriptor, bytes, sizeof(bytes) - 1, text)
 
-Test(guard, takes_every_kind_of_field)
+Test(decode, takes_every_kind_of_field)
 {
     static char first[] = "first";
     static char text[] = "t\xc3\xb6ne";
@@ -124,16 +154,19 @@ Test(guard, takes_every_kind_of_field)
     expect_taken(everything, bytes, size);
 }
 
-Test(guard, takes_the_empty_message)
+Test(decode, takes_the_empty_message)
 {
+    ProtobufCMessage *message = NULL;
+
     TAKEN(everything, "");
-    cr_assert_eq(rpcrt__guard_check(everything, NULL, 0, &error), RPCRT_OK);
+    TAKEN(&sample__v1__empty__descriptor, "");
     cr_assert_eq(
-        rpcrt__guard_check(&sample__v1__empty__descriptor, NULL, 0, &error),
+        rpcrt__decode_message(everything, NULL, 0, NULL, &message, &error),
         RPCRT_OK);
+    protobuf_c_message_free_unpacked(message, NULL);
 }
 
-Test(guard, takes_packed_and_loose_whatever_was_declared)
+Test(decode, takes_packed_and_loose_whatever_was_declared)
 {
     TAKEN(everything, "\xaa\x01\x03\x01\x80\x01"); /* numbers, packed */
     TAKEN(everything, "\xa8\x01\x01\xa8\x01\x02"); /* numbers, loose */
@@ -141,14 +174,14 @@ Test(guard, takes_packed_and_loose_whatever_was_declared)
     TAKEN(everything, "\xaa\x01\x00");             /* packed, none */
 }
 
-Test(guard, takes_longer_forms_than_needed)
+Test(decode, takes_longer_forms_than_needed)
 {
     TAKEN(everything, "\x88\x00\x80\x00");     /* tag and varint */
     TAKEN(everything, "\x7a\x81\x80\x00\x61"); /* length */
     TAKEN(everything, "\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01");
 }
 
-Test(guard, takes_unknown_fields)
+Test(decode, takes_unknown_fields)
 {
     /* 47: varint; 48: 64 bits; 49: bytes that are no text; 50: 32 bits */
     TAKEN(everything, "\xf8\x02\x05\x81\x03"
@@ -159,7 +192,7 @@ Test(guard, takes_unknown_fields)
     TAKEN(everything, "\xf8\xff\xff\xff\x0f\x05");
 }
 
-Test(guard, names_message_field_and_offset)
+Test(decode, names_message_field_and_offset)
 {
     REFUSED(everything,
             "\x08\x05\x7a\x03"
@@ -170,13 +203,14 @@ Test(guard, names_message_field_and_offset)
             "sample.v1.Inner.key: invalid UTF-8 at byte 0 of the text");
 }
 
-Test(guard, refuses_bad_strings)
+Test(decode, refuses_bad_strings)
 {
     REFUSED(everything,
             "\x7a\x03"
             "a\0b",
             "sample.v1.Everything.name: zero byte in a string at byte 1 of the "
-            "text");
+            "text; to accept it, generate with "
+            "--rpcrt_opt=bytes=sample.v1.Everything.name");
     REFUSED(everything, "\xda\x01\x01z\xda\x01\x02\xc3(",
             "sample.v1.Everything.names: invalid UTF-8 at byte 0 of the text");
     REFUSED(everything, "\xd2\x02\x01\x80",
@@ -190,7 +224,7 @@ Test(guard, refuses_bad_strings)
     TAKEN(everything, "\x82\x01\x03\x00\xff\x00");
 }
 
-Test(guard, refuses_bad_tags)
+Test(decode, refuses_bad_tags)
 {
     REFUSED(everything, "\x00\x01", "sample.v1.Everything: bad tag at byte 0");
     REFUSED(everything, "\x08\x01\x07\x01",
@@ -208,11 +242,38 @@ Test(guard, refuses_bad_tags)
             "sample.v1.Everything: bad tag at byte 0");
 }
 
-Test(guard, refuses_groups_and_unknown_wire_types)
+Test(decode, keeps_groups_as_unknown_fields)
 {
-    REFUSED(everything, "\xfb\x02\xfc\x02",
-            "sample.v1.Everything: a group at byte 2");
-    REFUSED(everything, "\xfc\x02", "sample.v1.Everything: a group at byte 2");
+    /* Group 47: empty; then with a varint, a group 1, and bytes that look like its end tag. */
+    READ_AS(everything, "\xfb\x02\xfc\x02", "\xfb\x02\xfc\x02");
+    READ_AS(everything,
+            "\xfb\x02\x08\x05\x0b\x0c\x12\x02\xfc\x02\xfc\x02\x08\x07",
+            "\x08\x07\xfb\x02\x08\x05\x0b\x0c\x12\x02\xfc\x02\xfc\x02");
+    /* Group 15 inside group 15, inside the message `left`. */
+    READ_AS(node, "\x12\x04\x7b\x7b\x7c\x7c", "\x12\x04\x7b\x7b\x7c\x7c");
+}
+
+Test(decode, refuses_bad_groups)
+{
+    static uint8_t bytes[2 * RPCRT_MESSAGE_DEPTH_MAX + 2];
+
+    REFUSED(node, "\x7b\x08\x01",
+            "sample.v1.Node: group without an end at byte 1");
+    REFUSED(node, "\x12\x01\x7b\x7b\x7c",
+            "sample.v1.Node: group without an end at byte 3");
+    REFUSED(node, "\x7c",
+            "sample.v1.Node: end of a group that isn't open at byte 1");
+    REFUSED(node, "\x7b\x74",
+            "sample.v1.Node: end of a group that isn't open at byte 2");
+    REFUSED(node, "\x7b\x0a\x02\x7c", "sample.v1.Node: bad length at byte 2");
+    memset(bytes, 0x7b, sizeof bytes / 2);
+    memset(bytes + sizeof bytes / 2, 0x7c, sizeof bytes / 2);
+    expect_taken(node, bytes + 1, sizeof bytes - 2);
+    cr_assert_eq(check(node, bytes, sizeof bytes), RPCRT_RESOURCE_EXHAUSTED);
+}
+
+Test(decode, refuses_unknown_wire_types)
+{
     REFUSED(everything, "\xfe\x02",
             "sample.v1.Everything: unknown wire type at byte 2");
     REFUSED(everything, "\xff\x02",
@@ -221,7 +282,7 @@ Test(guard, refuses_groups_and_unknown_wire_types)
 
 #define OTHER_PROTO "; made from another version of the .proto?"
 
-Test(guard, refuses_the_wrong_wire_type)
+Test(decode, refuses_the_wrong_wire_type)
 {
     REFUSED(everything, "\x0d\x01\x02\x03\x04",
             "sample.v1.Everything.i32: wrong wire type at byte 1" OTHER_PROTO);
@@ -239,7 +300,7 @@ Test(guard, refuses_the_wrong_wire_type)
             "sample.v1.Everything.i32: wrong wire type at byte 1" OTHER_PROTO);
 }
 
-Test(guard, refuses_what_is_cut_off)
+Test(decode, refuses_what_is_cut_off)
 {
     REFUSED(everything, "\x08",
             "sample.v1.Everything.i32: bad varint at byte 1");
@@ -257,12 +318,12 @@ Test(guard, refuses_what_is_cut_off)
             "sample.v1.Everything: bad length at byte 2");
     /* an inner message that claims more than the outer one has */
     REFUSED(everything,
-            "\x8a\x01\x02\x0a\x05"
-            "12345",
+            "\x8a\x01\x02\x0a\x05\x7a\x03"
+            "123",
             "sample.v1.Inner.key: bad length at byte 4");
 }
 
-Test(guard, refuses_numbers_that_are_too_long)
+Test(decode, refuses_numbers_that_are_too_long)
 {
     REFUSED(everything, "\x08\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01",
             "sample.v1.Everything.i32: bad varint at byte 1");
@@ -272,7 +333,7 @@ Test(guard, refuses_numbers_that_are_too_long)
             "sample.v1.Everything.name: bad length at byte 1");
 }
 
-Test(guard, refuses_bad_packed_fields)
+Test(decode, refuses_bad_packed_fields)
 {
     REFUSED(everything, "\xaa\x01\x02\x01\x80",
             "sample.v1.Everything.numbers: bad varint at byte 4");
@@ -305,7 +366,7 @@ nest(uint8_t *bytes, size_t room, unsigned depth)
     return at;
 }
 
-Test(guard, bounds_the_depth)
+Test(decode, bounds_the_depth)
 {
     static uint8_t bytes[4096];
     size_t at = nest(bytes, sizeof bytes, RPCRT_MESSAGE_DEPTH_MAX);
@@ -320,7 +381,7 @@ Test(guard, bounds_the_depth)
     expect_taken(&sample__v1__empty__descriptor, bytes + at, sizeof bytes - at);
 }
 
-Test(guard, survives_messages_made_to_recurse)
+Test(decode, survives_messages_made_to_recurse)
 {
     static uint8_t bytes[100000];
     size_t at = nest(bytes, sizeof bytes, 5000);
@@ -329,68 +390,144 @@ Test(guard, survives_messages_made_to_recurse)
                  RPCRT_RESOURCE_EXHAUSTED);
 }
 
-Test(guard, bounds_unknown_fields)
+Test(decode, keeps_any_number_of_unknown_fields)
 {
-    static uint8_t bytes[2 * RPCRT_UNKNOWN_FIELDS_MAX + 2];
-    size_t i;
+    /* An element of `children` with field 15, or field 15 twice. */
+    static const uint8_t units[][4] = {{0x1a, 0x02, 0x78, 0x01},
+                                       {0x78, 0x01, 0x78, 0x02}};
+    static uint8_t bytes[4 * 20000];
 
-    for (i = 0; i < sizeof bytes; i += 2) {
-        bytes[i] = 0x78; /* 15 */
-        bytes[i + 1] = 0;
+    for (size_t i = 0; i < 2; i++) {
+        for (size_t at = 0; at < sizeof bytes; at += 4) {
+            memcpy(bytes + at, units[i], 4);
+        }
+        expect_read_as(node, bytes, sizeof bytes, bytes, sizeof bytes);
     }
-    expect_taken(node, bytes, sizeof bytes - 2);
-    cr_assert_eq(check(node, bytes, sizeof bytes), RPCRT_RESOURCE_EXHAUSTED);
-    cr_assert_str_eq(error.text,
-                     "sample.v1.Node: more than 4096 unknown fields at "
-                     "byte 8192");
 }
 
-Test(guard, counts_unknown_fields_of_inner_messages_too)
+Test(decode, refuses_sizes_that_protobuf_has_not)
 {
-    static const uint8_t child[] = {0x1a, 0x02, 0x78, 0x00}; /* with one */
-    static uint8_t bytes[4 * RPCRT_UNKNOWN_FIELDS_MAX + 4];
-    size_t i;
+    ProtobufCMessage *message;
 
-    for (i = 0; i < sizeof bytes; i += sizeof child) {
-        memcpy(bytes + i, child, sizeof child);
-    }
-    expect_taken(node, bytes, sizeof bytes - 4);
-    cr_assert_eq(check(node, bytes, sizeof bytes), RPCRT_RESOURCE_EXHAUSTED);
-}
-
-Test(guard, refuses_sizes_that_protobuf_has_not)
-{
-    cr_assert_eq(rpcrt__guard_check(node, (const uint8_t *)"",
-                                    (size_t)INT32_MAX + 1, &error),
+    cr_assert_eq(rpcrt__decode_message(node, (const uint8_t *)"",
+                                       (size_t)INT32_MAX + 1, NULL, &message,
+                                       &error),
                  RPCRT_RESOURCE_EXHAUSTED);
 }
 
-Test(guard, refuses_a_single_message_that_comes_twice)
+Test(decode, keeps_the_last_scalar_even_if_it_is_zero)
 {
-    REFUSED(everything, "\x8a\x01\x00\x08\x01\x8a\x01\x00",
-            "sample.v1.Everything.inner: given twice at byte 5");
-    REFUSED(everything, "\xe2\x02\x00\xe2\x02\x00",
-            "sample.v1.Everything.inner_choice: given twice at byte 3");
-    /* one at each level, repeated ones, and other fields */
-    TAKEN(node, "\x12\x02\x12\x00\x1a\x00\x1a\x00");
-    TAKEN(everything, "\x08\x01\x08\x02\x7a\x01z\x7a\x01y");
+    READ_AS(everything, "\x08\x01\x7a\x01z\x08\x02\x7a\x01y",
+            "\x08\x02\x7a\x01y");
+    READ_AS(everything, "\x08\x01\x7a\x01z\x08\x00\x7a\x00", "");
+    /* inner {key: "z" value: 5} inner {key: "" value: 0} */
+    READ_AS(everything,
+            "\x8a\x01\x05\x0a\x01z\x10\x05\x8a\x01\x04\x0a\x00\x10\x00",
+            "\x8a\x01\x00");
 }
 
-/* Why: protobuf-c cannot merge messages whose oneof is not set. */
-Test(guard, protobuf_c_still_fails_to_merge)
+Test(decode, joins_the_parts_of_a_list)
 {
-    static const uint8_t bytes[] = {0x12, 0x00, 0x12, 0x00};
-
-    cr_assert_null(protobuf_c_message_unpack(node, NULL, sizeof bytes, bytes));
+    /* numbers: 1; i32: 9; numbers: [2, 3]; numbers: 4 */
+    READ_AS(everything, "\xa8\x01\x01\x08\x09\xaa\x01\x02\x02\x03\xa8\x01\x04",
+            "\x08\x09\xaa\x01\x04\x01\x02\x03\x04");
 }
 
-Test(guard, takes_a_oneof_that_changes)
+Test(decode, merges_a_message_that_comes_twice)
+{
+    READ_AS(node, "\x12\x00\x12\x00", "\x12\x00");
+    /* left {label: "a" children {leaf: 1} 15: 1} label: "z"
+     * left {children {leaf: 2} 15: 2} */
+    READ_AS(node,
+            "\x12\x09\x0a\x01"
+            "a\x1a\x02\x28\x01\x78\x01\x0a\x01z"
+            "\x12\x06\x1a\x02\x28\x02\x78\x02",
+            "\x0a\x01z\x12\x0f\x0a\x01"
+            "a\x1a\x02\x28\x01\x1a\x02\x28\x02\x78\x01\x78\x02");
+    /* left {left {label: "a"}} left {left {leaf: 3}} */
+    READ_AS(node,
+            "\x12\x05\x12\x03\x0a\x01"
+            "a\x12\x04\x12\x02\x28\x03",
+            "\x12\x07\x12\x05\x0a\x01"
+            "a\x28\x03");
+    /* Each occurrence must be complete: a field can't continue in the next one. */
+    REFUSED(node, "\x12\x01\x28\x12\x01\x01",
+            "sample.v1.Node.leaf: bad varint at byte 3");
+}
+
+Test(decode, merges_in_a_oneof_only_since_its_last_change)
+{
+    /* other {label: "a"} other {leaf: 3} */
+    READ_AS(node,
+            "\x22\x03\x0a\x01"
+            "a\x22\x02\x28\x03",
+            "\x22\x05\x0a\x01"
+            "a\x28\x03");
+    /* other {label: "a"} leaf: 1 other {leaf: 3} */
+    READ_AS(node,
+            "\x22\x03\x0a\x01"
+            "a\x28\x01\x22\x02\x28\x03",
+            "\x22\x02\x28\x03");
+    /* other {label: "a"} leaf: 0 */
+    READ_AS(node,
+            "\x22\x03\x0a\x01"
+            "a\x28\x00",
+            "\x28\x00");
+}
+
+Test(decode, finds_required_fields_in_any_occurrence)
+{
+    /* point {y: 2} id: "i" point {x: 1}, and the reverse */
+    READ_AS(old, "\x32\x02\x10\x02\x0a\x01i\x32\x02\x08\x01",
+            "\x0a\x01i\x32\x04\x08\x01\x10\x02\x38\x03");
+    READ_AS(old, "\x32\x02\x08\x01\x0a\x01i\x32\x02\x10\x02",
+            "\x0a\x01i\x32\x04\x08\x01\x10\x02\x38\x03");
+}
+
+/* Merging must not copy or regrow what it has already decoded. */
+Test(decode, merges_many_occurrences_in_linear_memory)
+{
+    static const uint8_t unit[] = {0x12, 0x02, 0x1a,
+                                   0x00}; /* left {children {}} */
+    static uint8_t bytes[sizeof unit * 20000];
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__arena arena;
+
+    for (size_t at = 0; at < sizeof bytes; at += sizeof unit) {
+        memcpy(bytes + at, unit, sizeof unit);
+    }
+    rpcrt__arena_init(&arena, (size_t)20000 * 200);
+    cr_assert_eq(rpcrt__decode_message(node, bytes, sizeof bytes,
+                                       &arena.allocator, &message, &error),
+                 RPCRT_OK);
+    cr_assert_not_null(message);
+    cr_assert_eq(((Sample__V1__Node *)message)->left->n_children, 20000);
+    rpcrt__arena_fini(&arena);
+}
+
+Test(decode, opens_whatever_a_program_could_store)
+{
+    static uint8_t bytes[4096];
+    size_t at = nest(bytes, sizeof bytes, 2 * RPCRT_MESSAGE_DEPTH_MAX);
+    Sample__V1__Node *stored = (void *)rpcrt__decode_trusted(
+        node, (const uint8_t *)"\x0a\x01\xe4", 3, NULL);
+
+    cr_assert_not_null(stored);
+    cr_assert_str_eq(stored->label, "\xe4");
+    sample__v1__node__free_unpacked(stored, NULL);
+    stored = (void *)rpcrt__decode_trusted(node, bytes + at, sizeof bytes - at,
+                                           NULL);
+    cr_assert_not_null(stored);
+    sample__v1__node__free_unpacked(stored, NULL);
+}
+
+Test(decode, takes_a_oneof_that_changes)
 {
     TAKEN(everything, "\xc8\x02\x05\xd2\x02\x01z\xda\x02\x02zz\xe2\x02\x00"
                       "\xc8\x02\x05\xd2\x02\x01z");
 }
 
-Test(guard, requires_required_fields)
+Test(decode, requires_required_fields)
 {
     TAKEN(old, "\x0a\x01i\x32\x02\x08\x01");
     REFUSED(old, "\x32\x02\x08\x01",
@@ -407,9 +544,9 @@ Test(guard, requires_required_fields)
             "ends at byte 0");
 }
 
-Test(guard, watches_all_fields_of_a_wide_message)
+Test(decode, watches_all_fields_of_a_wide_message)
 {
-    /* text64 and needed100 are required; point10 and point130 are single. */
+    /* text64 and needed100 are required. */
     static const char good[] = "\x82\x04\x01t\xa0\x06\x01\x52\x02\x08\x01"
                                "\x92\x08\x02\x08\x01";
 
@@ -420,16 +557,10 @@ Test(guard, watches_all_fields_of_a_wide_message)
     expect_refused(wide, good + 4, 3,
                    "sample.v2.Wide.text64: required, but missing from the "
                    "message that ends at byte 3");
-    REFUSED(wide,
-            "\x82\x04\x01t\xa0\x06\x01\x92\x08\x02\x08\x01\x92\x08\x02\x08\x01",
-            "sample.v2.Wide.point130: given twice at byte 12");
-    REFUSED(wide, "\x82\x04\x01t\xa0\x06\x01\x52\x02\x08\x01\x52\x02\x08\x01",
-            "sample.v2.Wide.point10: given twice at byte 11");
 }
 
-/* Every beginning of a good message, and every change of one byte of it, ends
- * in an answer that protobuf-c agrees with. */
-Test(guard, agrees_with_protobuf_c_on_damaged_messages)
+/* Every prefix of a good message, and every change of one byte, is decoded or rejected. */
+Test(decode, survives_damaged_messages)
 {
     static const char good[] = "\x08\x96\x01\x7a\x05hello\x8a\x01\x04\x0a\x02hi"
                                "\xaa\x01\x03\x01\x80\x01\xa2\x06\x03\x12\x01z";
@@ -445,4 +576,31 @@ Test(guard, agrees_with_protobuf_c_on_damaged_messages)
             (void)check(everything, bytes, sizeof bytes);
         }
     }
+}
+
+static void *
+fail_to_allocate(void *arg, size_t size)
+{
+    (void)arg, (void)size;
+    return NULL;
+}
+
+Test(decode, is_public_with_a_reason_for_each_failure)
+{
+    ProtobufCAllocator full = {.alloc = fail_to_allocate};
+    ProtobufCMessage *message = NULL;
+
+    cr_assert_eq(rpcrt_unpack_message(node, "\x28", 1, NULL, &message),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_assert_str_eq(rpcrt_last_error(),
+                     "sample.v1.Node.leaf: bad varint at byte 1");
+    cr_assert_eq(rpcrt_unpack_message(node, "\x28\x07", 2, &full, &message),
+                 RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_str_eq(rpcrt_last_error(), "no memory for a message of 2 bytes");
+    cr_assert_null(message);
+    cr_assert_eq(
+        rpcrt_unpack_message(node, "\x7b\x7c\x28\x07", 4, NULL, &message),
+        RPCRT_OK);
+    cr_assert_eq(((Sample__V1__Node *)message)->leaf, 7);
+    protobuf_c_message_free_unpacked(message, NULL);
 }
