@@ -30,6 +30,19 @@ void emit_actor_source(struct text *text, const struct file *file);
 void emit_functions(struct text *text, bool is_declared, bool of_handler,
                     const struct service *service, const struct method *method);
 
+/* -- (rpcrt.v1.abi_version): these write nothing for a file without it ------ */
+
+/** Give the symbol NAME + ENDING the file's ABI suffix. Call this before
+ * declaring the symbol. */
+void emit_abi_symbol(struct text *text, const struct file *file,
+                     const char *name, const char *ending);
+
+/** Reject compilers that would ignore the suffixes. */
+void emit_abi_check(struct text *text, const struct file *file);
+
+/** Give the suffix to every symbol that x.pb-c.h declares. */
+void emit_abi_types(struct text *text, const struct file *file);
+
 /* -- shared by these ------------------------------------------------------- */
 
 /** The first lines of a file: what it was made from, and its purpose. */

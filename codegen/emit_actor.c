@@ -41,6 +41,10 @@ sender_functions(struct text *text, bool is_declared,
     for (i = 0; i < (service->actor != NULL ? 4u : 2u); i++) {
         const struct sender *sender = &senders[i];
 
+        if (is_declared) {
+            emit_abi_symbol(text, service->file, method->function,
+                            pool_format(text->pool, "_%s", sender->verb));
+        }
         text_emit(text, vars,
                   pool_format(
                       text->pool,
@@ -143,6 +147,7 @@ actor_declarations(struct text *text, const struct service *service)
     };
     size_t i;
 
+    emit_abi_symbol(text, service->file, service->prefix, "_host");
     text_add(text, "\n");
     text_comment(
         text, 0,

@@ -252,6 +252,7 @@ service_declaration(struct text *text, const struct service *service)
         }
         text_add(text, "};\n");
     }
+    emit_abi_symbol(text, service->file, service->prefix, "_rpc");
     text_emit(text, vars,
               "\n"
               "/** The service $name$. */\n"
@@ -304,6 +305,8 @@ emit_rpc_header(struct text *text, const struct file *file)
                         ? "#include <string.h>\n"
                         : "",
                     file->stem));
+    emit_abi_check(text, file);
+    emit_abi_symbol(text, file, file->c_name, "_proto");
     text_emit(text, vars,
               "\n"
               "/** The file $file$. */\n"

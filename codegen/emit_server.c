@@ -71,6 +71,7 @@ service_declarations(struct text *text, const struct service *service)
         }
         emit_functions(text, true, true, service, &service->methods[i]);
     }
+    emit_abi_symbol(text, service->file, service->prefix, "_serve");
     text_format(text,
                 "\n"
                 "/**\n"

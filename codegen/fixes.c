@@ -7,6 +7,8 @@
  *   default values  lost digits, inf, nan, -0 and the least int64
  *   trigraphs       in default values and comments
  *   #include "…"    that finds a neighbour: see emit_include()
+ *
+ * It also inserts the symbol suffixes of emit_abi.c.
  */
 #include "fixes.h"
 
@@ -397,6 +399,9 @@ add_line(struct fixer *fixer, struct line line)
         emit_include(&fixer->text, fixer->file,
                      pool_copy(fixer->text.pool, line.data + sizeof include - 1,
                                line.size - sizeof include - strlen("\n")));
+    } else if (begins_with(line, "PROTOBUF_C__BEGIN_DECLS\n")) {
+        add_text(fixer, line);
+        emit_abi_types(&fixer->text, fixer->file);
     } else if (begins_with(line, structure)) {
         text_add_bytes(&fixer->text, line.data, line.size);
         enter_message(fixer, line.data + sizeof structure - 1,

@@ -163,9 +163,10 @@ struct file {
     const Google__Protobuf__FileDescriptorProto
         *written; /* as protoc sent it */
     size_t index;
-    bool wanted;      /* to be generated */
-    bool has_actors;  /* with x.actor.h, as all files of a run */
-    bool no_generate; /* without messages, by protobuf-c's option */
+    uint32_t abi_version; /* 0: symbols have no suffix */
+    bool wanted;          /* to be generated */
+    bool has_actors;      /* with x.actor.h, as all files of a run */
+    bool no_generate;     /* without messages, by protobuf-c's option */
     bool const_strings;
     bool use_oneof_field_name;
     bool extends_options;

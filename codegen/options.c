@@ -10,6 +10,7 @@
 
 /* idl/rpcrt/v1/options.proto; others are in wire/descriptor.h */
 enum { CONST_STRINGS = 58100, C_PREFIX = 58100, ACTOR = 58101, RETRY = 58101 };
+enum { ABI_VERSION = 58101 };
 enum { TOOL_NAME = 1 };
 
 /* protobuf-c/protobuf-c.proto: pb_c_file, pb_c_msg and pb_c_field */
@@ -68,6 +69,8 @@ options_of_file(struct pool *pool, const Google__Protobuf__FileOptions *options)
     (void)read_message(pool, options, PB_C, &pb_c);
     return (struct file_options){
         .c_package = wire_text(pool, pb_c, PB_C_FILE_C_PACKAGE),
+        .abi_version = (uint32_t)rpcrt__fields_number(
+            read_options(pool, options), ABI_VERSION),
         .no_generate = rpcrt__fields_number(pb_c, PB_C_FILE_NO_GENERATE) != 0,
         .const_strings =
             rpcrt__fields_number(pb_c, PB_C_FILE_CONST_STRINGS) != 0 ||

@@ -12,9 +12,10 @@
 #include <google/protobuf/descriptor.pb-c.h>
 #include <stdbool.h>
 
-/* (pb_c_file), and (rpcrt.v1.const_strings) */
+/* (pb_c_file), (rpcrt.v1.const_strings) and (rpcrt.v1.abi_version) */
 struct file_options {
     const char *c_package; /* NULL: the package itself */
+    uint32_t abi_version;
     bool no_generate;
     bool const_strings;
     bool use_oneof_field_name;

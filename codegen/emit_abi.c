@@ -1,0 +1,81 @@
+/*
+ * Implements (rpcrt.v1.abi_version). The headers of such a file give every
+ * external symbol a suffix, such as kv_put__abi2, while the C names stay. An
+ * object file thus refers to the version whose structs it was compiled with, and
+ * one library can contain several versions.
+ *
+ * ELF symbol versions can't do this job: they are chosen at link time, when the
+ * layout that an object was compiled with is no longer known, and neither musl
+ * nor static linking honours them. A macro would also rename the program's own
+ * variables and struct members.
+ */
+#include "emit.h"
+
+#include "names.h"
+
+void
+emit_abi_symbol(struct text *text, const struct file *file, const char *name,
+                const char *ending)
+{
+    if (file->abi_version != 0) {
+        text_format(text, "#pragma redefine_extname %s%s %s%s__abi%lu\n", name,
+                    ending, name, ending, (unsigned long)file->abi_version);
+    }
+}
+
+void
+emit_abi_check(struct text *text, const struct file *file)
+{
+    if (file->abi_version != 0) {
+        text_add(text, "#ifndef __PRAGMA_REDEFINE_EXTNAME\n"
+                       "#error \"abi_version needs #pragma redefine_extname: "
+                       "use gcc or clang\"\n"
+                       "#endif\n");
+    }
+}
+
+/* Rename the default value of a string or bytes field. The others are static. */
+static void
+rename_default(struct text *text, const struct message *message,
+               const struct field *field)
+{
+    bool is_string =
+        field->proto->type ==
+        GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__TYPE__TYPE_STRING;
+
+    if (field->proto->default_value != NULL &&
+        (is_string || field->is_binary)) {
+        emit_abi_symbol(text, message->file,
+                        pool_format(text->pool, "%s__%s__default_value",
+                                    message->c_lower,
+                                    name_c_lower(text->pool, field->name)),
+                        field->is_binary ? "_data" : "");
+    }
+}
+
+static void
+rename_message(struct text *text, const struct message *message)
+{
+    static const char *const endings[] = {
+        "__descriptor",     "__init",   "__get_packed_size", "__pack",
+        "__pack_to_buffer", "__unpack", "__free_unpacked"};
+
+    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+        emit_abi_symbol(text, message->file, message->c_lower, endings[i]);
+    }
+    for (size_t i = 0; i < message->n_fields; i++) {
+        rename_default(text, message, &message->fields[i]);
+    }
+}
+
+void
+emit_abi_types(struct text *text, const struct file *file)
+{
+    emit_abi_check(text, file);
+    for (size_t i = 0; i < file->n_messages; i++) {
+        rename_message(text, &file->messages[i]);
+    }
+    for (size_t i = 0; i < file->n_enums; i++) {
+        emit_abi_symbol(text, file, file->enums[i].c_lower, "__descriptor");
+    }
+}
