@@ -1,0 +1,77 @@
+#!/bin/sh
+# The plugin declares no new name for an unchanged .proto, and drops none. A program may already use
+# any new name for something of its own, and would no longer compile or link.
+#   sh tests/released/names.sh PLUGIN [--list]
+# The files in names/ have every kind of declaration. COMMIT/names lists what that commit's plugin
+# declared for them; --list prints today's list.
+set -eu
+
+plugin=$(realpath "$1")
+top=$(cd "$(dirname "$0")/../.." && pwd)
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+cd "$dir"
+
+compile() {
+    ${CC:-gcc} -std=c11 -I"$top/rpcrt/include" -I. "$@"
+}
+
+# Print the names in `words` that a program can't define after including HEADER: taken HEADER
+taken() {
+    {
+        echo "#include \"$1\""
+        awk '{
+            printf "#ifdef %s\n#line 1 \"taken:%s\"\n#error\n#else\n", $1, $1
+            printf "#line 1 \"taken:%s\"\nstatic union %s { char c; } %s;\n#endif\n", $1, $1, $1
+        }' words
+    } >program.c
+    compile -fsyntax-only -w -fno-diagnostics-show-caret program.c 2>&1 |
+        sed -n 's/^taken:\([^:]*\):.*error.*/\1/p' | sort -u
+}
+
+# Print what the plugin declares with these options: list LABEL OPTIONS
+list() {
+    rm -f ./*.[ch]
+    protoc -I"$top/tests/released/names" -I"$top/idl" -I"${PROTO:-/usr/include}" \
+        --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_opt="$2" --rpcrt_out=. zoo.proto pen.proto
+    printf '#include "%s"\n' ./*.h >all.inc
+    # The candidates are the identifiers in the headers. Keywords don't count, nor do the names that
+    # rpcrt's headers, the C library and the installed version of protoc-gen-c declare.
+    cat ./*.h | compile -w -fpreprocessed -dD -E -P -x c - | sed 's/"[^"]*"//g' |
+        grep -o '\<[A-Za-z_][A-Za-z0-9_]*' | sort -u >words
+    cat ./*.h | grep '^#include <' | sort -u >libraries.inc
+    printf '#include "%s"\n' ./*.pb-c.h | cat - libraries.inc >theirs.inc
+    taken theirs.inc >theirs
+    {
+        taken all.inc | comm -23 - theirs
+        cat libraries.inc
+        # A symbol clashes in the linker even if no header declares it.
+        for file in zoo pen; do
+            cat "$file".[!p]*.c | compile -c -x c -o "$file.o" -
+        done
+        nm -gj --defined-only zoo.o pen.o
+    } | sort -u | sed "s/^/$1 /"
+}
+
+export LC_ALL=C
+list plain comments >plain
+list actors actors >actors
+# `actors` repeats all of `plain`, so keep only what it adds.
+{
+    cat plain
+    sed 's/^plain/actors/' plain | comm -13 - actors
+} >today
+if [ "${2:-}" = --list ]; then
+    cat today
+    exit 0
+fi
+
+failed=0
+for kept in "$top"/tests/released/*/names; do
+    diff "$kept" today >changes && continue
+    echo "Sources written for $(basename "$(dirname "$kept")") may no longer build:"
+    sed -n 's/^> [a-z]* /  new: /p; s/^< [a-z]* /  gone: /p' changes
+    echo 'Declare new names only if a new plugin option or .proto option asks for them.'
+    failed=1
+done
+exit "$failed"
