@@ -170,8 +170,8 @@ struct file {
     bool const_strings;
     bool use_oneof_field_name;
     bool extends_options;
-    bool has_stand_in;     /* protoc-gen-c gets it as proto2: see editions.h */
-    bool packs_with_rpcrt; /* protobuf-c would miss assigned values */
+    bool has_stand_in;      /* protoc-gen-c gets it as proto2: see editions.h */
+    bool packs_with_rpcrt;  /* protobuf-c would miss assigned values */
     struct import *imports; /* those of the .proto, then any that were added */
     size_t n_imports;
     struct message *messages; /* nested ones too, inner before outer */

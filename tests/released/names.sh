@@ -54,12 +54,12 @@ list() {
 }
 
 export LC_ALL=C
-list plain comments >plain
-list actors actors >actors
+list plain comments >plain.txt
+list actors actors >actors.txt
 # `actors` repeats all of `plain`, so keep only what it adds.
 {
-    cat plain
-    sed 's/^plain/actors/' plain | comm -13 - actors
+    cat plain.txt
+    sed 's/^plain/actors/' plain.txt | comm -13 - actors.txt
 } >today
 if [ "${2:-}" = --list ]; then
     cat today
