@@ -221,21 +221,25 @@ resolve_field(struct file *file, const struct message *message,
                                field->message_type->file->packs_with_rpcrt);
 }
 
+static void
+resolve_file(struct file *file)
+{
+    file->has_stand_in = file->edition >= EDITION_2023;
+    for (size_t i = 0; i < file->n_messages; i++) {
+        const struct message *message = &file->messages[i];
+
+        for (size_t j = 0; j < message->n_fields; j++) {
+            resolve_field(file, message, &message->fields[j]);
+        }
+    }
+}
+
 /* One pass is enough, because a request lists a file after its imports. */
 void
 editions_resolve(struct model *model)
 {
     for (size_t i = 0; i < model->n_files; i++) {
-        struct file *file = &model->files[i];
-
-        file->has_stand_in = file->edition >= EDITION_2023;
-        for (size_t j = 0; j < file->n_messages; j++) {
-            const struct message *message = &file->messages[j];
-
-            for (size_t k = 0; k < message->n_fields; k++) {
-                resolve_field(file, message, &message->fields[k]);
-            }
-        }
+        resolve_file(&model->files[i]);
     }
 }
 

@@ -35,9 +35,9 @@ void editions_drop_option_imports(Google__Protobuf__FileDescriptorProto *proto);
 bool editions_is_set_by_value(const struct message *message,
                               const struct field *field);
 
-/** Correct a .pb-c.h or .pb-c.c file that protoc-gen-c wrote; see
- * editions_fixes.c. */
+/** Correct a .pb-c.h or .pb-c.c file that protoc-gen-c wrote, and count the field
+ * descriptors in it. See editions_fixes.c. */
 const char *editions_fix(struct pool *pool, const struct file *file,
-                         const char *content);
+                         const char *content, size_t *ret_n_fields);
 
 #endif

@@ -25,6 +25,7 @@ struct fixer {
     bool in_fields;
     bool has_required; /* the message has a required field */
     unsigned line;     /* within the field's descriptor */
+    size_t n_fields;   /* whose flags were found */
     struct text text;
 };
 
@@ -123,6 +124,9 @@ fix_field_line(struct fixer *fixer, const char *line)
     if (fixer->line == LINE_NUMBER) {
         enter_field(fixer, strtol(line, NULL, 10));
     }
+    fixer->n_fields += field != NULL && fixer->line == LINE_FLAGS &&
+                       starts_with(line, "    0") &&
+                       strstr(line, "/* flags */") != NULL;
     if (field == NULL || is_required(field)) {
         return false;
     }
@@ -186,7 +190,8 @@ needs_pack_header(const struct file *file)
 }
 
 const char *
-editions_fix(struct pool *pool, const struct file *file, const char *content)
+editions_fix(struct pool *pool, const struct file *file, const char *content,
+             size_t *ret_n_fields)
 {
     struct fixer fixer = {.file = file};
 
@@ -211,5 +216,6 @@ editions_fix(struct pool *pool, const struct file *file, const char *content)
             text_add(&fixer.text, line);
         }
     }
+    *ret_n_fields = fixer.n_fields;
     return fixer.text.data;
 }

@@ -71,6 +71,13 @@ emit_has(struct text *text, const struct text_var *vars,
                   "    return message->$member$ != NULL &&\n"
                   "           (message->$case$ == $set$ ||\n"
                   "            message->$member$ != $unset$);\n");
+    } else if (field->enum_type == NULL && !field->is_binary &&
+               field->proto->default_value != NULL &&
+               strcmp(field->proto->default_value, "nan") == 0) {
+        text_emit(text, vars,
+                  "    return message->$case$ == $set$ ||\n"
+                  "           message->$member$ <= 0 || message->$member$ > 0; "
+                  "/* not NaN */\n");
     } else {
         text_emit(text, vars,
                   "    const $value$ = $unset$;\n"

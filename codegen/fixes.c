@@ -28,6 +28,8 @@ struct line {
 struct fixer {
     const struct file *file;
     const struct message *message; /* the latest that was looked at */
+    bool sorts_unions; /* 1.5.2 puts the largest member of a oneof first */
+    size_t n_initializers;
     struct text text;
 };
 
@@ -188,7 +190,7 @@ add_offset(struct fixer *fixer, struct line line)
 
 /* -- values ---------------------------------------------------------------- */
 
-/* What begins a union when nothing of it is set: oneof number index. */
+/* Return the initializer for the union of a oneof; NULL to keep protoc-gen-c's. */
 static const char *
 first_of(const struct fixer *fixer, size_t index)
 {
@@ -203,6 +205,9 @@ first_of(const struct fixer *fixer, size_t index)
         }
         if (editions_is_set_by_value(message, field)) {
             return defaults_initializer(fixer->text.pool, message, field);
+        }
+        if (fixer->sorts_unions) {
+            return NULL;
         }
         if (field->is_binary) {
             return "{0,NULL}";
@@ -247,10 +252,10 @@ add_values(struct fixer *fixer, struct line line)
             /* 1.5 has braces of its own around the first member. */
             const char *none =
                 begins_with(line, ", { {0} }") ? ", { {0} }" : ", {0}";
+            const char *first = first_of(fixer, n_oneofs++);
 
-            if (begins_with(line, none)) {
-                text_format(&fixer->text, ", {%s}",
-                            first_of(fixer, n_oneofs++));
+            if (first != NULL && begins_with(line, none)) {
+                text_format(&fixer->text, ", {%s}", first);
                 cut(&line, strlen(none));
             }
         }
@@ -408,7 +413,9 @@ add_line(struct fixer *fixer, struct line line)
                       line.size - sizeof structure);
     } else if (begins_with(line, "    offsetof(") && ends_with(line, "),\n")) {
         add_offset(fixer, line);
-    } else if (begins_with(line, "    , ")) {
+    } else if (begins_with(line, "    , ") || begins_with(line, ", ")) {
+        fixer->sorts_unions = line.data[0] == ','; /* 1.5.2 doesn't indent */
+        fixer->n_initializers++;
         add_initializer(fixer, line);
     } else if (begins_with(line, "static const ") && ends_with(line, ";\n")) {
         add_default(fixer, line);
@@ -440,16 +447,39 @@ file_of(const struct model *model, const char *name)
     return NULL;
 }
 
+/* Make the file fail to compile if a protoc-gen-c with another layout has kept us from
+ * correcting a stand-in. The code would compile, but lose values. */
+static void
+check_complete(struct fixer *fixer, const char *file_name,
+               size_t n_fixed_fields)
+{
+    const struct file *file = fixer->file;
+    size_t n_initializers = 0, n_fields = 0;
+
+    for (size_t i = 0; i < file->n_messages; i++) {
+        n_initializers += file->messages[i].n_fields > 0;
+        n_fields += file->messages[i].n_fields;
+    }
+    if (file_name[strlen(file_name) - 1] == 'h'
+            ? fixer->n_initializers != n_initializers
+            : n_fixed_fields != n_fields) {
+        text_add(
+            &fixer->text,
+            "#error \"for editions, rpcrt needs protoc-gen-c 1.4 or 1.5\"\n");
+    }
+}
+
 const char *
 fixes_apply(const struct model *model, const char *file_name,
             const char *content)
 {
-    struct fixer fixer = {file_of(model, file_name), NULL, {0}};
+    struct fixer fixer = {.file = file_of(model, file_name)};
+    size_t n_fields = 0;
 
     if (fixer.file == NULL) {
         return content;
     }
-    content = editions_fix(model->pool, fixer.file, content);
+    content = editions_fix(model->pool, fixer.file, content, &n_fields);
     text_init(&fixer.text, model->pool);
     while (*content != '\0') {
         const char *end = strchr(content, '\n');
@@ -458,6 +488,9 @@ fixes_apply(const struct model *model, const char *file_name,
 
         add_line(&fixer, (struct line){content, size});
         content += size;
+    }
+    if (fixer.file->has_stand_in) {
+        check_complete(&fixer, file_name, n_fields);
     }
     return fixer.text.data;
 }

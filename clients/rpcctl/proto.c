@@ -1,5 +1,6 @@
 #include "rpcctl/proto.h"
 
+#include "rpcctl/features.h"
 #include "text/control.h"
 
 #include <inttypes.h>
@@ -19,7 +20,8 @@ void
 rpcctl_proto_init(struct rpcctl_proto *proto, FILE *out,
                   const Google__Protobuf__FileDescriptorProto *file)
 {
-    *proto = (struct rpcctl_proto){.out = out, .file = file};
+    *proto = (struct rpcctl_proto){
+        .out = out, .file = file, .edition = rpcctl_edition_of(file)};
 }
 
 /* -- places and comments --------------------------------------------------- */
@@ -143,6 +145,18 @@ put_deprecated(struct rpcctl_proto *proto, bool deprecated)
     }
 }
 
+/* Print the features of a file, a message or an enum. */
+static void
+put_features(struct rpcctl_proto *proto, const void *options)
+{
+    struct rpcctl_features features = rpcctl_features_of(options);
+
+    for (size_t i = 0; i < features.n_items; i++) {
+        put(proto, "option %s = %s;\n", features.items[i].name,
+            features.items[i].value);
+    }
+}
+
 /* Numbers for nobody, or for extensions. A range that ends before it begins has none. */
 static void
 put_range(struct rpcctl_proto *proto, const char *for_what, int64_t first,
@@ -161,10 +175,11 @@ put_range(struct rpcctl_proto *proto, const char *for_what, int64_t first,
 static void
 put_reserved_names(struct rpcctl_proto *proto, size_t n, char *const *names)
 {
+    const char *quote = proto->edition != NULL ? "" : "\"";
     size_t i;
 
     for (i = 0; i < n; i++) {
-        put(proto, "reserved \"%s\";\n", word_of(names[i]));
+        put(proto, "reserved %s%s%s;\n", quote, word_of(names[i]), quote);
     }
 }
 
@@ -177,8 +192,10 @@ put_enum(struct rpcctl_proto *proto,
     size_t i;
 
     put_comments(proto);
-    put(proto, "enum %s {\n", word_of(type->name));
+    put(proto, "%senum %s {\n", rpcctl_visibility_of(&type->base),
+        word_of(type->name));
     proto->indent++;
+    put_features(proto, type->options);
     if (type->options != NULL && type->options->allow_alias) {
         put(proto, "option allow_alias = true;\n");
     }
@@ -257,8 +274,9 @@ static const char *
 label_text(const struct rpcctl_proto *proto,
            const Google__Protobuf__FieldDescriptorProto *field)
 {
-    bool is_proto3 = proto->file->syntax != NULL &&
-                     strcmp(proto->file->syntax, "proto3") == 0;
+    bool is_proto2 =
+        proto->edition == NULL && (proto->file->syntax == NULL ||
+                                   strcmp(proto->file->syntax, "proto3") != 0);
 
     switch (field->label) {
     case GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_REPEATED:
@@ -266,7 +284,7 @@ label_text(const struct rpcctl_proto *proto,
     case GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__LABEL__LABEL_REQUIRED:
         return "required ";
     default:
-        return !is_proto3 || field->proto3_optional ? "optional " : "";
+        return is_proto2 || field->proto3_optional ? "optional " : "";
     }
 }
 
@@ -357,6 +375,7 @@ put_options(struct rpcctl_proto *proto,
             const Google__Protobuf__FieldDescriptorProto *field)
 {
     const Google__Protobuf__FieldOptions *options = field->options;
+    struct rpcctl_features features = rpcctl_features_of(options);
     bool is_first = true;
 
     if (field->default_value != NULL) {
@@ -372,6 +391,10 @@ put_options(struct rpcctl_proto *proto,
     }
     if (has_json_name(field)) {
         put_option(proto, &is_first, "json_name", field->json_name, "\"\\");
+    }
+    for (size_t i = 0; i < features.n_items; i++) {
+        put_option(proto, &is_first, features.items[i].name,
+                   features.items[i].value, NULL);
     }
     if (options != NULL && options->has_packed) {
         put_option(proto, &is_first, "packed",
@@ -509,8 +532,10 @@ put_message(struct rpcctl_proto *proto,
     size_t i;
 
     put_comments(proto);
-    put(proto, "message %s {\n", word_of(message->name));
+    put(proto, "%smessage %s {\n", rpcctl_visibility_of(&message->base),
+        word_of(message->name));
     proto->indent++;
+    put_features(proto, message->options);
     put_deprecated(proto,
                    message->options != NULL && message->options->deprecated);
     put_declarations(proto, message);
@@ -583,14 +608,20 @@ rpcctl_proto_file(struct rpcctl_proto *proto)
     FILE *out = proto->out;
     size_t i;
 
-    (void)fprintf(out, "// %s\nsyntax = \"%s\";\n", word_of(file->name),
-                  file->syntax != NULL ? file->syntax : "proto2");
+    (void)fprintf(out, "// %s\n", word_of(file->name));
+    if (proto->edition != NULL) {
+        (void)fprintf(out, "edition = \"%s\";\n", proto->edition);
+    } else {
+        (void)fprintf(out, "syntax = \"%s\";\n",
+                      file->syntax != NULL ? file->syntax : "proto2");
+    }
     if (file->package != NULL && *file->package != '\0') {
         (void)fprintf(out, "package %s;\n", file->package);
     }
     for (i = 0; i < file->n_dependency; i++) {
         (void)fprintf(out, "import \"%s\";\n", word_of(file->dependency[i]));
     }
+    put_features(proto, file->options);
     for (i = 0; i < file->n_service; i++) {
         (void)fputc('\n', out);
         path_enter(proto, FILE_SERVICE, i);

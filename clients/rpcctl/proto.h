@@ -17,6 +17,7 @@
 struct rpcctl_proto {
     FILE *out;
     const Google__Protobuf__FileDescriptorProto *file;
+    const char *edition; /* "2023"; NULL for proto2 and proto3 */
     int32_t path[RPCCTL_PATH_MAX];
     size_t n_path;
     unsigned indent;

@@ -4,6 +4,7 @@
  */
 #include "core/member.h"
 
+#include <math.h>
 #include <rpcrt/gen.h>
 #include <rpcrt/pack.h>
 #include <string.h>
@@ -62,6 +63,14 @@ is_default(const ProtobufCFieldDescriptor *field, const void *member)
     }
 }
 
+static bool
+is_nan(ProtobufCType type, const void *value)
+{
+    return type == PROTOBUF_C_TYPE_FLOAT ? isnan(*(const float *)value)
+                                         : type == PROTOBUF_C_TYPE_DOUBLE &&
+                                               isnan(*(const double *)value);
+}
+
 /* Return whether a field with RPCRT_FIELD_SET_BY_VALUE is present: its case is set, or
  * its value is not the one that X__INIT gave it. Pointers are compared, not contents,
  * so an assigned "" counts. */
@@ -77,6 +86,10 @@ is_set_or_assigned(const ProtobufCFieldDescriptor *field, const void *member,
         const void *pointer = *(const void *const *)member;
 
         return pointer != NULL && (is_set || pointer != unset);
+    }
+    /* The sign of a NaN depends on whether the compiler or the CPU computed it. */
+    if (unset != NULL && is_nan(field->type, unset)) {
+        return is_set || !is_nan(field->type, member);
     }
     return is_set || memcmp(member, unset != NULL ? unset : &zero,
                             rpcrt__element_size(field->type)) != 0;

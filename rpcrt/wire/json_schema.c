@@ -4,6 +4,7 @@
  */
 #include "wire/json_schema.h"
 
+#include "wire/editions.h"
 #include <string.h>
 
 #define GOOGLE "google.protobuf."
@@ -398,9 +399,15 @@ find_by_ordinary_name(const ProtobufCMessageDescriptor *descriptor,
 
 /* Say why a declared field is not in its message's descriptor. */
 static const char *
-why_left_out(struct rpcrt__fields field)
+why_left_out(const struct rpcrt_file *file, struct rpcrt__fields field)
 {
-    if (rpcrt__fields_number(field, FIELD_TYPE) == TYPE_GROUP) {
+    struct rpcrt__features features = rpcrt__field_features(
+        rpcrt__file_features((struct rpcrt__fields){
+            file->descriptor, file->descriptor + file->descriptor_size}),
+        rpcrt__fields_last(field, FIELD_OPTIONS));
+    uint64_t type = rpcrt__fields_number(field, FIELD_TYPE);
+
+    if (type == TYPE_GROUP || (type == TYPE_MESSAGE && features.delimited)) {
         return RPCRT__NO_GROUPS;
     }
     return rpcrt__is_extension(field)
@@ -439,7 +446,7 @@ rpcrt__json_field_by_name(const struct rpcrt__json_type *type,
                                                     (unsigned)found.number);
     /* An extension may share its number with a field of the message. */
     if (field == NULL || found.is_extension) {
-        *ret_reason = why_left_out(found.proto);
+        *ret_reason = why_left_out(type->file, found.proto);
         return NULL;
     }
     return field;

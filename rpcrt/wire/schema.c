@@ -2,6 +2,7 @@
  * Descriptors are read in place. Items and comments are looked up in sorted
  * lists: a file may have thousands.
  */
+#include "wire/editions.h"
 #include "wire/schema_parts.h"
 
 #include <stdlib.h>
@@ -433,9 +434,13 @@ rpcrt__schema_say_file(const struct rpcrt__schema *schema,
                        const struct rpcrt__schema_item *item,
                        struct rpcrt__json_buffer *out)
 {
-    static const char syntax[] = {FILE_SYNTAX};
-    const struct rpcrt__schema_comment wanted = {
-        .file = item->file, .path = {syntax, sizeof syntax}};
+    /* Compilers differ in which number they use for the `edition` statement. */
+    static const char paths[] = {FILE_SYNTAX, FILE_EDITION};
 
-    say(schema, &wanted, out);
+    for (size_t i = 0; i < sizeof paths; i++) {
+        const struct rpcrt__schema_comment wanted = {.file = item->file,
+                                                     .path = {&paths[i], 1}};
+
+        say(schema, &wanted, out);
+    }
 }

@@ -293,16 +293,16 @@ package_name(struct rpcrt_types *types, const char *file,
 static void
 file_read(struct rpcrt_types *types, struct rpcrt__types_file *file)
 {
-    struct rpcrt__fields syntax = rpcrt__fields_last(file->proto, FILE_SYNTAX);
-
     file->package = package_name(types, file->own.name,
                                  rpcrt__fields_last(file->proto, FILE_PACKAGE));
-    file->is_proto3 = bytes_are(syntax, "proto3");
-    if (!file->is_proto3 && !bytes_are(syntax, "proto2") &&
-        syntax.at != syntax.end) {
-        (void)rpcrt__types_fail(types, RPCRT_UNIMPLEMENTED,
-                                "%s: neither proto2 nor proto3",
-                                file->own.name);
+    file->edition = rpcrt__file_edition(file->proto);
+    file->features = rpcrt__file_features(file->proto);
+    if (file->edition == 0) {
+        char why[RPCRT__EDITION_ERROR_SIZE];
+
+        rpcrt__edition_error(file->proto, why);
+        (void)rpcrt__types_fail(types, RPCRT_UNIMPLEMENTED, "%s: %s",
+                                file->own.name, why);
     }
     file->own.descriptor = file->proto.at;
     file->own.descriptor_size = (size_t)(file->proto.end - file->proto.at);

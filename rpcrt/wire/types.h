@@ -13,6 +13,7 @@
 #include "core/arena.h"
 #include "core/error.h"
 #include "wire/descriptor.h"
+#include "wire/editions.h"
 
 #include <rpcrt/gen.h>
 #include <rpcrt/types.h>
@@ -37,7 +38,8 @@ struct rpcrt__types_file {
     const char *package;
     const ProtobufCMessageDescriptor **messages;
     struct rpcrt__types_secret *secrets;
-    bool is_proto3;
+    unsigned edition;                /* EDITION_PROTO2 and so on */
+    struct rpcrt__features features; /* that its fields inherit */
 };
 
 enum rpcrt__types_kind {
@@ -155,6 +157,7 @@ struct rpcrt__types_field {
     bool has_default;
     bool is_proto3; /* it follows proto3's rules for presence */
     bool packed;
+    bool delimited; /* the feature; it applies only to some fields */
     bool deprecated;
     bool sensitive;
 };

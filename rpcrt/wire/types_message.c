@@ -158,6 +158,30 @@ has_proto2_marks(const struct rpcrt__types_field *field,
            rpcrt__fields_number_or(options, OPTION_PACKED, 1) == 0;
 }
 
+/* Set what depends on the file's syntax or on features. */
+static void
+features_read(const struct rpcrt__types_symbol *symbol,
+              struct rpcrt__fields options, struct rpcrt__types_field *field)
+{
+    struct rpcrt__features features =
+        rpcrt__field_features(symbol->file->features, options);
+
+    field->packed = features.packed;
+    field->delimited = false;
+    if (symbol->file->edition < EDITION_2023) {
+        field->is_proto3 = symbol->file->edition == EDITION_PROTO3 &&
+                           !has_proto2_marks(field, options);
+        return;
+    }
+    field->is_proto3 =
+        features.presence == RPCRT__PRESENCE_IMPLICIT || symbol->is_map_entry;
+    field->delimited = features.delimited && !symbol->is_map_entry;
+    if (features.presence == RPCRT__PRESENCE_REQUIRED &&
+        field->label == LABEL_OPTIONAL && field->oneof == 0) {
+        field->label = LABEL_REQUIRED;
+    }
+}
+
 static void
 field_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
            struct rpcrt__fields proto, struct rpcrt__types_field *field)
@@ -174,10 +198,7 @@ field_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     field->label = rpcrt__fields_number_or(proto, FIELD_LABEL, LABEL_OPTIONAL);
     field->type = rpcrt__fields_number(proto, FIELD_TYPE);
     field->oneof = oneof == NO_ONEOF ? 0 : (uint64_t)(uint32_t)oneof + 1;
-    field->is_proto3 =
-        symbol->file->is_proto3 && !has_proto2_marks(field, options);
-    field->packed = rpcrt__fields_number_or(options, OPTION_PACKED,
-                                            symbol->file->is_proto3) != 0;
+    features_read(symbol, options, field);
     field->deprecated = rpcrt__fields_number(options, OPTION_DEPRECATED) != 0;
     field->sensitive = rpcrt__fields_number(options, OPTION_SENSITIVE) != 0;
 }
@@ -233,6 +254,26 @@ refuse(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
                              what);
 }
 
+/* Return whether a field is encoded as a group. DELIMITED doesn't apply to maps. */
+static bool
+is_group(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
+         const struct rpcrt__types_field *field)
+{
+    const struct rpcrt__types_symbol *found;
+    const char *where;
+
+    if (!field->delimited ||
+        (field->type != TYPE_MESSAGE && field->type != 0)) {
+        return field->type == TYPE_GROUP;
+    }
+    where = rpcrt__types_join(types, symbol->name, field->name);
+    found = where != NULL ? rpcrt__types_resolve(types, symbol->file, where,
+                                                 field->type_name)
+                          : NULL;
+    return found != NULL && found->kind == RPCRT__TYPES_MESSAGE &&
+           !found->is_map_entry;
+}
+
 /* Whether a field can be part of its message. Sets the error if it is invalid. */
 static bool
 field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
@@ -244,7 +285,7 @@ field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     if (field->label < LABEL_OPTIONAL || field->label > LABEL_REPEATED) {
         return refuse(types, symbol, field, "neither optional nor repeated");
     }
-    if (field->type == TYPE_GROUP) {
+    if (is_group(types, symbol, field)) {
         /* Left out in any case; an error only in order to be reported. */
         return types->skip != NULL &&
                refuse(types, symbol, field, RPCRT__NO_GROUPS);
@@ -338,8 +379,10 @@ field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     }
     if (field->has_default) {
         made->default_value = rpcrt__types_default(types, symbol, field, made);
-    } else if (made->label == PROTOBUF_C_LABEL_NONE &&
-               made->type == PROTOBUF_C_TYPE_STRING) {
+    } else if (made->type == PROTOBUF_C_TYPE_STRING &&
+               (made->label == PROTOBUF_C_LABEL_NONE ||
+                (made->label == PROTOBUF_C_LABEL_OPTIONAL &&
+                 symbol->file->edition >= EDITION_2023))) {
         made->default_value = protobuf_c_empty_string;
     }
 }

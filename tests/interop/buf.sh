@@ -54,5 +54,13 @@ unset http_proxy all_proxy HTTP_PROXY ALL_PROXY
 judge 'buf curl' "$buf" curl --protocol grpc --http2-prior-knowledge -o reply.json \
     -d '{"mark": {"text": "new"}}' "${address##* }/admin.labels.Labels/Print"
 judge 'buf curl' grep '"text": *"new"' reply.json
+# The editions files: Buf gives the same code as the descriptor set that the other tests use.
+top=$OLDPWD
+mkdir editions ../set
+cp "$top"/tests/codegen/editions/*.proto editions
+rm -r editions/delimited.proto gen
+sh "$top/tests/codegen/editions/generate.sh" protoc-gen-rpcrt ../set '' editions/*.proto
+judge editions "$buf" generate --path editions
+judge editions diff -r ../set gen
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

@@ -20,8 +20,8 @@
  * Make calls with the functions in dynamic.h. These methods have no retry
  * policy, whatever their .proto says.
  *
- * Descriptors may come from untrusted sources. proto2 and proto3 are supported.
- * Editions are not.
+ * Descriptors may come from untrusted sources. proto2, proto3 and editions 2023
+ * and 2024 are supported.
  *
  * Type names may be relative. Extensions and groups (DELIMITED fields in
  * editions) are left out of their messages, so their data remains unknown
@@ -76,9 +76,9 @@ RPCRT_API void rpcrt_types_skip_invalid(struct rpcrt_types *types,
  *
  * descriptor  a serialized google.protobuf.FileDescriptorProto
  * Returns     OK; INVALID_ARGUMENT if it is malformed; ALREADY_EXISTS if a
- *             different file has the same name; UNIMPLEMENTED for an edition;
- *             RESOURCE_EXHAUSTED above RPCRT_TYPES_SIZE_MAX or if out of
- *             memory; FAILED_PRECONDITION once the set is linked.
+ *             different file has the same name; UNIMPLEMENTED for a later
+ *             edition; RESOURCE_EXHAUSTED above RPCRT_TYPES_SIZE_MAX or if
+ *             out of memory; FAILED_PRECONDITION once the set is linked.
  *             rpcrt_last_error() has the message, which names the file.
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code

@@ -38,6 +38,22 @@ describe("the explorer", { concurrency: 2 }, () => {
   });
   after(() => Promise.all([store?.stop(), interop?.stop()]));
 
+  test("in an editions file, features decide which fields have presence and setters", async (t) => {
+    const ui = await serve(`${PROGRAMS}/rpcctl`, [interop.address, "ui", "--json", "--descriptors", `${TOP}/tests/codegen/editions/editions.binpb`], /(?<=^\{"url":").*(?="\}\n)/);
+    t.after(ui.stop);
+    const explorer = await Explorer.open(ui.address);
+    await explorer.choose("Echo");
+    await explorer.fillIn({ count: "0" });
+    assert.equal(await explorer.field("flag").evaluate((control) => control.tagName), "SELECT", "a checkbox can't be left unset");
+    assert.match(await explorer.code("c"), /shapes__explicit__set_count\(&request, 0\);/);
+    compile(await explorer.code("c"));
+    await explorer.choose("Mix");
+    await explorer.fillIn({ implicit: "1", id: "2" });
+    assert.equal(await explorer.field("id").getAttribute("aria-required"), "true");
+    compile(await explorer.code("c"));
+    await explorer.close();
+  });
+
   test("a customer buys a pet; no secret is kept or shown, and no link makes a call", async () => {
     const pet = await addPet({ name: "Ferdinand" }), user = `explorer-${process.pid}`, password = "correct horse battery", card = "4111111111111111";
     const explorer = await Explorer.open(new URL("/rpc", SHOP).href), { page } = explorer;

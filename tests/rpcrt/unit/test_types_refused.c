@@ -280,8 +280,8 @@ Test(types, a_file_that_is_malformed_is_refused)
     expect_refused(&file, RPCRT_INVALID_ARGUMENT, "name of its file");
     file.size = 0;
     add_text(&file, 1, "a.proto");
-    add_text(&file, 12, "editions");
-    expect_refused(&file, RPCRT_UNIMPLEMENTED, "a.proto: neither proto2");
+    add_text(&file, 12, "proto4");
+    expect_refused(&file, RPCRT_UNIMPLEMENTED, "a.proto: the syntax is not");
     file.size = 0;
     add_text(&file, 1, "a.proto");
     add_text(&file, 2, "a..b");

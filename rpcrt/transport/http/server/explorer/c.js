@@ -98,10 +98,10 @@ class Builder {
     const plain = checked(field.name).toLowerCase(), member = RESERVED.has(plain) ? `${plain}_` : plain, type = field.owner.name;
     if (field.repeated) return this.#list(owner, field, member, value);
     const expression = (field.type === "bytes" ? "(ProtobufCBinaryData)" : "") + this.#value(field, value, member);
-    if (field.optional) this.statements.push(`${upper(type).toLowerCase()}__set_${plain}(&${owner}, ${expression});`);
+    if (field.hasSetter) this.statements.push(`${upper(type).toLowerCase()}__set_${plain}(&${owner}, ${expression});`);
     else this.statements.push(`${owner}.${member} = ${expression};`);
     if (field.oneof) this.statements.push(`${owner}.${upper(field.oneof).toLowerCase()}_case = ${upper(type)}__${upper(field.oneof)}_${upper(field.name)};`);
-    else if (!field.owner.file.proto3 && !field.protoRequired && !/^(string|message)$/.test(field.type)) this.statements.push(`${owner}.has_${member} = true;`);
+    else if (field.owner.file.proto2 && !field.protoRequired && !/^(string|message)$/.test(field.type)) this.statements.push(`${owner}.has_${member} = true;`);
   }
 
   /** @param {string} owner @param {Field} field @param {string} member @param {unknown} value */

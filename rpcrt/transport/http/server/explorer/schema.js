@@ -5,7 +5,10 @@ import { kindOf, snake } from "./values.js";
 const TYPES = ["", "double", "float", "int64", "uint64", "int32", "fixed64", "fixed32", "bool", "string", "message",
   "message", "bytes", "uint32", "enum", "sfixed32", "sfixed64", "sint32", "sint64"];
 // Field numbers of options: rpcrt/v1/options.proto, descriptor.proto, google/api/field_behavior.proto.
-const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEBUG_REDACT = 16, MAP_ENTRY = 7, PACKED = 2, FIELD_BEHAVIOR = 1052;
+const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEPRECATED = 3, DEBUG_REDACT = 16, MAP_ENTRY = 7, PACKED = 2,
+  FIELD_BEHAVIOR = 1052;
+// Editions: where options have their features, and values of field_presence.
+const FILE_FEATURES = 50, FIELD_FEATURES = 21, EXPLICIT = 1, LEGACY_REQUIRED = 3;
 /** Names of secrets in snake_case, for a .proto that marks none. */
 const SECRET_NAME = /(^|_)(password|passphrase|secret|(access|api|private|secret)_?key|(?<!(^|_)page_)token)s?$/;
 
@@ -83,6 +86,9 @@ class Wire {
   }
 }
 
+/** The feature field_presence, if some options set it. @param {Wire} options @param {number} n the number of their FeatureSet */
+const presenceIn = (options, n) => options.each(n).map((features) => features.number(1)).findLast((value) => value !== undefined);
+
 class File {
   /** @type {Map<string, Wire> | undefined} */
   #locations;
@@ -91,7 +97,10 @@ class File {
   constructor(wire) {
     this.wire = wire;
     this.name = wire.text(1);
-    this.proto3 = wire.text(12) === "proto3";
+    this.proto2 = !/^(proto3|editions)$/.test(wire.text(12));
+    this.editions = wire.text(12) === "editions";
+    /** The field_presence that an editions file's fields inherit. */
+    this.presence = presenceIn(wire.one(8), FILE_FEATURES) ?? EXPLICIT;
   }
 
   /** The comment on a declaration. @param {string} path as in SourceCodeInfo */
@@ -114,14 +123,19 @@ export class Field {
     this.type = TYPES[wire.number(5) ?? (owner.schema.enums.has(typeName) ? 14 : 11)] ?? "message";
     this.typeName = typeName;
     this.repeated = wire.number(4) === 3;
+    const presence = owner.file.editions && !this.repeated && oneof === undefined
+      ? presenceIn(options, FIELD_FEATURES) ?? (this.type === "message" ? 0 : owner.file.presence) : 0;
     /** proto3's `optional`. */
     this.optional = Boolean(wire.number(17));
+    /** Whether the generated C has a setter for it. */
+    this.hasSetter = this.optional || (presence === EXPLICIT && !owner.wire.one(7).number(MAP_ENTRY) && !options.number(DEPRECATED));
     this.oneof = oneof === undefined || this.optional ? "" : oneofs[oneof];
     /** Whether the receiver can tell a default value from none. */
-    this.hasPresence = !this.repeated && (oneof !== undefined || !owner.file.proto3 || this.type === "message" ||
+    this.hasPresence = !this.repeated && (oneof !== undefined || owner.file.proto2 || this.type === "message" ||
+      presence === EXPLICIT || presence === LEGACY_REQUIRED ||
       wire.all(7).length > 0 || wire.number(4) === 2 || options.number(PACKED) === 0); // proto2, which protobuf.js calls proto3
-    /** proto2's `required`. */
-    this.protoRequired = wire.number(4) === 2;
+    /** proto2's `required`, or LEGACY_REQUIRED in editions. */
+    this.protoRequired = wire.number(4) === 2 || presence === LEGACY_REQUIRED;
     this.required = this.protoRequired || Boolean(options.number(REQUIRED)) || options.numbers(FIELD_BEHAVIOR).includes(2);
     this.sensitive = Boolean(options.number(SENSITIVE) || options.number(DEBUG_REDACT)) ||
       (/^(string|bytes)$/.test(kindOf(this)) && SECRET_NAME.test(snake(this.name)));

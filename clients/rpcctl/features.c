@@ -1,0 +1,170 @@
+/*
+ * Looks each field up by number: in the struct if protobuf-c knows the field, and
+ * otherwise in the unknown fields.
+ */
+#include "rpcctl/features.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+/* Numbers of google/protobuf/descriptor.proto. */
+enum { FILE_EDITION = 14, MESSAGE_VISIBILITY = 11, ENUM_VISIBILITY = 6 };
+enum { EDITION_2024 = 1001, VISIBILITY_LOCAL = 1, VISIBILITY_EXPORT = 2 };
+enum { VALUES_MAX = 5 };
+
+/* The fields of google.protobuf.FeatureSet from number 1 on, and their values. */
+static const struct {
+    const char *name;
+    const char *values[VALUES_MAX];
+} features[RPCCTL_FEATURES_MAX] = {
+    {"features.field_presence",
+     {NULL, "EXPLICIT", "IMPLICIT", "LEGACY_REQUIRED"}},
+    {"features.enum_type", {NULL, "OPEN", "CLOSED"}},
+    {"features.repeated_field_encoding", {NULL, "PACKED", "EXPANDED"}},
+    {"features.utf8_validation", {NULL, NULL, "VERIFY", "NONE"}},
+    {"features.message_encoding", {NULL, "LENGTH_PREFIXED", "DELIMITED"}},
+    {"features.json_format", {NULL, "ALLOW", "LEGACY_BEST_EFFORT"}},
+    {"features.enforce_naming_style", {NULL, "STYLE2024", "STYLE_LEGACY"}},
+    {"features.default_symbol_visibility",
+     {NULL, "EXPORT_ALL", "EXPORT_TOP_LEVEL", "LOCAL_ALL", "STRICT"}}};
+
+struct reader {
+    const uint8_t *at;
+    size_t size;
+};
+
+/* Read a varint; it ends early where the bytes do. */
+static uint64_t
+read_varint(struct reader *reader)
+{
+    uint64_t value = 0;
+
+    for (unsigned shift = 0; reader->size > 0 && shift < 64; shift += 7) {
+        uint8_t byte = *reader->at++;
+
+        reader->size--;
+        value |= (uint64_t)(byte & 0x7f) << shift;
+        if (byte < 0x80) {
+            break;
+        }
+    }
+    return value;
+}
+
+/* Return the member for a field, or NULL if protobuf-c doesn't know the field. */
+static const void *
+known_member(const ProtobufCMessage *message, unsigned number)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field(message->descriptor, number);
+
+    return field != NULL ? (const char *)message + field->offset : NULL;
+}
+
+/* Return the value of an enum field; 0 if it is absent. */
+static uint64_t
+enum_value(const ProtobufCMessage *message, unsigned number)
+{
+    const uint32_t *member = known_member(message, number);
+    uint64_t value = member != NULL ? *member : 0;
+
+    for (unsigned i = 0; i < message->n_unknown_fields; i++) {
+        const ProtobufCMessageUnknownField *field = &message->unknown_fields[i];
+
+        if (field->tag == number &&
+            field->wire_type == PROTOBUF_C_WIRE_TYPE_VARINT) {
+            value = read_varint(&(struct reader){field->data, field->len});
+        }
+    }
+    return value;
+}
+
+/* Read a serialized FeatureSet, which starts with its length. A language's own
+ * features are messages, and are skipped. */
+static void
+read_set(struct reader set, uint64_t values[RPCCTL_FEATURES_MAX])
+{
+    (void)read_varint(&set);
+    while (set.size > 0) {
+        uint64_t tag = read_varint(&set);
+        uint64_t value = read_varint(&set);
+
+        if ((tag & 7) == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED &&
+            value <= set.size) {
+            set.at += value;
+            set.size -= (size_t)value;
+        } else if ((tag & 7) != PROTOBUF_C_WIRE_TYPE_VARINT) {
+            return;
+        } else if (tag >> 3 >= 1 && tag >> 3 <= RPCCTL_FEATURES_MAX) {
+            values[(tag >> 3) - 1] = value;
+        }
+    }
+}
+
+static void
+read_options(const ProtobufCMessage *options,
+             uint64_t values[RPCCTL_FEATURES_MAX])
+{
+    const ProtobufCMessageDescriptor *type = options->descriptor;
+    unsigned number =
+        type == &google__protobuf__file_options__descriptor      ? 50
+        : type == &google__protobuf__message_options__descriptor ? 12
+        : type == &google__protobuf__field_options__descriptor   ? 21
+                                                                 : 7;
+    const ProtobufCMessage *const *set = known_member(options, number);
+
+    for (unsigned i = 0; set != NULL && *set != NULL && i < RPCCTL_FEATURES_MAX;
+         i++) {
+        values[i] = enum_value(*set, i + 1);
+    }
+    for (unsigned i = 0; i < options->n_unknown_fields; i++) {
+        const ProtobufCMessageUnknownField *field = &options->unknown_fields[i];
+
+        if (field->tag == number &&
+            field->wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) {
+            read_set((struct reader){field->data, field->len}, values);
+        }
+    }
+}
+
+struct rpcctl_features
+rpcctl_features_of(const void *options)
+{
+    struct rpcctl_features found = {.n_items = 0};
+    uint64_t values[RPCCTL_FEATURES_MAX] = {0};
+
+    if (options != NULL) {
+        read_options(options, values);
+    }
+    for (size_t i = 0; i < RPCCTL_FEATURES_MAX; i++) {
+        if (values[i] < VALUES_MAX && features[i].values[values[i]] != NULL) {
+            found.items[found.n_items].name = features[i].name;
+            found.items[found.n_items++].value = features[i].values[values[i]];
+        }
+    }
+    return found;
+}
+
+/* rpcrt_types_add() has rejected other editions. */
+const char *
+rpcctl_edition_of(const Google__Protobuf__FileDescriptorProto *file)
+{
+    if (file->syntax == NULL || strcmp(file->syntax, "editions") != 0) {
+        return NULL;
+    }
+    return enum_value(&file->base, FILE_EDITION) == EDITION_2024 ? "2024"
+                                                                 : "2023";
+}
+
+const char *
+rpcctl_visibility_of(const ProtobufCMessage *declaration)
+{
+    bool is_message = declaration->descriptor ==
+                      &google__protobuf__descriptor_proto__descriptor;
+    uint64_t value = enum_value(declaration, is_message ? MESSAGE_VISIBILITY
+                                                        : ENUM_VISIBILITY);
+
+    return value == VISIBILITY_LOCAL    ? "local "
+           : value == VISIBILITY_EXPORT ? "export "
+                                        : "";
+}

@@ -1,0 +1,103 @@
+/*
+ * The plugin's output for the files in tests/codegen/editions. The unit suite tests
+ * how that code behaves.
+ */
+#include "codegen/plugin.h"
+
+#include <stdio.h>
+
+TestSuite(editions, .init = plugin_set_up, .fini = plugin_tear_down,
+          .timeout = 120);
+
+/* Generate files into a new folder below `out`. */
+static void
+generate_into(const char *folder, const char *parameters, const char *files)
+{
+    run("mkdir '%s/%s' && sh tests/codegen/editions/generate.sh '%s' '%s/%s' "
+        "'%s' %s",
+        out, folder, plugin, out, folder, parameters, files);
+}
+
+static void
+expect_success(void)
+{
+    cr_assert(result.status == 0 && result.text[0] == '\0', "%s", result.text);
+}
+
+/* Generate a file before and after its migration. */
+static void
+generate_both(const char *file)
+{
+    generate_into("after", "actors,openapi", file);
+    expect_success();
+    protoc("tests/codegen/editions/proto3", file);
+    expect_success();
+}
+
+/* x.rpc.c differs only in its descriptor. */
+Test(editions, a_migrated_file_gives_the_same_c)
+{
+    generate_both("editions/migrated.proto");
+    run("cd '%s' && sed -i '/^    0x/d' editions/*.rpc.c after/*/*.rpc.c && "
+        "diff -r editions after/editions",
+        out);
+    expect_success();
+}
+
+Test(editions, migrated_optional_fields_keep_their_members_and_accessors)
+{
+    generate_both("editions/optional.proto");
+    run("cd '%s' && diff editions/optional.pb-c.h after/editions && "
+        "grep ^optional__ editions/optional.rpc.h >names && "
+        "grep ^optional__ after/editions/optional.rpc.h | diff names -",
+        out);
+    expect_success();
+}
+
+Test(editions, a_proto3_file_uses_an_enum_in_one_run_or_two)
+{
+    generate_into("one", "", "editions/shapes.proto editions/user.proto");
+    expect_success();
+    generate_into("two", "", "editions/user.proto");
+    expect_success();
+    run("cd '%s' && for f in two/*/*; do diff $f one/editions; done", out);
+    expect_success();
+}
+
+Test(editions, headers_compile_as_cxx_without_a_warning)
+{
+    generate_into("gen", "", "editions/shapes.proto");
+    expect_success();
+    run("g++ -x c++ -std=c++11 -Wall -Wextra -Wshadow -Wfloat-equal -Werror "
+        "-fsyntax-only -Irpcrt/include -I'%s/gen' -include "
+        "editions/shapes.rpc.h /dev/null",
+        out);
+    expect_success();
+}
+
+Test(editions, a_delimited_field_is_refused_with_its_line)
+{
+    generate_into("gen", "", "editions/delimited.proto");
+    cr_expect_neq(result.status, 0);
+    cr_expect_str_eq(
+        result.text,
+        "--replay_out: editions/delimited.proto:18:8: "
+        "delimited.Grouped.inherited: features.message_encoding = DELIMITED is "
+        "not supported: use LENGTH_PREFIXED, which has a different wire "
+        "format\n");
+}
+
+/* The wrapper indents the lines of initializers and flags with a tab. */
+Test(editions, output_that_cannot_be_corrected_does_not_compile)
+{
+    char parameters[600];
+
+    run("cd '%s' && printf '%%s\\n' '#!/bin/sh' \"protoc-gen-c | LC_ALL=C sed "
+        "'s/^    \\([,0]\\)/\\t   \\1/'\" >other && chmod +x other",
+        out);
+    (void)snprintf(parameters, sizeof parameters, "protoc_gen_c=%s/other", out);
+    generate_into("gen", parameters, "editions/optional.proto");
+    expect_success();
+    run("cat '%s'/gen/*/*.pb-c.[ch] | grep -c '^#error .for editions'", out);
+    cr_expect_str_eq(result.text, "2\n");
+}
