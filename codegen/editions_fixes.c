@@ -99,17 +99,26 @@ enter_field(struct fixer *fixer, long number)
     }
 }
 
-static const char *
-flags_of(const struct fixer *fixer)
+/* Add rpcrt's flags to "    0 | PROTOBUF_C_FIELD_FLAG_ONEOF,". */
+static bool
+fix_flags(struct fixer *fixer, const char *line)
 {
-    bool beside_required = fixer->has_required && !is_required(fixer->field) &&
-                           (int)fixer->field->proto->label != LABEL_REPEATED;
+    const struct field *field = fixer->field;
+    const char *comma = strchr(line, ',');
 
-    return pool_format(fixer->text.pool, "    0%s%s",
-                       editions_is_set_by_value(fixer->message, fixer->field)
-                           ? " | RPCRT_FIELD_SET_BY_VALUE"
-                           : "",
-                       beside_required ? " | RPCRT_FIELD_BESIDE_REQUIRED" : "");
+    if (comma == NULL || strstr(comma, "/* flags */") == NULL) {
+        return false;
+    }
+    fixer->n_fields++;
+    text_add_bytes(&fixer->text, line, (size_t)(comma - line));
+    if (editions_is_set_by_value(fixer->message, field)) {
+        text_add(&fixer->text, " | RPCRT_FIELD_SET_BY_VALUE");
+    }
+    if (fixer->has_required && (int)field->proto->label == LABEL_OPTIONAL) {
+        text_add(&fixer->text, " | RPCRT_FIELD_BESIDE_REQUIRED");
+    }
+    text_add(&fixer->text, comma);
+    return true;
 }
 
 /* Add a line of a field descriptor if it needs a change; return whether it did. */
@@ -124,9 +133,9 @@ fix_field_line(struct fixer *fixer, const char *line)
     if (fixer->line == LINE_NUMBER) {
         enter_field(fixer, strtol(line, NULL, 10));
     }
-    fixer->n_fields += field != NULL && fixer->line == LINE_FLAGS &&
-                       starts_with(line, "    0") &&
-                       strstr(line, "/* flags */") != NULL;
+    if (field != NULL && fixer->line == LINE_FLAGS) {
+        return fix_flags(fixer, line);
+    }
     if (field == NULL || is_required(field)) {
         return false;
     }
@@ -140,8 +149,6 @@ fix_field_line(struct fixer *fixer, const char *line)
         return (int)field->proto->type == TYPE_STRING && !field->is_binary &&
                replace_start(fixer, line, "    NULL,",
                              "    &protobuf_c_empty_string,");
-    case LINE_FLAGS:
-        return replace_start(fixer, line, "    0", flags_of(fixer));
     default:
         return false;
     }

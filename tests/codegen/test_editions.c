@@ -87,13 +87,13 @@ Test(editions, a_delimited_field_is_refused_with_its_line)
         "format\n");
 }
 
-/* The wrapper indents the lines of initializers and flags with a tab. */
+/* The wrapper changes the indentation of initializers, and the comment after flags. */
 Test(editions, output_that_cannot_be_corrected_does_not_compile)
 {
     char parameters[600];
 
     run("cd '%s' && printf '%%s\\n' '#!/bin/sh' \"protoc-gen-c | LC_ALL=C sed "
-        "'s/^    \\([,0]\\)/\\t   \\1/'\" >other && chmod +x other",
+        "'s/^    ,/\\t   ,/; s/ flags / FLAGS /'\" >other && chmod +x other",
         out);
     (void)snprintf(parameters, sizeof parameters, "protoc_gen_c=%s/other", out);
     generate_into("gen", parameters, "editions/optional.proto");
