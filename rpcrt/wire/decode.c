@@ -633,11 +633,24 @@ compare_occurrences(const void *left, const void *right)
     return (a->start > b->start) - (a->start < b->start);
 }
 
+/* Sort by insertion, which is fastest for the usual, nearly sorted input. Switch to qsort() before
+ * the time becomes quadratic. */
 static void
 sort_occurrences(struct occurrence *occurrences, size_t n)
 {
+    size_t n_moves = 0;
+
     for (size_t i = 1; i < n; i++) {
-        if (compare_occurrences(&occurrences[i - 1], &occurrences[i]) > 0) {
+        struct occurrence next = occurrences[i];
+        size_t j = i;
+
+        for (; j > 0 && compare_occurrences(&occurrences[j - 1], &next) > 0;
+             j--) {
+            occurrences[j] = occurrences[j - 1];
+        }
+        occurrences[j] = next;
+        n_moves += i - j;
+        if (n_moves > 8 * n) {
             qsort(occurrences, n, sizeof *occurrences, compare_occurrences);
             return;
         }

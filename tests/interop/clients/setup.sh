@@ -1,8 +1,9 @@
 #!/bin/sh
 # Compile the schema that the clients read, and with "node" install those for
 # Node, each only where it is missing. All of it goes to $BUILD/interop. With "schemas"
-# also what judges a server by what it tells of itself, to $BUILD/interop/schemas.
-#   sh tests/interop/clients/setup.sh [node|schemas]
+# also what judges a server by what it tells of itself, to $BUILD/interop/schemas. With "protobuf"
+# also protobuf's conformance runner, to $BUILD/interop/protobuf.
+#   sh tests/interop/clients/setup.sh [node|schemas|protobuf]
 # Exit code 77: there is no Node.js, or no registry to install from. CI has both, so there it is 2.
 set -eu
 cd "$(dirname "$0")/../../.."
@@ -48,6 +49,6 @@ install() {
     fi
 }
 install "$here/node" "$out" node
-if [ "$1" = schemas ]; then
-    install "$PWD/tests/interop/schemas" "$out/schemas" tests
+if [ "$1" != node ]; then
+    install "$PWD/tests/interop/$1" "$out/$1" tests
 fi

@@ -426,6 +426,17 @@ Test(decode, keeps_the_last_scalar_even_if_it_is_zero)
             "\x8a\x01\x00");
 }
 
+Test(decode, keeps_the_last_of_many_interleaved_values)
+{
+    uint8_t bytes[4 * 100];
+
+    for (size_t i = 0; i < 100; i++) { /* i64: i, i32: i */
+        memcpy(bytes + 4 * i, (uint8_t[]){0x20, (uint8_t)i, 0x08, (uint8_t)i},
+               4);
+    }
+    expect_read_as(everything, bytes, sizeof bytes, "\x08\x63\x20\x63", 4);
+}
+
 Test(decode, joins_the_parts_of_a_list)
 {
     /* numbers: 1; i32: 9; numbers: [2, 3]; numbers: 4 */
