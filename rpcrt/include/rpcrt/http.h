@@ -65,7 +65,10 @@ struct rpcrt_http_options {
      * proxy sees such a call as a GET, and can't filter its metadata. Leave
      * this off if you rely on a proxy to remove headers or to block POST. */
     bool explorer_websocket;
-    uint8_t reserved[6]; /* must be 0; for future members */
+    /* Give calls the request's cookies, as the metadata "cookie". Calls that a
+     * browser makes for another origin get none. See docs/cookies.md. */
+    bool pass_cookies;
+    uint8_t reserved[5]; /* must be 0; for future members */
 };
 
 /**
