@@ -10,6 +10,7 @@
 #include "names.h"
 #include "retry.h"
 #include "scope.h"
+#include "string_bytes.h"
 #include "symbols.h"
 #include "system_names.h"
 #include "tool.h"
@@ -405,6 +406,7 @@ check_model(const struct model *model, const struct parameters *parameters,
     size_t i, j;
 
     check_prefixes(model, parameters, problems);
+    string_bytes_check(model, parameters, problems);
     scope_init(&names, model->pool);
     for (i = 0; i < model->n_files; i++) {
         symbols_of_file(&names, &model->files[i]);

@@ -219,8 +219,18 @@ emit_find(struct text *text, const struct message *message,
               "{\n"
               "    size_t i;\n"
               "\n"
-              "    for (i = message->n_$field$; i-- > 0;) {\n"
-              "        if (strcmp(message->$member$[i]->key, key) == 0) {\n"
+              "    for (i = message->n_$field$; i-- > 0;) {\n");
+    text_emit(
+        text, vars,
+        field->message_type->fields[0].is_binary
+            ? "        const ProtobufCBinaryData *own = "
+              "&message->$member$[i]->key;\n"
+              "\n"
+              "        if (own->len == strlen(key) &&\n"
+              "            (own->len == 0 || memcmp(own->data, key, own->len) "
+              "== 0)) {\n"
+            : "        if (strcmp(message->$member$[i]->key, key) == 0) {\n");
+    text_emit(text, vars,
               "            return message->$member$[i];\n"
               "        }\n"
               "    }\n"

@@ -14,6 +14,7 @@
 
 #include "defaults.h"
 #include "editions.h"
+#include "string_bytes.h"
 #include "emit.h"
 #include "names.h"
 #include "wire/descriptor.h"
@@ -480,6 +481,7 @@ fixes_apply(const struct model *model, const char *file_name,
         return content;
     }
     content = editions_fix(model->pool, fixer.file, content, &n_fields);
+    content = string_bytes_fix(model->pool, fixer.file, content);
     text_init(&fixer.text, model->pool);
     while (*content != '\0') {
         const char *end = strchr(content, '\n');

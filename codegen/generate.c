@@ -10,6 +10,7 @@
 #include "names.h"
 #include "options.h"
 #include "output.h"
+#include "string_bytes.h"
 #include "tool.h"
 #include "wire.h"
 #include "wire/descriptor.h"
@@ -114,6 +115,7 @@ rewrite_file(struct pool *pool, const struct file *file,
     size_t i;
 
     editions_make_stand_in(pool, file, proto);
+    string_bytes_set_options(pool, file, proto);
     if (file->const_strings && proto->options != NULL) {
         options_set_const_strings(pool, proto->options);
     }

@@ -328,7 +328,11 @@ read_field(struct reader *reader, struct message *message, struct field *field,
             message->oneofs[proto->oneof_index].element = field->element;
         }
     }
+    field->is_string_bytes = (int)proto->type == TYPE_STRING &&
+                             parameters_name(&reader->parameters->bytes,
+                                             field->element.name) != NULL;
     field->is_binary =
+        field->is_string_bytes ||
         proto->type ==
             GOOGLE__PROTOBUF__FIELD_DESCRIPTOR_PROTO__TYPE__TYPE_BYTES ||
         options_string_as_bytes(reader->pool, proto->options);

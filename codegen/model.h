@@ -17,7 +17,7 @@
 
 /* What protoc was given as --rpcrt_opt. */
 
-/* prefix=SERVICE:PREFIX, c_package=FILE:NAME */
+/* prefix=SERVICE:PREFIX, c_package=FILE:NAME, or bytes=FIELD with the name "" */
 struct parameters_name {
     const char *of;
     const char *name;
@@ -35,6 +35,7 @@ struct parameters {
     const char *protoc_gen_c; /* program that writes the messages */
     struct parameters_names prefixes;
     struct parameters_names c_packages;
+    struct parameters_names bytes;
 };
 
 /** Read "comments,protoc_gen_c=PATH,…", as protoc joins what it was given; NULL
@@ -88,7 +89,9 @@ struct field {
     const struct message *message_type;  /* NULL if not a message */
     const struct enumeration *enum_type; /* NULL if not an enum */
     bool is_binary;                      /* ProtobufCBinaryData in C */
+    bool is_string_bytes; /* a string that the parameter bytes names */
     bool sensitive;
+    bool debug_redact;
 };
 
 struct message {

@@ -175,6 +175,21 @@ options_set_const_strings(struct pool *pool,
 }
 
 void
+options_set_string_as_bytes(struct pool *pool,
+                            Google__Protobuf__FieldDescriptorProto *field)
+{
+    /* The length of the option's message, then its one field, set to true. */
+    static const uint8_t value[] = {2, PB_C_FIELD_STRING_AS_BYTES << 3, 1};
+
+    if (field->options == NULL) {
+        field->options = pool_alloc(pool, sizeof *field->options);
+        google__protobuf__field_options__init(field->options);
+    }
+    add_message(pool, &field->options->base, PB_C,
+                (struct bytes){value, sizeof value});
+}
+
+void
 options_set_c_package(struct pool *pool, Google__Protobuf__FileOptions *options,
                       const char *package)
 {

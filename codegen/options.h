@@ -48,6 +48,10 @@ const char *options_base_field(struct pool *pool,
 bool options_string_as_bytes(struct pool *pool,
                              const Google__Protobuf__FieldOptions *options);
 
+/** Set (pb_c_field).string_as_bytes. */
+void options_set_string_as_bytes(struct pool *pool,
+                                 Google__Protobuf__FieldDescriptorProto *field);
+
 /** NULL without the option. */
 const char *options_c_prefix(struct pool *pool,
                              const Google__Protobuf__ServiceOptions *options);

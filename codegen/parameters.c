@@ -47,6 +47,23 @@ add_name(struct parameters_names *names, const char *parameter,
     names->n_items++;
 }
 
+static void
+add_field(struct parameters_names *names, const char *parameter,
+          const char *field, struct problems *problems)
+{
+    const char *dot = strrchr(field, '.');
+
+    if (dot == NULL || dot == field || dot[1] == '\0' ||
+        strpbrk(field, ":= ") != NULL) {
+        problems_add(problems, NULL,
+                     "parameter '%s': write bytes=MESSAGE.FIELD with the "
+                     "package, as in bytes=logs.v1.Record.body",
+                     parameter);
+        return;
+    }
+    names->items[names->n_items++] = (struct parameters_name){field, ""};
+}
+
 static size_t
 count_commas(const char *text)
 {
@@ -72,12 +89,15 @@ parameters_read(struct parameters *parameters, const char *text,
                                             sizeof *parameters->prefixes.items);
     parameters->c_packages.items = pool_array(
         pool, count_commas(text) + 1, sizeof *parameters->c_packages.items);
+    parameters->bytes.items = pool_array(pool, count_commas(text) + 1,
+                                         sizeof *parameters->bytes.items);
     while (*text != '\0') {
         size_t size = strcspn(text, ",");
         const char *one = pool_copy(pool, text, size);
         const char *path = value_of(one, "protoc_gen_c=");
         const char *prefix = value_of(one, "prefix=");
         const char *c_package = value_of(one, "c_package=");
+        const char *bytes = value_of(one, "bytes=");
 
         if (path != NULL) {
             parameters->protoc_gen_c = path;
@@ -90,6 +110,8 @@ parameters_read(struct parameters *parameters, const char *text,
                      "c_package=FILE:NAME, as in "
                      "c_package=kv/v1/kv.proto:kv",
                      problems);
+        } else if (bytes != NULL) {
+            add_field(&parameters->bytes, one, bytes, problems);
         } else if (strcmp(one, "comments") == 0) {
             parameters->comments = true;
         } else if (strcmp(one, "actors") == 0) {
@@ -97,11 +119,12 @@ parameters_read(struct parameters *parameters, const char *text,
         } else if (strcmp(one, "openapi") == 0) {
             parameters->openapi = true;
         } else if (size > 0) {
-            problems_add(problems, NULL,
-                         "unknown parameter '%s'; there are only actors, "
-                         "c_package=FILE:NAME, comments, openapi, "
-                         "prefix=SERVICE:PREFIX and protoc_gen_c=PATH",
-                         one);
+            problems_add(
+                problems, NULL,
+                "unknown parameter '%s'; there are only actors, "
+                "bytes=MESSAGE.FIELD, c_package=FILE:NAME, comments, openapi, "
+                "prefix=SERVICE:PREFIX and protoc_gen_c=PATH",
+                one);
         }
         text += size + (text[size] == ',');
     }

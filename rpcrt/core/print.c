@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <rpcrt/gen.h>
 #include <rpcrt/limits.h>
+#include <rpcrt/pack.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -168,7 +169,7 @@ print_value(struct out *out, const ProtobufCFieldDescriptor *field,
     case PROTOBUF_C_TYPE_BYTES:
         bytes = member;
         print_bytes(out, bytes->data, bytes->data != NULL ? bytes->len : 0,
-                    false);
+                    (field->flags & RPCRT_FIELD_STRING_BYTES) != 0);
         break;
     case PROTOBUF_C_TYPE_MESSAGE:
     default:

@@ -24,6 +24,15 @@ string_at(const void *value)
     return string != NULL ? string : "";
 }
 
+static int
+compare_bytes(const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
+{
+    if (a->len != b->len) {
+        return a->len > b->len ? 1 : -1;
+    }
+    return a->len == 0 ? 0 : memcmp(a->data, b->data, a->len);
+}
+
 /* An order for values of any type that a key can have. */
 static int
 compare_values(const ProtobufCFieldDescriptor *field, const void *a,
@@ -32,6 +41,8 @@ compare_values(const ProtobufCFieldDescriptor *field, const void *a,
     switch (field->type) {
     case PROTOBUF_C_TYPE_STRING:
         return strcmp(string_at(a), string_at(b));
+    case PROTOBUF_C_TYPE_BYTES:
+        return compare_bytes(a, b);
     case PROTOBUF_C_TYPE_BOOL:
         return (*(const protobuf_c_boolean *)a != 0) -
                (*(const protobuf_c_boolean *)b != 0);
@@ -65,19 +76,11 @@ static bool
 are_values_equal(const ProtobufCFieldDescriptor *field, const void *a,
                  const void *b, unsigned depth)
 {
-    const ProtobufCBinaryData *x = a;
-    const ProtobufCBinaryData *y = b;
-
-    switch (field->type) {
-    case PROTOBUF_C_TYPE_BYTES:
-        return x->len == y->len &&
-               (x->len == 0 || memcmp(x->data, y->data, x->len) == 0);
-    case PROTOBUF_C_TYPE_MESSAGE:
+    if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         return are_inner_equal(*(const ProtobufCMessage *const *)a,
                                *(const ProtobufCMessage *const *)b, depth);
-    default:
-        return compare_values(field, a, b) == 0;
     }
+    return compare_values(field, a, b) == 0;
 }
 
 /* Fields that the .proto does not have, as they came. */

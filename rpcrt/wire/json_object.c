@@ -188,6 +188,7 @@ parse_members(struct rpcrt__json_parse *parse,
         field = rpcrt__json_field_by_name(type, name, &reason);
         if (field != NULL) {
             rpcrt__json_parse_enter(parse)->field = field->name;
+            parse->owner = type->descriptor;
             if (!parse_field(parse, type, field, base, at, depth)) {
                 return false;
             }

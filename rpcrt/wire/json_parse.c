@@ -267,6 +267,7 @@ rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
             parse, parse->scan.at,
             "a type that is not in the tables of the .proto");
     }
+    parse->owner = descriptor;
     switch (type.kind) {
     case RPCRT__JSON_ANY:
         return json_parse_any(parse, depth);

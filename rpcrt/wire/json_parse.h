@@ -33,10 +33,11 @@ struct rpcrt__json_parse {
     /* Outermost first; left on failure. */
     struct rpcrt__json_place places[RPCRT__JSON_PLACES_MAX];
     unsigned n_places;
+    const ProtobufCMessageDescriptor *owner; /* of the field being read */
     bool ignore_unknown;
     bool quoted_objects;
-    enum rpcrt_code code; /* unless it is INVALID_ARGUMENT */
-    char text[128];       /* for a problem with a name in it */
+    enum rpcrt_code code;       /* unless it is INVALID_ARGUMENT */
+    char text[RPCRT_TEXT_SIZE]; /* for a problem with a name in it */
 };
 
 /* -- json_parse.c: messages ------------------------------------------------ */

@@ -16,6 +16,7 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <rpcrt/pack.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,6 +71,33 @@ print_enum(struct print *print, const ProtobufCFieldDescriptor *field,
     }
 }
 
+/* Get the text of a string field, which may be bytes in C. NULL counts as "". */
+static struct rpcrt__json_slice
+string_of(const ProtobufCFieldDescriptor *field, const void *member)
+{
+    const ProtobufCBinaryData *bytes = member;
+    const char *string;
+
+    if (field->type == PROTOBUF_C_TYPE_BYTES) {
+        return bytes->data != NULL
+                   ? (struct rpcrt__json_slice){(const char *)bytes->data,
+                                                bytes->len}
+                   : (struct rpcrt__json_slice){"", 0};
+    }
+    string = *(const char *const *)member;
+    string = string != NULL ? string : "";
+    return (struct rpcrt__json_slice){string, strlen(string)};
+}
+
+static bool
+print_string(struct print *print, const ProtobufCMessage *message,
+             struct rpcrt__json_slice string)
+{
+    return rpcrt__json_put_string(&print->writer, string.data, string.size) ||
+           refuse(print, RPCRT_INVALID_ARGUMENT, message,
+                  "a string that is not UTF-8");
+}
+
 /* One value of a field; `member` points to it as the generated struct has it.
  * A key of a map is always in quotes. */
 static bool
@@ -79,7 +107,6 @@ print_value(struct print *print, const ProtobufCFieldDescriptor *field,
 {
     const ProtobufCBinaryData *bytes = member;
     const ProtobufCMessage *inner;
-    const char *string;
 
     switch (field->type) {
     case PROTOBUF_C_TYPE_FLOAT:
@@ -100,12 +127,11 @@ print_value(struct print *print, const ProtobufCFieldDescriptor *field,
         print_enum(print, field, *(const int32_t *)member);
         return true;
     case PROTOBUF_C_TYPE_STRING:
-        string = *(const char *const *)member;
-        string = string != NULL ? string : "";
-        return rpcrt__json_put_string(&print->writer, string, strlen(string)) ||
-               refuse(print, RPCRT_INVALID_ARGUMENT, message,
-                      "a string that is not UTF-8");
+        return print_string(print, message, string_of(field, member));
     case PROTOBUF_C_TYPE_BYTES:
+        if ((field->flags & RPCRT_FIELD_STRING_BYTES) != 0) {
+            return print_string(print, message, string_of(field, member));
+        }
         rpcrt__json_put(&print->writer, "\"", 1);
         rpcrt__json_base64_print(bytes->data,
                                  bytes->data != NULL ? bytes->len : 0,
@@ -145,7 +171,7 @@ print_array(struct print *print, const ProtobufCFieldDescriptor *field,
 
 /* The key of a map's entry in a form that all types of keys have. */
 struct map_key {
-    const char *text; /* "" for a number */
+    struct rpcrt__json_slice text; /* "" for a number */
     uint64_t number;
     size_t index;
     bool counts; /* of entry i in keys[i], wherever its key is after sorting */
@@ -156,13 +182,12 @@ map_key_get(const ProtobufCMessage *entry, size_t index)
 {
     const ProtobufCFieldDescriptor *field = &entry->descriptor->fields[0];
     const void *member = rpcrt__member_at(field, entry, 0);
-    struct map_key key = {.text = "", .index = index};
+    struct map_key key = {.text = {"", 0}, .index = index};
 
     switch (field->type) {
     case PROTOBUF_C_TYPE_STRING:
-        if (*(const char *const *)member != NULL) {
-            key.text = *(const char *const *)member;
-        }
+    case PROTOBUF_C_TYPE_BYTES:
+        key.text = string_of(field, member);
         break;
     case PROTOBUF_C_TYPE_BOOL:
         key.number = *(const protobuf_c_boolean *)member != 0;
@@ -184,7 +209,9 @@ map_key_get(const ProtobufCMessage *entry, size_t index)
 static int
 compare_keys(const struct map_key *a, const struct map_key *b)
 {
-    int order = strcmp(a->text, b->text);
+    int order = a->text.size == b->text.size
+                    ? memcmp(a->text.data, b->text.data, a->text.size)
+                    : (a->text.size > b->text.size ? 1 : -1);
 
     return order != 0 ? order
                       : (a->number > b->number) - (a->number < b->number);

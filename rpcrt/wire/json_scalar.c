@@ -8,11 +8,13 @@
 #include "wire/json_forms.h"
 
 #include <math.h>
+#include <rpcrt/pack.h>
 #include <string.h>
 
 #define VARINT_MAX 10
 
 const char rpcrt__json_no_name[] = "no such name in the enum";
+const char rpcrt__json_zero[] = "U+0000 in a string";
 
 /* -- the wire -------------------------------------------------------------- */
 
@@ -264,6 +266,22 @@ add_enum(const ProtobufCFieldDescriptor *field,
     return rpcrt__json_no_name;
 }
 
+static const char *
+add_string(const ProtobufCFieldDescriptor *field,
+           const struct rpcrt__json_token *token,
+           struct rpcrt__json_buffer *out)
+{
+    if (!token->quoted) {
+        return "not a string";
+    }
+    if (field->type == PROTOBUF_C_TYPE_STRING &&
+        memchr(token->text.data, '\0', token->text.size) != NULL) {
+        return rpcrt__json_zero;
+    }
+    rpcrt__json_add_bytes(field->id, token->text, out);
+    return NULL;
+}
+
 const char *
 rpcrt__json_scalar_add(const ProtobufCFieldDescriptor *field,
                        const struct rpcrt__json_token *token,
@@ -280,15 +298,11 @@ rpcrt__json_scalar_add(const ProtobufCFieldDescriptor *field,
     case PROTOBUF_C_TYPE_DOUBLE:
         return add_real(field, token, out);
     case PROTOBUF_C_TYPE_STRING:
-        if (!token->quoted) {
-            return "not a string";
-        }
-        if (memchr(token->text.data, '\0', token->text.size) != NULL) {
-            return "U+0000 in a string";
-        }
-        rpcrt__json_add_bytes(field->id, token->text, out);
-        return NULL;
+        return add_string(field, token, out);
     case PROTOBUF_C_TYPE_BYTES:
+        if ((field->flags & RPCRT_FIELD_STRING_BYTES) != 0) {
+            return add_string(field, token, out);
+        }
         mark = rpcrt__json_begin(field->id, out);
         if (!token->quoted || !rpcrt__json_base64_parse(token->text, out)) {
             return "not base64 in a string";

@@ -27,6 +27,9 @@ const char *rpcrt__json_scalar_add(const ProtobufCFieldDescriptor *field,
 
 extern const char rpcrt__json_no_name[];
 
+/* The problem of a C string that would contain U+0000. */
+extern const char rpcrt__json_zero[];
+
 /* Add a field of type int64, int32 or enum, or one of text. */
 void rpcrt__json_add_varint(uint32_t number, uint64_t value,
                             struct rpcrt__json_buffer *out);

@@ -6,6 +6,7 @@
 
 #include "wire/json_scalar.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -77,6 +78,27 @@ rpcrt__json_takes_null(const ProtobufCFieldDescriptor *field)
                             strcmp(name, "google.protobuf.Value") == 0);
 }
 
+/* Reject a scalar. For U+0000, name the plugin option that accepts it, unless
+ * the type has no generated code or is one of protobuf's own. */
+static bool
+refuse_scalar(struct rpcrt__json_parse *parse,
+              const ProtobufCFieldDescriptor *field, const uint8_t *at,
+              const char *problem)
+{
+    static const char google[] = "google.protobuf.";
+    const ProtobufCMessageDescriptor *owner = parse->owner;
+
+    if (problem == rpcrt__json_zero && owner->message_init != NULL &&
+        strncmp(owner->name, google, sizeof google - 1) != 0) {
+        (void)snprintf(
+            parse->text, sizeof parse->text,
+            "%s; to accept it, generate with --rpcrt_opt=bytes=%s.%s", problem,
+            owner->name, field->name);
+        problem = parse->text;
+    }
+    return rpcrt__json_parse_refuse(parse, at, problem);
+}
+
 /* One value of a field. *ret_added: false if it was passed over. */
 bool
 rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
@@ -119,7 +141,7 @@ rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
         *ret_added = false;
         return true;
     }
-    return problem == NULL || rpcrt__json_parse_refuse(parse, at, problem);
+    return problem == NULL || refuse_scalar(parse, field, at, problem);
 }
 
 /* -- arrays and maps ------------------------------------------------------- */
@@ -232,9 +254,10 @@ parse_entry(struct rpcrt__json_parse *parse,
     }
     at = (const uint8_t *)place->key.data - 1;
     mark = rpcrt__json_begin(field->id, &parse->out);
+    parse->owner = entry;
     problem = rpcrt__json_scalar_add(&entry->fields[0], &key, &parse->out);
     if (problem != NULL) {
-        return rpcrt__json_parse_refuse(parse, at, problem);
+        return refuse_scalar(parse, &entry->fields[0], at, problem);
     }
     if (!rpcrt__json_parse_value(parse, &entry->fields[1], depth, ret_added)) {
         return false;

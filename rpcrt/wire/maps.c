@@ -3,6 +3,7 @@
 #include "core/ascii.h"
 #include "core/member.h"
 
+#include <rpcrt/pack.h>
 #include <string.h>
 
 /* Whether a field is the key or the value of an entry. */
@@ -17,10 +18,13 @@ is_part(const ProtobufCFieldDescriptor *field, uint32_t number,
 
 /* For other types of keys, people write such entries by hand. */
 static bool
-can_be_key(ProtobufCType type)
+can_be_key(const ProtobufCFieldDescriptor *key)
 {
+    ProtobufCType type = key->type;
+
     return type < PROTOBUF_C_TYPE_FLOAT || type == PROTOBUF_C_TYPE_BOOL ||
-           type == PROTOBUF_C_TYPE_STRING;
+           type == PROTOBUF_C_TYPE_STRING ||
+           (key->flags & RPCRT_FIELD_STRING_BYTES) != 0;
 }
 
 bool
@@ -35,7 +39,7 @@ rpcrt__is_map(const ProtobufCMessageDescriptor *type,
         field->type != PROTOBUF_C_TYPE_MESSAGE || entry->n_fields != 2 ||
         type->name == NULL || !is_part(&entry->fields[0], 1, "key") ||
         !is_part(&entry->fields[1], 2, "value") ||
-        !can_be_key(entry->fields[0].type)) {
+        !can_be_key(&entry->fields[0])) {
         return false;
     }
     size = strlen(type->name);

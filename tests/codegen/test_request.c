@@ -11,7 +11,8 @@
 #include <sys/resource.h>
 
 #define KNOWN                                                                  \
-    "; there are only actors, c_package=FILE:NAME, comments, openapi, "        \
+    "; there are only actors, bytes=MESSAGE.FIELD, c_package=FILE:NAME, "      \
+    "comments, openapi, "                                                      \
     "prefix=SERVICE:PREFIX and protoc_gen_c=PATH"
 
 static struct pool *pool;

@@ -9,6 +9,7 @@
 #include "support/json.rpc.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.rpc.h"
+#include "support/zeros.rpc.h"
 #include "wire/decode.h"
 
 #include <rpcrt/gen.h>
@@ -87,6 +88,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         {&sample__json__maps__descriptor, &support_json_proto},
         {&sample__v1__everything__descriptor, &support_sample_proto},
         {&sample__v2__old__descriptor, &support_sample2_proto},
+        {&sample__zeros__line__descriptor, &support_zeros_proto},
     };
     const struct subject *subject;
     struct rpcrt_json_options options = {.pretty = false};

@@ -12,7 +12,8 @@
  *       fprintf(stderr, "%s\n", error.text);
  *
  * There are two differences from other implementations. Strings can't contain
- * U+0000, because they are C strings. A duplicate field or map key is rejected,
+ * U+0000, because they are C strings, unless the field was generated with
+ * --rpcrt_opt=bytes=MESSAGE.FIELD. A duplicate field or map key is rejected,
  * where others use the last value.
  *
  * These functions never block and keep no state. Any thread may call them.

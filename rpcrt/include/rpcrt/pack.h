@@ -45,6 +45,10 @@ RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
  * label, but its message has required fields. */
 #define RPCRT_FIELD_BESIDE_REQUIRED (1u << 17)
 
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field is bytes in C,
+ * but a string in its .proto, in JSON and in printed text. */
+#define RPCRT_FIELD_STRING_BYTES (1u << 18)
+
 RPCRT_END_DECLS
 
 #endif

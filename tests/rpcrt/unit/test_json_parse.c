@@ -146,7 +146,8 @@ Test(json, strings_and_bytes)
         {E("\"name\":\"\\ud83d\\u0041\""),
          AT "24: everything.name: half a surrogate pair"},
         {E("\"name\":\"a\\u0000\""),
-         AT "23: everything.name: U+0000 in a string"},
+         AT "23: everything.name: U+0000 in a string; to accept it, generate "
+            "with --rpcrt_opt=bytes=sample.v1.Everything.name"},
         {E("\"name\":\"\\x\""), AT "24: everything.name: unknown escape"},
         {E("\"name\":\"\\u12g4\""), AT "28: everything.name: not a hex digit"},
         {E("\"name\":\"a\nb\""),

@@ -1,0 +1,57 @@
+/*
+ * The plugin's options that change single fields.
+ */
+#include "codegen/plugin.h"
+
+#include <string.h>
+
+TestSuite(options, .init = plugin_set_up, .fini = plugin_tear_down);
+
+static void
+generate_zeros(const char *parameters)
+{
+    run("protoc -Itests/idl -I/usr/include --plugin=protoc-gen-rpcrt='%s' "
+        "--rpcrt_out='%s' --rpcrt_opt='%s' support/zeros.proto "
+        "google/protobuf/any.proto",
+        plugin, out, parameters);
+}
+
+Test(options, bytes_rejects_wrong_names_with_advice)
+{
+    static const char *const expected[] = {
+        "'bytes=text': write bytes=MESSAGE.FIELD",
+        "no field 'Line.text'; write the full name, as in "
+        "bytes=sample.zeros.Line.text\n",
+        "no field 'sample.zeros.Line.txet'; write bytes=sample.zeros.Line.text "
+        "or",
+        "no field 'sample.zeros.Line'; write bytes=",
+        "'sample.zeros.Line.raw' is not a string\n",
+        "'sample.zeros.Line.labels' is a map, not a string; write "
+        "bytes=sample.zeros.Line.LabelsEntry.key or "
+        "bytes=sample.zeros.Line.LabelsEntry.value\n",
+        "'google.protobuf.Any.type_url' can't be changed",
+    };
+
+    generate_zeros("bytes=text,bytes=Line.text,bytes=sample.zeros.Line.txet,"
+                   "bytes=sample.zeros.Line,bytes=sample.zeros.Line.raw,"
+                   "bytes=sample.zeros.Line.labels,"
+                   "bytes=google.protobuf.Any.type_url");
+    cr_expect_neq(result.status, 0);
+    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++) {
+        cr_expect_not_null(strstr(result.text, expected[i]), "%s is not in %s",
+                           expected[i], result.text);
+    }
+}
+
+/* The second name may belong to another run, so it is no error. */
+Test(options, bytes_changes_neither_the_descriptor_nor_openapi)
+{
+    generate_zeros("openapi");
+    run("cd '%s' && mv support before", out);
+    generate_zeros(
+        "openapi,bytes=sample.zeros.Line.text,bytes=sample.zeros.Other.text");
+    cr_assert(result.status == 0 && result.text[0] == '\0', "%s", result.text);
+    run("cd '%s' && diff -rq before support | cut -d' ' -f4", out);
+    cr_expect_str_eq(result.text,
+                     "support/zeros.pb-c.c\nsupport/zeros.pb-c.h\n");
+}
