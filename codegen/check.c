@@ -10,6 +10,7 @@
 #include "names.h"
 #include "retry.h"
 #include "scope.h"
+#include "secret.h"
 #include "string_bytes.h"
 #include "symbols.h"
 #include "system_names.h"
@@ -424,6 +425,7 @@ check_model(const struct model *model, const struct parameters *parameters,
         check_messages(&checker);
         for (j = 0; j < file->n_services; j++) {
             check_service(&checker, &file->services[j]);
+            secret_warn(model, &file->services[j], warnings);
         }
         check_names(&checker);
         warn_of_types(file, warnings);

@@ -338,6 +338,8 @@ read_field(struct reader *reader, struct message *message, struct field *field,
         options_string_as_bytes(reader->pool, proto->options);
     field->sensitive =
         options_is_set(reader->pool, proto->options, OPTION_SENSITIVE);
+    field->debug_redact =
+        options_is_set(reader->pool, proto->options, OPTION_DEBUG_REDACT);
 }
 
 static void

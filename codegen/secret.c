@@ -3,6 +3,8 @@
  */
 #include "secret.h"
 
+#include "actor.h"
+
 /* Messages that are still to be looked at, and those that were. */
 struct search {
     const struct message **open;
@@ -22,8 +24,9 @@ add(struct search *search, const struct message *message)
     }
 }
 
-const struct field *
-secret_find(const struct model *model, const struct message *message)
+static const struct field *
+find(const struct model *model, const struct message *message,
+     bool debug_redact)
 {
     struct search search = {NULL, 0, NULL};
     size_t count = 0, i;
@@ -39,7 +42,8 @@ secret_find(const struct model *model, const struct message *message)
     while (search.n_open > 0) {
         message = search.open[--search.n_open];
         for (i = 0; i < message->n_fields; i++) {
-            if (message->fields[i].sensitive) {
+            if (debug_redact ? message->fields[i].debug_redact
+                             : message->fields[i].sensitive) {
                 return &message->fields[i];
             }
             if (message->fields[i].message_type != NULL) {
@@ -48,4 +52,51 @@ secret_find(const struct model *model, const struct message *message)
         }
     }
     return NULL;
+}
+
+const struct field *
+secret_find(const struct model *model, const struct message *message)
+{
+    return find(model, message, false);
+}
+
+/* Find a field with debug_redact, unless a sensitive one is an error anyway. */
+static const struct field *
+find_debug_redact(const struct model *model, const struct message *message)
+{
+    return message == NULL || secret_find(model, message) != NULL
+               ? NULL
+               : find(model, message, true);
+}
+
+void
+secret_warn(const struct model *model, const struct service *service,
+            struct problems *warnings)
+{
+    const struct field *field =
+        service->actor == NULL
+            ? NULL
+            : find_debug_redact(model, service->actor->state);
+
+    if (field != NULL) {
+        problems_add(warnings, &service->element,
+                     "warning: the actor's state may be stored, including %s; "
+                     "debug_redact hides it only from logs. If it is secret, "
+                     "keep it out of the state",
+                     field->element.name);
+    }
+    for (size_t i = 0; i < service->n_methods; i++) {
+        const struct method *method = &service->methods[i];
+
+        field = method->tool == NULL
+                    ? NULL
+                    : find_debug_redact(model, method->request);
+        if (field != NULL) {
+            problems_add(warnings, &method->element,
+                         "warning: a model would see %s; debug_redact hides it "
+                         "only from logs. If it is secret, keep it out of a "
+                         "tool's request",
+                         field->element.name);
+        }
+    }
 }

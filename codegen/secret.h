@@ -11,4 +11,9 @@
 const struct field *secret_find(const struct model *model,
                                 const struct message *message);
 
+/** Warn of fields with debug_redact in places where a sensitive field is an error:
+ * an actor's state, and a tool's request. */
+void secret_warn(const struct model *model, const struct service *service,
+                 struct problems *warnings);
+
 #endif

@@ -173,17 +173,23 @@ rpcrt__member_init_all(const ProtobufCMessageDescriptor *descriptor,
     }
 }
 
+struct field_key {
+    const ProtobufCMessageDescriptor *message;
+    uint32_t number;
+};
+
 static bool
-file_redacts(const struct rpcrt_file *file,
-             const ProtobufCMessageDescriptor *message, uint32_t number)
+lists_as_sensitive(void *arg, const struct rpcrt_file *file)
 {
+    const struct field_key *key = arg;
+
     for (size_t i = 0; i < file->n_sensitive; i++) {
         const struct rpcrt_sensitive_field *field = &file->sensitive[i];
 
         /* Two libraries may each have a copy of the descriptor. */
-        if (field->number == number &&
-            (field->message == message ||
-             strcmp(field->message->name, message->name) == 0)) {
+        if (field->number == key->number &&
+            (field->message == key->message ||
+             strcmp(field->message->name, key->message->name) == 0)) {
             return true;
         }
     }
@@ -207,14 +213,13 @@ add_importer(const struct rpcrt_file *files[FILES_MAX], size_t *n,
 }
 
 bool
-rpcrt__member_is_sensitive(const struct rpcrt_file *file,
-                           const ProtobufCMessageDescriptor *message,
-                           uint32_t number)
+rpcrt__any_file(const struct rpcrt_file *file, rpcrt__file_test_fn *test,
+                void *arg)
 {
     const struct rpcrt_file *files[FILES_MAX];
     size_t n = 1;
 
-    if (file_redacts(file, message, number)) {
+    if (test(arg, file)) {
         return true;
     }
     files[0] = file;
@@ -222,11 +227,21 @@ rpcrt__member_is_sensitive(const struct rpcrt_file *file,
         for (size_t i = 0; i < files[at]->n_imports; i++) {
             const struct rpcrt_file *import = files[at]->imports[i];
 
-            if (file_redacts(import, message, number) ||
+            if (test(arg, import) ||
                 (import->n_imports > 0 && !add_importer(files, &n, import))) {
                 return true;
             }
         }
     }
     return false;
+}
+
+bool
+rpcrt__member_is_sensitive(const struct rpcrt_file *file,
+                           const ProtobufCMessageDescriptor *message,
+                           uint32_t number)
+{
+    struct field_key key = {message, number};
+
+    return rpcrt__any_file(file, lists_as_sensitive, &key);
 }

@@ -4,6 +4,7 @@
 #include "core/member.h"
 #include "wire/native.h"
 #include "wire/packable.h"
+#include "wire/redact.h"
 #include <inttypes.h>
 #include <rpcrt/json.h>
 #include <stdatomic.h>
@@ -27,7 +28,7 @@ add_type(const ProtobufCMessageDescriptor *types[TYPES_MAX], size_t *n,
     return i < TYPES_MAX;
 }
 
-/* Whether a request, or a message in it, has a sensitive field. When in doubt it
+/* Whether a request, or a message in it, has a sensitive or debug_redact field. When in doubt it
  * has. */
 static bool
 has_secrets(const struct rpcrt__served *served)
@@ -37,6 +38,11 @@ has_secrets(const struct rpcrt__served *served)
 
     types[0] = served->method->request;
     for (size_t at = 0; at < n; at++) {
+        struct rpcrt__fields ignored;
+
+        if (rpcrt__find_debug_redact(served->file, types[at], &ignored)) {
+            return true;
+        }
         for (unsigned i = 0; i < types[at]->n_fields; i++) {
             const ProtobufCFieldDescriptor *field = &types[at]->fields[i];
 
@@ -177,6 +183,7 @@ rpcrt__codec_write_json(const struct rpcrt_ctx *ctx,
     const struct rpcrt_json_options options = {.emit_defaults = for_model,
                                                .proto_names = for_model,
                                                .redact = for_model,
+                                               .sensitive_only = true,
                                                .allocator = allocator};
     struct rpcrt_json_error why;
     char *text;

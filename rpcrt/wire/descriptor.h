@@ -32,6 +32,7 @@ enum { TYPE_LAST = 18 };
 
 /* Its options, and from 58100 on those of rpcrt/v1/options.proto. */
 enum { OPTION_PACKED = 2, OPTION_DEPRECATED = 3, OPTION_MAP_ENTRY = 7 };
+enum { OPTION_DEBUG_REDACT = 16 };
 enum { OPTION_SENSITIVE = 58100, OPTION_REQUIRED = 58101 };
 enum { OPTION_LEVEL = 34, LEVEL_NO_SIDE_EFFECTS = 1, LEVEL_IDEMPOTENT = 2 };
 enum { OPTION_ONCE = 58102, OPTION_TOOL = 58103 };

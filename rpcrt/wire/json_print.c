@@ -13,6 +13,7 @@
 #include "wire/json_forms.h"
 #include "wire/json_schema.h"
 #include "wire/json_write.h"
+#include "wire/redact.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -322,6 +323,17 @@ is_shown(const struct print *print, const ProtobufCFieldDescriptor *field,
 }
 
 static bool
+is_redacted(const struct rpcrt_json_options *options,
+            const struct rpcrt__json_type *type,
+            const ProtobufCFieldDescriptor *field)
+{
+    return options->redact &&
+           (rpcrt__json_is_sensitive(type, field) ||
+            (!options->sensitive_only &&
+             rpcrt__has_debug_redact(type->proto, field->id)));
+}
+
+static bool
 print_field(struct print *print, struct rpcrt__json_type *type,
             const ProtobufCFieldDescriptor *field,
             const ProtobufCMessage *message, unsigned depth)
@@ -337,7 +349,7 @@ print_field(struct print *print, struct rpcrt__json_type *type,
                       "a name that is not UTF-8");
     }
     rpcrt__json_put_colon(&print->writer);
-    if (print->options->redact && rpcrt__json_is_sensitive(type, field)) {
+    if (is_redacted(print->options, type, field)) {
         rpcrt__json_put_text(&print->writer, "\"[redacted]\"");
         return true;
     }

@@ -55,3 +55,39 @@ Test(options, bytes_changes_neither_the_descriptor_nor_openapi)
     cr_expect_str_eq(result.text,
                      "support/zeros.pb-c.c\nsupport/zeros.pb-c.h\n");
 }
+
+/* Debian's protoc accepts the option once its descriptor.proto declares it. */
+Test(options, debug_redact_only_warns_where_sensitive_is_rejected)
+{
+    static const char source[] =
+        "syntax = \"proto3\";\n"
+        "import \"rpcrt/v1/options.proto\";\n"
+        "message Key { string text = 1 [debug_redact = true]; }\n"
+        "message Ring { Key key = 1; }\n"
+        "service Safe {\n"
+        "  option (rpcrt.v1.actor).state = \"Ring\";\n"
+        "  rpc Open(Ring) returns (Ring) { option (rpcrt.v1.tool) = {}; }\n"
+        "  rpc Close(Ring) returns (Ring);\n"
+        "}\n";
+
+    run("cd '%s' && printf %%s '%s' >in.proto && mkdir -p google/protobuf && "
+        "cp /usr/include/google/protobuf/descriptor.proto google/protobuf && "
+        "(grep -q debug_redact google/protobuf/descriptor.proto || sed -i "
+        "'s/^message FieldOptions {/& optional bool debug_redact = 16;/' "
+        "google/protobuf/descriptor.proto)",
+        out, source);
+    protoc(out, "in.proto");
+    cr_assert_eq(result.status, 0, "%s", result.text);
+    cr_expect_not_null(
+        strstr(result.text, "in.proto:5:9: Safe: warning: the actor's state "
+                            "may be stored, including Key.text;"),
+        "%s", result.text);
+    cr_expect_not_null(
+        strstr(result.text,
+               "in.proto:7:7: Safe.Open: warning: a model would see Key.text;"),
+        "%s", result.text);
+    cr_expect_null(strstr(result.text, "Close"), "%s", result.text);
+    /* Actors go by this list when they store messages and compare requests. */
+    run("grep -c sensitive '%s/in.rpc.c'", out);
+    cr_expect_str_eq(result.text, "0\n");
+}

@@ -40,7 +40,8 @@ struct rpcrt_json_options {
     bool emit_defaults; /* also unset fields without presence */
     bool proto_names;   /* names as in the .proto: "pet_id", not "petId" */
     bool enum_numbers;  /* numbers instead of names */
-    bool redact;        /* "[redacted]" for sensitive fields; for logs */
+    bool redact;        /* "[redacted]" for fields that are sensitive or have
+                           debug_redact; for logs */
     /* When parsing: */
     bool ignore_unknown; /* skip unknown fields and enum names */
     /* Provides all memory, and so can limit it; NULL: malloc() and free(). */
@@ -48,7 +49,10 @@ struct rpcrt_json_options {
     /* When parsing: also accept an object or array that is encoded as JSON
      * inside a string, as AI models write them. */
     bool quoted_objects;
-    uint8_t reserved[7]; /* must be 0; for future members */
+    /* When printing with redact: ignore debug_redact, as for text that is sent
+     * rather than logged. */
+    bool sensitive_only;
+    uint8_t reserved[6]; /* must be 0; for future members */
 };
 
 #define RPCRT_JSON_PATH_SIZE 256u

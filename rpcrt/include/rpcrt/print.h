@@ -1,6 +1,6 @@
 /*
  * Print messages as text, for logs and tools. Fields that are marked as
- * sensitive in their .proto are shown as [redacted].
+ * sensitive or debug_redact in their .proto are shown as [redacted].
  */
 #ifndef RPCRT_PRINT_H
 #define RPCRT_PRINT_H
@@ -17,8 +17,8 @@ struct rpcrt_file;
  * Print a message on one line. It looks like `key: "color" value: "blue" lease
  * { id: 7 }`. Bytes and strings are escaped as in C.
  *
- * file     the generated table of the message's .proto, which lists the
- *          sensitive fields
+ * file     the generated table of the message's .proto, which says what to
+ *          redact
  * text     receives at most size bytes, including the terminating zero
  * Returns  the length of the complete text, like snprintf().
  */

@@ -4,6 +4,7 @@
  */
 #include <rpcrt/print.h>
 
+#include "support/debug_redact.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.pb-c.h"
 
@@ -292,6 +293,34 @@ Test(print, sensitive_fields_are_redacted_at_any_depth)
                      " } by_name { value { " SHOWN " } } inner_choice { " SHOWN
                      " }");
 #undef SHOWN
+}
+
+Test(print, debug_redact_hides_a_field_in_text_and_json)
+{
+    const struct rpcrt_file *const imports[] = {
+        with_debug_redact(&support_sample_proto)};
+    const struct rpcrt_file outer = {.imports = imports, .n_imports = 1};
+    struct rpcrt_json_options options = {.redact = true};
+    Sample__V1__Secret secret = SAMPLE__V1__SECRET__INIT;
+    Sample__V1__Inner inner = SAMPLE__V1__INNER__INIT;
+    static char pin[] = "1234";
+    char *text = NULL;
+
+    secret.pin = secret.hint = inner.key = pin;
+    inner.secret = &secret;
+    cr_expect_str_eq(print_with(&inner, &outer),
+                     "key: \"1234\" secret { pin: [redacted] hint: \"1234\" }");
+    cr_assert_eq(
+        rpcrt_json_print(&secret.base, imports[0], &options, &text, NULL, NULL),
+        RPCRT_OK);
+    cr_expect_str_eq(text, "{\"pin\":\"[redacted]\",\"hint\":\"1234\"}");
+    free(text);
+    options.redact = false;
+    cr_assert_eq(
+        rpcrt_json_print(&secret.base, imports[0], &options, &text, NULL, NULL),
+        RPCRT_OK);
+    cr_expect_str_eq(text, "{\"pin\":\"1234\",\"hint\":\"1234\"}");
+    free(text);
 }
 
 Test(print, whole_messages_and_repeated_fields_are_redacted)

@@ -10,6 +10,7 @@
 #include "payment/v1/payment.rpc.h"
 #include "petstore/v1/petstore.rpc.h"
 #include "rpcrt/unit/own_types.h"
+#include "support/debug_redact.h"
 #include "support/faulty_alloc.h"
 #include "support/json.rpc.h"
 #include "support/probe.rpc.h"
@@ -194,9 +195,10 @@ Test(types, services_have_the_paths_and_flags_of_generated_ones)
     }
 }
 
-Test(types, secrets_are_redacted)
+static void
+expect_redacted_password(const struct rpcrt_file *table)
 {
-    TYPES_OF(types, types_of(&petstore_v1_petstore_proto));
+    TYPES_OF(types, types_of(table));
     const struct rpcrt_file *file =
         rpcrt_types_file(types, petstore_v1_petstore_proto.name);
     const ProtobufCMessageDescriptor *type =
@@ -215,6 +217,12 @@ Test(types, secrets_are_redacted)
     cr_assert_str_eq(shown, "{\"password\":\"[redacted]\"}");
     free(shown);
     protobuf_c_message_free_unpacked(message, NULL);
+}
+
+Test(types, secrets_are_redacted)
+{
+    expect_redacted_password(&petstore_v1_petstore_proto);
+    expect_redacted_password(with_debug_redact(&petstore_v1_petstore_proto));
 }
 
 Test(types, without_memory_it_says_so_and_loses_nothing)

@@ -8,6 +8,7 @@
 #include "core/real.h"
 #include "core/utf8.h"
 #include "text/enum.h"
+#include "wire/redact.h"
 
 #include <inttypes.h>
 #include <rpcrt/gen.h>
@@ -17,7 +18,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#define TYPES_CACHED 16u
+
+/* The result of looking for debug_redact in a type's descriptor, which is slow. */
+struct cached_type {
+    const ProtobufCMessageDescriptor *type;
+    struct rpcrt__fields proto; /* empty unless a field has the option */
+};
+
 struct out {
+    struct cached_type types[TYPES_CACHED];
     char *text;
     size_t size;
     size_t length; /* of the whole text, also what does not fit */
@@ -178,6 +188,20 @@ print_value(struct out *out, const ProtobufCFieldDescriptor *field,
     }
 }
 
+static bool
+has_debug_redact(struct out *out, const ProtobufCMessageDescriptor *type,
+                 const ProtobufCFieldDescriptor *field)
+{
+    struct cached_type *cached =
+        &out->types[(uintptr_t)type / sizeof *type % TYPES_CACHED];
+
+    if (cached->type != type) {
+        *cached = (struct cached_type){.type = type};
+        (void)rpcrt__find_debug_redact(out->file, type, &cached->proto);
+    }
+    return rpcrt__has_debug_redact(cached->proto, field->id);
+}
+
 /* -- fields -----------------------------------------------------------------*/
 
 static void
@@ -198,7 +222,8 @@ print_field(struct out *out, const ProtobufCMessageDescriptor *descriptor,
     size_t n = rpcrt__member_count(field, message);
 
     if (n > 0 && out->file != NULL &&
-        rpcrt__member_is_sensitive(out->file, descriptor, field->id)) {
+        (rpcrt__member_is_sensitive(out->file, descriptor, field->id) ||
+         has_debug_redact(out, descriptor, field))) {
         put_name(out, field, ": [redacted]");
         return;
     }
