@@ -81,6 +81,22 @@ names_of(struct pool *pool, const Google__Protobuf__DescriptorProto *message)
     return (struct names){items, n};
 }
 
+/* Return whether a oneof can't have this name. The fields `a` and `_a` both end up
+ * at X_a, so such a name is also compared with the oneofs that were just added. */
+static bool
+is_taken(const Google__Protobuf__DescriptorProto *message,
+         struct names declared, const char *name)
+{
+    for (size_t i = 0; name[0] == 'X' && i < message->n_oneof_decl; i++) {
+        if (message->oneof_decl[i]->name != NULL &&
+            strcmp(message->oneof_decl[i]->name, name) == 0) {
+            return true;
+        }
+    }
+    return bsearch(&name, declared.items, declared.n_items,
+                   sizeof *declared.items, compare_names) != NULL;
+}
+
 /* Put a field into a oneof of its own, named as protoc names that of a proto3
  * `optional` field. */
 static void
@@ -93,8 +109,7 @@ make_optional(struct pool *pool, Google__Protobuf__DescriptorProto *message,
 
     google__protobuf__oneof_descriptor_proto__init(oneof);
     oneof->name = pool_format(pool, "%s%s", name[0] == '_' ? "" : "_", name);
-    while (bsearch(&oneof->name, taken.items, taken.n_items,
-                   sizeof *taken.items, compare_names) != NULL) {
+    while (is_taken(message, taken, oneof->name)) {
         oneof->name = pool_format(pool, "X%s", oneof->name);
     }
     field->has_proto3_optional = field->proto3_optional = true;

@@ -29,7 +29,8 @@ struct line {
 struct fixer {
     const struct file *file;
     const struct message *message; /* the latest that was looked at */
-    bool sorts_unions; /* 1.5.2 puts the largest member of a oneof first */
+    bool
+        sorts_unions; /* protoc-gen-c puts the largest member of a oneof first */
     size_t n_initializers;
     struct text text;
 };
@@ -415,7 +416,8 @@ add_line(struct fixer *fixer, struct line line)
     } else if (begins_with(line, "    offsetof(") && ends_with(line, "),\n")) {
         add_offset(fixer, line);
     } else if (begins_with(line, "    , ") || begins_with(line, ", ")) {
-        fixer->sorts_unions = line.data[0] == ','; /* 1.5.2 doesn't indent */
+        fixer->sorts_unions =
+            line.data[0] == ','; /* recent builds don't indent */
         fixer->n_initializers++;
         add_initializer(fixer, line);
     } else if (begins_with(line, "static const ") && ends_with(line, ";\n")) {
