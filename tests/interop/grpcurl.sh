@@ -7,16 +7,9 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 program=$(realpath "$1")
-own=$BUILD/interop/grpcurl
-if ! command -v grpcurl >/dev/null; then
-    if [ ! -x "$own/bin/grpcurl" ] && ! { command -v micromamba >/dev/null &&
-        micromamba create -y -q -p "$own" -c conda-forge grpcurl >&2; }; then
-        rm -rf "$own"
-        echo 'interop: skipped: there is no grpcurl, and no micromamba to install it' >&2
-        exit 0
-    fi
-    PATH=$own/bin:$PATH
-fi
+# shellcheck source=tests/interop/find_grpcurl.sh
+. "$here/find_grpcurl.sh"
+find_grpcurl || exit 0
 # shellcheck source=services/run/show.sh
 . "$here/../../services/run/show.sh"
 dir=$(mktemp -d)

@@ -6,7 +6,7 @@
 #   sh tests/setup/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
-# installcheck`.
+# installcheck`, and evolution.md, which is for tests/interop/evolution.sh.
 set -eu
 
 prefix=$(cd "$1" && pwd)
@@ -37,7 +37,7 @@ check_pages() {
     for example in $with_examples; do
         # shellcheck disable=SC2086 # several words
         printf '%s\n' $alone $tutorial $guides rpcrt/docs/actors.md \
-            rpcrt/docs/building.md | grep -qxF "${example#"$top/"}" || {
+            rpcrt/docs/building.md rpcrt/docs/evolution.md | grep -qxF "${example#"$top/"}" || {
             echo "readme: nobody tries the examples of $example: name it here" >&2
             exit 1
         }
