@@ -218,6 +218,13 @@ add_flag(struct pool *pool, const struct message *message,
                                      (long)field->proto->number);
     const char *at = find(find(find(content, table), number), flags_end);
 
+    /* Without the flag, JSON would silently be base64. */
+    if (at == NULL && strstr(content, "__field_descriptors[") != NULL) {
+        return pool_format(pool,
+                           "#error \"bytes=%s needs another version of "
+                           "protoc-gen-c, such as 1.4.1\"\n%s",
+                           field->element.name, content);
+    }
     content = insert(pool, content, at, " | RPCRT_FIELD_STRING_BYTES");
     if (at != NULL && strstr(content, include) == NULL) {
         content =

@@ -5,10 +5,18 @@
 
 #include "core/member.h"
 
+#include <string.h>
+
 /* Advance to the next field that has the option. */
 static bool
 next_redacted(struct rpcrt__fields *message, struct rpcrt__fields *ret_field)
 {
+    /* The option's tag begins with this byte, which most messages lack. */
+    if (message->at == message->end ||
+        memchr(message->at, 0x80, (size_t)(message->end - message->at)) ==
+            NULL) {
+        return false;
+    }
     while (rpcrt__fields_find(message, MESSAGE_FIELD, ret_field)) {
         if (rpcrt__fields_number(rpcrt__fields_last(*ret_field, FIELD_OPTIONS),
                                  OPTION_DEBUG_REDACT) != 0) {

@@ -3,6 +3,7 @@
  */
 #include "codegen/plugin.h"
 
+#include <stdio.h>
 #include <string.h>
 
 TestSuite(options, .init = plugin_set_up, .fini = plugin_tear_down);
@@ -78,10 +79,10 @@ Test(options, debug_redact_only_warns_where_sensitive_is_rejected)
         out, source);
     protoc(out, "in.proto");
     cr_assert_eq(result.status, 0, "%s", result.text);
-    cr_expect_not_null(
-        strstr(result.text, "in.proto:5:9: Safe: warning: the actor's state "
-                            "may be stored, including Key.text;"),
-        "%s", result.text);
+    cr_expect_not_null(strstr(result.text,
+                              "in.proto:5:9: Safe: warning: the actor's state "
+                              "may be stored, including Key.text;"),
+                       "%s", result.text);
     cr_expect_not_null(
         strstr(result.text,
                "in.proto:7:7: Safe.Open: warning: a model would see Key.text;"),
@@ -90,4 +91,19 @@ Test(options, debug_redact_only_warns_where_sensitive_is_rejected)
     /* Actors go by this list when they store messages and compare requests. */
     run("grep -c sensitive '%s/in.rpc.c'", out);
     cr_expect_str_eq(result.text, "0\n");
+}
+
+Test(options, bytes_does_not_compile_if_the_field_cannot_be_flagged)
+{
+    char parameters[600];
+
+    run("cd '%s' && printf '%%s\\n' '#!/bin/sh' \"protoc-gen-c | LC_ALL=C sed "
+        "'s/ flags / FLAGS /'\" >other && chmod +x other",
+        out);
+    (void)snprintf(parameters, sizeof parameters,
+                   "bytes=sample.zeros.Line.text,protoc_gen_c=%s/other", out);
+    generate_zeros(parameters);
+    run("cd '%s' && grep -l '^#error .bytes=sample.zeros.Line.text' support/*",
+        out);
+    cr_expect_str_eq(result.text, "support/zeros.pb-c.c\n");
 }
