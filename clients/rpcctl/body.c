@@ -424,9 +424,10 @@ rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *what,
 {
     const ProtobufCMessageDescriptor *type = what->method->request;
     struct rpcrt__near near = {.best = NULL};
+    const struct rpcrt_json_options options = {.hooks = what->hooks};
     struct rpcrt_json_error error;
 
-    if (rpcrt_json_parse(text, size, type, what->file, NULL, ret_message,
+    if (rpcrt_json_parse(text, size, type, what->file, &options, ret_message,
                          &error) == RPCRT_OK) {
         return true;
     }

@@ -78,7 +78,7 @@ run_unary(struct cli *cli, const struct rpcctl_method *what, int argc,
 static int
 run(struct cli *cli)
 {
-    struct rpcctl_method what = {NULL, NULL, NULL};
+    struct rpcctl_method what = {.types = NULL};
     int exit_code = CLI_EXIT_FAILED;
 
     if (!rpcctl_method_load(cli, cli->argv[0], &what, &exit_code)) {
@@ -90,7 +90,7 @@ run(struct cli *cli)
             : run_unary(cli, &what, cli->argc - 1, cli->argv + 1);
     rpcrt_channel_free(cli->channel); /* which may still read a late answer */
     cli->channel = NULL;
-    rpcrt_types_free(what.types);
+    rpcctl_types_free(what.types);
     return exit_code;
 }
 

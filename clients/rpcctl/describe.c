@@ -66,7 +66,7 @@ describe_all(const struct cli *cli, const struct rpcrt_types *types)
 static int
 describe_method(struct cli *cli, const char *name)
 {
-    struct rpcctl_method what = {NULL, NULL, NULL};
+    struct rpcctl_method what = {.types = NULL};
     const char *messages[2];
     int exit_code = 0;
     bool done;
@@ -85,7 +85,7 @@ describe_method(struct cli *cli, const char *name)
                             messages[i]);
         }
     }
-    rpcrt_types_free(what.types);
+    rpcctl_types_free(what.types);
     return done ? 0 : CLI_EXIT_FAILED;
 }
 
@@ -171,7 +171,7 @@ run(struct cli *cli)
             (void)rpcctl_skipped_print(cli, name);
         }
     }
-    rpcrt_types_free(types);
+    rpcctl_types_free(types);
     return symbol == NULL || file != NULL ? exit_code
                                           : describe_method(cli, symbol);
 }

@@ -4,8 +4,10 @@
  * numbers of their fields.
  */
 #include "rpcctl/rpcctl.h"
+#include "google/protobuf/any.pb-c.h"
 #include "text/control.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* -- reading --------------------------------------------------------------- */
@@ -152,6 +154,44 @@ put_bad_request(struct bytes request)
     put_pairs(request, 1);
 }
 
+/* A detail goes to standard error anyway, and its "@error" says what is wrong. */
+static void
+ignore_warning(void *arg, const char *text)
+{
+    (void)arg;
+    (void)text;
+}
+
+/* Convert a detail to JSON, which the caller frees; NULL if that fails. The fields of a
+ * known type are redacted, since errors end up in logs. An unknown one gives bytes. */
+static char *
+detail_json(struct bytes url, struct bytes value)
+{
+    struct rpcrt_json_hooks hooks = rpcctl_hooks.strict;
+    struct rpcrt_json_options options = {.hooks = &hooks};
+    Google__Protobuf__Any any = GOOGLE__PROTOBUF__ANY__INIT;
+    const char *slash;
+    char *text = NULL;
+
+    any.type_url = strndup((const char *)url.at, (size_t)(url.end - url.at));
+    if (any.type_url == NULL || hooks.find_type == NULL) {
+        free(any.type_url);
+        return NULL;
+    }
+    any.value = (ProtobufCBinaryData){(size_t)(value.end - value.at),
+                                      (uint8_t *)(uintptr_t)value.at};
+    slash = strrchr(any.type_url, '/');
+    options.redact =
+        slash != NULL && hooks.find_type(hooks.arg, slash + 1) != NULL;
+    hooks.warn = ignore_warning;
+    if (rpcrt_json_print(&any.base, NULL, &options, &text, NULL, NULL) !=
+        RPCRT_OK) {
+        text = NULL;
+    }
+    free(any.type_url);
+    return text;
+}
+
 static void
 put_detail(struct bytes any)
 {
@@ -164,6 +204,7 @@ put_detail(struct bytes any)
     struct bytes name = field_find(any, 1);
     struct bytes value = field_find(any, 2);
     const uint8_t *at;
+    char *json;
     size_t i;
 
     for (at = name.at; at < name.end; at++) {
@@ -178,8 +219,15 @@ put_detail(struct bytes any)
             return;
         }
     }
+    json = detail_json(field_find(any, 1), value);
     put_text("  ", name);
     (void)fprintf(stderr, " (%zu bytes)\n", (size_t)(value.end - value.at));
+    if (json != NULL) {
+        put_text("    ", (struct bytes){(const uint8_t *)json,
+                                        (const uint8_t *)json + strlen(json)});
+        (void)fputc('\n', stderr);
+        free(json);
+    }
 }
 
 /* Whether a reply did not fit, which a flag can change. A server that knows what

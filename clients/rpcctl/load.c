@@ -343,7 +343,7 @@ run(struct cli *cli)
 {
     const char *format = options.format;
     struct rpcctl_load *load = calloc(1, sizeof *load);
-    struct rpcctl_method what = {NULL, NULL, NULL};
+    struct rpcctl_method what = {.types = NULL};
     ProtobufCMessage *request = NULL;
     int exit_code = CLI_EXIT_FAILED;
 
@@ -362,7 +362,7 @@ run(struct cli *cli)
             exit_code = run_load(cli, load, request);
             protobuf_c_message_free_unpacked(request, NULL);
         }
-        rpcrt_types_free(what.types);
+        rpcctl_types_free(what.types);
     }
     free(load);
     return exit_code;

@@ -176,7 +176,7 @@ run(struct cli *cli)
         exit_code = cli_table_end(cli, exit_code);
     }
     rpcctl_names_free(&served);
-    rpcrt_types_free(types);
+    rpcctl_types_free(types);
     return exit_code;
 }
 

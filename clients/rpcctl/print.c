@@ -70,7 +70,8 @@ rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
 {
     struct rpcrt_json_options options = {
         .pretty = (how & RPCCTL_ONE_LINE) == 0 && !cli->json,
-        .emit_defaults = (how & RPCCTL_DEFAULTS) != 0};
+        .emit_defaults = (how & RPCCTL_DEFAULTS) != 0,
+        .hooks = &rpcctl_hooks.lenient};
     struct rpcrt_json_error error;
     char *text = NULL;
 
@@ -183,7 +184,8 @@ void
 rpcctl_tell_message(const struct rpcctl_method *what, char direction,
                     const ProtobufCMessage *message)
 {
-    static const struct rpcrt_json_options redacted = {.redact = true};
+    const struct rpcrt_json_options redacted = {.redact = true,
+                                                .hooks = what->hooks};
     char *text = NULL;
 
     if (!rpcctl_common.verbose) {

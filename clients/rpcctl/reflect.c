@@ -31,6 +31,7 @@ struct reflection {
     struct rpcrt_types *types;
     struct rpcctl_names services;
     bool wants_services;
+    bool only_symbol; /* don't fall back on all services */
 };
 
 /* -- questions ------------------------------------------------------------- */
@@ -165,7 +166,7 @@ fetch(struct reflection *reflection, const char *symbol)
     if (symbol != NULL) {
         outcome = symbol_get(reflection, symbol);
     }
-    if (outcome == UNKNOWN) {
+    if (outcome == UNKNOWN && !reflection->only_symbol) {
         outcome = services_get(reflection);
         for (i = 0; i < reflection->services.n_items && outcome < OVER; i++) {
             outcome = symbol_get(reflection, reflection->services.items[i]);
@@ -231,28 +232,58 @@ failed(const struct reflection *reflection, enum rpcrt_code code)
     return rpcctl_failed(reflection->cli, reflection->call);
 }
 
+/* Fetch on one stream: of v1, or of v1alpha if the server lacks v1. */
+static enum outcome
+stream_run(struct reflection *reflection, const char *symbol,
+           enum rpcrt_code *ret_code)
+{
+    enum outcome outcome = OVER;
+    enum rpcrt_code code = RPCRT_UNIMPLEMENTED;
+
+    for (size_t i = 0; i < 2 && outcome == OVER && code == RPCRT_UNIMPLEMENTED;
+         i++) {
+        rpcrt_call_open(reflection->call, &methods[i], NULL);
+        outcome = fetch(reflection, symbol);
+        if (outcome == REFUSED) {
+            rpcrt_call_cancel(reflection->call);
+        }
+        code = rpcrt_call_finish(reflection->call, NULL);
+    }
+    *ret_code = code;
+    return outcome;
+}
+
+bool
+rpcctl_reflect_symbol(struct cli *cli, const char *symbol,
+                      struct rpcrt_types *types)
+{
+    struct reflection reflection = {
+        .cli = cli, .types = types, .only_symbol = true};
+    enum outcome outcome;
+    enum rpcrt_code code;
+
+    if (!is_symbol(symbol) || !rpcctl_call_new(cli, &reflection.call)) {
+        return false;
+    }
+    outcome = stream_run(&reflection, symbol, &code);
+    rpcrt_call_free(reflection.call);
+    return outcome < OVER;
+}
+
 bool
 rpcctl_reflect(struct cli *cli, const char *symbol, struct rpcrt_types *types,
                struct rpcctl_names *served, int *ret_exit)
 {
     struct reflection reflection = {
         .cli = cli, .types = types, .wants_services = served != NULL};
-    enum outcome outcome = OVER;
-    enum rpcrt_code code = RPCRT_UNIMPLEMENTED;
-    size_t i;
+    enum outcome outcome;
+    enum rpcrt_code code;
 
     *ret_exit = CLI_EXIT_FAILED;
     if (!rpcctl_call_new(cli, &reflection.call)) {
         return false;
     }
-    for (i = 0; i < 2 && outcome == OVER && code == RPCRT_UNIMPLEMENTED; i++) {
-        rpcrt_call_open(reflection.call, &methods[i], NULL);
-        outcome = fetch(&reflection, symbol);
-        if (outcome == REFUSED) {
-            rpcrt_call_cancel(reflection.call);
-        }
-        code = rpcrt_call_finish(reflection.call, NULL);
-    }
+    outcome = stream_run(&reflection, symbol, &code);
     if (outcome == OVER) {
         *ret_exit = failed(&reflection, code);
     }

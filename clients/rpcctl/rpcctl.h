@@ -11,6 +11,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <rpcrt/gen.h>
+#include <rpcrt/json.h>
 #include <rpcrt/types.h>
 #include <stdio.h>
 
@@ -72,7 +73,7 @@ void rpcctl_names_free(struct rpcctl_names *names);
 bool rpcctl_is_served(const struct rpcctl_names *served, const char *name);
 
 /* The types behind a symbol, a service for one, or of all services if it is
- * NULL; the caller's to free. A symbol that is not there is no failure, but may
+ * NULL; free them with rpcctl_types_free(). A symbol that is not there is no failure, but may
  * yield the types of all services. ret_served, if not NULL, gets the services that the
  * server has, as a .proto may have more; with --descriptors they are not known. False: as
  * above. */
@@ -90,10 +91,16 @@ bool rpcctl_reflect(struct cli *cli, const char *symbol,
                     struct rpcrt_types *types, struct rpcctl_names *served,
                     int *ret_exit);
 
+/* Ask the server for the file of one symbol and its imports. Returns false if it
+ * doesn't send them, and prints nothing about that. */
+bool rpcctl_reflect_symbol(struct cli *cli, const char *symbol,
+                           struct rpcrt_types *types);
+
 struct rpcctl_method {
-    struct rpcrt_types *types; /* rpcrt_types_free() */
+    struct rpcrt_types *types; /* rpcctl_types_free() */
     const struct rpcrt_method *method;
     const struct rpcrt_file *file;
+    const struct rpcrt_json_hooks *hooks; /* for requests */
 };
 
 /* The method that a name means: "kv.v1.Kv/Put", with a dot for the slash, or
@@ -105,6 +112,24 @@ bool rpcctl_method_load(struct cli *cli, const char *name,
 /* Whether a full name, "kv.v1.Kv" or "/kv.v1.Kv/Put", has that at its end, and
  * more in front: whole words. */
 bool rpcctl_ends_with(const char *full, const char *name);
+
+/* -- types in an Any: any.c ----------------------------------------- */
+
+extern struct rpcctl_hooks {
+    struct rpcrt_json_hooks
+        strict; /* fetches types; fails for what is unknown */
+    struct rpcrt_json_hooks lenient; /* fetches types; warns, and shows bytes */
+    struct rpcrt_json_hooks channel; /* for Connect's JSON; never blocks */
+} rpcctl_hooks;
+
+/* Fill rpcctl_hooks, before the first call. */
+void rpcctl_hooks_init(struct cli *cli);
+
+/* Let the hooks find the command's types, and fetch more. */
+void rpcctl_hooks_use(const struct rpcrt_types *types);
+
+/* Free the command's types, and those that were fetched. */
+void rpcctl_types_free(struct rpcrt_types *types);
 
 /* -- requests: body.c ----------------------------------------------- */
 
@@ -143,7 +168,8 @@ enum rpcctl_how {
     RPCCTL_DEFAULTS = 2 /* fields that have their default, too */
 };
 
-/* Print a message to standard output. False: the reason has been printed. */
+/* Print a message to standard output. What JSON can't represent is shown as bytes or
+ * plain fields, with a warning. False: the reason has been printed. */
 bool rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
                   const struct rpcrt_file *file, unsigned how);
 

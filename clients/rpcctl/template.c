@@ -140,8 +140,9 @@ put_message(FILE *out, const ProtobufCMessageDescriptor *type,
     struct path path = {outer, type, outer != NULL ? outer->depth + 1 : 0};
     unsigned i;
 
-    /* {} says more than "@type" of nothing. */
-    if (strcmp(type->name, "google.protobuf.Any") == 0) {
+    /* {} says more than "@type" of nothing, and a mask can't have an empty path. */
+    if (strcmp(type->name, "google.protobuf.Any") == 0 ||
+        strcmp(type->name, "google.protobuf.FieldMask") == 0) {
         return;
     }
     for (i = 0; i < type->n_fields; i++) {
@@ -154,7 +155,7 @@ put_message(FILE *out, const ProtobufCMessageDescriptor *type,
 static int
 run(struct cli *cli)
 {
-    struct rpcctl_method what = {NULL, NULL, NULL};
+    struct rpcctl_method what = {.types = NULL};
     ProtobufCMessage *message = NULL;
     int exit_code = CLI_EXIT_FAILED;
     char *bytes = NULL;
@@ -182,7 +183,7 @@ run(struct cli *cli)
         protobuf_c_message_free_unpacked(message, NULL);
     }
     free(bytes);
-    rpcrt_types_free(what.types);
+    rpcctl_types_free(what.types);
     return exit_code;
 }
 

@@ -91,6 +91,7 @@ rpcctl_types_load(struct cli *cli, const char *symbol,
     }
     skipped.n_reasons = 0;
     rpcrt_types_skip_invalid(types, skipped_add, NULL);
+    rpcctl_hooks_init(cli);
     if (file != NULL
             ? !file_load(cli, file, types)
             : !rpcctl_connect(cli, ret_exit) ||
@@ -107,6 +108,7 @@ rpcctl_types_load(struct cli *cli, const char *symbol,
         rpcrt_types_free(types);
         return false;
     }
+    rpcctl_hooks_use(types);
     *ret_types = types;
     return true;
 }
@@ -231,8 +233,9 @@ rpcctl_method_load(struct cli *cli, const char *name,
         /* The method may be among what was left out. */
         *ret_exit = rpcctl_skipped_print(cli, NULL) > 0 ? CLI_EXIT_FAILED
                                                         : CLI_EXIT_USAGE;
-        rpcrt_types_free(ret_method->types);
+        rpcctl_types_free(ret_method->types);
         return false;
     }
+    ret_method->hooks = &rpcctl_hooks.strict;
     return true;
 }

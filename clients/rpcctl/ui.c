@@ -148,6 +148,8 @@ server_start(struct ui *ui, const char *secret)
 
     if (rpcrt_server_new(&options, &ui->server) != RPCRT_OK ||
         rpcrt_http_enable(ui->server, &http) != RPCRT_OK ||
+        rpcrt_server_set_json_hooks(ui->server, &rpcctl_hooks.lenient) !=
+            RPCRT_OK ||
         rpcrt_http_set_secret(ui->server, secret) != RPCRT_OK ||
         rpcrt_http_add_page(ui->server, "/rpc/server.json", RPCRT_HTTP_LOCAL,
                             server_page, ui) != RPCRT_OK) {
@@ -217,7 +219,7 @@ run(struct cli *cli)
     cli->channel = NULL;
     rpcctl_forwarded_free(ui.forwarded);
     rpcctl_names_free(&ui.served);
-    rpcrt_types_free(ui.types);
+    rpcctl_types_free(ui.types);
     return exit_code;
 }
 

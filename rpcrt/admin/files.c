@@ -99,12 +99,10 @@ is_imported(const struct rpcrt__files *files, const struct rpcrt_file *file)
 static bool
 collect(struct rpcrt__files *files, const struct rpcrt_server *server)
 {
-    const struct rpcrt_service *service;
     bool ok = true;
 
-    for (size_t i = 0;
-         ok && (service = rpcrt_server_service(server, i)) != NULL; i++) {
-        ok = add(files, service->file);
+    for (size_t i = 0; ok && rpcrt_server_file(server, i) != NULL; i++) {
+        ok = add(files, rpcrt_server_file(server, i));
     }
     for (size_t i = 0; ok && i < files->n_items; i++) {
         const struct rpcrt_file *file = files->items[i];

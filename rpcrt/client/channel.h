@@ -70,7 +70,8 @@ struct rpcrt_channel {
     struct rpcrt_tls tls;                 /* names of files, and a server's */
     struct rpcrt__identity identities[RPCRT__TRANSPORTS];
     struct rpcrt__client_chain chain;
-    struct rpcrt__config *config; /* NULL: none */
+    const struct rpcrt_json_hooks *json_hooks; /* NULL: none */
+    struct rpcrt__config *config;              /* NULL: none */
     struct rpcrt__timer timer;
     struct rpcrt__resolver *resolver; /* NULL: the list never changes */
     atomic_uint refs; /* its user, and each call: a thread that was waiting when

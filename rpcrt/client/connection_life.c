@@ -160,7 +160,8 @@ new_link(struct rpcrt__connection *connection, struct rpcrt__error *ret_error)
         .slots = channel->options.contexts,
         .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,
         .reply_size_max = (uint32_t)channel->options.message_size_max,
-        .stream_window = channel->options.stream_window};
+        .stream_window = channel->options.stream_window,
+        .json_hooks = channel->json_hooks};
 
     enum rpcrt_code code =
         rpcrt__transport_find(address, ret_error, &connection->transport);

@@ -48,6 +48,27 @@ rpcrt_channel_add_interceptor(
 }
 
 enum rpcrt_code
+rpcrt_channel_set_json_hooks(struct rpcrt_channel *channel,
+                             const struct rpcrt_json_hooks *hooks)
+{
+    enum rpcrt_code code = rpcrt__fork_check();
+
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    pthread_mutex_lock(&channel->lock);
+    if (channel_used(channel)) {
+        code = rpcrt__fail(RPCRT_FAILED_PRECONDITION,
+                           "%s: set JSON hooks before the first call",
+                           channel->address);
+    } else {
+        channel->json_hooks = hooks;
+    }
+    pthread_mutex_unlock(&channel->lock);
+    return code;
+}
+
+enum rpcrt_code
 rpcrt_call_refuse(struct rpcrt_call *call, enum rpcrt_code code,
                   const char *format, ...)
 {

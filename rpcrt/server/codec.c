@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <rpcrt/json.h>
 #include <stdatomic.h>
+#include <string.h>
 
 /* More types than this in a request are not looked through. */
 #define TYPES_MAX 64u
@@ -29,7 +30,7 @@ add_type(const ProtobufCMessageDescriptor *types[TYPES_MAX], size_t *n,
 }
 
 /* Whether a request, or a message in it, has a sensitive or debug_redact field. When in doubt it
- * has. */
+ * has, as when it has an Any. */
 static bool
 has_secrets(const struct rpcrt__served *served)
 {
@@ -40,7 +41,9 @@ has_secrets(const struct rpcrt__served *served)
     for (size_t at = 0; at < n; at++) {
         struct rpcrt__fields ignored;
 
-        if (rpcrt__find_debug_redact(served->file, types[at], &ignored)) {
+        if (rpcrt__find_debug_redact(served->file, types[at], &ignored) ||
+            (types[at]->name != NULL &&
+             strcmp(types[at]->name, "google.protobuf.Any") == 0)) {
             return true;
         }
         for (unsigned i = 0; i < types[at]->n_fields; i++) {
@@ -79,7 +82,8 @@ read_json(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
     const struct rpcrt_json_options options = {
         .ignore_unknown = (ctx->json & RPCRT__JSON_STRICT) == 0,
         .allocator = allocator,
-        .quoted_objects = (ctx->json & RPCRT__JSON_TOLD) != 0};
+        .quoted_objects = (ctx->json & RPCRT__JSON_TOLD) != 0,
+        .hooks = &ctx->server->registry.hooks};
     struct rpcrt_json_error why;
     enum rpcrt_code code;
 
@@ -180,11 +184,14 @@ rpcrt__codec_write_json(const struct rpcrt_ctx *ctx,
                         size_t *ret_size, struct rpcrt__error *ret_error)
 {
     bool for_model = (ctx->json & RPCRT__JSON_TOLD) != 0;
+    const struct rpcrt_json_hooks hooks =
+        rpcrt__registry_reply_hooks(&ctx->server->registry);
     const struct rpcrt_json_options options = {.emit_defaults = for_model,
                                                .proto_names = for_model,
                                                .redact = for_model,
                                                .sensitive_only = true,
-                                               .allocator = allocator};
+                                               .allocator = allocator,
+                                               .hooks = &hooks};
     struct rpcrt_json_error why;
     char *text;
     enum rpcrt_code code = rpcrt_json_print(message, ctx->served->file,

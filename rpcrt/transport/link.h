@@ -111,6 +111,7 @@ struct rpcrt__client_link_options {
     /* Of calls: the largest reply, and what each stream may send at first. */
     uint32_t reply_size_max;
     uint32_t stream_window;
+    const struct rpcrt_json_hooks *json_hooks; /* NULL: none */
 };
 
 /* Prepare; no I/O. Owner: the caller. */

@@ -30,6 +30,24 @@ refuse_name(struct rpcrt__json_parse *parse, const uint8_t *at,
     return false;
 }
 
+/* Call the hook `warn` for a member that is skipped; see refuse_name(). */
+static void
+warn_ignored(struct rpcrt__json_parse *parse,
+             const struct rpcrt__json_type *type, const char *reason,
+             struct rpcrt__json_slice name)
+{
+    const struct rpcrt_json_hooks *hooks = parse->schema.hooks;
+    size_t size = name.size > 64 ? rpcrt__utf8_cut(name.data, 64) : name.size;
+
+    if (hooks->warn != NULL) {
+        (void)snprintf(parse->text, sizeof parse->text,
+                       "%s: field \"%.*s\" is not shown: %s",
+                       type->descriptor->name, (int)size, name.data,
+                       reason != NULL ? reason : RPCRT__JSON_UNDECLARED);
+        hooks->warn(hooks->arg, parse->text);
+    }
+}
+
 /* Note that a field was named; `base` is where the bits of its message are. */
 static bool
 note_field(struct rpcrt__json_parse *parse, size_t base,
@@ -193,10 +211,15 @@ parse_members(struct rpcrt__json_parse *parse,
                 return false;
             }
             rpcrt__json_parse_leave(parse);
-        } else if (!parse->ignore_unknown &&
-                   !(in_any && rpcrt__json_is_type_name(name))) {
-            return refuse_name(parse, at, reason, raw);
-        } else if (!rpcrt__json_skip(&parse->scan)) {
+            continue;
+        }
+        if (!in_any || !rpcrt__json_is_type_name(name)) {
+            if (!parse->ignore_unknown) {
+                return refuse_name(parse, at, reason, raw);
+            }
+            warn_ignored(parse, type, reason, raw);
+        }
+        if (!rpcrt__json_skip(&parse->scan)) {
             return false;
         }
     }

@@ -163,15 +163,72 @@ parse_boxed(struct rpcrt__json_parse *parse,
     return parse->scan.problem == NULL;
 }
 
+/* Bytes of a type URL that an error quotes. */
+#define URL_SHOWN 160u
+
+/* Reject an Any of unknown type; or, for the hook `warn`, keep its text. */
+static bool
+parse_unknown_any(struct rpcrt__json_parse *parse, struct rpcrt__json_slice url)
+{
+    static const struct rpcrt__json_slice verbatim = {
+        RPCRT__JSON_VERBATIM, sizeof RPCRT__JSON_VERBATIM - 1};
+    const uint8_t *start = parse->scan.at;
+    size_t shown =
+        url.size > URL_SHOWN ? rpcrt__utf8_cut(url.data, URL_SHOWN) : url.size;
+
+    if (parse->schema.hooks->warn == NULL) {
+        /* Escapes were decoded, and a log must not get a line break. */
+        for (size_t i = 0; i < shown; i++) {
+            shown = (uint8_t)url.data[i] < ' ' ? i : shown;
+        }
+        (void)snprintf(parse->text, sizeof parse->text,
+                       "an Any of unknown \"@type\" \"%.*s\"; %s", (int)shown,
+                       url.data, rpcrt__json_advice(&parse->schema, url));
+        return rpcrt__json_parse_refuse(parse, start, parse->text);
+    }
+    if (!rpcrt__json_skip(&parse->scan)) {
+        return false;
+    }
+    rpcrt__json_add_bytes(1, verbatim, &parse->out);
+    rpcrt__json_add_bytes(
+        2,
+        (struct rpcrt__json_slice){(const char *)start,
+                                   (size_t)(parse->scan.at - start)},
+        &parse->out);
+    return true;
+}
+
+static bool
+parse_known_any(struct rpcrt__json_parse *parse, struct rpcrt__json_slice url,
+                const struct rpcrt__json_type *type, unsigned depth)
+{
+    size_t mark;
+    bool done;
+
+    if (!rpcrt__json_parse_deeper(parse, depth)) {
+        return false;
+    }
+    rpcrt__json_add_bytes(1, url, &parse->out);
+    mark = rpcrt__json_begin(2, &parse->out);
+    done =
+        type->kind <= RPCRT__JSON_MAP_ENTRY || type->kind == RPCRT__JSON_EMPTY
+            ? rpcrt__json_parse_object(parse, type, true, depth + 1)
+            : parse_boxed(parse, type->descriptor, depth + 1);
+    if (done) {
+        rpcrt__json_finish(mark, &parse->out);
+    }
+    return done;
+}
+
 static bool
 json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
 {
     const ProtobufCMessageDescriptor *descriptor;
     struct rpcrt__json_slice url = {"", 0};
+    struct rpcrt__json_scope outer;
     struct rpcrt__json_scan ahead;
     struct rpcrt__json_type type;
     bool first = true;
-    size_t mark;
     bool done;
 
     if (rpcrt__json_peek(&parse->scan) != '{') {
@@ -186,23 +243,12 @@ json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
     if (!find_type(parse, &url)) {
         return false;
     }
-    descriptor = rpcrt__json_type_by_url(&parse->schema, url);
-    if (descriptor == NULL ||
-        !rpcrt__json_type_get(&parse->schema, descriptor, &type)) {
-        return rpcrt__json_parse_refuse(parse, parse->scan.at,
-                                        "an Any of unknown \"@type\"");
-    }
-    if (!rpcrt__json_parse_deeper(parse, depth)) {
-        return false;
-    }
-    rpcrt__json_add_bytes(1, url, &parse->out);
-    mark = rpcrt__json_begin(2, &parse->out);
-    done = type.kind <= RPCRT__JSON_MAP_ENTRY || type.kind == RPCRT__JSON_EMPTY
-               ? rpcrt__json_parse_object(parse, &type, true, depth + 1)
-               : parse_boxed(parse, descriptor, depth + 1);
-    if (done) {
-        rpcrt__json_finish(mark, &parse->out);
-    }
+    descriptor = rpcrt__json_any_enter(&parse->schema, url, &outer);
+    done = descriptor != NULL &&
+                   rpcrt__json_type_get(&parse->schema, descriptor, &type)
+               ? parse_known_any(parse, url, &type, depth)
+               : parse_unknown_any(parse, url);
+    rpcrt__json_any_leave(&parse->schema, &outer);
     return done;
 }
 
@@ -398,7 +444,7 @@ rpcrt_json_parse_sized(const char *text, size_t size,
     parse.scan.start = (const uint8_t *)text;
     parse.scan.at = parse.scan.start;
     parse.scan.end = parse.scan.start + size;
-    rpcrt__json_schema_init(&parse.schema, file, allocator);
+    rpcrt__json_schema_init(&parse.schema, file, whole.hooks, allocator);
     rpcrt__json_buffer_init(&parse.out, allocator);
     rpcrt__json_buffer_init(&parse.decoded, allocator);
     rpcrt__json_buffer_init(&parse.seen, allocator);

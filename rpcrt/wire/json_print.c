@@ -7,6 +7,7 @@
 #include "core/error.h"
 #include "core/member.h"
 #include "core/sized.h"
+#include "core/utf8.h"
 #include "text/enum.h"
 #include "wire/decode.h"
 #include "wire/json_buffer.h"
@@ -21,6 +22,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* Unknown fields of a message that are looked up in its .proto; each takes a scan. */
+#define UNKNOWN_CHECKED 64u
 
 struct print {
     struct rpcrt__json_writer writer;
@@ -47,6 +51,96 @@ refuse(struct print *print, enum rpcrt_code code,
                            name != NULL ? name : "a message without names",
                            what);
     return false;
+}
+
+/* -- for the hook `warn`: what JSON can't represent ------------------------- */
+
+static void
+put_key(struct print *print, const char *key)
+{
+    rpcrt__json_put_next(&print->writer);
+    (void)rpcrt__json_put_string(&print->writer, key, strlen(key));
+    rpcrt__json_put_colon(&print->writer);
+}
+
+/* Write a member with the valid part of a text, which may quote a descriptor. */
+static void
+put_text_member(struct print *print, const char *key, const char *text)
+{
+    put_key(print, key);
+    (void)rpcrt__json_put_string(
+        &print->writer, text,
+        rpcrt__utf8_valid_size((const uint8_t *)text, strlen(text)));
+}
+
+/* Warn of the current error, and write it as the member "@error". */
+static void
+put_error(struct print *print)
+{
+    print->schema.hooks->warn(print->schema.hooks->arg, print->error.text);
+    put_text_member(print, "@error", print->error.text);
+}
+
+/* Write the member "@value". Bytes that can't be read may hold a sensitive field. */
+static void
+put_bytes_member(struct print *print, const uint8_t *data, size_t size)
+{
+    put_key(print, "@value");
+    rpcrt__json_put(&print->writer, "\"", 1);
+    if (print->options->redact) {
+        rpcrt__json_put_text(&print->writer, "[redacted]");
+    } else {
+        rpcrt__json_base64_print(data, size, &print->writer.out);
+    }
+    rpcrt__json_put(&print->writer, "\"", 1);
+}
+
+/* Write all unknown fields of a message, as they were on the wire, as "@value". */
+static void
+put_unknown_bytes(struct print *print, const ProtobufCMessage *message)
+{
+    print->scratch.size = 0;
+    for (unsigned i = 0; i < message->n_unknown_fields; i++) {
+        const ProtobufCMessageUnknownField *field = &message->unknown_fields[i];
+        uint8_t tag[10];
+        const uint8_t *end = rpcrt__put_varint(tag, (uint64_t)field->tag << 3 |
+                                                        field->wire_type);
+
+        rpcrt__json_buffer_add(&print->scratch, tag, (size_t)(end - tag));
+        rpcrt__json_buffer_add(&print->scratch, field->data, field->len);
+    }
+    put_bytes_member(print, print->scratch.data, print->scratch.size);
+}
+
+/* Warn of a message's unknown fields. If the .proto declares one, a reader expects
+ * it in the JSON, so the object also gets the error and the bytes. */
+static void
+report_unknown_fields(struct print *print, const struct rpcrt__json_type *type,
+                      const ProtobufCMessage *message)
+{
+    const ProtobufCMessageUnknownField *fields = message->unknown_fields;
+
+    for (unsigned i = 0; i < message->n_unknown_fields && i < UNKNOWN_CHECKED;
+         i++) {
+        struct rpcrt__json_slice name;
+        const char *reason = rpcrt__json_left_out(type, fields[i].tag, &name);
+
+        if (reason != NULL) {
+            (void)rpcrt__error_set(
+                &print->error, RPCRT_UNIMPLEMENTED,
+                "%s: field \"%.*s\" is shown only as bytes: %s",
+                message->descriptor->name, name.size > 64 ? 64 : (int)name.size,
+                name.data, reason);
+            put_error(print);
+            put_unknown_bytes(print, message);
+            return;
+        }
+    }
+    (void)rpcrt__error_set(&print->error, RPCRT_NOT_FOUND,
+                           "%s: field %" PRIu32 " is not shown: %s",
+                           message->descriptor->name, fields[0].tag,
+                           RPCRT__JSON_UNDECLARED);
+    print->schema.hooks->warn(print->schema.hooks->arg, print->error.text);
 }
 
 /* -- single values --------------------------------------------------------- */
@@ -379,15 +473,39 @@ print_fields(struct print *print, struct rpcrt__json_type *type,
             return false;
         }
     }
+    if (message->n_unknown_fields > 0 && print->schema.hooks->warn != NULL) {
+        report_unknown_fields(print, type, message);
+    }
     return true;
 }
 
 /* -- types with a form of their own ---------------------------------------- */
 
+/* Reject a value that its type's form can't represent; or, for the hook `warn`, write
+ * its fields as those of an ordinary message. Nothing of it may have been written. */
+static bool
+print_formless(struct print *print, const ProtobufCMessage *message,
+               const char *problem, unsigned depth)
+{
+    struct rpcrt__json_type type = {.descriptor = message->descriptor};
+
+    (void)refuse(print, RPCRT_INVALID_ARGUMENT, message, problem);
+    if (print->schema.hooks->warn == NULL) {
+        return false;
+    }
+    rpcrt__json_put_open(&print->writer, "{");
+    put_error(print);
+    if (!print_fields(print, &type, message, depth)) {
+        return false;
+    }
+    rpcrt__json_put_close(&print->writer, "}");
+    return true;
+}
+
 /* A Timestamp or a Duration. */
 static bool
 print_time(struct print *print, enum rpcrt__json_kind kind,
-           const ProtobufCMessage *message)
+           const ProtobufCMessage *message, unsigned depth)
 {
     const ProtobufCFieldDescriptor *fields = message->descriptor->fields;
     const int64_t *seconds = rpcrt__member_at(&fields[0], message, 0);
@@ -397,13 +515,14 @@ print_time(struct print *print, enum rpcrt__json_kind kind,
     if (!(kind == RPCRT__JSON_TIMESTAMP
               ? rpcrt__json_timestamp_print(*seconds, *nanos, text)
               : rpcrt__json_duration_print(*seconds, *nanos, text))) {
-        return refuse(print, RPCRT_INVALID_ARGUMENT, message, "out of range");
+        return print_formless(print, message, "out of range", depth);
     }
     return rpcrt__json_put_string(&print->writer, text, strlen(text));
 }
 
 static bool
-print_field_mask(struct print *print, const ProtobufCMessage *message)
+print_field_mask(struct print *print, const ProtobufCMessage *message,
+                 unsigned depth)
 {
     const ProtobufCFieldDescriptor *field = &message->descriptor->fields[0];
     size_t n = rpcrt__member_count(field, message);
@@ -416,8 +535,8 @@ print_field_mask(struct print *print, const ProtobufCMessage *message)
 
         rpcrt__json_buffer_add(paths, ",", i > 0);
         if (!rpcrt__json_path_print(*(const char *const *)at, paths)) {
-            return refuse(print, RPCRT_INVALID_ARGUMENT, message,
-                          "a path that is not in snake_case");
+            return print_formless(print, message,
+                                  "a path that is not in snake_case", depth);
         }
     }
     return rpcrt__json_put_string(&print->writer, (const char *)paths->data,
@@ -442,8 +561,8 @@ print_any_value(struct print *print, const ProtobufCMessage *message,
         }
         if (field->type == PROTOBUF_C_TYPE_DOUBLE &&
             !isfinite(*(const double *)member)) {
-            return refuse(print, RPCRT_INVALID_ARGUMENT, message,
-                          "a number that JSON does not have");
+            return print_formless(print, message,
+                                  "a number that JSON does not have", depth);
         }
         return print_value(print, field, member, message, false, depth);
     }
@@ -462,9 +581,7 @@ print_content(struct print *print, const ProtobufCMessage *content,
         return refuse(print, RPCRT_NOT_FOUND, content, "no such type");
     }
     rpcrt__json_put_open(&print->writer, "{");
-    rpcrt__json_put_next(&print->writer);
-    rpcrt__json_put_text(&print->writer, "\"@type\"");
-    rpcrt__json_put_colon(&print->writer);
+    put_key(print, "@type");
     if (!rpcrt__json_put_string(&print->writer, url.data, url.size)) {
         return refuse(print, RPCRT_INVALID_ARGUMENT, content,
                       "a type that is not UTF-8");
@@ -474,14 +591,59 @@ print_content(struct print *print, const ProtobufCMessage *content,
             return false;
         }
     } else {
-        rpcrt__json_put_next(&print->writer);
-        rpcrt__json_put_text(&print->writer, "\"value\"");
-        rpcrt__json_put_colon(&print->writer);
+        put_key(print, "value");
         if (!print_message(print, content, depth + 1)) {
             return false;
         }
     }
     rpcrt__json_put_close(&print->writer, "}");
+    return true;
+}
+
+/* Unpack the bytes of an Any and write them. */
+static bool
+print_packed(struct print *print, const ProtobufCMessage *message,
+             const ProtobufCMessageDescriptor *descriptor,
+             struct rpcrt__json_slice url, unsigned depth)
+{
+    const ProtobufCBinaryData *bytes =
+        rpcrt__member_at(&message->descriptor->fields[1], message, 0);
+    ProtobufCAllocator *allocator = print->writer.out.allocator;
+    ProtobufCMessage *content;
+    bool done;
+
+    if (rpcrt__decode_message(descriptor, bytes->data, bytes->len, allocator,
+                              &content, &print->error) != RPCRT_OK) {
+        return false;
+    }
+    if (content == NULL) {
+        return refuse(print, RPCRT_RESOURCE_EXHAUSTED, message, "no memory");
+    }
+    done = print_content(print, content, url, depth);
+    protobuf_c_message_free_unpacked(content, allocator);
+    return done;
+}
+
+/* Write the JSON text that the parser kept of an Any, on one line. Returns false if
+ * the Any is not of that kind. A peer may have made it up, so the text is checked. */
+static bool
+print_verbatim(struct print *print, const char *url,
+               const ProtobufCBinaryData *text)
+{
+    struct rpcrt__json_scan scan = {.start = text->data, .at = text->data};
+
+    if (strcmp(url, RPCRT__JSON_VERBATIM) != 0 || text->len == 0 ||
+        print->options->redact) {
+        return false;
+    }
+    scan.end = text->data + text->len;
+    if (!rpcrt__json_skip(&scan) || !rpcrt__json_end(&scan)) {
+        return false;
+    }
+    for (size_t i = 0; i < text->len; i++) {
+        rpcrt__json_put(&print->writer, (const char *)&text->data[i],
+                        text->data[i] >= ' ');
+    }
     return true;
 }
 
@@ -493,32 +655,41 @@ print_any(struct print *print, const ProtobufCMessage *message, unsigned depth)
     const ProtobufCBinaryData *bytes = rpcrt__member_at(&fields[1], message, 0);
     const char *string = *(const char *const *)text;
     struct rpcrt__json_slice url = {string != NULL ? string : "", 0};
-    ProtobufCAllocator *allocator = print->writer.out.allocator;
+    const struct rpcrt__json_writer before = print->writer;
     const ProtobufCMessageDescriptor *descriptor;
-    ProtobufCMessage *content;
-    bool done;
+    struct rpcrt__json_scope outer;
+    bool done = false;
 
     url.size = strlen(url.data);
     if (url.size == 0 && bytes->len == 0) {
         rpcrt__json_put_text(&print->writer, "{}");
         return true;
     }
-    descriptor = rpcrt__json_type_by_url(&print->schema, url);
-    if (descriptor == NULL) {
+    descriptor = rpcrt__json_any_enter(&print->schema, url, &outer);
+    if (descriptor != NULL) {
+        done = print_packed(print, message, descriptor, url, depth);
+    } else {
         (void)rpcrt__error_set(&print->error, RPCRT_NOT_FOUND,
-                               "google.protobuf.Any: no type \"%s\"", url.data);
-        return false;
+                               "google.protobuf.Any: no type \"%s\"; %s",
+                               url.data,
+                               rpcrt__json_advice(&print->schema, url));
     }
-    if (rpcrt__decode_message(descriptor, bytes->data, bytes->len, allocator,
-                              &content, &print->error) != RPCRT_OK) {
-        return false;
+    rpcrt__json_any_leave(&print->schema, &outer);
+    if (done || print->schema.hooks->warn == NULL) {
+        return done;
     }
-    if (content == NULL) {
-        return refuse(print, RPCRT_RESOURCE_EXHAUSTED, message, "no memory");
+    /* Take back what was written of the content, and show its bytes instead. */
+    print->writer.out.size = before.out.size;
+    print->writer.level = before.level;
+    print->writer.first = before.first;
+    if (!print_verbatim(print, url.data, bytes)) {
+        rpcrt__json_put_open(&print->writer, "{");
+        put_text_member(print, "@type", url.data);
+        put_error(print);
+        put_bytes_member(print, bytes->data, bytes->len);
+        rpcrt__json_put_close(&print->writer, "}");
     }
-    done = print_content(print, content, url, depth);
-    protobuf_c_message_free_unpacked(content, allocator);
-    return done;
+    return true;
 }
 
 /* -- messages -------------------------------------------------------------- */
@@ -558,9 +729,9 @@ print_message(struct print *print, const ProtobufCMessage *message,
         return print_any(print, message, depth);
     case RPCRT__JSON_TIMESTAMP:
     case RPCRT__JSON_DURATION:
-        return print_time(print, type.kind, message);
+        return print_time(print, type.kind, message, depth);
     case RPCRT__JSON_FIELD_MASK:
-        return print_field_mask(print, message);
+        return print_field_mask(print, message, depth);
     case RPCRT__JSON_STRUCT:
         return print_map(print, &fields[0], message, depth);
     case RPCRT__JSON_VALUE:
@@ -616,7 +787,7 @@ rpcrt_json_print_sized(const ProtobufCMessage *message,
     allocator = rpcrt__json_allocator(whole.allocator);
     rpcrt__json_buffer_init(&print.writer.out, allocator);
     rpcrt__json_buffer_init(&print.scratch, allocator);
-    rpcrt__json_schema_init(&print.schema, file, allocator);
+    rpcrt__json_schema_init(&print.schema, file, whole.hooks, allocator);
     print.writer.pretty = whole.pretty;
     done = print_message(&print, message, 0);
     rpcrt__json_put(&print.writer, "", 1);

@@ -29,10 +29,15 @@ slice_of(const struct rpcrt__wire_field *field)
 void
 rpcrt__json_schema_init(struct rpcrt__json_schema *schema,
                         const struct rpcrt_file *file,
+                        const struct rpcrt_json_hooks *hooks,
                         ProtobufCAllocator *allocator)
 {
+    static const struct rpcrt_json_hooks none;
+
     memset(schema, 0, sizeof *schema);
     schema->file = file;
+    schema->hooks = hooks != NULL ? hooks : &none;
+    schema->scope.file = file;
     rpcrt__json_buffer_init(&schema->imports, allocator);
 }
 
@@ -47,7 +52,17 @@ rpcrt__json_schema_fini(struct rpcrt__json_schema *schema)
 static size_t
 count_imports(const struct rpcrt__json_schema *schema)
 {
-    return schema->imports.size / sizeof(const struct rpcrt_file *);
+    return (schema->imports.size - schema->scope.base) /
+           sizeof(const struct rpcrt_file *);
+}
+
+static const struct rpcrt_file *
+import_at(const struct rpcrt__json_schema *schema, size_t i)
+{
+    const struct rpcrt_file *const *imports =
+        (const void *)(schema->imports.data + schema->scope.base);
+
+    return imports[i];
 }
 
 /* Add what a file imports, unless another one did before. */
@@ -55,11 +70,9 @@ static void
 add_imports(struct rpcrt__json_schema *schema, const struct rpcrt_file *file)
 {
     for (size_t i = 0; i < file->n_imports; i++) {
-        const struct rpcrt_file *const *known =
-            (const void *)schema->imports.data;
         size_t n = count_imports(schema);
 
-        while (n > 0 && known[n - 1] != file->imports[i]) {
+        while (n > 0 && import_at(schema, n - 1) != file->imports[i]) {
             n--;
         }
         if (n == 0) {
@@ -69,22 +82,20 @@ add_imports(struct rpcrt__json_schema *schema, const struct rpcrt_file *file)
     }
 }
 
-/* File i of those that can have a type, from 0, the schema's own. Each is there once,
+/* File i of those that can have a type, from 0, the scope's own. Each is there once,
  * however many ways of imports lead to it. NULL behind the last, or without
  * memory. */
 static const struct rpcrt_file *
 file_at(struct rpcrt__json_schema *schema, size_t i)
 {
     while (i > count_imports(schema)) {
-        if (schema->n_followed > count_imports(schema)) {
+        if (schema->scope.n_followed > count_imports(schema)) {
             return NULL;
         }
-        add_imports(schema, file_at(schema, schema->n_followed));
-        schema->n_followed++;
+        add_imports(schema, file_at(schema, schema->scope.n_followed));
+        schema->scope.n_followed++;
     }
-    return i == 0 ? schema->file
-                  : ((const struct rpcrt_file *const *)(const void *)
-                         schema->imports.data)[i - 1];
+    return i == 0 ? schema->scope.file : import_at(schema, i - 1);
 }
 
 /* -- types with a form of their own ---------------------------------------- */
@@ -217,11 +228,12 @@ rpcrt__json_type_get(struct rpcrt__json_schema *schema,
         }
         found.kind = well_known(descriptor);
         if (found.kind == RPCRT__JSON_ORDINARY) {
-            if (schema->file != NULL && !find_proto(schema, &found)) {
+            if (schema->scope.file != NULL && !find_proto(schema, &found)) {
                 return false;
             }
-            if (schema->file != NULL ? is_map_entry(descriptor, found.proto)
-                                     : looks_like_map_entry(descriptor)) {
+            if (schema->scope.file != NULL
+                    ? is_map_entry(descriptor, found.proto)
+                    : looks_like_map_entry(descriptor)) {
                 found.kind = RPCRT__JSON_MAP_ENTRY;
             }
         }
@@ -244,19 +256,31 @@ rpcrt__json_is_map(struct rpcrt__json_schema *schema,
            type.kind == RPCRT__JSON_MAP_ENTRY;
 }
 
-const ProtobufCMessageDescriptor *
-rpcrt__json_type_by_url(struct rpcrt__json_schema *schema,
-                        struct rpcrt__json_slice url)
+/* -- the type of an Any ---------------------------------------------------- */
+
+/* Longer names aren't passed to the hooks; rpcrt_types_link() has the same limit. */
+#define NAME_MAX_SIZE 512u
+
+/* Return what follows the last slash of a type URL; empty if it has none. */
+static struct rpcrt__json_slice
+name_in(struct rpcrt__json_slice url)
 {
     struct rpcrt__json_slice name = {url.data + url.size, 0};
-    const struct rpcrt_file *file;
 
     while (name.size < url.size && name.data[-1] != '/') {
         name.data--;
         name.size++;
     }
-    for (size_t i = 0;
-         name.size < url.size && (file = file_at(schema, i)) != NULL; i++) {
+    name.size = name.size < url.size ? name.size : 0;
+    return name;
+}
+
+static const ProtobufCMessageDescriptor *
+find_in_scope(struct rpcrt__json_schema *schema, struct rpcrt__json_slice name)
+{
+    const struct rpcrt_file *file;
+
+    for (size_t i = 0; (file = file_at(schema, i)) != NULL; i++) {
         for (size_t j = 0; j < file->n_messages; j++) {
             const char *full = file->messages[j]->name;
 
@@ -266,6 +290,71 @@ rpcrt__json_type_by_url(struct rpcrt__json_schema *schema,
         }
     }
     return NULL;
+}
+
+/* Search a file in a new scope, which stays open only if it has the message. */
+static const ProtobufCMessageDescriptor *
+find_in_file(struct rpcrt__json_schema *schema, const struct rpcrt_file *file,
+             struct rpcrt__json_slice name)
+{
+    const struct rpcrt__json_scope outer = schema->scope;
+    const ProtobufCMessageDescriptor *found;
+
+    if (file == NULL || file == outer.file) {
+        return NULL;
+    }
+    schema->scope = (struct rpcrt__json_scope){file, schema->imports.size, 0};
+    found = find_in_scope(schema, name);
+    if (found == NULL) {
+        rpcrt__json_any_leave(schema, &outer);
+    }
+    return found;
+}
+
+const ProtobufCMessageDescriptor *
+rpcrt__json_any_enter(struct rpcrt__json_schema *schema,
+                      struct rpcrt__json_slice url,
+                      struct rpcrt__json_scope *ret_outer)
+{
+    const struct rpcrt_json_hooks *hooks = schema->hooks;
+    struct rpcrt__json_slice name = name_in(url);
+    const ProtobufCMessageDescriptor *found =
+        name.size > 0 ? find_in_scope(schema, name) : NULL;
+    char text[NAME_MAX_SIZE + 1];
+
+    *ret_outer = schema->scope;
+    if (found == NULL && name.size > 0) {
+        found = find_in_file(schema, schema->file, name);
+    }
+    if (found != NULL || hooks->find_type == NULL || name.size == 0 ||
+        name.size > NAME_MAX_SIZE) {
+        return found;
+    }
+    memcpy(text, name.data, name.size);
+    text[name.size] = '\0';
+    return find_in_file(schema, hooks->find_type(hooks->arg, text), name);
+}
+
+void
+rpcrt__json_any_leave(struct rpcrt__json_schema *schema,
+                      const struct rpcrt__json_scope *outer)
+{
+    if (schema->scope.file != outer->file) {
+        schema->imports.size = schema->scope.base;
+        schema->scope = *outer;
+    }
+}
+
+const char *
+rpcrt__json_advice(const struct rpcrt__json_schema *schema,
+                   struct rpcrt__json_slice url)
+{
+    if (name_in(url).size == 0) {
+        return "a type URL looks like \"type.googleapis.com/package.Message\"";
+    }
+    return schema->hooks->advice != NULL
+               ? schema->hooks->advice
+               : "import its .proto, or set hooks in rpcrt_json_options";
 }
 
 /* -- fields ---------------------------------------------------------------- */
@@ -413,6 +502,26 @@ why_left_out(const struct rpcrt_file *file, struct rpcrt__fields field)
     return rpcrt__is_extension(field)
                ? "extensions are not supported"
                : "its definition is invalid, or its type is missing";
+}
+
+const char *
+rpcrt__json_left_out(const struct rpcrt__json_type *type, uint32_t number,
+                     struct rpcrt__json_slice *ret_name)
+{
+    struct rpcrt__fields proto = type->proto;
+    struct field_names names;
+
+    if (protobuf_c_message_descriptor_get_field(type->descriptor, number) !=
+        NULL) {
+        return NULL;
+    }
+    while (next_field(&proto, &names)) {
+        if (names.number == number && !names.is_extension) {
+            *ret_name = names.name;
+            return why_left_out(type->file, names.proto);
+        }
+    }
+    return NULL;
 }
 
 const ProtobufCFieldDescriptor *

@@ -11,6 +11,7 @@
 #include "wire/json_scan.h"
 
 #include <protobuf-c/protobuf-c.h>
+#include <rpcrt/json.h>
 #include <stdbool.h>
 
 enum rpcrt__json_kind {
@@ -38,17 +39,36 @@ struct rpcrt__json_type {
 
 #define RPCRT__JSON_TYPES 32u
 
-struct rpcrt__json_schema {
+/* The type URL of an Any whose value is the JSON text of an Any of unknown type. It
+ * has no slash, so it names no message. */
+#define RPCRT__JSON_VERBATIM "rpcrt.json"
+
+/* Why a field that the .proto doesn't declare is not shown. */
+#define RPCRT__JSON_UNDECLARED                                                 \
+    "it is an extension, or the types are out of date"
+
+/* The files in which types are looked up: one file and all that it imports. An Any
+ * with a type from elsewhere has a scope of its own, so the cost of a lookup doesn't
+ * grow with the number of files that the hooks know. */
+struct rpcrt__json_scope {
     const struct rpcrt_file *file;
-    /* const struct rpcrt_file *: the files that it imports, as far as they were needed,
-     * each once. */
+    size_t base; /* where its imports begin in the schema's list, in bytes */
+    size_t n_followed; /* files whose imports have been listed */
+};
+
+struct rpcrt__json_schema {
+    const struct rpcrt_file *file;        /* of the outermost message */
+    const struct rpcrt_json_hooks *hooks; /* never NULL */
+    struct rpcrt__json_scope scope;
+    /* const struct rpcrt_file *: the imports of each open scope, as far as they were
+     * needed. */
     struct rpcrt__json_buffer imports;
-    size_t n_followed;                                /* of all files */
     struct rpcrt__json_type types[RPCRT__JSON_TYPES]; /* found lately */
 };
 
 void rpcrt__json_schema_init(struct rpcrt__json_schema *schema,
                              const struct rpcrt_file *file,
+                             const struct rpcrt_json_hooks *hooks,
                              ProtobufCAllocator *allocator);
 void rpcrt__json_schema_fini(struct rpcrt__json_schema *schema);
 
@@ -57,10 +77,25 @@ bool rpcrt__json_type_get(struct rpcrt__json_schema *schema,
                           const ProtobufCMessageDescriptor *descriptor,
                           struct rpcrt__json_type *ret_type);
 
-/* The message that a type URL ends with; NULL if the tables do not have it. */
+/* Find the message that a type URL names, and enter a scope that has it; NULL if it
+ * is unknown. In both cases, pass ret_outer to rpcrt__json_any_leave() after the
+ * Any. */
 const ProtobufCMessageDescriptor *
-rpcrt__json_type_by_url(struct rpcrt__json_schema *schema,
-                        struct rpcrt__json_slice url);
+rpcrt__json_any_enter(struct rpcrt__json_schema *schema,
+                      struct rpcrt__json_slice url,
+                      struct rpcrt__json_scope *ret_outer);
+void rpcrt__json_any_leave(struct rpcrt__json_schema *schema,
+                           const struct rpcrt__json_scope *outer);
+
+/* Say what to do about a type URL that is unknown. */
+const char *rpcrt__json_advice(const struct rpcrt__json_schema *schema,
+                               struct rpcrt__json_slice url);
+
+/* Find a field that the .proto declares but rpcrt_types_link() left out. Returns why,
+ * or NULL if there is no such field. */
+const char *rpcrt__json_left_out(const struct rpcrt__json_type *type,
+                                 uint32_t number,
+                                 struct rpcrt__json_slice *ret_name);
 
 /* Whether a field of a message is sensitive, or may be, as there is no .proto. */
 bool rpcrt__json_is_sensitive(const struct rpcrt__json_type *type,

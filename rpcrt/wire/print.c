@@ -214,6 +214,15 @@ put_name(struct out *out, const ProtobufCFieldDescriptor *field,
     out->first = false;
 }
 
+/* Whether a field is the packed content of an Any, which may hold sensitive fields. */
+static bool
+is_any_content(const ProtobufCMessageDescriptor *descriptor,
+               const ProtobufCFieldDescriptor *field)
+{
+    return field->id == 2 && descriptor->name != NULL &&
+           strcmp(descriptor->name, "google.protobuf.Any") == 0;
+}
+
 static void
 print_field(struct out *out, const ProtobufCMessageDescriptor *descriptor,
             const ProtobufCFieldDescriptor *field,
@@ -222,7 +231,8 @@ print_field(struct out *out, const ProtobufCMessageDescriptor *descriptor,
     size_t n = rpcrt__member_count(field, message);
 
     if (n > 0 && out->file != NULL &&
-        (rpcrt__member_is_sensitive(out->file, descriptor, field->id) ||
+        (is_any_content(descriptor, field) ||
+         rpcrt__member_is_sensitive(out->file, descriptor, field->id) ||
          has_debug_redact(out, descriptor, field))) {
         put_name(out, field, ": [redacted]");
         return;

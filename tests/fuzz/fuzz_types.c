@@ -19,10 +19,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 #define MESSAGES_MAX 32u
 
 static void
+check_text(void *arg, const char *text)
+{
+    (void)arg;
+    if (*text == '\0') {
+        abort();
+    }
+}
+
+static void
 use(const ProtobufCMessageDescriptor *descriptor, const struct rpcrt_file *file,
     const uint8_t *data, size_t size)
 {
+    static const struct rpcrt_json_hooks lenient = {.warn = check_text};
     struct rpcrt_json_options options = {.emit_defaults = size % 2 == 0,
+                                         .hooks =
+                                             size % 5 < 3 ? &lenient : NULL,
                                          .redact = size % 3 == 0};
     struct rpcrt__error error;
     struct rpcrt__arena arena;
@@ -49,15 +61,6 @@ use(const ProtobufCMessageDescriptor *descriptor, const struct rpcrt_file *file,
 }
 
 static void
-skip(void *arg, const char *reason)
-{
-    (void)arg;
-    if (*reason == '\0') {
-        abort();
-    }
-}
-
-static void
 link_and_use(const uint8_t *data, size_t size, bool skips)
 {
     struct rpcrt_types *types = NULL;
@@ -68,7 +71,7 @@ link_and_use(const uint8_t *data, size_t size, bool skips)
     if (rpcrt_types_new(&types) != RPCRT_OK) {
         return;
     }
-    rpcrt_types_skip_invalid(types, skips ? skip : NULL, NULL);
+    rpcrt_types_skip_invalid(types, skips ? check_text : NULL, NULL);
     code = rpcrt_types_add_set(types, data, size);
     while (code == RPCRT_OK && rpcrt_types_missing(types) != NULL) {
     }

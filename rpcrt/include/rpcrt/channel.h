@@ -113,6 +113,20 @@ rpcrt_channel_new(const char *address,
  */
 RPCRT_API void rpcrt_channel_free(struct rpcrt_channel *channel);
 
+struct rpcrt_json_hooks;
+
+/**
+ * Set JSON hooks (json.h), so that an Any may hold a type that the method's .proto
+ * doesn't import. Only connect:// addresses without +proto need them. The hooks
+ * run on any thread and must not block; warn applies to replies.
+ *
+ * hooks    must outlive the channel
+ * Returns  OK, or FAILED_PRECONDITION once the channel has been used.
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_channel_set_json_hooks(struct rpcrt_channel *channel,
+                             const struct rpcrt_json_hooks *hooks);
+
 /**
  * Reload a channel's certificate files. New connections use them. Existing
  * connections are not affected.

@@ -16,7 +16,8 @@
  * --rpcrt_opt=bytes=MESSAGE.FIELD. A duplicate field or map key is rejected,
  * where others use the last value.
  *
- * These functions never block and keep no state. Any thread may call them.
+ * These functions keep no state, and block only if your hooks do. Any thread
+ * may call them.
  */
 #ifndef RPCRT_JSON_H
 #define RPCRT_JSON_H
@@ -32,6 +33,26 @@
 RPCRT_BEGIN_DECLS
 
 struct rpcrt_file;
+
+/** Callbacks for what a message's own .proto doesn't cover. Each member may be
+ * NULL. */
+struct rpcrt_json_hooks {
+    /* Finds the type of an Any that the .proto doesn't import. name is a full
+     * name such as "books.Book", and may come from an untrusted peer. Returns a
+     * file that defines or imports the type, or NULL. A file that lacks the type
+     * is as good as NULL. The file must outlive the conversion. */
+    const struct rpcrt_file *(*find_type)(void *arg, const char *name);
+    /* For tools that show messages to people: warns instead of failing.
+     *
+     * Printing then writes a value that JSON can't represent as an object with
+     * "@error", and either its plain fields or its bytes in "@value". It also
+     * warns of unknown fields. Parsing keeps the text of an Any of unknown type,
+     * in a form that only printing with this hook understands. */
+    void (*warn)(void *arg, const char *text);
+    void *arg;
+    /* Ends the message about an unknown type, and says what to do. */
+    const char *advice;
+};
 
 /** JSON options. All zero selects the standard mapping and malloc(). */
 struct rpcrt_json_options {
@@ -52,7 +73,8 @@ struct rpcrt_json_options {
     /* When printing with redact: ignore debug_redact, as for text that is sent
      * rather than logged. */
     bool sensitive_only;
-    uint8_t reserved[6]; /* must be 0; for future members */
+    uint8_t reserved[6];                  /* must be 0; for future members */
+    const struct rpcrt_json_hooks *hooks; /* NULL: none */
 };
 
 #define RPCRT_JSON_PATH_SIZE 256u
@@ -70,8 +92,8 @@ struct rpcrt_json_error {
  * Convert a message to JSON.
  *
  * file       the generated table of the message's .proto. An Any may hold types
- *            from this file and its imports. If NULL, no such types are known,
- *            and every field has its default JSON name.
+ *            from this file and its imports, and those that options->hooks
+ *            finds. If NULL, every field has its default JSON name.
  * options    NULL for the defaults
  * ret_text   zero-terminated; the caller frees it with the allocator
  * ret_size   its length without the zero byte; may be NULL

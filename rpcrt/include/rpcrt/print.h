@@ -1,6 +1,7 @@
 /*
  * Print messages as text, for logs and tools. Fields that are marked as
- * sensitive or debug_redact in their .proto are shown as [redacted].
+ * sensitive or debug_redact in their .proto are shown as [redacted]. So is the
+ * content of an Any; rpcrt_json_print() can show it without such fields.
  */
 #ifndef RPCRT_PRINT_H
 #define RPCRT_PRINT_H

@@ -21,6 +21,8 @@
 RPCRT_BEGIN_DECLS
 
 struct rpcrt_server;
+struct rpcrt_file;
+struct rpcrt_json_hooks;
 
 enum rpcrt_log_level {
     RPCRT_LOG_ERROR,
@@ -135,6 +137,39 @@ rpcrt_server_new(const struct rpcrt_server_options *options,
  * reports the mistake: call rpcrt_server_stop() there. NULL does nothing.
  */
 RPCRT_API void rpcrt_server_free(struct rpcrt_server *server);
+
+/**
+ * Add the message types of a .proto and its imports, for use in a
+ * google.protobuf.Any or an error detail. The server needs a type to convert it
+ * to and from JSON, and offers it through reflection and the explorer. It already
+ * knows the files of all its services, and their imports. Call this before
+ * listening.
+ *
+ * file     &books_proto, from books.rpc.h; it must outlive the server
+ * Returns  OK, also for a file that the server knows; FAILED_PRECONDITION once
+ *          the server is listening; RESOURCE_EXHAUSTED if out of memory.
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_server_add_types(struct rpcrt_server *server,
+                       const struct rpcrt_file *file);
+
+/** Return JSON hooks that find all of the server's types. Put them in
+ * rpcrt_json_options, for example to log a request. They live as long as the
+ * server. Don't use them while a service or a file is being added. */
+RPCRT_API const struct rpcrt_json_hooks *
+rpcrt_server_json_hooks(const struct rpcrt_server *server);
+
+/**
+ * Set JSON hooks, for a gateway that learns of types while it runs. find_type
+ * gets the names that the server doesn't know; warn applies to replies. They run
+ * on any of the server's threads, also on those that serve connections. Call this
+ * before listening. The struct is copied.
+ *
+ * Returns  OK, or FAILED_PRECONDITION once the server is listening.
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_server_set_json_hooks(struct rpcrt_server *server,
+                            const struct rpcrt_json_hooks *hooks);
 
 /**
  * Set whether a method may block, overriding its .proto. Call this before

@@ -16,7 +16,7 @@
     "field { name: '" name "' number: " #number " type: " rest " } "
 
 /* Replace the desk's descriptors: Echo takes and returns Box, in package probe.v1.
- * The server echoes the bytes of Box's field 1. */
+ * Look takes Raw instead. The server echoes the bytes of field 1. */
 static void
 declare(struct desk *desk, const char *definitions, const char *other_files)
 {
@@ -29,11 +29,15 @@ declare(struct desk *desk, const char *definitions, const char *other_files)
                    desk->set);
     protoc = popen(command, "w");
     cr_assert_not_null(protoc);
-    (void)fprintf(protoc,
-                  "file { name: 'a.proto' package: 'probe.v1' syntax: 'proto3' "
-                  "service { name: 'Probe' method { name: 'Echo' "
-                  "input_type: 'Box' output_type: 'v1.Box' } } %s } %s",
-                  definitions, other_files);
+    (void)fprintf(
+        protoc,
+        "file { name: 'a.proto' package: 'probe.v1' syntax: 'proto3' "
+        "service { name: 'Probe' method { name: 'Echo' "
+        "input_type: 'Box' output_type: 'v1.Box' } "
+        "method { name: 'Look' input_type: 'Raw' output_type: 'Box' } } "
+        "message_type { name: 'Raw' " SCALAR("bytes", 1,
+                                             "TYPE_BYTES") "} %s } %s",
+        definitions, other_files);
     cr_assert_eq(pclose(protoc), 0);
 }
 
@@ -111,11 +115,28 @@ Test(foreign, what_cannot_be_linked_stops_nothing_else, .timeout = 60)
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls"));
     EXPECT_OUT(&desk, "probe.v1.Broken\nprobe.v1.Probe\n");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "ls", "-l"));
-    EXPECT_OUT(&desk, "probe.v1.Probe/Echo\tprobe.v1.Box\tprobe.v1.Box\n");
+    EXPECT_OUT(&desk, "probe.v1.Probe/Echo\tprobe.v1.Box\tprobe.v1.Box\n"
+                      "probe.v1.Probe/Look\tprobe.v1.Raw\tprobe.v1.Box\n");
     EXPECT_IN(desk.result.err, "left out: a.proto and copy.proto: both have probe.v1.Box");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe"));
     EXPECT_IN(desk.result.out, "part = 2; // a group or DELIMITED field");
     EXPECT_NOT_IN(desk.result.out, "\033");
+}
+
+Test(foreign, fields_that_are_not_shown_are_reported, .timeout = 60)
+{
+    DESK(desk, "ipc");
+    declare(&desk,
+        "message_type { name: 'Box' " REFER("old", 1, "Old") "}"
+        "message_type { name: 'Old' nested_type { name: 'Part' } "
+        SCALAR("id", 1, "TYPE_INT32") SCALAR("part", 2, "TYPE_GROUP type_name: 'Part'") "}", "");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Look", "--json", "bytes=\x08\x01\x13\x18\x05\x14"));
+    EXPECT_IN(desk.result.out, "{\"old\":{\"id\":1,\"@error\":");
+    EXPECT_IN(desk.result.out, "\"@value\":\"ExgFFA==\"}}\n");
+    EXPECT_IN(desk.result.err, "warning: probe.v1.Old: field \"part\" is shown only as bytes: groups");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Look", "--json", "bytes=\x08\x01\x48\x05"));
+    EXPECT_OUT(&desk, "{\"old\":{\"id\":1}}\n");
+    EXPECT_IN(desk.result.err, "warning: probe.v1.Old: field 9 is not shown");
 }
 
 /* clang-format on */

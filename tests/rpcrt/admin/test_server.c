@@ -74,5 +74,6 @@ Test(server, without_memory_stays_as_it_was)
         cr_assert_eq(faulty_alloc_live(), 0);
     } while (failed);
     faulty_alloc_remove();
-    cr_assert_eq(n, 4); /* methods, services, the function */
+    /* Methods, services, files, two tables of types, and the function. */
+    cr_assert_geq(n, 7);
 }

@@ -195,11 +195,15 @@ Test(json_known, what_json_has_no_form_for_is_not_printed)
                      "google.protobuf.Value: a string that is not UTF-8");
     google__protobuf__any__init(&any);
     any.type_url = url;
-    cr_assert_str_eq(print(&any, NULL), "google.protobuf.Any: no type "
-                                        "\"type.googleapis.com/no.Such\"");
-    any.type_url = path;
     cr_assert_str_eq(print(&any, NULL),
-                     "google.protobuf.Any: no type \"fooBar\"");
+                     "google.protobuf.Any: no type "
+                     "\"type.googleapis.com/no.Such\"; import its "
+                     ".proto, or set hooks in rpcrt_json_options");
+    any.type_url = path;
+    cr_assert_str_eq(
+        print(&any, NULL),
+        "google.protobuf.Any: no type \"fooBar\"; a type URL looks "
+        "like \"type.googleapis.com/package.Message\"");
 }
 
 Test(json_known, a_map_value_that_is_missing_is_an_empty_one)

@@ -90,8 +90,9 @@ http_connect_add(struct http_connect *connect, struct http_buffer *message,
     enum rpcrt_code code = RPCRT_OK;
 
     if (connect->json) {
-        code = http_json_add(connect->method->request, connect->file, message,
-                             &json, ret_error);
+        code =
+            http_json_add(connect->method->request, connect->file,
+                          connect->link->json_hooks, message, &json, ret_error);
     }
     if (code == RPCRT_OK) {
         code = add_as(connect, connect->json ? &json : message, out, ret_error);

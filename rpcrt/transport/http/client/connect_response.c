@@ -183,8 +183,9 @@ pass(struct http_connect *connect, const uint8_t *body, size_t size)
                                "a reply of %zu bytes, the client takes %zu "
                                "(message_size_max)",
                                size, max);
-    } else if (http_json_pack(connect->method->reply, connect->file, body, size,
-                              max, &why, &packed, &packed_size) == RPCRT_OK) {
+    } else if (http_json_pack(connect->method->reply, connect->file,
+                              connect->link->json_hooks, body, size, max, &why,
+                              &packed, &packed_size) == RPCRT_OK) {
         hand_on(connect, packed, packed_size);
         rpcrt__free(packed);
         return true;

@@ -286,6 +286,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     link->events = *events;
     link->arg = arg;
     link->identity = identity;
+    link->json_hooks = options->json_hooks;
     (void)snprintf(link->address, sizeof link->address, "%s", options->address);
     read_authority(link, options->server_name);
     link->loops = loops;

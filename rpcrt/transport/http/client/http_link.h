@@ -71,8 +71,9 @@ struct http_link {
     size_t n_calls;
     struct http_gzip *gzip; /* packs requests; NULL: none yet */
     bool connects;          /* by Connect, */
-    bool json;              /* with messages as JSON */
-    bool h2;                /* on one connection of HTTP/2; else: */
+    const struct rpcrt_json_hooks *json_hooks; /* the channel's, or NULL */
+    bool json;                                 /* with messages as JSON */
+    bool h2; /* on one connection of HTTP/2; else: */
     struct http_h1_calls h1_calls;
 };
 

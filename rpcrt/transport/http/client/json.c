@@ -34,6 +34,22 @@ budget_init(struct http_budget *budget)
     budget->left = RPCRT_ARENA_SIZE_MAX;
 }
 
+/* Copy a channel's hooks, which may be NULL, and add the advice that fits a client. */
+static struct rpcrt_json_hooks
+hooks_for_client(const struct rpcrt_json_hooks *given)
+{
+    struct rpcrt_json_hooks hooks = {.advice = NULL};
+
+    if (given != NULL) {
+        hooks = *given;
+    }
+    if (hooks.advice == NULL) {
+        hooks.advice = "use a connect+proto:// address, or "
+                       "rpcrt_channel_set_json_hooks()";
+    }
+    return hooks;
+}
+
 const struct rpcrt_file *
 http_json_file(const struct rpcrt_method *method)
 {
@@ -48,17 +64,22 @@ http_json_file(const struct rpcrt_method *method)
 
 enum rpcrt_code
 http_json_add(const ProtobufCMessageDescriptor *type,
-              const struct rpcrt_file *file, const struct http_buffer *message,
-              struct http_buffer *out, struct rpcrt__error *ret_error)
+              const struct rpcrt_file *file,
+              const struct rpcrt_json_hooks *hooks,
+              const struct http_buffer *message, struct http_buffer *out,
+              struct rpcrt__error *ret_error)
 {
     struct http_budget budget;
-    const struct rpcrt_json_options options = {.allocator = &budget.allocator};
+    struct rpcrt_json_hooks strict = hooks_for_client(hooks);
+    const struct rpcrt_json_options options = {.allocator = &budget.allocator,
+                                               .hooks = &strict};
     struct rpcrt_json_error why;
     ProtobufCMessage *unpacked;
     char *text = NULL;
     size_t size = 0;
     enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
 
+    strict.warn = NULL; /* a request is sent whole or not at all */
     budget_init(&budget);
     unpacked =
         rpcrt__decode_trusted(type, http_buffer_at(message),
@@ -80,14 +101,14 @@ http_json_add(const ProtobufCMessageDescriptor *type,
     return code;
 }
 
-ProtobufCMessage *
-http_json_read(struct http_budget *budget,
-               const ProtobufCMessageDescriptor *type,
-               const struct rpcrt_file *file, const uint8_t *text, size_t size,
-               struct rpcrt__error *ret_error)
+static ProtobufCMessage *
+parse(struct http_budget *budget, const ProtobufCMessageDescriptor *type,
+      const struct rpcrt_file *file, const struct rpcrt_json_hooks *hooks,
+      const uint8_t *text, size_t size, struct rpcrt__error *ret_error)
 {
     const struct rpcrt_json_options options = {.ignore_unknown = true,
-                                               .allocator = &budget->allocator};
+                                               .allocator = &budget->allocator,
+                                               .hooks = hooks};
     struct rpcrt_json_error why = {.text = "no JSON"};
     ProtobufCMessage *message = NULL;
     enum rpcrt_code code = RPCRT_INVALID_ARGUMENT;
@@ -106,15 +127,26 @@ http_json_read(struct http_budget *budget,
     return message;
 }
 
+ProtobufCMessage *
+http_json_read(struct http_budget *budget,
+               const ProtobufCMessageDescriptor *type,
+               const struct rpcrt_file *file, const uint8_t *text, size_t size,
+               struct rpcrt__error *ret_error)
+{
+    return parse(budget, type, file, NULL, text, size, ret_error);
+}
+
 enum rpcrt_code
 http_json_pack(const ProtobufCMessageDescriptor *type,
-               const struct rpcrt_file *file, const uint8_t *text, size_t size,
-               size_t size_max, struct rpcrt__error *ret_error,
+               const struct rpcrt_file *file,
+               const struct rpcrt_json_hooks *hooks, const uint8_t *text,
+               size_t size, size_t size_max, struct rpcrt__error *ret_error,
                uint8_t **ret_bytes, uint32_t *ret_size)
 {
     struct http_budget budget;
+    const struct rpcrt_json_hooks whole = hooks_for_client(hooks);
     ProtobufCMessage *message =
-        http_json_read(&budget, type, file, text, size, ret_error);
+        parse(&budget, type, file, &whole, text, size, ret_error);
     uint8_t *bytes;
 
     if (message == NULL) {

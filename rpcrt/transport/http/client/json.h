@@ -19,10 +19,10 @@ struct http_budget {
 const struct rpcrt_file *http_json_file(const struct rpcrt_method *method);
 
 /* Add a message as JSON. A code with a text that names the field. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_json_add(const ProtobufCMessageDescriptor *type,
-              const struct rpcrt_file *file, const struct http_buffer *message,
-              struct http_buffer *out, struct rpcrt__error *ret_error);
+RPCRT_MUST_CHECK enum rpcrt_code http_json_add(
+    const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
+    const struct rpcrt_json_hooks *hooks, const struct http_buffer *message,
+    struct http_buffer *out, struct rpcrt__error *ret_error);
 
 /* Read one, by the tables of its .proto or without. Free it by the budget's
  * allocator. NULL with a text. */
@@ -35,8 +35,9 @@ ProtobufCMessage *http_json_read(struct http_budget *budget,
 /* Read one into protobuf's format, for rpcrt__free(). */
 RPCRT_MUST_CHECK enum rpcrt_code
 http_json_pack(const ProtobufCMessageDescriptor *type,
-               const struct rpcrt_file *file, const uint8_t *text, size_t size,
-               size_t size_max, struct rpcrt__error *ret_error,
+               const struct rpcrt_file *file,
+               const struct rpcrt_json_hooks *hooks, const uint8_t *text,
+               size_t size, size_t size_max, struct rpcrt__error *ret_error,
                uint8_t **ret_bytes, uint32_t *ret_size);
 
 #endif

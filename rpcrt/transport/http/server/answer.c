@@ -369,7 +369,8 @@ end_web(struct http_exchange *exchange, const struct rpcrt__status *status)
 
 /* One google.protobuf.Any of the details. */
 static bool
-add_detail(struct http_buffer *json, struct rpcrt__fields any, bool first)
+add_detail(struct http_buffer *json, const struct rpcrt_server *server,
+           struct rpcrt__fields any, bool first)
 {
     static const char prefix[] = "type.googleapis.com/";
     struct rpcrt__fields type = {NULL, NULL};
@@ -390,13 +391,16 @@ add_detail(struct http_buffer *json, struct rpcrt__fields any, bool first)
            http_add_text(json, ",\"value\":\"") &&
            http_add_base64(json, value.at, (size_t)(value.end - value.at),
                            false) &&
-           http_add_text(json, "\"") && http_debug_add(json, type, value) &&
+           http_add_text(json, "\"") &&
+           http_debug_add(json, server, type, value) &&
            http_add_text(json, "}");
 }
 
 static bool
-add_error(struct http_buffer *json, const struct rpcrt__status *status)
+add_error(struct http_buffer *json, const struct http_exchange *exchange,
+          const struct rpcrt__status *status)
 {
+    const struct rpcrt_server *server = exchange->conn->port->settings->server;
     struct rpcrt__fields details = {status->details, status->details};
     struct rpcrt__wire_field field;
     bool first = true;
@@ -416,7 +420,7 @@ add_error(struct http_buffer *json, const struct rpcrt__status *status)
     }
     while (details.at < details.end && rpcrt__fields_next(&details, &field)) {
         if (rpcrt__field_is(&field, 3)) {
-            if (!add_detail(json, field.bytes, first)) {
+            if (!add_detail(json, server, field.bytes, first)) {
                 return false;
             }
             first = false;
@@ -458,7 +462,7 @@ end_connect_stream(struct http_exchange *exchange,
                             &exchange->trailers) &&
         add_marks(exchange, status, &exchange->trailers) &&
         http_add_text(&json, failed ? "{\"error\":" : "{") &&
-        (!failed || add_error(&json, status)) &&
+        (!failed || add_error(&json, exchange, status)) &&
         (!failed || exchange->trailers.n == 0 || http_add_text(&json, ",")) &&
         add_metadata(&json, &exchange->trailers) && http_add_text(&json, "}");
 
@@ -498,7 +502,7 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
             add_marks(exchange, status, &exchange->head) &&
             http_metadata_write(status->metadata, status->metadata_size,
                                 "trailer-", &exchange->head) &&
-            add_error(&json, status);
+            add_error(&json, exchange, status);
     added = added && set_length(exchange, http_buffer_size(&json)) &&
             http_buffer_add(&exchange->out, http_buffer_at(&json),
                             http_buffer_size(&json));
@@ -520,7 +524,7 @@ end_lines(struct http_exchange *exchange, const struct rpcrt__status *status)
                                           NULL, 0);
     }
     return (!failed || (http_add_text(&exchange->out, "{\"error\":") &&
-                        add_error(&exchange->out, status) &&
+                        add_error(&exchange->out, exchange, status) &&
                         http_add_text(&exchange->out, "}\n"))) &&
            finish(exchange);
 }

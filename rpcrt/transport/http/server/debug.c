@@ -3,8 +3,10 @@
  */
 #include "transport/http/server/debug.h"
 
+#include "google/protobuf/any.pb-c.h"
 #include "transport/http/text.h"
 #include <inttypes.h>
+#include <rpcrt/json.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -117,9 +119,41 @@ add_retry_info(struct http_buffer *json, struct rpcrt__fields value)
            http_add_text(json, "s\"");
 }
 
+/* Add a detail of one of the server's types, in the form of an Any. Its sensitive
+ * fields are redacted, since errors end up in logs. */
+static bool
+add_own(struct http_buffer *json, const struct rpcrt_server *server,
+        struct rpcrt__fields type, struct rpcrt__fields value)
+{
+    const struct rpcrt_json_options options = {
+        .redact = true,
+        .allocator = &http_heap,
+        .hooks = rpcrt_server_json_hooks(server)};
+    Google__Protobuf__Any any = GOOGLE__PROTOBUF__ANY__INIT;
+    char url[RPCRT_TEXT_SIZE];
+    char *text;
+    bool added;
+
+    if (type.at == type.end) {
+        return true;
+    }
+    (void)snprintf(url, sizeof url, "type.googleapis.com/%.*s",
+                   (int)(type.end - type.at), (const char *)type.at);
+    any.type_url = url;
+    any.value = (ProtobufCBinaryData){(size_t)(value.end - value.at),
+                                      (uint8_t *)(uintptr_t)value.at};
+    if (rpcrt_json_print(&any.base, NULL, &options, &text, NULL, NULL) !=
+        RPCRT_OK) {
+        return true;
+    }
+    added = http_add_text(json, ",\"debug\":") && http_add_text(json, text);
+    http_heap.free(http_heap.allocator_data, text);
+    return added;
+}
+
 bool
-http_debug_add(struct http_buffer *json, struct rpcrt__fields type,
-               struct rpcrt__fields value)
+http_debug_add(struct http_buffer *json, const struct rpcrt_server *server,
+               struct rpcrt__fields type, struct rpcrt__fields value)
 {
     static const struct {
         const char *type;
@@ -136,7 +170,7 @@ http_debug_add(struct http_buffer *json, struct rpcrt__fields type,
                    known[i].add(json, value) && http_add_text(json, "}");
         }
     }
-    return true;
+    return add_own(json, server, type, value);
 }
 
 struct rpcrt__fields

@@ -7,10 +7,12 @@
 
 #include "transport/http/buffer.h"
 #include "wire/fields.h"
+#include <rpcrt/server.h>
 
-/* Add `,"debug":{...}` for google.rpc.BadRequest, ErrorInfo and RetryInfo, and
- * nothing for other types. False without memory. */
+/* Add `,"debug":{...}` for google.rpc.BadRequest, ErrorInfo, RetryInfo and the
+ * server's own types, and nothing for other types. False without memory. */
 RPCRT_MUST_CHECK bool http_debug_add(struct http_buffer *json,
+                                     const struct rpcrt_server *server,
                                      struct rpcrt__fields type,
                                      struct rpcrt__fields value);
 

@@ -85,16 +85,13 @@ bool
 http_add_descriptors(struct http_buffer *out, const struct rpcrt_server *server)
 {
     struct files files = {.schema = NULL};
-    const struct rpcrt_service *service;
+    const struct rpcrt_file *file;
     const struct rpcrt_file *const *list;
     bool added;
 
     rpcrt__json_buffer_init(&files.list, &http_heap);
-    for (size_t i = 0; (service = rpcrt_server_service(server, i)) != NULL;
-         i++) {
-        if (service->file != NULL) {
-            add_file(&files, service->file);
-        }
+    for (size_t i = 0; (file = rpcrt_server_file(server, i)) != NULL; i++) {
+        add_file(&files, file);
     }
     list = (const void *)files.list.data;
     added = !files.list.failed;

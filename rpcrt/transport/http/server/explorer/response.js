@@ -42,6 +42,10 @@ class Printer {
     const isMap = field?.entry !== undefined, url = isObject(value) && typeName === "google.protobuf.Any" ? value["@type"] : undefined;
     const name = typeof url === "string" ? url.replace(/.*\//, "") : typeName;
     const message = !isList && !isMap && formOf(name) === "message" ? this.schema.messages.get(name) : undefined;
+    // rpcctl ui fetches types that the page doesn't have, so any field of them may be sensitive.
+    if (name !== typeName && !isList && formOf(name) === "message" && !message && !("@error" in value)) {
+      return this.out.append(make("span", { className: "soft" }, `${name} `), masked(name, () => JSON.stringify(value, null, 2).replaceAll("\n", `\n${indent}`)));
+    }
     this.out.append(isList ? "[" : "{");
     for (const [i, [key, member]] of entries.entries()) {
       if (this.budget <= 0) break;

@@ -185,6 +185,7 @@ export class Message {
     this.wire = wire;
   }
 
+  /** @returns {Field[]} */
   get fields() {
     if (!this.#fields) {
       const oneofs = this.wire.each(8).map((oneof) => oneof.text(1));
