@@ -336,26 +336,28 @@ decode_number(struct decoder *decoder, const struct frame *frame,
     return true;
 }
 
+/* Reject a string. For U+0000, name the plugin option that accepts it, unless the type has no
+ * generated code or is one of protobuf's own. */
 static bool
 fail_string(struct decoder *decoder, const struct frame *frame,
             const struct occurrence *value, size_t offset)
 {
+    static const char google[] = "google.protobuf.";
     const char *type = frame->type->name;
-    const char *field = value->field->name;
+    bool is_zero = decoder->bytes[value->start + offset] == 0;
 
-    if (decoder->bytes[value->start + offset] != 0) {
+    if (!is_zero || frame->type->message_init == NULL || type == NULL ||
+        strncmp(type, google, sizeof google - 1) == 0) {
         return fail_with(decoder, RPCRT_INVALID_ARGUMENT, frame, value->field,
-                         "invalid UTF-8", offset, " of the text");
-    }
-    if (type == NULL || field == NULL) {
-        type = "MESSAGE";
-        field = "FIELD";
+                         is_zero ? "zero byte in a string" : "invalid UTF-8",
+                         offset, " of the text");
     }
     (void)rpcrt__error_set(decoder->error, RPCRT_INVALID_ARGUMENT,
                            "%s.%s: zero byte in a string at byte %zu of the "
                            "text; to accept it, generate with "
                            "--rpcrt_opt=bytes=%s.%s",
-                           type, field, offset, type, field);
+                           type, value->field->name, offset, type,
+                           value->field->name);
     return false;
 }
 

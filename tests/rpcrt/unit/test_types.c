@@ -93,7 +93,9 @@ compare_json(const ProtobufCMessage *expected, const struct rpcrt_file *file,
         cr_assert_eq(rpcrt_json_parse(text, strlen(text), expected->descriptor,
                                       file, NULL, &parsed, &error),
                      code);
-        cr_assert_str_eq(made_error.text, error.text);
+        /* Only generated types get advice about plugin options. */
+        cr_assert(strstr(error.text, made_error.text) == error.text,
+                  "%s, but %s", error.text, made_error.text);
     }
     free(text);
     free(made_text);
