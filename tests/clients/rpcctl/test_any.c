@@ -33,8 +33,9 @@ static const char ops_proto[] =
     "}\n";
 
 #define SECRET "{\"@type\":\"x/sample.v1.Secret\",\"pin\":\"1234\"}"
-#define SECRET_BYTES "value:=\"CgQxMjM0\""
 #define COUNT "{\"@type\":\"x/probe.v1.CountReply\",\"count\":\"7\"}"
+
+static const char with_secret[] = "{\"result\":" SECRET "}";
 
 struct ops {
     struct desk desk; /* its file of descriptors has only ops.proto */
@@ -138,7 +139,7 @@ Test(any, rpcctl_fetches_its_type_by_reflection, .timeout = 60)
 
     EXPECT_EXIT(desk, 0,
                 RPCCTL_REFLECTED(desk, "call", "ops.Ops/Get", "--json", "-v",
-                                 "{\"result\":" SECRET "}"));
+                                 with_secret));
     EXPECT_OUT(desk, "{\"result\":" SECRET "}\n");
     EXPECT_IN(desk->result.err, "\"pin\":\"[redacted]\"");
     EXPECT_NOT_IN(desk->result.err, "warning");
@@ -150,7 +151,7 @@ Test(any, rpcctl_fetches_its_type_by_reflection, .timeout = 60)
     EXPECT_EXIT(desk, 64 + RPCRT_ABORTED,
                 RPCCTL_REFLECTED(desk, "call", "ops.Ops/Fail",
                                  "detail.url=x/sample.v1.Secret",
-                                 "detail." SECRET_BYTES));
+                                 "detail.value:=\"CgQxMjM0\""));
     EXPECT_IN(desk->result.err, "Secret\",\"pin\":\"[redacted]\"}\n");
     EXPECT_EXIT(desk, 2,
                 RPCCTL_REFLECTED(desk, "call", "ops.Ops/Get",
@@ -195,9 +196,9 @@ Test(any, a_server_knows_its_services_and_added_types, .timeout = 60)
     OPS(ops, "tcp");
     struct desk *desk = &ops.desk;
 
-    EXPECT_EXIT(desk, 0,
-                RPCCTL_REFLECTED(desk, "call", "ops.Ops/Get", "--json",
-                                 "{\"result\":" SECRET "}"));
+    EXPECT_EXIT(
+        desk, 0,
+        RPCCTL_REFLECTED(desk, "call", "ops.Ops/Get", "--json", with_secret));
     EXPECT_OUT(desk, "{\"result\":" SECRET "}\n");
     /* rpcctl hasn't fetched this type, and prints the server's JSON. */
     EXPECT_EXIT(desk, 0,
@@ -254,8 +255,7 @@ Test(any, rpcctl_ui_fetches_its_type_too, .timeout = 60)
         url, "Watch",
         "{\"result\":{\"url\":\"x/probe.v1.CountReply\",\"value\":\"CAc=\"}}");
     EXPECT_IN(body, COUNT);
-    cr_assert_str_eq(post(url, "Get", "{\"result\":" SECRET "}"),
-                     "{\"result\":" SECRET "}");
+    cr_assert_str_eq(post(url, "Get", with_secret), with_secret);
     body = post(url, "Make",
                 "{\"result\":{\"url\":\"x/no.Such\",\"value\":\"aGk=\"}}");
     EXPECT_IN(body, "\"@value\":\"aGk=\"}}");
