@@ -39,7 +39,7 @@ describe("the explorer", { concurrency: 2 }, () => {
   after(() => Promise.all([store?.stop(), interop?.stop()]));
 
   test("in an editions file, features decide which fields have presence and setters", async (t) => {
-    const ui = await serve(`${PROGRAMS}/rpcctl`, [interop.address, "ui", "--json", "--descriptors", `${TOP}/tests/codegen/editions/editions.binpb`], /(?<=^\{"url":").*(?="\}\n)/);
+    const ui = await serve(`${PROGRAMS}/rpcctl`, [interop.address, "ui", "--json", "--descriptors", `${TOP}/tests/codegen/editions/editions.binpb`], /(?<=\{"url":").*(?="\}\n)/);
     t.after(ui.stop);
     const explorer = await Explorer.open(ui.address);
     await explorer.choose("Echo");
@@ -47,6 +47,9 @@ describe("the explorer", { concurrency: 2 }, () => {
     assert.equal(await explorer.field("flag").evaluate((control) => control.tagName), "SELECT", "a checkbox can't be left unset");
     assert.match(await explorer.code("c"), /shapes__explicit__set_count\(&request, 0\);/);
     compile(await explorer.code("c"));
+    await explorer.choose("Fails");
+    await explorer.page.locator("#name", { hasText: "Fails" }).waitFor();
+    assert.doesNotMatch(await explorer.page.locator("#editor").innerText(), /inherited/);
     await explorer.choose("Mix");
     await explorer.fillIn({ implicit: "1", id: "2" });
     assert.equal(await explorer.field("id").getAttribute("aria-required"), "true");

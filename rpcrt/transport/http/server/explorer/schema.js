@@ -7,8 +7,8 @@ const TYPES = ["", "double", "float", "int64", "uint64", "int32", "fixed64", "fi
 // Field numbers of options: rpcrt/v1/options.proto, descriptor.proto, google/api/field_behavior.proto.
 const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEPRECATED = 3, DEBUG_REDACT = 16, MAP_ENTRY = 7, PACKED = 2,
   FIELD_BEHAVIOR = 1052;
-// Editions: where options have their features, and values of field_presence.
-const FILE_FEATURES = 50, FIELD_FEATURES = 21, EXPLICIT = 1, LEGACY_REQUIRED = 3;
+// Editions: where options have their features, two features, and their values.
+const FILE_FEATURES = 50, FIELD_FEATURES = 21, PRESENCE = 1, ENCODING = 5, EXPLICIT = 1, LEGACY_REQUIRED = 3, DELIMITED = 2;
 /** Names of secrets in snake_case, for a .proto that marks none. */
 const SECRET_NAME = /(^|_)(password|passphrase|secret|(access|api|private|secret)_?key|(?<!(^|_)page_)token)s?$/;
 
@@ -86,8 +86,8 @@ class Wire {
   }
 }
 
-/** The feature field_presence, if some options set it. @param {Wire} options @param {number} n the number of their FeatureSet */
-const presenceIn = (options, n) => options.each(n).map((features) => features.number(1)).findLast((value) => value !== undefined);
+/** A feature, if some options set it. @param {Wire} options @param {number} n the number of their FeatureSet @param {number} feature */
+const featureIn = (options, n, feature) => options.each(n).map((set) => set.number(feature)).findLast((value) => value !== undefined);
 
 class File {
   /** @type {Map<string, Wire> | undefined} */
@@ -100,7 +100,9 @@ class File {
     this.proto2 = !/^(proto3|editions)$/.test(wire.text(12));
     this.editions = wire.text(12) === "editions";
     /** The field_presence that an editions file's fields inherit. */
-    this.presence = presenceIn(wire.one(8), FILE_FEATURES) ?? EXPLICIT;
+    this.presence = featureIn(wire.one(8), FILE_FEATURES, PRESENCE) ?? EXPLICIT;
+    /** The message_encoding that they inherit. */
+    this.encoding = featureIn(wire.one(8), FILE_FEATURES, ENCODING);
   }
 
   /** The comment on a declaration. @param {string} path as in SourceCodeInfo */
@@ -124,7 +126,10 @@ export class Field {
     this.typeName = typeName;
     this.repeated = wire.number(4) === 3;
     const presence = owner.file.editions && !this.repeated && oneof === undefined
-      ? presenceIn(options, FIELD_FEATURES) ?? (this.type === "message" ? 0 : owner.file.presence) : 0;
+      ? featureIn(options, FIELD_FEATURES, PRESENCE) ?? (this.type === "message" ? 0 : owner.file.presence) : 0;
+    /** Whether it is encoded as a group, which is not supported. The feature doesn't apply to maps. @type {boolean} */
+    this.delimited = this.type === "message" && (featureIn(options, FIELD_FEATURES, ENCODING) ?? owner.file.encoding) === DELIMITED &&
+      ![owner, owner.schema.messages.get(typeName)].some((message) => message?.wire.one(7).number(MAP_ENTRY));
     /** proto3's `optional`. */
     this.optional = Boolean(wire.number(17));
     /** Whether the generated C has a setter for it. */
@@ -169,7 +174,7 @@ export class Field {
   }
 }
 
-/** Whether a field is neither a group (DELIMITED) nor an extension, which protobuf.js lists among the fields. @param {Wire} field */
+/** Whether a field is neither a group nor an extension, which protobuf.js lists among the fields. @param {Wire} field */
 const isSupported = (field) => field.number(5) !== 10 && !field.text(2) && !field.text(1).startsWith(".");
 
 export class Message {
@@ -189,7 +194,8 @@ export class Message {
   get fields() {
     if (!this.#fields) {
       const oneofs = this.wire.each(8).map((oneof) => oneof.text(1));
-      this.#fields = this.wire.each(2).flatMap((field, i) => isSupported(field) ? new Field(this, field, i, oneofs) : []);
+      this.#fields = this.wire.each(2).flatMap((field, i) => isSupported(field) ? new Field(this, field, i, oneofs) : [])
+        .filter((field) => !field.delimited);
     }
     return this.#fields;
   }
