@@ -9,28 +9,6 @@
 /* As deep as protoc itself reads. */
 #define DEPTH_MAX 100
 
-/* Take a field off the front, a group as a whole: it has the type of its end. */
-static bool
-take_field(struct rpcrt__fields *bytes, struct rpcrt__wire_field *field)
-{
-    uint64_t open[DEPTH_MAX]; /* groups within groups */
-    size_t n_open = 0;
-
-    do {
-        field->type = RPCRT__WIRE_VARINT;
-        if (rpcrt__fields_next(bytes, field)) {
-            continue;
-        }
-        if (field->type == RPCRT__WIRE_GROUP && n_open < DEPTH_MAX) {
-            open[n_open++] = field->number;
-        } else if (field->type != RPCRT__WIRE_GROUP_END || n_open == 0 ||
-                   field->number != open[--n_open]) {
-            return false;
-        }
-    } while (n_open > 0);
-    return true;
-}
-
 /* The type of a field if it is a message that the descriptor knows. */
 static const ProtobufCMessageDescriptor *
 known_message(const ProtobufCMessageDescriptor *descriptor,
@@ -56,10 +34,10 @@ check(const ProtobufCMessageDescriptor *descriptor, struct rpcrt__fields bytes,
         const ProtobufCMessageDescriptor *known;
         struct rpcrt__wire_field field;
 
-        if (!take_field(&bytes, &field)) {
+        if (!rpcrt__fields_next(&bytes, &field)) {
             return false;
         }
-        *has_groups |= field.type == RPCRT__WIRE_GROUP_END;
+        *has_groups |= field.type == RPCRT__WIRE_GROUP;
         known = known_message(descriptor, &field);
         if (known != NULL &&
             (depth == 0 || !check(known, field.bytes, depth - 1, has_groups))) {
@@ -78,7 +56,8 @@ copy_without_groups(const ProtobufCMessageDescriptor *descriptor,
     const uint8_t *begin = bytes.at;
     struct rpcrt__wire_field field;
 
-    for (; begin < bytes.end && take_field(&bytes, &field); begin = bytes.at) {
+    for (; begin < bytes.end && rpcrt__fields_next(&bytes, &field);
+         begin = bytes.at) {
         const ProtobufCMessageDescriptor *known =
             known_message(descriptor, &field);
 
@@ -92,7 +71,7 @@ copy_without_groups(const ProtobufCMessageDescriptor *descriptor,
             to = rpcrt__put_bytes_header(to, (unsigned)field.number, size);
             memmove(to, inner, size);
             to += size;
-        } else if (field.type != RPCRT__WIRE_GROUP_END) {
+        } else if (field.type != RPCRT__WIRE_GROUP) {
             memcpy(to, begin, (size_t)(bytes.at - begin));
             to += bytes.at - begin;
         }

@@ -5,19 +5,25 @@
 #include "rpcctl/rpcctl.h"
 #include "rpcctl/proto.h"
 
+#include <rpcrt/message.h>
 #include <string.h>
 
 static Google__Protobuf__FileDescriptorProto *
 unpack(const struct cli *cli, const struct rpcrt_file *file)
 {
-    Google__Protobuf__FileDescriptorProto *proto =
-        google__protobuf__file_descriptor_proto__unpack(
-            NULL, file->descriptor_size, file->descriptor);
+    const ProtobufCMessageDescriptor *type =
+        &google__protobuf__file_descriptor_proto__descriptor;
+    ProtobufCMessage *proto = protobuf_c_message_unpack(
+        type, NULL, file->descriptor_size, file->descriptor);
 
-    if (proto == NULL) {
+    /* protobuf-c accepts comments that aren't UTF-8, and rpcrt accepts options
+     * that are groups. */
+    if (proto == NULL &&
+        rpcrt_unpack_message(type, file->descriptor, file->descriptor_size,
+                             NULL, &proto) != RPCRT_OK) {
         (void)cli_fail(cli, "%s: a descriptor that is malformed", file->name);
     }
-    return proto;
+    return (Google__Protobuf__FileDescriptorProto *)proto;
 }
 
 /* A symbol of a file, or the file. False: the reason has been printed. */

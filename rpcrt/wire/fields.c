@@ -5,7 +5,11 @@
 
 #include <string.h>
 
-/* False if it is malformed or cut off. */
+/* As deep as protoc and decode.c read. */
+#define GROUP_DEPTH_MAX 100u
+
+/* Read a varint; false if it is too long or cut off. Bits beyond the 64th are dropped,
+ * as in decode.c, which keeps such a varint as an unknown field. */
 static bool
 read_varint(struct rpcrt__fields *fields, uint64_t *ret_value)
 {
@@ -15,9 +19,6 @@ read_varint(struct rpcrt__fields *fields, uint64_t *ret_value)
     for (shift = 0; shift < 64 && fields->at < fields->end; shift += 7) {
         uint8_t byte = *fields->at++;
 
-        if (shift == 63 && byte > 1) {
-            return false;
-        }
         value |= (uint64_t)(byte & 0x7f) << shift;
         if (byte < 0x80) {
             *ret_value = value;
@@ -37,9 +38,9 @@ skip(struct rpcrt__fields *fields, uint64_t size)
     return true;
 }
 
-bool
-rpcrt__fields_next(struct rpcrt__fields *fields,
-                   struct rpcrt__wire_field *field)
+/* Read a tag and its value. The start and the end of a group have no value. */
+static inline bool
+read_token(struct rpcrt__fields *fields, struct rpcrt__wire_field *field)
 {
     uint64_t tag = 0;
     uint64_t size = 0;
@@ -68,9 +69,37 @@ rpcrt__fields_next(struct rpcrt__fields *fields,
         return true;
     case RPCRT__WIRE_GROUP:
     case RPCRT__WIRE_GROUP_END:
+        return true;
     default:
         return false;
     }
+}
+
+/* Skip what follows a group's start tag, including its end tag. */
+static bool
+skip_group(struct rpcrt__fields *fields, uint64_t number, unsigned depth)
+{
+    struct rpcrt__wire_field inner;
+
+    while (depth <= GROUP_DEPTH_MAX && read_token(fields, &inner)) {
+        if (inner.type == RPCRT__WIRE_GROUP_END) {
+            return inner.number == number;
+        }
+        if (inner.type == RPCRT__WIRE_GROUP &&
+            !skip_group(fields, inner.number, depth + 1)) {
+            return false;
+        }
+    }
+    return false;
+}
+
+bool
+rpcrt__fields_next(struct rpcrt__fields *fields,
+                   struct rpcrt__wire_field *field)
+{
+    return read_token(fields, field) && field->type != RPCRT__WIRE_GROUP_END &&
+           (field->type != RPCRT__WIRE_GROUP ||
+            skip_group(fields, field->number, 1));
 }
 
 bool

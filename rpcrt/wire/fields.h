@@ -32,8 +32,8 @@ struct rpcrt__wire_field {
     struct rpcrt__fields bytes; /* of BYTES */
 };
 
-/* Read the next field; false if it is malformed. A group is, too: then number and type
- * are its own, and the rest begins behind its tag. */
+/* Read the next field; false if it is malformed. A group is skipped as a whole, and
+ * gives only its number and the type GROUP. */
 bool rpcrt__fields_next(struct rpcrt__fields *fields,
                         struct rpcrt__wire_field *field);
 

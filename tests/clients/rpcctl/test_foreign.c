@@ -140,3 +140,28 @@ Test(foreign, fields_that_are_not_shown_are_reported, .timeout = 60)
 }
 
 /* clang-format on */
+
+/* The text format can't express an unknown option, so this test compiles a .proto. */
+Test(foreign, an_option_that_is_a_group_hides_no_other_option, .timeout = 60)
+{
+    char command[700];
+
+    DESK(desk, "ipc");
+    (void)snprintf(
+        command, sizeof command,
+        "f=%s; echo 'syntax = \"proto2\"; package probe.v1;"
+        "import \"google/protobuf/descriptor.proto\";"
+        "extend google.protobuf.FieldOptions {"
+        "  optional group Note = 1001 { optional int32 x = 1; }"
+        "  optional bool sensitive = 58100; }"
+        "message Box { optional string pin = 1 [(note).x = 1, (sensitive) = "
+        "true]; }"
+        "service Probe { rpc Echo(Box) returns (Box); }' >$f.proto && "
+        "protoc -I${f%%/*} --include_imports -o $f $f.proto; rm $f.proto",
+        desk.set);
+    cr_assert_eq(system(command), 0);
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", "-v", "pin=hunter"));
+    EXPECT_IN(desk.result.err, "\"pin\":\"[redacted]\"");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "probe.v1.Box"));
+    EXPECT_IN(desk.result.out, "string pin = 1");
+}

@@ -161,6 +161,8 @@ Test(details, with_fields_of_later_versions_are_read)
                          "1234\x52\x01z\x0a\x01R",
                          23));
     cr_assert_str_eq(info.reason, "R");
+    cr_assert(decode_any(URL, "\x53\x54\x0a\x01S", 5)); /* a group */
+    cr_assert_str_eq(info.reason, "S");
 }
 
 Test(details, that_break_the_format_are_not_read)
@@ -169,10 +171,10 @@ Test(details, that_break_the_format_are_not_read)
         const char *bytes;
         size_t size;
     } broken[] = {
-        {"\x00\x01", 2},                                      /* field 0 */
-        {"\x53\x54", 2},                                      /* a group */
-        {"\x56\x01", 2},                                      /* no wire type */
-        {"\x50\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02", 11}, /* 65 bits */
+        {"\x00\x01", 2}, /* field 0 */
+        {"\x53\x5c", 2}, /* another group's end */
+        {"\x56\x01", 2}, /* no wire type */
+        {"\x50\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 12}, /* 11 bytes */
         {"\x80\x80\x80\x80\x80\x01\x01", 7}, /* a tag of 36 bits */
         {"\x52\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 11},
     };
