@@ -214,9 +214,9 @@ editions_fix(struct pool *pool, const struct file *file, const char *content,
         size += content[size] == '\n';
         line = pool_copy(pool, content, size);
         content += size;
-        if (starts_with(line, "/* Do not generate deprecated warnings") &&
-            needs_pack_header(file)) {
-            text_add(&fixer.text, "#include <rpcrt/pack.h>\n\n");
+        /* Any earlier, it would precede the macro PROTOBUF_C__NO_DEPRECATED. */
+        if (starts_with(line, "#include \"") && needs_pack_header(file)) {
+            text_add(&fixer.text, "#include <rpcrt/pack.h>\n");
         }
         if (!(file->has_stand_in && fix_stand_in_line(&fixer, line)) &&
             !(file->packs_with_rpcrt && fix_pack_line(&fixer, line))) {

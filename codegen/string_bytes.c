@@ -210,7 +210,7 @@ static const char *
 add_flag(struct pool *pool, const struct message *message,
          const struct field *field, const char *content)
 {
-    static const char include[] = "#include <rpcrt/pack.h>\n\n";
+    static const char include[] = "#include <rpcrt/pack.h>\n";
     const char *table =
         pool_format(pool, "ProtobufCFieldDescriptor %s__field_descriptors[",
                     message->c_lower);
@@ -227,9 +227,9 @@ add_flag(struct pool *pool, const struct message *message,
     }
     content = insert(pool, content, at, " | RPCRT_FIELD_STRING_BYTES");
     if (at != NULL && strstr(content, include) == NULL) {
+        /* Any earlier, it would precede the macro PROTOBUF_C__NO_DEPRECATED. */
         content =
-            insert(pool, content,
-                   strstr(content, "/* Do not generate deprecated"), include);
+            insert(pool, content, strstr(content, "#include \""), include);
     }
     return content;
 }

@@ -75,6 +75,23 @@ Test(editions, headers_compile_as_cxx_without_a_warning)
     expect_success();
 }
 
+/* <rpcrt/pack.h> is included for editions, and for bytes=. This tries the second with
+ * a deprecated field, and checks that the first has the include in the same place. */
+Test(editions, the_pack_header_brings_no_deprecation_warnings)
+{
+    generate_into("gen", "bytes=migrated.Job.linux",
+                  "editions/migrated.proto editions/optional.proto");
+    expect_success();
+    run("cd '%s/gen' && cat editions/*.pb-c.c | grep -A1 pack.h | "
+        "grep -c '^#include \"'",
+        out);
+    cr_expect_str_eq(result.text, "2\n");
+    run("cc -Werror -fsyntax-only -Irpcrt/include -I'%s/gen' "
+        "'%s/gen/editions/migrated.pb-c.c'",
+        out, out);
+    expect_success();
+}
+
 Test(editions, a_delimited_field_is_refused_with_its_line)
 {
     generate_into("gen", "", "editions/delimited.proto");
