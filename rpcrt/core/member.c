@@ -189,7 +189,8 @@ lists_as_sensitive(void *arg, const struct rpcrt_file *file)
         /* Two libraries may each have a copy of the descriptor. */
         if (field->number == key->number &&
             (field->message == key->message ||
-             strcmp(field->message->name, key->message->name) == 0)) {
+             (field->message->name != NULL && key->message->name != NULL &&
+              strcmp(field->message->name, key->message->name) == 0))) {
             return true;
         }
     }

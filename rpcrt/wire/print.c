@@ -123,7 +123,7 @@ print_enum(struct out *out, const ProtobufCFieldDescriptor *field, int number)
     const ProtobufCEnumValue *value;
 
     value = rpcrt__enum_value(field->descriptor, number);
-    if (value != NULL) {
+    if (value != NULL && value->name != NULL) {
         put_text(out, value->name);
     } else {
         put_format(out, "%d", number);
@@ -209,7 +209,11 @@ put_name(struct out *out, const ProtobufCFieldDescriptor *field,
          const char *mark)
 {
     put_text(out, out->first ? "" : " ");
-    put_text(out, field->name);
+    if (field->name != NULL) {
+        put_text(out, field->name);
+    } else {
+        put_format(out, "%" PRIu32, field->id);
+    }
     put_text(out, mark);
     out->first = false;
 }
@@ -219,7 +223,7 @@ static bool
 is_any_content(const ProtobufCMessageDescriptor *descriptor,
                const ProtobufCFieldDescriptor *field)
 {
-    return field->id == 2 && descriptor->name != NULL &&
+    return field->id == 2 &&
            strcmp(descriptor->name, "google.protobuf.Any") == 0;
 }
 
@@ -230,8 +234,9 @@ print_field(struct out *out, const ProtobufCMessageDescriptor *descriptor,
 {
     size_t n = rpcrt__member_count(field, message);
 
+    /* optimize_for = CODE_SIZE leaves out the names, by which options are found. */
     if (n > 0 && out->file != NULL &&
-        (is_any_content(descriptor, field) ||
+        (descriptor->name == NULL || is_any_content(descriptor, field) ||
          rpcrt__member_is_sensitive(out->file, descriptor, field->id) ||
          has_debug_redact(out, descriptor, field))) {
         put_name(out, field, ": [redacted]");

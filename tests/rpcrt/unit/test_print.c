@@ -465,3 +465,23 @@ Test(print, never_writes_past_size_and_tells_the_whole_length)
     }
     cr_assert_eq(rpcrt_print(&message.base, NULL, NULL, 0), whole);
 }
+
+Test(print, a_type_without_names_is_redacted)
+{
+    struct nameless {
+        ProtobufCMessage base;
+        int32_t pin;
+    };
+    /* As protoc-gen-c writes them for optimize_for = CODE_SIZE. */
+    static const ProtobufCFieldDescriptor field = {
+        .id = 3,
+        .label = PROTOBUF_C_LABEL_NONE,
+        .type = PROTOBUF_C_TYPE_INT32,
+        .offset = offsetof(struct nameless, pin)};
+    static const ProtobufCMessageDescriptor type = {.n_fields = 1,
+                                                    .fields = &field};
+    const struct nameless message = {{&type, 0, NULL}, 1234};
+
+    cr_expect_str_eq(print(&message), "3: [redacted]");
+    cr_expect_str_eq(print_with(&message, NULL), "3: 1234");
+}
