@@ -88,6 +88,9 @@ void *http_conn_new(size_t size, const struct http_conn_ops *ops,
 /* End it at once. The loop frees it later. */
 void http_conn_close(struct http_conn *conn);
 
+/* Close only the socket. The connection goes on taking orders. */
+void http_conn_close_socket(struct http_conn *conn);
+
 /* For its loop: start it if it is new, or else see why it was marked. */
 void http_conn_run(struct http_conn *conn);
 

@@ -162,6 +162,8 @@ make_session(struct http_conn *conn, const struct http_h2_side *side,
             callbacks, side->on_data);
         nghttp2_session_callbacks_set_on_stream_close_callback(
             callbacks, side->on_stream_close);
+        nghttp2_session_callbacks_set_before_frame_send_callback(
+            callbacks, side->before_frame_send);
         nghttp2_session_callbacks_set_on_frame_send_callback(
             callbacks, side->on_frame_send);
         rc = side->on_begin_headers != NULL

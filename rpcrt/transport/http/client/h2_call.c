@@ -15,6 +15,7 @@
 
 /* How much earlier than here a deadline may be over at the server. */
 #define EARLY_MS 10u
+#define NO_MORE_CALLS "the server takes no more calls here"
 
 /* -- life ------------------------------------------------------------------ */
 
@@ -126,6 +127,11 @@ http_request_open(struct http_link *link, struct http_order *order)
     rpcrt__list_append(&link->requests, &request->node);
     rpcrt__idmap_add(&link->calls, &request->by_call, order->call);
     link->n_calls++;
+    if (link->leaving) {
+        http_request_lost(request);
+        http_request_free(request);
+        return true;
+    }
     if (link->connects) {
         return http_request_connect_open(request, order);
     }
@@ -467,6 +473,16 @@ resume(struct http_request *request)
            (!request->ends || used < size || finish(request));
 }
 
+void
+http_request_lost(struct http_request *request)
+{
+    (void)end_with_text(request, RPCRT_UNAVAILABLE, !request->sent,
+                        request->sent
+                            ? "connection lost: the peer closed the "
+                              "connection; the call may have been executed"
+                            : NO_MORE_CALLS);
+}
+
 bool
 http_request_reset(struct http_request *request, uint32_t code)
 {
@@ -476,9 +492,9 @@ http_request_reset(struct http_request *request, uint32_t code)
         return true;
     }
     switch (code) {
-    case 7: /* REFUSED_STREAM */
-        return end_with_text(request, RPCRT_UNAVAILABLE, true,
-                             "the server takes no more calls here");
+    case 7: /* REFUSED_STREAM; not to be believed once a response has begun */
+        return end_with_text(request, RPCRT_UNAVAILABLE, request->status == 0,
+                             NO_MORE_CALLS);
     case 8: /* CANCEL: also what a server has for a call whose time is over */
         return rpcrt__now_ns() + EARLY_MS * RPCRT__MS > request->due_ns
                    ? end_with_text(

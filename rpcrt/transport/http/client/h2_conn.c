@@ -63,6 +63,34 @@ report_pings(const struct http_link *link, bool free)
     end->on_pings(end, free);
 }
 
+/* Hand back the calls that wait for the server's limit of streams. nghttp2 would
+ * refuse them only when a running stream ends, which may take days. */
+static bool
+refuse_unsent(struct http_link *link)
+{
+    RPCRT__EACH(struct http_request, request, node, &link->requests)
+    {
+        if (!request->sent && !request->over) {
+            http_request_lost(request);
+            if (!http_h2_cancel(request)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static bool
+on_goaway(struct http_link *link, const nghttp2_goaway *frame)
+{
+    if (wants_calm(frame)) {
+        report_pings(link, false);
+    }
+    http_link_leave(link, "the server is shutting down",
+                    frame->error_code == NGHTTP2_NO_ERROR);
+    return refuse_unsent(link);
+}
+
 static int
 on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
 {
@@ -84,12 +112,7 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
         }
         return 0;
     case NGHTTP2_GOAWAY:
-        if (wants_calm(&frame->goaway)) {
-            report_pings(conn->owner, false);
-        }
-        http_link_leave(conn->owner, "the server is shutting down",
-                        frame->goaway.error_code == NGHTTP2_NO_ERROR);
-        return 0;
+        return http_h2_result(on_goaway(conn->owner, &frame->goaway));
     case NGHTTP2_PING:
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
             http_link_deliver(conn->owner,
@@ -139,6 +162,15 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
     return http_h2_result(http_request_data(request, bytes, size));
 }
 
+/* Check whether the whole response is here, but the channel has not taken all of
+ * it. The rest stays in the link, because it may be compressed: unpacked at once, one
+ * window could fill gigabytes. */
+static bool
+awaits_reader(const struct http_request *request)
+{
+    return request->ends && !request->over;
+}
+
 static int
 on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
                 void *arg)
@@ -151,8 +183,8 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
     if (request == NULL) {
         return 0;
     }
-    if (request->ends && !request->over && code == NGHTTP2_NO_ERROR) {
-        request->closed = true; /* the channel has not taken all of it */
+    if (awaits_reader(request)) {
+        request->closed = true;
         return nghttp2_session_set_stream_user_data(session, stream, NULL);
     }
     well = http_request_leave(request) && http_request_reset(request, code);
@@ -161,6 +193,23 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
 }
 
 /* -- requests -------------------------------------------------------------- */
+
+/* Mark a request as sent as soon as nghttp2 can no longer cancel its headers. */
+static int
+before_frame_send(nghttp2_session *session, const nghttp2_frame *frame,
+                  void *arg)
+{
+    struct http_request *request =
+        frame->hd.type == NGHTTP2_HEADERS
+            ? nghttp2_session_get_stream_user_data(session, frame->hd.stream_id)
+            : NULL;
+
+    (void)arg;
+    if (request != NULL) {
+        request->sent = true;
+    }
+    return 0;
+}
 
 /* Over a distance let a single reply arrive in one flight, however large: its
  * bytes are consumed at once, so no other stream waits for its part of the
@@ -232,7 +281,7 @@ http_h2_submit(struct http_request *request)
 bool
 http_h2_more(struct http_request *request)
 {
-    if (!request->waits) {
+    if (!request->waits || request->closed) {
         return true;
     }
     request->waits = false;
@@ -296,23 +345,86 @@ read_bytes(struct http_conn *conn, const uint8_t *bytes, size_t size)
 bool
 http_h2_receive(struct http_conn *conn)
 {
-    enum http_input input = http_conn_read(conn, HTTP_TURNS, false);
+    struct http_link *link = conn->owner;
+    enum http_input input = link->hung_up
+                                ? HTTP_INPUT_END
+                                : http_conn_read(conn, HTTP_TURNS, false);
 
     if (input == HTTP_INPUT_MORE) {
         http_conn_read_later(conn);
     }
-    return input == HTTP_INPUT_EMPTY || input == HTTP_INPUT_MORE;
+    link->hung_up = input != HTTP_INPUT_EMPTY && input != HTTP_INPUT_MORE;
+    return input != HTTP_INPUT_STOPPED;
+}
+
+bool
+http_h2_receive_rest(struct http_conn *conn)
+{
+    struct http_link *link = conn->owner;
+
+    if (link->hung_up) {
+        return true;
+    }
+    link->hung_up = true;
+    return http_conn_read(conn, CONN_WINDOW / HTTP_READ_SIZE, true) !=
+           HTTP_INPUT_STOPPED;
 }
 
 static bool
 write_bytes(struct http_conn *conn, bool *ret_more)
 {
+    struct http_link *link = conn->owner;
     nghttp2_session *session = http_h2_session(conn);
 
     *ret_more = false;
-    return http_link_take(conn->owner) && nghttp2_session_send(session) == 0 &&
-           (nghttp2_session_want_read(session) != 0 ||
-            nghttp2_session_want_write(session) != 0);
+    if (link->hung_up) {
+        return true;
+    }
+    if (!http_link_take(link) || nghttp2_session_send(session) != 0) {
+        return false;
+    }
+    link->hung_up = nghttp2_session_want_read(session) == 0 &&
+                    nghttp2_session_want_write(session) == 0;
+    return true;
+}
+
+static bool
+has_slow_readers(struct http_link *link)
+{
+    RPCRT__EACH(struct http_request, request, node, &link->requests)
+    {
+        if (awaits_reader(request)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Go on without the socket while complete responses await their readers. The
+ * channel closes the link after its last call. Returns false if there are no such
+ * responses. */
+static bool
+outlive_socket(struct http_conn *conn)
+{
+    struct http_link *link = conn->owner;
+
+    if (!has_slow_readers(link)) {
+        if (link->leaving) { /* refuse the calls that missed the GOAWAY */
+            (void)http_link_take(link);
+        }
+        return false;
+    }
+    http_conn_close_socket(conn);
+    http_link_leave(link, "the peer closed the connection", false);
+    RPCRT__EACH(struct http_request, request, node, &link->requests)
+    {
+        request->closed = true;
+        if (!awaits_reader(request)) {
+            http_request_lost(request);
+            http_request_free(request);
+        }
+    }
+    return http_link_take(link);
 }
 
 static bool
@@ -321,19 +433,24 @@ on_ready(struct http_conn *conn, unsigned events)
     struct http_link *link = conn->owner;
     enum http_step step;
 
+    if (conn->fd < 0) {
+        return http_link_take(link);
+    }
     if ((events & HTTP_READABLE) != 0 && !http_h2_receive(conn)) {
         (void)http_conn_flush(conn);
         return false;
     }
     step = http_conn_write(conn);
-    if (step ==
-        HTTP_CLOSED) { /* the server may have answered before it closed */
-        (void)http_h2_receive(conn);
-    } else if (step == HTTP_DONE) {
-        link->polled_until_ns = 0;
-        http_conn_wait(conn, EPOLLIN);
+    if (step == HTTP_FAILED ||
+        (step == HTTP_CLOSED && !http_h2_receive_rest(conn))) {
+        return false;
     }
-    return step == HTTP_DONE;
+    link->polled_until_ns = 0;
+    if (link->hung_up) {
+        return outlive_socket(conn);
+    }
+    http_conn_wait(conn, EPOLLIN);
+    return true;
 }
 
 /* The loop takes the socket back after a while without a poll. The channel has all
@@ -357,6 +474,8 @@ start(struct http_conn *conn)
 {
     static const struct http_h2_side side = {.on_header = on_header,
                                              .on_frame_recv = on_frame_recv,
+                                             .before_frame_send =
+                                                 before_frame_send,
                                              .on_data = on_data,
                                              .on_stream_close = on_stream_close,
                                              .stream_window = STREAM_WINDOW,

@@ -196,10 +196,10 @@ take_order(struct http_link *link, struct http_order *order)
         return link->h2 ? http_request_open(link, order)
                         : http_h1_call_open(link, order);
     }
-    if (order->call == 0 && link->h2) {
+    if (order->call == 0 && link->h2 && !link->hung_up) {
         return http_h2_ping(link->conn);
     }
-    if (order->call == 0) { /* HTTP/1.1 has nothing like it */
+    if (order->call == 0) { /* no HTTP/2 server to ping */
         http_link_deliver(link, &(struct rpcrt__response){.call = 0});
         return true;
     }

@@ -65,6 +65,7 @@ struct http_link {
     /* The loop's. */
     struct http_conn *conn;      /* that has the number, and takes the orders */
     bool leaving;                /* new calls go to another link */
+    bool hung_up;                /* HTTP/2 can't send or receive any more */
     uint64_t polled_until_ns;    /* see poll.c; 0: the loop reads the socket */
     struct rpcrt__list requests; /* of HTTP/2 */
     struct rpcrt__idmap calls;   /* requests, by the number of their call */
@@ -153,6 +154,7 @@ struct http_request {
     uint64_t due_ns; /* its deadline */
     bool server_streams;
     bool client_streams;
+    bool sent; /* its headers may have left */
     bool wide; /* its stream has room for the largest reply */
 
     bool packs;             /* its messages */
@@ -190,6 +192,8 @@ bool http_request_data(struct http_request *request, const uint8_t *bytes,
 bool http_request_end(struct http_request *request);
 /* It ended before, by a code of HTTP/2. */
 bool http_request_reset(struct http_request *request, uint32_t code);
+/* End the call because its connection is gone or takes no new requests. */
+void http_request_lost(struct http_request *request);
 void http_request_drained(struct http_request *request);
 /* Drop the rest of the response: unread it would hold a part of the
  * connection's window for good. */
@@ -217,8 +221,12 @@ http_request_connect_continue(struct http_request *request);
 /* -- HTTP/2 as a client: h2_conn.c ----------------------------------------- */
 
 extern const struct http_conn_ops http_h2_ops;
-/* Read what has come. False: the connection is to end. */
+/* Read what has come, and set `hung_up` at the end of the input. False after a
+ * protocol error or without memory: close the connection. */
 bool http_h2_receive(struct http_conn *conn);
+/* Read the rest of the input after a failed write, because the server may have
+ * answered before it closed. Returns as http_h2_receive() does. */
+bool http_h2_receive_rest(struct http_conn *conn);
 /* Send a request: its headers are in `fields`. */
 bool http_h2_submit(struct http_request *request);
 bool http_h2_more(struct http_request *request);

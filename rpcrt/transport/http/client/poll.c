@@ -26,12 +26,11 @@ push(struct http_link *link)
     bool more = http_buffer_size(&conn->out) >= HTTP_OUT_SIZE;
 
     if (well && !http_conn_flush(conn)) {
-        (void)http_h2_receive(conn); /* the server may have answered first */
-        well = false;
+        well = http_h2_receive_rest(conn);
     }
     if (!well) {
         http_loop_cut(link->loops, link->peer);
-    } else if (more || http_buffer_size(&conn->out) > 0) {
+    } else if (link->hung_up || more || http_buffer_size(&conn->out) > 0) {
         http_loop_again(conn);
         well = false;
     }
