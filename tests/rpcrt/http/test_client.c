@@ -182,7 +182,7 @@ Test(http_client, only_a_goaway_with_an_error_causes_a_backoff, .timeout = 60)
     HOST(host, &options);
     send_away(&host, 0); /* NO_ERROR */
     send_away(&host, 1); /* PROTOCOL_ERROR */
-    host_expect(host_ask(&host), RPCRT_UNAVAILABLE, "shutting down");
+    host_expect(host_ask(&host), RPCRT_UNAVAILABLE, "1 (PROTOCOL_ERROR)");
 }
 
 /* It greets, and takes no call. */

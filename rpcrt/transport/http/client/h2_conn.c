@@ -5,6 +5,7 @@
 
 #include "core/clock.h"
 #include "transport/http/h2_common.h"
+#include <stdio.h>
 
 #define STREAM_WINDOW (1 << 20)
 #define CONN_WINDOW (64 << 20)
@@ -80,14 +81,47 @@ refuse_unsent(struct http_link *link)
     return true;
 }
 
+/* Describe a GOAWAY: its error code, and the server's debug data as ASCII. */
+static void
+describe_goaway(const nghttp2_goaway *frame, char ret_text[RPCRT_TEXT_SIZE])
+{
+    char data[128];
+    size_t size = frame->opaque_data_len < sizeof data ? frame->opaque_data_len
+                                                       : sizeof data - 1;
+
+    for (size_t i = 0; i < size; i++) {
+        uint8_t byte = frame->opaque_data[i];
+
+        data[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '?');
+    }
+    data[size] = '\0';
+    if (frame->error_code == NGHTTP2_NO_ERROR) {
+        (void)snprintf(ret_text, RPCRT_TEXT_SIZE,
+                       "the server is shutting down%s%s", size > 0 ? ": " : "",
+                       data);
+    } else {
+        (void)snprintf(ret_text, RPCRT_TEXT_SIZE,
+                       "the server sent GOAWAY with HTTP/2's code %u (%s)%s%s",
+                       (unsigned)frame->error_code,
+                       nghttp2_http2_strerror(frame->error_code),
+                       size > 0 ? ": " : "", data);
+    }
+}
+
 static bool
 on_goaway(struct http_link *link, const nghttp2_goaway *frame)
 {
+    bool orderly = frame->error_code == NGHTTP2_NO_ERROR;
+    char text[RPCRT_TEXT_SIZE];
+
     if (wants_calm(frame)) {
         report_pings(link, false);
     }
-    http_link_leave(link, "the server is shutting down",
-                    frame->error_code == NGHTTP2_NO_ERROR);
+    if (!orderly) {
+        link->leaving = false; /* replace the text of an earlier GOAWAY */
+    }
+    describe_goaway(frame, text);
+    http_link_leave(link, text, orderly);
     return refuse_unsent(link);
 }
 
