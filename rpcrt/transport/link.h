@@ -209,6 +209,9 @@ struct rpcrt__server_link_options {
     /* Of calls: the largest request, and what each stream may send at first. */
     size_t request_size_max;
     uint32_t stream_window;
+    /* The server's options, with their defaults filled in. */
+    uint32_t keepalive_ms;
+    uint32_t keepalive_timeout_ms;
 };
 
 enum rpcrt_code

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -34,6 +35,14 @@ http_socket_prepare(int fd, uint32_t timeout_ms)
         (void)setsockopt(fd, options[i].level, options[i].name,
                          &options[i].value, sizeof options[i].value);
     }
+}
+
+uint32_t
+http_socket_backlog(int fd)
+{
+    int size = 0;
+
+    return fd >= 0 && ioctl(fd, TIOCOUTQ, &size) == 0 ? (uint32_t)size : 0;
 }
 
 static enum http_step

@@ -14,6 +14,10 @@
  *             server of HTTP/1.1 may have its reasons to read a body late */
 void http_socket_prepare(int fd, uint32_t timeout_ms);
 
+/* Count the bytes that were written but that the peer has not acknowledged. Returns 0
+ * if fd is -1. */
+uint32_t http_socket_backlog(int fd);
+
 /* Read or write without waiting; `secure` may be NULL. */
 enum http_step http_socket_read(int fd, struct http_secure *secure, void *bytes,
                                 size_t room, size_t *ret_size);

@@ -448,6 +448,7 @@ outlive_socket(struct http_conn *conn)
         }
         return false;
     }
+    http_link_forget_socket(link);
     http_conn_close_socket(conn);
     http_link_leave(link, "the peer closed the connection", false);
     RPCRT__EACH(struct http_request, request, node, &link->requests)
@@ -529,6 +530,7 @@ stop(struct http_conn *conn)
 {
     struct http_link *link = conn->owner;
 
+    http_link_forget_socket(link);
     http_h2_stop(conn);
     RPCRT__EACH(struct http_request, request, node, &link->requests)
     {

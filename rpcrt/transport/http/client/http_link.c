@@ -290,6 +290,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     (void)snprintf(link->address, sizeof link->address, "%s", options->address);
     read_authority(link, options->server_name);
     link->loops = loops;
+    link->fd = -1;
     link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     read_scheme(link);
@@ -322,9 +323,18 @@ http_link_adopted(struct http_link *link)
 
     pthread_mutex_lock(&link->lock);
     link->peer = link->conn->by_peer.id;
+    link->fd = link->conn->fd;
     wanted = read(link->stop, &count, sizeof count) < 0;
     pthread_mutex_unlock(&link->lock);
     return wanted;
+}
+
+void
+http_link_forget_socket(struct http_link *link)
+{
+    pthread_mutex_lock(&link->lock);
+    link->fd = -1;
+    pthread_mutex_unlock(&link->lock);
 }
 
 void
@@ -458,7 +468,15 @@ cut(void *arg)
 static uint64_t
 moved(void *arg)
 {
-    return atomic_load(&((struct http_link *)arg)->moved);
+    struct http_link *link = arg;
+    uint64_t size = atomic_load(&link->moved);
+    uint32_t backlog;
+
+    /* On a slow line, bytes wait in the socket for seconds before they move. */
+    pthread_mutex_lock(&link->lock);
+    backlog = http_socket_backlog(link->fd);
+    pthread_mutex_unlock(&link->lock);
+    return size > backlog ? size - backlog : 0;
 }
 
 static void

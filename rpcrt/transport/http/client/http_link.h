@@ -51,7 +51,8 @@ struct http_link {
     struct http_loops *loops;
     atomic_ullong moved;
 
-    pthread_mutex_t lock; /* guards the next six */
+    pthread_mutex_t lock; /* guards the next seven */
+    int fd;               /* the socket of HTTP/2 while it is open, or -1 */
     struct rpcrt__list orders;
     pthread_cond_t changed;
     enum http_link_state state;
@@ -114,6 +115,9 @@ RPCRT_MUST_CHECK bool http_link_take(struct http_link *link);
 
 /* The loop has the connection, and its number is known. False: the dial was given up. */
 RPCRT_MUST_CHECK bool http_link_adopted(struct http_link *link);
+
+/* Stop measuring the socket's backlog. Call it before closing the socket. */
+void http_link_forget_socket(struct http_link *link);
 
 /* The server has begun to speak. */
 void http_link_greeted(struct http_link *link);

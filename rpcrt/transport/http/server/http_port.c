@@ -399,6 +399,8 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
             options->slots_max / (2 * RPCRT_CONTEXTS_MAX) + REFUSED_MAX;
         port->request_size_max = options->request_size_max;
         port->stream_window = options->stream_window;
+        port->keepalive_ms = options->keepalive_ms;
+        port->keepalive_timeout_ms = options->keepalive_timeout_ms;
         code = http_texts_make(&port->texts, port->settings, ret_error);
         if (code == RPCRT_OK) {
             code =

@@ -100,6 +100,8 @@ struct http_port {
     struct rpcrt__handshakes *handshakes; /* the server's */
     size_t request_size_max;              /* that the server takes */
     uint32_t stream_window; /* that it gives each stream at first */
+    uint32_t keepalive_ms;  /* the server's options */
+    uint32_t keepalive_timeout_ms;
     atomic_uint next_loop;
     atomic_uint n_conns;
     struct http_listener *listeners; /* the first loop's, once it runs */

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/clock.h"
+#include "transport/http/socket.h"
 #include <stdio.h>
 #include <sys/socket.h>
 
@@ -14,6 +15,8 @@
 /* How long a client may pause before it closes, once it has the last answer.
  * Bytes that it still sends are read meanwhile, as long as a body may stall. */
 #define LINGER_MS 2000u
+/* More than a ping, which the kernel acknowledges even if the client hangs. */
+#define MOVING_SIZE_MIN 512
 
 /* -- reading --------------------------------------------------------------- */
 
@@ -213,6 +216,41 @@ end_stalled(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
     return true;
 }
 
+void
+http_inbound_watch_backlog(struct http_inbound *conn)
+{
+    uint32_t backlog = http_socket_backlog(conn->base.fd);
+
+    conn->acked = (uint32_t)conn->base.sent - backlog; /* may wrap */
+    conn->watch_ns = 0;
+    if (backlog > 0) {
+        conn->watch_ns =
+            rpcrt__now_ns() + conn->port->keepalive_timeout_ms * RPCRT__MS / 4;
+        http_loop_due(conn->base.loop, conn->watch_ns);
+    }
+}
+
+/* Tell the session that the client is alive if the backlog has moved since the
+ * ping. */
+static void
+check_backlog(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
+{
+    uint32_t acked = conn->acked;
+
+    if (conn->watch_ns == 0 || !is_over(conn->watch_ns, 0, now_ns, next_ns)) {
+        return;
+    }
+    http_inbound_watch_backlog(conn);
+    if ((int32_t)(conn->acked - acked) >= MOVING_SIZE_MIN) {
+        conn->watch_ns = 0;
+        conn->asks = true;
+        http_loop_again(&conn->base);
+    } else if (conn->watch_ns != 0) {
+        conn->acked = acked;
+        *next_ns = rpcrt__earlier(*next_ns, conn->watch_ns);
+    }
+}
+
 /* One that HTTP runs on. */
 static bool
 tick_open(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
@@ -236,6 +274,7 @@ tick_open(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
         }
         http_loop_again(&conn->base);
     }
+    check_backlog(conn, now_ns, next_ns);
     return end_stalled(conn, now_ns, next_ns);
 }
 

@@ -42,6 +42,8 @@ struct http_inbound {
     bool half_closed; /* the client sends nothing more, and may listen */
     struct rpcrt__list exchanges;
     unsigned n_exchanges;
+    uint32_t acked;     /* see http_inbound_watch_backlog() */
+    uint64_t watch_ns;  /* when to compare `acked` next; 0: never */
     size_t held;        /* bytes that they keep */
     size_t unfinished;  /* of these, of requests that are */
     uint64_t active_ns; /* when the last exchange ended, or a request began */
@@ -63,6 +65,10 @@ void http_inbound_accept(const struct http_listener *listener, int fd,
 /* Take a socket that was accepted and has its only answer: it is closed once the
  * client had time to read that. On the first loop, by its thread. */
 void http_inbound_see_off(struct http_port *port, int fd);
+
+/* Call this with each ping. On a slow line the ping waits behind earlier output, so
+ * until that has left, its progress counts as a sign of life. */
+void http_inbound_watch_backlog(struct http_inbound *conn);
 
 /* -- versions of HTTP: h1.c, h2.c, websocket.c ----------------------------- */
 

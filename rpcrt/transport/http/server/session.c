@@ -135,8 +135,12 @@ drop_unfinished(struct http_inbound *conn)
 static bool
 ping(struct http_inbound *conn)
 {
-    conn->asks = conn->asks || conn->version->ping == NULL;
-    return conn->version->ping == NULL || conn->version->ping(&conn->base);
+    if (conn->version->ping == NULL) {
+        conn->asks = true;
+        return true;
+    }
+    http_inbound_watch_backlog(conn);
+    return conn->version->ping(&conn->base);
 }
 
 /* The memory of calls is theirs again only when all was looked at. */
