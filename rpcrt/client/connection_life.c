@@ -193,6 +193,7 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
         .on_pings = on_pings,
         .dial = is_bound(channel, endpoint->address) ? rpcrt__dial_here
                                                      : rpcrt__dial,
+        .keepalive_ms = channel->options.keepalive_ms,
         .keepalive_timeout_ms = channel->options.keepalive_timeout_ms};
     connection->channel = channel;
     connection->endpoint = endpoint;

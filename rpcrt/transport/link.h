@@ -379,7 +379,9 @@ struct rpcrt__channel_end {
     /* Connects by TCP, see dial.h. */
     enum rpcrt_code (*dial)(const char *host, const char *port, int stop,
                             struct rpcrt__error *ret_why, int *ret_fd);
-    uint32_t keepalive_timeout_ms; /* as the channel's option */
+    /* The channel's options, with their defaults filled in. */
+    uint32_t keepalive_ms;
+    uint32_t keepalive_timeout_ms;
 };
 
 /* A call that a channel begins. If its client does not stream it has the whole

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <rpcrt/limits.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -15,6 +16,11 @@
 #define SILENT_S 5
 #define ASKED_MAX 3
 #define APART_S 2
+/* Probes within a configured timeout, at most: any one of them may save the
+ * connection after an outage. */
+#define PROBES_MAX 30
+/* The longest time that Linux accepts for TCP_KEEPIDLE and TCP_KEEPINTVL. */
+#define SECONDS_MAX 32767
 
 void
 http_socket_prepare(int fd, uint32_t timeout_ms)
@@ -34,6 +40,38 @@ http_socket_prepare(int fd, uint32_t timeout_ms)
     for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
         (void)setsockopt(fd, options[i].level, options[i].name,
                          &options[i].value, sizeof options[i].value);
+    }
+}
+
+static void
+set_tcp_option(int fd, int name, uint64_t number)
+{
+    int value = number < SECONDS_MAX ? (int)number : SECONDS_MAX;
+
+    (void)setsockopt(fd, IPPROTO_TCP, name, &value, sizeof value);
+}
+
+static uint64_t
+divide_up(uint64_t a, uint64_t b)
+{
+    return (a + b - 1) / b;
+}
+
+void
+http_socket_keep_alive(int fd, uint32_t keepalive_ms, uint32_t timeout_ms,
+                       uint32_t delay_ms)
+{
+    if (keepalive_ms != RPCRT_KEEPALIVE_MS &&
+        keepalive_ms != RPCRT_KEEPALIVE_SOON) {
+        set_tcp_option(fd, TCP_KEEPIDLE,
+                       divide_up((uint64_t)keepalive_ms + delay_ms, 1000));
+    }
+    if (timeout_ms != RPCRT_KEEPALIVE_TIMEOUT_MS && timeout_ms > 0) {
+        uint64_t apart_s = divide_up(timeout_ms, (uint64_t)1000 * PROBES_MAX);
+        uint64_t n = divide_up(timeout_ms, 1000 * apart_s);
+
+        set_tcp_option(fd, TCP_KEEPINTVL, apart_s);
+        set_tcp_option(fd, TCP_KEEPCNT, n > ASKED_MAX ? n : ASKED_MAX);
     }
 }
 

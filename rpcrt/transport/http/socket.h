@@ -14,6 +14,13 @@
  *             server of HTTP/1.1 may have its reasons to read a body late */
 void http_socket_prepare(int fd, uint32_t timeout_ms);
 
+/* Make TCP's probes follow the keepalive options of a channel or a server, after
+ * http_socket_prepare(). An option that has its default changes nothing.
+ *
+ * delay_ms  added to keepalive_ms, to let HTTP/2's ping go first */
+void http_socket_keep_alive(int fd, uint32_t keepalive_ms, uint32_t timeout_ms,
+                            uint32_t delay_ms);
+
 /* Count the bytes that were written but that the peer has not acknowledged. Returns 0
  * if fd is -1. */
 uint32_t http_socket_backlog(int fd);

@@ -95,5 +95,12 @@ http_dial(struct http_link *link, struct rpcrt__error *ret_error, int *ret_fd,
     if (code == RPCRT_OK && link->h2) {
         http_socket_prepare(*ret_fd, end->keepalive_timeout_ms);
     }
+    /* With TCP_USER_TIMEOUT, one lost probe ends a connection that has been silent
+     * for that long. A ping gets the whole timeout, so it has to go first. */
+    if (code == RPCRT_OK) {
+        http_socket_keep_alive(*ret_fd, end->keepalive_ms,
+                               end->keepalive_timeout_ms,
+                               link->h2 ? end->keepalive_timeout_ms : 0);
+    }
     return code;
 }

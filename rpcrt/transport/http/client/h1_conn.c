@@ -335,6 +335,7 @@ struct http_h1_conn *
 http_h1_dial(struct http_link *link)
 {
     const struct http_h1_calls *calls = &link->h1_calls;
+    const struct rpcrt__channel_end *end = link->arg;
     int fd = socket(calls->server.ss_family,
                     SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     struct http_secure *secure = NULL;
@@ -344,6 +345,7 @@ http_h1_dial(struct http_link *link)
         return NULL;
     }
     http_socket_prepare(fd, 0);
+    http_socket_keep_alive(fd, end->keepalive_ms, end->keepalive_timeout_ms, 0);
     if (connect(fd, (const struct sockaddr *)&calls->server,
                 calls->server_size) != 0 &&
         errno != EINPROGRESS) {

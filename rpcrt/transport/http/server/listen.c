@@ -213,6 +213,8 @@ on_connection(struct http_source *source, unsigned events)
         (void)rpcrt__descriptor_tcp(
             &from, listener->tls != NULL ? "https://" : "http://", address);
         http_socket_prepare(fd, 0); /* HTTP/1.1 has no pings */
+        http_socket_keep_alive(fd, port->keepalive_ms,
+                               port->keepalive_timeout_ms, 0);
         if (!find_room(port)) {
             turn_one_away(port, fd, address, listener->tls == NULL);
         } else if (listener->tls != NULL) {
