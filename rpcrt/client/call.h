@@ -84,6 +84,7 @@ struct rpcrt_call {
     bool answered; /* with metadata, or details */
     bool composed; /* some of it may have left */
     bool refused;  /* the server says that it was not executed */
+    bool queued;   /* it waits for the server's limit of streams */
     bool may_have_run;
     bool opened;      /* this use was, and is no started one */
     bool unary;       /* one function starts it, waits, and takes the reply */

@@ -33,14 +33,19 @@ expire(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
     const struct rpcrt_channel *channel = call->channel;
     struct rpcrt__error why;
     bool none = rpcrt__channel_why(channel, &why);
-    bool streams = call->streaming && !none;
+    bool streams = call->streaming && !none && !call->queued;
+    const char *reason = call->queued
+                             ? "it waited for the server's limit of concurrent "
+                               "streams: raise that limit or use another channel"
+                         : none ? why.text
+                                : "";
 
     rpcrt__call_fail(call, RPCRT_DEADLINE_EXCEEDED, RPCRT_ORIGIN_LOCAL,
                      delivery, "%s: %s%s%s within its deadline%s%s",
                      call->endpoint != 0 ? call->peer : channel->address,
                      streams ? "" : "no answer to ", call->method->path,
-                     streams ? " did not end" : "", none ? "; " : "",
-                     none ? why.text : "");
+                     streams ? " did not end" : "", reason[0] != '\0' ? "; " : "",
+                     reason);
 }
 
 /* End the calls whose time is over, and those that a signal handler has cancelled;

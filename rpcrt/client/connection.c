@@ -242,6 +242,7 @@ forget(struct rpcrt__connection *connection, struct rpcrt_call *call)
         endpoint->probe = NULL;
     }
     call->connection = NULL;
+    call->queued = false;
 }
 
 void
@@ -453,7 +454,6 @@ responses_begin(struct rpcrt__connection *connection, struct hearing *now)
     rpcrt__delivery_init(&now->delivery);
     now->delivery.runs_callbacks = true;
     pthread_mutex_lock(&connection->channel->lock);
-    connection->heard_ns = rpcrt__now_ns();
 }
 
 static void
@@ -468,16 +468,26 @@ responses_end(struct rpcrt__connection *connection, struct hearing *now)
 
 /* While run() runs, the connection takes responses. */
 static void
-connection_on_responses(void *arg, void (*run)(void *run_arg), void *run_arg)
+take_responses(struct rpcrt__connection *connection, bool from_server,
+               void (*run)(void *run_arg), void *run_arg)
 {
     struct hearing *outer = hearing;
     struct hearing now;
 
-    responses_begin(arg, &now);
+    responses_begin(connection, &now);
+    if (from_server) {
+        connection->heard_ns = rpcrt__now_ns();
+    }
     hearing = &now;
     run(run_arg);
     hearing = outer;
-    responses_end(arg, &now);
+    responses_end(connection, &now);
+}
+
+static void
+connection_on_responses(void *arg, void (*run)(void *run_arg), void *run_arg)
+{
+    take_responses(arg, true, run, run_arg);
 }
 
 struct arrival {
@@ -506,7 +516,9 @@ connection_on_response(void *arg, const struct rpcrt__response *response)
     if (hearing != NULL && hearing->connection == arg) {
         arrival_take(&arrival);
     } else {
-        connection_on_responses(arg, arrival_take, &arrival);
+        /* The link's own reports of progress are no sign of life. */
+        take_responses(arg, response->progress == RPCRT__PROGRESS_NONE,
+                       arrival_take, &arrival);
     }
 }
 

@@ -359,6 +359,17 @@ on_status(struct rpcrt__connection *connection,
     return RPCRT_OK;
 }
 
+static void
+on_progress(const struct rpcrt__connection *connection,
+            const struct rpcrt__response *response)
+{
+    struct rpcrt_call *call = find_call(connection, response->call);
+
+    if (call != NULL) {
+        call->queued = response->progress == RPCRT__PROGRESS_QUEUED;
+    }
+}
+
 enum rpcrt_code
 rpcrt__connection_take(struct rpcrt__connection *connection,
                        const struct rpcrt__response *response,
@@ -379,6 +390,9 @@ rpcrt__connection_take(struct rpcrt__connection *connection,
         return on_goaway(connection, RPCRT_UNAVAILABLE,
                          (const uint8_t *)response->leaves,
                          strlen(response->leaves), ret_error);
+    }
+    if (response->progress != RPCRT__PROGRESS_NONE) {
+        on_progress(connection, response);
     }
     return response->window == 0 ? RPCRT_OK
                                  : on_window(connection, response->call,

@@ -68,6 +68,13 @@ void rpcrt__tls_identity_renew(void *identity, void *other);
 
 struct rpcrt__client_link;
 
+/* How far a call has got on its way to the server. */
+enum rpcrt__progress {
+    RPCRT__PROGRESS_NONE,
+    RPCRT__PROGRESS_QUEUED, /* it waits for the server's limit of streams */
+    RPCRT__PROGRESS_SENT    /* it has stopped waiting */
+};
+
 /* A response for a call, from a transport that hands over calls: one of these
  * members. All zero: a sign of life. */
 struct rpcrt__response {
@@ -81,6 +88,7 @@ struct rpcrt__response {
         /* With `leaves`: the server asks for it, without an error. */
         uint32_t orderly;
     };
+    enum rpcrt__progress progress; /* of `call` */
     /* No call is taken any more, and why. Then comes how those ended that were not
      * taken, and at least a sign of life. */
     const char *leaves;

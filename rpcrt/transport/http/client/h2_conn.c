@@ -241,6 +241,10 @@ before_frame_send(nghttp2_session *session, const nghttp2_frame *frame,
     (void)arg;
     if (request != NULL) {
         request->sent = true;
+        if (request->queued) {
+            http_link_progress(request->link, request->by_call.id,
+                               RPCRT__PROGRESS_SENT);
+        }
     }
     return 0;
 }
@@ -309,6 +313,15 @@ http_h2_submit(struct http_request *request)
         http_h2_session(request->link->conn), NULL, list,
         http_fields_list(&request->fields, list), &body, request);
     http_fields_clear(&request->fields); /* for the answer */
+    request->queued =
+        request->link->n_calls >
+        nghttp2_session_get_remote_settings(
+            http_h2_session(request->link->conn),
+            NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+    if (request->queued) {
+        http_link_progress(request->link, request->by_call.id,
+                           RPCRT__PROGRESS_QUEUED);
+    }
     return request->stream >= 0;
 }
 

@@ -102,6 +102,10 @@ void http_link_status(const struct http_link *link,
 void http_link_window(const struct http_link *link, uint64_t call,
                       size_t bytes);
 
+/* Report a call's progress. Call 0, which has ended, is ignored. */
+void http_link_progress(const struct http_link *link, uint64_t call,
+                        enum rpcrt__progress progress);
+
 /* Move new calls to another connection; running ones end here. `orderly`: the server
  * asks for that, and nothing has failed. */
 void http_link_leave(struct http_link *link, const char *why, bool orderly);
@@ -158,6 +162,7 @@ struct http_request {
     uint64_t due_ns; /* its deadline */
     bool server_streams;
     bool client_streams;
+    bool queued; /* the channel was told that it waits for a free stream */
     bool sent; /* its headers may have left */
     bool wide; /* its stream has room for the largest reply */
 

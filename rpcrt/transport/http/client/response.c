@@ -66,6 +66,16 @@ http_link_window(const struct http_link *link, uint64_t call, size_t bytes)
 }
 
 void
+http_link_progress(const struct http_link *link, uint64_t call,
+                   enum rpcrt__progress progress)
+{
+    if (call != 0) {
+        http_link_deliver(link, &(struct rpcrt__response){
+                                    .call = call, .progress = progress});
+    }
+}
+
+void
 http_link_leave(struct http_link *link, const char *why, bool orderly)
 {
     if (!link->leaving) {
