@@ -275,19 +275,32 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
     rpcrt__metadata_init(&call->reply_metadata, &call->arena);
 }
 
-/* What a server refused because it is going away may be sent to another one,
- * whatever the method is. */
+/* Check whether the next try has a chance: it goes to another connection, or it is
+ * the first repeat after a refusal by the server's runtime, such as REFUSED_STREAM. An
+ * interceptor would only reject the call again. */
+static bool
+is_worth_resending(const struct rpcrt_call *call, enum rpcrt_origin origin)
+{
+    if (call->channel->n_endpoints == 1 &&
+        call->connection->state == RPCRT__CONNECTION_UP) {
+        return origin == RPCRT_ORIGIN_RUNTIME &&
+               call->attempts.n_elsewhere == 0;
+    }
+    return call->attempts.n_elsewhere < ELSEWHERE_MAX;
+}
+
+/* Send a call again, whatever its method, if the server has refused it unseen. A
+ * stream can't start over once the program may have read a part of the response. */
 static bool
 go_on_elsewhere(struct rpcrt_call *call, enum rpcrt_code code,
                 enum rpcrt_origin origin)
 {
-    const struct rpcrt__connection *connection = call->connection;
-
-    /* What a stream has sent is not kept. */
-    if (call->streaming || !call->refused || code != RPCRT_UNAVAILABLE ||
-        connection == NULL || call->attempts.n_elsewhere == ELSEWHERE_MAX ||
-        (call->channel->n_endpoints == 1 &&
-         connection->state == RPCRT__CONNECTION_UP)) {
+    if (!call->refused || code != RPCRT_UNAVAILABLE ||
+        call->connection == NULL || !is_worth_resending(call, origin)) {
+        return false;
+    }
+    if (call->streaming && (call->headers_came || call->reply_open ||
+                            rpcrt__sends_stream(call))) {
         return false;
     }
     call->attempts.n_elsewhere++;
