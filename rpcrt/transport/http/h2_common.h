@@ -16,8 +16,8 @@ struct http_h2_side {
     nghttp2_on_data_chunk_recv_callback on_data;
     nghttp2_on_stream_close_callback on_stream_close;
     nghttp2_before_frame_send_callback before_frame_send; /* or NULL */
-    nghttp2_on_frame_send_callback on_frame_send; /* or NULL */
-    nghttp2_send_data_callback send_data;         /* or NULL */
+    nghttp2_on_frame_send_callback on_frame_send;         /* or NULL */
+    nghttp2_send_data_callback send_data;                 /* or NULL */
     uint32_t stream_window;
     int32_t conn_window;
 };

@@ -314,10 +314,9 @@ http_h2_submit(struct http_request *request)
         http_fields_list(&request->fields, list), &body, request);
     http_fields_clear(&request->fields); /* for the answer */
     request->queued =
-        request->link->n_calls >
-        nghttp2_session_get_remote_settings(
-            http_h2_session(request->link->conn),
-            NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+        request->link->n_calls > nghttp2_session_get_remote_settings(
+                                     http_h2_session(request->link->conn),
+                                     NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
     if (request->queued) {
         http_link_progress(request->link, request->by_call.id,
                            RPCRT__PROGRESS_QUEUED);
@@ -454,25 +453,23 @@ static bool
 outlive_socket(struct http_conn *conn)
 {
     struct http_link *link = conn->owner;
+    bool lives = has_slow_readers(link);
 
-    if (!has_slow_readers(link)) {
-        if (link->leaving) { /* refuse the calls that missed the GOAWAY */
-            (void)http_link_take(link);
-        }
-        return false;
-    }
-    http_link_forget_socket(link);
-    http_conn_close_socket(conn);
-    http_link_leave(link, "the peer closed the connection", false);
-    RPCRT__EACH(struct http_request, request, node, &link->requests)
-    {
-        request->closed = true;
-        if (!awaits_reader(request)) {
-            http_request_lost(request);
-            http_request_free(request);
+    if (lives) {
+        http_link_forget_socket(link);
+        http_conn_close_socket(conn);
+        http_link_leave(link, "the peer closed the connection", false);
+        RPCRT__EACH(struct http_request, request, node, &link->requests)
+        {
+            request->closed = true;
+            if (!awaits_reader(request)) {
+                http_request_lost(request);
+                http_request_free(request);
+            }
         }
     }
-    return http_link_take(link);
+    /* In either case, refuse the calls that came after a GOAWAY. */
+    return link->leaving && http_link_take(link) && lives;
 }
 
 static bool

@@ -163,8 +163,8 @@ struct http_request {
     bool server_streams;
     bool client_streams;
     bool queued; /* the channel was told that it waits for a free stream */
-    bool sent; /* its headers may have left */
-    bool wide; /* its stream has room for the largest reply */
+    bool sent;   /* its headers may have left */
+    bool wide;   /* its stream has room for the largest reply */
 
     bool packs;             /* its messages */
     struct http_buffer out; /* body that waits to be sent */
