@@ -3,6 +3,7 @@
  */
 #include "client/balance.h"
 #include "client/connection.h"
+#include "client/replay.h"
 #include "client/misuse.h"
 #include "client/resolve.h"
 
@@ -34,22 +35,22 @@ expire(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
     struct rpcrt__error why;
     bool none = rpcrt__channel_why(channel, &why);
     bool streams = call->streaming && !none && !call->queued;
-    const char *reason = call->queued
-                             ? "it waited for the server's limit of concurrent "
-                               "streams: raise that limit or use another channel"
-                         : none ? why.text
-                                : "";
+    const char *reason =
+        call->queued ? "it waited for the server's limit of concurrent "
+                       "streams: raise that limit or use another channel"
+        : none       ? why.text
+                     : "";
 
     rpcrt__call_fail(call, RPCRT_DEADLINE_EXCEEDED, RPCRT_ORIGIN_LOCAL,
                      delivery, "%s: %s%s%s within its deadline%s%s",
                      call->endpoint != 0 ? call->peer : channel->address,
                      streams ? "" : "no answer to ", call->method->path,
-                     streams ? " did not end" : "", reason[0] != '\0' ? "; " : "",
-                     reason);
+                     streams ? " did not end" : "",
+                     reason[0] != '\0' ? "; " : "", reason);
 }
 
 /* End the calls whose time is over, and those that a signal handler has cancelled;
- * returns the first deadline of the rest. */
+ * release old replay buffers. Returns when to check again. */
 static uint64_t
 expire_calls(struct rpcrt_channel *channel, uint64_t now_ns,
              struct rpcrt__delivery *delivery)
@@ -62,8 +63,12 @@ expire_calls(struct rpcrt_channel *channel, uint64_t now_ns,
             rpcrt__call_fail_cancelled(call, delivery);
         } else if (call->deadline_ns <= now_ns) {
             expire(call, delivery);
-        } else if (call->deadline_ns < next_ns) {
-            next_ns = call->deadline_ns;
+        } else {
+            next_ns = rpcrt__earlier(next_ns, call->deadline_ns);
+            if (call->streaming) {
+                next_ns =
+                    rpcrt__earlier(next_ns, rpcrt__replay_tick(call, now_ns));
+            }
         }
     }
     return next_ns;

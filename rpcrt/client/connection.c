@@ -68,9 +68,11 @@ go_on(struct rpcrt__connection *connection, struct rpcrt_call *call)
         if (piece == NULL) {
             out->end_sent = true;
         } else {
+            struct rpcrt__piece *kept = out->keeps ? piece : NULL;
+
             out->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
             rpcrt__outflow_taken(out, piece, piece->size);
-            rpcrt__call_stream_drained(call, room);
+            rpcrt__call_stream_drained(call, kept, room);
         }
     }
     return well;

@@ -21,6 +21,15 @@ find_call(const struct rpcrt__connection *connection, uint64_t id)
     return node == NULL ? NULL : RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
 }
 
+/* Note that the server has accepted a call, and so will not refuse it. */
+static void
+accepted(struct rpcrt_call *call)
+{
+    if (call->streaming && call->stream->out.keeps) {
+        rpcrt__replay_release(call);
+    }
+}
+
 static enum rpcrt_code
 on_hello(struct rpcrt__connection *connection, const struct rpcrt__frame *frame,
          struct rpcrt__error *ret_error)
@@ -139,6 +148,7 @@ open_reply(struct rpcrt_call *call, uint32_t size,
                          call->method->path, why.text);
         return false;
     }
+    accepted(call);
     call->reply_open = true;
     call->reply_size = size;
     call->reply_got = 0;
@@ -156,6 +166,7 @@ on_stream_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
     if (code == RPCRT_INVALID_ARGUMENT) {
         return code;
     }
+    accepted(call);
     call->reply_open = true;
     if (code != RPCRT_OK) {
         rpcrt__call_fail(call, code, RPCRT_ORIGIN_LOCAL, delivery, "%s: %s",
@@ -249,6 +260,10 @@ on_window(struct rpcrt__connection *connection, uint64_t id, uint32_t bytes,
                                 "protocol: WINDOW of a call that sends one "
                                 "message");
     }
+    if (connection->transport->call ==
+        NULL) { /* HTTP's link grants by itself */
+        accepted(call);
+    }
     code = rpcrt__outflow_grant(&call->stream->out, bytes, ret_error);
     rpcrt__call_stream_schedule(call);
     return code;
@@ -293,6 +308,7 @@ on_headers(struct rpcrt__connection *connection,
     if (code == RPCRT_INVALID_ARGUMENT) {
         return code;
     }
+    accepted(call);
     call->headers_came = true;
     if (code != RPCRT_OK) {
         rpcrt__call_fail(call, code, RPCRT_ORIGIN_LOCAL, delivery, "%s: %s",
@@ -365,8 +381,12 @@ on_progress(const struct rpcrt__connection *connection,
 {
     struct rpcrt_call *call = find_call(connection, response->call);
 
-    if (call != NULL) {
-        call->queued = response->progress == RPCRT__PROGRESS_QUEUED;
+    if (call == NULL) {
+        return;
+    }
+    call->queued = response->progress == RPCRT__PROGRESS_QUEUED;
+    if (response->progress == RPCRT__PROGRESS_ACCEPTED) {
+        accepted(call);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "client/call.h"
 #include "client/connection.h"
 #include "client/hedge.h"
+#include "client/replay.h"
 #include "core/clock.h"
 #include "core/lock.h"
 #include "wire/native.h"
@@ -299,8 +300,9 @@ go_on_elsewhere(struct rpcrt_call *call, enum rpcrt_code code,
         call->connection == NULL || !is_worth_resending(call, origin)) {
         return false;
     }
-    if (call->streaming && (call->headers_came || call->reply_open ||
-                            rpcrt__sends_stream(call))) {
+    if (call->streaming &&
+        (call->headers_came || call->reply_open ||
+         (rpcrt__sends_stream(call) && !rpcrt__replay_rewind(call)))) {
         return false;
     }
     call->attempts.n_elsewhere++;

@@ -44,6 +44,7 @@ rpcrt__call_stream_begin(struct rpcrt_call *call)
     }
     /* The server's window is known when the call goes out. */
     rpcrt__outflow_init(&stream->out, 0, RPCRT_STREAM_QUEUE);
+    rpcrt__replay_begin(call);
     rpcrt__inflow_init(&stream->in, call->channel->options.stream_window);
     stream->dropping = false;
     call->streaming = true;
@@ -117,19 +118,30 @@ rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at, const uint8_t *end)
 {
     struct rpcrt__call_stream *stream = call->stream;
     size_t room = rpcrt__outflow_room(&stream->out);
+    struct rpcrt__piece *piece =
+        stream->out.keeps && !rpcrt__list_empty(&stream->out.pieces)
+            ? RPCRT__ELEMENT(stream->out.pieces.next, struct rpcrt__piece, node)
+            : NULL;
 
     if (rpcrt__inflow_owes(&stream->in)) {
         return rpcrt__inflow_put_grant(&stream->in, call->by_id.id, at, end);
     }
     at = rpcrt__outflow_put(&stream->out, call->by_id.id, true, at, end);
-    rpcrt__call_stream_drained(call, room);
+    rpcrt__call_stream_drained(call, piece, room);
     return at;
 }
 
 void
-rpcrt__call_stream_drained(struct rpcrt_call *call, size_t room)
+rpcrt__call_stream_drained(struct rpcrt_call *call, struct rpcrt__piece *piece,
+                           size_t room)
 {
-    if (room == 0 && rpcrt__outflow_room(&call->stream->out) > 0) {
+    struct rpcrt__outflow *out = &call->stream->out;
+
+    if (piece != NULL && out->pieces.next != &piece->node) {
+        rpcrt__replay_keep(call, piece);
+    }
+    rpcrt__replay_shrink_queue(out, room);
+    if (room == 0 && rpcrt__outflow_room(out) > 0) {
         call->stream->writable_due = true;
         rpcrt__channel_add_event(call->channel, call);
     }
@@ -194,6 +206,7 @@ rpcrt__call_stream_end(struct rpcrt_call *call)
 {
     struct rpcrt__call_stream *stream = call->stream;
 
+    rpcrt__replay_release(call);
     rpcrt__outflow_fini(&stream->out);
     if (call->origin == RPCRT_ORIGIN_LOCAL) {
         rpcrt__inflow_fini(&stream->in);

@@ -8,10 +8,12 @@
 #define RPCRT_CLIENT_STREAM_H
 
 #include "client/connection.h"
+#include "client/replay.h"
 #include "wire/flow.h"
 
 struct rpcrt__call_stream {
     struct rpcrt__outflow out;
+    struct rpcrt__replay replay;
     struct rpcrt__inflow in;
     pthread_cond_t readable; /* x_next() would no longer wait */
     pthread_cond_t writable; /* x_send() */
@@ -44,8 +46,10 @@ size_t rpcrt__call_stream_frames_size(const struct rpcrt_call *call);
 uint8_t *rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at,
                                 const uint8_t *end);
 
-/* Some of the messages were sent; before that there was `room`. */
-void rpcrt__call_stream_drained(struct rpcrt_call *call, size_t room);
+/* Account for a part of the queue that was sent. Before that, the queue had `room`
+ * and began with `piece`. Pass NULL for it unless the outflow keeps its pieces. */
+void rpcrt__call_stream_drained(struct rpcrt_call *call,
+                                struct rpcrt__piece *piece, size_t room);
 
 /* Let the connection send the frames that there are. */
 void rpcrt__call_stream_schedule(struct rpcrt_call *call);

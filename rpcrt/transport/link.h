@@ -71,8 +71,9 @@ struct rpcrt__client_link;
 /* How far a call has got on its way to the server. */
 enum rpcrt__progress {
     RPCRT__PROGRESS_NONE,
-    RPCRT__PROGRESS_QUEUED, /* it waits for the server's limit of streams */
-    RPCRT__PROGRESS_SENT    /* it has stopped waiting */
+    RPCRT__PROGRESS_QUEUED,  /* it waits for the server's limit of streams */
+    RPCRT__PROGRESS_SENT,    /* it has stopped waiting */
+    RPCRT__PROGRESS_ACCEPTED /* the response to a client's stream has begun */
 };
 
 /* A response for a call, from a transport that hands over calls: one of these

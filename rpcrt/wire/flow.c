@@ -84,6 +84,7 @@ rpcrt__outflow_init(struct rpcrt__outflow *flow, uint32_t window,
     flow->far = false;
     flow->closed = false;
     flow->end_sent = false;
+    flow->keeps = false;
 }
 
 void
@@ -175,7 +176,9 @@ rpcrt__outflow_taken(struct rpcrt__outflow *flow, struct rpcrt__piece *piece,
     flow->queued -= size;
     if (piece->done == piece->size) {
         flow->queued -= RPCRT__MESSAGE_COST;
-        rpcrt__piece_free(piece);
+        if (!flow->keeps) {
+            rpcrt__piece_free(piece);
+        }
     } else {
         rpcrt__list_prepend(&flow->pieces, &piece->node);
     }

@@ -58,6 +58,7 @@ struct rpcrt__outflow {
     bool far;          /* it follows the window, so that this can be used */
     bool closed;       /* no more messages */
     bool end_sent;     /* and the other side knows */
+    bool keeps;        /* the caller frees the pieces that have been sent */
 };
 
 void rpcrt__outflow_init(struct rpcrt__outflow *flow, uint32_t window,

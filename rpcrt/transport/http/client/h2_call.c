@@ -353,6 +353,11 @@ http_request_headers(struct http_request *request)
         http_fields_clear(&request->fields);
         return true;
     }
+    /* Not in Connect, where even the refusal of a stream follows headers. */
+    if (request->client_streams && request->connect == NULL) {
+        http_link_progress(request->link, request->by_call.id,
+                           RPCRT__PROGRESS_ACCEPTED);
+    }
     if (request->connect != NULL) {
         return http_request_connect_continue(request);
     }
