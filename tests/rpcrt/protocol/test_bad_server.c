@@ -124,8 +124,8 @@ static const struct {
      RPCRT_UNKNOWN,
      RPCRT_ORIGIN_RUNTIME},
     {{ECHO, "no",
-      ONE(STATUS, REFUSED, 0, 0, STATUS_OF("\x0e\1", "\2\0\0\0") "no")},
-     RPCRT_UNAVAILABLE,
+      ONE(STATUS, REFUSED, 0, 0, STATUS_OF("\x08\1", "\2\0\0\0") "no")},
+     RPCRT_RESOURCE_EXHAUSTED,
      RPCRT_ORIGIN_RUNTIME},
     {{ECHO, "?[31mred",
       ONE(STATUS, 0, 0, 0,
@@ -299,7 +299,8 @@ Test(bad_server, may_answer_strangely, .timeout = 60)
     for (size_t i = 0; i < sizeof oddities / sizeof oddities[0]; i++) {
         /* Only what is refused has not run. */
         expect_end(&scene, &oddities[i].answer, oddities[i].code,
-                   oddities[i].origin, oddities[i].code != RPCRT_UNAVAILABLE);
+                   oddities[i].origin,
+                   oddities[i].answer.draft.frames[0].flags != REFUSED);
         cr_assert_lt(strlen(rpcrt_call_message(scene.call)), RPCRT_TEXT_SIZE);
         cr_assert_null(rpcrt_call_details(scene.call, &size));
         cr_assert_eq(size, 0);
