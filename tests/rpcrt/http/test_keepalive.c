@@ -165,3 +165,28 @@ Test(http_keepalive, a_server_waits_while_its_replies_move, .timeout = 60)
     bed_await(&ground.probe.n_cancelled, 1);
     visitor_leave(&client);
 }
+
+/* The server lingers for two seconds after its last answer. */
+Test(http_keepalive, a_server_lingers_until_its_answer_has_left, .timeout = 60)
+{
+    static char json[12015];
+    struct visitor client;
+    struct answer answer;
+
+    (void)snprintf(json, sizeof json, "{\"payload\":\"%012000d\"}", 0);
+    GROUND(ground, NULL);
+    visitor_prepare(&client);
+    shrink_buffer(client.fd);
+    visitor_connect(&client, &ground);
+    visitor_say(&client,
+                "POST /probe.v1.Probe/Echo HTTP/1.1\r\nHost: test\r\n"
+                "Connection: close\r\nContent-Type: application/json\r\n"
+                "Content-Length: %zu\r\n\r\n",
+                strlen(json));
+    cr_assert(visitor_send(&client, json, strlen(json)));
+    bed_sleep_ms(2300);
+    visitor_say(&client, "\r\n");
+    visitor_expect(&client, 200, &answer);
+    cr_assert_eq(answer.size, strlen(json));
+    visitor_leave(&client);
+}

@@ -288,6 +288,12 @@ tick(struct http_conn *base, uint64_t now_ns, uint64_t *next_ns)
         return tick_open(conn, now_ns, next_ns);
     }
     if (conn->state == HTTP_CONN_LINGERS) {
+        /* On a slow line the last answer may still be in the socket. If we closed,
+         * the client's next byte would cause a reset, which discards the rest. */
+        if (conn->moved_ns + LINGER_MS * RPCRT__MS <= now_ns &&
+            http_socket_backlog(base->fd) > 0) {
+            conn->moved_ns = now_ns;
+        }
         return !is_over(conn->moved_ns, LINGER_MS, now_ns, next_ns) &&
                !is_over(conn->active_ns, options->stall_timeout_ms, now_ns,
                         next_ns);
