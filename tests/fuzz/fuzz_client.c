@@ -5,7 +5,7 @@
  *
  * The input is a sequence of steps, each a byte and what it needs.
  */
-#include "client/call.h"
+#include "client/stream.h"
 #include "fuzz/fake_link.h"
 #include "support/probe.pb-c.h"
 
@@ -422,6 +422,43 @@ open_streams(struct rpcrt_channel *channel, struct rpcrt_call **calls,
     }
 }
 
+/* Abort if the sizes of a stream's queue or replay buffer disagree with its messages. */
+static void
+check_buffers(struct rpcrt__call_stream *stream)
+{
+    size_t queued = 0;
+    size_t kept = 0;
+
+    RPCRT__EACH(struct rpcrt__piece, piece, node, &stream->out.pieces)
+    {
+        queued += piece->size - piece->done + RPCRT__MESSAGE_COST;
+    }
+    RPCRT__EACH(struct rpcrt__piece, piece, node, &stream->replay.pieces)
+    {
+        kept += piece->size + RPCRT__MESSAGE_COST;
+    }
+    if (queued != stream->out.queued || kept != stream->replay.size ||
+        kept > (stream->out.keeps ? RPCRT__REPLAY_BYTES : 0)) {
+        abort();
+    }
+}
+
+/* Resend refused calls without waiting for the timer, so that later steps meet them. */
+static void
+resend_refused(struct rpcrt_channel *channel, struct rpcrt_call **calls)
+{
+    struct rpcrt__delivery delivery;
+
+    rpcrt__delivery_init(&delivery);
+    delivery.runs_callbacks = true;
+    pthread_mutex_lock(&channel->lock);
+    (void)rpcrt__attempts_tick(channel, rpcrt__now_ns(), &delivery);
+    for (unsigned i = 0; i < N_STREAMS; i++) {
+        check_buffers(calls[i]->stream);
+    }
+    rpcrt__channel_flush_and_unlock(channel, &delivery);
+}
+
 static void
 finish_streams(struct rpcrt_call **calls)
 {
@@ -483,6 +520,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     for (unsigned n = 0; input.size > 0 && n < 100; n++) {
         step(&host, calls, &input);
+        resend_refused(channel, calls);
     }
     if (choice % 2 == 0) {
         go_down(&host);
