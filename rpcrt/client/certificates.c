@@ -2,13 +2,11 @@
  * The certificates of a channel. Each transport that an address of it may need
  * them for reads the files for itself.
  */
-#define _GNU_SOURCE /* secure_getenv() */
 #include "client/endpoint.h"
 
 #include "core/alloc.h"
 #include "core/thread.h"
-#include <stdlib.h>
-#include <unistd.h>
+#include "transport/pem.h"
 
 /* Remember a file's name; false without memory. */
 static bool
@@ -16,28 +14,6 @@ keep_name(const char *name, const char **ret_copy)
 {
     *ret_copy = name == NULL ? NULL : rpcrt__strdup(name);
     return *ret_copy != NULL || name == NULL;
-}
-
-/* The file of the system's CAs. If there is none, reading it fails with Debian's
- * name for it. */
-static const char *
-system_ca_file(void)
-{
-    static const char *const files[] = {"/etc/ssl/certs/ca-certificates.crt",
-                                        "/etc/pki/tls/certs/ca-bundle.crt",
-                                        "/etc/ssl/ca-bundle.pem",
-                                        "/etc/ssl/cert.pem"};
-    const char *named = secure_getenv("SSL_CERT_FILE");
-
-    if (named != NULL && named[0] != '\0') {
-        return named;
-    }
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
-        if (access(files[i], F_OK) == 0) {
-            return files[i];
-        }
-    }
-    return files[0];
 }
 
 enum rpcrt_code
@@ -49,7 +25,8 @@ rpcrt__channel_certify(struct rpcrt_channel *channel,
     unsigned n = rpcrt__transports_secure(channel->address, transports);
     enum rpcrt_code code = RPCRT_OK;
 
-    if (!keep_name(tls->ca_file != NULL ? tls->ca_file : system_ca_file(),
+    if (!keep_name(tls->ca_file != NULL ? tls->ca_file
+                                        : rpcrt__system_ca_file(),
                    &channel->tls.ca_file) ||
         !keep_name(tls->crl_file, &channel->tls.crl_file) ||
         !keep_name(tls->cert_file, &channel->tls.cert_file) ||

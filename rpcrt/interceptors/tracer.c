@@ -3,6 +3,7 @@
  */
 #include <rpcrt/trace.h>
 
+#include "core/span_peer.h"
 #include <string.h>
 #include <time.h>
 
@@ -100,7 +101,7 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
     if (rpcrt_call_span(call, &span.trace) &&
         is_reported(tracer, &span.trace)) {
         span.start_us = now_us() - (int64_t)span.duration_us;
-        tracer->fn(tracer->arg, &span);
+        rpcrt__span_report(tracer, &span, rpcrt_call_peer(call));
     }
 }
 

@@ -1,3 +1,4 @@
+#define _GNU_SOURCE /* secure_getenv() */
 #include "transport/pem.h"
 
 #include "core/alloc.h"
@@ -5,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,6 +15,26 @@
 #define PEM_SIZE_MAX ((off_t)1 << 20)
 /* A revoked certificate takes about 60 bytes. */
 #define CRL_SIZE_MAX ((off_t)16 << 20)
+
+const char *
+rpcrt__system_ca_file(void)
+{
+    static const char *const files[] = {"/etc/ssl/certs/ca-certificates.crt",
+                                        "/etc/pki/tls/certs/ca-bundle.crt",
+                                        "/etc/ssl/ca-bundle.pem",
+                                        "/etc/ssl/cert.pem"};
+    const char *named = secure_getenv("SSL_CERT_FILE");
+
+    if (named != NULL && named[0] != '\0') {
+        return named;
+    }
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+        if (access(files[i], F_OK) == 0) {
+            return files[i];
+        }
+    }
+    return files[0];
+}
 
 const char *
 rpcrt__pem_kind_text(enum rpcrt__pem_kind kind)

@@ -40,6 +40,10 @@ enum rpcrt_code rpcrt__pem_read(enum rpcrt__pem_kind kind, const char *path,
 /* Why a file of them is refused, in the same words for all transports. */
 #define RPCRT__CRL_UNSIGNED "has a list that no trusted CA has signed"
 
+/* Return the file of the system's CAs. If there is none, return Debian's name for
+ * it, so that the error names a file. */
+const char *rpcrt__system_ca_file(void);
+
 /* Wipe and free. */
 void rpcrt__pem_wipe(struct rpcrt__pem *pem);
 

@@ -132,8 +132,9 @@ struct common_daemon {
             &(daemon)->trace_one_in, 1, UINT32_MAX),                           \
         {"trace-to", "URL",                                                    \
          "Send spans to this OpenTelemetry collector (OTLP), such as\n"        \
-         "http://127.0.0.1:4318, instead of logging them. Without\n"           \
-         "--trace-one-in, sample every trace that starts here.",               \
+         "http://127.0.0.1:4318, instead of logging them; \"env\" takes\n"     \
+         "the URL from OTEL_EXPORTER_OTLP_ENDPOINT. Other OTEL_*\n"            \
+         "variables apply too. By default, sample every trace.",               \
          RPCRT__FLAG_TEXT, .target = &(daemon)->trace_to},                     \
         {"no-reflection", NULL,                                                \
          "Disable reflection: keep the interface private.",                    \

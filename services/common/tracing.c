@@ -7,7 +7,8 @@
 int
 common_tracing_begin(struct common_daemon *daemon)
 {
-    const struct rpcrt_otlp_options options = {.service = daemon->log.program,
+    const struct rpcrt_otlp_options options = {.default_service =
+                                                   daemon->log.program,
                                                .log = common_log_line,
                                                .log_arg = &daemon->log};
     char text[RPCRT_TEXT_SIZE + 16];
@@ -28,10 +29,11 @@ common_tracing_begin(struct common_daemon *daemon)
                    ? common_daemon_usage(daemon, text)
                    : common_daemon_fail(daemon, text);
     }
-    daemon->tracer.fn = rpcrt_otlp_span;
-    daemon->tracer.arg = daemon->otlp;
-    if (daemon->trace_one_in == 0) {
-        daemon->trace_one_in = 1;
+    daemon->tracer = rpcrt_otlp_tracer(daemon->otlp);
+    if (daemon->trace_one_in > 0) {
+        daemon->tracer.sample_one_in = (uint32_t)daemon->trace_one_in;
+    } else if (daemon->tracer.fn != NULL) {
+        daemon->trace_one_in = daemon->tracer.sample_one_in;
     }
     return 0;
 }

@@ -58,7 +58,9 @@ serve_and_log(void)
 static int
 serve_and_export(const char *url)
 {
-    struct rpcrt_otlp_options options = {.service = "hello", .log = log_line};
+    struct rpcrt_otlp_options options = {.default_service = "hello",
+                                         .log = log_line};
+    struct rpcrt_tracer tracer;
     struct rpcrt_otlp *otlp;
     int failed;
 
@@ -66,7 +68,8 @@ serve_and_export(const char *url)
         fprintf(stderr, "traced: %s\n", rpcrt_last_error());
         return 1;
     }
-    failed = serve(&(struct rpcrt_tracer){.fn = rpcrt_otlp_span, .arg = otlp});
+    tracer = rpcrt_otlp_tracer(otlp);
+    failed = serve(&tracer);
     rpcrt_otlp_free(otlp); /* sends the last spans */
     return failed;
 }

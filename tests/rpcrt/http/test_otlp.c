@@ -4,13 +4,18 @@
  * encoding.
  */
 #define _GNU_SOURCE /* memmem() */
+#include "support/daemon.h"
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
+#include <openssl/ssl.h>
+#include <poll.h>
 #include <pthread.h>
+#include <rpcrt/health.h>
 #include <rpcrt/otlp.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,13 +28,35 @@
 
 struct collector {
     int listener;
-    int fd; /* of the request at hand */
+    int fd;   /* of the request at hand */
+    SSL *ssl; /* on fd, if the test sets `tls` */
+    SSL_CTX *tls;
+    unsigned port;
     char url[64];
     struct rpcrt_otlp *otlp;
     char request[16384];
     size_t size;
     char log[1024]; /* to be read after rpcrt_otlp_free() */
 };
+
+/* Keep the developer's OTEL_* variables out of the tests. */
+static void
+environment_clean(void)
+{
+    for (size_t i = 0; environ[i] != NULL;) {
+        char name[128];
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(environ[i], "="),
+                       environ[i]);
+        if (strncmp(name, "OTEL_", 5) == 0 && getenv(name) != NULL) {
+            (void)unsetenv(name);
+        } else {
+            i++;
+        }
+    }
+}
+
+TestSuite(otlp, .init = environment_clean);
 
 static void
 log_keep(void *arg, enum rpcrt_log_level level, const char *line)
@@ -41,10 +68,9 @@ log_keep(void *arg, enum rpcrt_log_level level, const char *line)
                    "%s%s\n", level == RPCRT_LOG_WARNING ? "" : "?", line);
 }
 
-/* Take a port, which refuses connections until collector_open(). */
+/* Take a port, which refuses connections until listen(). */
 static void
-collector_bind(struct collector *collector, const char *path,
-               struct rpcrt_otlp_options options)
+port_take(struct collector *collector, const char *scheme, const char *path)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -54,8 +80,14 @@ collector_bind(struct collector *collector, const char *path,
         (struct collector){.listener = socket(AF_INET, SOCK_STREAM, 0)};
     cr_assert_eq(bind(collector->listener, (void *)&address, size), 0);
     cr_assert_eq(getsockname(collector->listener, (void *)&address, &size), 0);
-    (void)snprintf(collector->url, sizeof collector->url,
-                   "http://127.0.0.1:%u%s", ntohs(address.sin_port), path);
+    collector->port = ntohs(address.sin_port);
+    (void)snprintf(collector->url, sizeof collector->url, "%s://127.0.0.1:%u%s",
+                   scheme, collector->port, path);
+}
+
+static void
+exporter_start(struct collector *collector, struct rpcrt_otlp_options options)
+{
     options.delay_ms += options.delay_ms == 0 ? 1 : 0;
     options.timeout_ms += options.timeout_ms == 0 ? NEVER_MS : 0;
     options.drain_timeout_ms += options.drain_timeout_ms == 0 ? NEVER_MS : 0;
@@ -63,6 +95,14 @@ collector_bind(struct collector *collector, const char *path,
     options.log_arg = collector;
     cr_assert_eq(rpcrt_otlp_new(collector->url, &options, &collector->otlp),
                  RPCRT_OK, "%s", rpcrt_last_error());
+}
+
+static void
+collector_bind(struct collector *collector, const char *path,
+               struct rpcrt_otlp_options options)
+{
+    port_take(collector, "http", path);
+    exporter_start(collector, options);
 }
 
 static void
@@ -91,9 +131,19 @@ request_take(struct collector *collector)
 
     collector->fd = accept(collector->listener, NULL, NULL);
     cr_assert_geq(collector->fd, 0);
+    if (collector->tls != NULL) {
+        collector->ssl = SSL_new(collector->tls);
+        (void)SSL_set_fd(collector->ssl, collector->fd);
+        if (SSL_accept(collector->ssl) != 1) {
+            return;
+        }
+    }
     for (collector->size = 0; collector->size < whole;) {
-        ssize_t n = read(collector->fd, request + collector->size,
-                         sizeof collector->request - 1 - collector->size);
+        size_t room = sizeof collector->request - 1 - collector->size;
+        char *at = request + collector->size;
+        ssize_t n = collector->ssl != NULL
+                        ? SSL_read(collector->ssl, at, (int)room)
+                        : read(collector->fd, at, room);
         const char *body, *length;
 
         cr_assert_gt(n, 0);
@@ -320,6 +370,278 @@ Test(otlp, retries_a_batch_no_sooner_than_asked, .timeout = 60)
     (void)collector_close(&collector);
 }
 
+#define THROTTLED(retry_after)                                                 \
+    "HTTP/1.1 429 Slow down\r\nRetry-After: " retry_after                      \
+    "\r\nContent-Length: 0\r\n\r\n"
+
+/* A pause outlasts its batch, and shutdown doesn't wait for it. */
+Test(otlp, sends_nothing_during_a_long_pause, .timeout = 60)
+{
+    static const char *const responses[] = {
+        THROTTLED("1200"), THROTTLED("Mon, 01 Jan 2001 00:20:00 GMT\r\n"
+                                     "Date: Mon, 01 Jan 2001 00:00:00 GMT")};
+    struct collector collector;
+
+    for (size_t i = 0; i < 2; i++) {
+        collector_open(&collector, "",
+                       OPTIONS(.timeout_ms = 600000, .drain_timeout_ms = 600000,
+                               .queue_size = 1024));
+        spans_add(&collector, 1);
+        request_take(&collector);
+        respond(&collector, responses[i]);
+        expect_stats(&collector, 0, 1);
+        spans_add(&collector, 3); /* enough to be due at once */
+        rpcrt_otlp_free(collector.otlp);
+        cr_assert_eq(
+            poll(&(struct pollfd){collector.listener, POLLIN, 0}, 1, 0), 0);
+        (void)close(collector.listener);
+        EXPECT_LOG(collector, ": HTTP status 429\n");
+        EXPECT_LOG(collector, ": Retry-After had not passed at shutdown\n");
+    }
+}
+
+Test(otlp, sends_the_next_batch_after_a_short_pause, .timeout = 60)
+{
+    struct collector collector;
+    pthread_t closer;
+    double asked_s;
+
+    collector_open(&collector, "", OPTIONS(0));
+    spans_add(&collector, 1);
+    request_take(&collector);
+    spans_add(&collector, 2);
+    cr_assert_eq(pthread_create(&closer, NULL, collector_close, &collector), 0);
+    asked_s = now_s();
+    respond(&collector, THROTTLED("1"));
+    do { /* the first batch is retried if the closer is very late */
+        request_take(&collector);
+        cr_assert_geq(now_s() - asked_s, 0.999);
+        respond(&collector, ACCEPTED);
+    } while (count(&collector, "rpc.method") != 2);
+    (void)pthread_join(closer, NULL);
+}
+
+Test(otlp, logs_the_collectors_messages, .timeout = 60)
+{
+    static char response[8192];
+    struct collector collector;
+
+    /* partial_success { error_message: 5000 bytes, rejected_spans: 2 } */
+    (void)snprintf(
+        response, sizeof response,
+        "HTTP/1.0 200 OK\r\n\r\n\n\215\47\22\210\47too old%4993s\b\2", "");
+    collector_open(&collector, "",
+                   OPTIONS(.queue_size = 1024, .delay_ms = NEVER_MS));
+    spans_add(&collector, 3);
+    request_take(&collector);
+    respond(&collector, response);
+    expect_stats(&collector, 1, 2);
+    spans_add(&collector, 3);
+    request_take(&collector);
+    respond(&collector, "HTTP/1.0 200 OK\r\n\r\n\n\11\22\7upgrade");
+    expect_stats(&collector, 4, 2);
+    spans_add(&collector, 3);
+    request_take(&collector);
+    respond(&collector, "HTTP/1.0 200 OK\r\nContent-Type: text/html\r\n\r\n"
+                        "This page is long enough to be more than a plain OK, "
+                        "though it has no tags.");
+    expect_stats(&collector, 4, 5);
+    (void)collector_close(&collector);
+    EXPECT_LOG(collector, ": rejected by the collector: too old...\n");
+    EXPECT_LOG(collector, ": upgrade\n");
+    EXPECT_LOG(collector, ": the response is a web page");
+}
+
+Test(otlp, stops_reading_an_endless_response, .timeout = 60)
+{
+    static const char zeros[65536];
+    struct collector collector;
+
+    collector_open(&collector, "", OPTIONS(0));
+    spans_add(&collector, 1);
+    request_take(&collector);
+    cr_assert_eq(send(collector.fd, "HTTP/1.0 200 OK\r\n\r\n", 19, 0), 19);
+    while (send(collector.fd, zeros, sizeof zeros, MSG_NOSIGNAL) > 0) {
+    }
+    (void)close(collector.fd);
+    expect_stats(&collector, 0, 1);
+    (void)collector_close(&collector);
+    EXPECT_LOG(collector, ": the response is too large to read\n");
+}
+
+Test(otlp, splits_the_queue_into_batches, .timeout = 60)
+{
+    struct collector collector;
+
+    cr_assert_eq(setenv("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "2", 1), 0);
+    collector_open(&collector, "", OPTIONS(.delay_ms = NEVER_MS));
+    spans_add(&collector, 2);
+    request_take(&collector);
+    spans_add(&collector, 5);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_assert_eq(count(&collector, "rpc.method"), 2);
+        respond(&collector, ACCEPTED);
+        request_take(&collector);
+    }
+    cr_assert_eq(count(&collector, "rpc.method"), 1);
+    respond(&collector, ACCEPTED);
+    expect_stats(&collector, 7, 0);
+    (void)collector_close(&collector);
+}
+
+Test(otlp, can_be_turned_off, .timeout = 60)
+{
+    static const char *const cases[][2] = {
+        {"OTEL_SDK_DISABLED", "True"},
+        {"OTEL_TRACES_EXPORTER", "none"},
+        {"OTEL_TRACES_SAMPLER", "always_off"}};
+    struct collector collector;
+
+    for (size_t i = 0; i < 3; i++) {
+        cr_assert_eq(setenv(cases[i][0], cases[i][1], 1), 0);
+        collector_bind(&collector, "", OPTIONS(.timeout_ms = 1));
+        cr_assert(rpcrt_otlp_tracer(collector.otlp).fn == NULL);
+        spans_add(&collector, 1);
+        expect_stats(&collector, 0, 0);
+        (void)collector_close(&collector);
+        EXPECT_LOG(collector, cases[i][0]);
+        environment_clean();
+    }
+}
+
+/* Export a span with a header to an https:// collector, with `ca` as the variable for
+ * the CA's file. */
+static void
+export_over_tls(struct collector *collector, const char *ca, bool trusted)
+{
+    struct rpcrt_tls files = {.cert_file = bed_cert("server.pem"),
+                              .key_file = bed_cert("server.key")};
+    pthread_t closer;
+
+    port_take(collector, "https", "");
+    cr_assert_eq(listen(collector->listener, 8), 0);
+    collector->tls = SSL_CTX_new(TLS_server_method());
+    (void)SSL_CTX_use_certificate_chain_file(collector->tls, files.cert_file);
+    (void)SSL_CTX_use_PrivateKey_file(collector->tls, files.key_file,
+                                      SSL_FILETYPE_PEM);
+    cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", ca, 1), 0);
+    exporter_start(collector, OPTIONS(.delay_ms = NEVER_MS));
+    spans_add(collector, 1);
+    cr_assert_eq(pthread_create(&closer, NULL, collector_close, collector), 0);
+    request_take(collector);
+    cr_assert_eq(count(collector, "\r\nkey: a secret\r\n"), trusted);
+    if (trusted) {
+        (void)SSL_write(collector->ssl, ACCEPTED, (int)strlen(ACCEPTED));
+    }
+    (void)pthread_join(closer, NULL);
+    SSL_free(collector->ssl);
+    SSL_CTX_free(collector->tls);
+    (void)close(collector->fd);
+}
+
+Test(otlp, sends_headers_only_to_a_trusted_https_collector, .timeout = 60)
+{
+    struct collector collector;
+
+    (void)signal(SIGPIPE, SIG_IGN);
+    cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_HEADERS", "key=a%20secret", 1), 0);
+    cr_assert_eq(setenv("SSL_CERT_FILE", bed_cert("client.pem"), 1), 0);
+    export_over_tls(&collector, bed_cert("ca.pem"), true);
+    cr_assert_str_eq(collector.log, "");
+    export_over_tls(&collector, "missing.pem", false);
+    EXPECT_LOG(collector, "CERTIFICATE: ");
+    EXPECT_LOG(collector, "missing.pem");
+    EXPECT_LOG(collector, "otlp: dropped 1 span for ");
+}
+
+static void
+report_copy_and_original(void *otlp, const struct rpcrt_span *span)
+{
+    struct rpcrt_span copy = *span;
+
+    rpcrt_otlp_span(otlp, &copy);
+    rpcrt_otlp_span(otlp, span);
+}
+
+Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
+{
+    struct rpcrt_tracer tracer = {.fn = report_copy_and_original};
+    struct rpcrt_client_interceptor tracing = rpcrt_tracer_client(&tracer);
+    struct collector collector;
+    char port[32];
+    unsigned long number;
+    pthread_t closer;
+
+    collector_open(&collector, "", OPTIONS(.delay_ms = NEVER_MS));
+    tracer.arg = collector.otlp;
+    {
+        BED(bed, "tcp", NULL, NULL);
+        cr_assert_eq(rpcrt_channel_add_interceptor(bed.channel, &tracing),
+                     RPCRT_OK);
+        CALL(call, bed.channel);
+        bed_echo(call, 1);
+        number = strtoul(strrchr(rpcrt_call_peer(call), ':') + 1, NULL, 10);
+    }
+    cr_assert_eq(pthread_create(&closer, NULL, collector_close, &collector), 0);
+    request_take(&collector);
+    respond(&collector, ACCEPTED);
+    (void)pthread_join(closer, NULL);
+    cr_assert_eq(count(&collector, "rpc.method"), 2);
+    cr_assert_eq(count(&collector, "server.address\22\13\n\11"
+                                   "127.0.0.1"),
+                 1);
+    (void)snprintf(port, sizeof port, "server.port\22%c\30%c",
+                   number < 16384 ? 3 : 4, (int)(number & 0x7f) | 0x80);
+    cr_assert_eq(count(&collector, port), 1);
+}
+
+/* Make kvd serve one call with up to two more flags, and check whether it exports. */
+static void
+expect_kvd_export(struct collector *collector, const char *flag,
+                  const char *other_flag, bool exports)
+{
+    const char *const arguments[] = {"--listen=tcp://127.0.0.1:0",
+                                     "--engine=memory",
+                                     "--no-auth",
+                                     flag,
+                                     other_flag,
+                                     NULL};
+    enum rpcrt_health_status status;
+    struct daemon kvd;
+
+    cr_assert(daemon_start(&kvd, "KVD", arguments, NULL));
+    {
+        CHANNEL(channel, kvd.address, NULL);
+        CALL(call, channel);
+        expect_ok(call, rpcrt_health_check(call, "", &status));
+    }
+    if (exports) {
+        request_take(collector);
+        respond(collector, ACCEPTED);
+    }
+    cr_assert_eq(daemon_end(&kvd, SIGTERM), 0);
+    cr_assert_eq(poll(&(struct pollfd){collector->listener, POLLIN, 0}, 1, 0),
+                 0);
+}
+
+Test(otlp, a_service_reads_the_variables_only_with_its_flag, .timeout = 60)
+{
+    struct collector collector;
+
+    port_take(&collector, "http", "/base");
+    cr_assert_eq(listen(collector.listener, 8), 0);
+    cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.url, 1), 0);
+    cr_assert_eq(setenv("OTEL_SERVICE_NAME", "stock", 1), 0);
+    cr_assert_eq(setenv("OTEL_BSP_SCHEDULE_DELAY", "0", 1), 0);
+    expect_kvd_export(&collector, "--trace-one-in=1", NULL, false);
+    cr_assert_eq(setenv("OTEL_TRACES_SAMPLER", "parentbased_always_off", 1), 0);
+    expect_kvd_export(&collector, "--trace-to=env", NULL, false);
+    expect_kvd_export(&collector, "--trace-to=env", "--trace-one-in=1", true);
+    cr_assert_eq(count(&collector, "POST /base/v1/traces "), 1);
+    cr_assert_eq(count(&collector, "stock"), 1);
+    (void)close(collector.listener);
+}
+
 Test(otlp, drops_spans_when_their_time_is_up, .timeout = 60)
 {
     struct collector collector;
@@ -362,7 +684,7 @@ Test(otlp, checks_its_arguments, .timeout = 60)
     static const char *const bad[] = {NULL,
                                       "",
                                       "localhost:4318",
-                                      "https://localhost",
+                                      "grpc://localhost",
                                       "http://",
                                       "http://:1",
                                       "http://localhost:",

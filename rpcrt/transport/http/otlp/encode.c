@@ -14,7 +14,8 @@ enum { RESOURCE_SPANS_RESOURCE = 1, RESOURCE_SPANS_SCOPE_SPANS = 2 };
 enum { RESOURCE_ATTRIBUTES = 1 };
 enum { SCOPE_SPANS_SCOPE = 1, SCOPE_SPANS_SPANS = 2 };
 enum { SCOPE_NAME = 1, SCOPE_VERSION = 2 };
-enum { ATTRIBUTE_KEY = 1, ATTRIBUTE_VALUE = 2, VALUE_STRING = 1 };
+enum { ATTRIBUTE_KEY = 1, ATTRIBUTE_VALUE = 2 };
+enum { VALUE_STRING = 1, VALUE_INT = 3 };
 enum {
     SPAN_TRACE_ID = 1,
     SPAN_SPAN_ID = 2,
@@ -28,7 +29,6 @@ enum {
     SPAN_FLAGS = 16
 };
 enum { STATUS_CODE = 3 };
-enum { RESPONSE_PARTIAL_SUCCESS = 1, PARTIAL_REJECTED = 1 };
 
 #define KIND_SERVER 2u
 #define KIND_CLIENT 3u
@@ -68,48 +68,87 @@ put_fixed(uint8_t *at, unsigned number, uint64_t value, size_t size)
     return at;
 }
 
+/* Return the size of a KeyValue that holds a string. */
+static size_t
+attribute_size(const char *key, const char *text)
+{
+    return rpcrt__text_field_size(ATTRIBUTE_KEY, key) +
+           rpcrt__bytes_field_size(
+               ATTRIBUTE_VALUE,
+               rpcrt__bytes_field_size(VALUE_STRING, strlen(text)));
+}
+
 static uint8_t *
 put_attribute(uint8_t *at, unsigned number, const char *key, const char *text)
 {
-    size_t value_size = rpcrt__text_field_size(VALUE_STRING, text);
-
-    at = rpcrt__put_bytes_header(
-        at, number,
-        rpcrt__text_field_size(ATTRIBUTE_KEY, key) +
-            rpcrt__bytes_field_size(ATTRIBUTE_VALUE, value_size));
+    at = rpcrt__put_bytes_header(at, number, attribute_size(key, text));
     at = rpcrt__put_text_field(at, ATTRIBUTE_KEY, key);
-    at = rpcrt__put_bytes_header(at, ATTRIBUTE_VALUE, value_size);
-    return rpcrt__put_text_field(at, VALUE_STRING, text);
+    at = rpcrt__put_bytes_header(
+        at, ATTRIBUTE_VALUE,
+        rpcrt__bytes_field_size(VALUE_STRING, strlen(text)));
+    return put_bytes(at, VALUE_STRING, (const uint8_t *)text, strlen(text));
 }
 
-size_t
-otlp_encode_prefix(const struct otlp_resource *resource, size_t spans_size,
-                   uint8_t ret_bytes[OTLP_ENCODED_SIZE])
+bool
+otlp_encode_prefix(const struct otlp_pairs *resource, size_t spans_size,
+                   struct http_buffer *out)
 {
-    uint8_t attributes[OTLP_ENCODED_SIZE];
-    uint8_t *at = put_attribute(attributes, RESOURCE_ATTRIBUTES, "service.name",
-                                resource->service);
     size_t scope_size =
         rpcrt__text_field_size(SCOPE_NAME, "rpcrt") +
         rpcrt__text_field_size(SCOPE_VERSION, RPCRT_VERSION_TEXT);
     size_t scope_spans_size =
         rpcrt__bytes_field_size(SCOPE_SPANS_SCOPE, scope_size) + spans_size;
-    size_t resource_size;
+    size_t resource_size = 0, size;
+    uint8_t *start, *at;
 
-    at = put_attribute(at, RESOURCE_ATTRIBUTES, "host.name", resource->host);
-    resource_size = (size_t)(at - attributes);
-    at = rpcrt__put_bytes_header(
-        ret_bytes, REQUEST_RESOURCE_SPANS,
+    for (size_t i = 0; i < resource->n; i++) {
+        resource_size += rpcrt__bytes_field_size(
+            RESOURCE_ATTRIBUTES,
+            attribute_size(resource->items[i].key, resource->items[i].value));
+    }
+    size =
         rpcrt__bytes_field_size(RESOURCE_SPANS_RESOURCE, resource_size) +
-            rpcrt__bytes_field_size(RESOURCE_SPANS_SCOPE_SPANS,
-                                    scope_spans_size));
-    at = put_bytes(at, RESOURCE_SPANS_RESOURCE, attributes, resource_size);
+        rpcrt__bytes_field_size(RESOURCE_SPANS_SCOPE_SPANS, scope_spans_size);
+    start = http_buffer_reserve(
+        out,
+        rpcrt__bytes_field_size(REQUEST_RESOURCE_SPANS, size) - spans_size);
+    if (start == NULL) {
+        return false;
+    }
+    at = rpcrt__put_bytes_header(start, REQUEST_RESOURCE_SPANS, size);
+    at = rpcrt__put_bytes_header(at, RESOURCE_SPANS_RESOURCE, resource_size);
+    for (size_t i = 0; i < resource->n; i++) {
+        at = put_attribute(at, RESOURCE_ATTRIBUTES, resource->items[i].key,
+                           resource->items[i].value);
+    }
     at = rpcrt__put_bytes_header(at, RESOURCE_SPANS_SCOPE_SPANS,
                                  scope_spans_size);
     at = rpcrt__put_bytes_header(at, SCOPE_SPANS_SCOPE, scope_size);
     at = rpcrt__put_text_field(at, SCOPE_NAME, "rpcrt");
     at = rpcrt__put_text_field(at, SCOPE_VERSION, RPCRT_VERSION_TEXT);
-    return (size_t)(at - ret_bytes);
+    http_buffer_extend(out, (size_t)(at - start));
+    return true;
+}
+
+static uint8_t *
+put_peer(uint8_t *at, const char *peer)
+{
+    char host[OTLP_NAME_SIZE];
+    uint8_t value[16], pair[32], *end;
+    unsigned port;
+    size_t size;
+
+    if (peer == NULL || !otlp_peer_split(peer, host, &port)) {
+        return at;
+    }
+    at = put_attribute(at, SPAN_ATTRIBUTES, "server.address", host);
+    if (port == 0) {
+        return at;
+    }
+    size = (size_t)(rpcrt__put_varint_field(value, VALUE_INT, port) - value);
+    end = rpcrt__put_text_field(pair, ATTRIBUTE_KEY, "server.port");
+    end = put_bytes(end, ATTRIBUTE_VALUE, value, size);
+    return put_bytes(at, SPAN_ATTRIBUTES, pair, (size_t)(end - pair));
 }
 
 /* As for gRPC: a client's mistake is no error of the server's span. */
@@ -147,7 +186,7 @@ put_outcome(uint8_t *at, const struct rpcrt_span *span)
 }
 
 size_t
-otlp_encode_span(const struct rpcrt_span *span,
+otlp_encode_span(const struct rpcrt_span *span, const char *peer,
                  uint8_t ret_bytes[OTLP_ENCODED_SIZE])
 {
     static const uint8_t none[sizeof span->trace.parent_id];
@@ -173,17 +212,8 @@ otlp_encode_span(const struct rpcrt_span *span,
     at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.system.name", "rpcrt");
     at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.method", name);
     at = put_outcome(at, span);
+    at = put_peer(at, peer);
     at = put_fixed(at, SPAN_FLAGS, flags, 4);
     at = put_bytes(ret_bytes, SCOPE_SPANS_SPANS, fields, (size_t)(at - fields));
     return (size_t)(at - ret_bytes);
-}
-
-uint64_t
-otlp_decode_rejected(const uint8_t *bytes, size_t size)
-{
-    struct rpcrt__fields response = {bytes, bytes + size};
-
-    return rpcrt__fields_number(
-        rpcrt__fields_last(response, RESPONSE_PARTIAL_SUCCESS),
-        PARTIAL_REJECTED);
 }

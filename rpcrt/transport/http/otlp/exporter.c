@@ -2,6 +2,7 @@
  * The exporter of rpcrt/otlp.h. Calls append encoded spans to one buffer while
  * the thread sends the other; the lock is never held during I/O.
  */
+#define _GNU_SOURCE /* secure_getenv() */
 #define RPCRT_NO_INLINE
 #include <rpcrt/otlp.h>
 
@@ -11,45 +12,52 @@
 #include "core/thread.h"
 #include "transport/http/otlp/exporter.h"
 #include "transport/http/library.h"
+#include "transport/http/tls.h"
+#include "transport/pem.h"
+#include "wire/fields.h"
 #include <inttypes.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#define QUEUE_SIZE_MAX (16u << 20)
 #define BACKOFF_MS 200u
 #define BACKOFF_MS_MAX 5000u
 #define REPORT_EVERY_MS 60000u
 
-struct batch {
+/* Encoded spans. */
+struct spans {
     uint8_t *bytes;
     size_t size;
     uint64_t n_spans;
 };
 
 struct rpcrt_otlp {
-    struct rpcrt_otlp_options options;
-    struct otlp_url url;
-    struct otlp_resource resource;
+    struct otlp_config config; /* if disabled, there is no thread or buffer */
+    void *tls;                 /* NULL for http:// */
     pthread_t thread;
     pid_t pid;
     int alarm; /* a timerfd, which ends every wait for the collector */
 
     pthread_mutex_t lock; /* guards the next six */
     pthread_cond_t changed;
-    struct batch queue;
+    struct spans queue;
     uint64_t due_ns;   /* when the queue is sent */
     uint64_t alarm_ns; /* what the alarm is set to */
     uint64_t end_ns;   /* RPCRT__NEVER until rpcrt_otlp_free() */
     struct rpcrt_otlp_stats stats;
 
     /* The thread's. */
-    struct batch batch;
+    struct spans
+        taken;     /* the previous queue; n_spans of them are still unsent */
+    size_t offset; /* of the first unsent span in `taken` */
+    uint64_t pause_ns;       /* Retry-After forbids requests before this */
     uint64_t n_reported;     /* dropped spans that the log has */
     uint64_t report_ns;      /* the next report is not before this */
     struct rpcrt__error why; /* spans were last dropped; OK: a full queue */
+    char warning[RPCRT_TEXT_SIZE]; /* the collector's, not yet logged */
 };
 
 /* -- time; all with the lock held ------------------------------------------ */
@@ -98,14 +106,18 @@ is_ending(const struct rpcrt_otlp *otlp)
 
 /* -- the thread, which holds the lock except while it posts or logs -------- */
 
-/* Wait before a retry, a random part of the backoff more or less. False: the
- * batch's time is up, or the exporter ends. */
+/* Wait before a retry, for a random time around the backoff, and for the end of a
+ * pause. Returns false if the batch's time is up, or will be before the pause ends, or
+ * if the exporter is shutting down. */
 static bool
-back_off(struct rpcrt_otlp *otlp, uint32_t backoff_ms, uint32_t retry_after_ms)
+back_off(struct rpcrt_otlp *otlp, uint32_t backoff_ms)
 {
-    uint64_t ms = backoff_ms / 2 + rpcrt__random() % backoff_ms;
-    uint64_t at_ns = from_now(ms > retry_after_ms ? ms : retry_after_ms);
+    uint64_t at_ns = from_now(backoff_ms / 2 + rpcrt__random() % backoff_ms);
 
+    if (otlp->pause_ns >= otlp->alarm_ns) {
+        return false;
+    }
+    at_ns = at_ns > otlp->pause_ns ? at_ns : otlp->pause_ns;
     while (!is_ending(otlp) &&
            rpcrt__now_ns() < rpcrt__earlier(at_ns, otlp->alarm_ns)) {
         wait_until(otlp, rpcrt__earlier(at_ns, otlp->alarm_ns));
@@ -113,80 +125,150 @@ back_off(struct rpcrt_otlp *otlp, uint32_t backoff_ms, uint32_t retry_after_ms)
     return !is_ending(otlp) && rpcrt__now_ns() < otlp->alarm_ns;
 }
 
+/* Move a batch of n spans from `pending` to `sent` and `dropped`. */
 static void
-batch_count(struct rpcrt_otlp *otlp, const struct otlp_outcome *outcome)
+batch_count(struct rpcrt_otlp *otlp, uint64_t n,
+            const struct otlp_outcome *outcome)
 {
-    uint64_t n = otlp->batch.n_spans;
     uint64_t n_dropped = n;
 
-    if (outcome->result != OTLP_ACCEPTED) {
+    if (outcome->result == OTLP_ACCEPTED && outcome->n_rejected < n) {
+        n_dropped = outcome->n_rejected;
+    }
+    if (n_dropped > 0) {
         otlp->why = outcome->why;
-    } else if (outcome->n_rejected > 0) {
-        n_dropped = outcome->n_rejected < n ? outcome->n_rejected : n;
-        (void)rpcrt__error_set(&otlp->why, RPCRT_INVALID_ARGUMENT,
-                               "rejected by the collector");
-    } else {
-        n_dropped = 0;
+    } else if (outcome->why.text[0] != '\0') {
+        memcpy(otlp->warning, outcome->why.text, sizeof otlp->warning);
     }
     otlp->stats.pending -= n;
     otlp->stats.sent += n - n_dropped;
     otlp->stats.dropped += n_dropped;
 }
 
+/* Take the next batch from `taken`, after swapping that with the queue if it is
+ * empty. */
+static struct spans
+batch_take(struct rpcrt_otlp *otlp)
+{
+    struct spans *taken = &otlp->taken;
+    struct spans batch;
+
+    if (taken->n_spans == 0) {
+        struct spans empty = {.bytes = taken->bytes};
+
+        *taken = otlp->queue;
+        otlp->queue = empty;
+        otlp->offset = 0;
+        otlp->due_ns = RPCRT__NEVER;
+    }
+    batch = (struct spans){.bytes = taken->bytes + otlp->offset,
+                           .size = taken->size - otlp->offset,
+                           .n_spans = taken->n_spans};
+    if (batch.n_spans > otlp->config.batch_spans_max) {
+        struct rpcrt__fields rest = {batch.bytes, batch.bytes + batch.size};
+        struct rpcrt__wire_field span;
+
+        batch.n_spans = otlp->config.batch_spans_max;
+        for (uint64_t i = 0; i < batch.n_spans; i++) {
+            (void)rpcrt__fields_next(&rest, &span);
+        }
+        batch.size = (size_t)(rest.at - batch.bytes);
+    }
+    taken->n_spans -= batch.n_spans;
+    otlp->offset += batch.size;
+    return batch;
+}
+
 static void
 batch_send(struct rpcrt_otlp *otlp)
 {
-    struct batch empty = {.bytes = otlp->batch.bytes};
+    struct spans batch = batch_take(otlp);
     uint32_t backoff_ms = BACKOFF_MS / 2;
-    struct otlp_outcome outcome = {
-        .result = OTLP_REFUSED,
-        .why = {RPCRT_DEADLINE_EXCEEDED, "no time left at shutdown"}};
+    struct otlp_outcome outcome = {.result = OTLP_REFUSED};
 
-    otlp->batch = otlp->queue;
-    otlp->queue = empty;
-    otlp->due_ns = RPCRT__NEVER;
-    if (otlp->end_ns <= rpcrt__now_ns()) {
-        batch_count(otlp, &outcome);
+    if (otlp->end_ns <= rpcrt__now_ns() || otlp->end_ns <= otlp->pause_ns) {
+        (void)rpcrt__error_set(&outcome.why, RPCRT_DEADLINE_EXCEEDED, "%s",
+                               otlp->end_ns <= otlp->pause_ns
+                                   ? "Retry-After had not passed at shutdown"
+                                   : "no time left at shutdown");
+        batch_count(otlp, batch.n_spans, &outcome);
         return;
     }
-    alarm_set(otlp, from_now(otlp->options.timeout_ms));
+    alarm_set(otlp, from_now(otlp->config.options.timeout_ms));
     do {
         pthread_mutex_unlock(&otlp->lock);
-        otlp_post(&otlp->url, &otlp->resource, otlp->batch.bytes,
-                  otlp->batch.size, otlp->alarm, &outcome);
+        otlp_post(&otlp->config, otlp->tls, batch.bytes, batch.size,
+                  otlp->alarm, &outcome);
         pthread_mutex_lock(&otlp->lock);
+        otlp->pause_ns =
+            outcome.retry_after_ms > 0 ? from_now(outcome.retry_after_ms) : 0;
         backoff_ms =
             backoff_ms < BACKOFF_MS_MAX / 2 ? 2 * backoff_ms : BACKOFF_MS_MAX;
-    } while (outcome.result == OTLP_TRY_AGAIN &&
-             back_off(otlp, backoff_ms, outcome.retry_after_ms));
-    batch_count(otlp, &outcome);
+    } while (outcome.result == OTLP_TRY_AGAIN && back_off(otlp, backoff_ms));
+    batch_count(otlp, batch.n_spans, &outcome);
 }
 
-/* When dropped spans are to be logged. */
+/* Return when the next batch is due. A pause that outlasts the shutdown delays
+ * nothing, because batch_send() then drops the batch. */
+static uint64_t
+batch_due_ns(const struct rpcrt_otlp *otlp)
+{
+    uint64_t due_ns =
+        is_ending(otlp) || otlp->taken.n_spans > 0 ? 0 : otlp->due_ns;
+
+    return due_ns < otlp->pause_ns && otlp->pause_ns < otlp->end_ns
+               ? otlp->pause_ns
+               : due_ns;
+}
+
+/* Return when to log dropped spans, or the collector's warning. */
 static uint64_t
 report_due_ns(const struct rpcrt_otlp *otlp)
 {
-    return otlp->options.log != NULL && otlp->stats.dropped > otlp->n_reported
+    return otlp->config.options.log != NULL &&
+                   (otlp->stats.dropped > otlp->n_reported ||
+                    otlp->warning[0] != '\0')
                ? otlp->report_ns
                : RPCRT__NEVER;
+}
+
+static void
+log_unlocked(struct rpcrt_otlp *otlp, const char *line)
+{
+    const struct rpcrt_otlp_options *options = &otlp->config.options;
+
+    pthread_mutex_unlock(&otlp->lock);
+    options->log(options->log_arg, RPCRT_LOG_WARNING, line);
+    pthread_mutex_lock(&otlp->lock);
 }
 
 static void
 report(struct rpcrt_otlp *otlp)
 {
     uint64_t n = otlp->stats.dropped - otlp->n_reported;
+    const char *collector = otlp->config.url.authority;
     char line[OTLP_NAME_SIZE + RPCRT_TEXT_SIZE + 64];
 
-    (void)snprintf(
-        line, sizeof line, "otlp: dropped %" PRIu64 " span%s for %s: %s", n,
-        n == 1 ? "" : "s", otlp->url.authority,
-        otlp->why.code != RPCRT_OK ? otlp->why.text : "the queue was full");
-    otlp->n_reported += n;
     otlp->report_ns = from_now(REPORT_EVERY_MS);
-    otlp->why.code = RPCRT_OK;
-    pthread_mutex_unlock(&otlp->lock);
-    otlp->options.log(otlp->options.log_arg, RPCRT_LOG_WARNING, line);
-    pthread_mutex_lock(&otlp->lock);
+    if (n > 0) {
+        const char *full = otlp->pause_ns > rpcrt__now_ns()
+                               ? "the queue was full during a Retry-After"
+                               : "the queue was full";
+
+        (void)snprintf(line, sizeof line,
+                       "otlp: dropped %" PRIu64 " span%s for %s: %s", n,
+                       n == 1 ? "" : "s", collector,
+                       otlp->why.code != RPCRT_OK ? otlp->why.text : full);
+        otlp->n_reported += n;
+        otlp->why.code = RPCRT_OK;
+        log_unlocked(otlp, line);
+    }
+    if (otlp->warning[0] != '\0') {
+        (void)snprintf(line, sizeof line, "otlp: warning from %s: %s",
+                       collector, otlp->warning);
+        otlp->warning[0] = '\0';
+        log_unlocked(otlp, line);
+    }
 }
 
 static void *
@@ -196,15 +278,16 @@ run(void *arg)
 
     rpcrt__thread_name("rpcrt:otlp");
     pthread_mutex_lock(&otlp->lock);
-    while (!is_ending(otlp) || otlp->queue.n_spans > 0) {
+    while (!is_ending(otlp) || otlp->stats.pending > 0) {
         uint64_t now_ns = rpcrt__now_ns();
 
         if (report_due_ns(otlp) <= now_ns) {
             report(otlp);
-        } else if (is_ending(otlp) || otlp->due_ns <= now_ns) {
+        } else if (batch_due_ns(otlp) <= now_ns) {
             batch_send(otlp);
         } else {
-            wait_until(otlp, rpcrt__earlier(otlp->due_ns, report_due_ns(otlp)));
+            wait_until(otlp,
+                       rpcrt__earlier(batch_due_ns(otlp), report_due_ns(otlp)));
         }
     }
     if (report_due_ns(otlp) != RPCRT__NEVER) {
@@ -217,19 +300,23 @@ run(void *arg)
 /* -- for programs ---------------------------------------------------------- */
 
 /* The thread is woken twice a batch at most: by the first span, and when the
- * queue is half full. */
+ * queue is half full or holds a whole batch. */
 void
 rpcrt_otlp_span(void *arg, const struct rpcrt_span *span)
 {
     struct rpcrt_otlp *otlp = arg;
-    struct batch *queue = &otlp->queue;
+    struct spans *queue = &otlp->queue;
     uint8_t bytes[OTLP_ENCODED_SIZE];
-    size_t size = otlp_encode_span(span, bytes);
     uint64_t due_ns;
+    size_t size;
 
+    if (otlp->config.disabled) {
+        return;
+    }
+    size = otlp_encode_span(span, http_host->span_peer(span), bytes);
     pthread_mutex_lock(&otlp->lock);
     due_ns = otlp->due_ns;
-    if (size > otlp->options.queue_size - queue->size) {
+    if (size > otlp->config.options.queue_size - queue->size) {
         otlp->stats.dropped++;
         due_ns = 0;
     } else {
@@ -237,10 +324,11 @@ rpcrt_otlp_span(void *arg, const struct rpcrt_span *span)
         queue->size += size;
         queue->n_spans++;
         otlp->stats.pending++;
-        if (queue->size >= otlp->options.queue_size / 2) {
+        if (queue->size >= otlp->config.options.queue_size / 2 ||
+            queue->n_spans >= otlp->config.batch_spans_max) {
             due_ns = 0;
         } else if (queue->n_spans == 1) {
-            due_ns = from_now(otlp->options.delay_ms);
+            due_ns = from_now(otlp->config.options.delay_ms);
         }
     }
     if (due_ns != otlp->due_ns) {
@@ -248,6 +336,18 @@ rpcrt_otlp_span(void *arg, const struct rpcrt_span *span)
         (void)pthread_cond_signal(&otlp->changed);
     }
     pthread_mutex_unlock(&otlp->lock);
+}
+
+struct rpcrt_tracer
+rpcrt_otlp_tracer(struct rpcrt_otlp *otlp)
+{
+    /* Without an export, other services shouldn't record the traces that begin here. */
+    if (otlp->config.disabled) {
+        return (struct rpcrt_tracer){.sample_one_in = UINT32_MAX};
+    }
+    return (struct rpcrt_tracer){.fn = rpcrt_otlp_span,
+                                 .arg = otlp,
+                                 .sample_one_in = otlp->config.sample_one_in};
 }
 
 void
@@ -277,7 +377,8 @@ release(struct rpcrt_otlp *otlp)
     (void)pthread_cond_destroy(&otlp->changed);
     (void)pthread_mutex_destroy(&otlp->lock);
     rpcrt__free(otlp->queue.bytes);
-    rpcrt__free(otlp->batch.bytes);
+    rpcrt__free(otlp->taken.bytes);
+    http_tls_free(otlp->tls);
     rpcrt__free(otlp);
 }
 
@@ -288,92 +389,115 @@ rpcrt_otlp_free(struct rpcrt_otlp *otlp)
     if (otlp == NULL || otlp->pid != getpid()) {
         return;
     }
-    pthread_mutex_lock(&otlp->lock);
-    otlp->end_ns = from_now(otlp->options.drain_timeout_ms);
-    alarm_set(otlp, otlp->alarm_ns);
-    (void)pthread_cond_signal(&otlp->changed);
-    pthread_mutex_unlock(&otlp->lock);
-    (void)pthread_join(otlp->thread, NULL);
+    if (!otlp->config.disabled) {
+        pthread_mutex_lock(&otlp->lock);
+        otlp->end_ns = from_now(otlp->config.options.drain_timeout_ms);
+        alarm_set(otlp, otlp->alarm_ns);
+        (void)pthread_cond_signal(&otlp->changed);
+        pthread_mutex_unlock(&otlp->lock);
+        (void)pthread_join(otlp->thread, NULL);
+    }
     release(otlp);
 }
 
-/* NULL without memory, a descriptor or a thread. */
-static struct rpcrt_otlp *
-start(const struct otlp_url *url, const struct rpcrt_otlp_options *options)
+/* Load the CAs for https://: the environment's, or otherwise the system's. */
+static enum rpcrt_code
+tls_load(struct rpcrt_otlp *otlp, struct rpcrt__error *ret_error)
 {
-    struct rpcrt_otlp *otlp = rpcrt__calloc(1, sizeof *otlp);
-    char host[OTLP_NAME_SIZE] = "";
-    pthread_condattr_t attr;
+    struct otlp_config *config = &otlp->config;
+    struct rpcrt_tls files = {.ca_file = config->ca_file};
+    enum rpcrt_code code;
 
-    if (otlp == NULL) {
-        return NULL;
+    if (files.ca_file != NULL) {
+        code = http_tls_client(&files, ret_error, &otlp->tls);
+        if (code == RPCRT_OK || code == RPCRT_RESOURCE_EXHAUSTED) {
+            return code;
+        }
+        otlp_config_warn(config, "OTEL_EXPORTER_OTLP_[TRACES_]CERTIFICATE",
+                         ret_error->text);
     }
-    otlp->options = *options;
-    otlp->url = *url;
-    (void)gethostname(host, sizeof host - 1);
-    otlp_name_copy(host, otlp->resource.host);
-    otlp_name_copy(options->service, otlp->resource.service);
-    otlp->options.service = otlp->resource.service;
-    otlp->pid = getpid();
-    otlp->due_ns = otlp->alarm_ns = otlp->end_ns = RPCRT__NEVER;
-    (void)pthread_mutex_init(&otlp->lock, NULL);
-    (void)pthread_condattr_init(&attr);
-    (void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&otlp->changed, &attr);
-    (void)pthread_condattr_destroy(&attr);
-    otlp->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-    otlp->queue.bytes = rpcrt__alloc(options->queue_size);
-    otlp->batch.bytes = rpcrt__alloc(options->queue_size);
-    if (otlp->alarm < 0 || otlp->queue.bytes == NULL ||
-        otlp->batch.bytes == NULL ||
-        !rpcrt__thread_start(&otlp->thread, run, otlp, false)) {
-        release(otlp);
-        return NULL;
+    files.ca_file = rpcrt__system_ca_file();
+    code = http_tls_client(&files, ret_error, &otlp->tls);
+    if (code == RPCRT_OK || code == RPCRT_RESOURCE_EXHAUSTED ||
+        !config->url_from_env) {
+        return code;
     }
-    return otlp;
+    /* A variable must not fail the program's start. */
+    otlp_config_warn(config, "the https:// endpoint, and exporting nothing",
+                     ret_error->text);
+    config->disabled = true;
+    return RPCRT_OK;
 }
 
-static void
-fill_defaults(struct rpcrt_otlp_options *options)
+static enum rpcrt_code
+out_of_resources(struct rpcrt__error *ret_error)
 {
-#define DEFAULT(member, value)                                                 \
-    options->member = options->member == 0 ? (value) : options->member
-    DEFAULT(service, "unknown_service");
-    DEFAULT(queue_size, RPCRT_OTLP_QUEUE_SIZE);
-    DEFAULT(delay_ms, RPCRT_OTLP_DELAY_MS);
-    DEFAULT(timeout_ms, RPCRT_OTLP_TIMEOUT_MS);
-    DEFAULT(drain_timeout_ms, RPCRT_OTLP_DRAIN_TIMEOUT_MS);
-#undef DEFAULT
+    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                            "otlp: no memory, descriptor or thread");
+}
+
+/* Read the settings, and start the thread unless the export is disabled. */
+static enum rpcrt_code
+start(struct rpcrt_otlp *otlp, const char *url, struct rpcrt__error *ret_error)
+{
+    struct otlp_config *config = &otlp->config;
+    char host[OTLP_NAME_SIZE] = "";
+    enum rpcrt_code code = RPCRT_OK;
+    const char *problem;
+
+    (void)gethostname(host, sizeof host - 1);
+    otlp_name_copy(host, config->host);
+    problem = otlp_config_read(config, url, secure_getenv);
+    if (problem != NULL) {
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT, "otlp: %s",
+                                problem);
+    }
+    if (!config->disabled && config->url.secure) {
+        code = tls_load(otlp, ret_error);
+    }
+    if (code != RPCRT_OK || config->disabled) {
+        return code;
+    }
+    otlp->alarm = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
+    otlp->queue.bytes = rpcrt__alloc(config->options.queue_size);
+    otlp->taken.bytes = rpcrt__alloc(config->options.queue_size);
+    if (otlp->alarm < 0 || otlp->queue.bytes == NULL ||
+        otlp->taken.bytes == NULL ||
+        !rpcrt__thread_start(&otlp->thread, run, otlp, false)) {
+        return out_of_resources(ret_error);
+    }
+    return RPCRT_OK;
 }
 
 enum rpcrt_code
 rpcrt_otlp_new_sized(const char *url, const struct rpcrt_otlp_options *options,
                      size_t options_size, struct rpcrt_otlp **ret_otlp)
 {
-    struct rpcrt_otlp_options whole;
     struct rpcrt__error error;
     struct rpcrt_otlp *otlp;
-    struct otlp_url parsed;
+    pthread_condattr_t attr;
 
     http_host = rpcrt_transport_host(RPCRT__HOST_VERSION);
     if (http_host == NULL) {
         return RPCRT_FAILED_PRECONDITION;
     }
-    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
-    fill_defaults(&whole);
-    if (otlp_url_parse(url, &error, &parsed) != RPCRT_OK) {
-        return http_host->last_error_set(&error);
-    }
-    if (whole.queue_size < OTLP_ENCODED_SIZE ||
-        whole.queue_size > QUEUE_SIZE_MAX) {
-        (void)rpcrt__error_set(&error, RPCRT_INVALID_ARGUMENT,
-                               "otlp: queue_size must be 1 KiB to 16 MiB");
-        return http_host->last_error_set(&error);
-    }
-    otlp = start(&parsed, &whole);
+    otlp = rpcrt__calloc(1, sizeof *otlp);
     if (otlp == NULL) {
-        (void)rpcrt__error_set(&error, RPCRT_RESOURCE_EXHAUSTED,
-                               "otlp: no memory, descriptor or thread");
+        (void)out_of_resources(&error);
+        return http_host->last_error_set(&error);
+    }
+    rpcrt__sized_copy(&otlp->config.options, sizeof otlp->config.options,
+                      options, options_size);
+    otlp->pid = getpid();
+    otlp->alarm = -1;
+    otlp->due_ns = otlp->alarm_ns = otlp->end_ns = RPCRT__NEVER;
+    (void)pthread_mutex_init(&otlp->lock, NULL);
+    (void)pthread_condattr_init(&attr);
+    (void)pthread_condattr_setclock(&attr, CLOCK_MONOTONIC);
+    (void)pthread_cond_init(&otlp->changed, &attr);
+    (void)pthread_condattr_destroy(&attr);
+    if (start(otlp, url, &error) != RPCRT_OK) {
+        release(otlp);
         return http_host->last_error_set(&error);
     }
     *ret_otlp = otlp;

@@ -6,103 +6,27 @@
 #include "core/ascii.h"
 #include "transport/dial.h"
 #include "transport/http/socket.h"
+#include "transport/http/text.h"
 #include <errno.h>
 #include <llhttp.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+#include <time.h>
 
-#define SCHEME "http://"
-#define DIGITS "0123456789"
-#define RETRY_AFTER_S_MAX 3600u
-
-/* -- the URL --------------------------------------------------------------- */
-
-static bool
-is_path(const char *text)
-{
-    while (*text > ' ' && *text < 0x7f && *text != '#') {
-        text++;
-    }
-    return *text == '\0';
-}
-
-/* "HOST", "HOST:PORT" or "[IPV6]:PORT". */
-static bool
-authority_split(struct otlp_url *url)
-{
-    bool bracket = url->authority[0] == '[';
-    const char *host = url->authority + bracket;
-    const char *end = host;
-    const char *port = "80";
-    unsigned long number;
-
-    while (rpcrt__ascii_is_alnum(*end) ||
-           (*end != '\0' && strchr(bracket ? ":." : "-._", *end) != NULL)) {
-        end++;
-    }
-    if (end == host || (bracket && *end != ']')) {
-        return false;
-    }
-    memcpy(url->host, host, (size_t)(end - host));
-    end += bracket;
-    if (*end != '\0') {
-        port = end + 1;
-    }
-    number = strtoul(port, NULL, 10);
-    if ((*end != '\0' && *end != ':') || port[strspn(port, DIGITS)] != '\0' ||
-        number == 0 || number > UINT16_MAX) {
-        return false;
-    }
-    (void)snprintf(url->port, sizeof url->port, "%lu", number);
-    return true;
-}
-
-enum rpcrt_code
-otlp_url_parse(const char *text, struct rpcrt__error *ret_error,
-               struct otlp_url *ret_url)
-{
-    const char *path;
-    size_t length;
-
-    *ret_url = (struct otlp_url){.path = "/v1/traces"};
-    if (text == NULL || strncmp(text, SCHEME, strlen(SCHEME)) != 0) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "otlp: the URL must begin with " SCHEME);
-    }
-    text += strlen(SCHEME);
-    length = strcspn(text, "/");
-    path = text + length;
-    if (length < sizeof ret_url->authority) {
-        memcpy(ret_url->authority, text, length);
-    }
-    if (!authority_split(ret_url) || !is_path(path) ||
-        strlen(path) >= sizeof ret_url->path) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "otlp: expected a URL like " SCHEME
-                                "HOST:4318 or " SCHEME "HOST:PORT/PATH");
-    }
-    if (strlen(path) > 1) {
-        memcpy(ret_url->path, path, strlen(path) + 1);
-    }
-    return RPCRT_OK;
-}
-
-/* -- the response ---------------------------------------------------------- */
-
-/* What does not fit is left out. */
-struct response {
+struct exchange {
+    int fd;
+    int stop;
+    struct http_secure *secure; /* NULL for http:// */
     llhttp_t parser;
     bool complete;
-    unsigned status;
-    uint32_t retry_after_ms;
-    char name[16]; /* of the header at hand */
-    char value[16];
-    size_t size;
-    uint8_t body[4096];
+    char name[16]; /* of the current header; cut if it is longer */
+    char value[OTLP_HEADER_SIZE];
+    struct http_buffer body;
+    struct otlp_response response;
 };
+
+/* -- the response ---------------------------------------------------------- */
 
 static void
 text_append(char *text, size_t size, const char *more, size_t n)
@@ -117,83 +41,113 @@ text_append(char *text, size_t size, const char *more, size_t n)
 static int
 on_name(llhttp_t *parser, const char *at, size_t n)
 {
-    struct response *response = parser->data;
+    struct exchange *exchange = parser->data;
 
-    text_append(response->name, sizeof response->name, at, n);
+    text_append(exchange->name, sizeof exchange->name, at, n);
     return HPE_OK;
 }
 
 static int
 on_value(llhttp_t *parser, const char *at, size_t n)
 {
-    struct response *response = parser->data;
+    struct exchange *exchange = parser->data;
 
-    text_append(response->value, sizeof response->value, at, n);
+    text_append(exchange->value, sizeof exchange->value, at, n);
     return HPE_OK;
 }
 
-/* A Retry-After that is a date counts as absent. */
 static int
 on_header(llhttp_t *parser)
 {
-    struct response *response = parser->data;
+    struct exchange *exchange = parser->data;
+    struct otlp_response *response = &exchange->response;
 
-    if (rpcrt__ascii_same(response->name, "retry-after")) {
-        unsigned long s = strtoul(response->value, NULL, 10);
-
-        response->retry_after_ms =
-            1000 * (uint32_t)(s < RETRY_AFTER_S_MAX ? s : RETRY_AFTER_S_MAX);
+    if (rpcrt__ascii_same(exchange->name, "retry-after")) {
+        memcpy(response->retry_after, exchange->value, OTLP_HEADER_SIZE);
+    } else if (rpcrt__ascii_same(exchange->name, "date")) {
+        memcpy(response->date, exchange->value, OTLP_HEADER_SIZE);
+    } else if (rpcrt__ascii_same(exchange->name, "content-type")) {
+        memcpy(response->content_type, exchange->value, OTLP_HEADER_SIZE);
     }
-    response->name[0] = response->value[0] = '\0';
+    exchange->name[0] = exchange->value[0] = '\0';
     return HPE_OK;
 }
 
+/* Keep the body, or stop reading if it doesn't fit. */
 static int
 on_body(llhttp_t *parser, const char *at, size_t n)
 {
-    struct response *response = parser->data;
-    size_t room = sizeof response->body - response->size;
+    struct exchange *exchange = parser->data;
 
-    n = n < room ? n : room;
-    memcpy(response->body + response->size, at, n);
-    response->size += n;
-    return HPE_OK;
+    if (n <= OTLP_BODY_SIZE_MAX - http_buffer_size(&exchange->body) &&
+        (n == 0 || http_buffer_add(&exchange->body, at, n))) {
+        return HPE_OK;
+    }
+    exchange->response.status = parser->status_code;
+    exchange->response.truncated = exchange->complete = true;
+    return -1;
 }
 
 /* Another response follows one like "100 Continue". */
 static int
 on_complete(llhttp_t *parser)
 {
-    struct response *response = parser->data;
+    struct exchange *exchange = parser->data;
 
-    response->status = parser->status_code;
-    response->complete = response->status >= 200;
-    return response->complete ? HPE_PAUSED : HPE_OK;
+    exchange->response.status = parser->status_code;
+    exchange->complete = parser->status_code >= 200;
+    return exchange->complete ? HPE_PAUSED : HPE_OK;
 }
 
 /* -- the exchange ---------------------------------------------------------- */
 
-/* Wait until the socket is ready; false if the time is up. */
+/* Wait until the socket is ready for the step after `step`. After HTTP_DONE, only
+ * check the time: TLS may have buffered bytes that poll() doesn't see. Returns false if
+ * the time is up. */
 static bool
-await(int fd, short events, int stop)
+await(const struct exchange *exchange, enum http_step step)
 {
-    struct pollfd files[] = {{.fd = fd, .events = events},
-                             {.fd = stop, .events = POLLIN}};
+    struct pollfd files[] = {
+        {.fd = exchange->fd, .events = step == HTTP_WRITES ? POLLOUT : POLLIN},
+        {.fd = exchange->stop, .events = POLLIN}};
 
-    while (poll(files, 2, -1) < 0 && errno == EINTR) {
+    while (poll(files, 2, step == HTTP_DONE ? 0 : -1) < 0 && errno == EINTR) {
     }
     return files[1].revents == 0;
 }
 
+/* Do the TLS handshake. Returns false, and sets the error, if it fails. */
 static bool
-send_all(int fd, const void *bytes, size_t size, int stop)
+handshake(struct exchange *exchange, struct http_tls *tls, const char *host,
+          struct rpcrt__error *ret_error)
+{
+    char why[RPCRT_TEXT_SIZE] = "no TLS handshake in time";
+    enum http_step step;
+
+    exchange->secure = http_secure_new(tls, exchange->fd, host, "\x08http/1.1");
+    if (exchange->secure == NULL) {
+        (void)rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "out of memory");
+        return false;
+    }
+    do {
+        step = http_secure_shake(exchange->secure, why);
+    } while ((step == HTTP_READS || step == HTTP_WRITES) &&
+             await(exchange, step));
+    if (step != HTTP_DONE) {
+        (void)rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "%s", why);
+    }
+    return step == HTTP_DONE;
+}
+
+static bool
+send_all(const struct exchange *exchange, const uint8_t *bytes, size_t size)
 {
     for (size_t at = 0; at < size;) {
         size_t n = 0;
+        enum http_step step = http_socket_write(exchange->fd, exchange->secure,
+                                                bytes + at, size - at, &n);
 
-        if (!await(fd, POLLOUT, stop) ||
-            http_socket_write(fd, NULL, (const uint8_t *)bytes + at, size - at,
-                              &n) > HTTP_WRITES) {
+        if (step > HTTP_WRITES || !await(exchange, step)) {
             return false;
         }
         at += n;
@@ -201,9 +155,9 @@ send_all(int fd, const void *bytes, size_t size, int stop)
     return true;
 }
 
-/* Returns NULL, or why there is no complete response. */
+/* Read the response. Returns NULL, or why there is no complete one. */
 static const char *
-receive(int fd, int stop, struct response *response)
+receive(struct exchange *exchange)
 {
     static const llhttp_settings_t settings = {
         .on_header_field = on_name,
@@ -211,90 +165,106 @@ receive(int fd, int stop, struct response *response)
         .on_header_value_complete = on_header,
         .on_body = on_body,
         .on_message_complete = on_complete};
+    enum http_step step = HTTP_DONE;
     char bytes[4096];
 
-    llhttp_init(&response->parser, HTTP_RESPONSE, &settings);
-    response->parser.data = response;
-    while (!response->complete) {
-        enum http_step step;
+    llhttp_init(&exchange->parser, HTTP_RESPONSE, &settings);
+    exchange->parser.data = exchange;
+    while (!exchange->complete) {
         size_t n = 0;
 
-        if (!await(fd, POLLIN, stop)) {
+        if (!await(exchange, step)) {
             return "no response in time";
         }
-        step = http_socket_read(fd, NULL, bytes, sizeof bytes, &n);
+        step = http_socket_read(exchange->fd, exchange->secure, bytes,
+                                sizeof bytes, &n);
         if (step == HTTP_CLOSED || step == HTTP_FAILED) {
-            (void)llhttp_finish(&response->parser);
-            return response->complete ? NULL : "the connection was closed";
+            (void)llhttp_finish(&exchange->parser);
+            return exchange->complete ? NULL : "the connection was closed";
         }
-        if (n > 0 && llhttp_execute(&response->parser, bytes, n) != HPE_OK &&
-            !response->complete) {
+        if (n > 0 && llhttp_execute(&exchange->parser, bytes, n) != HPE_OK &&
+            !exchange->complete) {
             return "the response is not HTTP/1.1; is this the port for gRPC?";
         }
     }
     return NULL;
 }
 
-static void
-request_send(int fd, const struct otlp_url *url,
-             const struct otlp_resource *resource, const uint8_t *spans,
-             size_t size, int stop)
+/* Build the request up to its spans. Returns false if out of memory. */
+static bool
+request_begin(const struct otlp_config *config, size_t spans_size,
+              struct http_buffer *out)
 {
-    uint8_t prefix[OTLP_ENCODED_SIZE];
-    size_t prefix_size = otlp_encode_prefix(resource, size, prefix);
-    char head[sizeof *url + 256];
-    int length = snprintf(head, sizeof head,
-                          "POST %s HTTP/1.1\r\n"
-                          "Host: %s\r\n"
-                          "User-Agent: rpcrt/" RPCRT_VERSION_TEXT "\r\n"
-                          "Content-Type: application/x-protobuf\r\n"
-                          "Content-Length: %zu\r\n"
-                          "Connection: close\r\n\r\n",
-                          url->path, url->authority, prefix_size + size);
+    struct http_buffer prefix = {.bytes = NULL};
+    bool ok = otlp_encode_prefix(&config->resource, spans_size, &prefix);
+    char head[sizeof config->url + 256];
 
-    /* If this fails, the collector may still have said why. */
-    (void)(send_all(fd, head, (size_t)length, stop) &&
-           send_all(fd, prefix, prefix_size, stop) &&
-           send_all(fd, spans, size, stop));
+    (void)snprintf(head, sizeof head,
+                   "POST %s HTTP/1.1\r\n"
+                   "Host: %s\r\n"
+                   "User-Agent: rpcrt/" RPCRT_VERSION_TEXT "\r\n"
+                   "Content-Type: application/x-protobuf\r\n"
+                   "Content-Length: %zu\r\n"
+                   "Connection: close\r\n",
+                   config->url.path, config->url.authority,
+                   http_buffer_size(&prefix) + spans_size);
+    ok = ok && http_add_text(out, head);
+    for (size_t i = 0; ok && i < config->headers.n; i++) {
+        const struct otlp_pair *header = &config->headers.items[i];
+
+        ok = http_add_text(out, header->key) && http_add_text(out, ": ") &&
+             http_add_text(out, header->value) && http_add_text(out, "\r\n");
+    }
+    ok = ok && http_add_text(out, "\r\n") &&
+         http_buffer_add(out, http_buffer_at(&prefix),
+                         http_buffer_size(&prefix));
+    http_buffer_free(&prefix);
+    return ok;
 }
 
-/* The statuses after which OTLP allows a retry. */
-static bool
-is_retryable(unsigned status)
+/* Send the request and read the response. Returns NULL, or why there is no response. */
+static const char *
+exchange_run(struct exchange *exchange, const struct otlp_config *config,
+             const uint8_t *spans, size_t size)
 {
-    return status == 429 || (status >= 502 && status <= 504);
+    struct http_buffer head = {.bytes = NULL};
+    bool ok = request_begin(config, size, &head);
+
+    /* If sending fails, the collector may still have said why. */
+    (void)(ok &&
+           send_all(exchange, http_buffer_at(&head), http_buffer_size(&head)) &&
+           send_all(exchange, spans, size));
+    http_buffer_free(&head);
+    return ok ? receive(exchange) : "out of memory";
 }
 
 void
-otlp_post(const struct otlp_url *url, const struct otlp_resource *resource,
+otlp_post(const struct otlp_config *config, struct http_tls *tls,
           const uint8_t *spans, size_t size, int stop,
           struct otlp_outcome *ret_outcome)
 {
-    struct response response = {.complete = false};
-    const char *problem;
-    int fd;
+    struct exchange exchange = {.stop = stop};
+    struct otlp_response *response = &exchange.response;
+    struct rpcrt__error *why = &ret_outcome->why;
 
     *ret_outcome = (struct otlp_outcome){.result = OTLP_TRY_AGAIN};
-    if (rpcrt__dial(url->host, url->port, stop, &ret_outcome->why, &fd) !=
-        RPCRT_OK) {
+    if (rpcrt__dial(config->url.host, config->url.port, stop, why,
+                    &exchange.fd) != RPCRT_OK) {
         return;
     }
-    http_socket_prepare(fd, 0);
-    request_send(fd, url, resource, spans, size, stop);
-    problem = receive(fd, stop, &response);
-    (void)close(fd);
-    if (problem != NULL) {
-        (void)rpcrt__error_set(&ret_outcome->why, RPCRT_UNAVAILABLE, "%s",
-                               problem);
-    } else if (response.status < 300) {
-        ret_outcome->result = OTLP_ACCEPTED;
-        ret_outcome->n_rejected =
-            otlp_decode_rejected(response.body, response.size);
-    } else {
-        ret_outcome->result =
-            is_retryable(response.status) ? OTLP_TRY_AGAIN : OTLP_REFUSED;
-        ret_outcome->retry_after_ms = response.retry_after_ms;
-        (void)rpcrt__error_set(&ret_outcome->why, RPCRT_UNAVAILABLE,
-                               "HTTP status %u", response.status);
+    http_socket_prepare(exchange.fd, 0);
+    if (tls == NULL || handshake(&exchange, tls, config->url.host, why)) {
+        const char *problem = exchange_run(&exchange, config, spans, size);
+
+        if (problem != NULL) {
+            (void)rpcrt__error_set(why, RPCRT_UNAVAILABLE, "%s", problem);
+        } else {
+            response->size = http_buffer_size(&exchange.body);
+            response->body = response->size > 0 ? http_buffer_at(&exchange.body)
+                                                : (const uint8_t *)"";
+            otlp_response_interpret(config, response, time(NULL), ret_outcome);
+        }
     }
+    http_socket_close(exchange.fd, exchange.secure);
+    http_buffer_free(&exchange.body);
 }

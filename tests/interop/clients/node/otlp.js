@@ -132,6 +132,8 @@ async function exportByNode(spans) {
     if (server ? SERVER_FAULTS.split(' ').includes(code) : code !== 'OK') {
       span.setAttribute('error.type', code).setStatus({ code: SpanStatusCode.ERROR });
     }
+    if (current.address) span.setAttribute('server.address', current.address);
+    if (current.port) span.setAttribute('server.port', current.port);
     span.end(time(current.end));
   }
   const exporter = new OTLPTraceExporter({ url: `${theirs.url}/v1/traces` });
@@ -156,6 +158,7 @@ check('otlp', 'collector', 'a trace leads from the caller through two servers', 
     ],
   );
   assert.equal(server.parentId, CALLER);
+  assert.deepEqual([client.address, client.port], ['store', undefined]);
   assert.ok(before < server.start && server.start < server.end && server.end < after);
 });
 

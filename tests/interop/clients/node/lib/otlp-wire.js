@@ -38,10 +38,11 @@ export function decode(bytes, shape = REQUEST) {
 /**
  * @param {Message[]} attributes
  * @param {string} key
- * @returns {string}
+ * @returns {any} a string or an integer, or undefined if the key is absent
  */
 function attribute(attributes, key) {
-  return attributes.find((one) => one[1][0] === key)?.[2][0][1][0];
+  const value = attributes.find((one) => one[1][0] === key)?.[2][0];
+  return (value?.[1] ?? value?.[3])?.[0];
 }
 
 /**
@@ -61,6 +62,8 @@ export function spansOf(request) {
     start: BigInt(span[7][0]),
     end: BigInt(span[8][0]),
     code: attribute(span[9], 'rpc.status_code'),
+    address: attribute(span[9], 'server.address'),
+    port: attribute(span[9], 'server.port'),
     traceFlags: span[16][0].fixed32 & 0xff,
   }));
 }
