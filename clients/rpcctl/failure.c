@@ -162,15 +162,14 @@ ignore_warning(void *arg, const char *text)
     (void)text;
 }
 
-/* Convert a detail to JSON, which the caller frees; NULL if that fails. The fields of a
- * known type are redacted, since errors end up in logs. An unknown one gives bytes. */
+/* Convert a detail to JSON, which the caller frees; NULL if that fails. Errors end up in
+ * logs, so sensitive fields are redacted, and so are the bytes of an unknown type. */
 static char *
 detail_json(struct bytes url, struct bytes value)
 {
     struct rpcrt_json_hooks hooks = rpcctl_hooks.strict;
-    struct rpcrt_json_options options = {.hooks = &hooks};
+    const struct rpcrt_json_options options = {.redact = true, .hooks = &hooks};
     Google__Protobuf__Any any = GOOGLE__PROTOBUF__ANY__INIT;
-    const char *slash;
     char *text = NULL;
 
     any.type_url = strndup((const char *)url.at, (size_t)(url.end - url.at));
@@ -180,9 +179,6 @@ detail_json(struct bytes url, struct bytes value)
     }
     any.value = (ProtobufCBinaryData){(size_t)(value.end - value.at),
                                       (uint8_t *)(uintptr_t)value.at};
-    slash = strrchr(any.type_url, '/');
-    options.redact =
-        slash != NULL && hooks.find_type(hooks.arg, slash + 1) != NULL;
     hooks.warn = ignore_warning;
     if (rpcrt_json_print(&any.base, NULL, &options, &text, NULL, NULL) !=
         RPCRT_OK) {

@@ -186,7 +186,8 @@ Test(any, rpcctl_shows_what_json_cannot_represent, .timeout = 60)
     EXPECT_EXIT(desk, 64 + RPCRT_ABORTED,
                 RPCCTL(desk, "call", "Fail", "detail.url=x/no.Such",
                        "detail.value=hi"));
-    EXPECT_IN(desk->result.err, "file of --descriptors\",\"@value\":\"aGk=\"}");
+    EXPECT_IN(desk->result.err,
+              "file of --descriptors\",\"@value\":\"[redacted]\"}");
 }
 
 /* Here the server converts to and from JSON, and so does rpcctl's channel. */
