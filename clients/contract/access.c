@@ -104,6 +104,7 @@ access_set_form(struct rpcrt_call *call, const char *token, size_t i)
     /* By HTTP blanks at the end go on the way. */
     bool http = strncmp(rule_server()->address, "http", 4) == 0 ||
                 strncmp(rule_server()->address, "grpc", 4) == 0 ||
+                strncmp(rule_server()->address, "unix", 4) == 0 ||
                 strncmp(rule_server()->address, "connect", 7) == 0;
     const char *texts[] = {token, "TOKEN"}; /* sent, and shown */
     size_t k;

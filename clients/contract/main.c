@@ -218,6 +218,7 @@ server_init(struct cli *cli, struct rule_server *server,
     *server = (struct rule_server){.address = cli->address,
                                    .payment_address = options.payment_address,
                                    .tls = channel.tls,
+                                   .authority = cli->authority,
                                    .timeout_ms = (uint32_t)cli->timeout_ms};
     options.files[RULE_TOKEN] = cli->token_file;
     for (i = 0; i < RULE_SECRETS; i++) {

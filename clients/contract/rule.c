@@ -246,7 +246,8 @@ rule_server(void)
 struct rpcrt_channel *
 rule_channel(const char *address)
 {
-    struct rpcrt_channel_options options = {.tls = NULL};
+    struct rpcrt_channel_options options = {.authority =
+                                                running.server->authority};
     struct held *held = hold(0);
 
     address = address == NULL ? running.server->address : address;

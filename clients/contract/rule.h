@@ -90,6 +90,7 @@ struct rule_server {
     size_t n_members;            /* 0: there is one server */
     const char *payment_address; /* of a shop's payment service, or NULL */
     const struct rpcrt_tls *tls; /* or NULL */
+    const char *authority;       /* or NULL */
     uint32_t timeout_ms;         /* of a call */
     const char *secrets[RULE_SECRETS]; /* or NULL */
     bool alone;  /* nobody else uses it: numbers that all share are exact */

@@ -3,6 +3,7 @@
  * readiness, and for a key.
  */
 #include "kvctl/kvctl.h"
+#include "text/scheme.h"
 
 #include <rpcrt/health.h>
 #include <stdio.h>
@@ -17,13 +18,9 @@ list_turn(const char *list, char ret_list[KVCTL_LIST_SIZE])
 {
     size_t first = strcspn(list, ",");
     const char *rest = list + first + 1 + strspn(list + first + 1, " ");
-    const char *host = strstr(list, "://");
-    const char *next = strstr(rest, "://");
-    size_t scheme = 0;
+    size_t scheme =
+        rpcrt__scheme_size(rest) == 0 ? rpcrt__scheme_size(list) : 0;
 
-    if (host != NULL && (next == NULL || next > rest + strcspn(rest, ","))) {
-        scheme = (size_t)(host + 3 - list);
-    }
     return snprintf(ret_list, KVCTL_LIST_SIZE, "%.*s%s,%.*s", (int)scheme, list,
                     rest, (int)first, list) < (int)KVCTL_LIST_SIZE;
 }

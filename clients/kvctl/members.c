@@ -4,6 +4,7 @@
 #include "kvctl/members.h"
 #include "kv/v1/maintenance.client.h"
 #include "kvctl/kvctl.h"
+#include "text/scheme.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -52,11 +53,10 @@ members_add(struct members *members, const struct cli *cli, const char *list)
     while (*(list += strspn(list, " ")) != '\0') {
         char address[MEMBER_ADDRESS_SIZE];
         size_t size = strcspn(list, ",");
-        const char *host = strstr(list, "://");
 
-        if (host != NULL && host < list + size) {
+        if (rpcrt__scheme_size(list) > 0) {
             scheme = list;
-            scheme_size = (size_t)(host + 3 - list);
+            scheme_size = rpcrt__scheme_size(list);
         }
         if (snprintf(address, sizeof(address), "%.*s%.*s",
                      scheme == list ? 0 : (int)scheme_size, scheme, (int)size,

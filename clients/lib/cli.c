@@ -6,6 +6,7 @@
 #include "lib/output.h"
 #include "text/build.h"
 #include "text/near.h"
+#include "text/scheme.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,7 +21,7 @@
 #define MANY_ARGUMENTS 100
 #define ARGUMENTS_MAX 1000
 
-#define CLI_FLAGS_MAX 20u
+#define CLI_FLAGS_MAX 24u
 
 /* -- saying no ------------------------------------------------------------- */
 
@@ -185,6 +186,12 @@ is_address(const struct cli *cli, const char *text, bool had_address)
 {
     const char *colon = strstr(text, "://");
 
+    /* After the command, "unix:=1" and "unix:a=1" would set a field. */
+    if (rpcrt__unix_name(text, NULL) != NULL) {
+        return cli->address_first &&
+               (cli->command == NULL ||
+                (!had_address && strchr(text, '=') == NULL));
+    }
     return cli->address_first && colon != NULL &&
            (cli->command == NULL ||
             (!had_address && colon > text &&
@@ -209,7 +216,7 @@ command_read(struct cli *cli, const char *name)
                      cli, "unknown command '%s'%s; see --help", name,
                      cli->address_first && strchr(name, ':')
                          ? " (an address needs a scheme: tcp://, tls+tcp://, "
-                           "ipc://, http://, grpc:// or grpcs://)"
+                           "ipc://, http://, grpc://, grpcs:// or unix:)"
                          : rpcrt__near_hint(&near, ""));
 }
 
@@ -356,6 +363,11 @@ flags_collect(struct cli *cli, struct rpcrt__flag items[CLI_FLAGS_MAX],
          "Expect this name in the server's certificate, instead of\n"
          "                       the host name.",
          RPCRT__FLAG_TEXT, .target = &cli->tls.server_name},
+        {"authority", "HOST",
+         "Send HOST as the HTTP Host or :authority, for a proxy that\n"
+         "                       routes by host. TLS ignores it: see "
+         "--tls-name.",
+         RPCRT__FLAG_TEXT, .target = &cli->authority},
         {"timeout", "TIME",
          "Give up after TIME, such as 500ms, 5s or 1m (10s).", RPCRT__FLAG_TIME,
          &cli->timeout_ms, 1, CLI_TIME_MAX_MS},

@@ -88,6 +88,7 @@ struct cli {
     int argc;                          /* its arguments */
     char **argv;
     const char *address;
+    const char *authority; /* or NULL */
     struct rpcrt_tls tls;
     uint64_t timeout_ms;
     uint64_t reply_size_max; /* 0: the default */
@@ -198,8 +199,11 @@ int cli_call_failed_key(const struct cli *cli, const char *key);
 void cli_failure_text(const struct cli *cli, const struct rpcrt_call *call,
                       char ret_text[CLI_FAILURE_SIZE]);
 
-/* Which flag a failed TLS handshake is about, to be put before the message; or
- * "". */
+/* Part of the runtime's message for a 404 that may come from a proxy. */
+#define CLI_OTHER_AUTHORITY "may need another authority"
+
+/* Return the flag that may mend a failed TLS handshake or a proxy's 404, to put
+ * before the message; or "". */
 const char *cli_tls_hint(const struct rpcrt_call *call);
 
 /* Whether a call that failed has no answer: made again, it may succeed. */

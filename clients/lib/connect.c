@@ -127,8 +127,10 @@ bool
 cli_connect(struct cli *cli, int *ret_exit)
 {
     /* A server that says nothing any more is left for another one soon. */
-    struct rpcrt_channel_options options = {
-        .keepalive_ms = RPCRT_KEEPALIVE_SOON, .keepalive_timeout_ms = 3000};
+    struct rpcrt_channel_options options = {.keepalive_ms =
+                                                RPCRT_KEEPALIVE_SOON,
+                                            .keepalive_timeout_ms = 3000,
+                                            .authority = cli->authority};
 
     if (cli->reply_size_max > 0) {
         options.message_size_max = (size_t)cli->reply_size_max;

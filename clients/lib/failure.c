@@ -4,6 +4,7 @@
  */
 #include "lib/cli.h"
 #include "text/control.h"
+#include "text/scheme.h"
 
 #include <errno.h>
 #include <rpcrt/details.h>
@@ -16,12 +17,11 @@
 static bool
 socket_is_missing(const char *address)
 {
-    static const char scheme[] = "ipc://";
+    const char *path = rpcrt__socket_file_path(address);
     struct stat status;
 
-    return strncmp(address, scheme, strlen(scheme)) == 0 &&
-           strchr(address, ',') == NULL &&
-           stat(address + strlen(scheme), &status) != 0 && errno == ENOENT;
+    return path != NULL && strchr(address, ',') == NULL &&
+           stat(path, &status) != 0 && errno == ENOENT;
 }
 
 /* The runtime and servers speak of metadata and of members of structs. Say the
@@ -70,6 +70,10 @@ cli_tls_hint(const struct rpcrt_call *call)
 {
     const char *message = rpcrt_call_message(call);
 
+    if (rpcrt_call_origin(call) != RPCRT_ORIGIN_HANDLER &&
+        strstr(message, CLI_OTHER_AUTHORITY) != NULL) {
+        return "--authority HOST may be missing: ";
+    }
     /* The failure of a connection that the server made is none of these flags. */
     if (rpcrt_call_origin(call) != RPCRT_ORIGIN_TRANSPORT) {
         return "";

@@ -215,14 +215,20 @@ failed(const struct reflection *reflection, enum rpcrt_code code)
 {
     if (code == RPCRT_UNIMPLEMENTED) {
         const char *address = reflection->cli->address;
+        bool not_found = strstr(rpcrt_call_message(reflection->call),
+                                CLI_OTHER_AUTHORITY) != NULL;
 
         (void)cli_fail(
-            reflection->cli, "%s: %s; give --descriptors FILE", address,
+            reflection->cli, "%s: %s; give --descriptors FILE%s", address,
             strncmp(address, "connect", 7) == 0 &&
                     strstr(address, "+h2") == NULL
                 ? "reflection is a bidirectional stream, which needs HTTP/2 "
                   "(connect+h2://), or the server has none"
-                : "the server has no reflection");
+                : "the server has no reflection",
+            not_found
+                ? ". The answer was HTTP status 404: if a proxy routes by "
+                  "host, give --authority HOST"
+                : "");
         return CLI_EXIT_STATUS + RPCRT_UNIMPLEMENTED;
     }
     if (code == RPCRT_OK) {

@@ -209,6 +209,34 @@ prepare_config(struct rpcrt_channel *channel, struct rpcrt__error *ret_error)
     return code;
 }
 
+/* Check and copy the authority. It goes into a header as it is, so it may have
+ * only the characters that RFC 3986 allows in a host and port. */
+static enum rpcrt_code
+prepare_authority(struct rpcrt_channel *channel, struct rpcrt__error *ret_error)
+{
+    const char *authority = channel->options.authority;
+    size_t size;
+
+    channel->options.authority = NULL; /* the caller's; not kept */
+    if (authority == NULL) {
+        return RPCRT_OK;
+    }
+    size = strspn(authority, "abcdefghijklmnopqrstuvwxyz"
+                             "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                             "0123456789-._~%!$&'()*+,;=:[]");
+    if (size == 0 || size >= RPCRT_ADDRESS_SIZE || authority[size] != '\0') {
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "channel %s: the authority must be HOST or "
+                                "HOST:PORT, in at most %u bytes",
+                                channel->address, RPCRT_ADDRESS_SIZE - 1);
+    }
+    channel->authority = rpcrt__strdup(authority);
+    return channel->authority != NULL
+               ? RPCRT_OK
+               : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                  "channel %s: no memory", channel->address);
+}
+
 /* All that can fail because of address and options. */
 static enum rpcrt_code
 prepare(struct rpcrt_channel *channel, const char *address,
@@ -232,6 +260,9 @@ prepare(struct rpcrt_channel *channel, const char *address,
                                 "channel %s: no memory", address);
     }
     code = check_options(channel, ret_error, ret_kind);
+    if (code == RPCRT_OK) {
+        code = prepare_authority(channel, ret_error);
+    }
     if (code == RPCRT_OK) {
         code = prepare_config(channel, ret_error);
     }
@@ -264,6 +295,7 @@ free_memory(struct rpcrt_channel *channel)
     rpcrt__channel_free_endpoints(channel);
     rpcrt__channel_free_certificates(channel);
     rpcrt__config_free(channel->config);
+    rpcrt__free(channel->authority);
     rpcrt__free(channel->address);
     rpcrt__free(channel);
 }

@@ -66,6 +66,7 @@ struct rpcrt__identity {
 
 struct rpcrt_channel {
     char *address;
+    char *authority;                      /* a copy of the option, or NULL */
     struct rpcrt_channel_options options; /* every default filled in */
     struct rpcrt_tls tls;                 /* names of files, and a server's */
     struct rpcrt__identity identities[RPCRT__TRANSPORTS];

@@ -156,6 +156,7 @@ new_link(struct rpcrt__connection *connection, struct rpcrt__error *ret_error)
         .server_name = channel->tls.server_name != NULL
                            ? channel->tls.server_name
                            : connection->endpoint->server_name,
+        .authority = channel->authority,
         .here = is_bound(channel, address),
         .slots = channel->options.contexts,
         .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,

@@ -7,6 +7,7 @@
 #include "client/transport.h"
 #include "core/alloc.h"
 #include "text/lines.h"
+#include "text/scheme.h"
 #include "transport/names.h"
 #include <errno.h>
 #include <rpcrt/channel.h>
@@ -78,17 +79,6 @@ struct walk {
     char item[RPCRT_ADDRESS_SIZE]; /* with the scheme */
 };
 
-/* Of "grpc://" before a host, in an item; 0: there is none. */
-static size_t
-scheme_size(const char *item)
-{
-    const char *mark = strstr(item, "://");
-
-    return mark != NULL && mark < item + strcspn(item, ",")
-               ? (size_t)(mark + 3 - item)
-               : 0;
-}
-
 /* Take the next item; one without a scheme has that of the one before. */
 static enum rpcrt_code
 next_item(struct walk *walk, struct rpcrt__error *ret_error)
@@ -96,7 +86,7 @@ next_item(struct walk *walk, struct rpcrt__error *ret_error)
     const char *at = walk->at + strspn(walk->at, BLANKS);
     size_t size = strcspn(at, ",");
     const char *next = at[size] == ',' ? at + size + 1 : NULL;
-    size_t scheme = scheme_size(at);
+    size_t scheme = rpcrt__scheme_size(at);
     int written;
 
     while (next != NULL && size > 0 && strchr(BLANKS, at[size - 1]) != NULL) {
@@ -111,7 +101,7 @@ next_item(struct walk *walk, struct rpcrt__error *ret_error)
     }
     if (scheme > 0) {
         if (strncmp(at, DNS, strlen(DNS)) == 0) {
-            scheme = strlen(DNS) + scheme_size(at + strlen(DNS));
+            scheme = strlen(DNS) + rpcrt__scheme_size(at + strlen(DNS));
         }
         (void)snprintf(walk->scheme, sizeof walk->scheme, "%.*s", (int)scheme,
                        at);
@@ -131,9 +121,9 @@ dialed_name(const char *item, bool tls, char ret_address[RPCRT_ADDRESS_SIZE])
         return false;
     }
     (void)snprintf(ret_address, RPCRT_ADDRESS_SIZE, "%s%.*s",
-                   scheme_size(name) > 0 ? ""
-                   : tls                 ? TLS_SCHEME
-                                         : "tcp://",
+                   rpcrt__scheme_size(name) > 0 ? ""
+                   : tls                        ? TLS_SCHEME
+                                                : "tcp://",
                    (int)(RPCRT_ADDRESS_SIZE - sizeof TLS_SCHEME), name);
     return true;
 }
@@ -201,13 +191,15 @@ check(const char *target, bool tls, struct rpcrt__error *ret_error,
             dialed = address;
             if (strncmp(address, "ipc:", 4) == 0 ||
                 strncmp(address, "abstract:", 9) == 0 ||
-                strncmp(address, "inproc:", 7) == 0) {
+                strncmp(address, "inproc:", 7) == 0 ||
+                rpcrt__unix_name(address, NULL) != NULL) {
                 return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                         "%s: has no host to look up",
                                         walk.item);
             }
         }
-        if (code == RPCRT_OK && scheme_size(dialed) == 0 && has_port(dialed)) {
+        if (code == RPCRT_OK && rpcrt__scheme_size(dialed) == 0 &&
+            has_port(dialed)) {
             code =
                 rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                  "%s: did you mean tcp://%s?", dialed, dialed);
@@ -270,7 +262,7 @@ look_up(const char *item, bool tls, struct rpcrt__error *ret_error,
         struct rpcrt__servers *servers)
 {
     struct finding finding = {.servers = servers, .error = ret_error};
-    size_t scheme = scheme_size(item + strlen(DNS));
+    size_t scheme = rpcrt__scheme_size(item + strlen(DNS));
     const char *authority = item + strlen(DNS) + scheme;
     const char *colon = strrchr(authority, ':');
     size_t size = (size_t)(colon - authority);

@@ -81,8 +81,9 @@ rpcrt_transport_add_client(const void *transport, unsigned version)
 
 /* Its schemes, which are known before the library is there. */
 static const char *const http_schemes[] = {
-    "grpc://",   "grpcs://", "connect://", "connects://", "connect+",
-    "connects+", "http://",  "https://",   NULL};
+    "grpc://",  "grpcs://",       "connect://", "connects://",
+    "connect+", "connects+",      "http://",    "https://",
+    "unix:",    "unix-abstract:", NULL};
 static const char *const http_secure_schemes[] = {
     "grpcs://", "connects://", "connects+", "https://", NULL};
 

@@ -105,7 +105,7 @@ find_known(struct rpcrt__metrics_side *side, const char *method)
 
 /* The usual ones first. */
 const char *const rpcrt__metrics_transports[RPCRT__METRICS_TRANSPORTS] = {
-    "tcp", "tls+tcp", "ipc", "inproc", "http", "https", "other"};
+    "tcp", "tls+tcp", "ipc", "inproc", "http", "https", "unix", "other"};
 
 /* Whether an address begins with a transport's name and a colon. */
 static bool

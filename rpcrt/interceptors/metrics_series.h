@@ -47,7 +47,7 @@ uint64_t rpcrt__histogram_bound_us(struct rpcrt__histogram *histogram,
 #define RPCRT__METRICS_CODES (RPCRT_UNAUTHENTICATED + 1)
 
 /* Transports of calls; the last one is "other". */
-#define RPCRT__METRICS_TRANSPORTS 7u
+#define RPCRT__METRICS_TRANSPORTS 8u
 extern const char *const rpcrt__metrics_transports[RPCRT__METRICS_TRANSPORTS];
 
 /* Calls of a method that came by one transport. Each counter costs each call

@@ -6,6 +6,9 @@
 #include "core/alloc.h"
 #include "core/lock.h"
 #include "core/thread.h"
+#include "server/localhost.h"
+#include "text/scheme.h"
+#include "transport/sockets.h"
 #include <string.h>
 #include <time.h>
 
@@ -142,11 +145,12 @@ rpcrt_server_check_tls(struct rpcrt_server *server)
 
 /* -- listening ------------------------------------------------------------- */
 
-/* `file` says who may connect to a socket file; NULL leaves it to the umask. */
+/* `access` says who may connect to a socket file; NULL leaves it to the umask. */
 static enum rpcrt_code
 listen_on(struct rpcrt_server *server, struct rpcrt__listener *listener,
           const char *address, const struct rpcrt_tls *tls,
-          const struct rpcrt__socket_file *file, struct rpcrt__error *ret_error)
+          const struct rpcrt__socket_access *access,
+          struct rpcrt__error *ret_error)
 {
     struct rpcrt__port *port = NULL;
     enum rpcrt_code code =
@@ -166,13 +170,12 @@ listen_on(struct rpcrt_server *server, struct rpcrt__listener *listener,
         code = rpcrt__handshakes_start(&server->handshakes, address, ret_error);
     }
     if (code == RPCRT_OK) {
+        struct rpcrt__listen_options options = {.address = address,
+                                                .identity = listener->identity,
+                                                .access = access};
+
         server->listening = true;
-        code = file != NULL
-                   ? rpcrt__server_link_listen_ipc(port->link, address, file,
-                                                   ret_error, listener->address)
-                   : port->transport->listen(port->link, address,
-                                             listener->identity, ret_error,
-                                             listener->address);
+        code = rpcrt__listener_open(listener, &options, ret_error);
         server->listening = code == RPCRT_OK || server->listeners != NULL;
     }
     return code;
@@ -193,7 +196,8 @@ rpcrt__listener_free(struct rpcrt__listener *listener)
 
 static enum rpcrt_code
 add_listener(struct rpcrt_server *server, const char *address,
-             const struct rpcrt_tls *tls, const struct rpcrt__socket_file *file)
+             const struct rpcrt_tls *tls,
+             const struct rpcrt__socket_access *access)
 {
     struct rpcrt__listener **last = &server->listeners;
     struct rpcrt__listener *listener;
@@ -211,7 +215,7 @@ add_listener(struct rpcrt_server *server, const char *address,
         return rpcrt__fail(code, "listen: %s",
                            address == NULL ? "no address" : "no memory");
     }
-    if (listen_on(server, listener, address, tls, file, &error) != RPCRT_OK) {
+    if (listen_on(server, listener, address, tls, access, &error) != RPCRT_OK) {
         rpcrt__listener_free(listener);
         return rpcrt__last_error_set(&error);
     }
@@ -237,15 +241,20 @@ enum rpcrt_code
 rpcrt_server_listen_ipc(struct rpcrt_server *server, const char *address,
                         unsigned mode, const char *owner, const char *group)
 {
-    const struct rpcrt__socket_file file = {
-        .mode = mode, .owner = owner, .group = group};
+    struct rpcrt__socket_access access;
+    struct rpcrt__error error;
 
-    if (address == NULL || strncmp(address, "ipc://", 6) != 0) {
-        return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
-                           "listen %s: only ipc:// has a socket file",
-                           address == NULL ? "" : address);
+    if (address == NULL || rpcrt__socket_file_path(address) == NULL) {
+        return rpcrt__fail(
+            RPCRT_INVALID_ARGUMENT,
+            "listen %s: only ipc:// and unix: have a socket file",
+            address == NULL ? "" : address);
     }
-    return add_listener(server, address, NULL, &file);
+    if (rpcrt__socket_access_find(mode, owner, group, &error, &access) !=
+        RPCRT_OK) {
+        return rpcrt__last_error_set(&error);
+    }
+    return add_listener(server, address, NULL, &access);
 }
 
 const char *

@@ -93,17 +93,22 @@ rpcrt__descriptor_tcp(const struct sockaddr_storage *bound, const char *scheme,
 }
 
 bool
-rpcrt__descriptor_unix(const struct sockaddr_storage *bound,
+rpcrt__descriptor_unix(const struct sockaddr_storage *bound, bool http,
                        char ret_address[RPCRT_ADDRESS_SIZE])
 {
     const struct sockaddr_un *un = (const void *)bound;
     bool abstract = un->sun_path[0] == '\0';
+    const char *scheme = abstract ? "abstract://" : "ipc://";
 
     if (bound->ss_family != AF_UNIX) {
         return false;
     }
-    (void)snprintf(ret_address, RPCRT_ADDRESS_SIZE, "%s%.*s",
-                   abstract ? "abstract://" : "ipc://",
+    if (http) {
+        scheme = abstract                 ? "unix-abstract:"
+                 : un->sun_path[0] == '/' ? "unix://"
+                                          : "unix:";
+    }
+    (void)snprintf(ret_address, RPCRT_ADDRESS_SIZE, "%s%.*s", scheme,
                    (int)sizeof un->sun_path - abstract,
                    un->sun_path + abstract);
     return true;

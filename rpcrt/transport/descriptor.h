@@ -31,9 +31,10 @@ bool rpcrt__descriptor_tcp(const struct sockaddr_storage *bound,
                            const char *scheme,
                            char ret_address[RPCRT_ADDRESS_SIZE]);
 
-/* The same for a Unix socket: "ipc:///run/x" or "abstract://x". Its name may
- * have bytes that no address has. */
-bool rpcrt__descriptor_unix(const struct sockaddr_storage *bound,
+/* Write where a Unix socket listens: "ipc:///run/x" or "abstract://x", and with
+ * `http` "unix:///run/x" or "unix-abstract:x". The name may have bytes that no
+ * address has. False for other sockets. */
+bool rpcrt__descriptor_unix(const struct sockaddr_storage *bound, bool http,
                             char ret_address[RPCRT_ADDRESS_SIZE]);
 
 #endif

@@ -233,6 +233,26 @@ try_next(struct race *race, uint64_t now_ns)
     race->tried[race->n++] = info;
 }
 
+/* Detect a socket that the kernel has connected to itself, which can happen if
+ * no server listens on a port in the ephemeral range. Make close() reset such a
+ * socket, or TIME_WAIT would keep the server from the port. */
+static bool
+reset_if_self_connected(int fd)
+{
+    const struct linger reset = {.l_onoff = 1};
+    struct sockaddr_storage own = {0};
+    struct sockaddr_storage peer = {0};
+    socklen_t size = sizeof own;
+
+    if (getsockname(fd, (struct sockaddr *)&own, &size) != 0 ||
+        getpeername(fd, (struct sockaddr *)&peer, &size) != 0 ||
+        memcmp(&own, &peer, size) != 0) {
+        return false;
+    }
+    (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    return true;
+}
+
 /* Take the socket that is connected; -1: none is yet. */
 static int
 take_winner(struct race *race, uint64_t now_ns)
@@ -246,6 +266,9 @@ take_winner(struct race *race, uint64_t now_ns)
             continue;
         }
         (void)getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
+        if (error == 0 && reset_if_self_connected(fd)) {
+            error = ECONNREFUSED;
+        }
         if (error == 0) {
             forget(race, i);
             return fd;

@@ -209,8 +209,9 @@ address_of(const struct rpcrt__handshaker *handshaker, int fd,
     }
 }
 
-/* Whether a client has sent its hello and left, as one does that is tired of
- * waiting. It is worth no arithmetic. Logs it. */
+/* Detect a client that has already left, so that no handshake is computed for
+ * it. Log one that sent its hello and got tired of waiting. One that sent
+ * nothing is a TCP health check, which isn't worth a line. */
 static bool
 has_left(const struct rpcrt__handshakes *queue,
          const struct handshake *handshake)
@@ -219,11 +220,16 @@ has_left(const struct rpcrt__handshakes *queue,
     char address[RPCRT_ADDRESS_SIZE];
     char line[RPCRT_TEXT_SIZE];
     uint8_t first[HELLO_SIZE_MIN];
+    ssize_t size;
 
-    if (poll(&end, 1, 0) != 1 ||
-        recv(end.fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT) !=
-            HELLO_SIZE_MIN ||
-        first[0] != HELLO_BYTE) {
+    if (poll(&end, 1, 0) != 1) {
+        return false;
+    }
+    size = recv(end.fd, first, sizeof first, MSG_PEEK | MSG_DONTWAIT);
+    if (size <= 0) {
+        return true;
+    }
+    if (size != HELLO_SIZE_MIN || first[0] != HELLO_BYTE) {
         return false;
     }
     address_of(handshake->handshaker, end.fd, address);

@@ -114,6 +114,7 @@ struct rpcrt__client_link_options {
     const char *address;
     struct rpcrt__tls_identity *tls; /* NULL: none; outlives the link */
     const char *server_name;         /* for TLS; NULL: the address's host */
+    const char *authority;           /* for HTTP; NULL: the default */
     bool here;                       /* only to addresses of loopback */
     unsigned slots;
     size_t message_size_max;
@@ -229,29 +230,36 @@ rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
                        void *arg, struct rpcrt__error *ret_error,
                        struct rpcrt__server_link **ret_link);
 
-/* Listen on one more address; may block for a name look-up. ret_address gets
- * RPCRT_ADDRESS_SIZE bytes at the most: the address to dial, with the port
- * that was taken. UNAVAILABLE with a text like "listen tcp://127.0.0.1:80:
- * permission denied". The identity outlives the link. */
-enum rpcrt_code rpcrt__server_link_listen(struct rpcrt__server_link *link,
-                                          const char *address,
-                                          struct rpcrt__tls_identity *tls,
-                                          struct rpcrt__error *ret_error,
-                                          char *ret_address);
+struct rpcrt__socket_access;
 
-/* Mode and owners of a Unix socket's file, see rpcrt_server_listen_ipc(). */
-struct rpcrt__socket_file {
-    unsigned mode;
-    const char *owner;
-    const char *group;
+struct rpcrt__listen_options {
+    const char *address;
+    void *identity; /* for TLS, or NULL; outlives the link */
+    /* For a socket file; NULL leaves the mode to the umask. No client can
+     * connect before the file has these permissions. */
+    const struct rpcrt__socket_access *access;
+    /* A numeric host and a port to bind instead of the address's; or NULL. */
+    const char *host;
+    unsigned port;
+    bool v6_only; /* "[::]" leaves IPv4 to another listener */
 };
 
-/* The same for an address of ipc://. Nobody can connect before the file has its
- * mode and owners. */
-enum rpcrt_code rpcrt__server_link_listen_ipc(
-    struct rpcrt__server_link *link, const char *address,
-    const struct rpcrt__socket_file *file, struct rpcrt__error *ret_error,
-    char *ret_address);
+struct rpcrt__listening {
+    char
+        address[RPCRT_ADDRESS_SIZE]; /* to dial, with the port that was taken */
+    void *handle;                    /* valid as long as the link */
+    bool ipv6;
+};
+
+/* Listen on one more address; may block for a name look-up. Fails with
+ * UNAVAILABLE and a text like "listen tcp://127.0.0.1:80: permission denied". */
+enum rpcrt_code rpcrt__server_link_listen(
+    void *arg, const struct rpcrt__listen_options *options,
+    struct rpcrt__error *ret_error, struct rpcrt__listening *ret_listening);
+
+/* Close a TCP listener's socket, so that another listener can take the port.
+ * Any thread, but not a callback of the native link. */
+void rpcrt__server_link_unlisten(void *arg, void *handle);
 
 /* Answer the request that a slot holds; never blocks. Takes msg; `sender` is
  * for on_sent, which is always called, once. */
@@ -360,9 +368,11 @@ struct rpcrt__server_transport {
                             const struct rpcrt__server_link_events *events,
                             void *arg, struct rpcrt__error *ret_error,
                             void **ret_link);
-    enum rpcrt_code (*listen)(void *link, const char *address, void *identity,
+    enum rpcrt_code (*listen)(void *link,
+                              const struct rpcrt__listen_options *options,
                               struct rpcrt__error *ret_error,
-                              char *ret_address);
+                              struct rpcrt__listening *ret_listening);
+    void (*unlisten)(void *link, void *handle);
     void (*reply)(void *link, uint64_t peer, unsigned slot,
                   struct rpcrt__msg *msg, void *sender);
     void (*forget)(void *link, uint64_t peer, unsigned slot);

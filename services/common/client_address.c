@@ -48,11 +48,25 @@ address_read(const char *text, size_t size, struct in6_addr *ret_address)
     return inet_pton(AF_INET6, host, ret_address) == 1;
 }
 
+static bool
+is_http(const char *peer)
+{
+    return strncmp(peer, "http", 4) == 0 || strncmp(peer, "unix", 4) == 0;
+}
+
+/* Give a client on an HTTP Unix socket a loopback address, so that
+ * --trusted-proxy 127.0.0.1 covers a proxy that forwards to the socket. */
+static const char *
+with_host(const char *peer)
+{
+    return strncmp(peer, "unix", 4) == 0 ? "http://127.0.0.1:0" : peer;
+}
+
 /* "http://10.0.0.7:80" */
 static bool
 peer_read(const char *peer, struct in6_addr *ret_address)
 {
-    const char *rest = strstr(peer, "://");
+    const char *rest = strstr(with_host(peer), "://");
 
     return rest != NULL &&
            address_read(rest + 3, strlen(rest + 3), ret_address);
@@ -260,8 +274,7 @@ common_client_find(const char *peer, const struct common_forwarded *plain,
     if (!peer_read(peer, &address)) {
         return;
     }
-    if (strncmp(peer, "http", 4) != 0 || forwarded->n_headers == 0 ||
-        !is_proxy(&address)) {
+    if (!is_http(peer) || forwarded->n_headers == 0 || !is_proxy(&address)) {
         if (!is_here(&address)) {
             address_write(address, ret_address);
         }
@@ -335,17 +348,17 @@ look(void *arg, struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
     const char *host;
 
     if (atomic_load_explicit(&told, memory_order_relaxed) ||
-        strncmp(record->peer, "http", 4) != 0 || !is_forwarded(ctx) ||
+        !is_http(record->peer) || !is_forwarded(ctx) ||
         !peer_read(record->peer, &address) || is_proxy(&address) ||
         atomic_exchange(&told, true)) {
         return;
     }
-    host = strstr(record->peer, "://") + 3;
+    host = strstr(with_host(record->peer), "://") + 3;
     common_log_format(
         arg, RPCRT_LOG_WARNING,
         "a client forwards calls: if it is your proxy, add --trusted-proxy "
         "%.*s so that per-address limits don't count all its clients as one",
-        (int)(strrchr(record->peer, ':') - host), host);
+        (int)(strrchr(host, ':') - host), host);
 }
 
 enum rpcrt_code

@@ -71,8 +71,9 @@ struct common_daemon {
     {"listen", "ADDRESS",                                                      \
      "Listen on tcp://HOST:PORT (port 0: any free port),\n"                    \
      "tls+tcp://HOST:PORT or ipc://PATH. For gRPC, Connect and\n"              \
-     "JSON, use http:// or https://HOST:PORT. For a systemd\n"                 \
-     "socket, use fd://NAME, http+fd://NAME ... Can be repeated.",             \
+     "JSON, use http://, https://HOST:PORT or unix:PATH. For a\n"              \
+     "systemd socket, use fd://NAME, http+fd://NAME ... Can be\n"              \
+     "repeated.",                                                              \
      RPCRT__FLAG_LIST, .target = &(daemon)->listen},                           \
         {"tls-cert", "FILE",                                                   \
          "Use this certificate and its chain (PEM) for tls+tcp:// and\n"       \
@@ -112,11 +113,11 @@ struct common_daemon {
          "tokens.",                                                            \
          RPCRT__FLAG_TEXT, .target = &(daemon)->log_level_file},               \
         {"socket-mode", "MODE",                                                \
-         "Set the mode of ipc:// socket files (0660 with\n"                    \
+         "Set the mode of socket files (0660 with\n"                           \
          "--socket-group, otherwise set by the umask).",                       \
          RPCRT__FLAG_TEXT, .target = &(daemon)->socket_mode},                  \
         {"socket-group", "GROUP",                                              \
-         "Also let members of GROUP connect to ipc:// sockets.",               \
+         "Also let members of GROUP connect to socket files.",                 \
          RPCRT__FLAG_TEXT, .target = &(daemon)->socket_group},                 \
         {"log-calls", NULL, "Log every call, not only failed ones.",           \
          RPCRT__FLAG_SWITCH, .target = &(daemon)->log_calls},                  \

@@ -121,10 +121,12 @@ serve_http(struct common_daemon *daemon, struct rpcrt_server *server)
     for (i = 0; i < daemon->admin_listen.n_items; i++) {
         const char *address = daemon->admin_listen.items[i];
 
-        if (strncmp(address, "http", 4) != 0) {
-            common_log_format(&daemon->log, RPCRT_LOG_ERROR,
-                              "--admin-listen %s: expected http:// or https://",
-                              address);
+        if (strncmp(address, "http", 4) != 0 &&
+            strncmp(address, "unix", 4) != 0) {
+            common_log_format(
+                &daemon->log, RPCRT_LOG_ERROR,
+                "--admin-listen %s: expected http://, https:// or unix:",
+                address);
             return false;
         }
     }

@@ -3,6 +3,7 @@
 #include "common/certificates.h"
 #include "common/reach.h"
 #include "common/strict.h"
+#include "text/scheme.h"
 
 #include <rpcrt/http.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ static bool
 has_socket_file(const struct common_daemon *daemon, const char *address)
 {
     return (daemon->socket_mode != NULL || daemon->socket_group != NULL) &&
-           strncmp(address, "ipc:", 4) == 0;
+           rpcrt__socket_file_path(address) != NULL;
 }
 
 /* An abstract socket has no file that could keep anybody out. */
@@ -36,11 +37,12 @@ mode_check(const struct common_daemon *daemon, const char *address)
     struct common_error error;
 
     if ((daemon->socket_mode == NULL && daemon->socket_group == NULL) ||
-        strncmp(address, "abstract:", 9) != 0 ||
+        (strncmp(address, "abstract:", 9) != 0 &&
+         strncmp(address, "unix-abstract:", 14) != 0) ||
         common_tell_open(
             &error,
             "%s: everybody on this machine may connect; --socket-mode and "
-            "--socket-group apply only to ipc://",
+            "--socket-group apply only to ipc:// and unix:",
             address) == RPCRT_OK) {
         return true;
     }
@@ -126,7 +128,8 @@ proxy_check(const struct common_daemon *daemon)
     for (i = 0; i < daemon->listen.n_items; i++) {
         const char *address = daemon->listen.items[i];
 
-        if (strncmp(address, "http://", 7) == 0 &&
+        if ((strncmp(address, "http://", 7) == 0 ||
+             strncmp(address, "unix", 4) == 0) &&
             common_address_is_here(address)) {
             here = address;
         }

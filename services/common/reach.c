@@ -1,6 +1,7 @@
 #include "common/reach.h"
 
 #include "text/loopback.h"
+#include "text/scheme.h"
 
 #include <netdb.h>
 #include <rpcrt/channel.h>
@@ -63,7 +64,8 @@ is_socket_file(const char *address)
 {
     return begins_with(address, "ipc://") ||
            begins_with(address, "abstract://") ||
-           begins_with(address, "inproc://");
+           begins_with(address, "inproc://") ||
+           rpcrt__unix_name(address, NULL) != NULL;
 }
 
 bool
@@ -110,9 +112,8 @@ static size_t
 scheme_size(const char *item)
 {
     size_t before = begins_with(item, DNS) ? strlen(DNS) : 0;
-    const char *mark = strstr(item + before, "://");
 
-    return mark == NULL ? before : (size_t)(mark + 3 - item);
+    return before + rpcrt__scheme_size(item + before);
 }
 
 bool

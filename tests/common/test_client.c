@@ -55,6 +55,8 @@ Test(client, is_told_by_a_proxy_that_is_named)
     } rows[] = {
         {HERE, "203.0.113.5", NULL, "203.0.113.5"},
         {HERE, "203.0.113.5:999", NULL, "203.0.113.5"},
+        {"unix:///run/shop.sock", "203.0.113.5", NULL, "203.0.113.5"},
+        {"unix:///run/shop.sock", NULL, NULL, ""},
         {HERE, "6.6.6.6, 203.0.113.5", NULL, "203.0.113.5"},
         {HERE, "6.6.6.6,203.0.113.5 , 10.1.2.3", NULL, "203.0.113.5"},
         {HERE, "6.6.6.6, unknown", NULL, "127.0.0.1"},

@@ -38,6 +38,8 @@ Test(reach, is_told_by_where_a_connection_leads)
         {"grpcs://192.0.2.1:1", false, NULL},
         {"connects+proto://192.0.2.1:1", false, NULL},
         {"abstract://a", false, NULL},
+        {"unix:a,b,connect+unix-abstract:c,unix:///d", false, NULL},
+        {"tcp://127.0.0.1:1,unix:2", false, "tcp://unix:2"},
         {"ipc:///run/kvd/socket", false, NULL},
         {"tcp://127.1.2.3:1,localhost:2,[::1]:3,[::ffff:127.0.0.1]:4", false,
          NULL},

@@ -169,26 +169,24 @@ rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
 }
 
 enum rpcrt_code
-rpcrt__server_link_listen(struct rpcrt__server_link *link, const char *address,
-                          struct rpcrt__tls_identity *tls,
-                          struct rpcrt__error *ret_error, char *ret_address)
+rpcrt__server_link_listen(void *arg,
+                          const struct rpcrt__listen_options *options,
+                          struct rpcrt__error *ret_error,
+                          struct rpcrt__listening *ret_listening)
 {
-    (void)link;
-    (void)tls;
+    (void)arg;
     (void)ret_error;
-    memcpy(ret_address, address, strlen(address) + 1);
+    *ret_listening = (struct rpcrt__listening){.handle = NULL};
+    memcpy(ret_listening->address, options->address,
+           strlen(options->address) + 1);
     return RPCRT_OK;
 }
 
-enum rpcrt_code
-rpcrt__server_link_listen_ipc(struct rpcrt__server_link *link,
-                              const char *address,
-                              const struct rpcrt__socket_file *file,
-                              struct rpcrt__error *ret_error, char *ret_address)
+void
+rpcrt__server_link_unlisten(void *arg, void *handle)
 {
-    (void)file;
-    return rpcrt__server_link_listen(link, address, NULL, ret_error,
-                                     ret_address);
+    (void)arg;
+    (void)handle;
 }
 
 /* Take a slot for a request; false if all are taken. */

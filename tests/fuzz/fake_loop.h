@@ -101,14 +101,18 @@ http_check(const char *address, bool tls, struct rpcrt__error *ret_error)
 }
 
 enum rpcrt_code
-http_listen(void *link, const char *address, void *identity,
-            struct rpcrt__error *ret_error, char *ret_address)
+http_listen(void *link, const struct rpcrt__listen_options *options,
+            struct rpcrt__error *ret_error,
+            struct rpcrt__listening *ret_listening)
+{
+    return rpcrt__server_link_listen(link, options, ret_error, ret_listening);
+}
+
+void
+http_unlisten(void *link, void *handle)
 {
     (void)link;
-    (void)identity;
-    (void)ret_error;
-    memcpy(ret_address, address, strlen(address) + 1);
-    return RPCRT_OK;
+    (void)handle;
 }
 
 void

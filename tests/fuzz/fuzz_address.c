@@ -3,7 +3,8 @@
  * and a trace that is read is written as the same text.
  */
 #include "core/trace.h"
-#include "transport/link.h"
+#include "text/scheme.h"
+#include "transport/http/address.h"
 
 #include <rpcrt/trace.h>
 #include <stdlib.h>
@@ -32,6 +33,20 @@ check_trace(char *text, size_t size)
     }
 }
 
+/* An accepted Unix address has a name that fits into a sockaddr_un. */
+static void
+check_unix(const char *text)
+{
+    const char *name = rpcrt__unix_name(text, NULL);
+    struct rpcrt__error error;
+
+    if (rpcrt__scheme_size(text) > strlen(text) ||
+        (name != NULL && http_check(text, false, &error) == RPCRT_OK &&
+         (name[0] == '\0' || strlen(name) > 107))) {
+        abort();
+    }
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -51,6 +66,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
         }
     }
+    check_unix(text);
     check_trace(text, size);
     free(text);
     return 0;

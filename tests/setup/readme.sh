@@ -24,7 +24,7 @@ tutorial='rpcrt/docs/tutorial.md rpcrt/docs/async.md
     rpcrt/docs/streams.md rpcrt/docs/errors.md rpcrt/docs/interceptors.md
     rpcrt/docs/running.md rpcrt/docs/retries.md rpcrt/docs/balancing.md
     rpcrt/docs/http.md rpcrt/docs/openapi.md rpcrt/docs/grpc-client.md rpcrt/docs/json.md
-    rpcrt/docs/endpoints.md rpcrt/docs/local.md rpcrt/docs/tracing.md
+    rpcrt/docs/endpoints.md rpcrt/docs/local.md rpcrt/docs/unix.md rpcrt/docs/tracing.md
     rpcrt/docs/protocol.md services/kv/kvctl.md
     clients/rpcctl.md clients/rpcrt-contract.md clients/rpcproxy.md'
 

@@ -63,6 +63,12 @@ struct rpcrt_channel_options {
     bool plaintext_here; /* without TLS, connect only to this machine: to a Unix
                             socket or a loopback address */
     uint8_t reserved[6]; /* must be 0; for future members */
+    /* The Host or :authority of HTTP requests, such as "shop.example", for a
+     * proxy that routes by host. NULL: the address's host and port, with
+     * tls->server_name as the host if that is set; "localhost" on a Unix
+     * socket. It doesn't change the name that TLS verifies. Native addresses
+     * ignore it. */
+    const char *authority;
 };
 
 /**
@@ -70,8 +76,9 @@ struct rpcrt_channel_options {
  *
  * A native address is inproc://NAME, ipc://PATH, abstract://NAME,
  * tcp://HOST:PORT or tls+tcp://HOST:PORT. For any gRPC server, use
- * grpc://HOST:PORT or grpcs://HOST:PORT. For a Connect or JSON server, use
- * connect:// or connects:// (see http.h).
+ * grpc://HOST:PORT, grpcs://HOST:PORT, unix:PATH or unix-abstract:NAME. For a
+ * Connect or JSON server, use connect://, connects:// or connect+unix:PATH (see
+ * http.h).
  *
  * Separate several addresses with commas. An address without a scheme has the
  * scheme of the one before it.

@@ -5,6 +5,7 @@
  *   rpcrt_http_enable(server, NULL);                       before listening
  *   rpcrt_server_listen(server, "http://127.0.0.1:8080", NULL);
  *   rpcrt_server_listen(server, "https://0.0.0.0:8443", &tls);
+ *   rpcrt_server_listen(server, "unix:///run/shop.sock", NULL);
  *
  * Then:
  *
@@ -90,6 +91,9 @@ rpcrt_http_enable(struct rpcrt_server *server,
  * grpcs:// use gRPC. connect:// and connects:// use Connect with JSON. Connect
  * also has connect+proto:// (binary protobuf), connect+h2:// (HTTP/2) and
  * connect+proto+h2:// (both).
+ *
+ * On Unix sockets, unix:PATH and unix-abstract:NAME use gRPC. For Connect, put
+ * the protocol first: connect+unix:PATH, connect+proto+h2+unix-abstract:NAME.
  *
  * Programs that use librpcrt.so don't need to call this: the HTTP library is
  * loaded when an address needs it.

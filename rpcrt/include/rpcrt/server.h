@@ -222,12 +222,16 @@ rpcrt_server_set_prefetch(struct rpcrt_server *server, const char *path,
  * Listen on an address, in addition to any others. Port 0 picks a free port:
  * see rpcrt_server_address().
  *
+ * The host "localhost" means both 127.0.0.1 and [::1]; if only one works, the
+ * log gets a warning. Any other name means its first address. [::] covers IPv4
+ * too, unless the server already listens on 0.0.0.0 with that port.
+ *
  * address  inproc://NAME, ipc://PATH, abstract://NAME, tcp://HOST:PORT or
- *          tls+tcp://HOST:PORT; http://HOST:PORT or https://HOST:PORT (see
- *          http.h). fd://3 uses the listening socket on descriptor 3, such as
- *          one from a service manager (socket activation). You still own the
- *          descriptor. tls+fd://3, http+fd://3 and https+fd://3 work the same
- *          way.
+ *          tls+tcp://HOST:PORT; http://HOST:PORT, https://HOST:PORT, unix:PATH
+ *          or unix-abstract:NAME (see http.h). fd://3 uses the listening socket
+ *          on descriptor 3, such as one from a service manager (socket
+ *          activation). You still own the descriptor. tls+fd://3, http+fd://3
+ *          and https+fd://3 work the same way.
  * tls      required for tls+ and https addresses, otherwise NULL
  * Returns  OK; INVALID_ARGUMENT; FAILED_PRECONDITION if a TLS file can't be
  *          used; UNAVAILABLE if the address is in use or not available.
@@ -238,8 +242,9 @@ rpcrt_server_listen(struct rpcrt_server *server, const char *address,
                     const struct rpcrt_tls *tls);
 
 /**
- * Listen on ipc://PATH, and set the permissions of the socket file. They apply
- * from the start: there is no moment in which a user without them can connect.
+ * Listen on ipc://PATH or unix:PATH, and set the permissions of the socket
+ * file. They apply from the start: there is no moment in which a user without
+ * them can connect.
  *
  * mode     the file mode, such as 0660; connecting needs write permission
  * owner    a user name or number; NULL: this program's user

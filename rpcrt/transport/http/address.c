@@ -4,7 +4,9 @@
 #define _GNU_SOURCE /* memrchr() */
 #include "transport/http/address.h"
 
+#include "text/scheme.h"
 #include "transport/descriptor.h"
+#include "transport/sockets.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,28 +33,30 @@ words_are_known(const char *words)
     return known[i] != NULL;
 }
 
-const char *
-http_address_split(const char *text, struct http_address *ret_address)
+static const char *
+check_unix(const char *name, bool abstract)
 {
-    const char *words = text + strcspn(text, "+:");
-    const char *host;
-    size_t size;
+    if (strncmp(name, "//", 2) == 0) {
+        /* gRPC reads a host after two slashes, and refuses it too. */
+        return abstract ? "write unix-abstract:NAME, without slashes"
+                        : "write unix:///ABSOLUTE-PATH or unix:RELATIVE-PATH";
+    }
+    for (const char *c = name; *c != '\0'; c++) {
+        if ((unsigned char)*c < ' ' || *c == '\x7f') {
+            return "has a control character in it";
+        }
+    }
+    return rpcrt__unix_check(name, abstract);
+}
+
+/* Split "host:port" or "[v6]:port". */
+static const char *
+split_host(const char *host, struct http_address *ret_address)
+{
+    size_t size = strlen(host);
     const char *colon;
     size_t digits;
 
-    /* https:// grpcs:// connects:// connects+h2:// */
-    ret_address->secure = words[-1] == 's';
-    if (http_address_descriptor(text) != NULL) {
-        return rpcrt__descriptor_number(http_address_descriptor(text)) < 0
-                   ? "expected the number of a descriptor, as in http+fd://3"
-                   : NULL;
-    }
-    if (!words_are_known(words)) {
-        return "behind connect there may be +proto, +h2 or +proto+h2, and then "
-               "comes ://";
-    }
-    host = strstr(words, "://") + 3;
-    size = strlen(host);
     if (size > 0 && host[size - 1] == '/') {
         size--; /* as browsers write it */
     }
@@ -87,6 +91,33 @@ http_address_split(const char *text, struct http_address *ret_address)
     return atoi(ret_address->port) > 65535
                ? "the port must be a number from 0 to 65535"
                : NULL;
+}
+
+const char *
+http_address_split(const char *text, struct http_address *ret_address)
+{
+    const char *words = text + strcspn(text, "+:");
+
+    ret_address->unix_name = rpcrt__unix_name(text, &ret_address->abstract);
+    if (ret_address->unix_name != NULL) {
+        ret_address->secure = false;
+        return check_unix(ret_address->unix_name, ret_address->abstract);
+    }
+    if (strncmp(text, "unix:", 5) == 0) {
+        return "write unix:./NUMBER for a file whose name is a number";
+    }
+    /* https:// grpcs:// connects:// connects+h2:// */
+    ret_address->secure = words[-1] == 's';
+    if (http_address_descriptor(text) != NULL) {
+        return rpcrt__descriptor_number(http_address_descriptor(text)) < 0
+                   ? "expected the number of a descriptor, as in http+fd://3"
+                   : NULL;
+    }
+    if (!words_are_known(words)) {
+        return "behind connect there may be +proto, +h2 or +proto+h2, and then "
+               "comes :// or, without TLS, +unix:";
+    }
+    return split_host(strstr(words, "://") + 3, ret_address);
 }
 
 enum rpcrt_code

@@ -1,6 +1,6 @@
 /*
  * Addresses of both sides: "https://host:port", "connect+h2://host:port",
- * "http+fd://3". No I/O.
+ * "http+fd://3", "unix:///run/x.sock". No I/O.
  */
 #ifndef RPCRT_TRANSPORT_HTTP_ADDRESS_H
 #define RPCRT_TRANSPORT_HTTP_ADDRESS_H
@@ -9,6 +9,10 @@
 
 struct http_address {
     bool secure;
+    /* A Unix socket's path or abstract name, within the address's text. NULL
+     * for other addresses, which have a host and a port instead. */
+    const char *unix_name;
+    bool abstract;
     char host[RPCRT_ADDRESS_SIZE];
     char port[8];
 };

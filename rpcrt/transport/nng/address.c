@@ -6,11 +6,11 @@
 #include "transport/descriptor.h"
 #include "transport/nng/link_nng.h"
 #include "transport/nng/tls.h"
+#include "transport/sockets.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/un.h>
 
 static const struct {
     enum rpcrt__scheme scheme;
@@ -103,7 +103,6 @@ authority_parse(struct rpcrt__address *address, bool listening)
 static const char *
 rest_parse(struct rpcrt__address *address, bool listening)
 {
-    struct sockaddr_un un;
     size_t length = strlen(address->rest);
     switch (address->scheme) {
     case RPCRT__INPROC:
@@ -112,24 +111,11 @@ rest_parse(struct rpcrt__address *address, bool listening)
         }
         break;
     case RPCRT__IPC:
-        if (length == 0) {
-            return "the path is missing";
-        }
-        if (length >= sizeof(un.sun_path)) {
-            return "the path is longer than a socket's can be (107 bytes)";
-        }
-        break;
+        return rpcrt__unix_check(address->rest, false);
     case RPCRT__ABSTRACT:
-        if (length == 0) {
-            return "the name is missing";
-        }
-        if (length >= sizeof(un.sun_path)) {
-            return "the name is longer than a socket's can be (107 bytes)";
-        }
-        if (strchr(address->rest, '%') != NULL) {
-            return "the name may not have '%' in it"; /* nng's escape */
-        }
-        break;
+        return strchr(address->rest, '%') != NULL
+                   ? "the name may not have '%' in it" /* nng's escape */
+                   : rpcrt__unix_check(address->rest, true);
     case RPCRT__TCP:
     case RPCRT__TLS_TCP:
         return authority_parse(address, listening);
@@ -145,16 +131,6 @@ rest_parse(struct rpcrt__address *address, bool listening)
         break;
     }
     return NULL;
-}
-
-/* The path in unix:PATH, as gRPC has it, and in /PATH; NULL: it is neither. */
-static const char *
-socket_path(const char *text)
-{
-    if (strncmp(text, "unix:", 5) == 0) {
-        return text + (strncmp(text, "unix://", 7) == 0 ? 7 : 5);
-    }
-    return text[0] == '/' ? text : NULL;
 }
 
 enum rpcrt_code
@@ -185,19 +161,20 @@ rpcrt__address_parse(const char *text, bool listening,
             address.rest = text + prefix;
         }
     }
-    if (address.rest == NULL && socket_path(text) != NULL) {
+    if (address.rest == NULL && text[0] == '/') {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "%s: did you mean ipc://%s?", text,
-                                socket_path(text));
+                                "%s: did you mean ipc://%s, or unix://%s for "
+                                "gRPC?",
+                                text, text, text);
     }
     if (address.rest == NULL) {
         return refuse(ret_error, text,
                       listening
                           ? "begins with none of inproc:// ipc:// abstract:// "
-                            "tcp:// tls+tcp:// http:// https:// fd://"
+                            "tcp:// tls+tcp:// http:// https:// unix: fd://"
                           : "begins with none of inproc:// ipc:// abstract:// "
                             "tcp:// tls+tcp:// grpc:// grpcs:// connect:// "
-                            "connects:// http:// https://");
+                            "connects:// http:// https:// unix:");
     }
     why = rest_parse(&address, listening);
     if (why != NULL) {

@@ -10,6 +10,7 @@
 #include "core/lock.h"
 #include "transport/dial.h"
 #include "transport/names.h"
+#include "transport/sockets.h"
 #include "transport/nng/tls.h"
 #include <errno.h>
 #include <net/if.h>
@@ -450,18 +451,6 @@ dialer_make_connected(struct rpcrt__client_link *link, int fd)
     return dialer_make(link, url, fd);
 }
 
-/* Write that a socket's file is missing, which nng reports as refused. A path
- * that does not begin with a slash may be relative to another folder. */
-static void
-missing_file_explain(const char *path, struct rpcrt__error *ret_why)
-{
-    if (access(path, F_OK) != 0 && errno == ENOENT) {
-        (void)rpcrt__error_set(ret_why, RPCRT_UNAVAILABLE,
-                               "no such file; does the server run%s?",
-                               path[0] != '/' ? ", and in this folder" : "");
-    }
-}
-
 /* Whether to choose among a host's addresses. The distribution's nng can't take
  * a connected socket, and goes deaf after connections that were given up. */
 static bool
@@ -498,7 +487,7 @@ dial(struct rpcrt__client_link *link, struct rpcrt__error *ret_why)
     }
     rv = rv == 0 ? dial_once(link) : rv;
     if (rv == NNG_ECONNREFUSED && address.scheme == RPCRT__IPC) {
-        missing_file_explain(address.rest, ret_why);
+        (void)rpcrt__unix_explain_missing(address.rest, ret_why);
     }
     return rv;
 }

@@ -32,15 +32,26 @@ static const struct {
     {NNG_ENOTSUP, RPCRT_UNAVAILABLE, "not supported by this system"},
 };
 
+/* Suggest other schemes for a peer that doesn't send nng's greeting. */
+static const char *
+protocol_hint(const char *address)
+{
+    if (strncmp(address, "tcp://", 6) == 0) {
+        return "; it may want TLS (tls+tcp://), or speak gRPC (grpc://)";
+    }
+    if (strncmp(address, "abstract://", 11) == 0) {
+        return "; it may speak gRPC (unix-abstract:NAME)";
+    }
+    return strncmp(address, "ipc://", 6) == 0
+               ? "; it may speak gRPC (unix:PATH)"
+               : "";
+}
+
 enum rpcrt_code
 rpcrt__nng_error(struct rpcrt__error *ret_error, int nng_code, const char *verb,
                  const char *address)
 {
-    /* A TLS server's answer to a client without TLS is no greeting of nng's. */
-    const char *hint =
-        nng_code == NNG_EPROTO && strncmp(address, "tcp://", 6) == 0
-            ? "; it may want TLS (tls+tcp://), or speak gRPC (grpc://)"
-            : "";
+    const char *hint = nng_code == NNG_EPROTO ? protocol_hint(address) : "";
     if (nng_code == NNG_ENOMEM) {
         return rpcrt__thread_none(ret_error, verb, address);
     }

@@ -29,6 +29,7 @@ struct rpcrt__nng_setup {
     /* A listener could not accept a connection; must not block. Or NULL. */
     void (*on_error)(void *arg, int nng_code);
     void *arg;
+    bool v6_only; /* for a listener on "[::]"; the distribution's nng can't */
 };
 
 /* Before it starts. If this fails the descriptor stays the caller's. */
@@ -36,6 +37,10 @@ int rpcrt__nng_dialer_setup(nng_dialer dialer,
                             const struct rpcrt__nng_setup *setup);
 int rpcrt__nng_listener_setup(nng_listener listener,
                               const struct rpcrt__nng_setup *setup);
+
+/* Close a TCP listener's socket. The distribution's nng also closes the
+ * listener's connections. */
+void rpcrt__nng_listener_stop(nng_listener listener);
 
 /* nng_ctx_send(), then nng_ctx_recv() if there is an aio for the `reply`. This
  * thread writes the message, and may run callbacks of aios that send. The

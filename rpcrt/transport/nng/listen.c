@@ -1,131 +1,19 @@
 /*
  * The listeners of a server link, and the connections that come through them.
  *
- * A listener is never closed by itself: that would end its connections, which
- * still have replies to get. It goes with the socket.
+ * nng's listener is never closed by itself: that would end its connections,
+ * which still have replies to get. It goes with the socket.
  */
 #include "transport/nng/server_link.h"
 
 #include "core/alloc.h"
 #include "transport/descriptor.h"
 #include "transport/link.h"
+#include "transport/sockets.h"
 
-#include <errno.h>
-#include <grp.h>
-#include <pwd.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/types.h>
 #include <unistd.h>
-
-/* -- files of sockets ------------------------------------------------------ */
-
-/* The file of a Unix socket: owners and permissions. */
-
-struct rpcrt__socket_access {
-    mode_t mode;
-    uid_t uid; /* (uid_t)-1: the process's own */
-    gid_t gid; /* the same */
-};
-
-#define MODE_MAX 0777u
-#define ENTRY_SIZE 16384u /* of a group with many members */
-
-/* Read a numeric id; false if the text is none. -1 is not an id. */
-static bool
-read_id(const char *text, id_t *ret_id)
-{
-    size_t digits = strspn(text, "0123456789");
-    unsigned long long id = digits > 0 ? strtoull(text, NULL, 10) : 0;
-
-    if (digits == 0 || digits > 10 || text[digits] != '\0' || id >= (id_t)-1) {
-        return false;
-    }
-    *ret_id = (id_t)id;
-    return true;
-}
-
-static bool
-find_user(const char *name, id_t *ret_id)
-{
-    struct passwd entry;
-    struct passwd *found = NULL;
-    char text[ENTRY_SIZE];
-
-    if (getpwnam_r(name, &entry, text, sizeof text, &found) != 0 ||
-        found == NULL) {
-        return read_id(name, ret_id);
-    }
-    *ret_id = found->pw_uid;
-    return true;
-}
-
-static bool
-find_group(const char *name, id_t *ret_id)
-{
-    struct group entry;
-    struct group *found = NULL;
-    char text[ENTRY_SIZE];
-
-    if (getgrnam_r(name, &entry, text, sizeof text, &found) != 0 ||
-        found == NULL) {
-        return read_id(name, ret_id);
-    }
-    *ret_id = found->gr_gid;
-    return true;
-}
-
-/* Look up user and group, by name or number. INVALID_ARGUMENT with a text that
- * names the wrong one. */
-static enum rpcrt_code
-socket_access_find(const struct rpcrt__socket_file *file,
-                   struct rpcrt__error *ret_error,
-                   struct rpcrt__socket_access *ret_access)
-{
-    id_t uid = (id_t)-1;
-    id_t gid = (id_t)-1;
-
-    if (file->mode == 0 || file->mode > MODE_MAX) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "socket file: mode 0%o is none from 01 to 0777",
-                                file->mode);
-    }
-    if (file->owner != NULL && !find_user(file->owner, &uid)) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "socket file: no user '%s'", file->owner);
-    }
-    if (file->group != NULL && !find_group(file->group, &gid)) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "socket file: no group '%s'", file->group);
-    }
-    *ret_access = (struct rpcrt__socket_access){
-        .mode = (mode_t)file->mode, .uid = uid, .gid = gid};
-    return RPCRT_OK;
-}
-
-/* The file's first mode: only the owner may connect until the rest is set. */
-static int
-socket_access_mode_first(const struct rpcrt__socket_access *access)
-{
-    return (int)(access->mode & S_IRWXU);
-}
-
-/* Give the file its owner, group and mode. An errno, or 0. The owner comes
- * last: a process that has given the file away may not change its mode. */
-static int
-socket_access_apply(const struct rpcrt__socket_access *access, const char *path)
-{
-    if ((access->gid != (gid_t)-1 &&
-         lchown(path, (uid_t)-1, access->gid) != 0) ||
-        chmod(path, access->mode) != 0 ||
-        (access->uid != (uid_t)-1 &&
-         lchown(path, access->uid, (gid_t)-1) != 0)) {
-        return errno;
-    }
-    return 0;
-}
 
 /* -- connections ----------------------------------------------------------- */
 
@@ -272,21 +160,6 @@ accept_failed(void *arg, int rv)
 
 /* -- listeners ------------------------------------------------------------- */
 
-/* The socket file of a dead server is replaced, and any other file would be
- * taken for one. */
-static enum rpcrt_code
-check_path(const struct rpcrt__address *address, const char *text,
-           struct rpcrt__error *ret_error)
-{
-    struct stat st;
-    if (lstat(address->rest, &st) == 0 && !S_ISSOCK(st.st_mode)) {
-        return rpcrt__error_set(
-            ret_error, RPCRT_UNAVAILABLE,
-            "listen %s: a file that is no socket is in the way", text);
-    }
-    return RPCRT_OK;
-}
-
 /* Write the address to dial: the given one, with the port that was taken. */
 static void
 bound_address(const struct rpcrt__server_listener *listener,
@@ -311,20 +184,22 @@ bound_address(const struct rpcrt__server_listener *listener,
 static int
 listener_set(struct rpcrt__server_listener *listener, nng_listener made)
 {
-    const struct rpcrt__nng_setup setup = {.fd = listener->fd,
-                                           .tls = listener->tls,
-                                           .handshakes =
-                                               listener->link->handshakes,
-                                           .on_error = accept_failed,
-                                           .arg = listener};
+    const struct rpcrt__nng_setup setup = {
+        .fd = listener->fd,
+        .tls = listener->tls,
+        .handshakes = listener->link->handshakes,
+        .on_error = accept_failed,
+        .arg = listener,
+        .v6_only = listener->options->v6_only};
+    const struct rpcrt__socket_access *access = listener->options->access;
     int rv = rpcrt__nng_listener_setup(made, &setup);
 
     if (rv == 0) {
         listener->fd = -1; /* nng's */
     }
-    if (rv == 0 && listener->access != NULL) {
+    if (rv == 0 && access != NULL) {
         rv = nng_listener_set_int(made, NNG_OPT_IPC_PERMISSIONS,
-                                  socket_access_mode_first(listener->access));
+                                  (int)rpcrt__socket_access_first_mode(access));
     }
     return rv;
 }
@@ -371,9 +246,10 @@ listener_start(struct rpcrt__server_link *link,
     }
     if (rv == 0) {
         warn_of_stock(link);
-        if (listener->access != NULL) {
-            rv = socket_access_apply(listener->access,
-                                     listener->address + strlen("ipc://"));
+        if (listener->options->access != NULL) {
+            rv = rpcrt__socket_access_apply(listener->options->access,
+                                            listener->address +
+                                                strlen("ipc://"));
             rv = rv == 0 ? 0 : (int)NNG_ESYSERR + rv;
         }
     }
@@ -431,7 +307,7 @@ take_descriptor(const struct rpcrt__address *parsed, const char *address,
     }
     if (!rpcrt__descriptor_tcp(&bound, tls ? "tls+tcp://" : "tcp://",
                                ret_address) &&
-        (tls || !rpcrt__descriptor_unix(&bound, ret_address) ||
+        (tls || !rpcrt__descriptor_unix(&bound, false, ret_address) ||
          rpcrt__address_parse(ret_address, true, &fault, &ignored) !=
              RPCRT_OK)) {
         (void)close(fd);
@@ -449,8 +325,10 @@ static enum rpcrt_code
 listener_begin(struct rpcrt__server_link *link,
                struct rpcrt__server_listener *listener,
                const struct rpcrt__address *parsed, const char *address,
-               struct rpcrt__error *ret_error, char *ret_address)
+               struct rpcrt__error *ret_error,
+               struct rpcrt__listening *ret_listening)
 {
+    nng_sockaddr bound;
     int rv;
     /* A connection can come before nng_listener_start() returns. */
     pthread_mutex_lock(&link->lock);
@@ -461,19 +339,24 @@ listener_begin(struct rpcrt__server_link *link,
     if (rv != 0) {
         return rpcrt__nng_error(ret_error, rv, "listen", address);
     }
-    bound_address(listener, parsed, ret_address);
+    bound_address(listener, parsed, ret_listening->address);
+    ret_listening->handle = listener;
+    ret_listening->ipv6 = nng_listener_get_addr(listener->listener,
+                                                NNG_OPT_LOCADDR, &bound) == 0 &&
+                          bound.s_family == NNG_AF_INET6;
     pthread_mutex_lock(&link->lock);
-    memcpy(listener->address, ret_address, RPCRT_ADDRESS_SIZE);
+    memcpy(listener->address, ret_listening->address, RPCRT_ADDRESS_SIZE);
     pthread_mutex_unlock(&link->lock);
     return RPCRT_OK;
 }
 
 static enum rpcrt_code
 listen_on(struct rpcrt__server_link *link, const char *address,
-          struct rpcrt__tls_identity *tls,
-          const struct rpcrt__socket_access *access,
-          struct rpcrt__error *ret_error, char *ret_address)
+          const struct rpcrt__listen_options *options,
+          struct rpcrt__error *ret_error,
+          struct rpcrt__listening *ret_listening)
 {
+    struct rpcrt__tls_identity *tls = options->identity;
     struct rpcrt__address parsed;
     struct rpcrt__server_listener *listener = NULL;
     char found[RPCRT_ADDRESS_SIZE];
@@ -486,7 +369,7 @@ listen_on(struct rpcrt__server_link *link, const char *address,
     }
     (void)rpcrt__address_parse(address, true, ret_error, &parsed);
     if (parsed.scheme == RPCRT__IPC) {
-        code = check_path(&parsed, address, ret_error);
+        code = rpcrt__socket_path_check(parsed.rest, address, ret_error);
     } else if (parsed.fd >= 0) {
         code = take_descriptor(&parsed, address, ret_error, &fd, found);
         wanted = found;
@@ -500,11 +383,11 @@ listen_on(struct rpcrt__server_link *link, const char *address,
         code = listener_new(link, wanted, tls, ret_error, &listener);
         if (code == RPCRT_OK && listener != NULL) {
             listener->fd = fd;
-            listener->access = access;
+            listener->options = options;
             code = listener_begin(link, listener, &parsed, address, ret_error,
-                                  ret_address);
+                                  ret_listening);
             fd = listener->fd;
-            listener->access = NULL;
+            listener->options = NULL;
         }
         rpcrt__gate_leave(&link->gate);
     }
@@ -515,24 +398,35 @@ listen_on(struct rpcrt__server_link *link, const char *address,
 }
 
 enum rpcrt_code
-rpcrt__server_link_listen(struct rpcrt__server_link *link, const char *address,
-                          struct rpcrt__tls_identity *tls,
-                          struct rpcrt__error *ret_error, char *ret_address)
+rpcrt__server_link_listen(void *arg,
+                          const struct rpcrt__listen_options *options,
+                          struct rpcrt__error *ret_error,
+                          struct rpcrt__listening *ret_listening)
 {
-    return listen_on(link, address, tls, NULL, ret_error, ret_address);
+    char address[RPCRT_ADDRESS_SIZE];
+
+    if (options->host == NULL) {
+        return listen_on(arg, options->address, options, ret_error,
+                         ret_listening);
+    }
+    (void)snprintf(address, sizeof(address),
+                   strchr(options->host, ':') != NULL ? "%s://[%s]:%u"
+                                                      : "%s://%s:%u",
+                   options->identity != NULL ? "tls+tcp" : "tcp", options->host,
+                   options->port);
+    return listen_on(arg, address, options, ret_error, ret_listening);
 }
 
-enum rpcrt_code
-rpcrt__server_link_listen_ipc(struct rpcrt__server_link *link,
-                              const char *address,
-                              const struct rpcrt__socket_file *file,
-                              struct rpcrt__error *ret_error, char *ret_address)
+void
+rpcrt__server_link_unlisten(void *arg, void *handle)
 {
-    struct rpcrt__socket_access access;
-    enum rpcrt_code code = socket_access_find(file, ret_error, &access);
-    return code == RPCRT_OK
-               ? listen_on(link, address, NULL, &access, ret_error, ret_address)
-               : code;
+    struct rpcrt__server_link *link = arg;
+    const struct rpcrt__server_listener *listener = handle;
+
+    if (rpcrt__gate_enter(&link->gate)) {
+        rpcrt__nng_listener_stop(listener->listener);
+        rpcrt__gate_leave(&link->gate);
+    }
 }
 
 void

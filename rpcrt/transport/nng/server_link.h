@@ -55,7 +55,7 @@ struct rpcrt__server_listener {
     nng_listener listener;
     struct rpcrt__tls_end *tls;
     int fd; /* to listen on; -1: nng makes one */
-    const struct rpcrt__socket_access *access; /* while it starts; or NULL */
+    const struct rpcrt__listen_options *options; /* only while it starts */
     char address[RPCRT_ADDRESS_SIZE];
 };
 

@@ -236,6 +236,12 @@ rpcrt__nng_listener_setup(nng_listener listener,
     return rv;
 }
 
+void
+rpcrt__nng_listener_stop(nng_listener listener)
+{
+    (void)nng_listener_close(listener);
+}
+
 /* A client begins to receive in the callback of `send`, see client_link.c. */
 int
 rpcrt__nng_send(nng_ctx ctx, nng_aio *send, nng_aio *reply)

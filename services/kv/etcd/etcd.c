@@ -314,6 +314,7 @@ kvs_etcd_fault(const struct kvs_etcd_flags *flags)
     }
     /* etcd writes its own addresses as http:// */
     if (strncmp(flags->address, "grpc", 4) != 0 &&
+        strncmp(flags->address, "unix", 4) != 0 &&
         strncmp(flags->address, "http", 4) != 0) {
         return "--etcd: expected grpc://HOST:PORT or grpcs://HOST:PORT";
     }

@@ -121,7 +121,7 @@ Test(local_file, is_refused_when_it_can_not_be_had, .timeout = 30)
         const char *group;
         const char *why;
     } rows[] = {
-        {"tcp://127.0.0.1:0", 0600, NULL, NULL, "only ipc:// has"},
+        {"tcp://127.0.0.1:0", 0600, NULL, NULL, "only ipc:// and unix:"},
         {"ipc:///tmp/x", 0, NULL, NULL, "mode 00"},
         {"ipc:///tmp/x", 01777, NULL, NULL, "mode 01777"},
         {"ipc:///tmp/x", 0600, "no such user", NULL, "no user 'no such user'"},

@@ -127,8 +127,8 @@ link_server_start(struct link_server *server, const char *transport,
     cr_assert_eq(rpcrt__server_link_new(options != NULL ? options : &usual,
                                         &events, server, &error, &server->link),
                  RPCRT_OK, "%s", error.text);
-    cr_assert_eq(rpcrt__server_link_listen(server->link, address, server->tls,
-                                           &error, server->address),
+    cr_assert_eq(link_listen(server->link, address, server->tls, &error,
+                             server->address),
                  RPCRT_OK, "%s", error.text);
 }
 

@@ -5,6 +5,7 @@
 #ifndef TESTS_TRANSPORT_LINKS_H
 #define TESTS_TRANSPORT_LINKS_H
 
+#include "rpcrt/transport/listen.h"
 #include "support/scope.h"
 #include "transport/link.h"
 #include <pthread.h>

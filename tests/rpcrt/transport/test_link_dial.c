@@ -317,7 +317,7 @@ try_listen(const char *address, struct rpcrt__error *error,
         *ret_link = NULL;
         return code;
     }
-    return rpcrt__server_link_listen(*ret_link, address, NULL, error, bound);
+    return link_listen(*ret_link, address, NULL, error, bound);
 }
 
 Test(link_listen, address_in_use_is_told, .timeout = 60)
@@ -354,9 +354,8 @@ Test(link_listen, several_addresses_serve_at_once, .timeout = 60)
                            i == 2 ? port_keep("tcp://localhost:0")
                                   : "tcp://0.0.0.0:0");
         }
-        cr_assert_eq(
-            rpcrt__server_link_listen(server.link, wanted, NULL, &error, bound),
-            RPCRT_OK, "%s", error.text);
+        cr_assert_eq(link_listen(server.link, wanted, NULL, &error, bound),
+                     RPCRT_OK, "%s", error.text);
         cr_assert_eq(link_client_dial(&clients[i], bound), RPCRT_OK, "%s",
                      clients[i].error.text);
         link_client_echo(&clients[i], 0, 100);
@@ -405,9 +404,9 @@ Test(link_listen, socket_file_of_a_successor_stays, .timeout = 60)
     link_server_start(&old, "ipc", NULL);
     link_server_start(&successor, "inproc", NULL);
     cr_assert_eq(unlink(old.address + strlen("ipc://")), 0);
-    cr_assert_eq(rpcrt__server_link_listen(successor.link, old.address, NULL,
-                                           &error, address),
-                 RPCRT_OK);
+    cr_assert_eq(
+        link_listen(successor.link, old.address, NULL, &error, address),
+        RPCRT_OK);
     link_server_stop(&old);
     cr_assert_eq(link_client_dial(&client, address), RPCRT_OK, "%s",
                  client.error.text);
@@ -428,8 +427,7 @@ Test(link_listen, own_socket_file_goes_after_a_change_of_folder, .timeout = 60)
     cr_assert_not_null(mkdtemp(folder));
     cr_assert_eq(chdir(folder), 0);
     link_server_start(&server, "inproc", NULL);
-    cr_assert_eq(rpcrt__server_link_listen(server.link, "ipc://s", NULL, &error,
-                                           address),
+    cr_assert_eq(link_listen(server.link, "ipc://s", NULL, &error, address),
                  RPCRT_OK);
     cr_assert_eq(mkdir("other", 0700), 0);
     cr_assert_eq(chdir("other"), 0);

@@ -332,8 +332,8 @@ Test(tls, listening_in_vain_can_be_undone, .timeout = 60)
     struct rpcrt__error error;
 
     TLS_PAIR(pair, &tls);
-    cr_expect_eq(rpcrt__server_link_listen(pair.server, pair.address,
-                                           pair.server_tls, &error, address),
+    cr_expect_eq(link_listen(pair.server, pair.address, pair.server_tls, &error,
+                             address),
                  RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(error.text, "in use"), "%s", error.text);
 }

@@ -204,9 +204,8 @@ tls_pair_start(struct tls_pair *pair, const struct rpcrt_tls *tls)
     cr_assert_eq(
         rpcrt__server_link_new(&options, &events, pair, &error, &pair->server),
         RPCRT_OK, "%s", error.text);
-    cr_assert_eq(rpcrt__server_link_listen(pair->server, address,
-                                           pair->server_tls, &error,
-                                           pair->address),
+    cr_assert_eq(link_listen(pair->server, address, pair->server_tls, &error,
+                             pair->address),
                  RPCRT_OK, "%s", error.text);
 }
 

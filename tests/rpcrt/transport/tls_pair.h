@@ -5,6 +5,7 @@
 #ifndef TESTS_TRANSPORT_TLS_PAIR_H
 #define TESTS_TRANSPORT_TLS_PAIR_H
 
+#include "rpcrt/transport/listen.h"
 #include "support/scope.h"
 #include "transport/link.h"
 #include <pthread.h>

@@ -5,10 +5,15 @@
 
 #include "transport/http/address.h"
 #include "transport/http/socket.h"
+#include "transport/http/text.h"
+#include "transport/sockets.h"
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <unistd.h>
+
+/* The pause between attempts while a Unix socket's backlog is full. */
+#define BACKLOG_PAUSE_MS 5
 
 /* Wait until a socket is ready; false if the dial is given up. */
 static bool
@@ -70,6 +75,38 @@ shake(struct http_link *link, int fd, struct rpcrt__error *ret_error,
     return RPCRT_OK;
 }
 
+/* Connect to a Unix socket. Unlike TCP, it fails while the server's backlog is
+ * full, so retry until the dial is given up. */
+static enum rpcrt_code
+dial_unix(const struct http_link *link, const struct http_address *parts,
+          struct rpcrt__error *ret_error, int *ret_fd)
+{
+    struct pollfd stop = {.fd = link->stop, .events = POLLIN};
+    char reason[HTTP_ERRNO_SIZE];
+    struct rpcrt__error why;
+    int error;
+
+    do {
+        *ret_fd = rpcrt__unix_connect(parts->unix_name, parts->abstract);
+        if (*ret_fd >= 0) {
+            return RPCRT_OK;
+        }
+        error = errno;
+    } while (error == EAGAIN && poll(&stop, 1, BACKLOG_PAUSE_MS) <= 0);
+    if (error == ENOENT &&
+        rpcrt__unix_explain_missing(parts->unix_name, &why)) {
+        return fail(link, ret_error, why.text);
+    }
+    return rpcrt__error_set(ret_error,
+                            error == EMFILE || error == ENFILE ||
+                                    error == ENOMEM
+                                ? RPCRT_RESOURCE_EXHAUSTED
+                                : RPCRT_UNAVAILABLE,
+                            "connect %s: %s", link->address,
+                            error == EAGAIN ? "the server's backlog is full"
+                                            : http_errno_text(error, reason));
+}
+
 enum rpcrt_code
 http_dial(struct http_link *link, struct rpcrt__error *ret_error, int *ret_fd,
           struct http_secure **ret_secure)
@@ -80,6 +117,9 @@ http_dial(struct http_link *link, struct rpcrt__error *ret_error, int *ret_fd,
     enum rpcrt_code code;
 
     (void)http_address_split(link->address, &parts);
+    if (parts.unix_name != NULL) {
+        return dial_unix(link, &parts, ret_error, ret_fd);
+    }
     code = end->dial(parts.host, parts.port, link->stop, &why, ret_fd);
     if (code != RPCRT_OK) {
         return rpcrt__error_set(ret_error, code, "connect %s: %s",

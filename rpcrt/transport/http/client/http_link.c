@@ -5,6 +5,7 @@
 #include "transport/http/client/http_link.h"
 
 #include "core/alloc.h"
+#include "text/scheme.h"
 #include "transport/http/address.h"
 #include "transport/http/h2_common.h"
 #include "transport/http/socket.h"
@@ -256,17 +257,29 @@ read_scheme(struct http_link *link)
         !link->connects || strncmp(words + (link->json ? 0 : 6), "+h2", 3) == 0;
 }
 
-/* Many servers may stand behind a name, and know only that. */
+/* Choose the authority. Prefer the TLS name to the address's host, because a
+ * server behind dns:/// knows its name but may not know its IP address. */
 static void
-read_authority(struct http_link *link, const char *name)
+read_authority(struct http_link *link,
+               const struct rpcrt__client_link_options *options)
 {
-    char *host = strstr(link->address, "://") + 3;
+    const char *name = options->server_name;
     bool named = name != NULL && strchr(name, ':') == NULL;
+    char *host;
 
-    host[strcspn(host, "/")] = '\0';
-    (void)snprintf(link->authority, sizeof link->authority, "%.*s%s",
-                   (int)(sizeof link->authority - sizeof ":65535"),
-                   named ? name : host, named ? strrchr(host, ':') : "");
+    if (rpcrt__unix_name(link->address, NULL) != NULL) {
+        (void)snprintf(link->authority, sizeof link->authority, "localhost");
+    } else {
+        host = strstr(link->address, "://") + 3;
+        host[strcspn(host, "/")] = '\0';
+        (void)snprintf(link->authority, sizeof link->authority, "%.*s%s",
+                       (int)(sizeof link->authority - sizeof ":65535"),
+                       named ? name : host, named ? strrchr(host, ':') : "");
+    }
+    if (options->authority != NULL) {
+        (void)snprintf(link->authority, sizeof link->authority, "%s",
+                       options->authority);
+    }
 }
 
 static enum rpcrt_code
@@ -288,7 +301,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     link->identity = identity;
     link->json_hooks = options->json_hooks;
     (void)snprintf(link->address, sizeof link->address, "%s", options->address);
-    read_authority(link, options->server_name);
+    read_authority(link, options);
     link->loops = loops;
     link->fd = -1;
     link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -359,6 +372,12 @@ http_link_closed(struct http_conn *conn, const char *said)
     pthread_mutex_lock(&link->lock);
     if (link->why.code == RPCRT_OK && said != NULL) {
         (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE, "%s", said);
+    } else if (link->why.code == RPCRT_OK && link->state == HTTP_LINK_DIALS &&
+               rpcrt__unix_name(link->address, NULL) != NULL) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
+                               "the server closed the connection: it may not "
+                               "speak HTTP/2 here, but rpcrt's own protocol "
+                               "(ipc:// or abstract://)");
     } else if (link->why.code == RPCRT_OK && link->state == HTTP_LINK_DIALS) {
         (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
                                "the server closed the connection: it may not "

@@ -4,6 +4,7 @@
 #include "transport/http/client/http_link.h"
 
 #include "core/utf8.h"
+#include <stdio.h>
 
 void
 http_link_deliver(const struct http_link *link,
@@ -109,12 +110,36 @@ copy_text(char text[RPCRT_TEXT_SIZE], const uint8_t *from, size_t size)
     return n;
 }
 
+/* Append a hint to the message about a bare 404, if there is room. A proxy that
+ * routes by host answers that way if it doesn't know the authority. */
+static uint32_t
+add_authority_hint(const struct http_link *link, char text[RPCRT_TEXT_SIZE],
+                   uint32_t size)
+{
+    size_t room = RPCRT_TEXT_SIZE - size;
+    int added;
+
+    text[size] = '\0';
+    if (strstr(text, "HTTP status 404") == NULL) {
+        return size;
+    }
+    added = snprintf(text + size, room,
+                     "; a proxy that routes by host may need another authority "
+                     "than %s",
+                     link->authority);
+    return added > 0 && (size_t)added < room ? size + (uint32_t)added : size;
+}
+
 void
 http_link_status(const struct http_link *link, struct rpcrt__status *status)
 {
     char text[RPCRT_TEXT_SIZE];
 
     status->text_size = copy_text(text, status->text, status->text_size);
+    if (status->code == RPCRT_UNIMPLEMENTED &&
+        status->origin != RPCRT_ORIGIN_HANDLER) {
+        status->text_size = add_authority_hint(link, text, status->text_size);
+    }
     status->text = (const uint8_t *)text;
     if (status->details_size > RPCRT_DETAILS_SIZE_MAX) {
         status->details_size = 0;

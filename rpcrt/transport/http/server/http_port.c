@@ -204,8 +204,10 @@ rpcrt_http_enable(struct rpcrt_server *server,
 void
 rpcrt_http_pack(struct rpcrt_ctx *ctx)
 {
+    const char *peer = rpcrt_ctx_peer(ctx);
+
     /* A client at a native address would get this mark as a header. */
-    if (strncmp(rpcrt_ctx_peer(ctx), "http", 4) == 0 &&
+    if ((strncmp(peer, "http", 4) == 0 || strncmp(peer, "unix", 4) == 0) &&
         rpcrt_ctx_set_header(ctx, HTTP_PACK, "1", 1) != RPCRT_OK) {
         return; /* then it is not packed */
     }
@@ -438,8 +440,9 @@ port_is_here(void *link)
     return http_loop_here() != NULL && http_loop_here()->group == link;
 }
 
-static const char *const schemes[] = {"http://", "https://", "http+fd://",
-                                      "https+fd://", NULL};
+static const char *const schemes[] = {
+    "http://", "https://",       "http+fd://", "https+fd://",
+    "unix:",   "unix-abstract:", NULL};
 
 const struct rpcrt__server_transport http_transport = {
     .schemes = schemes,
@@ -450,6 +453,7 @@ const struct rpcrt__server_transport http_transport = {
     .identity_crl_ends_s = http_tls_crl_ends_s,
     .open = port_open,
     .listen = http_listen,
+    .unlisten = http_unlisten,
     .wake = http_loop_wake,
     .end = http_session_end,
     .cut = http_loop_cut,

@@ -7,6 +7,7 @@
 #define RPCRT_TRANSPORT_HTTP_SERVER_HTTP_PORT_H
 
 #include "transport/http/conn.h"
+#include "transport/sockets.h"
 #include "wire/schema.h"
 
 #include <rpcrt/gen.h>
@@ -86,10 +87,19 @@ struct http_listener {
     struct rpcrt__handshaker handshaker;
     bool loopback; /* it can be reached from this machine alone */
     bool admin;    /* rpcrt_http_admin() names it */
+    bool is_unix;  /* it is a Unix socket, which also counts as loopback */
+    struct rpcrt__socket_path file; /* to remove at the end */
     int fd;
     int spare; /* for when there are none */
     char address[RPCRT_ADDRESS_SIZE];
 };
+
+/* Return the scheme, host and port by which clients name a listener. */
+static inline const char *
+http_listener_url(const struct http_listener *listener)
+{
+    return listener->is_unix ? "http://localhost" : listener->address;
+}
 
 struct http_port {
     /* First, because librpcrt passes the port to http_loop_wake() and http_loop_cut(). */
@@ -129,8 +139,11 @@ extern const struct rpcrt__server_transport http_transport;
 
 /* -- listening: listen.c --------------------------------------------------- */
 
-enum rpcrt_code http_listen(void *link, const char *address, void *identity,
-                            struct rpcrt__error *ret_error, char *ret_address);
+enum rpcrt_code http_listen(void *link,
+                            const struct rpcrt__listen_options *options,
+                            struct rpcrt__error *ret_error,
+                            struct rpcrt__listening *ret_listening);
+void http_unlisten(void *link, void *handle);
 void http_listeners_free(struct http_port *port);
 
 /* Whether a connection that has come through its handshake, and is counted, may

@@ -2,6 +2,7 @@
  * An accepted connection on its loop: it chooses the version of HTTP, runs that
  * and the session in turn, and ends connections that time out.
  */
+#define _GNU_SOURCE /* struct ucred */
 #include "transport/http/server/exchange.h"
 
 #include "core/alloc.h"
@@ -20,6 +21,20 @@
 
 /* -- reading --------------------------------------------------------------- */
 
+static bool
+get_peer_process(int fd, struct rpcrt_peer_process *ret_process)
+{
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
+        return false;
+    }
+    *ret_process = (struct rpcrt_peer_process){
+        .uid = peer.uid, .gid = peer.gid, .pid = peer.pid};
+    return true;
+}
+
 /* Without a session, as the server has too many clients or shuts down, each request
  * is refused. */
 static bool
@@ -27,9 +42,14 @@ open_version(struct http_inbound *conn, const struct http_version *version)
 {
     char name[RPCRT_ADDRESS_SIZE];
     struct rpcrt__peer_info info = {.address = conn->address};
+    struct rpcrt_peer_process process;
     uint8_t *der = NULL;
     bool well;
 
+    if (conn->listener->is_unix && get_peer_process(conn->base.fd, &process)) {
+        info.process = &process;
+        info.address = conn->listener->address; /* may not fit conn->address */
+    }
     if (conn->base.secure != NULL &&
         http_secure_has_certificate(conn->base.secure)) {
         der =

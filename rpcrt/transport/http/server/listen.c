@@ -210,11 +210,15 @@ on_connection(struct http_source *source, unsigned events)
             }
             return;
         }
-        (void)rpcrt__descriptor_tcp(
-            &from, listener->tls != NULL ? "https://" : "http://", address);
-        http_socket_prepare(fd, 0); /* HTTP/1.1 has no pings */
-        http_socket_keep_alive(fd, port->keepalive_ms,
-                               port->keepalive_timeout_ms, 0);
+        if (listener->is_unix) { /* its clients have no address */
+            memcpy(address, listener->address, sizeof address);
+        } else {
+            (void)rpcrt__descriptor_tcp(
+                &from, listener->tls != NULL ? "https://" : "http://", address);
+            http_socket_prepare(fd, 0); /* HTTP/1.1 has no pings */
+            http_socket_keep_alive(fd, port->keepalive_ms,
+                                   port->keepalive_timeout_ms, 0);
+        }
         if (!find_room(port)) {
             turn_one_away(port, fd, address, listener->tls == NULL);
         } else if (listener->tls != NULL) {
@@ -227,29 +231,6 @@ on_connection(struct http_source *source, unsigned events)
 }
 
 /* -- listening ------------------------------------------------------------- */
-
-/* A socket that listens, or -1 with errno. */
-static int
-open_socket(const struct addrinfo *info)
-{
-    int fd =
-        socket(info->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    int on = 1;
-
-    if (fd < 0) {
-        return -1;
-    }
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (bind(fd, info->ai_addr, info->ai_addrlen) != 0 ||
-        listen(fd, SOMAXCONN) != 0) {
-        int error = errno;
-
-        (void)close(fd);
-        errno = error;
-        return -1;
-    }
-    return fd;
-}
 
 static enum rpcrt_code
 fail(struct rpcrt__error *ret_error, const char *address, const char *why)
@@ -265,64 +246,117 @@ take_descriptor(struct http_listener *listener, const char *address,
 {
     int fd = rpcrt__descriptor_number(http_address_descriptor(address));
     struct sockaddr_storage bound;
+    struct http_address parts;
     enum rpcrt_code code =
         rpcrt__descriptor_copy(address, fd, ret_error, &listener->fd, &bound);
 
     if (code != RPCRT_OK) {
         return code;
     }
-    if (!rpcrt__descriptor_tcp(&bound,
-                               listener->tls != NULL ? "https://" : "http://",
-                               listener->address)) {
+    listener->is_unix = listener->tls == NULL &&
+                        rpcrt__descriptor_unix(&bound, true, listener->address);
+    if (listener->is_unix) {
+        if (http_address_split(listener->address, &parts) != NULL) {
+            return fail(ret_error, address,
+                        "is a Unix socket whose name can't be an address");
+        }
+    } else if (!rpcrt__descriptor_tcp(
+                   &bound, listener->tls != NULL ? "https://" : "http://",
+                   listener->address)) {
         return fail(ret_error, address, "is no socket of TCP");
     }
     if (fcntl(listener->fd, F_SETFL, O_NONBLOCK) != 0) {
         return fail(ret_error, address, "can't be used without blocking");
     }
-    listener->loopback = rpcrt__is_loopback((const struct sockaddr *)&bound);
+    listener->loopback = listener->is_unix ||
+                         rpcrt__is_loopback((const struct sockaddr *)&bound);
     return RPCRT_OK;
 }
 
 static enum rpcrt_code
-bind_to(struct http_listener *listener, const char *address,
-        struct rpcrt__error *ret_error)
+bind_unix(struct http_listener *listener,
+          const struct rpcrt__listen_options *options,
+          const struct http_address *parts, struct rpcrt__error *ret_error)
+{
+    const struct rpcrt__socket_access *access = options->access;
+    const char *name = parts->unix_name;
+    char reason[HTTP_ERRNO_SIZE];
+    int error;
+
+    if (!parts->abstract && rpcrt__socket_path_check(name, options->address,
+                                                     ret_error) != RPCRT_OK) {
+        return ret_error->code;
+    }
+    listener->fd = rpcrt__unix_listen(
+        name, parts->abstract,
+        access != NULL ? rpcrt__socket_access_first_mode(access) : 0);
+    if (listener->fd < 0) {
+        return fail(ret_error, options->address,
+                    http_errno_text(errno, reason));
+    }
+    if (!parts->abstract) {
+        rpcrt__socket_path_note(name, &listener->file);
+    }
+    error = access != NULL ? rpcrt__socket_access_apply(access, name) : 0;
+    if (error != 0) {
+        return fail(ret_error, options->address,
+                    http_errno_text(error, reason));
+    }
+    listener->is_unix = true;
+    listener->loopback = true;
+    (void)snprintf(listener->address, sizeof listener->address, "%s",
+                   options->address);
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+bind_tcp(struct http_listener *listener,
+         const struct rpcrt__listen_options *options,
+         const struct http_address *parts, struct rpcrt__error *ret_error,
+         bool *ret_ipv6)
 {
     const struct addrinfo hints = {.ai_flags = AI_PASSIVE,
                                    .ai_socktype = SOCK_STREAM};
+    const char *address =
+        options->host != NULL ? options->host : options->address;
     struct sockaddr_storage bound;
     socklen_t size = sizeof bound;
     struct addrinfo *list;
-    struct http_address parts;
     char reason[HTTP_ERRNO_SIZE];
+    char other_port[12];
     unsigned port;
     int rc;
 
-    (void)http_address_split(address, &parts);
-    rc = getaddrinfo(parts.host, parts.port, &hints, &list);
+    (void)snprintf(other_port, sizeof other_port, "%u", options->port);
+    rc = options->host != NULL
+             ? getaddrinfo(options->host, other_port, &hints, &list)
+             : getaddrinfo(parts->host, parts->port, &hints, &list);
     if (rc != 0) {
         return fail(ret_error, address, gai_strerror(rc));
     }
     listener->loopback = rpcrt__is_loopback(list->ai_addr);
-    listener->fd = open_socket(list);
+    listener->fd = rpcrt__tcp_listen(list, options->v6_only);
     freeaddrinfo(list);
     if (listener->fd < 0 ||
         getsockname(listener->fd, (struct sockaddr *)&bound, &size) != 0) {
         return fail(ret_error, address, http_errno_text(errno, reason));
     }
+    *ret_ipv6 = bound.ss_family == AF_INET6;
     port = ntohs(
         bound.ss_family == AF_INET6
             ? ((const struct sockaddr_in6 *)(const void *)&bound)->sin6_port
             : ((const struct sockaddr_in *)(const void *)&bound)->sin_port);
     (void)snprintf(listener->address, sizeof listener->address,
-                   strchr(parts.host, ':') != NULL ? "%s[%.200s]:%u"
-                                                   : "%s%.200s:%u",
-                   parts.secure ? "https://" : "http://", parts.host, port);
+                   strchr(parts->host, ':') != NULL ? "%s[%.200s]:%u"
+                                                    : "%s%.200s:%u",
+                   parts->secure ? "https://" : "http://", parts->host, port);
     return RPCRT_OK;
 }
 
 static void
 listener_free(struct http_listener *listener)
 {
+    rpcrt__socket_path_remove(&listener->file);
     if (listener->fd >= 0) {
         (void)close(listener->fd);
     }
@@ -333,12 +367,15 @@ listener_free(struct http_listener *listener)
 }
 
 enum rpcrt_code
-http_listen(void *link, const char *address, void *identity,
-            struct rpcrt__error *ret_error, char *ret_address)
+http_listen(void *link, const struct rpcrt__listen_options *options,
+            struct rpcrt__error *ret_error,
+            struct rpcrt__listening *ret_listening)
 {
+    const char *address = options->address;
     struct http_port *port = link;
     struct http_listener *listener = rpcrt__calloc(1, sizeof *listener);
     const struct http_admin *admin;
+    struct http_address parts;
     enum rpcrt_code code;
 
     if (listener == NULL) {
@@ -347,13 +384,20 @@ http_listen(void *link, const char *address, void *identity,
     }
     listener->source.ready = on_connection;
     listener->port = port;
-    listener->tls = identity;
+    listener->tls = options->identity;
     http_handshaker_init(listener);
     listener->fd = -1;
     listener->spare = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    code = http_address_descriptor(address) != NULL
-               ? take_descriptor(listener, address, ret_error)
-               : bind_to(listener, address, ret_error);
+    *ret_listening = (struct rpcrt__listening){.handle = listener};
+    (void)http_address_split(address, &parts);
+    if (http_address_descriptor(address) != NULL) {
+        code = take_descriptor(listener, address, ret_error);
+    } else if (parts.unix_name != NULL) {
+        code = bind_unix(listener, options, &parts, ret_error);
+    } else {
+        code = bind_tcp(listener, options, &parts, ret_error,
+                        &ret_listening->ipv6);
+    }
     for (admin = port->settings->admins; admin != NULL; admin = admin->next) {
         listener->admin =
             listener->admin || strcmp(admin->address, address) == 0;
@@ -369,8 +413,29 @@ http_listen(void *link, const char *address, void *identity,
     }
     listener->next = port->listeners;
     port->listeners = listener;
-    memcpy(ret_address, listener->address, RPCRT_ADDRESS_SIZE);
+    memcpy(ret_listening->address, listener->address, RPCRT_ADDRESS_SIZE);
     return RPCRT_OK;
+}
+
+/* Keep the struct: connections and queued handshakes still point to it. */
+void
+http_unlisten(void *link, void *handle)
+{
+    struct http_loop *loop = ((struct http_port *)link)->loops.each;
+    struct http_listener *listener = handle;
+    bool locks = http_loop_here() != loop;
+
+    if (locks) {
+        pthread_mutex_lock(&loop->run);
+    }
+    /* close() isn't enough while a forked child still has the socket. */
+    (void)epoll_ctl(loop->epoll, EPOLL_CTL_DEL, listener->fd, NULL);
+    (void)shutdown(listener->fd, SHUT_RDWR);
+    (void)close(listener->fd);
+    listener->fd = -1;
+    if (locks) {
+        pthread_mutex_unlock(&loop->run);
+    }
 }
 
 void

@@ -96,7 +96,7 @@ http_host_is_ours(const struct http_exchange *exchange)
 bool
 http_host_is_listener(const struct http_exchange *exchange)
 {
-    const char *address = exchange->conn->listener->address;
+    const char *address = http_listener_url(exchange->conn->listener);
     const char *host = http_host_get(exchange);
 
     return host != NULL &&
@@ -107,7 +107,7 @@ bool
 http_origin_is_listener(const struct http_exchange *exchange,
                         const char *origin)
 {
-    const char *address = exchange->conn->listener->address;
+    const char *address = http_listener_url(exchange->conn->listener);
     size_t scheme = (size_t)(strstr(address, "://") + 3 - address);
 
     return strncmp(origin, address, scheme) == 0 &&

@@ -8,6 +8,7 @@
 #include "transport/http/text.h"
 #include "wire/decode.h"
 #include "wire/pack.h"
+#include "text/scheme.h"
 #include <string.h>
 
 struct rpcrt_http_request {
@@ -282,7 +283,7 @@ host_of(const struct http_exchange *exchange)
     if (host == NULL || host[0] == '\0' ||
         host[strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                           "0123456789.-:[]")] != '\0') {
-        host = strstr(exchange->conn->listener->address, "://") + 3;
+        host = strstr(http_listener_url(exchange->conn->listener), "://") + 3;
     }
     return host;
 }
@@ -291,6 +292,26 @@ static bool
 has_secret(const struct http_exchange *exchange)
 {
     return exchange->conn->port->settings->secret[0] != '\0';
+}
+
+/* Add curl's option for the Unix socket that the request came through, if any.
+ * A name that would need quoting is left for the reader to fill in. */
+static bool
+add_socket_option(struct http_buffer *out, const struct http_listener *listener)
+{
+    bool abstract = false;
+    const char *name = rpcrt__unix_name(listener->address, &abstract);
+
+    if (name == NULL) {
+        return true;
+    }
+    if (name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                          "0123456789._-/@")] != '\0') {
+        name = "SOCKET";
+    }
+    return http_add_text(out, abstract ? "--abstract-unix-socket "
+                                       : "--unix-socket ") &&
+           http_add_text(out, name) && http_add_text(out, " ");
 }
 
 static bool
@@ -308,6 +329,7 @@ add_method(struct http_buffer *out, const struct http_exchange *exchange,
                                   "client of gRPC or Connect\n");
     }
     return http_add_text(out, "curl ") &&
+           add_socket_option(out, exchange->conn->listener) &&
            http_add_text(out, streams ? "-N " : "") &&
            http_add_text(out, secure ? "--cacert CA.pem " : "") &&
            http_add_text(out, mutual ? "--cert CERT.pem --key KEY.pem " : "") &&

@@ -33,6 +33,7 @@
 #define N_CROWD 16u
 
 #define SETUP "rpcrt:setup"
+#define STOP "rpcrt:stop"
 
 struct endpoint {
     struct rpcrt__source source; /* with the socket of a listener */
@@ -415,10 +416,23 @@ listener_ready(struct rpcrt__source *source, unsigned events)
 
     (void)events;
     pthread_mutex_lock(&listener->lock);
-    if (!listener->closed) {
+    if (!listener->closed && listener->source.fd >= 0) {
         accept_some(listener);
     }
     pthread_mutex_unlock(&listener->lock);
+}
+
+static void
+close_socket(struct endpoint *endpoint)
+{
+    if (endpoint->source.fd >= 0) {
+        if (!endpoint->borrowed) {
+            /* A child between fork() and exec() has it, too. */
+            (void)shutdown(endpoint->source.fd, SHUT_RDWR);
+        }
+        (void)close(endpoint->source.fd);
+        endpoint->source.fd = -1;
+    }
 }
 
 static int
@@ -433,8 +447,9 @@ listener_bind(void *arg)
         listener->borrowed = true;
         rpcrt__socket_adopt(listener->source.fd);
     } else if (!listener->in_process) {
-        rv = rpcrt__socket_listen(listener->url, listener->mode,
-                                  &listener->source.fd);
+        rv =
+            rpcrt__socket_listen(listener->url, listener->mode,
+                                 listener->setup.v6_only, &listener->source.fd);
         if (rv == 0 && strcmp(listener->url->u_scheme, "ipc") == 0) {
             rpcrt__socket_path_note(listener->url->u_path, &listener->file);
         }
@@ -463,20 +478,24 @@ listener_accept(void *arg, nni_aio *aio)
     pthread_mutex_unlock(&listener->lock);
 }
 
-/* -- options, which are set before it starts ------------------------------- */
+/* -- options --------------------------------------------------------------- */
 
 static int
 endpoint_getopt(void *arg, const char *name, void *to, size_t *size,
                 nni_type type)
 {
     const struct endpoint *endpoint = arg;
+    bool whole = strcmp(name, NNG_OPT_LOCADDR) == 0;
     nng_sockaddr address;
     int rv;
 
-    if (strcmp(name, NNG_OPT_TCP_BOUND_PORT) != 0) {
+    if (!whole && strcmp(name, NNG_OPT_TCP_BOUND_PORT) != 0) {
         return NNG_ENOTSUP;
     }
     rv = rpcrt__socket_address(endpoint->source.fd, false, &address);
+    if (rv == 0 && whole) {
+        return nni_copyout_sockaddr(&address, to, size, type);
+    }
     /* The port has the same place for both families. */
     return rv != 0
                ? rv
@@ -501,6 +520,11 @@ endpoint_setopt(void *arg, const char *name, const void *from, size_t size,
         memcpy(&endpoint->setup, from, size);
         endpoint->options.tls = endpoint->setup.tls;
         rv = 0;
+    } else if (strcmp(name, STOP) == 0) {
+        pthread_mutex_lock(&endpoint->lock);
+        close_socket(endpoint);
+        pthread_mutex_unlock(&endpoint->lock);
+        rv = 0;
     }
     return rv;
 }
@@ -516,6 +540,13 @@ rpcrt__nng_listener_setup(nng_listener listener,
                           const struct rpcrt__nng_setup *setup)
 {
     return nng_listener_set(listener, SETUP, setup, sizeof *setup);
+}
+
+/* Keep the endpoint: pipes and queued handshakes still point to it. */
+void
+rpcrt__nng_listener_stop(nng_listener listener)
+{
+    (void)nng_listener_set_bool(listener, STOP, true);
 }
 
 /* -- life ------------------------------------------------------------------ */
@@ -562,14 +593,7 @@ endpoint_close(void *arg)
     rpcrt__socket_path_remove(&endpoint->file);
     pthread_mutex_unlock(&endpoint->lock);
     rpcrt__source_remove(&endpoint->source);
-    if (endpoint->source.fd >= 0) {
-        if (!endpoint->borrowed) {
-            /* A child between fork() and exec() has it, too. */
-            (void)shutdown(endpoint->source.fd, SHUT_RDWR);
-        }
-        (void)close(endpoint->source.fd);
-        endpoint->source.fd = -1;
-    }
+    close_socket(endpoint);
 }
 
 static void

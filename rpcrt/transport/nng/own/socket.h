@@ -5,29 +5,13 @@
 #ifndef RPCRT_TRANSPORT_NNG_OWN_SOCKET_H
 #define RPCRT_TRANSPORT_NNG_OWN_SOCKET_H
 
+#include "transport/sockets.h"
 #include <nng/nng.h>
-#include <stdbool.h>
-#include <sys/stat.h>
 
-/* Listen at the address of a URL; may block to look up a name. The file of a
- * Unix socket gets `mode`, unless that is 0; the file of a server that is gone
- * is replaced. */
-int rpcrt__socket_listen(const nng_url *url, mode_t mode, int *ret_fd);
-
-/* The file of a Unix socket, wherever the process moves. */
-struct rpcrt__socket_path {
-    char *path; /* absolute; NULL: there is none */
-    dev_t device;
-    ino_t inode;
-};
-
-/* Note the file that was just made. Without memory it will stay behind. */
-void rpcrt__socket_path_note(const char *path,
-                             struct rpcrt__socket_path *ret_file);
-
-/* Remove it, unless another server has put its own there; while the socket is
- * open, as it keeps its inode from being used again. */
-void rpcrt__socket_path_remove(struct rpcrt__socket_path *file);
+/* Listen at the address of a URL; may block to look up a name. `mode` is for
+ * rpcrt__unix_listen(), and `v6_only` for rpcrt__tcp_listen(). */
+int rpcrt__socket_listen(const nng_url *url, mode_t mode, bool v6_only,
+                         int *ret_fd);
 
 /* Connect to a Unix socket; NNG_EAGAIN: its queue is full. */
 int rpcrt__socket_connect(const nng_url *url, int *ret_fd);

@@ -34,7 +34,7 @@ class Service:
 
 
 def connect(url: str) -> grpc.Channel:
-    target = urlsplit(url).netloc
+    target = url if url.startswith("unix") else urlsplit(url).netloc
     if url.startswith("https:"):
         return grpc.secure_channel(target, grpc.ssl_channel_credentials())
     return grpc.insecure_channel(target)

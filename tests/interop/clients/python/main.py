@@ -1,6 +1,7 @@
 """Checks by the clients that Debian has: curl and python3-grpcio.
 
 usage: main.py SCHEMA URL [WORD...]     (words choose checks)
+URL may also be the address of a Unix socket, which only grpcio calls.
 """
 
 import os
@@ -14,7 +15,8 @@ from suite import Suite
 schema, url, *words = sys.argv[1:]
 suite = Suite()
 add_grpcio_checks(suite, Schema(schema), url)
-add_curl_checks(suite, url.rstrip("/"))
+if not url.startswith("unix"):
+    add_curl_checks(suite, url.rstrip("/"))
 passed = suite.run(words)
 sys.stdout.flush()
 # At once: gRPC's threads may still wait for a check that hangs.

@@ -2,6 +2,7 @@
 
 usage: reference_server.py SCHEMA PORT [OPTION=NUMBER...]
 It prints its address (port 0: any), and when it is ended, how many connections made calls.
+PORT may also be the address of a Unix socket, such as unix:PATH.
 It has reflection if the schema includes grpc/reflection/v1alpha/reflection.proto.
 Options are those of gRPC's core, such as grpc.max_connection_age_ms.
 """
@@ -17,7 +18,7 @@ import grpc
 from schema import Schema
 
 schema = Schema(sys.argv[1])
-port = int(sys.argv[2])
+port = sys.argv[2]
 options = [(name, int(number)) for name, number in (word.split("=") for word in sys.argv[3:])]
 types = schema.types
 testing = schema.testing
@@ -156,9 +157,10 @@ server.add_generic_rpc_handlers(
         service("grpc.reflection.v1alpha.ServerReflection", ServerReflectionInfo=reflect),
     )
 )
-bound = server.add_insecure_port(f"127.0.0.1:{port}")
+on_socket = port.startswith("unix")
+bound = server.add_insecure_port(port if on_socket else f"127.0.0.1:{port}")
 server.start()
-print(f"http://127.0.0.1:{bound}", flush=True)
+print(port if on_socket else f"http://127.0.0.1:{bound}", flush=True)
 ended.wait()
 print(f"{len(peers)} connections", flush=True)
 server.stop(None)

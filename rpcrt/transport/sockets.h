@@ -1,0 +1,84 @@
+/*
+ * Opens listening sockets and connects to Unix sockets, for both transports.
+ * All sockets are non-blocking and closed on exec.
+ */
+#ifndef RPCRT_TRANSPORT_SOCKETS_H
+#define RPCRT_TRANSPORT_SOCKETS_H
+
+#include "core/error.h"
+#include <netdb.h>
+#include <stdbool.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+/* Listen on the first address in `info`. With `v6_only`, "[::]" leaves IPv4 to
+ * another socket. Returns the socket, or -1 with errno. */
+int rpcrt__tcp_listen(const struct addrinfo *info, bool v6_only);
+
+/* -- Unix sockets ---------------------------------------------------------- */
+
+/* Return what is wrong with a socket's path or abstract name, or NULL. */
+const char *rpcrt__unix_check(const char *name, bool abstract);
+
+/* Connect without blocking. Returns the socket, or -1 with errno; EAGAIN means
+ * that the server's backlog is full. */
+int rpcrt__unix_connect(const char *name, bool abstract);
+
+/* Explain a failed connect if the cause is a missing socket file. */
+bool rpcrt__unix_explain_missing(const char *path,
+                                 struct rpcrt__error *ret_why);
+
+/* Listen, and replace a socket file that a dead server has left. The file gets
+ * `mode` before any client can connect; 0 leaves the mode to the umask. Returns
+ * the socket, or -1 with errno. */
+int rpcrt__unix_listen(const char *name, bool abstract, mode_t mode);
+
+/* -- socket files ---------------------------------------------------------- */
+
+/* Refuse a path that holds anything but a socket. Call this before listening,
+ * because connect() can't tell such a file from a stale socket. */
+enum rpcrt_code rpcrt__socket_path_check(const char *path, const char *address,
+                                         struct rpcrt__error *ret_error);
+
+/* Identifies a socket file, even after the process has changed directory. */
+struct rpcrt__socket_path {
+    char *path; /* absolute; NULL: there is no file */
+    dev_t device;
+    ino_t inode;
+};
+
+/* Remember a file that was just made. Without memory it is never removed. */
+void rpcrt__socket_path_note(const char *path,
+                             struct rpcrt__socket_path *ret_file);
+
+/* Remove the file, unless another server has replaced it. Call this before
+ * closing the socket, which keeps the inode number from being reused. */
+void rpcrt__socket_path_remove(struct rpcrt__socket_path *file);
+
+/* The permissions of a socket file. */
+struct rpcrt__socket_access {
+    mode_t mode;
+    uid_t uid; /* (uid_t)-1: unchanged */
+    gid_t gid; /* (gid_t)-1: unchanged */
+};
+
+/* Check the mode, and look up the owner and group by name or number. Either may
+ * be NULL. Returns INVALID_ARGUMENT with a message that names the bad value. */
+enum rpcrt_code
+rpcrt__socket_access_find(unsigned mode, const char *owner, const char *group,
+                          struct rpcrt__error *ret_error,
+                          struct rpcrt__socket_access *ret_access);
+
+/* Return the mode to listen with until rpcrt__socket_access_apply() has run.
+ * It admits only the owner, and is never 0, which would mean the umask. */
+static inline mode_t
+rpcrt__socket_access_first_mode(const struct rpcrt__socket_access *access)
+{
+    return (access->mode & S_IRWXU) | S_IRUSR;
+}
+
+/* Set the file's group, mode and owner. Returns an errno, or 0. */
+int rpcrt__socket_access_apply(const struct rpcrt__socket_access *access,
+                               const char *path);
+
+#endif
