@@ -358,6 +358,7 @@ Test(otlp_peer, splits_every_kind_of_address)
         {"ipc:///run/a", "/run/a 0"},
         {"unix:///run/a", "/run/a 0"},
         {"unix-abstract:a", "a 0"},
+        {"connect+h2+unix:a+unix:b", "a+unix:b 0"},
         {"inproc://a", ""},
         {"file://servers", ""},
         {"ipc://a,ipc://b", ""},

@@ -93,11 +93,15 @@ otlp_peer_split(const char *address, char ret_host[OTLP_NAME_SIZE],
                 unsigned *ret_port)
 {
     const char *rest = strstr(address, "://");
+    const char *on_socket = strstr(address, "+unix");
 
     *ret_port = 0;
     /* A channel's list of servers, if the call ended before one was chosen. */
     if (strchr(address, ',') != NULL) {
         return false;
+    }
+    if (on_socket != NULL && on_socket < address + strcspn(address, ":")) {
+        address = on_socket + 1; /* as in "connect+unix:PATH" */
     }
     if (skip(&address, "ipc://") || skip(&address, "unix-abstract:") ||
         skip(&address, "unix://") || skip(&address, "unix:")) {
