@@ -184,13 +184,45 @@ string_of(const ProtobufCFieldDescriptor *field, const void *member)
     return (struct rpcrt__json_slice){string, strlen(string)};
 }
 
+/* Write a string with U+FFFD for each byte that is not UTF-8. */
+static void
+put_repaired(struct print *print, struct rpcrt__json_slice string)
+{
+    struct rpcrt__json_buffer *text = &print->scratch;
+    const uint8_t *data = (const uint8_t *)string.data;
+
+    text->size = 0;
+    for (size_t at = 0, n; at<string.size; at += n> 0 ? n : 1) {
+        n = rpcrt__utf8_character_size(data + at, string.size - at);
+        if (n > 0) {
+            rpcrt__json_buffer_add(text, data + at, n);
+        } else {
+            rpcrt__json_buffer_add(text, "\xef\xbf\xbd", 3);
+        }
+    }
+    (void)rpcrt__json_put_string(&print->writer, (const char *)text->data,
+                                 text->size);
+}
+
 static bool
 print_string(struct print *print, const ProtobufCMessage *message,
              struct rpcrt__json_slice string)
 {
-    return rpcrt__json_put_string(&print->writer, string.data, string.size) ||
-           refuse(print, RPCRT_INVALID_ARGUMENT, message,
-                  "a string that is not UTF-8");
+    const struct rpcrt_json_hooks *hooks = print->schema.hooks;
+    size_t start = print->writer.out.size;
+
+    if (rpcrt__json_put_string(&print->writer, string.data, string.size)) {
+        return true;
+    }
+    (void)refuse(print, RPCRT_INVALID_ARGUMENT, message,
+                 "a string that is not UTF-8");
+    if (hooks->warn == NULL) {
+        return false;
+    }
+    hooks->warn(hooks->arg, print->error.text);
+    print->writer.out.size = start;
+    put_repaired(print, string);
+    return true;
 }
 
 /* One value of a field; `member` points to it as the generated struct has it.

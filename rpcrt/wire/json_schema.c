@@ -5,6 +5,7 @@
 #include "wire/json_schema.h"
 
 #include "wire/editions.h"
+#include <rpcrt/pack.h>
 #include <string.h>
 
 #define GOOGLE "google.protobuf."
@@ -100,8 +101,9 @@ file_at(struct rpcrt__json_schema *schema, size_t i)
 
 /* -- types with a form of their own ---------------------------------------- */
 
-/* Types of fields 1, 2, ... as letters, repeated ones in upper case. Somebody
- * may have a message of that name with other fields. */
+/* Types of fields 1, 2, ... as letters, repeated ones in upper case. 't' is a
+ * string that may be bytes in C. Somebody may have a message of that name with other
+ * fields. */
 static bool
 has_shape(const ProtobufCMessageDescriptor *descriptor, const char *shape)
 {
@@ -115,6 +117,10 @@ has_shape(const ProtobufCMessageDescriptor *descriptor, const char *shape)
         const ProtobufCFieldDescriptor *field = &descriptor->fields[i];
         char letter = letters[field->type];
 
+        if (shape[i] == 't' &&
+            (letter == 's' || (field->flags & RPCRT_FIELD_STRING_BYTES) != 0)) {
+            letter = 't';
+        }
         if (field->label == PROTOBUF_C_LABEL_REPEATED) {
             letter = (char)(letter - 'a' + 'A');
         }
@@ -144,12 +150,12 @@ well_known(const ProtobufCMessageDescriptor *descriptor)
         {"Int32Value", "i", RPCRT__JSON_WRAPPER},
         {"Int64Value", "l", RPCRT__JSON_WRAPPER},
         {"ListValue", "M", RPCRT__JSON_LIST_VALUE},
-        {"StringValue", "s", RPCRT__JSON_WRAPPER},
+        {"StringValue", "t", RPCRT__JSON_WRAPPER},
         {"Struct", "M", RPCRT__JSON_STRUCT},
         {"Timestamp", "li", RPCRT__JSON_TIMESTAMP},
         {"UInt32Value", "u", RPCRT__JSON_WRAPPER},
         {"UInt64Value", "w", RPCRT__JSON_WRAPPER},
-        {"Value", "edsomm", RPCRT__JSON_VALUE},
+        {"Value", "edtomm", RPCRT__JSON_VALUE},
     };
     size_t prefix = sizeof GOOGLE - 1;
     size_t i;
@@ -161,7 +167,7 @@ well_known(const ProtobufCMessageDescriptor *descriptor)
         if (strcmp(descriptor->name + prefix, types[i].name) == 0 &&
             has_shape(descriptor, types[i].shape) &&
             (types[i].kind != RPCRT__JSON_STRUCT ||
-             has_shape(descriptor->fields[0].descriptor, "sm"))) {
+             has_shape(descriptor->fields[0].descriptor, "tm"))) {
             return types[i].kind;
         }
     }

@@ -161,6 +161,12 @@ rpcrt_types_skip_invalid(struct rpcrt_types *types, rpcrt_types_skip_fn *fn,
     types->skip_arg = arg;
 }
 
+void
+rpcrt_types_use_string_bytes(struct rpcrt_types *types)
+{
+    types->string_bytes = true;
+}
+
 void *
 rpcrt__types_alloc(struct rpcrt_types *types, size_t n, size_t size)
 {

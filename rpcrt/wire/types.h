@@ -81,6 +81,7 @@ struct rpcrt_types {
     size_t n_services;
     rpcrt_types_skip_fn *skip; /* NULL: invalid definitions are errors */
     void *skip_arg;
+    bool string_bytes; /* string fields are bytes in C */
     bool linked;
 };
 

@@ -11,6 +11,7 @@
 #include "wire/json_forms.h"
 
 #include <math.h>
+#include <rpcrt/pack.h>
 #include <string.h>
 
 /* As it lies in a message. */
@@ -195,6 +196,10 @@ rpcrt__types_default(struct rpcrt_types *types,
         rpcrt__utf8_valid_size((const uint8_t *)text, size) == size) {
         if (made->type == PROTOBUF_C_TYPE_STRING) {
             return text;
+        }
+        if ((made->flags & RPCRT_FIELD_STRING_BYTES) != 0) {
+            value->bytes = (ProtobufCBinaryData){size, (uint8_t *)text};
+            return value;
         }
         done = value_read(types, made, text, value);
     }

@@ -4,6 +4,7 @@
  */
 #include "wire/types.h"
 
+#include <rpcrt/pack.h>
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
@@ -352,6 +353,14 @@ reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     return &found->made;
 }
 
+/* Check for the types whose strings the JSON code reads as C strings. */
+static bool
+needs_c_strings(const struct rpcrt__types_symbol *symbol)
+{
+    return strcmp(symbol->name, "google.protobuf.Any") == 0 ||
+           strcmp(symbol->name, "google.protobuf.FieldMask") == 0;
+}
+
 static void
 field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
            struct rpcrt__types_field *field, ProtobufCFieldDescriptor *made)
@@ -364,6 +373,11 @@ field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     made->id = (uint32_t)field->number;
     made->label = label_of(field);
     made->type = c_types[field->type];
+    if (made->type == PROTOBUF_C_TYPE_STRING && types->string_bytes &&
+        !needs_c_strings(symbol)) {
+        made->type = PROTOBUF_C_TYPE_BYTES;
+        made->flags |= RPCRT_FIELD_STRING_BYTES;
+    }
     if (field->oneof > 0) {
         made->flags |= PROTOBUF_C_FIELD_FLAG_ONEOF;
     }

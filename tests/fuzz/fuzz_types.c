@@ -72,6 +72,9 @@ link_and_use(const uint8_t *data, size_t size, bool skips)
         return;
     }
     rpcrt_types_skip_invalid(types, skips ? check_text : NULL, NULL);
+    if (skips) { /* as rpcctl does */
+        rpcrt_types_use_string_bytes(types);
+    }
     code = rpcrt_types_add_set(types, data, size);
     while (code == RPCRT_OK && rpcrt_types_missing(types) != NULL) {
     }

@@ -46,8 +46,9 @@ struct rpcrt_json_hooks {
      *
      * Printing then writes a value that JSON can't represent as an object with
      * "@error", and either its plain fields or its bytes in "@value". It also
-     * warns of unknown fields. Parsing keeps the text of an Any of unknown type,
-     * in a form that only printing with this hook understands. */
+     * warns of unknown fields, and replaces invalid UTF-8 with U+FFFD. Parsing
+     * keeps the text of an Any of unknown type, in a form that only printing
+     * with this hook understands. */
     void (*warn)(void *arg, const char *text);
     void *arg;
     /* Ends the message about an unknown type, and says what to do. */

@@ -71,6 +71,14 @@ RPCRT_API void rpcrt_types_skip_invalid(struct rpcrt_types *types,
                                         rpcrt_types_skip_fn *fn, void *arg);
 
 /**
+ * Let strings hold U+0000 and invalid UTF-8, for tools that show whatever a
+ * server sends. Call this before linking. String fields then have the type
+ * PROTOBUF_C_TYPE_BYTES and the flag RPCRT_FIELD_STRING_BYTES, and stay strings
+ * in JSON. The fields of Any and FieldMask remain C strings.
+ */
+RPCRT_API void rpcrt_types_use_string_bytes(struct rpcrt_types *types);
+
+/**
  * Add one file. The descriptor is copied. You may add its imports later. Adding
  * the same file again does nothing.
  *
