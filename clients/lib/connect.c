@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define BEARER "Bearer "
 
@@ -98,6 +99,33 @@ tls_named(const char *address)
            strstr(address, "connects+") != NULL;
 }
 
+/* Check whether a file:// list names a server with TLS. The channel reports what is
+ * wrong with the file. A pipe is left alone, because it can be read only once. */
+static bool
+tls_listed(const char *address)
+{
+    static const char scheme[] = "file://";
+    char line[2 * RPCRT_ADDRESS_SIZE];
+    struct rpcrt__lines lines = {.file = NULL};
+    struct stat status;
+    bool found = false;
+
+    if (strncmp(address, scheme, strlen(scheme)) == 0 &&
+        stat(address + strlen(scheme), &status) == 0 &&
+        S_ISREG(status.st_mode)) {
+        lines.file = fopen(address + strlen(scheme), "re");
+    }
+    if (lines.file == NULL) {
+        return false;
+    }
+    while (!found && rpcrt__lines_next(&lines, line, sizeof line)) {
+        line[strcspn(line, "#")] = '\0';
+        found = tls_named(line);
+    }
+    (void)fclose(lines.file);
+    return found;
+}
+
 /* A name gets TLS as soon as one flag of TLS is given, and never goes on
  * without. */
 bool
@@ -107,7 +135,8 @@ cli_tls_choose(const struct cli *cli, struct rpcrt_channel_options *options)
     const char *why = NULL;
 
     if (!rpcrt_address_uses_tls(cli->address) ||
-        (!tls_given(tls) && !tls_named(cli->address))) {
+        (!tls_given(tls) && !tls_named(cli->address) &&
+         !tls_listed(cli->address))) {
         return true;
     }
     if (tls->cert_file != NULL && tls->key_file == NULL) {

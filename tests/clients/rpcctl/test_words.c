@@ -30,6 +30,23 @@ Test(rpcctl_words, have_the_address_before_or_behind_the_command, .timeout = 60)
     EXPECT_IN(desk.result.err, "'ipc://other': expected JSON");
 }
 
+Test(rpcctl_words, may_name_a_list_of_servers_with_tls, .timeout = 60)
+{
+    char text[400];
+    char path[160];
+    char list[200];
+
+    DESK(desk, "tls");
+    cr_assert_eq(setenv("SSL_CERT_FILE", bed_cert("ca.pem"), 1), 0);
+    (void)snprintf(text, sizeof text, "# servers\n%s\n", desk.bed.address);
+    (void)snprintf(list, sizeof list, "file://%s",
+                   desk_write(&desk, "list", text, path));
+    /* The system's CAs accept the server, which then asks for a certificate. */
+    EXPECT_EXIT(&desk, 64 + RPCRT_UNAVAILABLE,
+                RPCCTL_BARE(&desk, list, "health"));
+    EXPECT_IN(desk.result.err, "--tls-cert FILE and --tls-key FILE are");
+}
+
 Test(rpcctl_words, ask_for_help_in_any_way, .timeout = 60)
 {
     DESK(desk, NULL);
