@@ -106,6 +106,7 @@ fetch_run(void *arg)
         return NULL;
     }
     rpcrt_types_skip_invalid(types, skip_quietly, NULL);
+    rpcrt_types_use_string_bytes(types);
     if (!rpcctl_reflect_symbol(fetch->cli, lookup->name, types) ||
         rpcrt_types_link(types) != RPCRT_OK ||
         file_in(types, lookup->name) == NULL) {

@@ -12,6 +12,7 @@
 #include "lib/output.h"
 
 #include <protobuf-c/protobuf-c.h>
+#include <rpcrt/pack.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -118,7 +119,9 @@ type_of(const ProtobufCFieldDescriptor *field)
          strcmp(message->name, "google.protobuf.BoolValue") == 0)) {
         return message->fields[0].type;
     }
-    return field->type;
+    return (field->flags & RPCRT_FIELD_STRING_BYTES) != 0
+               ? PROTOBUF_C_TYPE_STRING
+               : field->type;
 }
 
 /* Whether a text may have been meant as base64. */
@@ -445,6 +448,37 @@ rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *what,
     return false;
 }
 
+/* Tell a JSON value from an item. Requests such as StringValue aren't objects. The key
+ * of an item may begin with a quote or a bracket, so the end counts too. */
+static bool
+looks_like_json(const char *text)
+{
+    static const char spaces[] = " \t\r\n";
+    size_t size;
+    size_t i = 1;
+
+    text += strspn(text, spaces);
+    size = strlen(text);
+    while (size > 0 && strchr(spaces, text[size - 1]) != NULL) {
+        size--;
+    }
+    if (size == 0 || text[0] == '{') {
+        return size > 0;
+    }
+    if (strchr(text, '=') == NULL) {
+        return strchr("\"[0123456789", text[text[0] == '-' && size > 1]) !=
+                   NULL ||
+               (size == 4 && strncmp(text, "true", size) == 0) ||
+               (size == 5 && strncmp(text, "false", size) == 0) ||
+               (size == 4 && strncmp(text, "null", size) == 0);
+    }
+    while (text[0] == '"' && i < size && text[i] != '"') {
+        i += text[i] == '\\' ? 2 : 1;
+    }
+    return text[0] == '"' ? i == size - 1
+                          : text[0] == '[' && text[size - 1] == ']';
+}
+
 bool
 rpcctl_request_read(const struct cli *cli, const struct rpcctl_method *what,
                     int argc, char **argv, ProtobufCMessage **ret_message,
@@ -458,7 +492,7 @@ rpcctl_request_read(const struct cli *cli, const struct rpcctl_method *what,
     *ret_exit = CLI_EXIT_FAILED;
     if (strcmp(first, "@-") == 0 || strcmp(first, "-") == 0) {
         done = cli_text(cli, "-", RPCCTL_REQUEST_SIZE_MAX, &text);
-    } else if (first[0] == '@' || first[strspn(first, " \t\n")] == '{') {
+    } else if (first[0] == '@' || looks_like_json(first)) {
         done = cli_text(cli, first, RPCCTL_REQUEST_SIZE_MAX, &text);
     } else {
         line = 0;

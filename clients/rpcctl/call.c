@@ -99,7 +99,8 @@ static const struct rpcrt__flag flags[] = {
      RPCRT__FLAG_SWITCH, .target = &defaults}};
 
 static const char help[] =
-    "The request is JSON, @FILE, @- for standard input, or a list of items:\n"
+    "The request is a JSON value, @FILE, @- for standard input, or a list of "
+    "items:\n"
     "  name=text  a.b=text  list[]=text  name:=5  name:='{\"a\": [1, 2]}'\n"
     "In items, bytes fields take text; in JSON they take base64: "
     "name:='\"aGk=\"'.\n"

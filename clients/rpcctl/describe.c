@@ -8,6 +8,8 @@
 #include <rpcrt/message.h>
 #include <string.h>
 
+static bool brief;
+
 static Google__Protobuf__FileDescriptorProto *
 unpack(const struct cli *cli, const struct rpcrt_file *file)
 {
@@ -68,31 +70,51 @@ describe_all(const struct cli *cli, const struct rpcrt_types *types)
     return 0;
 }
 
+/* Print the types that some messages use, unless --brief is given. */
+static bool
+describe_used(const struct cli *cli, const struct rpcrt_types *types,
+              const ProtobufCMessageDescriptor *const *messages, size_t n)
+{
+    return brief || rpcctl_used_print(cli, types, messages, n);
+}
+
 /* A method, and what it takes and returns. */
 static int
 describe_method(struct cli *cli, const char *name)
 {
     struct rpcctl_method what = {.types = NULL};
-    const char *messages[2];
+    const ProtobufCMessageDescriptor *messages[2];
     int exit_code = 0;
     bool done;
-    size_t i;
+    size_t n;
 
     if (!rpcctl_method_load(cli, name, &what, &exit_code)) {
         return exit_code;
     }
-    messages[0] = what.method->request->name;
-    messages[1] = what.method->reply->name;
+    messages[0] = what.method->request;
+    messages[1] = what.method->reply;
+    n = messages[0] != messages[1] ? 2 : 1;
     done = describe(cli, what.file, what.method->path + 1);
-    for (i = 0; i < 2 && done; i++) {
-        if (i == 0 || messages[0] != messages[1]) {
-            (void)putchar('\n');
-            done = describe(cli, rpcrt_types_file_of(what.types, messages[i]),
-                            messages[i]);
-        }
+    for (size_t i = 0; i < n && done; i++) {
+        (void)putchar('\n');
+        done = describe(cli, rpcrt_types_file_of(what.types, messages[i]->name),
+                        messages[i]->name);
     }
+    done = done && describe_used(cli, what.types, messages, n);
     rpcctl_types_free(what.types);
     return done ? 0 : CLI_EXIT_FAILED;
+}
+
+/* Print a service, an enum, or a message with the types that it uses. */
+static bool
+describe_type(const struct cli *cli, const struct rpcrt_types *types,
+              const char *name)
+{
+    const ProtobufCMessageDescriptor *message =
+        rpcrt_types_message(types, name);
+
+    return describe(cli, rpcrt_types_file_of(types, name), name) &&
+           (message == NULL || describe_used(cli, types, &message, 1));
 }
 
 /* Look for an enum among the types of a message's fields: the tables have no
@@ -173,7 +195,7 @@ run(struct cli *cli)
 
         file = rpcrt_types_file_of(types, name);
         if (file != NULL) {
-            exit_code = describe(cli, file, name) ? 0 : CLI_EXIT_FAILED;
+            exit_code = describe_type(cli, types, name) ? 0 : CLI_EXIT_FAILED;
             (void)rpcctl_skipped_print(cli, name);
         }
     }
@@ -182,13 +204,18 @@ run(struct cli *cli)
                                           : describe_method(cli, symbol);
 }
 
+static const struct rpcrt__flag flags[] = {
+    {"brief", NULL, "Leave out the messages and enums that fields use.",
+     RPCRT__FLAG_SWITCH, .target = &brief}};
+
 static const char help[] =
     "SYMBOL is a service, method, message or enum. Without it, prints "
     "everything.\n"
+    "A method or message is followed by the messages and enums that it uses.\n"
     "Comments are included if the descriptors have them.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 describe kv.v1.PutRequest\n"
     "  rpcctl --descriptors kv.set describe kv.v1.Kv/Put";
 
 const struct cli_command command_describe =
     CLI_COMMAND("describe", "[SYMBOL]", "print a symbol's .proto definition",
-                .help = help, .reads = true, .run = run);
+                .help = help, CLI_FLAGS(flags), .reads = true, .run = run);

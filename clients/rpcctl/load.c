@@ -5,6 +5,7 @@
  * stands still for a second makes all calls late that were due in it.
  */
 #include "rpcctl/load.h"
+#include "lib/output.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -194,6 +195,7 @@ take(struct run *run, struct rpcrt_call *call)
     } else if (load->failure[0] == '\0') {
         (void)snprintf(load->failure, sizeof load->failure, "%s: %s",
                        rpcrt_code_name(code), rpcrt_call_message(call));
+        output_plain(load->failure);
     }
     slot->next = run->free;
     run->free = slot;

@@ -115,10 +115,8 @@ rpcctl_warn(const struct cli *cli, const char *text)
 
 /* -- with -v --------------------------------------------------------------- */
 
-/* Whether a value of metadata gives access: it is not shown. Keys have any case, as they
- * were typed. */
-static bool
-is_secret(const char *key)
+bool
+rpcctl_is_secret(const char *key)
 {
     static const char *const words[] = {"authorization", "cookie", "token",
                                         "password",      "secret", "api-key"};
@@ -142,7 +140,7 @@ tell_entry(void *direction, const char *name, const char *value, size_t size)
 
     rpcctl_colour(stderr, RPCCTL_DIM);
     (void)fprintf(stderr, "%s%s: ", (const char *)direction, name);
-    if (is_secret(name)) {
+    if (rpcctl_is_secret(name)) {
         (void)fputs("[redacted]", stderr);
     } else if (strlen(name) > 4 &&
                strcmp(name + strlen(name) - 4, "-bin") == 0) {

@@ -4,6 +4,9 @@
  */
 #include "rpcctl/rpcctl.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 static const struct cli_command *const commands[] = {
     &command_ls,   &command_describe, &command_template,
     &command_call, &command_ui,       &command_health,
@@ -45,7 +48,18 @@ main(int argc, char **argv)
         .address_first = true,
         .token_help =
             "Send the first line of FILE as \"authorization: Bearer\"."};
+    /* cli_main() reorders argv, and a hint needs it as it was typed. */
+    char **typed = calloc((size_t)argc + 1, sizeof *typed);
+    int exit_code;
 
+    if (typed != NULL) {
+        memcpy(typed, argv, (size_t)argc * sizeof *typed);
+    }
     rpcctl_interrupt_begin();
-    return cli_main(&cli, argc, argv);
+    exit_code = cli_main(&cli, argc, argv);
+    if (exit_code == CLI_EXIT_USAGE && typed != NULL) {
+        rpcctl_grpcurl_hint(&cli, argc, typed);
+    }
+    free(typed);
+    return exit_code;
 }

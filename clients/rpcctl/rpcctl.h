@@ -131,6 +131,19 @@ void rpcctl_hooks_use(const struct rpcrt_types *types);
 /* Free the command's types, and those that were fetched. */
 void rpcctl_types_free(struct rpcrt_types *types);
 
+/* -- types that fields use: used.c ---------------------------------- */
+
+/* Print the messages and enums that some messages use, directly or not. The caller has
+ * printed those messages. False: the reason has been printed. */
+bool rpcctl_used_print(const struct cli *cli, const struct rpcrt_types *types,
+                       const ProtobufCMessageDescriptor *const *messages,
+                       size_t n_messages);
+
+/* -- hints: grpcurl.c ----------------------------------------------- */
+
+/* If a rejected command line is written as for grpcurl, print the one to type. */
+void rpcctl_grpcurl_hint(const struct cli *cli, int argc, char *const *argv);
+
 /* -- requests: body.c ----------------------------------------------- */
 
 /* The request that arguments make: one that is JSON or @FILE or @-, or any
@@ -175,6 +188,9 @@ bool rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
 
 /* Print a warning on standard error. The text may quote the server. */
 void rpcctl_warn(const struct cli *cli, const char *text);
+
+/* Check whether a metadata key names a credential, whose value must not be printed. */
+bool rpcctl_is_secret(const char *key);
 
 /* With -v: print on standard error what is sent, without secrets, and the outcome of a
  * call. */

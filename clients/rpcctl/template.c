@@ -8,18 +8,29 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Types may be used so often that all of it would have no end. */
+/* A few types that refer to each other can expand to millions of fields. The template
+ * then gets fewer levels. */
 #define DEPTH_MAX 12u
-#define SIZE_MAX_BYTES ((size_t)64 << 10)
+#define FIELDS_MAX 32768u
+
+struct template
+{
+    unsigned depth_max;
+    unsigned n_fields; /* visited so far */
+    bool failed;       /* too many fields or levels, or out of memory */
+    bool no_memory;
+};
 
 struct path {
+    struct template *template;
     const struct path *outer;
     const ProtobufCMessageDescriptor *type;
     unsigned depth;
+    bool is_element; /* of a repeated field or a map */
+    bool is_minimal; /* it gets only the fields that it can't do without */
 };
 
-static void put_message(FILE *out, const ProtobufCMessageDescriptor *type,
-                        const struct path *outer);
+static void put_message(FILE *out, const struct path *path);
 
 static void
 put_varint(FILE *out, uint64_t value)
@@ -37,37 +48,66 @@ put_tag(FILE *out, const ProtobufCFieldDescriptor *field, unsigned wire_type)
 }
 
 static bool
-is_within(const struct path *path, const ProtobufCMessageDescriptor *type)
+is_type(const ProtobufCMessageDescriptor *type, const char *name)
 {
-    for (; path != NULL; path = path->outer) {
-        if (path->type == type || path->depth >= DEPTH_MAX) {
-            return true;
-        }
+    return strcmp(type->name, name) == 0;
+}
+
+/* Check whether the template ends before a message: it is recursive, or too deep. */
+static bool
+is_cut(const struct path *path, const ProtobufCMessageDescriptor *type)
+{
+    if (path->is_minimal || path->depth >= path->template->depth_max) {
+        return true;
     }
-    return false;
+    while (path != NULL && path->type != type) {
+        path = path->outer;
+    }
+    return path != NULL;
+}
+
+/* Check whether a message would be invalid, or have no JSON, without a field. */
+static bool
+is_needed(const struct path *path, const ProtobufCFieldDescriptor *field)
+{
+    return field->label == PROTOBUF_C_LABEL_REQUIRED ||
+           is_type(path->type, "google.protobuf.Value") ||
+           (path->is_element && path->type->n_fields == 2 &&
+            field->label != PROTOBUF_C_LABEL_REPEATED &&
+            strcmp(field->name, "value") == 0 &&
+            strcmp(path->type->fields[0].name, "key") == 0);
 }
 
 static void
 put_inner(FILE *out, const ProtobufCFieldDescriptor *field,
-          const struct path *path)
+          const struct path *outer)
 {
+    struct template *template = outer->template;
+    const struct path path = {.template = template,
+                              .outer = outer,
+                              .type = field->descriptor,
+                              .depth = outer->depth + 1,
+                              .is_element =
+                                  field->label == PROTOBUF_C_LABEL_REPEATED,
+                              .is_minimal = is_cut(outer, field->descriptor)};
     char *bytes = NULL;
     size_t size = 0;
     FILE *inner;
 
-    if (is_within(path, field->descriptor) ||
-        ftell(out) > (long)SIZE_MAX_BYTES) {
+    if (path.is_minimal && !is_needed(outer, field)) {
         return;
     }
     inner = open_memstream(&bytes, &size);
-    if (inner == NULL) {
-        return;
+    if (inner != NULL) {
+        put_message(inner, &path);
     }
-    put_message(inner, field->descriptor, path);
-    (void)fclose(inner);
-    put_tag(out, field, 2);
-    put_varint(out, size);
-    (void)fwrite(bytes, 1, size, out);
+    if (inner == NULL || fclose(inner) != 0 || bytes == NULL) {
+        template->failed = template->no_memory = true;
+    } else {
+        put_tag(out, field, 2);
+        put_varint(out, size);
+        (void)fwrite(bytes, 1, size, out);
+    }
     free(bytes);
 }
 
@@ -123,9 +163,11 @@ has_rival(const ProtobufCMessageDescriptor *type, unsigned index)
     const ProtobufCFieldDescriptor *field = &type->fields[index];
     unsigned i;
 
-    for (i = 0; i < index; i++) {
-        if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
-            (type->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0) {
+        return false;
+    }
+    for (i = index; i-- > 0;) {
+        if ((type->fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
             type->fields[i].quantifier_offset == field->quantifier_offset) {
             return true;
         }
@@ -134,62 +176,107 @@ has_rival(const ProtobufCMessageDescriptor *type, unsigned index)
 }
 
 static void
-put_message(FILE *out, const ProtobufCMessageDescriptor *type,
-            const struct path *outer)
+put_message(FILE *out, const struct path *path)
 {
-    struct path path = {outer, type, outer != NULL ? outer->depth + 1 : 0};
-    unsigned i;
+    const ProtobufCMessageDescriptor *type = path->type;
+    struct template *template = path->template;
 
     /* {} says more than "@type" of nothing, and a mask can't have an empty path. */
-    if (strcmp(type->name, "google.protobuf.Any") == 0 ||
-        strcmp(type->name, "google.protobuf.FieldMask") == 0) {
+    if (is_type(type, "google.protobuf.Any") ||
+        is_type(type, "google.protobuf.FieldMask")) {
         return;
     }
-    for (i = 0; i < type->n_fields; i++) {
-        if (!has_rival(type, i)) {
-            put_field(out, &type->fields[i], &path);
+    template->n_fields += type->n_fields;
+    if (template->n_fields > FIELDS_MAX ||
+        path->depth >= RPCRT_MESSAGE_DEPTH_MAX) {
+        template->failed = true;
+    }
+    for (unsigned i = 0; i < type->n_fields && !template->failed; i++) {
+        if ((!path->is_minimal || is_needed(path, &type->fields[i])) &&
+            !has_rival(type, i)) {
+            put_field(out, &type->fields[i], path);
         }
     }
+}
+
+/* Build the message with template->depth_max levels below it; NULL if that fails. */
+static ProtobufCMessage *
+build(struct template *template, const ProtobufCMessageDescriptor *type)
+{
+    const struct path path = {.template = template, .type = type};
+    ProtobufCMessage *message = NULL;
+    char *bytes = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&bytes, &size);
+
+    if (out != NULL) {
+        put_message(out, &path);
+    }
+    if (out == NULL || fclose(out) != 0 || bytes == NULL) {
+        template->no_memory = true;
+    } else if (!template->failed) {
+        message =
+            protobuf_c_message_unpack(type, NULL, size, (const uint8_t *)bytes);
+        template->no_memory = message == NULL;
+    }
+    free(bytes);
+    return message;
+}
+
+/* Build the message with as many levels as fit. NULL: the reason has been printed. */
+static ProtobufCMessage *
+build_deepest(const struct cli *cli, const ProtobufCMessageDescriptor *type)
+{
+    struct template template = {.depth_max = DEPTH_MAX};
+    ProtobufCMessage *message = build(&template, type);
+    char warning[RPCRT_TEXT_SIZE];
+
+    while (message == NULL && !template.no_memory && template.depth_max > 0) {
+        template = (struct template){.depth_max = template.depth_max - 1};
+        message = build(&template, type);
+    }
+    if (template.no_memory) {
+        (void)cli_fail(cli, "out of memory");
+    } else if (message == NULL) {
+        (void)cli_fail(cli,
+                       "%s has required fields that are recursive, or too many",
+                       type->name);
+    } else if (template.depth_max < DEPTH_MAX) {
+        (void)snprintf(warning, sizeof warning,
+                       "the template is cut at depth %u, because it is too "
+                       "large; %s describe shows the other fields",
+                       template.depth_max, cli->program);
+        rpcctl_warn(cli, warning);
+    }
+    return message;
 }
 
 static int
 run(struct cli *cli)
 {
     struct rpcctl_method what = {.types = NULL};
-    ProtobufCMessage *message = NULL;
     int exit_code = CLI_EXIT_FAILED;
-    char *bytes = NULL;
-    size_t size = 0;
-    FILE *out;
+    ProtobufCMessage *message;
 
     if (!rpcctl_method_load(cli, cli->argv[0], &what, &exit_code)) {
         return exit_code;
     }
     (void)rpcctl_skipped_print(cli, what.method->request->name);
-    out = open_memstream(&bytes, &size);
-    if (out != NULL) {
-        put_message(out, what.method->request, NULL);
-        (void)fclose(out);
-        message = protobuf_c_message_unpack(what.method->request, NULL, size,
-                                            (const uint8_t *)bytes);
-    }
-    if (message == NULL) {
-        exit_code = cli_fail(cli, "%s has required fields that are recursive",
-                             what.method->request->name);
-    } else {
-        exit_code = rpcctl_print(cli, message, what.file, RPCCTL_DEFAULTS)
-                        ? 0
-                        : CLI_EXIT_FAILED;
+    message = build_deepest(cli, what.method->request);
+    exit_code = CLI_EXIT_FAILED;
+    if (message != NULL) {
+        if (rpcctl_print(cli, message, what.file, RPCCTL_DEFAULTS)) {
+            exit_code = 0;
+        }
         protobuf_c_message_free_unpacked(message, NULL);
     }
-    free(bytes);
     rpcctl_types_free(what.types);
     return exit_code;
 }
 
 static const char help[] =
     "Prints every field with a placeholder value; for a oneof, only its first "
-    "field.\n\n"
+    "field.\nA recursive message is left out where it occurs again.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 template Put >request.json\n"
     "  rpcctl tcp://127.0.0.1:7001 call Put @request.json";
 

@@ -91,6 +91,7 @@ rpcctl_types_load(struct cli *cli, const char *symbol,
     }
     skipped.n_reasons = 0;
     rpcrt_types_skip_invalid(types, skipped_add, NULL);
+    rpcrt_types_use_string_bytes(types);
     rpcctl_hooks_init(cli);
     if (file != NULL
             ? !file_load(cli, file, types)

@@ -72,13 +72,16 @@ Test(load, keeps_the_rate_that_was_asked_for, .timeout = 60)
     cr_assert_geq(number(desk.result.out, "seconds"), 0.49);
 }
 
+/* The message has U+202E, which would reverse the text on a terminal. */
 Test(load, tells_how_calls_failed, .timeout = 60)
 {
     struct desk desk;
 
     desk_open(&desk, "ipc");
     EXPECT_EXIT(&desk, 1,
-                RPCCTL(&desk, "load", "Fail", "code:=5", "text=no cup",
+                RPCCTL(&desk, "load", "Fail", "code:=5",
+                       "text=no \xe2\x80\xae"
+                       "cup",
                        "--count", "10"));
     EXPECT_IN(desk.result.out, "  NOT_FOUND                    10\n");
     EXPECT_IN(desk.result.err, "the first that failed: NOT_FOUND: no cup");

@@ -104,7 +104,7 @@ Test(rpcctl, describes_as_in_the_proto, .timeout = 60)
                                "    int32 number = 11;\n");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "sample.json.Maps"));
     EXPECT_IN(desk.result.out, "  map<sint64, string> s64 = 2;\n");
-    EXPECT_NOT_IN(desk.result.out, "Entry {");
+    EXPECT_NOT_IN(desk.result.out, "S64Entry");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "sample.json.Names"));
     EXPECT_IN(desk.result.out, "  int32 snake_case_name = 1;\n"
                                "  int32 custom = 2 [json_name = \"chosen "
