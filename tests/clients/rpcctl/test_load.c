@@ -80,9 +80,7 @@ Test(load, tells_how_calls_failed, .timeout = 60)
     desk_open(&desk, "ipc");
     EXPECT_EXIT(&desk, 1,
                 RPCCTL(&desk, "load", "Fail", "code:=5",
-                       "text=no \xe2\x80\xae"
-                       "cup",
-                       "--count", "10"));
+                       "text=no \342\200\256cup", "--count", "10"));
     EXPECT_IN(desk.result.out, "  NOT_FOUND                    10\n");
     EXPECT_IN(desk.result.err, "the first that failed: NOT_FOUND: no cup");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "load", "Count", "-o", "xml"));

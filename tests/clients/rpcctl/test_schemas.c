@@ -158,9 +158,9 @@ Test(schemas, a_request_may_be_any_json_value, .timeout = 60)
     EXPECT_OUT(&desk, "{\"\\\"a\\\"\":\"\\\"b\\\"\"}\n");
 }
 
-#define ZEROS                                                                  \
-    "{\"all\":{\"text\":\"a\\u0000b\",\"map\":{\"\\u0000\":\"\\u0000\"},"      \
-    "\"notes\":{\"\\u0000\":\"\\u0000\"},\"wrapped\":\"\\u0000\",\"empty\":\"\"}}"
+static const char zeros[] =
+    "{\"all\":{\"text\":\"a\\u0000b\",\"map\":{\"\\u0000\":\"\\u0000\"},"
+    "\"notes\":{\"\\u0000\":\"\\u0000\"},\"wrapped\":\"\\u0000\",\"empty\":\"\"}}\n";
 
 Test(schemas, strings_may_hold_any_bytes, .timeout = 60)
 {
@@ -170,8 +170,8 @@ Test(schemas, strings_may_hold_any_bytes, .timeout = 60)
         "message All { optional string text = 1 [default = 'a\\\\']; map<string, string> map = 2;"
         "  optional google.protobuf.Struct notes = 3;"
         "  optional google.protobuf.StringValue wrapped = 4; optional string empty = 5; }");
-    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", ZEROS, "--json"));
-    EXPECT_OUT(&desk, ZEROS "\n");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", zeros, "--json"));
+    EXPECT_OUT(&desk, zeros);
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Echo", "all.text=text", "--json"));
     EXPECT_OUT(&desk, "{\"all\":{\"text\":\"text\"}}\n");
     /* The reply is Latin-1. */
