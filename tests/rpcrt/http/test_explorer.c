@@ -8,11 +8,11 @@
 #include <string.h>
 
 #define BROWSER "Accept: text/html,application/xhtml+xml,*/*;q=0.8\r\n"
-/* The key and its answer are those of RFC 6455, section 1.3. */
-#define UPGRADE                                                                \
-    "Connection: Upgrade\r\nUpgrade: websocket\r\n"                            \
-    "Sec-WebSocket-Version: 13\r\n"                                            \
+#define OFFER(version)                                                         \
+    "Upgrade: websocket\r\nSec-WebSocket-Version: " version "\r\n"             \
     "Sec-WebSocket-Protocol: rpcrt.connect"
+#define UPGRADE "Connection: Upgrade\r\n" OFFER("13")
+/* The key and its answer are those of RFC 6455, section 1.3. */
 #define KEY "\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
 #define ACCEPTED "s3pPLMBiTxaQ9kYGzzhZRbK+xOo="
 
@@ -77,8 +77,12 @@ expect_closed(const struct ground *ground, const char *headers)
 
 Test(http_explorer, is_closed_to_clients_of_a_proxy, .timeout = 60)
 {
+    struct answer answer;
+
     GROUND(ground, &with_socket);
     expect_closed(&ground, "X-Forwarded-For: 192.0.2.1\r\n");
+    get(&ground, "/rpc", "X-Forwarded-For: 192.0.2.1\r\n", 404, &answer);
+    cr_assert_not_null(strstr(answer.body, "rpcrt_http_allow_local_pages()"));
 }
 
 Test(http_explorer, an_option_turns_it_off, .timeout = 60)
@@ -128,23 +132,29 @@ take(struct visitor *visitor, size_t size)
     return visitor->bytes + visitor->from - size;
 }
 
+/* Open a socket, with more text after the subprotocol "rpcrt.connect". */
 static void
-open_socket(struct visitor *visitor, const char *method)
+open_offering(struct visitor *visitor, const char *method, const char *offers)
 {
     char head[500] = "";
 
     visitor_say(visitor,
                 "GET /probe.v1.Probe/%s HTTP/1.1\r\nHost: localhost\r\n"
-                "Origin: http://localhost\r\n" UPGRADE
-                ", h.YTogMQphOiAyCg" /* a key may repeat: "a: 1", "a: 2" */
-                KEY "\r\n",
-                method);
+                "Origin: http://localhost\r\n" UPGRADE "%s" KEY "\r\n",
+                method, offers);
     for (size_t n = 0; strstr(head, "\r\n\r\n") == NULL; n++) {
         cr_assert_lt(n, sizeof head - 1);
         head[n] = (char)*take(visitor, 1);
     }
     cr_assert_eq(strncmp(head, "HTTP/1.1 101 ", 13), 0, "%s", head);
     cr_assert_not_null(strstr(head, ACCEPTED), "%s", head);
+}
+
+static void
+open_socket(struct visitor *visitor, const char *method)
+{
+    /* A key may repeat: "a: 1", "a: 2". */
+    open_offering(visitor, method, ", h.YTogMQphOiAyCg");
 }
 
 /* Send a short frame, byte by byte. */
@@ -268,6 +278,9 @@ Test(http_explorer, malformed_frames_close_the_socket, .timeout = 60)
         {{FINAL | PING, 0x80 | 126, 0, 126}, 8},      /* too long */
         {{FINAL | PING, 0x80 | 127, 0, 0, 0, 1}, 14}, /* 2^32 bytes */
         {{BINARY, 0x80, 0, 0, 0, 0, TEXT, 0x80}, 12}, /* interrupts a message */
+        {{BINARY, 0x80 | 127, 0x80}, 14},             /* 2^63 bytes */
+        {{BINARY, 0x80 | 126, 0, 125}, 8}, /* a shorter form exists */
+        {{BINARY, 0x80 | 127, [8] = 0xff, 0xff}, 14}, /* here, too */
     };
     char body[200];
 
@@ -279,6 +292,71 @@ Test(http_explorer, malformed_frames_close_the_socket, .timeout = 60)
         (void)expect_close(&visitor, 1002, body);
     }
     ground_check(&ground);
+}
+
+/* RFC 6455, 5.5.1, 7.4 and 8.1. */
+Test(http_explorer, text_and_close_frames_are_checked, .timeout = 60)
+{
+    static const struct {
+        unsigned opcode;
+        unsigned code;
+        const char *payload;
+    } cases[] = {
+        {TEXT, 1000, "\xf0\x9f\x90\x88"},
+        {TEXT, 1007, "\xff, and more"},
+        {TEXT, 1007, "\xf4\x90\x80\x80"}, /* above U+10FFFF */
+        {TEXT, 1007, "\xed\xa0\x80"},     /* a surrogate */
+        {TEXT, 1007, "cut \xc3"},
+        {CLOSE, 1002, "\x03"},
+        {CLOSE, 1002, "\x03\xe7"}, /* 999 */
+        {CLOSE, 1000, "\x03\xe8 caf\xc3\xa9"},
+        {CLOSE, 1007, "\x03\xe8 caf\xc3"},
+        {CLOSE, 1002, "\x03\xed"}, /* 1005 is never sent */
+        {CLOSE, 1000, "\x03\xf3"}, /* 1011 */
+        {CLOSE, 1002, "\x03\xf7"}, /* 1015 */
+        {CLOSE, 1000, "\x13\x87"}, /* 4999 */
+        {CLOSE, 1002, "\x13\x88"}, /* 5000 */
+    };
+    char body[200];
+
+    GROUND(ground, &with_socket);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        /* One write, with a mask of zeros: the server may close early. */
+        size_t size = strlen(cases[i].payload);
+        uint8_t frame[40] = {(uint8_t)(FINAL | cases[i].opcode),
+                             (uint8_t)(0x80 | size)};
+
+        VISITOR(visitor, &ground);
+        open_socket(&visitor, "Sum");
+        memcpy(frame + 6, cases[i].payload, size);
+        cr_assert(visitor_send(&visitor, frame, 6 + size));
+        (void)expect_close(&visitor, cases[i].code, body);
+    }
+}
+
+Test(http_explorer, a_character_may_span_fragments, .timeout = 60)
+{
+    char body[200];
+
+    GROUND(ground, &with_socket);
+    VISITOR(visitor, &ground);
+    open_socket(&visitor, "Sum");
+    send_frame(&visitor, TEXT, "\xe2\x82", 2);
+    send_frame(&visitor, FINAL | PING, "\xff", 1);
+    send_frame(&visitor, FINAL | MORE, "\xac", 1);
+    (void)expect_close(&visitor, 1000, body);
+}
+
+Test(http_explorer, other_subprotocols_are_ignored, .timeout = 60)
+{
+    struct answer answer;
+
+    GROUND(ground, &with_socket);
+    VISITOR(visitor, &ground);
+    open_offering(&visitor, "Chat", ", graph.v1.x");
+    /* The headers are found in a later field, too: these are damaged. */
+    get(&ground, "/probe.v1.Probe/Chat",
+        UPGRADE "\r\nSec-WebSocket-Protocol: other, h.!!!!" KEY, 400, &answer);
 }
 
 Test(http_explorer, bad_handshakes_are_rejected, .timeout = 60)
@@ -297,6 +375,15 @@ Test(http_explorer, bad_handshakes_are_rejected, .timeout = 60)
         &answer);
     get(&ground, chat, UPGRADE "\r\nSec-WebSocket-Key: short\r\n", 400,
         &answer);
+    get(&ground, chat,
+        UPGRADE "\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25j!Q==\r\n", 400,
+        &answer);
+    get(&ground, chat,
+        UPGRADE "\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQAA\r\n", 400,
+        &answer);                                      /* 18 bytes */
+    get(&ground, chat, OFFER("13") KEY, 400, &answer); /* no Connection */
+    get(&ground, chat, "Connection: Upgrade\r\n" OFFER("8") KEY, 400, &answer);
+    cr_assert_str_eq(answer_field(&answer, "sec-websocket-version"), "13");
     get(&ground, chat, UPGRADE ", h.!!!!" KEY, 400, &answer);
     get(&ground, chat, UPGRADE ", h.YTogYg" KEY, 400, &answer); /* "a: b" */
     get(&ground, chat, UPGRADE ", h.OnBhdGg6IC8K" KEY, 400,
@@ -320,6 +407,7 @@ Test(http_explorer, socket_takes_no_headers_of_a_proxy, .timeout = 60)
         "Zm9yd2FyZGVkOiBhCg",         /* forwarded: a */
         "eC1yZWFsLWlwOiBhCg",         /* x-real-ip: a */
         "b3JpZ2luOiBhCg",             /* origin: a */
+        "Y29va2llOiBhCg",             /* cookie: a */
         "aG9zdDogYQo",                /* host: a */
         "Y29udGVudC1sZW5ndGg6IDEK",   /* content-length: 1 */
         "eC11c2VyOiBhCg",             /* x-user: a */

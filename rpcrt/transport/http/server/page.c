@@ -502,8 +502,8 @@ http_page_answer(struct http_exchange *exchange, bool *ret_found)
 {
     static const char not_here[] =
         "This page is for this machine alone, without a proxy.\n"
-        "Others get it at an address that rpcrt_http_admin() names, or "
-        "--admin-listen.\n";
+        "To serve it to others, pass an address to "
+        "rpcrt_http_allow_local_pages() or --admin-listen.\n";
     const struct http_port *port = exchange->conn->port;
     bool hidden = port->settings->options.hide_methods;
     const char *verb = http_fields_get(&exchange->request, ":method");

@@ -14,13 +14,15 @@
 #include "transport/http/server/exchange.h"
 
 #include "core/alloc.h"
+#include "core/utf8.h"
 #include "transport/http/openssl.h"
 #include "transport/http/text.h"
 #include <openssl/sha.h>
 #include <string.h>
 
 #define PROTOCOL "rpcrt.connect"
-#define KEY_SIZE 24u
+#define VERSION "13"
+#define KEY_SIZE 24u /* 16 bytes in base64 */
 #define KEY_SUFFIX "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 
 /* Bits of a frame's first two bytes. */
@@ -39,11 +41,22 @@ enum opcode {
     OP_PONG = 10
 };
 
-enum close_code { CLOSE_NORMAL = 1000, CLOSE_PROTOCOL_ERROR = 1002 };
+enum close_code {
+    CLOSE_NORMAL = 1000,
+    CLOSE_PROTOCOL_ERROR = 1002,
+    CLOSE_NOT_UTF8 = 1007
+};
+
+/* A UTF-8 check of text that arrives in parts. All zero is the start. */
+struct utf8_check {
+    uint8_t pending[4]; /* an incomplete character */
+    size_t n_pending;   /* 0 if all text so far is valid and complete */
+};
 
 struct websocket {
     struct http_exchange *exchange; /* NULL once the connection is finished */
     enum opcode message; /* of a fragmented message; OP_MORE between them */
+    struct utf8_check text;
     /* The frame at hand. */
     uint8_t head[14];
     size_t n_head;
@@ -121,16 +134,37 @@ add_header(struct http_fields *request, size_t n_sent, const char *line,
            !is_reserved(name);
 }
 
+/* Find the offered subprotocol that starts with "h.", or return NULL. */
+static const char *
+find_headers_offer(const struct http_fields *request)
+{
+    for (size_t i = 0; i < request->n; i++) {
+        const char *at = http_field_value(request, i);
+
+        if (strcmp(http_field_name(request, i), "sec-websocket-protocol") !=
+            0) {
+            continue;
+        }
+        while (*at != '\0') {
+            at += strspn(at, ", \t");
+            if (strncmp(at, "h.", 2) == 0) {
+                return at;
+            }
+            at += strcspn(at, ",");
+        }
+    }
+    return NULL;
+}
+
 /* Add the headers that the client has put into a subprotocol. */
 static bool
 add_headers(struct http_fields *request)
 {
-    const char *offer =
-        strstr(http_fields_get(request, "sec-websocket-protocol"), "h.");
+    const char *offer = find_headers_offer(request);
     struct http_buffer lines = {.bytes = NULL};
     size_t n_sent = request->n;
-    bool good = offer == NULL ||
-                http_add_unbase64(&lines, offer + 2, strcspn(offer + 2, ", "));
+    bool good = offer == NULL || http_add_unbase64(&lines, offer + 2,
+                                                   strcspn(offer + 2, ", \t"));
 
     while (good && http_buffer_size(&lines) > 0) {
         const char *line = (const char *)http_buffer_at(&lines);
@@ -149,10 +183,13 @@ add_headers(struct http_fields *request)
 static bool
 is_handshake(const struct http_fields *request)
 {
+    static const char base64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                 "abcdefghijklmnopqrstuvwxyz0123456789+/";
     const char *key = http_fields_get(request, "sec-websocket-key");
 
-    return key != NULL && strlen(key) == KEY_SIZE &&
-           http_fields_has_word(request, "sec-websocket-version", "13") &&
+    return key != NULL && strspn(key, base64) == KEY_SIZE - 2 &&
+           strcmp(key + KEY_SIZE - 2, "==") == 0 &&
+           http_fields_has_word(request, "connection", "upgrade") &&
            http_fields_get(request, "content-length") == NULL &&
            http_fields_get(request, "transfer-encoding") == NULL;
 }
@@ -166,6 +203,15 @@ http_websocket_accept(struct http_exchange *exchange, struct http_refusal *why)
         why->status = 403;
         (void)rpcrt__error_set(&why->error, RPCRT_PERMISSION_DENIED,
                                "only the page at /rpc may open a WebSocket");
+        return false;
+    }
+    if (!http_fields_has_word(request, "sec-websocket-version", VERSION)) {
+        why->status = 400;
+        why->name = "sec-websocket-version";
+        why->value = VERSION;
+        (void)rpcrt__error_set(
+            &why->error, RPCRT_INVALID_ARGUMENT,
+            "the server only supports WebSocket version " VERSION);
         return false;
     }
     (void)http_fields_hide(request, ":method");
@@ -304,6 +350,57 @@ head_size(const struct websocket *socket)
     return size <= SHORT_SIZE_MAX ? 6 : size == 126 ? 8 : 14;
 }
 
+/* Check that a frame's length has 63 bits at most, in the shortest form. */
+static bool
+has_valid_size(const struct websocket *socket)
+{
+    switch (socket->n_head) {
+    case 8:
+        return socket->size > SHORT_SIZE_MAX;
+    case 14:
+        return socket->size > UINT16_MAX && socket->size <= INT64_MAX;
+    default:
+        return true;
+    }
+}
+
+/* Check the next part of a text. Returns false once the text is certain to be
+ * invalid; don't call it again after that. */
+static bool
+check_utf8(struct utf8_check *check, const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++) {
+        check->pending[check->n_pending++] = bytes[i];
+        if (rpcrt__utf8_character_size(check->pending, check->n_pending) > 0) {
+            check->n_pending = 0;
+        } else if (check->n_pending == sizeof check->pending) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Choose the code that answers the client's close frame. */
+static enum close_code
+close_code_for(const uint8_t *payload, size_t size)
+{
+    struct utf8_check reason = {.n_pending = 0};
+    unsigned code;
+
+    if (size < 2) {
+        return size == 0 ? CLOSE_NORMAL : CLOSE_PROTOCOL_ERROR;
+    }
+    /* The codes that may be sent: RFC 6455, 7.4, and IANA's registry. */
+    code = payload[0] * 256u + payload[1];
+    if (!(code >= 1000 && code <= 1003) && !(code >= 1007 && code <= 1014) &&
+        !(code >= 3000 && code <= 4999)) {
+        return CLOSE_PROTOCOL_ERROR;
+    }
+    return check_utf8(&reason, payload + 2, size - 2) && reason.n_pending == 0
+               ? CLOSE_NORMAL
+               : CLOSE_NOT_UTF8;
+}
+
 /* The head is complete. False if it breaks the protocol. */
 static bool
 begin_frame(struct websocket *socket)
@@ -317,6 +414,9 @@ begin_frame(struct websocket *socket)
     socket->size = socket->n_head == 6 ? socket->head[1] & ~MASKED : 0;
     for (size_t i = 2; i < socket->n_head - 4; i++) {
         socket->size = socket->size << 8 | socket->head[i];
+    }
+    if (!has_valid_size(socket)) {
+        return false;
     }
     if ((opcode & CONTROL) != 0) {
         return opcode <= OP_PONG && (socket->head[0] & FINAL) != 0 &&
@@ -332,9 +432,10 @@ begin_frame(struct websocket *socket)
 
 /* Read a part of the payload. */
 static bool
-read_payload(struct websocket *socket, const uint8_t *bytes, size_t size,
+read_payload(struct http_inbound *conn, const uint8_t *bytes, size_t size,
              size_t *ret_used)
 {
+    struct websocket *socket = conn->base.http;
     const uint8_t *mask = socket->head + socket->n_head - 4;
     bool control = (opcode_of(socket) & CONTROL) != 0;
     uint8_t part[1024];
@@ -348,8 +449,14 @@ read_payload(struct websocket *socket, const uint8_t *bytes, size_t size,
     }
     socket->n_read += n;
     *ret_used = n;
-    return control || socket->message != OP_BINARY ||
-           http_exchange_data(socket->exchange, part, n);
+    if (control) {
+        return true;
+    }
+    if (socket->message == OP_BINARY) {
+        return http_exchange_data(socket->exchange, part, n);
+    }
+    return check_utf8(&socket->text, part, n) ||
+           write_close(conn, CLOSE_NOT_UTF8);
 }
 
 static bool
@@ -361,7 +468,8 @@ end_frame(struct http_inbound *conn)
 
     socket->n_head = 0;
     if (opcode == OP_CLOSE) {
-        return write_close(conn, CLOSE_NORMAL);
+        return write_close(
+            conn, close_code_for(socket->control, (size_t)socket->size));
     }
     if (opcode == OP_PING) { /* a client that doesn't read misses some pongs */
         return http_buffer_size(&conn->base.out) >= HTTP_OUT_SIZE ||
@@ -370,6 +478,9 @@ end_frame(struct http_inbound *conn)
     }
     if (opcode == OP_PONG || (socket->head[0] & FINAL) == 0) {
         return true;
+    }
+    if (socket->text.n_pending > 0) {
+        return write_close(conn, CLOSE_NOT_UTF8);
     }
     socket->message = OP_MORE;
     return message != OP_TEXT || http_exchange_end(socket->exchange);
@@ -388,10 +499,10 @@ websocket_read(struct http_inbound *conn, const uint8_t *bytes, size_t size)
             if (socket->n_head == head_size(socket) && !begin_frame(socket)) {
                 return write_close(conn, CLOSE_PROTOCOL_ERROR);
             }
-        } else if (!read_payload(socket, bytes, size, &used)) {
+        } else if (!read_payload(conn, bytes, size, &used)) {
             return false;
         }
-        if (socket->n_head == head_size(socket) &&
+        if (!conn->finished && socket->n_head == head_size(socket) &&
             socket->n_read == socket->size && !end_frame(conn)) {
             return false;
         }
