@@ -130,6 +130,8 @@ A pet shop is open until Ctrl-C. In your browser:
   $web/shop/
 and with a look behind the counter, to break it:
   $panel
+Call its methods yourself in the explorer:
+  $web/rpc
 
 What to type in a terminal, such as petctl and kvctl, is in
   $dir/tips

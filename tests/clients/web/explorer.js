@@ -1,7 +1,8 @@
 // Journeys through the explorer, the page at /rpc: with the shop, a store, and gRPC's test service.
 import assert from "node:assert/strict";
 import { execFile, execFileSync } from "node:child_process";
-import { realpathSync } from "node:fs";
+import { mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { addPet, browser, SHOP } from "./browser.js";
@@ -12,6 +13,18 @@ const TOP = `${realpathSync(new URL(".", import.meta.url))}/../../..`;
 /** Run a line that the page shows. @param {string} line @param {Record<string, string>} [variables] */
 const run = async (line, variables) =>
   (await promisify(execFile)("sh", ["-c", line], { env: { PATH: `${PROGRAMS}:${process.env.PATH}`, ...variables } })).stdout;
+
+/** Types its input into sh on a pseudo-terminal, where curl and rpcctl print their arguments. */
+const TERMINAL = `import os, pty, subprocess, sys
+master, slave = pty.openpty()
+shell = subprocess.Popen(["sh"], stdin=slave)
+for line in [b"stty -echo", rb"""show() { printf '%s\\0' "$@"; }; alias curl=show rpcctl=show""", *sys.stdin.buffer.read().split(b"\\n"), b"exit"]:
+    os.write(master, line + b"\\n")
+shell.wait()`;
+
+/** Paste a line into a terminal, and return the arguments of its command. @param {string} line @param {Record<string, string>} [variables] */
+const paste = (line, variables) => execFileSync("/usr/bin/python3", ["-c", TERMINAL],
+  { input: line, env: { PATH: process.env.PATH, ...variables }, encoding: "utf8", timeout: 45000 }).split("\0").slice(0, -1);
 
 /** @param {string} program */
 const compile = (program) => execFileSync("cc", ["-fsyntax-only", "-std=c11", "-Wall", "-Wextra", "-Werror", `-I${TOP}/rpcrt/include`,
@@ -38,6 +51,92 @@ describe("the explorer", { concurrency: 2 }, () => {
   });
   after(() => Promise.all([store?.stop(), interop?.stop()]));
 
+  /** Open the page with the methods of library.proto, which no server has. @param {import("node:test").TestContext} t @param {object} [server] */
+  async function openLibrary(t, server = {}) {
+    const dir = mkdtempSync(`${tmpdir()}/explorer-`);
+    t.after(() => rmSync(dir, { recursive: true }));
+    execFileSync("protoc", ["-Itests/clients/web", `-I${process.env.PROTO ?? "/usr/include"}`, "--include_imports", "--include_source_info", `-o${dir}/schema`, "library.proto"], { cwd: TOP });
+    const explorer = new Explorer(await (await browser.newContext()).newPage());
+    await explorer.page.route("**/rpc/descriptors", (route) => route.fulfill({ path: `${dir}/schema` }));
+    await explorer.page.route("**/rpc/server.json", (route) => route.fulfill({ json: server }));
+    await explorer.visit(`${store.address}/rpc`);
+    return explorer;
+  }
+
+  test("whole comments and nested reply types can be read with the keyboard", async (t) => {
+    const explorer = await openLibrary(t), { page } = explorer, editor = page.locator("#editor"), type = page.locator("#reply-type");
+    assert.match(await editor.innerText(), /Required\. The shelf[^]*shelves\/\{shelf\}/);
+    assert.doesNotMatch(await editor.innerText(), /last sentence/);
+    await explorer.field("request_id").focus();
+    await page.keyboard.press("Tab");
+    await page.keyboard.press("Enter");
+    assert.match(await editor.innerText(), /last sentence/);
+    await explorer.field("book.state").selectOption("LENT");
+    assert.match(await editor.innerText(), /A reader has it/);
+
+    for (const name of ["Values of State", "Fields of Book", "Fields of Book"]) {
+      await type.locator("details:not([open]) > summary", { hasText: name }).last().press("Enter");
+      await type.locator("details[open]:not(:has(ol))").waitFor({ state: "detached" });
+    }
+    assert.match(await type.innerText(), /LENT\s+A reader has it/);
+    assert.equal(await type.getByText("sequel", { exact: true }).count(), 3);
+    await explorer.checkAccess("nested types");
+    await explorer.send();
+    await explorer.status();
+    await type.locator("summary").press("Enter");
+    await type.getByText("Output only. Where the book is.").waitFor();
+    await explorer.close();
+  });
+
+  test("the form marks mistakes, converts masks, reads files, and shows defaults and a template", async (t) => {
+    const explorer = await openLibrary(t), { page } = explorer;
+    await explorer.fillIn({ "book.due_time": "2030-02-30T00:00:00Z", update_mask: "due_time, state", "book.number": "-9223372036854775808" });
+    await explorer.send();
+    assert.equal(await explorer.field("book.due_time").getAttribute("aria-invalid"), "true");
+    assert.equal(await explorer.field("book.number").getAttribute("placeholder"), "42");
+    await explorer.fillIn({ "book.due_time": "2030-02-28T00:00:00.5+01:00" });
+    const [chooser] = await Promise.all([page.waitForEvent("filechooser"), explorer.field("File for book.cover").click()]);
+    await chooser.setFiles({ name: "cover", mimeType: "image/png", buffer: Buffer.from([0, 255, 10]) });
+    await page.locator("#code", { hasText: "AP8K" }).waitFor();
+    assert.match(await explorer.code("rpcctl"), /update_mask=dueTime,state/);
+    assert.match(await explorer.code("c"), /number = INT64_MIN;/);
+
+    await explorer.choose("AddBooks");
+    await explorer.fillJson('{"sequel": {"titel": "x"}}');
+    await explorer.send();
+    assert.equal(await page.locator("#problem").innerText(), "Not sent: library.v1.Book has no field sequel.titel.");
+    assert.equal(await page.locator("#facts").innerText(), "Not called yet");
+    await page.getByText("Replace with a template").click();
+    assert.deepEqual(JSON.parse(await page.locator("#editor textarea").inputValue()),
+      { title: "", state: "STATE_UNSPECIFIED", due_time: "1970-01-01T00:00:00Z", cover: "", number: 0, sequel: {}, password: "" });
+    await explorer.close();
+  });
+
+  test("pasted into a terminal, a line has the link's text as it was, or names what is missing", async (t) => {
+    const explorer = await openLibrary(t, { tls: "mutual", reflection: false });
+    const files = { CA_FILE: "ca", CERT_FILE: "cert", KEY_FILE: "key", DESCRIPTORS_FILE: "set" };
+    /** @param {string} method @param {unknown} request */
+    const follow = async (method, request) => {
+      await explorer.page.goto("about:blank");
+      await explorer.visit(`${store.address}/rpc#library.v1.Library/${method}?${encodeURIComponent(JSON.stringify(request))}`);
+      const shown = [await explorer.code("rpcctl"), await explorer.code("curl"), await explorer.code("c")];
+      assert.doesNotMatch(shown.join("").replaceAll("\n", ""), /[\p{C}\p{Zl}\p{Zp}]/u);
+      return shown;
+    };
+    // A terminal erases at DEL and Ctrl+U, and cuts long lines.
+    const odd = "\x7f\x7f\x15\x9b\u202e\u2028\u{e0041}'\\ $(echo no) !!", request = { parent: `${"é'".repeat(1500)}`, request_id: odd };
+    const [rpcctl, curl] = await follow("UpdateBook", request), items = paste(rpcctl, files).slice(-2);
+    assert.deepEqual([items[0], JSON.parse(items[1].replace("request_id:=", ""))], [`parent=${request.parent}`, odd]);
+    assert.deepEqual(JSON.parse(paste(curl, files).at(-2) ?? ""), request);
+    const [withKey] = await follow("UpdateBook", { book: { "a\x7f=b": "v" } });
+    assert.deepEqual(JSON.parse(paste(withKey, { ...files, RPC_BOOK_A__B: "v" }).at(-1)?.replace("book:=", "") ?? ""), { "a\x7f=b": "v" });
+
+    await assert.rejects(run(rpcctl), { stderr: /CA_FILE: parameter/ });
+    const [piped] = await follow("AddBooks", { sequel: { password: "v" }, unknown: 1 });
+    await assert.rejects(run(`rpcctl() { echo called; }; ${piped}`, files), { stdout: "", stderr: /RPC_SEQUEL_PASSWORD: parameter/ });
+    await explorer.close();
+  });
+
   test("in an editions file, features decide which fields have presence and setters", async (t) => {
     const ui = await serve(`${PROGRAMS}/rpcctl`, [interop.address, "ui", "--json", "--descriptors", `${TOP}/tests/codegen/editions/editions.binpb`], /(?<=\{"url":").*(?="\}\n)/);
     t.after(ui.stop);
@@ -63,6 +162,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.call("Register", { user, password });
     assert.equal((await explorer.call("Login", { user, password })).token, "hidden");
     assert.match(await run(await explorer.code("curl"), { RPC_PASSWORD: password }), /"token":/);
+    await assert.rejects(run(await explorer.code("rpcctl")), { stderr: /RPC_PASSWORD: parameter/ });
     await page.getByText("Use this token").click();
     const token = await page.locator("#token").inputValue();
     await explorer.call("AddToCart", { pet_id: pet.id });
@@ -71,7 +171,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.checkAccess("a purchase");
 
     const link = page.url(), shown = [link, await explorer.code("rpcctl"), await explorer.code("curl"), await explorer.code("c")];
-    assert.match(shown[1], /card\.number="\$RPC_CARD_NUMBER"/);
+    assert.match(shown[1], /card\.number="\$\{RPC_CARD_NUMBER:\?\}"/);
     compile(shown[3]);
     // A misspelt field may hold a secret, too; and so may metadata.
     await explorer.choose("Login");
@@ -201,9 +301,9 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.visit(`${store.address}/rpc#Good/GoodCall?${encodeURIComponent(JSON.stringify(request))}`);
     const line = await explorer.code("curl");
     assert.deepEqual(Array.from(line.matchAll(/"(\w+)": "v"/g), ([, name]) => name), plain);
-    assert.deepEqual(line.match(/\$\w*(AWS\w*|PASSWORD)/g), ["$RPC_NEWPASSWORD", "$RPC_PASSWORD", "$RPC_AWS_SECRET", "$RPC_AWS_SECRET_2"]);
+    assert.deepEqual(line.match(/RPC_\w*(AWS\w*|PASSWORD)/g), ["RPC_NEWPASSWORD", "RPC_PASSWORD", "RPC_AWS_SECRET", "RPC_AWS_SECRET_2"]);
     assert.doesNotMatch(await explorer.code("rpcctl"), /\s'?--address/);
-    assert.match(await explorer.code("c"), /request\.token = getenv\("RPC_TOKEN"\)/);
+    assert.match(await explorer.code("c"), /request\.token = secret\("RPC_TOKEN"\)/);
     for (const method of ["PrefixCall", "FileCall"]) {
       await explorer.choose(method);
       await page.locator("#name", { hasText: method }).waitFor();

@@ -1,5 +1,5 @@
 // The same call as a C program, with the names that protoc-gen-rpcrt and protoc-gen-c generate.
-import { formOf, isObject, Secret, snake, toBytes, toText } from "./values.js";
+import { formOf, INVISIBLE, isObject, Secret, snake, toBytes, toOctal, toText } from "./values.js";
 
 /** @typedef {import("./schema.js").Field} Field */
 /** @typedef {import("./shell.js").Plan} Plan */
@@ -28,14 +28,29 @@ const upper = (name) => name.split(".").map((part) => checked(part).replace(/(?<
 
 /** A string literal. @param {Uint8Array | string} content */
 function literal(content) {
+  const text = typeof content === "string" ? content : Array.from(content, (byte) => String.fromCharCode(byte)).join("");
   /** @param {string} c */
-  const escape = (c) => /["\\?]/.test(c) ? `\\${c}` : c === "\n" ? "\\n" : `\\${c.charCodeAt(0).toString(8).padStart(3, "0")}`;
-  return `"${typeof content === "string" ? content.replace(/["\\]|(?<=\?)\?|[^ -~\u0080-\uffff]/g, escape)
-    : Array.from(content, (byte) => String.fromCharCode(byte)).join("").replace(/["\\]|(?<=\?)\?|[^ -~]/g, escape)}"`;
+  const escape = (c) => c === "\n" ? "\\n" : toOctal(typeof content === "string" ? c : Uint8Array.of(c.charCodeAt(0)));
+  return `"${text.replace(/["\\]|(?<=\?)\?/g, "\\$&").replace(typeof content === "string" ? INVISIBLE : /[^ -~]/g, escape)}"`;
 }
 
 /** @param {string | Secret} value */
-const string = (value) => value instanceof Secret ? `getenv("${value.variable}")` : literal(value);
+const string = (value) => value instanceof Secret ? `secret("${value.variable}")` : literal(value);
+
+/** The function that a program with secrets reads them with. */
+const READ_SECRET = `static char *
+secret(const char *name)
+{
+    char *value = getenv(name);
+
+    if (value == NULL || *value == '\\0') {
+        fprintf(stderr, "set the environment variable %s\\n", name);
+        exit(2);
+    }
+    return value;
+}
+
+`;
 
 /** The fields of a well-known type, from its JSON form. @param {string} form @param {unknown} value */
 function wellKnown(form, value) {
@@ -52,7 +67,8 @@ class Builder {
   declarations = [];
   /** @type {string[]} */
   statements = [];
-  #names = new Set(["call", "reply", "text", "getenv", "strlen", "puts"]);
+  #names = new Set(["call", "reply", "text", "code", "secret", "strlen", "strtod", "puts"]);
+  hasSecrets = false;
 
   /** @param {import("./schema.js").Schema} schema */
   constructor(schema) {
@@ -80,6 +96,7 @@ class Builder {
   /** An expression for one value. @param {Field} field @param {unknown} value @param {string} wish @returns {string} */
   #value(field, value, wish) {
     if (field.type === "message") return `&${this.message(field.typeName, value, wish)}`;
+    if (value instanceof Secret && /^(string|bytes)$/.test(field.type)) this.hasSecrets = true;
     if (field.type === "string") return string(value instanceof Secret ? value : String(value));
     if (field.type === "bytes") {
       if (value instanceof Secret) return `{strlen(${string(value)}), (uint8_t *)${string(value)}}`;
@@ -88,6 +105,7 @@ class Builder {
     }
     if (field.type === "enum" && field.choices?.includes(String(value))) return `${upper(field.typeName)}__${checked(String(value))}`;
     if (/^(NaN|-?Infinity)$/.test(String(value))) return `strtod("${value}", NULL)`;
+    if (value === "-9223372036854775808") return "INT64_MIN"; // C has no literal for it
     if (!/^(true|false|-?\d[-+.\de]*)$/.test(String(value))) return "0 /* fill in */";
     return `${value}${/^\d{19,}$/.test(String(value)) && /^(uint|fixed)/.test(field.type) ? "u" : ""}`;
   }
@@ -147,6 +165,7 @@ function source({ server, method, request, metadata, token, deadlineMs }) {
       ? `rpcrt_call_set_metadata(call, ${literal(key)}, ${literal(toBytes(value))}, ${toBytes(value).length})`
       : `rpcrt_call_set_metadata_text(call, ${literal(key)}, ${string(value)})`),
   ];
+  const hasSecrets = builder.hasSecrets || token || metadata.some(([, value]) => value instanceof Secret);
   const file = `${method.file.name.replace(/\.proto$/, "").replace(/\W/g, "_").replace(/^(?=\d)/, "file_")}_proto`;
   return `#include "${checked(method.file.name, /^[\w./-]+$/).replace(/\.proto$/, "")}.client.h"
 #include <rpcrt/print.h>
@@ -155,7 +174,7 @@ function source({ server, method, request, metadata, token, deadlineMs }) {
 #include <stdlib.h>
 #include <string.h>
 
-static enum rpcrt_code
+${hasSecrets ? READ_SECRET : ""}static enum rpcrt_code
 make_call(struct rpcrt_call *call)
 {
 ${indent([...builder.declarations, `const ${typeName(method.replyName)} *reply;`, ...method.serverStreams ? [] : ["enum rpcrt_code code;"],
@@ -166,7 +185,7 @@ int
 main(void)
 {
 ${indent(["struct rpcrt_channel *channel = NULL;", "struct rpcrt_call *call = NULL;", ...token ? ["char bearer[4096];"] : [], "int failed = 1;", "",
-    ...token ? ['snprintf(bearer, sizeof bearer, "Bearer %s", getenv("TOKEN"));'] : [],
+    ...token ? ['snprintf(bearer, sizeof bearer, "Bearer %s", secret("TOKEN"));'] : [],
     .../^(https|tls|grpcs|connects)/.test(address) ? ["/* Replace NULL with options that name your certificates. */"] : []])}
     if (${steps.map((step) => `${step} != RPCRT_OK`).join(" ||\n        ")}) {
         fprintf(stderr, "%s\\n", rpcrt_last_error());

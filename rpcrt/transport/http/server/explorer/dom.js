@@ -32,8 +32,15 @@ export function press(group, value) {
 export const paragraphs = (comment) => comment.split(/\n\s*\n/).filter(Boolean).map((text) =>
   /^(\s|[-*] )/m.test(text) ? make("pre", {}, text) : make("p", {}, text));
 
-/** @param {string} comment */
-export const firstSentence = (comment) => comment.split(/(?<=\.)\s+(?=[A-Z])|\n\s*\n/)[0];
+/** A comment up to this long is shown at once. A longer one is folded at the first sentence end after LEAD_MIN characters. */
+const COMMENT_SHOWN = 300, LEAD_MIN = 60;
+
+/** Show a whole comment, with the end of a long one behind "More". @param {string} comment */
+export function commentBlock(comment) {
+  const end = comment.length > COMMENT_SHOWN ? comment.slice(LEAD_MIN).search(/(?<=\.)\s+[A-Z]|\n *\n/) : -1;
+  const [lead, rest] = end < 0 ? [comment, ""] : [comment.slice(0, LEAD_MIN + end), comment.slice(LEAD_MIN + end).replace(/^\s*\n|^ +/, "")];
+  return make("div", { className: "comment" }, ...paragraphs(lead), rest && make("details", {}, make("summary", {}, "More"), ...paragraphs(rest)));
+}
 
 /** @param {number} n @param {string} noun */
 export const count = (n, noun) => `${n.toLocaleString("en")} ${noun}${n === 1 ? "" : "s"}`;

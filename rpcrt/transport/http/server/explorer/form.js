@@ -1,6 +1,6 @@
 // A form for a message. Nested messages are built when they are opened, so types may be
 // recursive and of any size.
-import { button, firstSentence, make } from "./dom.js";
+import { button, commentBlock, make } from "./dom.js";
 import { isObject, kindOf, parse, toBase64, toBytes, toText } from "./values.js";
 
 /** @typedef {import("./schema.js").Field} Field */
@@ -48,6 +48,15 @@ function select(label, choices, value, none) {
 
 // -- single values
 
+/** The longest Duration, in seconds. */
+const DURATION_MAX = 315576000000;
+
+/** Check a time in RFC 3339. Date.parse() alone accepts 30 February. @param {string} text */
+function isTimestamp(text) {
+  const day = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d{1,9})?(Z|[-+]\d\d:\d\d)$/i.exec(text)?.[1];
+  return day !== undefined && !Number.isNaN(Date.parse(text)) && new Date(day).toISOString().startsWith(day);
+}
+
 /** Convert what was typed to JSON. Throws a message. @param {string} kind @param {string} text */
 function convert(kind, text) {
   const bits = /^[us]?(?:int|fixed)(32|64)$/.exec(kind)?.[1];
@@ -60,9 +69,27 @@ function convert(kind, text) {
   if (kind === "double" || kind === "float") {
     if (/^(NaN|-?Infinity)$/.test(text)) return text;
     if (!text.trim() || !Number.isFinite(Number(text))) throw new Error("expected a number");
+    if (kind === "float" && !Number.isFinite(Math.fround(Number(text)))) throw new Error("out of range for float");
     return Number(text);
   }
+  if (kind === "timestamp" && !isTimestamp(text)) throw new Error(`expected a time such as ${EXAMPLES.timestamp}`);
+  if (kind === "duration" && !(/^-?\d+(\.\d{1,9})?s$/.test(text) && Math.abs(parseInt(text)) <= DURATION_MAX)) throw new Error(`expected seconds, such as ${EXAMPLES.duration}`);
+  if (kind === "mask") return text.split(",").map((path) => path.trim().replace(/_([a-z])/g, (_, letter) => letter.toUpperCase())).join(); // JSON wants camelCase
   return kind === "json" ? parse(text) : text;
+}
+
+/** Make a button that puts a file into a `bytes` field. @param {HTMLInputElement | HTMLTextAreaElement} input @param {HTMLSelectElement} encoding @param {Place} place */
+function fileButton(input, encoding, place) {
+  const chooser = make("input", { type: "file" });
+  chooser.addEventListener("change", async () => {
+    const file = chooser.files?.[0];
+    if (!file) return;
+    input.value = toBase64(new Uint8Array(await file.arrayBuffer()));
+    encoding.value = "base64";
+    chooser.value = ""; // so that the file can be chosen again
+    changed(input);
+  });
+  return button("File…", () => chooser.click(), `File for ${place.path}`);
 }
 
 /** @param {Field} field @param {string} kind @param {unknown} value @param {Place} place @returns {Editor} */
@@ -73,11 +100,11 @@ function textEditor(field, kind, value, place) {
   const input = /[\r\n]/.test(asText ?? "") && !field.sensitive ? make("textarea", { rows: 3 })
     : make("input", { type: field.sensitive ? "password" : "text", inputMode: /^(uint|fixed)/.test(kind) ? "numeric" : "" });
   Object.assign(input, { value: asText ?? given, ariaLabel: place.path, autocomplete: "off", autocapitalize: "off", spellcheck: false,
-    placeholder: EXAMPLES[kind] ?? "", ariaRequired: field.required ? "true" : null });
+    placeholder: EXAMPLES[kind] ?? field.defaultText, ariaRequired: field.required ? "true" : null });
   const shown = input.value;
   const encoding = kind === "bytes" ? select(`Encoding of ${place.path}`, ["text", "base64"], asText === undefined ? "base64" : "text") : undefined;
   return {
-    root: make("div", { className: "control" }, input, encoding),
+    root: make("div", { className: "control" }, input, encoding, encoding && fileButton(input, encoding, place)),
     read() {
       // Controls change line breaks, so text that wasn't edited is sent as it was given.
       const text = input.value === shown ? asText ?? given : input.value;
@@ -102,9 +129,12 @@ function choiceEditor(field, kind, value, place) {
     const box = make("input", { type: "checkbox", checked: given === "true", ariaLabel: place.path });
     return { root: make("div", { className: "control" }, box), read: () => box.checked || undefined };
   }
-  const control = select(place.path, choices, given, place.needed ? undefined : "not set");
+  const control = select(place.path, choices, given, place.needed ? undefined : `not set${field.defaultText && ` (${field.defaultText})`}`);
+  const meaning = make("div"), explain = () => meaning.replaceChildren(commentBlock(field.enum?.commentOn(choices.indexOf(control.value)) ?? ""));
+  control.addEventListener("input", explain);
+  explain();
   return {
-    root: make("div", { className: "control" }, control),
+    root: make("div", {}, make("div", { className: "control" }, control), meaning),
     read: () => !control.value ? undefined : kind === "bool" ? control.value === "true" : control.value,
   };
 }
@@ -125,8 +155,8 @@ let ids = 0;
 const title = (field) => [make("b", {}, ...field.name.split(/(?<=_)/).flatMap((word, i) => [i > 0 && make("wbr"), word]),
   field.required && make("span", { className: "required", title: "required" }, "*")), " ", make("i", {}, field.label)];
 
-/** @param {Field} field */
-const hint = (field) => field.comment ? make("small", { id: `hint${++ids}`, title: field.comment }, firstSentence(field.comment)) : undefined;
+/** @param {string} comment */
+const hint = (comment) => comment ? Object.assign(commentBlock(comment), { id: `hint${++ids}` }) : undefined;
 
 /** A label, a control and a hint. @param {(Node | string)[]} heading @param {HTMLElement} control @param {HTMLElement} [help] */
 function row(heading, control, help) {
@@ -137,7 +167,7 @@ function row(heading, control, help) {
 }
 
 /** @param {Field} field @param {(HTMLElement | undefined)[]} children */
-const group = (field, ...children) => make("fieldset", {}, make("legend", {}, ...title(field)), hint(field), ...children);
+const group = (field, ...children) => make("fieldset", {}, make("legend", {}, ...title(field)), hint(field.comment), ...children);
 
 /** A list or a map. @param {Field} field @param {unknown} value @param {Place} place @returns {Editor} */
 function listEditor(field, value, place) {
@@ -199,7 +229,7 @@ function fieldEditor(field, value, place) {
     if (size === 0 || size > OPEN_FIELDS || place.depth >= OPEN_DEPTH || message === field.owner || isEmpty) return foldedEditor(field, value, place);
   }
   const { root, read } = valueEditor(field, value, place);
-  return { root: message ? group(field, root) : row(title(field), root, hint(field)), read };
+  return { root: message ? group(field, root) : row(title(field), root, hint(field.comment)), read };
 }
 
 /** @param {Place} place @param {string} name @returns {Place} */
@@ -219,7 +249,7 @@ function oneofEditor(members, values, place) {
   };
   control.addEventListener("input", show);
   show();
-  const choice = row([make("b", {}, name), " ", make("i", {}, "one of")], make("div", { className: "control" }, control));
+  const choice = row([make("b", {}, name), " ", make("i", {}, "one of")], make("div", { className: "control" }, control), hint(members[0].oneofComment));
   return { root: make("div", { className: "fields" }, choice, body), read: () => editor && { [control.value]: editor.read() } };
 }
 

@@ -9,7 +9,7 @@ import { Draft, MetadataEditor } from "./request.js";
 import { showCall, showReplyType } from "./response.js";
 import { Schema } from "./schema.js";
 import { curl, curlBase, rpcctl } from "./shell.js";
-import { Censor, parse, Secret } from "./values.js";
+import { Censor, escapeInvisible, parse, Secret } from "./values.js";
 
 /** @typedef {import("./schema.js").Method} Method */
 /** @typedef {import("./shell.js").Server} Server */
@@ -104,7 +104,7 @@ class Explorer {
     const plan = { server, method, request: censor.message(method.requestName, value), metadata: censor.metadata(metadata), token: hasToken, deadlineMs };
     if (hasToken) metadata.push(["authorization", `Bearer ${bearer}`]);
     if (deadlineMs) metadata.push(["connect-timeout-ms", String(deadlineMs)]);
-    return { text, headers: metadata, plan, hidden: censor.found.map(({ path }) => path) };
+    return { text, headers: metadata, plan, hidden: censor.found.map(({ path }) => path), unknown: censor.unknown };
   }
 
   #edited() {
@@ -118,7 +118,7 @@ class Explorer {
       part("extras").textContent = extras ? `(${extras})` : "";
       part("code").textContent = WRITERS[this.#writer](plan);
     } catch (error) {
-      part("code").textContent = `# ${error instanceof InputError ? error.message : "The request doesn't match the .proto."}`;
+      part("code").textContent = `# ${error instanceof InputError ? escapeInvisible(error.message) : "The request doesn't match the .proto."}`;
     }
   }
 
@@ -141,8 +141,10 @@ class Explorer {
   #submit(empty = false) {
     const state = this.#state, { method } = this;
     if (state.call?.code === "" && !state.call.sending) return;
-    const { text, headers, plan, hidden } = this.#read();
+    const { text, headers, plan, hidden, unknown } = this.#read();
     this.#edited();
+    // The server would end the whole stream for one misspelt field.
+    if (method.clientStreams && !empty && unknown.length > 0) throw new Error(`Not sent: ${method.requestName} has no field ${unknown[0]}.`);
     if (state.call?.sending) return state.call.send(text);
     state.call = new Call(method, empty ? undefined : text, headers, (call) => this.#onChange(call), Boolean(this.server.websocket));
     const metadata = /** @type {Metadata} */ (plan.metadata.filter(([, value]) => !(value instanceof Secret)));

@@ -1,6 +1,7 @@
 // What the user has entered for one method: the message as a form or as JSON, and its metadata.
 import { button, make, messageOf } from "./dom.js";
 import { InputError, messageEditor } from "./form.js";
+import { template } from "./template.js";
 import { formOf, isSecretKey, parse, toBytes } from "./values.js";
 
 /** @typedef {import("./values.js").Metadata} Metadata */
@@ -11,6 +12,7 @@ const RESERVED_KEY = /^(accept|access-control-|connect-|content-|grpc-|if-|proxy
 export class Draft {
   root = make("div");
   #json = make("textarea", { className: "json", ariaLabel: "Request as JSON", spellcheck: false, autocapitalize: "off" });
+  #jsonPane = make("div", {}, this.#json);
   /** Undefined while the JSON is shown. @type {import("./form.js").Editor | undefined} */
   #form;
 
@@ -18,7 +20,12 @@ export class Draft {
   constructor(method, value = {}) {
     this.message = formOf(method.requestName) === "message" ? method.schema.messages.get(method.requestName) : undefined;
     this.#json.value = JSON.stringify(value, null, 2);
-    this.root.append(this.#json);
+    this.#jsonPane.append(button("Replace with a template", () => {
+      this.#json.value = JSON.stringify(template(method.schema, method.requestName), null, 2);
+      this.#json.dispatchEvent(new Event("input", { bubbles: true }));
+      this.#json.focus();
+    }));
+    this.root.append(this.#jsonPane);
     try {
       this.showAs("form");
     } catch {
@@ -37,7 +44,7 @@ export class Draft {
     if (mode === "json") this.#json.value = JSON.stringify(value, null, 2);
     else if (!this.message) throw new Error("This type has no form.");
     this.#form = mode === "form" && this.message ? messageEditor(this.message, value) : undefined;
-    this.root.replaceChildren(this.#form?.root ?? this.#json);
+    this.root.replaceChildren(this.#form?.root ?? this.#jsonPane);
   }
 
   /** The request, and the text to send. Throws an InputError. */

@@ -1,11 +1,13 @@
 // The right-hand pane: a call's status, metadata and messages as they arrive.
 import { MESSAGES_KEPT } from "./call.js";
-import { button, byId, count, duration, firstSentence, make } from "./dom.js";
+import { button, byId, count, duration, make } from "./dom.js";
+import { describeMessage, fold } from "./types.js";
 import { formOf, isObject, isSecretKey, kindOf, parse, toText } from "./values.js";
 
 /** @typedef {import("./call.js").Call} Call */
 /** @typedef {import("./call.js").Entry} Entry */
 /** @typedef {import("./schema.js").Field} Field */
+/** @typedef {import("./schema.js").Method} Method */
 /** @typedef {import("./schema.js").Schema} Schema */
 
 /** A message shows this many values, and a string this many characters, until you ask for all. */
@@ -102,27 +104,24 @@ const failure = ({ failure: { message, details = [] }, method }) => [
 /** What the pane shows: it only adds what is new, so that focus and selection stay. */
 let shown = { call: /** @type {Call | undefined} */ (undefined), items: /** @type {Map<Entry, Element>} */ (new Map()), headers: 0, ended: false };
 
-/** @param {Call} [call] */
-function clear(call) {
+/** Empty the pane, except for the reply's type. That is folded once there is a call. @param {Method} method @param {Call} [call] */
+function clear(method, call) {
+  const reply = method.schema.messages.get(method.replyName);
   shown = { call, items: new Map(), headers: 0, ended: false };
   for (const part of [status, facts, above, list, below]) part.replaceChildren();
+  byId("reply-type", HTMLElement).replaceChildren(fold(`${method.serverStreams ? "stream " : ""}${method.replyName}`,
+    () => reply ? describeMessage(reply, true) : ["The server doesn't describe this type."], !call));
+  if (!call) facts.append("Not called yet");
   status.className = "";
   pane.scrollTop = 0;
 }
 
-/** Before the first call, describe the reply. @param {import("./schema.js").Method} method */
-export function showReplyType(method) {
-  const fields = method.schema.messages.get(method.replyName)?.fields ?? [];
-  clear();
-  facts.append("Not called yet");
-  above.append(make("h3", {}, `${method.serverStreams ? "stream " : ""}${method.replyName}`), fields.length === 0 ? "No fields."
-    : make("dl", { className: "type" }, ...fields.slice(0, 200).flatMap((field) =>
-      [make("dt", {}, field.jsonName), make("dd", {}, make("i", {}, field.label), " ", firstSentence(field.comment))])));
-}
+/** Before the first call, describe the reply. @param {Method} method */
+export const showReplyType = (method) => clear(method);
 
 /** @param {Call} call @param {(token: string) => void} useToken */
 export function showCall(call, useToken) {
-  if (shown.call !== call) clear(call);
+  if (shown.call !== call) clear(call.method, call);
   const { method, code } = call, streams = method.clientStreams || method.serverStreams;
   const follows = streams && pane.scrollHeight - pane.scrollTop - pane.clientHeight < 40;
   const word = code || (streams ? "Streaming" : "Waiting"), size = new Blob([call.messages[0]?.text ?? ""]).size;

@@ -110,7 +110,7 @@ class File {
     this.#locations ??= new Map(this.wire.one(9).each(1).filter((place) => place.fields.some(([n]) => n === 3 || n === 4))
       .map((place) => [place.numbers(1).join(), place]));
     const place = this.#locations.get(path);
-    return (place?.text(3) || place?.text(4) || "").replace(/^ /gm, "").replace(/^\*?\n+/, "").trimEnd();
+    return [3, 4].map((n) => (place?.text(n) ?? "").replace(/^ /gm, "").replace(/^\*?\n+/, "").trimEnd()).filter(Boolean).join("\n\n");
   }
 }
 
@@ -135,6 +135,9 @@ export class Field {
     /** Whether the generated C has a setter for it. */
     this.hasSetter = this.optional || (presence === EXPLICIT && !owner.wire.one(7).number(MAP_ENTRY) && !options.number(DEPRECATED));
     this.oneof = oneof === undefined || this.optional ? "" : oneofs[oneof];
+    this.oneofIndex = oneof;
+    /** The value of `[default = …]`, as text. */
+    this.defaultText = wire.text(7);
     /** Whether the receiver can tell a default value from none. */
     this.hasPresence = !this.repeated && (oneof !== undefined || owner.file.proto2 || this.type === "message" ||
       presence === EXPLICIT || presence === LEGACY_REQUIRED ||
@@ -150,14 +153,22 @@ export class Field {
     return this.owner.file.comment(`${this.owner.path},2,${this.index}`);
   }
 
+  get oneofComment() {
+    return this.owner.file.comment(`${this.owner.path},8,${this.oneofIndex}`);
+  }
+
   /** Undefined for other types, and if the server left the type's file out. */
   get message() {
     return this.owner.schema.messages.get(this.typeName);
   }
 
+  get enum() {
+    return this.owner.schema.enums.get(this.typeName);
+  }
+
   /** The names of an enum's values. */
   get choices() {
-    return this.owner.schema.enums.get(this.typeName)?.each(2).map((value) => value.text(1));
+    return this.enum?.names;
   }
 
   /** A map's key and value. */
@@ -200,9 +211,35 @@ export class Message {
     return this.#fields;
   }
 
+  get comment() {
+    return this.file.comment(this.path);
+  }
+
   /** The field for a JSON key. @param {string} key */
   field(key) {
     return this.fields.find((field) => field.name === key || field.jsonName === key);
+  }
+}
+
+export class Enum {
+  /** @param {File} file @param {string} path @param {Wire} wire */
+  constructor(file, path, wire) {
+    this.file = file;
+    this.path = path;
+    this.wire = wire;
+  }
+
+  get names() {
+    return this.wire.each(2).map((value) => value.text(1));
+  }
+
+  get comment() {
+    return this.file.comment(this.path);
+  }
+
+  /** Return the comment on a value. @param {number} index in `names` */
+  commentOn(index) {
+    return this.file.comment(`${this.path},2,${index}`);
   }
 }
 
@@ -230,7 +267,7 @@ export class Method {
 export class Schema {
   /** @type {Map<string, Message>} */
   messages = new Map();
-  /** @type {Map<string, Wire>} */
+  /** @type {Map<string, Enum>} */
   enums = new Map();
   /** @type {Map<string, Method[]>} */
   services = new Map();
@@ -238,7 +275,7 @@ export class Schema {
   /** @param {Uint8Array} bytes */
   constructor(bytes) {
     const files = new Wire(bytes).each(1).map((wire) => ({ wire, file: new File(wire), scope: wire.text(2) && `${wire.text(2)}.` }));
-    for (const { wire, file, scope } of files) this.#addTypes(file, scope, "4", wire.each(4), wire.each(5));
+    for (const { wire, file, scope } of files) this.#addTypes(file, scope, ["4", "5"], wire.each(4), wire.each(5));
     for (const { wire, file, scope } of files) {
       wire.each(6).forEach((one, i) => {
         const service = { name: scope + one.text(1), prefix: one.one(3).text(C_PREFIX) };
@@ -263,13 +300,13 @@ export class Schema {
     return name;
   }
 
-  /** @param {File} file @param {string} scope @param {string} path @param {Wire[]} messages @param {Wire[]} enums */
-  #addTypes(file, scope, path, messages, enums) {
-    for (const wire of enums) this.enums.set(scope + wire.text(1), wire);
+  /** @param {File} file @param {string} scope @param {string[]} paths of both lists @param {Wire[]} messages @param {Wire[]} enums */
+  #addTypes(file, scope, [path, enumsPath], messages, enums) {
+    enums.forEach((wire, i) => this.enums.set(scope + wire.text(1), new Enum(file, `${enumsPath},${i}`, wire)));
     messages.forEach((wire, i) => {
       const name = scope + wire.text(1);
       this.messages.set(name, new Message(this, file, name, `${path},${i}`, wire));
-      this.#addTypes(file, `${name}.`, `${path},${i},3`, wire.each(3), wire.each(4));
+      this.#addTypes(file, `${name}.`, [`${path},${i},3`, `${path},${i},4`], wire.each(3), wire.each(4));
     });
   }
 }

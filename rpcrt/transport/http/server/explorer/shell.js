@@ -1,5 +1,5 @@
 // The same call as a command line. Secrets become environment variables.
-import { isObject, kindOf, Secret, toText } from "./values.js";
+import { escapeInvisible, INVISIBLE, isObject, isVisible, kindOf, Secret, toOctal, toText } from "./values.js";
 
 /** @typedef {import("./schema.js").Message} Message */
 /** What rpc/server.json says. @typedef {{address?: string, flags?: string[], curl?: string, services?: string[], authorized?: boolean, reflection?: boolean, websocket?: boolean, tls?: string}} Server */
@@ -14,37 +14,64 @@ import { isObject, kindOf, Secret, toText } from "./values.js";
  * @property {number} deadlineMs 0: none
  */
 
-/** One word for the shell. @param {(string | Secret)[]} parts */
-function word(...parts) {
-  /** @param {string} text */
-  const quote = (text) => /^[\w./:=@,+-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-  let done = "", text = "";
+/**
+ * Long words are continued on the next line after this many characters. A terminal drops the end of a
+ * line of more than 1,024 bytes (4,096 on Linux), and with it the closing quote.
+ */
+const PIECE_LENGTH = 200;
+
+/** Expand a variable, or make the shell name it and stop. @param {string} name */
+const variable = (name) => `"\${${name}:?}"`;
+
+/** Quote text in short pieces that have only visible characters. @param {string} text */
+const quote = (text) => text.split(new RegExp(`(${INVISIBLE.source})`, "u")).flatMap((run, i) => i % 2 ? `"$(printf '${toOctal(run)}')"`
+  : (run.match(new RegExp(`.{1,${PIECE_LENGTH}}`, "gu")) ?? []).map((piece) => /^[\w./:=@,+-]*$/.test(piece) ? piece : `'${piece.replaceAll("'", "'\\''")}'`));
+
+/** Make one word for the shell. @param {(string | Secret)[]} parts */
+function word(parts) {
+  const pieces = [], lines = [""];
+  let text = "";
   for (const part of parts) {
     if (typeof part === "string") text += part;
     else {
-      done += `${quote(text)}"$${part.variable}"`;
+      pieces.push(quote(text), variable(part.variable));
       text = "";
     }
   }
-  return done + quote(text) || "''";
+  for (const piece of [...pieces, quote(text)].flat()) {
+    const last = lines[lines.length - 1];
+    if (last && last.length + piece.length > PIECE_LENGTH) lines.push(piece);
+    else lines[lines.length - 1] += piece;
+  }
+  return lines.join("\\\n") || "''";
 }
+
+/** @param {unknown} value */
+const stringify = (value) => escapeInvisible(JSON.stringify(value));
 
 /** JSON text in parts. @param {unknown} value @returns {(string | Secret)[]} */
 function json(value) {
   if (value instanceof Secret) return value.quoted ? ['"', value, '"'] : [value];
   if (Array.isArray(value)) return ["[", ...value.flatMap((inner, i) => [i ? ", " : "", ...json(inner)]), "]"];
-  if (!isObject(value)) return [JSON.stringify(value)];
-  return ["{", ...Object.entries(value).flatMap(([key, inner], i) => [`${i ? ", " : ""}${JSON.stringify(key)}: `, ...json(inner)]), "}"];
+  if (!isObject(value)) return [stringify(value)];
+  return ["{", ...Object.entries(value).flatMap(([key, inner], i) => [`${i ? ", " : ""}${stringify(key)}: `, ...json(inner)]), "}"];
 }
+
+/**
+ * Check that a value's keys can be the names of items. A link chooses the keys, and rpcctl would take
+ * an item such as --address=… for a flag.
+ * @param {unknown} value @returns {value is Record<string, unknown>}
+ */
+const hasPlainKeys = (value) => isObject(value) && Object.keys(value).every((key) => /^\w+$/.test(key));
 
 /** A message as rpcctl's items. @param {Message} message @param {Record<string, unknown>} value @param {string} [before] @returns {string[]} */
 function items(message, value, before = "") {
   return Object.entries(value).flatMap(([key, inner]) => {
     const field = message.field(key), name = before + key, kind = field && !field.repeated ? kindOf(field) : "json";
-    if (kind === "message" && field?.message && isObject(inner) && Object.keys(inner).length > 0) return items(field.message, inner, `${name}.`);
-    if (inner instanceof Secret && inner.quoted && kind !== "json") return word(`${name}=`, inner);
+    if (kind === "message" && field?.message && hasPlainKeys(inner) && Object.keys(inner).length > 0) return items(field.message, inner, `${name}.`);
+    if (inner instanceof Secret && inner.quoted && kind !== "json") return word([`${name}=`, inner]);
     const text = kind === "json" || typeof inner === "object" ? undefined : kind === "bytes" ? toText(String(inner)) : String(inner);
-    return text === undefined || /\p{C}/u.test(text) || (kind === "enum" && typeof inner === "number") ? word(`${name}:=`, ...json(inner)) : word(`${name}=${text}`);
+    return text === undefined || !isVisible(text) || (kind === "enum" && typeof inner === "number") ? word([`${name}:=`, ...json(inner)]) : word([`${name}=${text}`]);
   });
 }
 
@@ -60,21 +87,24 @@ function wrap(words) {
 }
 
 /** @param {Plan} plan */
-const headers = (plan) => plan.metadata.map(([key, value]) => `-H ${word(`${key}: `, value)}`);
+const headers = (plan) => plan.metadata.map(([key, value]) => `-H ${word([`${key}: `, value])}`);
 
 /** @param {Plan} plan */
 export function rpcctl(plan) {
   const { server, method, request } = plan, message = method.schema.messages.get(method.requestName);
   const namesakes = [...method.schema.services.values()].flat().filter(({ name }) => name === method.name);
-  // A link chooses the keys, and rpcctl would take an item such as --address=… for a flag.
-  const asItems = message && isObject(request) && !message.name.startsWith("google.protobuf.") && Object.keys(request).every((key) => /^\w+$/.test(key));
+  const asItems = message && hasPlainKeys(request) && !message.name.startsWith("google.protobuf.");
+  const piped = method.clientStreams || (typeof request === "number" && request < 0); // -5 would be a flag
+  // A missing variable stops only its own side of a pipe, and rpcctl would call with an empty stream.
+  const checks = piped ? json(request).filter((part) => typeof part !== "string").map((secret) => `: ${variable(secret.variable)} &&`) : [];
   return wrap([
-    method.clientStreams && `printf '%s\\n' ${word(...json(request))} |`,
-    `rpcctl ${word(server.address ?? location.origin)}`, ...(server.flags ?? []).map((flag) => word(flag)),
-    server.tls !== undefined && !server.address && "--tls-ca CA.pem", server.tls === "mutual" && !server.address && "--tls-cert CERT.pem --tls-key KEY.pem",
-    server.reflection === false && "--descriptors FILE", plan.token && '--token-file "$TOKEN_FILE"',
-    `call ${word(namesakes.length > 1 ? method.path : method.name)}`, ...headers(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
-    ...method.clientStreams ? [] : asItems ? items(message, request) : [word(...json(request))],
+    ...checks, piped && `printf '%s\\n' ${word(json(request))} |`,
+    `rpcctl ${word([server.address ?? location.origin])}`, ...(server.flags ?? []).map((flag) => word([flag])),
+    server.tls !== undefined && !server.address && `--tls-ca ${variable("CA_FILE")}`,
+    server.tls === "mutual" && !server.address && `--tls-cert ${variable("CERT_FILE")} --tls-key ${variable("KEY_FILE")}`,
+    server.reflection === false && `--descriptors ${variable("DESCRIPTORS_FILE")}`, plan.token && `--token-file ${variable("TOKEN_FILE")}`,
+    `call ${word([namesakes.length > 1 ? method.path : method.name])}`, ...headers(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
+    ...piped ? [] : asItems ? items(message, request) : [word(json(request))],
   ]);
 }
 
@@ -86,8 +116,9 @@ export function curl(plan) {
   const { server, method } = plan;
   if (method.clientStreams) return "# curl can't send a stream of messages. Use rpcctl.";
   return wrap([
-    method.serverStreams ? "curl -N" : "curl", server.tls !== undefined && "--cacert CA.pem", server.tls === "mutual" && "--cert CERT.pem --key KEY.pem",
-    "-H 'content-type: application/json'", plan.token && '-H "authorization: Bearer $TOKEN"', ...headers(plan),
-    plan.deadlineMs > 0 && `-H 'connect-timeout-ms: ${plan.deadlineMs}'`, `-d ${word(...json(plan.request))}`, word(`${curlBase(server)}/${method.path}`),
+    method.serverStreams ? "curl -N" : "curl", server.tls !== undefined && `--cacert ${variable("CA_FILE")}`,
+    server.tls === "mutual" && `--cert ${variable("CERT_FILE")} --key ${variable("KEY_FILE")}`,
+    "-H 'content-type: application/json'", plan.token && `-H 'authorization: Bearer '${variable("TOKEN")}`, ...headers(plan),
+    plan.deadlineMs > 0 && `-H 'connect-timeout-ms: ${plan.deadlineMs}'`, `-d ${word(json(plan.request))}`, word([`${curlBase(server)}/${method.path}`]),
   ]);
 }

@@ -15,8 +15,23 @@ export function parse(text) {
     /^-?\d{16,20}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token));
 }
 
+/** Control, format and unassigned characters, and line separators. Terminals and editors act on them, or hide them. */
+export const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
+
 /** @param {string} text */
-export const toBase64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
+export const isVisible = (text) => text.search(INVISIBLE) < 0;
+
+/** Write invisible characters as JSON escapes. @param {string} text */
+export const escapeInvisible = (text) => text.replace(INVISIBLE, (c) => c.split("").map((unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`).join(""));
+
+/** @param {Uint8Array | string} content */
+const bytesOf = (content) => typeof content === "string" ? new TextEncoder().encode(content) : content;
+
+/** Write bytes as octal escapes, for C and printf. @param {Uint8Array | string} content */
+export const toOctal = (content) => Array.from(bytesOf(content), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
+
+/** @param {Uint8Array | string} content */
+export const toBase64 = (content) => btoa(Array.from(bytesOf(content), (byte) => String.fromCharCode(byte)).join(""));
 
 /** Throws if it isn't base64. @param {string} base64 */
 export const toBytes = (base64) => Uint8Array.from(atob(base64.replaceAll("-", "+").replaceAll("_", "/")), (c) => c.charCodeAt(0));
@@ -25,7 +40,7 @@ export const toBytes = (base64) => Uint8Array.from(atob(base64.replaceAll("-", "
 export function toText(base64) {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(toBytes(base64));
-    return /\p{C}/u.test(text) ? undefined : text;
+    return isVisible(text) ? text : undefined;
   } catch {
     return undefined;
   }
@@ -53,7 +68,7 @@ export class Secret {
   constructor(path, quoted) {
     this.path = path.join(".");
     /** The environment variable that command lines read it from. A link chooses the path, hence the prefix. */
-    this.variable = `RPC_${path.join("_").toUpperCase().replace(/\W/g, "_")}`;
+    this.variable = `RPC_${path.join("_").toUpperCase().replace(/\W/g, "_").slice(0, 100)}`;
     this.quoted = quoted;
   }
 
@@ -64,6 +79,8 @@ export class Secret {
 export class Censor {
   /** @type {Secret[]} */
   found = [];
+  /** The paths of keys that their message doesn't have. @type {string[]} */
+  unknown = [];
   /** @type {Set<string>} */
   #variables = new Set();
 
@@ -97,6 +114,7 @@ export class Censor {
     const message = this.schema.messages.get(typeName);
     return Object.fromEntries(Object.entries(value).map(([key, inner]) => {
       const field = message?.field(key), name = field?.name ?? key;
+      if (message && !field) this.unknown.push([...path, name].join("."));
       return [name, !field || field.sensitive ? this.#secret([...path, name], inner) : this.#field(field, inner, [...path, name])];
     }));
   }
