@@ -106,7 +106,8 @@ start(void)
                                                    .streams_max = 8,
                                                    .headers_size_max = 2000,
                                                    .gzip_size_min = 20,
-                                                   .explorer_websocket = true};
+                                                   .explorer_websocket = true,
+                                                   .pass_cookies = true};
 
     service.file = probe_rpc.file; /* for JSON */
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||

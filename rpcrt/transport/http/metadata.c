@@ -151,6 +151,7 @@ add_entry(const struct http_fields *fields, size_t i, bool exact,
     const char *key = key_of(fields, i);
     size_t key_size = strlen(key);
     bool binary = rpcrt__metadata_is_binary(key, key_size);
+    const char *between = strcmp(key, "cookie") == 0 ? "; " : ", ";
     size_t begin = http_buffer_size(out);
     size_t end = begin + 4 + key_size;
     /* rpcrt's clients send this number under two names. */
@@ -167,7 +168,7 @@ add_entry(const struct http_fields *fields, size_t i, bool exact,
             (strcmp(key_of(fields, j), key) != 0 || (size == 0 && !binary))) {
             continue;
         }
-        added = (j == i || http_buffer_add(out, ", ", binary ? 1 : 2)) &&
+        added = (j == i || http_buffer_add(out, between, binary ? 1 : 2)) &&
                 (binary  ? add_binary(value, size, out)
                  : exact ? http_buffer_add(out, value, size)
                          : http_add_plain(out, value, size));
@@ -214,6 +215,19 @@ http_metadata_read(const struct http_fields *fields, struct http_buffer *out,
         }
     }
     return n;
+}
+
+int
+http_metadata_read_cookies(const struct http_fields *fields,
+                           struct http_buffer *out)
+{
+    for (size_t i = 0; i < fields->n; i++) {
+        if (fields->list[i].value_size > 0 &&
+            strcmp(http_field_name(fields, i), "cookie") == 0) {
+            return add_entry(fields, i, false, out) ? 1 : -1;
+        }
+    }
+    return 0;
 }
 
 static bool

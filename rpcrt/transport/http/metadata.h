@@ -26,6 +26,11 @@ struct rpcrt__metadata;
 int http_metadata_read(const struct http_fields *fields,
                        struct http_buffer *out, const char **ret_name);
 
+/* Append a request's cookies, which http_metadata_read() leaves out, as one
+ * entry. Returns the number of entries added, or -1 if out of memory. */
+int http_metadata_read_cookies(const struct http_fields *fields,
+                               struct http_buffer *out);
+
 /* An entry of metadata as it comes in a frame; and take the next one, if there is
  * one. */
 struct http_entry {

@@ -304,7 +304,7 @@ Test(ui, answers_no_other_host_or_origin, .timeout = 60)
 }
 
 /* A careless server: it echoes the token, and sets a cookie. It also says whose
- * token it got, without quoting it. */
+ * token it got, without quoting it, and rejects a call that has a cookie. */
 static enum rpcrt_code
 echo_token(void *arg, struct rpcrt_ctx *ctx)
 {
@@ -314,7 +314,7 @@ echo_token(void *arg, struct rpcrt_ctx *ctx)
         token != NULL && strcmp(token, "Bearer " TOKEN) == 0 ? "flag" : "page";
 
     (void)arg;
-    return token == NULL ||
+    return token == NULL || rpcrt_ctx_metadata(ctx, "cookie", NULL) != NULL ||
                    rpcrt_ctx_set_header(ctx, "authorization", token, size) ||
                    rpcrt_ctx_set_trailer(ctx, "authorization", token, size) ||
                    rpcrt_ctx_set_header(ctx, "set-cookie", "a=b", 3) ||
@@ -370,7 +370,8 @@ Test(ui, uses_token_and_certificate_and_shows_neither, .timeout = 60)
     EXPECT_IN(ui.heard, "whose: flag\r\n");
     expect_no_secrets(&ui);
     EXPECT_STATUS(&ui, 200,
-                  call(&ui, "Echo", "{}", "Authorization: Bearer typed\r\n"));
+                  call(&ui, "Echo", "{}",
+                       "Authorization: Bearer typed\r\nCookie: local=1\r\n"));
     EXPECT_IN(ui.heard, "whose: page\r\n");
     finish(&ui);
 }

@@ -194,6 +194,14 @@ enveloped_data(struct http_exchange *exchange, const struct rpcrt__data *data)
     return true;
 }
 
+static bool
+has_credentials(const struct http_exchange *exchange)
+{
+    return http_fields_get(&exchange->request, "authorization") != NULL ||
+           (exchange->conn->port->settings->options.pass_cookies &&
+            http_fields_get(&exchange->request, "cookie") != NULL);
+}
+
 /* Give the head of a unary Connect call that has gone well: its trailers are
  * there. */
 static bool
@@ -206,9 +214,8 @@ begin_bare(struct http_exchange *exchange, size_t size,
         !begin_head(exchange, 200, exchange->parsed.type)) {
         return false;
     }
-    /* Caches that follow RFC 9111 keep it from others without this, too. */
-    if (exchange->parsed.get &&
-        http_fields_get(&exchange->request, "authorization") != NULL &&
+    /* Keep shared caches from giving one user's reply to another. */
+    if (exchange->parsed.get && has_credentials(exchange) &&
         !http_fields_set(&exchange->head, "cache-control", "private")) {
         return false;
     }

@@ -246,6 +246,10 @@ bool http_is_at_home(const struct http_exchange *exchange);
 /* Whether a request comes from one of the server's own pages, or from none. */
 bool http_origin_is_own(const struct http_exchange *exchange);
 
+/* Check that no page of another origin made the browser send a request. An
+ * origin that CORS allows counts as another one, too. */
+bool http_origin_is_same(const struct http_exchange *exchange);
+
 /* Whether a page of this origin may call. A question of a browser, whether it
  * may, is answered. */
 bool http_origin_is_welcome(const struct http_exchange *exchange);

@@ -209,6 +209,18 @@ http_origin_is_own(const struct http_exchange *exchange)
     return origin == NULL || is_own(exchange, origin);
 }
 
+bool
+http_origin_is_same(const struct http_exchange *exchange)
+{
+    /* Prefer Sec-Fetch-Site: a GET may have no Origin, and a proxy may replace
+     * Host. "none" is an address that the user typed. */
+    const char *site = http_fields_get(&exchange->request, "sec-fetch-site");
+
+    return site == NULL
+               ? http_origin_is_own(exchange)
+               : strcmp(site, "same-origin") == 0 || strcmp(site, "none") == 0;
+}
+
 static bool
 is_named(const struct http_exchange *exchange, const char *origin)
 {

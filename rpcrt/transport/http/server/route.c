@@ -63,17 +63,31 @@ bool
 http_exchange_metadata(struct http_exchange *exchange, struct http_refusal *why)
 {
     const char *name = NULL;
+    int n_cookies = 0;
 
     exchange->n_metadata =
         http_metadata_read(&exchange->request, &exchange->metadata, &name);
+    /* Browsers add cookies to other sites' requests, too (CSRF). */
+    if (exchange->n_metadata >= 0 &&
+        exchange->conn->port->settings->options.pass_cookies &&
+        http_origin_is_same(exchange)) {
+        n_cookies =
+            http_metadata_read_cookies(&exchange->request, &exchange->metadata);
+        exchange->n_metadata =
+            n_cookies < 0 ? -1 : exchange->n_metadata + n_cookies;
+    }
     if (exchange->n_metadata >= 0 &&
         http_buffer_size(&exchange->metadata) <= RPCRT_METADATA_BYTES_MAX) {
         return true;
     }
     if (exchange->n_metadata >= 0) {
         why->status = 431;
-        (void)rpcrt__error_set(&why->error, RPCRT_RESOURCE_EXHAUSTED,
-                               "more than 8 KiB of headers for the call");
+        (void)rpcrt__error_set(
+            &why->error, RPCRT_RESOURCE_EXHAUSTED,
+            "more than 8 KiB of headers for the call%s",
+            n_cookies > 0
+                ? ", including cookies: delete some of this site's cookies"
+                : "");
     } else if (name != NULL) {
         why->status = 400;
         (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,

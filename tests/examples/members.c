@@ -1,0 +1,95 @@
+/*
+ * Identify a caller by a session cookie. See rpcrt/docs/cookies.md.
+ */
+#include "hello.server.h"
+#include <rpcrt/http.h>
+#include <rpcrt/rpcrt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Find the value of a cookie in "a=1; b=2". Returns NULL if it is absent. */
+static const char *
+find_cookie(const char *cookies, const char *name, size_t *ret_size)
+{
+    size_t name_size = strlen(name);
+
+    while (cookies != NULL && *cookies != '\0') {
+        size_t size = strcspn(cookies, ";");
+
+        if (strncmp(cookies, name, name_size) == 0 &&
+            cookies[name_size] == '=') {
+            *ret_size = size - name_size - 1;
+            return cookies + name_size + 1;
+        }
+        cookies += size + strspn(cookies + size, "; ");
+    }
+    return NULL;
+}
+
+/* Compare in constant time, so that timing doesn't reveal the secret. */
+static bool
+is_secret(const char *secret, const char *guess, size_t size)
+{
+    volatile unsigned char differs = 0;
+
+    if (size != strlen(secret)) {
+        return false;
+    }
+    for (size_t i = 0; i < size; i++) {
+        differs |= (unsigned char)(secret[i] ^ guess[i]);
+    }
+    return differs == 0;
+}
+
+static enum rpcrt_code
+check_session(void *secret, struct rpcrt_ctx *ctx)
+{
+    const char *cookies = rpcrt_ctx_metadata(ctx, "cookie", NULL);
+    size_t size = 0;
+    const char *session = find_cookie(cookies, "session", &size);
+
+    if (session == NULL || !is_secret(secret, session, size)) {
+        return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "log in first");
+    }
+    return rpcrt_ctx_set_caller(ctx, "Ada"); /* or the session's user */
+}
+
+static enum rpcrt_code
+greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+      Hello__GreetReply *reply)
+{
+    (void)self, (void)ctx, (void)request;
+    reply->text = "Welcome back!";
+    return RPCRT_OK;
+}
+
+int
+main(void)
+{
+    static const struct hello_service service = {.greet = greet};
+    char *secret = getenv("MEMBERS_SESSION");
+    const struct rpcrt_http_options options = {.pass_cookies = true};
+    const struct rpcrt_server_interceptor guard = {.begin = check_session,
+                                                   .arg = secret};
+    struct rpcrt_server *server = NULL;
+    int failed = 1;
+
+    if (secret == NULL || *secret == '\0') {
+        fputs("usage: MEMBERS_SESSION=SECRET members\n", stderr);
+        return 2;
+    }
+    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+        rpcrt_server_add_interceptor(server, &guard) != RPCRT_OK ||
+        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        rpcrt_http_enable(server, &options) != RPCRT_OK ||
+        rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
+        fprintf(stderr, "members: %s\n", rpcrt_last_error());
+    } else {
+        puts(rpcrt_server_address(server, 0));
+        fflush(stdout);
+        failed = rpcrt_server_run(server);
+    }
+    rpcrt_server_free(server);
+    return failed;
+}
