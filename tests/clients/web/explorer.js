@@ -132,6 +132,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     assert.deepEqual(JSON.parse(paste(withKey, { ...files, RPC_BOOK_A__B: "v" }).at(-1)?.replace("book:=", "") ?? ""), { "a\x7f=b": "v" });
 
     await assert.rejects(run(rpcctl), { stderr: /CA_FILE: parameter/ });
+    assert.match((await follow("FindBook", -5))[0], /^printf '%s\\n' -5 \|[^]* @-$/, "as an argument, -5 would be a flag");
     const [piped] = await follow("AddBooks", { sequel: { password: "v" }, unknown: 1 });
     await assert.rejects(run(`rpcctl() { echo called; }; ${piped}`, files), { stdout: "", stderr: /RPC_SEQUEL_PASSWORD: parameter/ });
     await explorer.close();

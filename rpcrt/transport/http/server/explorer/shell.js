@@ -104,7 +104,7 @@ export function rpcctl(plan) {
     server.tls === "mutual" && !server.address && `--tls-cert ${variable("CERT_FILE")} --tls-key ${variable("KEY_FILE")}`,
     server.reflection === false && `--descriptors ${variable("DESCRIPTORS_FILE")}`, plan.token && `--token-file ${variable("TOKEN_FILE")}`,
     `call ${word([namesakes.length > 1 ? method.path : method.name])}`, ...headers(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
-    ...piped ? [] : asItems ? items(message, request) : [word(json(request))],
+    ...method.clientStreams ? [] : piped ? ["@-"] : asItems ? items(message, request) : [word(json(request))],
   ]);
 }
 
