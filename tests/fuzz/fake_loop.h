@@ -164,6 +164,12 @@ http_secure_has_certificate(const struct http_secure *secure)
 
 /* -- the connection -------------------------------------------------------- */
 
+void
+http_inbound_watch_backlog(struct http_inbound *conn)
+{
+    (void)conn;
+}
+
 /* Begin one, of HTTP/1.1 or HTTP/2. */
 static inline void
 fake_connect(unsigned version, bool admin)
