@@ -66,12 +66,12 @@ is_cut(const struct path *path, const ProtobufCMessageDescriptor *type)
     return path != NULL;
 }
 
-/* Check whether a message would be invalid, or have no JSON, without a field. */
+/* Check whether a message would be invalid without a field. A map entry needs its
+ * value, which may have required fields. */
 static bool
 is_needed(const struct path *path, const ProtobufCFieldDescriptor *field)
 {
     return field->label == PROTOBUF_C_LABEL_REQUIRED ||
-           is_type(path->type, "google.protobuf.Value") ||
            (path->is_element && path->type->n_fields == 2 &&
             field->label != PROTOBUF_C_LABEL_REPEATED &&
             strcmp(field->name, "value") == 0 &&

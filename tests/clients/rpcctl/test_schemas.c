@@ -106,10 +106,6 @@ Test(schemas, template_handles_well_known_types, .timeout = 60)
         "  google.protobuf.ListValue list = 4; repeated google.protobuf.NullValue nulls = 5; }");
     expect_template(&desk, "{\"mask\":\"\",\"masks\":{\"0\":\"\"},\"any\":[{}],"
                            "\"list\":[null],\"nulls\":[null]}");
-    /* The deepest level is a map entry, which has no JSON without its Value. */
-    compile_chain(&desk, PROTO3 IMPORT("struct") ECHO("M0", "M0"), 10, 1,
-                  "google.protobuf.Struct deepest = 1;");
-    expect_template(&desk, "{\"deepest\":{\"\":null}}");
 }
 
 Test(schemas, template_keeps_required_fields_of_recursive_types, .timeout = 60)
