@@ -442,7 +442,7 @@ Test(proxy_bytes, a_client_finds_a_blackhole, .timeout = 60)
 Test(proxy_bytes, a_server_finds_a_blackhole, .timeout = 60)
 {
     static const struct rpcrt_server_options quick = {
-        .keepalive_ms = 100, .keepalive_timeout_ms = 200};
+        .keepalive_ms = 100, .keepalive_timeout_ms = 1000};
     struct hanging hanging;
 
     PASSAGE(passage, 1, &quick, NULL);
