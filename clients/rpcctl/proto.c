@@ -14,7 +14,7 @@ enum { MESSAGE_FIELD = 2, MESSAGE_NESTED = 3, MESSAGE_ENUM = 4 };
 enum { MESSAGE_ONEOF = 8, SERVICE_METHOD = 2, ENUM_VALUE = 2 };
 enum { LABEL_REPEATED = 3, TYPE_GROUP = 10 };
 /* Of our options. */
-enum { OPTION_SENSITIVE = 58100 };
+enum { OPTION_DEBUG_REDACT = 16, OPTION_SENSITIVE = 58100 };
 
 void
 rpcctl_proto_init(struct rpcctl_proto *proto, FILE *out,
@@ -353,8 +353,9 @@ has_json_name(const Google__Protobuf__FieldDescriptorProto *field)
     return *name != '\0';
 }
 
+/* Return whether a boolean option that Debian's descriptor.proto lacks is true. */
 static bool
-is_sensitive(const Google__Protobuf__FieldOptions *options)
+has_option(const Google__Protobuf__FieldOptions *options, unsigned number)
 {
     unsigned i;
 
@@ -362,8 +363,7 @@ is_sensitive(const Google__Protobuf__FieldOptions *options)
         const ProtobufCMessageUnknownField *field =
             &options->base.unknown_fields[i];
 
-        if (field->tag == OPTION_SENSITIVE && field->len > 0 &&
-            field->data[0] != 0) {
+        if (field->tag == number && field->len > 0 && field->data[0] != 0) {
             return true;
         }
     }
@@ -403,7 +403,10 @@ put_options(struct rpcctl_proto *proto,
     if (options != NULL && options->deprecated) {
         put_option(proto, &is_first, "deprecated", "true", NULL);
     }
-    if (options != NULL && is_sensitive(options)) {
+    if (options != NULL && has_option(options, OPTION_DEBUG_REDACT)) {
+        put_option(proto, &is_first, "debug_redact", "true", NULL);
+    }
+    if (options != NULL && has_option(options, OPTION_SENSITIVE)) {
         put_option(proto, &is_first, "(rpcrt.v1.sensitive)", "true", NULL);
     }
     (void)fputs(is_first ? "" : "]", proto->out);

@@ -5,6 +5,10 @@
  */
 #include "clients/rpcctl/desk.h"
 
+#include "support/debug_redact.h"
+#include "support/sample.rpc.h"
+#include "wire/fields.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -39,6 +43,23 @@ declare(struct desk *desk, const char *definitions, const char *other_files)
                                              "TYPE_BYTES") "} %s } %s",
         definitions, other_files);
     cr_assert_eq(pclose(protoc), 0);
+}
+
+Test(foreign, describe_shows_debug_redact, .timeout = 60)
+{
+    const struct rpcrt_file *file = with_debug_redact(&support_sample_proto);
+    uint8_t head[16];
+    uint8_t *end = rpcrt__put_bytes_header(head, 1, file->descriptor_size);
+    FILE *set;
+
+    DESK(desk, NULL);
+    set = fopen(desk.set, "wb");
+    cr_assert_not_null(set);
+    cr_assert_eq(fwrite(head, (size_t)(end - head), 1, set), 1);
+    cr_assert_eq(fwrite(file->descriptor, file->descriptor_size, 1, set), 1);
+    cr_assert_eq(fclose(set), 0);
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "sample.v1.Secret"));
+    EXPECT_IN(desk.result.out, "  string pin = 1 [debug_redact = true];\n");
 }
 
 /* clang-format off */
