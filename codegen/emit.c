@@ -9,7 +9,7 @@
 
 /* What headers must have at least, see rpcrt/api.h: raise both when generated code
  * begins to use something new of them. */
-#define REVISION "2"
+#define REVISION "3"
 
 void
 emit_banner(struct text *text, const struct file *file, const char *purpose)

@@ -30,7 +30,7 @@
 #define RPCRT_GEN_VERSION 3
 /* Generated code rejects a smaller number: older headers may lack something
  * that it needs. */
-#define RPCRT_GEN_REVISION 2
+#define RPCRT_GEN_REVISION 3
 
 #if defined(__GNUC__)
 #define RPCRT_API __attribute__((visibility("default")))

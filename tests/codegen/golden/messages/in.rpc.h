@@ -15,7 +15,7 @@
 #if RPCRT_GEN_VERSION != 3
 #error "made for another version of rpcrt: run protoc again"
 #endif
-#if RPCRT_GEN_REVISION < 2
+#if RPCRT_GEN_REVISION < 3
 #error "made by a plugin that is newer than these headers"
 #endif
 
