@@ -165,6 +165,25 @@ Test(http_unix, leaves_the_file_of_a_successor, .timeout = 30)
     expect_served("unix:s", "unix:./s");
 }
 
+/* HTTP/1.1 dials again for a second call. The path that the server bound may lead
+ * to another socket here, as when the server runs in a container. */
+Test(http_unix, every_connection_goes_to_the_clients_path, .timeout = 30)
+{
+    SERVER_OF(server, serve("unix:s"));
+    cr_assert_eq(rename("s", "moved"), 0);
+    SERVER_OF(stranger, serve("unix:./s"));
+    CHANNEL(channel, "connect+proto+unix:moved", NULL);
+    CALL(first, channel);
+    CALL(second, channel);
+    probe_sum_open(first);
+    bed_await(&probe.n_streaming, 1);
+    bed_echo(second, 1);
+    pthread_mutex_lock(&lock);
+    cr_expect_str_eq(peer, "unix:s");
+    pthread_mutex_unlock(&lock);
+    cr_expect_eq(unlink("moved"), 0);
+}
+
 /* The socket and its file belong to the service manager. */
 Test(http_unix, serves_an_inherited_socket, .timeout = 30)
 {

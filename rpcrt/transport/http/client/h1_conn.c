@@ -5,8 +5,10 @@
 #include "transport/http/client/h1_conn.h"
 
 #include "core/clock.h"
+#include "text/scheme.h"
 #include "transport/http/socket.h"
 #include "transport/http/text.h"
+#include "transport/sockets.h"
 #include <errno.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -331,18 +333,25 @@ http_h1_take(struct http_link *link, int fd, struct http_secure *secure)
     return NULL;
 }
 
-struct http_h1_conn *
-http_h1_dial(struct http_link *link)
+/* Start another connection to the link's server. Returns -1 with errno. */
+static int
+connect_again(const struct http_link *link)
 {
     const struct http_h1_calls *calls = &link->h1_calls;
     const struct rpcrt__channel_end *end = link->arg;
-    int fd = socket(calls->server.ss_family,
-                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    struct http_secure *secure = NULL;
-    struct http_h1_conn *h1;
+    bool abstract = false;
+    const char *name = rpcrt__unix_name(link->address, &abstract);
+    int fd;
 
+    /* A Unix socket's peer address is the path that the server bound, which may
+     * be relative to the server's folder, or inside a container. */
+    if (name != NULL) {
+        return rpcrt__unix_connect(name, abstract);
+    }
+    fd = socket(calls->server.ss_family,
+                SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0) {
-        return NULL;
+        return -1;
     }
     http_socket_prepare(fd, 0);
     http_socket_keep_alive(fd, end->keepalive_ms, end->keepalive_timeout_ms, 0);
@@ -353,6 +362,19 @@ http_h1_dial(struct http_link *link)
 
         (void)close(fd);
         errno = error;
+        return -1;
+    }
+    return fd;
+}
+
+struct http_h1_conn *
+http_h1_dial(struct http_link *link)
+{
+    int fd = connect_again(link);
+    struct http_secure *secure = NULL;
+    struct http_h1_conn *h1;
+
+    if (fd < 0) {
         return NULL;
     }
     if (link->identity != NULL) {
