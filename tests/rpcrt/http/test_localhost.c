@@ -2,6 +2,7 @@
  * Listening in both IP versions, with the native protocol and with HTTP.
  */
 #include "rpcrt/http/ground.h"
+#include "support/network.h"
 #include "support/port.h"
 
 #include "transport/names.h"
@@ -154,8 +155,10 @@ Test(localhost, warns_if_another_program_has_the_second_address, .timeout = 30)
     }
 }
 
+/* The namespace keeps other machines away from these listeners. */
 Test(wildcards, of_both_versions_share_a_port, .timeout = 30)
 {
+    network_isolate();
     need_both_versions();
     for (size_t i = 0; i < 2; i++) {
         unsigned port = port_number(port_refusing());
