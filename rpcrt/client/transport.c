@@ -81,9 +81,10 @@ rpcrt_transport_add_client(const void *transport, unsigned version)
 
 /* Its schemes, which are known before the library is there. */
 static const char *const http_schemes[] = {
-    "grpc://",  "grpcs://",       "connect://", "connects://",
-    "connect+", "connects+",      "http://",    "https://",
-    "unix:",    "unix-abstract:", NULL};
+    "grpc://",   "grpcs://", "connect://", "connects://", "connect+",
+    "connects+", "http://",  "https://",   NULL};
+/* These may also end a host's name, so they count only at an address's start. */
+static const char *const unix_schemes[] = {"unix:", "unix-abstract:", NULL};
 static const char *const http_secure_schemes[] = {
     "grpcs://", "connects://", "connects+", "https://", NULL};
 
@@ -123,7 +124,7 @@ enum rpcrt_code
 rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
                       const struct rpcrt__client_transport **ret_transport)
 {
-    if (!begins(address, http_schemes)) {
+    if (!begins(address, http_schemes) && !begins(address, unix_schemes)) {
         *ret_transport = &native;
         return RPCRT_OK;
     }
@@ -185,6 +186,12 @@ rpcrt__transports_secure(
 bool
 rpcrt__address_names_http(const char *address)
 {
+    for (const char *item = address; item != NULL; item = strchr(item, ',')) {
+        item += strspn(item, ", \t");
+        if (begins(item, unix_schemes)) {
+            return true;
+        }
+    }
     return names(address, http_schemes);
 }
 

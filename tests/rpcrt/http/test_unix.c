@@ -3,6 +3,7 @@
  */
 #include "rpcrt/http/ground.h"
 
+#include "client/transport.h"
 #include "transport/sockets.h"
 #include <fcntl.h>
 #include <stdio.h>
@@ -117,6 +118,15 @@ Test(http_unix, sockets_can_be_listed, .timeout = 30)
     SERVER_OF(server, serve("unix:s"));
     expect_served("unix:missing,s", "unix:s");
     expect_served("ipc://missing,unix:s", "unix:s");
+}
+
+/* A callback on an HTTP thread may wait for a native channel, but not for an HTTP one. */
+Test(http_unix, a_host_called_unix_is_native)
+{
+    cr_expect_not(rpcrt__address_names_http("tcp://unix:7000"));
+    cr_expect_not(rpcrt__address_names_http("tcp://a:1,kv-unix:7000"));
+    cr_expect(rpcrt__address_names_http("unix:s"));
+    cr_expect(rpcrt__address_names_http("ipc://a, unix-abstract:s"));
 }
 
 Test(http_unix, socket_file_gets_its_mode_and_group, .timeout = 30)
