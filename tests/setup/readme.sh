@@ -25,7 +25,7 @@ tutorial='rpcrt/docs/tutorial.md rpcrt/docs/async.md
     rpcrt/docs/running.md rpcrt/docs/retries.md rpcrt/docs/balancing.md
     rpcrt/docs/http.md rpcrt/docs/openapi.md rpcrt/docs/grpc-client.md rpcrt/docs/json.md
     rpcrt/docs/endpoints.md rpcrt/docs/local.md rpcrt/docs/unix.md rpcrt/docs/tracing.md
-    rpcrt/docs/protocol.md services/kv/kvctl.md
+    rpcrt/docs/opentelemetry.md rpcrt/docs/protocol.md services/kv/kvctl.md
     clients/rpcctl.md clients/rpcrt-contract.md clients/rpcproxy.md'
 
 # No page with an example may be missing above.

@@ -13,8 +13,8 @@
  * "tracestate") and message fields are never sent.
  *
  * An exporter reads OpenTelemetry's environment variables, such as
- * OTEL_SERVICE_NAME and OTEL_SDK_DISABLED; tracing.md lists them. The URL and
- * the options that you set take precedence.
+ * OTEL_SERVICE_NAME and OTEL_SDK_DISABLED; opentelemetry.md lists them. The URL
+ * and the options that you set take precedence.
  *
  * Calls never wait for the collector: they add their spans to a queue, and the
  * exporter's thread sends them in batches. Spans that don't fit in the queue,
