@@ -505,6 +505,7 @@ Test(otlp, can_be_turned_off, .timeout = 60)
         expect_stats(&collector, 0, 0);
         (void)collector_close(&collector);
         EXPECT_LOG(collector, cases[i][0]);
+        cr_assert_null(strchr(collector.log, '?'), "not a warning");
         environment_clean();
     }
 }

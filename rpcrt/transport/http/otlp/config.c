@@ -457,7 +457,8 @@ otlp_config_read(struct otlp_config *config, const char *url,
         (void)snprintf(line, sizeof line, "otlp: %s turns the export off",
                        reader.name);
         if (config->options.log != NULL) {
-            config->options.log(config->options.log_arg, RPCRT_LOG_INFO, line);
+            config->options.log(config->options.log_arg, RPCRT_LOG_WARNING,
+                                line);
         }
         return NULL;
     }
