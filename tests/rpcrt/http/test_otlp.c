@@ -499,7 +499,11 @@ Test(otlp, can_be_turned_off, .timeout = 60)
 
     for (size_t i = 0; i < 3; i++) {
         cr_assert_eq(setenv(cases[i][0], cases[i][1], 1), 0);
-        collector_bind(&collector, "", OPTIONS(.timeout_ms = 1));
+        port_take(&collector, "http", "");
+        cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.url, 1),
+                     0);
+        (void)snprintf(collector.url, sizeof collector.url, "env");
+        exporter_start(&collector, OPTIONS(.timeout_ms = 1));
         cr_assert(rpcrt_otlp_tracer(collector.otlp).fn == NULL);
         spans_add(&collector, 1);
         expect_stats(&collector, 0, 0);

@@ -84,6 +84,18 @@ Test(otlp_env, the_program_wins_over_the_environment)
     cr_assert_str_eq(logged, "");
 }
 
+Test(otlp_env, cannot_turn_off_an_explicit_url)
+{
+    configure(URL, OPTIONS(0), ENV("OTEL_SDK_DISABLED=true"));
+    cr_assert(!config.disabled && config.sample_one_in == 1);
+    EXPECT_LOG("ignoring OTEL_SDK_DISABLED: an explicit URL wins");
+    configure(URL, OPTIONS(0), ENV("OTEL_TRACES_EXPORTER=none"));
+    cr_assert(!config.disabled && config.sample_one_in == 1);
+    EXPECT_LOG("ignoring OTEL_TRACES_EXPORTER: an explicit URL wins");
+    configure(URL, OPTIONS(0), ENV("OTEL_TRACES_SAMPLER=always_off"));
+    cr_assert(!config.disabled && config.sample_one_in == UINT32_MAX);
+}
+
 Test(otlp_env, builds_the_url_as_opentelemetry_specifies)
 {
     static const char *const cases[][3] = {

@@ -108,8 +108,8 @@ list_has(const char *list, const char *word)
     return false;
 }
 
-/* Return whether the environment turns the export off. If so, the responsible
- * variable is the last one read. */
+/* Return whether the environment asks for no export. If so, the responsible variable is
+ * the last one read. */
 static bool
 read_disabled(struct reader *reader)
 {
@@ -128,8 +128,10 @@ read_disabled(struct reader *reader)
     if (value != NULL && !list_has(value, "otlp")) {
         ignore(reader, "only otlp and none are supported");
     }
+    /* With an explicit URL, read_sampler() takes always_off as a default rate. */
     value = read_text(reader, "OTEL_TRACES_SAMPLER");
-    return value != NULL && rpcrt__ascii_same(value, "always_off");
+    return reader->config->url_from_env && value != NULL &&
+           rpcrt__ascii_same(value, "always_off");
 }
 
 /* Convert a ratio such as "0.25" to N in "one in N". Returns 0 unless the ratio is
@@ -175,7 +177,8 @@ read_sampler(struct reader *reader)
     if (value == NULL || rpcrt__ascii_same(value, "parentbased_always_on")) {
         return 1;
     }
-    if (rpcrt__ascii_same(value, "parentbased_always_off")) {
+    if (rpcrt__ascii_same(value, "parentbased_always_off") ||
+        rpcrt__ascii_same(value, "always_off")) {
         return UINT32_MAX;
     }
     if (!rpcrt__ascii_same(value, "parentbased_traceidratio")) {
@@ -451,6 +454,12 @@ otlp_config_read(struct otlp_config *config, const char *url,
         return problem;
     }
     config->disabled = read_disabled(&reader);
+    if (config->disabled && !config->url_from_env) {
+        ignore(
+            &reader,
+            "an explicit URL wins; to obey the variable, use the URL \"env\"");
+        config->disabled = false;
+    }
     if (config->disabled) {
         char line[sizeof reader.name + 64];
 
