@@ -41,20 +41,20 @@ struct rpcrt_otlp {
     pid_t pid;
     int alarm; /* a timerfd, which ends every wait for the collector */
 
-    pthread_mutex_t lock; /* guards the next six */
+    pthread_mutex_t lock; /* guards the next seven */
     pthread_cond_t changed;
     struct spans queue;
     uint64_t due_ns;   /* when the queue is sent */
     uint64_t alarm_ns; /* what the alarm is set to */
     uint64_t end_ns;   /* RPCRT__NEVER until rpcrt_otlp_free() */
     struct rpcrt_otlp_stats stats;
+    uint64_t n_reported; /* dropped spans that the log has */
 
     /* The thread's. */
     struct spans
         taken;     /* the previous queue; n_spans of them are still unsent */
     size_t offset; /* of the first unsent span in `taken` */
     uint64_t pause_ns;       /* Retry-After forbids requests before this */
-    uint64_t n_reported;     /* dropped spans that the log has */
     uint64_t report_ns;      /* the next report is not before this */
     struct rpcrt__error why; /* spans were last dropped; OK: a full queue */
     char warning[RPCRT_TEXT_SIZE]; /* the collector's, not yet logged */
@@ -299,8 +299,8 @@ run(void *arg)
 
 /* -- for programs ---------------------------------------------------------- */
 
-/* The thread is woken twice a batch at most: by the first span, and when the
- * queue is half full or holds a whole batch. */
+/* Wake the thread for a batch's first span, when the queue is half full or holds a
+ * whole batch, and for the first dropped span since the last report. */
 void
 rpcrt_otlp_span(void *arg, const struct rpcrt_span *span)
 {
@@ -317,7 +317,10 @@ rpcrt_otlp_span(void *arg, const struct rpcrt_span *span)
     pthread_mutex_lock(&otlp->lock);
     due_ns = otlp->due_ns;
     if (size > otlp->config.options.queue_size - queue->size) {
-        otlp->stats.dropped++;
+        /* During a Retry-After, nothing else would wake the thread to report. */
+        if (otlp->stats.dropped++ == otlp->n_reported) {
+            (void)pthread_cond_signal(&otlp->changed);
+        }
         due_ns = 0;
     } else {
         memcpy(queue->bytes + queue->size, bytes, size);
