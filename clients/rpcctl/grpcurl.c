@@ -32,6 +32,7 @@ static const struct flag {
     const char *ours; /* the flag of rpcctl; for DROP, a note or NULL */
 } flags[] = {
     {"H", HEADER, true, "-H"},
+    {"header", HEADER, true, "-H"}, /* curl's, and buf curl's */
     {"rpc-header", HEADER, true, "-H"},
     {"reflect-header", HEADER, true, "-H"},
     {"d", DATA, true, NULL},
@@ -175,6 +176,17 @@ take_leading(struct line *line, const char *text)
     return true;
 }
 
+/* Check whether a flag is spelt as rpcctl spells it, with or without "=value". */
+static bool
+is_ours(const struct word *word)
+{
+    const char *ours = word->flag->ours;
+    size_t size = strcspn(word->text, "=");
+
+    return ours != NULL && strlen(ours) == size &&
+           memcmp(word->text, ours, size) == 0;
+}
+
 /* Sort the arguments. Returns false if a flag lacks its value. */
 static bool
 line_read(struct line *line, int argc, char *const *argv)
@@ -206,8 +218,7 @@ line_read(struct line *line, int argc, char *const *argv)
         }
         if (word.flag != NULL) {
             line->n_flags[word.flag->action]++;
-            line->has_habit |= word.flag->ours == NULL ||
-                               strcmp(word.text, word.flag->ours) != 0;
+            line->has_habit |= !is_ours(&word);
         }
         line->words[line->n_words++] = word;
     }
@@ -249,15 +260,17 @@ put_values(const struct line *line, enum action action, const char *prefix)
     }
 }
 
-/* Print a header without its credential, because errors end up in logs. */
+/* Print a header without its value. Any header may be a credential, and errors end up
+ * in logs. */
 static void
 put_header(const char *header)
 {
     char key[128];
 
-    (void)snprintf(key, sizeof key, "%.*s: ...", (int)strcspn(header, ":"),
-                   header);
-    put_word("", rpcctl_is_secret(key) ? key : header);
+    (void)snprintf(key, sizeof key, "%.*s: ...",
+                   (int)strspn(header, LETTERS DIGITS "-_."), header);
+    put_word("", "-H");
+    put_word("", key);
 }
 
 static void
@@ -273,7 +286,9 @@ put_translated(const struct word *word)
 {
     const struct flag *flag = word->flag;
 
-    if (flag == NULL) {
+    if (flag == NULL && strncmp(word->text, "-H", 2) == 0) {
+        put_header(word->text + 2); /* curl's -HKEY:VALUE */
+    } else if (flag == NULL) {
         put_word("", word->text);
         if (word->value != NULL) {
             put_word("", word->value);
@@ -281,7 +296,6 @@ put_translated(const struct word *word)
     } else if (flag->action == DATA) {
         put_word("", strcmp(word->value, "@") == 0 ? "@-" : word->value);
     } else if (flag->action == HEADER) {
-        put_word("", flag->ours);
         put_header(word->value);
     } else if (flag->action == SECONDS) {
         put_word("", flag->ours);

@@ -115,8 +115,9 @@ rpcctl_warn(const struct cli *cli, const char *text)
 
 /* -- with -v --------------------------------------------------------------- */
 
-bool
-rpcctl_is_secret(const char *key)
+/* Check whether a metadata key names a credential, whose value must not be printed. */
+static bool
+is_secret(const char *key)
 {
     static const char *const words[] = {"authorization", "cookie", "token",
                                         "password",      "secret", "api-key"};
@@ -140,7 +141,7 @@ tell_entry(void *direction, const char *name, const char *value, size_t size)
 
     rpcctl_colour(stderr, RPCCTL_DIM);
     (void)fprintf(stderr, "%s%s: ", (const char *)direction, name);
-    if (rpcctl_is_secret(name)) {
+    if (is_secret(name)) {
         (void)fputs("[redacted]", stderr);
     } else if (strlen(name) > 4 &&
                strcmp(name + strlen(name) - 4, "-bin") == 0) {

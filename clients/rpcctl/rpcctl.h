@@ -189,9 +189,6 @@ bool rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
 /* Print a warning on standard error. The text may quote the server. */
 void rpcctl_warn(const struct cli *cli, const char *text);
 
-/* Check whether a metadata key names a credential, whose value must not be printed. */
-bool rpcctl_is_secret(const char *key);
-
 /* With -v: print on standard error what is sent, without secrets, and the outcome of a
  * call. */
 void rpcctl_tell_start(const struct cli *cli, const struct rpcctl_method *what);

@@ -36,13 +36,25 @@ Test(grpcurl, its_habits_get_the_command_to_type, .timeout = 60)
                 "-unix", "/none", "describe", "a.B");
     EXPECT_HINT(&desk,
                 "  rpcctl grpcs://localhost:1 --descriptors a.set call a.B.C "
-                "--tls-ca ca.pem @- -H 'Authorization: ...' -H 'a: b' "
+                "--tls-ca ca.pem @- -H 'Authorization: ...' -H 'a: ...' "
                 "--deadline 1500ms\n",
                 "-protoset", "a.set", "-cacert", "ca.pem", "-d", "@", "-H",
                 "Authorization: Bearer x", "-rpc-header", "a: b", "-max-time",
                 "1.5", "-plaintext=false", "localhost:1", "a.B.C");
     EXPECT_HINT(&desk, "  cat a b >api.binpb\n", "-protoset", "a", "-protoset",
                 "b", "list");
+}
+
+Test(grpcurl, a_hint_has_no_header_values, .timeout = 60)
+{
+    struct desk desk;
+
+    EXPECT_HINT(&desk,
+                "  rpcctl ipc://none ls -H 'd: ...' -H 'apikey: ...' "
+                "-H 'b: ...' -H 'c: ...'\n",
+                "ipc://none", "list", "-H", "apikey: secret", "-H", "b=secret",
+                "--header", "c: secret", "-Hd:secret");
+    EXPECT_NOT_IN(desk.result.err, "secret");
 }
 
 Test(grpcurl, other_mistakes_get_no_hint, .timeout = 60)
@@ -53,6 +65,8 @@ Test(grpcurl, other_mistakes_get_no_hint, .timeout = 60)
     EXPECT_NOT_IN(desk.result.err, "Try:");
     EXPECT_EXIT(&desk, 2,
                 RPCCTL_BARE(&desk, "-H", "a: b", "--tls-ca", "a/B", "ls"));
+    EXPECT_NOT_IN(desk.result.err, "Try:");
+    EXPECT_EXIT(&desk, 2, RPCCTL_BARE(&desk, "--authority=a", "call"));
     EXPECT_NOT_IN(desk.result.err, "Try:");
     EXPECT_EXIT(&desk, 2, RPCCTL_BARE(&desk, "-d"));
     EXPECT_NOT_IN(desk.result.err, "Try:");
