@@ -187,4 +187,11 @@ Test(http_cookies, make_the_reply_to_a_get_private, .timeout = 60)
     cr_assert_not_null(strstr(answer.head, "cache-control: private\n"), "%s",
                        answer.head);
     cr_assert_str_eq(answer_field(&answer, "set-cookie"), "a=b; Path=/");
+    visitor_say(&visitor,
+                "GET /shelf.v1.Shelf/Look?encoding=json&message=%s HTTP/1.1\r\n"
+                "Host: localhost\r\n" COOKIE "\r\n",
+                "%7B%22thingId%22:%22cup%22%7D");
+    visitor_expect(&visitor, 401, &answer);
+    cr_assert_not_null(strstr(answer.head, "cache-control: private\n"), "%s",
+                       answer.head);
 }

@@ -62,6 +62,14 @@ wants_packing(const struct http_exchange *exchange, size_t size)
              size >= exchange->conn->port->settings->options.gzip_size_min));
 }
 
+static bool
+has_credentials(const struct http_exchange *exchange)
+{
+    return http_fields_get(&exchange->request, "authorization") != NULL ||
+           (exchange->conn->port->settings->options.pass_cookies &&
+            http_fields_get(&exchange->request, "cookie") != NULL);
+}
+
 /* Put the protocol's headers before the handler's, whose names can't be the
  * same. */
 static bool
@@ -70,6 +78,11 @@ begin_head(struct http_exchange *exchange, unsigned status, const char *type)
     exchange->begun = true;
     exchange->status = status;
     exchange->packs = http_fields_hide(&exchange->head, HTTP_PACK);
+    /* Keep shared caches from giving one user's reply, or error, to another. */
+    if (exchange->parsed.get && has_credentials(exchange) &&
+        !http_fields_set(&exchange->head, "cache-control", "private")) {
+        return false;
+    }
     return http_fields_set(&exchange->head, "date", http_date()) &&
            (type == NULL ||
             http_fields_set(&exchange->head, "content-type", type)) &&
@@ -194,14 +207,6 @@ enveloped_data(struct http_exchange *exchange, const struct rpcrt__data *data)
     return true;
 }
 
-static bool
-has_credentials(const struct http_exchange *exchange)
-{
-    return http_fields_get(&exchange->request, "authorization") != NULL ||
-           (exchange->conn->port->settings->options.pass_cookies &&
-            http_fields_get(&exchange->request, "cookie") != NULL);
-}
-
 /* Give the head of a unary Connect call that has gone well: its trailers are
  * there. */
 static bool
@@ -212,11 +217,6 @@ begin_bare(struct http_exchange *exchange, size_t size,
     if (!http_metadata_write(status->metadata, status->metadata_size,
                              "trailer-", &exchange->head) ||
         !begin_head(exchange, 200, exchange->parsed.type)) {
-        return false;
-    }
-    /* Keep shared caches from giving one user's reply to another. */
-    if (exchange->parsed.get && has_credentials(exchange) &&
-        !http_fields_set(&exchange->head, "cache-control", "private")) {
         return false;
     }
     if (wants_packing(exchange, size) && size > 0) {
