@@ -95,7 +95,7 @@ Test(http_keepalive, tcp_probes_follow_the_options, .timeout = 60)
 /* -- slow lines ------------------------------------------------------------ */
 
 #define KEEPALIVE_MS 100u
-#define TIMEOUT_MS 1200u
+#define TIMEOUT_MS 2500u
 
 /* Leave most of what a peer sends waiting in the peer's socket. */
 static void
@@ -106,11 +106,11 @@ shrink_buffer(int fd)
     cr_assert_eq(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size, sizeof size), 0);
 }
 
-/* Read at 20 kB/s for longer than the keepalive allows, and answer no ping. */
+/* Read at 10 kB/s for longer than the keepalive allows, and answer no ping. */
 static void
 read_slowly(int fd)
 {
-    char bytes[500];
+    char bytes[250];
 
     for (unsigned ms = 0; ms < KEEPALIVE_MS + TIMEOUT_MS + 300; ms += 25) {
         cr_assert_gt(recv(fd, bytes, sizeof bytes, 0), 0);
