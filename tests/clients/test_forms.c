@@ -40,7 +40,8 @@ Test(forms, a_name_gets_tls_or_an_error, .timeout = 60)
     (void)snprintf(list, sizeof(list), "file://%s/servers", front.folder);
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
                 KVCTL(&front, "get", "a", "--address", list));
-    EXPECT_IN(front.result.err, "--tls-ca FILE is missing");
+    /* A server in a list needs no flag: the system has the CAs. */
+    EXPECT_IN(front.result.err, "tls+tcp://127.0.0.1:1: connection refused");
     EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
                 KVCTL(&front, "get", "a", "--address", "ipc:///no/where"));
     EXPECT_IN(front.result.err, "no such socket; is the server running?");
