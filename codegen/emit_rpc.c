@@ -52,6 +52,22 @@ field_type(struct pool *pool, const struct message *message,
     return message->file->const_strings ? "const char *" : "char *";
 }
 
+/* Return the value of a field that isn't set, as an expression for an accessor. */
+static const char *
+unset_value(struct pool *pool, const struct message *message,
+            const struct field *field)
+{
+    if (field->message_type != NULL) {
+        return "NULL";
+    }
+    /* The detour through uintptr_t keeps the header clean under -Wcast-qual. */
+    if (!field->is_binary && (int)field->proto->type == TYPE_STRING &&
+        field->proto->default_value == NULL) {
+        return "(char *)(uintptr_t)protobuf_c_empty_string";
+    }
+    return defaults_initializer(pool, message, field);
+}
+
 /* Write the body of x__has_f(). It agrees with rpcrt__member_count(). */
 static void
 emit_has(struct text *text, const struct text_var *vars,
@@ -105,9 +121,7 @@ emit_optional(struct text *text, const struct message *message,
                             name_c_upper(pool, field->name))},
         {"member", field->member},
         {"not_set", pool_format(pool, "%s__NOT_SET", field->oneof->c_upper)},
-        {"unset", field->message_type != NULL
-                      ? "NULL"
-                      : defaults_initializer(pool, message, field)},
+        {"unset", unset_value(pool, message, field)},
         {NULL, NULL},
     };
     bool by_value = editions_is_set_by_value(message, field);
