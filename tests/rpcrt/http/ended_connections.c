@@ -92,7 +92,7 @@ Test(http_ended_connections, an_answer_counts_also_to_half_a_request,
     pthread_t thread;
 
     HOST_AS(host, "connect+proto", NULL);
-    for (unsigned i = 0; i < 100; i++) {
+    for (unsigned i = 0; i < BED_LOAD(100); i++) {
         cr_assert_eq(pthread_create(&thread, NULL, ask_much, host.channel), 0);
         host_accept(&host, &client);
         cr_assert(hear_request(&client, "\r\n\r\n"));
@@ -114,7 +114,7 @@ Test(http_ended_connections, so_does_one_of_grpc, .timeout = 60)
     struct visitor client;
     pthread_t thread;
 
-    for (unsigned i = 0; i < 100; i++) {
+    for (unsigned i = 0; i < BED_LOAD(100); i++) {
         struct frame frame;
 
         HOST(host, NULL);

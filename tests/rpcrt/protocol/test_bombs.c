@@ -41,10 +41,12 @@ struct range {
 static void
 range_open(struct range *range)
 {
+    const struct rpcrt_server_options options = {
+        .arena_size_max = BED_LOAD(RPCRT_DEFAULT_ARENA_SIZE_MAX)};
     struct frame frame;
 
     memset(range, 0, sizeof *range);
-    cr_assert_eq(rpcrt_server_new(NULL, &range->server), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_new(&options, &range->server), RPCRT_OK);
     cr_assert_eq(
         rpcrt_server_add(range->server, &service, glue, NULL, &range->n_taken),
         RPCRT_OK);
