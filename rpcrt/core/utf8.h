@@ -10,11 +10,14 @@
 #include <stdint.h>
 #include <string.h>
 
-/* How many bytes from the start are whole characters other than U+0000; the
- * size itself if all are. */
+/* Return the size of the longest prefix that is valid UTF-8 without U+0000. The time is linear in
+ * that prefix. */
 size_t rpcrt__utf8_valid_size(const uint8_t *data, size_t size);
 
-/* Whether all of a string is. */
+/* Do rpcrt__utf8_valid_size()'s job without vector instructions. Declared for the tests. */
+size_t rpcrt__utf8_valid_size_portable(const uint8_t *data, size_t size);
+
+/* Return whether a string is valid UTF-8. */
 static inline bool
 rpcrt__is_utf8(const char *text)
 {

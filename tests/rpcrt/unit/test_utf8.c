@@ -4,12 +4,28 @@
 #include "core/utf8.h"
 
 #include <criterion/criterion.h>
+#include <stdlib.h>
 #include <string.h>
 
+/* Validate a text with and without vector instructions, and compare both with a check of one
+ * character at a time. */
 static size_t
-valid(const char *text, size_t size)
+valid(const void *text, size_t size)
 {
-    return rpcrt__utf8_valid_size((const uint8_t *)text, size);
+    const uint8_t *bytes = text;
+    size_t chosen = rpcrt__utf8_valid_size(bytes, size);
+    size_t portable = rpcrt__utf8_valid_size_portable(bytes, size);
+    size_t expected = 0;
+
+    for (size_t n = 1; n > 0 && expected < size && bytes[expected] != 0;
+         expected += n) {
+        n = rpcrt__utf8_character_size(bytes + expected, size - expected);
+    }
+    if (chosen != expected || portable != expected) {
+        cr_assert_fail("%zu, and %zu without vectors, but %zu of %zu are valid",
+                       chosen, portable, expected, size);
+    }
+    return expected;
 }
 
 #define VALID(text) valid(text, sizeof(text) - 1)
@@ -84,5 +100,49 @@ Test(utf8, knows_each_code_point)
         cr_assert_eq(rpcrt__utf8_character_size(text, n),
                      c >= 0xd800 && c < 0xe000 ? 0 : n, "U+%04X", c);
         cr_assert_eq(rpcrt__utf8_character_size(text, n - 1), 0);
+    }
+}
+
+/* Each pair of bytes, followed by up to two continuation bytes, across the end of a block. */
+Test(utf8, agrees_on_every_pair_of_bytes)
+{
+    uint8_t text[40];
+
+    for (unsigned pair = 0; pair < 0x10000; pair++) {
+        for (size_t n_tails = 0; n_tails <= 2; n_tails++) {
+            memset(text, 'a', sizeof text);
+            text[31] = (uint8_t)(pair >> 8);
+            text[32] = (uint8_t)pair;
+            memset(text + 33, 0x80, n_tails);
+            (void)valid(text, sizeof text);
+        }
+    }
+}
+
+/* Each text has an allocation of its own size, so that ASan sees a read outside it. */
+Test(utf8, agrees_at_every_size_and_offset)
+{
+    static const char *const fillers[] = {"a", "\xd1\x8f", "\xe4\xb8\xad",
+                                          "\xf0\x9f\x98\x80z"};
+    static const uint8_t odd[] = {0, 'a', 0x80, 0xc0, 0xc3, 0xe4, 0xf1, 0xff};
+
+    for (size_t size = 1; size <= 104; size++) {
+        uint8_t *text = malloc(size);
+
+        cr_assert_not_null(text);
+        for (size_t f = 0; f < sizeof fillers / sizeof *fillers; f++) {
+            for (size_t i = 0; i < size; i++) {
+                text[i] = (uint8_t)fillers[f][i % strlen(fillers[f])];
+            }
+            cr_assert_leq(size - valid(text, size), 3);
+            for (size_t i = 0; i < size * sizeof odd; i++) {
+                uint8_t saved = text[i % size];
+
+                text[i % size] = odd[i / size];
+                (void)valid(text, size);
+                text[i % size] = saved;
+            }
+        }
+        free(text);
     }
 }
