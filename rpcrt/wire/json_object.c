@@ -104,14 +104,16 @@ static bool
 has_bracket(struct rpcrt__json_parse *parse,
             const ProtobufCFieldDescriptor *field)
 {
-    struct rpcrt__json_type type;
+    const struct rpcrt__json_type *type =
+        field->type == PROTOBUF_C_TYPE_MESSAGE
+            ? rpcrt__json_type_get(&parse->schema, field->descriptor)
+            : NULL;
 
     return field->label == PROTOBUF_C_LABEL_REPEATED ||
-           (field->type == PROTOBUF_C_TYPE_MESSAGE &&
-            rpcrt__json_type_get(&parse->schema, field->descriptor, &type) &&
-            (type.kind <= RPCRT__JSON_ANY || type.kind == RPCRT__JSON_STRUCT ||
-             type.kind == RPCRT__JSON_LIST_VALUE ||
-             type.kind == RPCRT__JSON_EMPTY));
+           (type != NULL && (type->kind <= RPCRT__JSON_ANY ||
+                             type->kind == RPCRT__JSON_STRUCT ||
+                             type->kind == RPCRT__JSON_LIST_VALUE ||
+                             type->kind == RPCRT__JSON_EMPTY));
 }
 
 /* The same of JSON that stands in a string. What is wrong there is where the string
@@ -196,15 +198,19 @@ parse_members(struct rpcrt__json_parse *parse,
     bool first = true;
 
     while (rpcrt__json_next(&parse->scan, '}', &first)) {
-        const ProtobufCFieldDescriptor *field;
+        const struct rpcrt__json_member *member;
         const char *reason;
 
         if (!rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
             return false;
         }
         at = (const uint8_t *)raw.data - 1;
-        field = rpcrt__json_field_by_name(type, name, &reason);
-        if (field != NULL) {
+        member = rpcrt__json_member_find(type, name);
+        reason = member != NULL ? member->reason : NULL;
+        if (member != NULL && member->index != RPCRT__JSON_NO_FIELD) {
+            const ProtobufCFieldDescriptor *field =
+                &type->descriptor->fields[member->index];
+
             rpcrt__json_parse_enter(parse)->field = field->name;
             parse->owner = type->descriptor;
             if (!parse_field(parse, type, field, base, at, depth)) {

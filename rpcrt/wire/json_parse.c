@@ -227,7 +227,7 @@ json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
     struct rpcrt__json_slice url = {"", 0};
     struct rpcrt__json_scope outer;
     struct rpcrt__json_scan ahead;
-    struct rpcrt__json_type type;
+    const struct rpcrt__json_type *type;
     bool first = true;
     bool done;
 
@@ -244,10 +244,10 @@ json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
         return false;
     }
     descriptor = rpcrt__json_any_enter(&parse->schema, url, &outer);
-    done = descriptor != NULL &&
-                   rpcrt__json_type_get(&parse->schema, descriptor, &type)
-               ? parse_known_any(parse, url, &type, depth)
-               : parse_unknown_any(parse, url);
+    type = descriptor != NULL ? rpcrt__json_type_get(&parse->schema, descriptor)
+                              : NULL;
+    done = type != NULL ? parse_known_any(parse, url, type, depth)
+                        : parse_unknown_any(parse, url);
     rpcrt__json_any_leave(&parse->schema, &outer);
     return done;
 }
@@ -304,22 +304,23 @@ rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
                           const ProtobufCMessageDescriptor *descriptor,
                           unsigned depth)
 {
-    struct rpcrt__json_type type;
+    const struct rpcrt__json_type *type;
     bool added;
 
-    if (!rpcrt__json_type_get(&parse->schema, descriptor, &type)) {
+    type = rpcrt__json_type_get(&parse->schema, descriptor);
+    if (type == NULL) {
         parse->code = RPCRT_NOT_FOUND;
         return rpcrt__json_parse_refuse(
             parse, parse->scan.at,
             "a type that is not in the tables of the .proto");
     }
     parse->owner = descriptor;
-    switch (type.kind) {
+    switch (type->kind) {
     case RPCRT__JSON_ANY:
         return json_parse_any(parse, depth);
     case RPCRT__JSON_TIMESTAMP:
     case RPCRT__JSON_DURATION:
-        return json_parse_time(parse, type.kind);
+        return json_parse_time(parse, type->kind);
     case RPCRT__JSON_FIELD_MASK:
         return json_parse_field_mask(parse);
     case RPCRT__JSON_STRUCT:
@@ -335,7 +336,7 @@ rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
     case RPCRT__JSON_MAP_ENTRY:
     case RPCRT__JSON_EMPTY:
     default:
-        return rpcrt__json_parse_object(parse, &type, false, depth);
+        return rpcrt__json_parse_object(parse, type, false, depth);
     }
 }
 

@@ -14,7 +14,6 @@
 #include "wire/json_forms.h"
 #include "wire/json_schema.h"
 #include "wire/json_write.h"
-#include "wire/redact.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -450,32 +449,29 @@ is_shown(const struct print *print, const ProtobufCFieldDescriptor *field,
 
 static bool
 is_redacted(const struct rpcrt_json_options *options,
-            const struct rpcrt__json_type *type,
-            const ProtobufCFieldDescriptor *field)
+            const struct rpcrt__json_field *field)
 {
-    return options->redact &&
-           (rpcrt__json_is_sensitive(type, field) ||
-            (!options->sensitive_only &&
-             rpcrt__has_debug_redact(type->proto, field->id)));
+    return options->redact && (field->sensitive || (!options->sensitive_only &&
+                                                    field->debug_redact));
 }
 
 static bool
-print_field(struct print *print, struct rpcrt__json_type *type,
+print_field(struct print *print, const struct rpcrt__json_type *type,
             const ProtobufCFieldDescriptor *field,
             const ProtobufCMessage *message, unsigned depth)
 {
-    struct rpcrt__json_slice name = {field->name, strlen(field->name)};
+    const struct rpcrt__json_field *facts =
+        &type->fields[field - type->descriptor->fields];
+    struct rpcrt__json_slice name =
+        print->options->proto_names ? facts->proto_name : facts->json_name;
 
-    if (!print->options->proto_names) {
-        name = rpcrt__json_field_name(type, field, &print->scratch);
-    }
     rpcrt__json_put_next(&print->writer);
     if (!rpcrt__json_put_string(&print->writer, name.data, name.size)) {
         return refuse(print, RPCRT_INVALID_ARGUMENT, message,
                       "a name that is not UTF-8");
     }
     rpcrt__json_put_colon(&print->writer);
-    if (is_redacted(print->options, type, field)) {
+    if (is_redacted(print->options, facts)) {
         rpcrt__json_put_text(&print->writer, "\"[redacted]\"");
         return true;
     }
@@ -491,7 +487,7 @@ print_field(struct print *print, struct rpcrt__json_type *type,
 
 /* The members of an object that was begun. */
 static bool
-print_fields(struct print *print, struct rpcrt__json_type *type,
+print_fields(struct print *print, const struct rpcrt__json_type *type,
              const ProtobufCMessage *message, unsigned depth)
 {
     const ProtobufCMessageDescriptor *descriptor = message->descriptor;
@@ -519,15 +515,16 @@ static bool
 print_formless(struct print *print, const ProtobufCMessage *message,
                const char *problem, unsigned depth)
 {
-    struct rpcrt__json_type type = {.descriptor = message->descriptor};
+    const struct rpcrt__json_type *type =
+        rpcrt__json_type_get(&print->schema, message->descriptor);
 
     (void)refuse(print, RPCRT_INVALID_ARGUMENT, message, problem);
-    if (print->schema.hooks->warn == NULL) {
+    if (print->schema.hooks->warn == NULL || type == NULL) {
         return false;
     }
     rpcrt__json_put_open(&print->writer, "{");
     put_error(print);
-    if (!print_fields(print, &type, message, depth)) {
+    if (!print_fields(print, type, message, depth)) {
         return false;
     }
     rpcrt__json_put_close(&print->writer, "}");
@@ -607,9 +604,10 @@ static bool
 print_content(struct print *print, const ProtobufCMessage *content,
               struct rpcrt__json_slice url, unsigned depth)
 {
-    struct rpcrt__json_type type;
+    const struct rpcrt__json_type *type;
 
-    if (!rpcrt__json_type_get(&print->schema, content->descriptor, &type)) {
+    type = rpcrt__json_type_get(&print->schema, content->descriptor);
+    if (type == NULL) {
         return refuse(print, RPCRT_NOT_FOUND, content, "no such type");
     }
     rpcrt__json_put_open(&print->writer, "{");
@@ -618,8 +616,9 @@ print_content(struct print *print, const ProtobufCMessage *content,
         return refuse(print, RPCRT_INVALID_ARGUMENT, content,
                       "a type that is not UTF-8");
     }
-    if (type.kind <= RPCRT__JSON_MAP_ENTRY || type.kind == RPCRT__JSON_EMPTY) {
-        if (!print_fields(print, &type, content, depth + 1)) {
+    if (type->kind <= RPCRT__JSON_MAP_ENTRY ||
+        type->kind == RPCRT__JSON_EMPTY) {
+        if (!print_fields(print, type, content, depth + 1)) {
             return false;
         }
     } else {
@@ -727,7 +726,7 @@ print_any(struct print *print, const ProtobufCMessage *message, unsigned depth)
 /* -- messages -------------------------------------------------------------- */
 
 static bool
-print_ordinary(struct print *print, struct rpcrt__json_type *type,
+print_ordinary(struct print *print, const struct rpcrt__json_type *type,
                const ProtobufCMessage *message, unsigned depth)
 {
     rpcrt__json_put_open(&print->writer, "{");
@@ -743,7 +742,7 @@ print_message(struct print *print, const ProtobufCMessage *message,
               unsigned depth)
 {
     const ProtobufCFieldDescriptor *fields = message->descriptor->fields;
-    struct rpcrt__json_type type;
+    const struct rpcrt__json_type *type;
 
     if (depth > RPCRT_MESSAGE_DEPTH_MAX) {
         return refuse(print, RPCRT_RESOURCE_EXHAUSTED, message,
@@ -752,16 +751,17 @@ print_message(struct print *print, const ProtobufCMessage *message,
     if (print->writer.out.failed) {
         return refuse(print, RPCRT_RESOURCE_EXHAUSTED, message, "no memory");
     }
-    if (!rpcrt__json_type_get(&print->schema, message->descriptor, &type)) {
+    type = rpcrt__json_type_get(&print->schema, message->descriptor);
+    if (type == NULL) {
         return refuse(print, RPCRT_NOT_FOUND, message,
                       "not in the tables of this .proto");
     }
-    switch (type.kind) {
+    switch (type->kind) {
     case RPCRT__JSON_ANY:
         return print_any(print, message, depth);
     case RPCRT__JSON_TIMESTAMP:
     case RPCRT__JSON_DURATION:
-        return print_time(print, type.kind, message, depth);
+        return print_time(print, type->kind, message, depth);
     case RPCRT__JSON_FIELD_MASK:
         return print_field_mask(print, message, depth);
     case RPCRT__JSON_STRUCT:
@@ -778,7 +778,7 @@ print_message(struct print *print, const ProtobufCMessage *message,
     case RPCRT__JSON_MAP_ENTRY:
     case RPCRT__JSON_EMPTY:
     default:
-        return print_ordinary(print, &type, message, depth);
+        return print_ordinary(print, type, message, depth);
     }
 }
 

@@ -3,7 +3,7 @@
  */
 #include "wire/schema_parts.h"
 
-#include "wire/json_schema.h"
+#include "wire/json_type.h"
 
 #include <string.h>
 

@@ -219,6 +219,7 @@ void
 rpcrt_types_free(struct rpcrt_types *types)
 {
     if (types != NULL) {
+        rpcrt__json_cache_clear(&types->json);
         rpcrt__arena_fini(&types->arena);
         rpcrt__free(types);
     }

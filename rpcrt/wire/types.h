@@ -14,6 +14,7 @@
 #include "core/error.h"
 #include "wire/descriptor.h"
 #include "wire/editions.h"
+#include "wire/json_cache.h"
 
 #include <rpcrt/gen.h>
 #include <rpcrt/types.h>
@@ -83,6 +84,7 @@ struct rpcrt_types {
     void *skip_arg;
     bool string_bytes; /* string fields are bytes in C */
     bool linked;
+    struct rpcrt__json_cache json; /* the tables of its messages */
 };
 
 /* -- errors and memory: types.c -------------------------------------------- */

@@ -473,6 +473,7 @@ finish(struct rpcrt_types *types, struct rpcrt__types_symbol *symbol,
     made->fields_sorted_by_name = sort_by_name(types, symbol, fields, n);
     made->n_field_ranges =
         rpcrt__types_ranges(types, n, number_at, fields, &made->field_ranges);
+    rpcrt__json_cache_attach(made, &types->json);
     file->messages[file->own.n_messages++] = made;
 }
 
