@@ -3,6 +3,8 @@
  */
 #include "wire/json_forms.h"
 
+#include "core/base64.h"
+
 #include <string.h>
 
 /* -- integers -------------------------------------------------------------- */
@@ -88,70 +90,33 @@ rpcrt__json_integer_parse(struct rpcrt__json_slice text, bool *ret_negative,
 
 /* -- base64 ---------------------------------------------------------------- */
 
-static const char base64_letters[] =
-    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 void
 rpcrt__json_base64_print(const uint8_t *data, size_t size,
                          struct rpcrt__json_buffer *out)
 {
-    size_t at;
+    uint8_t *text =
+        size > 0
+            ? rpcrt__json_buffer_extend(out, rpcrt__base64_encoded_size(size))
+            : NULL;
 
-    for (at = 0; at < size; at += 3) {
-        size_t n = size - at < 3 ? size - at : 3;
-        uint32_t bits = (uint32_t)data[at] << 16 |
-                        (n > 1 ? (uint32_t)data[at + 1] << 8 : 0) |
-                        (n > 2 ? data[at + 2] : 0);
-        uint8_t *text = rpcrt__json_buffer_extend(out, 4);
-        size_t i;
-
-        for (i = 0; text != NULL && i < 4; i++) {
-            text[i] = (uint8_t)(i <= n ? base64_letters[bits >> 18 & 63] : '=');
-            bits <<= 6;
-        }
+    if (text != NULL) {
+        rpcrt__base64_encode(data, size, text);
     }
-}
-
-/* The six bits of a letter, of either alphabet; 64 if it is none. */
-static uint32_t
-base64_bits(char c)
-{
-    const char *at;
-
-    c = c == '-' ? '+' : c == '_' ? '/' : c;
-    at = c != '\0' ? strchr(base64_letters, c) : NULL;
-    return at != NULL ? (uint32_t)(at - base64_letters) : 64;
 }
 
 bool
 rpcrt__json_base64_parse(struct rpcrt__json_slice text,
                          struct rpcrt__json_buffer *out)
 {
-    size_t size = text.size;
-    uint32_t bits = 0;
-    size_t i;
+    size_t size = rpcrt__base64_decoded_size(text.data, text.size);
+    uint8_t *data;
 
-    if (size > 0 && size % 4 == 0) {
-        size -= text.data[size - 1] == '=';
-        size -= size % 4 == 3 && text.data[size - 1] == '=';
+    if (size == 0) {
+        return text.size == 0;
     }
-    if (size % 4 == 1) {
-        return false;
-    }
-    for (i = 0; i < size; i++) {
-        uint32_t six = base64_bits(text.data[i]);
-        uint8_t byte;
-
-        if (six == 64) {
-            return false;
-        }
-        bits = bits << 6 | six;
-        if (i % 4 != 0) {
-            byte = (uint8_t)(bits >> (6 - 2 * (i % 4)));
-            rpcrt__json_buffer_add(out, &byte, 1);
-        }
-    }
-    return true;
+    /* The buffer remembers a failed allocation, and the caller reports it. */
+    data = rpcrt__json_buffer_extend(out, size);
+    return data == NULL || rpcrt__base64_decode(text.data, text.size, data);
 }
 
 /* -- paths ----------------------------------------------------------------- */

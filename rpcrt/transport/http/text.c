@@ -4,6 +4,7 @@
 #include "transport/http/text.h"
 
 #include "core/ascii.h"
+#include "core/base64.h"
 #include "core/metadata.h"
 #include "core/utf8.h"
 #include <stdio.h>
@@ -350,72 +351,24 @@ bool
 http_add_base64(struct http_buffer *out, const uint8_t *bytes, size_t size,
                 bool padded)
 {
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    uint8_t *at = http_buffer_reserve(out, (size + 2) / 3 * 4);
-    size_t n = 0;
+    size_t n = rpcrt__base64_encoded_size(size);
+    uint8_t *at = http_buffer_reserve(out, n);
 
     if (at == NULL) {
         return false;
     }
-    for (size_t i = 0; i < size; i += 3) {
-        size_t left = size - i < 3 ? size - i : 3;
-        uint32_t bits = (uint32_t)bytes[i] << 16 |
-                        (left > 1 ? (uint32_t)bytes[i + 1] << 8 : 0) |
-                        (left > 2 ? bytes[i + 2] : 0);
-
-        for (size_t j = 0; j < 4; j++, bits <<= 6) {
-            if (j <= left) {
-                at[n++] = (uint8_t)letters[bits >> 18 & 63];
-            } else if (padded) {
-                at[n++] = '=';
-            }
-        }
-    }
-    http_buffer_extend(out, n);
+    rpcrt__base64_encode(bytes, size, at);
+    http_buffer_extend(out, padded ? n : n - (3 - size % 3) % 3);
     return true;
-}
-
-/* The six bits of a letter, of either alphabet; 64 if it is none. */
-static uint32_t
-six_bits(unsigned char c)
-{
-    if (c >= 'A' && c <= 'Z') {
-        return (uint32_t)(c - 'A');
-    }
-    if (c >= 'a' && c <= 'z') {
-        return (uint32_t)(c - 'a' + 26);
-    }
-    if (c >= '0' && c <= '9') {
-        return (uint32_t)(c - '0' + 52);
-    }
-    return c == '+' || c == '-' ? 62 : c == '/' || c == '_' ? 63 : 64;
 }
 
 bool
 http_add_unbase64(struct http_buffer *out, const char *text, size_t size)
 {
-    uint8_t *at = http_buffer_reserve(out, size / 4 * 3 + 3);
-    uint32_t bits = 0;
-    size_t n = 0;
-    size_t i;
+    size_t n = rpcrt__base64_decoded_size(text, size);
+    uint8_t *at = http_buffer_reserve(out, n);
 
-    if (at == NULL) {
-        return false;
-    }
-    for (i = 0; i < size && text[i] != '='; i++) {
-        uint32_t six = six_bits((unsigned char)text[i]);
-
-        if (six > 63) {
-            return false;
-        }
-        bits = bits << 6 | six;
-        if (i % 4 > 0) {
-            at[n++] = (uint8_t)(bits >> (6 - 2 * (i % 4)));
-        }
-    }
-    if (i % 4 == 1 || size - i > 2 || (i < size && size % 4 != 0) ||
-        (size - i == 2 && text[i + 1] != '=')) {
+    if (at == NULL || !rpcrt__base64_decode(text, size, at)) {
         return false;
     }
     http_buffer_extend(out, n);
