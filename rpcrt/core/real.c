@@ -4,7 +4,6 @@
  */
 #include "core/real.h"
 
-#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,35 +22,6 @@ point(char ret_point[16])
     memcpy(ret_point, text + 1, size);
     ret_point[size] = '\0';
     return size;
-}
-
-size_t
-rpcrt__real_print(char ret_text[RPCRT__REAL_SIZE], double value, bool is_float)
-{
-    double smallest = is_float ? (double)FLT_MIN : DBL_MIN;
-    int digits_max = is_float ? 9 : 17;
-    /* Below the normal numbers fewer digits may do. */
-    int digits = fabs(value) < smallest ? 1 : is_float ? 6 : 15;
-    char mark[16];
-    size_t size = point(mark);
-    char *at;
-
-    value = isnan(value) ? (double)NAN : value; /* of which some are "-nan" */
-    for (; digits <= digits_max; digits++) {
-        double back;
-
-        (void)snprintf(ret_text, RPCRT__REAL_SIZE, "%.*g", digits, value);
-        back = strtod(ret_text, NULL);
-        if (is_float ? (float)back == (float)value : back == value) {
-            break;
-        }
-    }
-    at = size > 0 ? strstr(ret_text, mark) : NULL;
-    if (at != NULL) {
-        *at = '.';
-        memmove(at + 1, at + size, strlen(at + size) + 1);
-    }
-    return strlen(ret_text);
 }
 
 bool

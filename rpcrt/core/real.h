@@ -12,8 +12,9 @@
 /* Bytes of a text that is read. */
 #define RPCRT__REAL_TEXT_MAX 1023u
 
-/* Write the shortest decimal form that reads back as the same number; "inf",
- * "-inf" and "nan" for the others. Returns its length. */
+/* Write a number as "%g" does, with as few digits as read back exactly, or as "inf",
+ * "-inf" or "nan". With is_float, the value must be that of a float. Returns the
+ * length. */
 size_t rpcrt__real_print(char ret_text[RPCRT__REAL_SIZE], double value,
                          bool is_float);
 
