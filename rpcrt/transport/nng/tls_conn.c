@@ -9,8 +9,8 @@
  * does when it has the alert; the ten seconds for a handshake bound it.
  */
 
-/* mbedTLS 3 has no functions for the state of a handshake and for alerts. Only the first
- * look at its headers can open its structs. */
+/* mbedTLS has no accessors for the handshake state and for alerts. Versions 3 and 4 hide these
+ * fields unless the macro comes before their first header. */
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/link_nng.h"
 #include "transport/nng/tls_inside.h"
@@ -144,6 +144,15 @@ report(struct rpcrt__tls_conn *conn, int rc)
                           text);
 }
 
+static void
+send_fatal_alert(struct rpcrt__tls_conn *conn, unsigned char alert)
+{
+    rpcrt__tls_lock_records();
+    (void)mbedtls_ssl_send_alert_message(&conn->ssl,
+                                         MBEDTLS_SSL_ALERT_LEVEL_FATAL, alert);
+    rpcrt__tls_unlock_records();
+}
+
 /* Send the peer an alert, unless mbedTLS has. */
 static void
 send_alert(struct rpcrt__tls_conn *conn, int rc)
@@ -160,11 +169,9 @@ send_alert(struct rpcrt__tls_conn *conn, int rc)
     if (conn->ssl.out_msgtype == MBEDTLS_SSL_MSG_ALERT) {
         return;
     }
-    (void)mbedtls_ssl_send_alert_message(
-        &conn->ssl, MBEDTLS_SSL_ALERT_LEVEL_FATAL,
-        rc == MBEDTLS_ERR_SSL_ALLOC_FAILED
-            ? MBEDTLS_SSL_ALERT_MSG_INTERNAL_ERROR
-            : MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE);
+    send_fatal_alert(conn, rc == MBEDTLS_ERR_SSL_ALLOC_FAILED
+                               ? MBEDTLS_SSL_ALERT_MSG_INTERNAL_ERROR
+                               : MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE);
 }
 
 static int
@@ -236,8 +243,7 @@ check_optional(struct rpcrt__tls_conn *conn)
     } else if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
         alert = MBEDTLS_SSL_ALERT_MSG_UNKNOWN_CA;
     }
-    (void)mbedtls_ssl_send_alert_message(&conn->ssl,
-                                         MBEDTLS_SSL_ALERT_LEVEL_FATAL, alert);
+    send_fatal_alert(conn, alert);
     return MBEDTLS_ERR_X509_CERT_VERIFY_FAILED;
 }
 
@@ -255,15 +261,18 @@ handshake_done(struct rpcrt__tls_conn *conn)
     }
 }
 
-/* Go on by one message. Where the server may ask for a certificate, another
- * message can stand. */
+/* Send or receive one handshake message. The server's CertificateRequest is optional, so look at
+ * which message came in its place. */
 static int
 handshake_step(struct rpcrt__tls_conn *conn)
 {
     bool may_ask = !conn->end->server &&
                    conn->ssl.state == MBEDTLS_SSL_CERTIFICATE_REQUEST;
-    int rc = mbedtls_ssl_handshake_step(&conn->ssl);
+    int rc;
 
+    rpcrt__tls_lock();
+    rc = mbedtls_ssl_handshake_step(&conn->ssl);
+    rpcrt__tls_unlock();
     if (may_ask && rc == 0) {
         conn->cert_asked =
             conn->ssl.in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE_REQUEST;
@@ -322,7 +331,9 @@ conn_recv(struct rpcrt__tls_conn *conn, uint8_t *bytes, size_t *size)
     if (rc != 0) {
         return rc;
     }
+    rpcrt__tls_lock_records();
     rc = mbedtls_ssl_read(&conn->ssl, bytes, *size);
+    rpcrt__tls_unlock_records();
     if (rc <= 0) {
         return conn_fail(conn, nng_error(rc));
     }
@@ -338,7 +349,9 @@ conn_send(struct rpcrt__tls_conn *conn, const uint8_t *bytes, size_t *size)
     if (rc != 0) {
         return rc;
     }
+    rpcrt__tls_lock_records();
     rc = mbedtls_ssl_write(&conn->ssl, bytes, *size);
+    rpcrt__tls_unlock_records();
     if (rc <= 0) {
         return conn_fail(conn, nng_error(rc));
     }
@@ -369,7 +382,9 @@ conn_init(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
     conn->certs = rpcrt__tls_certs_of(end->identity);
     conn->state = CONN_HANDSHAKE;
     mbedtls_ssl_init(&conn->ssl);
+    rpcrt__tls_lock_records();
     rc = mbedtls_ssl_setup(&conn->ssl, &conn->certs->config);
+    rpcrt__tls_unlock_records();
     if (rc != 0) {
         return nng_error(rc);
     }
@@ -391,7 +406,9 @@ conn_init(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
 static void
 conn_fini(struct rpcrt__tls_conn *conn)
 {
+    rpcrt__tls_lock_records();
     mbedtls_ssl_free(&conn->ssl);
+    rpcrt__tls_unlock_records();
     rpcrt__tls_certs_unref(conn->certs);
     if (conn->end != NULL) {
         rpcrt__tls_end_release(conn->end);
@@ -416,7 +433,9 @@ static void
 conn_close(struct rpcrt__tls_conn *conn)
 {
     if (conn->state == CONN_OPEN) {
+        rpcrt__tls_lock_records();
         (void)mbedtls_ssl_close_notify(&conn->ssl);
+        rpcrt__tls_unlock_records();
     } else if (conn->state == CONN_HANDSHAKE && conn->end != NULL) {
         conn->state = CONN_FAILED;
         conn->error = NNG_ECLOSED;

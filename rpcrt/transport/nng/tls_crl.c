@@ -4,9 +4,6 @@
  * signatures are verified when the file is read, and handshakes only look up
  * serial numbers.
  */
-
-/* mbedTLS 3 has no functions for a list's signature. */
-#define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/tls_inside.h"
 
 #include "core/ascii.h"
@@ -34,19 +31,12 @@ is_same_name(const mbedtls_x509_name *a, const mbedtls_x509_name *b)
 static bool
 is_signed(const mbedtls_x509_crl *crl, mbedtls_x509_crt *ca)
 {
-    const mbedtls_md_info_t *kind = mbedtls_md_info_from_type(crl->sig_md);
-    unsigned char hash[MBEDTLS_MD_MAX_SIZE];
-
-    if (mbedtls_md(kind, crl->tbs.p, crl->tbs.len, hash) != 0) {
-        return false;
-    }
-    while (ca != NULL &&
-           (!is_same_name(&crl->issuer, &ca->subject) ||
-            mbedtls_pk_verify_ext(crl->sig_pk, crl->sig_opts, &ca->pk,
-                                  crl->sig_md, hash, mbedtls_md_get_size(kind),
-                                  crl->sig.p, crl->sig.len) != 0)) {
+    rpcrt__tls_lock();
+    while (ca != NULL && (!is_same_name(&crl->issuer, &ca->subject) ||
+                          !rpcrt__mbedtls_has_signed(ca, crl))) {
         ca = ca->next;
     }
+    rpcrt__tls_unlock();
     return ca != NULL;
 }
 

@@ -6,20 +6,11 @@
 
 #include "core/alloc.h"
 
-#include <errno.h>
-#include <mbedtls/entropy.h>
 #include <mbedtls/error.h>
 #include <mbedtls/oid.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/platform_util.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/types.h>
-
-/* Handshakes on several threads share one private key. */
-#ifndef MBEDTLS_THREADING_C
-#pragma message "mbedTLS lacks MBEDTLS_THREADING_C: TLS handshakes may race"
-#endif
 
 /* -- configurations -------------------------------------------------------- */
 
@@ -28,9 +19,6 @@
  * forward secrecy and authenticated encryption only, no renegotiation, no
  * session kept.
  */
-
-/* Functions that mbedTLS 2.28 and 3.6 have: the latter has younger ones beside them. */
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
 static const int suites[] = {
     MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
@@ -41,39 +29,6 @@ static const int suites[] = {
     MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
     0,
 };
-
-/* Of key exchange and of keys in certificates. P-256 is mbedTLS's fastest. */
-static const mbedtls_ecp_group_id curves[] = {
-    MBEDTLS_ECP_DP_SECP256R1, MBEDTLS_ECP_DP_CURVE25519,
-    MBEDTLS_ECP_DP_SECP384R1, MBEDTLS_ECP_DP_SECP521R1,
-    MBEDTLS_ECP_DP_NONE,
-};
-
-static const int hashes[] = {
-    MBEDTLS_MD_SHA256,
-    MBEDTLS_MD_SHA384,
-    MBEDTLS_MD_SHA512,
-    MBEDTLS_MD_NONE,
-};
-
-/* Random bytes, as mbedTLS asks for them. The kernel's generator is seeded, safe
- * to use from many threads and after a fork, and leaves no state with us. */
-static int
-tls_random(void *arg, unsigned char *bytes, size_t size)
-{
-    size_t n = 0;
-    ssize_t got;
-
-    (void)arg;
-    while (n < size) {
-        got = getrandom(bytes + n, size - n, 0);
-        if (got < 0 && errno != EINTR) {
-            return MBEDTLS_ERR_ENTROPY_SOURCE_FAILED;
-        }
-        n += got > 0 ? (size_t)got : 0;
-    }
-    return 0;
-}
 
 static int
 auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
@@ -88,8 +43,8 @@ auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
                                 : MBEDTLS_SSL_VERIFY_REQUIRED;
 }
 
-/* Settings of every connection with these certificates: protocol version,
- * cipher suites, curves, client certificates. An error of mbedTLS, or 0. */
+/* Set the protocol version, the algorithms and the check of client certificates for every
+ * connection with these certificates. Returns an mbedTLS error code. [locked] */
 static int
 tls_config_init(struct rpcrt__tls_certs *certs, bool client_cert_optional)
 {
@@ -102,15 +57,9 @@ tls_config_init(struct rpcrt__tls_certs *certs, bool client_cert_optional)
     if (rc != 0) {
         return rc;
     }
-    mbedtls_ssl_conf_min_version(config, MBEDTLS_SSL_MAJOR_VERSION_3,
-                                 MBEDTLS_SSL_MINOR_VERSION_3);
-    mbedtls_ssl_conf_max_version(config, MBEDTLS_SSL_MAJOR_VERSION_3,
-                                 MBEDTLS_SSL_MINOR_VERSION_3);
+    rpcrt__mbedtls_configure(config);
     mbedtls_ssl_conf_ciphersuites(config, suites);
-    mbedtls_ssl_conf_curves(config, curves);
-    mbedtls_ssl_conf_sig_hashes(config, hashes);
     mbedtls_ssl_conf_cert_profile(config, &mbedtls_x509_crt_profile_next);
-    mbedtls_ssl_conf_rng(config, tls_random, NULL);
     mbedtls_ssl_conf_authmode(config, auth_mode(certs, client_cert_optional));
     mbedtls_ssl_conf_renegotiation(config, MBEDTLS_SSL_RENEGOTIATION_DISABLED);
     mbedtls_ssl_conf_legacy_renegotiation(config,
@@ -132,21 +81,6 @@ tls_config_init(struct rpcrt__tls_certs *certs, bool client_cert_optional)
 
 /* -- certificates ---------------------------------------------------------- */
 
-/* Whether nothing is wrong with a certificate but that mbedTLS does not know the
- * kind of its key or signature, such as Ed25519. */
-static bool
-is_unknown_kind(int rc)
-{
-    switch (-(-rc & 0xff80)) { /* without the reason beneath */
-    case MBEDTLS_ERR_X509_UNKNOWN_SIG_ALG:
-    case MBEDTLS_ERR_PK_UNKNOWN_PK_ALG:
-    case MBEDTLS_ERR_PK_UNKNOWN_NAMED_CURVE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 /* Report a file that can't be used, with mbedTLS's reason. */
 static enum rpcrt_code
 refuse(struct rpcrt__error *error, enum rpcrt__pem_kind kind, const char *path,
@@ -155,11 +89,12 @@ refuse(struct rpcrt__error *error, enum rpcrt__pem_kind kind, const char *path,
     char reason[128];
 
     mbedtls_strerror(rc, reason, sizeof reason);
-    return rpcrt__error_set(
-        error, RPCRT_FAILED_PRECONDITION, "%s %s: %s%s",
-        rpcrt__pem_kind_text(kind), path,
-        is_unknown_kind(rc) ? "tls+tcp:// knows no key of this kind: " : "",
-        reason);
+    return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION, "%s %s: %s%s",
+                            rpcrt__pem_kind_text(kind), path,
+                            rpcrt__mbedtls_is_unknown_algorithm(rc)
+                                ? "tls+tcp:// knows no key of this kind: "
+                                : "",
+                            reason);
 }
 
 static enum rpcrt_code
@@ -169,9 +104,9 @@ no_memory(struct rpcrt__error *error)
                             "TLS certificates: out of memory");
 }
 
-/* How many certificates in a text are of such a kind. */
+/* Count the certificates in a PEM text whose algorithm mbedTLS lacks. [locked] */
 static int
-count_unknown_kinds(unsigned char *text)
+count_unsupported(unsigned char *text)
 {
     static const char begin[] = "-----BEGIN CERTIFICATE-----";
     char *next = strstr((char *)text, begin);
@@ -186,7 +121,7 @@ count_unknown_kinds(unsigned char *text)
             *next = '\0';
         }
         mbedtls_x509_crt_init(&alone);
-        n += is_unknown_kind(
+        n += rpcrt__mbedtls_is_unknown_algorithm(
             mbedtls_x509_crt_parse(&alone, at, strlen((char *)at) + 1));
         mbedtls_x509_crt_free(&alone);
         if (next != NULL) {
@@ -208,10 +143,12 @@ read_certs(enum rpcrt__pem_kind kind, const char *path, mbedtls_x509_crt *chain,
     if (code != RPCRT_OK) {
         return code;
     }
+    rpcrt__tls_lock();
     rc = mbedtls_x509_crt_parse(chain, pem.text, pem.size);
     if (rc > 0 && kind == RPCRT__PEM_CA) {
-        rc -= count_unknown_kinds(pem.text); /* the readable ones are enough */
+        rc -= count_unsupported(pem.text); /* the readable ones are enough */
     }
+    rpcrt__tls_unlock();
     if (rc < 0) {
         code = refuse(error, kind, path, rc);
     } else if (rc > 0) {
@@ -235,12 +172,9 @@ read_key(const char *path, mbedtls_pk_context *key, struct rpcrt__error *error)
     if (code != RPCRT_OK) {
         return code;
     }
-#if MBEDTLS_VERSION_MAJOR >= 3
-    rc = mbedtls_pk_parse_key(key, pem.text, pem.size, NULL, 0, tls_random,
-                              NULL);
-#else
-    rc = mbedtls_pk_parse_key(key, pem.text, pem.size, NULL, 0);
-#endif
+    rpcrt__tls_lock();
+    rc = rpcrt__mbedtls_parse_key(key, pem.text, pem.size);
+    rpcrt__tls_unlock();
     if (rc != 0) {
         code = refuse(error, RPCRT__PEM_KEY, path, rc);
     }
@@ -283,21 +217,12 @@ is_for(const mbedtls_x509_crt *crt, bool server)
                crt, MBEDTLS_X509_KU_DIGITAL_SIGNATURE) == 0;
 }
 
-static bool
-is_pair(const mbedtls_pk_context *public_key, const mbedtls_pk_context *key)
-{
-#if MBEDTLS_VERSION_MAJOR >= 3
-    return mbedtls_pk_check_pair(public_key, key, tls_random, NULL) == 0;
-#else
-    return mbedtls_pk_check_pair(public_key, key) == 0;
-#endif
-}
-
 static enum rpcrt_code
 read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
          struct rpcrt__error *error)
 {
     enum rpcrt_code code;
+    bool is_pair;
 
     code = read_certs(RPCRT__PEM_CERT, tls->cert_file, &certs->cert, error);
     if (code != RPCRT_OK) {
@@ -314,7 +239,10 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     if (code != RPCRT_OK) {
         return code;
     }
-    if (!is_pair(&certs->cert.pk, &certs->key)) {
+    rpcrt__tls_lock();
+    is_pair = rpcrt__mbedtls_is_key_of(&certs->key, &certs->cert);
+    rpcrt__tls_unlock();
+    if (!is_pair) {
         return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION,
                                 "key file %s: is not the key of the "
                                 "certificate in %s",
@@ -331,6 +259,15 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     enum rpcrt_code code;
     int rc;
 
+    rpcrt__tls_lock();
+    rc = rpcrt__mbedtls_init();
+    rpcrt__tls_unlock();
+    if (rc != 0) {
+        return rpcrt__error_set(error, RPCRT_RESOURCE_EXHAUSTED,
+                                "TLS: psa_crypto_init() failed with %d: "
+                                "mbedTLS lacks memory or a source of entropy",
+                                rc);
+    }
     if (tls->ca_file != NULL) {
         certs->ca_file = rpcrt__strdup(tls->ca_file);
         if (certs->ca_file == NULL) {
@@ -354,7 +291,9 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
             return code;
         }
     }
+    rpcrt__tls_lock();
     rc = tls_config_init(certs, tls->client_cert_optional);
+    rpcrt__tls_unlock();
     return rc == 0 ? RPCRT_OK : no_memory(error);
 }
 
@@ -365,11 +304,13 @@ rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs)
     if (certs == NULL || atomic_fetch_sub(&certs->refs, 1) > 1) {
         return;
     }
+    rpcrt__tls_lock();
     mbedtls_ssl_config_free(&certs->config);
     mbedtls_pk_free(&certs->key);
     mbedtls_x509_crt_free(&certs->cert);
     mbedtls_x509_crl_free(&certs->crl);
     mbedtls_x509_crt_free(&certs->ca);
+    rpcrt__tls_unlock();
     rpcrt__free(certs->ca_file);
     mbedtls_platform_zeroize(certs, sizeof *certs);
     rpcrt__free(certs);

@@ -6,17 +6,18 @@
 #define RPCRT_TRANSPORT_NNG_TLS_INSIDE_H
 
 #include "transport/nng/tls.h"
+#include "transport/nng/tls_compat.h"
+#include "transport/nng/tls_lock.h"
 #include "transport/pem.h"
 
 #include <mbedtls/ssl.h>
-#include <mbedtls/version.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 /* -- tls_identity.c -------------------------------------------------------- */
 
-/* The contents of an identity's files. Constant once it is made, so that
- * connections of many threads share it; freed with its last reference. */
+/* The contents of an identity's files. Connections on many threads share it, and only mbedTLS
+ * writes to it (tls_lock.h). The last reference frees it. */
 struct rpcrt__tls_certs {
     atomic_uint refs;
     bool server;

@@ -158,21 +158,16 @@ append_not_tls(char text[RPCRT_TEXT_SIZE], const struct rpcrt__tls_failure *f)
 static const char *
 error_text(int error, bool server)
 {
+    if (rpcrt__mbedtls_is_suite_mismatch(error)) {
+        return "no cipher suite of TLS 1.2 in common";
+    }
+    if (rpcrt__mbedtls_is_version_mismatch(error)) {
+        return server ? "the client does not offer TLS 1.2"
+                      : "the server does not choose TLS 1.2";
+    }
     switch (error) {
     case MBEDTLS_ERR_SSL_NO_CLIENT_CERTIFICATE:
         return "the client showed no certificate";
-#if MBEDTLS_VERSION_MAJOR >= 3
-    case MBEDTLS_ERR_SSL_HANDSHAKE_FAILURE:
-        return "no cipher suite of TLS 1.2 in common";
-    case MBEDTLS_ERR_SSL_BAD_PROTOCOL_VERSION:
-#else
-    case MBEDTLS_ERR_SSL_NO_USABLE_CIPHERSUITE:
-    case MBEDTLS_ERR_SSL_NO_CIPHER_CHOSEN:
-        return "no cipher suite of TLS 1.2 in common";
-    case MBEDTLS_ERR_SSL_BAD_HS_PROTOCOL_VERSION:
-#endif
-        return server ? "the client does not offer TLS 1.2"
-                      : "the server does not choose TLS 1.2";
     case MBEDTLS_ERR_SSL_ALLOC_FAILED:
         return "out of memory";
     case MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY:

@@ -91,24 +91,12 @@ san_kind(const mbedtls_x509_sequence *san)
     return (unsigned)san->buf.tag & MBEDTLS_ASN1_TAG_VALUE_MASK;
 }
 
-/* Else `subject_alt_names` has nothing. */
-static bool
-has_names(const mbedtls_x509_crt *crt)
-{
-#if MBEDTLS_VERSION_MAJOR >= 3
-    return mbedtls_x509_crt_has_ext_type(crt,
-                                         MBEDTLS_X509_EXT_SUBJECT_ALT_NAME);
-#else
-    return (crt->ext_types & MBEDTLS_X509_EXT_SUBJECT_ALT_NAME) != 0;
-#endif
-}
-
 static bool
 has_ip(const mbedtls_x509_crt *crt, const uint8_t *ip, size_t ip_size)
 {
     const mbedtls_x509_sequence *san;
 
-    if (!has_names(crt)) {
+    if (!rpcrt__mbedtls_has_alt_names(crt)) {
         return false;
     }
     for (san = &crt->subject_alt_names; san != NULL; san = san->next) {
@@ -148,7 +136,7 @@ append_names(char why[RPCRT_TEXT_SIZE], const mbedtls_x509_crt *crt)
     char name[SUBJECT_SIZE];
     unsigned n = 0;
 
-    if (has_names(crt)) {
+    if (rpcrt__mbedtls_has_alt_names(crt)) {
         san = &crt->subject_alt_names;
     } else if (common_name(crt, name, sizeof name)) {
         rpcrt__tls_append(why, ", only CN=%s", name);

@@ -229,7 +229,8 @@ Test(tls_peers, bytes_without_sense_are_shown, .timeout = 60)
 
 Test(tls_peers, record_without_sense_is_refused, .timeout = 60)
 {
-    says("\x16\3\1\0\x20zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz", 40,
+    /* The message's length is right: mbedTLS 3.6 and 4 would wait for further fragments. */
+    says("\x16\3\1\0\x20z\0\0\034zzzzzzzzzzzzzzzzzzzzzzzzzzzzzzz", 40,
          "TLS handshake failed");
     says("\x17\3\3\xff\xff", 5, "TLS handshake failed");
 }

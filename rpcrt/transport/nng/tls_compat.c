@@ -1,0 +1,212 @@
+/*
+ * The code that depends on mbedTLS's version; see tls_compat.h.
+ */
+
+/* No version has accessors for the signature of a revocation list. */
+#define MBEDTLS_ALLOW_PRIVATE_ACCESS
+#include "transport/nng/tls_compat.h"
+
+#include <mbedtls/oid.h>
+#if RPCRT__TLS_PSA
+#include <psa/crypto.h>
+#endif
+
+#if MBEDTLS_VERSION_MAJOR < 4
+#include <errno.h>
+#include <mbedtls/entropy.h>
+#include <sys/random.h>
+#include <sys/types.h>
+
+/* Get random bytes from the kernel, whose generator is seeded, thread-safe and safe after a fork.
+ * mbedTLS 4 always uses PSA's generator. */
+static int
+get_random(void *arg, unsigned char *bytes, size_t size)
+{
+    size_t n = 0;
+
+    (void)arg;
+    while (n < size) {
+        ssize_t got = getrandom(bytes + n, size - n, 0);
+
+        if (got < 0 && errno != EINTR) {
+            return MBEDTLS_ERR_ENTROPY_SOURCE_FAILED;
+        }
+        n += got > 0 ? (size_t)got : 0;
+    }
+    return 0;
+}
+#endif
+
+int
+rpcrt__mbedtls_init(void)
+{
+#if RPCRT__TLS_PSA
+    return psa_crypto_init();
+#else
+    return 0;
+#endif
+}
+
+/* -- algorithms ------------------------------------------------------------ */
+
+/* The curves apply to key exchange and to the keys in certificates. P-256 is mbedTLS's fastest. */
+#if MBEDTLS_VERSION_MAJOR >= 3
+void
+rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
+{
+    static const uint16_t curves[] = {
+        MBEDTLS_SSL_IANA_TLS_GROUP_SECP256R1,
+        MBEDTLS_SSL_IANA_TLS_GROUP_X25519,
+        MBEDTLS_SSL_IANA_TLS_GROUP_SECP384R1,
+        MBEDTLS_SSL_IANA_TLS_GROUP_SECP521R1,
+        MBEDTLS_SSL_IANA_TLS_GROUP_NONE,
+    };
+    /* In TLS 1.2 these values name a hash and a key type, and no curve. */
+    static const uint16_t signatures[] = {
+        MBEDTLS_TLS1_3_SIG_ECDSA_SECP256R1_SHA256,
+        MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA256,
+        MBEDTLS_TLS1_3_SIG_ECDSA_SECP384R1_SHA384,
+        MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA384,
+        MBEDTLS_TLS1_3_SIG_ECDSA_SECP521R1_SHA512,
+        MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA512,
+        MBEDTLS_TLS1_3_SIG_NONE,
+    };
+
+    mbedtls_ssl_conf_min_tls_version(config, MBEDTLS_SSL_VERSION_TLS1_2);
+    mbedtls_ssl_conf_max_tls_version(config, MBEDTLS_SSL_VERSION_TLS1_2);
+    mbedtls_ssl_conf_groups(config, curves);
+    mbedtls_ssl_conf_sig_algs(config, signatures);
+#if MBEDTLS_VERSION_MAJOR == 3
+    mbedtls_ssl_conf_rng(config, get_random, NULL);
+#endif
+}
+#else
+void
+rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
+{
+    static const mbedtls_ecp_group_id curves[] = {
+        MBEDTLS_ECP_DP_SECP256R1, MBEDTLS_ECP_DP_CURVE25519,
+        MBEDTLS_ECP_DP_SECP384R1, MBEDTLS_ECP_DP_SECP521R1,
+        MBEDTLS_ECP_DP_NONE,
+    };
+    static const int hashes[] = {
+        MBEDTLS_MD_SHA256,
+        MBEDTLS_MD_SHA384,
+        MBEDTLS_MD_SHA512,
+        MBEDTLS_MD_NONE,
+    };
+
+    /* TLS 1.2 has the number 3.3. */
+    mbedtls_ssl_conf_min_version(config, MBEDTLS_SSL_MAJOR_VERSION_3,
+                                 MBEDTLS_SSL_MINOR_VERSION_3);
+    mbedtls_ssl_conf_max_version(config, MBEDTLS_SSL_MAJOR_VERSION_3,
+                                 MBEDTLS_SSL_MINOR_VERSION_3);
+    mbedtls_ssl_conf_curves(config, curves);
+    mbedtls_ssl_conf_sig_hashes(config, hashes);
+    mbedtls_ssl_conf_rng(config, get_random, NULL);
+}
+#endif
+
+/* -- keys and certificates ------------------------------------------------- */
+
+int
+rpcrt__mbedtls_parse_key(mbedtls_pk_context *key, const unsigned char *text,
+                         size_t size)
+{
+#if MBEDTLS_VERSION_MAJOR == 3
+    return mbedtls_pk_parse_key(key, text, size, NULL, 0, get_random, NULL);
+#else
+    return mbedtls_pk_parse_key(key, text, size, NULL, 0);
+#endif
+}
+
+bool
+rpcrt__mbedtls_is_key_of(mbedtls_pk_context *key, mbedtls_x509_crt *crt)
+{
+#if MBEDTLS_VERSION_MAJOR >= 4
+    /* mbedtls_pk_check_pair() of 4.1.0 rejects valid RSA pairs, so try a signature. */
+    static const unsigned char hash[32] = {1};
+    unsigned char signature[MBEDTLS_PK_SIGNATURE_MAX_SIZE];
+    size_t size;
+
+    return mbedtls_pk_sign(key, MBEDTLS_MD_SHA256, hash, sizeof hash, signature,
+                           sizeof signature, &size) == 0 &&
+           mbedtls_pk_verify(&crt->pk, MBEDTLS_MD_SHA256, hash, sizeof hash,
+                             signature, size) == 0;
+#elif MBEDTLS_VERSION_MAJOR == 3
+    return mbedtls_pk_check_pair(&crt->pk, key, get_random, NULL) == 0;
+#else
+    return mbedtls_pk_check_pair(&crt->pk, key) == 0;
+#endif
+}
+
+bool
+rpcrt__mbedtls_has_signed(mbedtls_x509_crt *ca, const mbedtls_x509_crl *crl)
+{
+    const mbedtls_md_info_t *md = mbedtls_md_info_from_type(crl->sig_md);
+    unsigned char hash[MBEDTLS_MD_MAX_SIZE];
+    size_t size = mbedtls_md_get_size(md);
+
+    if (mbedtls_md(md, crl->tbs.p, crl->tbs.len, hash) != 0) {
+        return false;
+    }
+#if MBEDTLS_VERSION_MAJOR >= 4
+    return mbedtls_pk_verify_ext(crl->sig_pk, &ca->pk, crl->sig_md, hash, size,
+                                 crl->sig.p, crl->sig.len) == 0;
+#else
+    return mbedtls_pk_verify_ext(crl->sig_pk, crl->sig_opts, &ca->pk,
+                                 crl->sig_md, hash, size, crl->sig.p,
+                                 crl->sig.len) == 0;
+#endif
+}
+
+bool
+rpcrt__mbedtls_has_alt_names(const mbedtls_x509_crt *crt)
+{
+#if MBEDTLS_VERSION_MAJOR >= 3
+    return mbedtls_x509_crt_has_ext_type(crt,
+                                         MBEDTLS_X509_EXT_SUBJECT_ALT_NAME);
+#else
+    return (crt->ext_types & MBEDTLS_X509_EXT_SUBJECT_ALT_NAME) != 0;
+#endif
+}
+
+/* -- error codes ----------------------------------------------------------- */
+
+bool
+rpcrt__mbedtls_is_unknown_algorithm(int error)
+{
+    /* Before version 4, the lowest seven bits hold a second, low-level code. */
+    switch (-(-error & 0xff80)) {
+#if MBEDTLS_VERSION_MAJOR >= 4
+    case MBEDTLS_ERR_X509_UNKNOWN_OID:
+#endif
+    case MBEDTLS_ERR_X509_UNKNOWN_SIG_ALG:
+    case MBEDTLS_ERR_PK_UNKNOWN_PK_ALG:
+    case MBEDTLS_ERR_PK_UNKNOWN_NAMED_CURVE:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool
+rpcrt__mbedtls_is_suite_mismatch(int error)
+{
+#if MBEDTLS_VERSION_MAJOR >= 3
+    return error == MBEDTLS_ERR_SSL_HANDSHAKE_FAILURE;
+#else
+    return error == MBEDTLS_ERR_SSL_NO_USABLE_CIPHERSUITE ||
+           error == MBEDTLS_ERR_SSL_NO_CIPHER_CHOSEN;
+#endif
+}
+
+bool
+rpcrt__mbedtls_is_version_mismatch(int error)
+{
+#if MBEDTLS_VERSION_MAJOR >= 3
+    return error == MBEDTLS_ERR_SSL_BAD_PROTOCOL_VERSION;
+#else
+    return error == MBEDTLS_ERR_SSL_BAD_HS_PROTOCOL_VERSION;
+#endif
+}
