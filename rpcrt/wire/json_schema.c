@@ -395,8 +395,9 @@ find_in_scope(struct rpcrt__json_schema *schema, struct lookup *lookup)
         lookup->skipped = true;
         return NULL;
     }
-    if (entry != NULL) {
-        return follow(entry)->messages[entry->message];
+    file = entry != NULL ? follow(entry) : NULL;
+    if (file != NULL) {
+        return file->messages[entry->message];
     }
     for (size_t i = 0; (file = file_at(schema, i)) != NULL; i++) {
         for (size_t j = 0; j < file->n_messages; j++) {
