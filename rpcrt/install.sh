@@ -1,15 +1,16 @@
 #!/bin/sh
-# Install what was built, or take it away again.
-#   sh rpcrt/install.sh [--look|--undo]
-# The Makefile says in the environment what, and where to: O, GEN and MAN are the folders
-# of what was built and generated, and of manual pages; PROGRAMS names, CLIENTS the
-# services with client libraries ("kv payment"), KNOWN protobuf's own types, and NOTICES
-# the licences of what others wrote and is inside, as "nng=FILE". LIBDIR is where libraries
-# go, PREFIX/lib if it is empty; SYSTEMD_UNITS where units for systemd do, nowhere if that is.
-# TLS_LIBS and HTTP_LIBS are what programs need with a static librpcrt and librpcrt-http.
-# A service's headers go to include/rpcrt-SERVICE/, its options to include/.
-# TYPED is what make was told, "install-lib" say. With --look only PREFIX and the like are
-# needed: it says whether files may be written there.
+# Install what was built, or remove it again.
+#   sh rpcrt/install.sh [--look|--config|--undo]
+# --look only checks that the folders are writable. --config writes only the files for pkg-config
+# and CMake. The Makefile passes these variables:
+#   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
+#   TYPED                 make's arguments, such as "install-lib", to repeat in a message
+#   O, GEN, MAN           the folders of what was built, of generated code and of manual pages
+#   PROGRAMS, CLIENTS     the programs, and the services that have a client library
+#   KNOWN                 protobuf's well-known types
+#   NOTICES               the licences of the code that is linked in, as "nng=FILE"
+#   CORE_LIBS, HTTP_LIBS  what a static librpcrt and librpcrt-http need
+#   WITH_HTTP, WITH_DOCS, WITH_SHARED  empty if that part is left out
 set -eu
 
 fail() {
@@ -44,7 +45,7 @@ case $units in
 *) fail "SYSTEMD_UNITS=$SYSTEMD_UNITS: give a folder like /usr/lib/systemd/system" ;;
 esac
 
-libraries='rpcrt rpcrt-actor rpcrt-admin rpcrt-http'
+libraries="rpcrt rpcrt-actor rpcrt-admin ${WITH_HTTP:+rpcrt-http}"
 for name in ${CLIENTS:-}; do
     libraries="$libraries rpcrt-$name"
 done
@@ -113,8 +114,10 @@ look() {
 
 copy_libraries() {
     for library in $libraries; do
+        install -m 644 "$O/lib/lib$library.a" "$lib"
+        [ -n "$WITH_SHARED" ] || continue
         shared=lib$library.so
-        install -m 644 "$O/lib/lib$library.a" "$O/lib/$shared.$VERSION" "$lib"
+        install -m 644 "$O/lib/$shared.$VERSION" "$lib"
         ln -sf "$shared.$VERSION" "$lib/$shared.${VERSION%%.*}"
         ln -sf "$shared.$VERSION" "$lib/$shared"
     done
@@ -141,7 +144,7 @@ copy_headers() {
         # shellcheck disable=SC2046 # several words
         headers "rpcrt-$name" \
             $(cd "$GEN" && find "$name" -name '*.h' ! -name '*.server.h' \
-                ! -name '*.actor.h' ! -path '*/actors/*')
+                ! -name '*.actor.h' ! -path '*/actors/*' | LC_ALL=C sort)
     done
 }
 
@@ -209,10 +212,12 @@ write_packages() {
     case $libdir in
     "$prefix"/*) libdir_of_prefix="\${prefix}${libdir#"$prefix"}" ;;
     esac
+    # Without shared libraries, even `pkg-config --libs` must name what the static ones need.
+    private=${WITH_SHARED:+'
+Libs.private:'}
     package rpcrt 'RPC for plain C' libprotobuf-c <<END
 Cflags: -I\${prefix}/include -I\${prefix}/include/rpcrt-wkt
-Libs: -L\${libdir} -lrpcrt -lrpcrt-wkt
-Libs.private: $TLS_LIBS -pthread
+Libs: -L\${libdir} -lrpcrt -lrpcrt-wkt$private $CORE_LIBS -pthread
 END
     package rpcrt-admin 'Health and reflection for servers made with rpcrt' rpcrt <<'END'
 Libs: -L${libdir} -lrpcrt-admin
@@ -220,9 +225,9 @@ END
     package rpcrt-actor 'Actors for programs made with rpcrt' rpcrt <<'END'
 Libs: -L${libdir} -lrpcrt-actor
 END
-    package rpcrt-http 'HTTP for servers made with rpcrt: gRPC, Connect, JSON' rpcrt <<END
-Libs: -L\${libdir} -lrpcrt-http
-Libs.private: $HTTP_LIBS
+    [ -z "$WITH_HTTP" ] ||
+        package rpcrt-http 'HTTP for servers made with rpcrt: gRPC, Connect, JSON' rpcrt <<END
+Libs: -L\${libdir} -lrpcrt-http$private $HTTP_LIBS
 END
     for name in $CLIENTS; do
         package "rpcrt-$name" "Generated client library of the service $name" rpcrt <<END
@@ -236,11 +241,12 @@ END
 write_cmake() {
     from_libraries=$prefix/
     case $libdir in
-    "$prefix"/*) from_libraries=$(realpath -ms --relative-to="$libdir" "$prefix/") ;;
+    "$prefix"/*) from_libraries=$(echo "${libdir#"$prefix"/}" | sed 's|[^/][^/]*|..|g') ;;
     esac
     folder "$lib/cmake/rpcrt"
     for file in rpcrtConfig rpcrtConfigVersion; do
-        sed "s|@PREFIX@|$from_libraries|; s|@VERSION@|$VERSION|; s|@TLS_LIBS@|$TLS_LIBS|; s|@HTTP_LIBS@|$HTTP_LIBS|" \
+        sed "s|@PREFIX@|$from_libraries|; s|@VERSION@|$VERSION|; s|@TLS_LIBS@|$CORE_LIBS|
+            s|@HTTP_LIBS@|$HTTP_LIBS|; s|@HTTP@|${WITH_HTTP:-no}|" \
             "rpcrt/cmake/$file.cmake" >"$lib/cmake/rpcrt/$file.cmake"
     done
 }
@@ -260,7 +266,9 @@ next_steps() {
     if [ "$(pkg-config --variable=pcfiledir rpcrt 2>/dev/null)" != "$libdir/pkgconfig" ]; then
         put_first PKG_CONFIG_PATH "$libdir/pkgconfig"
     fi
-    if ! loader_knows; then
+    if [ -z "$WITH_SHARED" ]; then
+        : # the loader has nothing to find
+    elif ! loader_knows; then
         put_first LD_LIBRARY_PATH "$libdir"
     elif [ "$(id -u)" -ne 0 ]; then
         echo '  sudo ldconfig'
@@ -274,7 +282,7 @@ next_steps() {
 
 say_next() {
     if [ -n "$dest" ]; then
-        echo "rpcrt $VERSION for $prefix is in $dest. On the machine that gets it, run ldconfig."
+        echo "rpcrt $VERSION for $prefix is in $dest.${WITH_SHARED:+ On the machine that gets it, run ldconfig.}"
         return
     fi
     steps=$(next_steps)
@@ -286,14 +294,21 @@ say_next() {
     echo 'pkg-config --cflags --libs rpcrt prints the flags for your programs.'
 }
 
+new=
 case ${1:-} in
 --look) look ;;
+--config)
+    # CMake rejects an imported target whose include folders don't exist.
+    folder "$root/include/rpcrt-wkt"
+    folder "$lib/pkgconfig"
+    write_packages
+    write_cmake
+    ;;
 --undo) undo ;;
 esac
 [ $# -eq 0 ] || exit 0
 look
 [ -z "$dest" ] || install -d "$dest"
-new=
 for place in "$root/bin" "$root/include/rpcrt/v1" "$lib/pkgconfig" "$root/share/rpcrt"; do
     folder "$place"
 done
@@ -308,9 +323,11 @@ copy_headers
 write_packages
 write_cmake
 install -m 644 rpcrt/valgrind.supp rpcrt/tsan.supp "$root/share/rpcrt"
-copy_pages
 folder "$documents"
-copy_documents
+if [ -n "$WITH_DOCS" ]; then
+    copy_pages
+    copy_documents
+fi
 for notice in $NOTICES; do
     install -m 644 "${notice#*=}" "$documents/${notice%%=*}-LICENSE.txt"
 done

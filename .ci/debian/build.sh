@@ -44,6 +44,7 @@ done
 # Who debugs has the symbols in BUILD/release/.
 export DEB_BUILD_OPTIONS="${DEB_BUILD_OPTIONS-noautodbgsym}"
 # With these it was built: with others all of it would be again.
+export BUILT_EPOCH="${SOURCE_DATE_EPOCH:-}" BUILT_CPPFLAGS="${CPPFLAGS:-}"
 export BUILT_CFLAGS="${CFLAGS:-}" BUILT_LDFLAGS="${LDFLAGS:-}"
 echo "Making Debian packages of it, which can take minutes; $out/log has all that is done"
 sh "$TOP/.ci/quietly.sh" "$out/log" dpkg-buildpackage -us -uc -b

@@ -53,8 +53,8 @@ settles WERROR=1 build-all
 
 claim='changed flags'
 build -n CFLAGS=-DOTHER build-all
-did 'CC release/obj/rpcrt/core/arena.o' 'CC release/obj/gen/' 'LINK release/bin/kvd'
-did_not 'NNG|GEN|CC host/'
+did 'CC release/obj/rpcrt/core/arena.o' 'CC release/obj/gen/' NNG 'LINK release/bin/kvd'
+did_not 'GEN|CC host/'
 # A sub-make must see the flags that its parent sees.
 [ "$(CPPFLAGS=-DX make -n all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" -eq \
     "$(CPPFLAGS=-DX make -n build-all | grep -o -e -D_DEFAULT_SOURCE | wc -l)" ] ||

@@ -152,7 +152,7 @@ def without_packages(typist, folder):
     with open(path, encoding='utf-8') as file:
         packages = file.read()
     with open(path, 'w', encoding='utf-8') as file:
-        file.write(re.sub('(?m)^(#: lib .*)$', rf'\1\n{MISSING}', packages))
+        file.write(re.sub('(?m)^(#: core .*)$', rf'\1\n{MISSING}', packages))
     # A sudo that asks, unless it may not, and lets nobody do anything.
     programs = os.path.join(folder, '../bin')
     os.mkdir(programs)

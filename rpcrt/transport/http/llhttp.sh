@@ -1,37 +1,93 @@
 #!/bin/sh
-# Get the source of llhttp from Debian 12, which has it in a package for Node.js. Nothing is
-# installed, and root is not needed: apt downloads that package, and a folder gets the files.
+# Put llhttp's source into FOLDER/usr/share, laid out as in Debian's package node-llhttp.
 #   sh rpcrt/transport/http/llhttp.sh FOLDER
+# The source is the folder or archive that LLHTTP_SOURCE names. Otherwise apt downloads that
+# package, without root and without installing it; PACKAGES=no forbids this.
 set -eu
 
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)
 log=$folder/log
-parts='./usr/share/llhttp ./usr/share/include/llhttp ./usr/share/doc/node-llhttp/copyright'
+new=$folder/new
+source=${LLHTTP_SOURCE:-}
 
 fail() {
     tail -n 5 "$log" >&2
     echo "llhttp: can't get its source: $* (all of it: $log)" >&2
-    echo 'llhttp: install libllhttp-dev, or on Debian 12 node-llhttp, and call make again' >&2
+    echo 'llhttp: install libllhttp-dev, or on Debian 12 node-llhttp, and call make again;' \
+        'or set LLHTTP_SOURCE to a release of llhttp; or build with HTTP=no' >&2
     exit 1
 }
-download() {
-    apt-get -q -o APT::Sandbox::User="$(id -un)" "$@" download node-llhttp >>"$log" 2>&1
+
+own_apt() {
+    (cd "$new" && apt-get -q -o APT::Sandbox::User="$(id -un)" "$@") >>"$log" 2>&1
 }
 
-rm -rf "${folder:?}/usr" "$folder/new"
-mkdir -p "$folder/new/lists/partial" "$folder/new/cache/archives/partial"
-cd "$folder/new"
-: >"$log"
-command -v apt-get >/dev/null || fail 'there is no apt-get'
-# Where this machine's apt has no lists, or old ones, it gets some that are ours.
-download || {
-    set -- -o Dir::State::lists="$PWD/lists" -o Dir::Cache="$PWD/cache" -o Acquire::Languages=none
-    apt-get -q -o APT::Sandbox::User="$(id -un)" "$@" update >>"$log" 2>&1 || true
-    download "$@" || fail 'apt has no package node-llhttp'
+download() {
+    [ "${PACKAGES:-}" != no ] || fail 'PACKAGES=no forbids downloading it'
+    command -v apt-get >/dev/null || fail 'there is no apt-get'
+    own_apt download node-llhttp && return
+    # The machine's package lists are missing or old, so get our own.
+    mkdir -p "$new/lists/partial" "$new/cache/archives/partial"
+    set -- -o Dir::State::lists="$new/lists" -o Dir::Cache="$new/cache" -o Acquire::Languages=none
+    own_apt "$@" update || true
+    own_apt "$@" download node-llhttp || fail 'apt has no package node-llhttp'
 }
-# shellcheck disable=SC2086 # several words
-dpkg-deb --fsys-tarfile node-llhttp_*.deb | tar -xm $parts 2>>"$log" ||
-    fail 'the package node-llhttp has none'
-mv usr "$folder"
-rm -rf "$folder/new"
+
+# unpack ARCHIVE
+unpack() {
+    case $1 in
+    *.deb) dpkg-deb -x "$1" "$new/archive" ;;
+    *) tar -xof "$1" -C "$new/archive" ;;
+    esac >>"$log" 2>&1 || fail "can't unpack $1"
+}
+
+# copy FILE CANDIDATE...: copy the first candidate that exists to FILE in the new tree.
+copy() {
+    file=$new/usr/share/$1
+    shift
+    for candidate; do
+        [ -f "$candidate" ] || continue
+        mkdir -p "${file%/*}"
+        cat "$candidate" >"$file"
+        return
+    done
+    fail "$source has no ${1##*/}; llhttp's releases have it, but its git repository doesn't"
+}
+
+# copy_from TOP: accept a release, an unpacked node-llhttp, and that package's folder llhttp/.
+copy_from() {
+    for sources in "$1/src" "$1/usr/share/llhttp" "$1/llhttp" "$1"; do
+        [ ! -f "$sources/llhttp.c" ] || break
+    done
+    for name in llhttp api http; do
+        copy "llhttp/$name.c" "$sources/$name.c"
+    done
+    copy include/llhttp/llhttp.h "$sources/llhttp.h" "$sources/../include/llhttp.h" \
+        "$sources/../include/llhttp/llhttp.h"
+    # Slim container images have no /usr/share/doc.
+    echo 'llhttp is under the MIT licence. Its source came without the text.' >"$new/licence"
+    copy doc/node-llhttp/copyright "$1"/LICENSE* "$sources/../doc/node-llhttp/copyright" "$new/licence"
+}
+
+rm -rf "$new"
+mkdir -p "$new/archive"
+: >"$log"
+if [ -z "$source" ]; then
+    download
+    source=$(echo "$new"/node-llhttp_*.deb)
+fi
+if [ -d "$source" ]; then
+    copy_from "$source"
+else
+    unpack "$source"
+    # A release has one folder at its top.
+    set -- "$new"/archive/*
+    if [ $# -gt 1 ] || [ "$1" = "$new/archive/usr" ]; then
+        set -- "$new/archive"
+    fi
+    copy_from "$1"
+fi
+rm -rf "${folder:?}/usr"
+mv "$new/usr" "$folder"
+rm -rf "$new"

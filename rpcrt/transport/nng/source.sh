@@ -1,9 +1,10 @@
 #!/bin/sh
 # Put nng's source into FOLDER/tree.
 #   sh rpcrt/transport/nng/source.sh FOLDER
-# The source is the tree that NNG_SOURCE names, or otherwise the distribution's source package.
-# apt downloads that package into FOLDER/download, without root and without touching the machine's
-# apt state. If there is no source to be had, the script leaves the file FOLDER/none.
+# The source is the folder or tar archive that NNG_SOURCE names, or otherwise the distribution's
+# source package. apt downloads that package into FOLDER/download, without root and without touching
+# the machine's apt state; PACKAGES=no forbids this. If there is no source to be had, the script
+# leaves the file FOLDER/none.
 # Needs apt and dpkg-dev, unless NNG_SOURCE is set.
 set -eu
 # shellcheck source=rpcrt/transport/nng/common.sh
@@ -111,6 +112,7 @@ download_from() {
 
 download() {
     [ -z "$(dsc_in "$src/download")" ] || return 0
+    [ "${PACKAGES:-}" != no ] || fail 'PACKAGES=no forbids downloading its source'
     command -v apt-get >/dev/null || fail "no apt-get; give NNG_SOURCE=DIR"
     command -v dpkg-source >/dev/null || fail "no dpkg-source (dpkg-dev)"
     codename=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release | tr -d '"')
@@ -137,7 +139,18 @@ trap suggest_alternatives EXIT
 # The old tree stays until the new one has been accepted.
 : >"$log"
 rm -rf "$src/tree.part" "$src/none"
-if [ -n "${NNG_SOURCE:-}" ]; then
+if [ -f "${NNG_SOURCE:-}" ]; then
+    rm -rf "$src/archive"
+    mkdir "$src/archive"
+    logged tar -xof "$NNG_SOURCE" -C "$src/archive"
+    # A release has one folder at its top; `git archive` makes none.
+    for top in "$src"/archive "$src"/archive/*; do
+        [ ! -f "$top/include/nng/nng.h" ] || mv "$top" "$src/tree.part"
+    done
+    [ -d "$src/tree.part" ] || fail "NNG_SOURCE=$NNG_SOURCE is no source of nng"
+    chmod -R u+w "$src/tree.part"
+    rm -rf "$src/archive"
+elif [ -n "${NNG_SOURCE:-}" ]; then
     [ -f "$NNG_SOURCE/include/nng/nng.h" ] || fail "NNG_SOURCE=$NNG_SOURCE is no source of nng"
     cp -R "$NNG_SOURCE/." "$src/tree.part"
     chmod -R u+w "$src/tree.part"

@@ -1,0 +1,114 @@
+# Finds the libraries that rpcrt uses, and asks the compiler about the target machine.
+
+# -- pkg-config ---------------------------------------------------------------------
+
+# $(call package,NAMES,FALLBACK[,PKG_CONFIG]) gives the include path and the linker flags of a
+# library, or FALLBACK if it has no .pc file.
+package   = $(shell $(or $(3),$(PKG_CONFIG) $(if $(FULLY_STATIC),--static)) \
+              --cflags-only-I --libs $(1) 2>/dev/null || echo $(2))
+libs_of   = $(filter-out -I%,$(1))
+unique    = $(if $(1),$(firstword $(1)) $(call unique,$(filter-out $(firstword $(1)),$(1))))
+# Search other people's folders last, and hide the warnings in their headers. With -I, an installed
+# rpcrt or nng in such a folder would take the place of ours.
+as_system = $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(1)))
+
+PKG_protobuf := $(call package,libprotobuf-c,-lprotobuf-c)
+ifeq ($(NNG),system)
+PKG_nng      := $(call package,nng,-lnng)
+endif
+ifdef WITH_TLS
+PKG_mbedtls  := $(call package,mbedtls mbedx509,-lmbedtls -lmbedx509)
+endif
+ifdef WITH_HTTP
+PKG_nghttp2  := $(call package,libnghttp2,-lnghttp2)
+PKG_llhttp   := $(call package,libllhttp,-lllhttp)
+PKG_openssl  := $(call package,libssl libcrypto,-lssl -lcrypto)
+PKG_zlib     := $(call package,zlib,-lz)
+PKG_jansson  := $(call package,jansson,-ljansson)
+PKG_lmdb     := $(call package,lmdb,-llmdb)
+PKG_sodium   := $(call package,libsodium,-lsodium)
+PKG_utf8proc := $(call package,libutf8proc,-lutf8proc)
+endif
+PKG_ALL := $(foreach p,protobuf nng mbedtls nghttp2 llhttp openssl zlib jansson lmdb sodium utf8proc,$(PKG_$(p)))
+
+# The user's flags, and the include path of the libraries.
+USER_CPPFLAGS := $(call as_system,$(CPPFLAGS) $(call unique,$(filter -I%,$(PKG_ALL))))
+USER_CFLAGS   := $(call as_system,$(CFLAGS))
+# The folders that the loader must search when the build runs a program that it has linked.
+LIBRARY_DIRS  := $(patsubst -L%,%,$(call unique,$(filter -L%,$(LDFLAGS) $(PKG_ALL))))
+
+# -- the compiler and the target ------------------------------------------------------
+
+# probe.in explains these words.
+PROBED := $(shell $(CC) $(USER_CPPFLAGS) $(USER_CFLAGS) -E -P -x c rpcrt/probe.in 2>/dev/null | \
+            sed -n 's/^probe //p')
+has     = $(filter $(1),$(PROBED))
+# The size of a long, and the compiler's version. Everything is compiled again when they change.
+COMPILER := $(filter-out has_%,$(PROBED))
+
+# -- linker flags ---------------------------------------------------------------------
+
+ifdef WITH_TLS
+MBEDCRYPTO := $(if $(call has,has_mbedtls_4),tfpsacrypto,mbedcrypto)
+TLS_LIBS   := $(call libs_of,$(PKG_mbedtls) $(call package,$(MBEDCRYPTO),-l$(MBEDCRYPTO)))
+endif
+PROTOBUF_LIBS := $(call libs_of,$(PKG_protobuf))
+ZLIB_LIBS     := $(call libs_of,$(PKG_zlib))
+JANSSON_LIBS  := $(call libs_of,$(PKG_jansson))
+LMDB_LIBS     := $(call libs_of,$(PKG_lmdb))
+SODIUM_LIBS   := $(call libs_of,$(PKG_sodium))
+UTF8PROC_LIBS := $(call libs_of,$(PKG_utf8proc))
+
+ifeq ($(NNG),system)
+ifeq ($(MAKELEVEL),0)
+$(warning NNG=system: slower, and programs can hang or end when a connection does; without it nng is built from source, with rpcrt's transport)
+endif
+NNGFLAGS := -DRPCRT__NNG_STOCK
+else
+NNGLIB   := $(O)/nng/lib/libnng.a
+NNGFLAGS := -isystem $(O)/nng/include
+endif
+
+# llhttp parses HTTP/1.1. Most distributions have it as a library, but Debian 12 has only its
+# sources, in the package node-llhttp. Unless that is installed, llhttp.sh unpacks the package, or
+# LLHTTP_SOURCE, into $(BUILD).
+LLHTTPGET := $(patsubst %,$(BUILD)/llhttp/usr/share/llhttp/%.c,api http llhttp)
+ifneq ($(LLHTTP_SOURCE)$(file <$(BUILD)/llhttp/.origin),)
+LLHTTPSRC := $(LLHTTPGET)
+else
+LLHTTPSRC := $(or $(wildcard /usr/share/llhttp/*.c),$(if $(call has,has_llhttp),,$(LLHTTPGET)))
+endif
+LLSHARE   := $(if $(filter $(LLHTTPGET),$(LLHTTPSRC)),$(BUILD)/llhttp)/usr/share
+
+# What librpcrt and librpcrt-http need besides protobuf-c.
+CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(if $(call has,has_libdl),-ldl))
+HTTP_LIBS := $(call libs_of,$(PKG_nghttp2) $(if $(LLHTTPSRC),,$(PKG_llhttp)) $(PKG_openssl) $(PKG_zlib))
+LIBS      := $(CORE_LIBS) $(PROTOBUF_LIBS)
+LIBS_http := $(HTTP_LIBS) $(PROTOBUF_LIBS)
+
+# -- the build machine ----------------------------------------------------------------
+
+# The flags of the plugin that runs during the build. Unless we cross-compile, they are the user's,
+# without those that only make it slower to build or to run.
+ifdef CROSS
+PKG_CONFIG_FOR_BUILD ?= env -u PKG_CONFIG_LIBDIR -u PKG_CONFIG_SYSROOT_DIR \
+                          PKG_CONFIG_PATH='$(PKG_CONFIG_PATH_FOR_BUILD)' pkg-config
+HOSTCFLAGS  ?= $(CPPFLAGS_FOR_BUILD) $(CFLAGS_FOR_BUILD)
+HOSTLDFLAGS ?= $(LDFLAGS_FOR_BUILD)
+PKG_host    := $(call package,libprotobuf-c,-lprotobuf-c,$(PKG_CONFIG_FOR_BUILD))
+else
+HOSTCFLAGS  ?= $(filter-out -flto% $(INSTRUMENTING),$(CPPFLAGS) $(CFLAGS))
+HOSTLDFLAGS ?= $(filter-out -flto% $(INSTRUMENTING),$(LDFLAGS))
+PKG_host    := $(PKG_protobuf)
+endif
+HOST_FLAGS := $(call as_system,$(HOSTCFLAGS) $(filter -I%,$(PKG_host)))
+HOST_LIBS  := $(HOSTLDFLAGS) $(call libs_of,$(PKG_host)) \
+              $(patsubst -L%,-Wl$(comma)-rpath$(comma)%,$(filter -L/%,$(HOSTLDFLAGS) $(PKG_host)))
+
+# protobuf's own .proto files are in the include/ next to protoc's bin/.
+ifndef PROTO
+PROTOC_PATH := $(shell command -v $(firstword $(PROTOC)))
+PROTO_DIRS  := $(abspath $(addsuffix ../include,$(dir $(PROTOC_PATH) $(realpath $(PROTOC_PATH)))))
+PROTO       := $(firstword $(foreach d,$(PROTO_DIRS),$(if $(wildcard $(d)/google/protobuf/compiler/plugin.proto),$(d))) \
+                 /usr/include)
+endif
