@@ -149,8 +149,7 @@ take_note(void *arg, const ProtobufCFieldDescriptor *field, const char *text)
     rpcrt__call_note(arg, text);
 }
 
-/* Pack a request that is not as most are, or none, behind the place of the metadata.
- */
+/* Pack a request that the one-pass packer gave up on, or none, after the metadata. */
 static enum rpcrt_code
 pack_odd(struct rpcrt_call *call, const ProtobufCMessage *request,
          size_t *ret_size)

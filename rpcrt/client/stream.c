@@ -287,15 +287,13 @@ pack(const struct rpcrt_call *call, const ProtobufCMessage *message,
      struct rpcrt__error *ret_note, struct rpcrt__error *ret_error)
 {
     struct rpcrt__piece *piece =
-        rpcrt__piece_pack(call->method->request, message);
+        rpcrt__piece_pack(call->method->request, message, UINT32_MAX / 2);
     size_t size;
 
     if (piece != NULL) {
         return piece;
     }
-    if (!rpcrt__is_plain(call->method->request, message,
-                         &rpcrt__nothing_gone) &&
-        rpcrt__plain_check(call->method->request, message, "message",
+    if (rpcrt__plain_check(call->method->request, message, "message",
                            &rpcrt__nothing_gone, take_note, ret_note,
                            ret_error) != RPCRT_OK) {
         return NULL;

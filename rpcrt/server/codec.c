@@ -166,10 +166,7 @@ rpcrt__codec_check(struct rpcrt_ctx *ctx, const ProtobufCMessage *reply,
     const struct rpcrt_method *method = ctx->served->method;
     struct rpcrt__error why;
 
-    /* The quick look does not ask AddressSanitizer what is gone. */
-    if ((!rpcrt__asan_watches() &&
-         rpcrt__is_plain(method->reply, reply, gone)) ||
-        rpcrt__plain_check(method->reply, reply, "reply", gone, warn, ctx,
+    if (rpcrt__plain_check(method->reply, reply, "reply", gone, warn, ctx,
                            &why) == RPCRT_OK) {
         return RPCRT_OK;
     }

@@ -54,21 +54,30 @@ rpcrt__piece_free(struct rpcrt__piece *piece)
     }
 }
 
+struct piece_target {
+    struct rpcrt__pack_target
+        target; /* first, so that reserve_piece() can cast it */
+    struct rpcrt__piece *piece;
+};
+
+static uint8_t *
+reserve_piece(struct rpcrt__pack_target *target, size_t size)
+{
+    struct piece_target *to = (struct piece_target *)target;
+
+    to->piece = rpcrt__piece_new((uint32_t)size);
+    return to->piece != NULL ? to->piece->bytes : NULL;
+}
+
 struct rpcrt__piece *
 rpcrt__piece_pack(const ProtobufCMessageDescriptor *type,
-                  const ProtobufCMessage *message)
+                  const ProtobufCMessage *message, size_t size_max)
 {
-    uint8_t room[512];
-    uint8_t *end = room + sizeof room;
-    const uint8_t *at = rpcrt__pack_plain(type, message, &rpcrt__nothing_gone,
-                                          end, sizeof room);
-    struct rpcrt__piece *piece =
-        at != NULL ? rpcrt__piece_new((uint32_t)(end - at)) : NULL;
+    struct piece_target to = {.target = {size_max, reserve_piece}};
 
-    if (piece != NULL) {
-        memcpy(piece->bytes, at, piece->size);
-    }
-    return piece;
+    return rpcrt__pack_plain(type, message, &rpcrt__nothing_gone, &to.target)
+               ? to.piece
+               : NULL;
 }
 
 /* -- sending --------------------------------------------------------------- */

@@ -43,10 +43,11 @@ struct rpcrt__piece {
 struct rpcrt__piece *rpcrt__piece_new(uint32_t size);
 void rpcrt__piece_free(struct rpcrt__piece *piece); /* NULL does nothing */
 
-/* One with a small message. NULL: the message is large, or not as most are, or there is
- * no memory; then the caller packs it. */
+/* Check and pack a message in one pass. NULL if the message is larger than size_max,
+ * invalid or unusual, or if memory ran out: the caller then checks and measures it. */
 struct rpcrt__piece *rpcrt__piece_pack(const ProtobufCMessageDescriptor *type,
-                                       const ProtobufCMessage *message);
+                                       const ProtobufCMessage *message,
+                                       size_t size_max);
 
 /* -- sending --------------------------------------------------------------- */
 

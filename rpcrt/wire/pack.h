@@ -1,6 +1,6 @@
 /*
- * From a message of the program's to its bytes: those of protobuf_c_message_pack(),
- * but that -0.0 is sent where 0.0 is not, as protobuf has it.
+ * Serializes messages. The bytes are those of protobuf_c_message_pack(), except that
+ * -0.0 is sent, as protobuf requires, and so are an editions file's assigned values.
  */
 #ifndef RPCRT_WIRE_PACK_H
 #define RPCRT_WIRE_PACK_H
@@ -11,22 +11,31 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/*
- * Pack a message that nobody has checked, from the last byte to the first, into
- * what there is; that must be some bytes more than the message has.
- *
- * gone       what it must not point to: then it is not read
- * end, room  the last byte stands before `end`; so many bytes can be written
- * Returns    the first byte. NULL: there is no room, or the message is not as most
- *            are, which packable.h judges; what stands in the room is lost then
- */
-uint8_t *rpcrt__pack_plain(const ProtobufCMessageDescriptor *type,
-                           const ProtobufCMessage *message,
-                           const struct rpcrt__gone *gone, uint8_t *end,
-                           size_t room);
+/* -- in one pass (pack.c) -------------------------------------------------- */
 
-/* For a message that has passed a check of packable.h, or needs none: its size,
- * and exactly so many bytes. */
+/* Where a message goes once its size is known. */
+struct rpcrt__pack_target {
+    size_t size_max; /* packing stops soon after this many bytes */
+    /* Return memory for `size` bytes, or NULL. Called at most once, and last. */
+    uint8_t *(*reserve)(struct rpcrt__pack_target *target, size_t size);
+};
+
+/*
+ * Check and pack a message that comes from the program.
+ *
+ * gone     memory that the message must not point to; it is never read
+ * Returns  false if the message is too large, invalid or unusual, or if memory ran
+ *          out. Then let packable.h judge the message, and measure it.
+ */
+bool rpcrt__pack_plain(const ProtobufCMessageDescriptor *type,
+                       const ProtobufCMessage *message,
+                       const struct rpcrt__gone *gone,
+                       struct rpcrt__pack_target *target);
+
+/* -- measured first (pack_measured.c) -------------------------------------- */
+
+/* These two allocate nothing and can't fail. The message must have passed a check of
+ * packable.h, or need none. */
 size_t rpcrt__packed_size(const ProtobufCMessage *message);
 void rpcrt__pack_checked(const ProtobufCMessage *message, size_t size,
                          uint8_t *bytes);

@@ -1,35 +1,23 @@
-/*
- * Where the bytes of a call's messages go: into the open block of its arena, a new
- * one, or memory of the right size.
- */
-#include "wire/packable.h"
-#include "wire/pack.h"
 #include "wire/pack_arena.h"
 
-/* Of memory for a message that the rest of the arena's first block is too small
- * for. */
-#define BLOCK_SIZE ((size_t)32 << 10)
+#include "wire/pack.h"
 
-/* Pack into a new block that has room for most messages; without success the
- * arena is as it was. */
+struct arena_target {
+    struct rpcrt__pack_target target; /* first, so that reserve() can cast it */
+    struct rpcrt__arena *arena;
+    size_t before;
+    uint8_t *start;
+    size_t size;
+};
+
 static uint8_t *
-pack_in_block(const ProtobufCMessageDescriptor *type,
-              const ProtobufCMessage *message, const struct rpcrt__gone *gone,
-              size_t before, struct rpcrt__arena *arena, size_t *ret_size)
+reserve(struct rpcrt__pack_target *target, size_t size)
 {
-    struct rpcrt__arena_mark mark = rpcrt__arena_mark(arena);
-    uint8_t *start = rpcrt__arena_alloc(arena, BLOCK_SIZE);
-    uint8_t *at = start != NULL
-                      ? rpcrt__pack_plain(type, message, gone,
-                                          start + BLOCK_SIZE, BLOCK_SIZE)
-                      : NULL;
+    struct arena_target *to = (struct arena_target *)target;
 
-    if (at == NULL || before > (size_t)(at - start)) {
-        rpcrt__arena_rewind(arena, &mark);
-        return NULL;
-    }
-    *ret_size = (size_t)(start + BLOCK_SIZE - at);
-    return at - before;
+    to->size = size;
+    to->start = rpcrt__arena_alloc(to->arena, to->before + size);
+    return to->start != NULL ? to->start + to->before : NULL;
 }
 
 uint8_t *
@@ -52,24 +40,12 @@ rpcrt__pack(const ProtobufCMessageDescriptor *type,
             const ProtobufCMessage *message, const struct rpcrt__gone *gone,
             size_t before, struct rpcrt__arena *arena, size_t *ret_size)
 {
-    uint8_t *end;
-    uint8_t *start = rpcrt__arena_open(arena, &end);
-    uint8_t *at;
+    struct arena_target to = {
+        .target = {arena->size_max, reserve}, .arena = arena, .before = before};
 
-    if (start != NULL) {
-        at = rpcrt__pack_plain(type, message, gone, end, (size_t)(end - start));
-        if (at != NULL && before <= (size_t)(at - start)) {
-            *ret_size = (size_t)(end - at);
-            rpcrt__arena_close(arena, at - before);
-            return at - before;
-        }
-        rpcrt__arena_close(arena, end);
-        at = pack_in_block(type, message, gone, before, arena, ret_size);
-        if (at != NULL) {
-            return at;
-        }
+    if (!rpcrt__pack_plain(type, message, gone, &to.target)) {
+        return NULL;
     }
-    return rpcrt__is_plain(type, message, gone)
-               ? rpcrt__pack_measured(message, before, arena, ret_size)
-               : NULL;
+    *ret_size = to.size;
+    return to.start;
 }

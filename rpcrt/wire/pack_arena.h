@@ -1,5 +1,5 @@
 /*
- * The bytes of a call's request or reply, in the call's memory.
+ * Packs a call's request or reply into the call's arena.
  */
 #ifndef RPCRT_WIRE_PACK_ARENA_H
 #define RPCRT_WIRE_PACK_ARENA_H
@@ -10,23 +10,21 @@
 #include <protobuf-c/protobuf-c.h>
 
 /*
- * Pack a message into an arena in one pass, so that nothing is measured before;
- * only a large message is. A look at it is part of that, as rpcrt__is_plain()
- * takes one.
+ * Check and pack a message in one pass. The arena pays for the exact size.
  *
- * gone      what it must not point to: then it is not read
- * before    bytes that the caller will put before the message
+ * gone      memory that the message must not point to; it is never read
+ * before    bytes to leave free before the message, for the caller
  * ret_size  of the message alone
- * Returns   the first byte of both. NULL: the message is not as most are, or
- *           there is no memory. rpcrt__plain_check() decides, and what passes it
- *           is for rpcrt__pack_measured().
+ * Returns   the first of the `before` bytes. NULL if the message is too large, invalid
+ *           or unusual, or if memory ran out. Then call rpcrt__plain_check(), and
+ *           rpcrt__pack_measured() if the message passes.
  */
 uint8_t *rpcrt__pack(const ProtobufCMessageDescriptor *type,
                      const ProtobufCMessage *message,
                      const struct rpcrt__gone *gone, size_t before,
                      struct rpcrt__arena *arena, size_t *ret_size);
 
-/* The same for one that was checked. NULL: no memory for `ret_size` bytes. */
+/* Pack a message that has been checked. NULL: no memory for `ret_size` bytes. */
 uint8_t *rpcrt__pack_measured(const ProtobufCMessage *message, size_t before,
                               struct rpcrt__arena *arena, size_t *ret_size);
 

@@ -11,13 +11,6 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-/* Whether a message of a type can be packed as it is, at a small part of what that
- * costs. False is for rpcrt__plain_check() to decide. Nothing that is gone is read:
- * a handler may have returned. */
-bool rpcrt__is_plain(const ProtobufCMessageDescriptor *type,
-                     const ProtobufCMessage *message,
-                     const struct rpcrt__gone *gone);
-
 /*
  * Check a message that is to be of a type, and say what is wrong with it.
  *

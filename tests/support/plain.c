@@ -5,6 +5,7 @@
 
 #include "core/member.h"
 #include "wire/decode.h"
+#include "wire/flow.h"
 #include "wire/pack.h"
 #include "wire/pack_arena.h"
 #include "wire/packable.h"
@@ -206,32 +207,28 @@ compare_with_protobuf_c(const ProtobufCMessage *message, const uint8_t *bytes,
     return difference;
 }
 
-/* Pack into a room of some size; NULL: gave up, or did the same. */
+/* Pack in one pass as streams do, with a limit. Giving up is no difference. */
 static const char *
-compare_in_room(const ProtobufCMessageDescriptor *type,
-                const ProtobufCMessage *message, const uint8_t *expected,
-                size_t size, size_t room, bool *ret_packed)
+compare_in_piece(const ProtobufCMessageDescriptor *type,
+                 const ProtobufCMessage *message, const uint8_t *expected,
+                 size_t size, size_t size_max, bool *ret_packed)
 {
-    uint8_t *start = malloc(room + 1);
-    const uint8_t *at;
+    struct rpcrt__piece *piece = rpcrt__piece_pack(type, message, size_max);
     const char *difference = NULL;
 
-    if (start == NULL) {
+    *ret_packed = piece != NULL;
+    if (piece == NULL) {
         return NULL;
     }
-    start[0] = 0xa5;
-    at = rpcrt__pack_plain(type, message, &rpcrt__nothing_gone,
-                           start + 1 + room, room);
-    *ret_packed = at != NULL;
-    if (start[0] != 0xa5) {
-        difference = "nothing is written before the room";
-    } else if (at != NULL && expected == NULL) {
+    if (expected == NULL) {
         difference = "what can't be packed is not";
-    } else if (at != NULL && ((size_t)(start + 1 + room - at) != size ||
-                              memcmp(at, expected, size) != 0)) {
+    } else if (piece->size > size_max) {
+        difference = "the limit holds";
+    } else if (piece->size != size ||
+               memcmp(piece->bytes, expected, size) != 0) {
         difference = "both ways lead to the same bytes";
     }
-    free(start);
+    rpcrt__piece_free(piece);
     return difference;
 }
 
@@ -306,10 +303,10 @@ compare_packed(const ProtobufCMessageDescriptor *type,
             difference = compare_with_protobuf_c(message, expected, size);
         }
     }
-    for (size_t room = size / 2; difference == NULL && room < size + 64;
-         room += size / 2 + 32) {
+    for (size_t size_max = size - (size > 0);
+         difference == NULL && size_max <= size; size_max++) {
         difference =
-            compare_in_room(type, message, expected, size, room, &packed);
+            compare_in_piece(type, message, expected, size, size_max, &packed);
     }
     for (int used = 0; difference == NULL && used < 2; used++) {
         difference = compare_in_arena(type, message, expected, size, used != 0);
@@ -321,6 +318,30 @@ compare_packed(const ProtobufCMessageDescriptor *type,
         difference = "the usual is unpacked in one pass";
     }
     free(expected);
+    return difference;
+}
+
+/* Pack with about 4 KiB of unknown fields added. They are written first, so the packer's
+ * stack memory runs out somewhere in the message; `seed` chooses where. */
+static const char *
+compare_padded(const ProtobufCMessageDescriptor *type,
+               ProtobufCMessage *message, size_t seed)
+{
+    static uint8_t filler[512];
+    ProtobufCMessageUnknownField padding[8];
+    const ProtobufCMessage before = *message;
+    const char *difference;
+
+    for (size_t i = 0; i < 8; i++) {
+        padding[i] = (ProtobufCMessageUnknownField){
+            .tag = 1,
+            .len = sizeof filler - (i == 0 ? seed % sizeof filler : 0),
+            .data = filler};
+    }
+    message->n_unknown_fields = 8;
+    message->unknown_fields = padding;
+    difference = compare_packed(type, message, false);
+    *message = before;
     return difference;
 }
 
@@ -393,6 +414,9 @@ plain_difference(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     if (difference == NULL && message != NULL) {
         difference =
             compare_packed(type, message, !holds(message, has_unknown));
+    }
+    if (difference == NULL && message != NULL) {
+        difference = compare_padded(type, message, bend * size / 256);
     }
     if (difference == NULL && message != NULL) {
         bend_message(message, bend);

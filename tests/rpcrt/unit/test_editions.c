@@ -9,6 +9,7 @@
 #include "editions/shapes.rpc.h"
 #include "editions/user.rpc.h"
 #include "rpcrt/unit/own_types.h"
+#include "wire/flow.h"
 #include "wire/pack.h"
 #include "wire/packable.h"
 #include "wire/unpack.h"
@@ -48,15 +49,18 @@ static void
 expect_sent(const ProtobufCMessage *message, const char *bytes, size_t size,
             const char *json)
 {
-    const struct rpcrt__gone nothing = {0};
     ProtobufCMessage *copy = rpcrt_copy_message(message), *parsed = NULL;
-    uint8_t room[128], *end = room + sizeof room;
-    const uint8_t *start = rpcrt__pack_plain(message->descriptor, message,
-                                             &nothing, end, sizeof room);
+    struct rpcrt__piece *piece =
+        rpcrt__piece_pack(message->descriptor, message, SIZE_MAX);
+    uint8_t measured[128];
 
-    cr_assert_not_null(start);
-    cr_assert_eq((size_t)(end - start), size, "%s", json);
-    cr_expect_arr_eq(start, bytes, size);
+    cr_assert_not_null(piece);
+    cr_assert_eq(piece->size, size, "%s", json);
+    cr_expect_arr_eq(piece->bytes, bytes, size);
+    rpcrt__piece_free(piece);
+    cr_assert_eq(rpcrt_packed_size(message), size, "%s", json);
+    rpcrt__pack_checked(message, size, measured);
+    cr_expect_arr_eq(measured, bytes, size);
     expect_packed(message, bytes, size);
     expect_json(message, &editions_user_proto, json);
     cr_assert_not_null(copy);

@@ -5,6 +5,7 @@
 #include "wire/packable.h"
 
 #include "support/sample.pb-c.h"
+#include "wire/flow.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>
@@ -23,14 +24,22 @@ check(const void *message)
                                  "request", &error);
 }
 
-/* plain: at the first look */
+static bool
+packs_in_one_pass(const ProtobufCMessage *message)
+{
+    struct rpcrt__piece *piece = rpcrt__piece_pack(
+        &sample__v1__everything__descriptor, message, SIZE_MAX);
+    bool packed = piece != NULL;
+
+    rpcrt__piece_free(piece);
+    return packed;
+}
+
 static void
 expect_taken(Everything *message, bool plain)
 {
     message->i32 = 1;
-    cr_assert_eq(rpcrt__is_plain(&sample__v1__everything__descriptor,
-                                 &message->base, &rpcrt__nothing_gone),
-                 plain);
+    cr_assert_eq(packs_in_one_pass(&message->base), plain);
     cr_assert_eq(check(message), RPCRT_OK, "%s", error.text);
     cr_assert_gt(protobuf_c_message_get_packed_size(&message->base), 0);
 }
@@ -38,8 +47,7 @@ expect_taken(Everything *message, bool plain)
 static void
 expect_refused(const void *message, const char *text)
 {
-    cr_assert_not(rpcrt__is_plain(&sample__v1__everything__descriptor, message,
-                                  &rpcrt__nothing_gone));
+    cr_assert_not(packs_in_one_pass(message));
     cr_assert_eq(check(message), RPCRT_INVALID_ARGUMENT, "%s", text);
     cr_assert_str_eq(error.text, text);
 }

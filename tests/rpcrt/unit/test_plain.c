@@ -20,7 +20,6 @@
 #include "support/random_message.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.rpc.h"
-#include "wire/pack.h"
 #include <rpcrt/limits.h>
 
 #include <criterion/criterion.h>
@@ -169,15 +168,4 @@ Test(plain, depth_ends_where_it_always_does)
         *--at = (uint8_t)(size < 0x80 ? size : size | 0x80);
         *--at = 0x12; /* left */
     }
-}
-
-Test(plain, a_message_within_itself_is_not_packed)
-{
-    Sample__V1__Node node = SAMPLE__V1__NODE__INIT;
-    uint8_t room[4096];
-
-    node.left = &node;
-    cr_assert_null(rpcrt__pack_plain(&sample__v1__node__descriptor, &node.base,
-                                     &rpcrt__nothing_gone, room + sizeof room,
-                                     sizeof room));
 }
