@@ -208,7 +208,8 @@ def reuse_objects(folder):
     parts = ['gen', 'host'] + [f'release/obj/{name}' for name in ('clients', 'codegen', 'gen', 'rpcrt', 'services')]
     for part in parts:
         shutil.copytree(os.path.join(built, part), os.path.join(copy, part))
-    shutil.copy(os.path.join(built, 'release/flags'), os.path.join(copy, 'release'))
+    for stamp in 'flags', 'llhttp-kind':
+        shutil.copy(os.path.join(built, 'release', stamp), os.path.join(copy, 'release'))
     now = time.time_ns()
     for parent, _, names in os.walk(copy):
         for name in names:

@@ -1,5 +1,14 @@
-# Shell functions for source.sh and build.sh, which set $log.
-# shellcheck disable=SC2154
+# Shell functions for source.sh and build.sh, which set $log, and for rpcrt/dependencies.sh.
+# shellcheck shell=sh disable=SC2154,SC2034
+
+# The releases of nng that rpcrt accepts.
+versions='1.5.2, or 1.10 to 1.12'
+is_accepted() {
+    case $1 in
+    1.5.2 | 1.1[012].*) ;;
+    *) return 1 ;;
+    esac
+}
 
 say() {
     printf 'nng: %s\n' "$*" >&2

@@ -10,7 +10,6 @@ set -eu
 # shellcheck source=rpcrt/transport/nng/common.sh
 . "$(dirname "$0")/common.sh"
 
-versions='1.5.2, or 1.10 to 1.12'
 mkdir -p "$1"
 src=$(cd "$1" && pwd)
 log=$src/log
@@ -158,9 +157,7 @@ else
     download
     logged dpkg-source --no-copy -x "$(dsc_in "$src/download")" "$src/tree.part"
 fi
-case $(version_of "$src/tree.part") in
-1.5.2 | 1.1[012].*) ;;
-*) fail "${NNG_SOURCE:-the source package} is nng $(version_of "$src/tree.part"); rpcrt needs $versions" ;;
-esac
+version=$(version_of "$src/tree.part")
+is_accepted "$version" || fail "${NNG_SOURCE:-the source package} is nng $version; rpcrt needs $versions"
 rm -rf "$src/tree"
 mv "$src/tree.part" "$src/tree"
