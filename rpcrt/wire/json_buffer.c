@@ -1,6 +1,6 @@
 /*
- * The size doubles; protobuf-c's allocators cannot make a block longer, so it
- * is copied.
+ * The capacity doubles. protobuf-c's allocators have no realloc(), so growing copies
+ * the content.
  */
 #include "wire/json_buffer.h"
 
@@ -26,7 +26,7 @@ heap_free(void *arg, void *block)
 ProtobufCAllocator *
 rpcrt__json_allocator(ProtobufCAllocator *allocator)
 {
-    /* What protobuf-c itself does when it gets NULL. */
+    /* protobuf-c also treats NULL as malloc() and free(). */
     static ProtobufCAllocator heap = {heap_alloc, heap_free, NULL};
 
     return allocator != NULL ? allocator : &heap;
@@ -50,14 +50,15 @@ rpcrt__json_buffer_fini(struct rpcrt__json_buffer *buffer)
     }
 }
 
-static bool
-grow(struct rpcrt__json_buffer *buffer, size_t n)
+bool
+rpcrt__json_buffer_grow(struct rpcrt__json_buffer *buffer, size_t n)
 {
     size_t capacity =
         buffer->capacity > 0 ? 2 * buffer->capacity : CAPACITY_MIN;
     uint8_t *data;
 
-    if (n > SIZE_MAX / 4 - buffer->size) {
+    if (buffer->failed || n > SIZE_MAX / 4 - buffer->size) {
+        buffer->failed = true;
         return false;
     }
     while (capacity < buffer->size + n) {
@@ -66,6 +67,7 @@ grow(struct rpcrt__json_buffer *buffer, size_t n)
     data =
         buffer->allocator->alloc(buffer->allocator->allocator_data, capacity);
     if (data == NULL) {
+        buffer->failed = true;
         return false;
     }
     if (buffer->data != NULL) {
@@ -80,15 +82,11 @@ grow(struct rpcrt__json_buffer *buffer, size_t n)
 uint8_t *
 rpcrt__json_buffer_extend(struct rpcrt__json_buffer *buffer, size_t n)
 {
-    uint8_t *at;
+    uint8_t *at = buffer->failed ? NULL : rpcrt__json_buffer_reserve(buffer, n);
 
-    if (buffer->failed ||
-        (n > buffer->capacity - buffer->size && !grow(buffer, n))) {
-        buffer->failed = true;
-        return NULL;
+    if (at != NULL) {
+        buffer->size += n;
     }
-    at = buffer->data + buffer->size;
-    buffer->size += n;
     return at;
 }
 

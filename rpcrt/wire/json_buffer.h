@@ -1,6 +1,6 @@
 /*
- * Bytes that grow. Running out of memory is remembered, so that it is asked for
- * once at the end; what is added after that is lost.
+ * A growing byte buffer. A failed allocation sets `failed`. The content is
+ * incomplete from then on, so callers check once, at the end.
  */
 #ifndef RPCRT_WIRE_JSON_BUFFER_H
 #define RPCRT_WIRE_JSON_BUFFER_H
@@ -18,14 +18,36 @@ struct rpcrt__json_buffer {
     bool failed;
 };
 
-/* The allocator to use for an option; never NULL. */
+/* Return `allocator`, or one that uses malloc() if it is NULL. */
 ProtobufCAllocator *rpcrt__json_allocator(ProtobufCAllocator *allocator);
 
 void rpcrt__json_buffer_init(struct rpcrt__json_buffer *buffer,
                              ProtobufCAllocator *allocator);
 void rpcrt__json_buffer_fini(struct rpcrt__json_buffer *buffer);
 
-/* n more bytes at the end, not set; NULL without memory. */
+/* Check whether n more bytes fit without growing. Writers that need more room than
+ * they fill ask this first: growing for that room could exceed a call's memory limit. */
+static inline bool
+rpcrt__json_buffer_has_room(const struct rpcrt__json_buffer *buffer, size_t n)
+{
+    return n <= buffer->capacity - buffer->size;
+}
+
+/* Grow the buffer so that n more bytes fit. Returns false without memory. */
+bool rpcrt__json_buffer_grow(struct rpcrt__json_buffer *buffer, size_t n);
+
+/* Return room for n > 0 bytes at the end; NULL without memory. The caller adds what
+ * it has written to `size`. */
+static inline uint8_t *
+rpcrt__json_buffer_reserve(struct rpcrt__json_buffer *buffer, size_t n)
+{
+    return rpcrt__json_buffer_has_room(buffer, n) ||
+                   rpcrt__json_buffer_grow(buffer, n)
+               ? buffer->data + buffer->size
+               : NULL;
+}
+
+/* Add n uninitialised bytes and return them; NULL without memory. */
 uint8_t *rpcrt__json_buffer_extend(struct rpcrt__json_buffer *buffer, size_t n);
 
 void rpcrt__json_buffer_add(struct rpcrt__json_buffer *buffer, const void *data,

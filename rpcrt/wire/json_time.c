@@ -4,8 +4,8 @@
  */
 #include "wire/json_forms.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+#include "core/decimal.h"
+
 #include <string.h>
 
 #define NANOS 1000000000
@@ -17,18 +17,25 @@
 
 /* -- pieces ---------------------------------------------------------------- */
 
-/* ".5" in as many digits as are needed: none, 3, 6 or 9. */
-static void
-print_fraction(int32_t nanos, char ret_text[16])
+/* Write a fraction of a second with 3, 6 or 9 digits, or nothing for 0. Returns the
+ * end. */
+static char *
+print_fraction(char *at, int32_t nanos)
 {
-    ret_text[0] = '\0';
-    if (nanos % 1000000 == 0 && nanos > 0) {
-        (void)snprintf(ret_text, 16, ".%03" PRId32, nanos / 1000000);
-    } else if (nanos % 1000 == 0 && nanos > 0) {
-        (void)snprintf(ret_text, 16, ".%06" PRId32, nanos / 1000);
-    } else if (nanos > 0) {
-        (void)snprintf(ret_text, 16, ".%09" PRId32, nanos);
+    if (nanos == 0) {
+        return at;
     }
+    *at++ = '.';
+    at = rpcrt__decimal_write_padded(at, (uint32_t)nanos, 9);
+    return at - (nanos % 1000000 == 0 ? 6 : nanos % 1000 == 0 ? 3 : 0);
+}
+
+/* Write a separator and two digits. Returns the end. */
+static char *
+print_part(char *at, char separator, int number)
+{
+    *at = separator;
+    return rpcrt__decimal_write_padded(at + 1, (uint32_t)number, 2);
 }
 
 /* Take n digits off the front. */
@@ -142,9 +149,9 @@ bool
 rpcrt__json_timestamp_print(int64_t seconds, int32_t nanos,
                             char ret_text[RPCRT__JSON_TIME_SIZE])
 {
-    int64_t since = seconds - TIMESTAMP_MIN;
+    int64_t since;
     int of_day;
-    char fraction[16];
+    char *at;
     int year;
     int month;
     int day;
@@ -153,12 +160,16 @@ rpcrt__json_timestamp_print(int64_t seconds, int32_t nanos,
         nanos >= NANOS) {
         return false;
     }
+    since = seconds - TIMESTAMP_MIN;
     of_day = (int)(since % DAY);
     date_of(since / DAY + TIMESTAMP_MIN / DAY, &year, &month, &day);
-    print_fraction(nanos, fraction);
-    (void)snprintf(ret_text, RPCRT__JSON_TIME_SIZE,
-                   "%04d-%02d-%02dT%02d:%02d:%02d%sZ", year, month, day,
-                   of_day / 3600, of_day / 60 % 60, of_day % 60, fraction);
+    at = rpcrt__decimal_write_padded(ret_text, (uint32_t)year, 4);
+    at = print_part(at, '-', month);
+    at = print_part(at, '-', day);
+    at = print_part(at, 'T', of_day / 3600);
+    at = print_part(at, ':', of_day / 60 % 60);
+    at = print_part(at, ':', of_day % 60);
+    memcpy(print_fraction(at, nanos), "Z", sizeof "Z");
     return true;
 }
 
@@ -227,16 +238,16 @@ rpcrt__json_duration_print(int64_t seconds, int32_t nanos,
                            char ret_text[RPCRT__JSON_TIME_SIZE])
 {
     bool negative = seconds < 0 || nanos < 0;
-    char fraction[16];
+    char *at;
 
     if (seconds < -DURATION_MAX || seconds > DURATION_MAX || nanos <= -NANOS ||
         nanos >= NANOS || (negative && (seconds > 0 || nanos > 0))) {
         return false;
     }
-    print_fraction(negative ? -nanos : nanos, fraction);
-    (void)snprintf(ret_text, RPCRT__JSON_TIME_SIZE, "%s%" PRId64 "%ss",
-                   negative ? "-" : "", negative ? -seconds : seconds,
-                   fraction);
+    *ret_text = '-';
+    at = rpcrt__decimal_write(ret_text + negative,
+                              (uint64_t)(negative ? -seconds : seconds));
+    memcpy(print_fraction(at, negative ? -nanos : nanos), "s", sizeof "s");
     return true;
 }
 
