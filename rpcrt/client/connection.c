@@ -164,7 +164,13 @@ static size_t
 answers_due(const struct rpcrt__connection *connection)
 {
     size_t n = connection->calls.n;
+    size_t keep = connection->credits.keep;
 
+    /* Stop one credit short of `keep`, for the one that comes with a stream's
+     * next message. The server would return any excess in an empty message. */
+    if (connection->n_bidi_streams > 0) {
+        return keep > 2 ? keep - 2 : 1;
+    }
     if (connection->n_reply_streams > 0) {
         return RPCRT_CONTEXTS_MAX;
     }
@@ -206,6 +212,12 @@ rpcrt__connection_send(struct rpcrt__connection *connection)
     }
 }
 
+static bool
+is_bidi(const struct rpcrt_call *call)
+{
+    return rpcrt__sends_stream(call) && rpcrt__receives_stream(call);
+}
+
 bool
 rpcrt__connection_add(struct rpcrt__connection *connection,
                       struct rpcrt_call *call)
@@ -226,6 +238,7 @@ rpcrt__connection_add(struct rpcrt__connection *connection,
     }
     connection->n_calls++;
     connection->n_reply_streams += rpcrt__receives_stream(call);
+    connection->n_bidi_streams += is_bidi(call);
     call->connection = connection;
     call->state = RPCRT__CALL_SENDING;
     rpcrt__list_append(&connection->sending, &call->queue);
@@ -239,6 +252,7 @@ forget(struct rpcrt__connection *connection, struct rpcrt_call *call)
 
     connection->n_calls--;
     connection->n_reply_streams -= rpcrt__receives_stream(call);
+    connection->n_bidi_streams -= is_bidi(call);
     endpoint->n_calls--;
     if (endpoint->probe == call) {
         endpoint->probe = NULL;

@@ -50,6 +50,7 @@ struct rpcrt__connection {
     struct rpcrt__idmap calls; /* composed, not ended */
     size_t n_calls;            /* sending or sent */
     size_t n_reply_streams;    /* of them, those whose server streams */
+    size_t n_bidi_streams;     /* of those, the ones whose client does too */
     unsigned n_large; /* messages that a reply took lately, beyond the first */
     uint64_t next_call;
     struct rpcrt__list sending;

@@ -233,6 +233,34 @@ Test(distance, streams_by_grpc_get_wider_windows, .timeout = 120)
     expect_wide_streams("grpc");
 }
 
+#define TURNS 10u
+
+/* A crowded server's clients look distant too, and extra messages add load. */
+Test(distance, a_reply_in_a_stream_takes_one_message, .timeout = 60)
+{
+    struct rpcrt_server_stats before;
+    struct rpcrt_server_stats after;
+    struct script script;
+
+    FAR_BED(bed, NULL);
+    CALL(call, bed.channel);
+    script_init(&script, 0, 64, 0);
+    probe_chat_open(call);
+    for (uint64_t i = 0; i < 2 + TURNS; i++) {
+        if (i == 2) { /* by now the spare credits have arrived */
+            rpcrt_server_get_stats(bed.server, &before);
+        }
+        send_messages(call, probe_chat_send, i, i + 1, 64, 0);
+        expect_messages(call, probe_chat_next, &script, i, i + 1);
+    }
+    rpcrt_server_get_stats(bed.server, &after);
+    cr_assert_eq(after.messages_sent - before.messages_sent, TURNS);
+    cr_assert_eq(after.messages_empty - before.messages_empty, 0);
+    probe_chat_close_send(call);
+    expect_no_more(call, probe_chat_next);
+    expect_ok(call, probe_chat_finish(call));
+}
+
 /* -- streams that nobody reads --------------------------------------------- */
 
 #define STREAMS 30u
