@@ -1,7 +1,7 @@
 /*
  * The threads' part in fork(), signals and dlclose().
  */
-#define _GNU_SOURCE /* dladdr1() */
+#define _GNU_SOURCE /* dladdr1(), sched_getaffinity() */
 #include "core/thread.h"
 
 #include "core/timer.h"
@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <link.h>
 #include <rpcrt/alloc.h>
+#include <sched.h>
 #include <stdatomic.h>
 
 bool rpcrt__forked;
@@ -123,4 +124,15 @@ rpcrt__thread_start(pthread_t *ret_thread, void *(*run)(void *arg), void *arg,
     (void)pthread_attr_destroy(&attr);
     atomic_store(&rpcrt__stack_refused, error == EINVAL);
     return error == 0;
+}
+
+unsigned
+rpcrt__count_cores(void)
+{
+    cpu_set_t cores;
+
+    /* The call fails if the machine has more cores than the set has bits. */
+    return sched_getaffinity(0, sizeof cores, &cores) == 0
+               ? (unsigned)CPU_COUNT(&cores)
+               : CPU_SETSIZE;
 }

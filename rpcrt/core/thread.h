@@ -19,6 +19,9 @@
 bool rpcrt__thread_start(pthread_t *ret_thread, void *(*run)(void *arg),
                          void *arg, bool anew);
 
+/* Count the cores that this thread may run on. */
+unsigned rpcrt__count_cores(void);
+
 /* What each thread does first, for top and debuggers: else it has the name of the one
  * that started it. At most 15 characters. */
 static inline void

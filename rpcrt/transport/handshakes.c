@@ -1,4 +1,4 @@
-#define _GNU_SOURCE /* sched_getaffinity(), POLLRDHUP */
+#define _GNU_SOURCE /* POLLRDHUP */
 #include "transport/handshakes.h"
 
 #include "core/alloc.h"
@@ -10,7 +10,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <sched.h>
 #include <stdio.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -542,10 +541,7 @@ rpcrt__handshakes_init(struct rpcrt__handshakes *queue, unsigned max,
 static unsigned
 threads_wanted(void)
 {
-    cpu_set_t cores;
-    unsigned n = sched_getaffinity(0, sizeof cores, &cores) == 0
-                     ? (unsigned)CPU_COUNT(&cores)
-                     : RPCRT__HANDSHAKE_THREADS_MAX;
+    unsigned n = rpcrt__count_cores();
 
     return n < 2                              ? 2
            : n > RPCRT__HANDSHAKE_THREADS_MAX ? RPCRT__HANDSHAKE_THREADS_MAX

@@ -35,6 +35,43 @@ Test(link_threads, a_callback_that_blocks_holds_up_no_other, .timeout = 120)
     }
 }
 
+#define N_STALLS 10
+#define REQUESTS_PER_STALL 200
+
+static atomic_int n_stalls;
+static atomic_int n_releases;
+
+/* Block now and then, until the test has had a round trip elsewhere. */
+static bool
+stall_sometimes(struct link_server *server, uint64_t peer)
+{
+    (void)server;
+    (void)peer;
+    if ((atomic_fetch_add(&n_looked, 1) + 1) % REQUESTS_PER_STALL == 0 &&
+        atomic_load(&n_stalls) < N_STALLS) {
+        (void)raw_await(&n_releases, atomic_fetch_add(&n_stalls, 1) + 1);
+    }
+    return true;
+}
+
+/* Under load the spare threads sleep outside epoll, and must come back. */
+Test(link_threads, spare_threads_take_over_under_load, .timeout = 120)
+{
+    LINK_SERVER(loaded, "ipc", NULL);
+    LINK_SERVER(quiet, "ipc", NULL);
+    loaded.look = stall_sometimes;
+    LINK_CLIENT(load, &loaded);
+    LINK_CLIENT(probe, &quiet);
+    atomic_store(&load.load, true);
+    link_client_send(&load, 0, 10, 'a');
+    for (int i = 1; i <= N_STALLS; i++) {
+        cr_assert(raw_await(&n_stalls, i));
+        link_client_echo(&probe, 0, 10);
+        cr_assert_eq(atomic_load(&n_stalls), i, "the callback gave up");
+        atomic_store(&n_releases, i);
+    }
+}
+
 /* More than the transport has threads, and many turns for each. */
 #define THREADS_MAX 8
 #define N_FLOODS 16

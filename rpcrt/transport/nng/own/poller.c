@@ -8,6 +8,7 @@
 #include <nng/private.h>
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
+#include <time.h>
 #include <unistd.h>
 
 /* So many callbacks can block before all connections stand still. */
@@ -15,6 +16,10 @@
 /* Threads that were not needed for so long end, one after the other. */
 #define IDLE_NS (1000 * RPCRT__MS)
 #define NEXT_NS (10 * RPCRT__MS)
+/* Events that are closer together than this count as load. */
+#define LOAD_GAP_NS (RPCRT__MS / 5)
+/* Under load, a spare thread checks this often whether it is needed. */
+#define STANDBY_NS RPCRT__MS
 /* In events of the timerfd; no source has it. */
 #define TIMER_ID 0u
 
@@ -28,12 +33,21 @@ static struct {
     nni_id_map sources; /* an event can outlive its source, so it has an id */
     uint32_t latest_id;
     unsigned n_threads;
-    unsigned n_waiting;
+    unsigned n_waiting; /* threads that aren't handling an event */
+    unsigned n_polling; /* of those, the ones that block in epoll_wait() */
+    unsigned n_cores;
+    uint64_t n_events;
+    uint64_t event_ns; /* when the latest event was taken */
+    bool loaded;
+    /* Held by the one spare thread that keeps checking; further ones sleep on
+     * the mutex. Take it before `lock`. */
+    pthread_mutex_t standby;
     bool needed;      /* all threads were, since the last look */
     uint64_t look_ns; /* of the next one */
 } poller = {
     .lock = PTHREAD_MUTEX_INITIALIZER,
     .released = PTHREAD_COND_INITIALIZER,
+    .standby = PTHREAD_MUTEX_INITIALIZER,
     .timer = -1,
     .timer_ns = RPCRT__NEVER,
     .timed = {&poller.timed, &poller.timed},
@@ -242,7 +256,7 @@ poller_grow(void)
 static bool
 poller_shrink(uint64_t now_ns)
 {
-    bool ends = !poller.needed && poller.n_waiting > 1;
+    bool ends = !poller.needed && poller.n_polling > 0;
 
     RPCRT__HOLDS(&poller.lock);
     if (now_ns < poller.look_ns) {
@@ -273,32 +287,95 @@ handle(struct rpcrt__source *source, unsigned events)
     release(source);
 }
 
+/* Take an event if one is ready. [locked; unlocks meanwhile] */
+static bool
+try_event(struct epoll_event *ret_event)
+{
+    int n;
+
+    RPCRT__HOLDS(&poller.lock);
+    pthread_mutex_unlock(&poller.lock);
+    n = epoll_wait(poller.epoll, ret_event, 1, 0);
+    pthread_mutex_lock(&poller.lock);
+    return n == 1;
+}
+
+/* Sleep outside epoll until the other threads fall behind, and take an event
+ * then. Returns false when events have become rare, because the load is over or
+ * because callbacks block. [locked; unlocks meanwhile] */
+static bool
+stand_by(struct epoll_event *ret_event)
+{
+    static const struct timespec pause = {.tv_nsec = STANDBY_NS};
+    bool loaded = true;
+    bool taken = false;
+
+    RPCRT__HOLDS(&poller.lock);
+    pthread_mutex_unlock(&poller.lock);
+    pthread_mutex_lock(&poller.standby);
+    pthread_mutex_lock(&poller.lock);
+    while (loaded && !taken) {
+        uint64_t n_before = poller.n_events;
+
+        pthread_mutex_unlock(&poller.lock);
+        (void)nanosleep(&pause, NULL);
+        pthread_mutex_lock(&poller.lock);
+        loaded = poller.n_events - n_before >= STANDBY_NS / LOAD_GAP_NS;
+        taken = loaded && poller.n_polling == 0 &&
+                poller.n_threads - poller.n_waiting < poller.n_cores &&
+                try_event(ret_event);
+    }
+    pthread_mutex_unlock(&poller.standby);
+    return taken;
+}
+
+/* Wait for one event, so that a callback that blocks holds up no other. Returns
+ * false if the program has closed our descriptors. [locked; unlocks meanwhile] */
+static bool
+next_event(struct epoll_event *ret_event)
+{
+    int n;
+
+    RPCRT__HOLDS(&poller.lock);
+    /* Under load, each event would wake one of the threads in epoll_wait(),
+     * which costs more than waiting for a running thread to take it. */
+    if (poller.loaded && poller.n_polling > 0 &&
+        (try_event(ret_event) || stand_by(ret_event))) {
+        return true;
+    }
+    poller.n_polling++;
+    pthread_mutex_unlock(&poller.lock);
+    do {
+        n = epoll_wait(poller.epoll, ret_event, 1, -1);
+    } while (n < 0 && errno == EINTR);
+    pthread_mutex_lock(&poller.lock);
+    poller.n_polling--;
+    return n == 1;
+}
+
 static void *
 run(void *unused)
 {
+    struct epoll_event event;
     bool ends = false;
 
     rpcrt__thread_name("nng:poll");
-    while (!ends) {
+    pthread_mutex_lock(&poller.lock);
+    while (!ends && next_event(&event)) {
+        uint64_t now_ns = rpcrt__now_ns();
         struct rpcrt__source *source;
-        struct epoll_event event;
 
-        /* One at a time: a callback that blocks holds up no other event. */
-        if (epoll_wait(poller.epoll, &event, 1, -1) != 1) {
-            ends = errno != EINTR; /* the program has closed all descriptors */
-            continue;
-        }
-        pthread_mutex_lock(&poller.lock);
+        poller.loaded = now_ns - poller.event_ns < LOAD_GAP_NS;
+        poller.event_ns = now_ns;
+        poller.n_events++;
         if (event.data.u64 == TIMER_ID) {
-            uint64_t now_ns = rpcrt__now_ns();
-
             ends = poller_shrink(now_ns);
             run_due(now_ns);
         } else if ((source = hold((uint32_t)event.data.u64)) != NULL) {
             handle(source, event.events);
         }
-        pthread_mutex_unlock(&poller.lock);
     }
+    pthread_mutex_unlock(&poller.lock);
     return unused;
 }
 
@@ -313,6 +390,7 @@ descriptors_open(void)
     int rv;
 
     if (epoll >= 0 && epoll_ctl(epoll, EPOLL_CTL_ADD, timer, &event) == 0) {
+        poller.n_cores = rpcrt__count_cores();
         nni_id_map_init(&poller.sources, 1, INT32_MAX, false);
         poller.epoll = epoll;
         poller.timer = timer;

@@ -1,7 +1,8 @@
 /*
  * The transport's threads: they wait for descriptors and times, and handle one
  * event each. Programs' callbacks run on them, so another thread starts
- * when all are busy, up to a limit.
+ * when all are busy, up to a limit. Under load, spare threads stay out of epoll
+ * until the running ones fall behind.
  */
 #ifndef RPCRT_TRANSPORT_NNG_OWN_POLLER_H
 #define RPCRT_TRANSPORT_NNG_OWN_POLLER_H
