@@ -1,10 +1,14 @@
-# Finds the libraries that rpcrt uses, and asks the compiler about the target machine.
+# Finds the libraries that rpcrt uses, asks the compiler about the target machine, and checks that
+# nothing is missing.
 
 # -- pkg-config ---------------------------------------------------------------------
 
+# make before 4.4 doesn't export the variables of its command line to $(shell).
+PKG_ENV  := $(foreach v,PKG_CONFIG_PATH PKG_CONFIG_LIBDIR PKG_CONFIG_SYSROOT_DIR, \
+              $(if $(filter command,$(origin $(v))),$(v)=$(call quote,$($(v)))))
 # $(call package,NAMES,FALLBACK[,PKG_CONFIG]) gives the include path and the linker flags of a
 # library, or FALLBACK if it has no .pc file.
-package   = $(shell $(or $(3),$(PKG_CONFIG) $(if $(FULLY_STATIC),--static)) \
+package   = $(shell $(or $(3),$(PKG_ENV) $(PKG_CONFIG) $(if $(FULLY_STATIC),--static)) \
               --cflags-only-I --libs $(1) 2>/dev/null || echo $(2))
 libs_of   = $(filter-out -I%,$(1))
 unique    = $(if $(1),$(firstword $(1)) $(call unique,$(filter-out $(firstword $(1)),$(1))))
@@ -53,6 +57,8 @@ MBEDCRYPTO := $(if $(call has,has_mbedtls_4),tfpsacrypto,mbedcrypto)
 TLS_LIBS   := $(call libs_of,$(PKG_mbedtls) $(call package,$(MBEDCRYPTO),-l$(MBEDCRYPTO)))
 endif
 PROTOBUF_LIBS := $(call libs_of,$(PKG_protobuf))
+NGHTTP2_LIBS  := $(call libs_of,$(PKG_nghttp2))
+OPENSSL_LIBS  := $(call libs_of,$(PKG_openssl))
 ZLIB_LIBS     := $(call libs_of,$(PKG_zlib))
 JANSSON_LIBS  := $(call libs_of,$(PKG_jansson))
 LMDB_LIBS     := $(call libs_of,$(PKG_lmdb))
@@ -73,16 +79,17 @@ endif
 # sources, in the package node-llhttp. Unless that is installed, llhttp.sh unpacks the package, or
 # LLHTTP_SOURCE, into $(BUILD).
 LLHTTPGET := $(patsubst %,$(BUILD)/llhttp/usr/share/llhttp/%.c,api http llhttp)
-ifneq ($(LLHTTP_SOURCE)$(file <$(BUILD)/llhttp/.origin),)
+ifneq ($(LLHTTP_SOURCE)$(shell cat $(BUILD)/llhttp/.origin 2>/dev/null),)
 LLHTTPSRC := $(LLHTTPGET)
 else
 LLHTTPSRC := $(or $(wildcard /usr/share/llhttp/*.c),$(if $(call has,has_llhttp),,$(LLHTTPGET)))
 endif
 LLSHARE   := $(if $(filter $(LLHTTPGET),$(LLHTTPSRC)),$(BUILD)/llhttp)/usr/share
+LLHTTP_LIBS := $(if $(LLHTTPSRC),,$(call libs_of,$(PKG_llhttp)))
 
 # What librpcrt and librpcrt-http need besides protobuf-c.
 CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(if $(call has,has_libdl),-ldl))
-HTTP_LIBS := $(call libs_of,$(PKG_nghttp2) $(if $(LLHTTPSRC),,$(PKG_llhttp)) $(PKG_openssl) $(PKG_zlib))
+HTTP_LIBS := $(strip $(NGHTTP2_LIBS) $(LLHTTP_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS))
 LIBS      := $(CORE_LIBS) $(PROTOBUF_LIBS)
 LIBS_http := $(HTTP_LIBS) $(PROTOBUF_LIBS)
 
@@ -111,4 +118,34 @@ PROTOC_PATH := $(shell command -v $(firstword $(PROTOC)))
 PROTO_DIRS  := $(abspath $(addsuffix ../include,$(dir $(PROTOC_PATH) $(realpath $(PROTOC_PATH)))))
 PROTO       := $(firstword $(foreach d,$(PROTO_DIRS),$(if $(wildcard $(d)/google/protobuf/compiler/plugin.proto),$(d))) \
                  /usr/include)
+endif
+
+# -- the check ------------------------------------------------------------------------
+
+# The check runs while make reads this file, so nothing is compiled first. It runs for the goals of
+# the sub-makes, after Debian's packages are installed. Whoever names a file as the goal may need
+# less than the whole library.
+SCOPE := $(if $(filter check-dependencies build-all run-install,$(MAKECMDGOALS)),all, \
+           $(if $(filter check-dependencies-lib build-lib run-install-lib run-tests subproject%,$(MAKECMDGOALS)),lib))
+LLHTTP_FILE := $(firstword $(LLHTTPSRC))
+CHECK_ENV = $(foreach v,SCOPE MAKE_VERSION VERSION BUILD PACKAGES WITH_TLS WITH_HTTP WITH_DOCS CC \
+              USER_CPPFLAGS USER_CFLAGS LDFLAGS AR NM OBJCOPY CROSS HOSTCC HOST_FLAGS HOST_LIBS \
+              HOSTPLUGIN PROTOC PROTO PYTHON PKG_CONFIG NNG NNG_SOURCE LLHTTP_SOURCE LLHTTP_FILE \
+              $(addsuffix _LIBS,PROTOBUF CORE TLS NGHTTP2 LLHTTP OPENSSL ZLIB JANSSON LMDB SODIUM UTF8PROC), \
+              $(v)=$(call quote,$(strip $($(v)))))
+CHECK = $(if $(shell $(CHECK_ENV) sh rpcrt/dependencies.sh && echo passed),, \
+          $(error something that rpcrt needs is missing; see the list above))
+
+# $(O)/checked lists the settings that have passed, so `sudo make install` after `make` needs no
+# tools on root's PATH.
+ifeq ($(filter grouped-target,$(.FEATURES)),)
+$(CHECK)
+else ifneq ($(filter check-dependencies%,$(MAKECMDGOALS)),)
+$(CHECK)
+else ifneq ($(if $(DRY),,$(strip $(SCOPE))),)
+SETTINGS := $(shell echo $(call quote,$(CHECK_ENV)) | cksum | tr ' ' -)
+ifeq ($(filter $(SETTINGS),$(file <$(O)/checked)),)
+$(CHECK)
+$(shell mkdir -p $(O) && echo $(SETTINGS) >>$(O)/checked)
+endif
 endif

@@ -1,8 +1,7 @@
 #!/bin/sh
 # Install what was built, or remove it again.
-#   sh rpcrt/install.sh [--look|--config|--undo]
-# --look only checks that the folders are writable. --config writes only the files for pkg-config
-# and CMake. The Makefile passes these variables:
+#   sh rpcrt/install.sh [--look|--undo]
+# --look only checks that the folders are writable. The Makefile passes these variables:
 #   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
 #   TYPED                 make's arguments, such as "install-lib", to repeat in a message
 #   O, GEN, MAN           the folders of what was built, of generated code and of manual pages
@@ -294,21 +293,14 @@ say_next() {
     echo 'pkg-config --cflags --libs rpcrt prints the flags for your programs.'
 }
 
-new=
 case ${1:-} in
 --look) look ;;
---config)
-    # CMake rejects an imported target whose include folders don't exist.
-    folder "$root/include/rpcrt-wkt"
-    folder "$lib/pkgconfig"
-    write_packages
-    write_cmake
-    ;;
 --undo) undo ;;
 esac
 [ $# -eq 0 ] || exit 0
 look
 [ -z "$dest" ] || install -d "$dest"
+new=
 for place in "$root/bin" "$root/include/rpcrt/v1" "$lib/pkgconfig" "$root/share/rpcrt"; do
     folder "$place"
 done
