@@ -3,6 +3,7 @@
  */
 #include "transport/http/crl.h"
 
+#include "transport/http/openssl.h"
 #include "transport/pem.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -10,49 +11,41 @@
 #include <string.h>
 #include <time.h>
 
-/* OpenSSL asks this for each certificate of the chain. It sorts the store's
- * objects under that lock. */
+static bool
+revokes(const X509_OBJECT *object, void *cert)
+{
+    X509_CRL *crl = X509_OBJECT_get0_X509_CRL(object);
+    X509_REVOKED *entry;
+
+    return crl != NULL && X509_CRL_get0_by_cert(crl, &entry, cert) != 0;
+}
+
+/* Reject a revoked certificate. OpenSSL calls this for each certificate of the chain. */
 static int
 check_revoked(int ok, X509_STORE_CTX *check)
 {
-    X509_STORE *store = X509_STORE_CTX_get0_store(check);
-    X509 *cert = X509_STORE_CTX_get_current_cert(check);
-    STACK_OF(X509_OBJECT) *objects = X509_STORE_get0_objects(store);
+    bool revoked;
 
-    if (ok != 1 || X509_STORE_lock(store) != 1) {
+    if (ok != 1 || !http_openssl_search(
+                       X509_STORE_CTX_get0_store(check), revokes,
+                       X509_STORE_CTX_get_current_cert(check), &revoked)) {
         return 0;
     }
-    for (int i = 0; ok == 1 && i < sk_X509_OBJECT_num(objects); i++) {
-        X509_CRL *crl =
-            X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(objects, i));
-        X509_REVOKED *entry;
-
-        if (crl != NULL && X509_CRL_get0_by_cert(crl, &entry, cert) != 0) {
-            X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
-            ok = 0;
-        }
+    if (revoked) {
+        X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
     }
-    (void)X509_STORE_unlock(store);
-    return ok;
+    return !revoked;
 }
 
-/* For a store that no other thread has yet. */
 static bool
-is_signed(X509_CRL *crl, const X509_STORE *store)
+has_signed(const X509_OBJECT *object, void *crl)
 {
-    STACK_OF(X509_OBJECT) *objects = X509_STORE_get0_objects(store);
+    X509 *ca = X509_OBJECT_get0_X509(object);
 
-    for (int i = 0; i < sk_X509_OBJECT_num(objects); i++) {
-        X509 *ca = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i));
-
-        if (ca != NULL &&
-            X509_NAME_cmp(X509_get_subject_name(ca),
-                          X509_CRL_get_issuer(crl)) == 0 &&
-            X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1) {
-            return true;
-        }
-    }
-    return false;
+    return ca != NULL &&
+           X509_NAME_cmp(X509_get_subject_name(ca), X509_CRL_get_issuer(crl)) ==
+               0 &&
+           X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1;
 }
 
 /* Add the next list of a text. Returns why not, or NULL. */
@@ -63,9 +56,13 @@ add_next(X509_STORE *store, BIO *text, int64_t *ret_ends_s)
     X509_CRL *crl = PEM_read_bio_X509_CRL(text, NULL, NULL, no_passphrase);
     const ASN1_TIME *end = crl != NULL ? X509_CRL_get0_nextUpdate(crl) : NULL;
     const char *why = NULL;
+    bool is_signed = false;
     struct tm utc;
 
-    if (crl != NULL && !is_signed(crl, store)) {
+    if (crl != NULL &&
+        !http_openssl_search(store, has_signed, crl, &is_signed)) {
+        why = "out of memory";
+    } else if (crl != NULL && !is_signed) {
         why = RPCRT__CRL_UNSIGNED;
     } else if (crl == NULL || X509_STORE_add_crl(store, crl) != 1) {
         why = ERR_reason_error_string(ERR_peek_last_error());

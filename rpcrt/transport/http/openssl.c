@@ -1,5 +1,6 @@
 /*
- * Guarding calls of OpenSSL against its cleanup at exit().
+ * Guards calls of OpenSSL against its cleanup at exit(), and has all code that differs between
+ * OpenSSL 3 and 4.
  */
 #define _GNU_SOURCE /* dladdr() */
 #include "transport/http/openssl.h"
@@ -15,9 +16,9 @@
 static atomic_bool over;
 static atomic_uint n_inside;
 
-/* OpenSSL is about to free its memory. Threads inside it return soon, as none
- * waits there; except one that a signal has interrupted to call exit(), and
- * those that a fork() has left behind. */
+/* Keep threads out of OpenSSL, which is about to free its memory, and wait for those inside. No
+ * thread blocks there. The wait has a limit for a thread whose signal handler called exit(), and
+ * for threads that a fork() left behind. */
 static void
 end(void)
 {
@@ -29,8 +30,18 @@ end(void)
     }
 }
 
-/* It frees nothing at exit unless the program has used it before: then end() is
- * called, and so must still be there when a plugin with this library has gone. */
+#if OPENSSL_VERSION_MAJOR >= 4
+/* OpenSSL 4 cleans up in its destructor, if the program has called OPENSSL_cleanup(). This library
+ * depends on OpenSSL, so its own destructor runs first. */
+__attribute__((destructor)) static void
+end_before_openssl(void)
+{
+    end();
+}
+#endif
+
+/* Turn off OpenSSL's cleanup at exit. That fails if the program has used OpenSSL before, and then
+ * end() runs at exit: so keep this library loaded even if a plugin that brought it is unloaded. */
 static void
 begin(void)
 {
@@ -40,7 +51,9 @@ begin(void)
     if (dladdr(&over, &info) != 0) {
         (void)dlopen(info.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
     }
+#if OPENSSL_VERSION_MAJOR < 4
     (void)OPENSSL_atexit(end);
+#endif
 }
 
 bool
@@ -61,6 +74,36 @@ void
 http_openssl_leave(void)
 {
     atomic_fetch_sub(&n_inside, 1);
+}
+
+bool
+http_openssl_search(X509_STORE *store, http_openssl_match_fn *match, void *arg,
+                    bool *ret_found)
+{
+    STACK_OF(X509_OBJECT) * objects;
+
+#if OPENSSL_VERSION_MAJOR >= 4
+    objects = X509_STORE_get1_objects(store);
+    if (objects == NULL) {
+        return false;
+    }
+#else
+    /* Lookups on other threads sort the objects under this lock. */
+    if (X509_STORE_lock(store) != 1) {
+        return false;
+    }
+    objects = X509_STORE_get0_objects(store);
+#endif
+    *ret_found = false;
+    for (int i = 0; !*ret_found && i < sk_X509_OBJECT_num(objects); i++) {
+        *ret_found = match(sk_X509_OBJECT_value(objects, i), arg);
+    }
+#if OPENSSL_VERSION_MAJOR >= 4
+    sk_X509_OBJECT_pop_free(objects, X509_OBJECT_free);
+#else
+    (void)X509_STORE_unlock(store);
+#endif
+    return true;
 }
 
 bool
