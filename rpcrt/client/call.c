@@ -491,9 +491,9 @@ rpcrt_call_open(struct rpcrt_call *call, const struct rpcrt_method *method,
 
 /* -- waiting --------------------------------------------------------------- */
 
-#ifndef __GLIBC__
-/* musl knows the wall clock alone. If that is set meanwhile, the wait ends early or
- * late; a deadline has a timer of its own. */
+#if !defined(__GLIBC__) || (__GLIBC__ == 2 && __GLIBC_MINOR__ < 30)
+/* musl and older glibc can only wait by the wall clock. If that clock is set meanwhile, the wait
+ * ends early or late. Deadlines are not affected: they have their own timer. */
 static int
 sem_clockwait(sem_t *sem, clockid_t clock, const struct timespec *end)
 {
