@@ -6,7 +6,10 @@
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/tls_compat.h"
 
+#include <mbedtls/error.h>
 #include <mbedtls/oid.h>
+#include <stdio.h>
+#include <string.h>
 #if RPCRT__TLS_PSA
 #include <psa/crypto.h>
 #endif
@@ -172,6 +175,40 @@ rpcrt__mbedtls_has_alt_names(const mbedtls_x509_crt *crt)
 }
 
 /* -- error codes ----------------------------------------------------------- */
+
+#if MBEDTLS_VERSION_MAJOR >= 4
+/* Describe an error of the crypto library, for which mbedTLS 4 has no texts. */
+static const char *
+crypto_error_text(int error)
+{
+    if (rpcrt__mbedtls_is_unknown_algorithm(error) ||
+        error == PSA_ERROR_NOT_SUPPORTED) {
+        return "the algorithm or key size is not supported";
+    }
+    switch (error) {
+    case PSA_ERROR_INSUFFICIENT_MEMORY:
+        return "out of memory";
+    case PSA_ERROR_INSUFFICIENT_ENTROPY:
+        return "the random generator has failed";
+    case PSA_ERROR_INVALID_SIGNATURE:
+        return "a signature is wrong";
+    default:
+        return "the data is damaged or can't be used";
+    }
+}
+#endif
+
+void
+rpcrt__mbedtls_error_text(int error, char *text, size_t size)
+{
+    mbedtls_strerror(error, text, size);
+#if MBEDTLS_VERSION_MAJOR >= 4
+    if (strstr(text, "UNKNOWN ERROR CODE") != NULL) {
+        (void)snprintf(text, size, "%s (mbedTLS error %d)",
+                       crypto_error_text(error), error);
+    }
+#endif
+}
 
 bool
 rpcrt__mbedtls_is_unknown_algorithm(int error)

@@ -37,6 +37,9 @@ bool rpcrt__mbedtls_has_signed(mbedtls_x509_crt *ca,
 /* Check whether a certificate has the extension subjectAltName. */
 bool rpcrt__mbedtls_has_alt_names(const mbedtls_x509_crt *crt);
 
+/* Describe an error code. The text for 0 is empty. */
+void rpcrt__mbedtls_error_text(int error, char *text, size_t size);
+
 /* Check whether parsing failed only for an unsupported key or signature type, such as Ed25519. */
 bool rpcrt__mbedtls_is_unknown_algorithm(int error);
 

@@ -8,7 +8,6 @@
 
 #include "core/ascii.h"
 
-#include <mbedtls/error.h>
 #include <string.h>
 #include <time.h>
 
@@ -50,13 +49,16 @@ rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs, const char *path,
     const mbedtls_x509_crl *crl = &certs->crl;
     const char *why = NULL;
     char reason[128];
+    int rc;
 
     if (code != RPCRT_OK) {
         return code;
     }
-    /* It also fails for an empty line at the end: so count the lists. */
-    mbedtls_strerror(mbedtls_x509_crl_parse(&certs->crl, pem.text, pem.size),
-                     reason, sizeof reason);
+    /* Parsing also fails for an empty line at the end, so count the lists instead. */
+    rpcrt__tls_lock();
+    rc = mbedtls_x509_crl_parse(&certs->crl, pem.text, pem.size);
+    rpcrt__tls_unlock();
+    rpcrt__mbedtls_error_text(rc, reason, sizeof reason);
     for (const char *at = (const char *)pem.text;
          why == NULL && (at = strstr(at, RPCRT__PEM_CRL_BEGIN)) != NULL; at++) {
         if (crl == NULL || crl->version == 0) {

@@ -6,7 +6,6 @@
 
 #include "core/alloc.h"
 
-#include <mbedtls/error.h>
 #include <mbedtls/oid.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/platform_util.h>
@@ -88,7 +87,7 @@ refuse(struct rpcrt__error *error, enum rpcrt__pem_kind kind, const char *path,
 {
     char reason[128];
 
-    mbedtls_strerror(rc, reason, sizeof reason);
+    rpcrt__mbedtls_error_text(rc, reason, sizeof reason);
     return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION, "%s %s: %s%s",
                             rpcrt__pem_kind_text(kind), path,
                             rpcrt__mbedtls_is_unknown_algorithm(rc)

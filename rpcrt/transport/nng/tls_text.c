@@ -6,7 +6,6 @@
 #include "transport/nng/tls_inside.h"
 #include "transport/link.h"
 
-#include <mbedtls/error.h>
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/x509.h>
 #include <stdarg.h>
@@ -217,7 +216,7 @@ rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
         rpcrt__tls_append(text, "%s", known);
         append_suspicion(text, failure);
     } else {
-        mbedtls_strerror(failure->error, reason, sizeof reason);
+        rpcrt__mbedtls_error_text(failure->error, reason, sizeof reason);
         rpcrt__tls_append(text, "TLS handshake failed: %s", reason);
     }
 }
