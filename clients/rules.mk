@@ -6,7 +6,7 @@ TOOLOBJ  := $(foreach t,$(TOOLS),$(call toolobj,$(t)))
 CLI      := $(TEXT) $(call obj,$(wildcard clients/lib/*.c))
 CONTRACTOBJ := $(call obj,$(wildcard clients/contract/*.c clients/contract/*/*.c))
 
-LIBS_kvctl     := $(SODIUM_LIBS) $(LIBS_http)
+LIBS_kvctl     := $(SODIUM_LIBS) $(RT_LIBS) $(LIBS_http)
 LIBS_payctl    := $(SODIUM_LIBS) $(LIBS_http)
 LIBS_petctl    := $(JANSSON_LIBS) $(LIBS_http)
 LIBS_rpcctl    := $(LIBS_http)

@@ -87,8 +87,12 @@ endif
 LLSHARE   := $(if $(filter $(LLHTTPGET),$(LLHTTPSRC)),$(BUILD)/llhttp)/usr/share
 LLHTTP_LIBS := $(if $(LLHTTPSRC),,$(call libs_of,$(PKG_llhttp)))
 
+# Before glibc 2.34, dlopen() is in libdl and timer_create() is in librt.
+DL_LIBS   := $(if $(call has,has_libdl),-ldl)
+RT_LIBS   := $(if $(call has,has_libdl),-lrt)
+
 # What librpcrt and librpcrt-http need besides protobuf-c.
-CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(if $(call has,has_libdl),-ldl))
+CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(DL_LIBS))
 HTTP_LIBS := $(strip $(NGHTTP2_LIBS) $(LLHTTP_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS))
 LIBS      := $(CORE_LIBS) $(PROTOBUF_LIBS)
 LIBS_http := $(HTTP_LIBS) $(PROTOBUF_LIBS)
