@@ -38,7 +38,7 @@ client_open(const struct subject_args *args)
 {
     Client *client = new Client;
 
-    client->stub = service_stub(args);
+    client->stub = bench::Echo::NewStub(tuned::connect(args));
     return client;
 }
 
@@ -147,7 +147,7 @@ main(int argc, char **argv)
 {
     return subject_main(
         argc, argv,
-        service_serve<
+        tuned::serve<
             EchoService<bench::Echo::WithCallbackMethod_Here<EchoStreams>>>,
         measure);
 }

@@ -3,7 +3,9 @@
 usage: growth.py FOLDER BIN [ROWS]   (the folder has growth, the other one the programs)
 
 Each row is measured at two sizes, the second ten times the first, in processor time. A row
-fails if the second costs more than it may. ROWS: only those whose names begin so.
+fails if the second costs more than it may. A row named "cliff" measures many sizes instead, and
+shows the step at which the cost per byte rises most. ROWS: only those whose names begin so.
+The modules in shapes/ must be on PYTHONPATH.
 FOLDER/growth.json has the results for programs.
 """
 
@@ -20,9 +22,13 @@ import tempfile
 import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import partial
+from itertools import pairwise
 from pathlib import Path
 from statistics import median
 from typing import Any, Self
+
+import cliffs
 
 RUNS = 9
 RUN_S = 0.05
@@ -32,7 +38,21 @@ RUN_S = 0.05
 MOST = 15.0
 MOST_FLAT = 2.0
 MOST_STEP = 25.0
+# A search for a field by its number or name adds a logarithm.
+MOST_FIELDS = 20.0
+# How much the cost per byte may rise from one size to the next. Copying gets slower wherever a
+# message outgrows one of the processor's caches, and whole calls are noisy, so these may rise more.
+MOST_CLIFF = 1.5
+MOST_CLIFF_COPYING = 2.5
 OPERATIONS = 100  # of a transaction
+
+
+@dataclass(frozen=True)
+class Step:
+    sizes: tuple[int, int]
+    small_us: float
+    large_us: float
+    times: float
 
 
 @dataclass(frozen=True)
@@ -41,6 +61,26 @@ class Row:
     sizes: tuple[int, int]
     cost_us: Callable[[int], float]
     most: float = MOST
+
+    def measure(self) -> Step:
+        small, large = (self.cost_us(size) for size in self.sizes)
+        return Step(self.sizes, small, large, large / small)
+
+
+@dataclass(frozen=True)
+class Sweep:
+    """A row that looks for a cliff at any of the library's internal thresholds."""
+
+    name: str
+    costs_us: Callable[[], dict[int, float]]  # by rising size
+    most: float
+
+    def measure(self) -> Step:
+        steps = (
+            Step((n, m), small, large, (large / m) / (small / n))
+            for (n, small), (m, large) in pairwise(self.costs_us().items())
+        )
+        return max(steps, key=lambda step: step.times)
 
 
 # -- the plugin ----------------------------------------------------------------------
@@ -422,6 +462,37 @@ def messages(growth: Path) -> list[Row]:
     ]
 
 
+def schemas(folder: Path) -> list[Row]:
+    """The rows whose generated code grows."""
+    return [
+        *(
+            Row(f"fields: {op}", (100, 1000), partial(cliffs.fields_us, folder, op), MOST_FIELDS)
+            for op in ("decode", "encode", "parse", "print")
+        ),
+        Row("fields: decode, in random order", (100, 1000),
+            partial(cliffs.fields_us, folder, "decode", shuffled=True), MOST_FIELDS),
+        Row("descriptor: KB, for a tiny JSON call", (100, 1000),
+            partial(cliffs.descriptor_us, folder), MOST_FLAT),
+    ]  # fmt: skip
+
+
+def sweeps(folder: Path) -> list[Sweep]:
+    return [
+        *(
+            Sweep(f"cliff: {op}, {content}", partial(cliffs.codec_costs_us, folder, op, content),
+                  MOST_CLIFF if content == "records" else MOST_CLIFF_COPYING)
+            for op in ("decode", "encode", "stream", "parse", "print")
+            for content in ("records", "text", "bytes")
+        ),
+        *(
+            Sweep(f"cliff: {what} by {schemes[1]}://",
+                  partial(cliffs.call_costs_us, folder, command, schemes), MOST_CLIFF_COPYING)
+            for what, command in (("calls", "echo"), ("a stream", "sink"))
+            for schemes in (("tcp", "tcp"), ("http", "grpc"))
+        ),
+    ]  # fmt: skip
+
+
 def files(plugin: Path) -> list[Row]:
     def cost(text: Callable[[int], str | list[str]]) -> Callable[[int], float]:
         return lambda n: generate(plugin, text(n))
@@ -434,8 +505,10 @@ def files(plugin: Path) -> list[Row]:
 def main() -> None:
     folder, programs = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
     kvd, petctl = programs / "kvd", programs / "petctl"
-    rows = [
+    rows: list[Row | Sweep] = [
         *messages(folder / "growth"),
+        *schemas(folder / "shapes"),
+        *sweeps(folder / "shapes"),
         *files(programs / "protoc-gen-rpcrt"),
         Row("petctl: rows of a sheet", (3000, 30000), lambda n: read_sheet(
             petctl, "name;species;price\n" + "".join(f"Pet {i};cat;much\n" for i in range(n)))),
@@ -462,15 +535,15 @@ def main() -> None:
     if not rows:
         sys.exit(f"growth: no row begins with {sys.argv[3]!r}")
     results = []
-    print(f"{'':38} {'sizes':>17} {'processor time':>21} {'times':>6}")
+    print(f"{'':38} {'sizes':>19} {'processor time':>24} {'times':>6}")
     for row in rows:
-        small, large = (row.cost_us(size) for size in row.sizes)
-        times = large / small
+        step = row.measure()
+        small, large, times = step.small_us, step.large_us, step.times
         fails = times > row.most
         results.append({"row": row.name, "small_us": small, "large_us": large, "fails": fails})
         print(
-            f"{row.name:38} {row.sizes[0]:>8,} {row.sizes[1]:>8,}"
-            f" {small:>9,.0f} {large:>8,.0f} us {times:>6.1f}{'  TOO MUCH' if fails else ''}",
+            f"{row.name:38} {step.sizes[0]:>9,} {step.sizes[1]:>9,}"
+            f" {small:>10,.1f} {large:>10,.1f} us {times:>6.1f}{'  TOO MUCH' if fails else ''}",
             flush=True,
         )
     (folder / "growth.json").write_text(json.dumps(results, indent=2) + "\n")

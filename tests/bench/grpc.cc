@@ -1,47 +1,32 @@
 /*
- * Subject "grpc": gRPC C++ with the callback API on both sides, one channel.
- * Answers are made where the request arrives. A single call is made by the
- * blocking stub, as with the other subjects.
+ * Subject "grpc": gRPC C++ with a completion queue on both sides, and one channel; see
+ * tuned_grpc.h. A single call uses the blocking stub, as the other subjects do. "grpc-async" makes
+ * a single call through the queue too.
  */
-#include "bench/service_grpc.h"
+#include "bench/tuned_grpc.h"
 
-#include <vector>
+#include "bench/echo.grpc.pb.h"
 
 namespace
 {
 
-const std::string payload(SUBJECT_PAYLOAD_SIZE, 'x');
-
-/* One call in flight; its parts are made anew for each use, as gRPC asks. */
-struct Call {
-    std::unique_ptr<grpc::ClientContext> context;
-    bench::EchoRequest request;
-    bench::EchoReply reply;
-};
+using Call = tuned::Call<bench::EchoReply>;
 
 struct Client {
     std::unique_ptr<bench::Echo::Stub> stub;
+    grpc::CompletionQueue queue;
+    bench::EchoRequest request;
     struct load *load;
-    std::vector<Call> calls; /* one a slot */
+    std::vector<Call> calls; /* one for each slot */
 };
 
 void
-prepare(Call *call)
+check(const Call &call)
 {
-    call->context = std::make_unique<grpc::ClientContext>();
-    call->context->set_deadline(std::chrono::system_clock::now() +
-                                std::chrono::milliseconds(SUBJECT_TIMEOUT_MS));
-    call->request.set_payload(payload);
-}
+    size_t size = call.reply.get()->payload().size();
 
-void
-check(const Call &call, const grpc::Status &status)
-{
-    if (!status.ok()) {
-        subject_fail("grpc: %s", status.error_message().c_str());
-    }
-    if (call.reply.payload().size() != SUBJECT_PAYLOAD_SIZE) {
-        subject_fail("grpc: a reply of %zu bytes", call.reply.payload().size());
+    if (size != SUBJECT_PAYLOAD_SIZE) {
+        subject_fail("grpc: a reply of %zu bytes", size);
     }
 }
 
@@ -49,28 +34,38 @@ void
 call_start(void *arg, unsigned slot)
 {
     Client *client = static_cast<Client *>(arg);
-    Call *call = &client->calls[slot];
+    Call &call = client->calls[slot];
 
-    prepare(call);
-    client->stub->async()->Here(
-        call->context.get(), &call->request, &call->reply,
-        [client, call, slot](const grpc::Status &status) {
-            check(*call, status);
-            if (load_answered(client->load, slot)) {
-                call_start(client, slot);
-            }
-        });
+    call.await(client->stub->AsyncHere(call.prepare(SUBJECT_TIMEOUT_MS),
+                                       client->request, &client->queue));
+}
+
+/* Take replies and start the next calls, until the load has stopped every slot. */
+void
+take_replies(Client *client)
+{
+    for (size_t running = client->calls.size(); running > 0;) {
+        Call *call = Call::next(&client->queue);
+        unsigned slot = static_cast<unsigned>(call - client->calls.data());
+
+        check(*call);
+        if (load_answered(client->load, slot)) {
+            call_start(client, slot);
+        } else {
+            running--;
+        }
+    }
 }
 
 void
 call_once(void *arg)
 {
     Client *client = static_cast<Client *>(arg);
-    Call *call = &client->calls[0];
+    Call &call = client->calls[0];
+    grpc::ClientContext *context = call.prepare(SUBJECT_TIMEOUT_MS);
 
-    prepare(call);
-    check(*call,
-          client->stub->Here(call->context.get(), call->request, &call->reply));
+    tuned::must(client->stub->Here(context, client->request, call.reply.get()));
+    check(call);
 }
 
 void
@@ -78,16 +73,33 @@ measure(const struct subject_args *args)
 {
     Client client;
 
-    client.stub = service_stub(args);
+    client.stub = bench::Echo::NewStub(tuned::connect(args));
+    client.request.set_payload(std::string(SUBJECT_PAYLOAD_SIZE, 'x'));
     client.load = load_new(args->depth);
-    client.calls.resize(args->depth);
+    client.calls = std::vector<Call>(args->depth);
     if (args->depth == 1 && std::string(args->name) == "grpc") {
         load_run_blocking(client.load, args->seconds, call_once, &client);
     } else {
+        std::thread taker(take_replies, &client);
+
         load_run(client.load, args->seconds, call_start, &client);
+        taker.join();
     }
     load_print(client.load);
     load_free(client.load);
+}
+
+void
+serve(const struct subject_args *args)
+{
+    using Service = bench::Echo::AsyncService;
+
+    tuned::serve_unary<Service, bench::EchoRequest, bench::EchoReply>(
+        args, &Service::RequestHere,
+        [](auto *call) -> const bench::EchoReply & {
+            call->reply.set_payload(call->request.get()->payload());
+            return call->reply;
+        });
 }
 
 } // namespace
@@ -95,7 +107,5 @@ measure(const struct subject_args *args)
 int
 main(int argc, char **argv)
 {
-    return subject_main(
-        argc, argv, service_serve<EchoService<bench::Echo::CallbackService>>,
-        measure);
+    return subject_main(argc, argv, serve, measure);
 }

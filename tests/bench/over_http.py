@@ -25,6 +25,7 @@ PAYLOAD = b"x" * 64
 MESSAGE = b"\0\0\0\0\x42" + b"\x0a\x40" + PAYLOAD
 JSON_REQUEST = json.dumps({"payload": "eHh4" * 21 + "eA=="})
 CONNECTIONS_AND_STREAMS = ((1, 1), (1, 64), (4, 64), (16, 16))
+IN_FLIGHT_MAX = max(connections * streams for connections, streams in CONNECTIONS_AND_STREAMS)
 METHOD = "/bench.Echo/Here"
 CLIENTS = (("rpcrt", "rpcrt", "rpcrt-http"), ("gRPC C++", "grpc", "grpc"))
 
@@ -34,7 +35,7 @@ class Subject:
 
     def __init__(self, program: Path, name: str) -> None:
         self.process = subprocess.Popen(
-            [program, "server", name, "1"],
+            [program, "server", name, str(IN_FLIGHT_MAX)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

@@ -38,7 +38,7 @@ send_all(bench::Echo::Stub *stub, struct meter *meter, unsigned size)
     message.set_payload(std::string(size, 'x'));
     auto writer = stub->Sink(&context, &reply);
     do {
-        if (!writer->Write(message)) {
+        if (!writer->Write(message, tuned::write_options(meter->n_messages))) {
             subject_fail("grpc: %s", writer->Finish().error_message().c_str());
         }
     } while (meter_count(meter));
@@ -51,7 +51,7 @@ send_all(bench::Echo::Stub *stub, struct meter *meter, unsigned size)
 void
 measure(const struct subject_args *args)
 {
-    auto stub = service_stub(args);
+    auto stub = bench::Echo::NewStub(tuned::connect(args));
     struct meter meter;
 
     meter_start(&meter, args->seconds);
@@ -68,5 +68,5 @@ measure(const struct subject_args *args)
 int
 main(int argc, char **argv)
 {
-    return subject_main(argc, argv, service_serve<EchoStreams>, measure);
+    return subject_main(argc, argv, tuned::serve<EchoStreams>, measure);
 }

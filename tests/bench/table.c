@@ -108,13 +108,12 @@ table_goals(const struct table_goal *goals, size_t n)
 void
 table_echo(unsigned rounds, double seconds)
 {
-    printf(
-        "\necho: 64 bytes, one client and one server process, TCP loopback, "
-        "one channel each;\nmedians of %u x %.1f s. One call in flight: a "
-        "blocking caller; in \"-async\": callbacks. In \"-queue\" one thread "
-        "has all of them, by a\ncompletion queue. allocs: a call's heap "
-        "allocations, both processes, their libraries included.\n\n",
-        rounds, seconds);
+    printf("\necho: 64 bytes, one client and one server process, TCP loopback, "
+           "one channel each;\nmedians of %u x %.1f s. One call in flight: a "
+           "blocking caller, but not in \"-async\". In \"-queue\" one thread "
+           "has all of them, by a\ncompletion queue. allocs: a call's heap "
+           "allocations, both processes, their libraries included.\n\n",
+           rounds, seconds);
     printf("%9s %-18s %9s %8s %8s %9s %8s %9s %8s\n", "in flight", "subject",
            "calls/s", "x nng", "x grpc", "p50 us", "x nng", "p99 us", "allocs");
     for (size_t d = 0; d < COUNT(echo_depths); d++) {

@@ -8,7 +8,6 @@ BENCH_ROWS and BENCH_OPS choose shapes and operations. FOLDER/codec.json gets th
 import json
 import os
 import statistics
-import subprocess
 import sys
 import tempfile
 from dataclasses import dataclass
@@ -16,6 +15,7 @@ from pathlib import Path
 
 import report
 from inputs import TITLES, Input, Inputs
+from program import Program
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "15"))
 TEXT_SHAPES = ("english", "utf8")
@@ -37,27 +37,12 @@ OPERATIONS = {
 }
 
 
-class Codec:
+class Codec(Program):
     """A running codec program; codec.c describes its commands."""
 
     def __init__(self, program: Path, folder: Path) -> None:
-        self.program = program
-        self.process = subprocess.Popen(
-            [program.resolve()], cwd=folder, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
-        )
-        self.name_and_version = self.read_line()
-        self.name = self.name_and_version.split()[0]
-
-    def read_line(self) -> str:
-        assert self.process.stdout is not None
-        line: str = self.process.stdout.readline()
-        if not line:
-            sys.exit(f"bench: {self.program} ended with status {self.process.wait()}")
-        return line.strip()
-
-    def ask(self, command: str, word: str) -> float:
-        print(command, word, file=self.process.stdin, flush=True)
-        return float(self.read_line())
+        super().__init__([program.resolve()], folder)
+        self.name = self.greeting.split()[0]
 
 
 def applies(operation: str, shape: str) -> bool:
@@ -88,7 +73,7 @@ def measure(
         if not inputs.matches(message, result.read_bytes(), is_json=operation == "print"):
             sys.exit(f"bench: {codec.name}: wrong result of {operation} for {message.shape}")
         result.unlink()
-    rounds = [[codec.ask("time", operation) for codec in codecs] for _ in range(ROUNDS)]
+    rounds = [[float(codec.ask("time", operation)) for codec in codecs] for _ in range(ROUNDS)]
     return {c.name: statistics.median(ns) / 1000 for c, ns in zip(codecs, zip(*rounds))}
 
 
@@ -104,7 +89,7 @@ def main() -> None:
         inputs = Inputs(folder / "shapes.binpb", Path(scratch))
         messages = [inputs.write(shape, with_json) for shape in shapes]
         codecs = [Codec(Path(program), inputs.folder) for program in sys.argv[2:]]
-        print(f"\ncodec: {', '.join(codec.name_and_version for codec in codecs)}.")
+        print(f"\ncodec: {', '.join(codec.greeting for codec in codecs)}.")
         print(f"Microseconds of CPU time, medians of {ROUNDS} turns. A bold ratio misses its goal.")
         for name in operations:
             operation = OPERATIONS[name]
@@ -122,7 +107,7 @@ def main() -> None:
                     report.ratio(ratio, ratio <= operation.goal),
                 )
         for codec in codecs:
-            codec.process.communicate()
+            codec.close()
     (folder / "codec.json").write_text(json.dumps(results, indent=2) + "\n")
 
 

@@ -180,7 +180,10 @@ class Inputs:
 
     def write(self, shape: str, with_json: bool) -> Input:
         """Write a shape's files. Without `with_json`, SHAPE.json is empty, which saves time."""
-        binary = self.binary(shape)
+        return self.save(shape, self.binary(shape), with_json)
+
+    def save(self, shape: str, binary: bytes, with_json: bool) -> Input:
+        """Write the files for any encoded Box."""
         message = self.box.FromString(binary)
         text = ""
         if with_json:

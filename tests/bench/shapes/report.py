@@ -21,6 +21,13 @@ def number(value: float) -> str:
     return f"{value:,.0f}" if value >= 99.95 else f"{value:#.3g}"
 
 
+def rate(value: float) -> str:
+    """Format a number per second, as in "354 k"."""
+    if value >= 999_500:
+        return f"{number(value / 1e6)} M"
+    return f"{number(value / 1e3)} k" if value >= 999.5 else number(value)
+
+
 def ratio(value: float, reached: bool) -> str:
     """Format a ratio, in bold if it misses its goal."""
     return f"{value:.2f}" if reached else f"**{value:.2f}**"

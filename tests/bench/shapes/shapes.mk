@@ -1,7 +1,7 @@
 # The benchmarks with real messages; see tests/bench/messages.md.
 # PEERS: a folder with conda-forge's protobuf and gRPC, which then take the place of Debian's.
 
-.PHONY: codec-bench
+.PHONY: codec-bench messages-bench record-instructions
 
 SHAPESD  := $(BENCHD)/shapes
 SHAPESRC := tests/bench/shapes
@@ -17,8 +17,8 @@ SHAPEGEN := $(foreach e,$(GENEXT),$(SHAPESD)/c/shapes.$(e).c) \
             $(foreach e,pb-c rpc,$(SHAPESD)/c/google/protobuf/descriptor.$(e).c)
 SHAPEOBJ := $(SHAPEGEN:$(SHAPESD)/c/%.c=$(O)/obj/shapes/%.o)
 SHAPETYPES := $(filter-out %.client.o %.server.o,$(SHAPEOBJ))
-SHAPEUSERS := $(call shapeobj,codec_rpcrt)
-ALLOBJ   += $(SHAPEOBJ) $(SHAPEUSERS) $(call shapeobj,codec files)
+SHAPEUSERS := $(call shapeobj,codec_rpcrt calls_rpcrt)
+ALLOBJ   += $(SHAPEOBJ) $(SHAPEUSERS) $(call shapeobj,codec calls files)
 
 $(SHAPEGEN) &: $(SHAPESRC)/shapes.proto $(PLUGIN)
 	$(call say,GEN,$<)
@@ -37,8 +37,29 @@ $(SHAPESD)/shapes.binpb: $(SHAPESRC)/shapes.proto
 	$(Q)$(PROTOC) -I$(SHAPESRC) -I$(PROTO) --include_imports --include_source_info -o $@ shapes.proto
 
 CODEC_MAIN := $(call shapeobj,codec files)
-$(SHAPESD)/codec_rpcrt: $(call shapeobj,codec_rpcrt) $(CODEC_MAIN) $(SHAPETYPES) $(RPCRT) $(NNGLIB) $(O)/link
+CODEC_RPCRT := $(call shapeobj,codec_rpcrt) $(CODEC_MAIN) $(RPCRT) $(NNGLIB) $(O)/link
+$(SHAPESD)/codec_rpcrt $(O)/tests/codec: $(CODEC_RPCRT) $(SHAPETYPES) | $(SHAPESD)/shapes.binpb
 	$(PROGRAM)
+CALLS_MAIN := $(call shapeobj,calls files) $(patsubst %,$(O)/obj/tests/bench/%.o,subject allocs)
+CALLS_RPCRT := $(call shapeobj,calls_rpcrt) $(CALLS_MAIN) $(LIB)-http.a $(LIB).a
+$(SHAPESD)/calls_rpcrt: $(CALLS_RPCRT) $(SHAPEOBJ)
+	$(call PROGRAM,$(LIBS_http))
+
+# The growth benchmark runs both programs with the types that schemas.py writes.
+SCHEMAS := $(patsubst %,$(SHAPESD)/schemas/%,fields-100 fields-1000 descriptor-100 descriptor-1000)
+WIDE    := $(addsuffix /codec_rpcrt,$(wordlist 1,2,$(SCHEMAS)))
+PADDED  := $(addsuffix /calls_rpcrt,$(wordlist 3,4,$(SCHEMAS)))
+$(SCHEMAS:=/types.o): $(SHAPESD)/schemas/%/types.o: $(SHAPESRC)/schemas.py $(SHAPEGEN)
+	$(call say,GEN,$(@D))
+	$(Q)mkdir -p $(@D) && /usr/bin/python3 -B $< $* >$(@D)/shapes.proto
+	$(Q)$(PROTOC) -I$(@D) -I$(PROTO) --plugin=protoc-gen-rpcrt=$(PLUGIN) --rpcrt_out=$(@D) \
+	    --include_imports -o $(@D)/shapes.binpb shapes.proto
+	$(Q)$(CC) -I$(SHAPESD)/c -Irpcrt/include -w -fPIC -r -o $@ $(GENEXT:%=$(@D)/shapes.%.c)
+$(WIDE): %/codec_rpcrt: %/types.o $(CODEC_RPCRT)
+	$(PROGRAM)
+$(PADDED): %/calls_rpcrt: %/types.o $(CALLS_RPCRT) $(filter $(O)/obj/shapes/google/%,$(SHAPEOBJ))
+	$(call PROGRAM,$(LIBS_http))
+growth-bench: $(WIDE) $(PADDED) $(SHAPESD)/codec_rpcrt $(SHAPESD)/calls_rpcrt
 
 # -- the peers' programs ------------------------------------------------------------
 
@@ -47,6 +68,7 @@ ifeq ($(PEERS),)
 PEERD      := $(SHAPESD)/debian
 PEER_PROTOC = $(PROTOC) -I$(PROTO)
 PEER_LIBS  := -lprotobuf
+GRPC_LIBS  := -labsl_synchronization
 else
 PEERD      := $(SHAPESD)/peers
 PEER_ROOT  := $(abspath $(PEERS))
@@ -81,6 +103,14 @@ $(PEERD)/codec_cpp.o: $(SHAPESRC)/codec.h $(SHAPESRC)/files.h
 $(PEERD)/codec_cpp: $(PEERD)/codec_cpp.o $(PEERD)/shapes.pb.o $(CODEC_MAIN)
 	$(call PEER_PROGRAM,$(PEER_LIBS))
 
+$(PEERD)/shapes.grpc.pb.cc: $(SHAPESRC)/shapes.proto $(PEERD)/shapes.pb.cc
+	$(call say,GEN,$@)
+	$(Q)$(PEER_PROTOC) -I$(SHAPESRC) --grpc_out=$(@D) shapes.proto \
+	    --plugin=protoc-gen-grpc=$(if $(PEERS),$(PEER_ROOT)/bin/grpc_cpp_plugin,$$(command -v grpc_cpp_plugin))
+$(PEERD)/calls_grpc.o: $(PEERD)/shapes.grpc.pb.cc $(SHAPESRC)/calls.h $(SHAPESRC)/files.h tests/bench/tuned_grpc.h
+$(PEERD)/calls_grpc: $(PEERD)/calls_grpc.o $(PEERD)/shapes.grpc.pb.o $(PEERD)/shapes.pb.o $(CALLS_MAIN)
+	$(call PEER_PROGRAM,-lgrpc++ -lgrpc -lgpr $(GRPC_LIBS) $(PEER_LIBS))
+
 UPBGEN := $(foreach s,shapes google/protobuf/descriptor,$(foreach e,upb_minitable upbdefs,$(PEERD)/upb/$(s).$(e).c))
 $(UPBGEN) &: $(SHAPESRC)/shapes.proto $(PEERD)/root
 	$(call say,GEN,$(PEERD)/upb)
@@ -97,3 +127,12 @@ $(PEERD)/codec_upb: $(SHAPESRC)/codec_upb.c $(UPBGEN) $(CODEC_MAIN)
 CODECS := $(SHAPESD)/codec_rpcrt $(PEERD)/codec_cpp $(if $(PEERS),$(PEERD)/codec_upb)
 codec-bench: $(CODECS) $(SHAPESD)/shapes.binpb $(if $(BENCH),,crowd-bench)
 	$(Q)$(SHAPES_PYTHON)/codec.py $(SHAPESD) $(CODECS)
+CALLERS := $(SHAPESD)/calls_rpcrt $(PEERD)/calls_grpc
+messages-bench: $(CALLERS) $(SHAPESD)/shapes.binpb $(if $(BENCH),,codec-bench)
+	$(Q)sh services/run/certs.sh $(BENCHD)/certs
+	$(Q)$(SHAPES_PYTHON)/messages.py $(SHAPESD) $(CALLERS)
+
+record-instructions:
+	$(Q)sh .ci/install lib valgrind grpcio
+	$(SUBMAKE) VARIANT=release $(BUILD)/release/tests/codec
+	$(Q)$(SHAPES_PYTHON)/counts.py $(BUILD)/release/tests/codec $(SHAPESD)/shapes.binpb --record

@@ -1,0 +1,239 @@
+"""CPU time and rate of whole calls with real messages, beside gRPC C++.
+
+usage: messages.py FOLDER RPCRT GRPC     (FOLDER has shapes.binpb; the others are calls programs)
+
+BENCH_ROWS and BENCH_OPS choose shapes and tables. FOLDER/messages.json gets the results.
+"""
+
+import http.client
+import json
+import math
+import os
+import re
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+import report
+from inputs import TITLES, Input, Inputs
+from program import Program
+
+ROUNDS = int(os.environ.get("BENCH_ROUNDS", "7"))
+TURN_S = float(os.environ.get("BENCH_SECONDS", "0.12"))
+DEPTH = int(os.environ.get("BENCH_DEPTH", "8"))
+DEADLINE_S = 60
+# Fewer calls in a turn would rarely have DEPTH in flight.
+CALLS_MIN = 4 * DEPTH
+ECHO_PATH = "/shapes.Boxes/Echo"
+
+
+@dataclass
+class Sample:
+    cpu_us: float
+    per_s: float
+
+
+class Column:
+    """A server, and a way to make calls to it."""
+
+    def __init__(self, title: str, server: Program) -> None:
+        self.title = title
+        self.server = server
+        self.port = int(server.greeting)
+
+    def check(self, inputs: Inputs, message: Input) -> bool:
+        """Switch to a message, and tell whether it comes back unchanged."""
+        raise NotImplementedError
+
+    def run(self, n: int) -> Sample:
+        """Make n calls, or pass n messages."""
+        raise NotImplementedError
+
+    def close(self) -> None:
+        self.server.close()
+
+
+class OwnClient(Column):
+    """A library's client and server. The CPU time is that of both."""
+
+    def __init__(self, title: str, command: str, program: str, names: tuple[str, str]) -> None:
+        super().__init__(title, Program([program, "server", names[0], str(DEPTH)]))
+        self.command = command
+        self.client = Program(
+            [program, "client", names[1], str(self.port), str(DEPTH), str(DEADLINE_S)]
+        )
+
+    def check(self, inputs: Inputs, message: Input) -> bool:
+        result = inputs.folder / "result"
+        result.write_bytes(b"")
+        self.client.ask("load", inputs.folder / f"{message.shape}.bin")
+        self.client.ask("check-echo" if self.command == "echo" else "check-pour", result)
+        return inputs.matches(message, result.read_bytes(), is_json=False)
+
+    def run(self, n: int) -> Sample:
+        cpu_s, began = self.client.cpu_s() + self.server.cpu_s(), time.monotonic()
+        self.client.ask(self.command, n)
+        taken_s = time.monotonic() - began
+        return Sample((self.client.cpu_s() + self.server.cpu_s() - cpu_s) / n * 1e6, n / taken_s)
+
+    def close(self) -> None:
+        self.client.close()
+        super().close()
+
+
+class OverHttp1(Column):
+    """rpcrt's server, called by h2load over HTTP/1.1. The CPU time is the server's."""
+
+    def __init__(self, title: str, program: str, is_json: bool) -> None:
+        super().__init__(title, Program([program, "server", "http", "1"]))
+        self.is_json = is_json
+        self.content_type = "application/json" if is_json else "application/proto"
+        self.body = Path()
+
+    def check(self, inputs: Inputs, message: Input) -> bool:
+        self.body = inputs.folder / f"{message.shape}.{'json' if self.is_json else 'bin'}"
+        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=DEADLINE_S)
+        connection.request(
+            "POST", ECHO_PATH, self.body.read_bytes(), {"content-type": self.content_type}
+        )
+        response = connection.getresponse()
+        reply = response.read()
+        connection.close()
+        return response.status == 200 and inputs.matches(message, reply, self.is_json)
+
+    def run(self, n: int) -> Sample:
+        cpu_s = self.server.cpu_s()
+        output = subprocess.check_output(
+            ["h2load", "--h1", f"-c{DEPTH}", f"-n{n}", f"-d{self.body}", "-H",
+             f"content-type: {self.content_type}", f"http://127.0.0.1:{self.port}{ECHO_PATH}"],
+            text=True,
+        )  # fmt: skip
+        rate = re.search(r"([\d.]+) req/s", output)
+        if rate is None or f"status codes: {n} 2xx" not in output:
+            sys.exit(f"bench: {self.title}: calls failed:\n{output}")
+        return Sample((self.server.cpu_s() - cpu_s) / n * 1e6, float(rate[1]))
+
+
+@dataclass
+class Table:
+    title: str
+    unit: str
+    shapes: Sequence[str]
+
+
+# A client encodes its message anew, so it can't send fields in another order.
+CALLED = [shape for shape in TITLES if shape not in ("page-reversed", "page-shuffled")]
+STREAMED = ("small", "flat", "page", "spans", "blob")
+TABLES = {
+    "calls": Table("calls", "calls", CALLED),
+    "pour": Table("stream to the client", "messages", STREAMED),
+    "sink": Table("stream to the server", "messages", STREAMED),
+    "tls": Table("calls by TLS", "calls", ("small", "page", "blob")),
+    "json": Table("HTTP/1.1, server only", "calls", ("small", "flat", "page", "blob")),
+}
+
+
+def start_columns(table: str, rpcrt: str, grpc: str) -> list[Column]:
+    """Start a table's programs. The ratios compare the last column with each of the others."""
+    if table == "json":
+        return [OverHttp1("binary", rpcrt, False), OverHttp1("JSON", rpcrt, True)]
+    if table == "tls":
+        return [
+            OwnClient("`tls+tcp://`", "echo", rpcrt, ("tls+tcp", "tls+tcp")),
+            OwnClient("`grpcs://`", "echo", rpcrt, ("https", "grpcs")),
+            OwnClient("gRPC", "echo", grpc, ("grpc-tls", "grpc-tls")),
+        ]
+    command, subject = ("echo", "grpc") if table == "calls" else (table, "grpc-streams")
+    return [
+        OwnClient("`tcp://`", command, rpcrt, ("tcp", "tcp")),
+        OwnClient("`grpc://`", command, rpcrt, ("http", "grpc")),
+        OwnClient("gRPC", command, grpc, (subject, subject)),
+    ]
+
+
+def calls_per_turn(column: Column) -> int:
+    """Warm a column up, and return how many calls take it about TURN_S of CPU time."""
+    n = CALLS_MIN
+    while n * (call_s := column.run(n).cpu_us / 1e6) < TURN_S / 4:
+        n *= 4
+    return max(CALLS_MIN, math.ceil(TURN_S / call_s))
+
+
+def measure(columns: list[Column], inputs: Inputs, message: Input) -> list[Sample]:
+    """Check each column's reply, and return its medians."""
+    for column in columns:
+        if not column.check(inputs, message):
+            sys.exit(f"bench: {column.title}: wrong reply for {message.shape}")
+    sizes = [calls_per_turn(column) for column in columns]
+    rounds = [[column.run(n) for column, n in zip(columns, sizes)] for _ in range(ROUNDS)]
+    return [
+        Sample(
+            statistics.median(sample.cpu_us for sample in samples),
+            statistics.median(sample.per_s for sample in samples),
+        )
+        for samples in zip(*rounds)
+    ]
+
+
+def goal(table: str, shape: str) -> float:
+    """Return the lowest ratio of gRPC's CPU time to rpcrt's that rpcrt aims for."""
+    if table != "calls":
+        return 0
+    return 1.5 if shape in ("blob", "varints") else 2
+
+
+def print_table(
+    name: str, columns: list[Column], inputs: Inputs, messages: list[Input]
+) -> dict[str, dict[str, dict[str, float]]]:
+    """Measure and print a table row by row, and return its figures."""
+    table = TABLES[name]
+    titles = [column.title for column in columns]
+    figures = {}
+    report.head(
+        table.title,
+        "bytes",
+        *(f"{title}: µs; {table.unit}/s" for title in titles),
+        *(f"{titles[-1]} / {title}" for title in titles[:-1]),
+    )
+    for message in messages:
+        samples = measure(columns, inputs, message)
+        ratios = [samples[-1].cpu_us / sample.cpu_us for sample in samples[:-1]]
+        report.row(
+            message.title(),
+            f"{len(message.binary):,}",
+            *(f"{report.number(s.cpu_us)}; {report.rate(s.per_s)}" for s in samples),
+            *(report.ratio(ratio, ratio >= goal(name, message.shape)) for ratio in ratios),
+        )
+        figures[message.shape] = {t.strip("`"): asdict(s) for t, s in zip(titles, samples)}
+    return figures
+
+
+def main() -> None:
+    folder, rpcrt, grpc = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
+    shapes = report.chosen("BENCH_ROWS", TITLES)
+    tables = report.chosen("BENCH_OPS", TABLES)
+    versions = [subprocess.check_output([p, "version"], text=True).strip() for p in (rpcrt, grpc)]
+    # A system's choice of ciphers must not change the figures.
+    os.environ["OPENSSL_CONF"] = os.devnull
+    print(f"\nmessages: {', '.join(versions)}. {DEPTH} calls in flight, or one stream.")
+    print(f"CPU time of client and server, medians of {ROUNDS} turns. A bold ratio misses its goal.")
+    results = {}
+    with tempfile.TemporaryDirectory() as scratch:
+        inputs = Inputs(folder / "shapes.binpb", Path(scratch))
+        for name in tables:
+            messages = [inputs.write(s, name == "json") for s in shapes if s in TABLES[name].shapes]
+            if messages:
+                columns = start_columns(name, rpcrt, grpc)
+                results[name] = print_table(name, columns, inputs, messages)
+                for column in columns:
+                    column.close()
+    (folder / "messages.json").write_text(json.dumps(results, indent=2) + "\n")
+
+
+if __name__ == "__main__":
+    main()
