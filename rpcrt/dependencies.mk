@@ -100,7 +100,7 @@ LIBS_http := $(HTTP_LIBS) $(PROTOBUF_LIBS)
 # -- the build machine ----------------------------------------------------------------
 
 # The flags of the plugin that runs during the build. Unless we cross-compile, they are the user's,
-# without those that only make it slower to build or to run.
+# without those that only slow it down or that may ask for a newer processor than this machine's.
 ifdef CROSS
 PKG_CONFIG_FOR_BUILD ?= env -u PKG_CONFIG_LIBDIR -u PKG_CONFIG_SYSROOT_DIR \
                           PKG_CONFIG_PATH='$(PKG_CONFIG_PATH_FOR_BUILD)' pkg-config
@@ -108,7 +108,7 @@ HOSTCFLAGS  ?= $(CPPFLAGS_FOR_BUILD) $(CFLAGS_FOR_BUILD)
 HOSTLDFLAGS ?= $(LDFLAGS_FOR_BUILD)
 PKG_host    := $(call package,libprotobuf-c,-lprotobuf-c,$(PKG_CONFIG_FOR_BUILD))
 else
-HOSTCFLAGS  ?= $(filter-out -flto% $(INSTRUMENTING),$(CPPFLAGS) $(CFLAGS))
+HOSTCFLAGS  ?= $(filter-out -flto% -march=% -mcpu=% $(INSTRUMENTING),$(CPPFLAGS) $(CFLAGS))
 HOSTLDFLAGS ?= $(filter-out -flto% $(INSTRUMENTING),$(LDFLAGS))
 PKG_host    := $(PKG_protobuf)
 endif
@@ -118,7 +118,7 @@ HOST_LIBS  := $(HOSTLDFLAGS) $(call libs_of,$(PKG_host)) \
 
 # protobuf's own .proto files are in the include/ next to protoc's bin/.
 ifndef PROTO
-PROTOC_PATH := $(shell command -v $(firstword $(PROTOC)))
+PROTOC_PATH := $(shell command -v $(firstword $(PROTOC)) 2>/dev/null)
 PROTO_DIRS  := $(abspath $(addsuffix ../include,$(dir $(PROTOC_PATH) $(realpath $(PROTOC_PATH)))))
 PROTO       := $(firstword $(foreach d,$(PROTO_DIRS),$(if $(wildcard $(d)/google/protobuf/compiler/plugin.proto),$(d))) \
                  /usr/include)

@@ -282,8 +282,10 @@ check_llhttp_source() {
         why=$(why_no_download)
         why=${why:+no llhttp.h, and $why}
     fi
-    [ -z "$why" ] || report "llhttp: $why" libllhttp-dev llhttp-devel llhttp-dev \
-        'Debian 12 has node-llhttp instead. To compile a release: LLHTTP_SOURCE=FOLDER_OR_ARCHIVE' \
+    package=libllhttp-dev
+    ! grep -qs '^VERSION_CODENAME=bookworm' /etc/os-release || package=node-llhttp
+    [ -z "$why" ] || report "llhttp: $why" $package llhttp-devel llhttp-dev \
+        'To compile it from a release: LLHTTP_SOURCE=FOLDER_OR_ARCHIVE' \
         'To build without it: HTTP=no'
 }
 

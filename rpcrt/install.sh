@@ -11,6 +11,7 @@
 #   CORE_LIBS, HTTP_LIBS  what a static librpcrt and librpcrt-http need
 #   WITH_HTTP, WITH_DOCS, WITH_SHARED  empty if that part is left out
 set -eu
+umask 022
 
 fail() {
     echo "install: $*" >&2

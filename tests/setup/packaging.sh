@@ -87,7 +87,7 @@ says 'ar qcsD --plugin=[^ ]*liblto_plugin' 'helpers\.a'
 lacks pack-relative-relocs
 lacks "(-o|>) ?(rpcrt|codegen|clients|idl|build)/"
 
-claim='a linker that lacks two options of GNU ld'
+claim='a linker that lacks an option of GNU ld'
 fake_program sdk/bin/lld-gcc 'case "$*" in *-Wl,--help*) echo --gc-sections ;; *) exec gcc "$@" ;; esac'
 dry_run CC="$dir/sdk/bin/lld-gcc" CFLAGS=-m64 LDFLAGS='-fuse-ld=lld -pie' HOSTPLUGIN="$dir/sdk/bin/protoc" \
     "$dir/build/release/lib/librpcrt-admin.so"
@@ -103,7 +103,7 @@ fake_nng nng-1.5.2 1 5 2
 fake_program sdk/bin/cmake 'echo "CC=$CC $*"; exit 1'
 refused env PATH="$dir/sdk/bin:$PATH" CFLAGS=-mtune=generic \
     sh rpcrt/transport/nng/build.sh "$dir/nng-1.5.2" "$dir/nng" release 'gcc --sysroot=/'
-says '^CC=gcc --sysroot=/ ' '-fstack-protector-strong .*-mtune=generic -fno-lto'
+says '^CC=gcc --sysroot=/ ' '-fstack-protector-strong .*-mtune=generic -fno-lto -Wno-error'
 
 # -- a small library for another machine --------------------------------------------------
 
@@ -126,11 +126,13 @@ for name in any duration empty field_mask struct timestamp wrappers; do
     put "build/gen/google/protobuf/$name.pb-c.h"
     put "build/gen/google/protobuf/$name.rpc.h"
 done
-sh -c "$install" >"$out" 2>&1 || fail 'it does not install'
+sh -c "umask 077; $install" >"$out" 2>&1 || fail 'it does not install'
 find "$dir/stage" >"$out"
 says 'usr/lib/board/librpcrt\.a'
 says 'nng-LICENSE'
 lacks 'rpcrt-http|\.so|/man/|\.md$'
+find "$dir/stage" ! -perm -444 >"$out"
+lacks .
 cat "$dir"/stage/usr/lib/board/pkgconfig/rpcrt.pc "$dir"/stage/usr/lib/board/cmake/rpcrt/* >"$out"
 says '^Libs: .*-lrpcrt .*-pthread'
 lacks "-lmbed|$dir|@[A-Z_]*@"
@@ -143,6 +145,8 @@ rm -r "$dir/build"
 claim='a misspelt switch'
 refused make HTTP=off help
 says 'HTTP=off: write HTTP=yes or HTTP=no'
+refused make HTTP=no demo
+says 'make demo needs the services'
 
 # -- the check ------------------------------------------------------------------------
 
