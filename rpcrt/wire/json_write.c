@@ -81,44 +81,46 @@ rpcrt__json_put_colon(struct rpcrt__json_writer *writer)
 /* -- strings --------------------------------------------------------------- */
 
 /* The compiler maps these to the baseline's vector instructions, such as SSE2 or NEON,
- * or to ordinary ones. */
+ * or to ordinary ones. Functions take them by pointer: i386 has no ABI for values. */
 #define BLOCK_SIZE 16u
 typedef int8_t block __attribute__((vector_size(BLOCK_SIZE)));
 typedef uint64_t block_words __attribute__((vector_size(BLOCK_SIZE)));
 
-/* Mark the bytes that can't be copied without a closer look. In text that is not yet
- * validated, that includes every byte beyond ASCII. In valid text, only characters
- * that begin with 0xc2 or 0xe2 can need an escape. */
-static inline block_words
-mark_special(block bytes, bool is_valid)
+/* Return the offset in memory of a word's first byte that is not 0. */
+static inline size_t
+first_marked(uint64_t word)
 {
-    block marks = (bytes == '"') | (bytes == '\\') | (bytes == 0x7f);
+#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
+    return (unsigned)__builtin_clzll(word) / 8;
+#else
+    return (unsigned)__builtin_ctzll(word) / 8;
+#endif
+}
+
+/* Return the offset of the first byte that can't be copied without a closer look, or
+ * BLOCK_SIZE. In text that is not yet validated, that includes every byte beyond ASCII.
+ * In valid text, only characters that begin with 0xc2 or 0xe2 can need an escape. */
+static inline size_t
+find_special(const block *bytes, bool is_valid)
+{
+    block marks = (*bytes == '"') | (*bytes == '\\') | (*bytes == 0x7f);
+    block_words words;
 
     if (is_valid) {
-        marks |= ((bytes & ~0x1f) == 0) | ((bytes | 0x20) == (int8_t)-0x1e);
+        marks |= ((*bytes & ~0x1f) == 0) | ((*bytes | 0x20) == 0xe2 - 256);
     } else {
-        marks |= bytes < ' ';
+        marks |= *bytes < ' ';
     }
-    return (block_words)marks;
+    words = (block_words)marks;
+    if ((words[0] | words[1]) == 0) {
+        return BLOCK_SIZE;
+    }
+    return words[0] != 0 ? first_marked(words[0]) : 8 + first_marked(words[1]);
 }
 
-/* Return the offset of the first marked byte; there must be one. */
-static inline size_t
-first_marked(block_words marks)
-{
-    uint64_t word = marks[0] != 0 ? marks[0] : marks[1];
-#if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
-    size_t offset = (size_t)__builtin_clzll(word) / 8;
-#else
-    size_t offset = (size_t)__builtin_ctzll(word) / 8;
-#endif
-
-    return marks[0] != 0 ? offset : 8 + offset;
-}
-
-/* Copy 1 to 15 bytes as two parts that may overlap. Returns a block of those bytes. */
-static inline block
-copy_short(uint8_t *to, const uint8_t *from, size_t size)
+/* Copy 1 to 15 bytes as two parts that may overlap, and fill a block with them. */
+static inline void
+copy_short(uint8_t *to, const uint8_t *from, size_t size, block *ret_bytes)
 {
     uint64_t head, tail;
 
@@ -144,7 +146,7 @@ copy_short(uint8_t *to, const uint8_t *from, size_t size)
         head = tail = UINT64_C(0x2020202020000000) | (uint64_t)first << 16 |
                       (uint64_t)middle << 8 | last;
     }
-    return (block)(block_words){head, tail};
+    *ret_bytes = (block)(block_words){head, tail};
 }
 
 /* Copy bytes that need no escape, and return their count. The count is 0 for less than
@@ -152,25 +154,25 @@ copy_short(uint8_t *to, const uint8_t *from, size_t size)
 __attribute__((always_inline)) static inline size_t
 copy_plain(uint8_t *to, const uint8_t *from, size_t size, bool is_valid)
 {
-    block_words marks;
     block bytes;
 
     if (size == 0) {
         return 0;
     }
     if (size < BLOCK_SIZE) {
-        marks = mark_special(copy_short(to, from, size), is_valid);
-        return (marks[0] | marks[1]) == 0 ? size : 0;
+        copy_short(to, from, size, &bytes);
+        return find_special(&bytes, is_valid) == BLOCK_SIZE ? size : 0;
     }
     for (size_t at = 0; at < size; at += BLOCK_SIZE) {
         /* The last block overlaps the one before it. */
         size_t offset = at < size - BLOCK_SIZE ? at : size - BLOCK_SIZE;
+        size_t n;
 
         memcpy(&bytes, from + offset, BLOCK_SIZE);
         memcpy(to + offset, &bytes, BLOCK_SIZE);
-        marks = mark_special(bytes, is_valid);
-        if ((marks[0] | marks[1]) != 0) {
-            return offset + first_marked(marks);
+        n = find_special(&bytes, is_valid);
+        if (n < BLOCK_SIZE) {
+            return offset + n;
         }
     }
     return size;

@@ -96,13 +96,14 @@ Test(json_print, a_text_needs_no_more_memory_than_it_fills)
     size_t limit = 512;
     ProtobufCAllocator allocator = {alloc_up_to, free_block, &limit};
     const struct rpcrt_json_options options = {.allocator = &allocator};
-    Sample__Json__Maps__S64Entry entry = SAMPLE__JSON__MAPS__S64_ENTRY__INIT;
+    Sample__Json__Maps__S64Entry entry;
     Sample__Json__Maps__U64Entry last = SAMPLE__JSON__MAPS__U64_ENTRY__INIT;
     Sample__Json__Maps__S64Entry *entries[] = {&entry};
     Sample__Json__Maps__U64Entry *lasts[] = {&last};
     Sample__Json__Maps maps = SAMPLE__JSON__MAPS__INIT;
     char filler[512] = "";
 
+    sample__json__maps__s64_entry__init(&entry);
     entry.value = filler;
     last.value = 0.5;
     maps.n_s64 = maps.n_u64 = 1;
