@@ -173,24 +173,18 @@ rpcrt__member_init_all(const ProtobufCMessageDescriptor *descriptor,
     }
 }
 
-struct field_key {
-    const ProtobufCMessageDescriptor *message;
-    uint32_t number;
-};
-
 static bool
-lists_as_sensitive(void *arg, const struct rpcrt_file *file)
+lists_as_sensitive(const struct rpcrt_file *file,
+                   const ProtobufCMessageDescriptor *message, uint32_t number)
 {
-    const struct field_key *key = arg;
-
     for (size_t i = 0; i < file->n_sensitive; i++) {
         const struct rpcrt_sensitive_field *field = &file->sensitive[i];
 
         /* Two libraries may each have a copy of the descriptor. */
-        if (field->number == key->number &&
-            (field->message == key->message ||
-             (field->message->name != NULL && key->message->name != NULL &&
-              strcmp(field->message->name, key->message->name) == 0))) {
+        if ((field->number == number || number == RPCRT__ANY_FIELD) &&
+            (field->message == message ||
+             (field->message->name != NULL && message->name != NULL &&
+              strcmp(field->message->name, message->name) == 0))) {
             return true;
         }
     }
@@ -214,13 +208,14 @@ add_importer(const struct rpcrt_file *files[FILES_MAX], size_t *n,
 }
 
 bool
-rpcrt__any_file(const struct rpcrt_file *file, rpcrt__file_test_fn *test,
-                void *arg)
+rpcrt__member_is_sensitive(const struct rpcrt_file *file,
+                           const ProtobufCMessageDescriptor *message,
+                           uint32_t number)
 {
     const struct rpcrt_file *files[FILES_MAX];
     size_t n = 1;
 
-    if (test(arg, file)) {
+    if (lists_as_sensitive(file, message, number)) {
         return true;
     }
     files[0] = file;
@@ -228,21 +223,11 @@ rpcrt__any_file(const struct rpcrt_file *file, rpcrt__file_test_fn *test,
         for (size_t i = 0; i < files[at]->n_imports; i++) {
             const struct rpcrt_file *import = files[at]->imports[i];
 
-            if (test(arg, import) ||
+            if (lists_as_sensitive(import, message, number) ||
                 (import->n_imports > 0 && !add_importer(files, &n, import))) {
                 return true;
             }
         }
     }
     return false;
-}
-
-bool
-rpcrt__member_is_sensitive(const struct rpcrt_file *file,
-                           const ProtobufCMessageDescriptor *message,
-                           uint32_t number)
-{
-    struct field_key key = {message, number};
-
-    return rpcrt__any_file(file, lists_as_sensitive, &key);
 }

@@ -28,15 +28,11 @@ const void *rpcrt__member_at(const ProtobufCFieldDescriptor *field,
 void rpcrt__member_init_all(const ProtobufCMessageDescriptor *descriptor,
                             ProtobufCMessage *message);
 
-typedef bool rpcrt__file_test_fn(void *arg, const struct rpcrt_file *file);
+/* As a field number: any field of the message. */
+#define RPCRT__ANY_FIELD 0u
 
-/* Check whether a file or one of its imports, at any depth, passes a test. Also
- * returns true if there are too many files to test. */
-bool rpcrt__any_file(const struct rpcrt_file *file, rpcrt__file_test_fn *test,
-                     void *arg);
-
-/* Whether a .proto, the file's own or one it imports, says that nobody may see
- * the field. When in doubt it does. */
+/* Check whether a file or one of its imports, at any depth, marks a field as sensitive.
+ * Also returns true if there are too many files to check. */
 bool rpcrt__member_is_sensitive(const struct rpcrt_file *file,
                                 const ProtobufCMessageDescriptor *message,
                                 uint32_t number);

@@ -2,9 +2,9 @@
 
 #include "core/asan.h"
 #include "core/member.h"
+#include "wire/json_schema.h"
 #include "wire/native.h"
 #include "wire/packable.h"
-#include "wire/redact.h"
 #include <inttypes.h>
 #include <rpcrt/json.h>
 #include <stdatomic.h>
@@ -29,19 +29,22 @@ add_type(const ProtobufCMessageDescriptor *types[TYPES_MAX], size_t *n,
     return i < TYPES_MAX;
 }
 
-/* Whether a request, or a message in it, has a sensitive or debug_redact field. When in doubt it
- * has, as when it has an Any. */
+/* Check whether a request, or a message in it, has a sensitive or debug_redact field.
+ * An Any counts as one, and so do too many types. */
 static bool
-has_secrets(const struct rpcrt__served *served)
+find_secrets(struct rpcrt__json_schema *schema,
+             const struct rpcrt__served *served)
 {
     const ProtobufCMessageDescriptor *types[TYPES_MAX];
     size_t n = 1;
 
     types[0] = served->method->request;
     for (size_t at = 0; at < n; at++) {
-        struct rpcrt__fields ignored;
+        const struct rpcrt__json_type *table =
+            rpcrt__json_type_get(schema, types[at]);
 
-        if (rpcrt__find_debug_redact(served->file, types[at], &ignored) ||
+        if (rpcrt__member_is_sensitive(served->file, types[at],
+                                       RPCRT__ANY_FIELD) ||
             (types[at]->name != NULL &&
              strcmp(types[at]->name, "google.protobuf.Any") == 0)) {
             return true;
@@ -49,8 +52,7 @@ has_secrets(const struct rpcrt__served *served)
         for (unsigned i = 0; i < types[at]->n_fields; i++) {
             const ProtobufCFieldDescriptor *field = &types[at]->fields[i];
 
-            if (rpcrt__member_is_sensitive(served->file, types[at],
-                                           field->id) ||
+            if ((table != NULL && table->fields[i].debug_redact) ||
                 (field->type == PROTOBUF_C_TYPE_MESSAGE &&
                  !add_type(types, &n, field->descriptor))) {
                 return true;
@@ -58,6 +60,26 @@ has_secrets(const struct rpcrt__served *served)
         }
     }
     return false;
+}
+
+enum secrecy { SECRECY_UNKNOWN, NO_SECRETS, HAS_SECRETS };
+
+/* Call find_secrets() once for each method. Without memory, assume secrets this time. */
+static bool
+has_secrets(struct rpcrt__served *served)
+{
+    struct rpcrt__json_schema schema;
+    unsigned secrecy = atomic_load(&served->secrecy);
+
+    if (secrecy == SECRECY_UNKNOWN) {
+        rpcrt__json_schema_init(&schema, served->file, NULL,
+                                rpcrt__json_allocator(NULL));
+        secrecy = find_secrets(&schema, served) ? HAS_SECRETS : NO_SECRETS;
+        secrecy = schema.imports.failed ? SECRECY_UNKNOWN : secrecy;
+        rpcrt__json_schema_fini(&schema);
+        atomic_store(&served->secrecy, secrecy);
+    }
+    return secrecy != NO_SECRETS;
 }
 
 /* The client is told which name is wrong. With a quote too many that is a part of a

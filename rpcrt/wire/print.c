@@ -8,7 +8,7 @@
 #include "core/real.h"
 #include "core/utf8.h"
 #include "text/enum.h"
-#include "wire/redact.h"
+#include "wire/json_schema.h"
 
 #include <inttypes.h>
 #include <rpcrt/gen.h>
@@ -20,14 +20,17 @@
 
 #define TYPES_CACHED 16u
 
-/* The result of looking for debug_redact in a type's descriptor, which is slow. */
+/* What the files say about a type. */
 struct cached_type {
     const ProtobufCMessageDescriptor *type;
-    struct rpcrt__fields proto; /* empty unless a field has the option */
+    const struct rpcrt__json_type
+        *table; /* NULL if no file declares the type */
+    bool has_sensitive;
 };
 
 struct out {
     struct cached_type types[TYPES_CACHED];
+    struct rpcrt__json_schema schema;
     char *text;
     size_t size;
     size_t length; /* of the whole text, also what does not fit */
@@ -188,18 +191,24 @@ print_value(struct out *out, const ProtobufCFieldDescriptor *field,
     }
 }
 
+/* Check whether a field is sensitive or has debug_redact. Without memory, all are. */
 static bool
-has_debug_redact(struct out *out, const ProtobufCMessageDescriptor *type,
-                 const ProtobufCFieldDescriptor *field)
+is_secret(struct out *out, const ProtobufCMessageDescriptor *type,
+          const ProtobufCFieldDescriptor *field)
 {
     struct cached_type *cached =
         &out->types[(uintptr_t)type / sizeof *type % TYPES_CACHED];
 
     if (cached->type != type) {
-        *cached = (struct cached_type){.type = type};
-        (void)rpcrt__find_debug_redact(out->file, type, &cached->proto);
+        *cached = (struct cached_type){
+            type, rpcrt__json_type_get(&out->schema, type),
+            rpcrt__member_is_sensitive(out->file, type, RPCRT__ANY_FIELD)};
     }
-    return rpcrt__has_debug_redact(cached->proto, field->id);
+    return out->schema.imports.failed ||
+           (cached->table != NULL &&
+            cached->table->fields[field - type->fields].debug_redact) ||
+           (cached->has_sensitive &&
+            rpcrt__member_is_sensitive(out->file, type, field->id));
 }
 
 /* -- fields -----------------------------------------------------------------*/
@@ -237,8 +246,7 @@ print_field(struct out *out, const ProtobufCMessageDescriptor *descriptor,
     /* optimize_for = CODE_SIZE leaves out the names, by which options are found. */
     if (n > 0 && out->file != NULL &&
         (descriptor->name == NULL || is_any_content(descriptor, field) ||
-         rpcrt__member_is_sensitive(out->file, descriptor, field->id) ||
-         has_debug_redact(out, descriptor, field))) {
+         is_secret(out, descriptor, field))) {
         put_name(out, field, ": [redacted]");
         return;
     }
@@ -283,7 +291,10 @@ rpcrt_print(const ProtobufCMessage *message, const struct rpcrt_file *file,
 {
     struct out out = {.text = text, .size = size, .file = file};
 
+    rpcrt__json_schema_init(&out.schema, file, NULL,
+                            rpcrt__json_allocator(NULL));
     print_fields(&out, message, 0);
+    rpcrt__json_schema_fini(&out.schema);
     if (out.length < size) {
         text[out.length] = '\0';
     } else if (size > 0) {
