@@ -1,6 +1,6 @@
 /*
- * Objects whose members are fields: which names there are, that none is given
- * twice, and one of each oneof.
+ * Parses an object whose members are a message's fields. No field may be given twice,
+ * and at most one field of each oneof.
  */
 #include "wire/json_parse.h"
 
@@ -48,45 +48,39 @@ warn_ignored(struct rpcrt__json_parse *parse,
     }
 }
 
-/* Note that a field was named; `base` is where the bits of its message are. */
-static bool
-note_field(struct rpcrt__json_parse *parse, size_t base,
-           const ProtobufCMessageDescriptor *descriptor,
-           const ProtobufCFieldDescriptor *field, bool is_set)
-{
-    size_t bit = 2 * (size_t)(field - descriptor->fields) + is_set;
-    uint8_t *byte = parse->seen.data + base + bit / 8;
-    bool is_new = (*byte >> bit % 8 & 1) == 0;
+/* An open object. It has a bit set in parse->seen: a bit for each field that was
+ * named, and then a bit for each word of the struct, which is set at the case of each
+ * oneof that has a value. */
+struct object {
+    const struct rpcrt__json_type *type;
+    size_t base; /* the offset of its bit set; parse->seen may move */
+    unsigned depth;
+    uint32_t expected; /* the index of the field that is likely to come next */
+    bool in_any;
+};
 
-    *byte |= (uint8_t)(1u << bit % 8);
-    return is_new;
+static size_t
+oneof_bit(const ProtobufCMessageDescriptor *descriptor, size_t case_offset)
+{
+    return descriptor->n_fields + case_offset / sizeof(uint32_t);
 }
 
-/* Whether another field of the same oneof is set. */
 static bool
-has_rival(const struct rpcrt__json_parse *parse, size_t base,
-          const ProtobufCMessageDescriptor *descriptor,
-          const ProtobufCFieldDescriptor *field)
+has_bit(const struct rpcrt__json_parse *parse, const struct object *object,
+        size_t bit)
 {
-    size_t i;
-
-    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0) {
-        return false;
-    }
-    for (i = 0; i < descriptor->n_fields; i++) {
-        const ProtobufCFieldDescriptor *other = &descriptor->fields[i];
-
-        if ((other->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
-            other->quantifier_offset == field->quantifier_offset &&
-            (parse->seen.data[base + i / 4] >> (2 * (i % 4) + 1) & 1) != 0) {
-            return true;
-        }
-    }
-    return false;
+    return (parse->seen.data[object->base + bit / 8] >> bit % 8 & 1) != 0;
 }
 
-/* Read what a field has, as its kind is. */
-static bool
+static void
+set_bit(struct rpcrt__json_parse *parse, const struct object *object,
+        size_t bit)
+{
+    parse->seen.data[object->base + bit / 8] |= (uint8_t)(1u << bit % 8);
+}
+
+/* Read a field's map, array or single value. */
+static inline bool
 parse_content(struct rpcrt__json_parse *parse,
               const ProtobufCFieldDescriptor *field, unsigned depth,
               bool *ret_added)
@@ -99,7 +93,7 @@ parse_content(struct rpcrt__json_parse *parse,
                : rpcrt__json_parse_value(parse, field, depth, ret_added);
 }
 
-/* Whether a field's value begins with a bracket. */
+/* Check whether a field's value begins with a bracket. */
 static bool
 has_bracket(struct rpcrt__json_parse *parse,
             const ProtobufCFieldDescriptor *field)
@@ -116,9 +110,9 @@ has_bracket(struct rpcrt__json_parse *parse,
                              type->kind == RPCRT__JSON_EMPTY));
 }
 
-/* The same of JSON that stands in a string. What is wrong there is where the string
- * begins, which is gone afterwards. */
-static bool
+/* Read a field's value from JSON inside a string. An error points to the start of the
+ * string, because the decoded text is gone by then. */
+__attribute__((noinline)) static bool
 parse_quoted(struct rpcrt__json_parse *parse,
              const ProtobufCFieldDescriptor *field, unsigned depth)
 {
@@ -147,36 +141,48 @@ parse_quoted(struct rpcrt__json_parse *parse,
     return done;
 }
 
-static bool
-parse_field(struct rpcrt__json_parse *parse,
-            const struct rpcrt__json_type *type,
-            const ProtobufCFieldDescriptor *field, size_t base,
-            const uint8_t *name_at, unsigned depth)
+/* Read the value of field `index`, whose name begins at name_at. */
+static inline bool
+parse_field(struct rpcrt__json_parse *parse, const struct object *object,
+            uint32_t index, const uint8_t *name_at)
 {
+    const ProtobufCMessageDescriptor *descriptor = object->type->descriptor;
+    const ProtobufCFieldDescriptor *field = &descriptor->fields[index];
+    bool is_oneof = (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
+    size_t oneof = oneof_bit(descriptor, field->quantifier_offset);
     bool added = true;
     bool done;
+    char next;
 
-    if (!note_field(parse, base, type->descriptor, field, false)) {
+    rpcrt__json_parse_enter(parse)->field = field->name;
+    parse->owner = descriptor;
+    if (has_bit(parse, object, index)) {
         return rpcrt__json_parse_refuse(parse, name_at,
                                         "the field is given twice");
     }
-    if (rpcrt__json_peek(&parse->scan) == 'n' &&
-        (field->label == PROTOBUF_C_LABEL_REPEATED ||
-         !rpcrt__json_takes_null(field))) {
-        return rpcrt__json_literal(&parse->scan);
-    }
-    if (has_rival(parse, base, type->descriptor, field)) {
-        return rpcrt__json_parse_refuse(parse, name_at,
+    set_bit(parse, object, index);
+    next = rpcrt__json_peek(&parse->scan);
+    if (next == 'n' && (field->label == PROTOBUF_C_LABEL_REPEATED ||
+                        !rpcrt__json_takes_null(field))) {
+        added = false;
+        done = rpcrt__json_literal(&parse->scan);
+    } else if (is_oneof && has_bit(parse, object, oneof)) {
+        done = rpcrt__json_parse_refuse(parse, name_at,
                                         "another field of the oneof is given");
+    } else if (parse->quoted_objects && next == '"' &&
+               has_bracket(parse, field)) {
+        done = parse_quoted(parse, field, object->depth);
+    } else {
+        done = parse_content(parse, field, object->depth, &added);
     }
-    done = parse->quoted_objects && rpcrt__json_peek(&parse->scan) == '"' &&
-                   has_bracket(parse, field)
-               ? parse_quoted(parse, field, depth)
-               : parse_content(parse, field, depth, &added);
-    if (done && added) {
-        (void)note_field(parse, base, type->descriptor, field, true);
+    if (!done) {
+        return false;
     }
-    return done;
+    if (is_oneof && added) {
+        set_bit(parse, object, oneof);
+    }
+    rpcrt__json_parse_leave(parse);
+    return true;
 }
 
 bool
@@ -185,48 +191,78 @@ rpcrt__json_is_type_name(struct rpcrt__json_slice name)
     return name.size == 5 && memcmp(name.data, "@type", 5) == 0;
 }
 
-/* The members of an object, which was opened. Within an Any, its "@type" is
- * among them. */
-static bool
-parse_members(struct rpcrt__json_parse *parse,
-              const struct rpcrt__json_type *type, size_t base, bool in_any,
-              unsigned depth)
+/* Skip the next member's name and colon if they are those of the expected field. Most
+ * writers send fields in order, and then no name has to be scanned or looked up. */
+static inline bool
+take_expected(struct rpcrt__json_scan *scan, const struct object *object)
 {
+    const struct rpcrt__json_field *field;
+    size_t size;
+
+    if (object->expected >= object->type->descriptor->n_fields) {
+        return false;
+    }
+    field = &object->type->fields[object->expected];
+    size = field->json_name.size + 3;
+    if (!field->owns_name || (size_t)(scan->end - scan->at) < size ||
+        scan->at[size - 1] != ':' ||
+        memcmp(scan->at, field->json_name.data - 1, size) != 0) {
+        return false;
+    }
+    scan->at += size;
+    return true;
+}
+
+/* Read a member's name, and look up its field. If there is none, reject the member,
+ * or skip its value and give RPCRT__JSON_NO_FIELD. */
+static bool
+take_name(struct rpcrt__json_parse *parse, const struct object *object,
+          uint32_t *ret_index)
+{
+    const struct rpcrt__json_member *member;
+    const uint8_t *at = parse->scan.at;
     struct rpcrt__json_slice name;
     struct rpcrt__json_slice raw;
-    const uint8_t *at;
+
+    if (!rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
+        return false;
+    }
+    member = rpcrt__json_member_find(object->type, name);
+    *ret_index = member != NULL ? member->index : RPCRT__JSON_NO_FIELD;
+    if (*ret_index != RPCRT__JSON_NO_FIELD) {
+        return true;
+    }
+    if (!object->in_any || !rpcrt__json_is_type_name(name)) {
+        const char *reason = member != NULL ? member->reason : NULL;
+
+        if (!parse->ignore_unknown) {
+            return refuse_name(parse, at, reason, raw);
+        }
+        warn_ignored(parse, object->type, reason, raw);
+    }
+    return rpcrt__json_skip(&parse->scan);
+}
+
+static bool
+parse_members(struct rpcrt__json_parse *parse, struct object *object)
+{
     bool first = true;
 
     while (rpcrt__json_next(&parse->scan, '}', &first)) {
-        const struct rpcrt__json_member *member;
-        const char *reason;
+        uint32_t index = object->expected;
+        const uint8_t *name_at;
 
-        if (!rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
+        rpcrt__json_skip_space(&parse->scan);
+        name_at = parse->scan.at;
+        if (!take_expected(&parse->scan, object) &&
+            !take_name(parse, object, &index)) {
             return false;
         }
-        at = (const uint8_t *)raw.data - 1;
-        member = rpcrt__json_member_find(type, name);
-        reason = member != NULL ? member->reason : NULL;
-        if (member != NULL && member->index != RPCRT__JSON_NO_FIELD) {
-            const ProtobufCFieldDescriptor *field =
-                &type->descriptor->fields[member->index];
-
-            rpcrt__json_parse_enter(parse)->field = field->name;
-            parse->owner = type->descriptor;
-            if (!parse_field(parse, type, field, base, at, depth)) {
+        if (index != RPCRT__JSON_NO_FIELD) {
+            if (!parse_field(parse, object, index, name_at)) {
                 return false;
             }
-            rpcrt__json_parse_leave(parse);
-            continue;
-        }
-        if (!in_any || !rpcrt__json_is_type_name(name)) {
-            if (!parse->ignore_unknown) {
-                return refuse_name(parse, at, reason, raw);
-            }
-            warn_ignored(parse, type, reason, raw);
-        }
-        if (!rpcrt__json_skip(&parse->scan)) {
-            return false;
+            object->expected = index + 1;
         }
     }
     return parse->scan.problem == NULL;
@@ -237,21 +273,25 @@ rpcrt__json_parse_object(struct rpcrt__json_parse *parse,
                          const struct rpcrt__json_type *type, bool in_any,
                          unsigned depth)
 {
-    size_t base = parse->seen.size;
-    size_t size = ((size_t)type->descriptor->n_fields + 3) / 4;
+    struct object object = {.type = type,
+                            .base = parse->seen.size,
+                            .depth = depth,
+                            .in_any = in_any};
+    size_t size =
+        oneof_bit(type->descriptor, type->descriptor->sizeof_message) / 8 + 1;
     uint8_t *bits;
 
     if (!rpcrt__json_parse_bracket(parse, '{')) {
         return false;
     }
-    bits = rpcrt__json_buffer_extend(&parse->seen, size + 1);
+    bits = rpcrt__json_buffer_extend(&parse->seen, size);
     if (bits == NULL) {
         return rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
     }
-    memset(bits, 0, size + 1);
-    if (!parse_members(parse, type, base, in_any, depth)) {
+    memset(bits, 0, size);
+    if (!parse_members(parse, &object)) {
         return false;
     }
-    parse->seen.size = base;
+    parse->seen.size = object.base;
     return true;
 }

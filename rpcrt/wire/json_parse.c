@@ -1,7 +1,6 @@
 /*
- * JSON to a message: the text is turned into the bytes of the message, guided
- * by the descriptor, and these are checked and unpacked like any others. So
- * there is one place that knows how structs are filled.
+ * Parses JSON by converting it to protobuf's binary format, which the decoder then
+ * unpacks. So only the decoder has to know how structs are filled.
  */
 #include "wire/json_parse.h"
 
@@ -252,51 +251,6 @@ json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
     return done;
 }
 
-/* -- problems -------------------------------------------------------------- */
-
-bool
-rpcrt__json_parse_refuse(struct rpcrt__json_parse *parse, const uint8_t *at,
-                         const char *problem)
-{
-    return rpcrt__json_refuse(&parse->scan, at, problem);
-}
-
-bool
-rpcrt__json_parse_no_memory(const struct rpcrt__json_parse *parse)
-{
-    return parse->out.failed || parse->decoded.failed || parse->seen.failed ||
-           parse->schema.imports.failed;
-}
-
-struct rpcrt__json_place *
-rpcrt__json_parse_enter(struct rpcrt__json_parse *parse)
-{
-    static const struct rpcrt__json_place nowhere;
-    struct rpcrt__json_place *place = &parse->places[parse->n_places];
-
-    /* There is room as long as the depth is bounded. */
-    parse->n_places += parse->n_places < RPCRT__JSON_PLACES_MAX - 1;
-    *place = nowhere;
-    return place;
-}
-
-void
-rpcrt__json_parse_leave(struct rpcrt__json_parse *parse)
-{
-    parse->n_places--;
-}
-
-/* The depth of a message within one at `depth`. */
-bool
-rpcrt__json_parse_deeper(struct rpcrt__json_parse *parse, unsigned depth)
-{
-    if (depth >= RPCRT_MESSAGE_DEPTH_MAX) {
-        parse->code = RPCRT_RESOURCE_EXHAUSTED;
-        return rpcrt__json_parse_refuse(parse, parse->scan.at, RPCRT__TOO_DEEP);
-    }
-    return true;
-}
-
 /* -- messages -------------------------------------------------------------- */
 
 bool
@@ -396,18 +350,26 @@ describe(const struct rpcrt__json_parse *parse, const char *descriptor_name,
                    parse->scan.problem);
 }
 
-/* Unpack the bytes, if they have everything that is required. */
+static bool
+is_out_of_memory(const struct rpcrt__json_parse *parse)
+{
+    return parse->out.failed || parse->decoded.failed || parse->seen.failed ||
+           parse->schema.imports.failed;
+}
+
+/* Unpack the bytes, which fails if a required field is missing. */
 static enum rpcrt_code
 unpack(struct rpcrt__json_parse *parse,
        const ProtobufCMessageDescriptor *descriptor,
-       ProtobufCAllocator *allocator, ProtobufCMessage **ret_message,
-       struct rpcrt_json_error *error)
+       ProtobufCMessage **ret_message, struct rpcrt_json_error *error)
 {
+    const struct rpcrt__json_buffer *bytes = &parse->out;
     struct rpcrt__error reason;
     ProtobufCMessage *message;
 
-    if (rpcrt__decode_message(descriptor, parse->out.data, parse->out.size,
-                              allocator, &message, &reason) != RPCRT_OK) {
+    if (rpcrt__decode_message(descriptor, bytes->data, bytes->size,
+                              bytes->allocator, &message,
+                              &reason) != RPCRT_OK) {
         memset(error, 0, sizeof *error);
         memcpy(error->text, reason.text, sizeof error->text);
         return reason.code;
@@ -421,6 +383,31 @@ unpack(struct rpcrt__json_parse *parse,
     return RPCRT_OK;
 }
 
+static void
+parse_init(struct rpcrt__json_parse *parse, const char *text, size_t size,
+           const struct rpcrt_file *file,
+           const struct rpcrt_json_options *options)
+{
+    ProtobufCAllocator *allocator = rpcrt__json_allocator(options->allocator);
+    const uint8_t *start = (const uint8_t *)text;
+
+    if (size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) {
+        start += 3; /* a byte-order mark, which editors write */
+        size -= 3;
+    }
+    parse->scan = (struct rpcrt__json_scan){
+        .start = start, .at = start, .end = start + size};
+    rpcrt__json_schema_init(&parse->schema, file, options->hooks, allocator);
+    rpcrt__json_buffer_init(&parse->out, allocator);
+    rpcrt__json_buffer_init(&parse->decoded, allocator);
+    rpcrt__json_buffer_init(&parse->seen, allocator);
+    parse->n_places = 0;
+    parse->owner = NULL;
+    parse->ignore_unknown = options->ignore_unknown;
+    parse->quoted_objects = options->quoted_objects;
+    parse->code = RPCRT_INVALID_ARGUMENT;
+}
+
 enum rpcrt_code
 rpcrt_json_parse_sized(const char *text, size_t size,
                        const ProtobufCMessageDescriptor *descriptor,
@@ -429,39 +416,24 @@ rpcrt_json_parse_sized(const char *text, size_t size,
                        size_t options_size, ProtobufCMessage **ret_message,
                        struct rpcrt_json_error *ret_error, size_t error_size)
 {
-    struct rpcrt__json_parse parse = {.code = RPCRT_INVALID_ARGUMENT};
+    struct rpcrt__json_parse parse;
     struct rpcrt_json_options whole;
     struct rpcrt_json_error error;
-    ProtobufCAllocator *allocator;
 
     rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
-    allocator = rpcrt__json_allocator(whole.allocator);
-    parse.ignore_unknown = whole.ignore_unknown;
-    parse.quoted_objects = whole.quoted_objects;
-    if (size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) {
-        text += 3; /* a byte-order mark, which editors write */
-        size -= 3;
-    }
-    parse.scan.start = (const uint8_t *)text;
-    parse.scan.at = parse.scan.start;
-    parse.scan.end = parse.scan.start + size;
-    rpcrt__json_schema_init(&parse.schema, file, whole.hooks, allocator);
-    rpcrt__json_buffer_init(&parse.out, allocator);
-    rpcrt__json_buffer_init(&parse.decoded, allocator);
-    rpcrt__json_buffer_init(&parse.seen, allocator);
+    parse_init(&parse, text, size, file, &whole);
     if (rpcrt__json_parse_message(&parse, descriptor, 0) &&
-        rpcrt__json_end(&parse.scan) && !rpcrt__json_parse_no_memory(&parse)) {
-        error.code = unpack(&parse, descriptor, allocator, ret_message, &error);
+        rpcrt__json_end(&parse.scan) && !is_out_of_memory(&parse)) {
+        error.code = unpack(&parse, descriptor, ret_message, &error);
     } else {
-        if (rpcrt__json_parse_no_memory(&parse)) {
-            parse.scan.problem =
-                NULL; /* what else is wrong may follow from it */
+        if (is_out_of_memory(&parse)) {
+            /* Any other problem may be a consequence. */
+            parse.scan.problem = NULL;
         }
         (void)rpcrt__json_parse_refuse(&parse, parse.scan.at, "no memory");
         describe(&parse, descriptor->name, &error);
-        error.code = rpcrt__json_parse_no_memory(&parse)
-                         ? RPCRT_RESOURCE_EXHAUSTED
-                         : parse.code;
+        error.code =
+            is_out_of_memory(&parse) ? RPCRT_RESOURCE_EXHAUSTED : parse.code;
     }
     rpcrt__json_buffer_fini(&parse.out);
     rpcrt__json_buffer_fini(&parse.decoded);

@@ -1,88 +1,97 @@
 /*
- * One value at a time, by the type of its field; ranges are checked here.
+ * Checks each value against its field's type, and appends it to the message's bytes.
  */
 #include "wire/json_scalar.h"
 
+#include "core/digits.h"
 #include "core/real.h"
 #include "wire/fields.h"
 #include "wire/json_forms.h"
+#include "wire/wire_types.h"
 
 #include <math.h>
 #include <rpcrt/pack.h>
 #include <string.h>
 
 #define VARINT_MAX 10
+/* A tag, and a number or a length. */
+#define HEAD_MAX (5 + VARINT_MAX)
 
 const char rpcrt__json_no_name[] = "no such name in the enum";
 const char rpcrt__json_zero[] = "U+0000 in a string";
 
 /* -- the wire -------------------------------------------------------------- */
 
-static size_t
-varint(uint64_t value, uint8_t bytes[VARINT_MAX])
+static inline uint8_t *
+put_varint(uint8_t *at, uint64_t value)
 {
-    size_t n = 0;
-
-    while (value >= 0x80) {
-        bytes[n++] = (uint8_t)(value | 0x80);
-        value >>= 7;
+    for (; value >= 0x80; value >>= 7) {
+        *at++ = (uint8_t)(value | 0x80);
     }
-    bytes[n++] = (uint8_t)value;
-    return n;
+    *at++ = (uint8_t)value;
+    return at;
 }
 
-static void
-add_varint(uint64_t value, struct rpcrt__json_buffer *out)
+/* Write a tag, and a number or a length. Returns how many bytes that took. */
+static inline size_t
+put_head(uint8_t head[HEAD_MAX], uint32_t number, enum rpcrt__wire_type type,
+         uint64_t value)
 {
-    uint8_t bytes[VARINT_MAX];
+    uint8_t *at = put_varint(head, (uint64_t)number << 3 | type);
 
-    rpcrt__json_buffer_add(out, bytes, varint(value, bytes));
+    if (type != RPCRT__WIRE_FIXED32 && type != RPCRT__WIRE_FIXED64) {
+        return (size_t)(put_varint(at, value) - head);
+    }
+#pragma GCC unroll 8
+    for (unsigned i = 0; i < 8; i++) {
+        at[i] = (uint8_t)(value >> (8 * i));
+    }
+    return (size_t)(at - head) + (type == RPCRT__WIRE_FIXED64 ? 8 : 4);
 }
 
-static void
-add_tag(uint32_t number, enum rpcrt__wire_type type,
-        struct rpcrt__json_buffer *out)
+/* Near the end of the buffer, grow it only if the exact size needs that: the buffer
+ * counts towards a call's memory limit. */
+__attribute__((noinline)) static void
+add_head_exactly(uint32_t number, enum rpcrt__wire_type type, uint64_t value,
+                 struct rpcrt__json_buffer *out)
 {
-    add_varint((uint64_t)number << 3 | type, out);
+    uint8_t head[HEAD_MAX];
+
+    rpcrt__json_buffer_add(out, head, put_head(head, number, type, value));
+}
+
+static inline void
+add_head(uint32_t number, enum rpcrt__wire_type type, uint64_t value,
+         struct rpcrt__json_buffer *out)
+{
+    size_t size = out->size;
+
+    if (out->capacity - size >= HEAD_MAX) {
+        out->size = size + put_head(out->data + size, number, type, value);
+    } else {
+        add_head_exactly(number, type, value, out);
+    }
 }
 
 void
 rpcrt__json_add_varint(uint32_t number, uint64_t value,
                        struct rpcrt__json_buffer *out)
 {
-    add_tag(number, RPCRT__WIRE_VARINT, out);
-    add_varint(value, out);
+    add_head(number, RPCRT__WIRE_VARINT, value, out);
 }
 
 void
 rpcrt__json_add_bytes(uint32_t number, struct rpcrt__json_slice bytes,
                       struct rpcrt__json_buffer *out)
 {
-    add_tag(number, RPCRT__WIRE_BYTES, out);
-    add_varint(bytes.size, out);
+    add_head(number, RPCRT__WIRE_BYTES, bytes.size, out);
     rpcrt__json_buffer_add(out, bytes.data, bytes.size);
-}
-
-/* Little-endian. */
-static void
-add_fixed(uint32_t number, uint64_t value, unsigned size,
-          struct rpcrt__json_buffer *out)
-{
-    uint8_t bytes[8];
-    unsigned i;
-
-    for (i = 0; i < size; i++) {
-        bytes[i] = (uint8_t)(value >> (8 * i));
-    }
-    add_tag(number, size == 8 ? RPCRT__WIRE_FIXED64 : RPCRT__WIRE_FIXED32, out);
-    rpcrt__json_buffer_add(out, bytes, size);
 }
 
 size_t
 rpcrt__json_begin(uint32_t number, struct rpcrt__json_buffer *out)
 {
-    add_tag(number, RPCRT__WIRE_BYTES, out);
-    rpcrt__json_buffer_add(out, "", 1);
+    add_head(number, RPCRT__WIRE_BYTES, 0, out);
     return out->size;
 }
 
@@ -90,45 +99,117 @@ void
 rpcrt__json_finish(size_t mark, struct rpcrt__json_buffer *out)
 {
     size_t size = out->size - mark;
-    uint8_t bytes[VARINT_MAX];
-    size_t n = varint(size, bytes);
+    uint8_t length[VARINT_MAX];
+    size_t n;
 
-    /* One byte was kept for the length. */
-    if (n > 1) {
-        (void)rpcrt__json_buffer_extend(out, n - 1);
+    if (out->failed) {
+        return;
     }
-    if (!out->failed) {
+    /* rpcrt__json_begin() left one byte for the length. */
+    if (size < 0x80) {
+        out->data[mark - 1] = (uint8_t)size;
+        return;
+    }
+    n = (size_t)(put_varint(length, size) - length);
+    if (rpcrt__json_buffer_extend(out, n - 1) != NULL) {
         memmove(out->data + mark + n - 1, out->data + mark, size);
-        memcpy(out->data + mark - 1, bytes, n);
+        memcpy(out->data + mark - 1, length, n);
     }
 }
 
 /* -- values ---------------------------------------------------------------- */
 
-/* An integer of so many bits, or NULL and why not. */
-static const char *
-read_integer(const struct rpcrt__json_token *token, bool is_signed,
-             unsigned size, uint64_t *ret_bits)
-{
-    uint64_t max = UINT64_MAX >> (64 - size + is_signed);
-    uint64_t value = 0;
-    bool negative = false;
+struct integer {
+    uint64_t magnitude;
+    bool negative;
+};
 
-    if (!rpcrt__json_integer_parse(token->text, &negative, &value)) {
-        return "not an integer";
+/* Read the usual form of an integer: a sign, and digits that can't overflow. Returns its
+ * end, or NULL. */
+static inline const char *
+take_plain_integer(const char *at, const char *end, struct integer *ret_integer)
+{
+    struct integer integer = {.negative = at < end && *at == '-'};
+    const char *first = at + integer.negative;
+
+    at = rpcrt__digits_take(first, end, &integer.magnitude);
+    if (at == first || at - first > RPCRT__DIGITS_MAX ||
+        (*first == '0' && at - first > 1)) {
+        return NULL;
     }
-    negative = negative && value > 0;
-    if (negative ? !is_signed || value > max + 1 : value > max) {
-        return "out of range";
-    }
-    *ret_bits = negative ? 0 - value : value;
-    return NULL;
+    *ret_integer = integer;
+    return at;
 }
 
-static uint64_t
-zigzag(uint64_t bits)
+/* Read an integer in any form that a JSON number can have. */
+static bool
+read_integer(struct rpcrt__json_slice text, struct integer *ret_integer)
 {
-    return bits << 1 ^ (0 - (bits >> 63));
+    const char *end = text.data + text.size;
+
+    return take_plain_integer(text.data, end, ret_integer) == end ||
+           rpcrt__json_integer_parse(text, &ret_integer->negative,
+                                     &ret_integer->magnitude);
+}
+
+/* Add an integer or enum field. Returns false if the number is out of range. */
+__attribute__((always_inline)) static inline bool
+put_integer(const ProtobufCFieldDescriptor *field, struct integer integer,
+            struct rpcrt__json_buffer *out)
+{
+    static const uint64_t maxima[] = {
+        [PROTOBUF_C_TYPE_INT32] = INT32_MAX,
+        [PROTOBUF_C_TYPE_SINT32] = INT32_MAX,
+        [PROTOBUF_C_TYPE_SFIXED32] = INT32_MAX,
+        [PROTOBUF_C_TYPE_INT64] = INT64_MAX,
+        [PROTOBUF_C_TYPE_SINT64] = INT64_MAX,
+        [PROTOBUF_C_TYPE_SFIXED64] = INT64_MAX,
+        [PROTOBUF_C_TYPE_UINT32] = UINT32_MAX,
+        [PROTOBUF_C_TYPE_FIXED32] = UINT32_MAX,
+        [PROTOBUF_C_TYPE_UINT64] = UINT64_MAX,
+        [PROTOBUF_C_TYPE_FIXED64] = UINT64_MAX,
+        [PROTOBUF_C_TYPE_ENUM] = INT32_MAX,
+        [PROTOBUF_C_TYPE_MESSAGE] = INT32_MAX /* the key of an invalid map */};
+    ProtobufCType type = field->type;
+    uint64_t limit = maxima[type];
+    uint64_t bits = integer.magnitude;
+
+    if (integer.negative) {
+        limit = limit == INT32_MAX || limit == INT64_MAX ? limit + 1 : 0;
+        bits = 0 - bits;
+    }
+    if (integer.magnitude > limit) {
+        return false;
+    }
+    if (type == PROTOBUF_C_TYPE_SINT32 || type == PROTOBUF_C_TYPE_SINT64) {
+        bits = bits << 1 ^ (0 - (bits >> 63)); /* zigzag */
+    }
+    add_head(field->id,
+             rpcrt__fixed_size(type) != 0
+                 ? (enum rpcrt__wire_type)rpcrt__wire_types[type]
+                 : RPCRT__WIRE_VARINT,
+             bits, out);
+    return true;
+}
+
+bool
+rpcrt__json_add_plain_integer(const ProtobufCFieldDescriptor *field,
+                              struct rpcrt__json_scan *scan,
+                              struct rpcrt__json_buffer *out)
+{
+    const char *end = (const char *)scan->end;
+    bool quoted = *scan->at == '"';
+    struct integer integer;
+    const char *at =
+        take_plain_integer((const char *)scan->at + quoted, end, &integer);
+
+    if (at == NULL || at == end ||
+        !(quoted ? *at == '"' : rpcrt__json_ends_number((uint8_t)*at)) ||
+        !put_integer(field, integer, out)) {
+        return false;
+    }
+    scan->at = (const uint8_t *)at + quoted;
+    return true;
 }
 
 static const char *
@@ -136,52 +217,15 @@ add_integer(const ProtobufCFieldDescriptor *field,
             const struct rpcrt__json_token *token,
             struct rpcrt__json_buffer *out)
 {
-    uint64_t bits = 0;
-    bool is_wide = false;
-    bool is_signed = true;
-    const char *problem;
+    struct integer integer = {0, false};
 
-    switch (field->type) {
-    case PROTOBUF_C_TYPE_UINT64:
-    case PROTOBUF_C_TYPE_FIXED64:
-        is_signed = false;
-        is_wide = true;
-        break;
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_SINT64:
-    case PROTOBUF_C_TYPE_SFIXED64:
-        is_wide = true;
-        break;
-    case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_FIXED32:
-        is_signed = false;
-        break;
-    default:
-        break;
+    if (!read_integer(token->text, &integer)) {
+        return "not an integer";
     }
-    problem = read_integer(token, is_signed, is_wide ? 64 : 32, &bits);
-    if (problem != NULL) {
-        return problem;
-    }
-    switch (field->type) {
-    case PROTOBUF_C_TYPE_SFIXED32:
-    case PROTOBUF_C_TYPE_FIXED32:
-    case PROTOBUF_C_TYPE_SFIXED64:
-    case PROTOBUF_C_TYPE_FIXED64:
-        add_fixed(field->id, bits, is_wide ? 8 : 4, out);
-        break;
-    case PROTOBUF_C_TYPE_SINT32:
-    case PROTOBUF_C_TYPE_SINT64:
-        rpcrt__json_add_varint(field->id, zigzag(bits), out);
-        break;
-    default:
-        rpcrt__json_add_varint(field->id, bits, out);
-        break;
-    }
-    return NULL;
+    return put_integer(field, integer, out) ? NULL : "out of range";
 }
 
-static bool
+static inline bool
 is_word(const struct rpcrt__json_token *token, const char *word)
 {
     return token->text.size == strlen(word) &&
@@ -205,8 +249,10 @@ add_real(const ProtobufCFieldDescriptor *field,
         value = (double)INFINITY;
     } else if (token->quoted && is_word(token, "-Infinity")) {
         value = (double)-INFINITY;
-    } else if (size == 0 ||
-               rpcrt__json_number_size(token->text.data, size) != size) {
+    } else if (token->quoted
+                   ? size == 0 ||
+                         rpcrt__json_number_size(token->text.data, size) != size
+                   : rpcrt__json_starts[(uint8_t)token->text.data[0]] != '0') {
         return "not a number";
     } else if (!rpcrt__real_parse(token->text.data, size, is_float, &value)) {
         return "out of range";
@@ -214,10 +260,10 @@ add_real(const ProtobufCFieldDescriptor *field,
     if (is_float) {
         narrow = (float)value;
         memcpy(&narrow_bits, &narrow, sizeof narrow);
-        add_fixed(field->id, narrow_bits, 4, out);
+        add_head(field->id, RPCRT__WIRE_FIXED32, narrow_bits, out);
     } else {
         memcpy(&bits, &value, sizeof value);
-        add_fixed(field->id, bits, 8, out);
+        add_head(field->id, RPCRT__WIRE_FIXED64, bits, out);
     }
     return NULL;
 }
@@ -236,34 +282,59 @@ add_bool(const ProtobufCFieldDescriptor *field,
     return NULL;
 }
 
+/* Compare a text with a C string, in the order of strcmp(). */
+static int
+compare_text(struct rpcrt__json_slice text, const char *string)
+{
+    size_t size = strlen(string);
+    int order = memcmp(text.data, string, text.size < size ? text.size : size);
+
+    return order != 0 ? order : (text.size > size) - (text.size < size);
+}
+
+/* Find an enum's value by its name; NULL if there is none. */
+static const ProtobufCEnumValue *
+find_enum_value(const ProtobufCEnumDescriptor *type,
+                struct rpcrt__json_slice name)
+{
+    const ProtobufCEnumValueIndex *sorted = type->values_by_name;
+    const ProtobufCEnumValue *found = NULL;
+    unsigned low = 0, high = sorted != NULL ? type->n_value_names : 0;
+
+    /* Go on after a match, so that the first of two equal names wins. */
+    while (low < high) {
+        unsigned middle = low + (high - low) / 2;
+        int order = compare_text(name, sorted[middle].name);
+
+        if (order == 0) {
+            found = &type->values[sorted[middle].index];
+        }
+        if (order <= 0) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return found;
+}
+
 static const char *
 add_enum(const ProtobufCFieldDescriptor *field,
          const struct rpcrt__json_token *token, struct rpcrt__json_buffer *out)
 {
-    const ProtobufCEnumDescriptor *type = field->descriptor;
-    uint64_t number = 0;
-    const char *problem;
-    unsigned i;
+    const ProtobufCEnumValue *value;
 
     if (!token->quoted) {
-        problem = read_integer(token, true, 32, &number);
-        if (problem != NULL) {
-            return "neither a name nor a number of the enum";
-        }
-        rpcrt__json_add_varint(field->id, number, out);
-        return NULL;
+        return add_integer(field, token, out) == NULL
+                   ? NULL
+                   : "neither a name nor a number of the enum";
     }
-    for (i = 0; type->values_by_name != NULL && i < type->n_value_names; i++) {
-        const ProtobufCEnumValueIndex *name = &type->values_by_name[i];
-
-        if (is_word(token, name->name)) {
-            rpcrt__json_add_varint(
-                field->id, (uint64_t)(int64_t)type->values[name->index].value,
-                out);
-            return NULL;
-        }
+    value = find_enum_value(field->descriptor, token->text);
+    if (value == NULL) {
+        return rpcrt__json_no_name;
     }
-    return rpcrt__json_no_name;
+    rpcrt__json_add_varint(field->id, (uint64_t)(int64_t)value->value, out);
+    return NULL;
 }
 
 static const char *

@@ -1,6 +1,5 @@
 /*
- * Values that JSON text is turned into: fields as they stand on the wire. The
- * bytes are checked and unpacked by others.
+ * Converts single JSON values to fields in protobuf's binary format.
  */
 #ifndef RPCRT_WIRE_JSON_SCALAR_H
 #define RPCRT_WIRE_JSON_SCALAR_H
@@ -12,17 +11,29 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A value of JSON that is no object, array or null. */
+/* A JSON string, number, true or false. */
 struct rpcrt__json_token {
     struct rpcrt__json_slice text; /* decoded, without quotes */
     bool quoted;
-    bool is_key; /* of a map: everything is in quotes */
+    bool is_key; /* a map key, which is quoted whatever its type */
 };
 
-/* Add a field of any type but a message. Returns NULL, or why it cannot be; an
- * enum that does not have the name is `rpcrt__json_no_name`. */
+/* Add a field of any type but a message. Returns NULL, or the problem, which is
+ * rpcrt__json_no_name for a name that an enum lacks. */
 const char *rpcrt__json_scalar_add(const ProtobufCFieldDescriptor *field,
                                    const struct rpcrt__json_token *token,
+                                   struct rpcrt__json_buffer *out);
+
+static inline bool
+rpcrt__json_is_integer(const ProtobufCFieldDescriptor *field)
+{
+    return field->type <= PROTOBUF_C_TYPE_FIXED64;
+}
+
+/* Add an integer field straight from the text, where a string or a number was peeked.
+ * For anything but plain digits that fit the field, do nothing and return false. */
+bool rpcrt__json_add_plain_integer(const ProtobufCFieldDescriptor *field,
+                                   struct rpcrt__json_scan *scan,
                                    struct rpcrt__json_buffer *out);
 
 extern const char rpcrt__json_no_name[];
@@ -30,13 +41,14 @@ extern const char rpcrt__json_no_name[];
 /* The problem of a C string that would contain U+0000. */
 extern const char rpcrt__json_zero[];
 
-/* Add a field of type int64, int32 or enum, or one of text. */
+/* Add a field that is a varint, or a string. */
 void rpcrt__json_add_varint(uint32_t number, uint64_t value,
                             struct rpcrt__json_buffer *out);
 void rpcrt__json_add_bytes(uint32_t number, struct rpcrt__json_slice bytes,
                            struct rpcrt__json_buffer *out);
 
-/* Begin a field whose length is not known yet; returns what its end takes. */
+/* Begin a field whose length is not known yet. Returns the mark that
+ * rpcrt__json_finish() needs to fill in the length. */
 size_t rpcrt__json_begin(uint32_t number, struct rpcrt__json_buffer *out);
 void rpcrt__json_finish(size_t mark, struct rpcrt__json_buffer *out);
 

@@ -9,6 +9,12 @@
 #include <rpcrt/limits.h>
 #include <string.h>
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
+#define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
+
 bool
 rpcrt__json_refuse(struct rpcrt__json_scan *scan, const uint8_t *at,
                    const char *problem)
@@ -20,34 +26,17 @@ rpcrt__json_refuse(struct rpcrt__json_scan *scan, const uint8_t *at,
     return false;
 }
 
-static void
-skip_space(struct rpcrt__json_scan *scan)
-{
-    while (scan->at < scan->end && (*scan->at == ' ' || *scan->at == '\n' ||
-                                    *scan->at == '\r' || *scan->at == '\t')) {
-        scan->at++;
-    }
-}
-
-static bool
-is_digit(const char *at, const char *end)
-{
-    return at < end && *at >= '0' && *at <= '9';
-}
+__extension__ const char rpcrt__json_starts[256] = {
+    ['{'] = '{',         ['['] = '[', ['"'] = '"', ['-'] = '0',
+    ['0' ... '9'] = '0', ['t'] = 't', ['f'] = 'f', ['n'] = 'n'};
 
 char
-rpcrt__json_peek(struct rpcrt__json_scan *scan)
+rpcrt__json_peek_slowly(struct rpcrt__json_scan *scan)
 {
-    skip_space(scan);
-    if (scan->problem == NULL && scan->at < scan->end) {
-        char c = (char)*scan->at;
-
-        if (c == '-' || (c >= '0' && c <= '9')) {
-            return '0';
-        }
-        if (c != '\0' && strchr("{[\"tfn", c) != NULL) {
-            return c;
-        }
+    rpcrt__json_skip_space(scan);
+    if (scan->problem == NULL && scan->at < scan->end &&
+        rpcrt__json_starts[*scan->at] != '\0') {
+        return rpcrt__json_starts[*scan->at];
     }
     (void)rpcrt__json_refuse(scan, scan->at,
                              scan->at == scan->end ? "the text ends too early"
@@ -57,19 +46,11 @@ rpcrt__json_peek(struct rpcrt__json_scan *scan)
 
 /* -- objects and arrays ---------------------------------------------------- */
 
-void
-rpcrt__json_open(struct rpcrt__json_scan *scan)
-{
-    scan->at++;
-}
-
 bool
-rpcrt__json_next(struct rpcrt__json_scan *scan, char bracket, bool *first)
+rpcrt__json_next_slowly(struct rpcrt__json_scan *scan, char bracket,
+                        bool is_first)
 {
-    bool was_first = *first;
-
-    skip_space(scan);
-    *first = false;
+    rpcrt__json_skip_space(scan);
     if (scan->problem != NULL) {
         return false;
     }
@@ -80,7 +61,7 @@ rpcrt__json_next(struct rpcrt__json_scan *scan, char bracket, bool *first)
         scan->at++;
         return false;
     }
-    if (was_first) {
+    if (is_first) {
         return true;
     }
     if (*scan->at != ',') {
@@ -98,7 +79,7 @@ rpcrt__json_name(struct rpcrt__json_scan *scan,
                  struct rpcrt__json_slice *ret_name,
                  struct rpcrt__json_slice *ret_raw)
 {
-    skip_space(scan);
+    rpcrt__json_skip_space(scan);
     if (scan->at == scan->end || *scan->at != '"') {
         return rpcrt__json_refuse(scan, scan->at, "not a name in quotes");
     }
@@ -107,7 +88,7 @@ rpcrt__json_name(struct rpcrt__json_scan *scan,
         return false;
     }
     ret_raw->size = (size_t)((const char *)scan->at - ret_raw->data) - 1;
-    skip_space(scan);
+    rpcrt__json_skip_space(scan);
     if (scan->at == scan->end || *scan->at != ':') {
         return rpcrt__json_refuse(scan, scan->at, "no : behind the name");
     }
@@ -117,7 +98,7 @@ rpcrt__json_name(struct rpcrt__json_scan *scan,
 
 /* -- strings --------------------------------------------------------------- */
 
-/* Four hex digits behind \u. */
+/* Read the four hex digits of a \u escape. */
 static bool
 read_unit(struct rpcrt__json_scan *scan, const uint8_t *at, uint32_t *ret_unit)
 {
@@ -154,7 +135,7 @@ add_character(struct rpcrt__json_buffer *decoded, uint32_t c)
     rpcrt__json_buffer_add(decoded, bytes, n);
 }
 
-/* \uXXXX, or two of them that make one character; at the u. */
+/* Decode \uXXXX, or a surrogate pair of two such escapes. The scan is at the u. */
 static bool
 unescape_unicode(struct rpcrt__json_scan *scan,
                  struct rpcrt__json_buffer *decoded)
@@ -182,12 +163,13 @@ unescape_unicode(struct rpcrt__json_scan *scan,
     return true;
 }
 
-/* At the backslash. */
+/* Decode the escape at the scan's position. */
 static bool
 unescape(struct rpcrt__json_scan *scan, struct rpcrt__json_buffer *decoded)
 {
-    static const char letters[] = "\"\"\\\\//b\bf\fn\nr\rt\t";
-    size_t i;
+    static const char meanings['t' + 1] = {
+        ['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
+        ['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t'};
 
     scan->at++;
     if (scan->at == scan->end) {
@@ -196,38 +178,118 @@ unescape(struct rpcrt__json_scan *scan, struct rpcrt__json_buffer *decoded)
     if (*scan->at == 'u') {
         return unescape_unicode(scan, decoded);
     }
-    for (i = 0; letters[i] != '\0'; i += 2) {
-        if (letters[i] == (char)*scan->at) {
-            rpcrt__json_buffer_add(decoded, &letters[i + 1], 1);
-            scan->at++;
-            return true;
-        }
+    if (*scan->at >= sizeof meanings || meanings[*scan->at] == '\0') {
+        return rpcrt__json_refuse(scan, scan->at - 1, "unknown escape");
     }
-    return rpcrt__json_refuse(scan, scan->at - 1, "unknown escape");
+    rpcrt__json_buffer_add(decoded, &meanings[*scan->at++], 1);
+    return true;
 }
 
-/* Where the run of plain characters that begins here ends. */
-static const uint8_t *
-plain_end(struct rpcrt__json_scan *scan)
+/* Check whether one of eight bytes is a quote, a backslash or a control character.
+ * Subtracting n sets the top bit of an ASCII byte that is less than n. */
+static inline bool
+has_special(uint64_t word)
 {
-    const uint8_t *at = scan->at;
+    return (((word - EACH_BYTE(' ')) |
+             ((word ^ EACH_BYTE('"')) - EACH_BYTE(1)) |
+             ((word ^ EACH_BYTE('\\')) - EACH_BYTE(1))) &
+            ~word & EACH_BYTE(0x80)) != 0;
+}
 
-    while (at < scan->end && *at != '"' && *at != '\\') {
-        size_t n = rpcrt__utf8_character_size(at, (size_t)(scan->end - at));
+/* Find the first quote, backslash or control character; `end` if there is none.
+ * *ret_is_ascii tells whether all bytes before it are ASCII. The portable loops also
+ * serve the last bytes of a text, so tests reach them on every machine. */
+static inline const uint8_t *
+find_special(const uint8_t *at, const uint8_t *end, bool *ret_is_ascii)
+{
+    uint64_t high = 0;
+    uint64_t word;
 
-        if (n == 0 || *at < 0x20) {
-            (void)rpcrt__json_refuse(scan, at,
-                                     n == 0 ? "invalid UTF-8"
-                                            : "control character in a string");
-            return NULL;
+#ifdef __SSE2__
+    for (; end - at >= 16; at += 16) {
+        __m128i bytes = _mm_loadu_si128((const void *)at);
+        unsigned tops = (unsigned)_mm_movemask_epi8(bytes);
+        unsigned special = (unsigned)_mm_movemask_epi8(
+            _mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')) |
+            _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')) |
+            _mm_cmpeq_epi8(bytes, _mm_min_epu8(bytes, _mm_set1_epi8(' ' - 1))));
+
+        if (special != 0) {
+            *ret_is_ascii = (high | (tops & (special ^ (special - 1)))) == 0;
+            return at + __builtin_ctz(special);
         }
-        at += n;
+        high |= tops;
     }
-    if (at == scan->end) {
-        (void)rpcrt__json_refuse(scan, at, "the text ends too early");
-        return NULL;
+    high = high != 0 ? 0x80 : 0;
+#endif
+    for (; end - at >= 8; at += 8) {
+        memcpy(&word, at, sizeof word);
+        if (has_special(word)) {
+            break;
+        }
+        high |= word;
     }
+    for (; at < end && *at != '"' && *at != '\\' && *at >= ' '; at++) {
+        high |= *at;
+    }
+    *ret_is_ascii = (high & EACH_BYTE(0x80)) == 0;
     return at;
+}
+
+/* Check the characters from the scan's position up to the result of find_special(),
+ * which must be a quote or a backslash. */
+static bool
+check_run(struct rpcrt__json_scan *scan, const uint8_t *end, bool is_ascii)
+{
+    size_t size = (size_t)(end - scan->at);
+    size_t valid = is_ascii ? size : rpcrt__utf8_valid_size(scan->at, size);
+
+    if (valid < size) {
+        return rpcrt__json_refuse(scan, scan->at + valid, "invalid UTF-8");
+    }
+    if (end == scan->end) {
+        return rpcrt__json_refuse(scan, end, "the text ends too early");
+    }
+    return *end >= ' ' ||
+           rpcrt__json_refuse(scan, end, "control character in a string");
+}
+
+/* Decode the rest of a string whose first escape is at `end`. */
+__attribute__((noinline)) static bool
+decode_string(struct rpcrt__json_scan *scan, const uint8_t *end,
+              struct rpcrt__json_buffer *decoded,
+              struct rpcrt__json_slice *ret_string)
+{
+    struct rpcrt__json_buffer nowhere = {.failed = true};
+    struct rpcrt__json_buffer *to = decoded != NULL ? decoded : &nowhere;
+    bool is_ascii;
+
+    to->size = 0;
+    for (;;) {
+        if (end > scan->at) {
+            rpcrt__json_buffer_add(to, scan->at, (size_t)(end - scan->at));
+            scan->at = end;
+        }
+        if (*end == '"') {
+            break;
+        }
+        if (!unescape(scan, to)) {
+            return false;
+        }
+        end = scan->at;
+        if (end == scan->end || *end != '\\') {
+            end = find_special(end, scan->end, &is_ascii);
+            if (!check_run(scan, end, is_ascii)) {
+                return false;
+            }
+        }
+    }
+    scan->at++;
+    if (decoded != NULL && to->failed) {
+        return rpcrt__json_refuse(scan, scan->at, "no memory");
+    }
+    *ret_string = (struct rpcrt__json_slice){(const char *)to->data, to->size};
+    return true;
 }
 
 bool
@@ -235,42 +297,31 @@ rpcrt__json_string(struct rpcrt__json_scan *scan,
                    struct rpcrt__json_buffer *decoded,
                    struct rpcrt__json_slice *ret_string)
 {
-    struct rpcrt__json_buffer nowhere = {.failed = true};
-    struct rpcrt__json_buffer *to = decoded != NULL ? decoded : &nowhere;
     const uint8_t *start = ++scan->at;
+    bool is_ascii;
+    const uint8_t *end = find_special(start, scan->end, &is_ascii);
 
-    to->size = 0;
-    for (;;) {
-        const uint8_t *end = plain_end(scan);
-
-        if (end == NULL) {
+    if (!is_ascii || end == scan->end || *end != '"') {
+        if (!check_run(scan, end, is_ascii)) {
             return false;
         }
-        if (*end == '"' && scan->at == start) {
-            ret_string->data = (const char *)start;
-            ret_string->size = (size_t)(end - start);
-            scan->at = end + 1;
-            return true;
-        }
-        rpcrt__json_buffer_add(to, scan->at, (size_t)(end - scan->at));
-        scan->at = end;
-        if (*end == '"') {
-            break;
-        }
-        if (!unescape(scan, to)) {
-            return false;
+        if (*end == '\\') {
+            return decode_string(scan, end, decoded, ret_string);
         }
     }
-    scan->at++;
-    if (decoded != NULL && to->failed) {
-        return rpcrt__json_refuse(scan, scan->at, "no memory");
-    }
-    ret_string->data = (const char *)to->data;
-    ret_string->size = to->size;
+    *ret_string =
+        (struct rpcrt__json_slice){(const char *)start, (size_t)(end - start)};
+    scan->at = end + 1;
     return true;
 }
 
-/* -- the others ------------------------------------------------------------ */
+/* -- numbers, literals and whole values ------------------------------------ */
+
+static bool
+is_digit(const char *at, const char *end)
+{
+    return at < end && *at >= '0' && *at <= '9';
+}
 
 size_t
 rpcrt__json_number_size(const char *text, size_t size)
@@ -321,8 +372,8 @@ rpcrt__json_number(struct rpcrt__json_scan *scan,
         return rpcrt__json_refuse(scan, scan->at, "not a number");
     }
     scan->at += size;
-    /* 01, 1x and the like. */
-    if (scan->at < scan->end && strchr(",]} \n\r\t", *scan->at) == NULL) {
+    /* Reject 01 and 1x. */
+    if (scan->at < scan->end && !rpcrt__json_ends_number(*scan->at)) {
         return rpcrt__json_refuse(scan, scan->at, "not a number");
     }
     ret_number->data = text;
@@ -334,23 +385,24 @@ bool
 rpcrt__json_literal(struct rpcrt__json_scan *scan)
 {
     const char *word = *scan->at == 't'   ? "true"
-                       : *scan->at == 'f' ? "false"
+                       : *scan->at == 'f' ? "alse"
                                           : "null";
-    size_t size = strlen(word);
+    size_t size = *scan->at == 'f' ? 5 : 4;
 
+    /* The first letter is known, so the last four decide. */
     if ((size_t)(scan->end - scan->at) < size ||
-        memcmp(scan->at, word, size) != 0) {
+        memcmp(scan->at + size - 4, word, 4) != 0) {
         return rpcrt__json_refuse(scan, scan->at, "not JSON");
     }
     scan->at += size;
     return true;
 }
 
-/* A message of so many levels may have a list on each, and stand in a request that
- * has a few more. */
+/* Each level of a message may have a list, and a request may wrap the message in a few
+ * more levels. */
 #define SKIP_DEPTH_MAX 204u
 _Static_assert(SKIP_DEPTH_MAX == 2 * RPCRT_MESSAGE_DEPTH_MAX + 4,
-               "the refusal says it");
+               "update the error text");
 
 static bool
 skip(struct rpcrt__json_scan *scan, unsigned depth)
@@ -396,7 +448,7 @@ rpcrt__json_skip(struct rpcrt__json_scan *scan)
 bool
 rpcrt__json_end(struct rpcrt__json_scan *scan)
 {
-    skip_space(scan);
+    rpcrt__json_skip_space(scan);
     if (scan->problem == NULL && scan->at != scan->end) {
         return rpcrt__json_refuse(scan, scan->at, "something follows the JSON");
     }

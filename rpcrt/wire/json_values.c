@@ -1,13 +1,12 @@
 /*
- * The values of fields: one, an array of them, or a map, as they stand on the
- * wire.
+ * Parses the value of a field: a single value, an array or a map.
  */
 #include "wire/json_parse.h"
 
+#include "wire/json_keys.h"
 #include "wire/json_scalar.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* -- single values --------------------------------------------------------- */
@@ -28,16 +27,14 @@ rpcrt__json_parse_string(struct rpcrt__json_parse *parse,
     return rpcrt__json_string(&parse->scan, &parse->decoded, ret_text);
 }
 
-/* Read what is no object, array or null. */
-static bool
-take_token(struct rpcrt__json_parse *parse, struct rpcrt__json_token *token)
+/* Read the scalar that was peeked as `c`. */
+static inline bool
+take_token(struct rpcrt__json_parse *parse, char c,
+           struct rpcrt__json_token *token)
 {
-    const uint8_t *start;
-    char c = rpcrt__json_peek(&parse->scan);
+    const uint8_t *start = parse->scan.at;
 
-    token->quoted = c == '"';
-    token->is_key = false;
-    start = parse->scan.at;
+    *token = (struct rpcrt__json_token){.quoted = c == '"'};
     switch (c) {
     case '\0':
         return false;
@@ -64,7 +61,6 @@ take_token(struct rpcrt__json_parse *parse, struct rpcrt__json_token *token)
     }
 }
 
-/* Whether null is one of its values. */
 bool
 rpcrt__json_takes_null(const ProtobufCFieldDescriptor *field)
 {
@@ -99,49 +95,101 @@ refuse_scalar(struct rpcrt__json_parse *parse,
     return rpcrt__json_parse_refuse(parse, at, problem);
 }
 
-/* One value of a field. *ret_added: false if it was passed over. */
+__attribute__((noinline)) static bool
+parse_nested(struct rpcrt__json_parse *parse,
+             const ProtobufCFieldDescriptor *field, unsigned depth)
+{
+    size_t mark;
+
+    if (!rpcrt__json_parse_deeper(parse, depth)) {
+        return false;
+    }
+    mark = rpcrt__json_begin(field->id, &parse->out);
+    if (!rpcrt__json_parse_message(parse, field->descriptor, depth + 1)) {
+        return false;
+    }
+    rpcrt__json_finish(mark, &parse->out);
+    return true;
+}
+
+/* Add a token that took raw_size bytes between its quotes. Only an escape can produce
+ * U+0000, and escapes shrink, so most strings need no check. */
+static inline const char *
+add_text(const ProtobufCFieldDescriptor *field,
+         const struct rpcrt__json_token *token, size_t raw_size,
+         struct rpcrt__json_buffer *out)
+{
+    if (field->type != PROTOBUF_C_TYPE_STRING || token->text.size != raw_size) {
+        return rpcrt__json_scalar_add(field, token, out);
+    }
+    rpcrt__json_add_bytes(field->id, token->text, out);
+    return NULL;
+}
+
+/* Read the value of a string field, where a string was peeked. */
+__attribute__((noinline)) static bool
+parse_text(struct rpcrt__json_parse *parse,
+           const ProtobufCFieldDescriptor *field)
+{
+    struct rpcrt__json_token token = {.quoted = true};
+    const uint8_t *at = parse->scan.at;
+    const char *problem;
+
+    if (!rpcrt__json_string(&parse->scan, &parse->decoded, &token.text)) {
+        return false;
+    }
+    problem =
+        add_text(field, &token, (size_t)(parse->scan.at - at) - 2, &parse->out);
+    return problem == NULL || refuse_scalar(parse, field, at, problem);
+}
+
+/* Read any value but a message, which was peeked as `next`. */
+__attribute__((noinline)) static bool
+parse_scalar(struct rpcrt__json_parse *parse,
+             const ProtobufCFieldDescriptor *field, char next, bool *ret_added)
+{
+    const uint8_t *at = parse->scan.at;
+    struct rpcrt__json_token token;
+    const char *problem;
+
+    if (next == 'n' && rpcrt__json_takes_null(field)) {
+        rpcrt__json_add_varint(field->id, 0, &parse->out);
+        return rpcrt__json_literal(&parse->scan);
+    }
+    if (!take_token(parse, next, &token)) {
+        return false;
+    }
+    problem = rpcrt__json_scalar_add(field, &token, &parse->out);
+    if (problem == rpcrt__json_no_name && parse->ignore_unknown) {
+        *ret_added = false;
+        return true;
+    }
+    return problem == NULL || refuse_scalar(parse, field, at, problem);
+}
+
 bool
 rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
                         const ProtobufCFieldDescriptor *field, unsigned depth,
                         bool *ret_added)
 {
-    struct rpcrt__json_token token;
-    size_t before = parse->out.size;
-    const char *problem;
-    const uint8_t *at;
-    size_t mark;
+    char next;
 
     *ret_added = true;
-    if (rpcrt__json_parse_no_memory(parse)) {
+    if (parse->out.failed) {
         return rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
     }
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
-        if (!rpcrt__json_parse_deeper(parse, depth)) {
-            return false;
-        }
-        mark = rpcrt__json_begin(field->id, &parse->out);
-        if (!rpcrt__json_parse_message(parse, field->descriptor, depth + 1)) {
-            return false;
-        }
-        rpcrt__json_finish(mark, &parse->out);
+        return parse_nested(parse, field, depth);
+    }
+    next = rpcrt__json_peek(&parse->scan);
+    if (field->type == PROTOBUF_C_TYPE_STRING && next == '"') {
+        return parse_text(parse, field);
+    }
+    if (rpcrt__json_is_integer(field) && (next == '"' || next == '0') &&
+        rpcrt__json_add_plain_integer(field, &parse->scan, &parse->out)) {
         return true;
     }
-    if (rpcrt__json_peek(&parse->scan) == 'n' &&
-        rpcrt__json_takes_null(field)) {
-        rpcrt__json_add_varint(field->id, 0, &parse->out);
-        return rpcrt__json_literal(&parse->scan);
-    }
-    at = parse->scan.at;
-    if (!take_token(parse, &token)) {
-        return false;
-    }
-    problem = rpcrt__json_scalar_add(field, &token, &parse->out);
-    if (problem == rpcrt__json_no_name && parse->ignore_unknown) {
-        parse->out.size = before;
-        *ret_added = false;
-        return true;
-    }
-    return problem == NULL || refuse_scalar(parse, field, at, problem);
+    return parse_scalar(parse, field, next, ret_added);
 }
 
 /* -- arrays and maps ------------------------------------------------------- */
@@ -192,50 +240,7 @@ rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
     return true;
 }
 
-static int
-compare_keys(const void *left, const void *right)
-{
-    const struct rpcrt__json_slice *a = left;
-    const struct rpcrt__json_slice *b = right;
-    size_t size = a->size < b->size ? a->size : b->size;
-    int order = memcmp(a->data, b->data, size);
-
-    return order != 0 ? order : (a->size > b->size) - (a->size < b->size);
-}
-
-/* Whether a key stands twice among n entries, which are on the wire. */
-static bool
-has_same_keys(struct rpcrt__json_parse *parse, const uint8_t *entries, size_t n)
-{
-    ProtobufCAllocator *allocator = parse->out.allocator;
-    struct rpcrt__fields rest = {entries, parse->out.data + parse->out.size};
-    struct rpcrt__json_slice *keys;
-    struct rpcrt__wire_field entry;
-    struct rpcrt__wire_field key;
-    bool same = false;
-    size_t i;
-
-    keys = allocator->alloc(allocator->allocator_data, n * sizeof *keys);
-    if (keys == NULL) {
-        parse->out.failed = true;
-        return rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
-    }
-    for (i = 0; i < n && rpcrt__fields_next(&rest, &entry); i++) {
-        keys[i].data = (const char *)entry.bytes.at;
-        if (rpcrt__fields_next(&entry.bytes, &key)) {
-            keys[i].size =
-                (size_t)((const char *)entry.bytes.at - keys[i].data);
-        }
-    }
-    qsort(keys, n, sizeof *keys, compare_keys);
-    for (i = 1; i < n && !same; i++) {
-        same = compare_keys(&keys[i - 1], &keys[i]) == 0;
-    }
-    allocator->free(allocator->allocator_data, keys);
-    return same;
-}
-
-/* One member of a map as an entry. */
+/* Read one member of a map, and add it as an entry. */
 static bool
 parse_entry(struct rpcrt__json_parse *parse,
             const ProtobufCFieldDescriptor *field, unsigned depth,
@@ -255,7 +260,7 @@ parse_entry(struct rpcrt__json_parse *parse,
     at = (const uint8_t *)place->key.data - 1;
     mark = rpcrt__json_begin(field->id, &parse->out);
     parse->owner = entry;
-    problem = rpcrt__json_scalar_add(&entry->fields[0], &key, &parse->out);
+    problem = add_text(&entry->fields[0], &key, place->key.size, &parse->out);
     if (problem != NULL) {
         return refuse_scalar(parse, &entry->fields[0], at, problem);
     }
@@ -296,9 +301,9 @@ rpcrt__json_parse_map(struct rpcrt__json_parse *parse,
         return false;
     }
     rpcrt__json_parse_leave(parse);
-    if (n > 1 && !rpcrt__json_parse_no_memory(parse) &&
-        has_same_keys(parse, parse->out.data + before, n)) {
+    if (n > 1 && rpcrt__json_has_equal_keys(&parse->out, before, n)) {
         return rpcrt__json_parse_refuse(parse, start, "the same key twice");
     }
-    return true;
+    return !parse->out.failed ||
+           rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
 }

@@ -1,7 +1,8 @@
 /*
  * Memory: use a custom allocator, and set the stack size of threads. Any
  * allocation may fail. The operation then ends with RESOURCE_EXHAUSTED, and
- * nothing is lost. nng does not use this allocator.
+ * nothing is lost. nng does not use this allocator, nor do the tables that JSON and
+ * rpcrt_print() keep for each message type (see json.h).
  */
 #ifndef RPCRT_ALLOC_H
 #define RPCRT_ALLOC_H

@@ -16,8 +16,11 @@
  * --rpcrt_opt=bytes=MESSAGE.FIELD. A duplicate field or map key is rejected,
  * where others use the last value.
  *
- * These functions keep no state, and block only if your hooks do. Any thread
- * may call them.
+ * Any thread may call these functions, and they block only if your hooks do.
+ * The first conversion of a message type builds a table of its names, which
+ * later ones reuse. These tables come from malloc(), up to 32 MiB for generated
+ * code and for each struct rpcrt_types. They are freed at exit, or with the
+ * types.
  */
 #ifndef RPCRT_JSON_H
 #define RPCRT_JSON_H
@@ -66,7 +69,7 @@ struct rpcrt_json_options {
                            debug_redact; for logs */
     /* When parsing: */
     bool ignore_unknown; /* skip unknown fields and enum names */
-    /* Provides all memory, and so can limit it; NULL: malloc() and free(). */
+    /* Provides a conversion's memory, and so can limit it; NULL: malloc() and free(). */
     ProtobufCAllocator *allocator;
     /* When parsing: also accept an object or array that is encoded as JSON
      * inside a string, as AI models write them. */

@@ -108,13 +108,16 @@ check_config(void)
 static void
 check_numbers(void)
 {
+    /* So many digits that the C library has to read them. */
+    static const char text[] = "1.250000000000000000000";
     ProtobufCMessage *value;
     char *json;
 
-    cr_assert_eq(
-        rpcrt_json_parse("1.25", 4, &google__protobuf__value__descriptor,
-                         &google_protobuf_struct_proto, NULL, &value, NULL),
-        RPCRT_OK);
+    cr_assert_eq(rpcrt_json_parse(text, sizeof text - 1,
+                                  &google__protobuf__value__descriptor,
+                                  &google_protobuf_struct_proto, NULL, &value,
+                                  NULL),
+                 RPCRT_OK);
     cr_assert_eq(rpcrt_json_print(value, &google_protobuf_struct_proto, NULL,
                                   &json, NULL, NULL),
                  RPCRT_OK);

@@ -1,0 +1,238 @@
+/*
+ * The parser's fast paths, at every length and position at which they switch between
+ * vectors, words and single bytes. Each text ends where its allocation ends.
+ */
+#include <rpcrt/json.h>
+
+#include "core/real.h"
+#include "support/json.rpc.h"
+#include "wire/json_keys.h"
+
+#include <criterion/criterion.h>
+#include <inttypes.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static struct rpcrt_json_error error;
+
+/* Returns NULL if the text is rejected. */
+static void *
+parse(const char *text, const ProtobufCMessageDescriptor *type)
+{
+    size_t size = strlen(text);
+    uint8_t *copy = malloc(size);
+    ProtobufCMessage *message;
+    enum rpcrt_code code;
+
+    cr_assert_not_null(copy);
+    for (size_t i = 0; i < size; i++) {
+        copy[i] = (uint8_t)text[i];
+    }
+    code = rpcrt_json_parse((const char *)copy, size, type, &support_json_proto,
+                            NULL, &message, &error);
+    free(copy);
+    return code == RPCRT_OK ? message : NULL;
+}
+
+struct oddity {
+    const char *written;
+    const char *meaning; /* NULL: rejected */
+    const char *problem;
+};
+
+/* Put an oddity between two runs of plain characters. */
+static bool
+reads_right(const struct oddity *oddity, int before, int after)
+{
+    static const char plain[] = " !#[]~\x7f"
+                                "abcdefghijklmnopqrstuvwxyz0123456789";
+    Sample__Json__Presence *message;
+    char text[128], expected[128];
+    bool right;
+
+    (void)snprintf(text, sizeof text, "{\"word\":\"%.*s%s%.*s\"}", before,
+                   plain, oddity->written, after, plain);
+    message = parse(text, &sample__json__presence__descriptor);
+    if (message == NULL) {
+        return oddity->meaning == NULL &&
+               error.column == 10u + (unsigned)before &&
+               strstr(error.text, oddity->problem) != NULL;
+    }
+    (void)snprintf(expected, sizeof expected, "%.*s%s%.*s", before, plain,
+                   oddity->meaning != NULL ? oddity->meaning : "?", after,
+                   plain);
+    right = strcmp(message->word, expected) == 0;
+    protobuf_c_message_free_unpacked(&message->base, NULL);
+    return right;
+}
+
+Test(json_fast, every_byte_of_a_string_is_checked)
+{
+    static const struct oddity oddities[] = {
+        {"", "", NULL},
+        {"\\\"", "\"", NULL},
+        {"\\\\\\u00e4", "\\\xc3\xa4", NULL},
+        {"\xe2\x82\xac", "\xe2\x82\xac", NULL},
+        {"\x1f", NULL, "control character"},
+        {"\xa2", NULL, "invalid UTF-8"},
+        {"\xe2\x82", NULL, "invalid UTF-8"},
+        {"\\x", NULL, "unknown escape"}};
+
+    for (size_t i = 0; i < sizeof oddities / sizeof oddities[0]; i++) {
+        for (int n = 0; n < 36 * 20; n++) {
+            if (!reads_right(&oddities[i], n / 20, n % 20)) {
+                cr_assert_fail("oddity %zu after %d bytes, before %d: %s", i,
+                               n / 20, n % 20, error.text);
+            }
+        }
+    }
+}
+
+Test(json_fast, integers_of_every_length)
+{
+    static const char digits[] = "18446744073709551615";
+
+    for (int n = 0; n < 20 * 10; n++) {
+        int length = n / 10 + 1;
+        Sample__Json__Known *message;
+        char text[64];
+
+        (void)snprintf(text, sizeof text,
+                       n % 2 ? "{\"u64\":%.*s}%*s" : "{\"u64\":\"%.*s\"}%*s",
+                       length, digits, n % 10, "");
+        message = parse(text, &sample__json__known__descriptor);
+        cr_assert_not_null(message, "%s", error.text);
+        cr_assert_eq(message->u64->value, strtoull(text + 8 - n % 2, NULL, 10),
+                     "%s", text);
+        protobuf_c_message_free_unpacked(&message->base, NULL);
+        /* The neighbours of the digits in ASCII are no digits. */
+        text[7 - n % 2 + length] = n % 4 < 2 ? '/' : ':';
+        cr_assert_null(parse(text, &sample__json__known__descriptor), "%s",
+                       text);
+    }
+}
+
+static uint64_t
+next_random(uint64_t *state)
+{
+    *state = *state * UINT64_C(6364136223846793005) + 1442695040888963407u;
+    return *state ^ *state >> 32;
+}
+
+static void
+compare_with_libc(const char *text)
+{
+    for (int is_float = 0; is_float < 2; is_float++) {
+        double expected =
+            is_float ? (double)strtof(text, NULL) : strtod(text, NULL);
+        double value = expected;
+
+        if (rpcrt__real_parse(text, strlen(text), is_float, &value) ==
+                (isinf(expected) != 0) ||
+            value != expected || !signbit(value) != !signbit(expected)) {
+            cr_assert_fail("%s gives %a, not %a", text, value, expected);
+        }
+    }
+}
+
+Test(json_fast, reals_are_rounded_as_the_c_library_rounds)
+{
+    static const char *const texts[] = {"-0",
+                                        "-0.0e5",
+                                        "0.000000000000000000000000001",
+                                        "9999999999999999999e27",
+                                        "1e-27",
+                                        "1e-28",
+                                        "1e28",
+                                        "18446744073709551616",
+                                        "3.4028235677973366e38",
+                                        "3.4028235677973367e38",
+                                        "1e00001",
+                                        "1e18446744073709551617",
+                                        "1.5E+3",
+                                        "1.",
+                                        "1e",
+                                        "1.2.3"};
+    uint64_t state = 1;
+    char text[64];
+
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        compare_with_libc(texts[i]);
+    }
+    for (int i = 0; i < 5000; i++) {
+        uint64_t bits = next_random(&state);
+        /* Halfway between two floats, and between two doubles. */
+        uint64_t float_tie = (bits >> 39 | 1u << 24 | 1) << i % 38;
+        uint64_t double_tie = (bits >> 10 | UINT64_C(1) << 53 | 1) << i % 9;
+
+        (void)snprintf(text, sizeof text, "%" PRIu64 "e%d", bits >> i % 64,
+                       i % 61 - 30);
+        compare_with_libc(text);
+        (void)snprintf(text, sizeof text, "%.*g", i % 19 + 1,
+                       -ldexp((double)float_tie, -60));
+        compare_with_libc(text);
+        (void)snprintf(text, sizeof text, "%" PRIu64 "e%d", bits >> 1,
+                       i % 55 - 27);
+        compare_with_libc(text);
+        for (uint64_t step = 0; step < 3; step++) {
+            (void)snprintf(text, sizeof text, "%" PRIu64, float_tie + step - 1);
+            compare_with_libc(text);
+            (void)snprintf(text, sizeof text, "%" PRIu64 ".%02d",
+                           double_tie - (step == 0),
+                           step == 0 ? 99 : (int)step - 1);
+            compare_with_libc(text);
+        }
+    }
+}
+
+/* Parse a map with n keys, and check that each key is found when it is repeated. */
+static void
+check_keys(char keys[][8], size_t n)
+{
+    char text[2048] = "{\"sizes\":{\"\":1";
+    size_t size = strlen(text);
+    ProtobufCMessage *message;
+
+    for (size_t i = 0; i < n; i++) {
+        size += (size_t)snprintf(text + size, sizeof text - size, ",\"%s\":1",
+                                 keys[i]);
+    }
+    (void)snprintf(text + size, sizeof text - size, "}}");
+    message = parse(text, &sample__json__maps__descriptor);
+    cr_assert_not_null(message, "%s", error.text);
+    protobuf_c_message_free_unpacked(message, NULL);
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(text + size, sizeof text - size, ",\"%s\":5}}", keys[i]);
+        cr_assert_null(parse(text, &sample__json__maps__descriptor));
+        cr_assert_not_null(strstr(error.text, "the same key twice"));
+    }
+}
+
+Test(json_fast, duplicate_keys_are_found_even_if_all_hashes_collide)
+{
+    enum { N_KEYS = 64 };
+    char keys[N_KEYS][8];
+    unsigned candidate = 0;
+
+    for (size_t i = 0; i < N_KEYS; i++) {
+        (void)snprintf(keys[i], sizeof keys[i], "%zu", i * i * i);
+    }
+    for (size_t n = 14; n < 18; n++) {
+        check_keys(keys, n);
+    }
+    check_keys(keys, N_KEYS);
+    /* These keys all want the table's last slot. */
+    for (size_t i = 0; i < N_KEYS; i++) {
+        char wire[16] = "\x0a\x07";
+
+        do {
+            (void)snprintf(wire + 2, sizeof wire - 2, "%07u", candidate++);
+        } while (rpcrt__json_key_hash((struct rpcrt__json_slice){wire, 9}) >>
+                     23 !=
+                 511);
+        memcpy(keys[i], wire + 2, sizeof keys[i]);
+    }
+    check_keys(keys, N_KEYS);
+}
