@@ -11,6 +11,8 @@
 #include "core/timer.h"
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 /* Smaller blocks come from malloc() quickly, and larger ones are too rare. */
 #define SIZE_MIN_BITS 12
@@ -64,6 +66,13 @@ shelf_for(size_t size, size_t *ret_room)
     step = ((size_t)1 << bits) / 4;
     *ret_room = (size + step - 1) / step * step;
     return &blocks.shelves[(bits - SIZE_MIN_BITS) * 4 + *ret_room / step - 5];
+}
+
+/* Return the size of a shelf's blocks. */
+static size_t
+room_of(unsigned shelf)
+{
+    return ((size_t)1 << (SIZE_MIN_BITS + shelf / 4)) / 4 * (shelf % 4 + 5);
 }
 
 /* [locked] */
@@ -179,12 +188,21 @@ cut(struct shelf *shelf, size_t room, bool all)
     return rest;
 }
 
+/* Free idle blocks of `room` bytes, and return their pages to the system. malloc() would
+ * keep the pages, and an idle process would stay larger because of this cache. */
 static void
-free_all(struct block *block)
+free_all(struct block *block, size_t room)
 {
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+
     while (block != NULL) {
         struct block *next = block->next;
+        size_t before = page - (uintptr_t)block % page;
 
+        if (before + page <= room) {
+            (void)madvise((char *)block + before, (room - before) / page * page,
+                          MADV_DONTNEED);
+        }
         free(block);
         block = next;
     }
@@ -202,16 +220,13 @@ give_back(void *unused, uint64_t now_ns)
         return rpcrt__now_ns() + LOOK_NS;
     }
     for (unsigned i = 0; i < N_SHELVES; i++) {
-        size_t step = ((size_t)1 << (SIZE_MIN_BITS + i / 4)) / 4;
-
-        idle[i] =
-            cut(&blocks.shelves[i], (i % 4 + 5) * step, now_ns == RPCRT__NEVER);
+        idle[i] = cut(&blocks.shelves[i], room_of(i), now_ns == RPCRT__NEVER);
     }
     watched = blocks.kept > 0;
     blocks.watched = watched;
     pthread_mutex_unlock(&blocks.lock);
     for (unsigned i = 0; i < N_SHELVES; i++) {
-        free_all(idle[i]);
+        free_all(idle[i], room_of(i));
     }
     return watched ? now_ns + LOOK_NS : RPCRT__NEVER;
 }

@@ -10,7 +10,7 @@
 #include <stddef.h>
 
 /* Kept at the most, of the whole process. */
-#define RPCRT__BLOCKS_KEPT_MAX ((size_t)8 << 20)
+#define RPCRT__BLOCKS_KEPT_MAX ((size_t)64 << 20)
 
 /* Memory as malloc() gives it, of any size above 0. */
 void *rpcrt__block_alloc(size_t size);

@@ -33,7 +33,7 @@ import cliffs
 RUNS = 9
 RUN_S = 0.05
 # How many times as much ten times as much may cost; the same for what should not grow; and
-# for messages that take more memory than the 8 MiB that a process keeps for the next one:
+# for messages that take more memory than the 64 MiB that a process keeps for the next one:
 # the system clears the pages of the rest each time, which makes a step.
 MOST = 15.0
 MOST_FLAT = 2.0

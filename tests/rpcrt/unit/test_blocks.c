@@ -11,8 +11,10 @@
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <time.h>
+#include <unistd.h>
 
 #define SIZE ((size_t)100000)
 
@@ -76,12 +78,13 @@ Test(blocks, each_size_has_all_its_bytes)
 
 Test(blocks, few_are_kept)
 {
-    void *blocks[200];
+    enum { N_BLOCKS = 2 * RPCRT__BLOCKS_KEPT_MAX / SIZE };
+    void *blocks[N_BLOCKS];
 
-    for (size_t i = 0; i < 200; i++) {
+    for (size_t i = 0; i < N_BLOCKS; i++) {
         blocks[i] = rpcrt__block_alloc(SIZE);
     }
-    for (size_t i = 0; i < 200; i++) {
+    for (size_t i = 0; i < N_BLOCKS; i++) {
         rpcrt__block_free(blocks[i], SIZE);
     }
     cr_expect_leq(rpcrt__blocks_kept(), RPCRT__BLOCKS_KEPT_MAX);
@@ -97,6 +100,26 @@ Test(blocks, go_back_when_nobody_needs_them)
     while (rpcrt__blocks_kept() > 0) {
         (void)nanosleep(&pause, NULL);
     }
+}
+
+/* The blocks lie between others, where malloc() can't release them. */
+Test(blocks, idle_ones_return_their_pages)
+{
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t size = 4 * page;
+    void *before = malloc(size);
+    char *block = rpcrt__block_alloc(size);
+    void *after = malloc(size);
+    char *middle = block + 2 * page - (uintptr_t)block % page;
+    unsigned char resident = 1;
+
+    cr_assert_not_null(block);
+    rpcrt__block_free(memset(block, 1, size), size);
+    while (mincore(middle, page, &resident) == 0 && (resident & 1) != 0) {
+        (void)nanosleep(&(struct timespec){.tv_nsec = 10000000}, NULL);
+    }
+    free(before);
+    free(after);
 }
 
 static long
