@@ -47,14 +47,14 @@ http_buffer_reserve(struct http_buffer *buffer, size_t size)
         while (room < used + size) {
             room *= 2;
         }
-        larger = rpcrt__alloc(room);
+        larger = rpcrt__alloc_large(room);
         if (larger == NULL) {
             return NULL;
         }
         if (used > 0) {
             memcpy(larger, buffer->bytes + buffer->from, used);
         }
-        rpcrt__free(buffer->bytes);
+        rpcrt__free_large(buffer->bytes, buffer->room);
         buffer->bytes = larger;
         buffer->room = room;
     }
@@ -100,7 +100,7 @@ http_buffer_clear(struct http_buffer *buffer)
 void
 http_buffer_free(struct http_buffer *buffer)
 {
-    rpcrt__free(buffer->bytes);
+    rpcrt__free_large(buffer->bytes, buffer->room);
     *buffer = (struct http_buffer){.bytes = NULL};
 }
 

@@ -95,6 +95,8 @@ resize(void *block, size_t size, void *arg)
 #define RESETS_MAX 20000u
 #define RESETS_A_SECOND 5000u
 
+#define FRAME_HEAD_SIZE 9u
+
 /* From 1.67 on, nghttp2 also ends a connection after too many frames for streams
  * that were reset: the headers and trailers of an answer that comes too late.
  * Weak, because the program may run with another version than it was built with. */
@@ -128,6 +130,33 @@ on_send(nghttp2_session *session, const uint8_t *bytes, size_t size, int flags,
     return http_buffer_add(&conn->out, bytes, size)
                ? (ssize_t)size
                : NGHTTP2_ERR_CALLBACK_FAILURE;
+}
+
+int
+http_h2_send_data(struct http_conn *conn, const uint8_t *head,
+                  struct http_buffer *body, size_t size)
+{
+    size_t waiting = http_buffer_size(&conn->out);
+    size_t room = FRAME_HEAD_SIZE + size;
+    uint8_t *at;
+
+    if (waiting >= HTTP_OUT_SIZE) {
+        return NGHTTP2_ERR_WOULDBLOCK;
+    }
+    /* A large body will fill the output. Grow it in one step, because each step copies. */
+    if (http_buffer_size(body) > HTTP_WINDOW / 2 &&
+        conn->out.room <= HTTP_OUT_SIZE) {
+        room += HTTP_OUT_SIZE - waiting;
+    }
+    at = http_buffer_reserve(&conn->out, room);
+    if (at == NULL) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+    memcpy(at, head, FRAME_HEAD_SIZE);
+    memcpy(at + FRAME_HEAD_SIZE, http_buffer_at(body), size);
+    http_buffer_extend(&conn->out, FRAME_HEAD_SIZE + size);
+    http_buffer_drop(body, size);
+    return 0;
 }
 
 static int

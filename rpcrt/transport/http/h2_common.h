@@ -17,7 +17,7 @@ struct http_h2_side {
     nghttp2_on_stream_close_callback on_stream_close;
     nghttp2_before_frame_send_callback before_frame_send; /* or NULL */
     nghttp2_on_frame_send_callback on_frame_send;         /* or NULL */
-    nghttp2_send_data_callback send_data;                 /* or NULL */
+    nghttp2_send_data_callback send_data; /* calls http_h2_send_data() */
     uint32_t stream_window;
     int32_t conn_window;
 };
@@ -44,6 +44,12 @@ RPCRT_MUST_CHECK bool http_h2_start(struct http_conn *conn,
                                     size_t n_settings);
 void http_h2_stop(struct http_conn *conn);
 bool http_h2_ping(struct http_conn *conn);
+
+/* Move `size` bytes of `body` to the connection's output, after the DATA frame's `head`.
+ * The bytes bypass nghttp2's buffer, which saves a copy and leaves most of its pages
+ * untouched. Returns the result for nghttp2's send_data callback. */
+int http_h2_send_data(struct http_conn *conn, const uint8_t *head,
+                      struct http_buffer *body, size_t size);
 
 /* Our settings were acknowledged. */
 void http_h2_answered(struct http_conn *conn);

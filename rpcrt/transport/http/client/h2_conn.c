@@ -269,7 +269,9 @@ widen(struct http_request *request)
                size < CONN_WINDOW ? (int32_t)size : CONN_WINDOW) == 0;
 }
 
+/* Tell nghttp2 the size of the next DATA frame. send_out() writes it. */
 static ssize_t
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type is nghttp2's */
 read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes, size_t room,
          uint32_t *flags, nghttp2_data_source *source, void *arg)
 {
@@ -278,23 +280,37 @@ read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes, size_t room,
 
     (void)session;
     (void)stream;
+    (void)bytes;
     (void)arg;
     if (!widen(request)) {
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
     size = size < room ? size : room;
     if (size > 0) {
-        memcpy(bytes, http_buffer_at(&request->out), size);
-        http_buffer_drop(&request->out, size);
-        http_request_drained(request);
+        *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     }
-    if (request->ended && http_buffer_size(&request->out) == 0) {
+    if (request->ended && http_buffer_size(&request->out) == size) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     } else if (size == 0) {
         request->waits = true;
         return NGHTTP2_ERR_DEFERRED;
     }
     return (ssize_t)size;
+}
+
+static int
+send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
+         size_t size, nghttp2_data_source *source, void *arg)
+{
+    struct http_request *request = source->ptr;
+    int rc = http_h2_send_data(arg, head, &request->out, size);
+
+    (void)session;
+    (void)frame;
+    if (rc == 0) {
+        http_request_drained(request);
+    }
+    return rc;
 }
 
 bool
@@ -523,6 +539,7 @@ start(struct http_conn *conn)
                                                  before_frame_send,
                                              .on_data = on_data,
                                              .on_stream_close = on_stream_close,
+                                             .send_data = send_out,
                                              .stream_window = STREAM_WINDOW,
                                              .conn_window = CONN_WINDOW};
     const nghttp2_settings_entry settings[] = {

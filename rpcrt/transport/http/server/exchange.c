@@ -701,7 +701,8 @@ http_exchange_drained(struct http_exchange *exchange)
     if (!exchange->full && http_exchange_lasts(exchange)) {
         http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
     }
-    if (exchange->full && http_buffer_size(&exchange->out) <= HTTP_WINDOW / 2) {
+    /* An earlier refill would have to move the remaining bytes. */
+    if (exchange->full && http_buffer_size(&exchange->out) == 0) {
         exchange->full = false;
         conn->asks = true;
         server_of(exchange)->room(conn->session, exchange->by_call.id);

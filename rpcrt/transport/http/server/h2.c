@@ -15,7 +15,6 @@
 #define CONN_WINDOW (16 << 20)
 /* Queued frames above which no more requests are read. */
 #define QUEUE_MAX 10000u
-#define FRAME_HEAD_SIZE 9u
 
 /* The PING whose acknowledgement proves that the client has read the GOAWAY. */
 static const uint8_t leaving_mark[8] = {'l', 'e', 'a', 'v', 'i', 'n', 'g', 0};
@@ -210,8 +209,7 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
 
 /* -- answers --------------------------------------------------------------- */
 
-/* nghttp2 asks how much follows in the body. The bytes bypass its buffer, most
- * of which then stays untouched and takes no memory. */
+/* Tell nghttp2 the size of the next DATA frame. send_out() writes it. */
 static ssize_t
 /* NOLINTNEXTLINE(readability-non-const-parameter): the type is nghttp2's */
 read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes, size_t room,
@@ -251,21 +249,13 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
 {
     struct http_exchange *exchange = source->ptr;
     struct http_inbound *conn = arg;
-    uint8_t *at;
+    int rc = http_h2_send_data(&conn->base, head, &exchange->out, size);
 
     (void)session;
     (void)frame;
-    if (http_buffer_size(&conn->base.out) >= HTTP_OUT_SIZE) {
-        return NGHTTP2_ERR_WOULDBLOCK;
+    if (rc != 0) {
+        return rc;
     }
-    at = http_buffer_reserve(&conn->base.out, FRAME_HEAD_SIZE + size);
-    if (at == NULL) {
-        return NGHTTP2_ERR_CALLBACK_FAILURE;
-    }
-    memcpy(at, head, FRAME_HEAD_SIZE);
-    memcpy(at + FRAME_HEAD_SIZE, http_buffer_at(&exchange->out), size);
-    http_buffer_extend(&conn->base.out, FRAME_HEAD_SIZE + size);
-    http_buffer_drop(&exchange->out, size);
     if (http_buffer_size(&exchange->out) > 0) {
         exchange->moved_ns = rpcrt__now_ns(); /* the rest may have to wait */
     }
