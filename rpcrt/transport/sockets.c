@@ -127,9 +127,15 @@ rpcrt__unix_listen(const char *name, bool abstract, mode_t mode)
     struct sockaddr_un address;
     socklen_t size;
     int fd = unix_socket(name, abstract, &address, &size);
-    bool bound = fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0;
+    bool bound;
     int error;
 
+    /* bind() creates the file with the socket's mode, less the umask. chmod() alone comes too late:
+     * a connect() may pass the permission check before it, and finish after listen(). */
+    if (fd >= 0 && !abstract && mode != 0) {
+        (void)fchmod(fd, mode);
+    }
+    bound = fd >= 0 && bind(fd, (struct sockaddr *)&address, size) == 0;
     if (!bound && !abstract && errno == EADDRINUSE) {
         remove_if_stale(name);
         bound = bind(fd, (struct sockaddr *)&address, size) == 0;
