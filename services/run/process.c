@@ -75,7 +75,9 @@ become(const struct paths *paths, int out, pid_t parent)
     if (put_file("/dev/null", O_RDONLY, STDIN_FILENO) &&
         dup2(out, STDOUT_FILENO) == STDOUT_FILENO &&
         put_file(paths->log, O_WRONLY | O_CREAT | O_APPEND, STDERR_FILENO)) {
+#ifdef SYS_close_range /* since Linux 5.9 */
         (void)syscall(SYS_close_range, STDERR_FILENO + 1, ~0u, 0);
+#endif
         (void)execv("/bin/sh", arguments);
     }
 }
