@@ -215,6 +215,13 @@ for source in nng-1.5.2 nng.tar.gz flat.tar; do
     [ -f "$dir/source/tree/include/nng/nng.h" ] || fail "$source is not unpacked"
 done
 
+claim="nng's releases"
+fake_nng nng-1.7.2 1 7 2
+NNG_SOURCE=$dir/nng-1.7.2 sh rpcrt/transport/nng/source.sh "$dir/source" >"$out" 2>&1 || fail '1.7.2 is refused'
+fake_nng nng-1.5.1 1 5 1
+refused env NNG_SOURCE="$dir/nng-1.5.1" sh rpcrt/transport/nng/source.sh "$dir/source"
+says 'is nng 1\.5\.1; rpcrt needs 1\.5\.2 to '
+
 claim='LLHTTP_SOURCE'
 for file in src/api.c src/http.c src/llhttp.c include/llhttp.h LICENSE-MIT; do
     put "llhttp-9/$file" "${file##*/}"

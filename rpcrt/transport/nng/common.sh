@@ -1,11 +1,11 @@
 # Shell functions for source.sh and build.sh, which set $log, and for rpcrt/dependencies.sh.
 # shellcheck shell=sh disable=SC2154,SC2034
 
-# The releases of nng that rpcrt accepts.
-versions='1.5.2, or 1.10 to 1.12'
+# The releases of nng that rpcrt accepts. nng.h lags behind in some: 1.9.0 calls itself 1.8.0.
+versions='1.5.2 to 1.12'
 is_accepted() {
     case $1 in
-    1.5.2 | 1.1[012].*) ;;
+    1.5.2 | 1.6.0 | 1.7.[0-3] | 1.[89].0 | 1.1[012].*) ;;
     *) return 1 ;;
     esac
 }
