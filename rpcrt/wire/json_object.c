@@ -48,12 +48,12 @@ warn_ignored(struct rpcrt__json_parse *parse,
     }
 }
 
-/* An open object. It has a bit set in parse->seen: a bit for each field that was
- * named, and then a bit for each word of the struct, which is set at the case of each
- * oneof that has a value. */
+/* An open object. Its bit set has a bit for each field that was named, and then a bit
+ * for each word of the struct, which is set at the case of each oneof with a value. */
 struct object {
     const struct rpcrt__json_type *type;
-    size_t base; /* the offset of its bit set; parse->seen may move */
+    uint64_t bits[4]; /* the first bits of the set */
+    size_t base;      /* where the others are in parse->seen, which may move */
     unsigned depth;
     uint32_t expected; /* the index of the field that is likely to come next */
     bool in_any;
@@ -65,18 +65,28 @@ oneof_bit(const ProtobufCMessageDescriptor *descriptor, size_t case_offset)
     return descriptor->n_fields + case_offset / sizeof(uint32_t);
 }
 
-static bool
+#define LOCAL_BITS (8 * sizeof(((struct object *)NULL)->bits))
+
+static inline bool
 has_bit(const struct rpcrt__json_parse *parse, const struct object *object,
         size_t bit)
 {
-    return (parse->seen.data[object->base + bit / 8] >> bit % 8 & 1) != 0;
+    return bit < LOCAL_BITS
+               ? (object->bits[bit / 64] >> bit % 64 & 1) != 0
+               : (parse->seen.data[object->base + (bit - LOCAL_BITS) / 8] >>
+                      bit % 8 &
+                  1) != 0;
 }
 
-static void
-set_bit(struct rpcrt__json_parse *parse, const struct object *object,
-        size_t bit)
+static inline void
+set_bit(struct rpcrt__json_parse *parse, struct object *object, size_t bit)
 {
-    parse->seen.data[object->base + bit / 8] |= (uint8_t)(1u << bit % 8);
+    if (bit < LOCAL_BITS) {
+        object->bits[bit / 64] |= UINT64_C(1) << bit % 64;
+    } else {
+        parse->seen.data[object->base + (bit - LOCAL_BITS) / 8] |=
+            (uint8_t)(1u << bit % 8);
+    }
 }
 
 /* Read a field's map, array or single value. */
@@ -143,7 +153,7 @@ parse_quoted(struct rpcrt__json_parse *parse,
 
 /* Read the value of field `index`, whose name begins at name_at. */
 static inline bool
-parse_field(struct rpcrt__json_parse *parse, const struct object *object,
+parse_field(struct rpcrt__json_parse *parse, struct object *object,
             uint32_t index, const uint8_t *name_at)
 {
     const ProtobufCMessageDescriptor *descriptor = object->type->descriptor;
@@ -191,6 +201,19 @@ rpcrt__json_is_type_name(struct rpcrt__json_slice name)
     return name.size == 5 && memcmp(name.data, "@type", 5) == 0;
 }
 
+/* Compare two short texts without a call. */
+static inline bool
+are_equal(const uint8_t *a, const char *b, size_t size)
+{
+    if (size < 4 || size > 16) {
+        return memcmp(a, b, size) == 0;
+    }
+    return size < 8 ? memcmp(a, b, 4) == 0 &&
+                          memcmp(a + size - 4, b + size - 4, 4) == 0
+                    : memcmp(a, b, 8) == 0 &&
+                          memcmp(a + size - 8, b + size - 8, 8) == 0;
+}
+
 /* Skip the next member's name and colon if they are those of the expected field. Most
  * writers send fields in order, and then no name has to be scanned or looked up. */
 static inline bool
@@ -205,8 +228,7 @@ take_expected(struct rpcrt__json_scan *scan, const struct object *object)
     field = &object->type->fields[object->expected];
     size = field->json_name.size + 3;
     if (!field->owns_name || (size_t)(scan->end - scan->at) < size ||
-        scan->at[size - 1] != ':' ||
-        memcmp(scan->at, field->json_name.data - 1, size) != 0) {
+        !are_equal(scan->at, field->json_name.data - 1, size)) {
         return false;
     }
     scan->at += size;
@@ -277,18 +299,21 @@ rpcrt__json_parse_object(struct rpcrt__json_parse *parse,
                             .base = parse->seen.size,
                             .depth = depth,
                             .in_any = in_any};
-    size_t size =
-        oneof_bit(type->descriptor, type->descriptor->sizeof_message) / 8 + 1;
-    uint8_t *bits;
+    size_t n_bits =
+        oneof_bit(type->descriptor, type->descriptor->sizeof_message);
 
     if (!rpcrt__json_parse_bracket(parse, '{')) {
         return false;
     }
-    bits = rpcrt__json_buffer_extend(&parse->seen, size);
-    if (bits == NULL) {
-        return rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
+    if (n_bits > LOCAL_BITS) {
+        size_t size = (n_bits - LOCAL_BITS + 7) / 8;
+        uint8_t *bits = rpcrt__json_buffer_extend(&parse->seen, size);
+
+        if (bits == NULL) {
+            return rpcrt__json_parse_refuse(parse, parse->scan.at, "no memory");
+        }
+        memset(bits, 0, size);
     }
-    memset(bits, 0, size);
     if (!parse_members(parse, &object)) {
         return false;
     }

@@ -253,15 +253,14 @@ json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
 
 /* -- messages -------------------------------------------------------------- */
 
-bool
-rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
-                          const ProtobufCMessageDescriptor *descriptor,
-                          unsigned depth)
+/* Read a message that has no table, or that may have a form of its own. */
+__attribute__((noinline)) static bool
+parse_special(struct rpcrt__json_parse *parse,
+              const ProtobufCMessageDescriptor *descriptor,
+              const struct rpcrt__json_type *type, unsigned depth)
 {
-    const struct rpcrt__json_type *type;
     bool added;
 
-    type = rpcrt__json_type_get(&parse->schema, descriptor);
     if (type == NULL) {
         parse->code = RPCRT_NOT_FOUND;
         return rpcrt__json_parse_refuse(
@@ -292,6 +291,19 @@ rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
     default:
         return rpcrt__json_parse_object(parse, type, false, depth);
     }
+}
+
+bool
+rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
+                          const ProtobufCMessageDescriptor *descriptor,
+                          unsigned depth)
+{
+    const struct rpcrt__json_type *type =
+        rpcrt__json_type_get(&parse->schema, descriptor);
+
+    return type != NULL && type->kind == RPCRT__JSON_ORDINARY
+               ? rpcrt__json_parse_object(parse, type, false, depth)
+               : parse_special(parse, descriptor, type, depth);
 }
 
 /* -- what is wrong, and where ---------------------------------------------- */

@@ -29,7 +29,8 @@ struct rpcrt__json_parse {
     struct rpcrt__json_schema schema;
     struct rpcrt__json_buffer out;     /* the message's bytes so far */
     struct rpcrt__json_buffer decoded; /* the last string */
-    struct rpcrt__json_buffer seen;    /* bit sets of the open objects */
+    struct rpcrt__json_buffer
+        seen; /* bit sets of open objects with many fields */
     unsigned n_places;
     const ProtobufCMessageDescriptor *owner; /* of the field being read */
     bool ignore_unknown;
@@ -87,7 +88,18 @@ bool rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
 /* -- json_values.c: fields ------------------------------------------------- */
 
 /* Skip the opening bracket that must come next. */
-bool rpcrt__json_parse_bracket(struct rpcrt__json_parse *parse, char bracket);
+static inline bool
+rpcrt__json_parse_bracket(struct rpcrt__json_parse *parse, char bracket)
+{
+    if (rpcrt__json_peek(&parse->scan) != bracket) {
+        (void)rpcrt__json_parse_refuse(parse, parse->scan.at,
+                                       bracket == '{' ? "not an object"
+                                                      : "not an array");
+        return false;
+    }
+    rpcrt__json_open(&parse->scan);
+    return true;
+}
 
 /* Read the string that must come next. ret_at receives its position. */
 bool rpcrt__json_parse_string(struct rpcrt__json_parse *parse,

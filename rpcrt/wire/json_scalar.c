@@ -5,119 +5,14 @@
 
 #include "core/digits.h"
 #include "core/real.h"
-#include "wire/fields.h"
 #include "wire/json_forms.h"
-#include "wire/wire_types.h"
 
 #include <math.h>
 #include <rpcrt/pack.h>
 #include <string.h>
 
-#define VARINT_MAX 10
-/* A tag, and a number or a length. */
-#define HEAD_MAX (5 + VARINT_MAX)
-
 const char rpcrt__json_no_name[] = "no such name in the enum";
 const char rpcrt__json_zero[] = "U+0000 in a string";
-
-/* -- the wire -------------------------------------------------------------- */
-
-static inline uint8_t *
-put_varint(uint8_t *at, uint64_t value)
-{
-    for (; value >= 0x80; value >>= 7) {
-        *at++ = (uint8_t)(value | 0x80);
-    }
-    *at++ = (uint8_t)value;
-    return at;
-}
-
-/* Write a tag, and a number or a length. Returns how many bytes that took. */
-static inline size_t
-put_head(uint8_t head[HEAD_MAX], uint32_t number, enum rpcrt__wire_type type,
-         uint64_t value)
-{
-    uint8_t *at = put_varint(head, (uint64_t)number << 3 | type);
-
-    if (type != RPCRT__WIRE_FIXED32 && type != RPCRT__WIRE_FIXED64) {
-        return (size_t)(put_varint(at, value) - head);
-    }
-#pragma GCC unroll 8
-    for (unsigned i = 0; i < 8; i++) {
-        at[i] = (uint8_t)(value >> (8 * i));
-    }
-    return (size_t)(at - head) + (type == RPCRT__WIRE_FIXED64 ? 8 : 4);
-}
-
-/* Near the end of the buffer, grow it only if the exact size needs that: the buffer
- * counts towards a call's memory limit. */
-__attribute__((noinline)) static void
-add_head_exactly(uint32_t number, enum rpcrt__wire_type type, uint64_t value,
-                 struct rpcrt__json_buffer *out)
-{
-    uint8_t head[HEAD_MAX];
-
-    rpcrt__json_buffer_add(out, head, put_head(head, number, type, value));
-}
-
-static inline void
-add_head(uint32_t number, enum rpcrt__wire_type type, uint64_t value,
-         struct rpcrt__json_buffer *out)
-{
-    size_t size = out->size;
-
-    if (out->capacity - size >= HEAD_MAX) {
-        out->size = size + put_head(out->data + size, number, type, value);
-    } else {
-        add_head_exactly(number, type, value, out);
-    }
-}
-
-void
-rpcrt__json_add_varint(uint32_t number, uint64_t value,
-                       struct rpcrt__json_buffer *out)
-{
-    add_head(number, RPCRT__WIRE_VARINT, value, out);
-}
-
-void
-rpcrt__json_add_bytes(uint32_t number, struct rpcrt__json_slice bytes,
-                      struct rpcrt__json_buffer *out)
-{
-    add_head(number, RPCRT__WIRE_BYTES, bytes.size, out);
-    rpcrt__json_buffer_add(out, bytes.data, bytes.size);
-}
-
-size_t
-rpcrt__json_begin(uint32_t number, struct rpcrt__json_buffer *out)
-{
-    add_head(number, RPCRT__WIRE_BYTES, 0, out);
-    return out->size;
-}
-
-void
-rpcrt__json_finish(size_t mark, struct rpcrt__json_buffer *out)
-{
-    size_t size = out->size - mark;
-    uint8_t length[VARINT_MAX];
-    size_t n;
-
-    if (out->failed) {
-        return;
-    }
-    /* rpcrt__json_begin() left one byte for the length. */
-    if (size < 0x80) {
-        out->data[mark - 1] = (uint8_t)size;
-        return;
-    }
-    n = (size_t)(put_varint(length, size) - length);
-    if (rpcrt__json_buffer_extend(out, n - 1) != NULL) {
-        memmove(out->data + mark + n - 1, out->data + mark, size);
-        memcpy(out->data + mark - 1, length, n);
-    }
-}
-
-/* -- values ---------------------------------------------------------------- */
 
 struct integer {
     uint64_t magnitude;
@@ -126,7 +21,7 @@ struct integer {
 
 /* Read the usual form of an integer: a sign, and digits that can't overflow. Returns its
  * end, or NULL. */
-static inline const char *
+__attribute__((always_inline)) static inline const char *
 take_plain_integer(const char *at, const char *end, struct integer *ret_integer)
 {
     struct integer integer = {.negative = at < end && *at == '-'};
@@ -152,44 +47,59 @@ read_integer(struct rpcrt__json_slice text, struct integer *ret_integer)
                                      &ret_integer->magnitude);
 }
 
-/* Add an integer or enum field. Returns false if the number is out of range. */
-__attribute__((always_inline)) static inline bool
-put_integer(const ProtobufCFieldDescriptor *field, struct integer integer,
-            struct rpcrt__json_buffer *out)
-{
-    static const uint64_t maxima[] = {
-        [PROTOBUF_C_TYPE_INT32] = INT32_MAX,
-        [PROTOBUF_C_TYPE_SINT32] = INT32_MAX,
-        [PROTOBUF_C_TYPE_SFIXED32] = INT32_MAX,
-        [PROTOBUF_C_TYPE_INT64] = INT64_MAX,
-        [PROTOBUF_C_TYPE_SINT64] = INT64_MAX,
-        [PROTOBUF_C_TYPE_SFIXED64] = INT64_MAX,
-        [PROTOBUF_C_TYPE_UINT32] = UINT32_MAX,
-        [PROTOBUF_C_TYPE_FIXED32] = UINT32_MAX,
-        [PROTOBUF_C_TYPE_UINT64] = UINT64_MAX,
-        [PROTOBUF_C_TYPE_FIXED64] = UINT64_MAX,
-        [PROTOBUF_C_TYPE_ENUM] = INT32_MAX,
-        [PROTOBUF_C_TYPE_MESSAGE] = INT32_MAX /* the key of an invalid map */};
-    ProtobufCType type = field->type;
-    uint64_t limit = maxima[type];
-    uint64_t bits = integer.magnitude;
+/* What an integer or enum field accepts, and how it is sent. */
+struct format {
+    uint64_t max;
+    uint64_t max_negative; /* as a magnitude */
+    enum rpcrt__wire_type wire_type;
+    bool zigzag;
+};
 
-    if (integer.negative) {
-        limit = limit == INT32_MAX || limit == INT64_MAX ? limit + 1 : 0;
-        bits = 0 - bits;
-    }
-    if (integer.magnitude > limit) {
-        return false;
-    }
-    if (type == PROTOBUF_C_TYPE_SINT32 || type == PROTOBUF_C_TYPE_SINT64) {
-        bits = bits << 1 ^ (0 - (bits >> 63)); /* zigzag */
-    }
-    add_head(field->id,
-             rpcrt__fixed_size(type) != 0
-                 ? (enum rpcrt__wire_type)rpcrt__wire_types[type]
-                 : RPCRT__WIRE_VARINT,
-             bits, out);
-    return true;
+#define SIGNED(bits) INT##bits##_MAX, (uint64_t)INT##bits##_MAX + 1
+#define UNSIGNED(bits) UINT##bits##_MAX, 0
+
+static const struct format formats[] = {
+    [PROTOBUF_C_TYPE_INT32] = {SIGNED(32), RPCRT__WIRE_VARINT, false},
+    [PROTOBUF_C_TYPE_SINT32] = {SIGNED(32), RPCRT__WIRE_VARINT, true},
+    [PROTOBUF_C_TYPE_SFIXED32] = {SIGNED(32), RPCRT__WIRE_FIXED32, false},
+    [PROTOBUF_C_TYPE_INT64] = {SIGNED(64), RPCRT__WIRE_VARINT, false},
+    [PROTOBUF_C_TYPE_SINT64] = {SIGNED(64), RPCRT__WIRE_VARINT, true},
+    [PROTOBUF_C_TYPE_SFIXED64] = {SIGNED(64), RPCRT__WIRE_FIXED64, false},
+    [PROTOBUF_C_TYPE_UINT32] = {UNSIGNED(32), RPCRT__WIRE_VARINT, false},
+    [PROTOBUF_C_TYPE_FIXED32] = {UNSIGNED(32), RPCRT__WIRE_FIXED32, false},
+    [PROTOBUF_C_TYPE_UINT64] = {UNSIGNED(64), RPCRT__WIRE_VARINT, false},
+    [PROTOBUF_C_TYPE_FIXED64] = {UNSIGNED(64), RPCRT__WIRE_FIXED64, false},
+    [PROTOBUF_C_TYPE_ENUM] = {SIGNED(32), RPCRT__WIRE_VARINT, false},
+    /* The key of an invalid map. */
+    [PROTOBUF_C_TYPE_MESSAGE] = {SIGNED(32), RPCRT__WIRE_VARINT, false}};
+
+/* Convert an integer to the bits that are sent. Returns false if it is out of range. */
+static inline bool
+to_bits(const struct format *format, struct integer integer, uint64_t *ret_bits)
+{
+    uint64_t bits =
+        integer.negative ? 0 - integer.magnitude : integer.magnitude;
+
+    *ret_bits = format->zigzag ? bits << 1 ^ (0 - (bits >> 63)) : bits;
+    return integer.magnitude <=
+           (integer.negative ? format->max_negative : format->max);
+}
+
+/* Read a plain integer that is in range, in quotes or not. Returns its end, which is
+ * before the end of the text; or NULL. */
+__attribute__((always_inline)) static inline const uint8_t *
+take_plain_bits(const struct format *format, const uint8_t *at,
+                const uint8_t *end, uint64_t *ret_bits)
+{
+    bool quoted = *at == '"';
+    struct integer integer;
+
+    at = (const uint8_t *)take_plain_integer((const char *)at + quoted,
+                                             (const char *)end, &integer);
+    return at != NULL && end - at > quoted && (!quoted || *at == '"') &&
+                   to_bits(format, integer, ret_bits)
+               ? at + quoted
+               : NULL;
 }
 
 bool
@@ -197,19 +107,46 @@ rpcrt__json_add_plain_integer(const ProtobufCFieldDescriptor *field,
                               struct rpcrt__json_scan *scan,
                               struct rpcrt__json_buffer *out)
 {
-    const char *end = (const char *)scan->end;
-    bool quoted = *scan->at == '"';
-    struct integer integer;
-    const char *at =
-        take_plain_integer((const char *)scan->at + quoted, end, &integer);
+    const struct format *format = &formats[field->type];
+    uint64_t bits = 0;
+    const uint8_t *next = take_plain_bits(format, scan->at, scan->end, &bits);
 
-    if (at == NULL || at == end ||
-        !(quoted ? *at == '"' : rpcrt__json_ends_number((uint8_t)*at)) ||
-        !put_integer(field, integer, out)) {
+    if (next == NULL || !rpcrt__json_ends_number(*next)) {
         return false;
     }
-    scan->at = (const uint8_t *)at + quoted;
+    scan->at = next;
+    rpcrt__json_add_head(field->id, format->wire_type, bits, out);
     return true;
+}
+
+size_t
+rpcrt__json_add_plain_integers(const ProtobufCFieldDescriptor *field,
+                               struct rpcrt__json_scan *scan,
+                               struct rpcrt__json_buffer *out)
+{
+    /* Local copies, which the stores of bytes can't alias. */
+    const struct format format = formats[field->type];
+    const uint32_t number = field->id;
+    const uint8_t *at = scan->at, *end = scan->end;
+    struct rpcrt__json_buffer to = *out;
+    size_t n = 0;
+
+    for (; at < end && to.capacity - to.size >= RPCRT__JSON_HEAD_MAX; n++) {
+        uint64_t bits = 0;
+        const uint8_t *next = take_plain_bits(&format, at, end, &bits);
+
+        if (next == NULL || *next != ',') {
+            break;
+        }
+        to.size = (size_t)(rpcrt__json_store_head(to.data + to.size, number,
+                                                  format.wire_type, bits) -
+                           to.data);
+        at = next + 1;
+        at += at < end && *at == ' ';
+    }
+    scan->at = at;
+    out->size = to.size;
+    return n;
 }
 
 static const char *
@@ -217,12 +154,18 @@ add_integer(const ProtobufCFieldDescriptor *field,
             const struct rpcrt__json_token *token,
             struct rpcrt__json_buffer *out)
 {
+    const struct format *format = &formats[field->type];
     struct integer integer = {0, false};
+    uint64_t bits;
 
     if (!read_integer(token->text, &integer)) {
         return "not an integer";
     }
-    return put_integer(field, integer, out) ? NULL : "out of range";
+    if (!to_bits(format, integer, &bits)) {
+        return "out of range";
+    }
+    rpcrt__json_add_head(field->id, format->wire_type, bits, out);
+    return NULL;
 }
 
 static inline bool
@@ -260,10 +203,10 @@ add_real(const ProtobufCFieldDescriptor *field,
     if (is_float) {
         narrow = (float)value;
         memcpy(&narrow_bits, &narrow, sizeof narrow);
-        add_head(field->id, RPCRT__WIRE_FIXED32, narrow_bits, out);
+        rpcrt__json_add_head(field->id, RPCRT__WIRE_FIXED32, narrow_bits, out);
     } else {
         memcpy(&bits, &value, sizeof value);
-        add_head(field->id, RPCRT__WIRE_FIXED64, bits, out);
+        rpcrt__json_add_head(field->id, RPCRT__WIRE_FIXED64, bits, out);
     }
     return NULL;
 }

@@ -5,6 +5,7 @@
 #define RPCRT_WIRE_JSON_SCALAR_H
 
 #include "wire/json_buffer.h"
+#include "wire/json_output.h"
 #include "wire/json_scan.h"
 
 #include <protobuf-c/protobuf-c.h>
@@ -36,20 +37,15 @@ bool rpcrt__json_add_plain_integer(const ProtobufCFieldDescriptor *field,
                                    struct rpcrt__json_scan *scan,
                                    struct rpcrt__json_buffer *out);
 
+/* Add the elements of an array of integers for as long as they have that plain form,
+ * and a comma follows each directly. Returns how many were added. */
+size_t rpcrt__json_add_plain_integers(const ProtobufCFieldDescriptor *field,
+                                      struct rpcrt__json_scan *scan,
+                                      struct rpcrt__json_buffer *out);
+
 extern const char rpcrt__json_no_name[];
 
 /* The problem of a C string that would contain U+0000. */
 extern const char rpcrt__json_zero[];
-
-/* Add a field that is a varint, or a string. */
-void rpcrt__json_add_varint(uint32_t number, uint64_t value,
-                            struct rpcrt__json_buffer *out);
-void rpcrt__json_add_bytes(uint32_t number, struct rpcrt__json_slice bytes,
-                           struct rpcrt__json_buffer *out);
-
-/* Begin a field whose length is not known yet. Returns the mark that
- * rpcrt__json_finish() needs to fill in the length. */
-size_t rpcrt__json_begin(uint32_t number, struct rpcrt__json_buffer *out);
-void rpcrt__json_finish(size_t mark, struct rpcrt__json_buffer *out);
 
 #endif

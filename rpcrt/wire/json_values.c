@@ -195,23 +195,6 @@ rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
 /* -- arrays and maps ------------------------------------------------------- */
 
 bool
-rpcrt__json_parse_bracket(struct rpcrt__json_parse *parse, char bracket)
-{
-    char c = rpcrt__json_peek(&parse->scan);
-
-    if (c == '\0') {
-        return false;
-    }
-    if (c != bracket) {
-        return rpcrt__json_parse_refuse(parse, parse->scan.at,
-                                        bracket == '{' ? "not an object"
-                                                       : "not an array");
-    }
-    rpcrt__json_open(&parse->scan);
-    return true;
-}
-
-bool
 rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
                         const ProtobufCFieldDescriptor *field, unsigned depth)
 {
@@ -224,6 +207,10 @@ rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
     }
     place = rpcrt__json_parse_enter(parse);
     for (; rpcrt__json_next(&parse->scan, ']', &first); place->index++) {
+        if (rpcrt__json_is_integer(field) && !parse->out.failed) {
+            place->index += rpcrt__json_add_plain_integers(field, &parse->scan,
+                                                           &parse->out);
+        }
         if (rpcrt__json_peek(&parse->scan) == 'n' &&
             !rpcrt__json_takes_null(field)) {
             return rpcrt__json_parse_refuse(parse, parse->scan.at,

@@ -6,6 +6,7 @@
 
 #include "core/real.h"
 #include "support/json.rpc.h"
+#include "support/sample2.rpc.h"
 #include "wire/json_keys.h"
 
 #include <criterion/criterion.h>
@@ -111,6 +112,79 @@ Test(json_fast, integers_of_every_length)
         text[7 - n % 2 + length] = n % 4 < 2 ? '/' : ':';
         cr_assert_null(parse(text, &sample__json__known__descriptor), "%s",
                        text);
+    }
+}
+
+Test(json_fast, arrays_of_integers_of_every_width)
+{
+    char text[2048] = "{\"loose\":[";
+    size_t size = strlen(text);
+    Sample__V2__Old *message;
+    ProtobufCMessage *parsed;
+
+    for (int i = 0; i < 93; i++) {
+        size +=
+            (size_t)snprintf(text + size, sizeof text - size,
+                             i % 5 ? "%d," : "\"%d\", ", (1 << i / 3) - i % 3);
+    }
+    (void)snprintf(text + size, sizeof text - size,
+                   "0],\"id\":\"\",\"point\":{\"x\":1}}");
+    cr_assert_eq(rpcrt_json_parse(text, strlen(text),
+                                  &sample__v2__old__descriptor, NULL, NULL,
+                                  &parsed, &error),
+                 RPCRT_OK, "%s", error.text);
+    message = (Sample__V2__Old *)parsed;
+    cr_assert_eq(message->n_loose, 94);
+    for (int i = 0; i < 93; i++) {
+        cr_expect_eq(message->loose[i], (1 << i / 3) - i % 3);
+    }
+    protobuf_c_message_free_unpacked(parsed, NULL);
+    (void)snprintf(text + size, sizeof text - size, "2147483648,0]}");
+    cr_assert_eq(rpcrt_json_parse(text, strlen(text),
+                                  &sample__v2__old__descriptor, NULL, NULL,
+                                  &parsed, &error),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_str_eq(error.path, "loose[93]");
+}
+
+/* Field 299 and the oneof have their bits beyond those on the parser's stack. */
+Test(json_fast, duplicates_are_found_among_hundreds_of_fields)
+{
+    enum { N = 300 };
+    static ProtobufCFieldDescriptor fields[N];
+    static char names[N][8];
+    static const ProtobufCIntRange ranges[] = {{1, 0}, {0, N}};
+    const ProtobufCMessageDescriptor type = {
+        .magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+        .name = "Wide",
+        .sizeof_message = sizeof(ProtobufCMessage) + (N + 2) * sizeof(int32_t),
+        .n_fields = N,
+        .fields = fields,
+        .n_field_ranges = 1,
+        .field_ranges = ranges};
+    static const char *const texts[][2] = {
+        {"{\"f299\":1,\"f256\":1,\"f255\":1,\"f0\":1,\"f299\":2}",
+         "column 36: f299: the field is given twice"},
+        {"{\"f0\":1,\"f298\":1,\"f1\":2}", "f1: another field of the oneof"}};
+    ProtobufCMessage *message;
+
+    for (unsigned i = 0; i < N; i++) {
+        (void)snprintf(names[i], sizeof names[i], "f%u", i);
+        fields[i] = (ProtobufCFieldDescriptor){
+            .name = names[i],
+            .id = i + 1,
+            .label = PROTOBUF_C_LABEL_NONE,
+            .type = PROTOBUF_C_TYPE_INT32,
+            .offset = (unsigned)(sizeof *message + i * sizeof(int32_t))};
+    }
+    fields[0].flags = fields[1].flags = PROTOBUF_C_FIELD_FLAG_ONEOF;
+    fields[0].quantifier_offset = fields[1].quantifier_offset =
+        (unsigned)type.sizeof_message - 4;
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert_eq(rpcrt_json_parse(texts[i][0], strlen(texts[i][0]), &type,
+                                      NULL, NULL, &message, &error),
+                     RPCRT_INVALID_ARGUMENT);
+        cr_expect_not_null(strstr(error.text, texts[i][1]), "%s", error.text);
     }
 }
 
