@@ -177,9 +177,8 @@ on_stream_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
     return RPCRT_OK;
 }
 
-/* Unpack a small reply from the message that it came in, all of it. Not if the
- * caller's own thread can do it, later; and false if it is not as most are, or there
- * is something to say against it. */
+/* Unpack a small, complete reply straight from the transport's message. Returns false if the
+ * caller's own thread can unpack it later, or if the reply is invalid. */
 static bool
 unpack_whole(struct rpcrt_call *call, const struct rpcrt__data *data)
 {
@@ -189,8 +188,8 @@ unpack_whole(struct rpcrt_call *call, const struct rpcrt__data *data)
         call->done == rpcrt_queue_done) {
         return false;
     }
-    call->reply_message = rpcrt__unpack_plain(call->method->reply, data->bytes,
-                                              data->size, &call->arena);
+    call->reply_message = rpcrt__try_unpack(call->method->reply, data->bytes,
+                                            data->size, &call->arena);
     return call->reply_message != NULL;
 }
 

@@ -263,6 +263,41 @@ rpcrt__arena_alloc(struct rpcrt__arena *arena, size_t size)
     return start;
 }
 
+bool
+rpcrt__arena_take_rest(struct rpcrt__arena *arena)
+{
+    struct rpcrt__arena_block *first = arena->blocks;
+    size_t unused = first != NULL ? (size_t)(first->end - first->at) : 0;
+    size_t size_max = arena->size_max;
+    bool taken;
+
+    if (arena->size >= size_max || size_max - arena->size <= HEADER_SIZE) {
+        return false;
+    }
+    /* The new block replaces the unused end of the current one, which no longer counts. */
+    if (first != NULL) {
+        first->end = first->at;
+    }
+    arena->size_max += unused < SIZE_MAX - size_max ? unused : 0;
+    taken =
+        block_new(arena, arena->size_max - arena->size - HEADER_SIZE) != NULL;
+    arena->size_max = size_max;
+    return taken;
+}
+
+unsigned char **
+rpcrt__arena_cursor(const ProtobufCAllocator *allocator,
+                    unsigned char **ret_end)
+{
+    const struct rpcrt__arena *arena = allocator->allocator_data;
+
+    if (allocator->alloc != message_alloc || arena->blocks == NULL) {
+        return NULL;
+    }
+    *ret_end = arena->blocks->end;
+    return &arena->blocks->at;
+}
+
 void *
 rpcrt__arena_alloc_above(struct rpcrt__arena *arena, size_t size)
 {

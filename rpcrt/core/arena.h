@@ -42,6 +42,17 @@ void rpcrt__arena_reset(struct rpcrt__arena *arena);
  * memory (see `exhausted`). Size 0 gives a pointer too. */
 void *rpcrt__arena_alloc(struct rpcrt__arena *arena, size_t size);
 
+/* Get all memory up to the limit as one block, so that later allocations leave no unused ends of
+ * blocks, whatever their order. Returns false if there is none. */
+bool rpcrt__arena_take_rest(struct rpcrt__arena *arena);
+
+/* Let a caller allocate without a function call. Returns the address of the pointer to the next
+ * free byte, which the caller may advance up to *ret_end, by multiples of alignof(max_align_t).
+ * Both are valid until the arena's next use. Under AddressSanitizer the caller unpoisons what it
+ * takes. Returns NULL if `allocator` isn't an arena's, or if the arena has no block. */
+unsigned char **rpcrt__arena_cursor(const ProtobufCAllocator *allocator,
+                                    unsigned char **ret_end);
+
 /* The same above the limit, for the text that reports it. */
 void *rpcrt__arena_alloc_above(struct rpcrt__arena *arena, size_t size);
 

@@ -2,753 +2,683 @@
  * Decodes a message whose fields may come in any order and any number of times. Each message takes
  * three steps:
  *
- *   1. Count the elements of each list and the unknown fields, and push every occurrence of a
- *      singular field onto a stack.
- *   2. Allocate the lists at their exact sizes, and fill them in a second pass over the bytes.
- *   3. Sort the occurrences by struct member, and decode each member once.
+ *   1. Scan the bytes. Count the elements of each list and the unknown fields, and push singular
+ *      fields onto a stack.
+ *   2. Allocate the lists at their exact sizes, and fill them in a second pass over their bytes.
+ *   3. Decode the fields on the stack, each once.
  *
  * A nested message is decoded from all of its occurrences together, as if they were concatenated,
- * which is protobuf's definition of merging. So no value is ever overwritten or resized, and
- * protobuf_c_message_free_unpacked() can free the message after a failure at any point.
+ * which is protobuf's definition of merging. So nothing is ever resized or decoded in vain.
+ *
+ * Step 1 first tries scan_quickly(), which assumes that no field repeats, and so decodes numbers
+ * and strings at once. Otherwise scan_fully() starts that one message again. Neither looks into
+ * nested messages, so the time stays linear in the input.
+ *
+ * Functions that return a position in the input return NULL after a failure.
  */
 #include "wire/decode.h"
 
 #include "core/member.h"
-#include "core/utf8.h"
-#include "wire/fields.h"
+#include "wire/decode_values.h"
 #include "wire/maps.h"
-#include "wire/wire_types.h"
 
-#include <stdlib.h>
+#include <rpcrt/pack.h>
 #include <string.h>
 
-#define VARINT_SIZE_MAX 10u
-#define TAG_SIZE_MAX 5u
-#define LENGTH_SIZE_MAX 5u
-/* Most messages need no more stack entries, and so no allocation for them. */
-#define STACK_INLINE 64u
+static ProtobufCMessage *decode_message(struct decoder *decoder,
+                                        const ProtobufCMessageDescriptor *type,
+                                        unsigned depth, const uint8_t *at,
+                                        const uint8_t *end, uint32_t next);
 
-/* One occurrence of a field. The offsets enclose its value, without tag and length. */
-struct occurrence {
-    const ProtobufCFieldDescriptor
-        *field; /* NULL: unknown, or the outermost message */
-    uint32_t start;
-    uint32_t end;
-};
-
-/* One field as the bytes have it. */
-struct token {
-    struct occurrence value;
-    uint32_t number;
-    uint32_t wire_type;
-    uint32_t after_tag;
-};
-
-struct decoder {
-    const uint8_t *bytes;
-    ProtobufCAllocator *allocator;
-    struct rpcrt__error *error;
-    bool trusted;
-    bool out_of_memory;
-    /* Occurrences for the current message and all that enclose it. The stack moves when it
-     * grows, so refer to its entries by index. */
-    struct occurrence *stack;
-    size_t n_stack;
-    size_t stack_capacity;
-    struct occurrence stack_inline[STACK_INLINE];
-};
-
-/* A message that is being decoded. */
-struct frame {
-    const ProtobufCMessageDescriptor *type;
-    ProtobufCMessage *message;
-    size_t first; /* stack[first] to stack[last - 1] hold the message's bytes */
-    size_t last;
-    unsigned depth; /* 0 for the outermost message */
-    unsigned hint;  /* index of the field that was found last */
-    bool is_map_entry;
-    bool has_lists; /* or unknown fields: step 2 is needed */
-};
-
-static bool decode_message(struct decoder *decoder, struct frame *frame,
-                           ProtobufCMessage **ret_message);
-
-/* -- errors and memory ----------------------------------------------------- */
-
-/* Set the error "TYPE.FIELD: WHAT at byte OFFSET" and append `suffix`. `field` may be NULL.
- * Returns false. */
+/* Move to the next occurrence of a merged message; false after the last. */
 static bool
-fail_with(struct decoder *decoder, enum rpcrt_code code,
-          const struct frame *frame, const ProtobufCFieldDescriptor *field,
-          const char *what, size_t offset, const char *suffix)
+next_part(const struct decoder *decoder, struct part *part)
 {
-    /* optimize_for = CODE_SIZE leaves all names NULL. */
-    bool named = field != NULL && field->name != NULL;
+    const struct occurrence *next = &decoder->stack[part->next];
 
-    (void)rpcrt__error_set(
-        decoder->error, code, "%s%s%s: %s at byte %zu%s",
-        frame->type->name != NULL ? frame->type->name : "message",
-        named ? "." : "", named ? field->name : "", what, offset, suffix);
-    return false;
-}
-
-static bool
-fail(struct decoder *decoder, const struct frame *frame,
-     const ProtobufCFieldDescriptor *field, const char *what, size_t offset)
-{
-    return fail_with(decoder, RPCRT_INVALID_ARGUMENT, frame, field, what,
-                     offset, "");
-}
-
-static void *
-allocate(struct decoder *decoder, size_t n, size_t size)
-{
-    ProtobufCAllocator *allocator = decoder->allocator;
-    void *memory = NULL;
-    size_t total;
-
-    if (!__builtin_mul_overflow(n, size, &total)) {
-        memory = allocator != NULL
-                     ? allocator->alloc(allocator->allocator_data, total)
-                     : malloc(total);
-    }
-    decoder->out_of_memory = memory == NULL;
-    return memory;
-}
-
-static void
-free_stack(struct decoder *decoder)
-{
-    ProtobufCAllocator *allocator = decoder->allocator;
-
-    if (decoder->stack == decoder->stack_inline) {
-        return;
-    }
-    if (allocator != NULL) {
-        allocator->free(allocator->allocator_data, decoder->stack);
-    } else {
-        free(decoder->stack);
-    }
-}
-
-/* Push an occurrence. The stack grows in the caller's allocator, so that the call's memory limit
- * covers it. */
-static bool
-push(struct decoder *decoder, struct occurrence occurrence)
-{
-    if (decoder->n_stack == decoder->stack_capacity) {
-        struct occurrence *larger =
-            allocate(decoder, decoder->n_stack, 2 * sizeof *larger);
-
-        if (larger == NULL) {
-            return false;
-        }
-        memcpy(larger, decoder->stack, decoder->n_stack * sizeof *larger);
-        free_stack(decoder);
-        decoder->stack = larger;
-        decoder->stack_capacity *= 2;
-    }
-    decoder->stack[decoder->n_stack++] = occurrence;
-    return true;
-}
-
-/* -- tokens ---------------------------------------------------------------- */
-
-/* Read a varint of at most `size_max` bytes, and advance *at. Bits beyond the 64th are dropped,
- * as other parsers drop them. Returns false if the varint is too long or passes `end`. */
-static inline bool
-read_varint(const uint8_t *bytes, uint32_t *at, uint32_t end, unsigned size_max,
-            uint64_t *ret_value)
-{
-    uint64_t value = 0;
-
-    for (uint32_t i = 0, start = *at; i < size_max && i < end - start; i++) {
-        value |= (uint64_t)(bytes[start + i] & 0x7f) << (7 * i);
-        if (bytes[start + i] < 0x80) {
-            *at = start + i + 1;
-            *ret_value = value;
-            return true;
-        }
-    }
-    return false;
-}
-
-static inline bool
-read_tag(struct decoder *decoder, const struct frame *frame, uint32_t at,
-         uint32_t end, struct token *ret_token)
-{
-    uint32_t next = at;
-    uint64_t tag = 0;
-
-    if (!read_varint(decoder->bytes, &next, end, TAG_SIZE_MAX, &tag) ||
-        tag >> 3 == 0 || tag > UINT32_MAX) {
-        return fail(decoder, frame, NULL, "bad tag", at);
-    }
-    *ret_token = (struct token){.value = {NULL, next, next},
-                                .number = (uint32_t)(tag >> 3),
-                                .wire_type = tag & 7,
-                                .after_tag = next};
-    return true;
-}
-
-static bool skip_group(struct decoder *decoder, const struct frame *frame,
-                       uint32_t end, unsigned depth, struct token *group);
-
-/* Find the start and the end of the value after a tag. `depth` counts the enclosing groups. */
-static inline bool
-find_value(struct decoder *decoder, const struct frame *frame, uint32_t end,
-           unsigned depth, struct token *token)
-{
-    struct occurrence *value = &token->value;
-    uint32_t at = token->after_tag;
-    uint64_t size = 0;
-
-    switch (token->wire_type) {
-    case RPCRT__WIRE_VARINT:
-        return read_varint(decoder->bytes, &value->end, end, VARINT_SIZE_MAX,
-                           &size) ||
-               fail(decoder, frame, value->field, "bad varint", at);
-    case RPCRT__WIRE_BYTES:
-        if (!read_varint(decoder->bytes, &value->start, end, LENGTH_SIZE_MAX,
-                         &size) ||
-            size > end - value->start) {
-            return fail(decoder, frame, value->field, "bad length", at);
-        }
-        value->end = value->start + (uint32_t)size;
-        return true;
-    case RPCRT__WIRE_FIXED32:
-    case RPCRT__WIRE_FIXED64:
-        value->end += token->wire_type == RPCRT__WIRE_FIXED32 ? 4 : 8;
-        return value->end <= end ||
-               fail(decoder, frame, value->field, "cut off", at);
-    case RPCRT__WIRE_GROUP:
-        return skip_group(decoder, frame, end, depth + 1, token);
-    case RPCRT__WIRE_GROUP_END:
-        return fail(decoder, frame, NULL, "end of a group that isn't open", at);
-    default:
-        return fail(decoder, frame, value->field, "unknown wire type", at);
-    }
-}
-
-/* Extend a group's value up to and including its end tag. */
-static bool
-skip_group(struct decoder *decoder, const struct frame *frame, uint32_t end,
-           unsigned depth, struct token *group)
-{
-    struct token inner;
-
-    if (depth > RPCRT_MESSAGE_DEPTH_MAX) {
-        return fail_with(decoder, RPCRT_RESOURCE_EXHAUSTED, frame, NULL,
-                         RPCRT__TOO_DEEP, group->after_tag, "");
-    }
-    while (group->value.end < end) {
-        if (!read_tag(decoder, frame, group->value.end, end, &inner)) {
-            return false;
-        }
-        if (inner.wire_type == RPCRT__WIRE_GROUP_END &&
-            inner.number == group->number) {
-            group->value.end = inner.after_tag;
-            return true;
-        }
-        if (!find_value(decoder, frame, end, depth, &inner)) {
-            return false;
-        }
-        group->value.end = inner.value.end;
-    }
-    return fail(decoder, frame, NULL, "group without an end", group->after_tag);
-}
-
-/* Look up a field by number; NULL if it is unknown. Writers send fields in order, so try the
- * previous field and its successor first. */
-static inline const ProtobufCFieldDescriptor *
-find_field(struct frame *frame, uint32_t number)
-{
-    const ProtobufCMessageDescriptor *type = frame->type;
-    const ProtobufCFieldDescriptor *field;
-
-    for (unsigned i = frame->hint; i < type->n_fields && i <= frame->hint + 1;
-         i++) {
-        if (type->fields[i].id == number) {
-            frame->hint = i;
-            return &type->fields[i];
-        }
-    }
-    field = protobuf_c_message_descriptor_get_field(type, number);
-    if (field != NULL) {
-        frame->hint = (unsigned)(field - type->fields);
-    }
-    return field;
-}
-
-/* Return whether a known field is a packed list. Any list of numbers may come packed, whatever
- * the .proto declares. */
-static inline bool
-is_packed(const struct token *token)
-{
-    return token->wire_type == RPCRT__WIRE_BYTES &&
-           token->value.field->label == PROTOBUF_C_LABEL_REPEATED &&
-           token->value.field->type < PROTOBUF_C_TYPE_STRING;
-}
-
-/* Read the field that starts at offset `at`. The next one starts at ret_token->value.end. */
-static inline bool
-read_token(struct decoder *decoder, struct frame *frame, uint32_t at,
-           uint32_t end, struct token *ret_token)
-{
-    const ProtobufCFieldDescriptor *field;
-
-    if (!read_tag(decoder, frame, at, end, ret_token)) {
+    if (part->next == 0) {
         return false;
     }
-    field = find_field(frame, ret_token->number);
-    ret_token->value.field = field;
-    if (field != NULL &&
-        ret_token->wire_type != rpcrt__wire_types[field->type] &&
-        !is_packed(ret_token)) {
-        return fail_with(decoder, RPCRT_INVALID_ARGUMENT, frame, field,
-                         "wrong wire type", ret_token->after_tag,
-                         "; made from another version of the .proto?");
-    }
-    return find_value(decoder, frame, end, 0, ret_token);
-}
-
-/* -- values ---------------------------------------------------------------- */
-
-/* Decode the number at *at into a struct member, and advance *at. The caller has checked that a
- * fixed-size number fits before `end`. */
-static inline bool
-decode_number(struct decoder *decoder, const struct frame *frame,
-              const ProtobufCFieldDescriptor *field, uint32_t *at, uint32_t end,
-              void *member)
-{
-    size_t size = rpcrt__fixed_size(field->type);
-    uint64_t number = 0;
-
-    if (size == 0) {
-        return read_varint(decoder->bytes, at, end, VARINT_SIZE_MAX, &number)
-                   ? rpcrt__store_varint(field->type, number, member)
-                   : fail(decoder, frame, field, "bad varint", *at);
-    }
-    for (size_t i = 0; i < size; i++) {
-        ((uint8_t *)member)[RPCRT__FIXED_AS_HERE ? i : size - 1 - i] =
-            decoder->bytes[(*at)++];
-    }
+    *part = content_at(decoder, decoder->start + next->offset);
+    part->next = next->link >= SUPERSEDED ? next->link - SUPERSEDED : 0;
     return true;
 }
 
-/* Reject a string. For U+0000, name the plugin option that accepts it, unless the type has no
- * generated code or is one of protobuf's own. */
-static bool
-fail_string(struct decoder *decoder, const struct frame *frame,
-            const struct occurrence *value, size_t offset)
+INLINE bool
+is_too_deep(const struct decoder *decoder, const struct frame *frame)
 {
-    static const char google[] = "google.protobuf.";
-    const char *type = frame->type->name;
-    bool is_zero = decoder->bytes[value->start + offset] == 0;
-
-    if (!is_zero || frame->type->message_init == NULL || type == NULL ||
-        strncmp(type, google, sizeof google - 1) == 0) {
-        return fail_with(decoder, RPCRT_INVALID_ARGUMENT, frame, value->field,
-                         is_zero ? "zero byte in a string" : "invalid UTF-8",
-                         offset, " of the text");
-    }
-    (void)rpcrt__error_set(decoder->error, RPCRT_INVALID_ARGUMENT,
-                           "%s.%s: zero byte in a string at byte %zu of the "
-                           "text; to accept it, generate with "
-                           "--rpcrt_opt=bytes=%s.%s",
-                           type, value->field->name, offset, type,
-                           value->field->name);
-    return false;
+    return frame->depth >= RPCRT_MESSAGE_DEPTH_MAX && !decoder->trusted;
 }
 
-static bool
-decode_string(struct decoder *decoder, const struct frame *frame,
-              const struct occurrence *value, char **ret_string)
+/* Decode a message that is the value of `field`. */
+INLINE bool
+decode_nested(struct decoder *decoder, const struct frame *frame,
+              const ProtobufCFieldDescriptor *field, struct part part,
+              ProtobufCMessage **ret_message)
 {
-    const uint8_t *text = decoder->bytes + value->start;
-    size_t size = value->end - value->start;
-    size_t valid = decoder->trusted ? size : rpcrt__utf8_valid_size(text, size);
-    char *copy;
-
-    if (valid != size) {
-        return fail_string(decoder, frame, value, valid);
-    }
-    copy = allocate(decoder, size + 1, 1);
-    if (copy == NULL) {
+    if (is_too_deep(decoder, frame)) {
+        rpcrt__reject_depth(decoder, frame, field, part.at);
         return false;
     }
-    memcpy(copy, text, size);
-    copy[size] = '\0';
-    *ret_string = copy;
-    return true;
+    *ret_message = decode_message(decoder, field->descriptor, frame->depth + 1,
+                                  part.at, part.end, part.next);
+    return *ret_message != NULL;
 }
 
-static bool
-decode_bytes(struct decoder *decoder, uint32_t start, uint32_t end,
-             ProtobufCBinaryData *ret_bytes)
-{
-    uint8_t *copy = NULL;
-
-    if (start < end) {
-        copy = allocate(decoder, end - start, 1);
-        if (copy == NULL) {
-            return false;
-        }
-        memcpy(copy, decoder->bytes + start, end - start);
-    }
-    *ret_bytes = (ProtobufCBinaryData){end - start, copy};
-    return true;
-}
-
-/* Decode one value from the occurrences stack[first] to stack[last - 1], which belong to one
- * field. A message merges them all, and any other type takes the last. After a failure, `member`
- * is unchanged. */
-static bool
-decode_value(struct decoder *decoder, const struct frame *frame, size_t first,
-             size_t last, void *member)
-{
-    struct occurrence value = decoder->stack[last - 1];
-    const ProtobufCFieldDescriptor *field = value.field;
-    struct frame inner;
-
-    if (field->type < PROTOBUF_C_TYPE_STRING) {
-        return decode_number(decoder, frame, field, &value.start, value.end,
-                             member);
-    }
-    if (field->type == PROTOBUF_C_TYPE_STRING) {
-        return decode_string(decoder, frame, &value, member);
-    }
-    if (field->type == PROTOBUF_C_TYPE_BYTES) {
-        return decode_bytes(decoder, value.start, value.end, member);
-    }
-    if (frame->depth >= RPCRT_MESSAGE_DEPTH_MAX && !decoder->trusted) {
-        return fail_with(decoder, RPCRT_RESOURCE_EXHAUSTED, frame, field,
-                         RPCRT__TOO_DEEP, value.start, "");
-    }
-    inner = (struct frame){.type = field->descriptor,
-                           .first = first,
-                           .last = last,
-                           .depth = frame->depth + 1,
-                           .is_map_entry = rpcrt__is_map(frame->type, field)};
-    return decode_message(decoder, &inner, member);
-}
-
-/* Decode one value from a single occurrence that isn't on the stack. */
-static bool
-decode_single(struct decoder *decoder, const struct frame *frame,
-              struct occurrence value, void *member)
-{
-    size_t top = decoder->n_stack;
-    bool done = push(decoder, value) &&
-                decode_value(decoder, frame, top, top + 1, member);
-
-    decoder->n_stack = top;
-    return done;
-}
-
-static void *
-member_of(const struct frame *frame, unsigned offset)
-{
-    return (char *)frame->message + offset;
-}
-
-/* -- step 1: count --------------------------------------------------------- */
+/* -- step 1: lists and unknown fields -------------------------------------- */
 
 /* Add the elements of a packed list to *n. */
-static bool
+INLINE const uint8_t *
 count_packed(struct decoder *decoder, const struct frame *frame,
-             const struct occurrence *list, size_t *n)
+             const ProtobufCFieldDescriptor *field, const uint8_t *at,
+             const uint8_t *end, size_t *n)
 {
-    size_t fixed = rpcrt__fixed_size(list->field->type);
-    size_t size = list->end - list->start;
+    size_t fixed = rpcrt__fixed_size(field->type);
+    struct part list;
+    size_t size;
 
-    if (fixed != 0) {
-        *n += size / fixed;
-        return size % fixed == 0 || fail(decoder, frame, list->field,
-                                         "bad packed length", list->start);
+    if (skip_value(decoder, frame, field, RPCRT__WIRE_BYTES, at, end) == NULL) {
+        return NULL;
     }
-    /* Count the last byte of each varint. decode_number() rejects an unfinished one. */
-    for (uint32_t at = list->start; at < list->end; at++) {
-        *n += decoder->bytes[at] < 0x80 || at + 1 == list->end;
+    list = content_at(decoder, at);
+    size = (size_t)(list.end - list.at);
+    if (fixed == 0) {
+        *n += rpcrt__count_varints(list.at, list.end);
+    } else if ((size & (fixed - 1)) == 0) {
+        *n += fixed == 4 ? size / 4 : size / 8;
+    } else {
+        rpcrt__reject(decoder, frame, field, "bad packed length", list.at);
+        return NULL;
     }
-    return true;
+    return list.end;
 }
 
-static bool
-count_token(struct decoder *decoder, struct frame *frame,
-            const struct token *token, size_t *n_unknown)
+/* Count a list's elements, up to the next different tag. */
+OUTLINE const uint8_t *
+count_elements(struct decoder *decoder, const struct frame *frame,
+               const ProtobufCFieldDescriptor *field, uint32_t tag,
+               const uint8_t *at, const uint8_t *end)
 {
-    const ProtobufCFieldDescriptor *field = token->value.field;
-    size_t *n = n_unknown;
+    size_t *n = member_of(frame, field->quantifier_offset);
+    const uint8_t *next = at;
 
-    if (field != NULL && field->label != PROTOBUF_C_LABEL_REPEATED) {
-        return push(decoder, token->value);
+    if (is_packed(field, tag)) {
+        return count_packed(decoder, frame, field, at, end, n);
     }
-    frame->has_lists = true;
+    if ((tag & 7) != rpcrt__wire_types[field->type]) {
+        rpcrt__reject_wire_type(decoder, frame, field, at);
+        return NULL;
+    }
+    do {
+        at = next = skip_value(decoder, frame, field, tag, next, end);
+        ++*n;
+    } while (at != NULL && at < end && read_tag(&next, end) == tag);
+    return at;
+}
+
+/* Count the elements of a list, or an unknown field if `field` is NULL. The tag is between `start`
+ * and `at`. */
+INLINE const uint8_t *
+scan_list(struct decoder *decoder, struct frame *frame,
+          const ProtobufCFieldDescriptor *field, uint32_t tag,
+          const uint8_t *start, const uint8_t *at, const uint8_t *end)
+{
+    if (tag >> 3 == 0) {
+        rpcrt__reject(decoder, frame, NULL, "bad tag", start);
+        return NULL;
+    }
+    if (frame->lists_start == NULL) {
+        frame->lists_start = start;
+    }
     if (field != NULL) {
-        n = member_of(frame, field->quantifier_offset);
-        if (is_packed(token)) {
-            return count_packed(decoder, frame, &token->value, n);
+        frame->lists_end = count_elements(decoder, frame, field, tag, at, end);
+    } else {
+        frame->n_unknown++;
+        frame->lists_end = skip_value(decoder, frame, NULL, tag, at, end);
+    }
+    return frame->lists_end;
+}
+
+INLINE void
+push(struct decoder *decoder, const ProtobufCFieldDescriptor *field,
+     const uint8_t *at)
+{
+    decoder->stack[decoder->top++] =
+        (struct occurrence){field, (uint32_t)(at - decoder->start), 0};
+}
+
+/* -- step 1 for the usual message ------------------------------------------ */
+
+/* Mark a field as present. Returns false if its oneof is already set, or if it is required and may
+ * have occurred before. */
+INLINE bool
+mark_first(struct frame *frame, const ProtobufCFieldDescriptor *field)
+{
+    uint64_t bit = UINT64_C(1) << field->id % 64;
+
+    if (field->quantifier_offset != 0) {
+        if (is_oneof(field) &&
+            *(uint32_t *)member_of(frame, field->quantifier_offset) != 0) {
+            return false;
+        }
+        mark_present(frame, field);
+    } else if (is_required(field)) {
+        if ((frame->required_seen & bit) != 0) {
+            return false;
+        }
+        frame->required_seen |= bit;
+        frame->n_required++;
+    }
+    return true;
+}
+
+/* Return whether a string, bytes or a message is certain to be unset. */
+INLINE bool
+is_unset(const ProtobufCFieldDescriptor *field, const void *member)
+{
+    bool unset = field->type == PROTOBUF_C_TYPE_BYTES
+                     ? ((const ProtobufCBinaryData *)member)->len == 0
+                     : *(const void *const *)member == field->default_value;
+
+    return LIKELY(unset) ||
+           is_oneof(field); /* mark_first() has checked the case */
+}
+
+/* Copy a string or bytes if the arena's block has room, because that is easy to undo. Leave all
+ * other contents to step 3. */
+INLINE const uint8_t *
+take_content(struct decoder *decoder, const ProtobufCFieldDescriptor *field,
+             const uint8_t *at, const uint8_t *end, void *member)
+{
+    struct rpcrt__varint length = read_prefix(at, end);
+    size_t size = (size_t)length.value;
+    uint8_t *copy;
+
+    if (length.next == NULL || length.value > (size_t)(end - length.next) ||
+        !is_unset(field, member)) {
+        return NULL;
+    }
+    if (LIKELY(field->type == PROTOBUF_C_TYPE_STRING &&
+               has_room(decoder, size + 1))) {
+        copy = take_room(decoder, size + 1);
+        copy[size] = '\0';
+        *(char **)member = (char *)copy;
+        if (!copy_bytes(copy, length.next, size) && !decoder->trusted &&
+            rpcrt__utf8_valid_size(length.next, size) != size) {
+            return NULL;
+        }
+    } else if (field->type == PROTOBUF_C_TYPE_BYTES && size > 0 &&
+               has_room(decoder, size)) {
+        copy = take_room(decoder, size);
+        *(ProtobufCBinaryData *)member = (ProtobufCBinaryData){size, copy};
+        (void)copy_bytes(copy, length.next, size);
+    } else if (decoder->top < decoder->capacity) {
+        push(decoder, field, at);
+        memset(member, 0xff, sizeof(void *)); /* for is_unset() */
+    } else {
+        return NULL;
+    }
+    return length.next + size;
+}
+
+INLINE const uint8_t *
+take_singular(struct decoder *decoder, struct frame *frame,
+              const ProtobufCFieldDescriptor *field, uint32_t tag,
+              const uint8_t *at, const uint8_t *end)
+{
+    void *member = member_of(frame, field->offset);
+
+    if (!mark_first(frame, field)) {
+        return NULL;
+    }
+    if (field->type >= PROTOBUF_C_TYPE_STRING) {
+        return (tag & 7) == RPCRT__WIRE_BYTES
+                   ? take_content(decoder, field, at, end, member)
+                   : NULL;
+    }
+    return (tag & 7) == rpcrt__wire_types[field->type]
+               ? decode_number(field, tag & 7, at, end, member)
+               : NULL;
+}
+
+/* Return whether a packed list of varints follows that fits into the arena's block even if each
+ * takes one byte. After the start of step 2's range no list qualifies. */
+INLINE bool
+can_take_varints(const struct decoder *decoder, const struct frame *frame,
+                 const ProtobufCFieldDescriptor *field, uint32_t tag,
+                 const uint8_t *at, const uint8_t *end)
+{
+    struct rpcrt__varint length;
+
+    if (rpcrt__wire_types[field->type] != RPCRT__WIRE_VARINT ||
+        (tag & 7) != RPCRT__WIRE_BYTES || frame->lists_start != NULL) {
+        return false;
+    }
+    length = read_prefix(at, end);
+    return length.next != NULL && length.value <= (size_t)(end - length.next) &&
+           length.value > 0 && length.value <= SIZE_MAX / 8 &&
+           has_room(decoder, (size_t)length.value * 8);
+}
+
+/* Decode a packed list without counting its varints first. */
+INLINE const uint8_t *
+take_varints(struct decoder *decoder, const struct frame *frame,
+             const ProtobufCFieldDescriptor *field, struct part list)
+{
+    size_t *n = member_of(frame, field->quantifier_offset);
+
+    ASAN_UNPOISON_MEMORY_REGION(*decoder->cursor,
+                                (size_t)(list.end - list.at) * 8);
+    if (rpcrt__read_varints(field->type, list.at, list.end, *decoder->cursor,
+                            n) != list.end) {
+        return NULL;
+    }
+    *(void **)member_of(frame, field->offset) =
+        take_room(decoder, *n * rpcrt__varint_type_size(field->type));
+    return list.end;
+}
+
+INLINE unsigned
+count_required(struct decoder *decoder, const ProtobufCMessageDescriptor *type)
+{
+    const ProtobufCFieldDescriptor *first = type->fields;
+
+    /* Generated code has a flag for proto3's label beside a required field. */
+    if (LIKELY(type->n_fields > 0 && first->label == PROTOBUF_C_LABEL_NONE &&
+               (first->flags & RPCRT_FIELD_BESIDE_REQUIRED) == 0 &&
+               type->message_init != NULL)) {
+        return 0;
+    }
+    if (type != decoder->counted_type) {
+        unsigned n = 0;
+
+        for (unsigned i = 0; i < type->n_fields; i++) {
+            n += is_required(&first[i]);
+        }
+        decoder->counted_type = type;
+        decoder->n_required = n;
+    }
+    return decoder->n_required;
+}
+
+/* Scan a message, and decode most of its fields on the way. Returns false if a field repeats that
+ * can't simply be overwritten, and for any error. */
+INLINE bool
+scan_quickly(struct decoder *decoder, struct frame *frame, const uint8_t *at,
+             const uint8_t *end)
+{
+    uint32_t shift = 1;
+
+    while (at < end) {
+        const uint8_t *start = at;
+        uint32_t tag = read_tag(&at, end);
+        const ProtobufCFieldDescriptor *field = find_field(frame, tag, &shift);
+
+        if (LIKELY(field != NULL &&
+                   field->label != PROTOBUF_C_LABEL_REPEATED)) {
+            at = take_singular(decoder, frame, field, tag, at, end);
+        } else if (field != NULL &&
+                   *(void **)member_of(frame, field->offset) != NULL) {
+            return false; /* the list continues after take_varints() */
+        } else if (field != NULL &&
+                   can_take_varints(decoder, frame, field, tag, at, end)) {
+            at = take_varints(decoder, frame, field, content_at(decoder, at));
+        } else {
+            at = scan_list(decoder, frame, field, tag, start, at, end);
+        }
+        if (at == NULL) {
+            return false;
         }
     }
-    ++*n;
+    return count_required(decoder, frame->type) == frame->n_required;
+}
+
+/* -- step 1 for any message ------------------------------------------------ */
+
+/* Return the stack index that record() has left in a member, or 0. A member without one holds
+ * its default, which may look like any index. */
+static uint32_t
+find_occurrence(const struct decoder *decoder, const struct frame *frame,
+                unsigned slot)
+{
+    uint32_t index;
+
+    memcpy(&index, member_of(frame, slot), sizeof index);
+    return index >= frame->bottom && index < decoder->top &&
+                   slot_of(decoder->stack[index].field) == slot
+               ? index
+               : 0;
+}
+
+/*
+ * Record an occurrence of a singular field. A message joins the ring of its earlier occurrences.
+ * Any other value, and another field of a oneof, replaces them.
+ *
+ * The member holds the stack index of its last occurrence, so that the time is linear in any order.
+ */
+static bool
+record(struct decoder *decoder, const struct frame *frame,
+       const ProtobufCFieldDescriptor *field, const uint8_t *at)
+{
+    uint32_t previous = find_occurrence(decoder, frame, slot_of(field));
+    struct occurrence *last = &decoder->stack[previous];
+    uint32_t index = decoder->top;
+    uint32_t first = 0;
+
+    if (previous != 0) {
+        if (last->field != field || field->type != PROTOBUF_C_TYPE_MESSAGE) {
+            *last =
+                (struct occurrence){field, (uint32_t)(at - decoder->start), 0};
+            return true;
+        }
+        first = last->link != 0 ? last->link : previous;
+        last->link = SUPERSEDED + index;
+    }
+    if (index == decoder->capacity && !rpcrt__decoder_grow_stack(decoder)) {
+        return false;
+    }
+    push(decoder, field, at);
+    decoder->stack[index].link = first;
+    memcpy(member_of(frame, slot_of(field)), &index, sizeof index);
     return true;
 }
 
 static bool
-count_fields(struct decoder *decoder, struct frame *frame, size_t *n_unknown)
+scan_part(struct decoder *decoder, struct frame *frame, const uint8_t *at,
+          const uint8_t *end)
 {
-    struct token token;
+    uint32_t shift = 1;
 
-    for (size_t i = frame->first; i < frame->last; i++) {
-        const struct occurrence part = decoder->stack[i];
+    while (at != NULL && at < end) {
+        const uint8_t *start = at;
+        uint32_t tag = read_tag(&at, end);
+        const ProtobufCFieldDescriptor *field = find_field(frame, tag, &shift);
 
-        for (uint32_t at = part.start; at < part.end; at = token.value.end) {
-            if (!read_token(decoder, frame, at, part.end, &token) ||
-                !count_token(decoder, frame, &token, n_unknown)) {
-                return false;
-            }
+        if (field == NULL || field->label == PROTOBUF_C_LABEL_REPEATED) {
+            at = scan_list(decoder, frame, field, tag, start, at, end);
+        } else if ((tag & 7) != rpcrt__wire_types[field->type]) {
+            rpcrt__reject_wire_type(decoder, frame, field, at);
+            at = NULL;
+        } else {
+            start = at;
+            at = skip_value(decoder, frame, field, tag, at, end);
+            at = at != NULL && record(decoder, frame, field, start) ? at : NULL;
         }
     }
+    return at != NULL;
+}
+
+/* Start a message afresh, and push all of its singular fields. */
+static bool
+scan_fully(struct decoder *decoder, struct frame *frame, struct part part)
+{
+    rpcrt__member_init_all(frame->type, frame->message);
+    decoder->top = frame->bottom;
+    frame->lists_start = NULL;
+    frame->n_unknown = 0;
+    do {
+        if (!scan_part(decoder, frame, part.at, part.end)) {
+            return false;
+        }
+    } while (next_part(decoder, &part));
     return true;
+}
+
+/* Return the first required field that scan_fully() hasn't found, or NULL. */
+static const ProtobufCFieldDescriptor *
+find_missing(const struct decoder *decoder, const struct frame *frame)
+{
+    for (unsigned i = 0; i < frame->type->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &frame->type->fields[i];
+
+        if (is_required(field) &&
+            find_occurrence(decoder, frame, field->offset) == 0) {
+            return field;
+        }
+    }
+    return NULL;
 }
 
 /* -- step 2: lists and unknown fields -------------------------------------- */
 
-/* Allocate each list, and reset its count: from here on it counts the decoded elements. */
+/* Keep the bytes after an unknown field's tag. */
 static bool
-allocate_lists(struct decoder *decoder, const struct frame *frame,
-               size_t n_unknown)
+append_unknown(struct decoder *decoder, const struct frame *frame, uint32_t tag,
+               struct part value)
 {
-    for (unsigned i = 0; i < frame->type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &frame->type->fields[i];
-        size_t *n = member_of(frame, field->quantifier_offset);
-        void **list = member_of(frame, field->offset);
-
-        if (field->label == PROTOBUF_C_LABEL_REPEATED && *n > 0) {
-            *list = allocate(decoder, *n, rpcrt__element_size(field->type));
-            *n = 0;
-            if (*list == NULL) {
-                return false;
-            }
-        }
-    }
-    if (n_unknown == 0) {
-        return true;
-    }
-    frame->message->unknown_fields =
-        allocate(decoder, n_unknown, sizeof(ProtobufCMessageUnknownField));
-    return frame->message->unknown_fields != NULL;
-}
-
-static bool
-append_unknown(struct decoder *decoder, ProtobufCMessage *message,
-               const struct token *token)
-{
+    ProtobufCMessage *message = frame->message;
     ProtobufCBinaryData data;
 
-    if (!decode_bytes(decoder, token->after_tag, token->value.end, &data)) {
+    if (message->unknown_fields == NULL) {
+        message->unknown_fields = allocate_array(
+            decoder, frame->n_unknown, sizeof *message->unknown_fields);
+    }
+    if (message->unknown_fields == NULL ||
+        !decode_bytes(decoder, value, &data)) {
         return false;
     }
     message->unknown_fields[message->n_unknown_fields++] =
-        (ProtobufCMessageUnknownField){token->number,
-                                       (ProtobufCWireType)token->wire_type,
+        (ProtobufCMessageUnknownField){tag >> 3, (ProtobufCWireType)(tag & 7),
                                        data.len, data.data};
     return true;
 }
 
-static bool
-append_elements(struct decoder *decoder, const struct frame *frame,
-                const struct token *token)
+INLINE const uint8_t *
+append_packed(struct decoder *decoder, const struct frame *frame,
+              const ProtobufCFieldDescriptor *field, const uint8_t *at,
+              char *list, size_t *n)
 {
-    const ProtobufCFieldDescriptor *field = token->value.field;
-    size_t *n = member_of(frame, field->quantifier_offset);
-    char *list = *(char **)member_of(frame, field->offset);
-    size_t size = rpcrt__element_size(field->type);
+    struct part content = content_at(decoder, at);
+    size_t fixed = rpcrt__fixed_size(field->type);
+    size_t size = (size_t)(content.end - content.at);
 
-    if (field->type >= PROTOBUF_C_TYPE_STRING) {
-        if (!decode_single(decoder, frame, token->value, list + *n * size)) {
-            return false;
+    if (fixed == 0) {
+        at = rpcrt__read_varints(field->type, content.at, content.end, list, n);
+        if (at != content.end) {
+            rpcrt__reject(decoder, frame, field, "bad varint", at);
+            return NULL;
         }
-        ++*n;
-        return true;
+    } else if (size > 0) {
+        copy_fixed(list + *n * fixed, content.at, size, fixed);
+        *n += fixed == 4 ? size / 4 : size / 8;
     }
-    for (uint32_t at = token->value.start; at < token->value.end; ++*n) {
-        if (!decode_number(decoder, frame, field, &at, token->value.end,
-                           list + *n * size)) {
-            return false;
-        }
-    }
-    return true;
+    return content.end;
 }
 
-static bool
-fill_lists(struct decoder *decoder, struct frame *frame)
+/* Give a map entry's missing key or value its default. `end` is the end of the entry's bytes. */
+OUTLINE bool
+fill_gaps(struct decoder *decoder, const struct frame *outer,
+          const ProtobufCFieldDescriptor *field, ProtobufCMessage *entry,
+          const uint8_t *end)
 {
-    struct token token;
+    struct frame frame = {
+        .type = field->descriptor, .message = entry, .depth = outer->depth + 1};
+    bool good = true;
 
-    for (size_t i = frame->first; i < frame->last; i++) {
-        const struct occurrence part = decoder->stack[i];
+    for (unsigned i = 0; good && i < 2; i++) {
+        const ProtobufCFieldDescriptor *part = &frame.type->fields[i];
+        void *member = member_of(&frame, part->offset);
 
-        for (uint32_t at = part.start; at < part.end; at = token.value.end) {
-            bool done = read_token(decoder, frame, at, part.end, &token);
+        if (!rpcrt__map_is_gap(part, entry) ||
+            !rpcrt__is_map(outer->type, field)) {
+            continue;
+        }
+        /* No bytes decode to an empty string or message. Other types have their defaults. */
+        if (part->type == PROTOBUF_C_TYPE_STRING) {
+            good = decode_string(decoder, &frame, part,
+                                 (struct part){end, end, 0}, member);
+        } else if (part->type == PROTOBUF_C_TYPE_MESSAGE) {
+            good = decode_nested(decoder, &frame, part,
+                                 (struct part){end, end, 0}, member);
+        }
+        mark_present(&frame, part);
+    }
+    return good;
+}
 
-            if (done && token.value.field == NULL) {
-                done = append_unknown(decoder, frame->message, &token);
-            } else if (done &&
-                       token.value.field->label == PROTOBUF_C_LABEL_REPEATED) {
-                done = append_elements(decoder, frame, &token);
-            }
-            if (!done) {
+/* Return whether a message is worth a look by fill_gaps(). */
+INLINE bool
+may_have_gaps(const ProtobufCMessageDescriptor *type,
+              const ProtobufCMessage *entry)
+{
+    const ProtobufCFieldDescriptor *parts = type->fields;
+
+    return type->n_fields == 2 &&
+           (parts[0].label == PROTOBUF_C_LABEL_OPTIONAL ||
+            parts[1].label == PROTOBUF_C_LABEL_OPTIONAL ||
+            (parts[1].type == PROTOBUF_C_TYPE_MESSAGE &&
+             *(void *const *)(const void *)((const char *)entry +
+                                            parts[1].offset) == NULL));
+}
+
+INLINE const uint8_t *
+append_message(struct decoder *decoder, const struct frame *frame,
+               const ProtobufCFieldDescriptor *field, const uint8_t *at,
+               ProtobufCMessage **list, size_t *n)
+{
+    struct part content = content_at(decoder, at);
+    ProtobufCMessage *element;
+
+    if (!decode_nested(decoder, frame, field, content, &element)) {
+        return NULL;
+    }
+    list[(*n)++] = element;
+    return !may_have_gaps(field->descriptor, element) ||
+                   fill_gaps(decoder, frame, field, element, content.end)
+               ? content.end
+               : NULL;
+}
+
+/* Decode a list's elements, up to the next different tag. */
+INLINE const uint8_t *
+append_elements(struct decoder *decoder, const struct frame *frame,
+                const ProtobufCFieldDescriptor *field, uint32_t tag,
+                const uint8_t *at, const uint8_t *end)
+{
+    size_t *n = member_of(frame, field->quantifier_offset);
+    void **list = member_of(frame, field->offset);
+    size_t size = rpcrt__element_size(field->type);
+    const uint8_t *next = at;
+
+    if (*list == NULL && *n > 0) {
+        *list = allocate_array(decoder, *n, size);
+        if (*list == NULL) {
+            return NULL;
+        }
+        *n = 0; /* from here on it counts the decoded elements */
+    }
+    if (is_packed(field, tag)) {
+        return append_packed(decoder, frame, field, at, *list, n);
+    }
+    do {
+        if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
+            at = append_message(decoder, frame, field, next, *list, n);
+        } else {
+            at = decode_value(decoder, frame, field, next,
+                              (char *)*list + *n * size);
+            *n += at != NULL;
+        }
+        next = at;
+    } while (at != NULL && at < end && read_tag(&next, end) == tag);
+    return at;
+}
+
+/* Decode the lists and the unknown fields between `at` and `end`. */
+OUTLINE bool
+fill_lists(struct decoder *decoder, struct frame *frame, const uint8_t *at,
+           const uint8_t *end)
+{
+    uint32_t shift = 1;
+
+    while (at != NULL && at < end) {
+        uint32_t tag = read_tag(&at, end);
+        const ProtobufCFieldDescriptor *field = find_field(frame, tag, &shift);
+        struct part value = {.at = at};
+
+        if (field != NULL && field->label == PROTOBUF_C_LABEL_REPEATED) {
+            at = append_elements(decoder, frame, field, tag, at, end);
+        } else {
+            at = value.end = skip_value(decoder, frame, field, tag, at, end);
+            if (field == NULL && !append_unknown(decoder, frame, tag, value)) {
                 return false;
             }
         }
     }
-    return true;
+    return at != NULL;
 }
 
 /* -- step 3: singular fields ----------------------------------------------- */
 
-static bool
-is_oneof(const ProtobufCFieldDescriptor *field)
+/* Decode stack[index], unless a later occurrence supersedes it. */
+INLINE bool
+decode_occurrence(struct decoder *decoder, const struct frame *frame,
+                  uint32_t index)
 {
-    return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0;
-}
+    struct occurrence last = decoder->stack[index];
+    void *member = member_of(frame, last.field->offset);
+    const uint8_t *at = decoder->start + last.offset;
+    struct part part = {.next = last.link};
 
-/* Return a key for the struct member that a field sets. The fields of a oneof share one. */
-static unsigned
-member_key(const ProtobufCFieldDescriptor *field)
-{
-    return is_oneof(field) ? field->quantifier_offset : field->offset;
-}
-
-/* Order occurrences by struct member, and then by position in the bytes. */
-static int
-compare_occurrences(const void *left, const void *right)
-{
-    const struct occurrence *a = left;
-    const struct occurrence *b = right;
-
-    if (member_key(a->field) != member_key(b->field)) {
-        return member_key(a->field) < member_key(b->field) ? -1 : 1;
+    if (last.link >= SUPERSEDED) {
+        return true;
     }
-    return (a->start > b->start) - (a->start < b->start);
+    mark_present(frame, last.field);
+    if (last.field->type != PROTOBUF_C_TYPE_MESSAGE) {
+        return decode_value(decoder, frame, last.field, at, member) != NULL;
+    }
+    /* Above the depth limit, the error names the last occurrence. */
+    if (LIKELY(last.link == 0) || is_too_deep(decoder, frame)) {
+        part = content_at(decoder, at);
+    } else {
+        (void)next_part(decoder, &part);
+    }
+    return decode_nested(decoder, frame, last.field, part, member);
 }
 
-/* Sort by insertion, which is fastest for the usual, nearly sorted input. Switch to qsort() before
- * the time becomes quadratic. */
-static void
-sort_occurrences(struct occurrence *occurrences, size_t n)
+/* Clear the members that wait for stack[first] to stack[end - 1]. Step 1 has left marks in
+ * them, which protobuf_c_message_free_unpacked() would take for pointers. */
+COLD static void
+clear_pending(const struct decoder *decoder, const struct frame *frame,
+              uint32_t first, uint32_t end)
 {
-    size_t n_moves = 0;
+    for (uint32_t i = first; i < end; i++) {
+        const ProtobufCFieldDescriptor *field = decoder->stack[i].field;
 
-    for (size_t i = 1; i < n; i++) {
-        struct occurrence next = occurrences[i];
-        size_t j = i;
-
-        for (; j > 0 && compare_occurrences(&occurrences[j - 1], &next) > 0;
-             j--) {
-            occurrences[j] = occurrences[j - 1];
-        }
-        occurrences[j] = next;
-        n_moves += i - j;
-        if (n_moves > 8 * n) {
-            qsort(occurrences, n, sizeof *occurrences, compare_occurrences);
-            return;
+        if (is_oneof(field)) {
+            *(uint32_t *)member_of(frame, field->quantifier_offset) = 0;
+        } else if (field->type == PROTOBUF_C_TYPE_STRING ||
+                   field->type == PROTOBUF_C_TYPE_MESSAGE) {
+            *(void **)member_of(frame, field->offset) = NULL;
         }
     }
 }
 
-/* Set the `has_` flag or the oneof's case, if the field has one. */
-static void
-mark_present(const struct frame *frame, const ProtobufCFieldDescriptor *field)
+/* Finish step 3 after stack[failed] has failed. Of several invalid members, the first in the struct
+ * sets the error, whatever their order in the bytes. */
+COLD static void
+find_first_error(struct decoder *decoder, const struct frame *frame,
+                 uint32_t failed)
 {
-    void *quantifier = member_of(frame, field->quantifier_offset);
+    unsigned slot = slot_of(decoder->stack[failed].field);
 
-    if (is_oneof(field)) {
-        *(uint32_t *)quantifier = field->id;
-    } else if (field->quantifier_offset != 0) {
-        *(protobuf_c_boolean *)quantifier = 1;
+    clear_pending(decoder, frame, failed, decoder->top);
+    for (uint32_t i = failed + 1; i < decoder->top && !decoder->out_of_memory;
+         i++) {
+        if (slot_of(decoder->stack[i].field) < slot &&
+            !decode_occurrence(decoder, frame, i)) {
+            slot = slot_of(decoder->stack[i].field);
+            clear_pending(decoder, frame, i, i + 1);
+        }
     }
 }
 
-/* Decode the sorted occurrences from stack[bottom] to the top. */
-static bool
-decode_singular(struct decoder *decoder, const struct frame *frame,
-                size_t bottom)
+INLINE bool
+decode_singular(struct decoder *decoder, const struct frame *frame)
 {
-    size_t top = decoder->n_stack;
-    size_t last;
-
-    for (size_t first = bottom; first < top; first = last) {
-        const ProtobufCFieldDescriptor *field = decoder->stack[first].field;
-
-        for (last = first + 1;
-             last < top &&
-             member_key(decoder->stack[last].field) == member_key(field);
-             last++) {
-            /* Another field of the oneof discards all earlier occurrences. */
-            if (decoder->stack[last].field != field) {
-                field = decoder->stack[last].field;
-                first = last;
-            }
-        }
-        if (!decode_value(decoder, frame, first, last,
-                          member_of(frame, field->offset))) {
+    for (uint32_t i = frame->bottom; i < decoder->top; i++) {
+        if (!decode_occurrence(decoder, frame, i)) {
+            find_first_error(decoder, frame, i);
             return false;
-        }
-        mark_present(frame, field);
-    }
-    return true;
-}
-
-/* Return whether a field is among the sorted occurrences from stack[bottom] to the top. */
-static bool
-has_occurred(const struct decoder *decoder, size_t bottom,
-             const ProtobufCFieldDescriptor *field)
-{
-    size_t top = decoder->n_stack;
-
-    while (bottom < top) {
-        size_t middle = bottom + (top - bottom) / 2;
-
-        if (decoder->stack[middle].field == field) {
-            return true;
-        }
-        if (member_key(decoder->stack[middle].field) < member_key(field)) {
-            bottom = middle + 1;
-        } else {
-            top = middle;
-        }
-    }
-    return false;
-}
-
-/* Reject a missing required field, and give a map entry's missing key or value its default. */
-static bool
-handle_absent(struct decoder *decoder, const struct frame *frame, size_t bottom)
-{
-    uint32_t end = decoder->stack[frame->last - 1].end;
-
-    for (unsigned i = 0; i < frame->type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &frame->type->fields[i];
-
-        if (field->label == PROTOBUF_C_LABEL_REQUIRED &&
-            field->default_value == NULL &&
-            !has_occurred(decoder, bottom, field)) {
-            return fail(decoder, frame, field,
-                        "required, but missing from the message that ends",
-                        end);
-        }
-        if (frame->is_map_entry && rpcrt__map_is_gap(field, frame->message)) {
-            /* No bytes decode to an empty string or message. A number has its default. */
-            if (field->type >= PROTOBUF_C_TYPE_STRING &&
-                !decode_single(decoder, frame,
-                               (struct occurrence){field, end, end},
-                               member_of(frame, field->offset))) {
-                return false;
-            }
-            mark_present(frame, field);
         }
     }
     return true;
@@ -756,47 +686,78 @@ handle_absent(struct decoder *decoder, const struct frame *frame, size_t bottom)
 
 /* -- messages -------------------------------------------------------------- */
 
-static bool
-decode_message(struct decoder *decoder, struct frame *frame,
-               ProtobufCMessage **ret_message)
+/* Take the three steps for a message that scan_quickly() can't read. */
+OUTLINE bool
+decode_fully(struct decoder *decoder, struct frame *frame, struct part part)
 {
-    size_t bottom = decoder->n_stack;
-    size_t n_unknown = 0;
-    bool done;
+    bool good = scan_fully(decoder, frame, part);
+    const ProtobufCFieldDescriptor *missing = find_missing(decoder, frame);
 
-    frame->message = allocate(decoder, 1, frame->type->sizeof_message);
-    if (frame->message == NULL) {
+    do {
+        good = good && (frame->lists_start == NULL ||
+                        fill_lists(decoder, frame, part.at, part.end));
+    } while (good && next_part(decoder, &part));
+    if (!good) {
+        clear_pending(decoder, frame, frame->bottom, decoder->top);
         return false;
     }
-    rpcrt__member_init_all(frame->type, frame->message);
-    done = count_fields(decoder, frame, &n_unknown);
-    if (done && frame->has_lists) {
-        done = allocate_lists(decoder, frame, n_unknown) &&
-               fill_lists(decoder, frame);
+    good = decode_singular(decoder, frame);
+    if (good && missing != NULL) {
+        rpcrt__reject(decoder, frame, missing,
+                      "required, but missing from the message that ends",
+                      part.end);
     }
-    if (done) {
-        sort_occurrences(decoder->stack + bottom, decoder->n_stack - bottom);
-        done = decode_singular(decoder, frame, bottom) &&
-               handle_absent(decoder, frame, bottom);
-    }
-    decoder->n_stack = bottom;
-    if (!done) {
-        protobuf_c_message_free_unpacked(frame->message, decoder->allocator);
-        return false;
-    }
-    *ret_message = frame->message;
-    return true;
+    return good && missing == NULL;
 }
 
-static enum rpcrt_code
+/* Decode a message from the bytes between `at` and `end`, and from the occurrences that start at
+ * stack[next]. Returns NULL after a failure. */
+static ProtobufCMessage *
+decode_message(struct decoder *decoder, const ProtobufCMessageDescriptor *type,
+               unsigned depth, const uint8_t *at, const uint8_t *end,
+               uint32_t next)
+{
+    struct frame frame = {.type = type,
+                          .message = allocate(decoder, type->sizeof_message),
+                          .depth = depth,
+                          .bottom = decoder->top};
+    unsigned char *unused = *decoder->cursor;
+    bool good;
+
+    if (frame.message == NULL) {
+        return NULL;
+    }
+    if (LIKELY(type->message_init != NULL)) {
+        type->message_init(frame.message);
+    } else {
+        rpcrt__member_init_all(type, frame.message);
+    }
+    if (!LIKELY(next == 0 && scan_quickly(decoder, &frame, at, end))) {
+        *decoder->cursor = unused; /* free what scan_quickly() has allocated */
+        good = decode_fully(decoder, &frame, (struct part){at, end, next});
+    } else if (frame.lists_start != NULL &&
+               !fill_lists(decoder, &frame, frame.lists_start,
+                           frame.lists_end)) {
+        clear_pending(decoder, &frame, frame.bottom, decoder->top);
+        good = false;
+    } else {
+        good = decode_singular(decoder, &frame);
+    }
+    decoder->top = frame.bottom;
+    if (!good) {
+        protobuf_c_message_free_unpacked(frame.message, decoder->allocator);
+        return NULL;
+    }
+    return frame.message;
+}
+
+INLINE enum rpcrt_code
 decode(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
        size_t size, ProtobufCAllocator *allocator, bool trusted,
        ProtobufCMessage **ret_message, struct rpcrt__error *ret_error)
 {
-    struct frame frame = {.type = type, .last = 1};
-    ProtobufCMessage *message = NULL;
+    ProtobufCMessage *message;
     struct decoder decoder; /* not zeroed as a whole: stack_inline is large */
-    bool done;
 
     if (size > INT32_MAX) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
@@ -804,18 +765,22 @@ decode(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
                                 type->name != NULL ? type->name : "message",
                                 size);
     }
-    decoder.bytes = bytes;
+    decoder.start = size > 0 ? bytes : (const uint8_t *)"";
+    decoder.end = decoder.start + size;
     decoder.allocator = allocator;
     decoder.error = ret_error;
+    decoder.counted_type = NULL;
     decoder.trusted = trusted;
     decoder.out_of_memory = false;
     decoder.stack = decoder.stack_inline;
-    decoder.stack[0] = (struct occurrence){NULL, 0, (uint32_t)size};
-    decoder.n_stack = 1;
-    decoder.stack_capacity = STACK_INLINE;
-    done = decode_message(&decoder, &frame, &message);
-    free_stack(&decoder);
-    if (!done && !decoder.out_of_memory) {
+    decoder.top = 1;
+    decoder.capacity = STACK_INLINE;
+    rpcrt__decoder_find_cursor(&decoder);
+    message = decode_message(&decoder, type, 0, decoder.start, decoder.end, 0);
+    if (decoder.stack != decoder.stack_inline) {
+        rpcrt__decoder_free_stack(&decoder);
+    }
+    if (message == NULL && !decoder.out_of_memory) {
         return ret_error->code;
     }
     *ret_message = message;

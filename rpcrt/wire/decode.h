@@ -1,6 +1,5 @@
 /*
- * The complete decoder for protobuf's binary format. It defines what bytes mean and how errors
- * are worded; unpack.h adds a fast path for ordinary messages.
+ * The decoder for protobuf's binary format. It defines what bytes mean and how errors are worded.
  *
  * Use it instead of protobuf_c_message_unpack(), which limits no depth, checks no string, gives no
  * reason for a failure, rejects groups and merges messages wrongly.

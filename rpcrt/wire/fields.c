@@ -3,29 +3,37 @@
  */
 #include "wire/fields.h"
 
+#include "wire/varint.h"
+
+#include <rpcrt/limits.h>
 #include <string.h>
 
-/* As deep as protoc and decode.c read. */
-#define GROUP_DEPTH_MAX 100u
+struct reader {
+    struct rpcrt__fields *fields;
+    unsigned prefix_size_max; /* of a tag or a length */
+    struct rpcrt__wire_fault fault;
+};
 
-/* Read a varint; false if it is too long or cut off. Bits beyond the 64th are dropped,
- * as in decode.c, which keeps such a varint as an unknown field. */
 static bool
-read_varint(struct rpcrt__fields *fields, uint64_t *ret_value)
+fail(struct reader *reader, const char *what, const uint8_t *at)
 {
-    uint64_t value = 0;
-    unsigned shift;
-
-    for (shift = 0; shift < 64 && fields->at < fields->end; shift += 7) {
-        uint8_t byte = *fields->at++;
-
-        value |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            *ret_value = value;
-            return true;
-        }
-    }
+    reader->fault = (struct rpcrt__wire_fault){what, at, false};
     return false;
+}
+
+static inline bool
+read_varint(struct reader *reader, unsigned size_max, uint64_t *ret_value)
+{
+    struct rpcrt__fields *fields = reader->fields;
+    struct rpcrt__varint varint =
+        rpcrt__read_varint(fields->at, fields->end, size_max);
+
+    if (varint.next == NULL) {
+        return false;
+    }
+    fields->at = varint.next;
+    *ret_value = varint.value;
+    return true;
 }
 
 static bool
@@ -38,68 +46,106 @@ skip(struct rpcrt__fields *fields, uint64_t size)
     return true;
 }
 
-/* Read a tag and its value. The start and the end of a group have no value. */
 static inline bool
-read_token(struct rpcrt__fields *fields, struct rpcrt__wire_field *field)
+read_tag(struct reader *reader, struct rpcrt__wire_field *field)
 {
+    const uint8_t *start = reader->fields->at;
     uint64_t tag = 0;
-    uint64_t size = 0;
 
-    if (!read_varint(fields, &tag) || tag >> 3 == 0 || tag > UINT32_MAX) {
-        return false;
+    if (!read_varint(reader, reader->prefix_size_max, &tag) || tag >> 3 == 0 ||
+        tag > UINT32_MAX) {
+        return fail(reader, "bad tag", start);
     }
     field->number = tag >> 3;
     field->type = (enum rpcrt__wire_type)(tag & 7);
+    return true;
+}
+
+static bool skip_group(struct reader *reader, uint64_t number, unsigned depth);
+
+/* Read the value after a tag. `depth` counts the enclosing groups. */
+static inline bool
+read_value(struct reader *reader, struct rpcrt__wire_field *field,
+           unsigned depth)
+{
+    struct rpcrt__fields *fields = reader->fields;
+    const uint8_t *start = fields->at;
+    uint64_t size = 0;
+
     switch (field->type) {
     case RPCRT__WIRE_VARINT:
-        return read_varint(fields, &field->value);
+        return read_varint(reader, RPCRT__VARINT_SIZE_MAX, &field->value) ||
+               fail(reader, "bad varint", start);
     case RPCRT__WIRE_FIXED64:
-        return skip(fields, 8);
     case RPCRT__WIRE_FIXED32:
-        return skip(fields, 4);
+        return skip(fields, field->type == RPCRT__WIRE_FIXED32 ? 4 : 8) ||
+               fail(reader, "cut off", start);
     case RPCRT__WIRE_BYTES:
-        if (!read_varint(fields, &size)) {
-            return false;
+        if (!read_varint(reader, reader->prefix_size_max, &size) ||
+            !skip(fields, size)) {
+            return fail(reader, "bad length", start);
         }
-        field->bytes.at = fields->at;
-        if (!skip(fields, size)) {
-            return false;
-        }
-        field->bytes.end = fields->at;
+        field->bytes = (struct rpcrt__fields){fields->at - size, fields->at};
         return true;
     case RPCRT__WIRE_GROUP:
+        return skip_group(reader, field->number, depth + 1);
     case RPCRT__WIRE_GROUP_END:
-        return true;
+        return fail(reader, "end of a group that isn't open", start);
     default:
-        return false;
+        return fail(reader, "unknown wire type", start);
     }
 }
 
 /* Skip what follows a group's start tag, including its end tag. */
 static bool
-skip_group(struct rpcrt__fields *fields, uint64_t number, unsigned depth)
+skip_group(struct reader *reader, uint64_t number, unsigned depth)
 {
+    const uint8_t *start = reader->fields->at;
     struct rpcrt__wire_field inner;
 
-    while (depth <= GROUP_DEPTH_MAX && read_token(fields, &inner)) {
-        if (inner.type == RPCRT__WIRE_GROUP_END) {
-            return inner.number == number;
+    if (depth > RPCRT_MESSAGE_DEPTH_MAX) {
+        reader->fault = (struct rpcrt__wire_fault){NULL, start, true};
+        return false;
+    }
+    while (reader->fields->at < reader->fields->end) {
+        if (!read_tag(reader, &inner)) {
+            return false;
         }
-        if (inner.type == RPCRT__WIRE_GROUP &&
-            !skip_group(fields, inner.number, depth + 1)) {
+        if (inner.type == RPCRT__WIRE_GROUP_END && inner.number == number) {
+            return true;
+        }
+        if (!read_value(reader, &inner, depth)) {
             return false;
         }
     }
-    return false;
+    return fail(reader, "group without an end", start);
 }
 
 bool
 rpcrt__fields_next(struct rpcrt__fields *fields,
                    struct rpcrt__wire_field *field)
 {
-    return read_token(fields, field) && field->type != RPCRT__WIRE_GROUP_END &&
-           (field->type != RPCRT__WIRE_GROUP ||
-            skip_group(fields, field->number, 1));
+    struct reader reader = {.fields = fields,
+                            .prefix_size_max = RPCRT__VARINT_SIZE_MAX};
+
+    return read_tag(&reader, field) && read_value(&reader, field, 0);
+}
+
+const uint8_t *
+rpcrt__skip_value(uint32_t tag, const uint8_t *at, const uint8_t *end,
+                  struct rpcrt__wire_fault *ret_fault)
+{
+    struct rpcrt__fields fields = {at, end};
+    struct reader reader = {.fields = &fields,
+                            .prefix_size_max = RPCRT__PREFIX_SIZE_MAX};
+    struct rpcrt__wire_field field = {.number = tag >> 3,
+                                      .type = (enum rpcrt__wire_type)(tag & 7)};
+
+    if (!read_value(&reader, &field, 0)) {
+        *ret_fault = reader.fault;
+        return NULL;
+    }
+    return fields.at;
 }
 
 bool

@@ -37,6 +37,19 @@ struct rpcrt__wire_field {
 bool rpcrt__fields_next(struct rpcrt__fields *fields,
                         struct rpcrt__wire_field *field);
 
+/* Why a value is malformed. */
+struct rpcrt__wire_fault {
+    const char *what; /* NULL if `too_deep` */
+    const uint8_t *at;
+    bool too_deep; /* groups are nested deeper than RPCRT_MESSAGE_DEPTH_MAX */
+};
+
+/* Return the end of the value that starts at `at`, after `tag`; NULL if the value is malformed.
+ * Tags and lengths may have at most RPCRT__PREFIX_SIZE_MAX bytes. */
+const uint8_t *rpcrt__skip_value(uint32_t tag, const uint8_t *at,
+                                 const uint8_t *end,
+                                 struct rpcrt__wire_fault *ret_fault);
+
 /* Whether a message is well-formed; its fields are not looked into. */
 bool rpcrt__fields_check(struct rpcrt__fields message);
 

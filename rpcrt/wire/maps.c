@@ -65,24 +65,3 @@ rpcrt__map_is_gap(const ProtobufCFieldDescriptor *part,
             part->label == PROTOBUF_C_LABEL_OPTIONAL) &&
            part->default_value == NULL && rpcrt__member_count(part, entry) == 0;
 }
-
-bool
-rpcrt__map_has_gaps(const ProtobufCFieldDescriptor *field,
-                    const ProtobufCMessage *message)
-{
-    size_t n = rpcrt__is_map(message->descriptor, field)
-                   ? rpcrt__member_count(field, message)
-                   : 0;
-
-    for (size_t i = 0; i < n; i++) {
-        const ProtobufCMessage *entry =
-            *(ProtobufCMessage *const *)rpcrt__member_at(field, message, i);
-        const ProtobufCFieldDescriptor *parts = entry->descriptor->fields;
-
-        if (rpcrt__map_is_gap(&parts[0], entry) ||
-            rpcrt__map_is_gap(&parts[1], entry)) {
-            return true;
-        }
-    }
-    return false;
-}

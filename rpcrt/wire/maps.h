@@ -17,10 +17,6 @@
 bool rpcrt__is_map(const ProtobufCMessageDescriptor *type,
                    const ProtobufCFieldDescriptor *field);
 
-/* Whether a field is a map in which an entry lacks its key or value. */
-bool rpcrt__map_has_gaps(const ProtobufCFieldDescriptor *field,
-                         const ProtobufCMessage *message);
-
 /* Return whether `part`, the key or the value of a map entry, is absent and needs its default.
  * proto3's numbers and strings never do: they start with theirs. */
 bool rpcrt__map_is_gap(const ProtobufCFieldDescriptor *part,

@@ -1,5 +1,5 @@
 /*
- * From the bytes of a message to the message, in the memory of a call.
+ * Decodes a message into a call's arena.
  */
 #ifndef RPCRT_WIRE_UNPACK_H
 #define RPCRT_WIRE_UNPACK_H
@@ -22,14 +22,10 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
               size_t size, struct rpcrt__arena *arena,
               ProtobufCMessage **ret_message, struct rpcrt__error *ret_error);
 
-/*
- * The quick way alone, for messages as programs write them: known fields in the
- * order of their numbers, each once, and maps without gaps. It may give up on
- * any other, and does on every one that rpcrt__decode_message() rejects; then it returns NULL,
- * and the arena is as it was.
- */
-ProtobufCMessage *rpcrt__unpack_plain(const ProtobufCMessageDescriptor *type,
-                                      const uint8_t *bytes, size_t size,
-                                      struct rpcrt__arena *arena);
+/* Unpack a message, or return NULL and leave the arena as it was. rpcrt__unpack() gives the
+ * reason. */
+ProtobufCMessage *rpcrt__try_unpack(const ProtobufCMessageDescriptor *type,
+                                    const uint8_t *bytes, size_t size,
+                                    struct rpcrt__arena *arena);
 
 #endif

@@ -47,35 +47,4 @@ rpcrt__fixed_size(ProtobufCType type)
 /* Whether such a number stands there as this machine has it. */
 #define RPCRT__FIXED_AS_HERE (__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__)
 
-/* Convert a varint to a field's type, and store it in the struct member. Returns false if the type
- * isn't sent as a varint. */
-static inline bool
-rpcrt__store_varint(ProtobufCType type, uint64_t number, void *member)
-{
-    uint32_t low = (uint32_t)number;
-
-    switch (type) {
-    case PROTOBUF_C_TYPE_INT64:
-    case PROTOBUF_C_TYPE_UINT64:
-        *(uint64_t *)member = number;
-        return true;
-    case PROTOBUF_C_TYPE_INT32:
-    case PROTOBUF_C_TYPE_UINT32:
-    case PROTOBUF_C_TYPE_ENUM:
-        *(uint32_t *)member = low;
-        return true;
-    case PROTOBUF_C_TYPE_BOOL:
-        *(protobuf_c_boolean *)member = number != 0;
-        return true;
-    case PROTOBUF_C_TYPE_SINT32: /* zigzag: odd numbers are negative */
-        *(uint32_t *)member = low >> 1 ^ (0 - (low & 1));
-        return true;
-    case PROTOBUF_C_TYPE_SINT64:
-        *(uint64_t *)member = number >> 1 ^ (0 - (number & 1));
-        return true;
-    default:
-        return false;
-    }
-}
-
 #endif

@@ -1,7 +1,6 @@
 /*
- * Messages are unpacked and packed in one pass as the decoder and protobuf-c do
- * it in several: the same verdict, the same message, the same bytes. The first
- * byte chooses the type, the second how a careless program bends the message.
+ * Checks that all ways to unpack and to pack a message agree with each other and with protobuf-c.
+ * The first byte chooses the type, the second how a careless program bends the message.
  */
 #include "support/plain.h"
 #include "support/sample.pb-c.h"

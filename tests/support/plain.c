@@ -97,11 +97,22 @@ is_same_field(const ProtobufCFieldDescriptor *field, const char *a,
 }
 
 static bool
+is_same_unknown(const ProtobufCMessageUnknownField *a,
+                const ProtobufCMessageUnknownField *b)
+{
+    return a->tag == b->tag && a->wire_type == b->wire_type &&
+           a->len == b->len && memcmp(a->data, b->data, a->len) == 0;
+}
+
+static bool
 is_same(const ProtobufCMessage *a, const ProtobufCMessage *b)
 {
     bool same = a->descriptor == b->descriptor &&
                 a->n_unknown_fields == b->n_unknown_fields;
 
+    for (unsigned i = 0; same && i < a->n_unknown_fields; i++) {
+        same = is_same_unknown(&a->unknown_fields[i], &b->unknown_fields[i]);
+    }
     for (unsigned i = 0; same && i < a->descriptor->n_fields; i++) {
         same = is_same_field(&a->descriptor->fields[i], (const char *)a,
                              (const char *)b);
@@ -111,7 +122,30 @@ is_same(const ProtobufCMessage *a, const ProtobufCMessage *b)
 
 /* -- unpacking ------------------------------------------------------------- */
 
-/* `expected` is NULL where the decoder rejects. */
+/* Decode with malloc(), where no string or list is decoded during the scan. `expected` is NULL if
+ * the bytes are invalid, and then `expected_error` says why. */
+static const char *
+compare_on_heap(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
+                size_t size, const ProtobufCMessage *expected,
+                const struct rpcrt__error *expected_error)
+{
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__error error;
+    bool same;
+
+    if (rpcrt__decode_message(type, bytes, size, NULL, &message, &error) !=
+        RPCRT_OK) {
+        same =
+            expected == NULL && strcmp(error.text, expected_error->text) == 0;
+    } else {
+        same =
+            message == NULL || (expected != NULL && is_same(message, expected));
+    }
+    protobuf_c_message_free_unpacked(message, NULL);
+    return same ? NULL : "the allocator changes neither message nor error";
+}
+
+/* Unpack into an arena whose block is nearly full, so that it may end within the message. */
 static const char *
 compare_unpacked(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
                  size_t size, const ProtobufCMessage *expected)
@@ -119,22 +153,25 @@ compare_unpacked(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     struct rpcrt__arena arena;
     const ProtobufCMessage *message;
     const char *difference = NULL;
-    const void *first;
-    size_t arena_size;
+    struct rpcrt__arena_mark before;
 
     rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
-    first = rpcrt__arena_alloc(&arena, 16);
-    arena_size = arena.size;
-    message = rpcrt__unpack_plain(type, bytes, size, &arena);
-    if (message == NULL && first != NULL) {
-        if (arena.size != arena_size ||
-            rpcrt__arena_alloc(&arena, 16) != (const char *)first + 16) {
-            difference = "who gives up leaves the arena as it was";
+    (void)rpcrt__arena_alloc(&arena, size < 3500 ? 3500 - size : 16);
+    before = rpcrt__arena_mark(&arena);
+    message = rpcrt__try_unpack(type, bytes, size, &arena);
+    if (message == NULL && expected != NULL) {
+        difference = "a valid message is unpacked";
+    } else if (message == NULL) {
+        struct rpcrt__arena_mark after = rpcrt__arena_mark(&arena);
+
+        if (after.first != before.first || after.second != before.second ||
+            after.at != before.at) {
+            difference = "a failure leaves the arena as it was";
         }
     } else if (expected == NULL) {
-        difference = "what the decoder rejects is not unpacked";
+        difference = "an invalid message isn't unpacked";
     } else if (!is_same(message, expected)) {
-        difference = "both ways lead to the same message";
+        difference = "the arena's state doesn't change the message";
     }
     rpcrt__arena_fini(&arena);
     return difference;
@@ -267,19 +304,23 @@ compare_in_arena(const ProtobufCMessageDescriptor *type,
     return difference;
 }
 
-/* What a program packs as usual can be unpacked as usual. */
+/* Check that packed bytes decode as protobuf-c decodes them. They have each singular field once,
+ * so protobuf-c reads them correctly. */
 static bool
 is_unpacked(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
             size_t size)
 {
     struct rpcrt__arena arena;
-    bool unpacked;
+    const ProtobufCMessage *message;
+    const ProtobufCMessage *expected;
+    bool same;
 
-    rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
-    unpacked = rpcrt__unpack_plain(type, bytes, size, &arena) != NULL ||
-               arena.exhausted;
+    rpcrt__arena_init(&arena, 2 * ARENA_SIZE_MAX);
+    message = rpcrt__try_unpack(type, bytes, size, &arena);
+    expected = protobuf_c_message_unpack(type, &arena.allocator, size, bytes);
+    same = message != NULL && expected != NULL && is_same(message, expected);
     rpcrt__arena_fini(&arena);
-    return unpacked;
+    return same;
 }
 
 static const char *
@@ -315,7 +356,7 @@ compare_packed(const ProtobufCMessageDescriptor *type,
         difference = "the usual is packed in one pass";
     } else if (difference == NULL && usual &&
                !is_unpacked(type, expected, size)) {
-        difference = "the usual is unpacked in one pass";
+        difference = "packed bytes decode as with protobuf-c";
     }
     free(expected);
     return difference;
@@ -394,23 +435,52 @@ bend_message(ProtobufCMessage *message, unsigned bend)
     }
 }
 
+/* Decode into `arena`, and compare with the other ways to unpack. *ret_message is NULL if the bytes
+ * are invalid or the message doesn't fit. */
+static const char *
+unpack_every_way(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
+                 size_t size, struct rpcrt__arena *arena,
+                 ProtobufCMessage **ret_message)
+{
+    struct rpcrt__error error;
+    const char *difference;
+
+    *ret_message = NULL;
+    if (rpcrt__unpack(type, bytes, size, arena, ret_message, &error) ==
+            RPCRT_OK &&
+        *ret_message == NULL) {
+        return NULL;
+    }
+    difference = compare_on_heap(type, bytes, size, *ret_message, &error);
+    return difference != NULL
+               ? difference
+               : compare_unpacked(type, bytes, size, *ret_message);
+}
+
+const char *
+plain_unpack_difference(const ProtobufCMessageDescriptor *type,
+                        const uint8_t *bytes, size_t size)
+{
+    struct rpcrt__arena arena;
+    ProtobufCMessage *message;
+    const char *difference;
+
+    rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
+    difference = unpack_every_way(type, bytes, size, &arena, &message);
+    rpcrt__arena_fini(&arena);
+    return difference;
+}
+
 const char *
 plain_difference(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
                  size_t size, unsigned bend)
 {
     struct rpcrt__arena arena;
-    struct rpcrt__error error;
-    ProtobufCMessage *message = NULL;
+    ProtobufCMessage *message;
     const char *difference;
 
     rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
-    if (rpcrt__decode_message(type, bytes, size, &arena.allocator, &message,
-                              &error) == RPCRT_OK &&
-        message == NULL) {
-        rpcrt__arena_fini(&arena);
-        return NULL; /* the message doesn't fit into the arena */
-    }
-    difference = compare_unpacked(type, bytes, size, message);
+    difference = unpack_every_way(type, bytes, size, &arena, &message);
     if (difference == NULL && message != NULL) {
         difference =
             compare_packed(type, message, !holds(message, has_unknown));

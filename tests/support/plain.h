@@ -1,6 +1,6 @@
 /*
- * What is done in one pass (wire/unpack.h, wire/pack.h) beside what decides: the
- * decoder, packable.h and protobuf-c.
+ * Compares the ways to unpack and to pack a message (wire/unpack.h, wire/pack.h) with each other,
+ * with packable.h and with protobuf-c.
  */
 #ifndef TESTS_SUPPORT_PLAIN_H
 #define TESTS_SUPPORT_PLAIN_H
@@ -10,13 +10,17 @@
 #include <stdint.h>
 
 /*
- * Unpack bytes both ways, pack what they hold both ways, then the same with one
- * member of the message bent to what a careless program may leave there.
+ * Unpack bytes with several allocators, and pack the message in every way. Then pack it again with
+ * one member bent to what a careless program may leave there.
  *
  * bend     chooses the member, and what becomes of it
  * Returns  NULL, or the first difference
  */
 const char *plain_difference(const ProtobufCMessageDescriptor *type,
                              const uint8_t *bytes, size_t size, unsigned bend);
+
+/* Do only the unpacking of plain_difference(). */
+const char *plain_unpack_difference(const ProtobufCMessageDescriptor *type,
+                                    const uint8_t *bytes, size_t size);
 
 #endif

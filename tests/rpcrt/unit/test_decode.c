@@ -3,8 +3,11 @@
  */
 #include "wire/decode.h"
 #include "core/arena.h"
+#include "support/plain.h"
 #include "support/sample.pb-c.h"
 #include "support/sample2.pb-c.h"
+#include "wire/fields.h"
+#include "wire/unpack.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -20,13 +23,14 @@ static const ProtobufCMessageDescriptor *wide = &sample__v2__wide__descriptor;
 static struct rpcrt__error error;
 
 /* Decode a copy that ends where its memory does, so that ASan sees a read past the end. Returns
- * NULL, and sets `error`, if the bytes are rejected. */
+ * NULL, and sets `error`, if the bytes are rejected. An arena must give an equal result. */
 static ProtobufCMessage *
 decode(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
        size_t size)
 {
     uint8_t *copy = malloc(size > 0 ? size : 1);
     ProtobufCMessage *message = NULL;
+    const char *difference;
     enum rpcrt_code code;
 
     cr_assert_not_null(copy);
@@ -36,6 +40,10 @@ decode(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
         rpcrt__decode_message(descriptor, copy, size, NULL, &message, &error);
     cr_assert_eq(error.code, code);
     cr_assert_eq(message != NULL, code == RPCRT_OK);
+    difference = plain_unpack_difference(descriptor, copy, size);
+    if (difference != NULL) {
+        cr_assert_fail("not so: %s", difference);
+    }
     free(copy);
     return message;
 }
@@ -444,6 +452,146 @@ Test(decode, joins_the_parts_of_a_list)
             "\x08\x09\xaa\x01\x04\x01\x02\x03\x04");
 }
 
+Test(decode, joins_a_packed_list_with_its_later_parts)
+{
+    /* numbers: [1, 2]; numbers: [3] */
+    READ_AS(everything, "\xaa\x01\x02\x01\x02\xaa\x01\x01\x03",
+            "\xaa\x01\x03\x01\x02\x03");
+    /* names: "y"; numbers: [1]; names: "z" */
+    READ_AS(everything, "\xda\x01\x01y\xaa\x01\x01\x01\xda\x01\x01z",
+            "\xaa\x01\x01\x01\xda\x01\x01y\xda\x01\x01z");
+}
+
+/* Lists of int32, sint64, bool and enum, with varints of each size at each offset in a block. */
+Test(decode, reads_long_packed_lists_as_protobuf_c_does)
+{
+    static const unsigned numbers[] = {21, 22, 25, 26};
+    uint8_t list[1000];
+    uint8_t bytes[sizeof list + 4];
+
+    for (size_t i = 0; i < (size_t)4 * 140; i++) {
+        uint8_t *at = list;
+        ProtobufCMessage *messages[2];
+        size_t size;
+
+        for (size_t j = 0; j < i / 4; j++) {
+            *at++ = (uint8_t)(j % 128);
+        }
+        for (unsigned bits = 0; bits < 64; bits++) {
+            at = rpcrt__put_varint(at, UINT64_C(0xb7e151628aed2a6a) >>
+                                           (bits * 7 % 64));
+        }
+        size = (size_t)(at - list);
+        at = rpcrt__put_bytes_header(bytes, numbers[i % 4], size);
+        memcpy(at, list, size);
+        size += (size_t)(at - bytes);
+        messages[0] = decode(everything, bytes, size);
+        messages[1] = protobuf_c_message_unpack(everything, NULL, size, bytes);
+        cr_assert(messages[0] != NULL && rpcrt_equal(messages[0], messages[1]),
+                  "%zu", i);
+        protobuf_c_message_free_unpacked(messages[0], NULL);
+        protobuf_c_message_free_unpacked(messages[1], NULL);
+    }
+}
+
+Test(decode, finds_a_bad_varint_in_a_long_list)
+{
+    uint8_t bytes[4 + 200] = {0xaa, 0x01, 0xc8, 0x01};
+
+    memset(bytes + 90, 0x80, 10);
+    expect_refused(everything, bytes, sizeof bytes,
+                   "sample.v1.Everything.numbers: bad varint at byte 90");
+}
+
+Test(decode, takes_fields_in_any_order)
+{
+    /* label, left, children, leaf, and an unknown field */
+    static const char *const fields[] = {"\x0a\x01z", "\x12\x02\x28\x01",
+                                         "\x1a\x02\x28\x02", "\x28\x03",
+                                         "\x78\x04"};
+    static const char sorted[] =
+        "\x0a\x01z\x12\x02\x28\x01\x1a\x02\x28\x02\x28\x03\x78\x04";
+
+    for (size_t order = 0; order < 120; order++) {
+        size_t left[] = {0, 1, 2, 3, 4};
+        char bytes[sizeof sorted];
+        char *at = bytes;
+
+        for (size_t n = 5, choice = order; n > 0; choice /= n--) {
+            at = stpcpy(at, fields[left[choice % n]]);
+            left[choice % n] = left[n - 1];
+        }
+        expect_read_as(node, bytes, sizeof sorted - 1, sorted,
+                       sizeof sorted - 1);
+    }
+}
+
+/* Malformed framing comes first, then lists, then the other members in the struct's order. */
+Test(decode, chooses_among_several_errors)
+{
+    REFUSED(node, "\x0a\x01\xff\x1a\x01\x28\x28",
+            "sample.v1.Node.leaf: bad varint at byte 7");
+    REFUSED(node, "\x12\x01\x28\x0a\x01\xff\x1a\x01\x28",
+            "sample.v1.Node.leaf: bad varint at byte 9");
+    REFUSED(node, "\x22\x01\x28\x12\x01\x28",
+            "sample.v1.Node.leaf: bad varint at byte 6");
+    REFUSED(node, "\x12\x01\x28\x22\x01\x28",
+            "sample.v1.Node.leaf: bad varint at byte 3");
+}
+
+/* Return whether a message fits into an arena with a limit. */
+static bool
+fits(const ProtobufCMessageDescriptor *type, const uint8_t *bytes, size_t size,
+     size_t limit)
+{
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__arena arena;
+
+    rpcrt__arena_init(&arena, limit);
+    cr_assert_eq(rpcrt__unpack(type, bytes, size, &arena, &message, &error),
+                 RPCRT_OK, "%s", error.text);
+    cr_assert_eq(arena.exhausted, message == NULL);
+    cr_assert_leq(arena.size, limit);
+    rpcrt__arena_fini(&arena);
+    return message != NULL;
+}
+
+Test(decode, neither_checks_nor_stores_an_overwritten_string)
+{
+    static uint8_t bytes[2 * 3003];
+
+    READ_AS(node, "\x0a\x01\xff\x0a\x01z", "\x0a\x01z");
+    memset(bytes, 'a', sizeof bytes);
+    (void)rpcrt__put_bytes_header(bytes, 1, 3000);
+    (void)rpcrt__put_bytes_header(bytes + 3003, 1, 3000);
+    cr_assert(fits(node, bytes, sizeof bytes, 4096));
+}
+
+/* The list is decoded first, and leaves most of the arena's last block unused. */
+Test(decode, fits_whatever_the_blocks_of_the_arena)
+{
+    static uint8_t bytes[5 + 100000 + 3 * 3000];
+    uint8_t *at = rpcrt__put_bytes_header(bytes, 16, 100000) + 100000;
+    size_t needed = 100000 + 3000 * (16 + sizeof(char *));
+
+    for (; at < bytes + sizeof bytes; at += 3) {
+        memcpy(at, "\xda\x01\x00", 3); /* names: "" */
+    }
+    cr_assert(fits(everything, bytes, sizeof bytes, needed + 1000));
+    cr_assert_not(fits(everything, bytes, sizeof bytes, 100000));
+}
+
+/* 1,000 occurrences wait on the decoder's stack. */
+Test(decode, charges_the_arena_only_for_the_message)
+{
+    uint8_t bytes[2 * 1000] = {0};
+
+    for (size_t at = 0; at < sizeof bytes; at += 2) {
+        bytes[at] = 0x12; /* left {} */
+    }
+    cr_assert(fits(node, bytes, sizeof bytes, 1024));
+}
+
 Test(decode, merges_a_message_that_comes_twice)
 {
     READ_AS(node, "\x12\x00\x12\x00", "\x12\x00");
@@ -553,6 +701,14 @@ Test(decode, requires_required_fields)
     REFUSED(old, "",
             "sample.v2.Old.id: required, but missing from the message that "
             "ends at byte 0");
+}
+
+Test(decode, counts_a_repeated_required_field_once)
+{
+    REFUSED(
+        wide, "\xa0\x06\x01\xa0\x06\x01",
+        "sample.v2.Wide.text64: required, but missing from the message that "
+        "ends at byte 6");
 }
 
 Test(decode, watches_all_fields_of_a_wide_message)

@@ -1,7 +1,7 @@
 /*
- * Messages are unpacked and packed in one pass as the decoder and protobuf-c do
- * it in several: random ones of all types, whole and damaged, and bytes that no
- * program writes. fuzz_plain.c looks for more.
+ * Checks that all ways to unpack and to pack a message agree with each other and with protobuf-c:
+ * for random messages of all types, whole and damaged, and for bytes that no program writes.
+ * fuzz_plain.c looks for more.
  */
 #include "codegen/optional.rpc.h"
 #include "common/record.rpc.h"
