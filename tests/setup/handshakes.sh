@@ -5,7 +5,7 @@
 #   sh tests/setup/handshakes.sh PROGRAM
 # PREFIX has an installation of rpcrt; the script compiles handshakes.c with it, and honours CC,
 # CFLAGS, LDFLAGS and PKG_CONFIG_PATH. PROGRAM is handshakes.c, compiled with tests/bench/echo.proto.
-# Needs openssl; with PREFIX also protoc and pkg-config.
+# Needs openssl and a C compiler; with PREFIX also protoc and pkg-config.
 set -eu
 tests=$(cd "$(dirname "$0")/.." && pwd)
 program=$(realpath "$1")
@@ -33,4 +33,5 @@ certificate() {
 umask 077
 certificate ca -addext basicConstraints=CA:true
 certificate peer -addext subjectAltName=IP:127.0.0.1 -CA ca.pem -CAkey ca.key
-"$program" ca.pem peer.pem peer.key
+${CC:-cc} -shared -fPIC -o overlap.so "$tests/setup/overlap.c" -ldl
+LD_PRELOAD=$work/overlap.so "$program" ca.pem peer.pem peer.key
