@@ -306,41 +306,62 @@ http_digits(uint64_t number, char unit, char room[HTTP_DIGITS_SIZE])
     return at;
 }
 
-/* Write the escape of a character that JSON does not take; returns its size. */
-static int
-escape(uint32_t c, char text[8])
+/* Add the escape of a control character, a quote or a backslash. */
+static bool
+add_json_escape(struct http_buffer *out, uint8_t c)
 {
     static const char letters[] = "\"\"\\\\\bb\ff\nn\rr\tt";
     const char *letter = letters;
+    char text[8] = "\\";
 
-    while (*letter != '\0' && (uint32_t)(unsigned char)*letter != c) {
+    while (*letter != '\0' && (uint8_t)*letter != c) {
         letter += 2;
     }
-    return *letter != '\0' ? snprintf(text, 8, "\\%c", letter[1])
-                           : snprintf(text, 8, "\\u%04x", (unsigned)c);
+    if (*letter != '\0') {
+        text[1] = letter[1];
+    } else {
+        (void)snprintf(text, sizeof text, "\\u%04x", (unsigned)c);
+    }
+    return http_add_text(out, text);
+}
+
+/* Return the size of the longest prefix that is UTF-8 and needs no escape. */
+static size_t
+json_plain_size(const uint8_t *text, size_t size)
+{
+    size_t at = 0;
+
+    while (at < size && text[at] >= ' ' && text[at] != '"' &&
+           text[at] != '\\') {
+        size_t n = text[at] < 0x80
+                       ? 1
+                       : rpcrt__utf8_character_size(text + at, size - at);
+
+        if (n == 0) {
+            break;
+        }
+        at += n;
+    }
+    return at;
 }
 
 bool
 http_add_json_string(struct http_buffer *out, const uint8_t *text, size_t size)
 {
-    char escaped[8];
-    size_t i = 0;
     bool added = http_buffer_add(out, "\"", 1);
+    size_t at = 0;
 
-    while (added && i < size) {
-        size_t n = rpcrt__utf8_character_size(text + i, size - i);
+    while (added && at < size) {
+        size_t n = json_plain_size(text + at, size - at);
 
-        if (n == 0) {
-            added = http_buffer_add(out, "\xef\xbf\xbd", 3);
-            i++;
-        } else if (text[i] < ' ' || text[i] == '"' || text[i] == '\\') {
-            added =
-                http_buffer_add(out, escaped, (size_t)escape(text[i], escaped));
-            i++;
+        if (n > 0) {
+            added = http_buffer_add(out, text + at, n);
+        } else if (text[at] < 0x80) {
+            added = add_json_escape(out, text[at]);
         } else {
-            added = http_buffer_add(out, text + i, n);
-            i += n;
+            added = http_buffer_add(out, "\xef\xbf\xbd", 3);
         }
+        at += n > 0 ? n : 1;
     }
     return added && http_buffer_add(out, "\"", 1);
 }
