@@ -206,9 +206,7 @@ fail_by_gateway(struct http_connect *connect)
     }
     http_connect_give_up(connect, http_status_code(connect->status), false,
                          said != NULL ? said : text);
-    if (message != NULL) {
-        protobuf_c_message_free_unpacked(message, &budget.allocator);
-    }
+    http_budget_free(&budget);
 }
 
 void
@@ -227,7 +225,5 @@ http_connect_fail(struct http_connect *connect,
     } else {
         fail_by_gateway(connect);
     }
-    if (message != NULL) {
-        protobuf_c_message_free_unpacked(message, &budget.allocator);
-    }
+    http_budget_free(&budget);
 }

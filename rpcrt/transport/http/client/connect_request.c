@@ -86,16 +86,19 @@ enum rpcrt_code
 http_connect_add(struct http_connect *connect, struct http_buffer *message,
                  struct http_buffer *out, struct rpcrt__error *ret_error)
 {
+    /* Without an envelope or compression, the JSON text is the body itself. */
+    bool is_bare = !http_connect_is_stream(connect) && !connect->packs;
     struct http_buffer json = {.bytes = NULL};
-    enum rpcrt_code code = RPCRT_OK;
+    enum rpcrt_code code;
 
-    if (connect->json) {
-        code =
-            http_json_add(connect->method->request, connect->file,
-                          connect->link->json_hooks, message, &json, ret_error);
+    if (!connect->json) {
+        return add_as(connect, message, out, ret_error);
     }
-    if (code == RPCRT_OK) {
-        code = add_as(connect, connect->json ? &json : message, out, ret_error);
+    code = http_json_add(connect->method->request, connect->file,
+                         connect->link->json_hooks, message,
+                         is_bare ? out : &json, ret_error);
+    if (code == RPCRT_OK && !is_bare) {
+        code = add_as(connect, &json, out, ret_error);
     }
     http_buffer_free(&json);
     return code;

@@ -168,8 +168,7 @@ pass(struct http_connect *connect, const uint8_t *body, size_t size)
 {
     size_t max = connect->link->reply_size_max;
     struct rpcrt__error why;
-    uint32_t packed_size;
-    uint8_t *packed;
+    struct http_buffer packed = {.bytes = NULL};
 
     if (!check_count(connect, false)) {
         return false;
@@ -184,10 +183,11 @@ pass(struct http_connect *connect, const uint8_t *body, size_t size)
                                "(message_size_max)",
                                size, max);
     } else if (http_json_pack(connect->method->reply, connect->file,
-                              connect->link->json_hooks, body, size, max, &why,
-                              &packed, &packed_size) == RPCRT_OK) {
-        hand_on(connect, packed, packed_size);
-        rpcrt__free(packed);
+                              connect->link->json_hooks, body, size, max,
+                              &packed, &why) == RPCRT_OK) {
+        hand_on(connect, http_buffer_at(&packed),
+                (uint32_t)http_buffer_size(&packed));
+        http_buffer_free(&packed);
         return true;
     }
     http_connect_give_up(connect, why.code, false, why.text);
@@ -278,7 +278,7 @@ take_end(struct http_connect *connect, const uint8_t *text, size_t size)
         http_connect_end(connect, &ok, &trailers);
     }
     http_fields_free(&trailers);
-    protobuf_c_message_free_unpacked(message, &budget.allocator);
+    http_budget_free(&budget);
 }
 
 /* Take one that is complete. False: the stream has ended. */

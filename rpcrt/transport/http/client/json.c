@@ -1,9 +1,9 @@
 /*
- * Converting a call's messages to JSON and back.
+ * Each conversion unpacks its message into an arena, so that no part of the message
+ * costs a malloc() and a free().
  */
 #include "transport/http/client/json.h"
 
-#include "core/alloc.h"
 #include "wire/decode.h"
 #include "wire/pack.h"
 #include <rpcrt/json.h>
@@ -17,21 +17,30 @@ spend(void *arg, size_t size)
         return NULL;
     }
     budget->left -= size;
-    return rpcrt__alloc(size > 0 ? size : 1);
+    return rpcrt__arena_alloc(&budget->arena, size);
 }
 
+/* Keep a block until http_budget_free(). */
 static void
-give_back(void *arg, void *block)
+keep(void *arg, void *block)
 {
     (void)arg;
-    rpcrt__free(block);
+    (void)block;
 }
 
 static void
 budget_init(struct http_budget *budget)
 {
-    budget->allocator = (ProtobufCAllocator){spend, give_back, budget};
+    budget->allocator = (ProtobufCAllocator){spend, keep, budget};
+    /* The limit counts the bytes asked for, without the arena's own overhead. */
     budget->left = RPCRT_ARENA_SIZE_MAX;
+    rpcrt__arena_init(&budget->arena, SIZE_MAX);
+}
+
+void
+http_budget_free(struct http_budget *budget)
+{
+    rpcrt__arena_fini(&budget->arena);
 }
 
 /* Copy a channel's hooks, which may be NULL, and add the advice that fits a client. */
@@ -77,27 +86,23 @@ http_json_add(const ProtobufCMessageDescriptor *type,
     ProtobufCMessage *unpacked;
     char *text = NULL;
     size_t size = 0;
-    enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
+    enum rpcrt_code code = RPCRT_OK;
 
     strict.warn = NULL; /* a request is sent whole or not at all */
     budget_init(&budget);
     unpacked =
         rpcrt__decode_trusted(type, http_buffer_at(message),
                               http_buffer_size(message), &budget.allocator);
-    if (unpacked == NULL) {
-        return rpcrt__error_set(ret_error, code,
-                                "no memory for the message as JSON");
+    if (unpacked != NULL) {
+        code = rpcrt_json_print(unpacked, file, &options, &text, &size, &why);
     }
-    code = rpcrt_json_print(unpacked, file, &options, &text, &size, &why);
-    protobuf_c_message_free_unpacked(unpacked, &budget.allocator);
     if (code != RPCRT_OK) {
-        return rpcrt__error_set(ret_error, code, "%s", why.text);
-    }
-    if (!http_buffer_add(out, text, size)) {
+        (void)rpcrt__error_set(ret_error, code, "%s", why.text);
+    } else if (unpacked == NULL || !http_buffer_add(out, text, size)) {
         code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "no memory for the message as JSON");
     }
-    rpcrt__free(text);
+    http_budget_free(&budget);
     return code;
 }
 
@@ -122,6 +127,7 @@ parse(struct http_budget *budget, const ProtobufCMessageDescriptor *type,
         (void)rpcrt__error_set(
             ret_error, code == RPCRT_RESOURCE_EXHAUSTED ? code : RPCRT_INTERNAL,
             "the server's answer: %s", why.text);
+        http_budget_free(budget);
         return NULL;
     }
     return message;
@@ -140,8 +146,8 @@ enum rpcrt_code
 http_json_pack(const ProtobufCMessageDescriptor *type,
                const struct rpcrt_file *file,
                const struct rpcrt_json_hooks *hooks, const uint8_t *text,
-               size_t size, size_t size_max, struct rpcrt__error *ret_error,
-               uint8_t **ret_bytes, uint32_t *ret_size)
+               size_t size, size_t size_max, struct http_buffer *out,
+               struct rpcrt__error *ret_error)
 {
     struct http_budget budget;
     const struct rpcrt_json_hooks whole = hooks_for_client(hooks);
@@ -153,13 +159,12 @@ http_json_pack(const ProtobufCMessageDescriptor *type,
         return ret_error->code;
     }
     size = rpcrt__packed_size(message);
-    bytes = size > size_max ? NULL : rpcrt__alloc(size + 1);
+    bytes = size > size_max ? NULL : http_buffer_reserve(out, size);
     if (bytes != NULL) {
         rpcrt__pack_checked(message, size, bytes);
-        *ret_size = (uint32_t)size;
-        *ret_bytes = bytes;
+        http_buffer_extend(out, size);
     }
-    protobuf_c_message_free_unpacked(message, &budget.allocator);
+    http_budget_free(&budget);
     return bytes != NULL
                ? RPCRT_OK
                : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,

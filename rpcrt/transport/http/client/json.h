@@ -1,43 +1,47 @@
 /*
- * Messages between protobuf's format, in which a channel has them, and JSON.
+ * Converts a call's messages between protobuf's binary format, which a channel works
+ * with, and JSON.
  */
 #ifndef RPCRT_TRANSPORT_HTTP_CLIENT_JSON_H
 #define RPCRT_TRANSPORT_HTTP_CLIENT_JSON_H
 
+#include "core/arena.h"
 #include "core/error.h"
 #include "transport/http/buffer.h"
 #include <rpcrt/gen.h>
 
-/* Memory of one message, which takes more of it than its bytes. */
+/* The memory of one conversion. It is limited, because a message's structs can be much
+ * larger than its bytes. It must not move while it is in use. */
 struct http_budget {
     ProtobufCAllocator allocator;
     size_t left;
+    struct rpcrt__arena arena;
 };
 
-/* The tables of the .proto that has a method; NULL for one that an older plugin
- * made: then fields have the names that they get by themselves. */
+/* Return the tables of the .proto that declares a method. NULL if an older plugin
+ * generated the method: its fields then have their default JSON names. */
 const struct rpcrt_file *http_json_file(const struct rpcrt_method *method);
 
-/* Add a message as JSON. A code with a text that names the field. */
+/* Append a packed message to `out` as JSON. */
 RPCRT_MUST_CHECK enum rpcrt_code http_json_add(
     const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
     const struct rpcrt_json_hooks *hooks, const struct http_buffer *message,
     struct http_buffer *out, struct rpcrt__error *ret_error);
 
-/* Read one, by the tables of its .proto or without. Free it by the budget's
- * allocator. NULL with a text. */
+/* Parse JSON, and append the packed message to `out`. */
+RPCRT_MUST_CHECK enum rpcrt_code http_json_pack(
+    const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
+    const struct rpcrt_json_hooks *hooks, const uint8_t *text, size_t size,
+    size_t size_max, struct http_buffer *out, struct rpcrt__error *ret_error);
+
+/* Parse JSON into a message, which lives until http_budget_free(). Returns NULL on
+ * failure; http_budget_free() is then harmless, but not needed. */
 ProtobufCMessage *http_json_read(struct http_budget *budget,
                                  const ProtobufCMessageDescriptor *type,
                                  const struct rpcrt_file *file,
                                  const uint8_t *text, size_t size,
                                  struct rpcrt__error *ret_error);
 
-/* Read one into protobuf's format, for rpcrt__free(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_json_pack(const ProtobufCMessageDescriptor *type,
-               const struct rpcrt_file *file,
-               const struct rpcrt_json_hooks *hooks, const uint8_t *text,
-               size_t size, size_t size_max, struct rpcrt__error *ret_error,
-               uint8_t **ret_bytes, uint32_t *ret_size);
+void http_budget_free(struct http_budget *budget);
 
 #endif
