@@ -1,6 +1,7 @@
 /*
  * The spans of some logs: bytes become lines, and their spans are kept.
  */
+#define _GNU_SOURCE /* reallocarray(), before glibc 2.29 */
 #include "rpcctl/spans.h"
 
 #include <stdio.h>

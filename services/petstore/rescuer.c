@@ -4,6 +4,7 @@
  * How long is measured by the clock of this process alone: clocks of others are
  * never compared.
  */
+#define _GNU_SOURCE /* reallocarray(), before glibc 2.29 */
 #include "petstore/rescuer.h"
 #include "common/ids.h"
 #include "petstore/clock.h"

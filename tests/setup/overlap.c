@@ -30,7 +30,6 @@ call_alone(const char *name, void *ssl, void *bytes, size_t size)
 {
     /* Version 4 has no mbedtls_ssl_conf_rng(), and protects records through PSA. */
     bool unsafe = !has("mbedtls_mutex_lock") &&
-
                   (bytes == NULL || !has("mbedtls_ssl_conf_rng"));
     void *symbol = dlsym(RTLD_NEXT, name);
     int (*step)(void *);
