@@ -14,7 +14,11 @@ libs_of   = $(filter-out -I%,$(1))
 unique    = $(if $(1),$(firstword $(1)) $(call unique,$(filter-out $(firstword $(1)),$(1))))
 # Search other people's folders last, and hide the warnings in their headers. With -I, an installed
 # rpcrt or nng in such a folder would take the place of ours.
-as_system = $(patsubst -I%,-isystem %,$(filter-out -I/usr/include,$(1)))
+# A sysroot's /usr/include goes behind the compiler's own folders. Debian's cross compilers bring a
+# C library too, and would otherwise mix the headers of both.
+SYSROOT_INCLUDE := $(PKG_CONFIG_SYSROOT_DIR:%/=%)/usr/include
+as_system = $(patsubst -I%,-isystem %,$(patsubst -I$(SYSROOT_INCLUDE),-idirafter $(SYSROOT_INCLUDE), \
+              $(filter-out -I/usr/include,$(1))))
 
 PKG_protobuf := $(call package,libprotobuf-c,-lprotobuf-c)
 ifeq ($(NNG),system)
