@@ -244,9 +244,9 @@ write_cmake() {
     "$prefix"/*) from_libraries=$(echo "${libdir#"$prefix"/}" | sed 's|[^/][^/]*|..|g') ;;
     esac
     folder "$lib/cmake/rpcrt"
-    for file in rpcrtConfig rpcrtConfigVersion; do
+    for file in rpcrtConfig rpcrtConfigVersion rpcrtFunctions; do
         sed "s|@PREFIX@|$from_libraries|; s|@VERSION@|$VERSION|; s|@TLS_LIBS@|$CORE_LIBS|
-            s|@HTTP_LIBS@|$HTTP_LIBS|; s|@HTTP@|${WITH_HTTP:-no}|" \
+            s|@HTTP_LIBS@|$HTTP_LIBS|" \
             "rpcrt/cmake/$file.cmake" >"$lib/cmake/rpcrt/$file.cmake"
     done
 }

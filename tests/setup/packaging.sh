@@ -234,4 +234,23 @@ for source in llhttp.tar.gz llhttp-9 copy-1 copy-1/usr/share/llhttp; do
     [ "$(cd "$copy/usr/share" && cat llhttp/* include/llhttp/* doc/*/* | tr '\n' ' ')" = \
         'api.c http.c llhttp.c llhttp.h LICENSE-MIT ' ] || fail "$source is not copied"
 done
+
+claim='find_package() when cross-compiling'
+config=$dir/board/lib/cmake/rpcrt
+mkdir -p "$config" "$dir/board/bin" "$dir/host-bin" "$dir/cross"
+cp rpcrt/cmake/rpcrtFunctions.cmake "$config"
+sed 's|@PREFIX@|..|; s|@[A-Z_]*@||' rpcrt/cmake/rpcrtConfig.cmake >"$config/rpcrtConfig.cmake"
+printf '#!/bin/sh\nexit 126\n' >"$dir/board/bin/protoc-gen-rpcrt"
+printf '#!/bin/sh\n' >"$dir/host-bin/protoc-gen-rpcrt"
+chmod +x "$dir/board/bin/protoc-gen-rpcrt" "$dir/host-bin/protoc-gen-rpcrt"
+cat >"$dir/cross/CMakeLists.txt" <<'END'
+cmake_minimum_required(VERSION 3.16)
+project(cross NONE)
+find_package(rpcrt REQUIRED)
+message("plugin: ${rpcrt_PLUGIN}")
+END
+PATH=$dir/host-bin:$PATH cmake -S "$dir/cross" -B "$dir/cross/build" -DCMAKE_SYSTEM_NAME=Linux \
+    -DCMAKE_PREFIX_PATH="$dir/board" -Drpcrt_PROTOBUF_C_INCLUDE_DIR=/ -Drpcrt_PROTOBUF_C_LIBRARY=c \
+    >"$out" 2>&1 || fail 'cmake fails'
+says "^plugin: $dir/host-bin/"
 echo 'packaging: the settings reach every part of the build, and the check names what is missing'
