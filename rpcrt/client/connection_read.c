@@ -4,6 +4,7 @@
  */
 #include "client/stream.h"
 #include "core/utf8.h"
+#include "wire/in_place.h"
 #include "wire/unpack.h"
 
 #include <inttypes.h>
@@ -125,11 +126,12 @@ end(struct rpcrt__connection *connection, struct rpcrt_call *call,
     rpcrt__call_end(call, code, origin, delivery);
 }
 
-/* Make room for a reply of a size. False: the call has ended. */
+/* Allocate memory for the reply that begins with `data`. False: the call has ended. */
 static bool
-open_reply(struct rpcrt_call *call, uint32_t size,
+open_reply(struct rpcrt_call *call, const struct rpcrt__data *data,
            struct rpcrt__delivery *delivery)
 {
+    uint32_t size = data->message_size;
     size_t size_max = call->reply_size_max;
     struct rpcrt__error why;
 
@@ -141,7 +143,8 @@ open_reply(struct rpcrt_call *call, uint32_t size,
                          call->method->path, size, size_max);
         return false;
     }
-    call->reply = rpcrt__arena_alloc(&call->arena, size);
+    call->reply = rpcrt__alloc_incoming(&call->arena, call->method->reply, size,
+                                        data->bytes, data->size);
     if (call->reply == NULL) {
         rpcrt__call_fail(call, rpcrt__arena_refuse(&call->arena, size, &why),
                          RPCRT_ORIGIN_LOCAL, delivery, "%s: %s",
@@ -208,7 +211,7 @@ on_reply_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
             return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                     "protocol: second reply to one call");
         }
-        if (!open_reply(call, data->message_size, delivery)) {
+        if (!open_reply(call, data, delivery)) {
             return RPCRT_OK;
         }
     }

@@ -46,6 +46,7 @@ rpcrt__call_stream_begin(struct rpcrt_call *call)
     rpcrt__outflow_init(&stream->out, 0, RPCRT_STREAM_QUEUE);
     rpcrt__replay_begin(call);
     rpcrt__inflow_init(&stream->in, call->channel->options.stream_window);
+    stream->in.type = call->method->reply;
     stream->dropping = false;
     call->streaming = true;
     return true;
@@ -429,7 +430,7 @@ rpcrt_call_room(struct rpcrt_call *call)
 
 /* -- receiving ------------------------------------------------------------- */
 
-/* Unpack into memory that lasts until the next message is taken. */
+/* Unpack a piece into memory that lasts until the next message is taken, and free it. */
 static const ProtobufCMessage *
 unpack(struct rpcrt_call *call, struct rpcrt__piece *piece,
        struct rpcrt__error *ret_error)
@@ -437,17 +438,22 @@ unpack(struct rpcrt_call *call, struct rpcrt__piece *piece,
     const ProtobufCMessageDescriptor *type = call->method->reply;
     struct rpcrt__arena *arena = &call->stream->arena;
     struct rpcrt__error error;
+    const uint8_t *bytes = piece->bytes;
+    uint32_t size = piece->size;
     ProtobufCMessage *message;
+    enum rpcrt_code code;
 
     rpcrt__arena_reset(arena);
-    if (rpcrt__unpack(type, piece->bytes, piece->size, arena, &message,
-                      &error) != RPCRT_OK) {
+    piece = rpcrt__piece_offer(piece, arena);
+    code = rpcrt__unpack(type, bytes, size, arena, &message, &error);
+    rpcrt__piece_free(piece);
+    if (code != RPCRT_OK) {
         (void)rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                "message can't be read: %s", error.text);
         return NULL;
     }
     if (message == NULL) {
-        (void)rpcrt__arena_refuse(arena, piece->size, ret_error);
+        (void)rpcrt__arena_refuse(arena, size, ret_error);
     }
     return message;
 }
@@ -524,7 +530,6 @@ rpcrt_call_next(struct rpcrt_call *call, const ProtobufCMessage **ret_message)
         return false;
     }
     message = unpack(call, piece, &error);
-    rpcrt__piece_free(piece);
     if (message == NULL) {
         fail_to_read(call, &error);
         return false;

@@ -1,6 +1,6 @@
 /*
- * Blocks of the arena. The first block of a list is the one being filled, from
- * both ends; an allocation too large for an ordinary block gets one of its own
+ * Blocks of the arena. The first block of a list is the one being filled.
+ * An allocation too large for an ordinary block gets one of its own
  * behind it, so that what is left of the first is not lost. Built with
  * AddressSanitizer, memory that is not handed out is poisoned, so that use after
  * a reset is found; if only the program is, no block stays over a reset.
@@ -33,8 +33,9 @@
 
 struct rpcrt__arena_block {
     struct rpcrt__arena_block *next;
-    size_t room;       /* bytes of data */
-    unsigned char *at; /* to `end`: free bytes; both aligned */
+    size_t room; /* bytes of data */
+    unsigned char *
+        at; /* to `end`: free bytes; both aligned. The block itself if adopted */
     unsigned char *end;
     alignas(max_align_t) unsigned char data[];
 };
@@ -78,7 +79,8 @@ blocks_free(struct rpcrt__arena *arena, struct rpcrt__arena_block *block,
     while (block != stays) {
         struct rpcrt__arena_block *next = block->next;
 
-        arena->size -= HEADER_SIZE + block->room;
+        arena->size -=
+            block->at == (unsigned char *)block ? 0 : HEADER_SIZE + block->room;
         block_free(block);
         block = next;
     }
@@ -125,6 +127,34 @@ rpcrt__arena_join(struct rpcrt__arena *arena, struct rpcrt__arena *other)
     arena->exhausted = arena->exhausted || other->exhausted;
     other->blocks = NULL;
     other->size = 0;
+}
+
+_Static_assert(HEADER_SIZE <= RPCRT__ARENA_HEADER_MAX, "see arena.h");
+
+void
+rpcrt__arena_adopt(struct rpcrt__arena *arena, void *memory, size_t size)
+{
+    struct rpcrt__arena_block *block = memory;
+    struct rpcrt__arena_block **link =
+        arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
+
+    block->next = *link;
+    block->room = size - HEADER_SIZE;
+    block->at = memory;
+    block->end = memory;
+    *link = block;
+}
+
+bool
+rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address)
+{
+    const struct rpcrt__arena_block *block = arena->blocks;
+
+    while (block != NULL &&
+           (uintptr_t)address - (uintptr_t)block->data >= block->room) {
+        block = block->next;
+    }
+    return block != NULL;
 }
 
 static bool
@@ -371,26 +401,4 @@ rpcrt__arena_rewind(struct rpcrt__arena *arena,
     }
     arena->blocks = first;
     arena->exhausted = mark->exhausted;
-}
-
-unsigned char *
-rpcrt__arena_open(struct rpcrt__arena *arena, unsigned char **ret_end)
-{
-    struct rpcrt__arena_block *block = arena->blocks;
-
-    if (block == NULL) {
-        return NULL;
-    }
-    UNPOISON(block->at, (size_t)(block->end - block->at));
-    *ret_end = block->end;
-    return block->at;
-}
-
-void
-rpcrt__arena_close(struct rpcrt__arena *arena, unsigned char *start)
-{
-    struct rpcrt__arena_block *block = arena->blocks;
-
-    POISON(block->at, (size_t)(start - block->at));
-    block->end = start - (uintptr_t)start % ALIGNMENT;
 }

@@ -35,6 +35,14 @@ void rpcrt__arena_slim(struct rpcrt__arena *arena);
 /* Take over all memory of another arena, which is empty then. */
 void rpcrt__arena_join(struct rpcrt__arena *arena, struct rpcrt__arena *other);
 
+/* Take over a block from rpcrt__alloc_large(), and free it with the arena's own. It doesn't count
+ * towards the limit. The arena overwrites its first RPCRT__ARENA_HEADER_MAX bytes. */
+#define RPCRT__ARENA_HEADER_MAX (4 * sizeof(void *))
+void rpcrt__arena_adopt(struct rpcrt__arena *arena, void *memory, size_t size);
+
+/* Return whether an address lies in the arena's memory. */
+bool rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address);
+
 /* Forget all allocations; one block of ordinary size stays. */
 void rpcrt__arena_reset(struct rpcrt__arena *arena);
 
@@ -78,16 +86,5 @@ struct rpcrt__arena_mark {
 struct rpcrt__arena_mark rpcrt__arena_mark(const struct rpcrt__arena *arena);
 void rpcrt__arena_rewind(struct rpcrt__arena *arena,
                          const struct rpcrt__arena_mark *mark);
-
-/*
- * The memory that can be had without a new block, for bytes whose number shows
- * when they are written: from the end down. NULL if there is none. Close it
- * before anything else is done with the arena.
- */
-unsigned char *rpcrt__arena_open(struct rpcrt__arena *arena,
-                                 unsigned char **ret_end);
-
-/* Keep the bytes from `start` to the end; the end itself: none. */
-void rpcrt__arena_close(struct rpcrt__arena *arena, unsigned char *start);
 
 #endif

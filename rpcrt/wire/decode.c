@@ -753,7 +753,7 @@ decode_message(struct decoder *decoder, const ProtobufCMessageDescriptor *type,
 
 INLINE enum rpcrt_code
 decode(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
-       size_t size, ProtobufCAllocator *allocator, bool trusted,
+       size_t size, ProtobufCAllocator *allocator, bool trusted, bool in_place,
        ProtobufCMessage **ret_message, struct rpcrt__error *ret_error)
 {
     ProtobufCMessage *message;
@@ -771,6 +771,7 @@ decode(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     decoder.error = ret_error;
     decoder.counted_type = NULL;
     decoder.trusted = trusted;
+    decoder.in_place = in_place;
     decoder.out_of_memory = false;
     decoder.stack = decoder.stack_inline;
     decoder.top = 1;
@@ -794,7 +795,22 @@ rpcrt__decode_message(const ProtobufCMessageDescriptor *type,
                       ProtobufCMessage **ret_message,
                       struct rpcrt__error *ret_error)
 {
-    return decode(type, bytes, size, allocator, false, ret_message, ret_error);
+    return decode(type, bytes, size, allocator, false, false, ret_message,
+                  ret_error);
+}
+
+enum rpcrt_code
+rpcrt__decode_in_arena(const ProtobufCMessageDescriptor *type,
+                       const uint8_t *bytes, size_t size,
+                       struct rpcrt__arena *arena,
+                       ProtobufCMessage **ret_message,
+                       struct rpcrt__error *ret_error)
+{
+    bool in_place =
+        size > RPCRT__IN_PLACE_MIN && rpcrt__arena_holds(arena, bytes);
+
+    return decode(type, bytes, size, &arena->allocator, false, in_place,
+                  ret_message, ret_error);
 }
 
 ProtobufCMessage *
@@ -805,6 +821,6 @@ rpcrt__decode_trusted(const ProtobufCMessageDescriptor *type,
     ProtobufCMessage *message = NULL;
     struct rpcrt__error ignored;
 
-    (void)decode(type, bytes, size, allocator, true, &message, &ignored);
+    (void)decode(type, bytes, size, allocator, true, false, &message, &ignored);
     return message;
 }

@@ -7,6 +7,7 @@
 #ifndef RPCRT_WIRE_DECODE_H
 #define RPCRT_WIRE_DECODE_H
 
+#include "core/arena.h"
 #include "core/error.h"
 
 #include <protobuf-c/protobuf-c.h>
@@ -37,6 +38,13 @@ _Static_assert(RPCRT_MESSAGE_DEPTH_MAX == 100, "update RPCRT__TOO_DEEP");
 RPCRT_MUST_CHECK enum rpcrt_code rpcrt__decode_message(
     const ProtobufCMessageDescriptor *type, const uint8_t *bytes, size_t size,
     ProtobufCAllocator *allocator, ProtobufCMessage **ret_message,
+    struct rpcrt__error *ret_error);
+
+/* Do rpcrt__decode_message()'s job with an arena. If the arena holds `bytes` too, large values may
+ * stay there (see in_place.h), so the caller must not change `bytes` afterwards. */
+RPCRT_MUST_CHECK enum rpcrt_code rpcrt__decode_in_arena(
+    const ProtobufCMessageDescriptor *type, const uint8_t *bytes, size_t size,
+    struct rpcrt__arena *arena, ProtobufCMessage **ret_message,
     struct rpcrt__error *ret_error);
 
 /*

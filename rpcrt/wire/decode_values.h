@@ -7,6 +7,7 @@
 
 #include "core/asan.h"
 #include "core/utf8.h"
+#include "wire/in_place.h"
 #include "wire/decoder.h"
 #include "wire/fields.h"
 #include "wire/varint.h"
@@ -368,7 +369,10 @@ decode_bytes(struct decoder *decoder, struct part bytes,
     size_t size = (size_t)(bytes.end - bytes.at);
     uint8_t *copy = NULL;
 
-    if (size > 0) {
+    if (rpcrt__may_stay_in_place(bytes.at, size) && decoder->in_place) {
+        memcpy(&copy, &bytes.at,
+               sizeof copy); /* the arena's memory isn't const */
+    } else if (size > 0) {
         copy = allocate(decoder, size);
         if (copy == NULL) {
             return false;

@@ -39,6 +39,7 @@ struct decoder {
         *counted_type; /* a cache for count_required() */
     unsigned n_required;
     bool trusted;
+    bool in_place; /* large `bytes` values may point into the input */
     bool out_of_memory;
     /* Occurrences for the current message and all that enclose it, from index 1 on. The stack
      * moves when it grows, so refer to its entries by index. */

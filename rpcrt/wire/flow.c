@@ -5,6 +5,7 @@
 #include "wire/flow.h"
 
 #include "core/alloc.h"
+#include "wire/in_place.h"
 #include "wire/pack.h"
 #include <inttypes.h>
 #include <string.h>
@@ -31,27 +32,54 @@ free_all(struct rpcrt__list *pieces)
     }
 }
 
+static struct rpcrt__piece *
+padded_piece_new(size_t size, size_t padding)
+{
+    struct rpcrt__piece *piece =
+        size <= SIZE_MAX / 2
+            ? rpcrt__alloc_large(sizeof *piece + padding + size)
+            : NULL;
+
+    if (piece != NULL) {
+        *piece = (struct rpcrt__piece){
+            .size = (uint32_t)size, .bytes = (uint8_t *)(piece + 1) + padding};
+        rpcrt__list_init(&piece->node);
+    }
+    return piece;
+}
+
 struct rpcrt__piece *
 rpcrt__piece_new(uint32_t size)
 {
-    struct rpcrt__piece *piece =
-        rpcrt__alloc_large(sizeof *piece + (size_t)size);
+    return padded_piece_new(size, 0);
+}
 
-    if (piece != NULL) {
-        rpcrt__list_init(&piece->node);
-        piece->size = size;
-        piece->done = 0;
-        piece->begun = false;
-    }
-    return piece;
+static size_t
+allocated_size(const struct rpcrt__piece *piece)
+{
+    return (size_t)(piece->bytes - (const uint8_t *)piece) + piece->size;
 }
 
 void
 rpcrt__piece_free(struct rpcrt__piece *piece)
 {
     if (piece != NULL) {
-        rpcrt__free_large(piece, sizeof *piece + (size_t)piece->size);
+        rpcrt__free_large(piece, allocated_size(piece));
     }
+}
+
+_Static_assert(sizeof(struct rpcrt__piece) >= RPCRT__ARENA_HEADER_MAX,
+               "an arena must not overwrite the message");
+
+struct rpcrt__piece *
+rpcrt__piece_offer(struct rpcrt__piece *piece, struct rpcrt__arena *arena)
+{
+    /* The arena doesn't count the piece, so an oversized message must be copied to fail. */
+    if (!piece->aligned || piece->size > arena->size_max / 2) {
+        return piece;
+    }
+    rpcrt__arena_adopt(arena, piece, allocated_size(piece));
+    return NULL;
 }
 
 struct piece_target {
@@ -232,6 +260,7 @@ rpcrt__inflow_init(struct rpcrt__inflow *flow, uint32_t window)
 {
     rpcrt__list_init(&flow->pieces);
     flow->partial = NULL;
+    flow->type = NULL;
     flow->buffered = 0;
     flow->window = window;
     flow->grown = 0;
@@ -272,21 +301,30 @@ find_fault(const struct rpcrt__inflow *flow, const struct rpcrt__data *data)
 }
 
 static enum rpcrt_code
-begin(struct rpcrt__inflow *flow, uint32_t size, size_t size_max,
-      struct rpcrt__error *ret_error)
+begin(struct rpcrt__inflow *flow, const struct rpcrt__data *data,
+      size_t size_max, struct rpcrt__error *ret_error)
 {
+    uint32_t size = data->message_size;
+    size_t offset =
+        size < RPCRT__IN_PLACE_MIN
+            ? 0
+            : rpcrt__find_large_bytes(flow->type, data->bytes, data->size);
+
     if (size > size_max) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "message of %u bytes, %zu are taken "
                                 "(message_size_max)",
                                 (unsigned)size, size_max);
     }
-    flow->partial = rpcrt__piece_new(size);
+    flow->partial = padded_piece_new(
+        size,
+        offset > 0 ? rpcrt__padding_for(sizeof *flow->partial + offset) : 0);
     if (flow->partial == NULL) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "no memory for a message of %u bytes",
                                 (unsigned)size);
     }
+    flow->partial->aligned = offset > 0;
     flow->left -= (int64_t)cost_of(flow->partial);
     flow->buffered += cost_of(flow->partial);
     return RPCRT_OK;
@@ -301,7 +339,7 @@ rpcrt__inflow_data(struct rpcrt__inflow *flow, const struct rpcrt__data *data,
     enum rpcrt_code code;
 
     if (fault == NULL && data->starts) {
-        code = begin(flow, data->message_size, size_max, ret_error);
+        code = begin(flow, data, size_max, ret_error);
         if (code != RPCRT_OK) {
             return code;
         }

@@ -16,6 +16,7 @@
 #ifndef RPCRT_WIRE_FLOW_H
 #define RPCRT_WIRE_FLOW_H
 
+#include "core/arena.h"
 #include "core/error.h"
 #include "core/list.h"
 #include "wire/native.h"
@@ -36,12 +37,20 @@ struct rpcrt__piece {
     uint32_t size;
     uint32_t done; /* bytes sent, or received */
     bool begun;    /* its START has been sent */
-    uint8_t bytes[];
+    bool
+        aligned; /* `bytes` are placed so that a large value can stay in them */
+    uint8_t *bytes; /* in the piece's own allocation */
 };
 
 /* Make one; NULL without memory. */
 struct rpcrt__piece *rpcrt__piece_new(uint32_t size);
 void rpcrt__piece_free(struct rpcrt__piece *piece); /* NULL does nothing */
+
+/* Pass a received piece to the arena that its message will be unpacked into, if a large
+ * value can stay in place. Read `bytes` and `size` first. Returns the piece if the caller
+ * still has to free it, or else NULL. */
+struct rpcrt__piece *rpcrt__piece_offer(struct rpcrt__piece *piece,
+                                        struct rpcrt__arena *arena);
 
 /* Check and pack a message in one pass. NULL if the message is larger than size_max,
  * invalid or unusual, or if memory ran out: the caller then checks and measures it. */
@@ -99,11 +108,13 @@ uint8_t *rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call,
 struct rpcrt__inflow {
     struct rpcrt__list pieces;    /* whole messages, oldest first */
     struct rpcrt__piece *partial; /* or NULL */
-    size_t buffered;              /* cost of both */
-    uint32_t window;              /* how far the sender may be ahead */
-    uint32_t grown;               /* of it, since the start */
-    int64_t left;                 /* of it, as the sender must see it */
-    uint32_t owed;                /* taken by the user, not granted yet */
+    /* Of binary messages, for in_place.h. Its user may set it; NULL at first. */
+    const ProtobufCMessageDescriptor *type;
+    size_t buffered; /* cost of both */
+    uint32_t window; /* how far the sender may be ahead */
+    uint32_t grown;  /* of it, since the start */
+    int64_t left;    /* of it, as the sender must see it */
+    uint32_t owed;   /* taken by the user, not granted yet */
     struct rpcrt__pace pace;
     bool ended;
 };

@@ -13,8 +13,8 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
               ProtobufCMessage **ret_message, struct rpcrt__error *ret_error)
 {
     struct rpcrt__arena_mark mark = rpcrt__arena_mark(arena);
-    enum rpcrt_code code = rpcrt__decode_message(
-        type, bytes, size, &arena->allocator, ret_message, ret_error);
+    enum rpcrt_code code = rpcrt__decode_in_arena(type, bytes, size, arena,
+                                                  ret_message, ret_error);
 
     if (code != RPCRT_OK || *ret_message != NULL || !arena->exhausted) {
         return code;
@@ -25,8 +25,8 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
         arena->exhausted = true;
         return RPCRT_OK;
     }
-    return rpcrt__decode_message(type, bytes, size, &arena->allocator,
-                                 ret_message, ret_error);
+    return rpcrt__decode_in_arena(type, bytes, size, arena, ret_message,
+                                  ret_error);
 }
 
 ProtobufCMessage *
@@ -37,8 +37,8 @@ rpcrt__try_unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     ProtobufCMessage *message = NULL;
     struct rpcrt__error ignored;
 
-    if (rpcrt__decode_message(type, bytes, size, &arena->allocator, &message,
-                              &ignored) != RPCRT_OK ||
+    if (rpcrt__decode_in_arena(type, bytes, size, arena, &message, &ignored) !=
+            RPCRT_OK ||
         message == NULL) {
         rpcrt__arena_rewind(arena, &mark);
     }

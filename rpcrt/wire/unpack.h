@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 /*
- * Check and unpack a message.
+ * Check and unpack a message. If the arena holds `bytes`, the message may point into them.
  *
  * ret_message  NULL, and OK returned, if it does not fit into the arena
  * Returns      OK, or an error of rpcrt__decode_message()

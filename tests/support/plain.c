@@ -6,6 +6,7 @@
 #include "core/member.h"
 #include "wire/decode.h"
 #include "wire/flow.h"
+#include "wire/in_place.h"
 #include "wire/pack.h"
 #include "wire/pack_arena.h"
 #include "wire/packable.h"
@@ -465,6 +466,9 @@ plain_unpack_difference(const ProtobufCMessageDescriptor *type,
     ProtobufCMessage *message;
     const char *difference;
 
+    if (rpcrt__find_large_bytes(type, bytes, size) > size) {
+        return "a large value is looked for within the input";
+    }
     rpcrt__arena_init(&arena, ARENA_SIZE_MAX);
     difference = unpack_every_way(type, bytes, size, &arena, &message);
     rpcrt__arena_fini(&arena);

@@ -271,33 +271,6 @@ Test(arena, rewinding_forgets_what_was_allocated_since)
     }
 }
 
-Test(arena, is_written_from_its_end_too)
-{
-    unsigned char *end;
-    unsigned char *first;
-
-    ARENA(arena, 4096);
-    cr_assert_null(rpcrt__arena_open(&arena, &end));
-    cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
-    cr_assert_not_null(rpcrt__arena_open(&arena, &end));
-    first = end - 100;
-    memset(first, 'x', 100);
-    rpcrt__arena_close(&arena, first);
-    for (unsigned char *block;
-         (block = rpcrt__arena_alloc(&arena, 16)) != NULL;) {
-        memset(block, 0, 16);
-    }
-    for (size_t i = 0; i < 100; i++) {
-        cr_assert_eq(first[i], 'x');
-    }
-    /* That nothing is left is no mistake. */
-    first = rpcrt__arena_open(&arena, &end);
-    cr_assert_eq(first, end);
-    rpcrt__arena_close(&arena, end);
-    rpcrt__arena_reset(&arena);
-    cr_assert_not_null(rpcrt__arena_alloc(&arena, 4000));
-}
-
 Test(arena, fini_leaves_an_empty_one)
 {
     ARENA(arena, MIB);
