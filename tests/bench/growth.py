@@ -38,8 +38,8 @@ RUN_S = 0.05
 MOST = 15.0
 MOST_FLAT = 2.0
 MOST_STEP = 25.0
-# A search for a field by its number or name adds a logarithm.
-MOST_FIELDS = 20.0
+# A search for a field adds a logarithm, and a wide type's tables outgrow the first-level cache.
+MOST_FIELDS = 25.0
 # How much the cost per byte may rise from one size to the next. Copying gets slower wherever a
 # message outgrows one of the processor's caches, and whole calls are noisy, so these may rise more.
 MOST_CLIFF = 1.5
@@ -72,14 +72,15 @@ class Sweep:
     """A row that looks for a cliff at any of the library's internal thresholds."""
 
     name: str
-    costs_us: Callable[[], dict[int, float]]  # by rising size
+    costs_us: Callable[[], cliffs.Costs]
     most: float
 
     def measure(self) -> Step:
-        steps = (
-            Step((n, m), small, large, (large / m) / (small / n))
-            for (n, small), (m, large) in pairwise(self.costs_us().items())
-        )
+        steps = []
+        for (n, small), (m, large) in pairwise(self.costs_us().items()):
+            # Compare within a pass, because the machine's speed drifts between passes.
+            times = median(b / a for a, b in zip(small, large)) * n / m
+            steps.append(Step((n, m), median(small), median(large), times))
         return max(steps, key=lambda step: step.times)
 
 

@@ -9,12 +9,15 @@ from pathlib import Path
 
 import messages
 from inputs import Inputs, encode, item
-from program import Program
+from program import WITHOUT_REP_MOVSB, Program
 
 TURNS = 9
 PASSES = 5
 # Each step is a fifth larger than the last, so any threshold lies between two close sizes.
 SIZES = [round(64 * 2 ** (step / 4)) for step in range(64)]
+
+# Microseconds in each pass, by rising size.
+Costs = dict[int, list[float]]
 
 
 @contextmanager
@@ -36,11 +39,12 @@ def fields_us(folder: Path, operation: str, n: int, shuffled: bool = False) -> f
         inputs.save("wide", b"".join(fields), with_json=True)
         with closing(Program([schema / "codec_rpcrt"], inputs.folder)) as codec:
             codec.ask("load", "wide")
-            return statistics.median(float(codec.ask("time", operation)) for _ in range(TURNS)) / 1e3
+            times_ns = [float(codec.ask("time", operation)) for _ in range(TURNS)]
+        return statistics.median(times_ns) / 1e3
 
 
 def descriptor_us(folder: Path, kilobytes: int) -> float:
-    """Return a server's cost of a tiny JSON call, if its .proto file has a descriptor this large."""
+    """Return a server's cost of a tiny JSON call, with a descriptor of this size."""
     program = folder / f"schemas/descriptor-{kilobytes}/calls_rpcrt"
     with scratch_inputs(folder / "shapes.binpb") as inputs:
         with closing(messages.OverHttp1("JSON", str(program), is_json=True)) as column:
@@ -60,26 +64,27 @@ def contents(inputs: Inputs, content: str, sizes: Sequence[int]) -> Iterator[byt
         yield from (encode(inputs.box(blob=rng.randbytes(size))) for size in sizes)
 
 
-def codec_costs_us(folder: Path, operation: str, content: str) -> dict[int, float]:
-    """Return the least cost of an operation, by the bytes of the binary message."""
+def codec_costs_us(folder: Path, operation: str, content: str) -> Costs:
+    """Measure an operation of the codec at each size of the binary message."""
     with scratch_inputs(folder / "shapes.binpb") as inputs:
-        costs: dict[int, list[float]] = {}
+        costs: Costs = {}
         for binary in contents(inputs, content, SIZES):
             inputs.save(str(len(binary)), binary, with_json=operation == "parse")
             costs[len(binary)] = []
-        with closing(Program([folder / "codec_rpcrt"], inputs.folder)) as codec:
+        # On AMD's Zen 3, `rep movsb` is ten times slower between some addresses, whatever the size.
+        with closing(Program([*WITHOUT_REP_MOVSB, folder / "codec_rpcrt"], inputs.folder)) as codec:
             for _ in range(PASSES):
                 for size, samples in costs.items():
                     codec.ask("load", size)
                     samples.append(float(codec.ask("time", operation)) / 1e3)
-        return {size: min(samples) for size, samples in costs.items()}
+        return costs
 
 
-def call_costs_us(folder: Path, command: str, schemes: tuple[str, str]) -> dict[int, float]:
-    """Return the median cost of a whole call or a stream's message, by the bytes that it carries."""
+def call_costs_us(folder: Path, command: str, schemes: tuple[str, str]) -> Costs:
+    """Measure a whole call, or a stream's message, at every other size."""
     column = messages.OwnClient(command, command, str(folder / "calls_rpcrt"), schemes)
     with scratch_inputs(folder / "shapes.binpb") as inputs, closing(column):
-        costs: dict[int, list[float]] = {}
+        costs: Costs = {}
         for binary in contents(inputs, "bytes", SIZES[::2]):
             (inputs.folder / str(len(binary))).write_bytes(binary)
             costs[len(binary)] = []
@@ -89,4 +94,4 @@ def call_costs_us(folder: Path, command: str, schemes: tuple[str, str]) -> dict[
                 column.client.ask("load", inputs.folder / str(size))
                 column.run(messages.DEPTH)
                 samples.append(column.run(n).cpu_us)
-        return {size: statistics.median(samples) for size, samples in costs.items()}
+        return costs

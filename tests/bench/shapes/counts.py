@@ -15,7 +15,7 @@ from pathlib import Path
 import report
 from codec import OPERATIONS, applies
 from inputs import TITLES, Inputs
-from program import Program
+from program import WITHOUT_REP_MOVSB, Program
 
 RECORD = Path(__file__).with_name("counts.txt")
 HEADER = """\
@@ -25,8 +25,6 @@ HEADER = """\
 # Another compiler stays within these factors. A lost fast path costs 2 to 5 times as much.
 FACTOR_MAX = 1.5
 FACTOR_MIN = 0.6
-# Callgrind would count each byte of a `rep movsb` as an instruction.
-NO_REP = ":".join(f"glibc.cpu.x86_rep_{name}_threshold={1 << 30}" for name in ("movsb", "stosb"))
 
 Counts = dict[tuple[str, str], float]
 
@@ -41,10 +39,10 @@ def reason_to_skip() -> str | None:
 
 def count(program: Path, inputs: Inputs) -> Counts:
     """Return the instructions per byte, by shape and operation."""
-    os.environ["GLIBC_TUNABLES"] = NO_REP
+    # Callgrind would count each byte of a `rep movsb` as an instruction.
     codec = Program(
-        ["valgrind", "-q", "--tool=callgrind", "--toggle-collect=counted", "--dump-after=counted",
-         "--callgrind-out-file=dump", program],
+        [*WITHOUT_REP_MOVSB, "valgrind", "-q", "--tool=callgrind", "--toggle-collect=counted",
+         "--dump-after=counted", "--callgrind-out-file=dump", program],
         inputs.folder,
     )  # fmt: skip
     counts: Counts = {}
@@ -70,7 +68,8 @@ def record(counts: Counts) -> None:
 def complaints(counts: Counts) -> list[str]:
     rows = (line.split() for line in RECORD.read_text().splitlines() if not line.startswith("#"))
     recorded = {(shape, op): float(n.replace(",", "")) for shape, op, n in rows}
-    found = [f"{op} of {shape}: only recorded or only counted" for shape, op in {*counts} ^ {*recorded}]
+    unmatched = sorted(counts.keys() ^ recorded.keys())
+    found = [f"{op} of {shape}: only recorded or only counted" for shape, op in unmatched]
     factors = {row: n / recorded[row] for row, n in counts.items() if row in recorded}
     print(f"{min(factors.values()):.2f} to {max(factors.values()):.2f} times the recorded counts")
     return found + [

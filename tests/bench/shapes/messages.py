@@ -221,7 +221,7 @@ def main() -> None:
     # A system's choice of ciphers must not change the figures.
     os.environ["OPENSSL_CONF"] = os.devnull
     print(f"\nmessages: {', '.join(versions)}. {DEPTH} calls in flight, or one stream.")
-    print(f"CPU time of client and server, medians of {ROUNDS} turns. A bold ratio misses its goal.")
+    print(f"CPU time of both sides, medians of {ROUNDS} turns. A bold ratio misses its goal.")
     results = {}
     with tempfile.TemporaryDirectory() as scratch:
         inputs = Inputs(folder / "shapes.binpb", Path(scratch))

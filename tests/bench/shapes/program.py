@@ -6,6 +6,13 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
+# Put before a command, this keeps glibc from copying memory with `rep movsb`.
+WITHOUT_REP_MOVSB = (
+    "env",
+    "GLIBC_TUNABLES="
+    + ":".join(f"glibc.cpu.x86_rep_{name}_threshold={1 << 30}" for name in ("movsb", "stosb")),
+)
+
 
 class Program:
     """The process ends with its input, so it never outlives the benchmark."""

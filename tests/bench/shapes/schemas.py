@@ -30,7 +30,8 @@ def main() -> None:
     if kind == "fields":
         print(wide_box(int(size)))
     else:
-        head, service, rest = Path(__file__).with_name("shapes.proto").read_text().partition("\nservice")
+        usual = Path(__file__).with_name("shapes.proto").read_text()
+        head, service, rest = usual.partition("\nservice")
         print(head, *map(filler, range(int(size))), service + rest, sep="\n")
 
 
