@@ -23,7 +23,7 @@ HEADER = """\
 # compares the codec with these figures, and `make record-instructions` writes them.
 """
 # Another compiler stays within these factors. A lost fast path costs 2 to 5 times as much.
-FACTOR_MAX = 1.5
+FACTOR_MAX = 1.4
 FACTOR_MIN = 0.6
 
 Counts = dict[tuple[str, str], float]
