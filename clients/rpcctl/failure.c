@@ -169,9 +169,10 @@ detail_json(struct bytes url, struct bytes value)
 {
     struct rpcrt_json_hooks hooks = rpcctl_hooks.strict;
     const struct rpcrt_json_options options = {.redact = true, .hooks = &hooks};
-    Google__Protobuf__Any any = GOOGLE__PROTOBUF__ANY__INIT;
+    Google__Protobuf__Any any;
     char *text = NULL;
 
+    google__protobuf__any__init(&any);
     any.type_url = strndup((const char *)url.at, (size_t)(url.end - url.at));
     if (any.type_url == NULL || hooks.find_type == NULL) {
         free(any.type_url);

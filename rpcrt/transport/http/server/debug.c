@@ -129,7 +129,7 @@ add_own(struct http_buffer *json, const struct rpcrt_server *server,
         .redact = true,
         .allocator = &http_heap,
         .hooks = rpcrt_server_json_hooks(server)};
-    Google__Protobuf__Any any = GOOGLE__PROTOBUF__ANY__INIT;
+    Google__Protobuf__Any any;
     char url[RPCRT_TEXT_SIZE];
     char *text;
     bool added;
@@ -139,6 +139,7 @@ add_own(struct http_buffer *json, const struct rpcrt_server *server,
     }
     (void)snprintf(url, sizeof url, "type.googleapis.com/%.*s",
                    (int)(type.end - type.at), (const char *)type.at);
+    google__protobuf__any__init(&any);
     any.type_url = url;
     any.value = (ProtobufCBinaryData){(size_t)(value.end - value.at),
                                       (uint8_t *)(uintptr_t)value.at};
