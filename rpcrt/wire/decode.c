@@ -573,6 +573,9 @@ append_elements(struct decoder *decoder, const struct frame *frame,
     do {
         if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
             at = append_message(decoder, frame, field, next, *list, n);
+        } else if (field->type < PROTOBUF_C_TYPE_STRING) {
+            at = decode_number(field, tag & 7, next, end,
+                               (char *)*list + (*n)++ * size);
         } else {
             at = decode_value(decoder, frame, field, next,
                               (char *)*list + *n * size);
@@ -821,6 +824,7 @@ rpcrt__decode_trusted(const ProtobufCMessageDescriptor *type,
     ProtobufCMessage *message = NULL;
     struct rpcrt__error ignored;
 
+    ignored.code = RPCRT_OK;
     (void)decode(type, bytes, size, allocator, true, false, &message, &ignored);
     return message;
 }
