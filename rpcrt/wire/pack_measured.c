@@ -110,6 +110,7 @@ struct exact {
 };
 
 static uint8_t *
+/* NOLINTNEXTLINE(readability-non-const-parameter): the type is the writer's */
 use_head(struct rpcrt__writer *writer, uint8_t *at)
 {
     struct exact *exact = (struct exact *)writer;

@@ -46,7 +46,7 @@ stays(const uint8_t *bytes, size_t size, struct rpcrt__arena *arena)
     cr_assert_eq(rpcrt__unpack(TYPE, bytes, size, arena, &message, &error),
                  RPCRT_OK);
     cr_assert_not_null(message);
-    data = ((Everything *)message)->data;
+    data = ((Everything *)(void *)message)->data;
     cr_assert_eq(data.len, VALUE_SIZE);
     cr_assert_eq(memcmp(data.data, value, VALUE_SIZE), 0);
     cr_assert_eq((uintptr_t)data.data % alignof(max_align_t), 0);
