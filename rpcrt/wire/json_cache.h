@@ -23,8 +23,8 @@ struct rpcrt__json_entry {
     _Alignas(8) struct rpcrt__json_entry *next;
     uintptr_t key; /* a descriptor's address, or the hash of a type's name */
     const struct rpcrt_file *root;
-    const uint32_t
-        *steps; /* indexes of imports, from root to the declaring file */
+    /* The indexes of the imports that lead from root to the declaring file. */
+    const uint32_t *steps;
     size_t n_steps;
     const struct rpcrt__json_type *type; /* for a descriptor; NULL for a name */
     size_t message; /* for a name: the index in the file's messages */

@@ -29,8 +29,7 @@ struct rpcrt__json_parse {
     struct rpcrt__json_schema schema;
     struct rpcrt__json_buffer out;     /* the message's bytes so far */
     struct rpcrt__json_buffer decoded; /* the last string */
-    struct rpcrt__json_buffer
-        seen; /* bit sets of open objects with many fields */
+    struct rpcrt__json_buffer seen;    /* bit sets of large open objects */
     unsigned n_places;
     const ProtobufCMessageDescriptor *owner; /* of the field being read */
     bool ignore_unknown;

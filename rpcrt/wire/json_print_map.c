@@ -21,8 +21,8 @@ struct key {
 struct sorted_key {
     struct key key;
     size_t index;
-    bool
-        wins; /* in element i, this is about entry i, wherever its key has moved */
+    /* Whether to print an entry. Indexed by the map's order, not the sorted one. */
+    bool wins;
 };
 
 static inline struct key

@@ -37,10 +37,9 @@ struct rpcrt__json_field {
      * the member's key is the size + 3 bytes at data - 1. */
     struct rpcrt__json_slice json_name;
     struct rpcrt__json_slice proto_name;
-    bool is_plain; /* both names are printable ASCII that needs no escape */
-    bool
-        owns_name; /* is_plain, and json_name selects this field when parsing */
-    bool is_null;  /* its type is the enum google.protobuf.NullValue */
+    bool is_plain;     /* both names are printable ASCII that needs no escape */
+    bool owns_name;    /* is_plain, and parsing json_name selects this field */
+    bool is_null;      /* its type is the enum google.protobuf.NullValue */
     bool sensitive;    /* also true if there is no .proto to say otherwise */
     bool debug_redact; /* has protobuf's option of that name */
 };
@@ -86,8 +85,8 @@ struct rpcrt__json_type {
 /* What a table is made from. */
 struct rpcrt__json_source {
     const ProtobufCMessageDescriptor *descriptor; /* must have names */
-    const struct rpcrt_file
-        *file;                  /* declares the type; NULL: use default names */
+    /* The file that declares the type; NULL: use default names. */
+    const struct rpcrt_file *file;
     struct rpcrt__fields proto; /* the DescriptorProto within the file */
 };
 

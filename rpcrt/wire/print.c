@@ -23,8 +23,7 @@
 /* What the files say about a type. */
 struct cached_type {
     const ProtobufCMessageDescriptor *type;
-    const struct rpcrt__json_type
-        *table; /* NULL if no file declares the type */
+    const struct rpcrt__json_type *table; /* NULL if no file has the type */
     bool has_sensitive;
 };
 
