@@ -266,7 +266,7 @@ compare_fill(const struct kvs_compare *compare, size_t space_size,
     message->result = (Kv__V1__Compare__Result)compare->relation;
     message->target_case =
         (Kv__V1__Compare__TargetCase)(KV__V1__COMPARE__TARGET_VALUE +
-                                      compare->target);
+                                      (int)compare->target);
     if (compare->target == KVS_TARGET_VALUE) {
         message->value = kvs_message_bytes(compare->value);
     } else {
