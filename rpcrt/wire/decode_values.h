@@ -327,35 +327,45 @@ copy_bytes(uint8_t *to, const uint8_t *from, size_t size)
     return (bits & EACH_BYTE(0x80)) == 0;
 }
 
-/* Check a string that copy_bytes() couldn't vouch for. Frees `copy`, which may be NULL, if the
- * string is invalid. */
+/* Check a string, and set the error if it is invalid. */
 static bool
 check_string(struct decoder *decoder, const struct frame *frame,
              const ProtobufCFieldDescriptor *field, const uint8_t *text,
-             size_t size, void *copy)
+             size_t size)
 {
     size_t valid = decoder->trusted ? size : rpcrt__utf8_valid_size(text, size);
 
     if (valid != size) {
-        rpcrt__decoder_free(decoder, copy);
-        decoder->out_of_memory = false; /* more memory wouldn't help */
         rpcrt__reject_string(decoder, frame, field, text, valid);
-        return false;
     }
-    return copy != NULL;
+    return valid == size;
 }
 
+/* Copy a string. An invalid one takes no memory, because the caller may go on with its allocator:
+ * the JSON printer does after an invalid Any. */
 INLINE bool
 decode_string(struct decoder *decoder, const struct frame *frame,
               const ProtobufCFieldDescriptor *field, struct part text,
               char **ret_string)
 {
     size_t size = (size_t)(text.end - text.at);
-    uint8_t *copy = allocate(decoder, size + 1);
+    uint8_t *copy;
 
-    if ((copy == NULL || !copy_bytes(copy, text.at, size)) &&
-        !check_string(decoder, frame, field, text.at, size, copy)) {
-        return false;
+    if (LIKELY(has_room(decoder, size + 1))) {
+        copy = take_room(decoder, size + 1);
+        if (!copy_bytes(copy, text.at, size) &&
+            !check_string(decoder, frame, field, text.at, size)) {
+            *decoder->cursor = copy;
+            return false;
+        }
+    } else {
+        copy = check_string(decoder, frame, field, text.at, size)
+                   ? rpcrt__decoder_allocate(decoder, size + 1)
+                   : NULL;
+        if (copy == NULL) {
+            return false;
+        }
+        memcpy(copy, text.at, size);
     }
     copy[size] = '\0';
     *ret_string = (char *)copy;

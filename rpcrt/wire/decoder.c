@@ -26,24 +26,19 @@ rpcrt__decoder_allocate(struct decoder *decoder, size_t size)
 }
 
 void
-rpcrt__decoder_free(const struct decoder *decoder, void *memory)
+rpcrt__decoder_free_stack(struct decoder *decoder)
 {
     ProtobufCAllocator *allocator = decoder->allocator;
 
-    if (allocator == NULL) {
-        free(memory);
-    } else if (memory != NULL) {
-        allocator->free(allocator->allocator_data, memory);
+    if (decoder->capacity <= STACK_INLINE) {
+        return;
     }
-}
-
-void
-rpcrt__decoder_free_stack(struct decoder *decoder)
-{
-    if (decoder->capacity > STACK_HEAP_MAX) {
-        rpcrt__decoder_free(decoder, decoder->stack);
-    } else if (decoder->capacity > STACK_INLINE) {
+    if (decoder->capacity <= STACK_HEAP_MAX) {
         rpcrt__free(decoder->stack);
+    } else if (allocator != NULL) {
+        allocator->free(allocator->allocator_data, decoder->stack);
+    } else {
+        free(decoder->stack);
     }
 }
 

@@ -81,9 +81,6 @@ rpcrt__decoder_find_cursor(struct decoder *decoder)
 /* Call the allocator, and update the cursor. Sets `out_of_memory` if it returns NULL. */
 void *rpcrt__decoder_allocate(struct decoder *decoder, size_t size);
 
-/* Give memory back to the allocator. `memory` may be NULL. */
-COLD void rpcrt__decoder_free(const struct decoder *decoder, void *memory);
-
 COLD void rpcrt__decoder_free_stack(struct decoder *decoder);
 
 /* Double the stack's capacity. Sets `out_of_memory` if it returns false. */

@@ -752,6 +752,32 @@ fail_to_allocate(void *arg, size_t size)
     return NULL;
 }
 
+static void *
+count_bytes(void *total, size_t size)
+{
+    *(size_t *)total += size;
+    return malloc(size);
+}
+
+static void
+free_counted(void *total, void *memory)
+{
+    (void)total;
+    free(memory);
+}
+
+Test(decode, allocates_nothing_for_an_invalid_string)
+{
+    size_t total = 0;
+    ProtobufCAllocator counting = {count_bytes, free_counted, &total};
+    ProtobufCMessage *message = NULL;
+
+    cr_assert_eq(
+        rpcrt_unpack_message(node, "\x0a\x02z\xff", 4, &counting, &message),
+        RPCRT_INVALID_ARGUMENT);
+    cr_assert_eq(total, node->sizeof_message);
+}
+
 Test(decode, is_public_with_a_reason_for_each_failure)
 {
     ProtobufCAllocator full = {.alloc = fail_to_allocate};
