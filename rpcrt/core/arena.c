@@ -34,8 +34,8 @@
 struct rpcrt__arena_block {
     struct rpcrt__arena_block *next;
     size_t room; /* bytes of data */
-    unsigned char *
-        at; /* to `end`: free bytes; both aligned. The block itself if adopted */
+    /* The free bytes; both ends are aligned. In an adopted block, both point to its header. */
+    unsigned char *at;
     unsigned char *end;
     alignas(max_align_t) unsigned char data[];
 };

@@ -61,7 +61,7 @@ bool rpcrt__arena_take_rest(struct rpcrt__arena *arena);
 unsigned char **rpcrt__arena_cursor(const ProtobufCAllocator *allocator,
                                     unsigned char **ret_end);
 
-/* The same above the limit, for the text that reports it. */
+/* Allocate regardless of the limit, for the text that reports it. */
 void *rpcrt__arena_alloc_above(struct rpcrt__arena *arena, size_t size);
 
 /* RESOURCE_EXHAUSTED, and why a message of so many bytes found no room. */
