@@ -235,6 +235,14 @@ for source in llhttp.tar.gz llhttp-9 copy-1 copy-1/usr/share/llhttp; do
         'api.c http.c llhttp.c llhttp.h LICENSE-MIT ' ] || fail "$source is not copied"
 done
 
+claim='a forgotten LLHTTP_SOURCE'
+put installed/llhttp.h
+object=$dir/build/release/obj/rpcrt/transport/http/text.o
+header=$dir/build/llhttp/usr/share/include/llhttp/llhttp.h
+put build/release/obj/rpcrt/transport/http/text.d "$object: $header" "$header:"
+dry_run CPPFLAGS="-I$dir/installed" "$object"
+lacks 'llhttp\.sh'
+
 claim='find_package() when cross-compiling'
 config=$dir/board/lib/cmake/rpcrt
 mkdir -p "$config" "$dir/board/bin" "$dir/host-bin" "$dir/cross"
