@@ -88,7 +88,7 @@ print_basics() {
 #if !defined __linux__ || !defined __has_include
 #error "not Linux, or no __has_include"
 #endif
-#if defined __GLIBC__ && __GLIBC_MINOR__ < 25
+#if defined __GLIBC__ && __GLIBC_MINOR__ < 26
 #error "old glibc"
 #endif
 #include <linux/futex.h>
@@ -109,7 +109,7 @@ check_compiler() {
     fi
     print_basics | compile -std=c11 "$LDFLAGS" && return
     if grep -q 'old glibc' "$work/log"; then
-        report "glibc 2.25 or later, or musl: '$CC' builds for glibc 2.$(macro limits.h __GLIBC_MINOR__)"
+        report "glibc 2.26 or later, or musl: '$CC' builds for glibc 2.$(macro limits.h __GLIBC_MINOR__)"
     elif grep -q 'linux/futex.h' "$work/log"; then
         report "the kernel's headers: no linux/futex.h" linux-libc-dev kernel-headers linux-headers
     else

@@ -11,7 +11,7 @@ system=$2
 rpcctl=$built/release/bin/rpcctl
 
 # Major versions are pinned, so that a new one is tried on purpose. glibc 2.28 is the oldest that
-# rpcrt supports.
+# rpcrt is tested with.
 packages='gcc_impl_linux-64=16 binutils_impl_linux-64=2 sysroot_linux-64=2.28
     libprotobuf=6 protobuf-c=1 mbedtls=4 openssl=4 zlib=1'
 # This package asks for OpenSSL 3, but only for its programs, which we don't run.
