@@ -67,8 +67,9 @@ ahead_release(struct rpcrt__framer *framer)
 
 /* -- the socket ------------------------------------------------------------ */
 
+/* `n_parts` is narrow because msg_iovlen is a size_t in glibc and an int in musl. */
 static int
-socket_write(struct rpcrt__framer *framer, struct iovec *parts, size_t n_parts,
+socket_write(struct rpcrt__framer *framer, struct iovec *parts, uint8_t n_parts,
              size_t *ret_n)
 {
     const struct msghdr message = {.msg_iov = parts, .msg_iovlen = n_parts};
