@@ -16,7 +16,7 @@
 
 /* Smaller blocks come from malloc() quickly, and larger ones are too rare. */
 #define SIZE_MIN_BITS 12
-#define SIZE_MAX_BITS 23
+#define SIZE_MAX_BITS 24
 #define N_SHELVES ((SIZE_MAX_BITS - SIZE_MIN_BITS) * 4)
 #define LOOK_NS (500 * RPCRT__MS)
 
@@ -33,7 +33,8 @@ struct block {
 struct shelf {
     struct block *first;
     unsigned n;
-    unsigned n_idle; /* the fewest since the timer has looked */
+    unsigned n_idle;  /* the fewest since the timer has looked */
+    uint64_t kept_at; /* blocks.n_kept when it last got a block */
 };
 
 static uint64_t give_back(void *unused, uint64_t now_ns);
@@ -42,7 +43,8 @@ static struct {
     pthread_mutex_t lock;
     bool taught; /* malloc() has seen one of LESSON_SIZE */
     struct rpcrt__timer timer;
-    bool watched; /* the timer is set */
+    bool watched;    /* the timer is set */
+    uint64_t n_kept; /* counts the blocks that were kept, as a clock */
     size_t kept;
     struct shelf shelves[N_SHELVES];
 } blocks = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -135,8 +137,39 @@ keep(struct shelf *shelf, size_t room, struct block *block)
     block->next = shelf->first;
     shelf->first = block;
     shelf->n++;
+    shelf->kept_at = ++blocks.n_kept;
     blocks.kept += room;
     return true;
+}
+
+/* Make room for a block on `shelf`, at the cost of the least recently used other shelves. Otherwise
+ * blocks of an earlier size would fill the cache. Returns a list of blocks to free. [locked] */
+static struct block *
+evict(const struct shelf *shelf, size_t room)
+{
+    struct block *evicted = NULL;
+
+    RPCRT__HOLDS(&blocks.lock);
+    while (blocks.kept + room > RPCRT__BLOCKS_KEPT_MAX) {
+        struct shelf *oldest = NULL;
+        struct block *block;
+
+        for (unsigned i = 0; i < N_SHELVES; i++) {
+            struct shelf *other = &blocks.shelves[i];
+
+            if (other != shelf && other->first != NULL &&
+                (oldest == NULL || other->kept_at < oldest->kept_at)) {
+                oldest = other;
+            }
+        }
+        if (oldest == NULL) {
+            break;
+        }
+        block = take(oldest, room_of((unsigned)(oldest - blocks.shelves)));
+        block->next = evicted;
+        evicted = block;
+    }
+    return evicted;
 }
 
 void
@@ -144,15 +177,23 @@ rpcrt__block_free(void *block, size_t size)
 {
     size_t room;
     struct shelf *shelf = shelf_for(size, &room);
+    struct block *evicted = NULL;
     bool kept = false;
 
     if (block != NULL && shelf != NULL &&
         pthread_mutex_trylock(&blocks.lock) == 0) {
+        evicted = evict(shelf, room);
         kept = keep(shelf, room, block);
         pthread_mutex_unlock(&blocks.lock);
     }
     if (!kept) {
         free(block);
+    }
+    while (evicted != NULL) {
+        struct block *next = evicted->next;
+
+        free(evicted);
+        evicted = next;
     }
 }
 

@@ -91,6 +91,23 @@ Test(blocks, few_are_kept)
     cr_expect_gt(rpcrt__blocks_kept(), RPCRT__BLOCKS_KEPT_MAX / 2);
 }
 
+Test(blocks, a_new_size_displaces_an_old_one)
+{
+    enum { OLD = 1 << 20, NEW = 3 * OLD / 2 };
+    enum { N_BLOCKS = RPCRT__BLOCKS_KEPT_MAX / OLD };
+    void *blocks[N_BLOCKS];
+
+    for (size_t i = 0; i < N_BLOCKS; i++) {
+        blocks[i] = rpcrt__block_alloc(OLD);
+    }
+    for (size_t i = 0; i < N_BLOCKS; i++) {
+        rpcrt__block_free(blocks[i], OLD);
+    }
+    rpcrt__block_free(rpcrt__block_alloc(NEW), NEW);
+    cr_expect_eq(rpcrt__blocks_kept() % OLD, NEW % OLD);
+    cr_expect_leq(rpcrt__blocks_kept(), RPCRT__BLOCKS_KEPT_MAX);
+}
+
 Test(blocks, go_back_when_nobody_needs_them)
 {
     const struct timespec pause = {.tv_nsec = 10000000};
