@@ -184,6 +184,16 @@ is_unset(const ProtobufCFieldDescriptor *field, const void *member)
            is_oneof(field); /* mark_first() has checked the case */
 }
 
+/* Make room for one more occurrence, but only on the heap: after a failed quick scan, the arena's
+ * cursor goes back to where it was. */
+INLINE bool
+make_stack_room(struct decoder *decoder)
+{
+    return LIKELY(decoder->top < decoder->capacity) ||
+           (decoder->capacity <= STACK_HEAP_MAX / 2 &&
+            rpcrt__decoder_grow_stack(decoder));
+}
+
 /* Copy a string or bytes if the arena's block has room, because that is easy to undo. Leave all
  * other contents to step 3. */
 INLINE const uint8_t *
@@ -212,7 +222,7 @@ take_content(struct decoder *decoder, const ProtobufCFieldDescriptor *field,
         copy = take_room(decoder, size);
         *(ProtobufCBinaryData *)member = (ProtobufCBinaryData){size, copy};
         (void)copy_bytes(copy, length.next, size);
-    } else if (decoder->top < decoder->capacity) {
+    } else if (make_stack_room(decoder)) {
         push(decoder, field, at);
         memset(member, 0xff, sizeof(void *)); /* for is_unset() */
     } else {

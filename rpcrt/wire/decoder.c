@@ -6,10 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Up to this capacity the stack grows on the heap, so that a wide or deep message pays only for its
- * contents. A larger stack comes from the caller's allocator, whose limit then covers it. */
-#define STACK_HEAP_MAX 16384u
-
 /* -- memory ---------------------------------------------------------------- */
 
 void *

@@ -16,6 +16,9 @@
 
 /* Most messages need no more stack entries, and so no allocation for them. */
 #define STACK_INLINE 256u
+/* Up to this capacity the stack grows on the heap, so that a wide or deep message pays only for its
+ * contents. A larger stack comes from the caller's allocator, whose limit then covers it. */
+#define STACK_HEAP_MAX 16384u
 
 /* One occurrence of a singular field. */
 struct occurrence {
