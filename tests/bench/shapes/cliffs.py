@@ -9,7 +9,7 @@ from pathlib import Path
 
 import messages
 from inputs import Inputs, encode, item
-from program import WITHOUT_REP_MOVSB, Program
+from program import Program
 
 TURNS = 9
 PASSES = 5
@@ -71,11 +71,11 @@ def codec_costs_us(folder: Path, operation: str, content: str) -> Costs:
         for binary in contents(inputs, content, SIZES):
             inputs.save(str(len(binary)), binary, with_json=operation == "parse")
             costs[len(binary)] = []
-        # On AMD's Zen 3, `rep movsb` is ten times slower between some addresses, whatever the size.
-        with closing(Program([*WITHOUT_REP_MOVSB, folder / "codec_rpcrt"], inputs.folder)) as codec:
+        with closing(Program([folder / "codec_rpcrt"], inputs.folder)) as codec:
             for _ in range(PASSES):
                 for size, samples in costs.items():
                     codec.ask("load", size)
+                    codec.ask("time", operation)  # this run pays for the new size's pages
                     samples.append(float(codec.ask("time", operation)) / 1e3)
         return costs
 
