@@ -3,6 +3,7 @@
  * put in order before it comes here; an error of this file ends the session.
  */
 #include "client/stream.h"
+#include "core/bulk.h"
 #include "core/utf8.h"
 #include "wire/in_place.h"
 #include "wire/unpack.h"
@@ -219,7 +220,7 @@ on_reply_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
         return rpcrt__error_set(ret_error, RPCRT_INTERNAL,
                                 "protocol: reply is longer than announced");
     }
-    memcpy(call->reply + call->reply_got, data->bytes, data->size);
+    rpcrt__bulk_copy(call->reply + call->reply_got, data->bytes, data->size);
     call->reply_got += data->size;
     if (data->ends) {
         if (call->reply_got < call->reply_size) {

@@ -3,6 +3,7 @@
  * that have something to send, in turns of one frame.
  */
 #include "client/stream.h"
+#include "core/bulk.h"
 #include "core/hash.h"
 
 #include <string.h>
@@ -150,7 +151,7 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
         at += extra_size;
     }
     call->out_sent = call->out_metadata_size + data_size;
-    memcpy(at, call->out, call->out_sent);
+    rpcrt__bulk_copy(at, call->out, call->out_sent);
     call->composed = true;
     if (streams) {
         call->stream->out.window = connection->stream_window;
@@ -170,7 +171,7 @@ put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end)
         return NULL;
     }
     at = rpcrt__put_frame(at, RPCRT__FRAME_DATA, 0, 0, call->by_id.id, size);
-    memcpy(at, call->out + call->out_sent, size);
+    rpcrt__bulk_copy(at, call->out + call->out_sent, size);
     call->out_sent += size;
     return at + size;
 }

@@ -6,6 +6,7 @@
 #define RPCRT_WIRE_DECODE_VALUES_H
 
 #include "core/asan.h"
+#include "core/bulk.h"
 #include "core/utf8.h"
 #include "wire/in_place.h"
 #include "wire/decoder.h"
@@ -256,7 +257,7 @@ INLINE void
 copy_fixed(void *to, const uint8_t *from, size_t total, size_t size)
 {
     if (RPCRT__FIXED_AS_HERE) {
-        memcpy(to, from, total);
+        rpcrt__bulk_copy(to, from, total);
         return;
     }
     for (size_t i = 0; i < total; i++) {
@@ -306,7 +307,7 @@ copy_bytes(uint8_t *to, const uint8_t *from, size_t size)
     uint64_t bits = 0;
 
     if (size > 32) {
-        memcpy(to, from, size);
+        rpcrt__bulk_copy(to, from, size);
         return false;
     }
     if (size >= 8) {
@@ -365,7 +366,7 @@ decode_string(struct decoder *decoder, const struct frame *frame,
         if (copy == NULL) {
             return false;
         }
-        memcpy(copy, text.at, size);
+        rpcrt__bulk_copy(copy, text.at, size);
     }
     copy[size] = '\0';
     *ret_string = (char *)copy;

@@ -5,6 +5,7 @@
 #include "wire/flow.h"
 
 #include "core/alloc.h"
+#include "core/bulk.h"
 #include "wire/in_place.h"
 #include "wire/pack.h"
 #include <inttypes.h>
@@ -246,7 +247,7 @@ rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call, bool with_end,
         piece->begun = true;
         flow->window -= (int64_t)cost_of(piece);
     }
-    memcpy(at, piece->bytes + piece->done, size);
+    rpcrt__bulk_copy(at, piece->bytes + piece->done, size);
     flow->end_sent = end_due && piece->done + size == piece->size;
     (void)rpcrt__outflow_next(flow);
     rpcrt__outflow_taken(flow, piece, size);
@@ -350,7 +351,8 @@ rpcrt__inflow_data(struct rpcrt__inflow *flow, const struct rpcrt__data *data,
             fault = "has more bytes than it announces";
         } else {
             if (data->size > 0) {
-                memcpy(piece->bytes + piece->done, data->bytes, data->size);
+                rpcrt__bulk_copy(piece->bytes + piece->done, data->bytes,
+                                 data->size);
             }
             piece->done += data->size;
         }

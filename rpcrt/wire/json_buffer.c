@@ -4,6 +4,8 @@
  */
 #include "wire/json_buffer.h"
 
+#include "core/bulk.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -71,7 +73,7 @@ rpcrt__json_buffer_grow(struct rpcrt__json_buffer *buffer, size_t n)
         return false;
     }
     if (buffer->data != NULL) {
-        memcpy(data, buffer->data, buffer->size);
+        rpcrt__bulk_copy(data, buffer->data, buffer->size);
         rpcrt__json_buffer_fini(buffer);
     }
     buffer->data = data;
@@ -97,6 +99,6 @@ rpcrt__json_buffer_add(struct rpcrt__json_buffer *buffer, const void *data,
     uint8_t *at = size > 0 ? rpcrt__json_buffer_extend(buffer, size) : NULL;
 
     if (at != NULL) {
-        memcpy(at, data, size);
+        rpcrt__bulk_copy(at, data, size);
     }
 }

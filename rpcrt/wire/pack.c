@@ -7,6 +7,7 @@
 #include "wire/pack.h"
 
 #include "core/alloc.h"
+#include "core/bulk.h"
 #include "wire/pack_writer.h"
 
 /* A part of the output, in scratch memory or in the message. */
@@ -117,7 +118,7 @@ deliver(const struct draft *draft, const uint8_t *at,
     to += open_size;
     for (const struct span *span = draft->spans; span != NULL;
          span = span->next) {
-        memcpy(to, span->data, span->size);
+        rpcrt__bulk_copy(to, span->data, span->size);
         to += span->size;
     }
     return true;

@@ -4,6 +4,7 @@
  */
 #include "wire/pack.h"
 
+#include "core/bulk.h"
 #include "wire/pack_writer.h"
 #include "wire/wire_types.h"
 
@@ -126,7 +127,8 @@ copy_run(struct rpcrt__writer *writer, const void *data, size_t size,
          uint8_t *at)
 {
     (void)writer;
-    return memcpy(at - size, data, size);
+    rpcrt__bulk_copy(at - size, data, size);
+    return at - size;
 }
 
 void

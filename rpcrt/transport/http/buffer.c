@@ -4,6 +4,7 @@
 #include "transport/http/buffer.h"
 
 #include "core/alloc.h"
+#include "core/bulk.h"
 #include <string.h>
 
 #define FIRST_SIZE 512u
@@ -52,7 +53,7 @@ http_buffer_reserve(struct http_buffer *buffer, size_t size)
             return NULL;
         }
         if (used > 0) {
-            memcpy(larger, buffer->bytes + buffer->from, used);
+            rpcrt__bulk_copy(larger, buffer->bytes + buffer->from, used);
         }
         rpcrt__free_large(buffer->bytes, buffer->room);
         buffer->bytes = larger;
@@ -72,7 +73,7 @@ http_buffer_add(struct http_buffer *buffer, const void *bytes, size_t size)
         return false;
     }
     if (size > 0) {
-        memcpy(at, bytes, size);
+        rpcrt__bulk_copy(at, bytes, size);
     }
     buffer->to += size;
     return true;

@@ -4,6 +4,7 @@
 #include "transport/http/h2_common.h"
 
 #include "core/alloc.h"
+#include "core/bulk.h"
 #include "core/clock.h"
 #include <string.h>
 #include <sys/mman.h>
@@ -153,7 +154,7 @@ http_h2_send_data(struct http_conn *conn, const uint8_t *head,
         return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
     memcpy(at, head, FRAME_HEAD_SIZE);
-    memcpy(at + FRAME_HEAD_SIZE, http_buffer_at(body), size);
+    rpcrt__bulk_copy(at + FRAME_HEAD_SIZE, http_buffer_at(body), size);
     http_buffer_extend(&conn->out, FRAME_HEAD_SIZE + size);
     http_buffer_drop(body, size);
     return 0;
