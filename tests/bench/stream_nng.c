@@ -50,6 +50,14 @@ send_one(nng_socket socket, size_t size)
     return code == 0;
 }
 
+/* Exit without nng_close(), which may never return for a busy PAIR socket. */
+static _Noreturn void
+leave(void)
+{
+    (void)fflush(NULL);
+    _exit(0);
+}
+
 /* -- server --------------------------------------------------------------- */
 
 struct server {
@@ -92,9 +100,7 @@ serve(const struct subject_args *args)
         subject_fail("no thread");
     }
     subject_serve((unsigned)port);
-    /* nng_close() of a PAIR socket whose thread receives may never return. */
-    (void)fflush(NULL);
-    _exit(0);
+    leave();
 }
 
 /* -- client --------------------------------------------------------------- */
@@ -135,7 +141,7 @@ measure(const struct subject_args *args)
         subject_fail("the stream ended");
     }
     meter_print(&meter);
-    nng_close(socket);
+    leave();
 }
 
 int

@@ -122,7 +122,9 @@ template <class Message> class Slot
     /* Discard the current message, and return an empty one. */
     Message *renew()
     {
-        size_t needed = arena ? arena->SpaceAllocated() : 0;
+        /* Go by what was used: protobuf 35 adds a block even beside an ample first one. */
+        bool overflowed = arena && arena->SpaceAllocated() > block.size();
+        size_t needed = overflowed ? 2 * arena->SpaceUsed() : 0;
 
         arena.reset();
         if (needed > block.size()) {
