@@ -511,7 +511,11 @@ take(struct rpcrt_call *call)
                            RPCRT__WINDOW_MAX);
     }
     rpcrt__call_stream_schedule(call);
-    rpcrt__channel_send_and_unlock(channel);
+    if (call->state == RPCRT__CALL_SENT) {
+        pthread_mutex_unlock(&channel->lock); /* no grant is due */
+    } else {
+        rpcrt__channel_send_and_unlock(channel);
+    }
     return piece;
 }
 
