@@ -5,32 +5,10 @@
 #define RPCRT_TRANSPORT_HTTP_TLS_H
 
 #include "core/error.h"
-#include <rpcrt/tls.h>
+#include "transport/http/tls_context.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-
-/* Certificates and key, for all connections of a listener. */
-struct http_tls;
-
-/* Read the files; FAILED_PRECONDITION, INVALID_ARGUMENT or RESOURCE_EXHAUSTED
- * with a text that names the file. */
-RPCRT_MUST_CHECK enum rpcrt_code http_tls_new(const struct rpcrt_tls *tls,
-                                              struct rpcrt__error *ret_error,
-                                              void **ret_identity);
-void http_tls_free(void *identity);
-
-/* Have connections that come from now on use what another one has, which is
- * freed. Any thread. */
-void http_tls_renew(void *identity, void *other);
-
-/* As rpcrt__tls_identity_crl_ends_s(). */
-int64_t http_tls_crl_ends_s(void *identity);
-
-/* As http_tls_new(), for a channel. */
-RPCRT_MUST_CHECK enum rpcrt_code http_tls_client(const struct rpcrt_tls *tls,
-                                                 struct rpcrt__error *ret_error,
-                                                 void **ret_identity);
 
 /* One connection. */
 struct http_secure;
