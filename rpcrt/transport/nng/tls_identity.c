@@ -11,73 +11,6 @@
 #include <mbedtls/platform_util.h>
 #include <string.h>
 
-/* -- configurations -------------------------------------------------------- */
-
-/*
- * The settings that every connection with the same certificates shares: TLS 1.2 with
- * forward secrecy and authenticated encryption only, no renegotiation, no
- * session kept.
- */
-
-static const int suites[] = {
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-    0,
-};
-
-static int
-auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
-{
-    if (!certs->server) {
-        return MBEDTLS_SSL_VERIFY_REQUIRED;
-    }
-    if (!certs->has_ca) {
-        return MBEDTLS_SSL_VERIFY_NONE; /* asks for no certificate */
-    }
-    return client_cert_optional ? MBEDTLS_SSL_VERIFY_OPTIONAL
-                                : MBEDTLS_SSL_VERIFY_REQUIRED;
-}
-
-/* Set the protocol version, the algorithms and the check of client certificates for every
- * connection with these certificates. Returns an mbedTLS error code. [locked] */
-static int
-tls_config_init(struct rpcrt__tls_certs *certs, bool client_cert_optional)
-{
-    mbedtls_ssl_config *config = &certs->config;
-    int rc;
-
-    rc = mbedtls_ssl_config_defaults(
-        config, certs->server ? MBEDTLS_SSL_IS_SERVER : MBEDTLS_SSL_IS_CLIENT,
-        MBEDTLS_SSL_TRANSPORT_STREAM, MBEDTLS_SSL_PRESET_DEFAULT);
-    if (rc != 0) {
-        return rc;
-    }
-    rpcrt__mbedtls_configure(config);
-    mbedtls_ssl_conf_ciphersuites(config, suites);
-    mbedtls_ssl_conf_cert_profile(config, &mbedtls_x509_crt_profile_next);
-    mbedtls_ssl_conf_authmode(config, auth_mode(certs, client_cert_optional));
-    mbedtls_ssl_conf_renegotiation(config, MBEDTLS_SSL_RENEGOTIATION_DISABLED);
-    mbedtls_ssl_conf_legacy_renegotiation(config,
-                                          MBEDTLS_SSL_LEGACY_NO_RENEGOTIATION);
-    mbedtls_ssl_conf_extended_master_secret(config,
-                                            MBEDTLS_SSL_EXTENDED_MS_ENABLED);
-    if (!certs->server) {
-        mbedtls_ssl_conf_session_tickets(config,
-                                         MBEDTLS_SSL_SESSION_TICKETS_DISABLED);
-    }
-    if (certs->has_ca) {
-        mbedtls_ssl_conf_ca_chain(config, &certs->ca, NULL);
-    }
-    if (certs->has_cert) {
-        return mbedtls_ssl_conf_own_cert(config, &certs->cert, &certs->key);
-    }
-    return 0;
-}
-
 /* -- certificates ---------------------------------------------------------- */
 
 /* Report a file that can't be used, with mbedTLS's reason. */
@@ -291,7 +224,7 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
         }
     }
     rpcrt__tls_lock();
-    rc = tls_config_init(certs, tls->client_cert_optional);
+    rc = rpcrt__tls_config_init(certs, tls->client_cert_optional);
     rpcrt__tls_unlock();
     return rc == 0 ? RPCRT_OK : no_memory(error);
 }

@@ -43,6 +43,13 @@ struct rpcrt__tls_certs *
 rpcrt__tls_certs_of(struct rpcrt__tls_identity *identity);
 void rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs);
 
+/* -- tls_config.c ---------------------------------------------------------- */
+
+/* Set the protocol versions, the algorithms and the check of client certificates for every
+ * connection with these certificates. Returns an mbedTLS error code. [locked] */
+int rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
+                           bool client_cert_optional);
+
 /* -- tls_crl.c ------------------------------------------------------------- */
 
 /* Read revocation lists, each of which one of certs->ca must have signed.
