@@ -16,6 +16,7 @@
 #define RPCRT_TRANSPORT_LINK_H
 
 #include "core/error.h"
+#include "transport/serials.h"
 #include "wire/native.h"
 #include <rpcrt/ctx.h>
 #include <rpcrt/tls.h>
@@ -63,6 +64,11 @@ int64_t rpcrt__tls_identity_crl_ends_s(void *identity);
 /* Have connections that come from now on go by what another identity for the
  * same end has, which is freed. Beside anything. */
 void rpcrt__tls_identity_renew(void *identity, void *other);
+
+/* Check whether the identity's current lists revoke a certificate of a chain. Any
+ * thread may call this. */
+bool rpcrt__tls_identity_revokes(void *identity,
+                                 const struct rpcrt__serials *serials);
 
 /* -- client ---------------------------------------------------------------- */
 
@@ -158,6 +164,10 @@ void rpcrt__client_link_cut(void *arg);
  * transport does not count. Not beside free. */
 uint64_t rpcrt__client_link_moved(void *arg);
 
+/* Check whether the identity's current lists revoke the server's chain. Call it
+ * after a successful dial, and not beside free. */
+bool rpcrt__client_link_is_revoked(void *arg);
+
 /* Close and free; returns when no callback runs or will run. Not from a
  * callback, nor under a lock that one takes, nor beside another function of
  * the link but cut. NULL does nothing. */
@@ -172,6 +182,8 @@ struct rpcrt__peer_info {
     const char *name;           /* of a verified client certificate, or NULL */
     const uint8_t *certificate; /* the same in DER, or NULL */
     size_t certificate_size;
+    struct rpcrt__serials serials; /* of the certificate's chain */
+    void *identity;                /* the listener's, which verified the chain */
     const struct rpcrt_peer_process *process; /* NULL: not known */
 };
 
@@ -316,6 +328,9 @@ struct rpcrt__server_calls {
      * behind on_peer_gone(). */
     struct rpcrt__session *(*join)(void *arg, uint64_t peer);
     void (*leave)(struct rpcrt__session *session);
+    /* Check whether the client's certificate was revoked after the handshake. The
+     * server then refuses calls; the transport must refuse its own pages. */
+    bool (*is_revoked)(const struct rpcrt__session *session);
     /* Open a call, by a number that the session has not seen, with as much of its
      * request as there is. A code with its text: the call is refused. */
     enum rpcrt_code (*open)(struct rpcrt__session *session,
@@ -363,6 +378,8 @@ struct rpcrt__server_transport {
     void (*identity_free)(void *identity);
     void (*identity_renew)(void *identity, void *fresh);
     int64_t (*identity_crl_ends_s)(void *identity);
+    bool (*identity_revokes)(void *identity,
+                             const struct rpcrt__serials *serials);
     enum rpcrt_code (*open)(void *context,
                             const struct rpcrt__server_link_options *options,
                             const struct rpcrt__server_link_events *events,
@@ -452,6 +469,7 @@ struct rpcrt__client_transport {
     void (*wake)(void *link);
     void (*cut)(void *link);
     uint64_t (*moved)(void *link);
+    bool (*is_revoked)(void *link);
     void (*free)(void *link);
     /* Whether this thread is the one that serves all links. Only a transport of
      * another library has it. */
