@@ -183,7 +183,7 @@ struct rpcrt__peer_info {
     const uint8_t *certificate; /* the same in DER, or NULL */
     size_t certificate_size;
     struct rpcrt__serials serials; /* of the certificate's chain */
-    void *identity;                /* the listener's, which verified the chain */
+    void *identity; /* the listener's, which verified the chain */
     const struct rpcrt_peer_process *process; /* NULL: not known */
 };
 

@@ -365,6 +365,7 @@ conn_peer(struct rpcrt__tls_conn *conn, struct rpcrt__peer_info *info)
     if (conn->verified != NULL) {
         info->certificate = conn->verified->raw.p;
         info->certificate_size = conn->verified->raw.len;
+        info->serials = conn->verify.serials;
         info->name = conn->name[0] != '\0' ? conn->name : NULL;
     }
 }
@@ -409,6 +410,7 @@ conn_fini(struct rpcrt__tls_conn *conn)
     rpcrt__tls_lock_records();
     mbedtls_ssl_free(&conn->ssl);
     rpcrt__tls_unlock_records();
+    rpcrt__serials_free(&conn->verify.serials);
     rpcrt__tls_certs_unref(conn->certs);
     if (conn->end != NULL) {
         rpcrt__tls_end_release(conn->end);

@@ -62,6 +62,16 @@ enum rpcrt_code rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs,
 bool rpcrt__tls_crl_has(const mbedtls_x509_crl *crl,
                         const mbedtls_x509_crt *crt);
 
+/* -- tls_serials.c --------------------------------------------------------- */
+
+/* Append a certificate of the chain. Returns false without memory. */
+bool rpcrt__tls_serials_add(struct rpcrt__serials *serials,
+                            const mbedtls_x509_crt *crt);
+
+/* Check whether the lists of `certs` revoke a certificate of a chain. */
+bool rpcrt__tls_certs_revoke(const struct rpcrt__tls_certs *certs,
+                             const struct rpcrt__serials *serials);
+
 /* -- tls_verify.c ---------------------------------------------------------- */
 
 /* The checks of a peer's certificate, and their result. */
@@ -72,8 +82,9 @@ struct rpcrt__tls_verify {
     size_t ip_size;   /* 4 or 16 */
     const char *name; /* the expected name; NULL: any */
     const char *ca_file;
-    const mbedtls_x509_crl *crl; /* or NULL */
-    char why[RPCRT_TEXT_SIZE];   /* why it was refused, or "" */
+    const mbedtls_x509_crl *crl;   /* or NULL */
+    char why[RPCRT_TEXT_SIZE];     /* why it was refused, or "" */
+    struct rpcrt__serials serials; /* of the chain; the connection frees them */
 };
 
 /* Begin a check: is the name an address, and which? */

@@ -257,6 +257,9 @@ rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
 {
     struct rpcrt__tls_verify *verify = arg;
 
+    if (!rpcrt__tls_serials_add(&verify->serials, crt)) {
+        return MBEDTLS_ERR_X509_ALLOC_FAILED;
+    }
     if (depth == 0 && verify->by_ip &&
         !has_ip(crt, verify->ip, verify->ip_size)) {
         *flags |= MBEDTLS_X509_BADCERT_CN_MISMATCH;

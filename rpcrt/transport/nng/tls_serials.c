@@ -1,0 +1,68 @@
+/*
+ * Records a verified chain as serials (transport/serials.h), and checks them against the
+ * revocation lists of a later time.
+ */
+#include "transport/nng/tls_inside.h"
+
+#include <string.h>
+
+bool
+rpcrt__tls_serials_add(struct rpcrt__serials *serials,
+                       const mbedtls_x509_crt *crt)
+{
+    const struct rpcrt__serial serial = {.issuer = crt->issuer_raw.p,
+                                         .issuer_size = crt->issuer_raw.len,
+                                         .number = crt->serial.p,
+                                         .number_size = crt->serial.len};
+
+    return rpcrt__serials_add(serials, &serial);
+}
+
+static bool
+is_equal(const mbedtls_x509_buf *buf, const uint8_t *bytes, size_t size)
+{
+    return buf->len == size && size > 0 && memcmp(buf->p, bytes, size) == 0;
+}
+
+static bool
+is_listed(const mbedtls_x509_crl *crl, const struct rpcrt__serial *serial)
+{
+    for (; crl != NULL; crl = crl->next) {
+        if (!is_equal(&crl->issuer_raw, serial->issuer, serial->issuer_size)) {
+            continue;
+        }
+        for (const mbedtls_x509_crl_entry *entry = &crl->entry; entry != NULL;
+             entry = entry->next) {
+            if (is_equal(&entry->serial, serial->number, serial->number_size)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool
+rpcrt__tls_certs_revoke(const struct rpcrt__tls_certs *certs,
+                        const struct rpcrt__serials *serials)
+{
+    struct rpcrt__serials rest = *serials;
+    struct rpcrt__serial serial;
+
+    while (rpcrt__serials_take(&rest, &serial)) {
+        if (is_listed(&certs->crl, &serial)) {
+            return true;
+        }
+    }
+    return rest.size > 0; /* malformed: fail closed */
+}
+
+bool
+rpcrt__tls_identity_revokes(void *identity,
+                            const struct rpcrt__serials *serials)
+{
+    struct rpcrt__tls_certs *certs = rpcrt__tls_certs_of(identity);
+    bool revoked = rpcrt__tls_certs_revoke(certs, serials);
+
+    rpcrt__tls_certs_unref(certs);
+    return revoked;
+}
