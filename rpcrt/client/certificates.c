@@ -89,6 +89,19 @@ rpcrt__channel_free_certificates(struct rpcrt_channel *channel)
 
 /* -- anew ------------------------------------------------------------------ */
 
+static enum rpcrt_code
+reread(const struct rpcrt_channel *channel,
+       const struct rpcrt__identity *identity, struct rpcrt__error *ret_error,
+       void **ret_fresh)
+{
+    const struct rpcrt__client_transport *transport = identity->transport;
+
+    return transport->identity_reread != NULL
+               ? transport->identity_reread(identity->identity, &channel->tls,
+                                            ret_error, ret_fresh)
+               : transport->identity_new(&channel->tls, ret_error, ret_fresh);
+}
+
 /* Read the files for all transports, then use them, or only check them. */
 static enum rpcrt_code
 read_anew(struct rpcrt_channel *channel, bool use)
@@ -104,8 +117,7 @@ read_anew(struct rpcrt_channel *channel, bool use)
         const struct rpcrt__identity *identity = &channel->identities[i];
 
         if (identity->identity != NULL) {
-            code = identity->transport->identity_new(&channel->tls, &error,
-                                                     &fresh[i]);
+            code = reread(channel, identity, &error, &fresh[i]);
         }
     }
     for (unsigned i = 0; i < RPCRT__TRANSPORTS; i++) {

@@ -54,6 +54,7 @@ static const struct rpcrt__client_transport native = {
     .check = native_check,
     .identity_new = native_identity_new,
     .identity_free = rpcrt__tls_identity_free,
+    .identity_reread = rpcrt__tls_identity_reread,
     .identity_renew = rpcrt__tls_identity_renew,
     .open = native_open,
     .dial = rpcrt__client_link_dial,

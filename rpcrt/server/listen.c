@@ -101,7 +101,10 @@ read_from(struct rpcrt__listener *listener, bool use,
         return RPCRT_OK;
     }
     transport = listener->port->transport;
-    code = transport->identity_new(&listener->tls, ret_error, &fresh);
+    code = transport->identity_reread != NULL
+               ? transport->identity_reread(listener->identity, &listener->tls,
+                                            ret_error, &fresh)
+               : transport->identity_new(&listener->tls, ret_error, &fresh);
     if (code != RPCRT_OK) {
         return code;
     }

@@ -57,6 +57,18 @@ enum rpcrt_code rpcrt__tls_identity_new(const struct rpcrt_tls *tls,
                                         struct rpcrt__tls_identity **ret_tls);
 void rpcrt__tls_identity_free(void *identity);
 
+/* Read an identity's files again, for rpcrt__tls_identity_renew(). The fresh
+ * identity has the role and the engine of the old one. */
+enum rpcrt_code rpcrt__tls_identity_reread(void *identity,
+                                           const struct rpcrt_tls *tls,
+                                           struct rpcrt__error *ret_error,
+                                           void **ret_fresh);
+
+/* Choose the engine of identities that are made from now on; NULL is mbedTLS.
+ * Fails in a library without TLS, and sets rpcrt_last_error(). */
+struct rpcrt__tls_engine;
+enum rpcrt_code rpcrt__tls_use(const struct rpcrt__tls_engine *engine);
+
 /* When the first of its revocation lists expires, in seconds since 1970;
  * INT64_MAX: never. */
 int64_t rpcrt__tls_identity_crl_ends_s(void *identity);
@@ -376,6 +388,11 @@ struct rpcrt__server_transport {
                                     struct rpcrt__error *ret_error,
                                     void **ret_identity);
     void (*identity_free)(void *identity);
+    /* Make the `fresh` of identity_renew(). NULL: identity_new() does. */
+    enum rpcrt_code (*identity_reread)(void *identity,
+                                       const struct rpcrt_tls *tls,
+                                       struct rpcrt__error *ret_error,
+                                       void **ret_fresh);
     void (*identity_renew)(void *identity, void *fresh);
     int64_t (*identity_crl_ends_s)(void *identity);
     bool (*identity_revokes)(void *identity,
@@ -442,6 +459,11 @@ struct rpcrt__client_transport {
                                     struct rpcrt__error *ret_error,
                                     void **ret_identity);
     void (*identity_free)(void *identity);
+    /* Make the `fresh` of identity_renew(). NULL: identity_new() does. */
+    enum rpcrt_code (*identity_reread)(void *identity,
+                                       const struct rpcrt_tls *tls,
+                                       struct rpcrt__error *ret_error,
+                                       void **ret_fresh);
     void (*identity_renew)(void *identity, void *fresh);
     enum rpcrt_code (*open)(const struct rpcrt__client_link_options *options,
                             void *identity,

@@ -114,6 +114,22 @@ rpcrt__tls_identity_free(void *identity)
     (void)tls;
 }
 
+enum rpcrt_code
+rpcrt__tls_identity_reread(void *identity, const struct rpcrt_tls *tls,
+                           struct rpcrt__error *ret_error, void **ret_fresh)
+{
+    (void)identity;
+    (void)ret_fresh;
+    return rpcrt__tls_identity_new(tls, false, ret_error, NULL);
+}
+
+enum rpcrt_code
+rpcrt__tls_use(const struct rpcrt__tls_engine *engine)
+{
+    (void)engine;
+    return RPCRT_UNIMPLEMENTED;
+}
+
 void
 rpcrt__tls_identity_renew(void *identity, void *other)
 {

@@ -301,6 +301,18 @@ rpcrt_http_call(struct rpcrt_http_request *request,
     rpcrt_http_ask(request, method, message, fn, arg);
 }
 
+/* -- the TLS engine -------------------------------------------------------- */
+
+/**
+ * Use OpenSSL instead of mbedTLS for tls+tcp://, in all channels and listeners
+ * that the process creates from now on. Existing ones keep their engine, also
+ * when they reload their certificates. The other end may use either engine.
+ *
+ * Returns  OK; FAILED_PRECONDITION if librpcrt was built with TLS=no, or is of
+ *          another version than this library. rpcrt_last_error() says which.
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_tls_use_openssl(void);
+
 /* -- certificates ---------------------------------------------------------- */
 
 /** The name and validity period of a certificate. Times are in seconds since

@@ -4,81 +4,16 @@
 #include "transport/http/tls.h"
 
 #include "core/alloc.h"
+#include "transport/http/bio.h"
 #include "transport/http/openssl.h"
 #include "transport/link.h"
 
 #include <arpa/inet.h>
-#include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
-#include <pthread.h>
 #include <string.h>
 #include <sys/socket.h>
-
-/* -- bytes in memory ------------------------------------------------------- */
-
-/* How OpenSSL reaches a socket. */
-
-/* OpenSSL 3.5 deprecates reading a method without offering a replacement. */
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
-
-/* OpenSSL's own write can raise SIGPIPE, and threads of the program write here
- * when they poll. */
-static int
-write_quietly(BIO *bio, const char *bytes, int size)
-{
-    int fd = -1;
-    ssize_t sent;
-
-    (void)BIO_get_fd(bio, &fd);
-    sent = send(fd, bytes, (size_t)size, MSG_NOSIGNAL);
-    BIO_clear_retry_flags(bio);
-    if (sent < 0 && BIO_sock_should_retry((int)sent) != 0) {
-        BIO_set_retry_write(bio);
-    }
-    return (int)sent;
-}
-
-static BIO_METHOD *quiet;
-
-/* OpenSSL's socket, but for that; lasts as long as the program. */
-static void
-make_quiet(void)
-{
-    const BIO_METHOD *own = BIO_s_socket();
-
-    quiet = BIO_meth_new(BIO_TYPE_SOCKET, "socket without signals");
-    if (quiet != NULL &&
-        (BIO_meth_set_write(quiet, write_quietly) != 1 ||
-         BIO_meth_set_read(quiet, BIO_meth_get_read(own)) != 1 ||
-         BIO_meth_set_ctrl(quiet, BIO_meth_get_ctrl(own)) != 1 ||
-         BIO_meth_set_create(quiet, BIO_meth_get_create(own)) != 1 ||
-         BIO_meth_set_destroy(quiet, BIO_meth_get_destroy(own)) != 1)) {
-        BIO_meth_free(quiet);
-        quiet = NULL;
-    }
-}
-
-/* Have it read and write a socket, which stays the caller's. False without
- * memory. */
-static bool
-http_bio_use(SSL *ssl, int fd)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    BIO *bio;
-
-    (void)pthread_once(&once, make_quiet);
-    bio = quiet != NULL ? BIO_new(quiet) : NULL;
-    if (bio == NULL) {
-        return false;
-    }
-    (void)BIO_set_fd(bio, fd, BIO_NOCLOSE);
-    SSL_set_bio(ssl, bio, bio);
-    return true;
-}
-
-/* -- connections ----------------------------------------------------------- */
 
 struct http_secure {
     SSL *ssl;
@@ -106,16 +41,18 @@ expect_name(SSL *ssl, const char *name)
            SSL_set1_host(ssl, host) == 1;
 }
 
-/* Have a connection begin; without the name of a server, as a server. False
- * without memory. */
+/* Set a connection up on a BIO, which it takes and which may be NULL. Without a server's name it
+ * is the server's end. Returns false without memory. */
 static bool
-begin(struct http_secure *secure, struct http_tls *tls, int fd,
+begin(struct http_secure *secure, struct http_tls *tls, BIO *bio,
       const char *name, const char *offer)
 {
-    secure->ssl = http_tls_open(tls);
-    if (secure->ssl == NULL || !http_bio_use(secure->ssl, fd)) {
+    secure->ssl = bio != NULL ? http_tls_open(tls) : NULL;
+    if (secure->ssl == NULL) {
+        (void)BIO_free(bio);
         return false;
     }
+    SSL_set_bio(secure->ssl, bio, bio);
     if (name == NULL) {
         SSL_set_accept_state(secure->ssl);
         return true;
@@ -126,23 +63,40 @@ begin(struct http_secure *secure, struct http_tls *tls, int fd,
     return expect_name(secure->ssl, name);
 }
 
-struct http_secure *
-http_secure_new(struct http_tls *tls, int fd, const char *name,
-                const char *offer)
+/* Create a connection on a stream, or without one on a socket. */
+static struct http_secure *
+create(struct http_tls *tls, struct rpcrt__tls_stream *stream, int fd,
+       const char *name, const char *offer)
 {
     struct http_secure *secure = rpcrt__calloc(1, sizeof *secure);
+    BIO *bio;
 
     if (secure == NULL || !http_openssl_enter()) {
         rpcrt__free(secure);
         return NULL;
     }
     secure->dialed = name != NULL;
-    if (!begin(secure, tls, fd, name, offer)) {
+    bio = stream != NULL ? http_bio_of_stream(stream) : http_bio_of_socket(fd);
+    if (!begin(secure, tls, bio, name, offer)) {
         http_secure_free(secure);
         secure = NULL;
     }
     http_openssl_leave();
     return secure;
+}
+
+struct http_secure *
+http_secure_new(struct http_tls *tls, int fd, const char *name,
+                const char *offer)
+{
+    return create(tls, NULL, fd, name, offer);
+}
+
+struct http_secure *
+http_secure_over(struct http_tls *tls, struct rpcrt__tls_stream *stream,
+                 const char *name)
+{
+    return create(tls, stream, -1, name, "");
 }
 
 void
@@ -258,6 +212,12 @@ http_secure_shake(struct http_secure *secure, char ret_why[RPCRT_TEXT_SIZE])
     }
     http_openssl_leave();
     return step;
+}
+
+bool
+http_secure_got_alert(const struct http_secure *secure)
+{
+    return (SSL_get_shutdown(secure->ssl) & SSL_RECEIVED_SHUTDOWN) != 0;
 }
 
 bool

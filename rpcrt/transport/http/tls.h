@@ -22,11 +22,20 @@ enum http_step { HTTP_DONE, HTTP_READS, HTTP_WRITES, HTTP_CLOSED, HTTP_FAILED };
  * without memory. */
 struct http_secure *http_secure_new(struct http_tls *tls, int fd,
                                     const char *server_name, const char *offer);
+
+/* Begin a connection on a stream instead, without ALPN. The stream outlives it. */
+struct rpcrt__tls_stream;
+struct http_secure *http_secure_over(struct http_tls *tls,
+                                     struct rpcrt__tls_stream *stream,
+                                     const char *server_name);
 void http_secure_free(struct http_secure *secure);
 
 /* Go on with the handshake; FAILED writes why. */
 enum http_step http_secure_shake(struct http_secure *secure,
                                  char ret_why[RPCRT_TEXT_SIZE]);
+
+/* Tell whether the peer has ended the connection with an alert. */
+bool http_secure_got_alert(const struct http_secure *secure);
 
 /* Whether HTTP/2 was agreed on; whether the peer has a certificate; and the name
  * in it, false without one. After the handshake. */

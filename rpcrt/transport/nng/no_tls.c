@@ -25,6 +25,23 @@ rpcrt__tls_identity_free(void *identity)
     (void)identity;
 }
 
+enum rpcrt_code
+rpcrt__tls_identity_reread(void *identity, const struct rpcrt_tls *tls,
+                           struct rpcrt__error *ret_error, void **ret_fresh)
+{
+    (void)identity;
+    (void)ret_fresh;
+    return rpcrt__tls_identity_new(tls, false, ret_error, NULL);
+}
+
+enum rpcrt_code
+rpcrt__tls_use(const struct rpcrt__tls_engine *engine)
+{
+    (void)engine;
+    return rpcrt__fail(RPCRT_FAILED_PRECONDITION, "tls+tcp://: %s",
+                       rpcrt__tls_missing);
+}
+
 void
 rpcrt__tls_identity_renew(void *identity, void *other)
 {
@@ -56,4 +73,12 @@ rpcrt__tls_end_free(struct rpcrt__tls_end *end)
     (void)end;
 }
 
-const struct rpcrt__tls_calls rpcrt__tls = {.conn_size = 0};
+const struct rpcrt__tls_calls rpcrt__tls_mbedtls = {.conn_size = 0};
+const struct rpcrt__tls_calls rpcrt__tls_external = {.conn_size = 0};
+
+const struct rpcrt__tls_calls *
+rpcrt__tls_calls_of(const struct rpcrt__tls_end *end)
+{
+    (void)end;
+    return &rpcrt__tls_mbedtls;
+}

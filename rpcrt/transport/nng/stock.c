@@ -19,8 +19,13 @@
 
 /* -- the engine's connections ---------------------------------------------- */
 
-/* The memory that nng has for one is a struct rpcrt__tls_conn. */
-#define OURS(conn) ((struct rpcrt__tls_conn *)(void *)(conn))
+/* nng allocates a connection zeroed, with room for either of our engines. */
+struct nng_tls_engine_conn {
+    const struct rpcrt__tls_calls *calls; /* NULL before conn_init() */
+    uint64_t ours[];
+};
+
+#define OURS(conn) ((struct rpcrt__tls_conn *)(void *)(conn)->ours)
 
 struct nng_tls_engine_config {
     struct rpcrt__tls_end *end; /* NULL: a default of nng's, never used */
@@ -46,37 +51,42 @@ conn_init(nng_tls_engine_conn *conn, void *stream,
     if (nng_stream_get_addr(stream, NNG_OPT_REMADDR, &address) == 0) {
         (void)rpcrt__nng_address(&address, peer);
     }
-    return rpcrt__tls.init(OURS(conn), config->end, &wire, peer);
+    conn->calls = rpcrt__tls_calls_of(config->end);
+    return conn->calls->init(OURS(conn), config->end, &wire, peer);
 }
 
 static void
 conn_fini(nng_tls_engine_conn *conn)
 {
-    rpcrt__tls.fini(OURS(conn));
+    if (conn->calls != NULL) {
+        conn->calls->fini(OURS(conn));
+    }
 }
 
 static void
 conn_close(nng_tls_engine_conn *conn)
 {
-    rpcrt__tls.close(OURS(conn));
+    if (conn->calls != NULL) {
+        conn->calls->close(OURS(conn));
+    }
 }
 
 static int
 conn_handshake(nng_tls_engine_conn *conn)
 {
-    return rpcrt__tls.handshake(OURS(conn));
+    return conn->calls->handshake(OURS(conn));
 }
 
 static int
 conn_recv(nng_tls_engine_conn *conn, uint8_t *bytes, size_t *size)
 {
-    return rpcrt__tls.recv(OURS(conn), bytes, size);
+    return conn->calls->recv(OURS(conn), bytes, size);
 }
 
 static int
 conn_send(nng_tls_engine_conn *conn, const uint8_t *bytes, size_t *size)
 {
-    return rpcrt__tls.send(OURS(conn), bytes, size);
+    return conn->calls->send(OURS(conn), bytes, size);
 }
 
 static bool
@@ -85,7 +95,7 @@ conn_verified(nng_tls_engine_conn *conn)
     if (info_wanted == NULL) {
         return false;
     }
-    rpcrt__tls.peer(OURS(conn), info_wanted);
+    conn->calls->peer(OURS(conn), info_wanted);
     return info_wanted->certificate != NULL;
 }
 
@@ -107,7 +117,7 @@ config_init(nng_tls_engine_config *config, nng_tls_mode mode)
     (void)mode;
     config->end = end_in_making;
     if (config->end != NULL) {
-        rpcrt__tls.hold(config->end);
+        rpcrt__tls_calls_of(config->end)->hold(config->end);
     }
     return 0;
 }
@@ -116,7 +126,7 @@ static void
 config_fini(nng_tls_engine_config *config)
 {
     if (config->end != NULL) {
-        rpcrt__tls.release(config->end);
+        rpcrt__tls_calls_of(config->end)->release(config->end);
     }
 }
 
@@ -161,10 +171,13 @@ engine_register(void)
         .config_ops = &config_ops,
         .conn_ops = &conn_ops,
         .name = "rpcrt",
-        .description = "mbedTLS",
+        .description = "mbedTLS or OpenSSL",
     };
+    size_t own = rpcrt__tls_mbedtls.conn_size;
+    size_t external = rpcrt__tls_external.conn_size;
 
-    conn_ops.size = rpcrt__tls.conn_size;
+    conn_ops.size =
+        sizeof(struct nng_tls_engine_conn) + (own > external ? own : external);
     return nng_tls_engine_register(&engine);
 }
 

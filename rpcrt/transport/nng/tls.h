@@ -1,6 +1,7 @@
 /*
  * TLS for the links: one side's settings for a dialer or a listener, reports of
- * failed handshakes, and connections. The tls_*.c files implement it on mbedTLS.
+ * failed handshakes, and connections. The tls_*.c files implement it on mbedTLS,
+ * and tls_external.c on the engine that a program has chosen instead.
  */
 #ifndef RPCRT_TRANSPORT_NNG_TLS_H
 #define RPCRT_TRANSPORT_NNG_TLS_H
@@ -55,9 +56,8 @@ struct rpcrt__tls_wire {
 
 struct rpcrt__tls_conn;
 
-/* Connections, each for one thread at a time; results are errors of nng. All
- * zero in a library without TLS. */
-extern const struct rpcrt__tls_calls {
+/* Connections, each for one thread at a time; results are errors of nng. */
+struct rpcrt__tls_calls {
     size_t conn_size; /* its memory is the caller's, zeroed */
     /* `peer` is the address for reports, or "". */
     int (*init)(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
@@ -77,6 +77,14 @@ extern const struct rpcrt__tls_calls {
     /* Have rpcrt__tls_end_free() wait; connections do that themselves. */
     void (*hold)(struct rpcrt__tls_end *end);
     void (*release)(struct rpcrt__tls_end *end);
-} rpcrt__tls;
+};
+
+/* Both are all zero in a library without TLS. */
+extern const struct rpcrt__tls_calls rpcrt__tls_mbedtls;
+extern const struct rpcrt__tls_calls rpcrt__tls_external;
+
+/* Return the calls for an end's connections. They never change. */
+const struct rpcrt__tls_calls *
+rpcrt__tls_calls_of(const struct rpcrt__tls_end *end);
 
 #endif

@@ -447,7 +447,7 @@ conn_close(struct rpcrt__tls_conn *conn)
     }
 }
 
-const struct rpcrt__tls_calls rpcrt__tls = {
+const struct rpcrt__tls_calls rpcrt__tls_mbedtls = {
     .conn_size = sizeof(struct rpcrt__tls_conn),
     .init = conn_init,
     .fini = conn_fini,

@@ -90,9 +90,14 @@ rpcrt__tls_crl_has(const mbedtls_x509_crl *crl, const mbedtls_x509_crt *crt)
 int64_t
 rpcrt__tls_identity_crl_ends_s(void *identity)
 {
-    struct rpcrt__tls_certs *certs = rpcrt__tls_certs_of(identity);
+    struct rpcrt__tls_identity *tls = identity;
+    struct rpcrt__tls_certs *certs;
     int64_t first_s = INT64_MAX;
 
+    if (tls->engine != NULL) {
+        return tls->engine->context_crl_ends_s(tls->context);
+    }
+    certs = rpcrt__tls_certs_of(tls);
     for (const mbedtls_x509_crl *crl = &certs->crl; crl != NULL;
          crl = crl->next) {
         const mbedtls_x509_time *end = &crl->next_update;

@@ -54,6 +54,8 @@ rpcrt__tls_end_new(const struct rpcrt__tls_end_options *options,
     (void)pthread_mutex_init(&end->lock, NULL);
     (void)pthread_cond_init(&end->gone, NULL);
     end->identity = options->identity;
+    end->calls = end->identity->engine != NULL ? &rpcrt__tls_external
+                                               : &rpcrt__tls_mbedtls;
     end->server = options->server;
     end->report = options->report;
     end->arg = options->arg;
@@ -72,6 +74,12 @@ rpcrt__tls_end_new(const struct rpcrt__tls_end_options *options,
     }
     *ret_end = end;
     return RPCRT_OK;
+}
+
+const struct rpcrt__tls_calls *
+rpcrt__tls_calls_of(const struct rpcrt__tls_end *end)
+{
+    return end->calls;
 }
 
 void

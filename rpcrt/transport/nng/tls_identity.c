@@ -286,10 +286,22 @@ rpcrt__tls_certs_of(struct rpcrt__tls_identity *identity)
     return certs;
 }
 
+/* -- identities ------------------------------------------------------------ */
+
+static _Atomic(const struct rpcrt__tls_engine *) chosen_engine;
+
 enum rpcrt_code
-rpcrt__tls_identity_new(const struct rpcrt_tls *tls, bool server,
-                        struct rpcrt__error *ret_error,
-                        struct rpcrt__tls_identity **ret_tls)
+rpcrt__tls_use(const struct rpcrt__tls_engine *engine)
+{
+    atomic_store(&chosen_engine, engine);
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+identity_new(const struct rpcrt__tls_engine *engine,
+             const struct rpcrt_tls *tls, bool server,
+             struct rpcrt__error *ret_error,
+             struct rpcrt__tls_identity **ret_tls)
 {
     struct rpcrt__tls_identity *identity;
     enum rpcrt_code code;
@@ -307,15 +319,44 @@ rpcrt__tls_identity_new(const struct rpcrt_tls *tls, bool server,
     if (tls->server_name != NULL) {
         identity->server_name = rpcrt__strdup(tls->server_name);
     }
-    code = tls->server_name != NULL && identity->server_name == NULL
-               ? no_memory(ret_error)
-               : certs_new(tls, server, ret_error, &identity->certs);
+    identity->engine = engine;
+    if (tls->server_name != NULL && identity->server_name == NULL) {
+        code = no_memory(ret_error);
+    } else if (engine != NULL) {
+        code = engine->context_new(tls, server, ret_error, &identity->context);
+    } else {
+        code = certs_new(tls, server, ret_error, &identity->certs);
+    }
     if (code != RPCRT_OK) {
         rpcrt__tls_identity_free(identity);
         return code;
     }
     *ret_tls = identity;
     return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt__tls_identity_new(const struct rpcrt_tls *tls, bool server,
+                        struct rpcrt__error *ret_error,
+                        struct rpcrt__tls_identity **ret_tls)
+{
+    return identity_new(atomic_load(&chosen_engine), tls, server, ret_error,
+                        ret_tls);
+}
+
+enum rpcrt_code
+rpcrt__tls_identity_reread(void *identity, const struct rpcrt_tls *tls,
+                           struct rpcrt__error *ret_error, void **ret_fresh)
+{
+    const struct rpcrt__tls_identity *old = identity;
+    struct rpcrt__tls_identity *fresh = NULL;
+    enum rpcrt_code code =
+        identity_new(old->engine, tls, old->server, ret_error, &fresh);
+
+    if (code == RPCRT_OK) {
+        *ret_fresh = fresh;
+    }
+    return code;
 }
 
 void
@@ -325,6 +366,10 @@ rpcrt__tls_identity_renew(void *identity, void *other)
     struct rpcrt__tls_identity *fresh = other;
     struct rpcrt__tls_certs *before;
 
+    if (tls->engine != NULL) {
+        tls->engine->context_renew(tls->context, fresh->context);
+        fresh->context = NULL;
+    }
     (void)pthread_mutex_lock(&tls->lock);
     before = tls->certs;
     tls->certs = fresh->certs;
@@ -340,6 +385,9 @@ rpcrt__tls_identity_free(void *identity)
 
     if (tls == NULL) {
         return;
+    }
+    if (tls->context != NULL) {
+        tls->engine->context_free(tls->context);
     }
     rpcrt__tls_certs_unref(tls->certs);
     (void)pthread_mutex_destroy(&tls->lock);

@@ -5,6 +5,7 @@
 #ifndef RPCRT_TRANSPORT_NNG_TLS_INSIDE_H
 #define RPCRT_TRANSPORT_NNG_TLS_INSIDE_H
 
+#include "transport/engine.h"
 #include "transport/nng/tls.h"
 #include "transport/nng/tls_compat.h"
 #include "transport/nng/tls_lock.h"
@@ -34,6 +35,10 @@ struct rpcrt__tls_certs {
 struct rpcrt__tls_identity {
     bool server;       /* whose end it is for */
     char *server_name; /* client: as given, or NULL */
+    /* An external engine and its certificates; both NULL with mbedTLS. */
+    const struct rpcrt__tls_engine *engine;
+    void *context;
+    /* Only with mbedTLS. */
     pthread_mutex_t lock;
     struct rpcrt__tls_certs *certs; /* for connections to come */
 };
@@ -137,6 +142,7 @@ bool rpcrt__tls_is_plain(const uint8_t *first, size_t n_first);
 
 struct rpcrt__tls_end {
     struct rpcrt__tls_identity *identity;
+    const struct rpcrt__tls_calls *calls;
     bool server;
     char *server_name;
     pthread_mutex_t lock; /* of the rest */

@@ -223,14 +223,15 @@ tls_begin(struct rpcrt__framer *framer)
     char peer[RPCRT__PEER_ADDRESS_SIZE] = "";
     nng_sockaddr address;
 
-    framer->tls = nni_zalloc(rpcrt__tls.conn_size);
+    framer->calls = rpcrt__tls_calls_of(framer->options.tls);
+    framer->tls = nni_zalloc(framer->calls->conn_size);
     if (framer->tls == NULL) {
         return NNG_ENOMEM;
     }
     if (rpcrt__socket_address(framer->fd, true, &address) == 0) {
         (void)rpcrt__nng_address(&address, peer);
     }
-    return rpcrt__tls.init(framer->tls, framer->options.tls, &wire, peer);
+    return framer->calls->init(framer->tls, framer->options.tls, &wire, peer);
 }
 
 /* Encrypt the next part. Behind NNG_EAGAIN it is the same one again. */
@@ -245,7 +246,7 @@ tls_flush(struct rpcrt__framer *framer, size_t *ret_n)
         size_t at = framer->n_out - framer->n_front;
 
         *ret_n = framer->n_body - at;
-        return rpcrt__tls.send(framer->tls, framer->body + at, ret_n);
+        return framer->calls->send(framer->tls, framer->body + at, ret_n);
     }
     n_front = framer->n_front - framer->n_out;
     n_body = least(framer->n_body, sizeof first - n_front);
@@ -254,7 +255,7 @@ tls_flush(struct rpcrt__framer *framer, size_t *ret_n)
         memcpy(first + n_front, framer->body, n_body);
     }
     *ret_n = n_front + n_body;
-    return rpcrt__tls.send(framer->tls, first, ret_n);
+    return framer->calls->send(framer->tls, first, ret_n);
 }
 
 /* -- sending --------------------------------------------------------------- */
@@ -325,9 +326,10 @@ fill(struct rpcrt__framer *framer, uint8_t *part, size_t size)
     while (framer->n_in < size) {
         uint8_t *to = part + framer->n_in;
         size_t n = size - framer->n_in;
-        int rv = framer->tls != NULL
-                     ? tls_result(framer, rpcrt__tls.recv(framer->tls, to, &n))
-                     : socket_read(framer, to, &n);
+        int rv =
+            framer->tls != NULL
+                ? tls_result(framer, framer->calls->recv(framer->tls, to, &n))
+                : socket_read(framer, to, &n);
 
         if (rv == 0) {
             framer->n_in += n;
@@ -432,7 +434,7 @@ int
 rpcrt__framer_greet(struct rpcrt__framer *framer, bool both)
 {
     int rv = framer->tls != NULL
-                 ? tls_result(framer, rpcrt__tls.handshake(framer->tls))
+                 ? tls_result(framer, framer->calls->handshake(framer->tls))
                  : 0;
 
     if (rv == 0) {
@@ -449,7 +451,7 @@ rpcrt__framer_close(struct rpcrt__framer *framer)
     if (!framer->closed) {
         framer->closed = true;
         if (framer->tls != NULL) {
-            rpcrt__tls.close(framer->tls);
+            framer->calls->close(framer->tls);
         }
         (void)shutdown(framer->fd, SHUT_RDWR);
     }
@@ -459,8 +461,8 @@ void
 rpcrt__framer_fini(struct rpcrt__framer *framer)
 {
     if (framer->tls != NULL) {
-        rpcrt__tls.fini(framer->tls);
-        nni_free(framer->tls, rpcrt__tls.conn_size);
+        framer->calls->fini(framer->tls);
+        nni_free(framer->tls, framer->calls->conn_size);
     }
     nng_msg_free(framer->in);
     ahead_release(framer);

@@ -31,6 +31,7 @@ struct rpcrt__framer {
     int fd;
     struct rpcrt__framer_options options;
     struct rpcrt__tls_conn *tls;
+    const struct rpcrt__tls_calls *calls; /* of `tls` */
     int greeting; /* the peer's, see RPCRT__NNG_GREETING */
     uint64_t n_moved;
     bool closed;

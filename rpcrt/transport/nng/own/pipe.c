@@ -32,7 +32,7 @@
  * so many readers ask for single events. */
 #define N_SINGLE 64u
 
-#define TLS_CONN "rpcrt:tls" /* an option */
+#define FRAMER "rpcrt:framer" /* an option */
 
 #define PIPE_OF(source) RPCRT__ELEMENT(source, struct rpcrt__pipe, source)
 
@@ -519,8 +519,8 @@ pipe_getopt(void *arg, const char *name, void *to, size_t *size, nni_type type)
         rv = nni_copyout_u64(number, to, size, type);
     } else if (strcmp(name, RPCRT__NNG_GREETING) == 0) {
         rv = nni_copyout_int(pipe->framer.greeting, to, size, type);
-    } else if (strcmp(name, TLS_CONN) == 0) {
-        rv = nni_copyout_ptr(pipe->framer.tls, to, size, type);
+    } else if (strcmp(name, FRAMER) == 0) {
+        rv = nni_copyout_ptr(&pipe->framer, to, size, type);
     } else if (strcmp(name, NNG_OPT_REMADDR) == 0) {
         rv = rpcrt__socket_address(pipe->source.fd, true, &address);
         rv = rv == 0 ? nni_copyout_sockaddr(&address, to, size, type) : rv;
@@ -532,10 +532,12 @@ pipe_getopt(void *arg, const char *name, void *to, size_t *size, nni_type type)
 void
 rpcrt__nng_peer_certificate(nng_pipe pipe, struct rpcrt__peer_info *info)
 {
-    void *tls = NULL;
+    void *found = NULL;
+    const struct rpcrt__framer *framer =
+        nng_pipe_get_ptr(pipe, FRAMER, &found) == 0 ? found : NULL;
 
-    if (nng_pipe_get_ptr(pipe, TLS_CONN, &tls) == 0 && tls != NULL) {
-        rpcrt__tls.peer(tls, info);
+    if (framer != NULL && framer->tls != NULL) {
+        framer->calls->peer(framer->tls, info);
     }
 }
 

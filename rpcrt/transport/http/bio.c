@@ -1,0 +1,139 @@
+#include "transport/http/bio.h"
+
+#include <openssl/bio.h>
+#include <pthread.h>
+#include <sys/socket.h>
+
+/* OpenSSL 3.5 deprecates reading a method without offering a replacement. */
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+/* -- sockets --------------------------------------------------------------- */
+
+/* Write without raising SIGPIPE, as OpenSSL's own function can: the program's threads write here
+ * when they poll. */
+static int
+socket_write(BIO *bio, const char *bytes, int size)
+{
+    int fd = -1;
+    ssize_t sent;
+
+    (void)BIO_get_fd(bio, &fd);
+    sent = send(fd, bytes, (size_t)size, MSG_NOSIGNAL);
+    BIO_clear_retry_flags(bio);
+    if (sent < 0 && BIO_sock_should_retry((int)sent) != 0) {
+        BIO_set_retry_write(bio);
+    }
+    return (int)sent;
+}
+
+static BIO_METHOD *socket_method; /* never freed */
+
+static void
+make_socket_method(void)
+{
+    const BIO_METHOD *own = BIO_s_socket();
+    BIO_METHOD *made = BIO_meth_new(BIO_TYPE_SOCKET, "socket without signals");
+
+    if (made != NULL && BIO_meth_set_write(made, socket_write) == 1 &&
+        BIO_meth_set_read(made, BIO_meth_get_read(own)) == 1 &&
+        BIO_meth_set_ctrl(made, BIO_meth_get_ctrl(own)) == 1 &&
+        BIO_meth_set_create(made, BIO_meth_get_create(own)) == 1 &&
+        BIO_meth_set_destroy(made, BIO_meth_get_destroy(own)) == 1) {
+        socket_method = made;
+    } else {
+        BIO_meth_free(made);
+    }
+}
+
+BIO *
+http_bio_of_socket(int fd)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    BIO *bio;
+
+    (void)pthread_once(&once, make_socket_method);
+    bio = socket_method != NULL ? BIO_new(socket_method) : NULL;
+    if (bio != NULL) {
+        (void)BIO_set_fd(bio, fd, BIO_NOCLOSE);
+    }
+    return bio;
+}
+
+/* -- streams --------------------------------------------------------------- */
+
+/* Return 1 if bytes have moved. Otherwise return 0, and tell OpenSSL whether to try again. */
+static int
+conclude(BIO *bio, enum rpcrt__tls_step step, int direction, size_t *size)
+{
+    BIO_clear_retry_flags(bio);
+    if (step == RPCRT__TLS_DONE) {
+        return 1;
+    }
+    if (step == RPCRT__TLS_WAITS) {
+        BIO_set_flags(bio, direction | BIO_FLAGS_SHOULD_RETRY);
+    }
+    *size = 0;
+    return 0;
+}
+
+static int
+stream_write(BIO *bio, const char *bytes, size_t size, size_t *ret_size)
+{
+    struct rpcrt__tls_stream *stream = BIO_get_data(bio);
+
+    *ret_size = size;
+    return conclude(bio,
+                    stream->write(stream, (const uint8_t *)bytes, ret_size),
+                    BIO_FLAGS_WRITE, ret_size);
+}
+
+static int
+stream_read(BIO *bio, char *bytes, size_t size, size_t *ret_size)
+{
+    struct rpcrt__tls_stream *stream = BIO_get_data(bio);
+
+    *ret_size = size;
+    return conclude(bio, stream->read(stream, (uint8_t *)bytes, ret_size),
+                    BIO_FLAGS_READ, ret_size);
+}
+
+/* Flushing succeeds, because a stream buffers nothing. No other command is supported. */
+static long
+stream_control(BIO *bio, int command, long number, void *pointer)
+{
+    (void)bio;
+    (void)number;
+    (void)pointer;
+    return command == BIO_CTRL_FLUSH;
+}
+
+static BIO_METHOD *stream_method; /* never freed */
+
+static void
+make_stream_method(void)
+{
+    BIO_METHOD *made = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls+tcp://");
+
+    if (made != NULL && BIO_meth_set_write_ex(made, stream_write) == 1 &&
+        BIO_meth_set_read_ex(made, stream_read) == 1 &&
+        BIO_meth_set_ctrl(made, stream_control) == 1) {
+        stream_method = made;
+    } else {
+        BIO_meth_free(made);
+    }
+}
+
+BIO *
+http_bio_of_stream(struct rpcrt__tls_stream *stream)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    BIO *bio;
+
+    (void)pthread_once(&once, make_stream_method);
+    bio = stream_method != NULL ? BIO_new(stream_method) : NULL;
+    if (bio != NULL) {
+        BIO_set_data(bio, stream);
+        BIO_set_init(bio, 1);
+    }
+    return bio;
+}

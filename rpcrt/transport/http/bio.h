@@ -1,0 +1,17 @@
+/*
+ * The BIOs through which OpenSSL reads and writes a connection's records. Call these functions
+ * between http_openssl_enter() and http_openssl_leave(). They return NULL without memory.
+ */
+#ifndef RPCRT_TRANSPORT_HTTP_BIO_H
+#define RPCRT_TRANSPORT_HTTP_BIO_H
+
+#include "transport/engine.h"
+#include <openssl/types.h>
+
+/* Create a BIO for a socket, which stays the caller's. */
+BIO *http_bio_of_socket(int fd);
+
+/* Create a BIO for a stream, which must outlive it. */
+BIO *http_bio_of_stream(struct rpcrt__tls_stream *stream);
+
+#endif

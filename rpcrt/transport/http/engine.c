@@ -1,0 +1,235 @@
+/*
+ * OpenSSL as the engine of tls+tcp://. It uses the contexts and connections of the HTTP transports,
+ * with settings that suit the native protocol.
+ */
+#include "transport/engine.h"
+
+#include "transport/http/library.h"
+#include "transport/http/openssl.h"
+#include "transport/http/tls.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <rpcrt/http.h>
+#include <rpcrt/transport.h>
+#include <stdio.h>
+
+/* Room for four records. A connection has the buffer only while bytes wait in it. */
+#define READ_BUFFER_SIZE (66u << 10)
+#define CIPHER_LIST_SIZE 1024u
+
+/* -- contexts -------------------------------------------------------------- */
+
+/* Tell whether a cipher suite has forward secrecy and authenticated encryption, as all do that
+ * mbedTLS is given. The key exchange "any" stands for TLS 1.3. */
+static bool
+is_strong(const SSL_CIPHER *cipher)
+{
+    int exchange = SSL_CIPHER_get_kx_nid(cipher);
+
+    return SSL_CIPHER_is_aead(cipher) == 1 &&
+           (exchange == NID_kx_ecdhe || exchange == NID_kx_any);
+}
+
+/* Join the names of a context's strong cipher suites for one version of TLS. AES-128-GCM goes
+ * ahead of AES-256-GCM, because it is faster. */
+static void
+list_ciphers(const SSL_CTX *context, bool tls_1_3, char list[CIPHER_LIST_SIZE])
+{
+    const STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(context);
+    size_t length = 0;
+
+    list[0] = '\0';
+    for (int pass = 0; pass < 2; pass++) {
+        for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+            const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
+            const char *name = SSL_CIPHER_get_name(cipher);
+            bool fast = SSL_CIPHER_get_cipher_nid(cipher) == NID_aes_128_gcm;
+
+            if (is_strong(cipher) && fast == (pass == 0) &&
+                (SSL_CIPHER_get_kx_nid(cipher) == NID_kx_any) == tls_1_3 &&
+                length + strlen(name) + 2 <= CIPHER_LIST_SIZE) {
+                length +=
+                    (size_t)snprintf(list + length, CIPHER_LIST_SIZE - length,
+                                     length > 0 ? ":%s" : "%s", name);
+            }
+        }
+    }
+}
+
+/* Narrow and reorder the cipher suites that the system's configuration allows. */
+static bool
+choose_ciphers(SSL_CTX *context)
+{
+    char list[CIPHER_LIST_SIZE];
+
+    list_ciphers(context, true, list);
+    if (SSL_CTX_set_ciphersuites(context, list) != 1) {
+        return false;
+    }
+    list_ciphers(context, false, list);
+    return list[0] != '\0'
+               ? SSL_CTX_set_cipher_list(context, list) == 1
+               : SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1;
+}
+
+static bool
+adapt(SSL_CTX *context)
+{
+    /* The native protocol has no name in ALPN. */
+    SSL_CTX_set_alpn_select_cb(context, NULL, NULL);
+    /* Name no CAs to clients. They have one certificate, and mbedTLS rejects a long list. */
+    SSL_CTX_set_client_CA_list(context, NULL);
+    /* No sessions: native connections last long, and a ticket costs time in every handshake. */
+    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    (void)SSL_CTX_set_num_tickets(context, 0);
+    (void)SSL_CTX_set_options(context,
+                              SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+    /* Like mbedTLS, send the chain in cert_file and no more. */
+    (void)SSL_CTX_set_mode(context,
+                           SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
+    (void)SSL_CTX_set_read_ahead(context, 1);
+    SSL_CTX_set_default_read_buffer_len(context, READ_BUFFER_SIZE);
+    return choose_ciphers(context);
+}
+
+static enum rpcrt_code
+context_new(const struct rpcrt_tls *tls, bool server,
+            struct rpcrt__error *ret_error, void **ret_context)
+{
+    void *made = NULL;
+    bool adapted = false;
+    enum rpcrt_code code = server ? http_tls_new(tls, ret_error, &made)
+                                  : http_tls_client(tls, ret_error, &made);
+
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    if (http_openssl_enter()) {
+        adapted = adapt(http_tls_context(made));
+        ERR_clear_error();
+        http_openssl_leave();
+    }
+    if (!adapted) {
+        http_tls_free(made);
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "TLS: out of memory");
+    }
+    *ret_context = made;
+    return RPCRT_OK;
+}
+
+/* -- connections ----------------------------------------------------------- */
+
+static enum rpcrt__tls_step
+step_of(enum http_step step)
+{
+    switch (step) {
+    case HTTP_DONE:
+        return RPCRT__TLS_DONE;
+    case HTTP_READS:
+    case HTTP_WRITES:
+        return RPCRT__TLS_WAITS;
+    case HTTP_CLOSED:
+        return RPCRT__TLS_CLOSED;
+    case HTTP_FAILED:
+        break;
+    }
+    return RPCRT__TLS_FAILED;
+}
+
+static void *
+conn_open(void *context, struct rpcrt__tls_stream *stream,
+          const char *server_name)
+{
+    return http_secure_over(context, stream, server_name);
+}
+
+static void
+conn_free(void *conn)
+{
+    http_secure_free(conn);
+}
+
+static enum rpcrt__tls_step
+conn_handshake(void *conn, char ret_why[RPCRT_TEXT_SIZE])
+{
+    enum http_step step = http_secure_shake(conn, ret_why);
+
+    return step == HTTP_FAILED && http_secure_got_alert(conn)
+               ? RPCRT__TLS_CLOSED
+               : step_of(step);
+}
+
+static enum rpcrt__tls_step
+conn_send(void *conn, const uint8_t *bytes, size_t *size)
+{
+    return step_of(http_secure_write(conn, bytes, *size, size));
+}
+
+static enum rpcrt__tls_step
+conn_recv(void *conn, uint8_t *bytes, size_t *size)
+{
+    return step_of(http_secure_read(conn, bytes, *size, size));
+}
+
+static bool
+conn_is_refused(void *conn, char ret_why[RPCRT_TEXT_SIZE])
+{
+    return http_secure_is_refused(conn, ret_why);
+}
+
+static void
+conn_close(void *conn)
+{
+    http_secure_close(conn);
+}
+
+static bool
+conn_peer(void *conn, uint8_t **ret_der, size_t *ret_der_size, char *ret_name,
+          size_t name_size)
+{
+    if (!http_secure_has_certificate(conn)) {
+        return true;
+    }
+    if (!http_openssl_enter()) {
+        return false;
+    }
+    *ret_der = http_secure_certificate(conn, ret_der_size);
+    (void)http_secure_name(conn, ret_name, name_size);
+    ERR_clear_error();
+    http_openssl_leave();
+    return *ret_der != NULL;
+}
+
+/* -- the choice ------------------------------------------------------------ */
+
+enum rpcrt_code
+rpcrt_tls_use_openssl(void)
+{
+    static const struct rpcrt__tls_engine engine = {
+        .context_new = context_new,
+        .context_free = http_tls_free,
+        .context_renew = http_tls_renew,
+        .context_crl_ends_s = http_tls_crl_ends_s,
+        .open = conn_open,
+        .free = conn_free,
+        .handshake = conn_handshake,
+        .send = conn_send,
+        .recv = conn_recv,
+        .is_refused = conn_is_refused,
+        .close = conn_close,
+        .peer = conn_peer,
+    };
+    const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
+
+    if (host == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    http_host = host;
+    /* librpcrt keeps the table, so this library must stay loaded. Entering pins it. */
+    if (http_openssl_enter()) {
+        http_openssl_leave();
+    }
+    return host->tls_use(&engine);
+}

@@ -1,0 +1,281 @@
+/*
+ * One TLS connection on an external engine (transport/engine.h). This file gives the engine the
+ * wire as its stream, turns its results into nng's errors, and reports a failed handshake as
+ * tls_conn.c does for mbedTLS.
+ */
+#include "core/alloc.h"
+#include "core/list.h"
+#include "transport/nng/link_nng.h"
+#include "transport/nng/tls_inside.h"
+#include "transport/nng/tls_tap.h"
+
+#include <stdio.h>
+
+enum state {
+    HANDSHAKE,
+    /* In TLS 1.3 a client ends its handshake before the server has checked the client's
+     * certificate. The first bytes that it reads are the verdict. */
+    UNCONFIRMED,
+    OPEN,
+    LINGER, /* see tls_tap.h */
+    FAILED
+};
+
+struct conn {
+    struct rpcrt__tls_stream stream;
+    struct rpcrt__tls_tap tap;
+    struct rpcrt__tls_end *end;
+    const struct rpcrt__tls_engine *engine;
+    void *inner; /* the engine's connection */
+    enum state state;
+    bool wrote; /* in the handshake's latest step; if that failed, an alert */
+    int error;  /* nng's, once it has FAILED */
+    char peer[RPCRT__PEER_ADDRESS_SIZE]; /* "127.0.0.1:40312", or "" */
+    char name[RPCRT__TLS_NAME_SIZE];     /* of the verified peer, or "" */
+    uint8_t *certificate;                /* the peer's in DER, or NULL */
+    size_t certificate_size;
+};
+
+#define CONN(opaque) ((struct conn *)(void *)(opaque))
+
+/* -- the engine's stream --------------------------------------------------- */
+
+static enum rpcrt__tls_step
+step_of(int rv)
+{
+    return rv == 0            ? RPCRT__TLS_DONE
+           : rv == NNG_EAGAIN ? RPCRT__TLS_WAITS
+                              : RPCRT__TLS_FAILED;
+}
+
+static enum rpcrt__tls_step
+stream_write(struct rpcrt__tls_stream *stream, const uint8_t *bytes,
+             size_t *size)
+{
+    struct conn *conn = RPCRT__ELEMENT(stream, struct conn, stream);
+
+    conn->wrote = true;
+    return step_of(conn->tap.wire.write(conn->tap.wire.arg, bytes, size));
+}
+
+/* Keep a greeting without TLS from the engine, which would answer with an alert. */
+static enum rpcrt__tls_step
+stream_read(struct rpcrt__tls_stream *stream, uint8_t *bytes, size_t *size)
+{
+    struct conn *conn = RPCRT__ELEMENT(stream, struct conn, stream);
+    int rv = rpcrt__tls_tap_read(&conn->tap, bytes, size);
+
+    return conn->state == HANDSHAKE && rpcrt__tls_tap_is_plain(&conn->tap)
+               ? RPCRT__TLS_FAILED
+               : step_of(rv);
+}
+
+/* -- failures -------------------------------------------------------------- */
+
+static int
+fail(struct conn *conn, int error)
+{
+    conn->state = FAILED;
+    conn->error = error;
+    return error;
+}
+
+/* Report a failed handshake. Without a reason, the peer has left. */
+static void
+report(const struct conn *conn, const char *why)
+{
+    const struct rpcrt__tls_failure failure = {
+        .error = MBEDTLS_ERR_SSL_CONN_EOF,
+        .server = conn->end->server,
+        .why = why,
+        .first = conn->tap.first,
+        .n_first = conn->tap.n_first,
+    };
+    char text[RPCRT_TEXT_SIZE];
+
+    rpcrt__tls_failure_text(&failure, text);
+    rpcrt__tls_end_report(conn->end, conn->peer[0] != '\0' ? conn->peer : NULL,
+                          text);
+}
+
+static int
+linger(struct conn *conn)
+{
+    conn->state = LINGER;
+    return rpcrt__tls_tap_linger(&conn->tap) ? NNG_EAGAIN
+                                             : fail(conn, NNG_EPEERAUTH);
+}
+
+/* Linger only if the peer has been sent a reason: nothing else makes it close. */
+static int
+handshake_fail(struct conn *conn, enum rpcrt__tls_step step, const char *why)
+{
+    bool lingers = step == RPCRT__TLS_FAILED && conn->wrote;
+    int rv;
+
+    if (conn->end->server && rpcrt__tls_tap_is_plain(&conn->tap)) {
+        rpcrt__tls_tap_refuse_plain(&conn->tap);
+        lingers = true;
+    }
+    rv = lingers ? linger(conn) : fail(conn, NNG_EPEERAUTH);
+    report(conn, why);
+    return rv;
+}
+
+/* Translate the result of sending or receiving. Any failure is final. */
+static int
+conclude(struct conn *conn, enum rpcrt__tls_step step)
+{
+    char why[RPCRT_TEXT_SIZE];
+
+    if (step == RPCRT__TLS_DONE || step == RPCRT__TLS_WAITS) {
+        return step == RPCRT__TLS_DONE ? 0 : NNG_EAGAIN;
+    }
+    if (conn->state == UNCONFIRMED &&
+        conn->engine->is_refused(conn->inner, why)) {
+        report(conn, why);
+        return fail(conn, NNG_EPEERAUTH);
+    }
+    return fail(conn, step == RPCRT__TLS_CLOSED ? NNG_ECONNSHUT : NNG_ECRYPTO);
+}
+
+/* -- what the transport calls ---------------------------------------------- */
+
+static int
+shake(struct conn *conn)
+{
+    char why[RPCRT_TEXT_SIZE];
+    enum rpcrt__tls_step step;
+
+    conn->wrote = false;
+    step = conn->engine->handshake(conn->inner, why);
+    if (step == RPCRT__TLS_WAITS) {
+        return NNG_EAGAIN;
+    }
+    if (step != RPCRT__TLS_DONE) {
+        return handshake_fail(conn, step, why);
+    }
+    if (!conn->engine->peer(conn->inner, &conn->certificate,
+                            &conn->certificate_size, conn->name,
+                            sizeof conn->name)) {
+        return fail(conn, NNG_ENOMEM);
+    }
+    conn->state = conn->end->server ? OPEN : UNCONFIRMED;
+    return 0;
+}
+
+static int
+conn_handshake(struct rpcrt__tls_conn *opaque)
+{
+    struct conn *conn = CONN(opaque);
+
+    switch (conn->state) {
+    case HANDSHAKE:
+        return shake(conn);
+    case LINGER:
+        return linger(conn);
+    case FAILED:
+        return conn->error;
+    case UNCONFIRMED:
+    case OPEN:
+        break;
+    }
+    return 0;
+}
+
+static int
+conn_recv(struct rpcrt__tls_conn *opaque, uint8_t *bytes, size_t *size)
+{
+    struct conn *conn = CONN(opaque);
+    int rv = conn_handshake(opaque);
+
+    if (rv == 0) {
+        rv = conclude(conn, conn->engine->recv(conn->inner, bytes, size));
+    }
+    if (rv == 0) {
+        conn->state = OPEN;
+    }
+    return rv;
+}
+
+static int
+conn_send(struct rpcrt__tls_conn *opaque, const uint8_t *bytes, size_t *size)
+{
+    struct conn *conn = CONN(opaque);
+    int rv = conn_handshake(opaque);
+
+    return rv != 0
+               ? rv
+               : conclude(conn, conn->engine->send(conn->inner, bytes, size));
+}
+
+static void
+conn_peer(struct rpcrt__tls_conn *opaque, struct rpcrt__peer_info *info)
+{
+    const struct conn *conn = CONN(opaque);
+
+    if (conn->certificate != NULL) {
+        info->certificate = conn->certificate;
+        info->certificate_size = conn->certificate_size;
+        info->name = conn->name[0] != '\0' ? conn->name : NULL;
+    }
+}
+
+static int
+conn_init(struct rpcrt__tls_conn *opaque, struct rpcrt__tls_end *end,
+          const struct rpcrt__tls_wire *wire, const char *peer)
+{
+    struct conn *conn = CONN(opaque);
+
+    rpcrt__tls_end_hold(end);
+    conn->end = end;
+    conn->engine = end->identity->engine;
+    conn->stream = (struct rpcrt__tls_stream){stream_write, stream_read};
+    conn->tap.wire = *wire;
+    (void)snprintf(conn->peer, sizeof conn->peer, "%s", peer);
+    conn->inner = conn->engine->open(end->identity->context, &conn->stream,
+                                     end->server_name);
+    return conn->inner != NULL ? 0 : fail(conn, NNG_ENOMEM);
+}
+
+static void
+conn_fini(struct rpcrt__tls_conn *opaque)
+{
+    struct conn *conn = CONN(opaque);
+
+    if (conn->inner != NULL) {
+        conn->engine->free(conn->inner);
+    }
+    rpcrt__free(conn->certificate);
+    if (conn->end != NULL) {
+        rpcrt__tls_end_release(conn->end);
+    }
+}
+
+static void
+conn_close(struct rpcrt__tls_conn *opaque)
+{
+    struct conn *conn = CONN(opaque);
+
+    if (conn->state == OPEN || conn->state == UNCONFIRMED) {
+        conn->engine->close(conn->inner);
+    } else if (conn->state == HANDSHAKE && conn->end != NULL) {
+        (void)fail(conn, NNG_ECLOSED);
+        if (rpcrt__tls_tap_was_left(&conn->tap, conn->end->server)) {
+            report(conn, "");
+        }
+    }
+}
+
+const struct rpcrt__tls_calls rpcrt__tls_external = {
+    .conn_size = sizeof(struct conn),
+    .init = conn_init,
+    .fini = conn_fini,
+    .close = conn_close,
+    .handshake = conn_handshake,
+    .send = conn_send,
+    .recv = conn_recv,
+    .peer = conn_peer,
+    .hold = rpcrt__tls_end_hold,
+    .release = rpcrt__tls_end_release,
+};

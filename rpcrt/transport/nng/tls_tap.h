@@ -1,0 +1,38 @@
+/*
+ * A TLS connection's wire, with what both engines need when a handshake fails: the peer's first
+ * bytes, which show whether it speaks TLS at all, and lingering.
+ *
+ * Closing a socket with unread bytes resets the connection, and the peer could lose the alert with
+ * the reason. So an end that has rejected its peer reads and drops until the peer closes, which the
+ * peer does when it has the alert. The time limit of the handshake bounds that.
+ */
+#ifndef RPCRT_TRANSPORT_NNG_TLS_TAP_H
+#define RPCRT_TRANSPORT_NNG_TLS_TAP_H
+
+#include "transport/nng/tls.h"
+
+struct rpcrt__tls_tap {
+    struct rpcrt__tls_wire wire;
+    uint8_t first[16];
+    size_t n_first;
+    size_t n_lingered;
+};
+
+/* Read from the wire, and keep the first bytes. */
+int rpcrt__tls_tap_read(struct rpcrt__tls_tap *tap, uint8_t *bytes,
+                        size_t *size);
+
+/* Tell whether the peer has begun with nng's greeting, as for tcp://. */
+bool rpcrt__tls_tap_is_plain(const struct rpcrt__tls_tap *tap);
+
+/* Send such a peer a wrong greeting, so that it fails at once. */
+void rpcrt__tls_tap_refuse_plain(struct rpcrt__tls_tap *tap);
+
+/* Read and drop what has arrived. Returns true as long as the connection should linger. */
+bool rpcrt__tls_tap_linger(struct rpcrt__tls_tap *tap);
+
+/* Tell whether to report a handshake that closing cuts short. A client that has sent nothing may be
+ * a probe. At a client's end the socket's error is more exact, unless the server has left. */
+bool rpcrt__tls_tap_was_left(struct rpcrt__tls_tap *tap, bool server);
+
+#endif
