@@ -3,23 +3,13 @@
  * before one expires.
  */
 #include "transport/http/openssl.h"
-#include "transport/pem.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <rpcrt/http.h>
 #include <stdio.h>
-#include <time.h>
 
 #define NAME_SIZE 256u
-
-static int64_t
-seconds_of(const ASN1_TIME *time)
-{
-    struct tm utc = {0};
-
-    return ASN1_TIME_to_tm(time, &utc) == 1 ? rpcrt__utc_s(&utc) : 0;
-}
 
 static void
 report(X509 *certificate, rpcrt_http_certificate_fn *fn, void *arg)
@@ -27,8 +17,8 @@ report(X509 *certificate, rpcrt_http_certificate_fn *fn, void *arg)
     char name[NAME_SIZE];
     const struct rpcrt_http_certificate facts = {
         .name = name,
-        .begins_s = seconds_of(X509_get0_notBefore(certificate)),
-        .ends_s = seconds_of(X509_get0_notAfter(certificate))};
+        .begins_s = http_openssl_seconds(X509_get0_notBefore(certificate)),
+        .ends_s = http_openssl_seconds(X509_get0_notAfter(certificate))};
 
     (void)http_openssl_name(certificate, name, sizeof name);
     fn(arg, &facts);

@@ -1,5 +1,5 @@
 /*
- * Reading revocation lists, and checking certificates against them.
+ * Reads revocation lists, and looks up certificates and the CAs above them.
  */
 #include "transport/http/crl.h"
 
@@ -7,100 +7,216 @@
 #include "transport/pem.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <string.h>
 #include <time.h>
 
-static bool
-revokes(const X509_OBJECT *object, void *cert)
+bool
+http_crls_list(const struct http_crls *crls, X509 *cert)
 {
-    X509_CRL *crl = X509_OBJECT_get0_X509_CRL(object);
-    X509_REVOKED *entry;
+    for (int i = 0; i < sk_X509_CRL_num(crls->lists); i++) {
+        X509_REVOKED *entry;
 
-    return crl != NULL && X509_CRL_get0_by_cert(crl, &entry, cert) != 0;
+        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(crls->lists, i), &entry,
+                                  cert) != 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
-/* Reject a revoked certificate. OpenSSL calls this for each certificate of the chain. */
-static int
-check_revoked(int ok, X509_STORE_CTX *check)
-{
-    bool revoked;
+/* -- the CAs above a trusted one ------------------------------------------- */
 
-    if (ok != 1 || !http_openssl_search(
-                       X509_STORE_CTX_get0_store(check), revokes,
-                       X509_STORE_CTX_get_current_cert(check), &revoked)) {
-        return 0;
+/* Compare names and key identifiers, but check no signature. A root has no issuer, even if
+ * ca_file also has a cross-signed copy of it. */
+static bool
+may_have_issued(X509 *ca, X509 *cert)
+{
+    return ca != cert && X509_check_issued(ca, cert) == X509_V_OK &&
+           !http_openssl_is_root(cert);
+}
+
+X509 *
+http_crls_sole_issuer(const struct http_crls *crls, X509 *cert)
+{
+    X509 *issuer = NULL;
+
+    for (int i = 0; i < sk_X509_num(crls->cas); i++) {
+        X509 *ca = sk_X509_value(crls->cas, i);
+
+        if (may_have_issued(ca, cert)) {
+            if (issuer != NULL) {
+                return NULL;
+            }
+            issuer = ca;
+        }
     }
-    if (revoked) {
-        X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
-    }
-    return !revoked;
+    return issuer;
 }
 
 static bool
-has_signed(const X509_OBJECT *object, void *crl)
+has_issued(X509 *ca, X509 *cert)
 {
-    X509 *ca = X509_OBJECT_get0_X509(object);
+    bool has;
 
-    return ca != NULL &&
-           X509_NAME_cmp(X509_get_subject_name(ca), X509_CRL_get_issuer(crl)) ==
-               0 &&
-           X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1;
+    (void)ERR_set_mark();
+    has = may_have_issued(ca, cert) && X509_cmp(ca, cert) != 0 &&
+          X509_verify(cert, X509_get0_pubkey(ca)) == 1;
+    (void)ERR_pop_to_mark();
+    return has;
+}
+
+static bool
+is_within_dates(const X509 *cert)
+{
+    int64_t now_s = time(NULL);
+
+    return http_openssl_seconds(X509_get0_notBefore(cert)) <= now_s &&
+           now_s < http_openssl_seconds(X509_get0_notAfter(cert));
+}
+
+/* The result of following all paths from a certificate upwards through ca_file. */
+struct climb {
+    X509 *revoked;    /* a revoked CA at which a path ended, or NULL */
+    bool reached_top; /* a path ended at a CA without an issuer */
+};
+
+/* Search breadth first and visit each CA once, because cross-signed CAs form cycles. Returns false
+ * without memory. */
+static bool
+climb(const struct http_crls *crls, X509 *anchor, bool check_dates,
+      struct climb *ret_climb)
+{
+    STACK_OF(X509) *seen = sk_X509_new_null();
+    bool ok = seen != NULL && sk_X509_push(seen, anchor) > 0;
+
+    *ret_climb = (struct climb){NULL, false};
+    for (int next = 0; ok && next < sk_X509_num(seen); next++) {
+        X509 *cert = sk_X509_value(seen, next);
+        bool is_top = true;
+
+        for (int i = 0; ok && i < sk_X509_num(crls->cas); i++) {
+            X509 *ca = sk_X509_value(crls->cas, i);
+
+            if (!has_issued(ca, cert)) {
+                continue;
+            }
+            is_top = false;
+            if (http_crls_list(crls, ca)) {
+                ret_climb->revoked = ca;
+            } else if ((!check_dates || is_within_dates(ca)) &&
+                       sk_X509_find(seen, ca) < 0) {
+                ok = sk_X509_push(seen, ca) > 0;
+            }
+        }
+        ret_climb->reached_top |= is_top;
+    }
+    sk_X509_free(seen);
+    return ok;
+}
+
+X509 *
+http_crls_find_above(const struct http_crls *crls, X509 *anchor)
+{
+    struct climb any;
+    struct climb valid;
+
+    if (!crls->revokes_a_ca) {
+        return NULL;
+    }
+    if (!climb(crls, anchor, false, &any)) {
+        return anchor;
+    }
+    /* An expired CA above the anchor does no harm, but is no way around a revoked one either. */
+    if (any.revoked != NULL && any.reached_top &&
+        climb(crls, anchor, true, &valid) && valid.reached_top) {
+        return NULL;
+    }
+    return any.revoked;
+}
+
+/* -- reading --------------------------------------------------------------- */
+
+static bool
+is_signed(const struct http_crls *crls, X509_CRL *crl)
+{
+    for (int i = 0; i < sk_X509_num(crls->cas); i++) {
+        const X509 *ca = sk_X509_value(crls->cas, i);
+
+        if (X509_NAME_cmp(X509_get_subject_name(ca),
+                          X509_CRL_get_issuer(crl)) == 0 &&
+            X509_CRL_verify(crl, X509_get0_pubkey(ca)) == 1) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Add the next list of a text. Returns why not, or NULL. */
 static const char *
-add_next(X509_STORE *store, BIO *text, int64_t *ret_ends_s)
+add_next(struct http_crls *crls, BIO *text)
 {
     char no_passphrase[] = "";
     X509_CRL *crl = PEM_read_bio_X509_CRL(text, NULL, NULL, no_passphrase);
-    const ASN1_TIME *end = crl != NULL ? X509_CRL_get0_nextUpdate(crl) : NULL;
-    const char *why = NULL;
-    bool is_signed = false;
-    struct tm utc;
+    const ASN1_TIME *end;
+    const char *why;
 
-    if (crl != NULL &&
-        !http_openssl_search(store, has_signed, crl, &is_signed)) {
-        why = "out of memory";
-    } else if (crl != NULL && !is_signed) {
-        why = RPCRT__CRL_UNSIGNED;
-    } else if (crl == NULL || X509_STORE_add_crl(store, crl) != 1) {
+    if (crl == NULL || sk_X509_CRL_push(crls->lists, crl) <= 0) {
+        X509_CRL_free(crl);
         why = ERR_reason_error_string(ERR_peek_last_error());
-        why = why != NULL ? why : "can't be used";
-    } else if (end != NULL && ASN1_TIME_to_tm(end, &utc) == 1 &&
-               rpcrt__utc_s(&utc) < *ret_ends_s) {
-        *ret_ends_s = rpcrt__utc_s(&utc);
+        return why != NULL ? why : "can't be used";
     }
-    X509_CRL_free(crl);
-    ERR_clear_error();
-    return why;
+    if (!is_signed(crls, crl)) {
+        return RPCRT__CRL_UNSIGNED;
+    }
+    /* Otherwise the first lookup would sort, while other threads search. */
+    sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+    end = X509_CRL_get0_nextUpdate(crl);
+    if (end != NULL && http_openssl_seconds(end) < crls->ends_s) {
+        crls->ends_s = http_openssl_seconds(end);
+    }
+    return NULL;
 }
 
 enum rpcrt_code
-http_crl_use(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error,
-             int64_t *ret_ends_s)
+http_crls_read(struct http_crls *crls, const char *path, X509_STORE *store,
+               struct rpcrt__error *ret_error)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code =
         rpcrt__pem_read(RPCRT__PEM_CRL, path, ret_error, &pem);
-    const char *why;
+    const char *why = NULL;
     BIO *text;
 
     if (code != RPCRT_OK) {
         return code;
     }
+    crls->ends_s = INT64_MAX;
+    crls->lists = sk_X509_CRL_new_null();
+    crls->cas = X509_STORE_get1_all_certs(store);
     text = BIO_new_mem_buf(pem.text, (int)(pem.size - 1));
-    why = text == NULL ? "out of memory" : NULL;
+    if (text == NULL || crls->lists == NULL || crls->cas == NULL) {
+        why = "out of memory";
+    }
     for (const char *at = (const char *)pem.text;
          why == NULL && (at = strstr(at, RPCRT__PEM_CRL_BEGIN)) != NULL; at++) {
-        why = add_next(SSL_CTX_get_cert_store(context), text, ret_ends_s);
+        why = add_next(crls, text);
+    }
+    for (int i = 0; why == NULL && i < sk_X509_num(crls->cas); i++) {
+        crls->revokes_a_ca |= http_crls_list(crls, sk_X509_value(crls->cas, i));
     }
     (void)BIO_free(text);
     rpcrt__pem_wipe(&pem);
-    SSL_CTX_set_verify(context, SSL_CTX_get_verify_mode(context),
-                       check_revoked);
+    ERR_clear_error();
     return why == NULL ? RPCRT_OK
                        : rpcrt__error_set(
                              ret_error, RPCRT_FAILED_PRECONDITION, "%s %s: %s",
                              rpcrt__pem_kind_text(RPCRT__PEM_CRL), path, why);
+}
+
+void
+http_crls_fini(struct http_crls *crls)
+{
+    sk_X509_CRL_pop_free(crls->lists, X509_CRL_free);
+    sk_X509_pop_free(crls->cas, X509_free);
 }

@@ -8,6 +8,7 @@
 #include "transport/pem.h"
 #include <dlfcn.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -77,33 +78,17 @@ http_openssl_leave(void)
 }
 
 bool
-http_openssl_search(X509_STORE *store, http_openssl_match_fn *match, void *arg,
-                    bool *ret_found)
+http_openssl_is_root(X509 *certificate)
 {
-    STACK_OF(X509_OBJECT) * objects;
+    return (X509_get_extension_flags(certificate) & EXFLAG_SS) != 0;
+}
 
-#if OPENSSL_VERSION_MAJOR >= 4
-    objects = X509_STORE_get1_objects(store);
-    if (objects == NULL) {
-        return false;
-    }
-#else
-    /* Lookups on other threads sort the objects under this lock. */
-    if (X509_STORE_lock(store) != 1) {
-        return false;
-    }
-    objects = X509_STORE_get0_objects(store);
-#endif
-    *ret_found = false;
-    for (int i = 0; !*ret_found && i < sk_X509_OBJECT_num(objects); i++) {
-        *ret_found = match(sk_X509_OBJECT_value(objects, i), arg);
-    }
-#if OPENSSL_VERSION_MAJOR >= 4
-    sk_X509_OBJECT_pop_free(objects, X509_OBJECT_free);
-#else
-    (void)X509_STORE_unlock(store);
-#endif
-    return true;
+int64_t
+http_openssl_seconds(const ASN1_TIME *date)
+{
+    struct tm utc = {0};
+
+    return ASN1_TIME_to_tm(date, &utc) == 1 ? rpcrt__utc_s(&utc) : 0;
 }
 
 bool

@@ -8,6 +8,7 @@
 #include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* Before functions of OpenSSL that use more than their arguments. True: OpenSSL
  * frees nothing before http_openssl_leave(). False: the process is exiting, and
@@ -15,12 +16,14 @@
 bool http_openssl_enter(void);
 void http_openssl_leave(void);
 
-typedef bool http_openssl_match_fn(const X509_OBJECT *object, void *arg);
+/* Return whether a certificate looks self-signed, without checking its signature. */
+bool http_openssl_is_root(X509 *certificate);
 
-/* Find out whether any certificate or revocation list in a store matches. `match` must not use the
- * store. Returns false if the store can't be searched, for want of memory. */
-bool http_openssl_search(X509_STORE *store, http_openssl_match_fn *match,
-                         void *arg, bool *ret_found);
+/* Convert a date to seconds since 1970. Returns 0 for a malformed one. */
+int64_t http_openssl_seconds(const ASN1_TIME *date);
+
+/* Room for a name in a message. */
+#define HTTP_OPENSSL_NAME_SIZE 80u
 
 /* The first common name of a certificate's subject, in UTF-8. False, and "", if there
  * is none, or none that can be shown to people and compared. */

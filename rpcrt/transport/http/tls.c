@@ -6,6 +6,9 @@
 #include "core/alloc.h"
 #include "transport/http/bio.h"
 #include "transport/http/openssl.h"
+#include "transport/http/resume.h"
+#include "transport/http/verify.h"
+#include "transport/http/verify_text.h"
 #include "transport/link.h"
 
 #include <arpa/inet.h>
@@ -159,6 +162,7 @@ is_refusal(const struct http_secure *secure, unsigned long error,
                    secure->dialed ? "server" : "client",
                    secure->dialed ? "client" : "server",
                    SSL_alert_desc_string_long(alert), alert);
+    http_verify_append_own(secure->ssl, ret_why);
     return true;
 }
 
@@ -166,7 +170,14 @@ bool
 http_secure_is_refused(const struct http_secure *secure,
                        char ret_why[RPCRT_TEXT_SIZE])
 {
-    return secure != NULL && is_refusal(secure, secure->error, ret_why);
+    bool refused;
+
+    if (secure == NULL || !http_openssl_enter()) {
+        return false;
+    }
+    refused = is_refusal(secure, secure->error, ret_why);
+    http_openssl_leave();
+    return refused;
 }
 
 static void
@@ -174,21 +185,21 @@ say_why(const struct http_secure *secure, char ret_why[RPCRT_TEXT_SIZE])
 {
     unsigned long error = ERR_peek_last_error();
     const char *reason = ERR_reason_error_string(error);
-    long verified = SSL_get_verify_result(secure->ssl);
     const char *peer = secure->dialed ? "server" : "client";
 
-    if (is_refusal(secure, error, ret_why)) {
+    if (is_refusal(secure, error, ret_why) ||
+        http_verify_why(secure->ssl, ret_why)) {
         return;
     }
-    if (verified != X509_V_OK) {
-        (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "the %s's certificate: %s",
-                       peer, X509_verify_cert_error_string(verified));
-    } else if (ERR_GET_REASON(error) == SSL_R_HTTP_REQUEST ||
-               ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER) {
+    if (ERR_GET_REASON(error) == SSL_R_HTTP_REQUEST ||
+        ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER) {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "the %s speaks without TLS",
                        peer);
     } else if (reason != NULL) {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "%s", reason);
+        if (ERR_GET_REASON(error) == SSL_R_NO_SHARED_CIPHER) {
+            http_verify_append_own(secure->ssl, ret_why);
+        }
     } else {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "the %s left" RPCRT__PEER_LEFT,
                        peer);
@@ -258,6 +269,12 @@ http_secure_certificate(const struct http_secure *secure, size_t *ret_size)
     }
     *ret_size = der != NULL ? (size_t)size : 0;
     return der;
+}
+
+struct rpcrt__serials
+http_secure_serials(const struct http_secure *secure)
+{
+    return http_resume_serials(secure->ssl);
 }
 
 static int

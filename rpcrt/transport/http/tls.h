@@ -6,6 +6,7 @@
 
 #include "core/error.h"
 #include "transport/http/tls_context.h"
+#include "transport/serials.h"
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -47,6 +48,10 @@ bool http_secure_name(const struct http_secure *secure, char *ret_name,
 /* That certificate in DER, for rpcrt__free(); NULL without memory. */
 uint8_t *http_secure_certificate(const struct http_secure *secure,
                                  size_t *ret_size);
+
+/* Return the serials of the peer's chain, also after a resumed handshake. They are valid until the
+ * next read or write. */
+struct rpcrt__serials http_secure_serials(const struct http_secure *secure);
 
 enum http_step http_secure_read(struct http_secure *secure, void *bytes,
                                 size_t size, size_t *ret_read);

@@ -5,127 +5,101 @@
 #include "transport/http/tls_context.h"
 
 #include "core/alloc.h"
-#include "transport/http/crl.h"
+#include "transport/http/cert_file.h"
 #include "transport/http/openssl.h"
+#include "transport/http/resume.h"
+#include "transport/http/verify.h"
 #include "transport/pem.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
 
+/* TLS has 64 KiB for the names of CAs and the other extensions of a certificate request. */
+#define CA_NAMES_SIZE_MAX 65000
+
 struct http_tls {
     pthread_mutex_t lock;
-    SSL_CTX *context; /* for connections to come; each holds its own */
+    SSL_CTX *
+        context; /* for future connections; each holds a reference to its own */
     int64_t crl_ends_s;
 };
 
-/* -- files ----------------------------------------------------------------- */
-
-/* Report a file that can't be used, with OpenSSL's reason. */
 static enum rpcrt_code
-refuse(struct rpcrt__error *ret_error, enum rpcrt__pem_kind kind,
-       const char *path)
+no_memory(struct rpcrt__error *ret_error)
 {
-    const char *reason = ERR_reason_error_string(ERR_peek_last_error());
-
-    ERR_clear_error();
-    return rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION, "%s %s: %s",
-                            rpcrt__pem_kind_text(kind), path,
-                            reason != NULL ? reason : "can't be used");
+    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                            "TLS: out of memory");
 }
 
-/* Nothing has a passphrase: that was looked at before. */
-static int
-no_passphrase(char *text, int size, int writes, void *arg)
-{
-    (void)writes;
-    (void)arg;
-    if (size > 0) {
-        text[0] = '\0';
-    }
-    return 0;
-}
+/* -- the own certificate --------------------------------------------------- */
 
-/* The next certificate of a file; NULL behind the last. */
-static X509 *
-next_cert(BIO *text)
-{
-    X509 *cert = PEM_read_bio_X509(text, NULL, no_passphrase, NULL);
-
-    if (cert == NULL &&
-        ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE) {
-        ERR_clear_error();
-    }
-    return cert;
-}
-
-static bool
-use_authorities(SSL_CTX *context, BIO *text)
-{
-    X509 *cert;
-    bool well = true;
-
-    /* Certificates in ca_file are trusted themselves, also an intermediate
-     * one. */
-    (void)X509_STORE_set_flags(SSL_CTX_get_cert_store(context),
-                               X509_V_FLAG_PARTIAL_CHAIN);
-    while (well && (cert = next_cert(text)) != NULL) {
-        well =
-            X509_STORE_add_cert(SSL_CTX_get_cert_store(context), cert) == 1 &&
-            SSL_CTX_add_client_CA(context, cert) == 1;
-        X509_free(cert);
-    }
-    return well && ERR_peek_error() == 0;
-}
-
-/* The end's own certificate comes first, then its issuers. */
-static bool
-use_chain(SSL_CTX *context, BIO *text)
-{
-    X509 *cert = next_cert(text);
-    bool well = cert != NULL && SSL_CTX_use_certificate(context, cert) == 1;
-
-    X509_free(cert);
-    while (well && (cert = next_cert(text)) != NULL) {
-        well = SSL_CTX_add0_chain_cert(context, cert) == 1;
-        if (!well) {
-            X509_free(cert);
-        }
-    }
-    return well && ERR_peek_error() == 0;
-}
-
-static bool
-use_key(SSL_CTX *context, BIO *text)
-{
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(text, NULL, no_passphrase, NULL);
-    bool well = key != NULL && SSL_CTX_use_PrivateKey(context, key) == 1;
-
-    EVP_PKEY_free(key);
-    return well;
-}
-
-/* Read a file and have it used. */
 static enum rpcrt_code
-use_file(SSL_CTX *context, enum rpcrt__pem_kind kind, const char *path,
-         bool (*use)(SSL_CTX *context, BIO *text),
-         struct rpcrt__error *ret_error)
+use_key_file(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
 {
+    char no_passphrase[] = "";
     struct rpcrt__pem pem = {NULL, 0};
-    enum rpcrt_code code = rpcrt__pem_read(kind, path, ret_error, &pem);
+    enum rpcrt_code code =
+        rpcrt__pem_read(RPCRT__PEM_KEY, path, ret_error, &pem);
+    EVP_PKEY *key;
     BIO *text;
 
     if (code != RPCRT_OK) {
         return code;
     }
-    ERR_clear_error();
     text = BIO_new_mem_buf(pem.text, (int)(pem.size - 1));
-    if (text == NULL || !use(context, text)) {
-        code = refuse(ret_error, kind, path);
+    key = text != NULL
+              ? PEM_read_bio_PrivateKey(text, NULL, NULL, no_passphrase)
+              : NULL;
+    if (key == NULL || SSL_CTX_use_PrivateKey(context, key) != 1) {
+        const char *reason = ERR_reason_error_string(ERR_peek_last_error());
+
+        code = rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                "key file %s: %s", path,
+                                reason != NULL ? reason : "can't be used");
     }
+    EVP_PKEY_free(key);
     (void)BIO_free(text);
     rpcrt__pem_wipe(&pem);
     return code;
+}
+
+static enum rpcrt_code
+use_own(SSL_CTX *context, const struct rpcrt_tls *tls,
+        struct rpcrt__error *ret_error)
+{
+    /* The key comes first, because a certificate that doesn't match drops it. */
+    enum rpcrt_code code = use_key_file(context, tls->key_file, ret_error);
+
+    if (code == RPCRT_OK) {
+        code = http_use_cert_file(context, tls->cert_file, ret_error);
+    }
+    if (code == RPCRT_OK && SSL_CTX_check_private_key(context) != 1) {
+        code = rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                "key file %s: is not the key of the "
+                                "certificate in %s",
+                                tls->key_file, tls->cert_file);
+    }
+    return code;
+}
+
+/* If cert_file has no chain, OpenSSL builds and verifies one from ca_file in every handshake. Let
+ * it do so only if it may find an intermediate CA there, since a peer has no use for a root. */
+static void
+avoid_chain_building(SSL_CTX *context, STACK_OF(X509) * cas)
+{
+    const X509_NAME *issuer =
+        X509_get_issuer_name(SSL_CTX_get0_certificate(context));
+
+    for (int i = 0; i < sk_X509_num(cas); i++) {
+        X509 *ca = sk_X509_value(cas, i);
+
+        if (X509_NAME_cmp(X509_get_subject_name(ca), issuer) == 0 &&
+            !http_openssl_is_root(ca)) {
+            return;
+        }
+    }
+    (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
 }
 
 /* -- settings -------------------------------------------------------------- */
@@ -148,19 +122,48 @@ choose_protocol(SSL *ssl, const unsigned char **ret_chosen,
     return SSL_TLSEXT_ERR_OK;
 }
 
+/* Move AES-128 to the front of OpenSSL's default ciphers for TLS 1.3. It has fewer rounds than
+ * AES-256, and its handshake uses SHA-256, for which processors have instructions. A list from
+ * openssl.cnf stays as it is. */
 static void
-set_up(SSL_CTX *context, const struct rpcrt_tls *tls)
+prefer_aes_128(SSL_CTX *context)
+{
+    static const uint32_t defaults[] = {TLS1_3_CK_AES_256_GCM_SHA384,
+                                        TLS1_3_CK_CHACHA20_POLY1305_SHA256,
+                                        TLS1_3_CK_AES_128_GCM_SHA256};
+    STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(context);
+
+    for (int i = 0; i < 3; i++) {
+        if (i >= sk_SSL_CIPHER_num(ciphers) ||
+            SSL_CIPHER_get_id(sk_SSL_CIPHER_value(ciphers, i)) != defaults[i]) {
+            return;
+        }
+    }
+    if (sk_SSL_CIPHER_num(ciphers) > 3 &&
+        SSL_CIPHER_get_kx_nid(sk_SSL_CIPHER_value(ciphers, 3)) == NID_kx_any) {
+        return; /* a fourth one for TLS 1.3 */
+    }
+    (void)SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256:"
+                                            "TLS_AES_256_GCM_SHA384:"
+                                            "TLS_CHACHA20_POLY1305_SHA256");
+}
+
+static void
+set_up_server(SSL_CTX *context, const struct rpcrt_tls *tls)
 {
     static const unsigned char name[] = "rpcrt";
 
-    (void)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-    (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
-                                        SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                                        SSL_MODE_RELEASE_BUFFERS);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+    /* A client that lists ChaCha20 first has no fast AES. */
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION |
                                            SSL_OP_NO_COMPRESSION |
-                                           SSL_OP_CIPHER_SERVER_PREFERENCE);
+                                           SSL_OP_CIPHER_SERVER_PREFERENCE |
+                                           SSL_OP_PRIORITIZE_CHACHA);
+    prefer_aes_128(context);
     (void)SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
+    /* One is enough, as resuming brings the next. For each ticket, OpenSSL parses the client's
+     * certificate again. */
+    (void)SSL_CTX_set_num_tickets(context, 1);
     SSL_CTX_set_alpn_select_cb(context, choose_protocol, NULL);
     if (tls->ca_file != NULL) {
         SSL_CTX_set_verify(context,
@@ -172,84 +175,98 @@ set_up(SSL_CTX *context, const struct rpcrt_tls *tls)
     }
 }
 
-/* The own certificate and its key. */
-static enum rpcrt_code
-use_own(SSL_CTX *context, const struct rpcrt_tls *tls,
-        struct rpcrt__error *ret_error)
+/* Tell clients the names of the CAs, which helps browsers choose a certificate. If the names
+ * don't all fit, send none: then a client may offer any certificate. Returns false without
+ * memory. */
+static bool
+announce_cas(SSL_CTX *context, STACK_OF(X509) * cas)
 {
-    /* The key first: a certificate that doesn't fit drops it. */
-    enum rpcrt_code code =
-        use_file(context, RPCRT__PEM_KEY, tls->key_file, use_key, ret_error);
+    long size = 0;
+    bool ok = true;
 
-    if (code == RPCRT_OK) {
-        code = use_file(context, RPCRT__PEM_CERT, tls->cert_file, use_chain,
-                        ret_error);
+    for (int i = 0; i < sk_X509_num(cas); i++) {
+        size += 2 + i2d_X509_NAME(X509_get_subject_name(sk_X509_value(cas, i)),
+                                  NULL);
     }
-    if (code == RPCRT_OK && SSL_CTX_check_private_key(context) != 1) {
-        ERR_clear_error();
-        code = rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
-                                "key file %s: is not the key of the "
-                                "certificate in %s",
-                                tls->key_file, tls->cert_file);
+    for (int i = 0; ok && size <= CA_NAMES_SIZE_MAX && i < sk_X509_num(cas);
+         i++) {
+        ok = SSL_CTX_add_client_CA(context, sk_X509_value(cas, i)) == 1;
+    }
+    return ok;
+}
+
+/* Make the settings that depend on the CAs, for an end that has a certificate. */
+static enum rpcrt_code
+adapt_to_cas(SSL_CTX *context, bool server, struct rpcrt__error *ret_error)
+{
+    STACK_OF(X509) *cas =
+        X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+    bool ok = cas != NULL && (!server || announce_cas(context, cas));
+
+    avoid_chain_building(context, cas);
+    sk_X509_pop_free(cas, X509_free);
+    return ok ? RPCRT_OK : no_memory(ret_error);
+}
+
+static enum rpcrt_code
+fill(SSL_CTX *context, const struct rpcrt_tls *tls, bool server,
+     struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code = RPCRT_OK;
+
+    (void)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                        SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    if (server) {
+        set_up_server(context, tls);
+    } else {
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    }
+    if (tls->cert_file != NULL) {
+        code = use_own(context, tls, ret_error);
+    }
+    if (code == RPCRT_OK) {
+        code = http_verify_init(context, tls, ret_error);
+    }
+    if (code == RPCRT_OK && tls->cert_file != NULL) {
+        code = adapt_to_cas(context, server, ret_error);
     }
     return code;
 }
 
-/* Make a context, and have it filled from files. */
+/* -- identities ------------------------------------------------------------ */
+
 static enum rpcrt_code
-make(const SSL_METHOD *method, const struct rpcrt_tls *tls,
-     enum rpcrt_code (*fill)(SSL_CTX *context, const struct rpcrt_tls *tls,
-                             struct rpcrt__error *ret_error),
-     struct rpcrt__error *ret_error, void **ret_identity)
+make(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *ret_error,
+     void **ret_identity)
 {
     struct http_tls *made = rpcrt__calloc(1, sizeof *made);
     enum rpcrt_code code;
 
+    if (made == NULL) {
+        return no_memory(ret_error);
+    }
     if (!http_openssl_enter()) {
         rpcrt__free(made);
         return rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
                                 "TLS: the program is ending");
     }
-    if (made != NULL) {
-        made->context = SSL_CTX_new(method);
-    }
-    if (made == NULL || made->context == NULL) {
-        rpcrt__free(made);
-        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "TLS: out of memory");
+    (void)pthread_mutex_init(&made->lock, NULL);
+    made->context =
+        SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
+    code = made->context != NULL ? fill(made->context, tls, server, ret_error)
+                                 : no_memory(ret_error);
+    if (code == RPCRT_OK) {
+        made->crl_ends_s = tls->crl_file != NULL
+                               ? http_verify_crls(made->context)->ends_s
+                               : INT64_MAX;
+        *ret_identity = made;
     } else {
-        (void)pthread_mutex_init(&made->lock, NULL);
-        made->crl_ends_s = INT64_MAX;
-        code = fill(made->context, tls, ret_error);
-        if (code == RPCRT_OK && tls->crl_file != NULL) {
-            code = http_crl_use(made->context, tls->crl_file, ret_error,
-                                &made->crl_ends_s);
-        }
-        if (code == RPCRT_OK) {
-            *ret_identity = made;
-        } else {
-            http_tls_free(made);
-        }
+        http_tls_free(made);
     }
+    ERR_clear_error();
     http_openssl_leave();
     return code;
-}
-
-static enum rpcrt_code
-fill_client(SSL_CTX *context, const struct rpcrt_tls *tls,
-            struct rpcrt__error *ret_error)
-{
-    enum rpcrt_code code;
-
-    (void)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-    (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
-                                        SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
-    code = use_file(context, RPCRT__PEM_CA, tls->ca_file, use_authorities,
-                    ret_error);
-    return code == RPCRT_OK && tls->cert_file != NULL
-               ? use_own(context, tls, ret_error)
-               : code;
 }
 
 enum rpcrt_code
@@ -265,21 +282,7 @@ http_tls_client(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
                   "by"
                 : "TLS: cert_file and key_file need each other");
     }
-    return make(TLS_client_method(), tls, fill_client, ret_error, ret_identity);
-}
-
-static enum rpcrt_code
-fill_server(SSL_CTX *context, const struct rpcrt_tls *tls,
-            struct rpcrt__error *ret_error)
-{
-    enum rpcrt_code code;
-
-    set_up(context, tls);
-    code = use_own(context, tls, ret_error);
-    return code == RPCRT_OK && tls->ca_file != NULL
-               ? use_file(context, RPCRT__PEM_CA, tls->ca_file, use_authorities,
-                          ret_error)
-               : code;
+    return make(tls, false, ret_error, ret_identity);
 }
 
 enum rpcrt_code
@@ -290,7 +293,7 @@ http_tls_new(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "TLS: a server needs cert_file and key_file");
     }
-    return make(TLS_server_method(), tls, fill_server, ret_error, ret_identity);
+    return make(tls, true, ret_error, ret_identity);
 }
 
 void
@@ -334,6 +337,22 @@ http_tls_crl_ends_s(void *identity)
     ends_s = tls->crl_ends_s;
     (void)pthread_mutex_unlock(&tls->lock);
     return ends_s;
+}
+
+bool
+http_tls_revokes(void *identity, const struct rpcrt__serials *serials)
+{
+    struct http_tls *tls = identity;
+    bool revoked;
+
+    if (!http_openssl_enter()) {
+        return false;
+    }
+    (void)pthread_mutex_lock(&tls->lock);
+    revoked = http_resume_is_revoked(serials, http_verify_crls(tls->context));
+    (void)pthread_mutex_unlock(&tls->lock);
+    http_openssl_leave();
+    return revoked;
 }
 
 SSL_CTX *

@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 struct http_tls;
+struct rpcrt__serials;
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 struct ssl_st;     /* OpenSSL's SSL */
 
@@ -30,6 +31,10 @@ void http_tls_renew(void *identity, void *other);
 
 /* Return when the first CRL expires, in seconds since 1970, or INT64_MAX. */
 int64_t http_tls_crl_ends_s(void *identity);
+
+/* Return whether the current CRLs revoke a chain whose serials http_secure_serials() has given.
+ * Thread-safe. */
+bool http_tls_revokes(void *identity, const struct rpcrt__serials *serials);
 
 /* Return the context of an identity that no other thread uses yet, to change its settings. */
 struct ssl_ctx_st *http_tls_context(struct http_tls *tls);

@@ -1,0 +1,201 @@
+/*
+ * Stores the dates and serials of a peer's chain in its session, and checks them again later.
+ */
+#include "transport/http/resume.h"
+
+#include "transport/http/openssl.h"
+#include <string.h>
+#include <time.h>
+
+/* How many CAs above the trusted one are remembered. Also ends a cycle of cross-signed CAs. */
+#define ABOVE_MAX 8
+
+/* The start of a session's application data; the serials follow. Only the context that wrote a
+ * ticket has its key, so the byte order doesn't matter. */
+struct period {
+    int64_t begins_s;
+    int64_t ends_s; /* the first second at which a certificate has expired */
+};
+
+static struct period
+period_of(STACK_OF(X509) * chain)
+{
+    struct period period = {INT64_MIN, INT64_MAX};
+
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        const X509 *cert = sk_X509_value(chain, i);
+        int64_t begins_s = http_openssl_seconds(X509_get0_notBefore(cert));
+        int64_t ends_s = http_openssl_seconds(X509_get0_notAfter(cert));
+
+        period.begins_s =
+            begins_s > period.begins_s ? begins_s : period.begins_s;
+        period.ends_s = ends_s < period.ends_s ? ends_s : period.ends_s;
+    }
+    return period;
+}
+
+static bool
+write_serial(BIO *out, const X509 *cert)
+{
+    const unsigned char *issuer;
+    size_t issuer_size;
+    unsigned char *serial = NULL;
+    int serial_size = i2d_ASN1_INTEGER(X509_get0_serialNumber(cert), &serial);
+    bool ok = serial_size > 0 &&
+              X509_NAME_get0_der(X509_get_issuer_name(cert), &issuer,
+                                 &issuer_size) == 1 &&
+              BIO_write(out, issuer, (int)issuer_size) > 0 &&
+              BIO_write(out, serial, serial_size) > 0;
+
+    OPENSSL_free(serial);
+    return ok;
+}
+
+/* Also write the CAs that every path upwards passes, because the reload that revokes one of them
+ * may remove it from ca_file. */
+static bool
+write_serials(BIO *out, STACK_OF(X509) * chain, const struct http_crls *crls)
+{
+    X509 *cert = NULL;
+    bool ok = true;
+
+    for (int i = 0; ok && i < sk_X509_num(chain); i++) {
+        cert = sk_X509_value(chain, i);
+        ok = write_serial(out, cert);
+    }
+    for (int i = 0; ok && i < ABOVE_MAX; i++) {
+        cert = http_crls_sole_issuer(crls, cert);
+        if (cert == NULL || http_crls_list(crls, cert)) {
+            break; /* a listed one only shares the issuer's name, or the chain had failed */
+        }
+        ok = write_serial(out, cert);
+    }
+    return ok;
+}
+
+/* End a session before its chain does. TLS 1.2 clients without tickets resume from the server's
+ * cache, which checks nothing else, and never extends a session. */
+static void
+limit_lifetime(SSL_SESSION *session, int64_t ends_s)
+{
+    int64_t left_s = ends_s - 1 - (int64_t)time(NULL);
+
+    if (left_s < SSL_SESSION_get_timeout(session)) {
+        (void)SSL_SESSION_set_timeout(session, left_s > 0 ? (long)left_s : 0);
+    }
+}
+
+bool
+http_resume_remember(SSL_SESSION *session, STACK_OF(X509) * chain,
+                     const struct http_crls *crls)
+{
+    const struct period period = period_of(chain);
+    BIO *out = BIO_new(BIO_s_mem());
+    bool ok = out != NULL && BIO_write(out, &period, sizeof period) > 0 &&
+              write_serials(out, chain, crls);
+
+    if (ok) {
+        char *data;
+        long size = BIO_get_mem_data(out, &data);
+
+        ok = SSL_SESSION_set1_ticket_appdata(session, data, (size_t)size) == 1;
+        limit_lifetime(session, period.ends_s);
+    }
+    (void)BIO_free(out);
+    return ok;
+}
+
+/* Return false if the session has no chain. */
+static bool
+recall(SSL_SESSION *session, struct period *ret_period,
+       struct rpcrt__serials *ret_serials)
+{
+    void *data;
+    size_t size;
+
+    if (session == NULL ||
+        SSL_SESSION_get0_ticket_appdata(session, &data, &size) != 1 ||
+        size <= sizeof *ret_period) {
+        return false;
+    }
+    memcpy(ret_period, data, sizeof *ret_period);
+    ret_serials->bytes = (uint8_t *)data + sizeof *ret_period;
+    ret_serials->size = size - sizeof *ret_period;
+    return true;
+}
+
+bool
+http_resume_is_allowed(SSL_SESSION *session, const struct http_crls *crls)
+{
+    int64_t now_s = time(NULL);
+    struct rpcrt__serials serials;
+    struct period period;
+
+    if (!recall(session, &period, &serials)) {
+        return SSL_SESSION_get0_peer(session) == NULL;
+    }
+    return period.begins_s <= now_s && now_s < period.ends_s &&
+           !http_resume_is_revoked(&serials, crls);
+}
+
+struct rpcrt__serials
+http_resume_serials(const SSL *ssl)
+{
+    struct rpcrt__serials serials = {NULL, 0};
+    struct period period;
+
+    (void)recall(SSL_get_session(ssl), &period, &serials);
+    return serials;
+}
+
+/* Read the next issuer and serial number into `stub`, a certificate that has nothing else. */
+static bool
+read_serial(const uint8_t **at, const uint8_t *end, X509 *stub)
+{
+    X509_NAME *issuer = d2i_X509_NAME(NULL, at, end - *at);
+    ASN1_INTEGER *serial =
+        issuer != NULL ? d2i_ASN1_INTEGER(NULL, at, end - *at) : NULL;
+    bool ok = serial != NULL && X509_set_issuer_name(stub, issuer) == 1 &&
+              X509_set_serialNumber(stub, serial) == 1;
+
+    ASN1_INTEGER_free(serial);
+    X509_NAME_free(issuer);
+    return ok;
+}
+
+/* Return whether `stub` stands for a certificate of ca_file below a revoked CA. */
+static bool
+is_cut_off(const struct http_crls *crls, const X509 *stub)
+{
+    for (int i = 0; crls->revokes_a_ca && i < sk_X509_num(crls->cas); i++) {
+        X509 *ca = sk_X509_value(crls->cas, i);
+
+        if (X509_issuer_and_serial_cmp(ca, stub) == 0) {
+            return http_crls_find_above(crls, ca) != NULL;
+        }
+    }
+    return false;
+}
+
+bool
+http_resume_is_revoked(const struct rpcrt__serials *serials,
+                       const struct http_crls *crls)
+{
+    const uint8_t *at = serials->bytes;
+    const uint8_t *end;
+    X509 *stub;
+    bool revoked;
+
+    if (crls->lists == NULL || serials->size == 0) {
+        return false;
+    }
+    end = at + serials->size;
+    stub = X509_new();
+    revoked = stub == NULL;
+    while (!revoked && at < end) {
+        revoked = !read_serial(&at, end, stub) || http_crls_list(crls, stub) ||
+                  is_cut_off(crls, stub);
+    }
+    X509_free(stub);
+    return revoked;
+}
