@@ -83,7 +83,8 @@ find_attribute(struct rpcrt__der subject, unsigned oid, struct wanted *wanted)
 }
 
 static bool
-find_name(struct rpcrt__der names, enum rpcrt_cert_field field, struct wanted *wanted)
+find_name(struct rpcrt__der names, enum rpcrt_cert_field field,
+          struct wanted *wanted)
 {
     static const uint8_t tags[] = {[RPCRT_CERT_EMAIL] = RPCRT__NAME_EMAIL,
                                    [RPCRT_CERT_DNS] = RPCRT__NAME_DNS,

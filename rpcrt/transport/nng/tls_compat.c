@@ -164,6 +164,23 @@ rpcrt__mbedtls_has_signed(mbedtls_x509_crt *ca, const mbedtls_x509_crl *crl)
 }
 
 bool
+rpcrt__mbedtls_has_issued(mbedtls_x509_crt *ca, const mbedtls_x509_crt *crt)
+{
+    /* A revocation list is signed in the same way as a certificate. */
+    const mbedtls_x509_crl signed_part = {
+        .tbs = crt->tbs,
+        .sig = crt->sig,
+        .sig_md = crt->sig_md,
+        .sig_pk = crt->sig_pk,
+#if MBEDTLS_VERSION_MAJOR < 4
+        .sig_opts = crt->sig_opts,
+#endif
+    };
+
+    return rpcrt__mbedtls_has_signed(ca, &signed_part);
+}
+
+bool
 rpcrt__mbedtls_has_alt_names(const mbedtls_x509_crt *crt)
 {
 #if MBEDTLS_VERSION_MAJOR >= 3

@@ -34,6 +34,10 @@ bool rpcrt__mbedtls_is_key_of(mbedtls_pk_context *key, mbedtls_x509_crt *crt);
 bool rpcrt__mbedtls_has_signed(mbedtls_x509_crt *ca,
                                const mbedtls_x509_crl *crl);
 
+/* Check that a CA has signed a certificate. [locked] */
+bool rpcrt__mbedtls_has_issued(mbedtls_x509_crt *ca,
+                               const mbedtls_x509_crt *crt);
+
 /* Check whether a certificate has the extension subjectAltName. */
 bool rpcrt__mbedtls_has_alt_names(const mbedtls_x509_crt *crt);
 

@@ -27,6 +27,19 @@ auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
                                 : MBEDTLS_SSL_VERIFY_REQUIRED;
 }
 
+/* Check whether a request for a client certificate has room for the names of all CAs. mbedTLS
+ * would cut the list short, and a client whose CA is missing might then send no certificate. */
+static bool
+can_name_all(const mbedtls_x509_crt *ca)
+{
+    size_t size = 256; /* for the message's other fields */
+
+    for (; ca != NULL; ca = ca->next) {
+        size += 2 + ca->subject_raw.len;
+    }
+    return size <= MBEDTLS_SSL_OUT_CONTENT_LEN;
+}
+
 int
 rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
                        bool client_cert_optional)
@@ -54,7 +67,9 @@ rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
                                          MBEDTLS_SSL_SESSION_TICKETS_DISABLED);
     }
     if (certs->has_ca) {
-        mbedtls_ssl_conf_ca_chain(config, &certs->ca, NULL);
+        mbedtls_ssl_conf_ca_chain(config, &certs->cas->list, NULL);
+        mbedtls_ssl_conf_cert_req_ca_list(config,
+                                          can_name_all(&certs->cas->list));
     }
     if (certs->has_cert) {
         return mbedtls_ssl_conf_own_cert(config, &certs->cert, &certs->key);

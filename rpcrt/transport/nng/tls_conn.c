@@ -271,7 +271,7 @@ handshake_step(struct rpcrt__tls_conn *conn)
     int rc;
 
     rpcrt__tls_lock();
-    rc = mbedtls_ssl_handshake_step(&conn->ssl);
+    rc = rpcrt__tls_verify_step(&conn->verify, &conn->ssl);
     rpcrt__tls_unlock();
     if (may_ask && rc == 0) {
         conn->cert_asked =
@@ -391,7 +391,7 @@ conn_init(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
     }
     rpcrt__tls_verify_init(&conn->verify, !end->server, end->server_name,
                            conn->certs->ca_file);
-    conn->verify.crl = &conn->certs->crl;
+    conn->verify.certs = conn->certs;
     /* An address is not sent as server name (RFC 6066, 3), and is matched in
      * tls_verify.c. */
     rc = mbedtls_ssl_set_hostname(&conn->ssl,

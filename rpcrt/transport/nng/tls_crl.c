@@ -1,42 +1,325 @@
 /*
- * Revocation lists. mbedTLS's own check would verify a list's signature in each
- * handshake, and reject every peer if that is wrong or the list has expired. So
- * signatures are verified when the file is read, and handshakes only look up
- * serial numbers.
+ * Revocation lists. mbedTLS's own check would verify a list's signature in each handshake, and
+ * reject every peer if that is wrong or the list has expired. So signatures are verified when the
+ * file is read, and handshakes only look up serial numbers in a sorted table.
  */
 #include "transport/nng/tls_inside.h"
 
-#include "core/ascii.h"
+#include "core/alloc.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-/* A CA may write the same name as another kind of string. */
-static bool
-is_same_name(const mbedtls_x509_name *a, const mbedtls_x509_name *b)
+#define CRL_END "-----END X509 CRL-----"
+#define TAG_INDIRECT 0x84 /* in an issuingDistributionPoint */
+
+/* A revoked certificate. */
+struct rpcrt__tls_revocation {
+    const mbedtls_x509_buf *serial;
+    const mbedtls_x509_buf *issuer;
+    const mbedtls_x509_crt
+        *cause; /* the revoked CA above it; NULL if a list has it */
+};
+
+/* -- looking up ------------------------------------------------------------ */
+
+static int
+compare_serial(const mbedtls_x509_buf *a, const uint8_t *b, size_t b_size)
 {
-    for (; a != NULL && b != NULL; a = a->next, b = b->next) {
-        if (a->oid.len != b->oid.len || a->val.len != b->val.len ||
-            (a->oid.len > 0 && memcmp(a->oid.p, b->oid.p, a->oid.len) != 0) ||
-            (a->val.len > 0 &&
-             !rpcrt__ascii_same_n((const char *)a->val.p,
-                                  (const char *)b->val.p, a->val.len))) {
-            return false;
-        }
+    if (a->len != b_size) {
+        return a->len < b_size ? -1 : 1;
     }
-    return a == b;
+    return b_size > 0 ? memcmp(a->p, b, b_size) : 0;
 }
 
-static bool
-is_signed(const mbedtls_x509_crl *crl, mbedtls_x509_crt *ca)
+static int
+compare_revocations(const void *a, const void *b)
 {
-    rpcrt__tls_lock();
-    while (ca != NULL && (!is_same_name(&crl->issuer, &ca->subject) ||
-                          !rpcrt__mbedtls_has_signed(ca, crl))) {
-        ca = ca->next;
+    const struct rpcrt__tls_revocation *one = a;
+    const struct rpcrt__tls_revocation *other = b;
+
+    return compare_serial(one->serial, other->serial->p, other->serial->len);
+}
+
+/* Return the first place in the table whose serial number is not less than the given one. */
+static size_t
+lower_bound(const struct rpcrt__tls_certs *certs, const uint8_t *serial,
+            size_t size)
+{
+    size_t low = 0;
+    size_t high = certs->n_revoked;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (compare_serial(certs->revoked[middle].serial, serial, size) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
     }
-    rpcrt__tls_unlock();
-    return ca != NULL;
+    return low;
+}
+
+static const struct rpcrt__tls_revocation *
+find(const struct rpcrt__tls_certs *certs, const uint8_t *issuer,
+     size_t issuer_size, const uint8_t *serial, size_t serial_size)
+{
+    for (size_t i = lower_bound(certs, serial, serial_size);
+         i < certs->n_revoked; i++) {
+        const struct rpcrt__tls_revocation *entry = &certs->revoked[i];
+
+        if (compare_serial(entry->serial, serial, serial_size) != 0) {
+            break;
+        }
+        if (rpcrt__dn_equals(entry->issuer->p, entry->issuer->len, issuer,
+                             issuer_size)) {
+            return entry;
+        }
+    }
+    return NULL;
+}
+
+bool
+rpcrt__tls_crl_lists(const struct rpcrt__tls_certs *certs,
+                     const uint8_t *issuer, size_t issuer_size,
+                     const uint8_t *serial, size_t serial_size)
+{
+    return find(certs, issuer, issuer_size, serial, serial_size) != NULL;
+}
+
+const mbedtls_x509_crt *
+rpcrt__tls_find_revoked(const struct rpcrt__tls_certs *certs,
+                        const mbedtls_x509_crt *crt)
+{
+    const struct rpcrt__tls_revocation *entry =
+        find(certs, crt->issuer_raw.p, crt->issuer_raw.len, crt->serial.p,
+             crt->serial.len);
+
+    return entry == NULL ? NULL : entry->cause != NULL ? entry->cause : crt;
+}
+
+/* -- building the table ---------------------------------------------------- */
+
+/* Return the revoked CA above a trusted one, unless an unrevoked CA has signed it too, as after a
+ * renewal with the old key. [locked] */
+static const mbedtls_x509_crt *
+find_revoked_issuer(const struct rpcrt__tls_certs *certs,
+                    const mbedtls_x509_crt *crt)
+{
+    const mbedtls_x509_crt *found = NULL;
+    mbedtls_x509_crt *ca;
+
+    for (ca = &certs->cas->list; ca != NULL && found == NULL; ca = ca->next) {
+        const mbedtls_x509_crt *revoked = rpcrt__tls_find_revoked(certs, ca);
+
+        if (revoked != NULL && rpcrt__tls_names_issuer(crt, ca) &&
+            rpcrt__mbedtls_has_issued(ca, crt)) {
+            found = revoked;
+        }
+    }
+    for (ca = &certs->cas->list; ca != NULL && found != NULL; ca = ca->next) {
+        if (rpcrt__tls_names_issuer(crt, ca) &&
+            rpcrt__tls_find_revoked(certs, ca) == NULL &&
+            rpcrt__mbedtls_has_issued(ca, crt)) {
+            found = NULL;
+        }
+    }
+    return found;
+}
+
+/* Add the trusted CAs that are below a revoked one. A path ends at its first trusted CA, so a
+ * handshake doesn't see those above. Returns whether it has added any. [locked] */
+static bool
+add_subordinates(struct rpcrt__tls_certs *certs)
+{
+    size_t n_before = certs->n_revoked;
+
+    for (const mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL;
+         ca = ca->next) {
+        struct rpcrt__tls_revocation entry = {&ca->serial, &ca->issuer_raw,
+                                              NULL};
+
+        if (rpcrt__tls_find_revoked(certs, ca) == NULL) {
+            entry.cause = find_revoked_issuer(certs, ca);
+        }
+        if (entry.cause != NULL) {
+            size_t i = lower_bound(certs, ca->serial.p, ca->serial.len);
+
+            memmove(&certs->revoked[i + 1], &certs->revoked[i],
+                    (certs->n_revoked++ - i) * sizeof entry);
+            certs->revoked[i] = entry;
+        }
+    }
+    return certs->n_revoked > n_before;
+}
+
+/* Count the entries of all lists, and copy them to `table` unless it is NULL. */
+static size_t
+copy_entries(const mbedtls_x509_crl *crl, struct rpcrt__tls_revocation *table)
+{
+    size_t n = 0;
+
+    for (; crl != NULL; crl = crl->next) {
+        for (const mbedtls_x509_crl_entry *entry = &crl->entry;
+             entry != NULL && entry->raw.p != NULL; entry = entry->next, n++) {
+            if (table != NULL) {
+                table[n].serial = &entry->serial;
+                table[n].issuer = &crl->issuer_raw;
+            }
+        }
+    }
+    return n;
+}
+
+/* Returns false without memory. [locked] */
+static bool
+build_table(struct rpcrt__tls_certs *certs)
+{
+    size_t room = copy_entries(&certs->crl, NULL);
+    const mbedtls_x509_crt *ca;
+    bool has_revoked_ca = false;
+
+    for (ca = &certs->cas->list; ca != NULL; ca = ca->next) {
+        room++;
+    }
+    certs->revoked = rpcrt__calloc(room, sizeof *certs->revoked);
+    if (certs->revoked == NULL) {
+        return false;
+    }
+    certs->n_revoked = copy_entries(&certs->crl, certs->revoked);
+    qsort(certs->revoked, certs->n_revoked, sizeof *certs->revoked,
+          compare_revocations);
+    for (ca = &certs->cas->list; ca != NULL && !has_revoked_ca; ca = ca->next) {
+        has_revoked_ca = rpcrt__tls_find_revoked(certs, ca) != NULL;
+    }
+    while (has_revoked_ca) {
+        has_revoked_ca = add_subordinates(certs);
+    }
+    return true;
+}
+
+/* -- reading --------------------------------------------------------------- */
+
+static struct rpcrt__der
+extensions_of(const uint8_t *der, size_t size)
+{
+    struct rpcrt__der whole = rpcrt__der_first(der, size);
+    struct rpcrt__der fields = rpcrt__der_take(&whole); /* the signed part */
+
+    while (fields.size > 0) {
+        struct rpcrt__der field = rpcrt__der_take(&fields);
+
+        if (field.tag == RPCRT__DER_FIELD_0) {
+            return rpcrt__der_take(&field);
+        }
+    }
+    return fields;
+}
+
+/* Check for an indirect list, which also has entries of other CAs. */
+static bool
+is_indirect(struct rpcrt__der scope)
+{
+    while (scope.size > 0) {
+        if (rpcrt__der_take(&scope).tag == TAG_INDIRECT) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Check a list's critical extensions. Only issuingDistributionPoint can be ignored: it says which
+ * certificates the list covers, and we never conclude anything from a missing entry. Return the
+ * offset of its "critical" flag, or 0. */
+static size_t
+check_extensions(const uint8_t *der, size_t size, char why[RPCRT_TEXT_SIZE])
+{
+    struct rpcrt__der list = extensions_of(der, size);
+    struct rpcrt__extension extension;
+    size_t flag_at = 0;
+
+    while (why[0] == '\0' && rpcrt__x509_take_extension(&list, &extension)) {
+        bool is_scope = rpcrt__der_oid(&extension.id) == RPCRT__OID_CRL_SCOPE;
+
+        if (extension.critical == NULL) {
+            continue;
+        }
+        if (is_scope && !is_indirect(extension.value)) {
+            flag_at = (size_t)(extension.critical - der);
+        } else {
+            rpcrt__tls_append(why, "has %s list with the",
+                              is_scope ? "an indirect" : "a");
+            rpcrt__tls_append_critical(why, &extension.id);
+        }
+    }
+    return flag_at;
+}
+
+/* Append a list to `last`. mbedTLS rejects every critical extension, so it gets the list with the
+ * flag cleared. Its copy is then restored, for the sake of the signature. [locked] */
+static int
+parse_list(mbedtls_x509_crl **last, uint8_t *der, size_t size, size_t flag_at)
+{
+    uint8_t flag = der[flag_at];
+    int rc;
+
+    der[flag_at] = flag_at > 0 ? 0 : flag;
+    rc = mbedtls_x509_crl_parse_der(*last, der, size);
+    if (rc == 0) {
+        *last = (*last)->next != NULL ? (*last)->next : *last;
+        (*last)->raw.p[flag_at] = flag;
+    }
+    return rc;
+}
+
+/* [locked] */
+static bool
+is_signed(const mbedtls_x509_crl *crl, struct rpcrt__tls_cas *cas)
+{
+    for (mbedtls_x509_crt *ca = cas != NULL ? &cas->list : NULL; ca != NULL;
+         ca = ca->next) {
+        if (rpcrt__dn_equals(crl->issuer_raw.p, crl->issuer_raw.len,
+                             ca->subject_raw.p, ca->subject_raw.len) &&
+            rpcrt__mbedtls_has_signed(ca, crl)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Parse the lists in a PEM text. `why` stays empty on success. [locked] */
+static void
+parse_text(struct rpcrt__tls_certs *certs, char *text,
+           char why[RPCRT_TEXT_SIZE])
+{
+    char *block = strstr(text, RPCRT__PEM_CRL_BEGIN);
+    mbedtls_x509_crl *last = &certs->crl;
+
+    while (block != NULL && why[0] == '\0') {
+        mbedtls_pem_context pem;
+        size_t flag_at;
+        uint8_t *der;
+        size_t size;
+        int rc;
+
+        mbedtls_pem_init(&pem);
+        rc = rpcrt__tls_decode_block(&block, RPCRT__PEM_CRL_BEGIN, CRL_END,
+                                     &pem, &der, &size);
+        flag_at = check_extensions(der, size, why);
+        if (rc == 0 && why[0] == '\0') {
+            rc = size > 0 ? parse_list(&last, der, size, flag_at)
+                          : MBEDTLS_ERR_X509_INVALID_FORMAT;
+        }
+        mbedtls_pem_free(&pem);
+        if (rc != 0) {
+            rpcrt__tls_append(why, "has a list that");
+            rpcrt__tls_append_unreadable(why, NULL, 0, rc);
+        } else if (why[0] == '\0' && !is_signed(last, certs->cas)) {
+            rpcrt__tls_append(why, RPCRT__CRL_UNSIGNED);
+        }
+    }
 }
 
 enum rpcrt_code
@@ -46,45 +329,26 @@ rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs, const char *path,
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code =
         rpcrt__pem_read(RPCRT__PEM_CRL, path, ret_error, &pem);
-    const mbedtls_x509_crl *crl = &certs->crl;
-    const char *why = NULL;
-    char reason[128];
-    int rc;
+    char why[RPCRT_TEXT_SIZE] = "";
 
     if (code != RPCRT_OK) {
         return code;
     }
-    /* Parsing also fails for an empty line at the end, so count the lists instead. */
     rpcrt__tls_lock();
-    rc = mbedtls_x509_crl_parse(&certs->crl, pem.text, pem.size);
+    parse_text(certs, (char *)pem.text, why);
+    if (why[0] != '\0') {
+        code = RPCRT_FAILED_PRECONDITION;
+    } else if (!build_table(certs)) {
+        code = RPCRT_RESOURCE_EXHAUSTED;
+        rpcrt__tls_append(why, "out of memory");
+    }
     rpcrt__tls_unlock();
-    rpcrt__mbedtls_error_text(rc, reason, sizeof reason);
-    for (const char *at = (const char *)pem.text;
-         why == NULL && (at = strstr(at, RPCRT__PEM_CRL_BEGIN)) != NULL; at++) {
-        if (crl == NULL || crl->version == 0) {
-            why = reason[0] != '\0' ? reason : "can't be used";
-        } else {
-            why = is_signed(crl, &certs->ca) ? NULL : RPCRT__CRL_UNSIGNED;
-            crl = crl->next;
-        }
-    }
     rpcrt__pem_wipe(&pem);
-    return why == NULL ? RPCRT_OK
-                       : rpcrt__error_set(
-                             ret_error, RPCRT_FAILED_PRECONDITION, "%s %s: %s",
-                             rpcrt__pem_kind_text(RPCRT__PEM_CRL), path, why);
-}
-
-bool
-rpcrt__tls_crl_has(const mbedtls_x509_crl *crl, const mbedtls_x509_crt *crt)
-{
-    for (; crl != NULL && crl->version != 0; crl = crl->next) {
-        if (is_same_name(&crl->issuer, &crt->issuer) &&
-            mbedtls_x509_crt_is_revoked(crt, crl) != 0) {
-            return true;
-        }
-    }
-    return false;
+    return code == RPCRT_OK
+               ? code
+               : rpcrt__error_set(ret_error, code, "%s %s: %s",
+                                  rpcrt__pem_kind_text(RPCRT__PEM_CRL), path,
+                                  why);
 }
 
 int64_t

@@ -6,7 +6,6 @@
 
 #include "core/alloc.h"
 
-#include <mbedtls/oid.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/platform_util.h>
 #include <string.h>
@@ -34,63 +33,6 @@ no_memory(struct rpcrt__error *error)
 {
     return rpcrt__error_set(error, RPCRT_RESOURCE_EXHAUSTED,
                             "TLS certificates: out of memory");
-}
-
-/* Count the certificates in a PEM text whose algorithm mbedTLS lacks. [locked] */
-static int
-count_unsupported(unsigned char *text)
-{
-    static const char begin[] = "-----BEGIN CERTIFICATE-----";
-    char *next = strstr((char *)text, begin);
-    int n = 0;
-
-    while (next != NULL) {
-        unsigned char *at = (unsigned char *)next;
-        mbedtls_x509_crt alone;
-
-        next = strstr(next + 1, begin);
-        if (next != NULL) {
-            *next = '\0';
-        }
-        mbedtls_x509_crt_init(&alone);
-        n += rpcrt__mbedtls_is_unknown_algorithm(
-            mbedtls_x509_crt_parse(&alone, at, strlen((char *)at) + 1));
-        mbedtls_x509_crt_free(&alone);
-        if (next != NULL) {
-            *next = begin[0];
-        }
-    }
-    return n;
-}
-
-static enum rpcrt_code
-read_certs(enum rpcrt__pem_kind kind, const char *path, mbedtls_x509_crt *chain,
-           struct rpcrt__error *error)
-{
-    struct rpcrt__pem pem = {NULL, 0};
-    enum rpcrt_code code;
-    int rc;
-
-    code = rpcrt__pem_read(kind, path, error, &pem);
-    if (code != RPCRT_OK) {
-        return code;
-    }
-    rpcrt__tls_lock();
-    rc = mbedtls_x509_crt_parse(chain, pem.text, pem.size);
-    if (rc > 0 && kind == RPCRT__PEM_CA) {
-        rc -= count_unsupported(pem.text); /* the readable ones are enough */
-    }
-    rpcrt__tls_unlock();
-    if (rc < 0) {
-        code = refuse(error, kind, path, rc);
-    } else if (rc > 0) {
-        /* Half a bundle would refuse peers without anybody knowing why. */
-        code = rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION,
-                                "%s %s: %d of its certificates can't be read",
-                                rpcrt__pem_kind_text(kind), path, rc);
-    }
-    rpcrt__pem_wipe(&pem);
-    return code;
 }
 
 static enum rpcrt_code
@@ -135,20 +77,6 @@ check_files(const struct rpcrt_tls *tls, bool server,
     return RPCRT_OK;
 }
 
-/* A certificate that the peer would refuse, and that mbedTLS would not offer,
- * is refused here, where the file can be named. */
-static bool
-is_for(const mbedtls_x509_crt *crt, bool server)
-{
-    const char *use =
-        server ? MBEDTLS_OID_SERVER_AUTH : MBEDTLS_OID_CLIENT_AUTH;
-
-    return mbedtls_x509_crt_check_extended_key_usage(
-               crt, use, MBEDTLS_OID_SIZE(MBEDTLS_OID_SERVER_AUTH)) == 0 &&
-           mbedtls_x509_crt_check_key_usage(
-               crt, MBEDTLS_X509_KU_DIGITAL_SIGNATURE) == 0;
-}
-
 static enum rpcrt_code
 read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
          struct rpcrt__error *error)
@@ -156,11 +84,12 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     enum rpcrt_code code;
     bool is_pair;
 
-    code = read_certs(RPCRT__PEM_CERT, tls->cert_file, &certs->cert, error);
+    code = rpcrt__tls_chain_read(tls->cert_file, &certs->cert, error);
     if (code != RPCRT_OK) {
         return code;
     }
-    if (!is_for(&certs->cert, certs->server)) {
+    /* The peer would reject such a certificate, and mbedTLS would not offer it. */
+    if (!rpcrt__tls_is_made_for(&certs->cert, certs->server)) {
         return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION,
                                 "%s %s: is not made for a %s (key usage)",
                                 rpcrt__pem_kind_text(RPCRT__PEM_CERT),
@@ -205,7 +134,7 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
         if (certs->ca_file == NULL) {
             return no_memory(error);
         }
-        code = read_certs(RPCRT__PEM_CA, tls->ca_file, &certs->ca, error);
+        code = rpcrt__tls_cas_read(tls->ca_file, error, &certs->cas);
         if (code != RPCRT_OK) {
             return code;
         }
@@ -241,8 +170,9 @@ rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs)
     mbedtls_pk_free(&certs->key);
     mbedtls_x509_crt_free(&certs->cert);
     mbedtls_x509_crl_free(&certs->crl);
-    mbedtls_x509_crt_free(&certs->ca);
     rpcrt__tls_unlock();
+    rpcrt__tls_cas_release(certs->cas);
+    rpcrt__free(certs->revoked);
     rpcrt__free(certs->ca_file);
     mbedtls_platform_zeroize(certs, sizeof *certs);
     rpcrt__free(certs);
@@ -260,7 +190,6 @@ certs_new(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *error,
     }
     atomic_init(&certs->refs, 1);
     certs->server = server;
-    mbedtls_x509_crt_init(&certs->ca);
     mbedtls_x509_crl_init(&certs->crl);
     mbedtls_x509_crt_init(&certs->cert);
     mbedtls_pk_init(&certs->key);

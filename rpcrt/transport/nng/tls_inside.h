@@ -5,15 +5,52 @@
 #ifndef RPCRT_TRANSPORT_NNG_TLS_INSIDE_H
 #define RPCRT_TRANSPORT_NNG_TLS_INSIDE_H
 
+#include "transport/der.h"
 #include "transport/engine.h"
 #include "transport/nng/tls.h"
 #include "transport/nng/tls_compat.h"
 #include "transport/nng/tls_lock.h"
 #include "transport/pem.h"
 
+#include <mbedtls/pem.h>
 #include <mbedtls/ssl.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <sys/stat.h>
+
+/* -- tls_files.c ----------------------------------------------------------- */
+
+/* The certificates in a ca_file. */
+struct rpcrt__tls_cas {
+    mbedtls_x509_crt list;
+    bool is_shared; /* the system's CAs; only they use the members below */
+    unsigned n_users;
+    struct stat file;
+};
+
+/* Read a ca_file. If it is the system's and hasn't changed, return the copy in use.
+ * FAILED_PRECONDITION or RESOURCE_EXHAUSTED, with a message that names the file. */
+enum rpcrt_code rpcrt__tls_cas_read(const char *path,
+                                    struct rpcrt__error *ret_error,
+                                    struct rpcrt__tls_cas **ret_cas);
+
+/* Release the result of rpcrt__tls_cas_read(). NULL does nothing. */
+void rpcrt__tls_cas_release(struct rpcrt__tls_cas *cas);
+
+/* Read a cert_file into an empty chain, and sort it. Fails like rpcrt__tls_cas_read(). */
+enum rpcrt_code rpcrt__tls_chain_read(const char *path, mbedtls_x509_crt *chain,
+                                      struct rpcrt__error *ret_error);
+
+/* Append a certificate to a list, even if it has unknown critical extensions. Returns an mbedTLS
+ * error code. [locked] */
+int rpcrt__tls_parse_certificate(mbedtls_x509_crt *list, const uint8_t *der,
+                                 size_t size);
+
+/* Decode the PEM block at `*block` into `pem`, which owns the result. Set `*block` to the next
+ * block that starts with `begin`, or to NULL. Returns an mbedTLS error code. */
+int rpcrt__tls_decode_block(char **block, const char *begin, const char *end,
+                            mbedtls_pem_context *pem, uint8_t **ret_der,
+                            size_t *ret_size);
 
 /* -- tls_identity.c -------------------------------------------------------- */
 
@@ -24,9 +61,11 @@ struct rpcrt__tls_certs {
     bool server;
     bool has_ca;
     bool has_cert;
-    char *ca_file; /* NULL without CA */
-    mbedtls_x509_crt ca;
-    mbedtls_x509_crl crl; /* empty without crl_file */
+    char *ca_file;                         /* NULL without CA */
+    struct rpcrt__tls_cas *cas;            /* NULL without CA */
+    mbedtls_x509_crl crl;                  /* empty without crl_file */
+    struct rpcrt__tls_revocation *revoked; /* sorted by serial number */
+    size_t n_revoked;
     mbedtls_x509_crt cert;
     mbedtls_pk_context key;
     mbedtls_ssl_config config;
@@ -57,14 +96,21 @@ int rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
 
 /* -- tls_crl.c ------------------------------------------------------------- */
 
-/* Read revocation lists, each of which one of certs->ca must have signed.
+/* Read revocation lists, each of which one of certs->cas must have signed.
  * FAILED_PRECONDITION or RESOURCE_EXHAUSTED, with a text that names the file. */
 enum rpcrt_code rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs,
                                     const char *path,
                                     struct rpcrt__error *ret_error);
 
-/* Whether one of the lists has a certificate, whatever their dates. */
-bool rpcrt__tls_crl_has(const mbedtls_x509_crl *crl,
+/* Check whether a certificate is in one of the lists, whatever their dates, or is a trusted CA
+ * below a revoked one. `issuer` is a whole DER element, and `serial` the contents of one. */
+bool rpcrt__tls_crl_lists(const struct rpcrt__tls_certs *certs,
+                          const uint8_t *issuer, size_t issuer_size,
+                          const uint8_t *serial, size_t serial_size);
+
+/* Do that check, and return the revoked certificate: `crt`, a CA above it, or NULL. */
+const mbedtls_x509_crt *
+rpcrt__tls_find_revoked(const struct rpcrt__tls_certs *certs,
                         const mbedtls_x509_crt *crt);
 
 /* -- tls_serials.c --------------------------------------------------------- */
@@ -79,6 +125,8 @@ bool rpcrt__tls_certs_revoke(const struct rpcrt__tls_certs *certs,
 
 /* -- tls_verify.c ---------------------------------------------------------- */
 
+#define RPCRT__TLS_PATH_MAX (MBEDTLS_X509_MAX_INTERMEDIATE_CA + 2u)
+
 /* The checks of a peer's certificate, and their result. */
 struct rpcrt__tls_verify {
     bool server;      /* the peer is the server */
@@ -87,7 +135,14 @@ struct rpcrt__tls_verify {
     size_t ip_size;   /* 4 or 16 */
     const char *name; /* the expected name; NULL: any */
     const char *ca_file;
-    const mbedtls_x509_crl *crl;   /* or NULL */
+    const struct rpcrt__tls_certs *certs;
+    const mbedtls_x509_crt_profile *profile; /* the accepted algorithms */
+    struct rpcrt__tls_retry *retry; /* during a second attempt, or NULL */
+    /* The path from the peer's certificate upwards, and mbedTLS's flags for each certificate.
+     * After a failed handshake the pointers are invalid. */
+    const mbedtls_x509_crt *path[RPCRT__TLS_PATH_MAX];
+    uint32_t flags[RPCRT__TLS_PATH_MAX];
+    unsigned n_path;
     char why[RPCRT_TEXT_SIZE];     /* why it was refused, or "" */
     struct rpcrt__serials serials; /* of the chain; the connection frees them */
 };
@@ -96,9 +151,21 @@ struct rpcrt__tls_verify {
 void rpcrt__tls_verify_init(struct rpcrt__tls_verify *verify, bool server,
                             const char *name, const char *ca_file);
 
-/* mbedTLS asks this for each certificate of the chain, the peer's last. */
-int rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
-                         uint32_t *flags);
+/* Run the checks that mbedTLS lacks on verify->path, and describe all faults in verify->why.
+ * `flags` has mbedTLS's flags for the whole path. Returns them, with ours added. */
+uint32_t rpcrt__tls_verify_path(struct rpcrt__tls_verify *verify,
+                                uint32_t flags);
+
+/* Check that a leaf's key usages allow a role. */
+bool rpcrt__tls_is_made_for(const mbedtls_x509_crt *crt, bool server);
+
+/* Append " (NAME) can't be read: CAUSE" for a certificate, or without the name if `size` is 0. */
+void rpcrt__tls_append_unreadable(char text[RPCRT_TEXT_SIZE],
+                                  const uint8_t *der, size_t size, int error);
+
+/* Append " critical extension 1.2.3, which ...". */
+void rpcrt__tls_append_critical(char text[RPCRT_TEXT_SIZE],
+                                const struct rpcrt__der *id);
 
 /* Complete `why` by the checks that follow the chain's. */
 void rpcrt__tls_verify_usage(struct rpcrt__tls_verify *verify, uint32_t flags);
@@ -112,6 +179,38 @@ bool rpcrt__tls_dates_text(const mbedtls_x509_crt *crt,
  * none that can be shown to people and compared. */
 bool rpcrt__tls_common_name(const mbedtls_x509_crt *crt,
                             char ret_name[RPCRT__TLS_NAME_SIZE]);
+
+/* -- tls_path.c ------------------------------------------------------------ */
+
+/* The verify callback for mbedtls_ssl_set_verify(). `arg` is a struct rpcrt__tls_verify. */
+int rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
+                         uint32_t *flags);
+
+/* Check whether a certificate's issuer is a CA's subject. */
+bool rpcrt__tls_names_issuer(const mbedtls_x509_crt *crt,
+                             const mbedtls_x509_crt *ca);
+
+/* Move each certificate's issuer directly behind it. The first certificate stays first. Returns
+ * whether the order has changed. [locked] */
+bool rpcrt__tls_sort_chain(mbedtls_x509_crt *crt);
+
+/* -- tls_retry.c ----------------------------------------------------------- */
+
+/* A Certificate message whose "critical" flags are cleared, and a copy of the original. */
+struct rpcrt__tls_retry {
+    uint8_t *message;
+    const uint8_t *original;
+    size_t size;
+};
+
+/* Call mbedtls_ssl_handshake_step(), and let certificates with critical extensions reach the
+ * verify callback. [locked] */
+int rpcrt__tls_verify_step(struct rpcrt__tls_verify *verify,
+                           mbedtls_ssl_context *ssl);
+
+/* Restore the flags in the message and in its parsed chain. Returns false if none were cleared. */
+bool rpcrt__tls_restore_chain(struct rpcrt__tls_verify *verify,
+                              mbedtls_x509_crt *crt);
 
 /* -- tls_text.c ------------------------------------------------------------ */
 

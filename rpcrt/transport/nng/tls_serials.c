@@ -4,8 +4,6 @@
  */
 #include "transport/nng/tls_inside.h"
 
-#include <string.h>
-
 bool
 rpcrt__tls_serials_add(struct rpcrt__serials *serials,
                        const mbedtls_x509_crt *crt)
@@ -18,29 +16,6 @@ rpcrt__tls_serials_add(struct rpcrt__serials *serials,
     return rpcrt__serials_add(serials, &serial);
 }
 
-static bool
-is_equal(const mbedtls_x509_buf *buf, const uint8_t *bytes, size_t size)
-{
-    return buf->len == size && size > 0 && memcmp(buf->p, bytes, size) == 0;
-}
-
-static bool
-is_listed(const mbedtls_x509_crl *crl, const struct rpcrt__serial *serial)
-{
-    for (; crl != NULL; crl = crl->next) {
-        if (!is_equal(&crl->issuer_raw, serial->issuer, serial->issuer_size)) {
-            continue;
-        }
-        for (const mbedtls_x509_crl_entry *entry = &crl->entry; entry != NULL;
-             entry = entry->next) {
-            if (is_equal(&entry->serial, serial->number, serial->number_size)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 bool
 rpcrt__tls_certs_revoke(const struct rpcrt__tls_certs *certs,
                         const struct rpcrt__serials *serials)
@@ -49,7 +24,8 @@ rpcrt__tls_certs_revoke(const struct rpcrt__tls_certs *certs,
     struct rpcrt__serial serial;
 
     while (rpcrt__serials_take(&rest, &serial)) {
-        if (is_listed(&certs->crl, &serial)) {
+        if (rpcrt__tls_crl_lists(certs, serial.issuer, serial.issuer_size,
+                                 serial.number, serial.number_size)) {
             return true;
         }
     }

@@ -1,9 +1,14 @@
 /*
- * Checks of a peer's certificate beyond mbedTLS's own, and texts for their
- * result: IP addresses, which mbedTLS 2.28 does not match, and the names and
- * dates for which a chain was refused.
+ * The checks of a peer's certificates that OpenSSL has and mbedTLS lacks, and the message for a
+ * rejected chain. The checks are IP addresses, revocation, the usages of CAs, critical extensions
+ * and name constraints.
  */
+
+/* mbedTLS has no accessors for nsCertType, and 2.28 has none for the basic constraints. */
+#define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/tls_inside.h"
+
+#include "transport/constraints.h"
 
 #include <arpa/inet.h>
 #include <mbedtls/asn1.h>
@@ -14,6 +19,11 @@
 /* Kinds of a subject's other names, RFC 5280 4.2.1.6. */
 #define SAN_DNS 2
 #define SAN_IP 7
+
+#define OID_OCSP_NO_CHECK "\x2b\x06\x01\x05\x05\x07\x30\x01\x05"
+/* Server Gated Cryptography, which old CAs have in place of serverAuth. */
+#define OID_MICROSOFT_SGC "\x2b\x06\x01\x04\x01\x82\x37\x0a\x03\x03"
+#define OID_NETSCAPE_SGC "\x60\x86\x48\x01\x86\xf8\x42\x04\x01"
 
 #define SUBJECT_SIZE 80u /* of a name that is shown, its end included */
 
@@ -108,23 +118,61 @@ has_ip(const mbedtls_x509_crt *crt, const uint8_t *ip, size_t ip_size)
     return false;
 }
 
-/* One name that a certificate carries, as "DNS:localhost"; false if it is of no
- * use to people. */
+/* Format a GeneralName, as in "DNS:localhost". Returns false if it can't be shown. */
+static bool
+name_text(const struct rpcrt__der *name, char text[SUBJECT_SIZE])
+{
+    const char *kind = name->tag == RPCRT__NAME_DNS     ? "DNS:"
+                       : name->tag == RPCRT__NAME_IP    ? "IP:"
+                       : name->tag == RPCRT__NAME_URI   ? "URI:"
+                       : name->tag == RPCRT__NAME_EMAIL ? "email:"
+                                                        : "";
+    size_t n = strlen(kind);
+
+    memcpy(text, kind, n + 1);
+    if (name->tag == RPCRT__NAME_IP) {
+        return rpcrt__ip_text(name->at, name->size, text + n);
+    }
+    return n > 0 && copy_text(name->at, name->size, text + n, SUBJECT_SIZE - n);
+}
+
+/* Format an alternative name that a client may ask for. */
 static bool
 san_text(const mbedtls_x509_sequence *san, char text[SUBJECT_SIZE])
 {
-    int family = san->buf.len == 4 ? AF_INET : AF_INET6;
+    struct rpcrt__der name = {san->buf.p, san->buf.len, (uint8_t)san->buf.tag};
 
-    if (san_kind(san) == SAN_DNS) {
-        memcpy(text, "DNS:", 5);
-        return copy_text(san->buf.p, san->buf.len, text + 4, SUBJECT_SIZE - 4);
+    return (san_kind(san) == SAN_DNS || san_kind(san) == SAN_IP) &&
+           name_text(&name, text);
+}
+
+/* Append " (NAME)": the common name, another part of the subject, or an alternative name. */
+static void
+append_label(char text[RPCRT_TEXT_SIZE], const uint8_t *der, size_t size)
+{
+    struct rpcrt__attributes each = {0};
+    char label[SUBJECT_SIZE];
+    struct rpcrt__x509 x509;
+    bool found = false;
+
+    rpcrt__x509_read(der, size, &x509);
+    each.rest = x509.subject;
+    while (rpcrt__attributes_next(&each)) {
+        if (copy_text(each.value.at, each.value.size, label, sizeof label)) {
+            found = true;
+            if (rpcrt__der_oid(&each.id) == RPCRT__OID_COMMON_NAME) {
+                break;
+            }
+        }
     }
-    if (san_kind(san) == SAN_IP && (san->buf.len == 4 || san->buf.len == 16)) {
-        memcpy(text, "IP:", 4);
-        return inet_ntop(family, san->buf.p, text + 3, SUBJECT_SIZE - 3) !=
-               NULL;
+    while (!found && x509.alt_names.size > 0) {
+        struct rpcrt__der name = rpcrt__der_take(&x509.alt_names);
+
+        found = name_text(&name, label);
     }
-    return false;
+    if (found) {
+        rpcrt__tls_append(text, " (%s)", label);
+    }
 }
 
 /* Append ", only DNS:a, DNS:b", or as many as can be read at a glance. */
@@ -178,124 +226,332 @@ rpcrt__tls_dates_text(const mbedtls_x509_crt *crt, char text[RPCRT_TEXT_SIZE])
     return text[0] != '\0';
 }
 
-/* " and " between two things that are wrong with the same certificate. */
-static void
-append_and(char why[RPCRT_TEXT_SIZE], bool *first)
+void
+rpcrt__tls_append_unreadable(char text[RPCRT_TEXT_SIZE], const uint8_t *der,
+                             size_t size, int error)
 {
-    rpcrt__tls_append(why, *first ? " " : " and ");
-    *first = false;
+    char reason[128];
+
+    rpcrt__mbedtls_error_text(error, reason, sizeof reason);
+    append_label(text, der, size);
+    rpcrt__tls_append(text, " can't be read: %s%s",
+                      rpcrt__mbedtls_is_unknown_algorithm(error)
+                          ? "tls+tcp:// knows no key of this kind: "
+                          : "",
+                      reason);
 }
 
-static void
-append_subject(struct rpcrt__tls_verify *verify, const mbedtls_x509_crt *crt,
-               int depth)
+void
+rpcrt__tls_append_critical(char text[RPCRT_TEXT_SIZE],
+                           const struct rpcrt__der *id)
 {
-    char name[SUBJECT_SIZE];
+    const mbedtls_asn1_buf oid = {.len = id->size,
+                                  .p = (unsigned char *)(uintptr_t)id->at};
+    char numbers[SUBJECT_SIZE];
 
-    rpcrt__tls_append(verify->why, "%s%sthe %s's certificate",
-                      verify->why[0] != '\0' ? "; " : "",
-                      depth > 0 ? "an authority above " : "",
-                      verify->server ? "server" : "client");
-    if (common_name(crt, name, sizeof name)) {
-        rpcrt__tls_append(verify->why, " (%s)", name);
+    if (id->size == 0 ||
+        mbedtls_oid_get_numeric_string(numbers, sizeof numbers, &oid) < 0) {
+        memcpy(numbers, "?", 2);
     }
+    rpcrt__tls_append(text, " critical extension %s, which is not supported",
+                      numbers);
 }
 
+/* -- one certificate of the path ------------------------------------------- */
+
+struct subject {
+    struct rpcrt__tls_verify *verify;
+    unsigned depth;
+    const mbedtls_x509_crt *crt;
+    struct rpcrt__x509 x509;
+    uint32_t faults; /* the flags that are described so far */
+};
+
+static const char *
+role_of(const struct rpcrt__tls_verify *verify)
+{
+    return verify->server ? "server" : "client";
+}
+
+/* Record a fault, and begin its description. The first fault names the certificate. */
 static void
-append_flags(struct rpcrt__tls_verify *verify, const mbedtls_x509_crt *crt,
-             uint32_t flags)
+add_fault(struct subject *subject, uint32_t flag, const char *words)
+{
+    char *why = subject->verify->why;
+
+    if (subject->faults == 0) {
+        rpcrt__tls_append(why, "%s%sthe %s's certificate",
+                          why[0] != '\0' ? "; " : "",
+                          subject->depth > 0 ? "an authority above " : "",
+                          role_of(subject->verify));
+        append_label(why, subject->crt->raw.p, subject->crt->raw.len);
+    }
+    rpcrt__tls_append(why, "%s %s", subject->faults != 0 ? " and" : "", words);
+    subject->faults |= flag;
+}
+
+/* Explain why mbedTLS has passed over a certificate with the issuer's name, if a list has one. */
+static bool
+append_unfit_issuer(const struct subject *subject, const mbedtls_x509_crt *ca)
+{
+    for (; ca != NULL; ca = ca->next) {
+        const char *fault = NULL;
+
+        if (!rpcrt__tls_names_issuer(subject->crt, ca)) {
+            continue;
+        }
+        if (!ca->ca_istrue) {
+            fault = "is not a CA";
+        } else if (mbedtls_x509_crt_check_key_usage(
+                       ca, MBEDTLS_X509_KU_KEY_CERT_SIGN) != 0) {
+            fault = "is not made for signing certificates (key usage)";
+        } else if (ca->max_pathlen > 0 && /* the limit plus one */
+                   (unsigned)ca->max_pathlen <= subject->depth) {
+            fault = "allows fewer CAs below it (path length constraint)";
+        }
+        if (fault != NULL) {
+            rpcrt__tls_append(subject->verify->why, ": its issuer");
+            append_label(subject->verify->why, ca->raw.p, ca->raw.len);
+            rpcrt__tls_append(subject->verify->why, " %s", fault);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Describe the faults that mbedTLS has found. */
+static void
+describe_flags(struct subject *subject, uint32_t flags)
 {
     const uint32_t weak = MBEDTLS_X509_BADCERT_BAD_MD |
                           MBEDTLS_X509_BADCERT_BAD_PK |
                           MBEDTLS_X509_BADCERT_BAD_KEY;
-    const uint32_t known =
-        weak | MBEDTLS_X509_BADCERT_EXPIRED | MBEDTLS_X509_BADCERT_FUTURE |
-        MBEDTLS_X509_BADCERT_NOT_TRUSTED | MBEDTLS_X509_BADCERT_CN_MISMATCH |
-        MBEDTLS_X509_BADCERT_REVOKED;
+    struct rpcrt__tls_verify *verify = subject->verify;
+    const mbedtls_x509_crt *crt = subject->crt;
     char *why = verify->why;
-    bool first = true;
 
     if ((flags & MBEDTLS_X509_BADCERT_EXPIRED) != 0) {
-        append_and(why, &first);
+        add_fault(subject, MBEDTLS_X509_BADCERT_EXPIRED, "");
         append_time(why, "has expired on", &crt->valid_to);
     }
     if ((flags & MBEDTLS_X509_BADCERT_FUTURE) != 0) {
-        append_and(why, &first);
+        add_fault(subject, MBEDTLS_X509_BADCERT_FUTURE, "");
         append_time(why, "is not yet valid, but from", &crt->valid_from);
     }
-    if ((flags & MBEDTLS_X509_BADCERT_REVOKED) != 0) {
-        append_and(why, &first);
-        rpcrt__tls_append(why, "is revoked");
-    }
     if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) != 0) {
-        append_and(why, &first);
-        rpcrt__tls_append(why, "is signed by no authority in %s",
-                          verify->ca_file != NULL ? verify->ca_file
-                                                  : "ca_file");
+        add_fault(subject, MBEDTLS_X509_BADCERT_NOT_TRUSTED,
+                  "is signed by no authority in ");
+        rpcrt__tls_append(why, "%s", verify->ca_file);
+        if (!append_unfit_issuer(subject, crt->next)) {
+            (void)append_unfit_issuer(subject, &verify->certs->cas->list);
+        }
     }
     if ((flags & MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0) {
-        append_and(why, &first);
-        rpcrt__tls_append(why, "does not carry the %s %s",
-                          verify->by_ip ? "address" : "name",
+        add_fault(subject, MBEDTLS_X509_BADCERT_CN_MISMATCH, "does not carry");
+        rpcrt__tls_append(why, " the %s %s", verify->by_ip ? "address" : "name",
                           verify->name != NULL ? verify->name : "");
         append_names(why, crt);
     }
     if ((flags & weak) != 0) {
-        append_and(why, &first);
-        rpcrt__tls_append(why, "uses a key or hash that is too weak");
+        add_fault(subject, flags & weak, "uses a key or hash that is too weak");
     }
-    if ((flags & ~known) != 0) {
-        append_and(why, &first);
-        rpcrt__tls_append(why, "fails verification (flags 0x%lx)",
-                          (unsigned long)(flags & ~known));
+    flags &= ~subject->faults;
+    if (flags != 0) {
+        add_fault(subject, flags, "fails verification");
+        rpcrt__tls_append(why, " (flags 0x%lx)", (unsigned long)flags);
     }
 }
 
-int
-rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
-                     uint32_t *flags)
+static void
+check_revocation(struct subject *subject)
 {
-    struct rpcrt__tls_verify *verify = arg;
+    struct subject revoked = *subject;
 
-    if (!rpcrt__tls_serials_add(&verify->serials, crt)) {
-        return MBEDTLS_ERR_X509_ALLOC_FAILED;
+    revoked.crt = rpcrt__tls_find_revoked(subject->verify->certs, subject->crt);
+    if (revoked.crt == subject->crt) {
+        add_fault(subject, MBEDTLS_X509_BADCERT_REVOKED, "is revoked");
+    } else if (revoked.crt != NULL) {
+        revoked.depth++;
+        revoked.faults = 0;
+        add_fault(&revoked, MBEDTLS_X509_BADCERT_REVOKED, "is revoked");
+        subject->faults |= revoked.faults;
     }
-    if (depth == 0 && verify->by_ip &&
-        !has_ip(crt, verify->ip, verify->ip_size)) {
-        *flags |= MBEDTLS_X509_BADCERT_CN_MISMATCH;
+}
+
+#define HAS_PURPOSE(crt, oid)                                                  \
+    (mbedtls_x509_crt_check_extended_key_usage(crt, oid, sizeof(oid) - 1) == 0)
+
+static bool
+has_purpose(const mbedtls_x509_crt *crt, bool server)
+{
+    return server ? HAS_PURPOSE(crt, MBEDTLS_OID_SERVER_AUTH)
+                  : HAS_PURPOSE(crt, MBEDTLS_OID_CLIENT_AUTH);
+}
+
+bool
+rpcrt__tls_is_made_for(const mbedtls_x509_crt *crt, bool server)
+{
+    return has_purpose(crt, server) &&
+           mbedtls_x509_crt_check_key_usage(
+               crt, MBEDTLS_X509_KU_DIGITAL_SIGNATURE) == 0;
+}
+
+/* A CA's extended key usage limits the certificates below it. */
+static void
+check_usage(struct subject *subject)
+{
+    const mbedtls_x509_crt *crt = subject->crt;
+    bool server = subject->verify->server;
+    unsigned type = server ? MBEDTLS_X509_NS_CERT_TYPE_SSL_SERVER
+                           : MBEDTLS_X509_NS_CERT_TYPE_SSL_CLIENT;
+    bool fits;
+
+    if (subject->depth == 0) {
+        fits = rpcrt__tls_is_made_for(crt, server) &&
+               ((crt->ext_types & MBEDTLS_X509_EXT_NS_CERT_TYPE) == 0 ||
+                (crt->ns_cert_type & type) != 0);
+    } else {
+        fits = has_purpose(crt, server) ||
+               (server && (HAS_PURPOSE(crt, OID_MICROSOFT_SGC) ||
+                           HAS_PURPOSE(crt, OID_NETSCAPE_SGC)));
     }
-    if (rpcrt__tls_crl_has(verify->crl, crt)) {
-        *flags |= MBEDTLS_X509_BADCERT_REVOKED;
+    if (!fits) {
+        add_fault(subject, MBEDTLS_X509_BADCERT_EXT_KEY_USAGE, "is not made");
+        rpcrt__tls_append(subject->verify->why, " for a %s (key usage)",
+                          role_of(subject->verify));
     }
-    if (*flags != 0) {
-        append_subject(verify, crt, depth);
-        append_flags(verify, crt, *flags);
+}
+
+/* Like OpenSSL by default, we accept any policy, and fetch no revocation data. */
+static bool
+may_be_critical(const struct rpcrt__der *id)
+{
+    switch (rpcrt__der_oid(id)) {
+    case RPCRT__OID_KEY_USAGE:
+    case RPCRT__OID_ALT_NAMES:
+    case RPCRT__OID_BASIC_CONSTRAINTS:
+    case RPCRT__OID_NAME_CONSTRAINTS:
+    case RPCRT__OID_CRL_POINTS:
+    case RPCRT__OID_POLICIES:
+    case RPCRT__OID_POLICY_MAPPINGS:
+    case RPCRT__OID_POLICY_CONSTRAINTS:
+    case RPCRT__OID_EXTENDED_KEY_USAGE:
+    case RPCRT__OID_INHIBIT_ANY_POLICY:
+        return true;
+    default:
+        return RPCRT__DER_IS(id, MBEDTLS_OID_NS_CERT_TYPE) ||
+               RPCRT__DER_IS(id, OID_OCSP_NO_CHECK);
     }
-    return 0;
+}
+
+static void
+check_extensions(struct subject *subject)
+{
+    struct rpcrt__der list = subject->x509.extensions;
+    struct rpcrt__extension extension;
+
+    while (rpcrt__x509_take_extension(&list, &extension)) {
+        if (extension.id.tag != RPCRT__DER_OID ||
+            (extension.critical != NULL && !may_be_critical(&extension.id))) {
+            add_fault(subject, MBEDTLS_X509_BADCERT_OTHER, "has the");
+            rpcrt__tls_append_critical(subject->verify->why, &extension.id);
+            return;
+        }
+    }
+}
+
+static void
+describe_violation(struct subject *subject, const mbedtls_x509_crt *ca,
+                   const struct rpcrt__der *name, enum rpcrt__verdict verdict)
+{
+    char *why = subject->verify->why;
+    char text[SUBJECT_SIZE];
+
+    add_fault(subject, MBEDTLS_X509_BADCERT_OTHER,
+              "violates the name constraints of an authority");
+    append_label(why, ca->raw.p, ca->raw.len);
+    rpcrt__tls_append(
+        why, ": %s %s",
+        name_text(name, text)                ? text
+        : name->tag == RPCRT__NAME_DIRECTORY ? "a directory name or the subject"
+                                             : "a name",
+        verdict == RPCRT__NAME_EXCLUDED        ? "is excluded"
+        : verdict == RPCRT__NAME_NOT_PERMITTED ? "is not permitted"
+                                               : "can't be checked");
+}
+
+/* Check the constraints of all CAs above a certificate. They don't apply to a CA's certificate
+ * for its own new key (RFC 5280, 6.1.3). */
+static void
+check_constraints(struct subject *subject)
+{
+    const struct rpcrt__tls_verify *verify = subject->verify;
+    struct rpcrt__constraints_check check = {.certificate = &subject->x509,
+                                             .is_leaf = subject->depth == 0};
+
+    if (!check.is_leaf && rpcrt__tls_names_issuer(subject->crt, subject->crt)) {
+        return;
+    }
+    if (check.is_leaf && !verify->by_ip &&
+        (subject->faults & MBEDTLS_X509_BADCERT_CN_MISMATCH) == 0) {
+        check.host = verify->name;
+    }
+    for (unsigned i = subject->depth + 1; i < verify->n_path; i++) {
+        const mbedtls_x509_crt *ca = verify->path[i];
+        enum rpcrt__verdict verdict;
+        struct rpcrt__x509 x509;
+
+        rpcrt__x509_read(ca->raw.p, ca->raw.len, &x509);
+        verdict = rpcrt__constraints_check(&x509, &check);
+        if (verdict != RPCRT__NAME_ALLOWED) {
+            describe_violation(subject, ca, &check.name, verdict);
+            return;
+        }
+    }
+}
+
+/* -- the whole path -------------------------------------------------------- */
+
+uint32_t
+rpcrt__tls_verify_path(struct rpcrt__tls_verify *verify, uint32_t flags)
+{
+    if (verify->by_ip &&
+        !has_ip(verify->path[0], verify->ip, verify->ip_size)) {
+        verify->flags[0] |= MBEDTLS_X509_BADCERT_CN_MISMATCH;
+    }
+    for (unsigned depth = verify->n_path; depth-- > 0;) {
+        struct subject subject = {
+            .verify = verify, .depth = depth, .crt = verify->path[depth]};
+
+        rpcrt__x509_read(subject.crt->raw.p, subject.crt->raw.len,
+                         &subject.x509);
+        check_usage(&subject);
+        describe_flags(&subject, verify->flags[depth]);
+        check_extensions(&subject);
+        /* Anyone can make up an untrusted chain with thousands of constraints. */
+        if ((flags & MBEDTLS_X509_BADCERT_NOT_TRUSTED) == 0) {
+            check_constraints(&subject);
+        }
+        check_revocation(&subject);
+        flags |= subject.faults;
+    }
+    return flags;
 }
 
 void
 rpcrt__tls_verify_usage(struct rpcrt__tls_verify *verify, uint32_t flags)
 {
-    const uint32_t usage = MBEDTLS_X509_BADCERT_KEY_USAGE |
-                           MBEDTLS_X509_BADCERT_EXT_KEY_USAGE |
-                           MBEDTLS_X509_BADCERT_NS_CERT_TYPE;
     const uint32_t none =
         MBEDTLS_X509_BADCERT_MISSING | MBEDTLS_X509_BADCERT_SKIP_VERIFY;
-    const char *role = verify->server ? "server" : "client";
-    const char *comma = verify->why[0] != '\0' ? "; " : "";
 
-    if (flags == UINT32_MAX || (flags & ~none) == 0) {
-        return; /* there was nothing to check */
+    if (verify->why[0] != '\0' || flags == UINT32_MAX || (flags & ~none) == 0) {
+        return;
     }
-    if ((flags & usage) != 0) {
-        rpcrt__tls_append(verify->why,
-                          "%sthe %s's certificate is not made for a %s", comma,
-                          role, role);
-    } else if (verify->why[0] == '\0') {
-        rpcrt__tls_append(verify->why,
-                          "the %s's certificate fails verification "
-                          "(flags 0x%lx)",
-                          role, (unsigned long)flags);
+    rpcrt__tls_append(verify->why, "the %s's certificate ", role_of(verify));
+    if ((flags & MBEDTLS_X509_BADCERT_BAD_KEY) != 0) {
+        rpcrt__tls_append(verify->why, "uses a curve that is not supported");
+    } else {
+        rpcrt__tls_append(verify->why, "fails verification (flags 0x%lx)",
+                          (unsigned long)flags);
     }
 }

@@ -143,7 +143,7 @@ Test(tls_identity, key_that_everybody_may_read, .timeout = 60)
 
 Test(tls_identity, certificate_that_makes_no_sense, .timeout = 60)
 {
-    ca_refused("test/broken.pem", ": 1 of its certificates can't be read");
+    ca_refused("test/broken.pem", ": certificate 2 can't be read: ");
 }
 
 Test(tls_identity, certificate_for_the_other_role, .timeout = 60)

@@ -95,8 +95,9 @@ Test(tls_peers, certificate_for_the_other_role_is_refused, .timeout = 60)
 
     (void)snprintf(arguments, sizeof arguments, "-cert '%s' -key '%s'",
                    tls_cert("server.pem"), tls_cert("server.key"));
-    openssl_client_refused(arguments, "alert unsupported certificate",
-                           "the client's certificate is not made for a client");
+    openssl_client_refused(
+        arguments, "alert unsupported certificate",
+        "the client's certificate (kvd) is not made for a client");
 }
 
 /* -- OpenSSL as server ----------------------------------------------------- */
@@ -142,8 +143,9 @@ Test(tls_peers, server_of_tls_1_3_only_is_refused, .timeout = 60)
 
 Test(tls_peers, server_with_a_client_certificate_is_refused, .timeout = 60)
 {
-    openssl_server_refuses("client", "",
-                           "the server's certificate is not made for a server");
+    openssl_server_refuses(
+        "client", "",
+        "the server's certificate (dev-client) is not made for a server");
 }
 
 Test(tls_peers, server_that_requires_a_certificate_is_understood, .timeout = 60)

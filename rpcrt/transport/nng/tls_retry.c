@@ -1,0 +1,222 @@
+/*
+ * Reading a peer's Certificate message a second time.
+ *
+ * mbedTLS refuses to parse a certificate with a critical extension that it doesn't know, such as
+ * name constraints, and its handshake has no hook for them. So if that step fails for an
+ * extension, we drop its alert, clear the "critical" flags in the message, and repeat the step.
+ * The verify callback then restores the original bytes, before it verifies the chain again and
+ * before TLS 1.3 adds the message to the transcript. TLS 1.2 has done that in the first attempt.
+ *
+ * Only handshakes that would otherwise fail take this path. If a later mbedTLS works differently,
+ * they fail again: neither a signature nor the transcript matches the changed bytes.
+ */
+#define MBEDTLS_ALLOW_PRIVATE_ACCESS
+#include "transport/nng/tls_inside.h"
+
+#include "core/alloc.h"
+#include "transport/nng/chain_message.h"
+
+#include <string.h>
+
+bool
+rpcrt__tls_restore_chain(struct rpcrt__tls_verify *verify,
+                         mbedtls_x509_crt *crt)
+{
+    struct rpcrt__tls_retry *retry = verify->retry;
+    struct rpcrt__chain_reader reader;
+
+    if (retry == NULL) {
+        return false;
+    }
+    /* The chain lacks those entries whose signature algorithm mbedTLS doesn't know. */
+    reader = rpcrt__chain_reader_new(retry->message, retry->size);
+    while (crt != NULL && rpcrt__chain_reader_next(&reader)) {
+        if (crt->raw.len <= reader.der_size &&
+            memcmp(crt->raw.p, reader.der, crt->raw.len) == 0) {
+            memcpy(crt->raw.p, retry->original + (reader.der - retry->message),
+                   crt->raw.len);
+            crt = crt->next;
+        }
+    }
+    memcpy(retry->message, retry->original, retry->size);
+    verify->retry = NULL;
+    return true;
+}
+
+/* -- holding back the alert ------------------------------------------------ */
+
+/* A filter between mbedTLS and the connection's own functions. */
+struct filter {
+    mbedtls_ssl_send_t *send;
+    mbedtls_ssl_recv_t *recv;
+    void *arg;
+    size_t n_earlier; /* bytes of earlier steps that mbedTLS has yet to send */
+    unsigned char alert[128];
+    size_t alert_size;
+};
+
+static int
+filter_send(void *arg, const unsigned char *bytes, size_t size)
+{
+    struct filter *filter = arg;
+    int rc;
+
+    if (filter->n_earlier > 0) {
+        rc = filter->send(filter->arg, bytes, size);
+        filter->n_earlier -= rc > 0 ? (size_t)rc : 0;
+        return rc;
+    }
+    if (size > sizeof filter->alert - filter->alert_size) {
+        return MBEDTLS_ERR_SSL_INTERNAL_ERROR;
+    }
+    memcpy(filter->alert + filter->alert_size, bytes, size);
+    filter->alert_size += size;
+    return (int)size;
+}
+
+static int
+filter_recv(void *arg, unsigned char *bytes, size_t size)
+{
+    struct filter *filter = arg;
+
+    return filter->recv(filter->arg, bytes, size);
+}
+
+/* -- the step -------------------------------------------------------------- */
+
+static bool
+has_message(const mbedtls_ssl_context *ssl)
+{
+    return ssl->in_msgtype == MBEDTLS_SSL_MSG_HANDSHAKE &&
+           ssl->in_msglen >= RPCRT__HANDSHAKE_HEADER_SIZE &&
+           ssl->in_hslen >= RPCRT__HANDSHAKE_HEADER_SIZE &&
+           ssl->in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE;
+}
+
+static bool
+is_extension_error(int rc)
+{
+    /* Before version 4, the lowest seven bits hold a second, low-level code. */
+    int high = -(-rc & 0xff80);
+
+    return high == MBEDTLS_ERR_X509_INVALID_EXTENSIONS ||
+           high == MBEDTLS_ERR_X509_FEATURE_UNAVAILABLE;
+}
+
+static int
+step_again(struct rpcrt__tls_verify *verify, mbedtls_ssl_context *ssl)
+{
+    uint8_t *original = rpcrt__alloc(ssl->in_hslen);
+    struct rpcrt__tls_retry retry = {ssl->in_msg, original, ssl->in_hslen};
+    int rc;
+
+    if (original == NULL) {
+        return MBEDTLS_ERR_SSL_ALLOC_FAILED;
+    }
+    memcpy(original, retry.message, retry.size);
+    rpcrt__chain_clear_critical(retry.message, retry.size);
+    verify->retry = &retry;
+    ssl->keep_current_message = 1;
+    rc = mbedtls_ssl_handshake_step(ssl);
+    if (rc == 0 && verify->retry != NULL) { /* nothing was verified */
+        rc = MBEDTLS_ERR_SSL_INTERNAL_ERROR;
+    }
+    verify->retry = NULL;
+    rpcrt__free(original);
+    return rc;
+}
+
+/* Run the step that reads the peer's certificates. It writes nothing new but an alert. */
+static int
+certificate_step(struct rpcrt__tls_verify *verify, mbedtls_ssl_context *ssl)
+{
+    struct filter filter = {.send = ssl->f_send,
+                            .recv = ssl->f_recv,
+                            .arg = ssl->p_bio,
+                            .n_earlier = ssl->out_left};
+    unsigned char record_number[sizeof ssl->cur_out_ctr];
+    int record_type = ssl->out_msgtype;
+    int rc;
+
+    memcpy(record_number, ssl->cur_out_ctr, sizeof record_number);
+    mbedtls_ssl_set_bio(ssl, &filter, filter_send, filter_recv, NULL);
+    rc = mbedtls_ssl_handshake_step(ssl);
+    mbedtls_ssl_set_bio(ssl, filter.arg, filter.send, filter.recv, NULL);
+    if (is_extension_error(rc) && has_message(ssl) &&
+        ssl->in_hslen <= ssl->in_msglen) {
+        /* The alert never leaves this process, so its record number can be used again. */
+        memcpy(ssl->cur_out_ctr, record_number, sizeof record_number);
+        ssl->out_msgtype = record_type;
+        return step_again(verify, ssl);
+    }
+    if (filter.alert_size > 0) {
+        (void)filter.send(filter.arg, filter.alert, filter.alert_size);
+    }
+    return rc;
+}
+
+/* Name the certificate whose parsing has failed with `rc`, if there is one. */
+static void
+explain_unreadable(struct rpcrt__tls_verify *verify,
+                   const mbedtls_ssl_context *ssl, int rc)
+{
+    struct rpcrt__chain_reader reader =
+        rpcrt__chain_reader_new(ssl->in_msg, ssl->in_hslen);
+
+    for (unsigned n = 1;
+         verify->why[0] == '\0' && rpcrt__chain_reader_next(&reader); n++) {
+        mbedtls_x509_crt crt;
+
+        mbedtls_x509_crt_init(&crt);
+        if (rpcrt__tls_parse_certificate(&crt, reader.der, reader.der_size) ==
+            rc) {
+            rpcrt__tls_append(verify->why, "the %s's certificate %u",
+                              verify->server ? "server" : "client", n);
+            rpcrt__tls_append_unreadable(verify->why, reader.der,
+                                         reader.der_size, rc);
+        }
+        mbedtls_x509_crt_free(&crt);
+    }
+}
+
+/* Explain a failure that mbedTLS reports without calling the verify callback. */
+static void
+explain(struct rpcrt__tls_verify *verify, const mbedtls_ssl_context *ssl,
+        int rc)
+{
+    const char *peer = verify->server ? "server" : "client";
+
+    if (ssl->in_hslen > MBEDTLS_SSL_IN_CONTENT_LEN) {
+        rpcrt__tls_append(verify->why,
+                          "the %s's certificate chain is too large: it takes "
+                          "%zu bytes, and mbedTLS accepts at most %u",
+                          peer, ssl->in_hslen,
+                          (unsigned)MBEDTLS_SSL_IN_CONTENT_LEN);
+    } else if (rc == MBEDTLS_ERR_X509_FATAL_ERROR) {
+        rpcrt__tls_append(verify->why,
+                          "the %s's certificate chain has more than %u "
+                          "intermediate authorities, the limit of mbedTLS",
+                          peer, (unsigned)MBEDTLS_X509_MAX_INTERMEDIATE_CA);
+    } else if (ssl->in_hslen <= ssl->in_msglen) {
+        explain_unreadable(verify, ssl, rc);
+    }
+}
+
+int
+rpcrt__tls_verify_step(struct rpcrt__tls_verify *verify,
+                       mbedtls_ssl_context *ssl)
+{
+    int reads_chain = verify->server ? MBEDTLS_SSL_SERVER_CERTIFICATE
+                                     : MBEDTLS_SSL_CLIENT_CERTIFICATE;
+    int rc;
+
+    verify->profile = ssl->conf->cert_profile;
+    rc = ssl->state == reads_chain ? certificate_step(verify, ssl)
+                                   : mbedtls_ssl_handshake_step(ssl);
+    if (rc != 0 && rc != MBEDTLS_ERR_SSL_WANT_READ &&
+        rc != MBEDTLS_ERR_SSL_WANT_WRITE && verify->why[0] == '\0' &&
+        has_message(ssl)) {
+        explain(verify, ssl, rc);
+    }
+    return rc;
+}
