@@ -4,6 +4,7 @@
  */
 #include "rpcrt/certificates/judges.h"
 
+#include "support/matrix.h"
 #include <criterion/criterion.h>
 #include <criterion/options.h>
 #include <mbedtls/version.h>
@@ -12,6 +13,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+struct column {
+    const char *name;
+    const char *library; /* the key of a row that overrides its verdict */
+    enum transport transport;
+};
+
+static const struct column oracle = {.name = "oracle", .library = "oracle"};
+static const struct column https = {"https", "openssl", HTTP};
+static const struct column native_mbedtls = {"mbedtls", "mbedtls", NATIVE};
+static const struct column native_openssl = {"openssl", "openssl", NATIVE};
 
 static bool
 matches(const char *text, const char *pattern)
@@ -59,13 +71,8 @@ find_fault(struct pki *pki, const struct outcome *outcome, const char *verdict,
     char *names;
     const char *pattern;
 
-    if (strcmp(verdict, "ok") == 0 || strcmp(verdict, "resumed") == 0) {
-        if (!outcome->accepted) {
-            return "rejected";
-        }
-        return is_oracle || outcome->resumed || strcmp(verdict, "ok") == 0
-                   ? NULL
-                   : "not resumed";
+    if (strcmp(verdict, "ok") == 0) {
+        return outcome->accepted ? NULL : "rejected";
     }
     (void)snprintf(copy, sizeof copy, "%s", verdict);
     names = strsep(&cause, ":");
@@ -100,30 +107,50 @@ expected(const struct row *row, const char *library)
     return verdict != NULL ? verdict : row->verdict;
 }
 
-static void
-check_column(struct pki *pki, const char *column, const char *library,
-             enum transport transport)
+/* Return whether an end judges a row in this run. Unless the row names one,
+ * MATRIX=once chooses one of the two. */
+static bool
+is_judge(const struct row *row, bool as_client)
 {
-    const char *verdict = expected(pki->row, library);
-    bool is_oracle = strcmp(library, "oracle") == 0;
+    return row_get(row, "", "judge") != NULL
+               ? row_is(row, "judge", as_client ? "client" : "server")
+               : matrix_has(row->name, as_client, 2);
+}
 
-    for (int as_client = 0; as_client < 2; as_client++) {
-        struct outcome outcome;
-        const char *fault;
+static void
+check_cell(struct pki *pki, const struct column *column, bool as_client)
+{
+    const struct row *row = pki->row;
+    const char *verdict = expected(row, column->library);
+    const char *resumes = row_get(row, "", "resumes");
+    bool is_oracle = column == &oracle;
+    struct outcome outcome = is_oracle ? ask_oracle(pki, as_client)
+                             : as_client
+                                 ? judge_as_client(pki, column->transport)
+                                 : judge_as_server(pki, column->transport);
+    const char *fault = find_fault(pki, &outcome, verdict, is_oracle);
+    char cell[32];
 
-        if (row_is(pki->row, "judge", as_client ? "server" : "client")) {
-            continue;
-        }
-        outcome = is_oracle   ? ask_oracle(pki, as_client)
-                  : as_client ? judge_as_client(pki, transport)
-                              : judge_as_server(pki, transport);
-        fault = find_fault(pki, &outcome, verdict, is_oracle);
-        cr_expect_null(fault, "%s/%s: %s %s: expected %s, but %s: %s",
-                       pki->row->section, pki->row->name, column,
-                       as_client ? "client" : "server", verdict, fault,
-                       outcome.message);
-        cr_log_info("%s %s: %s", column, as_client ? "client" : "server",
-                    outcome.accepted ? "accepted" : outcome.message);
+    (void)snprintf(cell, sizeof cell, "%s-%s", column->name,
+                   as_client ? "client" : "server");
+    if (fault == NULL && resumes != NULL &&
+        outcome.resumed != (strstr(resumes, cell) != NULL)) {
+        fault = outcome.resumed ? "resumed" : "not resumed";
+    }
+    cr_expect_null(fault, "%s/%s: %s: expected %s, but %s: %s", row->section,
+                   row->name, cell, verdict, fault, outcome.message);
+    cr_log_info("%s: %s", cell,
+                outcome.accepted ? "accepted" : outcome.message);
+}
+
+static void
+check_column(struct pki *pki, const struct column *column)
+{
+    if (is_judge(pki->row, true)) {
+        check_cell(pki, column, true);
+    }
+    if (is_judge(pki->row, false)) {
+        check_cell(pki, column, false);
     }
 }
 
@@ -138,9 +165,11 @@ check_row(void)
         row++;
     }
     PKI(pki, row);
-    check_column(&pki, "openssl verify", "oracle", NATIVE);
-    check_column(&pki, "tls+tcp:// mbedTLS", "mbedtls", NATIVE);
-    check_column(&pki, "https://", "openssl", HTTP);
+    check_column(&pki, &oracle);
+    check_column(&pki, &https);
+    check_column(&pki, &native_mbedtls);
+    cr_assert_eq(rpcrt_tls_use_openssl(), RPCRT_OK, "%s", rpcrt_last_error());
+    check_column(&pki, &native_openssl);
 }
 
 /* -- one test for each row ------------------------------------------------- */
