@@ -40,7 +40,8 @@ struct common_daemon {
     uint64_t client_calls;      /* of one address at once; 0: no limit */
     struct common_slow slow;
     uint64_t drain_ms;
-    uint64_t queue_ms; /* see common_daemon_waiting_options() */
+    uint64_t connection_age_ms; /* 0: no limit */
+    uint64_t queue_ms;          /* see common_daemon_waiting_options() */
     bool no_reflection;
     const char *mcp; /* tools for AI clients: "read" or "all"; NULL: none */
     bool strict;     /* see strict.h */
@@ -145,6 +146,11 @@ struct common_daemon {
             "Accept up to N connections (1024). When full, close an idle\n"    \
             "one to accept a new one.",                                        \
             &(daemon)->connections, 1, 16384),                                 \
+        COMMON_NUMBER_FLAG(                                                    \
+            "connection-age-ms",                                               \
+            "Ask clients to reconnect after about N ms (0: never). Their\n"    \
+            "running calls get --drain-ms to finish.",                         \
+            &(daemon)->connection_age_ms, 0, UINT32_MAX),                      \
         COMMON_NUMBER_FLAG(                                                    \
             "client-calls",                                                    \
             "Allow up to N concurrent calls per client address (0: no\n"       \

@@ -253,6 +253,22 @@ Test(daemons, reload_their_revocation_list_on_sighup)
     daemon_folder_remove(folder);
 }
 
+Test(daemons, ask_clients_to_reconnect_at_the_connection_age)
+{
+    struct rpcrt_endpoint_stats endpoint = {.connects = 0};
+    struct rpcrt_channel_stats stats;
+    struct daemon daemon;
+
+    DAEMON_FOLDER(folder);
+    CHANNEL_OF(channel, start(&daemon, folder, "--connection-age-ms=20"));
+    while (endpoint.connects < 2) {
+        expect_serving(channel, "");
+        bed_sleep_ms(5);
+        cr_assert_eq(rpcrt_channel_get_stats(channel, &stats, &endpoint, 1), 1);
+    }
+    cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
+}
+
 Test(daemons, ask_for_certificates_before_telling_anything)
 {
     struct rpcrt_tls server;
