@@ -30,7 +30,8 @@ Test(rpcctl_words, have_the_address_before_or_behind_the_command, .timeout = 60)
     EXPECT_IN(desk.result.err, "'ipc://other': expected JSON");
 }
 
-Test(rpcctl_words, may_name_a_list_of_servers_with_tls, .timeout = 60)
+static void
+check_list_with_tls(void)
 {
     char text[400];
     char path[160];
@@ -45,6 +46,17 @@ Test(rpcctl_words, may_name_a_list_of_servers_with_tls, .timeout = 60)
     EXPECT_EXIT(&desk, 64 + RPCRT_UNAVAILABLE,
                 RPCCTL_BARE(&desk, list, "health"));
     EXPECT_IN(desk.result.err, "--tls-cert FILE and --tls-key FILE are");
+}
+
+Test(rpcctl_words, may_name_a_list_of_servers_with_tls, .timeout = 60)
+{
+    check_list_with_tls();
+}
+
+Test(rpcctl_words, may_name_a_list_of_https_servers, .timeout = 60)
+{
+    cr_assert_eq(setenv("BED_HTTP", "http", 1), 0); /* with TLS: https:// */
+    check_list_with_tls();
 }
 
 Test(rpcctl_words, ask_for_help_in_any_way, .timeout = 60)
