@@ -2,7 +2,7 @@
  * The certificates of a channel. Each transport that an address of it may need
  * them for reads the files for itself.
  */
-#include "client/endpoint.h"
+#include "client/connection.h"
 
 #include "core/alloc.h"
 #include "core/thread.h"
@@ -34,6 +34,9 @@ rpcrt__channel_certify(struct rpcrt_channel *channel,
         !keep_name(tls->server_name, &channel->tls.server_name)) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "channel %s: no memory", channel->address);
+    }
+    if (tls->ca_file == NULL) {
+        rpcrt__file_watch_init(&channel->system_cas, channel->tls.ca_file);
     }
     for (unsigned i = 0; i < n && code == RPCRT_OK; i++) {
         struct rpcrt__identity *identity = &channel->identities[i];
@@ -87,7 +90,7 @@ rpcrt__channel_free_certificates(struct rpcrt_channel *channel)
     rpcrt__free((void *)(uintptr_t)channel->tls.server_name);
 }
 
-/* -- anew ------------------------------------------------------------------ */
+/* -- reloading ------------------------------------------------------------- */
 
 static enum rpcrt_code
 reread(const struct rpcrt_channel *channel,
@@ -110,9 +113,6 @@ read_anew(struct rpcrt_channel *channel, bool use)
     enum rpcrt_code code = RPCRT_OK;
     struct rpcrt__error error;
 
-    if (rpcrt__fork_check() != RPCRT_OK) {
-        return RPCRT_FAILED_PRECONDITION;
-    }
     for (unsigned i = 0; i < RPCRT__TRANSPORTS && code == RPCRT_OK; i++) {
         const struct rpcrt__identity *identity = &channel->identities[i];
 
@@ -132,32 +132,85 @@ read_anew(struct rpcrt_channel *channel, bool use)
     return code == RPCRT_OK ? code : rpcrt__last_error_set(&error);
 }
 
-/* Endpoints that failed with the old files need not wait for their next try. */
+/* Drop the connections to servers that the current lists revoke. [locked] */
+static void
+drop_revoked(struct rpcrt_channel *channel)
+{
+    RPCRT__EACH(struct rpcrt__connection, connection, node,
+                &channel->connections)
+    {
+        rpcrt__connection_check_revoked(connection);
+    }
+    for (size_t i = 0; i < channel->n_endpoints; i++) {
+        struct rpcrt__connection *dialing = channel->endpoints[i]->dialing;
+
+        /* A connection that is still in its handshake checks itself afterwards. */
+        if (dialing != NULL && dialing->state != RPCRT__CONNECTION_DIALING) {
+            rpcrt__connection_check_revoked(dialing);
+        }
+    }
+}
+
+/* Endpoints that failed with the old files need not wait for their next try. [locked] */
 static void
 dial_soon(struct rpcrt_channel *channel)
 {
-    pthread_mutex_lock(&channel->lock);
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         channel->endpoints[i]->n_failures = 0;
         channel->endpoints[i]->retry_ns = 0;
     }
     rpcrt__channel_wake(channel, rpcrt__now_ns());
-    pthread_mutex_unlock(&channel->lock);
+}
+
+/* [reloading] */
+static enum rpcrt_code
+reload(struct rpcrt_channel *channel)
+{
+    enum rpcrt_code code = read_anew(channel, true);
+
+    if (code == RPCRT_OK) {
+        pthread_mutex_lock(&channel->lock);
+        if (!channel->closing) {
+            drop_revoked(channel);
+            dial_soon(channel);
+        }
+        pthread_mutex_unlock(&channel->lock);
+    }
+    return code;
 }
 
 enum rpcrt_code
 rpcrt_channel_reload_tls(struct rpcrt_channel *channel)
 {
-    enum rpcrt_code code = read_anew(channel, true);
+    enum rpcrt_code code;
 
-    if (code == RPCRT_OK) {
-        dial_soon(channel);
+    if (rpcrt__fork_check() != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
     }
+    pthread_mutex_lock(&channel->reloading);
+    code = reload(channel);
+    pthread_mutex_unlock(&channel->reloading);
     return code;
 }
 
 enum rpcrt_code
 rpcrt_channel_check_tls(struct rpcrt_channel *channel)
 {
-    return read_anew(channel, false);
+    return rpcrt__fork_check() == RPCRT_OK ? read_anew(channel, false)
+                                           : RPCRT_FAILED_PRECONDITION;
+}
+
+/* Other endpoints wait for the reload, as they would fail with the old CAs. */
+void
+rpcrt__channel_follow_system_cas(struct rpcrt_channel *channel)
+{
+    if (channel->system_cas.path == NULL) {
+        return;
+    }
+    pthread_mutex_lock(&channel->reloading);
+    if (rpcrt__file_watch_is_due(&channel->system_cas) &&
+        reload(channel) != RPCRT_OK) {
+        rpcrt__file_watch_failed(&channel->system_cas);
+    }
+    pthread_mutex_unlock(&channel->reloading);
 }

@@ -170,6 +170,7 @@ static bool
 init_sync(struct rpcrt_channel *channel)
 {
     return pthread_mutex_init(&channel->lock, NULL) == 0 &&
+           pthread_mutex_init(&channel->reloading, NULL) == 0 &&
            rpcrt__cond_init(&channel->delivered);
 }
 
@@ -448,6 +449,7 @@ rpcrt__channel_unref(struct rpcrt_channel *channel)
 {
     if (atomic_fetch_sub(&channel->refs, 1) == 1) {
         (void)pthread_cond_destroy(&channel->delivered);
+        (void)pthread_mutex_destroy(&channel->reloading);
         (void)pthread_mutex_destroy(&channel->lock);
         free_memory(channel);
     }

@@ -15,6 +15,7 @@
 #include "core/error.h"
 #include "core/list.h"
 #include "core/timer.h"
+#include "transport/file_watch.h"
 
 #include <pthread.h>
 #include <rpcrt/channel.h>
@@ -70,6 +71,8 @@ struct rpcrt_channel {
     struct rpcrt_channel_options options; /* every default filled in */
     struct rpcrt_tls tls;                 /* names of files, and a server's */
     struct rpcrt__identity identities[RPCRT__TRANSPORTS];
+    pthread_mutex_t reloading; /* held while files are read; before `lock` */
+    struct rpcrt__file_watch system_cas; /* without a ca_file; [reloading] */
     struct rpcrt__client_chain chain;
     const struct rpcrt_json_hooks *json_hooks; /* NULL: none */
     struct rpcrt__config *config;              /* NULL: none */
@@ -200,6 +203,10 @@ enum rpcrt_code rpcrt__channel_certify(struct rpcrt_channel *channel,
                                        const struct rpcrt_tls *tls,
                                        struct rpcrt__error *ret_error);
 void rpcrt__channel_free_certificates(struct rpcrt_channel *channel);
+
+/* Reload the certificates if the channel trusts the system's CAs and their file has changed.
+ * May block; without the lock. */
+void rpcrt__channel_follow_system_cas(struct rpcrt_channel *channel);
 
 bool rpcrt__channel_has_certificates(const struct rpcrt_channel *channel);
 

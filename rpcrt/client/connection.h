@@ -116,6 +116,10 @@ void rpcrt__connection_kill(struct rpcrt__connection *connection,
                             const struct rpcrt__error *why,
                             struct rpcrt__delivery *delivery);
 
+/* Kill a connection that has been dialed if the channel's current lists revoke its server's
+ * chain. */
+void rpcrt__connection_check_revoked(struct rpcrt__connection *connection);
+
 /* When a ping is due if the server says nothing until then. */
 uint64_t rpcrt__connection_ping_ns(const struct rpcrt__connection *connection,
                                    uint64_t now_ns);

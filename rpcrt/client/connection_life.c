@@ -312,9 +312,12 @@ rpcrt__connection_open(struct rpcrt__connection *connection,
 {
     struct rpcrt_channel *channel = connection->channel;
     const char *address = connection->endpoint->address;
-    enum rpcrt_code code =
-        connection->transport->dial(connection->link, ret_error);
+    enum rpcrt_code code;
 
+    if (rpcrt__address_is_tls(address)) {
+        rpcrt__channel_follow_system_cas(channel);
+    }
+    code = connection->transport->dial(connection->link, ret_error);
     if (code != RPCRT_OK &&
         strstr(ret_error->text, RPCRT__NO_HANDSHAKE) != NULL) {
         return rpcrt__error_set(
@@ -325,6 +328,8 @@ rpcrt__connection_open(struct rpcrt__connection *connection,
         return code;
     }
     pthread_mutex_lock(&channel->lock);
+    /* The handshake may have used the lists from before a reload. */
+    rpcrt__connection_check_revoked(connection);
     if (connection->state == RPCRT__CONNECTION_DIALING) {
         connection->state = RPCRT__CONNECTION_HELLO;
         connection->heard_ns = rpcrt__now_ns();
@@ -385,4 +390,22 @@ rpcrt__connection_kill(struct rpcrt__connection *connection,
     connection->transport->cut(connection->link);
     pthread_cond_signal(&connection->settled);
     rpcrt__channel_lost(channel, connection);
+}
+
+void
+rpcrt__connection_check_revoked(struct rpcrt__connection *connection)
+{
+    static const struct rpcrt__error why = {RPCRT_UNAVAILABLE,
+                                            RPCRT__REVOKED("server")};
+    struct rpcrt_channel *channel = connection->channel;
+    struct rpcrt__delivery delivery;
+
+    RPCRT__HOLDS(&channel->lock);
+    if (channel->tls.crl_file != NULL &&
+        connection->transport->is_revoked(connection->link)) {
+        rpcrt__delivery_init(&delivery);
+        connection->error = why; /* matters more than an earlier goaway */
+        rpcrt__connection_kill(connection, &why, &delivery);
+        rpcrt__channel_deliver_later(channel, &delivery);
+    }
 }

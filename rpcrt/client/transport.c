@@ -63,6 +63,7 @@ static const struct rpcrt__client_transport native = {
     .wake = rpcrt__client_link_wake,
     .cut = rpcrt__client_link_cut,
     .moved = rpcrt__client_link_moved,
+    .is_revoked = rpcrt__client_link_is_revoked,
     .free = rpcrt__client_link_free};
 
 /* -- HTTP's ---------------------------------------------------------------- */

@@ -22,7 +22,7 @@ rpcrt__certificate_new(const struct rpcrt__peer_info *info)
     size_t size = info->certificate_size;
     size_t name_size = info->name != NULL ? strlen(info->name) + 1 : 0;
     struct rpcrt__certificate *made =
-        rpcrt__calloc(1, sizeof *made + size + name_size);
+        rpcrt__calloc(1, sizeof *made + size + name_size + info->serials.size);
 
     if (made != NULL) {
         made->size = size;
@@ -30,6 +30,13 @@ rpcrt__certificate_new(const struct rpcrt__peer_info *info)
         if (info->name != NULL) {
             made->name = memcpy(made->der + size, info->name, name_size);
         }
+        if (info->serials.size > 0) {
+            made->serials.bytes =
+                memcpy(made->der + size + name_size, info->serials.bytes,
+                       info->serials.size);
+            made->serials.size = info->serials.size;
+        }
+        made->identity = info->identity;
     }
     return made;
 }

@@ -8,6 +8,8 @@
 
 struct rpcrt__certificate {
     const char *name; /* the common name, in the same block; or NULL */
+    struct rpcrt__serials serials; /* of its chain, in the same block */
+    void *identity; /* the listener's, which verified the chain */
     size_t size;
     uint8_t der[];
 };

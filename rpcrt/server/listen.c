@@ -7,6 +7,7 @@
 #include "core/lock.h"
 #include "core/thread.h"
 #include "server/localhost.h"
+#include "server/session.h"
 #include "text/scheme.h"
 #include "transport/sockets.h"
 #include <string.h>
@@ -130,6 +131,7 @@ read_anew(struct rpcrt_server *server, bool use)
     }
     if (use) {
         watch_crls(server);
+        rpcrt__sessions_check_revoked(server);
     }
     return RPCRT_OK;
 }

@@ -33,6 +33,8 @@ struct rpcrt__tls_engine {
     void (*context_free)(void *context);
     void (*context_renew)(void *context, void *fresh);
     int64_t (*context_crl_ends_s)(void *context);
+    bool (*context_revokes)(void *context,
+                            const struct rpcrt__serials *serials);
 
     /* Begin a connection, which one thread at a time may use. A server passes no `server_name`.
      * The stream outlives the connection. Returns NULL without memory. */
@@ -54,6 +56,8 @@ struct rpcrt__tls_engine {
      * if it has none. Returns false without memory. */
     bool (*peer)(void *conn, uint8_t **ret_der, size_t *ret_der_size,
                  char *ret_name, size_t name_size);
+    /* Return the serials of the peer's chain, which are valid until the next send() or recv(). */
+    struct rpcrt__serials (*serials)(void *conn);
 };
 
 #endif

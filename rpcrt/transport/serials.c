@@ -1,10 +1,10 @@
 #include "transport/serials.h"
 
 #include "core/alloc.h"
+#include "transport/der.h"
 #include <string.h>
 
 #define TAG_INTEGER 0x02u
-#define TAG_SEQUENCE 0x30u
 /* TLS allows certificates of up to 16 MiB, so a length has at most three bytes. */
 #define LENGTH_BYTES_MAX 3u
 
@@ -38,54 +38,22 @@ rpcrt__serials_add(struct rpcrt__serials *serials,
     return true;
 }
 
-/* Take an element with this tag off `rest`. Returns its contents, or NULL. */
-static const uint8_t *
-take_element(struct rpcrt__serials *rest, unsigned tag, size_t *ret_size)
-{
-    size_t head = 2;
-    size_t size;
-
-    if (rest->size < head || rest->bytes[0] != tag) {
-        return NULL;
-    }
-    size = rest->bytes[1];
-    if (size >= 0x80) {
-        head += size - 0x80;
-        if (head > 2 + LENGTH_BYTES_MAX || head > rest->size) {
-            return NULL;
-        }
-        size = 0;
-        for (size_t i = 2; i < head; i++) {
-            size = size << 8 | rest->bytes[i];
-        }
-    }
-    if (size > rest->size - head) {
-        return NULL;
-    }
-    rest->bytes += head + size;
-    rest->size -= head + size;
-    *ret_size = size;
-    return rest->bytes - size;
-}
-
 bool
 rpcrt__serials_take(struct rpcrt__serials *rest,
                     struct rpcrt__serial *ret_serial)
 {
-    struct rpcrt__serials after = *rest;
-    size_t size;
+    struct rpcrt__der after = {.at = rest->bytes, .size = rest->size};
+    struct rpcrt__der issuer = rpcrt__der_take(&after);
+    size_t issuer_size = rest->size - after.size;
+    struct rpcrt__der number = rpcrt__der_take(&after);
 
-    if (take_element(&after, TAG_SEQUENCE, &size) == NULL) {
+    if (issuer.tag != RPCRT__DER_SEQUENCE || number.tag != TAG_INTEGER) {
         return false;
     }
-    ret_serial->issuer = rest->bytes;
-    ret_serial->issuer_size = rest->size - after.size;
-    ret_serial->number =
-        take_element(&after, TAG_INTEGER, &ret_serial->number_size);
-    if (ret_serial->number == NULL) {
-        return false;
-    }
-    *rest = after;
+    *ret_serial = (struct rpcrt__serial){rest->bytes, issuer_size, number.at,
+                                         number.size};
+    rest->bytes += rest->size - after.size;
+    rest->size = after.size;
     return true;
 }
 

@@ -152,6 +152,8 @@ start(struct common_actors *actors, const struct common_actors_options *options,
       struct common_error *ret_error)
 {
     static const char *const open[] = {"/rpcrt.actor.v1.Node/", NULL};
+    const struct rpcrt_server_options server = {.log = options->log,
+                                                .log_arg = options->log_arg};
     enum rpcrt_code code =
         common_peer_open(options->kv->address, &options->kv->tls,
                          options->kv->token_file, NULL, ret_error, &actors->kv);
@@ -169,7 +171,7 @@ start(struct common_actors *actors, const struct common_actors_options *options,
     }
     actors->auth =
         (struct rpcrt_auth){.fn = token_check, .arg = actors, .open = open};
-    code = rpcrt_server_new(NULL, &actors->server);
+    code = rpcrt_server_new(&server, &actors->server);
     if (code == RPCRT_OK) {
         code = system_new(actors, options);
     }

@@ -140,6 +140,15 @@ rpcrt__tls_identity_renew(void *identity, void *other)
     (void)fresh;
 }
 
+bool
+rpcrt__tls_identity_revokes(void *identity,
+                            const struct rpcrt__serials *serials)
+{
+    (void)identity;
+    (void)serials;
+    return false;
+}
+
 int64_t
 rpcrt__tls_identity_crl_ends_s(void *identity)
 {
@@ -406,6 +415,13 @@ rpcrt__client_link_send(void *arg, unsigned slot, struct rpcrt__msg *msg,
     pthread_cond_signal(&link->changed);
     pthread_mutex_unlock(&link->lock);
     rpcrt__msg_free(msg);
+}
+
+bool
+rpcrt__client_link_is_revoked(void *arg)
+{
+    (void)arg;
+    return false;
 }
 
 uint64_t

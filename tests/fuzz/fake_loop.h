@@ -148,6 +148,21 @@ http_tls_renew(void *identity, void *other)
     (void)fresh;
 }
 
+bool
+http_tls_revokes(void *identity, const struct rpcrt__serials *serials)
+{
+    (void)identity;
+    (void)serials;
+    return false;
+}
+
+struct rpcrt__serials
+http_secure_serials(const struct http_secure *secure)
+{
+    (void)secure;
+    return (struct rpcrt__serials){NULL, 0};
+}
+
 int64_t
 http_tls_crl_ends_s(void *identity)
 {

@@ -135,8 +135,13 @@ rpcrt_channel_set_json_hooks(struct rpcrt_channel *channel,
                              const struct rpcrt_json_hooks *hooks);
 
 /**
- * Reload a channel's certificate files. New connections use them. Existing
- * connections are not affected.
+ * Reload a channel's certificate files. New connections use them. If crl_file
+ * revokes a server's certificate or a CA above it, the channel closes its
+ * connections to that server, and their calls end with UNAVAILABLE. Other
+ * connections stay open.
+ *
+ * A channel that trusts the system's CAs does this by itself before it
+ * connects, if their file has changed.
  *
  * Returns  OK, also if the channel has no certificates. On failure nothing
  *          changes, and rpcrt_last_error() names the file.

@@ -257,8 +257,12 @@ rpcrt_server_listen_ipc(struct rpcrt_server *server, const char *address,
 
 /**
  * Reload the certificate files of all addresses. New connections use them.
- * Existing connections are not affected: see connection_age_ms. Any thread may
- * call this, but not at the same time as rpcrt_server_listen().
+ * If crl_file revokes a client's certificate or a CA above it, the server ends
+ * that client's calls with UNAVAILABLE, closes its connections and logs a
+ * warning. Other connections stay open, even if ca_file no longer has their CA:
+ * see connection_age_ms. Any thread may call this, but not at the same time as
+ * rpcrt_server_listen(). Callbacks of rpcrt_ctx_on_cancel() may run on that
+ * thread.
  *
  * Returns  OK. On failure nothing changes, and rpcrt_last_error() names the
  *          file.

@@ -4,6 +4,7 @@
 #include "transport/http/cert_file.h"
 
 #include "transport/http/openssl.h"
+#include "transport/file_watch.h"
 #include "transport/pem.h"
 
 #include <openssl/err.h>
@@ -190,15 +191,6 @@ guard_fork(void)
     (void)pthread_atfork(lock_bundle, unlock_bundle, unlock_bundle);
 }
 
-/* Compare the time of the last status change, because a program can set that of the last write. */
-static bool
-is_same_file(const struct stat *a, const struct stat *b)
-{
-    return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
-           a->st_size == b->st_size && a->st_ctim.tv_sec == b->st_ctim.tv_sec &&
-           a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
-
 static enum rpcrt_code
 share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
 {
@@ -211,7 +203,8 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
     lock_bundle();
     /* Look before reading: if the file changes in between, the next caller reads it again. */
     exists = stat(path, &file) == 0;
-    if (exists && bundle.store != NULL && is_same_file(&file, &bundle.file)) {
+    if (exists && bundle.store != NULL &&
+        rpcrt__file_is_unchanged(&file, &bundle.file)) {
         SSL_CTX_set1_cert_store(context, bundle.store);
     } else {
         X509_STORE *store = SSL_CTX_get_cert_store(context);

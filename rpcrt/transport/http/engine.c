@@ -202,6 +202,12 @@ conn_peer(void *conn, uint8_t **ret_der, size_t *ret_der_size, char *ret_name,
     return *ret_der != NULL;
 }
 
+static struct rpcrt__serials
+conn_serials(void *conn)
+{
+    return http_secure_serials(conn);
+}
+
 /* -- the choice ------------------------------------------------------------ */
 
 enum rpcrt_code
@@ -212,6 +218,7 @@ rpcrt_tls_use_openssl(void)
         .context_free = http_tls_free,
         .context_renew = http_tls_renew,
         .context_crl_ends_s = http_tls_crl_ends_s,
+        .context_revokes = http_tls_revokes,
         .open = conn_open,
         .free = conn_free,
         .handshake = conn_handshake,
@@ -220,6 +227,7 @@ rpcrt_tls_use_openssl(void)
         .is_refused = conn_is_refused,
         .close = conn_close,
         .peer = conn_peer,
+        .serials = conn_serials,
     };
     const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
 

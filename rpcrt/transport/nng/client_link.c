@@ -47,6 +47,7 @@ struct rpcrt__client_link {
     size_t message_size_max;
     nng_socket socket;
     struct rpcrt__tls_end *tls;
+    struct rpcrt__tls_identity *identity; /* of `tls` */
     struct rpcrt__gate gate;
 
     pthread_mutex_t lock; /* of the rest up to the slots */
@@ -58,9 +59,10 @@ struct rpcrt__client_link {
     bool blamed;    /* why is set, by this code of nng's */
     int reason;
     nng_pipe pipe;
-    atomic_uint poll_id; /* of its descriptor; 0: it has none */
-    int wake_fd;         /* an eventfd that wakes a dial or a poll; or -1 */
-    bool here;           /* only to addresses of loopback */
+    struct rpcrt__serials serials; /* of the server's chain, once connected */
+    atomic_uint poll_id;           /* of its descriptor; 0: it has none */
+    int wake_fd; /* an eventfd that wakes a dial or a poll; or -1 */
+    bool here;   /* only to addresses of loopback */
     struct rpcrt__error why;
     char tls_reason[RPCRT_TEXT_SIZE]; /* empty: none */
 
@@ -120,12 +122,17 @@ link_fail(struct rpcrt__client_link *link, int nng_code)
 static void
 pipe_came(struct rpcrt__client_link *link, nng_pipe pipe)
 {
+    struct rpcrt__peer_info info = {.address = link->address};
     bool refused;
     uint64_t poll_id = 0;
 
+    if (link->tls != NULL) {
+        rpcrt__nng_peer_certificate(pipe, &info);
+    }
     (void)nng_pipe_get_uint64(pipe, RPCRT__NNG_POLL_ID, &poll_id);
     pthread_mutex_lock(&link->lock);
-    refused = link->connected || link->cut;
+    refused = link->connected || link->cut ||
+              !rpcrt__serials_copy(&info.serials, &link->serials);
     if (!refused) {
         link->connected = true;
         link->pipe = pipe;
@@ -365,6 +372,7 @@ tls_prepare(struct rpcrt__client_link *link,
     if (options->tls == NULL) {
         return RPCRT_OK;
     }
+    link->identity = options->tls;
     return rpcrt__tls_end_new(&end, ret_error, &link->tls);
 }
 
@@ -556,6 +564,15 @@ rpcrt__client_link_moved(void *arg)
     return connected ? rpcrt__nng_moved(pipe) : 0;
 }
 
+bool
+rpcrt__client_link_is_revoked(void *arg)
+{
+    const struct rpcrt__client_link *link = arg;
+
+    return link->identity != NULL &&
+           rpcrt__tls_identity_revokes(link->identity, &link->serials);
+}
+
 void
 rpcrt__client_link_cut(void *arg)
 {
@@ -616,6 +633,7 @@ end(void *arg)
         }
     }
     rpcrt__tls_end_free(link->tls);
+    rpcrt__serials_free(&link->serials);
     if (link->wake_fd >= 0) {
         (void)close(link->wake_fd);
     }

@@ -17,11 +17,13 @@
 
 /* -- connections ----------------------------------------------------------- */
 
-/* The address of the listener that a pipe came through. */
-static void
-listener_address(struct rpcrt__server_link *link, nng_pipe pipe,
-                 char ret_address[RPCRT_ADDRESS_SIZE])
+/* Copy the address of the listener that a pipe came through. Returns the listener's
+ * identity, or NULL without TLS. */
+static struct rpcrt__tls_identity *
+find_listener(struct rpcrt__server_link *link, nng_pipe pipe,
+              char ret_address[RPCRT_ADDRESS_SIZE])
 {
+    struct rpcrt__tls_identity *identity = NULL;
     int id = nng_listener_id(nng_pipe_listener(pipe));
     struct rpcrt__server_listener *listener;
     ret_address[0] = '\0';
@@ -30,10 +32,12 @@ listener_address(struct rpcrt__server_link *link, nng_pipe pipe,
          listener = listener->next) {
         if (nng_listener_id(listener->listener) == id) {
             memcpy(ret_address, listener->address, RPCRT_ADDRESS_SIZE);
+            identity = listener->identity;
             break;
         }
     }
     pthread_mutex_unlock(&link->lock);
+    return identity;
 }
 
 /* The process at the other end of a Unix socket; false for other sockets. */
@@ -66,9 +70,9 @@ peer_came(struct rpcrt__server_link *link, nng_pipe pipe)
         (void)nng_pipe_close(pipe);
         return;
     }
-    listener_address(link, pipe, listener);
+    info.identity = find_listener(link, pipe, listener);
     rpcrt__address_of_peer(pipe, listener, address);
-    if (strncmp(listener, "tls", 3) == 0) {
+    if (info.identity != NULL) {
         rpcrt__nng_peer_certificate(pipe, &info);
     }
     if (peer_process(pipe, &process)) {
@@ -270,6 +274,7 @@ listener_new(struct rpcrt__server_link *link, const char *address,
         return rpcrt__nng_error(ret_error, NNG_ENOMEM, "listen", address);
     }
     listener->link = link;
+    listener->identity = tls;
     (void)snprintf(listener->address, sizeof(listener->address), "%s", address);
     if (tls != NULL) {
         struct rpcrt__tls_end_options end = {

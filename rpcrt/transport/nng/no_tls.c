@@ -49,6 +49,15 @@ rpcrt__tls_identity_renew(void *identity, void *other)
     (void)other;
 }
 
+bool
+rpcrt__tls_identity_revokes(void *identity,
+                            const struct rpcrt__serials *serials)
+{
+    (void)identity;
+    (void)serials;
+    return false;
+}
+
 int64_t
 rpcrt__tls_identity_crl_ends_s(void *identity)
 {

@@ -54,7 +54,8 @@ struct rpcrt__server_listener {
     struct rpcrt__server_link *link;
     nng_listener listener;
     struct rpcrt__tls_end *tls;
-    int fd; /* to listen on; -1: nng makes one */
+    struct rpcrt__tls_identity *identity; /* of `tls` */
+    int fd;                               /* to listen on; -1: nng makes one */
     const struct rpcrt__listen_options *options; /* only while it starts */
     char address[RPCRT_ADDRESS_SIZE];
 };

@@ -34,6 +34,7 @@ struct conn {
     char name[RPCRT__TLS_NAME_SIZE];     /* of the verified peer, or "" */
     uint8_t *certificate;                /* the peer's in DER, or NULL */
     size_t certificate_size;
+    struct rpcrt__serials serials; /* of its chain */
 };
 
 #define CONN(opaque) ((struct conn *)(void *)(opaque))
@@ -139,6 +140,18 @@ conclude(struct conn *conn, enum rpcrt__tls_step step)
     return fail(conn, step == RPCRT__TLS_CLOSED ? NNG_ECONNSHUT : NNG_ECRYPTO);
 }
 
+/* Copy the peer's certificate, name and serials. Returns false without memory. */
+static bool
+copy_peer(struct conn *conn)
+{
+    struct rpcrt__serials serials = conn->engine->serials(conn->inner);
+
+    return rpcrt__serials_copy(&serials, &conn->serials) &&
+           conn->engine->peer(conn->inner, &conn->certificate,
+                              &conn->certificate_size, conn->name,
+                              sizeof conn->name);
+}
+
 /* -- what the transport calls ---------------------------------------------- */
 
 static int
@@ -155,9 +168,7 @@ shake(struct conn *conn)
     if (step != RPCRT__TLS_DONE) {
         return handshake_fail(conn, step, why);
     }
-    if (!conn->engine->peer(conn->inner, &conn->certificate,
-                            &conn->certificate_size, conn->name,
-                            sizeof conn->name)) {
+    if (!copy_peer(conn)) {
         return fail(conn, NNG_ENOMEM);
     }
     conn->state = conn->end->server ? OPEN : UNCONFIRMED;
@@ -217,6 +228,7 @@ conn_peer(struct rpcrt__tls_conn *opaque, struct rpcrt__peer_info *info)
     if (conn->certificate != NULL) {
         info->certificate = conn->certificate;
         info->certificate_size = conn->certificate_size;
+        info->serials = conn->serials;
         info->name = conn->name[0] != '\0' ? conn->name : NULL;
     }
 }
@@ -247,6 +259,7 @@ conn_fini(struct rpcrt__tls_conn *opaque)
         conn->engine->free(conn->inner);
     }
     rpcrt__free(conn->certificate);
+    rpcrt__serials_free(&conn->serials);
     if (conn->end != NULL) {
         rpcrt__tls_end_release(conn->end);
     }

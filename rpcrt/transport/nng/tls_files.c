@@ -8,6 +8,7 @@
 #include "transport/nng/tls_inside.h"
 
 #include "core/alloc.h"
+#include "transport/file_watch.h"
 
 #include <errno.h>
 #include <string.h>
@@ -208,16 +209,6 @@ watch_forks(void)
     (void)pthread_atfork(lock_system_cas, unlock_system_cas, unlock_system_cas);
 }
 
-static bool
-is_unchanged(const struct stat *a, const struct stat *b)
-{
-    return a->st_dev == b->st_dev && a->st_ino == b->st_ino &&
-           a->st_size == b->st_size && a->st_mtim.tv_sec == b->st_mtim.tv_sec &&
-           a->st_mtim.tv_nsec == b->st_mtim.tv_nsec &&
-           a->st_ctim.tv_sec == b->st_ctim.tv_sec &&
-           a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
-}
-
 static void
 cas_free(struct rpcrt__tls_cas *cas)
 {
@@ -262,7 +253,8 @@ rpcrt__tls_cas_read(const char *path, struct rpcrt__error *ret_error,
     }
     (void)pthread_once(&fork_once, watch_forks);
     lock_system_cas();
-    if (system_cas == NULL || !is_unchanged(&system_cas->file, &file)) {
+    if (system_cas == NULL ||
+        !rpcrt__file_is_unchanged(&system_cas->file, &file)) {
         code = cas_new(path, SKIP_ALL, ret_error, &system_cas);
     }
     if (code == RPCRT_OK) {

@@ -36,9 +36,15 @@ bool
 rpcrt__tls_identity_revokes(void *identity,
                             const struct rpcrt__serials *serials)
 {
-    struct rpcrt__tls_certs *certs = rpcrt__tls_certs_of(identity);
-    bool revoked = rpcrt__tls_certs_revoke(certs, serials);
+    struct rpcrt__tls_identity *tls = identity;
+    struct rpcrt__tls_certs *certs;
+    bool revoked;
 
+    if (tls->engine != NULL) {
+        return tls->engine->context_revokes(tls->context, serials);
+    }
+    certs = rpcrt__tls_certs_of(tls);
+    revoked = rpcrt__tls_certs_revoke(certs, serials);
     rpcrt__tls_certs_unref(certs);
     return revoked;
 }

@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
+#include <limits.h>
 #include <openssl/ssl.h>
 #include <poll.h>
 #include <pthread.h>
@@ -514,15 +515,16 @@ Test(otlp, can_be_turned_off, .timeout = 60)
     }
 }
 
-/* Export a span with a header to an https:// collector, with `ca` as the variable for
- * the CA's file. */
+/* Start an exporter to an https:// collector, with `ca` as the variable for the CA's
+ * file. */
 static void
-export_over_tls(struct collector *collector, const char *ca, bool trusted)
+start_over_tls(struct collector *collector, const char *ca)
 {
     struct rpcrt_tls files = {.cert_file = bed_cert("server.pem"),
                               .key_file = bed_cert("server.key")};
-    pthread_t closer;
 
+    (void)signal(SIGPIPE, SIG_IGN);
+    cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_HEADERS", "key=a%20secret", 1), 0);
     port_take(collector, "https", "");
     cr_assert_eq(listen(collector->listener, 8), 0);
     collector->tls = SSL_CTX_new(TLS_server_method());
@@ -531,6 +533,14 @@ export_over_tls(struct collector *collector, const char *ca, bool trusted)
                                       SSL_FILETYPE_PEM);
     cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_CERTIFICATE", ca, 1), 0);
     exporter_start(collector, OPTIONS(.delay_ms = NEVER_MS));
+}
+
+/* Export a span, whose header only a trusted collector gets, and close. */
+static void
+export_over_tls(struct collector *collector, bool trusted)
+{
+    pthread_t closer;
+
     spans_add(collector, 1);
     cr_assert_eq(pthread_create(&closer, NULL, collector_close, collector), 0);
     request_take(collector);
@@ -548,15 +558,39 @@ Test(otlp, sends_headers_only_to_a_trusted_https_collector, .timeout = 60)
 {
     struct collector collector;
 
-    (void)signal(SIGPIPE, SIG_IGN);
-    cr_assert_eq(setenv("OTEL_EXPORTER_OTLP_HEADERS", "key=a%20secret", 1), 0);
     cr_assert_eq(setenv("SSL_CERT_FILE", bed_cert("client.pem"), 1), 0);
-    export_over_tls(&collector, bed_cert("ca.pem"), true);
+    start_over_tls(&collector, bed_cert("ca.pem"));
+    export_over_tls(&collector, true);
     cr_assert_str_eq(collector.log, "");
-    export_over_tls(&collector, "missing.pem", false);
+    start_over_tls(&collector, "missing.pem");
+    export_over_tls(&collector, false);
     EXPECT_LOG(collector, "CERTIFICATE: ");
     EXPECT_LOG(collector, "missing.pem");
     EXPECT_LOG(collector, "otlp: dropped 1 span for ");
+}
+
+static void
+link_certificate(const char *name, const char *path)
+{
+    char whole[PATH_MAX];
+
+    cr_assert_not_null(realpath(bed_cert(name), whole));
+    (void)unlink(path);
+    cr_assert_eq(symlink(whole, path), 0);
+}
+
+Test(otlp, follows_the_systems_cas, .timeout = 60)
+{
+    struct collector collector;
+    char bundle[80];
+
+    DAEMON_FOLDER(folder);
+    (void)snprintf(bundle, sizeof bundle, "%s/bundle.pem", folder);
+    cr_assert_eq(setenv("SSL_CERT_FILE", bundle, 1), 0);
+    link_certificate("test/other-ca.pem", bundle);
+    start_over_tls(&collector, "");
+    link_certificate("ca.pem", bundle);
+    export_over_tls(&collector, true);
 }
 
 static void

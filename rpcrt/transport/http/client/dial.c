@@ -66,6 +66,11 @@ shake(struct http_link *link, int fd, struct rpcrt__error *ret_error,
         step = HTTP_FAILED;
         (void)snprintf(why, sizeof why, "the server does not offer HTTP/2");
     }
+    if (step == HTTP_DONE && http_secure_is_h2(secure) &&
+        !http_link_add_chain(link, &link->h2_chain, secure)) {
+        step = HTTP_FAILED;
+        (void)snprintf(why, sizeof why, "no memory");
+    }
     if (step != HTTP_DONE) {
         http_secure_free(secure);
         return fail(link, ret_error, why);

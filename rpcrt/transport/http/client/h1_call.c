@@ -354,13 +354,15 @@ start(struct http_conn *conn)
     struct http_h1_calls *calls = &link->h1_calls;
     int fd = calls->fd;
     struct http_secure *secure = calls->secure;
+    struct http_h1_conn *h1;
 
     if (!http_link_adopted(link)) {
         return false;
     }
     calls->fd = -1;
     calls->secure = NULL;
-    if (http_h1_take(link, fd, secure) == NULL) {
+    h1 = http_h1_take(link, fd, secure);
+    if (h1 == NULL || !http_link_add_chain(link, &h1->chain, secure)) {
         return false;
     }
     http_link_greeted(link);

@@ -191,6 +191,23 @@ connected(struct http_h1_conn *h1, char *ret_why)
     return true;
 }
 
+/* Remember the server's chain. Returns false if the connection can't be used. */
+static bool
+end_handshake(struct http_h1_conn *h1, char *ret_why)
+{
+    if (!http_link_add_chain(h1->link, &h1->chain, h1->base.secure)) {
+        (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "no memory");
+        return false;
+    }
+    /* The handshake may have used the lists from before a reload. */
+    if (http_tls_revokes(h1->link->identity, &h1->chain.serials)) {
+        (void)snprintf(ret_why, RPCRT_TEXT_SIZE, RPCRT__REVOKED("server"));
+        return false;
+    }
+    h1->shakes = false;
+    return true;
+}
+
 /* False: the connection is over. */
 static bool
 go_on(struct http_h1_conn *h1, unsigned events, char *ret_why)
@@ -205,7 +222,9 @@ go_on(struct http_h1_conn *h1, unsigned events, char *ret_why)
         if (step != HTTP_DONE) {
             return step == HTTP_READS || step == HTTP_WRITES;
         }
-        h1->shakes = false;
+        if (!end_handshake(h1, ret_why)) {
+            return false;
+        }
         events |= EPOLLIN;
     }
     if ((events & HTTP_READABLE) != 0 && !read_all(h1, ret_why)) {
@@ -306,6 +325,7 @@ stop(struct http_conn *conn)
 
     http_buffer_free(&h1->name);
     http_buffer_free(&h1->value);
+    http_link_remove_chain(h1->link, &h1->chain);
     h1->link->h1_calls.n_conns--;
 }
 

@@ -12,6 +12,7 @@ struct http_h1_conn {
     struct http_conn base;
     struct http_link *link;
     struct http_h1_call *call; /* whose answer it waits for; NULL: idle */
+    struct http_chain chain;   /* after the TLS handshake */
     bool connected;
     bool shakes;        /* hands, of TLS */
     bool keeps;         /* the connection, for another request */

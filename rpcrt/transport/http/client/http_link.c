@@ -315,6 +315,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     (void)pthread_cond_init(&link->changed, NULL);
     rpcrt__idmap_init(&link->calls);
     rpcrt__list_init(&link->orders);
+    rpcrt__list_init(&link->chains);
     rpcrt__list_init(&link->requests);
     link->reply_size_max = options->reply_size_max;
     link->stream_window = options->stream_window;
@@ -515,6 +516,7 @@ free_link(void *arg)
                                   struct http_order, node));
     }
     http_socket_close(link->h1_calls.fd, link->h1_calls.secure);
+    http_link_remove_chain(link, &link->h2_chain);
     rpcrt__idmap_fini(&link->calls);
     http_gzip_free(link->gzip);
     if (link->stop >= 0) {
@@ -555,6 +557,7 @@ const struct rpcrt__client_transport http_client_transport = {
     .wake = http_link_wake,
     .cut = cut,
     .moved = moved,
+    .is_revoked = http_link_is_revoked,
     .free = free_link,
     .is_here = is_here};
 

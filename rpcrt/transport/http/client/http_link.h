@@ -38,6 +38,13 @@ struct http_order {
     uint32_t window;
 };
 
+/* The verified chain of one connection's server. With HTTP/1.1 a link has several
+ * connections, which a load balancer may pass to different servers. */
+struct http_chain {
+    struct rpcrt__list node; /* in link->chains */
+    struct rpcrt__serials serials;
+};
+
 struct http_link {
     struct rpcrt__client_link_events events;
     void *arg;
@@ -51,15 +58,17 @@ struct http_link {
     struct http_loops *loops;
     atomic_ullong moved;
 
-    pthread_mutex_t lock; /* guards the next seven */
+    pthread_mutex_t lock; /* guards the next eight */
     int fd;               /* the socket of HTTP/2 while it is open, or -1 */
     struct rpcrt__list orders;
+    struct rpcrt__list chains; /* of its open TLS connections */
     pthread_cond_t changed;
     enum http_link_state state;
     bool greeted;            /* the server has spoken, whatever came then */
     struct rpcrt__error why; /* it is down */
     uint64_t peer;           /* its number in the loop; 0: none yet */
 
+    struct http_chain h2_chain;
     uint32_t reply_size_max;
     uint32_t stream_window; /* that the channel gives each stream */
 
@@ -129,6 +138,20 @@ void http_link_greeted(struct http_link *link);
 /* The connection has ended, and its requests have been freed. `said` is the server's reason;
  * NULL: it gave none. */
 void http_link_closed(struct http_conn *conn, const char *said);
+
+/* -- revocation: chains.c -------------------------------------------------- */
+
+/* Remember the server's chain after a handshake; `secure` is NULL without TLS. Returns false
+ * without memory. */
+RPCRT_MUST_CHECK bool http_link_add_chain(struct http_link *link,
+                                          struct http_chain *chain,
+                                          const struct http_secure *secure);
+
+/* Forget a chain. Does nothing if it was never added, and is all zero. */
+void http_link_remove_chain(struct http_link *link, struct http_chain *chain);
+
+/* As rpcrt__client_link_is_revoked(), for any of the link's connections. */
+bool http_link_is_revoked(void *arg);
 
 /* -- requests, however they are sent: request.c ---------------------------- */
 

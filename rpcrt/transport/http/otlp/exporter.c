@@ -12,10 +12,12 @@
 #include "core/thread.h"
 #include "transport/http/otlp/exporter.h"
 #include "transport/http/library.h"
+#include "transport/file_watch.h"
 #include "transport/http/tls.h"
 #include "transport/pem.h"
 #include "wire/fields.h"
 #include <inttypes.h>
+#include <limits.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,6 +53,8 @@ struct rpcrt_otlp {
     uint64_t n_reported; /* dropped spans that the log has */
 
     /* The thread's. */
+    struct rpcrt__file_watch system_cas;
+    char system_ca_file[PATH_MAX]; /* a copy: the environment may change */
     struct spans
         taken;     /* the previous queue; n_spans of them are still unsent */
     size_t offset; /* of the first unsent span in `taken` */
@@ -179,6 +183,24 @@ batch_take(struct rpcrt_otlp *otlp)
     return batch;
 }
 
+/* Reload the system's CAs if the exporter trusts them and their file has changed. */
+static void
+follow_system_cas(struct rpcrt_otlp *otlp)
+{
+    const struct rpcrt_tls files = {.ca_file = otlp->system_cas.path};
+    struct rpcrt__error error;
+    void *fresh;
+
+    if (!rpcrt__file_watch_is_due(&otlp->system_cas)) {
+        return;
+    }
+    if (http_tls_client(&files, &error, &fresh) == RPCRT_OK) {
+        http_tls_renew(otlp->tls, fresh);
+    } else {
+        rpcrt__file_watch_failed(&otlp->system_cas);
+    }
+}
+
 static void
 batch_send(struct rpcrt_otlp *otlp)
 {
@@ -197,6 +219,7 @@ batch_send(struct rpcrt_otlp *otlp)
     alarm_set(otlp, from_now(otlp->config.options.timeout_ms));
     do {
         pthread_mutex_unlock(&otlp->lock);
+        follow_system_cas(otlp);
         otlp_post(&otlp->config, otlp->tls, batch.bytes, batch.size,
                   otlp->alarm, &outcome);
         pthread_mutex_lock(&otlp->lock);
@@ -420,6 +443,9 @@ tls_load(struct rpcrt_otlp *otlp, struct rpcrt__error *ret_error)
                          ret_error->text);
     }
     files.ca_file = rpcrt__system_ca_file();
+    (void)snprintf(otlp->system_ca_file, sizeof otlp->system_ca_file, "%s",
+                   files.ca_file);
+    rpcrt__file_watch_init(&otlp->system_cas, otlp->system_ca_file);
     code = http_tls_client(&files, ret_error, &otlp->tls);
     if (code == RPCRT_OK || code == RPCRT_RESOURCE_EXHAUSTED ||
         !config->url_from_env) {

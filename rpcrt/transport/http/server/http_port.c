@@ -451,6 +451,7 @@ const struct rpcrt__server_transport http_transport = {
     .identity_free = http_tls_free,
     .identity_renew = http_tls_renew,
     .identity_crl_ends_s = http_tls_crl_ends_s,
+    .identity_revokes = http_tls_revokes,
     .open = port_open,
     .listen = http_listen,
     .unlisten = http_unlisten,

@@ -58,6 +58,8 @@ open_version(struct http_inbound *conn, const struct http_version *version)
             return false;
         }
         info.certificate = der;
+        info.serials = http_secure_serials(conn->base.secure);
+        info.identity = conn->listener->tls;
         info.name = http_secure_name(conn->base.secure, name, sizeof name)
                         ? name
                         : NULL;

@@ -221,6 +221,11 @@ http_exchange_route(struct http_exchange *exchange)
     }
     exchange->served =
         http_port_find(conn->port, path, strcspn(path, "?"), &exchange->method);
+    if (exchange->method == NULL && conn->session != NULL &&
+        conn->port->events.calls->is_revoked(conn->session)) {
+        return refuse(exchange, http_code_status(RPCRT_UNAVAILABLE),
+                      RPCRT_UNAVAILABLE, RPCRT__REVOKED("client"));
+    }
     if (exchange->method == NULL && http_mcp_is_asked(exchange)) {
         return http_mcp_begin(exchange);
     }
