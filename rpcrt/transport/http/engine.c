@@ -14,8 +14,6 @@
 #include <rpcrt/transport.h>
 #include <stdio.h>
 
-/* Room for four records. A connection has the buffer only while bytes wait in it. */
-#define READ_BUFFER_SIZE (66u << 10)
 #define CIPHER_LIST_SIZE 1024u
 
 /* -- contexts -------------------------------------------------------------- */
@@ -88,8 +86,9 @@ adapt(SSL_CTX *context)
     /* Like mbedTLS, send the chain in cert_file and no more. */
     (void)SSL_CTX_set_mode(context,
                            SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
-    (void)SSL_CTX_set_read_ahead(context, 1);
-    SSL_CTX_set_default_read_buffer_len(context, READ_BUFFER_SIZE);
+    /* Leave reading ahead to the transport. OpenSSL would move all that it has read ahead to the
+     * front of its buffer, for each record. */
+    (void)SSL_CTX_set_read_ahead(context, 0);
     return choose_ciphers(context);
 }
 

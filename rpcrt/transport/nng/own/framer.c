@@ -15,6 +15,8 @@
 #define LENGTH_SIZE 8u
 /* So much of a message shares a TLS record with its head. */
 #define FIRST_RECORD_MAX 4096u
+/* The most plaintext in any TLS record. */
+#define RECORD_MAX (16u << 10)
 /* The rest of a body wakes its reader only when it is all there, or LOW_MAX of
  * it, unless it is less than LOW_MIN. */
 #define LOW_MIN (32u << 10)
@@ -73,7 +75,8 @@ socket_write(struct rpcrt__framer *framer, struct iovec *parts, uint8_t n_parts,
              size_t *ret_n)
 {
     const struct msghdr message = {.msg_iov = parts, .msg_iovlen = n_parts};
-    ssize_t n = sendmsg(framer->fd, &message, MSG_NOSIGNAL);
+    ssize_t n = sendmsg(framer->fd, &message,
+                        MSG_NOSIGNAL | (framer->more ? MSG_MORE : 0));
 
     framer->stuck = n < 0 && errno == EAGAIN;
     if (n < 0) {
@@ -156,10 +159,12 @@ socket_set_low(struct rpcrt__framer *framer)
 {
     size_t left =
         framer->in != NULL ? nng_msg_len(framer->in) - framer->n_in : 0;
-    int low = left < LOW_MIN ? 1 : (int)least(left, LOW_MAX);
+    /* TLS may have read a part of a record already. */
+    size_t unread = left - (framer->tls != NULL ? least(left, RECORD_MAX) : 0);
+    int low = unread < LOW_MIN ? 1 : (int)least(unread, LOW_MAX);
     bool lower = low < framer->low;
 
-    if (low == framer->low || framer->tls != NULL || framer->options.local ||
+    if (low == framer->low || framer->options.local ||
         setsockopt(framer->fd, SOL_SOCKET, SO_RCVLOWAT, &low, sizeof low) < 0) {
         return false;
     }
@@ -234,6 +239,20 @@ tls_begin(struct rpcrt__framer *framer)
     return framer->calls->init(framer->tls, framer->options.tls, &wire, peer);
 }
 
+/* Send up to one record. If the message goes on behind it, let TCP fill its segments: that saves
+ * packets, and wakes the peer less often. */
+static int
+tls_send(struct rpcrt__framer *framer, const uint8_t *bytes, size_t *size)
+{
+    int rv;
+
+    *size = least(*size, RECORD_MAX);
+    framer->more = framer->n_out + *size < framer->n_front + framer->n_body;
+    rv = framer->calls->send(framer->tls, bytes, size);
+    framer->more = false;
+    return rv;
+}
+
 /* Encrypt the next part. Behind NNG_EAGAIN it is the same one again. */
 static int
 tls_flush(struct rpcrt__framer *framer, size_t *ret_n)
@@ -246,7 +265,7 @@ tls_flush(struct rpcrt__framer *framer, size_t *ret_n)
         size_t at = framer->n_out - framer->n_front;
 
         *ret_n = framer->n_body - at;
-        return framer->calls->send(framer->tls, framer->body + at, ret_n);
+        return tls_send(framer, framer->body + at, ret_n);
     }
     n_front = framer->n_front - framer->n_out;
     n_body = least(framer->n_body, sizeof first - n_front);
@@ -255,7 +274,7 @@ tls_flush(struct rpcrt__framer *framer, size_t *ret_n)
         memcpy(first + n_front, framer->body, n_body);
     }
     *ret_n = n_front + n_body;
-    return framer->calls->send(framer->tls, first, ret_n);
+    return tls_send(framer, first, ret_n);
 }
 
 /* -- sending --------------------------------------------------------------- */

@@ -48,6 +48,7 @@ struct rpcrt__framer {
     uint8_t *ahead; /* NULL while it would be empty */
 
     bool stuck; /* the socket took less than it was given */
+    bool more;  /* the record that is being written is not its message's last */
     uint8_t front[RPCRT__FRAMER_HEAD_MAX + RPCRT__NNG_HEADER_MAX];
     size_t n_front;
     uint8_t *body;
