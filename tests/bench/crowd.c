@@ -72,8 +72,10 @@ crowd_main(int argc, char **argv, const struct crowd_library *library)
         return 2;
     }
     serves = strcmp(argv[1], "server") == 0;
-    args.scheme = argv[2];
-    args.tls = strcmp(argv[2], "tls+tcp") == 0 || strcmp(argv[2], "grpcs") == 0;
+    args.openssl = strcmp(argv[2], "openssl") == 0;
+    args.scheme = args.openssl ? "tls+tcp" : argv[2];
+    args.tls = strcmp(args.scheme, "tls+tcp") == 0 ||
+               strcmp(args.scheme, "grpcs") == 0;
     args.port = (unsigned)strtoul(argv[3], NULL, 10);
     args.n_clients = (unsigned)strtoul(argv[4], NULL, 10);
     snprintf(args.ca_file, sizeof(args.ca_file), "%s/ca.pem", argv[5]);

@@ -5,8 +5,9 @@
  *   PROGRAM server SCHEME PORT CLIENTS CERTS
  *   PROGRAM client SCHEME PORT CLIENTS CERTS
  *
- * SCHEME is tcp, grpc, tls+tcp or grpcs; CERTS is a folder from certs.sh. Both
- * print "ready", then read commands from stdin, and exit at its end.
+ * SCHEME is tcp, grpc, tls+tcp, grpcs, or openssl for tls+tcp:// with that engine.
+ * CERTS is a folder from certs.sh. Both print "ready", then read commands from
+ * stdin, and exit at its end.
  *
  * A server answers each line with its open streams and its messages so far. A
  * client program takes "connect", "talk" and "rest".
@@ -25,6 +26,7 @@ extern "C" {
 struct crowd_args {
     const char *scheme;
     bool tls;
+    bool openssl;
     unsigned port; /* on 127.0.0.1 */
     unsigned n_clients;
     char ca_file[512];

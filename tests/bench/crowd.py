@@ -33,11 +33,12 @@ SUBJECTS = (
     ("`grpc://`", "crowd_rpcrt", "grpc", 1),
     ("gRPC C++", "crowd_grpc", "grpc", 1),
     ("`tls+tcp://`", "crowd_rpcrt", "tls+tcp", 5),
+    ("`tls+tcp://`, OpenSSL", "crowd_rpcrt", "openssl", 5),
     ("`grpcs://`", "crowd_rpcrt", "grpcs", 5),
     ("gRPC C++, TLS", "crowd_grpc", "grpcs", 5),
 )
-# The same curve for all. gRPC C++ and tls+tcp:// choose P-256 themselves. grpcs:// follows
-# OpenSSL's configuration, and without any (/dev/null) it would use X25519.
+# The same curve for all. gRPC C++ and mbedTLS choose P-256 themselves. With OpenSSL, rpcrt follows
+# this configuration, and without any (/dev/null) it would use X25519.
 OPENSSL_CONF = """openssl_conf = init
 [init]
 ssl_conf = ssl

@@ -5,6 +5,7 @@
  *
  *   load PATH        read the message to send
  *   echo N           make N calls, DEPTH at a time
+ *   dial N           make N connections, one at a time, with one call each
  *   pour N, sink N   receive or send one stream of N messages
  *   check-echo PATH  make one call, and write its reply to a file
  *   check-pour PATH  receive one message of a stream, and write it to a file
@@ -29,6 +30,8 @@ execute(const char *command, const char *argument)
         free(binary.data);
     } else if (strcmp(command, "echo") == 0) {
         calls_echo(n, NULL);
+    } else if (strcmp(command, "dial") == 0) {
+        calls_dial(n);
     } else if (strcmp(command, "pour") == 0) {
         calls_pour(n, NULL);
     } else if (strcmp(command, "sink") == 0) {

@@ -22,6 +22,9 @@ void calls_serve(const struct subject_args *args);
 /** Make the client's channel. `args` stays valid. */
 void calls_connect(const struct subject_args *args);
 
+/** Make n channels, one after the other. Make one call on each, and free it. */
+void calls_dial(unsigned n);
+
 /** Decode the shapes.Box that later calls send. */
 void calls_load(const struct bytes *binary);
 

@@ -38,6 +38,7 @@ class Streams final : public shapes::Boxes::Service
 };
 
 struct Client {
+    const struct subject_args *args;
     std::unique_ptr<shapes::Boxes::Stub> stub;
     grpc::CompletionQueue queue;
     std::list<EchoCall> calls;
@@ -98,6 +99,7 @@ void
 calls_connect(const struct subject_args *args)
 {
     client = new Client;
+    client->args = args;
     client->stub = shapes::Boxes::NewStub(tuned::connect(args));
     client->calls.resize(args->depth);
     client->timeout_ms = static_cast<unsigned>(args->seconds * 1000);
@@ -133,6 +135,21 @@ calls_echo(unsigned n, const char *result_path)
             started++;
         }
     }
+}
+
+void
+calls_dial(unsigned n)
+{
+    EchoCall &call = client->calls.front();
+
+    for (unsigned i = 0; i < n; i++) {
+        auto stub = shapes::Boxes::NewStub(tuned::connect(client->args));
+
+        call.await(stub->AsyncEcho(call.prepare(client->timeout_ms),
+                                   client->order.get()->box(), &client->queue));
+        EchoCall::next(&client->queue);
+    }
+    call.prepare(client->timeout_ms); /* releases the last channel */
 }
 
 void

@@ -44,6 +44,7 @@ class Column:
     def __init__(self, title: str, server: Program) -> None:
         self.title = title
         self.server = server
+        self.command = "echo"
         self.port = int(server.greeting)
 
     def check(self, inputs: Inputs, message: Input) -> bool:
@@ -72,7 +73,7 @@ class OwnClient(Column):
         result = inputs.folder / "result"
         result.write_bytes(b"")
         self.client.ask("load", inputs.folder / f"{message.shape}.bin")
-        self.client.ask("check-echo" if self.command == "echo" else "check-pour", result)
+        self.client.ask("check-pour" if self.command in ("pour", "sink") else "check-echo", result)
         return inputs.matches(message, result.read_bytes(), is_json=False)
 
     def run(self, n: int) -> Sample:
@@ -144,7 +145,8 @@ def start_columns(table: str, rpcrt: str, grpc: str) -> list[Column]:
         return [OverHttp1("binary", rpcrt, False), OverHttp1("JSON", rpcrt, True)]
     if table == "tls":
         return [
-            OwnClient("`tls+tcp://`", "echo", rpcrt, ("tls+tcp", "tls+tcp")),
+            OwnClient("mbedTLS", "echo", rpcrt, ("tls+tcp", "tls+tcp")),
+            OwnClient("OpenSSL", "echo", rpcrt, ("openssl", "openssl")),
             OwnClient("`grpcs://`", "echo", rpcrt, ("https", "grpcs")),
             OwnClient("gRPC", "echo", grpc, ("grpc-tls", "grpc-tls")),
         ]
@@ -200,16 +202,23 @@ def print_table(
         *(f"{title}: µs; {table.unit}/s" for title in titles),
         *(f"{titles[-1]} / {title}" for title in titles[:-1]),
     )
-    for message in messages:
+    # A row has a key, a title, a message, and a command if it needs another than the table's.
+    rows = [(message.shape, message.title(), message, "") for message in messages]
+    if name == "tls":
+        small = [message for message in messages if message.shape == "small"]
+        rows += [("dial", "a new connection and one call", message, "dial") for message in small]
+    for key, title, message, command in rows:
+        for column in columns:
+            column.command = command or column.command
         samples = measure(columns, inputs, message)
         ratios = [samples[-1].cpu_us / sample.cpu_us for sample in samples[:-1]]
         report.row(
-            message.title(),
+            title,
             f"{len(message.binary):,}",
             *(f"{report.number(s.cpu_us)}; {report.rate(s.per_s)}" for s in samples),
             *(report.ratio(ratio, ratio >= goal(name, message.shape)) for ratio in ratios),
         )
-        figures[message.shape] = {t.strip("`"): asdict(s) for t, s in zip(titles, samples)}
+        figures[key] = {t.strip("`"): asdict(s) for t, s in zip(titles, samples)}
     return figures
 
 
