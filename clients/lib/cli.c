@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
+#include <rpcrt/http.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -21,7 +22,7 @@
 #define MANY_ARGUMENTS 100
 #define ARGUMENTS_MAX 1000
 
-#define CLI_FLAGS_MAX 24u
+#define CLI_FLAGS_MAX 25u
 
 /* -- saying no ------------------------------------------------------------- */
 
@@ -363,6 +364,9 @@ flags_collect(struct cli *cli, struct rpcrt__flag items[CLI_FLAGS_MAX],
          "Expect this name in the server's certificate, instead of\n"
          "                       the host name.",
          RPCRT__FLAG_TEXT, .target = &cli->tls.server_name},
+        {"tls-engine", "mbedtls|openssl",
+         "Use this library for tls+tcp:// (mbedtls).", RPCRT__FLAG_TEXT,
+         .target = &cli->tls_engine},
         {"authority", "HOST",
          "Send HOST as the HTTP Host or :authority, for a proxy that\n"
          "                       routes by host. TLS ignores it: see "
@@ -412,6 +416,21 @@ standard_files_hold(void)
     return fd >= 0 && close(fd) == 0;
 }
 
+/* Apply --tls-engine. Returns 0 or the exit code. */
+static int
+tls_engine_use(const struct cli *cli)
+{
+    if (cli->tls_engine == NULL || strcmp(cli->tls_engine, "mbedtls") == 0) {
+        return 0;
+    }
+    if (strcmp(cli->tls_engine, "openssl") != 0) {
+        return cli_usage(cli, "--tls-engine: expected mbedtls or openssl");
+    }
+    return rpcrt_tls_use_openssl() == RPCRT_OK
+               ? 0
+               : cli_fail(cli, "--tls-engine: %s", rpcrt_last_error());
+}
+
 int
 cli_main(struct cli *cli, int argc, char **argv)
 {
@@ -441,6 +460,9 @@ cli_main(struct cli *cli, int argc, char **argv)
                          build);
         }
         return fflush(stdout) == 0 ? 0 : CLI_EXIT_FAILED;
+    }
+    if (exit_code == 0) {
+        exit_code = tls_engine_use(cli);
     }
     if (exit_code == 0) {
         exit_code = run_command(cli);

@@ -90,6 +90,7 @@ struct cli {
     const char *address;
     const char *authority; /* or NULL */
     struct rpcrt_tls tls;
+    const char *tls_engine; /* "mbedtls" or "openssl"; NULL: mbedtls */
     uint64_t timeout_ms;
     uint64_t reply_size_max; /* 0: the default */
     bool json;

@@ -54,6 +54,7 @@ flags_put(FILE *out, const struct cli *cli)
         {"--tls-ca", cli->tls.ca_file},
         {"--tls-cert", cli->tls.cert_file},
         {"--tls-key", cli->tls.key_file},
+        {"--tls-engine", cli->tls_engine},
         {"--authority", cli->authority},
         {"--tls-name", cli->tls.server_name}};
     const char *comma = "";

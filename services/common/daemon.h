@@ -31,6 +31,7 @@ struct common_daemon {
     const char *tls_key;
     const char *tls_ca;
     const char *tls_crl;
+    const char *tls_engine; /* "mbedtls" or "openssl"; NULL: mbedtls */
     const char *log_level;
     const char *log_level_file; /* has it, and is read anew; or NULL */
     const char *socket_mode;    /* of the files of ipc://; or NULL */
@@ -90,6 +91,10 @@ struct common_daemon {
          "Reject the client certificates in these revocation lists\n"          \
          "(PEM), which the CAs of --tls-ca have signed.",                      \
          RPCRT__FLAG_TEXT, .target = &(daemon)->tls_crl},                      \
+        {"tls-engine", "mbedtls|openssl",                                      \
+         "Use this library for all tls+tcp:// connections, also those\n"       \
+         "to peers and other services (mbedtls). OpenSSL is faster.",          \
+         RPCRT__FLAG_TEXT, .target = &(daemon)->tls_engine},                   \
         {"admin-listen", "ADDRESS",                                            \
          "Also listen on this http:// or https:// address, and serve\n"        \
          "/metrics and /rpc there to any client, as on loopback\n"             \

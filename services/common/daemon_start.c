@@ -12,6 +12,7 @@
 #include "text/build.h"
 
 #include <fcntl.h>
+#include <rpcrt/http.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -106,7 +107,24 @@ log_few_files(const struct common_daemon *daemon)
     }
 }
 
-/* Take the log level, proxies and sockets of systemd from the flags. */
+/* Apply --tls-engine, before any channel or listener exists. */
+static enum rpcrt_code
+tls_engine_use(const char *engine, struct common_error *ret_error)
+{
+    if (engine == NULL || strcmp(engine, "mbedtls") == 0) {
+        return RPCRT_OK;
+    }
+    if (strcmp(engine, "openssl") != 0) {
+        return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "--tls-engine: expected mbedtls or openssl");
+    }
+    return rpcrt_tls_use_openssl() == RPCRT_OK
+               ? RPCRT_OK
+               : common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                  "--tls-engine: %s", rpcrt_last_error());
+}
+
+/* Take the log level, TLS engine, proxies and sockets of systemd from the flags. */
 static bool
 flags_use(struct common_daemon *daemon, struct common_error *ret_error)
 {
@@ -118,6 +136,7 @@ flags_use(struct common_daemon *daemon, struct common_error *ret_error)
                                 "--mcp: expected read or all") == RPCRT_OK;
     }
     if (common_daemon_log_level(daemon, ret_error, &level) != RPCRT_OK ||
+        tls_engine_use(daemon->tls_engine, ret_error) != RPCRT_OK ||
         common_proxies_begin(&daemon->proxies, ret_error) != RPCRT_OK ||
         common_systemd_sockets(&daemon->listen, ret_error) != RPCRT_OK ||
         common_systemd_sockets(&daemon->admin_listen, ret_error) != RPCRT_OK) {

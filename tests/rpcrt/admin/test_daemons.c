@@ -269,6 +269,45 @@ Test(daemons, ask_clients_to_reconnect_at_the_connection_age)
     cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
 }
 
+/* No version of mbedTLS knows Ed25519, so such a certificate shows which engine runs. */
+Test(daemons, and_tools_use_the_tls_engine_of_their_flag)
+{
+    struct daemon_result result;
+    struct daemon daemon;
+    char command[512];
+
+    DAEMON_FOLDER(folder);
+    (void)snprintf(
+        command, sizeof command,
+        "cd %s && openssl req -x509 -newkey ed25519 -nodes -subj "
+        "/CN=kvd -addext subjectAltName=IP:127.0.0.1 -keyout own.key "
+        "-out own.pem 2>log",
+        folder);
+    cr_assert_eq(system(command), 0);
+    const struct daemon_options options = {.folder = folder};
+    const char *kvd[] = {
+        "--tls-engine", "openssl", "--listen",   "tls+tcp://127.0.0.1:0",
+        "--engine",     "memory",  "--tls-cert", "own.pem",
+        "--tls-key",    "own.key", "--no-auth",  NULL};
+    const char *kvctl[] = {"--tls-engine", "openssl",  "--address",
+                           daemon.address, "--tls-ca", "own.pem",
+                           "status",       NULL};
+
+    cr_assert(daemon_start(&daemon, "KVD", kvd, &options));
+    daemon_run_in(folder, "KVCTL", kvctl, NULL, &result);
+    cr_expect_eq(result.exit_code, 0, "%s", result.err);
+    kvctl[1] = kvd[1] = "mbedtls";
+    daemon_run_in(folder, "KVCTL", kvctl, NULL, &result);
+    cr_expect_not_null(strstr(result.err, "own.pem"), "%s", result.err);
+    cr_expect_not(daemon_start(&(struct daemon){0}, "KVD", kvd, &options));
+    kvctl[1] = kvd[1] = "gnutls";
+    daemon_run_in(folder, "KVCTL", kvctl, NULL, &result);
+    cr_expect_not_null(strstr(result.err, "expected mbedtls or openssl"));
+    daemon_run_in(folder, "KVD", kvd, NULL, &result);
+    cr_expect_not_null(strstr(result.err, "expected mbedtls or openssl"));
+    cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
+}
+
 Test(daemons, ask_for_certificates_before_telling_anything)
 {
     struct rpcrt_tls server;
