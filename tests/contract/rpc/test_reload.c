@@ -13,9 +13,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* A server with two addresses, each with files of its own. */
-enum end { NATIVE, HTTP, N_ENDS };
-static const char *const schemes[N_ENDS] = {"tls+tcp", "https"};
+/* A server with three addresses, each with files of its own. Each end reloads while
+ * the program has chosen the other engine for tls+tcp://, and must keep its own. */
+enum end { NATIVE, HTTP, NATIVE_OPENSSL, N_ENDS };
+static const char *const schemes[N_ENDS] = {"tls+tcp", "https", "tls+tcp"};
 
 static struct reloaded {
     struct probe probe;
@@ -86,6 +87,7 @@ open_ground(void)
         put_files(end, "server");
         (void)snprintf(address, sizeof address, "%s://127.0.0.1:0",
                        schemes[end]);
+        bed_use_openssl(end == NATIVE_OPENSSL);
         if (end == NATIVE) {
             ground.server = bed_serve(&ground.probe, address, &tls, NULL);
         } else {
@@ -93,7 +95,7 @@ open_ground(void)
                          RPCRT_OK, "%s", rpcrt_last_error());
         }
         (void)snprintf(ground.dialed[end], sizeof ground.dialed[end], "%s%s",
-                       end == NATIVE ? schemes[end] : "grpcs",
+                       end == HTTP ? "grpcs" : schemes[end],
                        strstr(rpcrt_server_address(ground.server, end), "://"));
     }
 }
@@ -120,8 +122,12 @@ dial_with(enum end end, const struct rpcrt_tls *tls)
                                                   .connect_timeout_ms = 5000,
                                                   .backoff_ms_min = 5000,
                                                   .backoff_ms_max = 5000};
+    struct rpcrt_channel *channel;
 
-    return bed_channel(ground.dialed[end], &options);
+    bed_use_openssl(end == NATIVE_OPENSSL);
+    channel = bed_channel(ground.dialed[end], &options);
+    bed_use_openssl(end != NATIVE_OPENSSL);
+    return channel;
 }
 
 static struct rpcrt_channel *

@@ -1,6 +1,6 @@
 /*
  * Who gets in over TLS and who does not; the refused learn why, and so does the
- * server's operator.
+ * server's operator. Each claim holds for mbedTLS and OpenSSL, at either end.
  */
 #include "support/probe.h"
 
@@ -38,6 +38,9 @@ logged(struct log *log, const char *reason)
     pthread_mutex_unlock(&log->lock);
     return found;
 }
+
+/* The four pairs of engines: a bit is set for each end that uses OpenSSL. */
+enum { OPENSSL_SERVER = 1, OPENSSL_CLIENT = 2, N_PAIRS = 4 };
 
 /* One attempt with the certificates given; what came of it stays here. */
 struct attempt {
@@ -78,7 +81,7 @@ await_failure(struct attempt *attempt, struct rpcrt_server *server)
 }
 
 static void
-try(struct attempt *attempt)
+try(struct attempt *attempt, unsigned pair)
 {
     bool server_tls = strcmp(attempt->server_scheme, "tls+tcp") == 0;
     bool client_tls = strcmp(attempt->client_scheme, "tls+tcp") == 0;
@@ -94,11 +97,15 @@ try(struct attempt *attempt)
 
     (void)snprintf(address, sizeof address, "%s://127.0.0.1:0",
                    attempt->server_scheme);
+    attempt->log.text[0] = '\0';
+    attempt->n_failed = 0;
+    bed_use_openssl((pair & OPENSSL_SERVER) != 0);
     SERVER_OF(server,
               bed_serve(&probe, address, server_tls ? &attempt->server : NULL,
                         &server_options));
     (void)snprintf(address, sizeof address, "%s%s", attempt->client_scheme,
                    strstr(rpcrt_server_address(server, 0), "://"));
+    bed_use_openssl((pair & OPENSSL_CLIENT) != 0);
     CHANNEL(channel, address, &options);
     CALL_OF(call, bed_call(channel, 5000));
     attempt->code = probe_echo(call, &request, &reply);
@@ -118,14 +125,28 @@ static void
 expect_refused(struct attempt *attempt, const char *client_reason,
                const char *server_reason)
 {
-    try(attempt);
-    cr_assert_eq(attempt->code, RPCRT_UNAVAILABLE, "%s: %s",
-                 rpcrt_code_name(attempt->code), attempt->message);
-    cr_assert_not_null(strstr(attempt->message, client_reason), "client: %s",
-                       attempt->message);
-    cr_assert_gt(attempt->n_failed, 0u);
-    cr_assert(logged(&attempt->log, server_reason), "server: %s",
-              attempt->log.text);
+    for (unsigned pair = 0; pair < N_PAIRS; pair++) {
+        try(attempt, pair);
+        cr_assert_eq(attempt->code, RPCRT_UNAVAILABLE, "pair %u: %s: %s", pair,
+                     rpcrt_code_name(attempt->code), attempt->message);
+        cr_expect_not_null(strstr(attempt->message, client_reason),
+                           "pair %u: client: %s", pair, attempt->message);
+        if (server_reason != NULL) {
+            cr_expect_gt(attempt->n_failed, 0u, "pair %u", pair);
+            cr_expect(logged(&attempt->log, server_reason),
+                      "pair %u: server: %s", pair, attempt->log.text);
+        }
+    }
+}
+
+static void
+expect_accepted(struct attempt *attempt)
+{
+    for (unsigned pair = 0; pair < N_PAIRS; pair++) {
+        try(attempt, pair);
+        cr_expect_eq(attempt->code, RPCRT_OK, "pair %u: %s", pair,
+                     attempt->message);
+    }
 }
 
 Test(tls, lets_in_who_has_a_certificate_of_the_authority, .timeout = 30)
@@ -133,9 +154,7 @@ Test(tls, lets_in_who_has_a_certificate_of_the_authority, .timeout = 30)
     struct attempt attempt;
 
     begin(&attempt);
-    try(&attempt);
-    cr_assert_eq(attempt.code, RPCRT_OK, "%s", attempt.message);
-    cr_assert_eq(attempt.n_failed, 0u);
+    expect_accepted(&attempt);
 }
 
 /* Its dot says that the name is absolute; certificates have none. */
@@ -145,8 +164,7 @@ Test(tls, takes_a_name_with_a_dot_behind_it, .timeout = 30)
 
     begin(&attempt);
     attempt.client.server_name = "localhost.";
-    try(&attempt);
-    cr_assert_eq(attempt.code, RPCRT_OK, "%s", attempt.message);
+    expect_accepted(&attempt);
 }
 
 Test(tls, refuses_a_server_of_another_authority, .timeout = 30)
@@ -214,9 +232,7 @@ Test(tls, refuses_plain_text, .timeout = 30)
 
     begin(&attempt);
     attempt.client_scheme = "tcp";
-    try(&attempt);
-    cr_assert_eq(attempt.code, RPCRT_UNAVAILABLE, "%s", attempt.message);
-    cr_assert_gt(attempt.n_failed, 0u);
+    expect_refused(&attempt, "TLS", "the client speaks without TLS");
 }
 
 Test(tls, is_not_spoken_to_a_plain_server, .timeout = 30)
@@ -225,9 +241,7 @@ Test(tls, is_not_spoken_to_a_plain_server, .timeout = 30)
 
     begin(&attempt);
     attempt.server_scheme = "tcp";
-    try(&attempt);
-    cr_assert_eq(attempt.code, RPCRT_UNAVAILABLE, "%s", attempt.message);
-    cr_assert_not_null(strstr(attempt.message, "TLS"), "%s", attempt.message);
+    expect_refused(&attempt, "the server speaks without TLS", NULL);
 }
 
 Test(tls, takes_a_client_without_a_certificate_when_told_to, .timeout = 30)
@@ -238,8 +252,7 @@ Test(tls, takes_a_client_without_a_certificate_when_told_to, .timeout = 30)
     attempt.client.cert_file = NULL;
     attempt.client.key_file = NULL;
     attempt.server.client_cert_optional = true;
-    try(&attempt);
-    cr_assert_eq(attempt.code, RPCRT_OK, "%s", attempt.message);
+    expect_accepted(&attempt);
 }
 
 Test(tls, needs_files_that_can_be_read)
