@@ -18,55 +18,27 @@
 
 /* -- contexts -------------------------------------------------------------- */
 
-/* Tell whether a cipher suite has forward secrecy and authenticated encryption, as all do that
- * mbedTLS is given. The key exchange "any" stands for TLS 1.3. */
+/* Of the cipher suites for TLS 1.2 that the system's configuration allows, keep those with forward
+ * secrecy and authenticated encryption, as with mbedTLS. All suites of TLS 1.3 have both. */
 static bool
-is_strong(const SSL_CIPHER *cipher)
-{
-    int exchange = SSL_CIPHER_get_kx_nid(cipher);
-
-    return SSL_CIPHER_is_aead(cipher) == 1 &&
-           (exchange == NID_kx_ecdhe || exchange == NID_kx_any);
-}
-
-/* Join the names of a context's strong cipher suites for one version of TLS. AES-128-GCM goes
- * ahead of AES-256-GCM, because it is faster. */
-static void
-list_ciphers(const SSL_CTX *context, bool tls_1_3, char list[CIPHER_LIST_SIZE])
+keep_strong_ciphers(SSL_CTX *context)
 {
     const STACK_OF(SSL_CIPHER) *ciphers = SSL_CTX_get_ciphers(context);
+    char list[CIPHER_LIST_SIZE];
     size_t length = 0;
 
-    list[0] = '\0';
-    for (int pass = 0; pass < 2; pass++) {
-        for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
-            const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
-            const char *name = SSL_CIPHER_get_name(cipher);
-            bool fast = SSL_CIPHER_get_cipher_nid(cipher) == NID_aes_128_gcm;
+    for (int i = 0; i < sk_SSL_CIPHER_num(ciphers); i++) {
+        const SSL_CIPHER *cipher = sk_SSL_CIPHER_value(ciphers, i);
+        const char *name = SSL_CIPHER_get_name(cipher);
 
-            if (is_strong(cipher) && fast == (pass == 0) &&
-                (SSL_CIPHER_get_kx_nid(cipher) == NID_kx_any) == tls_1_3 &&
-                length + strlen(name) + 2 <= CIPHER_LIST_SIZE) {
-                length +=
-                    (size_t)snprintf(list + length, CIPHER_LIST_SIZE - length,
-                                     length > 0 ? ":%s" : "%s", name);
-            }
+        if (SSL_CIPHER_get_kx_nid(cipher) == NID_kx_ecdhe &&
+            SSL_CIPHER_is_aead(cipher) == 1 &&
+            length + strlen(name) + 2 <= sizeof list) {
+            length += (size_t)snprintf(list + length, sizeof list - length,
+                                       "%s:", name);
         }
     }
-}
-
-/* Narrow and reorder the cipher suites that the system's configuration allows. */
-static bool
-choose_ciphers(SSL_CTX *context)
-{
-    char list[CIPHER_LIST_SIZE];
-
-    list_ciphers(context, true, list);
-    if (SSL_CTX_set_ciphersuites(context, list) != 1) {
-        return false;
-    }
-    list_ciphers(context, false, list);
-    return list[0] != '\0'
+    return length > 0
                ? SSL_CTX_set_cipher_list(context, list) == 1
                : SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1;
 }
@@ -83,13 +55,13 @@ adapt(SSL_CTX *context)
     (void)SSL_CTX_set_num_tickets(context, 0);
     (void)SSL_CTX_set_options(context,
                               SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-    /* Like mbedTLS, send the chain in cert_file and no more. */
-    (void)SSL_CTX_set_mode(context,
-                           SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
+    /* Let the client choose the cipher and the curve: with mbedTLS it is the slower end. */
+    (void)SSL_CTX_clear_options(context, SSL_OP_CIPHER_SERVER_PREFERENCE);
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
     /* Leave reading ahead to the transport. OpenSSL would move all that it has read ahead to the
      * front of its buffer, for each record. */
     (void)SSL_CTX_set_read_ahead(context, 0);
-    return choose_ciphers(context);
+    return keep_strong_ciphers(context);
 }
 
 static enum rpcrt_code

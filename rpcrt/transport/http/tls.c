@@ -195,6 +195,10 @@ say_why(const struct http_secure *secure, char ret_why[RPCRT_TEXT_SIZE])
         ERR_GET_REASON(error) == SSL_R_WRONG_VERSION_NUMBER) {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "the %s speaks without TLS",
                        peer);
+    } else if (ERR_GET_REASON(error) ==
+               SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+        (void)snprintf(ret_why, RPCRT_TEXT_SIZE,
+                       "the client showed no certificate");
     } else if (reason != NULL) {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "%s", reason);
         if (ERR_GET_REASON(error) == SSL_R_NO_SHARED_CIPHER) {

@@ -159,7 +159,6 @@ set_up_server(SSL_CTX *context, const struct rpcrt_tls *tls)
                                            SSL_OP_NO_COMPRESSION |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE |
                                            SSL_OP_PRIORITIZE_CHACHA);
-    prefer_aes_128(context);
     (void)SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
     /* One is enough, as resuming brings the next. For each ticket, OpenSSL parses the client's
      * certificate again. */
@@ -217,6 +216,7 @@ fill(SSL_CTX *context, const struct rpcrt_tls *tls, bool server,
     (void)SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
     (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
                                         SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    prefer_aes_128(context);
     if (server) {
         set_up_server(context, tls);
     } else {

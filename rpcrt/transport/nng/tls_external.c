@@ -107,7 +107,7 @@ linger(struct conn *conn)
                                              : fail(conn, NNG_EPEERAUTH);
 }
 
-/* Linger only if the peer has been sent a reason: nothing else makes it close. */
+/* Report the failure. Go on lingering only if the peer has been sent a reason: nothing else makes it close. */
 static int
 handshake_fail(struct conn *conn, enum rpcrt__tls_step step, const char *why)
 {
@@ -118,9 +118,9 @@ handshake_fail(struct conn *conn, enum rpcrt__tls_step step, const char *why)
         rpcrt__tls_tap_refuse_plain(&conn->tap);
         lingers = true;
     }
-    rv = lingers ? linger(conn) : fail(conn, NNG_EPEERAUTH);
+    rv = linger(conn); /* also reads the rest of the peer's first bytes */
     report(conn, why);
-    return rv;
+    return lingers ? rv : fail(conn, NNG_EPEERAUTH);
 }
 
 /* Translate the result of sending or receiving. Any failure is final. */

@@ -109,8 +109,9 @@ Test(tls_openssl, agrees_only_on_strong_ciphers_and_on_no_http)
     struct rpcrt_tls tls = tls_files(NULL, "server");
 
     TLS_PAIR(pair, &tls);
-    expect_s_client(&pair, "", "TLSv1.3, Cipher is TLS_AES_128_GCM_SHA256");
-    expect_s_client(&pair, "-tls1_2", "Cipher is ECDHE-ECDSA-AES128-GCM");
+    expect_s_client(&pair, "", "New, TLSv1.3");
+    expect_s_client(&pair, "-tls1_2 -cipher AES128+AESGCM:AES256+AESGCM",
+                    "Cipher is ECDHE-ECDSA-AES128-GCM");
     expect_s_client(&pair, "-tls1_2 -cipher ECDHE-ECDSA-AES128-SHA",
                     "alert handshake failure");
     expect_s_client(&pair, "-alpn h2", "No ALPN negotiated");
