@@ -32,8 +32,8 @@ http_crls_list(const struct http_crls *crls, X509 *cert)
 static bool
 may_have_issued(X509 *ca, X509 *cert)
 {
-    return ca != cert && X509_check_issued(ca, cert) == X509_V_OK &&
-           !http_openssl_is_root(cert);
+    return X509_check_issued(ca, cert) == X509_V_OK &&
+           !http_openssl_is_root(cert) && X509_cmp(ca, cert) != 0;
 }
 
 X509 *
@@ -55,13 +55,12 @@ http_crls_sole_issuer(const struct http_crls *crls, X509 *cert)
 }
 
 static bool
-has_issued(X509 *ca, X509 *cert)
+has_signed(X509 *ca, X509 *cert)
 {
     bool has;
 
     (void)ERR_set_mark();
-    has = may_have_issued(ca, cert) && X509_cmp(ca, cert) != 0 &&
-          X509_verify(cert, X509_get0_pubkey(ca)) == 1;
+    has = X509_verify(cert, X509_get0_pubkey(ca)) == 1;
     (void)ERR_pop_to_mark();
     return has;
 }
@@ -75,6 +74,9 @@ is_within_dates(const X509 *cert)
            now_s < http_openssl_seconds(X509_get0_notAfter(cert));
 }
 
+/* What a step upwards requires. Each level includes those before it. */
+enum rigour { NAMES, SIGNATURES, DATES };
+
 /* The result of following all paths from a certificate upwards through ca_file. */
 struct climb {
     X509 *revoked;    /* a revoked CA at which a path ended, or NULL */
@@ -84,7 +86,7 @@ struct climb {
 /* Search breadth first and visit each CA once, because cross-signed CAs form cycles. Returns false
  * without memory. */
 static bool
-climb(const struct http_crls *crls, X509 *anchor, bool check_dates,
+climb(const struct http_crls *crls, X509 *anchor, enum rigour rigour,
       struct climb *ret_climb)
 {
     STACK_OF(X509) *seen = sk_X509_new_null();
@@ -98,13 +100,14 @@ climb(const struct http_crls *crls, X509 *anchor, bool check_dates,
         for (int i = 0; ok && i < sk_X509_num(crls->cas); i++) {
             X509 *ca = sk_X509_value(crls->cas, i);
 
-            if (!has_issued(ca, cert)) {
+            if (!may_have_issued(ca, cert) ||
+                (rigour >= SIGNATURES && !has_signed(ca, cert))) {
                 continue;
             }
             is_top = false;
             if (http_crls_list(crls, ca)) {
                 ret_climb->revoked = ca;
-            } else if ((!check_dates || is_within_dates(ca)) &&
+            } else if ((rigour < DATES || is_within_dates(ca)) &&
                        sk_X509_find(seen, ca) < 0) {
                 ok = sk_X509_push(seen, ca) > 0;
             }
@@ -124,12 +127,14 @@ http_crls_find_above(const struct http_crls *crls, X509 *anchor)
     if (!crls->revokes_a_ca) {
         return NULL;
     }
-    if (!climb(crls, anchor, false, &any)) {
+    /* Names suffice to see that most CAs have no revoked one above them. */
+    if (!climb(crls, anchor, NAMES, &any) ||
+        (any.revoked != NULL && !climb(crls, anchor, SIGNATURES, &any))) {
         return anchor;
     }
     /* An expired CA above the anchor does no harm, but is no way around a revoked one either. */
     if (any.revoked != NULL && any.reached_top &&
-        climb(crls, anchor, true, &valid) && valid.reached_top) {
+        climb(crls, anchor, DATES, &valid) && valid.reached_top) {
         return NULL;
     }
     return any.revoked;

@@ -1,16 +1,20 @@
 /*
- * Verifies a peer's chain. OpenSSL builds and checks the path. This file adds revocation, keeps
- * the reason for a rejection, and decides whether a session may resume.
+ * Verifies a peer's chain. OpenSSL builds and checks the path. This file adds revocation and the
+ * name constraints for the expected host, keeps the reason for a rejection, and decides whether a
+ * session may resume.
  */
 #include "transport/http/verify.h"
 
 #include "core/alloc.h"
+#include "core/ascii.h"
 #include "transport/http/cert_file.h"
 #include "transport/http/resume.h"
 #include "transport/http/verify_text.h"
 
+#include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 
 /* How many other paths are tried after one with a revoked CA. */
 #define OTHER_PATHS_MAX 8
@@ -139,6 +143,68 @@ take_other_path(const struct http_crls *crls, X509_STORE_CTX *check,
     return found;
 }
 
+/* -- name constraints ------------------------------------------------------ */
+
+/* A domain includes its subdomains. One that begins with a dot includes only those. */
+static bool
+is_in_domain(const char *host, const ASN1_STRING *domain)
+{
+    const char *suffix = (const char *)ASN1_STRING_get0_data(domain);
+    size_t size = (size_t)ASN1_STRING_length(domain);
+    size_t length = strlen(host);
+
+    return size == 0 ||
+           (size <= length &&
+            rpcrt__ascii_same_n(host + length - size, suffix, size) &&
+            (size == length || suffix[0] == '.' ||
+             host[length - size - 1] == '.'));
+}
+
+/* Return whether one of the DNS subtrees includes a host, or `if_none` if there are none. */
+static bool
+is_in_subtrees(const char *host, STACK_OF(GENERAL_SUBTREE) * subtrees,
+               bool if_none)
+{
+    bool result = if_none;
+
+    for (int i = 0; i < sk_GENERAL_SUBTREE_num(subtrees); i++) {
+        const GENERAL_NAME *base = sk_GENERAL_SUBTREE_value(subtrees, i)->base;
+
+        if (base->type == GEN_DNS) {
+            if (is_in_domain(host, base->d.dNSName)) {
+                return true;
+            }
+            result = false;
+        }
+    }
+    return result;
+}
+
+/* Return whether every CA of the chain may sign for the host that a client expects. OpenSSL
+ * compares only the certificate's own names, so it misses an excluded host that a wildcard covers,
+ * and a common name that has a wildcard or no dot. */
+static bool
+may_sign_for_host(X509_STORE_CTX *check)
+{
+    const char *host =
+        X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(check), 0);
+    STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
+    bool may = true;
+
+    for (int i = 1; may && host != NULL && i < sk_X509_num(chain); i++) {
+        int critical; /* -1 without the extension */
+        NAME_CONSTRAINTS *limits = X509_get_ext_d2i(
+            sk_X509_value(chain, i), NID_name_constraints, &critical, NULL);
+
+        may = limits == NULL
+                  ? critical == -1
+                  : is_in_subtrees(host, limits->permittedSubtrees, true) &&
+                        !is_in_subtrees(host, limits->excludedSubtrees, false);
+        NAME_CONSTRAINTS_free(limits);
+    }
+    return may;
+}
+
 /* -- handshakes ------------------------------------------------------------ */
 
 /* Keep the reason for the error in `check`, which `cert` has caused. Returns 0. */
@@ -175,6 +241,10 @@ verify_peer(X509_STORE_CTX *check, void *arg)
         !take_other_path(&trust->crls, check, revoked)) {
         X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
         return reject(ssl, trust, check, revoked.cert);
+    }
+    if (!may_sign_for_host(check)) {
+        X509_STORE_CTX_set_error(check, X509_V_ERR_PERMITTED_VIOLATION);
+        return reject(ssl, trust, check, NULL);
     }
     if (!http_resume_remember(SSL_get_session(ssl),
                               X509_STORE_CTX_get0_chain(check), &trust->crls)) {
