@@ -1,8 +1,13 @@
 /*
  * TLS and mutual TLS (mTLS): certificate settings for clients and servers.
- * Certificates are PEM files, and are always verified. tls+tcp:// uses TLS 1.2
- * with mbedTLS. https://, grpcs:// and connects:// use TLS 1.2 or 1.3 with
+ * Certificates are PEM files, and are always verified. Connections use TLS 1.2
+ * or 1.3. tls+tcp:// has 1.3 with mbedTLS 3.6.1 or later, and with OpenSSL
+ * (rpcrt_tls_use_openssl()). https://, grpcs:// and connects:// always use
  * OpenSSL.
+ *
+ * With mbedTLS, a channel that reconnects resumes its session, for up to an hour
+ * after the full handshake. Both ends check the dates and the revocation of the
+ * peer's chain again, and a reload of the files ends all sessions.
  */
 #ifndef RPCRT_TLS_H
 #define RPCRT_TLS_H

@@ -500,6 +500,21 @@ dial(struct rpcrt__client_link *link, struct rpcrt__error *ret_why)
     return rv;
 }
 
+/* Check whether TLS asks for another dial, and if so forget its failure. */
+static bool
+should_dial_again(struct rpcrt__client_link *link)
+{
+    bool again;
+
+    pthread_mutex_lock(&link->lock);
+    again = !link->cut && strcmp(link->tls_reason, RPCRT__TLS_DIAL_AGAIN) == 0;
+    if (again) {
+        link->tls_reason[0] = '\0';
+    }
+    pthread_mutex_unlock(&link->lock);
+    return again;
+}
+
 /* The result of dialing; under no lock. */
 static enum rpcrt_code
 dial_end(struct rpcrt__client_link *link, int rv,
@@ -545,6 +560,9 @@ rpcrt__client_link_dial(void *arg, struct rpcrt__error *ret_error)
     pthread_mutex_unlock(&link->lock);
     if (!cut && rpcrt__gate_enter(&link->gate)) {
         rv = dial(link, &why);
+        for (unsigned i = 0; i < 2 && rv != 0 && should_dial_again(link); i++) {
+            rv = dial(link, &why);
+        }
         rpcrt__gate_leave(&link->gate);
     }
     return dial_end(link, rv, &why, ret_error);

@@ -20,6 +20,10 @@ extern const char *const rpcrt__tls_missing;
 typedef void rpcrt__tls_report_fn(void *arg, const char *peer,
                                   const char *reason);
 
+/* The reason if a client's handshake has failed for what it offered, such as a session of a TLS
+ * version that the server no longer has. The end offers something else next time, so dial again. */
+#define RPCRT__TLS_DIAL_AGAIN "the server refused to resume a TLS session"
+
 /* The TLS side of one dialer or one listener. */
 struct rpcrt__tls_end;
 

@@ -6,40 +6,54 @@
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/tls_compat.h"
 
+#include "core/clock.h"
+
+#include <errno.h>
 #include <mbedtls/error.h>
 #include <mbedtls/oid.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
+#include <sys/types.h>
 #if RPCRT__TLS_PSA
 #include <psa/crypto.h>
 #endif
-
 #if MBEDTLS_VERSION_MAJOR < 4
-#include <errno.h>
+#include <mbedtls/cipher.h>
 #include <mbedtls/entropy.h>
-#include <sys/random.h>
-#include <sys/types.h>
+#endif
 
-/* Get random bytes from the kernel, whose generator is seeded, thread-safe and safe after a fork.
- * mbedTLS 4 always uses PSA's generator. */
-static int
-get_random(void *arg, unsigned char *bytes, size_t size)
+/* The kernel's generator is seeded, thread-safe and safe after a fork. */
+bool
+rpcrt__mbedtls_random(unsigned char *bytes, size_t size)
 {
     size_t n = 0;
 
-    (void)arg;
     while (n < size) {
         ssize_t got = getrandom(bytes + n, size - n, 0);
 
         if (got < 0 && errno != EINTR) {
-            return MBEDTLS_ERR_ENTROPY_SOURCE_FAILED;
+            return false;
         }
         n += got > 0 ? (size_t)got : 0;
     }
-    return 0;
+    return true;
+}
+
+/* mbedTLS 4 always uses PSA's generator. */
+#if MBEDTLS_VERSION_MAJOR < 4
+static int
+get_random(void *arg, unsigned char *bytes, size_t size)
+{
+    (void)arg;
+    return rpcrt__mbedtls_random(bytes, size)
+               ? 0
+               : MBEDTLS_ERR_ENTROPY_SOURCE_FAILED;
 }
 #endif
 
+/* If only TLS 1.3 needs PSA, leave that to the first handshake. A program may create a channel and
+ * then fork, and before 3.6.6 its processes would get the same random numbers from PSA. */
 int
 rpcrt__mbedtls_init(void)
 {
@@ -52,7 +66,24 @@ rpcrt__mbedtls_init(void)
 
 /* -- algorithms ------------------------------------------------------------ */
 
-/* The curves apply to key exchange and to the keys in certificates. P-256 is mbedTLS's fastest. */
+#if RPCRT__TLS_1_3
+/* Allow TLS 1.3 and its tickets. A resumed handshake has a key exchange too, for forward secrecy.
+ * Early data is off by default. */
+static void
+allow_1_3(mbedtls_ssl_config *config)
+{
+    mbedtls_ssl_conf_max_tls_version(config, MBEDTLS_SSL_VERSION_TLS1_3);
+    mbedtls_ssl_conf_tls13_key_exchange_modes(
+        config, MBEDTLS_SSL_TLS1_3_KEY_EXCHANGE_MODE_EPHEMERAL_ALL);
+#if MBEDTLS_VERSION_MAJOR == 3
+    mbedtls_ssl_conf_tls13_enable_signal_new_session_tickets(
+        config, MBEDTLS_SSL_TLS1_3_SIGNAL_NEW_SESSION_TICKETS_ENABLED);
+#endif
+}
+#endif
+
+/* The curves apply to key exchange and to the keys in certificates. P-256 is the fastest from
+ * version 3 on, which has tables for it. */
 #if MBEDTLS_VERSION_MAJOR >= 3
 void
 rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
@@ -72,11 +103,19 @@ rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
         MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA384,
         MBEDTLS_TLS1_3_SIG_ECDSA_SECP521R1_SHA512,
         MBEDTLS_TLS1_3_SIG_RSA_PKCS1_SHA512,
+#if RPCRT__TLS_1_3 /* where an RSA key signs only with PSS */
+        MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA256,
+        MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA384,
+        MBEDTLS_TLS1_3_SIG_RSA_PSS_RSAE_SHA512,
+#endif
         MBEDTLS_TLS1_3_SIG_NONE,
     };
 
     mbedtls_ssl_conf_min_tls_version(config, MBEDTLS_SSL_VERSION_TLS1_2);
     mbedtls_ssl_conf_max_tls_version(config, MBEDTLS_SSL_VERSION_TLS1_2);
+#if RPCRT__TLS_1_3
+    allow_1_3(config);
+#endif
     mbedtls_ssl_conf_groups(config, curves);
     mbedtls_ssl_conf_sig_algs(config, signatures);
 #if MBEDTLS_VERSION_MAJOR == 3
@@ -107,6 +146,71 @@ rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
     mbedtls_ssl_conf_curves(config, curves);
     mbedtls_ssl_conf_sig_hashes(config, hashes);
     mbedtls_ssl_conf_rng(config, get_random, NULL);
+}
+#endif
+
+/* -- the speed of ciphers -------------------------------------------------- */
+
+#define TIMED_SIZE 2048u
+#define TAG_SIZE 16u
+
+static const unsigned char timed_key[32];
+static const unsigned char timed_nonce[12];
+
+#if MBEDTLS_VERSION_MAJOR >= 4
+uint64_t
+rpcrt__mbedtls_time_cipher(enum rpcrt__mbedtls_cipher cipher)
+{
+    bool aes = cipher == RPCRT__AES_128_GCM;
+    psa_algorithm_t algorithm = aes ? PSA_ALG_GCM : PSA_ALG_CHACHA20_POLY1305;
+    psa_key_attributes_t attributes = psa_key_attributes_init();
+    unsigned char record[TIMED_SIZE + TAG_SIZE] = {0};
+    mbedtls_svc_key_id_t key;
+    psa_status_t status;
+    uint64_t ns;
+    size_t size;
+
+    psa_set_key_type(&attributes,
+                     aes ? PSA_KEY_TYPE_AES : PSA_KEY_TYPE_CHACHA20);
+    psa_set_key_algorithm(&attributes, algorithm);
+    psa_set_key_usage_flags(&attributes, PSA_KEY_USAGE_ENCRYPT);
+    if (psa_import_key(&attributes, timed_key, aes ? 16 : 32, &key) != 0) {
+        return UINT64_MAX;
+    }
+    ns = rpcrt__now_ns();
+    status =
+        psa_aead_encrypt(key, algorithm, timed_nonce, sizeof timed_nonce, NULL,
+                         0, record, TIMED_SIZE, record, sizeof record, &size);
+    ns = rpcrt__now_ns() - ns;
+    (void)psa_destroy_key(key);
+    return status == PSA_SUCCESS ? ns : UINT64_MAX;
+}
+#else
+uint64_t
+rpcrt__mbedtls_time_cipher(enum rpcrt__mbedtls_cipher cipher)
+{
+    bool aes = cipher == RPCRT__AES_128_GCM;
+    const mbedtls_cipher_info_t *info = mbedtls_cipher_info_from_type(
+        aes ? MBEDTLS_CIPHER_AES_128_GCM : MBEDTLS_CIPHER_CHACHA20_POLY1305);
+    unsigned char record[TIMED_SIZE + TAG_SIZE] = {0};
+    mbedtls_cipher_context_t context;
+    uint64_t ns = UINT64_MAX;
+    size_t size;
+
+    mbedtls_cipher_init(&context);
+    if (mbedtls_cipher_setup(&context, info) == 0 &&
+        mbedtls_cipher_setkey(&context, timed_key, aes ? 128 : 256,
+                              MBEDTLS_ENCRYPT) == 0) {
+        uint64_t start_ns = rpcrt__now_ns();
+
+        if (mbedtls_cipher_auth_encrypt_ext(
+                &context, timed_nonce, sizeof timed_nonce, NULL, 0, record,
+                TIMED_SIZE, record, sizeof record, &size, TAG_SIZE) == 0) {
+            ns = rpcrt__now_ns() - start_ns;
+        }
+    }
+    mbedtls_cipher_free(&context);
+    return ns;
 }
 #endif
 

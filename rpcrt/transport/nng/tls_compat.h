@@ -8,6 +8,7 @@
 #include <mbedtls/ssl.h>
 #include <mbedtls/version.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* Whether TLS does its cryptography through the PSA API, which has global state. */
 #if MBEDTLS_VERSION_MAJOR >= 4 || defined(MBEDTLS_USE_PSA_CRYPTO) ||           \
@@ -17,11 +18,33 @@
 #define RPCRT__TLS_PSA 0
 #endif
 
+/* Whether to speak TLS 1.3. In TLS 1.3, mbedTLS 3.6.0 ignores a connection's verify callback and
+ * fails at a ticket. PSA's fixed key store would limit a process to 32 handshakes at once. */
+#if MBEDTLS_VERSION_NUMBER >= 0x03060100 &&                                    \
+    defined(MBEDTLS_SSL_PROTO_TLS1_3) &&                                       \
+    defined(MBEDTLS_SSL_TLS1_3_KEY_EXCHANGE_MODE_EPHEMERAL_ENABLED) &&         \
+    defined(MBEDTLS_PSA_KEY_STORE_DYNAMIC)
+#define RPCRT__TLS_1_3 1
+#define RPCRT__TLS_VERSIONS "TLS 1.2 or 1.3"
+#else
+#define RPCRT__TLS_1_3 0
+#define RPCRT__TLS_VERSIONS "TLS 1.2"
+#endif
+
 /* Initialise mbedTLS, unless that has been done. [locked] */
 int rpcrt__mbedtls_init(void);
 
-/* Set the protocol version, curves, signature algorithms and random generator. */
+/* Get unpredictable bytes. Returns false if the system has none. */
+bool rpcrt__mbedtls_random(unsigned char *bytes, size_t size);
+
+/* Set the protocol versions, curves, signature algorithms and random generator. */
 void rpcrt__mbedtls_configure(mbedtls_ssl_config *config);
+
+enum rpcrt__mbedtls_cipher { RPCRT__AES_128_GCM, RPCRT__CHACHA20_POLY1305 };
+
+/* Encrypt one small record as TLS does. Returns the nanoseconds that it took, or UINT64_MAX if
+ * mbedTLS lacks the cipher or memory. [locked] */
+uint64_t rpcrt__mbedtls_time_cipher(enum rpcrt__mbedtls_cipher cipher);
 
 /* Parse a private key that has no passphrase. [locked] */
 int rpcrt__mbedtls_parse_key(mbedtls_pk_context *key, const unsigned char *text,
@@ -50,5 +73,37 @@ bool rpcrt__mbedtls_is_unknown_algorithm(int error);
 /* Check whether a handshake failed for want of a common cipher suite, or protocol version. */
 bool rpcrt__mbedtls_is_suite_mismatch(int error);
 bool rpcrt__mbedtls_is_version_mismatch(int error);
+
+/* -- tls_compat_steps.c ---------------------------------------------------- */
+
+/* What a handshake has done so far. All zero at its start. */
+struct rpcrt__mbedtls_steps {
+    int state;    /* before the latest step */
+    bool is_full; /* the server shows its certificate: no session is resumed */
+    bool cert_asked;  /* client: the server asked for a certificate */
+    bool has_retried; /* server: it asked for a second ClientHello */
+};
+
+/* Call these around each step of a handshake. The second takes the step's result, and returns the
+ * corrected one. [locked] */
+void rpcrt__mbedtls_before_step(const mbedtls_ssl_context *ssl,
+                                struct rpcrt__mbedtls_steps *steps);
+int rpcrt__mbedtls_after_step(mbedtls_ssl_context *ssl,
+                              struct rpcrt__mbedtls_steps *steps, int rc);
+
+bool rpcrt__mbedtls_is_1_3(const mbedtls_ssl_context *ssl);
+
+/* Check whether a client may have failed only for the RSA-PSS signature of a TLS 1.2 server. 3.6.6
+ * and 4.1 offer PSS along with TLS 1.3, and then reject it in TLS 1.2. */
+bool rpcrt__mbedtls_has_rejected_pss(const mbedtls_ssl_context *ssl, int rc);
+
+/* Have a client offer neither TLS 1.3 nor PSS, before its first step. */
+void rpcrt__mbedtls_offer_only_1_2(mbedtls_ssl_context *ssl);
+
+/* Check whether mbedtls_ssl_read() has stopped at a TLS 1.3 ticket. */
+bool rpcrt__mbedtls_has_ticket(const mbedtls_ssl_context *ssl);
+
+/* Read that ticket into the connection's session, or drop it. [locked] */
+int rpcrt__mbedtls_read_ticket(mbedtls_ssl_context *ssl, bool *ret_usable);
 
 #endif

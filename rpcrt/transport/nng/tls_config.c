@@ -1,18 +1,49 @@
 /*
- * The settings that all connections of an identity share: TLS 1.2 with forward secrecy and
- * authenticated encryption, no renegotiation, and no sessions.
+ * The settings that all connections of an identity share: TLS 1.2, and 1.3 where mbedTLS has it,
+ * with forward secrecy and authenticated encryption, and without renegotiation.
  */
 #include "transport/nng/tls_inside.h"
 
-static const int suites[] = {
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
-    MBEDTLS_TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256,
-    MBEDTLS_TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-    0,
-};
+#include "core/clock.h"
+
+#if RPCRT__TLS_1_3
+#define IN_1_3(suite) MBEDTLS_TLS1_3_##suite,
+#else
+#define IN_1_3(suite)
+#endif
+
+/* One cipher's suites, for each version of TLS and each kind of key. */
+#define SUITES(cipher)                                                         \
+    IN_1_3(cipher)                                                             \
+    MBEDTLS_TLS_ECDHE_ECDSA_WITH_##cipher, MBEDTLS_TLS_ECDHE_RSA_WITH_##cipher
+
+static const int aes_first[] = {SUITES(AES_128_GCM_SHA256),
+                                SUITES(AES_256_GCM_SHA384),
+                                SUITES(CHACHA20_POLY1305_SHA256), 0};
+static const int chacha_first[] = {SUITES(CHACHA20_POLY1305_SHA256),
+                                   SUITES(AES_128_GCM_SHA256),
+                                   SUITES(AES_256_GCM_SHA384), 0};
+
+static const int *suites;
+
+/* Put the faster cipher first. No rule can tell which that is: mbedTLS's GCM handles one block at a
+ * time, so it often loses even with AES instructions, depending on the processor, the version and
+ * the compiler. The best of several rounds leaves out cold caches and interruptions. [locked] */
+static void
+choose_suites(void)
+{
+    enum { ROUNDS = 5 };
+    uint64_t aes_ns = UINT64_MAX;
+    uint64_t chacha_ns = UINT64_MAX;
+
+    for (unsigned i = 0; i < ROUNDS; i++) {
+        aes_ns = rpcrt__earlier(aes_ns,
+                                rpcrt__mbedtls_time_cipher(RPCRT__AES_128_GCM));
+        chacha_ns = rpcrt__earlier(
+            chacha_ns, rpcrt__mbedtls_time_cipher(RPCRT__CHACHA20_POLY1305));
+    }
+    suites = chacha_ns < aes_ns ? chacha_first : aes_first;
+}
 
 static int
 auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
@@ -44,6 +75,7 @@ int
 rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
                        bool client_cert_optional)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     mbedtls_ssl_config *config = &certs->config;
     int rc;
 
@@ -54,6 +86,7 @@ rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
         return rc;
     }
     rpcrt__mbedtls_configure(config);
+    (void)pthread_once(&once, choose_suites);
     mbedtls_ssl_conf_ciphersuites(config, suites);
     mbedtls_ssl_conf_cert_profile(config, &mbedtls_x509_crt_profile_next);
     mbedtls_ssl_conf_authmode(config, auth_mode(certs, client_cert_optional));
@@ -62,9 +95,8 @@ rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
                                           MBEDTLS_SSL_LEGACY_NO_RENEGOTIATION);
     mbedtls_ssl_conf_extended_master_secret(config,
                                             MBEDTLS_SSL_EXTENDED_MS_ENABLED);
-    if (!certs->server) {
-        mbedtls_ssl_conf_session_tickets(config,
-                                         MBEDTLS_SSL_SESSION_TICKETS_DISABLED);
+    if (certs->server) {
+        rpcrt__tls_resumption_configure(config);
     }
     if (certs->has_ca) {
         mbedtls_ssl_conf_ca_chain(config, &certs->cas->list, NULL);

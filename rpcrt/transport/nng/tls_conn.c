@@ -7,6 +7,11 @@
  * make that a reset, and the peer could lose the alert with the reason. So the
  * connection lingers, reading and dropping, until the peer closes it, which it
  * does when it has the alert; the ten seconds for a handshake bound it.
+ *
+ * In TLS 1.3 a client finishes its handshake before the server has seen its
+ * certificate. So until the server sends something, any failure counts as one of
+ * the handshake. No request is at risk: the transport sends none before it has
+ * the server's greeting.
  */
 
 /* mbedTLS has no accessors for the handshake state and for alerts. Versions 3 and 4 hide these
@@ -40,12 +45,12 @@ struct rpcrt__tls_conn {
     size_t n_lingered;
     uint8_t first[FIRST_SIZE]; /* that the peer sent */
     size_t n_first;
-    bool cert_asked; /* client: the server asked for a certificate */
+    bool unconfirmed; /* client: the server may yet refuse its certificate */
     char peer[RPCRT__PEER_ADDRESS_SIZE]; /* "127.0.0.1:40312", or "" */
-    char name[RPCRT__TLS_NAME_SIZE];     /* of the verified peer, or "" */
-    const mbedtls_x509_crt *verified;    /* its certificate, or NULL */
     mbedtls_ssl_context ssl;
+    struct rpcrt__mbedtls_steps steps;
     struct rpcrt__tls_verify verify;
+    struct rpcrt__tls_resumption resumption;
 };
 
 /* -- bytes in and out ------------------------------------------------------ */
@@ -60,6 +65,14 @@ note_first(struct rpcrt__tls_conn *conn, const uint8_t *bytes, size_t size)
     conn->n_first += n;
 }
 
+/* Check whether a client has yet to learn if the server accepts its certificate. */
+static bool
+awaits_verdict(const struct rpcrt__tls_conn *conn)
+{
+    return conn->state == CONN_HANDSHAKE ? conn->steps.cert_asked
+                                         : conn->unconfirmed;
+}
+
 static int
 bio_send(void *arg, const unsigned char *bytes, size_t size)
 {
@@ -71,7 +84,8 @@ bio_send(void *arg, const unsigned char *bytes, size_t size)
     case NNG_EAGAIN:
         return MBEDTLS_ERR_SSL_WANT_WRITE;
     default:
-        return MBEDTLS_ERR_NET_SEND_FAILED;
+        /* A server that refuses a certificate may close at once. Go on to read its alert. */
+        return awaits_verdict(conn) ? (int)size : MBEDTLS_ERR_NET_SEND_FAILED;
     }
 }
 
@@ -122,6 +136,18 @@ nng_error(int rc)
 
 /* -- a handshake that failed ----------------------------------------------- */
 
+/* Check whether a client may succeed without its session, which has left the cache, or without
+ * TLS 1.3. With a session, mbedTLS offers only the session's version of TLS. */
+static bool
+can_offer_less(struct rpcrt__tls_conn *conn, int rc)
+{
+    if (conn->resumption.offered != NULL && !conn->steps.is_full) {
+        return true;
+    }
+    return rpcrt__mbedtls_has_rejected_pss(&conn->ssl, rc) &&
+           !atomic_exchange(&conn->end->only_1_2, true);
+}
+
 static void
 report(struct rpcrt__tls_conn *conn, int rc)
 {
@@ -132,12 +158,16 @@ report(struct rpcrt__tls_conn *conn, int rc)
         .why = conn->verify.why,
         .first = conn->first,
         .n_first = conn->n_first,
-        .cert_asked = conn->cert_asked,
+        .cert_asked = conn->steps.cert_asked,
     };
     char text[RPCRT_TEXT_SIZE];
 
     if (rc == MBEDTLS_ERR_SSL_FATAL_ALERT_MESSAGE) {
         failure.alert = conn->ssl.in_msg[1];
+    }
+    if (!failure.server && can_offer_less(conn, rc)) {
+        rpcrt__tls_end_report(conn->end, NULL, RPCRT__TLS_DIAL_AGAIN);
+        return;
     }
     rpcrt__tls_failure_text(&failure, text);
     rpcrt__tls_end_report(conn->end, conn->peer[0] != '\0' ? conn->peer : NULL,
@@ -247,37 +277,70 @@ check_optional(struct rpcrt__tls_conn *conn)
     return MBEDTLS_ERR_X509_CERT_VERIFY_FAILED;
 }
 
-static void
+static int
 handshake_done(struct rpcrt__tls_conn *conn)
 {
-    const mbedtls_x509_crt *crt = mbedtls_ssl_get_peer_cert(&conn->ssl);
-
-    conn->state = CONN_OPEN;
-    if (crt != NULL && mbedtls_ssl_get_verify_result(&conn->ssl) == 0) {
-        conn->verified = crt;
-        if (!rpcrt__tls_common_name(crt, conn->name)) {
-            conn->name[0] = '\0';
-        }
+    if (!rpcrt__tls_resumption_finish(&conn->resumption)) {
+        return handshake_fail(conn, MBEDTLS_ERR_SSL_INTERNAL_ERROR);
     }
+    conn->state = CONN_OPEN;
+    conn->unconfirmed =
+        conn->steps.cert_asked && rpcrt__mbedtls_is_1_3(&conn->ssl);
+    /* A TLS 1.3 ticket comes later. */
+    if (!conn->end->server && !rpcrt__mbedtls_is_1_3(&conn->ssl)) {
+        rpcrt__tls_lock();
+        rpcrt__tls_resumption_keep(&conn->resumption);
+        rpcrt__tls_unlock();
+    }
+    return 0;
 }
 
-/* Send or receive one handshake message. The server's CertificateRequest is optional, so look at
- * which message came in its place. */
+/* Send or receive one handshake message. */
 static int
 handshake_step(struct rpcrt__tls_conn *conn)
 {
-    bool may_ask = !conn->end->server &&
-                   conn->ssl.state == MBEDTLS_SSL_CERTIFICATE_REQUEST;
+    int rc;
+
+    rpcrt__tls_resumption_enter(&conn->resumption);
+    rpcrt__tls_lock();
+    rpcrt__mbedtls_before_step(&conn->ssl, &conn->steps);
+    rc = rpcrt__tls_verify_step(&conn->verify, &conn->ssl);
+    rc = rpcrt__mbedtls_after_step(&conn->ssl, &conn->steps, rc);
+    rpcrt__tls_unlock();
+    return rc == 0 ? check_optional(conn) : rc;
+}
+
+/* -- reading --------------------------------------------------------------- */
+
+static int
+read_ticket(struct rpcrt__tls_conn *conn)
+{
+    bool usable;
     int rc;
 
     rpcrt__tls_lock();
-    rc = rpcrt__tls_verify_step(&conn->verify, &conn->ssl);
-    rpcrt__tls_unlock();
-    if (may_ask && rc == 0) {
-        conn->cert_asked =
-            conn->ssl.in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE_REQUEST;
+    rc = rpcrt__mbedtls_read_ticket(&conn->ssl, &usable);
+    if (usable) {
+        rpcrt__tls_resumption_keep(&conn->resumption);
     }
-    return rc == 0 ? check_optional(conn) : rc;
+    rpcrt__tls_unlock();
+    return rc;
+}
+
+/* Read data, and any tickets before it. Returns what mbedtls_ssl_read() does. */
+static int
+read_data(struct rpcrt__tls_conn *conn, uint8_t *bytes, size_t size)
+{
+    int rc;
+
+    do {
+        rpcrt__tls_lock_records();
+        rc = mbedtls_ssl_read(&conn->ssl, bytes, size);
+        rpcrt__tls_unlock_records();
+    } while (rc == MBEDTLS_ERR_SSL_WANT_READ &&
+             rpcrt__mbedtls_has_ticket(&conn->ssl) &&
+             (rc = read_ticket(conn)) == 0);
+    return rc;
 }
 
 /* -- what the transport calls ---------------------------------------------- */
@@ -308,8 +371,7 @@ conn_handshake(struct rpcrt__tls_conn *conn)
                                 mbedtls_ssl_get_verify_result(&conn->ssl));
         return handshake_fail(conn, rc);
     }
-    handshake_done(conn);
-    return 0;
+    return handshake_done(conn);
 }
 
 /* An error of reading or writing is final. */
@@ -331,12 +393,14 @@ conn_recv(struct rpcrt__tls_conn *conn, uint8_t *bytes, size_t *size)
     if (rc != 0) {
         return rc;
     }
-    rpcrt__tls_lock_records();
-    rc = mbedtls_ssl_read(&conn->ssl, bytes, *size);
-    rpcrt__tls_unlock_records();
+    rc = read_data(conn, bytes, *size);
+    if (rc <= 0 && conn->unconfirmed && nng_error(rc) != NNG_EAGAIN) {
+        return handshake_fail(conn, rc);
+    }
     if (rc <= 0) {
         return conn_fail(conn, nng_error(rc));
     }
+    conn->unconfirmed = false;
     *size = (size_t)rc;
     return 0;
 }
@@ -362,11 +426,8 @@ conn_send(struct rpcrt__tls_conn *conn, const uint8_t *bytes, size_t *size)
 static void
 conn_peer(struct rpcrt__tls_conn *conn, struct rpcrt__peer_info *info)
 {
-    if (conn->verified != NULL) {
-        info->certificate = conn->verified->raw.p;
-        info->certificate_size = conn->verified->raw.len;
-        info->serials = conn->verify.serials;
-        info->name = conn->name[0] != '\0' ? conn->name : NULL;
+    if (conn->state != CONN_HANDSHAKE) {
+        rpcrt__tls_resumption_peer(&conn->resumption, info);
     }
 }
 
@@ -401,15 +462,28 @@ conn_init(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
     }
     mbedtls_ssl_set_verify(&conn->ssl, rpcrt__tls_verify_cb, &conn->verify);
     mbedtls_ssl_set_bio(&conn->ssl, conn, bio_send, bio_recv, NULL);
+    conn->resumption = (struct rpcrt__tls_resumption){.certs = conn->certs,
+                                                      .ssl = &conn->ssl,
+                                                      .verify = &conn->verify,
+                                                      .steps = &conn->steps};
+    if (end->only_1_2) {
+        rpcrt__mbedtls_offer_only_1_2(&conn->ssl);
+    }
+    if (!end->server) {
+        rpcrt__tls_lock();
+        rpcrt__tls_resumption_offer(&conn->resumption, end->server_name, peer);
+        rpcrt__tls_unlock();
+    }
     return 0;
 }
 
 static void
 conn_fini(struct rpcrt__tls_conn *conn)
 {
-    rpcrt__tls_lock_records();
+    rpcrt__tls_lock();
     mbedtls_ssl_free(&conn->ssl);
-    rpcrt__tls_unlock_records();
+    rpcrt__tls_unlock();
+    rpcrt__tls_session_free(conn->resumption.offered);
     rpcrt__serials_free(&conn->verify.serials);
     rpcrt__tls_certs_unref(conn->certs);
     if (conn->end != NULL) {
@@ -434,6 +508,9 @@ peer_ended(const struct rpcrt__tls_conn *conn)
 static void
 conn_close(struct rpcrt__tls_conn *conn)
 {
+    if (conn->state == CONN_OPEN && conn->unconfirmed && peer_ended(conn)) {
+        conn->state = CONN_HANDSHAKE;
+    }
     if (conn->state == CONN_OPEN) {
         rpcrt__tls_lock_records();
         (void)mbedtls_ssl_close_notify(&conn->ssl);

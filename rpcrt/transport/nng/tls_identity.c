@@ -173,6 +173,7 @@ rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs)
     rpcrt__tls_unlock();
     rpcrt__tls_cas_release(certs->cas);
     rpcrt__free(certs->revoked);
+    rpcrt__tls_cache_fini(&certs->sessions);
     rpcrt__free(certs->ca_file);
     mbedtls_platform_zeroize(certs, sizeof *certs);
     rpcrt__free(certs);
@@ -194,6 +195,7 @@ certs_new(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *error,
     mbedtls_x509_crt_init(&certs->cert);
     mbedtls_pk_init(&certs->key);
     mbedtls_ssl_config_init(&certs->config);
+    rpcrt__tls_cache_init(&certs->sessions);
     code = certs_fill(certs, tls, error);
     if (code != RPCRT_OK) {
         rpcrt__tls_certs_unref(certs);

@@ -8,6 +8,7 @@
 #include "transport/der.h"
 #include "transport/engine.h"
 #include "transport/nng/tls.h"
+#include "transport/nng/tls_cache.h"
 #include "transport/nng/tls_compat.h"
 #include "transport/nng/tls_lock.h"
 #include "transport/pem.h"
@@ -69,6 +70,7 @@ struct rpcrt__tls_certs {
     mbedtls_x509_crt cert;
     mbedtls_pk_context key;
     mbedtls_ssl_config config;
+    struct rpcrt__tls_cache sessions;
 };
 
 struct rpcrt__tls_identity {
@@ -145,6 +147,8 @@ struct rpcrt__tls_verify {
     unsigned n_path;
     char why[RPCRT_TEXT_SIZE];     /* why it was refused, or "" */
     struct rpcrt__serials serials; /* of the chain; the connection frees them */
+    int64_t not_before_s;          /* when the whole chain is valid; */
+    int64_t not_after_s;           /* both 0 before its first certificate */
 };
 
 /* Begin a check: is the name an address, and which? */
@@ -212,6 +216,48 @@ int rpcrt__tls_verify_step(struct rpcrt__tls_verify *verify,
 bool rpcrt__tls_restore_chain(struct rpcrt__tls_verify *verify,
                               mbedtls_x509_crt *crt);
 
+/* -- tls_session.c --------------------------------------------------------- */
+
+/* Narrow the time in which a chain is valid to the dates of one of its certificates. */
+void rpcrt__tls_note_dates(struct rpcrt__tls_verify *verify,
+                           const mbedtls_x509_crt *crt);
+
+/* One connection's session. The connection sets the first four members, and frees `offered`. */
+struct rpcrt__tls_resumption {
+    struct rpcrt__tls_certs *certs;
+    mbedtls_ssl_context *ssl;
+    const struct rpcrt__tls_verify *verify;
+    const struct rpcrt__mbedtls_steps *steps;
+    struct rpcrt__tls_session *offered; /* by the client, or NULL */
+    struct rpcrt__tls_session
+        peer; /* the facts about the peer; its parts are borrowed */
+    char name[RPCRT__TLS_NAME_SIZE]; /* for `peer`, after a full handshake */
+    bool has_key;                    /* client: it can cache its session */
+    uint8_t key[RPCRT__TLS_KEY_SIZE];
+    uint64_t expires_ns; /* client: the end of a new session */
+};
+
+/* Have a server issue and accept tickets. */
+void rpcrt__tls_resumption_configure(mbedtls_ssl_config *config);
+
+/* Have a client offer its session with a server, if it has one. [locked] */
+void rpcrt__tls_resumption_offer(struct rpcrt__tls_resumption *resumption,
+                                 const char *name, const char *address);
+
+/* Name the connection whose handshake step this thread runs next. */
+void rpcrt__tls_resumption_enter(struct rpcrt__tls_resumption *resumption);
+
+/* Record the peer at the end of a handshake. Returns false if mbedTLS has resumed a session that
+ * wasn't checked. */
+bool rpcrt__tls_resumption_finish(struct rpcrt__tls_resumption *resumption);
+
+/* Cache a client's session, if it has a ticket. [locked] */
+void rpcrt__tls_resumption_keep(struct rpcrt__tls_resumption *resumption);
+
+/* Fill in the peer's verified certificate, its name and its serials, if it has a certificate. */
+void rpcrt__tls_resumption_peer(const struct rpcrt__tls_resumption *resumption,
+                                struct rpcrt__peer_info *info);
+
 /* -- tls_text.c ------------------------------------------------------------ */
 
 /* The facts of a failed handshake, for its text. */
@@ -244,6 +290,7 @@ struct rpcrt__tls_end {
     const struct rpcrt__tls_calls *calls;
     bool server;
     char *server_name;
+    atomic_bool only_1_2; /* client: see rpcrt__mbedtls_has_rejected_pss() */
     pthread_mutex_t lock; /* of the rest */
     pthread_cond_t gone;
     unsigned n_holders;

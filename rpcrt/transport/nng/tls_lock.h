@@ -8,9 +8,10 @@
  * - tables that are filled at their first use.
  * - PSA's key store and random generator. With PSA, each connection's record keys are in that
  *   store too, so even reading and writing need the lock.
- * We use no session cache and no tickets.
+ *   mbedTLS 3.6 uses PSA for TLS 1.3 handshakes and tickets even if its records don't.
+ * Our cache of sessions has a lock of its own.
  *
- * While holding the lock, call only mbedTLS and the wire's non-blocking functions.
+ * While holding the lock, call only mbedTLS, that cache and the wire's non-blocking functions.
  */
 #ifndef RPCRT_TRANSPORT_NNG_TLS_LOCK_H
 #define RPCRT_TRANSPORT_NNG_TLS_LOCK_H
@@ -29,7 +30,7 @@
 
 extern pthread_mutex_t rpcrt__tls_mutex;
 
-/* Lock for a handshake step, or to parse, check or free keys and certificates. */
+/* Lock for a handshake step, or to parse, check or free keys, certificates and connections. */
 static inline void
 rpcrt__tls_lock(void)
 {

@@ -174,6 +174,7 @@ rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
     }
     move_weak_key_flags(verify);
     for (unsigned i = 0; i < verify->n_path; i++) {
+        rpcrt__tls_note_dates(verify, verify->path[i]);
         if (!rpcrt__tls_serials_add(&verify->serials, verify->path[i])) {
             return MBEDTLS_ERR_X509_ALLOC_FAILED;
         }

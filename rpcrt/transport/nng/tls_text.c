@@ -1,6 +1,6 @@
 /*
  * Texts for failed handshakes, from mbedTLS's errors and the peer's alerts, for
- * the person who has to mend them. In TLS 1.2 an alert is the only sign of why
+ * the person who has to mend them. An alert is the only sign of why
  * the peer refused a certificate.
  */
 #include "transport/nng/tls_inside.h"
@@ -41,6 +41,8 @@ static const struct alert_text alert_texts[] = {
     {MBEDTLS_SSL_ALERT_MSG_HANDSHAKE_FAILURE, false,
      "no protocol version or cipher suite in common, or a certificate is "
      "missing"},
+    {MBEDTLS_SSL_ALERT_MSG_NO_CERT /* mbedTLS's, in TLS 1.3 */, false,
+     "it requires a client certificate"},
     {MBEDTLS_SSL_ALERT_MSG_BAD_CERT, true,
      "is damaged, or carries the wrong name"},
     {MBEDTLS_SSL_ALERT_MSG_UNSUPPORTED_CERT, true,
@@ -55,7 +57,7 @@ static const struct alert_text alert_texts[] = {
     {MBEDTLS_SSL_ALERT_MSG_DECODE_ERROR, false, "a message made no sense"},
     {MBEDTLS_SSL_ALERT_MSG_DECRYPT_ERROR, false, "a signature is wrong"},
     {MBEDTLS_SSL_ALERT_MSG_PROTOCOL_VERSION, false,
-     "it does not accept TLS 1.2"},
+     "it does not accept " RPCRT__TLS_VERSIONS},
     {MBEDTLS_SSL_ALERT_MSG_INSUFFICIENT_SECURITY, false,
      "it asks for stronger cipher suites"},
     {MBEDTLS_SSL_ALERT_MSG_INTERNAL_ERROR, false, "internal error"},
@@ -158,11 +160,11 @@ static const char *
 error_text(int error, bool server)
 {
     if (rpcrt__mbedtls_is_suite_mismatch(error)) {
-        return "no cipher suite of TLS 1.2 in common";
+        return "no cipher suite of " RPCRT__TLS_VERSIONS " in common";
     }
     if (rpcrt__mbedtls_is_version_mismatch(error)) {
-        return server ? "the client does not offer TLS 1.2"
-                      : "the server does not choose TLS 1.2";
+        return server ? "the client does not offer " RPCRT__TLS_VERSIONS
+                      : "the server does not choose " RPCRT__TLS_VERSIONS;
     }
     switch (error) {
     case MBEDTLS_ERR_SSL_NO_CLIENT_CERTIFICATE:

@@ -7,6 +7,7 @@
 #include "rpcrt/transport/tls_pair.h"
 
 #include <criterion/criterion.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,24 +50,39 @@ openssl_client_refused(const char *arguments, const char *output_words,
     cr_expect_not_null(strstr(pair.warning, warning_words), "%s", pair.warning);
 }
 
-Test(tls_peers, openssl_client_gets_tls_1_2_with_forward_secrecy, .timeout = 60)
+static void
+openssl_client_accepted(const char *arguments, const char *version,
+                        const char *suite)
 {
     struct rpcrt_tls tls = tls_files(NULL, "server");
     char output[4096];
 
     TLS_PAIR(pair, &tls);
-    openssl_client(&pair, "", output, sizeof output);
-    cr_expect_not_null(strstr(output, "Protocol version: TLSv1.2"), "%s",
-                       output);
-    cr_expect_not_null(strstr(output, "Ciphersuite: ECDHE-ECDSA-"), "%s",
-                       output);
+    openssl_client(&pair, arguments, output, sizeof output);
+    cr_expect_not_null(strstr(output, version), "%s", output);
+    cr_expect_not_null(strstr(output, suite), "%s", output);
     cr_expect_not_null(strstr(output, "Verification: OK"), "%s", output);
 }
 
-Test(tls_peers, client_of_tls_1_3_only_is_refused, .timeout = 60)
+/* The server prefers the cipher that is faster here, and must accept the other. */
+Test(tls_peers, openssl_client_gets_tls_1_2_with_either_cipher, .timeout = 60)
 {
-    openssl_client_refused("-tls1_3", "alert handshake failure",
-                           "no cipher suite of TLS 1.2 in common");
+    openssl_client_accepted("-tls1_2 -cipher AESGCM", "version: TLSv1.2",
+                            "Ciphersuite: ECDHE-ECDSA-AES128-GCM");
+    openssl_client_accepted("-tls1_2 -cipher CHACHA20", "version: TLSv1.2",
+                            "Ciphersuite: ECDHE-ECDSA-CHACHA20");
+}
+
+/* The client's key share is for a curve that the server lacks, so it must send a second hello. */
+Test(tls_peers, openssl_client_gets_tls_1_3_if_mbedtls_has_it, .timeout = 60)
+{
+    if (tls_has_1_3()) {
+        openssl_client_accepted("-groups X448:P-256", "version: TLSv1.3",
+                                "Ciphersuite: TLS_");
+    } else {
+        openssl_client_refused("-tls1_3", "alert handshake failure",
+                               "no cipher suite of TLS 1.2 in common");
+    }
 }
 
 Test(tls_peers, client_of_tls_1_1_only_is_refused, .timeout = 60)
@@ -79,21 +95,21 @@ Test(tls_peers, cipher_without_forward_secrecy_is_refused, .timeout = 60)
 {
     openssl_client_refused("-tls1_2 -cipher AES128-GCM-SHA256",
                            "alert handshake failure",
-                           "no cipher suite of TLS 1.2 in common");
+                           "no cipher suite of TLS 1.2");
 }
 
 Test(tls_peers, cipher_without_authentication_is_refused, .timeout = 60)
 {
     openssl_client_refused("-tls1_2 -cipher ECDHE-ECDSA-AES128-SHA",
                            "alert handshake failure",
-                           "no cipher suite of TLS 1.2 in common");
+                           "no cipher suite of TLS 1.2");
 }
 
 Test(tls_peers, certificate_for_the_other_role_is_refused, .timeout = 60)
 {
     char arguments[1400];
 
-    (void)snprintf(arguments, sizeof arguments, "-cert '%s' -key '%s'",
+    (void)snprintf(arguments, sizeof arguments, "-ign_eof -cert '%s' -key '%s'",
                    tls_cert("server.pem"), tls_cert("server.key"));
     openssl_client_refused(
         arguments, "alert unsupported certificate",
@@ -113,14 +129,19 @@ openssl_server_refuses(const char *own, const char *arguments,
     char command[2048];
     char line[256] = "";
     char address[64];
+    pid_t server;
     FILE *pipe;
 
     (void)snprintf(command, sizeof command,
-                   "exec timeout 20 openssl s_server -accept 127.0.0.1:0 -cert "
-                   "'%s' -key '%s' -CAfile '%s' -naccept 1 %s 2>/dev/null",
+                   "echo $$; exec timeout 20 openssl s_server -accept "
+                   "127.0.0.1:0 -cert '%s' -key '%s' -CAfile '%s' -www %s "
+                   "2>/dev/null",
                    files.cert_file, files.key_file, files.ca_file, arguments);
     pipe = popen(command, "r");
     cr_assert_not_null(pipe);
+    cr_assert_not_null(fgets(line, sizeof line, pipe));
+    server = (pid_t)strtol(line, NULL, 10);
+    cr_assert_gt(server, 1);
     while (strncmp(line, "ACCEPT ", 7) != 0) {
         cr_assert_not_null(fgets(line, sizeof line, pipe));
     }
@@ -131,14 +152,15 @@ openssl_server_refuses(const char *own, const char *arguments,
                  RPCRT_UNAVAILABLE);
     cr_expect_not_null(strstr(end.error.text, words), "%s", end.error.text);
     tls_pair_stop(&pair);
+    (void)kill(server, SIGTERM);
     (void)pclose(pipe);
 }
 
-Test(tls_peers, server_of_tls_1_3_only_is_refused, .timeout = 60)
+Test(tls_peers, server_of_other_versions_is_understood, .timeout = 60)
 {
-    openssl_server_refuses("server", "-tls1_3",
-                           "the server ended the handshake: it does not accept "
-                           "TLS 1.2 (alert 70)");
+    openssl_server_refuses(
+        "server", tls_has_1_3() ? "-tls1_1 -cipher ALL:@SECLEVEL=0" : "-tls1_3",
+        "the server ended the handshake: it does not accept TLS 1.2");
 }
 
 Test(tls_peers, server_with_a_client_certificate_is_refused, .timeout = 60)
@@ -148,11 +170,19 @@ Test(tls_peers, server_with_a_client_certificate_is_refused, .timeout = 60)
         "the server's certificate (dev-client) is not made for a server");
 }
 
+/* A client that offers TLS 1.3 offers PSS too. The server's refusal shows that the client has
+ * accepted its signature. */
+Test(tls_peers, tls_1_2_server_may_prefer_rsa_pss, .timeout = 60)
+{
+    openssl_server_refuses("test/rsa-server", "-tls1_2 -serverpref -Verify 1",
+                           "the server asked for a client certificate");
+}
+
 Test(tls_peers, server_that_requires_a_certificate_is_understood, .timeout = 60)
 {
     openssl_server_refuses("server", "-Verify 1 -verify_return_error",
                            "the server asked for a client certificate, and "
-                           "none is configured (alert 40)");
+                           "none is configured (alert ");
 }
 
 /* -- servers that close without a word ------------------------------------- */

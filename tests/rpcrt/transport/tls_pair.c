@@ -61,6 +61,15 @@ tls_files(const char *ca, const char *own)
     return tls;
 }
 
+/* Declared here, so that the program can be linked again with another mbedTLS. */
+unsigned mbedtls_version_get_number(void);
+
+bool
+tls_has_1_3(void)
+{
+    return mbedtls_version_get_number() >= 0x03060100;
+}
+
 /* -- what the links tell --------------------------------------------------- */
 
 static void
@@ -82,6 +91,8 @@ server_peer(void *arg, uint64_t peer, const struct rpcrt__peer_info *info)
                    info->address);
     (void)snprintf(pair->peer_name, sizeof pair->peer_name, "%s",
                    info->name != NULL ? info->name : "");
+    pair->peer_certificate_size = info->certificate_size;
+    pair->peer_serials_size = info->serials.size;
     note(pair, &pair->n_peers);
     return true;
 }
@@ -219,9 +230,8 @@ tls_pair_stop(struct tls_pair *pair)
 }
 
 enum rpcrt_code
-tls_client_dial(struct tls_client *client, struct tls_pair *pair,
-                const char *address, const struct rpcrt_tls *tls,
-                const char *server_name)
+tls_client_redial(struct tls_client *client, struct tls_pair *pair,
+                  const char *address, const char *server_name)
 {
     static const struct rpcrt__client_link_events events = {
         .on_reply = client_reply, .on_down = client_down};
@@ -230,6 +240,20 @@ tls_client_dial(struct tls_client *client, struct tls_pair *pair,
                                                  .slots = SLOTS,
                                                  .message_size_max =
                                                      MESSAGE_SIZE_MAX};
+
+    rpcrt__client_link_free(client->link);
+    options.tls = client->tls;
+    cr_assert_eq(rpcrt__client_link_new(&options, &events, pair, &client->error,
+                                        &client->link),
+                 RPCRT_OK, "%s", client->error.text);
+    return rpcrt__client_link_dial(client->link, &client->error);
+}
+
+enum rpcrt_code
+tls_client_dial(struct tls_client *client, struct tls_pair *pair,
+                const char *address, const struct rpcrt_tls *tls,
+                const char *server_name)
+{
     enum rpcrt_code code;
 
     memset(client, 0, sizeof *client);
@@ -238,11 +262,7 @@ tls_client_dial(struct tls_client *client, struct tls_pair *pair,
             rpcrt__tls_identity_new(tls, false, &client->error, &client->tls),
             RPCRT_OK, "%s", client->error.text);
     }
-    options.tls = client->tls;
-    cr_assert_eq(rpcrt__client_link_new(&options, &events, pair, &client->error,
-                                        &client->link),
-                 RPCRT_OK, "%s", client->error.text);
-    code = rpcrt__client_link_dial(client->link, &client->error);
+    code = tls_client_redial(client, pair, address, server_name);
     if (code != RPCRT_OK) {
         tls_client_stop(client);
     }

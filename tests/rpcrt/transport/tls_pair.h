@@ -19,6 +19,9 @@ const char *tls_cert(const char *name);
 /* "test/other" means test/other.pem and test/other.key; NULL: none. */
 struct rpcrt_tls tls_files(const char *ca, const char *own);
 
+/* Check whether mbedTLS is new enough for TLS 1.3. */
+bool tls_has_1_3(void);
+
 struct tls_pair {
     struct rpcrt__tls_identity *server_tls;
     struct rpcrt__server_link *server;
@@ -31,6 +34,8 @@ struct tls_pair {
     unsigned n_peers;
     char peer_address[RPCRT_ADDRESS_SIZE];
     char peer_name[256]; /* "" for none */
+    size_t peer_certificate_size;
+    size_t peer_serials_size;
     unsigned n_replies;
     size_t reply_size;
     uint8_t reply_sum; /* of all bytes, to compare */
@@ -56,6 +61,10 @@ enum rpcrt_code tls_client_dial(struct tls_client *client,
                                 struct tls_pair *pair, const char *address,
                                 const struct rpcrt_tls *tls,
                                 const char *server_name);
+/* Close the client's link, and dial a new one with the identity that the client has. */
+enum rpcrt_code tls_client_redial(struct tls_client *client,
+                                  struct tls_pair *pair, const char *address,
+                                  const char *server_name);
 void tls_client_stop(struct tls_client *client);
 
 /* Send a message of a size on a slot, wait for its echo, compare. */
