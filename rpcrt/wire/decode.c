@@ -819,8 +819,9 @@ rpcrt__decode_in_arena(const ProtobufCMessageDescriptor *type,
                        ProtobufCMessage **ret_message,
                        struct rpcrt__error *ret_error)
 {
-    bool in_place =
-        size > RPCRT__IN_PLACE_MIN && rpcrt__arena_holds(arena, bytes);
+    /* Copy from half the arena's limit on, so that alignment doesn't decide what fits. */
+    bool in_place = size > RPCRT__IN_PLACE_MIN && size <= arena->size_max / 2 &&
+                    rpcrt__arena_holds(arena, bytes);
 
     return decode(type, bytes, size, &arena->allocator, false, in_place,
                   ret_message, ret_error);
