@@ -63,6 +63,7 @@ struct rpcrt__tls_conn;
 /* Connections, each for one thread at a time; results are errors of nng. */
 struct rpcrt__tls_calls {
     size_t conn_size; /* its memory is the caller's, zeroed */
+    bool is_fast;     /* a record takes microseconds, not hundreds of them */
     /* `peer` is the address for reports, or "". */
     int (*init)(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
                 const struct rpcrt__tls_wire *wire, const char *peer);

@@ -282,6 +282,7 @@ conn_close(struct rpcrt__tls_conn *opaque)
 
 const struct rpcrt__tls_calls rpcrt__tls_external = {
     .conn_size = sizeof(struct conn),
+    .is_fast = true,
     .init = conn_init,
     .fini = conn_fini,
     .close = conn_close,

@@ -15,6 +15,8 @@
 #define LENGTH_SIZE 8u
 /* So much of a message shares a TLS record with its head. */
 #define FIRST_RECORD_MAX 4096u
+/* A fast engine encrypts this much in less time than mbedTLS needs for a record. */
+#define FAST_TURN (256u << 10)
 /* The most plaintext in any TLS record. */
 #define RECORD_MAX (16u << 10)
 /* The rest of a body wakes its reader only when it is all there, or LOW_MAX of
@@ -214,11 +216,13 @@ tls_result(const struct rpcrt__framer *framer, int rv)
     return rv == NNG_EAGAIN && framer->over != 0 ? framer->over : rv;
 }
 
-/* Whether to return to the caller behind a part of so many bytes. */
+/* Tell whether to return to the caller, after so many bytes in a row. Each pause may hand the
+ * connection's lock to another thread, which costs more than a fast engine's work on one record. */
 static bool
-pauses(const struct rpcrt__framer *framer, size_t n)
+pauses(const struct rpcrt__framer *framer, size_t n_done)
 {
-    return framer->tls != NULL && n > FIRST_RECORD_MAX;
+    return framer->tls != NULL &&
+           n_done > (framer->calls->is_fast ? FAST_TURN : FIRST_RECORD_MAX);
 }
 
 static int
@@ -319,6 +323,8 @@ plain_flush(struct rpcrt__framer *framer, size_t *ret_n)
 int
 rpcrt__framer_flush(struct rpcrt__framer *framer)
 {
+    size_t first = framer->n_out;
+
     while (framer->n_out < framer->n_front + framer->n_body) {
         size_t n = 0;
         int rv = framer->tls != NULL ? tls_flush(framer, &n)
@@ -328,7 +334,7 @@ rpcrt__framer_flush(struct rpcrt__framer *framer)
             return rv;
         }
         framer->n_out += n;
-        if (pauses(framer, n) &&
+        if (pauses(framer, framer->n_out - first) &&
             framer->n_out < framer->n_front + framer->n_body) {
             return NNG_EINTR;
         }
@@ -342,6 +348,8 @@ rpcrt__framer_flush(struct rpcrt__framer *framer)
 static int
 fill(struct rpcrt__framer *framer, uint8_t *part, size_t size)
 {
+    size_t first = framer->n_in;
+
     while (framer->n_in < size) {
         uint8_t *to = part + framer->n_in;
         size_t n = size - framer->n_in;
@@ -352,7 +360,7 @@ fill(struct rpcrt__framer *framer, uint8_t *part, size_t size)
 
         if (rv == 0) {
             framer->n_in += n;
-            if (pauses(framer, n) && framer->n_in < size) {
+            if (pauses(framer, framer->n_in - first) && framer->n_in < size) {
                 return NNG_EINTR;
             }
         } else if (rv == NNG_EAGAIN && socket_set_low(framer)) {
