@@ -3,10 +3,7 @@
  * when a handshake fails. The transport calls again whenever bytes have come or
  * gone.
  *
- * A failed handshake does not close the connection at once: unread bytes would
- * make that a reset, and the peer could lose the alert with the reason. So the
- * connection lingers, reading and dropping, until the peer closes it, which it
- * does when it has the alert; the ten seconds for a handshake bound it.
+ * After a failed handshake the connection lingers: see tls_tap.h.
  *
  * In TLS 1.3 a client finishes its handshake before the server has seen its
  * certificate. So until the server sends something, any failure counts as one of
@@ -19,15 +16,12 @@
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "transport/nng/link_nng.h"
 #include "transport/nng/tls_inside.h"
+#include "transport/nng/tls_tap.h"
 
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/platform_util.h>
 #include <stdio.h>
 #include <string.h>
-
-#define FIRST_SIZE 16u
-/* Read and dropped while lingering; a ClientHello is much less. */
-#define LINGER_SIZE_MAX (128u << 10)
 
 enum conn_state {
     CONN_HANDSHAKE,
@@ -37,14 +31,11 @@ enum conn_state {
 };
 
 struct rpcrt__tls_conn {
-    struct rpcrt__tls_wire wire;
+    struct rpcrt__tls_tap tap;
     struct rpcrt__tls_end *end;
     struct rpcrt__tls_certs *certs;
     enum conn_state state;
-    int error; /* of nng; CONN_FAILED */
-    size_t n_lingered;
-    uint8_t first[FIRST_SIZE]; /* that the peer sent */
-    size_t n_first;
+    int error;        /* of nng; CONN_FAILED */
     bool unconfirmed; /* client: the server may yet refuse its certificate */
     char peer[RPCRT__PEER_ADDRESS_SIZE]; /* "127.0.0.1:40312", or "" */
     mbedtls_ssl_context ssl;
@@ -54,16 +45,6 @@ struct rpcrt__tls_conn {
 };
 
 /* -- bytes in and out ------------------------------------------------------ */
-
-static void
-note_first(struct rpcrt__tls_conn *conn, const uint8_t *bytes, size_t size)
-{
-    size_t n = sizeof conn->first - conn->n_first;
-
-    n = size < n ? size : n;
-    memcpy(conn->first + conn->n_first, bytes, n);
-    conn->n_first += n;
-}
 
 /* Check whether a client has yet to learn if the server accepts its certificate. */
 static bool
@@ -78,7 +59,7 @@ bio_send(void *arg, const unsigned char *bytes, size_t size)
 {
     struct rpcrt__tls_conn *conn = arg;
 
-    switch (conn->wire.write(conn->wire.arg, bytes, &size)) {
+    switch (conn->tap.wire.write(conn->tap.wire.arg, bytes, &size)) {
     case 0:
         return (int)size; /* no more than a record */
     case NNG_EAGAIN:
@@ -94,7 +75,7 @@ bio_recv(void *arg, unsigned char *bytes, size_t size)
 {
     struct rpcrt__tls_conn *conn = arg;
 
-    switch (conn->wire.read(conn->wire.arg, bytes, &size)) {
+    switch (rpcrt__tls_tap_read(&conn->tap, bytes, &size)) {
     case 0:
         break;
     case NNG_EAGAIN:
@@ -102,9 +83,7 @@ bio_recv(void *arg, unsigned char *bytes, size_t size)
     default:
         return MBEDTLS_ERR_NET_RECV_FAILED;
     }
-    note_first(conn, bytes, size);
-    if (conn->state == CONN_HANDSHAKE &&
-        rpcrt__tls_is_plain(conn->first, conn->n_first)) {
+    if (conn->state == CONN_HANDSHAKE && rpcrt__tls_tap_is_plain(&conn->tap)) {
         return MBEDTLS_ERR_SSL_INVALID_RECORD;
     }
     return (int)size;
@@ -156,8 +135,8 @@ report(struct rpcrt__tls_conn *conn, int rc)
         .server = conn->end->server,
         .own = conn->certs->has_cert ? &conn->certs->cert : NULL,
         .why = conn->verify.why,
-        .first = conn->first,
-        .n_first = conn->n_first,
+        .first = conn->tap.first,
+        .n_first = conn->tap.n_first,
         .cert_asked = conn->steps.cert_asked,
     };
     char text[RPCRT_TEXT_SIZE];
@@ -187,13 +166,8 @@ send_fatal_alert(struct rpcrt__tls_conn *conn, unsigned char alert)
 static void
 send_alert(struct rpcrt__tls_conn *conn, int rc)
 {
-    /* In the place of the eight bytes that a peer without TLS waits for: it
-     * fails at once, with a protocol error. */
-    static const uint8_t to_plain[] = {'T', 'L', 'S', ' ', 'o', 'n', 'l', 'y'};
-    size_t size = sizeof to_plain;
-
-    if (rpcrt__tls_is_plain(conn->first, conn->n_first)) {
-        (void)conn->wire.write(conn->wire.arg, to_plain, &size);
+    if (rpcrt__tls_tap_is_plain(&conn->tap)) {
+        rpcrt__tls_tap_refuse_plain(&conn->tap);
         return;
     }
     if (conn->ssl.out_msgtype == MBEDTLS_SSL_MSG_ALERT) {
@@ -207,21 +181,8 @@ send_alert(struct rpcrt__tls_conn *conn, int rc)
 static int
 linger(struct rpcrt__tls_conn *conn)
 {
-    uint8_t dropped[512];
-    size_t size;
-    int rc;
-
-    while (conn->n_lingered < LINGER_SIZE_MAX) {
-        size = sizeof dropped;
-        rc = conn->wire.read(conn->wire.arg, dropped, &size);
-        if (rc == NNG_EAGAIN) {
-            return rc;
-        }
-        if (rc != 0) {
-            break;
-        }
-        note_first(conn, dropped, size);
-        conn->n_lingered += size;
+    if (rpcrt__tls_tap_linger(&conn->tap)) {
+        return NNG_EAGAIN;
     }
     conn->state = CONN_FAILED;
     return conn->error;
@@ -237,8 +198,8 @@ handshake_fail(struct rpcrt__tls_conn *conn, int rc)
     int linger_rc;
 
     conn->error = NNG_EPEERAUTH;
-    if (by_peer || (!conn->end->server &&
-                    rpcrt__tls_is_plain(conn->first, conn->n_first))) {
+    if (by_peer ||
+        (!conn->end->server && rpcrt__tls_tap_is_plain(&conn->tap))) {
         conn->state = CONN_FAILED;
         report(conn, rc);
         return conn->error;
@@ -439,7 +400,7 @@ conn_init(struct rpcrt__tls_conn *conn, struct rpcrt__tls_end *end,
 
     rpcrt__tls_end_hold(end);
     conn->end = end;
-    conn->wire = *wire;
+    conn->tap.wire = *wire;
     (void)snprintf(conn->peer, sizeof conn->peer, "%s", peer);
     conn->certs = rpcrt__tls_certs_of(end->identity);
     conn->state = CONN_HANDSHAKE;
@@ -492,23 +453,12 @@ conn_fini(struct rpcrt__tls_conn *conn)
     mbedtls_platform_zeroize(conn, sizeof *conn);
 }
 
-/* Whether the socket has failed. Else it is closed here. */
-static bool
-peer_ended(const struct rpcrt__tls_conn *conn)
-{
-    uint8_t byte;
-    size_t size = sizeof byte;
-
-    return conn->wire.read(conn->wire.arg, &byte, &size) == NNG_ECLOSED;
-}
-
-/* Report a client that left within the handshake; one that connected and sent
- * nothing may have been a probe. At a client's end the socket's error is more exact,
- * unless the server left. */
+/* Say farewell, or report a handshake that the peer has cut short. */
 static void
 conn_close(struct rpcrt__tls_conn *conn)
 {
-    if (conn->state == CONN_OPEN && conn->unconfirmed && peer_ended(conn)) {
+    if (conn->state == CONN_OPEN && conn->unconfirmed &&
+        rpcrt__tls_tap_was_left(&conn->tap, false)) {
         conn->state = CONN_HANDSHAKE;
     }
     if (conn->state == CONN_OPEN) {
@@ -518,7 +468,7 @@ conn_close(struct rpcrt__tls_conn *conn)
     } else if (conn->state == CONN_HANDSHAKE && conn->end != NULL) {
         conn->state = CONN_FAILED;
         conn->error = NNG_ECLOSED;
-        if (conn->end->server ? conn->n_first > 0 : peer_ended(conn)) {
+        if (rpcrt__tls_tap_was_left(&conn->tap, conn->end->server)) {
             report(conn, MBEDTLS_ERR_SSL_CONN_EOF);
         }
     }

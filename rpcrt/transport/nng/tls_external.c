@@ -54,9 +54,14 @@ stream_write(struct rpcrt__tls_stream *stream, const uint8_t *bytes,
              size_t *size)
 {
     struct conn *conn = RPCRT__ELEMENT(stream, struct conn, stream);
+    enum rpcrt__tls_step step =
+        step_of(conn->tap.wire.write(conn->tap.wire.arg, bytes, size));
 
     conn->wrote = true;
-    return step_of(conn->tap.wire.write(conn->tap.wire.arg, bytes, size));
+    /* A server that rejects a certificate may close at once. Go on to read its alert. */
+    return step == RPCRT__TLS_FAILED && conn->state == UNCONFIRMED
+               ? RPCRT__TLS_DONE
+               : step;
 }
 
 /* Keep a greeting without TLS from the engine, which would answer with an alert. */

@@ -6,8 +6,8 @@
  *
  * Nothing here blocks or locks. Results are errors of nng; NNG_EAGAIN means
  * that the socket has to become readable, or writable if `stuck` is set.
- * Encryption is slow, so flush() and receive() return NNG_EINTR between the
- * records of a large message: call them again.
+ * Encryption takes time, so flush() and receive() return NNG_EINTR now and then
+ * within a large message: call them again.
  */
 #ifndef RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
 #define RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
