@@ -30,6 +30,7 @@ static const struct kind kinds[] = {{"tls+tcp://127.0.0.1:0", "tls+tcp", false},
 #define N_KINDS (sizeof kinds / sizeof kinds[0])
 /* The last kind differs only in its calls. */
 #define N_PORT_KINDS (N_KINDS - 1)
+#define MBEDTLS (&kinds[0])
 #define HTTPS (&kinds[2])
 
 static struct probe probe;
@@ -443,6 +444,17 @@ greet(SSL *ssl, bool server)
     cr_assert_eq(SSL_write(ssl, greeting, sizeof greeting), sizeof greeting);
 }
 
+/* Send a message without frames, behind nng's length and request id. */
+static void
+say_first_message(SSL *ssl)
+{
+    uint8_t bytes[12 + RPCRT__HEADER_SIZE] = {
+        [7] = 4 + RPCRT__HEADER_SIZE, [8] = 0x80};
+
+    (void)rpcrt__put_header(bytes + 12, &(struct rpcrt__header){.session = 1});
+    cr_assert_eq(SSL_write(ssl, bytes, sizeof bytes), sizeof bytes);
+}
+
 /* Finish the handshake, and wait until the server has a session more. */
 static void
 come_in(SSL *ssl, const struct kind *kind, struct rpcrt_server *server)
@@ -536,10 +548,12 @@ Test(revoked, a_clients_handshake_may_end_after_the_reload)
         cr_assert_eq(SSL_connect(ssl), 1);
         if (is_native(&kinds[i])) {
             greet(ssl, false);
+            say_first_message(ssl);
         } else {
             say(ssl, GET_PAGE);
         }
-        bed_await(&n_logged_device, 1);
+        cr_expect(hears(ssl, CLIENT_REVOKED), "%s", kinds[i].scheme);
+        cr_assert_eq(n_logged_device, 1);
         expect_end(ssl);
     }
 }
@@ -567,6 +581,9 @@ Test(revoked, resumed_sessions_remember_their_chain)
 {
     check_resumed(HTTPS, TLS1_2_VERSION);
     check_resumed(HTTPS, TLS1_3_VERSION);
+    check_resumed(MBEDTLS, TLS1_2_VERSION);
+    check_resumed(MBEDTLS,
+                  TLS1_3_VERSION); /* or TLS 1.2, before mbedTLS 3.6.1 */
 }
 
 /* -- other servers, with OpenSSL ------------------------------------------- */
