@@ -102,57 +102,42 @@ rpcrt__tls_find_revoked(const struct rpcrt__tls_certs *certs,
 
 /* -- building the table ---------------------------------------------------- */
 
-/* Return the revoked CA above a trusted one, unless an unrevoked CA has signed it too, as after a
- * renewal with the old key. [locked] */
-static const mbedtls_x509_crt *
-find_revoked_issuer(const struct rpcrt__tls_certs *certs,
-                    const mbedtls_x509_crt *crt)
+/* Check whether an unrevoked CA has signed a certificate, as after a renewal with the old key.
+ * [locked] */
+static bool
+has_good_issuer(const struct rpcrt__tls_certs *certs,
+                const mbedtls_x509_crt *crt)
 {
-    const mbedtls_x509_crt *found = NULL;
-    mbedtls_x509_crt *ca;
-
-    for (ca = &certs->cas->list; ca != NULL && found == NULL; ca = ca->next) {
-        const mbedtls_x509_crt *revoked = rpcrt__tls_find_revoked(certs, ca);
-
-        if (revoked != NULL && rpcrt__tls_names_issuer(crt, ca) &&
-            rpcrt__mbedtls_has_issued(ca, crt)) {
-            found = revoked;
-        }
-    }
-    for (ca = &certs->cas->list; ca != NULL && found != NULL; ca = ca->next) {
+    for (mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL; ca = ca->next) {
         if (rpcrt__tls_names_issuer(crt, ca) &&
             rpcrt__tls_find_revoked(certs, ca) == NULL &&
             rpcrt__mbedtls_has_issued(ca, crt)) {
-            found = NULL;
+            return true;
         }
     }
-    return found;
+    return false;
 }
 
-/* Add the trusted CAs that are below a revoked one. A path ends at its first trusted CA, so a
- * handshake doesn't see those above. Returns whether it has added any. [locked] */
-static bool
-add_subordinates(struct rpcrt__tls_certs *certs)
+/* If a trusted CA is revoked, add the trusted certificates that it has signed. A path ends at its
+ * first trusted certificate, so a handshake doesn't see the CAs above that. [locked] */
+static void
+add_subordinates(struct rpcrt__tls_certs *certs, mbedtls_x509_crt *ca)
 {
-    size_t n_before = certs->n_revoked;
+    const mbedtls_x509_crt *cause = rpcrt__tls_find_revoked(certs, ca);
 
-    for (const mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL;
-         ca = ca->next) {
-        struct rpcrt__tls_revocation entry = {&ca->serial, &ca->issuer_raw,
-                                              NULL};
-
-        if (rpcrt__tls_find_revoked(certs, ca) == NULL) {
-            entry.cause = find_revoked_issuer(certs, ca);
-        }
-        if (entry.cause != NULL) {
-            size_t i = lower_bound(certs, ca->serial.p, ca->serial.len);
+    for (const mbedtls_x509_crt *crt = &certs->cas->list;
+         cause != NULL && crt != NULL; crt = crt->next) {
+        if (rpcrt__tls_names_issuer(crt, ca) &&
+            rpcrt__tls_find_revoked(certs, crt) == NULL &&
+            rpcrt__mbedtls_has_issued(ca, crt) && !has_good_issuer(certs, crt)) {
+            size_t i = lower_bound(certs, crt->serial.p, crt->serial.len);
 
             memmove(&certs->revoked[i + 1], &certs->revoked[i],
-                    (certs->n_revoked++ - i) * sizeof entry);
-            certs->revoked[i] = entry;
+                    (certs->n_revoked++ - i) * sizeof *certs->revoked);
+            certs->revoked[i] = (struct rpcrt__tls_revocation){
+                &crt->serial, &crt->issuer_raw, cause};
         }
     }
-    return certs->n_revoked > n_before;
 }
 
 /* Count the entries of all lists, and copy them to `table` unless it is NULL. */
@@ -178,8 +163,8 @@ static bool
 build_table(struct rpcrt__tls_certs *certs)
 {
     size_t room = copy_entries(&certs->crl, NULL);
-    const mbedtls_x509_crt *ca;
-    bool has_revoked_ca = false;
+    size_t n_before = 0;
+    mbedtls_x509_crt *ca;
 
     for (ca = &certs->cas->list; ca != NULL; ca = ca->next) {
         room++;
@@ -191,11 +176,11 @@ build_table(struct rpcrt__tls_certs *certs)
     certs->n_revoked = copy_entries(&certs->crl, certs->revoked);
     qsort(certs->revoked, certs->n_revoked, sizeof *certs->revoked,
           compare_revocations);
-    for (ca = &certs->cas->list; ca != NULL && !has_revoked_ca; ca = ca->next) {
-        has_revoked_ca = rpcrt__tls_find_revoked(certs, ca) != NULL;
-    }
-    while (has_revoked_ca) {
-        has_revoked_ca = add_subordinates(certs);
+    while (certs->n_revoked > n_before) { /* at least one level each time */
+        n_before = certs->n_revoked;
+        for (ca = &certs->cas->list; ca != NULL; ca = ca->next) {
+            add_subordinates(certs, ca);
+        }
     }
     return true;
 }
