@@ -129,7 +129,8 @@ add_subordinates(struct rpcrt__tls_certs *certs, mbedtls_x509_crt *ca)
          cause != NULL && crt != NULL; crt = crt->next) {
         if (rpcrt__tls_names_issuer(crt, ca) &&
             rpcrt__tls_find_revoked(certs, crt) == NULL &&
-            rpcrt__mbedtls_has_issued(ca, crt) && !has_good_issuer(certs, crt)) {
+            rpcrt__mbedtls_has_issued(ca, crt) &&
+            !has_good_issuer(certs, crt)) {
             size_t i = lower_bound(certs, crt->serial.p, crt->serial.len);
 
             memmove(&certs->revoked[i + 1], &certs->revoked[i],

@@ -84,11 +84,12 @@ filter_recv(void *arg, unsigned char *bytes, size_t size)
 
 /* -- the step -------------------------------------------------------------- */
 
+/* Check that mbedTLS holds a whole Certificate message. */
 static bool
 has_message(const mbedtls_ssl_context *ssl)
 {
     return ssl->in_msgtype == MBEDTLS_SSL_MSG_HANDSHAKE &&
-           ssl->in_msglen >= RPCRT__HANDSHAKE_HEADER_SIZE &&
+           ssl->in_msglen >= ssl->in_hslen &&
            ssl->in_hslen >= RPCRT__HANDSHAKE_HEADER_SIZE &&
            ssl->in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE;
 }
@@ -142,8 +143,7 @@ certificate_step(struct rpcrt__tls_verify *verify, mbedtls_ssl_context *ssl)
     mbedtls_ssl_set_bio(ssl, &filter, filter_send, filter_recv, NULL);
     rc = mbedtls_ssl_handshake_step(ssl);
     mbedtls_ssl_set_bio(ssl, filter.arg, filter.send, filter.recv, NULL);
-    if (is_extension_error(rc) && has_message(ssl) &&
-        ssl->in_hslen <= ssl->in_msglen) {
+    if (is_extension_error(rc) && has_message(ssl)) {
         /* The alert never leaves this process, so its record number can be used again. */
         memcpy(ssl->cur_out_ctr, record_number, sizeof record_number);
         ssl->out_msgtype = record_type;
@@ -179,6 +179,15 @@ explain_unreadable(struct rpcrt__tls_verify *verify,
     }
 }
 
+/* While mbedTLS 3.6 joins the fragments of a message, in_msg points behind those it has. The
+ * first one is at the start of the buffer, after a record's number and header. */
+static bool
+has_oversized_message(const mbedtls_ssl_context *ssl)
+{
+    return ssl->in_hslen > MBEDTLS_SSL_IN_CONTENT_LEN &&
+           ssl->in_buf[8 + 5] == MBEDTLS_SSL_HS_CERTIFICATE;
+}
+
 /* Explain a failure that mbedTLS reports without calling the verify callback. */
 static void
 explain(struct rpcrt__tls_verify *verify, const mbedtls_ssl_context *ssl,
@@ -186,7 +195,7 @@ explain(struct rpcrt__tls_verify *verify, const mbedtls_ssl_context *ssl,
 {
     const char *peer = verify->server ? "server" : "client";
 
-    if (ssl->in_hslen > MBEDTLS_SSL_IN_CONTENT_LEN) {
+    if (has_oversized_message(ssl)) {
         rpcrt__tls_append(verify->why,
                           "the %s's certificate chain is too large: it takes "
                           "%zu bytes, and mbedTLS accepts at most %u",
@@ -197,7 +206,7 @@ explain(struct rpcrt__tls_verify *verify, const mbedtls_ssl_context *ssl,
                           "the %s's certificate chain has more than %u "
                           "intermediate authorities, the limit of mbedTLS",
                           peer, (unsigned)MBEDTLS_X509_MAX_INTERMEDIATE_CA);
-    } else if (ssl->in_hslen <= ssl->in_msglen) {
+    } else if (has_message(ssl)) {
         explain_unreadable(verify, ssl, rc);
     }
 }
@@ -214,8 +223,7 @@ rpcrt__tls_verify_step(struct rpcrt__tls_verify *verify,
     rc = ssl->state == reads_chain ? certificate_step(verify, ssl)
                                    : mbedtls_ssl_handshake_step(ssl);
     if (rc != 0 && rc != MBEDTLS_ERR_SSL_WANT_READ &&
-        rc != MBEDTLS_ERR_SSL_WANT_WRITE && verify->why[0] == '\0' &&
-        has_message(ssl)) {
+        rc != MBEDTLS_ERR_SSL_WANT_WRITE && verify->why[0] == '\0') {
         explain(verify, ssl, rc);
     }
     return rc;
