@@ -349,6 +349,17 @@ rpcrt__mbedtls_is_unknown_algorithm(int error)
 }
 
 bool
+rpcrt__mbedtls_is_extension_error(int error)
+{
+    int high = -(-error & 0xff80);
+
+    /* Of two codes, version 4 returns only the low-level one. */
+    return high == MBEDTLS_ERR_X509_INVALID_EXTENSIONS ||
+           high == MBEDTLS_ERR_X509_FEATURE_UNAVAILABLE ||
+           error == MBEDTLS_ERR_ASN1_UNEXPECTED_TAG;
+}
+
+bool
 rpcrt__mbedtls_is_suite_mismatch(int error)
 {
 #if MBEDTLS_VERSION_MAJOR >= 3

@@ -70,6 +70,9 @@ void rpcrt__mbedtls_error_text(int error, char *text, size_t size);
 /* Check whether parsing failed only for an unsupported key or signature type, such as Ed25519. */
 bool rpcrt__mbedtls_is_unknown_algorithm(int error);
 
+/* Check whether parsing a certificate may have failed for an unknown critical extension. */
+bool rpcrt__mbedtls_is_extension_error(int error);
+
 /* Check whether a handshake failed for want of a common cipher suite, or protocol version. */
 bool rpcrt__mbedtls_is_suite_mismatch(int error);
 bool rpcrt__mbedtls_is_version_mismatch(int error);

@@ -102,15 +102,21 @@ rpcrt__tls_find_revoked(const struct rpcrt__tls_certs *certs,
 
 /* -- building the table ---------------------------------------------------- */
 
-/* Check whether an unrevoked CA has signed a certificate, as after a renewal with the old key.
+static bool
+is_good(const struct rpcrt__tls_certs *certs, const mbedtls_x509_crt *ca)
+{
+    return rpcrt__tls_find_revoked(certs, ca) == NULL &&
+           !mbedtls_x509_time_is_past(&ca->valid_to);
+}
+
+/* Check whether a good CA has signed a certificate, as after a renewal with the old key.
  * [locked] */
 static bool
 has_good_issuer(const struct rpcrt__tls_certs *certs,
                 const mbedtls_x509_crt *crt)
 {
     for (mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL; ca = ca->next) {
-        if (rpcrt__tls_names_issuer(crt, ca) &&
-            rpcrt__tls_find_revoked(certs, ca) == NULL &&
+        if (rpcrt__tls_names_issuer(crt, ca) && is_good(certs, ca) &&
             rpcrt__mbedtls_has_issued(ca, crt)) {
             return true;
         }
@@ -137,6 +143,41 @@ add_subordinates(struct rpcrt__tls_certs *certs, mbedtls_x509_crt *ca)
                     (certs->n_revoked++ - i) * sizeof *certs->revoked);
             certs->revoked[i] = (struct rpcrt__tls_revocation){
                 &crt->serial, &crt->issuer_raw, cause};
+        }
+    }
+}
+
+/* Check whether ca_file has a good certificate with the subject and the key of another. */
+static bool
+has_good_twin(const struct rpcrt__tls_certs *certs, const mbedtls_x509_crt *crt)
+{
+    for (mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL; ca = ca->next) {
+        if (ca->pk_raw.len == crt->pk_raw.len &&
+            memcmp(ca->pk_raw.p, crt->pk_raw.p, crt->pk_raw.len) == 0 &&
+            rpcrt__dn_equals(ca->subject_raw.p, ca->subject_raw.len,
+                             crt->subject_raw.p, crt->subject_raw.len) &&
+            is_good(certs, ca)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Remove the CAs that have moved from a revoked CA to a good one. This runs after all additions,
+ * or two certificates below a revoked CA would vouch for each other. */
+static void
+remove_moved(struct rpcrt__tls_certs *certs)
+{
+    for (mbedtls_x509_crt *ca = &certs->cas->list; ca != NULL; ca = ca->next) {
+        const struct rpcrt__tls_revocation *entry =
+            find(certs, ca->issuer_raw.p, ca->issuer_raw.len, ca->serial.p,
+                 ca->serial.len);
+
+        if (entry != NULL && entry->cause != NULL && has_good_twin(certs, ca)) {
+            size_t i = (size_t)(entry - certs->revoked);
+
+            memmove(&certs->revoked[i], &certs->revoked[i + 1],
+                    (--certs->n_revoked - i) * sizeof *entry);
         }
     }
 }
@@ -183,6 +224,7 @@ build_table(struct rpcrt__tls_certs *certs)
             add_subordinates(certs, ca);
         }
     }
+    remove_moved(certs);
     return true;
 }
 

@@ -94,16 +94,6 @@ has_message(const mbedtls_ssl_context *ssl)
            ssl->in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE;
 }
 
-static bool
-is_extension_error(int rc)
-{
-    /* Before version 4, the lowest seven bits hold a second, low-level code. */
-    int high = -(-rc & 0xff80);
-
-    return high == MBEDTLS_ERR_X509_INVALID_EXTENSIONS ||
-           high == MBEDTLS_ERR_X509_FEATURE_UNAVAILABLE;
-}
-
 static int
 step_again(struct rpcrt__tls_verify *verify, mbedtls_ssl_context *ssl)
 {
@@ -143,7 +133,8 @@ certificate_step(struct rpcrt__tls_verify *verify, mbedtls_ssl_context *ssl)
     mbedtls_ssl_set_bio(ssl, &filter, filter_send, filter_recv, NULL);
     rc = mbedtls_ssl_handshake_step(ssl);
     mbedtls_ssl_set_bio(ssl, filter.arg, filter.send, filter.recv, NULL);
-    if (is_extension_error(rc) && has_message(ssl)) {
+    if (rpcrt__mbedtls_is_extension_error(rc) && verify->n_path == 0 &&
+        has_message(ssl)) {
         /* The alert never leaves this process, so its record number can be used again. */
         memcpy(ssl->cur_out_ctr, record_number, sizeof record_number);
         ssl->out_msgtype = record_type;
