@@ -71,6 +71,9 @@ find_fault(struct pki *pki, const struct outcome *outcome, const char *verdict,
     char *names;
     const char *pattern;
 
+    if (is_oracle && strcmp(verdict, "either") == 0) {
+        return NULL;
+    }
     if (strcmp(verdict, "ok") == 0) {
         return outcome->accepted ? NULL : "rejected";
     }
