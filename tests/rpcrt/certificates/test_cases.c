@@ -202,6 +202,8 @@ main(int argc, char **argv)
     struct row_test *tests = calloc(n_rows, sizeof *tests);
     bool passed = tests != NULL;
 
+    /* The machine's openssl.cnf may change verdicts, or choose slow curves. */
+    (void)setenv("OPENSSL_CONF", "/dev/null", 1);
     for (size_t i = 0; passed && i < n_rows; i++) {
         struct row_test *made = &tests[i];
 
