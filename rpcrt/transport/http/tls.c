@@ -11,7 +11,6 @@
 #include "transport/http/verify_text.h"
 #include "transport/link.h"
 
-#include <arpa/inet.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -29,19 +28,17 @@ static bool
 expect_name(SSL *ssl, const char *name)
 {
     char host[RPCRT_ADDRESS_SIZE];
-    struct in6_addr address;
     /* "fe80::1%eth0": certificates know nothing of interfaces. */
     size_t size = strcspn(name, "%");
 
     /* TLS knows absolute names without their last dot: RFC 6066, 3. */
     size -= size > 1 && name[size - 1] == '.';
     (void)snprintf(host, sizeof host, "%.*s", (int)size, name);
-    if (inet_pton(AF_INET, host, &address) == 1 ||
-        inet_pton(AF_INET6, host, &address) == 1) {
-        return X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1;
+    if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1) {
+        return true;
     }
     return SSL_set_tlsext_host_name(ssl, host) == 1 &&
-           SSL_set1_host(ssl, host) == 1;
+           X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), host, 0) == 1;
 }
 
 /* Set a connection up on a BIO, which it takes and which may be NULL. Without a server's name it
