@@ -75,6 +75,11 @@ serve_connection(struct peer *peer, int accepted)
 
     (void)SSL_set_app_data(ssl, peer);
     (void)SSL_set_fd(ssl, is_server ? accepted : dialed);
+#if OPENSSL_VERSION_NUMBER < 0x30200000L
+    /* This OpenSSL takes a ticket's age from time(), which the tests move, and
+     * mbedTLS's TLS 1.3 ignores a ticket whose age is wrong. */
+    (void)SSL_SESSION_set_time(peer->session, (long)time(NULL));
+#endif
     if (!is_server) {
         (void)SSL_set_session(ssl, peer->session);
     }
