@@ -141,6 +141,7 @@ is_refusal(const struct http_secure *secure, unsigned long error,
 
     if (secure->dialed && SSL_get_certificate(secure->ssl) == NULL &&
         (alert == SSL_AD_CERTIFICATE_REQUIRED ||
+         alert == SSL_AD_NO_CERTIFICATE /* mbedTLS's, in TLS 1.3 */ ||
          (alert >= SSL_AD_HANDSHAKE_FAILURE && alert <= SSL_AD_ACCESS_DENIED &&
           SSL_get0_peer_CA_list(secure->ssl) != NULL))) {
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE,
