@@ -356,7 +356,10 @@ conn_recv(struct rpcrt__tls_conn *conn, uint8_t *bytes, size_t *size)
     }
     rc = read_data(conn, bytes, *size);
     if (rc <= 0 && conn->unconfirmed && nng_error(rc) != NNG_EAGAIN) {
-        return handshake_fail(conn, rc);
+        /* Other programs' mbedTLS servers encrypt their refusal with the wrong keys. */
+        return handshake_fail(conn, rc == MBEDTLS_ERR_SSL_INVALID_MAC
+                                        ? MBEDTLS_ERR_SSL_PEER_CLOSE_NOTIFY
+                                        : rc);
     }
     if (rc <= 0) {
         return conn_fail(conn, nng_error(rc));
