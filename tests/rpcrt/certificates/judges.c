@@ -15,15 +15,14 @@
 static atomic_int clock_ahead_s;
 
 /* Replace the C library's clock, from which both TLS libraries take the date,
- * so that a certificate expires without a wait. The peer keeps the real time:
- * mbedTLS compares the age that it gives for a ticket with a monotonic clock. */
+ * so that a certificate expires without a wait. */
 __attribute__((visibility("default"))) time_t
 time(time_t *timer)
 {
     struct timespec now;
 
     (void)clock_gettime(CLOCK_REALTIME, &now);
-    now.tv_sec += peer_is_this_thread() ? 0 : clock_ahead_s;
+    now.tv_sec += clock_ahead_s;
     if (timer != NULL) {
         *timer = now.tv_sec;
     }

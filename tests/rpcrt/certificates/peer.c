@@ -15,14 +15,6 @@
 
 static const unsigned char h2[] = {2, 'h', '2'};
 
-static _Thread_local bool is_peer_thread;
-
-bool
-peer_is_this_thread(void)
-{
-    return is_peer_thread;
-}
-
 static struct sockaddr_in
 loopback(unsigned port)
 {
@@ -113,7 +105,6 @@ serve(void *arg)
     struct pollfd fds[] = {{.fd = peer->listener, .events = POLLIN},
                            {.fd = peer->stop[0], .events = POLLIN}};
 
-    is_peer_thread = true;
     while (poll(fds, 2, -1) > 0 && fds[1].revents == 0) {
         serve_connection(peer,
                          without_delay(accept(peer->listener, NULL, NULL)));

@@ -35,9 +35,6 @@ void peer_open(struct peer *peer, const struct pki *pki, enum peer_role role,
 void peer_close(struct peer *peer);
 #define PEER(...) OPEN(peer, __VA_ARGS__)
 
-/* Return whether the calling thread is a peer's. */
-bool peer_is_this_thread(void);
-
 /* Close the open connection, and keep its session. */
 void peer_disconnect(struct peer *peer);
 
