@@ -98,14 +98,14 @@ find_fault(struct pki *pki, const struct outcome *outcome, const char *verdict,
 static const char *
 expected(const struct row *row, const char *library)
 {
-    const char *verdict = NULL;
-    char versioned[16];
+    unsigned major = strcmp(library, "mbedtls") == 0
+                         ? mbedtls_version_get_number() >> 24
+                         : OPENSSL_version_major();
+    const char *verdict;
+    char versioned[24];
 
-    if (strcmp(library, "mbedtls") == 0) {
-        (void)snprintf(versioned, sizeof versioned, "mbedtls%u",
-                       mbedtls_version_get_number() >> 24);
-        verdict = row_get(row, "", versioned);
-    }
+    (void)snprintf(versioned, sizeof versioned, "%s%u", library, major);
+    verdict = row_get(row, "", versioned);
     verdict = verdict != NULL ? verdict : row_get(row, "", library);
     return verdict != NULL ? verdict : row->verdict;
 }

@@ -19,8 +19,8 @@ has_a_difference(const struct row *row)
 
         if (setting->owner[0] == '\0' &&
             (strncmp(setting->key, "mbedtls", 7) == 0 ||
-             strcmp(setting->key, "openssl") == 0 ||
-             strcmp(setting->key, "oracle") == 0)) {
+             strncmp(setting->key, "openssl", 7) == 0 ||
+             strncmp(setting->key, "oracle", 6) == 0)) {
             return true;
         }
     }
