@@ -360,6 +360,16 @@ rpcrt__mbedtls_is_extension_error(int error)
 }
 
 bool
+rpcrt__mbedtls_is_too_large(int error)
+{
+#if MBEDTLS_VERSION_MAJOR >= 3
+    return error == MBEDTLS_ERR_SSL_BUFFER_TOO_SMALL;
+#else
+    return error == MBEDTLS_ERR_SSL_CERTIFICATE_TOO_LARGE;
+#endif
+}
+
+bool
 rpcrt__mbedtls_is_suite_mismatch(int error)
 {
 #if MBEDTLS_VERSION_MAJOR >= 3

@@ -73,6 +73,9 @@ bool rpcrt__mbedtls_is_unknown_algorithm(int error);
 /* Check whether parsing a certificate may have failed for an unknown critical extension. */
 bool rpcrt__mbedtls_is_extension_error(int error);
 
+/* Check whether writing a Certificate message failed because it doesn't fit into one record. */
+bool rpcrt__mbedtls_is_too_large(int error);
+
 /* Check whether a handshake failed for want of a common cipher suite, or protocol version. */
 bool rpcrt__mbedtls_is_suite_mismatch(int error);
 bool rpcrt__mbedtls_is_version_mismatch(int error);

@@ -16,10 +16,6 @@
 #define CERTIFICATE_BEGIN "-----BEGIN CERTIFICATE-----"
 #define CERTIFICATE_END "-----END CERTIFICATE-----"
 
-/* mbedTLS sends a chain in one record: a header, and a length before each certificate. */
-#define CHAIN_HEADER_SIZE 7u
-#define LENGTH_SIZE 3u
-
 /* Which unreadable certificates are skipped. A file must have at least one readable one. */
 enum skip {
     SKIP_NONE,
@@ -159,21 +155,9 @@ rpcrt__tls_chain_read(const char *path, mbedtls_x509_crt *chain,
 {
     enum rpcrt_code code =
         read_file(RPCRT__PEM_CERT, path, SKIP_NONE, chain, ret_error);
-    size_t size = CHAIN_HEADER_SIZE;
 
     if (code != RPCRT_OK) {
         return code;
-    }
-    for (const mbedtls_x509_crt *crt = chain; crt != NULL; crt = crt->next) {
-        size += LENGTH_SIZE + crt->raw.len;
-    }
-    if (size > MBEDTLS_SSL_OUT_CONTENT_LEN) {
-        return rpcrt__error_set(
-            ret_error, RPCRT_FAILED_PRECONDITION,
-            "%s %s: the chain is too large: it takes %zu bytes, and mbedTLS "
-            "sends at most %u; use fewer names or certificates",
-            rpcrt__pem_kind_text(RPCRT__PEM_CERT), path, size,
-            (unsigned)MBEDTLS_SSL_OUT_CONTENT_LEN);
     }
     /* Older peers look for an issuer only after the certificate that it has signed. */
     rpcrt__tls_lock();

@@ -84,6 +84,10 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     enum rpcrt_code code;
     bool is_pair;
 
+    certs->cert_file = rpcrt__strdup(tls->cert_file);
+    if (certs->cert_file == NULL) {
+        return no_memory(error);
+    }
     code = rpcrt__tls_chain_read(tls->cert_file, &certs->cert, error);
     if (code != RPCRT_OK) {
         return code;
@@ -175,6 +179,7 @@ rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs)
     rpcrt__free(certs->revoked);
     rpcrt__tls_cache_fini(&certs->sessions);
     rpcrt__free(certs->ca_file);
+    rpcrt__free(certs->cert_file);
     mbedtls_platform_zeroize(certs, sizeof *certs);
     rpcrt__free(certs);
 }

@@ -63,6 +63,7 @@ struct rpcrt__tls_certs {
     bool has_ca;
     bool has_cert;
     char *ca_file;                         /* NULL without CA */
+    char *cert_file;                       /* NULL without certificate */
     struct rpcrt__tls_cas *cas;            /* NULL without CA */
     mbedtls_x509_crl crl;                  /* empty without crl_file */
     struct rpcrt__tls_revocation *revoked; /* sorted by serial number */

@@ -179,14 +179,42 @@ has_oversized_message(const mbedtls_ssl_context *ssl)
            ssl->in_buf[8 + 5] == MBEDTLS_SSL_HS_CERTIFICATE;
 }
 
+/* Report that our own chain is too large to send. Reading cert_file doesn't check the size, because
+ * the identity may never have to send its chain. */
+static void
+explain_own_size(struct rpcrt__tls_verify *verify,
+                 const mbedtls_ssl_context *ssl)
+{
+    /* TLS 1.3 adds a length for a context, and one for each certificate's extensions. */
+    bool is_1_3 = rpcrt__mbedtls_is_1_3(ssl);
+    size_t size = RPCRT__HANDSHAKE_HEADER_SIZE + (is_1_3 ? 4u : 3u);
+
+    for (const mbedtls_x509_crt *crt = &verify->certs->cert; crt != NULL;
+         crt = crt->next) {
+        size += crt->raw.len + (is_1_3 ? 5u : 3u);
+    }
+    rpcrt__tls_append(verify->why,
+                      "%s %s: the chain is too large: it takes %zu bytes, and "
+                      "mbedTLS sends at most %u; use fewer names or "
+                      "certificates",
+                      rpcrt__pem_kind_text(RPCRT__PEM_CERT),
+                      verify->certs->cert_file, size,
+                      (unsigned)MBEDTLS_SSL_OUT_CONTENT_LEN);
+}
+
 /* Explain a failure that mbedTLS reports without calling the verify callback. */
 static void
 explain(struct rpcrt__tls_verify *verify, const mbedtls_ssl_context *ssl,
         int rc)
 {
     const char *peer = verify->server ? "server" : "client";
+    int writes_chain = verify->server ? MBEDTLS_SSL_CLIENT_CERTIFICATE
+                                      : MBEDTLS_SSL_SERVER_CERTIFICATE;
 
-    if (has_oversized_message(ssl)) {
+    if (ssl->state == writes_chain && verify->certs->has_cert &&
+        rpcrt__mbedtls_is_too_large(rc)) {
+        explain_own_size(verify, ssl);
+    } else if (has_oversized_message(ssl)) {
         rpcrt__tls_append(verify->why,
                           "the %s's certificate chain is too large: it takes "
                           "%zu bytes, and mbedTLS accepts at most %u",

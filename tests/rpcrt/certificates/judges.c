@@ -130,9 +130,12 @@ call_again(struct rpcrt_channel *channel, struct peer *peer)
 struct outcome
 judge_as_client(struct pki *pki, enum transport transport)
 {
+    bool has_own = row_get(pki->row, "", "own") != NULL;
     const struct rpcrt_tls tls = {.ca_file = pki->ca_file,
                                   .crl_file =
                                       pki->has_lists ? pki->crl_file : NULL,
+                                  .cert_file = has_own ? pki->cert_file : NULL,
+                                  .key_file = has_own ? pki->key_file : NULL,
                                   .server_name = row_get(pki->row, "", "host")};
     const struct rpcrt_channel_options options = {.tls = &tls,
                                                   .connect_timeout_ms =

@@ -138,6 +138,13 @@ choose_h2(SSL *ssl, const unsigned char **ret_name, unsigned char *ret_size,
     return SSL_TLSEXT_ERR_OK;
 }
 
+static int
+accept_any(int is_valid, X509_STORE_CTX *store)
+{
+    (void)is_valid, (void)store;
+    return 1;
+}
+
 static SSL_CTX *
 make_context(const struct peer *peer, const struct pki *pki)
 {
@@ -148,6 +155,9 @@ make_context(const struct peer *peer, const struct pki *pki)
     (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
     if (row_is(pki->row, "tls", "1.2")) {
         (void)SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
+    }
+    if (row_is(pki->row, "own", "asked")) {
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER, accept_any);
     }
     if (peer->role == PEER_CLIENT) {
         (void)SSL_CTX_set_session_cache_mode(

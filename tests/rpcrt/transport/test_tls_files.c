@@ -1,6 +1,5 @@
 /*
- * The certificates in ca_file and cert_file: unreadable ones, long chains, and sharing the
- * system's CAs.
+ * The certificates in ca_file: unreadable ones, and sharing the system's CAs.
  */
 #include "rpcrt/transport/tls_pair.h"
 #include "support/faulty_alloc.h"
@@ -109,18 +108,4 @@ Test(tls_files, system_cas_are_shared_until_the_file_changes)
     }
     cr_expect_eq(faulty_alloc_live(), 0);
     faulty_alloc_remove();
-}
-
-Test(tls_files, chain_that_does_not_fit_is_rejected)
-{
-    struct rpcrt_tls tls = tls_files(NULL, "server");
-    struct rpcrt__tls_identity *identity = NULL;
-
-    write_file("", "server.pem", 50);
-    tls.cert_file = path;
-    cr_expect_eq(rpcrt__tls_identity_new(&tls, true, &error, &identity),
-                 RPCRT_FAILED_PRECONDITION);
-    cr_expect(strstr(error.text, path) != NULL &&
-                  strstr(error.text, "sends at most 16384") != NULL,
-              "%s", error.text);
 }
