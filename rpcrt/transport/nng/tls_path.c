@@ -159,6 +159,10 @@ rpcrt__tls_verify_cb(void *arg, mbedtls_x509_crt *crt, int depth,
     if (rc != 0 || depth > 0) {
         return rc;
     }
+    /* mbedTLS skips certificates with an unknown signature algorithm, and may be left with none. */
+    if (crt->raw.len == 0) {
+        return MBEDTLS_ERR_X509_UNKNOWN_SIG_ALG;
+    }
     changed = rpcrt__tls_restore_chain(verify, crt);
     if (changed || (all_flags(verify) &
                     ~(uint32_t)MBEDTLS_X509_BADCERT_CN_MISMATCH) != 0) {

@@ -157,10 +157,12 @@ explain_unreadable(struct rpcrt__tls_verify *verify,
     for (unsigned n = 1;
          verify->why[0] == '\0' && rpcrt__chain_reader_next(&reader); n++) {
         mbedtls_x509_crt crt;
+        int error;
 
         mbedtls_x509_crt_init(&crt);
-        if (rpcrt__tls_parse_certificate(&crt, reader.der, reader.der_size) ==
-            rc) {
+        error = rpcrt__tls_parse_certificate(&crt, reader.der, reader.der_size);
+        if (error == rc || (rc == MBEDTLS_ERR_X509_UNKNOWN_SIG_ALG &&
+                            rpcrt__mbedtls_is_unknown_algorithm(error))) {
             rpcrt__tls_append(verify->why, "the %s's certificate %u",
                               verify->server ? "server" : "client", n);
             rpcrt__tls_append_unreadable(verify->why, reader.der,
