@@ -7,6 +7,9 @@
 
 #define END_OF_TEXT UINT32_MAX
 
+/* Comparing two components takes quadratic time, and an unverified peer may supply both. */
+#define ATTRIBUTES_MAX 16u
+
 struct rpcrt__der
 rpcrt__der_take(struct rpcrt__der *from)
 {
@@ -210,18 +213,19 @@ values_equal(struct rpcrt__der a, struct rpcrt__der b)
     return true;
 }
 
-/* Check that each attribute of one component is in another. Most components have only one. */
+/* Check that each attribute of one component is in another. Most components have only one.
+ * Attributes beyond ATTRIBUTES_MAX never match. */
 static bool
 is_subset(struct rpcrt__der set, struct rpcrt__der superset)
 {
     struct rpcrt__attributes a = {.set = set};
     bool found = true;
 
-    while (found && rpcrt__attributes_next(&a)) {
+    for (unsigned n = 0; found && rpcrt__attributes_next(&a); n++) {
         struct rpcrt__attributes b = {.set = superset};
 
         found = false;
-        while (!found && rpcrt__attributes_next(&b)) {
+        while (!found && n < ATTRIBUTES_MAX && rpcrt__attributes_next(&b)) {
             found = rpcrt__der_equals(&a.id, b.id.at, b.id.size) &&
                     values_equal(a.value, b.value);
         }
@@ -236,7 +240,8 @@ rpcrt__dn_starts_with(struct rpcrt__der name, struct rpcrt__der prefix)
         struct rpcrt__der a = rpcrt__der_take(&name);
         struct rpcrt__der b = rpcrt__der_take(&prefix);
 
-        if (!is_subset(a, b) || !is_subset(b, a)) {
+        if (!rpcrt__der_equals(&a, b.at, b.size) &&
+            (!is_subset(a, b) || !is_subset(b, a))) {
             return false;
         }
     }

@@ -119,7 +119,7 @@ struct rpcrt__attributes {
 bool rpcrt__attributes_next(struct rpcrt__attributes *attributes);
 
 /* Check whether a name begins with the components of `prefix`. The comparison ignores string
- * types, ASCII case and extra white space. */
+ * types, ASCII case and extra white space, except in a component with more than 16 attributes. */
 bool rpcrt__dn_starts_with(struct rpcrt__der name, struct rpcrt__der prefix);
 
 /* Compare two encoded names, by the rules of rpcrt__dn_starts_with(). */
