@@ -106,11 +106,13 @@ parse_text(char *text, enum skip skip, mbedtls_x509_crt *list,
     int rc = 0;
 
     for (unsigned number = 1; block != NULL; number++) {
-        bool ends_line = strchr("\r\n", block[sizeof CERTIFICATE_BEGIN - 1]);
+        const char *rest = block + sizeof CERTIFICATE_BEGIN - 1;
+        bool ends_line = rest[rest[0] == '\r'] == '\n';
 
         rc = parse_block(&block, number, last, why);
         last = last->next != NULL ? last->next : last;
-        /* Like mbedTLS, ignore a comment that quotes the header, and a truncated last block. */
+        /* Like mbedTLS, ignore a truncated last block, and a header that no LF or CRLF follows, as
+         * in a comment that quotes it. */
         if (rc == 0 || (rc == MBEDTLS_ERR_PEM_NO_HEADER_FOOTER_PRESENT &&
                         (!ends_line || block == NULL))) {
             continue;
