@@ -61,7 +61,8 @@ http_bio_of_socket(int fd)
 
 /* -- streams --------------------------------------------------------------- */
 
-/* Return 1 if bytes have moved. Otherwise return 0, and tell OpenSSL whether to try again. */
+/* Return 1 if bytes have moved. Otherwise return -1, and tell OpenSSL whether to try again. From 3.2
+ * on, OpenSSL would take 0 for a record that has been sent. */
 static int
 conclude(BIO *bio, enum rpcrt__tls_step step, int direction, size_t *size)
 {
@@ -73,7 +74,7 @@ conclude(BIO *bio, enum rpcrt__tls_step step, int direction, size_t *size)
         BIO_set_flags(bio, direction | BIO_FLAGS_SHOULD_RETRY);
     }
     *size = 0;
-    return 0;
+    return -1;
 }
 
 static int

@@ -4,8 +4,10 @@
  */
 #include "rpcrt/transport/raw.h"
 #include "rpcrt/transport/tls_pair.h"
+#include "transport/http/bio.h"
 
 #include <criterion/criterion.h>
+#include <openssl/bio.h>
 #include <rpcrt/http.h>
 #include <stdio.h>
 #include <string.h>
@@ -124,4 +126,26 @@ Test(tls_openssl, knows_when_its_crl_expires)
     tls.crl_file = tls_cert("test/crl-expired.pem");
     TLS_PAIR(pair, &tls);
     cr_expect_eq(rpcrt__tls_identity_crl_ends_s(pair.server_tls), 1609459200);
+}
+
+static enum rpcrt__tls_step
+write_nothing(struct rpcrt__tls_stream *stream, const uint8_t *bytes,
+              size_t *size)
+{
+    (void)stream;
+    (void)bytes;
+    *size = 0;
+    return RPCRT__TLS_FAILED;
+}
+
+/* If the write returned 0, OpenSSL 3.2 and later would report the record as sent. */
+Test(tls_openssl, failed_write_is_an_error)
+{
+    struct rpcrt__tls_stream stream = {.write = write_nothing};
+    BIO *bio = http_bio_of_stream(&stream);
+
+    cr_assert_not_null(bio);
+    cr_expect_lt(BIO_write(bio, "record", 6), 0);
+    cr_expect_not(BIO_should_retry(bio));
+    (void)BIO_free(bio);
 }
