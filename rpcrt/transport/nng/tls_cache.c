@@ -112,9 +112,17 @@ rpcrt__tls_cache_init(struct rpcrt__tls_cache *cache)
 }
 
 void
+rpcrt__tls_cache_clear(struct rpcrt__tls_cache *cache)
+{
+    (void)pthread_mutex_lock(&cache->lock);
+    trim(cache, UINT64_MAX);
+    (void)pthread_mutex_unlock(&cache->lock);
+}
+
+void
 rpcrt__tls_cache_fini(struct rpcrt__tls_cache *cache)
 {
-    trim(cache, UINT64_MAX);
+    rpcrt__tls_cache_clear(cache);
     rpcrt__idmap_fini(&cache->by_key);
     (void)pthread_mutex_destroy(&cache->lock);
 }

@@ -47,6 +47,9 @@ struct rpcrt__tls_cache {
 void rpcrt__tls_cache_init(struct rpcrt__tls_cache *cache);
 void rpcrt__tls_cache_fini(struct rpcrt__tls_cache *cache);
 
+/* Wipe and free all sessions. */
+void rpcrt__tls_cache_clear(struct rpcrt__tls_cache *cache);
+
 /* Store a copy of a session, in place of any other with its key. Evicts the oldest sessions if
  * they have expired or the cache is full. Returns false if there is no memory. */
 bool rpcrt__tls_cache_put(struct rpcrt__tls_cache *cache,

@@ -310,6 +310,10 @@ rpcrt__tls_identity_renew(void *identity, void *other)
     before = tls->certs;
     tls->certs = fresh->certs;
     (void)pthread_mutex_unlock(&tls->lock);
+    /* Open connections may keep the old certificates for weeks, but need none of their sessions. */
+    if (before != NULL) {
+        rpcrt__tls_cache_clear(&before->sessions);
+    }
     fresh->certs = before;
     rpcrt__tls_identity_free(fresh);
 }

@@ -5,7 +5,7 @@
 #include "rpcproxy/proxy.h"
 #include "rpcrt/transport/tls_pair.h"
 #include "support/port.h"
-#include "transport/nng/tls_cache.h"
+#include "transport/nng/tls_inside.h"
 
 #include <criterion/criterion.h>
 #include <stdatomic.h>
@@ -185,6 +185,31 @@ Test(tls_sessions, reload_at_the_server_ends_sessions, .timeout = 60)
     reload(bed.pair.server_tls, true, "test/chain-server", "test/crl.pem");
     expect_refusal(&bed, "localhost",
                    "refused the client's certificate: it was revoked");
+}
+
+static size_t
+cached_bytes(struct rpcrt__tls_cache *cache)
+{
+    size_t size;
+
+    (void)pthread_mutex_lock(&cache->lock);
+    size = cache->size;
+    (void)pthread_mutex_unlock(&cache->lock);
+    return size;
+}
+
+Test(tls_sessions, open_connection_keeps_no_sessions_after_a_reload,
+     .timeout = 60)
+{
+    BED(bed, "client", false);
+    struct rpcrt__tls_certs *old = rpcrt__tls_certs_of(bed.pair.server_tls);
+
+    cr_expect_gt(cached_bytes(&old->sessions), 0);
+    reload(bed.pair.server_tls, true, "test/chain-server",
+           "test/crl-empty.pem");
+    cr_expect_eq(cached_bytes(&old->sessions), 0);
+    rpcrt__tls_certs_unref(old);
+    tls_client_echo(&bed.client, &bed.pair, 0, 8);
 }
 
 Test(tls_sessions, reload_at_the_client_ends_sessions, .timeout = 60)
