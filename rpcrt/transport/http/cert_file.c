@@ -53,7 +53,8 @@ reject(const struct reader *reader, const X509 *cert,
                             reason != NULL ? reason : "it is damaged");
 }
 
-/* Use the certificate in one PEM block. Other kinds of block are ignored. */
+/* Use the certificate in one PEM block, and ignore other kinds of block. The text also includes any
+ * following blocks that begin with a byte order mark, as in joined files from Windows. */
 static enum rpcrt_code
 read_block(struct reader *reader, const char *block, size_t size,
            struct rpcrt__error *ret_error)
@@ -61,17 +62,21 @@ read_block(struct reader *reader, const char *block, size_t size,
     char no_passphrase[] = "";
     BIO *text = BIO_new_mem_buf(block, (int)size);
     enum rpcrt_code code = RPCRT_OK;
-    X509 *cert;
+    X509 *cert = NULL;
+    bool used;
 
     if (text == NULL) {
         return no_memory(reader, ret_error);
     }
-    ERR_clear_error();
-    cert = PEM_read_bio_X509(text, NULL, NULL, no_passphrase);
-    if (cert != NULL && reader->use(reader, cert)) {
-        reader->n_used++;
-    } else if (cert != NULL ||
-               ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+    do {
+        X509_free(cert);
+        ERR_clear_error();
+        cert = PEM_read_bio_X509(text, NULL, NULL, no_passphrase);
+        used = cert != NULL && reader->use(reader, cert);
+        reader->n_used += used;
+    } while (used);
+    if (cert != NULL ||
+        ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
         code = reject(reader, cert, ret_error);
     }
     X509_free(cert);

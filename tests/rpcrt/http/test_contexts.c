@@ -80,7 +80,7 @@ make(char letter, struct spec spec)
 
 #define MAKE(letter, ...) make(letter, (struct spec){.issuer = __VA_ARGS__})
 
-/* `?` stands for a certificate that is cut short. */
+/* `?` stands for a certificate that is cut short, and `^` for a byte order mark. */
 static const char *
 write_certs(const char *path, const char *letters)
 {
@@ -88,9 +88,14 @@ write_certs(const char *path, const char *letters)
 
     cr_assert_not_null(file);
     for (; *letters != '\0'; letters++) {
-        cr_assert(*letters == '?'
-                      ? fputs("-----BEGIN CERTIFICATE-----\nMIIB\n", file) >= 0
-                      : PEM_write_X509(file, CERT(*letters)) == 1);
+        if (*letters == '?') {
+            cr_assert_geq(fputs("-----BEGIN CERTIFICATE-----\nMIIB\n", file),
+                          0);
+        } else if (*letters == '^') {
+            cr_assert_geq(fputs("\xef\xbb\xbf", file), 0);
+        } else {
+            cr_assert_eq(PEM_write_X509(file, CERT(*letters)), 1);
+        }
     }
     cr_assert_eq(fclose(file), 0);
     return path;
@@ -374,6 +379,11 @@ Test(contexts, ca_file_completes_the_own_chain_but_adds_no_lone_root)
     PAIR(pair, server_of("rp", "r"), client, NULL);
     cr_assert(pair.connected, "%s", why);
     cr_expect_eq(sk_X509_num(SSL_get_peer_cert_chain(pair.client)), 1);
+}
+
+Test(contexts, joined_files_may_each_begin_with_a_byte_order_mark)
+{
+    cr_expect(connects(server_of("^s^r", "r"), client_of("c^i^p")), "%s", why);
 }
 
 Test(contexts, a_rejected_end_says_what_is_wrong_with_its_certificate)
