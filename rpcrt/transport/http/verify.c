@@ -108,6 +108,12 @@ static STACK_OF(X509) * verify_with(X509_STORE_CTX *first,
         if (X509_verify_cert(check) == 1) {
             chain = X509_STORE_CTX_get1_chain(check);
         }
+        /* If the peer's own certificate is trusted, OpenSSL leaves unverified issuers above it.
+         * They would hide the revoked CA from find_revoked(). */
+        while (sk_X509_num(chain) >
+               X509_STORE_CTX_get_num_untrusted(check) + 1) {
+            X509_free(sk_X509_pop(chain));
+        }
     }
     X509_STORE_CTX_free(check);
     return chain;

@@ -308,6 +308,20 @@ Test(contexts, the_other_path_must_be_valid_for_the_role)
     cr_expect_str_eq(why, P_IS_REVOKED);
 }
 
+Test(contexts, a_trusted_leaf_does_not_escape_its_revoked_ca)
+{
+    MAKE('o', 0);
+    MAKE('q', 'o', .twin = 'i'); /* from a root that the server doesn't know */
+    cr_expect_not(connects(server_of("rpic", "pi"), client_of("cq")));
+    cr_expect_str_eq(
+        why, "an authority above the client's certificate (i) is revoked");
+}
+
+Test(contexts, revocation_goes_upwards_only_through_ca_file)
+{
+    cr_expect(connects(server_of("ri", "rp"), client_of("cip")), "%s", why);
+}
+
 Test(contexts, cas_that_sign_each_other_do_not_vouch_for_each_other)
 {
     MAKE('q', 'i', .twin = 'p');
