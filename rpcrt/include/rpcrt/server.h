@@ -261,8 +261,8 @@ rpcrt_server_listen_ipc(struct rpcrt_server *server, const char *address,
  * that client's calls with UNAVAILABLE, closes its connections and logs a
  * warning. Other connections stay open, even if ca_file no longer has their CA:
  * see connection_age_ms. Any thread may call this, but not at the same time as
- * rpcrt_server_listen(). Callbacks of rpcrt_ctx_on_cancel() may run on that
- * thread.
+ * rpcrt_server_listen(). Callbacks of rpcrt_ctx_on_cancel() run on one of the
+ * runtime's threads, not in this call.
  *
  * Returns  OK. On failure nothing changes, and rpcrt_last_error() names the
  *          file.

@@ -10,6 +10,7 @@
 
 #include <openssl/ssl.h>
 #include <poll.h>
+#include <rpcrt/interceptor.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -116,12 +117,17 @@ take_line(void *arg, enum rpcrt_log_level level, const char *line)
     }
 }
 
+static void (*also_before_listening)(struct rpcrt_server *server);
+
 static void
 enable_http(struct rpcrt_server *server)
 {
     const struct rpcrt_http_options options = {.explorer_websocket = true};
 
     cr_assert_eq(rpcrt_http_enable(server, &options), RPCRT_OK);
+    if (also_before_listening != NULL) {
+        also_before_listening(server);
+    }
 }
 
 static struct rpcrt_server *
@@ -262,6 +268,53 @@ Test(revoked, clients_lose_their_calls_and_others_keep_theirs)
     for (size_t i = 0; i < N_KINDS; i++) {
         check_revoked_clients(&kinds[i]);
     }
+}
+
+static _Thread_local bool is_reloading;
+static atomic_uint n_notified;
+static atomic_bool notified_in_reload;
+
+static void
+note_cancel(void *arg)
+{
+    (void)arg;
+    notified_in_reload = is_reloading;
+    n_notified++;
+}
+
+static enum rpcrt_code
+watch_cancel(void *arg, struct rpcrt_ctx *ctx)
+{
+    rpcrt_ctx_on_cancel(ctx, note_cancel, arg);
+    return RPCRT_OK;
+}
+
+static void
+add_watch(struct rpcrt_server *server)
+{
+    const struct rpcrt_server_interceptor watch = {.begin = watch_cancel};
+
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &watch), RPCRT_OK);
+}
+
+/* The thread that reloads may hold a lock that the callback takes. */
+Test(revoked, a_reload_runs_no_cancel_callback_itself)
+{
+    Probe__V1__WaitRequest request = PROBE__V1__WAIT_REQUEST__INIT;
+
+    also_before_listening = add_watch;
+    SERVER_OF(server, serve(MBEDTLS));
+    CHANNEL_OF(device, dial(MBEDTLS, server, "test/device"));
+    CALL(call, device);
+
+    request.ms = UINT32_MAX;
+    probe_wait_start(call, &request, NULL, NULL);
+    bed_await(&probe.n_waiting, 1);
+    is_reloading = true;
+    revoke_clients(server);
+    bed_await(&n_notified, 1);
+    cr_expect_not(notified_in_reload);
+    probe.go_on = true;
 }
 
 /* The chain ends at the intermediate CA, but its revocation counts too. */
