@@ -66,14 +66,12 @@ ends_with(struct rpcrt__der text, struct rpcrt__der suffix)
     return true;
 }
 
-/* "a.example" covers that name and all below it; ".a.example" covers only those below. */
-static enum match
-match_dns(struct rpcrt__der name, struct rpcrt__der base)
+bool
+rpcrt__is_in_domain(struct rpcrt__der name, struct rpcrt__der base)
 {
-    return inside_if(ends_with(name, base) &&
-                     (base.size == 0 || base.size == name.size ||
-                      base.at[0] == '.' ||
-                      name.at[name.size - base.size - 1] == '.'));
+    return ends_with(name, base) &&
+           (base.size == 0 || base.size == name.size || base.at[0] == '.' ||
+            name.at[name.size - base.size - 1] == '.');
 }
 
 /* In e-mail addresses and URIs, "a.example" covers that host alone. */
@@ -171,7 +169,7 @@ match(struct rpcrt__der name, struct rpcrt__der base)
 {
     switch (base.tag == name.tag ? name.tag : RPCRT__DER_NONE) {
     case RPCRT__NAME_DNS:
-        return match_dns(name, base);
+        return inside_if(rpcrt__is_in_domain(name, base));
     case RPCRT__NAME_EMAIL:
         return match_email(name, base);
     case RPCRT__NAME_URI:

@@ -26,6 +26,10 @@ struct rpcrt__constraints_check {
     unsigned n_comparisons; /* start at 0 */
 };
 
+/* Match a DNS name. "a.example" covers that name and all below it; ".a.example" covers only those
+ * below. */
+bool rpcrt__is_in_domain(struct rpcrt__der name, struct rpcrt__der base);
+
 /* Check a certificate's names against the constraints of one CA above it, if the CA has any. */
 enum rpcrt__verdict
 rpcrt__constraints_check(const struct rpcrt__x509 *ca,

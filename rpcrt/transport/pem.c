@@ -6,6 +6,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -260,4 +261,16 @@ rpcrt__utc_s(const struct tm *utc)
                    (153 * month + 2) / 5 + utc->tm_mday - 719469;
 
     return ((days * 24 + utc->tm_hour) * 60 + utc->tm_min) * 60 + utc->tm_sec;
+}
+
+void
+rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
+{
+    size_t length = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    (void)rpcrt__text_format(text + length, RPCRT_TEXT_SIZE - length, format,
+                             args);
+    va_end(args);
 }

@@ -56,6 +56,10 @@ bool rpcrt__name_is_text(const uint8_t *name, size_t size);
 bool rpcrt__ip_text(const uint8_t *ip, size_t size,
                     char ret_text[RPCRT__IP_TEXT_SIZE]);
 
+/* Append to a message about TLS. What doesn't fit is cut at a UTF-8 character. */
+void rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
+    RPCRT_PRINTF(2, 3);
+
 /* A date in a certificate or a list as seconds since 1970. Unlike timegm(), it
  * goes beyond 2038 where time_t has 32 bits. */
 int64_t rpcrt__utc_s(const struct tm *utc);

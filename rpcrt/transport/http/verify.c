@@ -6,7 +6,7 @@
 #include "transport/http/verify.h"
 
 #include "core/alloc.h"
-#include "core/ascii.h"
+#include "transport/constraints.h"
 #include "transport/http/cert_file.h"
 #include "transport/http/resume.h"
 #include "transport/http/verify_text.h"
@@ -151,19 +151,15 @@ take_other_path(const struct http_crls *crls, X509_STORE_CTX *check,
 
 /* -- name constraints ------------------------------------------------------ */
 
-/* A domain includes its subdomains. One that begins with a dot includes only those. */
 static bool
 is_in_domain(const char *host, const ASN1_STRING *domain)
 {
-    const char *suffix = (const char *)ASN1_STRING_get0_data(domain);
-    size_t size = (size_t)ASN1_STRING_length(domain);
-    size_t length = strlen(host);
+    const struct rpcrt__der name = {.at = (const uint8_t *)host,
+                                    .size = strlen(host)};
+    const struct rpcrt__der base = {.at = ASN1_STRING_get0_data(domain),
+                                    .size = (size_t)ASN1_STRING_length(domain)};
 
-    return size == 0 ||
-           (size <= length &&
-            rpcrt__ascii_same_n(host + length - size, suffix, size) &&
-            (size == length || suffix[0] == '.' ||
-             host[length - size - 1] == '.'));
+    return rpcrt__is_in_domain(name, base);
 }
 
 /* Return whether one of the DNS subtrees includes a host, or `if_none` if there are none. */

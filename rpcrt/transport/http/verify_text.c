@@ -14,21 +14,6 @@
 
 #define NAMES_SHOWN_MAX 5
 
-static void append(char why[RPCRT_TEXT_SIZE], const char *format, ...)
-    RPCRT_PRINTF(2, 3);
-
-static void
-append(char why[RPCRT_TEXT_SIZE], const char *format, ...)
-{
-    size_t length = strlen(why);
-    va_list args;
-
-    va_start(args, format);
-    (void)rpcrt__text_format(why + length, RPCRT_TEXT_SIZE - length, format,
-                             args);
-    va_end(args);
-}
-
 static void
 append_dates(char why[RPCRT_TEXT_SIZE], const X509 *cert, bool expired)
 {
@@ -36,10 +21,10 @@ append_dates(char why[RPCRT_TEXT_SIZE], const X509 *cert, bool expired)
 
     (void)ASN1_TIME_to_tm(
         expired ? X509_get0_notAfter(cert) : X509_get0_notBefore(cert), &utc);
-    append(why, " %s %04d-%02d-%02d %02d:%02d:%02d UTC",
-           expired ? "has expired on" : "is not yet valid, but from",
-           utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour,
-           utc.tm_min, utc.tm_sec);
+    rpcrt__tls_append(why, " %s %04d-%02d-%02d %02d:%02d:%02d UTC",
+                      expired ? "has expired on" : "is not yet valid, but from",
+                      utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday,
+                      utc.tm_hour, utc.tm_min, utc.tm_sec);
 }
 
 /* -- names ----------------------------------------------------------------- */
@@ -95,9 +80,9 @@ append_subject(char why[RPCRT_TEXT_SIZE], const char *role, const X509 *cert)
 {
     char label[HTTP_OPENSSL_NAME_SIZE];
 
-    append(why, "the %s's certificate", role);
+    rpcrt__tls_append(why, "the %s's certificate", role);
     if (label_of(cert, label)) {
-        append(why, " (%s)", label);
+        rpcrt__tls_append(why, " (%s)", label);
     }
 }
 
@@ -111,13 +96,13 @@ append_names(char why[RPCRT_TEXT_SIZE], const X509 *cert)
     int n = 0;
 
     if (names == NULL && http_openssl_name(cert, text, sizeof text)) {
-        append(why, ", only CN=%s", text);
+        rpcrt__tls_append(why, ", only CN=%s", text);
     }
     for (int i = 0; i < sk_GENERAL_NAME_num(names) && n <= NAMES_SHOWN_MAX;
          i++) {
         if (alt_name_text(sk_GENERAL_NAME_value(names, i), text)) {
-            append(why, n == 0 ? ", only %s" : ", %s",
-                   n < NAMES_SHOWN_MAX ? text : "...");
+            rpcrt__tls_append(why, n == 0 ? ", only %s" : ", %s",
+                              n < NAMES_SHOWN_MAX ? text : "...");
             n++;
         }
     }
@@ -132,11 +117,12 @@ append_mismatch(char why[RPCRT_TEXT_SIZE], X509_STORE_CTX *check,
     const char *host = X509_VERIFY_PARAM_get0_host(expected, 0);
 
     if (host != NULL) {
-        append(why, " does not carry the name %s", host);
+        rpcrt__tls_append(why, " does not carry the name %s", host);
     } else {
         char *ip = X509_VERIFY_PARAM_get1_ip_asc(expected);
 
-        append(why, " does not carry the address %s", ip != NULL ? ip : "");
+        rpcrt__tls_append(why, " does not carry the address %s",
+                          ip != NULL ? ip : "");
         OPENSSL_free(ip);
     }
     append_names(why, cert);
@@ -157,7 +143,8 @@ append_critical(char why[RPCRT_TEXT_SIZE], const X509 *cert)
                               1);
         }
     }
-    append(why, " has the critical extension %s, which is not supported", oid);
+    rpcrt__tls_append(
+        why, " has the critical extension %s, which is not supported", oid);
 }
 
 /* Return the words for an error that needs no details, or NULL. */
@@ -197,7 +184,7 @@ http_verify_text(const SSL *ssl, X509_STORE_CTX *check, X509 *cert,
     cert = cert != NULL ? cert : leaf;
     ret_why[0] = '\0';
     if (X509_cmp(cert, leaf) != 0) {
-        append(ret_why, "an authority above ");
+        rpcrt__tls_append(ret_why, "an authority above ");
     }
     append_subject(ret_why, role, cert);
     switch (error) {
@@ -211,24 +198,24 @@ http_verify_text(const SSL *ssl, X509_STORE_CTX *check, X509 *cert,
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-        append(ret_why, " is signed by no authority in %s", ca_file);
+        rpcrt__tls_append(ret_why, " is signed by no authority in %s", ca_file);
         break;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
         append_mismatch(ret_why, check, cert);
         break;
     case X509_V_ERR_INVALID_PURPOSE:
-        append(ret_why, " is not made for a %s (key usage)", role);
+        rpcrt__tls_append(ret_why, " is not made for a %s (key usage)", role);
         break;
     case X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION:
         append_critical(ret_why, cert);
         break;
     default:
         if (plain_cause(error, cert) != NULL) {
-            append(ret_why, " %s", plain_cause(error, cert));
+            rpcrt__tls_append(ret_why, " %s", plain_cause(error, cert));
         } else {
-            append(ret_why, " fails verification: %s",
-                   X509_verify_cert_error_string(error));
+            rpcrt__tls_append(ret_why, " fails verification: %s",
+                              X509_verify_cert_error_string(error));
         }
     }
 }
@@ -254,12 +241,12 @@ http_verify_append_own(const SSL *ssl, char why[RPCRT_TEXT_SIZE])
                0) == 1 &&
            (X509_get_key_usage(cert) & KU_DIGITAL_SIGNATURE) != 0;
     if (expired || early || !fits) {
-        append(why, "; ");
+        rpcrt__tls_append(why, "; ");
         append_subject(why, role, cert);
     }
     if (expired || early) {
         append_dates(why, cert, expired);
     } else if (!fits) {
-        append(why, " is not made for a %s (key usage)", role);
+        rpcrt__tls_append(why, " is not made for a %s (key usage)", role);
     }
 }

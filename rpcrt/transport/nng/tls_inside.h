@@ -277,10 +277,6 @@ struct rpcrt__tls_failure {
 void rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
                              char text[RPCRT_TEXT_SIZE]);
 
-/* Append formatted text; cut at a UTF-8 character. */
-void rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
-    RPCRT_PRINTF(2, 3);
-
 /* Whether the bytes, at most eight, open a connection of nng without TLS. */
 bool rpcrt__tls_is_plain(const uint8_t *first, size_t n_first);
 

@@ -8,23 +8,10 @@
 
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/x509.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #define SHOWN_SIZE 40u /* of the peer's first bytes, escaped */
-
-void
-rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
-{
-    size_t length = strlen(text);
-    va_list args;
-
-    va_start(args, format);
-    (void)rpcrt__text_format(text + length, RPCRT_TEXT_SIZE - length, format,
-                             args);
-    va_end(args);
-}
 
 /* -- alerts ---------------------------------------------------------------- */
 
