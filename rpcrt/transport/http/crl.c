@@ -74,7 +74,8 @@ is_within_dates(const X509 *cert)
            now_s < http_openssl_seconds(X509_get0_notAfter(cert));
 }
 
-/* What a step upwards requires. Each level includes those before it. */
+/* The checks that a CA must pass to count as a certificate's issuer. Each level includes the
+ * earlier ones. */
 enum rigour { NAMES, SIGNATURES, DATES };
 
 /* The result of following all paths from a certificate upwards through ca_file. */

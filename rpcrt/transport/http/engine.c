@@ -18,8 +18,8 @@
 
 /* -- contexts -------------------------------------------------------------- */
 
-/* Of the cipher suites for TLS 1.2 that the system's configuration allows, keep those with forward
- * secrecy and authenticated encryption, as with mbedTLS. All suites of TLS 1.3 have both. */
+/* Keep only the configured TLS 1.2 cipher suites that have forward secrecy and authenticated
+ * encryption, as mbedTLS does here. All TLS 1.3 suites have both. */
 static bool
 keep_strong_ciphers(SSL_CTX *context)
 {

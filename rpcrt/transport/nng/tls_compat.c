@@ -353,7 +353,7 @@ rpcrt__mbedtls_is_extension_error(int error)
 {
     int high = -(-error & 0xff80);
 
-    /* Of two codes, version 4 returns only the low-level one. */
+    /* mbedTLS 2 and 3 add an X.509 error code to the ASN.1 one. Version 4 returns only the latter. */
     return high == MBEDTLS_ERR_X509_INVALID_EXTENSIONS ||
            high == MBEDTLS_ERR_X509_FEATURE_UNAVAILABLE ||
            error == MBEDTLS_ERR_ASN1_UNEXPECTED_TAG;

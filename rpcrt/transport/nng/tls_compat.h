@@ -82,7 +82,7 @@ bool rpcrt__mbedtls_is_version_mismatch(int error);
 
 /* -- tls_compat_steps.c ---------------------------------------------------- */
 
-/* What a handshake has done so far. All zero at its start. */
+/* The progress of one handshake. Zero it before the first step. */
 struct rpcrt__mbedtls_steps {
     int state;    /* before the latest step */
     bool is_full; /* the server shows its certificate: no session is resumed */
