@@ -69,7 +69,7 @@ rpcrt__json_type_load(struct rpcrt__json_resolver *resolver,
                       const ProtobufCMessageDescriptor *descriptor);
 
 /* Return a message type's table, which is valid until
- * rpcrt__json_resolver_fini(). Returns NULL if the type has no names
+ * rpcrt__json_resolver_fini(). Returns NULL if the type is NULL or has no names
  * (CODE_SIZE), if the scope's files don't declare it, or if out of memory. A
  * well-known type needs no file, and a scope without a file gives every type
  * default names. */

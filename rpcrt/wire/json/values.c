@@ -66,7 +66,8 @@ rpcrt__json_takes_null(const ProtobufCFieldDescriptor *field)
 {
     const ProtobufCEnumDescriptor *type = field->descriptor;
     const ProtobufCMessageDescriptor *message = field->descriptor;
-    const char *name = field->type == PROTOBUF_C_TYPE_ENUM      ? type->name
+    const char *name = field->descriptor == NULL                ? NULL
+                       : field->type == PROTOBUF_C_TYPE_ENUM    ? type->name
                        : field->type == PROTOBUF_C_TYPE_MESSAGE ? message->name
                                                                 : NULL;
 

@@ -38,8 +38,9 @@ rpcrt__is_map(const ProtobufCMessageDescriptor *type,
     size_t size;
 
     if (field->label != PROTOBUF_C_LABEL_REPEATED ||
-        field->type != PROTOBUF_C_TYPE_MESSAGE || entry->n_fields != 2 ||
-        type->name == NULL || !is_part(&entry->fields[0], 1, "key") ||
+        field->type != PROTOBUF_C_TYPE_MESSAGE || entry == NULL ||
+        entry->n_fields != 2 || type->name == NULL ||
+        !is_part(&entry->fields[0], 1, "key") ||
         !is_part(&entry->fields[1], 2, "value") ||
         !can_be_key(&entry->fields[0])) {
         return false;
