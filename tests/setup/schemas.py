@@ -253,7 +253,7 @@ def try_imports(prefix: Path) -> None:
     project = Project(prefix, Path('.'))
     # The archive of 0.1.0 had weak references, which leave NULL pointers in a program's tables.
     run('objcopy', '--weaken', f'{prefix}/lib/librpcrt-wkt.a', 'librpcrt-wkt.a')
-    archives = {'today': [], '0.1.0': ['-L.']}
+    archives: dict[str, list[str]] = {'today': [], '0.1.0': ['-L.']}
 
     def servers(stem: str) -> Iterator[tuple[str, contextlib.AbstractContextManager[Server]]]:
         objects = project.compile(stem)
