@@ -36,7 +36,8 @@ rpcrt() {
 # Who can't write there learns it before anything is built, and what to type.
 touch "$dir/file"
 if make BUILD="$dir/none" PREFIX="$dir/file/x" install-lib >"$log" 2>&1 || [ -e "$dir/none" ] ||
-    ! grep -qF "can't write to $dir/file/x/bin. Type: sudo make install-lib PREFIX=" "$log"; then
+    ! grep -qF "can't write to $dir/file/x/bin." "$log" ||
+    ! grep -q '^  make lib .*PREFIX=.* && sudo make install-lib .*PREFIX=' "$log"; then
     fail 'a folder that takes no files is not refused'
 fi
 
@@ -67,7 +68,9 @@ cmp "$out/flags" "$dir/flags" || fail "$out/flags depends on who asks for it"
 long=$dir/$(printf '%0200d' 0)
 rpcrt BUILD="$long" "$long/release/link"
 [ "$(wc -w <"$long/release/link")" -gt 1000 ] || fail 'the list of sources is short'
+touch "$lib/librpcrt.so.0.1.0" "$prefix/include/rpcrt/test/diff.h"
 rpcrt install
+! find "$prefix" -name '*.so.0.1.0' -o -name diff.h | grep . || fail 'make install leaves files of an earlier version'
 ! grep -E '^  [A-Z]+ +[^ ]+$' "$log" || fail 'make install makes something the second time'
 grep -qF "PKG_CONFIG_PATH=\"$lib/pkgconfig" "$log" ||
     fail 'make install does not say how pkg-config finds rpcrt'
@@ -169,22 +172,61 @@ service Api {
   rpc Get(google.api.HttpBody) returns (google.api.HttpBody) { option (google.api.http).get = "/a"; }
 }
 END
-# build_api MEMBER PROTOC_ARGUMENT...: build a program that sets this member of an HttpBody.
-build_api() (
+cat >api/main.c <<'END'
+#include "api.client.h"
+#include "api.server.h"
+#include <rpcrt/rpcrt.h>
+
+static enum rpcrt_code
+get(void *self, struct rpcrt_ctx *ctx, const Google__Api__HttpBody *request, Google__Api__HttpBody *reply)
+{
+    reply->MEMBER = "a";
+    return RPCRT_OK;
+}
+
+int
+main(void)
+{
+    static const struct api_service service = {.get = get};
+    Google__Api__HttpBody request = GOOGLE__API__HTTP_BODY__INIT;
+    const Google__Api__HttpBody *reply;
+    struct rpcrt_server *server;
+    struct rpcrt_channel *channel;
+    struct rpcrt_call *call;
+
+    return rpcrt_server_new(NULL, &server) || api_serve(server, &service, NULL) ||
+           rpcrt_server_listen(server, "inproc://api", NULL) ||
+           rpcrt_channel_new("inproc://api", NULL, &channel) || rpcrt_call_new(channel, 60000, &call) ||
+           api_get(call, &request, &reply) || reply->MEMBER[0] != 'a';
+}
+END
+# try_api MEMBER PROTOC_ARGUMENT...: build and run a program that sends this member of an HttpBody.
+try_api() (
     cd api
-    echo "#include \"api.rpc.h\"
-int main(void) { Google__Api__HttpBody body; google__api__http_body__init(&body); return !!body.$1; }" >main.c
+    member=$1
     shift
     # shellcheck disable=SC2046 # several words
     protoc -I. "$@" -I"$(pkg-config --variable=googleapisdir rpcrt)" \
         --plugin="$prefix/bin/protoc-gen-rpcrt" --rpcrt_opt=routes --rpcrt_out=. api.proto &&
-        cc $(pkg-config --cflags rpcrt) -I. $(find . -name '*.c') $(pkg-config --libs rpcrt)
+        cc -DMEMBER="$member" $(pkg-config --cflags rpcrt) -I. $(find . -name '*.c') \
+            $(pkg-config --libs rpcrt) "-Wl,-rpath,$lib" &&
+        ./a.out
 )
-build_api n_extensions >"$log" 2>&1 || fail "a program with rpcrt's HttpBody does not build"
-echo 'syntax = "proto3"; package google.api; message HttpBody { int32 theirs = 9; }' \
+try_api content_type >"$log" 2>&1 || fail "a program with rpcrt's HttpBody fails"
+echo 'syntax = "proto3"; package google.api; message HttpBody { string theirs = 9; }' \
     >api/theirs/google/api/httpbody.proto
-build_api theirs -Itheirs google/api/httpbody.proto >"$log" 2>&1 ||
-    fail "a program with its own HttpBody does not build"
+try_api theirs -Itheirs google/api/httpbody.proto >"$log" 2>&1 || fail 'a program with its own HttpBody fails'
+
+# Each program prints the library's version, and a project that asks for 0.1 finds that library.
+version=$(pkg-config --modversion 'rpcrt >= 0.1')
+for program in "$prefix"/bin/*; do
+    "$program" --version | grep -qF " $version" || fail "$program doesn't have version $version"
+done
+readelf -d "$lib/librpcrt.so" | grep -qF 'soname: [librpcrt.so.0]' || fail 'the soname has changed'
+mkdir older
+printf '%s\n' 'cmake_minimum_required(VERSION 3.16)' 'project(older C)' 'find_package(rpcrt 0.1 REQUIRED)' \
+    >older/CMakeLists.txt
+cmake -S older -B older/build -Drpcrt_DIR="$lib/cmake/rpcrt" >"$log" 2>&1 || fail "CMake doesn't find version 0.1"
 
 # A program that knows nothing of rpcrt loads a plugin that makes a call, closes it,
 # and loads it again. The library has threads that stay, and so must their code.
