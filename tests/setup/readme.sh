@@ -145,6 +145,34 @@ run_commands() {
     diff -uZ --label "$page" expected --label 'what happens' got
 }
 
+# quick_start LANGUAGE: print that block of the README's quick start.
+quick_start() {
+    sed -n '/^## Quick start$/,/^## /p' "$top/README.md" | sed -n "/^\`\`\`$1\$/,/^\`\`\`\$/p" | sed '1d; $d'
+}
+
+# Run the quick start as one block, so that nothing here waits for its server.
+paste_quick_start() {
+    quick_start sh >commands
+    sh "$top/tests/setup/near.sh" commands
+    set +e
+    # shellcheck source=/dev/null
+    . ./commands >got 2>&1
+    set -e
+    servers="$! $servers"
+    quick_start json | diff -u --label "$page" - --label 'what happens' got
+}
+
+# A program that links may still crash at its start, so a command must have run each one. errors.sh
+# runs its own, and the tutorial's `make test` runs ./contract.
+check_all_ran() {
+    ! grep -q '^make .*test' ran || echo ./contract >>ran
+    find . \( -name CMakeFiles -o -name meson-private -o -name errors \) -prune -o \
+        -type f -perm -u+x -print | sed 's|^\./\(.*/\)|\1|' >programs
+    while read -r program; do
+        grep -v '^ldd ' ran | grep -qwF "$program" || fail "no page up to this one runs $program"
+    done <programs
+}
+
 # Do what some pages say, one after the other. Only README.md begins in an empty folder.
 try_pages() {
     mkdir "$dir/$1"
@@ -154,12 +182,18 @@ try_pages() {
     for page in "$@"; do
         echo "trying $page"
         take_files
-        run_commands
+        if [ "$page" = README.md ]; then
+            paste_quick_start
+        else
+            run_commands
+        fi
+        cat commands >>ran
         [ "$page" != rpcrt/docs/troubleshooting.md ] || sh "$top/tests/setup/errors.sh"
         if grep -q '^-> ' "$top/$page"; then
             python3 "$top/tests/setup/wire_example.py" "$top/$page" hello.socket
         fi
     done
+    check_all_ran
     # The last one first: a client whose server leaves would end with its error.
     for server in $servers; do
         kill "$server"

@@ -23,6 +23,7 @@ import time
 # Without a line for so long something waits for an answer that nobody gives.
 STILL_S = 180
 PROMPT = re.compile(rb'\[(\d+)\] \$ ')  # with the exit code of the last command
+ESCAPE = re.compile(r'\x1b\[[0-9;?]*[A-Za-z]')  # colours and cursor movements
 
 
 class Failed(Exception):
@@ -88,13 +89,13 @@ class Terminal:
 
     def screen(self):
         """The last lines as one would read them."""
-        text = re.sub(r'\x1b\[[0-9;?]*[A-Za-z]', '', self.seen.decode(errors='replace'))
+        text = ESCAPE.sub('', self.seen.decode(errors='replace'))
         lines = [line.rstrip('\r').rpartition('\r')[2] for line in text.split('\n')]
         return '\n'.join(lines[-24:])
 
     def output(self):
         """What the last command has printed so far."""
-        return self.seen[self.done:].decode(errors='replace').replace('\r\n', '\n')
+        return ESCAPE.sub('', self.seen[self.done:].decode(errors='replace')).replace('\r\n', '\n')
 
     def wait(self, pattern, limit_s=900):
         """Wait until the output of the last command has a pattern."""

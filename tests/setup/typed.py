@@ -2,8 +2,13 @@
 """Type what README.md and `make help` show to users, as they do.
 
 On a terminal, in a fresh clone, by a user who is not root: each command has to end by itself,
-without a question, and to leave no process. A command that is shown must be in TRIED.
+without a question, and to leave no process and no file of root's. The README comes first, from top
+to bottom. A command that is shown must be in TRIED. With ALL=1, `make test` runs all its suites.
+
+Run by root, this installs with the real sudo, into a /usr/local that only its own processes see.
+Otherwise it installs into the home folder.
 """
+import ctypes
 import os
 import pwd
 import re
@@ -20,6 +25,7 @@ from terminal import Failed, Terminal, adopt_orphans, expect_nothing_left, fail_
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '../..'))
 CTRL_C = '\x03'
 MISSING = 'no-such-package'
+CLONE_NEWNS = 0x20000
 
 
 def plain(line):
@@ -114,10 +120,57 @@ def make_market(typist):
     typist.end(130)
 
 
-# How to try each, in this order: the first builds everything, as it does for newcomers.
+def install_lib_at_home(typist):
+    """Install without root, and set the variables that make prints."""
+    typist.run('make install-lib PREFIX=$HOME/library')
+    for line in re.findall(r'(?m)^  (export .*)$', typist.output()):
+        typist.run(line)
+
+
+def quick_start(typist):
+    """Its commands work when pasted at once, and again after the server was stopped."""
+    typist.run('mkdir ~/hello && cd ~/hello && awk -f ~-/rpcrt/docs/files.awk ~-/README.md')
+    for _ in range(2):
+        typist.begin(readme_blocks('sh')[1] + 'echo $url/rpc; kill $!; wait $!; echo "stopped with $?"')
+        typist.wait(rb'stopped with \d+\r\n.*\$ ')
+        for text in *readme_blocks('json')[0].splitlines(), 'http://127.0.0.1:', 'stopped with 0':
+            if text not in typist.output():
+                raise Failed(f'does not print {text}')
+    typist.run('cd -')
+
+
+def install_with_sudo(typist):
+    """Neither make's hints nor sudo alone build anything as root."""
+    unbuild = 'rm -r build/release/lib build/release/checked build/man'
+    for target in 'install-lib', 'install':
+        typist.run(f'{unbuild}; make {target}', 2)
+        hint = re.search(r'(?m)^  (.*sudo .*)$', typist.output())
+        if not hint:
+            raise Failed('prints no command with sudo')
+        for line in hint[1], f'{unbuild}; sudo make -j2 {target}':
+            typist.run(line)
+            expect_own_files(typist)
+    # What root has built earlier goes back to the user.
+    typist.run(f'{unbuild}; sudo make lib && sudo make install && /usr/local/bin/kvd --version')
+    typist.run('sudo make uninstall && test ! -e /usr/local/bin/kvd')
+
+
+def expect_own_files(typist):
+    """Each file in the clone belongs to its owner."""
+    folder = typist.place[0]
+    other = subprocess.run(['find', folder, '!', '-uid', str(os.stat(folder).st_uid), '-print', '-quit'],
+                           check=True, text=True, stdout=subprocess.PIPE).stdout
+    if other:
+        raise Failed(f"leaves another user's file: {other}")
+
+
+# How to try each command. Those that the README doesn't show run after it, in this order.
 TRIED = {
-    'make run': make_run,
     'make demo': make_demo,
+    'make test': plain('make test' if os.environ.get('ALL') else 'make test ONLY=fuzz-json'),
+    'make run': make_run,
+    'make lib': plain('make lib'),
+    'sudo make install-lib': plain('sudo make install-lib'),
     'make demo-kv': plain('make demo-kv'),
     'make cluster': make_cluster,
     'make lesson': make_lesson,
@@ -131,19 +184,45 @@ TRIED = {
     'make handout': make_handout,
     'make mark': make_mark,
     'make market': make_market,
-    'make test': plain('make test ONLY=fuzz-json'),
     'make clean': plain('make clean'),
 }
 
 
-def shown():
-    """The commands on the first page, and those that make lists for users."""
+def readme_blocks(language):
     with open(os.path.join(TOP, 'README.md'), encoding='utf-8') as file:
-        blocks = re.findall(r'^```sh\n(.*?)^```', file.read(), re.MULTILINE | re.DOTALL)
+        return re.findall(rf'^```{language}\n(.*?)^```', file.read(), re.MULTILINE | re.DOTALL)
+
+
+def plan(has_sudo):
+    """Return the steps by name: those of the README, and then what make lists for users."""
+    first_screen, _ = readme_blocks('sh')
+    shown = [re.sub(r'\s*#.*', '', line) for line in first_screen.splitlines()]
     listed = subprocess.run(['make', '-s', '-C', TOP, 'help', 'ALL='], check=True, text=True,
                             stdout=subprocess.PIPE).stdout
-    lines = ''.join(blocks).splitlines() + re.findall(r'^  (make \S+)', listed, re.MULTILINE)
-    return {re.sub(r'\s*(#.*)?$', '', line) for line in lines} - {''}
+    unknown = {*shown, *re.findall(r'^  (make \S+)', listed, re.MULTILINE)} ^ set(TRIED)
+    if unknown:
+        sys.exit(f'FAIL  typed.py: no way to try, or no longer shown: {", ".join(sorted(unknown))}')
+    steps = {command: TRIED[command] for command in shown} | {'the quick start': quick_start}
+    if has_sudo:
+        return steps | {'the hints with sudo': install_with_sudo} | TRIED
+    print('typed: sudo is not tried, as that needs root and a mount namespace')
+    return steps | TRIED | {'sudo make install-lib': install_lib_at_home}
+
+
+def allow_sudo():
+    """Let nobody run make with sudo, in a mount namespace with an empty /usr/local and a copy of /etc.
+
+    The copy takes the rule for sudo, and ldconfig's cache. Returns False if we lack the right.
+    """
+    if os.getuid() != 0 or TOP.startswith('/usr/local/') or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+        return False
+    subprocess.run(['sh', '-ec', """
+        mount --make-rprivate /
+        mount -t tmpfs -o mode=755 local /usr/local
+        cp -a /etc /usr/local/etc
+        echo 'nobody ALL=(root) NOPASSWD: /usr/bin/make' >>/usr/local/etc/sudoers
+        mount --bind /usr/local/etc /etc"""], check=True)
+    return True
 
 
 def without_packages(typist, folder):
@@ -232,9 +311,7 @@ def open_terminal(home):
 
 
 def main():
-    unknown = shown() ^ set(TRIED)
-    if unknown:
-        sys.exit(f'FAIL  typed.py: no way to try, or no longer shown: {", ".join(sorted(unknown))}')
+    planned = plan(allow_sudo())
     adopt_orphans()
     fail_when_stopped()
     command = 'a terminal'
@@ -244,11 +321,12 @@ def main():
             typist = open_terminal(home)
             command = 'make without packages'
             without_packages(typist, typist.place[0])
-            for command, steps in TRIED.items():
+            for command, steps in planned.items():
                 started = time.monotonic()
                 steps(typist)
                 expect_nothing_left(typist)
-                print(f'{command:20} {time.monotonic() - started:4.0f} s', flush=True)
+                expect_own_files(typist)
+                print(f'{command:22} {time.monotonic() - started:4.0f} s', flush=True)
         except Failed as error:
             print(typist.screen() if typist else '', flush=True)
             sys.exit(f'FAIL  {command}: {error}')
