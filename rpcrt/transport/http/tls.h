@@ -51,6 +51,9 @@ bool http_secure_got_alert(const struct http_secure *secure);
 
 /* Return true if the completed handshake negotiated HTTP/2. */
 bool http_secure_is_h2(const struct http_secure *secure);
+/* Return the name of the completed handshake's cipher suite if it lacks forward
+ * secrecy or authenticated encryption, and otherwise NULL. */
+const char *http_secure_old_cipher(const struct http_secure *secure);
 bool http_secure_has_certificate(const struct http_secure *secure);
 /* Copy the common name of the peer's certificate. Returns false if there is no
  * certificate or no usable name. */

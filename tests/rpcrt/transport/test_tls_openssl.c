@@ -10,7 +10,9 @@
 #include <openssl/bio.h>
 #include <rpcrt/http.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static void
 use_openssl(void)
@@ -117,6 +119,34 @@ Test(tls_openssl, agrees_only_on_strong_ciphers_and_on_no_http)
     expect_s_client(&pair, "-tls1_2 -cipher ECDHE-ECDSA-AES128-SHA",
                     "alert handshake failure");
     expect_s_client(&pair, "-alpn h2", "No ALPN negotiated");
+}
+
+/* An mbedTLS server without TLS 1.3 sends no alert about the version. It has to start before the
+ * engine changes, so this test has its own suite. */
+Test(tls_engines, a_client_says_that_it_requires_1_3, .timeout = 60)
+{
+    struct rpcrt_tls server_tls = tls_files(NULL, "server");
+    struct rpcrt_tls client_tls = tls_files("ca", NULL);
+    char path[] = "/tmp/rpcrt-openssl-XXXXXX";
+    int fd = mkstemp(path);
+    struct tls_client end;
+    enum rpcrt_code code;
+
+    cr_assert(dprintf(fd,
+                      "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\n"
+                      "system_default = tls\n[tls]\nMinProtocol = TLSv1.3\n") >
+                  0 &&
+              close(fd) == 0 && setenv("OPENSSL_CONF", path, 1) == 0);
+    TLS_PAIR(pair, &server_tls);
+    use_openssl();
+    code = tls_client_dial(&end, &pair, pair.address, &client_tls, NULL);
+    (void)unlink(path);
+    cr_assert_eq(code, tls_has_1_3() ? RPCRT_OK : RPCRT_UNAVAILABLE);
+    cr_expect(code == RPCRT_OK ||
+                  strstr(end.error.text, "openssl.cnf requires TLS 1.3") !=
+                      NULL,
+              "%s", end.error.text);
+    tls_client_stop(&end);
 }
 
 Test(tls_openssl, knows_when_its_crl_expires)
