@@ -20,6 +20,15 @@ void http_openssl_leave(void);
  * checked. */
 bool http_openssl_is_root(X509 *certificate);
 
+/* Return true if the key of `ca` has signed `cert`. Names aren't compared. */
+bool http_openssl_has_signed(X509 *ca, X509 *cert);
+
+bool http_openssl_is_within_dates(const X509 *cert);
+
+/* Return true if a trusted certificate may sign others. In version 1 only a root
+ * may. OpenSSL recognises a root by its names, so this checks the signature too. */
+bool http_openssl_is_ca(X509 *cert);
+
 /* Convert a date to seconds since 1970. Returns 0 for a malformed one. */
 int64_t http_openssl_seconds(const ASN1_TIME *date);
 

@@ -1,20 +1,20 @@
 /*
- * Verifies a peer's chain. OpenSSL builds and checks the path. This file adds revocation and the
- * name constraints for the expected host, keeps the reason for a rejection, and decides whether a
- * session may resume.
+ * Verifies a peer's chain. OpenSSL builds and checks the path. This file adds the checks that it
+ * lacks, such as revocation, keeps the reason for a rejection, and decides whether a session may
+ * resume.
  */
 #include "transport/http/verify.h"
 
 #include "core/alloc.h"
-#include "transport/constraints.h"
 #include "transport/http/cert_file.h"
+#include "transport/http/name_constraints.h"
+#include "transport/http/openssl.h"
 #include "transport/http/resume.h"
 #include "transport/http/verify_text.h"
 
 #include <openssl/x509v3.h>
 #include <pthread.h>
 #include <stdio.h>
-#include <string.h>
 
 /* The most alternative paths to try after finding a revoked CA in a chain. */
 #define OTHER_PATHS_MAX 8
@@ -24,6 +24,7 @@
 struct trust {
     char *ca_file;
     struct http_crls crls;
+    struct http_constraints constraints;
 };
 
 static int trust_index = -1; /* ex_data index of an SSL_CTX's struct trust */
@@ -37,6 +38,7 @@ free_trust(void *parent, void *data, CRYPTO_EX_DATA *all, int index,
 
     (void)parent, (void)all, (void)index, (void)number, (void)arg;
     if (trust != NULL) {
+        http_constraints_fini(&trust->constraints);
         http_crls_fini(&trust->crls);
         rpcrt__free(trust->ca_file);
         rpcrt__free(trust);
@@ -152,66 +154,6 @@ take_other_path(const struct http_crls *crls, X509_STORE_CTX *check,
     return found;
 }
 
-/* -- name constraints ------------------------------------------------------ */
-
-static bool
-is_in_domain(const char *host, const ASN1_STRING *domain)
-{
-    const struct rpcrt__der name = {.at = (const uint8_t *)host,
-                                    .size = strlen(host)};
-    const struct rpcrt__der base = {.at = ASN1_STRING_get0_data(domain),
-                                    .size = (size_t)ASN1_STRING_length(domain)};
-
-    return rpcrt__is_in_domain(name, base);
-}
-
-/* Return true if a DNS subtree includes `host`. Returns `if_none` if there are
- * no DNS subtrees. */
-static bool
-is_in_subtrees(const char *host, STACK_OF(GENERAL_SUBTREE) * subtrees,
-               bool if_none)
-{
-    bool result = if_none;
-
-    for (int i = 0; i < sk_GENERAL_SUBTREE_num(subtrees); i++) {
-        const GENERAL_NAME *base = sk_GENERAL_SUBTREE_value(subtrees, i)->base;
-
-        if (base->type == GEN_DNS) {
-            if (is_in_domain(host, base->d.dNSName)) {
-                return true;
-            }
-            result = false;
-        }
-    }
-    return result;
-}
-
-/* Return true if the name constraints of every CA in the chain allow the host
- * that the client expects. OpenSSL compares only the certificate's own names,
- * so it misses an excluded host that a wildcard covers, and a common name that
- * has a wildcard or no dot. */
-static bool
-may_sign_for_host(X509_STORE_CTX *check)
-{
-    const char *host =
-        X509_VERIFY_PARAM_get0_host(X509_STORE_CTX_get0_param(check), 0);
-    STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
-    bool may = true;
-
-    for (int i = 1; may && host != NULL && i < sk_X509_num(chain); i++) {
-        int critical; /* -1 if the extension is absent */
-        NAME_CONSTRAINTS *limits = X509_get_ext_d2i(
-            sk_X509_value(chain, i), NID_name_constraints, &critical, NULL);
-
-        may = limits == NULL
-                  ? critical == -1
-                  : is_in_subtrees(host, limits->permittedSubtrees, true) &&
-                        !is_in_subtrees(host, limits->excludedSubtrees, false);
-        NAME_CONSTRAINTS_free(limits);
-    }
-    return may;
-}
-
 /* -- handshakes ------------------------------------------------------------ */
 
 /* Save a message for the verification error in `check`, which `cert` caused.
@@ -231,6 +173,30 @@ reject(SSL *ssl, const struct trust *trust, X509_STORE_CTX *check, X509 *cert)
     return 0;
 }
 
+/* Add our own checks to a chain that OpenSSL has verified. Returns X509_V_OK, or
+ * an error with the certificate at fault, which may be NULL for the peer's own. */
+static int
+check_chain(const struct trust *trust, X509_STORE_CTX *check, X509 **ret_cert)
+{
+    int anchor_depth = X509_STORE_CTX_get_num_untrusted(check);
+    struct revocation revoked;
+
+    if (find_revoked(&trust->crls, X509_STORE_CTX_get0_chain(check),
+                     &revoked)) {
+        if (!take_other_path(&trust->crls, check, revoked)) {
+            *ret_cert = revoked.cert;
+            return X509_V_ERR_CERT_REVOKED;
+        }
+        anchor_depth = sk_X509_num(X509_STORE_CTX_get0_chain(check)) - 1;
+    }
+    *ret_cert = sk_X509_value(X509_STORE_CTX_get0_chain(check), anchor_depth);
+    if (anchor_depth > 0 && !http_openssl_is_ca(*ret_cert)) {
+        return X509_V_ERR_INVALID_CA;
+    }
+    return http_constraints_check(&trust->constraints, check, anchor_depth,
+                                  ret_cert);
+}
+
 /* Verify the peer's chain in a full handshake. Returns 1 to accept it, or 0. */
 static int
 verify_peer(X509_STORE_CTX *check, void *arg)
@@ -238,21 +204,17 @@ verify_peer(X509_STORE_CTX *check, void *arg)
     const struct trust *trust = arg;
     SSL *ssl =
         X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
-    struct revocation revoked;
+    X509 *at_fault;
+    int error;
 
     if (X509_verify_cert(check) != 1) {
         return reject(ssl, trust, check,
                       X509_STORE_CTX_get_current_cert(check));
     }
-    if (find_revoked(&trust->crls, X509_STORE_CTX_get0_chain(check),
-                     &revoked) &&
-        !take_other_path(&trust->crls, check, revoked)) {
-        X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
-        return reject(ssl, trust, check, revoked.cert);
-    }
-    if (!may_sign_for_host(check)) {
-        X509_STORE_CTX_set_error(check, X509_V_ERR_PERMITTED_VIOLATION);
-        return reject(ssl, trust, check, NULL);
+    error = check_chain(trust, check, &at_fault);
+    if (error != X509_V_OK) {
+        X509_STORE_CTX_set_error(check, error);
+        return reject(ssl, trust, check, at_fault);
     }
     if (!http_resume_remember(SSL_get_session(ssl),
                               X509_STORE_CTX_get0_chain(check), &trust->crls)) {
@@ -334,6 +296,12 @@ http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
     if (code == RPCRT_OK && tls->crl_file != NULL) {
         code = http_crls_read(&trust->crls, tls->crl_file,
                               SSL_CTX_get_cert_store(context), ret_error);
+    }
+    if (code == RPCRT_OK &&
+        !http_constraints_init(&trust->constraints,
+                               SSL_CTX_get_cert_store(context), &trust->crls)) {
+        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "TLS: out of memory");
     }
     return code;
 }

@@ -163,6 +163,9 @@ plain_cause(int error, X509 *cert)
         return "uses a key or hash that is too weak";
     case X509_V_ERR_INVALID_CA:
     case X509_V_ERR_KEYUSAGE_NO_CERTSIGN:
+        if (X509_get_version(cert) == X509_VERSION_1) {
+            return "is not a CA (version 1, and not self-signed)";
+        }
         return (X509_get_extension_flags(cert) & EXFLAG_CA) != 0
                    ? "is not made for signing certificates (key usage)"
                    : "is not a CA";

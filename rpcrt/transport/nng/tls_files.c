@@ -208,6 +208,23 @@ cas_free(struct rpcrt__tls_cas *cas)
     rpcrt__free(cas);
 }
 
+static bool
+has_constraints(const mbedtls_x509_crt *list)
+{
+    for (; list != NULL; list = list->next) {
+        struct rpcrt__extension extension;
+        struct rpcrt__x509 x509;
+
+        rpcrt__x509_read(list->raw.p, list->raw.len, &x509);
+        while (rpcrt__x509_take_extension(&x509.extensions, &extension)) {
+            if (rpcrt__der_oid(&extension.id) == RPCRT__OID_NAME_CONSTRAINTS) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static enum rpcrt_code
 cas_new(const char *path, enum skip skip, struct rpcrt__error *error,
         struct rpcrt__tls_cas **ret_cas)
@@ -226,6 +243,7 @@ cas_new(const char *path, enum skip skip, struct rpcrt__error *error,
         cas_free(cas);
         return code;
     }
+    cas->has_constraints = has_constraints(&cas->list);
     *ret_cas = cas;
     return RPCRT_OK;
 }

@@ -239,7 +239,7 @@ static const char *
 chain_options(const struct pki *pki)
 {
     if (!pki->has_lists) {
-        return "-partial_chain";
+        return row_is(pki->row, "chain", "whole") ? "" : "-partial_chain";
     }
     return pki->trusts_a_root ? "-crl_check_all -CRLfile oracle-crl.pem"
                               : "-partial_chain -crl_check -CRLfile "

@@ -153,7 +153,11 @@ make_context(const struct peer *peer, const struct pki *pki)
 
     SSL_CTX_set_security_level(context, 0);
     (void)SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN);
-    if (row_is(pki->row, "tls", "1.2")) {
+    /* Undo the row's openssl.cnf, which is meant for the judge. */
+    (void)SSL_CTX_set_min_proto_version(context, TLS1_VERSION);
+    if (row_is(pki->row, "tls", "1.1")) {
+        (void)SSL_CTX_set_max_proto_version(context, TLS1_1_VERSION);
+    } else if (row_is(pki->row, "tls", "1.2")) {
         (void)SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION);
     }
     if (row_is(pki->row, "own", "asked")) {

@@ -429,10 +429,26 @@ write_own_files(struct pki *pki)
     BIO_free(key);
 }
 
+/* Give the process an openssl.cnf with this MinProtocol. OpenSSL reads the file
+ * only once, so call this before any of its functions. */
+static void
+use_config(const struct pki *pki, const char *minimum)
+{
+    FILE *file = fopen(pki->config_file, "w");
+
+    cr_assert_not_null(file);
+    (void)fprintf(file,
+                  "openssl_conf = init\n[init]\nssl_conf = ssl\n"
+                  "[ssl]\nsystem_default = tls\n[tls]\nMinProtocol = %s\n"
+                  "CipherString = DEFAULT:@SECLEVEL=0\n",
+                  minimum);
+    must(fclose(file) == 0 && setenv("OPENSSL_CONF", pki->config_file, 1) == 0);
+}
+
 static void
 set_path(const struct pki *pki, char path[PKI_PATH_SIZE], const char *name)
 {
-    (void)snprintf(path, PKI_PATH_SIZE, "%s/%s.pem", pki->folder, name);
+    (void)snprintf(path, PKI_PATH_SIZE, "%s/%s", pki->folder, name);
 }
 
 void
@@ -440,12 +456,16 @@ pki_open(struct pki *pki, const struct row *row)
 {
     *pki = (struct pki){.row = row, .folder = "/tmp/rpcrt-pki-XXXXXX"};
     must(mkdtemp(pki->folder) != NULL);
-    set_path(pki, pki->ca_file, "ca");
-    set_path(pki, pki->crl_file, "crl");
-    set_path(pki, pki->cert_file, "own");
-    set_path(pki, pki->key_file, "key");
-    set_path(pki, pki->chain_file, "chain");
-    set_path(pki, pki->oracle_crl_file, "oracle-crl");
+    set_path(pki, pki->ca_file, "ca.pem");
+    set_path(pki, pki->crl_file, "crl.pem");
+    set_path(pki, pki->cert_file, "own.pem");
+    set_path(pki, pki->key_file, "key.pem");
+    set_path(pki, pki->chain_file, "chain.pem");
+    set_path(pki, pki->oracle_crl_file, "oracle-crl.pem");
+    set_path(pki, pki->config_file, "openssl.cnf");
+    if (row_get(row, "", "minimum") != NULL) {
+        use_config(pki, row_get(row, "", "minimum"));
+    }
     write_ca_file(pki);
     write_chain_file(pki);
     for (size_t i = 0; i < pki->n_certs; i++) {
@@ -460,9 +480,9 @@ pki_open(struct pki *pki, const struct row *row)
 void
 pki_close(struct pki *pki)
 {
-    const char *const paths[] = {pki->ca_file,    pki->crl_file,
-                                 pki->cert_file,  pki->key_file,
-                                 pki->chain_file, pki->oracle_crl_file};
+    const char *const paths[] = {
+        pki->ca_file,    pki->crl_file,        pki->cert_file,  pki->key_file,
+        pki->chain_file, pki->oracle_crl_file, pki->config_file};
 
     for (size_t i = 0; i < pki->n_certs; i++) {
         X509_free(pki->certs[i].x509);

@@ -35,6 +35,7 @@ struct pki {
     char crl_file[PKI_PATH_SIZE];
     char cert_file[PKI_PATH_SIZE]; /* of the end that judges */
     char key_file[PKI_PATH_SIZE];
+    char config_file[PKI_PATH_SIZE];     /* its openssl.cnf */
     char chain_file[PKI_PATH_SIZE];      /* the peer's chain, for the oracle */
     char oracle_crl_file[PKI_PATH_SIZE]; /* has a list for every CA */
 };

@@ -1,0 +1,101 @@
+/*
+ * Cases that no row of cases.txt can describe: a lack of memory, a maze of CAs,
+ * and a hash function that OpenSSL lacks.
+ */
+#include "transport/ancestors.h"
+#include "transport/http/openssl.h"
+
+#include <criterion/criterion.h>
+#include <errno.h>
+#include <openssl/x509.h>
+
+#define N_CERTS 40u
+
+/* Fake certificates. Each has signed all that come before it, which gives 2^38
+ * paths. The first is the peer's, and the last is a root that allows no name. */
+static char certs[N_CERTS];
+static bool is_out_of_memory;
+
+static void *
+in_chain(void *arg, unsigned depth)
+{
+    (void)arg;
+    return &certs[depth];
+}
+
+static void *
+in_file(void *arg, unsigned index, void *previous)
+{
+    (void)arg, (void)previous;
+    return index + 1 < N_CERTS ? &certs[index + 1] : NULL;
+}
+
+static bool
+names_issuer(void *cert, void *ca)
+{
+    return (char *)cert < (char *)ca;
+}
+
+static bool
+has_signed(void *ca, void *cert)
+{
+    (void)ca, (void)cert;
+    errno = is_out_of_memory ? ENOMEM : 0;
+    return !is_out_of_memory;
+}
+
+static bool
+is_valid(void *arg, void *ca)
+{
+    (void)arg, (void)ca;
+    return true;
+}
+
+static bool
+allows(void *arg, void *ca, void *cert)
+{
+    (void)arg, (void)cert;
+    return ca != &certs[N_CERTS - 1];
+}
+
+static const struct rpcrt__ancestor_ops ops = {
+    in_chain, in_file, names_issuer, has_signed, is_valid, allows};
+
+Test(issuers, the_search_for_a_path_is_bounded, .timeout = 30)
+{
+    struct rpcrt__violation violation;
+
+    cr_assert_eq(rpcrt__ancestors_check(&ops, NULL, 2, &violation),
+                 RPCRT_PERMISSION_DENIED);
+    cr_expect_eq(violation.ca, &certs[N_CERTS - 1]);
+}
+
+Test(issuers, a_lack_of_memory_skips_no_constraints)
+{
+    struct rpcrt__violation violation;
+
+    is_out_of_memory = true;
+    cr_expect_eq(rpcrt__ancestors_check(&ops, NULL, 2, &violation),
+                 RPCRT_RESOURCE_EXHAUSTED);
+}
+
+/* By default OpenSSL can't sign with MD4 either, so relabel a signature. */
+Test(issuers, a_version_1_root_may_have_an_unknown_hash)
+{
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "RSA", (size_t)1024);
+    X509 *root = X509_new();
+    const X509_ALGOR *algorithm;
+
+    cr_assert(X509_set_pubkey(root, key) == 1 &&
+              X509_gmtime_adj(X509_getm_notBefore(root), 0) != NULL &&
+              X509_gmtime_adj(X509_getm_notAfter(root), 0) != NULL &&
+              X509_sign(root, key, EVP_sha256()) > 0);
+    X509_get0_signature(NULL, &algorithm, root);
+    cr_assert(X509_ALGOR_set0((X509_ALGOR *)(uintptr_t)algorithm,
+                              OBJ_nid2obj(NID_md4WithRSAEncryption),
+                              V_ASN1_NULL, NULL));
+    cr_assert_not(http_openssl_has_signed(root, root));
+    cr_expect(http_openssl_is_ca(root));
+    X509_free(root);
+    EVP_PKEY_free(key);
+}
