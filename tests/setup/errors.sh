@@ -64,7 +64,8 @@ fails ../client Ada
 fails call "$(sed 's/^http/tcp/' ../pod)" call Greet name=Ada
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hello \
-    -addext subjectAltName=DNS:other -keyout own.key -out own.pem 2>openssl.log
+    -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:other \
+    -keyout own.key -out own.pem 2>openssl.log
 fails ../sealed
 
 {

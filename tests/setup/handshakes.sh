@@ -32,6 +32,7 @@ certificate() {
 }
 umask 077
 certificate ca -addext basicConstraints=CA:true
-certificate peer -addext subjectAltName=IP:127.0.0.1 -CA ca.pem -CAkey ca.key
+certificate peer -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1 \
+    -CA ca.pem -CAkey ca.key
 ${CC:-cc} -shared -fPIC -o overlap.so "$tests/setup/overlap.c" -ldl
 LD_PRELOAD=$work/overlap.so "$program" ca.pem peer.pem peer.key

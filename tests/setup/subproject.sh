@@ -278,7 +278,8 @@ step sh -e commands.sh
 check_headers
 add_programs
 step openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hello \
-    -addext subjectAltName=IP:127.0.0.1 -keyout own.key -out own.pem
+    -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1 \
+    -keyout own.key -out own.pem
 kinds='static shared'
 [ "$system" = cmake ] || kinds='shared static'
 for kind in $kinds; do

@@ -21,7 +21,7 @@ const freePort = () => new Promise((resolve) => {
 /** Start nginx by the example; returns its port. @param {string} dir */
 async function start(dir) {
   const example = /```nginx\n(.*?)```/s.exec(await readFile(new URL("../docs/container.md", import.meta.url), "utf8"))?.[1] ?? "";
-  spawnSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=shop.example", "-keyout", `${dir}/key`, "-out", `${dir}/pem`]);
+  spawnSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=shop.example", "-addext", "basicConstraints=CA:FALSE", "-keyout", `${dir}/key`, "-out", `${dir}/pem`]);
   for (;;) {
     const port = await freePort(), places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ");
     const server = example.replace("443", `127.0.0.1:${port}`).replace(/\/etc\S+\.(key|pem)/g, `${dir}/$1`).replace(/http:\/\/127\.0\.0\.1:\d+/, new URL(SHOP).origin);

@@ -54,6 +54,7 @@ def certificate(stem: Path, life_s: int, left_s: int | None = None) -> None:
     command = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
     command += ["-nodes", "-subj", "/CN=localhost", "-days", str(life_s // 86400)]
     command += ["-addext", "subjectAltName=DNS:localhost,IP:127.0.0.1"]
+    command += ["-addext", "basicConstraints=CA:FALSE"]
     command += ["-keyout", f"{stem}.key", "-out", f"{stem}.pem"]
     environment = {**os.environ, **clock(), "FAKETIME": f"{made_s:+d}"}
     subprocess.run(command, env=environment, check=True, capture_output=True)

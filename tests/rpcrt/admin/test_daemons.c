@@ -281,7 +281,7 @@ Test(daemons, and_tools_use_the_tls_engine_of_their_flag)
         command, sizeof command,
         "cd %s && openssl req -x509 -newkey ed25519 -nodes -subj "
         "/CN=kvd -addext subjectAltName=IP:127.0.0.1 -keyout own.key "
-        "-out own.pem 2>log",
+        "-addext basicConstraints=CA:FALSE -out own.pem 2>log",
         folder);
     cr_assert_eq(system(command), 0);
     const struct daemon_options options = {.folder = folder};
