@@ -308,7 +308,8 @@ Test(tls_sessions, openssl_client_resumes_until_it_expires, .timeout = 60)
 
 /* -- OpenSSL as server ----------------------------------------------------- */
 
-static void
+/* Read up to a line with these words. Returns the number at its start, or 0. */
+static long
 await_line(FILE *output, const char *words)
 {
     char line[1024] = "";
@@ -317,6 +318,7 @@ await_line(FILE *output, const char *words)
         cr_assert_not_null(fgets(line, sizeof line, output), "no \"%s\"",
                            words);
     }
+    return strtol(line, NULL, 10);
 }
 
 /* Run `openssl s_server` for two connections of a client, and expect the second to resume. */
@@ -348,7 +350,8 @@ openssl_server(struct tls_client *client, struct tls_pair *pair,
         client->link = NULL;
         await_line(output, "CONNECTION CLOSED");
     }
-    await_line(output, " 1 session cache hits");
+    /* OpenSSL 3.5 counts this one resumption twice. */
+    cr_expect_gt(await_line(output, " session cache hits"), 0);
     (void)pclose(output);
     (void)close(input[0]);
     (void)close(input[1]);
