@@ -1,7 +1,7 @@
 /*
  * The name constraints of the CAs above a verified chain. Both TLS libraries end a chain at its
  * anchor, the first certificate that is in ca_file. Adding an intermediate CA to that file would
- * otherwise turn off its root's constraints. Their dates, usages and path lengths reject no chain.
+ * otherwise turn off its root's constraints. The root's dates, usages and path length don't apply.
  *
  * Renewed and cross-signed CAs give several paths upwards, and one that allows the names is
  * enough. A path through an invalid CA counts only if every path has such a CA.
