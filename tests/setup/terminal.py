@@ -73,6 +73,7 @@ class Terminal:
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             signal.signal(signal.SIGPIPE, signal.SIG_DFL)  # which Python ignores
+            signal.signal(signal.SIGINT, signal.SIG_DFL)  # which a script's background job ignores
             fcntl.ioctl(0, termios.TIOCSWINSZ, struct.pack('4H', 24, 80, 0, 0))
             if user is not None:
                 os.fchown(0, user.pw_uid, -1)
