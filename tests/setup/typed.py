@@ -3,7 +3,7 @@
 
 On a terminal, in a fresh clone, by a user who is not root: each command has to end by itself,
 without a question, and to leave no process and no file of root's. The README comes first, from top
-to bottom. A command that is shown must be in TRIED. With ALL=1, `make test` runs all its suites.
+to bottom. A command that is shown must be in TRIED.
 
 Run by root, this installs with the real sudo, into a /usr/local that only its own processes see.
 Otherwise it installs into the home folder.
@@ -20,7 +20,7 @@ import tempfile
 import time
 import urllib.request
 
-from terminal import Failed, Terminal, adopt_orphans, expect_nothing_left, fail_when_stopped, kill_all
+from terminal import PROMPT, Failed, Terminal, adopt_orphans, expect_nothing_left, fail_when_stopped, kill_all
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '../..'))
 CTRL_C = '\x03'
@@ -71,6 +71,13 @@ def make_demo(typist):
         window.type('\n')  # goes on to the servers, and there it stays
         window.wait(rb'petstored: listening on')
         leave(window)
+
+
+def make_test(typist):
+    """No suite needs root."""
+    typist.begin('make test')
+    typist.wait(PROMPT, limit_s=1700)
+    typist.end()
 
 
 def make_cluster(typist):
@@ -167,7 +174,7 @@ def expect_own_files(typist):
 # How to try each command. Those that the README doesn't show run after it, in this order.
 TRIED = {
     'make demo': make_demo,
-    'make test': plain('make test' if os.environ.get('ALL') else 'make test ONLY=fuzz-json'),
+    'make test': make_test,
     'make run': make_run,
     'make lib': plain('make lib'),
     'sudo make install-lib': plain('sudo make install-lib'),
@@ -306,7 +313,9 @@ def open_terminal(home):
     environment = {'HOME': home, 'USER': user.pw_name, 'LOGNAME': user.pw_name, 'SHELL': '/bin/bash',
                    'PATH': '/usr/local/bin:/usr/bin:/bin', 'LANG': 'C.UTF-8',
                    # Save time with short pauses and larger packages.
-                   'PACE': '1', 'DPKG_DEB_COMPRESSOR_TYPE': 'none'}
+                   'PACE': '1', 'DPKG_DEB_COMPRESSOR_TYPE': 'none',
+                   # Don't crowd out the suites that run beside this one.
+                   'TEST_JOBS': '2'}
     return Terminal(folder, user if os.getuid() == 0 else None, environment)
 
 
