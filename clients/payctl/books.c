@@ -177,28 +177,31 @@ sums_print(const struct cli *cli, struct books *books)
 static int
 run(struct cli *cli)
 {
-    Payment__V1__ListAccountsRequest request =
-        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
     struct books books = {.cli = cli};
     int exit_code;
-    bool more;
 
-    request.page_size = 500;
     if (!cli->json) {
         output_table_begin("KIND OWNER >POSTED >HELD");
     }
-    exit_code =
-        cli_pages_visit(cli, PAYCTL_METHOD(LIST_ACCOUNTS), &request.base,
-                        UINT64_MAX, account_add, &books, &more);
+    exit_code = payctl_accounts_visit(cli, account_add, &books);
     merchant_print(&books.merchant);
     exit_code = cli_table_end(cli, exit_code);
-    return exit_code != 0 ? exit_code : sums_print(cli, &books);
+    if (exit_code != 0) {
+        return exit_code;
+    }
+    exit_code = sums_print(cli, &books);
+    if (exit_code != 0) {
+        payctl_excess_report(cli);
+    }
+    return exit_code;
 }
 
 static const char help[] =
     "For operators. Every transfer debits one account and credits another, so "
     "the\n"
-    "sum in each currency is zero. If it is not, the exit code is 1.";
+    "sum in each currency is zero. If it is not, the exit code is 1, and "
+    "cards\n"
+    "with an excess are named on standard error.";
 
 const struct cli_command command_books =
     CLI_COMMAND("books", "", "print all accounts and their sum", .help = help,

@@ -15,7 +15,8 @@
  * that `refund` is in capture.c. */
 extern const struct cli_command command_issue, command_balance,
     command_authorize, command_capture, command_void, command_refund,
-    command_show, command_list, command_books, command_token, command_secret;
+    command_show, command_list, command_books, command_repair, command_token,
+    command_secret;
 
 /* -- arguments and flags of several commands (arguments.c) ----------------- */
 
@@ -84,5 +85,14 @@ bool payctl_word_ok(const char *word, const char *characters, size_t size_max);
  * Returns the exit code. */
 int payctl_call(struct cli *cli, const struct rpcrt_method *method,
                 const ProtobufCMessage *request);
+
+/* Call `fn` for every account, as of one moment. Returns 0, or the exit code. */
+int payctl_accounts_visit(struct cli *cli, cli_item_fn *fn, void *arg);
+
+/* -- books that don't balance (excess.c) ----------------------------------- */
+
+/* Name each card that has an excess, on standard error. This lists the accounts
+ * again, so that `books` needn't keep them in memory when they balance. */
+void payctl_excess_report(struct cli *cli);
 
 #endif

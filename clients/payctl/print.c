@@ -1,5 +1,6 @@
 /*
- * Makes a call and prints the payment in its reply, as a table or as JSON.
+ * Makes the calls that several files share, and prints the payment in a
+ * reply, as a table or as JSON.
  */
 #include "payctl/payctl.h"
 
@@ -71,4 +72,16 @@ payctl_call(struct cli *cli, const struct rpcrt_method *method,
     }
     print_table(payment);
     return cli_table_end(cli, 0);
+}
+
+int
+payctl_accounts_visit(struct cli *cli, cli_item_fn *fn, void *arg)
+{
+    Payment__V1__ListAccountsRequest request =
+        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
+    bool more;
+
+    request.page_size = 500;
+    return cli_pages_visit(cli, PAYCTL_METHOD(LIST_ACCOUNTS), &request.base,
+                           UINT64_MAX, fn, arg, &more);
 }

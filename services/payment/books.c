@@ -58,18 +58,17 @@ pay_account_release(Payment__Record__Account *account, int64_t amount)
     return true;
 }
 
-bool
-pay_books_move(Payment__Record__Account *debit,
-               Payment__Record__Account *credit, int64_t amount,
-               const char *what, int64_t now_ms,
-               Payment__Record__Entry *ret_entry)
+/* Move `amount` like pay_books_move(), even if that overdraws `debit`. */
+static bool
+post(Payment__Record__Account *debit, Payment__Record__Account *credit,
+     int64_t amount, const char *what, int64_t now_ms,
+     Payment__Record__Entry *ret_entry)
 {
     int64_t debits;
     int64_t credits;
 
     if (!pay_minor_ok(amount) ||
         strcmp(debit->currency, credit->currency) != 0 ||
-        (!is_external(debit) && amount > pay_account_available(debit)) ||
         (!is_external(credit) &&
          amount > PAY_MINOR_MAX - pay_account_posted(credit)) ||
         __builtin_add_overflow(debit->debits_posted, amount, &debits) ||
@@ -86,4 +85,42 @@ pay_books_move(Payment__Record__Account *debit,
     ret_entry->at_ms = now_ms;
     ret_entry->what = what;
     return true;
+}
+
+bool
+pay_books_move(Payment__Record__Account *debit,
+               Payment__Record__Account *credit, int64_t amount,
+               const char *what, int64_t now_ms,
+               Payment__Record__Entry *ret_entry)
+{
+    return (is_external(debit) || amount <= pay_account_available(debit)) &&
+           post(debit, credit, amount, what, now_ms, ret_entry);
+}
+
+bool
+pay_books_capture(Payment__Record__Account *card,
+                  Payment__Record__Account *merchant, int64_t held,
+                  int64_t amount, int64_t now_ms,
+                  Payment__Record__Entry *ret_entry)
+{
+    Payment__Record__Account released = *card;
+
+    if (amount > held || !pay_account_release(&released, held) ||
+        !post(&released, merchant, amount, "capture", now_ms, ret_entry)) {
+        return false;
+    }
+    *card = released;
+    return true;
+}
+
+int64_t
+pay_books_excess(const Payment__Record__Account *card,
+                 const Payment__Record__Account *outside)
+{
+    if (card->debits_posted != outside->credits_posted ||
+        outside->debits_posted <= 0 ||
+        card->credits_posted <= outside->debits_posted) {
+        return 0;
+    }
+    return card->credits_posted - outside->debits_posted;
 }

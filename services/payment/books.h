@@ -25,8 +25,8 @@ bool pay_minor_ok(int64_t minor);
  * valid, otherwise AMOUNT_INVALID (also for NULL) or CURRENCY_INVALID. */
 Payment__V1__Reason pay_money_check(const Payment__V1__Money *money);
 
-/* Return an account's balance, including held amounts. An external account's
- * balance can be negative. */
+/* Return an account's balance, including held amounts. It can be negative for
+ * an external account, and for a repaired card that had spent its excess. */
 int64_t pay_account_posted(const Payment__Record__Account *account);
 
 /* Return an account's balance minus its held amounts. */
@@ -56,5 +56,19 @@ bool pay_books_move(Payment__Record__Account *debit,
                     Payment__Record__Account *credit, int64_t amount,
                     const char *what, int64_t now_ms,
                     Payment__Record__Entry *ret_entry);
+
+/* Release a hold on `held`, and move `amount` of it like pay_books_move(). The
+ * hold guarantees the money, even if a repair has since left too little on the
+ * card. Returns false, and changes nothing, if either part fails. */
+bool pay_books_capture(Payment__Record__Account *card,
+                       Payment__Record__Account *merchant, int64_t held,
+                       int64_t amount, int64_t now_ms,
+                       Payment__Record__Entry *ret_entry);
+
+/* Return a card's excess: the credits that its actor's external account,
+ * `outside`, was never debited for. Returns 0 if the accounts agree, or if they
+ * differ in any other way, which a repair must not cover up. */
+int64_t pay_books_excess(const Payment__Record__Account *card,
+                         const Payment__Record__Account *outside);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * The tables that map each method of Payment and Direct to its handler, and the
- * token check that runs before them.
+ * The tables that map each method of Payment, Direct and Maintenance to its
+ * handler, and the token check that runs before them.
  */
 #include "payment/handlers.h"
 
@@ -21,6 +21,10 @@ static const struct payment_service handlers = {
 
 static const struct payment_direct_service direct_handlers = {
     .charge = pay_charge,
+};
+
+static const struct payment_maintenance_service maintenance_handlers = {
+    .repair_cards = pay_repair_cards,
 };
 
 static enum rpcrt_code
@@ -59,6 +63,10 @@ pay_service_serve(struct rpcrt_server *server, struct pay_service *service)
         .fn = token_check, .arg = service, .open = common_open_methods};
     if (code == RPCRT_OK) {
         code = payment_direct_serve(server, &direct_handlers, service);
+    }
+    if (code == RPCRT_OK) {
+        code =
+            payment_maintenance_serve(server, &maintenance_handlers, service);
     }
     if (code == RPCRT_OK) {
         code = rpcrt_server_add_interceptor(server, &interceptor);

@@ -1,16 +1,17 @@
 /*
- * The handlers of Payment and Direct, listed by file. handlers.c has their
- * tables, and checks the caller's token. In each handler, `self` is the struct
- * pay_service.
+ * The handlers of Payment, Direct and Maintenance, listed by file. handlers.c
+ * has their tables, and checks the caller's token. In each handler, `self` is
+ * the struct pay_service.
  */
 #ifndef PAYMENT_HANDLERS_H
 #define PAYMENT_HANDLERS_H
 
 #include "payment/service.h"
 #include "payment/v1/charge.server.h"
+#include "payment/v1/maintenance.server.h"
 #include "payment/v1/payment.server.h"
 
-/* Register the Payment and Direct services, and the token check, with `server`.
+/* Register the three services, and the token check, with `server`.
  * Call this after pay_secrets_register() and before the server listens.
  * `service` and everything it points to must outlive the server. Returns OK, or
  * the first registration error. */
@@ -32,6 +33,7 @@ HANDLER(pay_void, Void);                  /* void.c */
 HANDLER(pay_get_payment, GetPayment);     /* payment_list.c */
 HANDLER(pay_list_payments, ListPayments); /* payment_list.c */
 HANDLER(pay_list_accounts, ListAccounts); /* accounts.c */
+HANDLER(pay_repair_cards, RepairCards);   /* repair.c */
 
 #undef HANDLER
 

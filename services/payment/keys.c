@@ -49,6 +49,12 @@ pay_key_payment(struct common_work *work, const char *id)
 }
 
 const char *
+pay_key_repair(struct common_work *work, const char *card_id)
+{
+    return common_work_format(work, "repair/%s", card_id);
+}
+
+const char *
 pay_key_entry(struct common_work *work, const char *id, uint32_t number)
 {
     return common_work_format(work, "entry/%s/%08" PRIx32, id, number);

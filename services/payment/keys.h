@@ -28,6 +28,7 @@ const char *pay_account_external(struct common_work *work, const char *currency,
 
 const char *pay_key_account(struct common_work *work, const char *id);
 const char *pay_key_payment(struct common_work *work, const char *id);
+const char *pay_key_repair(struct common_work *work, const char *card_id);
 const char *pay_key_entry(struct common_work *work, const char *id,
                           uint32_t number);
 

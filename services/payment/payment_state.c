@@ -72,7 +72,6 @@ pay_payment_capture(Payment__Record__Payment *payment,
                     int64_t now_ms, Payment__Record__Entry *ret_entry)
 {
     int64_t amount = minor == 0 ? payment->amount : minor;
-    Payment__Record__Account held = *card;
 
     if (!pay_payment_holds(payment)) {
         return not_authorized(payment);
@@ -83,12 +82,10 @@ pay_payment_capture(Payment__Record__Payment *payment,
     if (amount > payment->amount) {
         return PAYMENT__V1__REASON__AMOUNT_TOO_LARGE;
     }
-    if (!pay_account_release(&held, payment->amount) ||
-        !pay_books_move(&held, merchant, amount, "capture", now_ms,
-                        ret_entry)) {
+    if (!pay_books_capture(card, merchant, payment->amount, amount, now_ms,
+                           ret_entry)) {
         return PAYMENT__V1__REASON__AMOUNT_INVALID;
     }
-    *card = held;
     payment->state = PAYMENT__V1__STATE__CAPTURED;
     payment->captured = amount;
     payment->n_entries++;

@@ -76,6 +76,45 @@ Test(books, move_nothing_that_is_not_there_or_does_not_fit)
     cr_expect(pay_books_move(&card, &shop, 60, "capture", 0, &entry));
 }
 
+/* A repair may leave a card with less than its authorizations hold. */
+Test(books, capture_a_hold_even_if_that_overdraws_the_card)
+{
+    Payment__Record__Account card =
+        account("c", PAYMENT__V1__ACCOUNT__KIND__CARD);
+    Payment__Record__Account shop =
+        account("m", PAYMENT__V1__ACCOUNT__KIND__MERCHANT);
+    Payment__Record__Entry entry;
+
+    card.credits_posted = 100;
+    card.debits_pending = 250;
+    cr_expect_not(pay_books_capture(&card, &shop, 250, 251, 0, &entry));
+    cr_expect_not(pay_books_capture(&card, &shop, 251, 1, 0, &entry));
+    cr_assert(pay_books_capture(&card, &shop, 250, 200, 0, &entry));
+    cr_expect_eq(pay_account_available(&card), -100);
+    cr_expect_eq(pay_account_posted(&shop), 200);
+    cr_expect_not(pay_account_hold(&card, 1));
+}
+
+/* Only extra credits are an excess: other damage must stay visible. */
+Test(books, take_no_other_damage_for_an_excess)
+{
+    Payment__Record__Account card =
+        account("c", PAYMENT__V1__ACCOUNT__KIND__CARD);
+    Payment__Record__Account outside =
+        account("x", PAYMENT__V1__ACCOUNT__KIND__EXTERNAL);
+
+    card.credits_posted = 700;
+    cr_expect_eq(pay_books_excess(&card, &outside), 0);
+    outside.debits_posted = 100;
+    cr_expect_eq(pay_books_excess(&card, &outside), 600);
+    card.debits_posted = 30;
+    cr_expect_eq(pay_books_excess(&card, &outside), 0);
+    outside.credits_posted = 30;
+    cr_expect_eq(pay_books_excess(&card, &outside), 600);
+    card.credits_posted = 99;
+    cr_expect_eq(pay_books_excess(&card, &outside), 0);
+}
+
 Test(books, hold_no_more_than_is_available)
 {
     Payment__Record__Account card =

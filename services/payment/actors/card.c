@@ -161,6 +161,24 @@ issue(struct rpcrt_actor *actor, Payment__Actors__CardState *state,
     return end(&step, REASON_NONE, reply);
 }
 
+static enum rpcrt_code
+repair(struct rpcrt_actor *actor, Payment__Actors__CardState *state,
+       const Payment__Actors__Step *request, Payment__Actors__Done *reply)
+{
+    struct step step;
+    enum rpcrt_code code = begin(&step, actor, state, request);
+
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    if (pay_books_excess(state->card->account, state->outside) !=
+        request->amount) {
+        return end(&step, PAYMENT__V1__REASON__AMOUNT_INVALID, reply);
+    }
+    state->card->account->credits_posted -= request->amount;
+    return end(&step, REASON_NONE, reply);
+}
+
 static Payment__V1__Reason
 hold(const struct step *step)
 {
@@ -336,4 +354,5 @@ const struct pay_card_actor pay_card_turns = {
     .return_ = return_,
     .void_ = void_,
     .expire = expire,
+    .repair = repair,
 };

@@ -1,0 +1,47 @@
+/*
+ * payctl repair: remove the excess of cards that were issued with too much.
+ */
+#include "payctl/payctl.h"
+#include "payment/v1/maintenance.client.h"
+
+static void
+repair_row(const void *item)
+{
+    static const Payment__V1__Account none = PAYMENT__V1__ACCOUNT__INIT;
+    const Payment__V1__CardRepair *repair = item;
+    const Payment__V1__Account *account =
+        repair->account == NULL ? &none : repair->account;
+    char amount[MONEY_AMOUNT_SIZE];
+    char at[OUTPUT_TIME_SIZE];
+
+    output_table_text(account->id);
+    output_table_text(account->owner);
+    output_table_text(MONEY_SHOW(repair->excess, amount));
+    output_table_text(MONEY_SHOW(account->posted, amount));
+    output_table_text(MONEY_SHOW(account->held, amount));
+    output_table_text(repair->repaired_by);
+    output_table_text(output_time(repair->repaired_at_ms, at));
+}
+
+static int
+run(struct cli *cli)
+{
+    const struct rpcrt_method *methods = payment_maintenance_rpc.methods;
+    Payment__V1__RepairCardsRequest request =
+        PAYMENT__V1__REPAIR_CARDS_REQUEST__INIT;
+    bool more;
+
+    return cli_list(
+        cli, &methods[PAYMENT_MAINTENANCE_METHOD_REPAIR_CARDS], &request.base,
+        0, "ACCOUNT CARD >REMOVED >POSTED >HELD BY AT", repair_row, &more);
+}
+
+static const char help[] =
+    "For operators. Removes the excess that 'payctl books' reports, and lists "
+    "every\n"
+    "card that has ever been repaired. A card that has spent its excess gets "
+    "a\n"
+    "negative balance. If the command is interrupted, run it again.";
+
+const struct cli_command command_repair = CLI_COMMAND(
+    "repair", "", "remove excess money from cards", .help = help, .run = run);
