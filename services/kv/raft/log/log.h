@@ -36,8 +36,9 @@ struct kvs_raft_log {
     const struct kvs_raft_log_ops *ops;
     /* The callback that the log calls when a background write has ended, so
      * that its user can query `written` again. The user sets it. It may run on
-     * any thread. It must not wait for a thread that uses the log, because that
-     * thread may be waiting for the disk. */
+     * any thread. Only `close` waits for the callback to return. So it may call
+     * any other function, but must not wait for a thread that closes the log.
+     * Background writes pause while it runs. */
     void (*notify)(void *arg);
     void *arg;
 };
