@@ -169,6 +169,12 @@ enum kvs_node_health {
 };
 enum kvs_node_health kvs_node_health(struct kvs_node *node);
 
+/* Check that a follower gets read indexes, even if no client reads: its leader
+ * may be unable to hear it. Call this regularly; it sends a request every few
+ * seconds. Returns false while the reply is overdue. A member that leads, has
+ * no leader or is catching up always passes: kvs_node_health() covers it. */
+bool kvs_node_probe_leader(struct kvs_node *node);
+
 /* Return the current term if this member is a running leader and has applied
  * the term's first entry. Otherwise return 0. */
 uint64_t kvs_node_leads(struct kvs_node *node);

@@ -249,19 +249,22 @@ def lone_disk_still(ground: Ground) -> Iterator[Told]:
 
 
 def old_copy_restored(ground: Ground) -> Iterator[Told]:
+    """Clients keep writing, so entries are pending when the member saves its vote again."""
     cluster, leader, one, two = cluster_of(ground)
-    cluster.copy(one, "old")
-    for key in ("b", "c", "d"):
-        assert cluster.members[leader].put(key)
-    wait_for("the member has them, too", lambda: cluster.do(one, "get", "d") == "x")
-    cluster.restore(one, "old")
+    with cluster.members[leader].under_writes():
+        for key in "bcdefghi":
+            cluster.copy(one, "old")
+            assert cluster.members[leader].put(key)
+            assert cluster.do(one, "get", key) == "x"
+            cluster.restore(one, "old")
+            wait_for(f"{one} has caught up", cluster.members[one].get)
     yield Told(
         leader,
         "member-forgot",
         {leader: WELL, one: WELL, two: WELL},
         {leader: "had confirmed and has no more", one: "has forgotten what it had confirmed"},
     )
-    assert cluster.do(one, "get", "d") == "x"
+    assert cluster.do(one, "get", "i") == "x"
     cluster.members[leader].again()  # it would tell of that for an hour
 
 
@@ -730,7 +733,8 @@ def cut_off_for_a_minute(ground: Ground) -> Iterator[Told]:
     minute_at = time.monotonic() + 60
     yield Told(two, "no-leader", {}, backup={two: WARNED, "second": WARNED})
     time.sleep(max(0, minute_at - time.monotonic()))
-    yield Told(two, "no-leader", {}, backup={two: REFUSED, "second": REFUSED})
+    yield Told(two, "no-leader", {two: AWAY}, backup={two: REFUSED, "second": REFUSED})
+    assert replica.ready() == WELL
     for server in lost:
         server.start()
     yield Told(two, "", {}, backup={two: NEW, "second": NEW})
@@ -742,7 +746,7 @@ def disk_still_for_a_minute(ground: Ground) -> Iterator[Told]:
     with ground.still_disks(cluster.members[one]):
         assert cluster.members[leader].put()
         time.sleep(55)
-        yield Told(leader, "member-still", {}, backup={one: REFUSED})
+        yield Told(leader, "member-still", {leader: WELL, one: AWAY}, backup={one: REFUSED})
 
 
 def lone_disk_still_for_a_minute(ground: Ground) -> Iterator[Told]:
@@ -751,26 +755,96 @@ def lone_disk_still_for_a_minute(ground: Ground) -> Iterator[Told]:
     with ground.still_disks(alone):
         assert not alone.put()
         yield Told("alone", "store-still", {}, backup={"alone": REFUSED})
+        assert alone.ready() == WELL
+
+
+# -- no reads for 30 s -------------------------------------------------------------
+
+STUCK = "unable to answer reads for 30 s"
+RECOVERED = "answers reads again"
+
+
+def await_stuck(member: Program) -> None:
+    """Wait, without calling it, until the member is not ready but still counts as alive."""
+    wait_for(f"{member.name} reports that it is stuck", lambda: STUCK in member.log())
+    assert member.ready() == AWAY and member.page("/healthz")[0] == WELL
+
+
+def member_hangs(ground: Ground) -> Iterator[Told]:
+    """It holds the node's lock while it saves a new term, on a disk that hangs."""
+    cluster, leader, one, two = cluster_of(ground)
+    with ground.still_disks(cluster.members[one]):
+        transfer = ("cluster", "transfer", f"ipc://{ground.folder}/{two}.inside")
+        wait_for(f"{two} leads", lambda: ground.kvctl(two, *transfer).returncode == 0)
+        await_stuck(cluster.members[one])
+    yield Told(two, "", {one: WELL}, {one: RECOVERED})
+
+
+def follower_mute(ground: Ground) -> Iterator[Told]:
+    """It hears its leader and lacks no entry, but can't ask which entries a read needs."""
+    cluster, leader, one, two = cluster_of(ground)
+    address = ground.folder / f"{leader}.inside"
+    assert all(cluster.members[name].put() for name in (leader, two, one))  # no entry is pending
+    cluster.members[one].end()
+    hidden = address.rename(ground.folder / "hidden")
+    cluster.members[one].start()
+    await_stuck(cluster.members[one])
+    assert not cluster.members[one].get()
+    hidden.rename(address)
+    yield Told(leader, "", {one: WELL}, {one: RECOVERED})
+
+
+def members_not_stuck(ground: Ground) -> Iterator[Told]:
+    """Idle, lagging, paused, full or unable to write: none of these is a hang."""
+
+    def only_member(name: str) -> Program:
+        flags = ["--engine", "raft", "--data", f"{name}.data", "--map-size", "16M"]
+        member = ground.kvd(name, *flags, "--peer-listen", f"ipc://{ground.folder}/{name}.inside")
+        assert ground.kvctl(name, "cluster", "found").returncode == 0
+        wait_for(f"{name} takes changes", member.put)
+        return member
+
+    paused, full, still = map(only_member, ("paused", "full", "still"))
+    full.grow()
+    cluster, leader, one, two = cluster_of(ground, links=True)
+    cluster.members[one].end()
+    for n in range(100):
+        assert cluster.members[leader].put(f"k{n}", 100_000)
+    cluster.link(one, up={"bytesPerS": 100_000})  # for entries
+    cluster.link(leader, down={"bytesPerS": 100_000})  # for a full copy
+    cluster.members[one].start()
+    with ground.still_disks(still):
+        paused.send(signal.SIGSTOP)
+        assert not still.put()
+        time.sleep(32)
+        paused.send(signal.SIGCONT)
+        assert "kvd_store_revision 100\n" not in cluster.members[one].page("/metrics")[1]
+        wait_for(f"{one} is ready", lambda: cluster.members[one].ready() == WELL, 10)
+        cluster.link(one)
+        cluster.link(leader)
+        yield Told(leader, "", {name: WELL for name in (*cluster.names, "paused", "full", "still")})
+    for server in ground.running:
+        assert STUCK not in server.log(), server.name
 
 
 # These mostly wait, so they happen beside the others.
 WAITING = (cut_off_for_a_minute, disk_still_for_a_minute, lone_disk_still_for_a_minute,
            replica_disk_still, lone_disk_still, moved_after_power_cut, member_cloned,
-           leader_cloned)
+           leader_cloned, member_hangs, follower_mute, members_not_stuck)
 
 PARTS: list[list[Accident]] = [
     [follower_killed, leader_deaf, disks_full, clocks_set, replica_killed, follower_frozen,
      majority_lost, messages_lost, folder_deleted, old_copy_restored, majority_forgot,
-     cut_off_for_a_minute, lone_disk_still, old_primary_behind, old_primary_level],
+     cut_off_for_a_minute, lone_disk_still, old_primary_behind, old_primary_level, member_hangs],
     [leader_killed, follower_deaf, lone_disk_full, certificate_ended, links_late, primary_killed,
      leader_slow, follower_disk_still, tokens_changed, wrong_file_reloaded, primary_frozen,
      member_cloned, leader_cloned, disk_still_for_a_minute, moved_after_power_cut,
-     old_primary_ahead, old_primary_before_promotion],
+     old_primary_ahead, old_primary_before_promotion, follower_mute],
     [majority_killed, all_killed_at_once, needed_replica_killed, leader_frozen,
      restarted_one_by_one, removed_member_runs, etcd_killed, member_certificates_ended,
      cache_without_store, members_moved, leader_wakes_late, followers_moved_at_once,
      lone_disk_still_for_a_minute, replica_disk_still, old_replica_then_both,
-     old_store_under_readers],
+     old_store_under_readers, members_not_stuck],
 ]
 
 
@@ -829,7 +903,7 @@ def main() -> None:
     n = int(sys.argv[3]) if len(sys.argv) > 3 else len(wanted)
     accidents = list(itertools.islice(itertools.cycle(wanted), n))
     programs = Path(sys.argv[1])
-    with ThreadPoolExecutor(2) as beside:
+    with ThreadPoolExecutor(3) as beside:
         waiting = [beside.submit(happen, one, programs) for one in accidents if one in WAITING]
         for accident in accidents:
             if accident not in WAITING:

@@ -179,6 +179,18 @@ class Program:
         encoded = base64.b64encode(key.encode()).decode()
         return self.call("/kv.v1.Kv/Range", key=encoded, maxAgeMs=self.max_age_ms) == 200
 
+    @contextlib.contextmanager
+    def under_writes(self) -> Iterator[None]:
+        """Send it 1,000 puts a second meanwhile."""
+        command = ["rpcctl", f"ipc://{self.ground.folder}/{self.name}", "load", "Put"]
+        command += ["key=load", "value=x", "--rate", "1000", "--concurrency", "4"]
+        load = self.ground.start("load", [*command, "--duration", "300s"])
+        wait_for("puts arrive", lambda: self.ground.kvctl(self.name, "get", "load").stdout)
+        yield
+        assert load.process is not None and load.process.poll() is None, load.log()
+        load.end(signal.SIGKILL)
+        self.ground.running.remove(load)
+
     def grow(self) -> None:
         """Until the store takes no more, not even a little."""
         size = 500_000

@@ -12,6 +12,9 @@
 #define HEARTBEAT_MS 100u
 #define GIVE_UP_MS 10000u
 #define LOG_ENTRIES 10000u
+/* The worker's longest sleep, so that a long heartbeat interval doesn't look
+ * like a hang. */
+#define SLEEP_MS_MAX 1000
 
 void
 kvs_cluster_log(const struct kvs_cluster *cluster, enum rpcrt_log_level level,
@@ -101,6 +104,10 @@ worker_main(void *arg)
             health_report(cluster, health);
             reported = health;
         }
+        if (kvs_node_probe_leader(cluster->node)) {
+            atomic_store(&cluster->progress, true);
+        }
+        wait_ms = wait_ms < SLEEP_MS_MAX ? wait_ms : SLEEP_MS_MAX;
 
         common_monitor_lock(&cluster->work);
         if (cluster->leader_term != leader_term) {
@@ -163,6 +170,9 @@ parts_take(struct kvs_cluster *cluster, uint64_t number,
                 RPCRT_OK) {
             return false;
         }
+        /* Count each part, because on a slow disk the worker may seldom get the
+         * node's lock. */
+        atomic_store(&cluster->progress, true);
         if (part->last) {
             return true;
         }
@@ -456,6 +466,12 @@ kvs_cluster_start(struct kvs_cluster *cluster, struct common_error *ret_error)
         cluster->n_threads++;
     }
     return RPCRT_OK;
+}
+
+bool
+kvs_cluster_take_progress(struct kvs_cluster *cluster)
+{
+    return atomic_exchange(&cluster->progress, false);
 }
 
 void
