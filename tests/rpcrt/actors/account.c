@@ -10,6 +10,7 @@
 _Atomic(struct rpcrt_actors *) account_frees;
 atomic_bool account_held;
 atomic_bool account_release;
+atomic_int account_n_holds;
 atomic_int account_fails_in;
 void (*_Atomic account_on_pay)(struct rpcrt_actor *actor);
 
@@ -71,6 +72,7 @@ static void
 be_busy(uint32_t ms)
 {
     atomic_store(&account_held, true);
+    atomic_fetch_add(&account_n_holds, 1);
     (void)usleep(ms * 1000);
     while (ms == 0 && !atomic_load(&account_release)) {
         (void)usleep(1000);
@@ -117,7 +119,7 @@ hold(struct rpcrt_actor *actor, Test__Actors__AccountState *state,
      Test__Actors__AccountState *reply)
 {
     (void)actor, (void)reply;
-    rpcrt_actors_free(atomic_load(&account_frees));
+    rpcrt_actors_free(atomic_exchange(&account_frees, NULL));
     be_busy(request->ms);
     state->turns++;
     return RPCRT_OK;

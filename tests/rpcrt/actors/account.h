@@ -16,8 +16,10 @@
 /* Whether a turn of Hold runs; and what ends one that takes 0 ms. */
 extern atomic_bool account_held;
 extern atomic_bool account_release;
+/* How many attempts of turns have begun to be busy. */
+extern atomic_int account_n_holds;
 
-/* A system that a turn of Hold frees, or NULL. */
+/* A system that the next turn of Hold frees, or NULL. */
 extern _Atomic(struct rpcrt_actors *) account_frees;
 
 /* The payment that this counts down to 0 fails. */

@@ -70,6 +70,18 @@ start(struct node *node, const char *store, const char *address,
 }
 
 void
+node_start_with(struct node *node, const char *store, const struct plan *plan)
+{
+    char id[COMMON_ID_SIZE], address[64];
+    const char *wrong;
+
+    common_id_make(id);
+    (void)snprintf(address, sizeof address, "inproc://%s", id);
+    wrong = start(node, store, address, plan);
+    cr_assert_null(wrong, "%s", wrong);
+}
+
+void
 node_start_at(struct node *node, const char *store,
               const struct rpcrt_actor_options *options, uint32_t lease_ms)
 {
@@ -77,13 +89,8 @@ node_start_at(struct node *node, const char *store,
                               .host = host_accounts,
                               .options = options,
                               .lease_ms = lease_ms};
-    char id[COMMON_ID_SIZE], address[64];
-    const char *wrong;
 
-    common_id_make(id);
-    (void)snprintf(address, sizeof address, "inproc://%s", id);
-    wrong = start(node, store, address, &plan);
-    cr_assert_null(wrong, "%s", wrong);
+    node_start_with(node, store, &plan);
 }
 
 void

@@ -69,6 +69,11 @@ struct plan {
     uint32_t lease_ms;
 };
 
+/* Start a node as `plan` says. `store` is an address, or NULL. */
+void node_start_with(struct node *node, const char *store,
+                     const struct plan *plan);
+#define NODE_WITH(...) OPEN_AS(node, node_start_with, node_stop, __VA_ARGS__)
+
 /* A process of its own, which can be killed: fork before anything else is started. It
  * waits for the address of the store. */
 struct child {
