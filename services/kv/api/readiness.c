@@ -61,7 +61,7 @@ kvs_readiness_tick(struct kvs_readiness *readiness, bool node_progress,
                           "s, and is not ready: %s",
                           STUCK_MS / 1000,
                           node_stuck
-                              ? "it hangs, or its leader doesn't reply to it"
+                              ? "it hangs, or waits in vain for other members"
                               : "all its worker threads are stuck");
     }
 }

@@ -169,11 +169,11 @@ enum kvs_node_health {
 };
 enum kvs_node_health kvs_node_health(struct kvs_node *node);
 
-/* Check that a follower gets read indexes, even if no client reads: its leader
- * may be unable to hear it. Call this regularly; it sends a request every few
- * seconds. Returns false while the reply is overdue. A member that leads, has
- * no leader or is catching up always passes: kvs_node_health() covers it. */
-bool kvs_node_probe_leader(struct kvs_node *node);
+/* Check that a read would make progress, even if no client reads. Call this
+ * regularly: a follower asks for a read index every few seconds. Returns false
+ * while the reply is overdue, or the store stands still below the read index. A
+ * member that has no leader or is catching up always passes. */
+bool kvs_node_probe_reads(struct kvs_node *node);
 
 /* Return the current term if this member is a running leader and has applied
  * the term's first entry. Otherwise return 0. */

@@ -780,6 +780,20 @@ def member_hangs(ground: Ground) -> Iterator[Told]:
     yield Told(two, "", {one: WELL}, {one: RECOVERED})
 
 
+def first_entry_hangs(ground: Ground) -> Iterator[Told]:
+    """All members reply, but reads wait for the new leader's first entry, which nobody can write."""
+    cluster, leader, one, two = cluster_of(ground)
+    with ground.still_disks(*cluster.members.values(), part="log"):
+        heir = cluster.followers()[0]
+        transfer = ("cluster", "transfer", f"ipc://{ground.folder}/{heir}.inside")
+        wait_for("a transfer blocks reads",
+                 lambda: ground.kvctl(heir, *transfer) and not cluster.members[heir].get())
+        for member in cluster.members.values():
+            await_stuck(member)
+            assert not member.get()
+    yield Told(leader, "", {leader: WELL, one: WELL, two: WELL}, {one: RECOVERED})
+
+
 def follower_mute(ground: Ground) -> Iterator[Told]:
     """It hears its leader and lacks no entry, but can't ask which entries a read needs."""
     cluster, leader, one, two = cluster_of(ground)
@@ -818,7 +832,8 @@ def members_not_stuck(ground: Ground) -> Iterator[Told]:
         assert not still.put()
         time.sleep(32)
         paused.send(signal.SIGCONT)
-        assert "kvd_store_revision 100\n" not in cluster.members[one].page("/metrics")[1]
+        below_100 = re.compile(r"(?m)^kvd_store_revision \d\d?$")
+        wait_for(f"{one} still lags", lambda: below_100.search(cluster.members[one].page("/metrics")[1]))
         wait_for(f"{one} is ready", lambda: cluster.members[one].ready() == WELL, 10)
         cluster.link(one)
         cluster.link(leader)
@@ -830,12 +845,13 @@ def members_not_stuck(ground: Ground) -> Iterator[Told]:
 # These mostly wait, so they happen beside the others.
 WAITING = (cut_off_for_a_minute, disk_still_for_a_minute, lone_disk_still_for_a_minute,
            replica_disk_still, lone_disk_still, moved_after_power_cut, member_cloned,
-           leader_cloned, member_hangs, follower_mute, members_not_stuck)
+           leader_cloned, member_hangs, first_entry_hangs, follower_mute, members_not_stuck)
 
 PARTS: list[list[Accident]] = [
     [follower_killed, leader_deaf, disks_full, clocks_set, replica_killed, follower_frozen,
      majority_lost, messages_lost, folder_deleted, old_copy_restored, majority_forgot,
-     cut_off_for_a_minute, lone_disk_still, old_primary_behind, old_primary_level, member_hangs],
+     cut_off_for_a_minute, lone_disk_still, old_primary_behind, old_primary_level, member_hangs,
+     first_entry_hangs],
     [leader_killed, follower_deaf, lone_disk_full, certificate_ended, links_late, primary_killed,
      leader_slow, follower_disk_still, tokens_changed, wrong_file_reloaded, primary_frozen,
      member_cloned, leader_cloned, disk_still_for_a_minute, moved_after_power_cut,

@@ -259,15 +259,15 @@ class Ground:
         return folder
 
     @contextlib.contextmanager
-    def still_disks(self, *servers: Program) -> Iterator[None]:
-        """Restart them; meanwhile their disks write nothing."""
+    def still_disks(self, *servers: Program, part: str = "disk") -> Iterator[None]:
+        """Restart them; meanwhile their disks write nothing, or with "log" no Raft entries."""
         library = self.programs.parent / "tests" / "preload" / "disk.so"
         for server in servers:
             server.end()
             server.environment = {"LD_PRELOAD": str(library), "TROUBLE": "1"}
             server.start()
             wait_for(f"{server.name} can be read", server.get)
-        file = self.folder / "still-disk"
+        file = self.folder / f"still-{part}"
         file.touch()
         try:
             yield

@@ -261,7 +261,7 @@ pwrite(int fd, const void *bytes, size_t size, off_t offset)
     const struct watched *file;
     ssize_t n;
 
-    trouble_write();
+    trouble_write(fd);
     file = file_begin(fd);
     if (file == NULL) {
         return syscall(SYS_pwrite64, fd, bytes, size, offset);

@@ -4,8 +4,11 @@
 #include "support/preload/trouble.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -27,12 +30,24 @@ trouble_has(const char *name)
     return watching && syscall(SYS_faccessat, AT_FDCWD, name, F_OK) == 0;
 }
 
+static bool
+is_log(int fd)
+{
+    char link[32], path[PATH_MAX];
+    ssize_t size;
+
+    (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
+    size = readlink(link, path, sizeof path);
+    return size > 4 && memcmp(path + size - 4, ".log", 4) == 0;
+}
+
 void
-trouble_write(void)
+trouble_write(int fd)
 {
     const struct timespec pause = {0, SYNC_NS};
 
-    while (trouble_has(TROUBLE_STILL_DISK)) {
+    while (trouble_has(TROUBLE_STILL_DISK) ||
+           (trouble_has(TROUBLE_STILL_LOG) && is_log(fd))) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
     }
 }
@@ -42,7 +57,7 @@ trouble_sync(void)
 {
     const struct timespec pause = {0, SYNC_NS};
 
-    trouble_write();
+    trouble_write(-1);
     if (trouble_has(TROUBLE_SLOW_DISK)) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
     }

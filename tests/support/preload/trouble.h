@@ -7,13 +7,15 @@
 #define TESTS_SUPPORT_PRELOAD_TROUBLE_H
 
 #define TROUBLE "TROUBLE"
-#define TROUBLE_SLOW_DISK "slow-disk"       /* 50 ms more for each sync */
-#define TROUBLE_STILL_DISK "still-disk"     /* it writes nothing meanwhile */
+#define TROUBLE_SLOW_DISK "slow-disk"   /* 50 ms more for each sync */
+#define TROUBLE_STILL_DISK "still-disk" /* it writes nothing meanwhile */
+#define TROUBLE_STILL_LOG                                                      \
+    "still-log" /* the same, only for the Raft log's entries */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
 
 /* Before each write at a place of a file, which the log's syncs are, too. */
-void trouble_write(void);
+void trouble_write(int fd);
 /* Before each sync. */
 void trouble_sync(void);
 

@@ -104,7 +104,7 @@ worker_main(void *arg)
             health_report(cluster, health);
             reported = health;
         }
-        if (kvs_node_probe_leader(cluster->node)) {
+        if (kvs_node_probe_reads(cluster->node)) {
             atomic_store(&cluster->progress, true);
         }
         wait_ms = wait_ms < SLEEP_MS_MAX ? wait_ms : SLEEP_MS_MAX;
