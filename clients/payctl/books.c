@@ -191,7 +191,8 @@ run(struct cli *cli)
     }
     exit_code = sums_print(cli, &books);
     if (exit_code != 0) {
-        payctl_excess_report(cli);
+        (void)payctl_excess_report(
+            cli, "to remove the excess, see 'payctl repair --help'");
     }
     return exit_code;
 }

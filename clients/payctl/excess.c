@@ -94,21 +94,20 @@ excess_print(const struct cli *cli, const struct side *card,
     return true;
 }
 
-void
-payctl_excess_report(struct cli *cli)
+int
+payctl_excess_report(struct cli *cli, const char *advice)
 {
     struct sides sides = {.cli = cli};
+    int exit_code = payctl_accounts_visit(cli, side_add, &sides);
     bool found = false;
     size_t i;
 
-    if (payctl_accounts_visit(cli, side_add, &sides) == 0 && sides.n > 0) {
+    if (exit_code == 0 && sides.n > 0) {
         qsort(sides.items, sides.n, sizeof(*sides.items), side_compare);
         for (i = 1; i < sides.n; i++) {
             found |= excess_print(cli, &sides.items[i - 1], &sides.items[i]);
         }
     }
-    if (found) {
-        (void)cli_fail(cli, "to remove the excess, see 'payctl repair --help'");
-    }
     free(sides.items);
+    return found ? cli_fail(cli, "%s", advice) : exit_code;
 }

@@ -92,7 +92,8 @@ int payctl_accounts_visit(struct cli *cli, cli_item_fn *fn, void *arg);
 /* -- books that don't balance (excess.c) ----------------------------------- */
 
 /* Name each card that has an excess, on standard error. This lists the accounts
- * again, so that `books` needn't keep them in memory when they balance. */
-void payctl_excess_report(struct cli *cli);
+ * again, so that `books` needn't keep them in memory when they balance.
+ * Returns an exit code: 0 if no card has one. `advice` follows the last card. */
+int payctl_excess_report(struct cli *cli, const char *advice);
 
 #endif

@@ -30,10 +30,15 @@ run(struct cli *cli)
     Payment__V1__RepairCardsRequest request =
         PAYMENT__V1__REPAIR_CARDS_REQUEST__INIT;
     bool more;
-
-    return cli_list(
+    int exit_code = cli_list(
         cli, &methods[PAYMENT_MAINTENANCE_METHOD_REPAIR_CARDS], &request.base,
         0, "ACCOUNT CARD >REMOVED >POSTED >HELD BY AT", repair_row, &more);
+
+    return exit_code != 0
+               ? exit_code
+               : payctl_excess_report(
+                     cli,
+                     "these cards have other damage, and were not repaired");
 }
 
 static const char help[] =

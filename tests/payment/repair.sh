@@ -188,6 +188,16 @@ kvctl quota default --max 0 >/dev/null
 wait "$repairer"
 all_repaired
 
+echo "a card with other damage is left alone, and named"
+restart actors --data fifth --restore snapshot
+exits 1 payctl books
+account=$(sed -n 's/.* ending in 0028 (\(.*\)).*/\1/p' err)
+# Give its external account a credit of one cent (field 5), for which the card has no debit.
+{ printf '\050\001' && kvctl get "account/x/$account"; } >record
+kvctl put "account/x/$account" @record >/dev/null
+exits 1 payctl repair --timeout 60s
+[ "$(grep -o 'c/[0-9a-f]\{32\}' err)" = "$account" ] || fail "repair says: $(cat err)"
+
 echo "with --model calls, there is nothing to repair"
 restart calls --data calls
 issue healthy
