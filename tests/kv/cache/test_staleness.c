@@ -39,6 +39,7 @@ struct ground {
     pthread_t writer;
     struct reader readers[READERS];
     atomic_bool ended;
+    atomic_bool read_failed; /* one at any age */
     /* When each number was acknowledged; 0: not yet. */
     atomic_int_least64_t acknowledged_ns[NUMBERS_MAX];
 
@@ -176,6 +177,8 @@ reader_main(void *arg)
 
         if (kv_range(call, &request, &reply) == RPCRT_OK) {
             judge(reader, reply, asked_ns);
+        } else if (reader->max_age_ms == UINT32_MAX) {
+            atomic_store(&ground->read_failed, true);
         }
     }
     rpcrt_call_free(call);
@@ -275,6 +278,26 @@ await_calm(struct ground *ground)
     await(ground, 100, 1, CALM_MS);
 }
 
+/* Cut the cache off from its origin, and wait until its copy of the key is old.
+ * Returns false if it has none: a cache drops its keys once it learns that its
+ * watch has fallen behind the origin's history, as it may after a pause. */
+static bool
+cut_off(struct ground *ground)
+{
+    const struct proxy_plan apart = {
+        .faults = {{.blackhole = 1}, {.blackhole = 1}}};
+    struct proxy_error error;
+
+    atomic_store(&ground->read_failed, false);
+    cr_assert_eq(proxy_set_plan(ground->proxy, &apart, &error), RPCRT_OK);
+    common_monitor_lock(&ground->monitor);
+    while (ground->age_ms < 2 * CALM_MS && !atomic_load(&ground->read_failed)) {
+        (void)common_monitor_wait(&ground->monitor, CALM_MS);
+    }
+    common_monitor_unlock(&ground->monitor);
+    return !atomic_load(&ground->read_failed);
+}
+
 static void
 stop_for(pid_t pid, struct ground *ground, long ms)
 {
@@ -290,8 +313,6 @@ Test(staleness, is_never_more_than_the_header_says, .timeout = 120)
 {
     static struct ground ground;
     const struct proxy_plan calm = {.half_open = false};
-    const struct proxy_plan apart = {
-        .faults = {{.blackhole = 1}, {.blackhole = 1}}};
     const struct proxy_plan slow = {
         .faults = {{.latency_ms = 20, .jitter_ms = 50},
                    {.latency_ms = 20, .jitter_ms = 50}}};
@@ -302,7 +323,10 @@ Test(staleness, is_never_more_than_the_header_says, .timeout = 120)
     await_calm(&ground);
     for (round = 0; round < 3; round++) {
         /* Parted: what is known grows old, and the age with it. */
-        cr_assert_eq(proxy_set_plan(ground.proxy, &apart, &error), RPCRT_OK);
+        while (!cut_off(&ground)) {
+            cr_assert_eq(proxy_set_plan(ground.proxy, &calm, &error), RPCRT_OK);
+            await_calm(&ground);
+        }
         await(&ground, 100, 2 * CALM_MS, UINT32_MAX);
         cr_assert_eq(proxy_set_plan(ground.proxy, &slow, &error), RPCRT_OK);
         await(&ground, 100, 1, 3 * CALM_MS);
