@@ -168,7 +168,7 @@ def expect_own_files(typist):
     other = subprocess.run(['find', folder, '!', '-uid', str(os.stat(folder).st_uid), '-print', '-quit'],
                            check=True, text=True, stdout=subprocess.PIPE).stdout
     if other:
-        raise Failed(f"leaves another user's file: {other}")
+        raise Failed(f"leaves another user's file: {other.strip()}")
 
 
 # How to try each command. Those that the README doesn't show run after it, in this order.
