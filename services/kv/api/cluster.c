@@ -253,8 +253,9 @@ id_fetch(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx,
     if (code != RPCRT_OK) {
         return kvs_message_error(ctx, &error);
     }
-    code = common_peer_call(&peer, RELAY_MS, &call);
+    code = common_peer_call(&peer, kvs_wait_ms(ctx, RELAY_MS), &call);
     if (code == RPCRT_OK) {
+        rpcrt_call_set_parent(call, ctx);
         code = kv_peers_get_peer(call, &request, &member);
     }
     if (code == RPCRT_OK && member->voter &&

@@ -445,7 +445,8 @@ status(void *self, struct rpcrt_ctx *ctx, const Kv__V1__StatusRequest *request,
     if (code != RPCRT_OK) {
         return code;
     }
-    if (kvs_engine_status(service->engine, &error, &state) != RPCRT_OK) {
+    if (kvs_engine_status_for(service->engine, ctx, &error, &state) !=
+        RPCRT_OK) {
         return rpcrt_ctx_fail(ctx, error.code, "%s",
                               service->remote == NULL ||
                                       kvs_may_see_addresses(ctx)

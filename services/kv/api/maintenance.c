@@ -54,7 +54,8 @@ inspect(void *self, struct rpcrt_ctx *ctx,
     enum rpcrt_code code;
 
     (void)request;
-    if (kvs_engine_status(service->engine, &error, &state) != RPCRT_OK) {
+    if (kvs_engine_status_for(service->engine, ctx, &error, &state) !=
+        RPCRT_OK) {
         return kvs_message_error(ctx, &error);
     }
     reply->up_ms = (uint64_t)(common_monotonic_ms() - service->started_ms);
@@ -95,7 +96,8 @@ compact(void *self, struct rpcrt_ctx *ctx,
     struct kvs_status state;
     struct common_error error;
 
-    if (kvs_engine_status(service->engine, &error, &state) != RPCRT_OK) {
+    if (kvs_engine_status_for(service->engine, ctx, &error, &state) !=
+        RPCRT_OK) {
         return kvs_message_error(ctx, &error);
     }
     if (revision == 0) {
@@ -103,7 +105,8 @@ compact(void *self, struct rpcrt_ctx *ctx,
     }
     if (kvs_engine_compact(service->engine, revision, &error, &state.header) !=
             RPCRT_OK ||
-        kvs_engine_status(service->engine, &error, &state) != RPCRT_OK) {
+        kvs_engine_status_for(service->engine, ctx, &error, &state) !=
+            RPCRT_OK) {
         return kvs_message_error(ctx, &error);
     }
     reply->oldest_revision = state.oldest_revision;

@@ -108,8 +108,10 @@ disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
     struct common_error error;
     struct kvs_status status;
 
-    while (kvs_engine_status(engine, &error, &status) == RPCRT_OK &&
-           status.still_ms >= STALL_MS) {
+    while (kvs_engine_status_for(engine, ctx, &error, &status) == RPCRT_OK) {
+        if (status.still_ms < STALL_MS) {
+            return RPCRT_OK;
+        }
         if (status.still_ms >= OUTDATED_MS || rpcrt_ctx_cancelled(ctx)) {
             return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
                                   "the disk hangs: the store has waited %u s "
@@ -118,7 +120,7 @@ disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
         }
         (void)poll(NULL, 0, POLL_MS);
     }
-    return RPCRT_OK;
+    return kvs_message_error(ctx, &error);
 }
 
 enum rpcrt_code

@@ -30,19 +30,21 @@ etcd_call_new(const struct kvs_etcd *etcd, uint32_t timeout_ms)
 }
 
 struct etcd_job *
-etcd_job_begin(struct kvs_etcd *etcd, struct kvs_request *request)
+etcd_job_begin(struct kvs_etcd *etcd, struct kvs_request *request,
+               uint32_t timeout_ms)
 {
     struct etcd_job *job =
         request->memory.alloc(request->memory.arg, sizeof(*job));
-    struct rpcrt_call *call =
-        job == NULL ? NULL
-                    : call_prepare(common_call_pool_get(
-                          &etcd->calls, &etcd->peer, ETCD_TIMEOUT_MS));
+    struct rpcrt_call *call = job == NULL
+                                  ? NULL
+                                  : call_prepare(common_call_pool_get(
+                                        &etcd->calls, &etcd->peer, timeout_ms));
 
     if (call == NULL) {
         (void)common_error_no_memory(&request->error);
         return NULL;
     }
+    rpcrt_call_set_timeout(call, timeout_ms); /* replace the last job's */
     rpcrt_call_set_parent(call, request->caller);
     *job = (struct etcd_job){.etcd = etcd,
                              .request = request,

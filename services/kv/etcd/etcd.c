@@ -116,16 +116,17 @@ has_no_space(const Etcdserverpb__StatusResponse *reply)
 }
 
 enum rpcrt_code
-etcd_own_read(struct kvs_etcd *etcd, const char *key, uint64_t revision,
-              struct common_error *ret_error, struct kvs_header *ret_header,
-              bool *ret_found)
+etcd_own_read(struct kvs_etcd *etcd, struct rpcrt_ctx *caller, const char *key,
+              uint64_t revision, struct common_error *ret_error,
+              struct kvs_header *ret_header, bool *ret_found)
 {
     struct kvs_pool pool = {.blocks = NULL};
     struct kvs_read read = {.space = kvs_slice_text(ETCD_SPACE),
                             .range = {.span.first = kvs_slice_text(key),
                                       .keys_only = true,
                                       .revision = revision},
-                            .memory = kvs_pool_memory(&pool)};
+                            .memory = kvs_pool_memory(&pool),
+                            .caller = caller};
     enum rpcrt_code code = kvs_engine_read_wait(&etcd->base, &read);
 
     *ret_error = read.error;
@@ -161,21 +162,23 @@ etcd_own_write(struct kvs_etcd *etcd, const char *key, enum kvs_op_kind kind,
 /* Update `etcd->oldest` if that revision has been compacted. etcd reports its
  * oldest revision only to a watch that starts before it. */
 static enum rpcrt_code
-oldest_find(struct kvs_etcd *etcd, struct common_error *ret_error)
+oldest_find(struct kvs_etcd *etcd, struct rpcrt_ctx *caller,
+            struct common_error *ret_error)
 {
     uint64_t oldest = atomic_load(&etcd->oldest);
     struct kvs_header header;
     bool found;
-    enum rpcrt_code code =
-        etcd_own_read(etcd, STORE_KEY, oldest, ret_error, &header, &found);
+    enum rpcrt_code code = etcd_own_read(etcd, caller, STORE_KEY, oldest,
+                                         ret_error, &header, &found);
 
-    return code == RPCRT_OUT_OF_RANGE ? etcd_oldest_fetch(etcd, ret_error)
-                                      : code;
+    return code == RPCRT_OUT_OF_RANGE
+               ? etcd_oldest_fetch(etcd, caller, ret_error)
+               : code;
 }
 
 static enum rpcrt_code
-etcd_status(struct kvs_engine *engine, struct common_error *ret_error,
-            struct kvs_status *ret_status)
+etcd_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+            struct common_error *ret_error, struct kvs_status *ret_status)
 {
     const Etcdserverpb__StatusRequest request =
         ETCDSERVERPB__STATUS_REQUEST__INIT;
@@ -185,15 +188,16 @@ etcd_status(struct kvs_engine *engine, struct common_error *ret_error,
     bool found;
 
     *ret_status = (struct kvs_status){.engine = engine->ops->name};
-    if (etcd_own_read(etcd, STORE_KEY, 0, ret_error, &ret_status->header,
-                      &found) != RPCRT_OK ||
-        oldest_find(etcd, ret_error) != RPCRT_OK) {
+    if (etcd_own_read(etcd, caller, STORE_KEY, 0, ret_error,
+                      &ret_status->header, &found) != RPCRT_OK ||
+        oldest_find(etcd, caller, ret_error) != RPCRT_OK) {
         return ret_error->code;
     }
-    call = etcd_call_new(etcd, ETCD_TIMEOUT_MS);
+    call = etcd_call_new(etcd, kvs_wait_ms(caller, ETCD_TIMEOUT_MS));
     if (call == NULL) {
         return common_error_no_memory(ret_error);
     }
+    rpcrt_call_set_parent(call, caller);
     ret_error->code = RPCRT_OK;
     if (etcd_maintenance_status(call, &request, &reply) != RPCRT_OK) {
         (void)etcd_fail(call, false, ret_error);

@@ -101,7 +101,8 @@ struct rpcrt_call *etcd_call_new(const struct kvs_etcd *etcd,
 /* Create a job for `request`, with a call from the pool. If out of memory, sets
  * the request's error and returns NULL. */
 struct etcd_job *etcd_job_begin(struct kvs_etcd *etcd,
-                                struct kvs_request *request);
+                                struct kvs_request *request,
+                                uint32_t timeout_ms);
 
 /* Return the job's call to the pool, and call the request's `done` callback. */
 void etcd_job_end(struct etcd_job *job);
@@ -208,9 +209,10 @@ etcd_precheck_request(const struct etcd_job *job, const struct etcd_list *list);
 void etcd_maintain(struct kvs_etcd *etcd, struct kvs_write *write);
 
 /* Check whether an internal key exists at `revision` (0: the latest), and set
- * `*ret_found`. Blocks until etcd replies. */
-enum rpcrt_code etcd_own_read(struct kvs_etcd *etcd, const char *key,
-                              uint64_t revision, struct common_error *ret_error,
+ * `*ret_found`. Blocks for up to kvs_wait_ms() of `caller`. */
+enum rpcrt_code etcd_own_read(struct kvs_etcd *etcd, struct rpcrt_ctx *caller,
+                              const char *key, uint64_t revision,
+                              struct common_error *ret_error,
                               struct kvs_header *ret_header, bool *ret_found);
 
 /* Put an internal key with an empty value, or delete it, according to `kind`.
@@ -244,8 +246,9 @@ enum rpcrt_code etcd_log(struct kvs_engine *engine, struct kvs_log *log,
                          struct kvs_header *ret_header);
 
 /* Find the oldest revision that etcd still has, by watching from revision 1,
- * and store it in `etcd->oldest`. */
+ * and store it in `etcd->oldest`. Blocks as etcd_own_read() does. */
 enum rpcrt_code etcd_oldest_fetch(struct kvs_etcd *etcd,
+                                  const struct rpcrt_ctx *caller,
                                   struct common_error *ret_error);
 
 #endif

@@ -52,7 +52,7 @@ known_refresh(struct kvs_etcd *etcd, struct common_error *ret_error)
     struct kvs_header header;
     bool found;
     enum rpcrt_code code =
-        etcd_own_read(etcd, NOW_KEY, 0, ret_error, &header, &found);
+        etcd_own_read(etcd, NULL, NOW_KEY, 0, ret_error, &header, &found);
 
     return code != RPCRT_OK || header.revision <= atomic_load(&etcd->known)
                ? code
@@ -369,13 +369,14 @@ etcd_log(struct kvs_engine *engine, struct kvs_log *log,
 }
 
 enum rpcrt_code
-etcd_oldest_fetch(struct kvs_etcd *etcd, struct common_error *ret_error)
+etcd_oldest_fetch(struct kvs_etcd *etcd, const struct rpcrt_ctx *caller,
+                  struct common_error *ret_error)
 {
     /* keeps on_event() from cancelling the watch */
     _Atomic uint64_t *pin = kvs_engine_pin(&etcd->base, 0);
     struct etcd_cursor cursor = {.after = 0};
-    enum rpcrt_code code =
-        message_next(etcd, &cursor, CHANGE_TIMEOUT_MS, ret_error);
+    enum rpcrt_code code = message_next(
+        etcd, &cursor, (int)kvs_wait_ms(caller, CHANGE_TIMEOUT_MS), ret_error);
 
     cursor_close(&cursor);
     kvs_engine_unpin(pin);

@@ -157,6 +157,17 @@ on_range(struct rpcrt_call *call, void *arg)
     }
 }
 
+/* Return the timeout for each part of a read. The engine's own reads leave time
+ * to report a silent etcd. A client's read may use its whole deadline, because
+ * a late value is better than an early error. */
+static uint32_t
+timeout_of(const struct kvs_read *read)
+{
+    return kvs_slice_equal(read->space, kvs_slice_text(ETCD_SPACE))
+               ? kvs_wait_ms(read->caller, ETCD_TIMEOUT_MS)
+               : ETCD_TIMEOUT_MS;
+}
+
 bool
 etcd_read(struct kvs_engine *engine, struct kvs_read *read)
 {
@@ -167,7 +178,7 @@ etcd_read(struct kvs_engine *engine, struct kvs_read *read)
         RPCRT_OK) {
         return true;
     }
-    job = etcd_job_begin(etcd, &read->request);
+    job = etcd_job_begin(etcd, &read->request, timeout_of(read));
     if (job == NULL) {
         return true;
     }

@@ -75,7 +75,7 @@ etcd_partial_check(struct kvs_etcd *etcd, struct common_error *ret_error)
     struct kvs_header header;
     bool found;
     enum rpcrt_code code =
-        etcd_own_read(etcd, PARTIAL_KEY, 0, ret_error, &header, &found);
+        etcd_own_read(etcd, NULL, PARTIAL_KEY, 0, ret_error, &header, &found);
 
     return code == RPCRT_OK && found ? fail_partial(etcd, ret_error) : code;
 }

@@ -460,7 +460,7 @@ etcd_write(struct kvs_engine *engine, struct kvs_write *write)
         RPCRT_OK) {
         return true;
     }
-    job = etcd_job_begin(etcd, &write->request);
+    job = etcd_job_begin(etcd, &write->request, ETCD_TIMEOUT_MS);
     if (job == NULL) {
         return true;
     }

@@ -252,12 +252,13 @@ pages_used(const struct lmdb *lmdb, MDB_txn *txn)
 }
 
 static enum rpcrt_code
-lmdb_status(struct kvs_engine *engine, struct common_error *ret_error,
-            struct kvs_status *ret_status)
+lmdb_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+            struct common_error *ret_error, struct kvs_status *ret_status)
 {
     struct lmdb *lmdb = (struct lmdb *)(void *)engine;
     struct lmdb_view view;
 
+    (void)caller;
     if (view_begin(lmdb, ret_error, NULL, &view)) {
         status_fill(lmdb, pages_used(lmdb, view.txn), &view.base, ret_status);
         view_end(lmdb, &view);

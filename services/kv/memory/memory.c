@@ -925,11 +925,12 @@ memory_prefetch(struct kvs_engine *engine, const struct kvs_prefetch *keys,
 /* -- opening and closing --------------------------------------------------- */
 
 static enum rpcrt_code
-memory_status(struct kvs_engine *engine, struct common_error *ret_error,
-              struct kvs_status *ret_status)
+memory_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+              struct common_error *ret_error, struct kvs_status *ret_status)
 {
     struct memory *memory = (struct memory *)(void *)engine;
 
+    (void)caller;
     (void)ret_error;
     (void)pthread_mutex_lock(&memory->lock);
     *ret_status = (struct kvs_status){

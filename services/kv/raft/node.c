@@ -510,12 +510,12 @@ kvs_node_work(struct kvs_node *node)
 static const char engine_name[] = "raft";
 
 static enum rpcrt_code
-node_status(struct kvs_engine *engine, struct common_error *ret_error,
-            struct kvs_status *ret_status)
+node_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+            struct common_error *ret_error, struct kvs_status *ret_status)
 {
     struct kvs_node *node = kvs_node_of(engine);
     enum rpcrt_code code =
-        kvs_engine_status(node->store, ret_error, ret_status);
+        kvs_engine_status_for(node->store, caller, ret_error, ret_status);
 
     if (code != RPCRT_OK) {
         return code;

@@ -556,8 +556,8 @@ remote_write(struct kvs_engine *engine, struct kvs_write *write)
 /* -- status and unsupported operations ------------------------------------- */
 
 static enum rpcrt_code
-remote_status(struct kvs_engine *engine, struct common_error *ret_error,
-              struct kvs_status *ret_status)
+remote_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+              struct common_error *ret_error, struct kvs_status *ret_status)
 {
     const Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
     struct kvs_remote *remote = remote_of(engine);
@@ -565,9 +565,11 @@ remote_status(struct kvs_engine *engine, struct common_error *ret_error,
     struct rpcrt_call *call = NULL;
     enum rpcrt_code code;
 
-    if (common_peer_call(&remote->peer, TIMEOUT_MS, &call) != RPCRT_OK) {
+    if (common_peer_call(&remote->peer, kvs_wait_ms(caller, TIMEOUT_MS),
+                         &call) != RPCRT_OK) {
         return common_error_no_memory(ret_error);
     }
+    rpcrt_call_set_parent(call, caller);
     *ret_status = (struct kvs_status){.size = 0};
     code = kv_status(call, &request, &reply);
     if (code != RPCRT_OK) {

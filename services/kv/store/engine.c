@@ -9,6 +9,9 @@
 #include <semaphore.h>
 #include <sodium.h>
 
+/* A handler keeps a quarter of its time for the reply, but at most this. */
+#define REPLY_MARGIN_MS_MAX 1000
+
 static bool
 quota_visit(void *arg, const struct kvs_entry *entry)
 {
@@ -200,6 +203,20 @@ kvs_request_is_cancelled(struct kvs_request *request, const char *what)
     return cancelled;
 }
 
+uint32_t
+kvs_wait_ms(const struct rpcrt_ctx *caller, uint32_t limit_ms)
+{
+    int64_t left_ms = caller == NULL ? -1 : rpcrt_ctx_time_left_ms(caller);
+    int64_t margin_ms =
+        left_ms / 4 < REPLY_MARGIN_MS_MAX ? left_ms / 4 : REPLY_MARGIN_MS_MAX;
+
+    if (left_ms < 0 || left_ms - margin_ms > limit_ms) {
+        return limit_ms;
+    }
+    /* Avoid 0, which a call takes for no limit. */
+    return left_ms == 0 ? 1 : (uint32_t)(left_ms - margin_ms);
+}
+
 void *
 kvs_hook_install(struct kvs_request *request, size_t size,
                  void (*on_done)(void *hook))
@@ -380,12 +397,20 @@ enum rpcrt_code
 kvs_engine_status(struct kvs_engine *engine, struct common_error *ret_error,
                   struct kvs_status *ret_status)
 {
+    return kvs_engine_status_for(engine, NULL, ret_error, ret_status);
+}
+
+enum rpcrt_code
+kvs_engine_status_for(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+                      struct common_error *ret_error,
+                      struct kvs_status *ret_status)
+{
     enum rpcrt_code code;
 
     while (engine->ops->status == NULL) {
         engine = engine->inner;
     }
-    code = engine->ops->status(engine, ret_error, ret_status);
+    code = engine->ops->status(engine, caller, ret_error, ret_status);
     /* A wrapping engine may already have reported the name of its inner
      * engine. */
     if (code == RPCRT_OK && ret_status->engine == NULL) {

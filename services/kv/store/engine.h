@@ -132,6 +132,7 @@ struct kvs_engine_ops {
     /* If `status`, `scan`, `log` or `audit` is NULL, the inner engine's
      * function is used. */
     enum rpcrt_code (*status)(struct kvs_engine *engine,
+                              struct rpcrt_ctx *caller,
                               struct common_error *ret_error,
                               struct kvs_status *ret_status);
     enum rpcrt_code (*scan)(struct kvs_engine *engine,
@@ -300,6 +301,11 @@ void kvs_engine_checkpoint(struct kvs_engine *engine);
  * describing what became of the request. */
 bool kvs_request_is_cancelled(struct kvs_request *request, const char *what);
 
+/* Return how long a handler may wait for another server: 1 to `limit_ms`. The
+ * wait ends before the deadline of `caller`, which may be NULL, so that the
+ * client learns which server is silent and doesn't blame this one. */
+uint32_t kvs_wait_ms(const struct rpcrt_ctx *caller, uint32_t limit_ms);
+
 /* A request's saved callback, while a wrapping engine intercepts the
  * completion. */
 struct kvs_hook {
@@ -341,6 +347,14 @@ struct kvs_write *kvs_engine_apply(struct kvs_engine *engine,
 RPCRT_MUST_CHECK enum rpcrt_code
 kvs_engine_status(struct kvs_engine *engine, struct common_error *ret_error,
                   struct kvs_status *ret_status);
+
+/* Read the status for a handler. If the store is in etcd or in another server
+ * that stays silent, this fails with DEADLINE_EXCEEDED after kvs_wait_ms(), or
+ * as soon as `caller` is cancelled. */
+RPCRT_MUST_CHECK enum rpcrt_code
+kvs_engine_status_for(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+                      struct common_error *ret_error,
+                      struct kvs_status *ret_status);
 
 /*
  * Visit entries of all namespaces, in the order of their full keys. A scan can

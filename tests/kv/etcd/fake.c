@@ -30,6 +30,13 @@ static enum rpcrt_code
 outcome(struct fake *fake, struct rpcrt_ctx *ctx)
 {
     (void)atomic_fetch_add(&fake->calls, 1);
+    while (atomic_load(&fake->silent)) {
+        enum rpcrt_code code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){10});
+
+        if (code != RPCRT_OK) {
+            return code;
+        }
+    }
     return atomic_fetch_sub(&fake->lost, 1) > 0
                ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
                                 "etcdserver: leader changed")

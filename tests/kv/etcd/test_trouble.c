@@ -3,8 +3,11 @@
  */
 #include "tests/kv/etcd/fake.h"
 #include "kv/api/kv.h"
+#include "kv/v1/kv.client.h"
 #include "kv/v1/lease.client.h"
+#include "kv/v1/maintenance.client.h"
 #include "support/daemon.h"
+#include "support/dial.h"
 #include "support/scope.h"
 
 #include <signal.h>
@@ -22,22 +25,104 @@ TestSuite(etcd, .fini = stop, .timeout = 30);
 
 /* -- a server -------------------------------------------------------------- */
 
+/* Start the fake, and a kvd that keeps its store there. */
+static void
+front_start(struct daemon *front, const char *listen)
+{
+    const char *const arguments[] = {
+        "--engine",  "etcd",      "--etcd",   fake.address, "--etcd-prefix",
+        FAKE_PREFIX, "--no-auth", "--listen", listen,       NULL};
+
+    fake_start(&fake);
+    cr_assert(daemon_start(front, "KVD", arguments, NULL));
+}
+
 Test(etcd, is_called_by_a_server_that_counts_it)
 {
     static char page[1u << 20];
-    const char *const arguments[] = {
-        "--engine",           "etcd",      "--etcd",    fake.address,
-        "--etcd-prefix",      FAKE_PREFIX, "--no-auth", "--listen",
-        "http://127.0.0.1:0", NULL};
     struct daemon daemon;
 
-    fake_start(&fake);
-    cr_assert(daemon_start(&daemon, "KVD", arguments, NULL));
+    front_start(&daemon, "http://127.0.0.1:0");
     daemon_metrics(&daemon, page, sizeof(page));
     cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
     cr_expect_not_null(strstr(page, "\nrpcrt_client_calls_total{method=\"/"
                                     "etcdserverpb.KV/Txn\",code=\"OK\"} 1\n"),
                        "%s", page);
+}
+
+static enum rpcrt_code
+inspect(struct rpcrt_call *call)
+{
+    const Kv__V1__InspectRequest request = KV__V1__INSPECT_REQUEST__INIT;
+    const Kv__V1__InspectReply *reply;
+
+    return kv_maintenance_inspect(call, &request, &reply);
+}
+
+static enum rpcrt_code
+status(struct rpcrt_call *call)
+{
+    const Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
+    const Kv__V1__StatusReply *reply;
+
+    return kv_status(call, &request, &reply);
+}
+
+static enum rpcrt_code
+compact(struct rpcrt_call *call)
+{
+    const Kv__V1__CompactRequest request = KV__V1__COMPACT_REQUEST__INIT;
+    const Kv__V1__CompactReply *reply;
+
+    return kv_maintenance_compact(call, &request, &reply);
+}
+
+static enum rpcrt_code
+snapshot(struct rpcrt_call *call)
+{
+    const Kv__V1__SnapshotRequest request = KV__V1__SNAPSHOT_REQUEST__INIT;
+
+    kv_maintenance_snapshot_open(call, &request);
+    return kv_maintenance_snapshot_finish(call);
+}
+
+/* Return true if `method` fails in its handler, which names etcd, within a
+ * deadline below kvd's own 10 s. */
+static bool
+blames_etcd(const struct daemon *server,
+            enum rpcrt_code (*method)(struct rpcrt_call *call))
+{
+    DIAL(call, server->address, NULL, 0);
+    for (uint32_t ms = 200; ms < 5000; ms *= 2) {
+        rpcrt_call_set_timeout(call, ms);
+        if (method(call) == RPCRT_DEADLINE_EXCEEDED &&
+            rpcrt_call_origin(call) == RPCRT_ORIGIN_HANDLER &&
+            strstr(rpcrt_call_message(call), fake.address) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A client that gets no reply in time blames kvd, and so does the doctor. */
+Test(etcd, is_reported_as_silent_before_the_deadline, .timeout = 60)
+{
+    struct daemon front, cache;
+    const char *const arguments[] = {"--cache-of",        front.address,
+                                     "--no-auth",         "--listen",
+                                     "tcp://127.0.0.1:0", NULL};
+
+    front_start(&front, "tcp://127.0.0.1:0");
+    cr_assert(daemon_start(&cache, "KVD", arguments, NULL));
+    atomic_store(&fake.silent, true);
+    cr_expect(blames_etcd(&front, inspect));
+    cr_expect(blames_etcd(&front, status));
+    cr_expect(blames_etcd(&front, compact));
+    cr_expect(blames_etcd(&front, snapshot));
+    cr_expect(blames_etcd(&cache, inspect));
+    atomic_store(&fake.silent, false);
+    cr_expect_eq(daemon_end(&cache, SIGTERM), 0);
+    cr_expect_eq(daemon_end(&front, SIGTERM), 0);
 }
 
 /* -- calls ----------------------------------------------------------------- */

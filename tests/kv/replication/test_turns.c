@@ -95,10 +95,11 @@ slow_write(struct kvs_engine *engine, struct kvs_write *write)
 }
 
 static enum rpcrt_code
-slow_status(struct kvs_engine *engine, struct common_error *ret_error,
-            struct kvs_status *ret_status)
+slow_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+            struct common_error *ret_error, struct kvs_status *ret_status)
 {
-    return kvs_engine_status(slow_of(engine)->store, ret_error, ret_status);
+    return kvs_engine_status_for(slow_of(engine)->store, caller, ret_error,
+                                 ret_status);
 }
 
 static enum rpcrt_code

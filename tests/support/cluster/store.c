@@ -177,10 +177,11 @@ store_read(struct kvs_engine *engine, struct kvs_read *read)
 }
 
 static enum rpcrt_code
-store_status(struct kvs_engine *engine, struct common_error *ret_error,
-             struct kvs_status *ret_status)
+store_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+             struct common_error *ret_error, struct kvs_status *ret_status)
 {
-    return kvs_engine_status(store_of(engine)->memory, ret_error, ret_status);
+    return kvs_engine_status_for(store_of(engine)->memory, caller, ret_error,
+                                 ret_status);
 }
 
 static enum rpcrt_code
