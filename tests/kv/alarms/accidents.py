@@ -78,6 +78,11 @@ def follower_frozen(ground: Ground) -> Iterator[Told]:
     cluster, leader, one, two = cluster_of(ground)
     cluster.members[one].send(signal.SIGSTOP)
     yield Told(leader, "member-away", {leader: WELL, two: WELL}, {leader: "does not hear of"})
+    add = ("rpcctl", "--timeout", "1s", f"ipc://{leader}", "call", "AddMember")
+    wait_for(
+        "the leader names the silent member before the deadline",
+        lambda: "can't reach" in ground.run(*add, f"address=ipc://{one}.inside").stderr,
+    )
     cluster.members[one].send(signal.SIGCONT)
 
 
@@ -172,6 +177,9 @@ def etcd_killed(ground: Ground) -> Iterator[Told]:
         cluster = ",".join(f"etcd{i}={other}" for i, other in enumerate(peers))
         command += ["--initial-cluster", cluster]
         members.append(ground.start(f"etcd{n}", command))
+    wait_for(
+        "all have joined", lambda: all("ready to serve client" in one.log() for one in members)
+    )
     addresses = ",".join(f"grpc://{client}" for client in clients)
     ground.kvd("front", "--engine", "etcd", "--etcd", addresses)
     members[0].end(signal.SIGKILL)
@@ -419,8 +427,19 @@ def messages_lost(ground: Ground) -> Iterator[Told]:
     cluster, leader, one, two = cluster_of(ground, links=True, tcp=True)
     for name in cluster.names:
         cluster.link(name, up={"drop": 50, "reorder": 50}, down={"drop": 50, "reorder": 50})
-    kept = [key for key in map(str, range(50)) if cluster.members[one].put(key)]
-    assert any(cluster.lost(name) > 0 for name in cluster.names), "no message was lost"
+    until = time.monotonic() + 15  # each loss can block writes for seconds
+    keys = map(str, itertools.count())
+    kept = []
+
+    def write(name: str) -> None:
+        while time.monotonic() < until:
+            if cluster.members[name].put(key := next(keys)):
+                kept.append(key)
+            time.sleep(0.2)
+
+    with ThreadPoolExecutor(6) as writers:
+        list(writers.map(write, cluster.names * 2))
+    wait_for("a message is lost", lambda: any(map(cluster.lost, cluster.names)))
     for name in cluster.names:
         cluster.link(name)
     yield Told(leader, "", {leader: WELL, one: WELL, two: WELL})
@@ -725,14 +744,14 @@ def cut_off_for_a_minute(ground: Ground) -> Iterator[Told]:
     """A member without the others, and a replica without its primary."""
     cluster, leader, one, two = cluster_of(ground)
     primary, replica = pair_of(ground, "async")
+    ground.preload(cluster.members[two], replica)
     wait_for("a put", primary.put)
     yield Told(two, "", {}, backup={two: NEW, "second": NEW})
     lost = (primary, cluster.members[leader], cluster.members[one])
     for server in lost:
         server.end(signal.SIGKILL)
-    minute_at = time.monotonic() + 60
     yield Told(two, "no-leader", {}, backup={two: WARNED, "second": WARNED})
-    time.sleep(max(0, minute_at - time.monotonic()))
+    ground.skip_minute()
     yield Told(two, "no-leader", {two: AWAY}, backup={two: REFUSED, "second": REFUSED})
     assert replica.ready() == WELL
     for server in lost:
@@ -745,7 +764,9 @@ def disk_still_for_a_minute(ground: Ground) -> Iterator[Told]:
     cluster, leader, one, two = cluster_of(ground)
     with ground.still_disks(cluster.members[one]):
         assert cluster.members[leader].put()
-        time.sleep(55)
+        wait_for(f"{one} knows that it lags", lambda: cluster.members[one].ready() == AWAY)
+        ground.skip_minute()
+        time.sleep(1)  # let heartbeats arrive, which must not make the store count as new
         yield Told(leader, "member-still", {leader: WELL, one: AWAY}, backup={one: REFUSED})
 
 
@@ -754,6 +775,8 @@ def lone_disk_still_for_a_minute(ground: Ground) -> Iterator[Told]:
     alone = ground.kvd("alone")
     with ground.still_disks(alone):
         assert not alone.put()
+        yield Told("alone", "store-still", {})
+        threading.Timer(1, ground.skip_minute).start()  # while the backup waits
         yield Told("alone", "store-still", {}, backup={"alone": REFUSED})
         assert alone.ready() == WELL
 

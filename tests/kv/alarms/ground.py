@@ -258,15 +258,23 @@ class Ground:
         self.disks.append(folder)
         return folder
 
-    @contextlib.contextmanager
-    def still_disks(self, *servers: Program, part: str = "disk") -> Iterator[None]:
-        """Restart them; meanwhile their disks write nothing, or with "log" no Raft entries."""
+    def preload(self, *servers: Program) -> None:
+        """Restart them with the library that controls their disks and clocks."""
         library = self.programs.parent / "tests" / "preload" / "disk.so"
         for server in servers:
             server.end()
             server.environment = {"LD_PRELOAD": str(library), "TROUBLE": "1"}
             server.start()
             wait_for(f"{server.name} can be read", server.get)
+
+    def skip_minute(self) -> None:
+        """Advance the clocks of the servers from preload() or still_disks(), once."""
+        (self.folder / "minute-later").touch(exist_ok=False)
+
+    @contextlib.contextmanager
+    def still_disks(self, *servers: Program, part: str = "disk") -> Iterator[None]:
+        """Restart them; meanwhile their disks write nothing, or with "log" no Raft entries."""
+        self.preload(*servers)
         file = self.folder / f"still-{part}"
         file.touch()
         try:
@@ -320,9 +328,10 @@ class Ground:
         new.chmod(0o600)
         new.rename(self.folder / name)
 
-    def kvctl(self, server: str, *words: str) -> subprocess.CompletedProcess[str]:
+    def kvctl(self, server: str, *words: str, **options: Any) -> subprocess.CompletedProcess[str]:
         token = ["--token-file", "token"] if self.token else []
-        return self.run("kvctl", "--address", f"ipc://{self.folder}/{server}", *token, *words)
+        address = f"ipc://{self.folder}/{server}"
+        return self.run("kvctl", "--address", address, *token, *words, **options)
 
     def doctor(self, server: str) -> tuple[int, list[Finding]]:
         """Its exit code, and what it found."""

@@ -16,7 +16,7 @@ import json
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from ground import Ground, Program
+from ground import PATIENCE_S, Ground, Program
 
 WELL = 200
 AWAY = 503
@@ -87,7 +87,7 @@ def the_backup_is_made(ground: Ground, told: Told) -> str:
     folder.mkdir(exist_ok=True)
     for name, wanted in told.backup.items():
         before = set(folder.iterdir())
-        result = ground.kvctl(name, "snapshot", "--keep", "1", "backups")
+        result = ground.kvctl(name, "snapshot", "--keep", "1", "backups", timeout=PATIENCE_S)
         got = REFUSED if result.returncode != 0 else WARNED if result.stderr else NEW
         if got != wanted:
             return f"a backup at {name} is {got}: {result.stderr}"

@@ -71,6 +71,8 @@ clock_gettime(clockid_t clock, struct timespec *now)
     if (rc == 0 && clock == CLOCK_REALTIME) {
         now->tv_sec += trouble_has(TROUBLE_CLOCK_AHEAD) ? JUMP_S : 0;
         now->tv_sec -= trouble_has(TROUBLE_CLOCK_BEHIND) ? JUMP_S : 0;
+    } else if (rc == 0 && clock == CLOCK_BOOTTIME) {
+        now->tv_sec += trouble_has(TROUBLE_MINUTE_LATER) ? 60 : 0;
     }
     return rc;
 }

@@ -13,6 +13,9 @@
     "still-log" /* the same, only for the Raft log's entries */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
+/* The services' clock, CLOCK_BOOTTIME, is a minute later. Never remove this
+ * file, because that clock can't go back. */
+#define TROUBLE_MINUTE_LATER "minute-later"
 
 /* Before each write at a place of a file, which the log's syncs are, too. */
 void trouble_write(int fd);
