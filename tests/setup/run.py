@@ -1,4 +1,4 @@
-"""Run test suites side by side, print what each costs, and sum up.
+"""Run test suites from one queue, print what each costs, and sum up.
 
     sh tests/setup/suites.sh commands | python3 tests/setup/run.py
 
@@ -8,31 +8,22 @@ A suite's output is shown only if it fails. The lines that say why are repeated 
   TEST_JOBS     how many suites run at once. By default one more than there are cores, and
                 further ones while the cores are idle, because many suites mostly wait
   TEST_TIMEOUT  stop a suite that has printed nothing for this many seconds (600)
+  TEST_SEED     the seed for tests that inject random faults (1)
   TEST          a pattern for criterion's tests, such as "call/*"
-  CI            if set, a failed suite that is marked "retry" runs again, alone, after the others
+  REPEAT        run the suites this often, each time with the next seed, or until one fails
+  CI            if set, a suite marked "retry" that only missed time limits runs again, alone
   COSTS         a file that gets a line per suite: seconds, CPU seconds, tests, name
 """
 import os
-import re
 import signal
-import subprocess
 import sys
-import tempfile
 import time
-from dataclasses import dataclass
 from pathlib import Path
 
+from suite import Result, Run, Suite
+
 CORES = len(os.sched_getaffinity(0))
-# Our tools exit with 77 for INTERNAL, so a suite must also say that it is skipped.
-SKIP_CODE, SKIP_LINE = 77, re.compile('skipped: |left out: ')
-KILL_AFTER_S = 10
-# A sanitizer's report fails a suite, because criterion ignores what a test prints while it exits.
-REPORT = re.compile(r'ERROR: (Address|Leak|Thread|Undefined)[A-Za-z]*Sanitizer|WARNING: ThreadSanitizer'
-                    r'|: runtime error: |crashed during its setup or teardown')
-REASON = re.compile(REPORT.pattern + r'|^\[(FAIL|----|ERR )\]|SUMMARY: |^FAIL  |^[a-z_]+\.(sh|py): '
-                    r'|^ *(not ok [0-9]+ |location: |error: |- waiting for )')
-# Criterion's verbose lines, which are wanted only as a sign of progress.
-CHATTER = re.compile(r'^\[(RUN |PASS|SKIP)\]|^\[----\] Criterion v|^\[====\] Running ')
+N_DEAREST = 10
 DEFAULTS = {
     'ASAN_OPTIONS': 'strict_string_checks=1',
     'UBSAN_OPTIONS': 'print_stacktrace=1',
@@ -42,83 +33,6 @@ DEFAULTS = {
     'CRITERION_VERBOSITY_LEVEL': '1',
     'PYTHONUNBUFFERED': '1',
 }
-
-
-@dataclass
-class Suite:
-    """A line of `suites.sh commands`."""
-    name: str
-    is_criterion: bool
-    may_retry: bool
-    command: str
-
-
-@dataclass
-class Result:
-    """The outcome of one run of a suite."""
-    suite: Suite
-    passed: int
-    failed: int
-    seconds: float
-    cpu_seconds: float
-    reasons: list[str]
-    skipped: str
-
-
-class Run:
-    """A running suite, in a process group of its own."""
-
-    def __init__(self, suite: Suite) -> None:
-        self.suite = suite
-        self.log = tempfile.TemporaryFile()
-        self.process = subprocess.Popen(suite.command, shell=True, stdin=subprocess.DEVNULL,
-                                        stdout=self.log, stderr=self.log, preexec_fn=os.setpgrp)
-        self.started = self.progressed = time.monotonic()
-        self.log_size = 0
-        self.stopped: float | None = None
-        self.ending: tuple[int, float] | None = None
-
-    def signal(self, number: int) -> bool:
-        """Signal the suite and the processes that it started. Return whether any is left."""
-        try:
-            os.killpg(self.process.pid, number)
-        except ProcessLookupError:
-            return False
-        return True
-
-    def stop(self) -> None:
-        """Ask the suite to end. poll() kills it if it doesn't."""
-        if self.stopped is None:
-            self.stopped = time.monotonic()
-            self.signal(signal.SIGTERM)
-            self.signal(signal.SIGCONT)
-
-    def poll(self, timeout_s: float) -> tuple[int, float] | None:
-        """Return the exit code and CPU time once the suite has ended. Stop it if it is stuck."""
-        now = time.monotonic()
-        if self.ending is None:
-            pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
-            if pid != 0:
-                self.process.returncode = os.waitstatus_to_exitcode(status)
-                self.ending = self.process.returncode, usage.ru_utime + usage.ru_stime
-        if self.stopped is None:
-            size = os.fstat(self.log.fileno()).st_size
-            if size != self.log_size:
-                self.log_size, self.progressed = size, now
-            if self.ending is not None or now - self.progressed <= timeout_s:
-                return self.ending
-            self.stop()
-        elif now - self.stopped > KILL_AFTER_S:
-            self.signal(signal.SIGKILL)
-            return self.ending
-        # The shell dies at once, while its children may still be cleaning up.
-        return None if self.signal(0) else self.ending
-
-    def lines(self) -> list[str]:
-        """Return the suite's output, without colours."""
-        with self.log:
-            self.log.seek(0)
-            return re.sub(r'\x1b\[[0-9;]*m', '', self.log.read().decode(errors='replace')).splitlines()
 
 
 class Idle:
@@ -151,92 +65,121 @@ def say(text: str) -> None:
     print('\r\033[K' * sys.stdout.isatty() + text, flush=True)
 
 
-def count(suite: Suite, code: int, lines: list[str]) -> tuple[int, int]:
-    """Return how many tests passed and failed. A bad ending counts as at least one failure."""
-    passed, failed = int(code == 0), 0
-    if suite.is_criterion:
-        sums = re.findall(r'Synthesis: Tested: (\d+) \| Passing: (\d+)', '\n'.join(lines))
-        passed = sum(int(passing) for _, passing in sums)
-        failed = sum(int(tested) for tested, _ in sums) - passed
-        if code == 0 and not sums:
-            lines.append('run.py: criterion printed no summary')
-            failed = 1
-    if code != 0 or any(map(REPORT.search, lines)):
-        failed = max(failed, 1)
-    return passed, failed
+def number(name: str, default: int, least: int = 1) -> int:
+    """Read an option from the environment."""
+    text = os.environ.get(name, '').strip()
+    if text and not (text.isdecimal() and int(text) >= least):
+        sys.exit(f'run.py: {name}={text}: expected a whole number, at least {least}')
+    return int(text or default)
 
 
-def finish(run: Run, code: int, cpu_seconds: float, timeout_s: float) -> Result:
-    """Judge a suite that has ended, and print its line."""
-    output = run.lines()
-    lines = [line for line in output if not CHATTER.match(line)]
-    if run.stopped is not None:
-        code = 1
-        lines.append(f'run.py: stopped after {timeout_s:g} s without output; the last line was: '
-                     + ''.join(output[-1:]))
-    skipped = lines[-1] if code == SKIP_CODE and lines and SKIP_LINE.search(lines[-1]) else ''
-    passed, failed = (0, 0) if skipped else count(run.suite, code, lines)
-    reasons = []
-    if failed:
-        reasons = list(filter(REASON.search, lines))[:20] or lines[-5:] or ['it printed nothing']
-        say('\n'.join(lines))
-    seconds = time.monotonic() - run.started
-    say(f'{run.suite.name:25} {passed:4} passed, {failed} failed {seconds:4.0f} s, '
-        f'{cpu_seconds:6.1f} s of processor')
-    return Result(run.suite, passed, failed, seconds, cpu_seconds, reasons, skipped)
+class Queue:
+    """Starts suites in order: `jobs` at once, or up to jobs_max while a core is unused.
+
+    Background jobs run beside them, one after the other. If a variant has a job called "build",
+    its suites wait for that.
+    """
+
+    def __init__(self, suites: list[Suite], seed: int, jobs: int, jobs_max: int) -> None:
+        self.waiting = list(suites)
+        self.seed, self.jobs, self.jobs_max = seed, jobs, jobs_max
+        self.unbuilt = {suite.variant for suite in suites if suite.name == 'build'}
+        self.runs: list[Run] = []
+        self.results: list[Result] = []
+        self.idle = Idle()
+        self.shown = time.monotonic()
+
+    def start_suites(self) -> None:
+        """Fill the free places."""
+        background = sum(run.suite.mode == 'background' for run in self.runs)
+        busy = len(self.runs) - background
+        free = self.jobs - busy if busy < self.jobs else int(busy < self.jobs_max and self.idle.has_spare_core())
+        ready = [s for s in self.waiting if s.mode != 'background' and s.variant not in self.unbuilt][:free]
+        ready += [s for s in self.waiting if s.mode == 'background'][:1 - background]
+        for suite in ready:
+            self.waiting.remove(suite)
+            self.runs.append(Run(suite, self.seed))
+            self.idle = Idle()
+
+    def record(self, result: Result) -> None:
+        """Print a result. After a build, release the variant's suites, or drop them if it failed."""
+        self.results.append(result)
+        say('\n'.join([*result.output, str(result)]))
+        if result.suite.name == 'build':
+            variant = result.suite.variant
+            self.unbuilt.remove(variant)
+            if result.failed:
+                self.waiting = [suite for suite in self.waiting if suite.variant != variant]
+                result.reasons.append(f'no suite has run under {variant}')
+
+    def show_progress(self) -> None:
+        """Name the running suites, with their times."""
+        now = time.monotonic()
+        if not self.runs or now - self.shown < (1 if sys.stdout.isatty() else 60):
+            return
+        self.shown = now
+        status = f' {len(self.waiting)} waiting;' + ''.join(
+            f' {run.suite} {now - run.started:.0f} s' for run in self.runs)
+        if sys.stdout.isatty():
+            print('\r\033[K' + status[:79], end='', flush=True)
+        else:
+            say('  ...' + status)
+
+    def run(self) -> list[Result]:
+        """Run all suites."""
+        try:
+            while self.waiting or self.runs:
+                self.start_suites()
+                time.sleep(0.05)
+                for run in self.runs[:]:
+                    if ending := run.poll():
+                        self.runs.remove(run)
+                        self.record(run.judge(*ending))
+                self.show_progress()
+        finally:
+            for run in self.runs:
+                run.stop()
+            for run in self.runs:
+                run.end()
+                run.discard_evidence()
+        return self.results
 
 
-def status(runs: list[Run]) -> str:
-    """Name the running suites, with their times."""
-    return ''.join(f' {run.suite.name} {time.monotonic() - run.started:.0f} s' for run in runs)
-
-
-def stop_all(runs: list[Run]) -> None:
-    """End the running suites, and give them time to clean up."""
-    for run in runs:
-        run.stop()
-    for run in runs:
-        while run.poll(0) is None:
-            time.sleep(0.05)
-
-
-def run_all(suites: list[Suite], jobs: int, jobs_max: int) -> list[Result]:
-    """Run the suites in order: `jobs` at once, or up to jobs_max while a core is unused."""
-    timeout_s = float(os.environ.get('TEST_TIMEOUT') or 600)
-    waiting, idle, shown = suites[::-1], Idle(), time.monotonic()
-    runs: list[Run] = []
-    results = []
-    try:
-        while waiting or runs:
-            while waiting and (len(runs) < jobs or (len(runs) < jobs_max and idle.has_spare_core())):
-                runs.append(Run(waiting.pop()))
-                idle = Idle()
-            time.sleep(0.05)
-            for run in runs[:]:
-                if ended := run.poll(timeout_s):
-                    runs.remove(run)
-                    results.append(finish(run, *ended, timeout_s))
-            if runs and time.monotonic() - shown > (1 if sys.stdout.isatty() else 60):
-                shown = time.monotonic()
-                if sys.stdout.isatty():
-                    print('\r\033[K' + status(runs)[:79], end='', flush=True)
-                else:
-                    say('  ...' + status(runs))
-    finally:
-        stop_all(runs)
+def repeat(suites: list[Suite], seed: int, n_rounds: int) -> list[Result]:
+    """Run rounds of the suites, until one fails."""
+    jobs, jobs_max = number('TEST_JOBS', CORES + 1), number('TEST_JOBS', 3 * CORES)
+    results: list[Result] = []
+    for i in range(n_rounds):
+        if n_rounds > 1:
+            say(f'round {i + 1} of {n_rounds}, TEST_SEED={seed + i}')
+        results += Queue(suites, seed + i, jobs, jobs_max).run()
+        if any(result.failed for result in results):
+            break
     return results
 
 
-def retry(results: list[Result]) -> list[str]:
-    """Give failed suites their second try. Return the first failures of those that then pass."""
-    unsteady = []
+def retry(results: list[Result], seed: int) -> list[str]:
+    """Give late suites their second try. Return the summary's lines about their first."""
+    summary = []
     for i, first in enumerate(results):
-        if first.failed and first.suite.may_retry:
-            say(f'once more, alone: {first.suite.name}')
-            results[i], = run_all([first.suite], 1, 1)
-            if not results[i].failed:
-                unsteady += [f'unsteady: {first.suite.name}: {line}' for line in first.reasons]
-    return unsteady
+        if first.late and first.suite.mode == 'retry':
+            say(f'once more, alone: {first.suite}')
+            results[i], = Queue([first.suite], seed, 1, 1).run()
+            summary += [f'second try: {first.suite}: {line}' for line in first.late + first.reasons]
+    return summary
+
+
+def show_costs(results: list[Result], seconds: float) -> None:
+    """Print the suites that took the most CPU time, and the total."""
+    results = sorted(results, key=lambda result: -result.cpu_seconds)
+    if os.environ.get('COSTS'):
+        Path(os.environ['COSTS']).write_text(''.join(
+            f'{r.seconds:.0f} {r.cpu_seconds:.1f} {r.passed} {r.suite}\n' for r in results), encoding='utf-8')
+    if len({result.suite for result in results}) > N_DEAREST:
+        say(f'\nthe {N_DEAREST} most expensive:')
+        for result in results[:N_DEAREST]:
+            say(f'  {result.suite!s:26} {result.seconds:4.0f} s, {result.cpu_seconds:4.0f} s of CPU')
+    say(f'all together: {seconds:.0f} s, {sum(r.cpu_seconds for r in results):.0f} s of CPU')
 
 
 def prepare_environment() -> None:
@@ -246,35 +189,28 @@ def prepare_environment() -> None:
     if os.environ.get('TEST'):
         os.environ['CRITERION_TEST_PATTERN'] = os.environ['TEST']
     # A make that a suite starts must not take over this run's options and selection.
-    for name in 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL', 'MAKE_TERMOUT', 'ONLY', 'WHEN':
+    for name in 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL', 'MAKE_TERMOUT', 'ONLY', 'WHEN', 'REPEAT':
         os.environ.pop(name, None)
 
 
 def main() -> int:
     """Run the suites on standard input, and return the exit code."""
-    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
-        signal.signal(number, lambda *_: sys.exit(130))
+    for ending in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(ending, lambda *_: sys.exit(130))
+    seed, n_rounds = number('TEST_SEED', 1, least=0), number('REPEAT', 1)
     prepare_environment()
-    rows = [line.rstrip('\n').split(' ', 3) for line in sys.stdin]
-    suites = [Suite(name, kind == 'criterion', tries == 'retry', command)
-              for name, kind, tries, command in rows]
-    jobs = int(os.environ.get('TEST_JOBS') or 0)
+    suites = [Suite(*line.rstrip('\n').split(' ', 4)) for line in sys.stdin]
     started = time.monotonic()
-    results = run_all(suites, jobs or CORES + 1, jobs or 3 * CORES)
-    summary = retry(results) if os.environ.get('CI') else []
+    results = repeat(suites, seed, n_rounds)
+    summary = retry(results, seed) if os.environ.get('CI') and n_rounds == 1 else []
+    show_costs(results, time.monotonic() - started)
 
-    results.sort(key=lambda result: -result.cpu_seconds)
-    if os.environ.get('COSTS'):
-        Path(os.environ['COSTS']).write_text(''.join(
-            f'{r.seconds:.0f} {r.cpu_seconds:.1f} {r.passed} {r.suite.name}\n' for r in results))
     passed, failed = sum(r.passed for r in results), sum(r.failed for r in results)
-    summary += [f'skipped: {r.suite.name}: {r.skipped}' for r in results if r.skipped]
-    summary += [f'failure: {r.suite.name}: {line}' for r in results for line in r.reasons]
+    summary += [f'skipped: {r.suite}: {r.skipped}' for r in results if r.skipped]
+    summary += [f'failure: {r.suite}: {line}' for r in results for line in r.reasons]
     if os.environ.get('TEST') and passed + failed == 0:
         summary.append(f'failure: no test matches TEST={os.environ["TEST"]}; write it as GROUP/NAME, '
                        'as in Test(GROUP, NAME)')
-    summary.append(f'all together: {time.monotonic() - started:.0f} s, '
-                   f'{sum(r.cpu_seconds for r in results):.0f} s of processor')
     say('\n'.join(summary + [f'{passed} passed, {failed} failed']))
     return int(failed > 0 or not any(r.passed or r.skipped for r in results))
 

@@ -6,8 +6,8 @@ set -eu
 cd "$(dirname "$0")/../.."
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
-unset CI ONLY WHEN ALL TEST TEST_JOBS COSTS
-export SUITES="$dir/suites.txt" O="$dir"
+unset CI ONLY WHEN ALL TEST TEST_JOBS TEST_SEED COSTS VARIANT MATRIX SETTINGS_release SETTINGS_asan SETTINGS_tsan
+export SUITES="$dir/suites.txt" O="$dir" BUILD="$dir"
 
 fail() {
     cat "$dir/out"
@@ -28,6 +28,12 @@ expect() {
 mkdir "$dir/tests"
 printf '#!/bin/sh\necho "$SAY"\n' >"$dir/tests/fake"
 chmod +x "$dir/tests/fake"
+cat >"$dir/fails-once" <<'END'
+mkdir "$O/tried" || exit 0
+[ -z "$LATE" ] || echo "$LATE" >"$TEST_EVIDENCE/late"
+eval "$THEN"
+exit 1
+END
 cat tests/suites.txt - >"$SUITES" <<'END'
 x-good     -            kvd  curl  true
 x-bad      -            -    -     echo 'FAIL  the reason'; seq 9; false
@@ -36,7 +42,10 @@ x-internal -            -    -     echo kvctl: INTERNAL; exit 77
 x-leaks    -            -    -     echo 'ERROR: LeakSanitizer: detected memory leaks'
 x-stuck    -            -    -     echo waiting; (trap '' TERM; exec sleep 600) & echo $! >$O/pid; wait
 x-slow     -            -    -     for i in $(seq 60); do echo $i; sleep 0.1; done
-x-unsteady check,retry  -    -     ! mkdir $O/tried
+x-late     check,retry  -    -     sh $O/fails-once
+x-punctual -            -    -     sh $O/fails-once
+x-two      check,retry  -    -     $O/tests/fake; sh $O/fails-once
+x-rare     -            -    -     test $TEST_SEED -ne 3
 x-fake     -            -    -     $O/tests/fake
 END
 
@@ -59,10 +68,73 @@ while grep -qs 'State:.*sleeping' "/proc/$(cat "$dir/pid")/status"; do
     sleep 0.1
 done
 
-# Only CI gives a second try, and says so.
-expect 1 '^0 passed, 1 failed$' ONLY=x-unsteady
-rmdir "$dir/tried"
-expect 0 '^unsteady: x-unsteady: ' ONLY=x-unsteady CI=true
+# A failure leaves its output and its seed, and a success leaves nothing.
+rm -r "$dir/failures"
+expect 1 "^failure: x-bad: logs and stacks: $dir/failures/x-bad" ONLY='x-good x-bad' TEST_SEED=7
+set -- "$dir"/failures/*
+[ $# -eq 1 ] || fail "left: $*"
+grep -q 'the reason' "$1/output" || fail 'the output is not kept'
+grep -qx 'make test ONLY=x-bad VARIANT=release TEST_SEED=7' "$1/again" || fail 'the seed is not kept'
+
+# REPEAT counts the seed up, and stops at the first failure.
+expect 0 '^2 passed, 0 failed$' ONLY=x-rare REPEAT=2
+expect 1 '^2 passed, 1 failed$' ONLY=x-rare REPEAT=9
+expect 1 'REPEAT=many: expected a whole number' ONLY=x-rare REPEAT=many
+
+# Only CI gives a second try, only after a missed time limit, and says so.
+expect 0 '^second try: x-late: no leader in 5 s$' ONLY=x-late CI=true LATE='no leader in 5 s'
+tried_once() {
+    rmdir "$dir/tried"
+    expect 1 '^failure: ' ONLY=x-late CI=true LATE=slow "$@"
+    ! grep -q 'once more' "$dir/out" || fail "$*: a second try"
+}
+tried_once CI=
+tried_once LATE=
+tried_once ONLY=x-punctual
+tried_once REPEAT=2
+tried_once THEN='echo ERROR: AddressSanitizer: heap-use-after-free'
+tried_once THEN='echo Segmentation fault'
+tried_once THEN='kill -KILL $$'
+tried_once THEN='sleep 600' TEST_TIMEOUT=2
+tried_once ONLY=x-two SAY='Synthesis: Tested: 2 | Passing: 0'
+
+# One queue has all variants. A sanitizer's suites wait for its build, while the others run.
+sed -E 's/^([^# ]+) +[^ ]+/\1 -/' tests/suites.txt >"$dir/queue.txt"
+cat >>"$dir/queue.txt" <<'END'
+x-all   test,check,asan,tsan  -  -  test -e $O/built-$VARIANT && touch $O/ran-$VARIANT
+x-more  check,more            -  -  true
+x-lint  check,background      -  -  test $(nice) = 19
+END
+cat >"$dir/tests/make" <<'END'
+#!/bin/sh
+until [ -e "$O/ran-release" ]; do sleep 0.1; done
+[ "$VARIANT" != "$BROKEN" ] && touch "$O/built-$VARIANT"
+END
+chmod +x "$dir/tests/make"
+touch "$dir/built-release"
+queued() {
+    expect "$@" SUITES="$dir/queue.txt" PATH="$dir/tests:$PATH" WHEN='test check asan tsan' \
+        SETTINGS_release=VARIANT=release SETTINGS_asan=VARIANT=asan SETTINGS_tsan=VARIANT=tsan
+}
+queued 0 '^6 passed, 0 failed$'
+queued 0 '^7 passed, 0 failed$' ALL=1
+queued 1 '^failure: build \(asan\): no suite has run under asan$' BROKEN=asan
+expect 2 'WHEN=chek: expected' WHEN=chek
+
+# The summary begins with the suite that took the most CPU time.
+seq -f 'x-cheap-%g - - - true' 10 >>"$SUITES"
+echo 'x-dear - - - seq 30000000 | cksum' >>"$SUITES"
+expect 0 '^the 10 most expensive:$' ONLY='x-cheap-* x-dear'
+grep -A 1 '^the 10' "$dir/out" | grep -q '^  x-dear ' || fail 'another suite comes first'
+
+# These never wait for ALL=1.
+WHEN='check asan' sh tests/setup/suites.sh commands >"$dir/out"
+for name in cluster replication disk fault cache linear purchase; do
+    grep -q "^$name asan " "$dir/out" || fail "$name does not run under ASan"
+done
+for name in accidents-1 accidents-2 accidents-3 released-members; do
+    grep -q "^$name release " "$dir/out" || fail "$name does not run"
+done
 
 # A suite asks for its own packages and programs alone.
 [ "$(ONLY=x-good sh tests/setup/suites.sh packages | xargs)" = 'lib curl' ] || fail 'other packages'

@@ -5,29 +5,39 @@
 # installed. The environment selects the rows:
 #   ONLY     names, or patterns with * and ?
 #   WHEN     without ONLY: words of the column "when"; the default is "test"
-#   ALL      if set, no suite waits for its commit
+#   ALL      if set, also the rows marked "more"
 #   TEST     if set, only criterion's programs
-#   VARIANT  for tsan, only the fuzzers that have threads
+#   VARIANT  the build that make has at hand. "programs" are those of this build; "commands" begin
+#            with a job that builds each other variant in WHEN
 set -eu
 cd "$(dirname "$0")/../.."
 
-commit=$(git rev-parse --short=7 HEAD 2>/dev/null || echo 0)
 fuzzers=$(basename -s .c tests/fuzz/fuzz_*.c | sed 's/^fuzz_//')
-[ "${VARIANT:-}" != tsan ] || fuzzers='client server'
 # The folders that rules.mk makes criterion programs of.
 folders=$(dirname tests/*/*.c tests/*/*/*.c | sort -u |
     grep -vE '^tests/(support|fuzz|bench|setup|examples|lessons)(/|$)' |
     sed 's|^tests/contract/|contract-|; s|.*/||')
 
-FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v turn=$((0x$commit % 2)) '
+FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-release}" '
     function fail(text) {
         print "tests/suites.txt: " text >"/dev/stderr"
         failed = 2
     }
-    function is_due(when,    i) {
+    function has(when, word) {
+        return index("," when ",", "," word ",")
+    }
+    function variant_of(word) {
+        return word ~ /san$/ ? word : built
+    }
+    # Of the fuzzers, only two have threads.
+    function is_due(name, when, variant,    i) {
+        if (variant == "tsan" && name ~ /^fuzz-/ && name !~ /^fuzz-(client|server)$/)
+            return 0
+        if (n_patterns)
+            return is_named(name)
         for (i in whens)
-            if (when ~ "(^|,)" whens[i] "(/" (ENVIRON["ALL"] != "" ? "[a-z0-9]*" : turn) ")?(,|$)")
-                return 1
+            if (has(when, whens[i]) && variant_of(whens[i]) == variant)
+                return !has(when, "more") || ENVIRON["ALL"] != ""
     }
     function is_named(name,    i, pattern, found) {
         for (i in patterns) {
@@ -45,27 +55,43 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v turn=$((0x$commit % 2)) 
             if (words[i] != "-" && !printed[words[i]]++)
                 print words[i]
     }
-    function suite(name, when, programs, packages, command,    is_criterion) {
+    function suite(name, when, programs, packages, command,    kind, mode, v) {
         if (known[name]++)
             fail("line " FNR ": there is a suite " name " already")
         names = names " " name
-        is_criterion = command ~ /^([A-Z_]+=[^ ]* )*\$O\/tests\//
-        if (!(n_patterns ? is_named(name) : is_due(when)) || (ENVIRON["TEST"] != "" && !is_criterion))
-            return
-        n_selected++
+        kind = command ~ /^([A-Z_]+=[^ ]* )*\$O\/tests\// ? "criterion" : "script"
+        mode = has(when, "retry") ? "retry" : has(when, "background") ? "background" : "once"
         if (match(command, /\$O\/(tests|bin)\/[a-z0-9_-]+/))
             programs = programs "," substr(command, RSTART + 3, RLENGTH - 3)
-        if (column == "commands")
-            print name, is_criterion ? "criterion" : "script", when ~ /retry/ ? "retry" : "once", command
-        else
-            print_new(column == "programs" ? programs : "lib," packages)
+        for (v = 1; v <= n_variants; v++) {
+            if (!is_due(name, when, variants[v]) || (ENVIRON["TEST"] != "" && kind != "criterion"))
+                continue
+            n_selected++
+            commands[v] = commands[v] name " " variants[v] " " kind " " mode " " command "\n"
+            if (column == "packages")
+                print_new("lib," packages)
+            if (column == "programs" && v == 1)
+                print_new(programs)
+        }
+    }
+    function print_commands(    v) {
+        for (v = 2; v <= n_variants; v++)
+            print "build", variants[v], "script background make -j$(nproc) WHEN=$VARIANT test-programs"
+        for (v = 1; v <= n_variants; v++)
+            printf "%s", commands[v]
     }
     BEGIN {
         n_patterns = split(ENVIRON["ONLY"], patterns)
-        split(ENVIRON["WHEN"] != "" ? ENVIRON["WHEN"] : "test", whens)
+        n_whens = n_patterns ? 0 : split(ENVIRON["WHEN"] != "" ? ENVIRON["WHEN"] : "test", whens)
+        variants[n_variants = 1] = built
+        for (w = 1; w <= n_whens; w++)
+            if (whens[w] !~ /^(test|check|asan|tsan)$/)
+                fail("WHEN=" whens[w] ": expected test, check, asan or tsan")
+            else if (variant_of(whens[w]) != built)
+                variants[++n_variants] = whens[w]
     }
     /^#/ || !NF { next }
-    NF < 5 || $2 !~ /^(-|((test|check|asan|tsan)(\/(0|1|all))?(,|$))+(retry)?)$/ {
+    NF < 5 || $2 !~ /^(-|((test|check|asan|tsan)(,|$))+(retry|background|more)?)$/ {
         fail("line " FNR ": expected name, when, programs, packages and command")
         next
     }
@@ -90,5 +116,7 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v turn=$((0x$commit % 2)) 
                 fail("no suite is called " patterns[p] "; there are:" names)
         if (!n_selected && !failed)
             fail("TEST= selects tests of a criterion program, and this suite is a script")
+        if (column == "commands" && !failed)
+            print_commands()
         exit failed
     }' "${SUITES:-tests/suites.txt}"

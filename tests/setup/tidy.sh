@@ -1,6 +1,8 @@
 #!/bin/sh
 # Run clang-tidy on some files; for xargs.
 #   sh tests/setup/tidy.sh FLAG... -- FILE...
+# The static analyzer takes most of the time. With DEPTH=some it reads only rpcrt/, and follows fewer
+# paths. The other checks always read every file.
 set -u
 failed=0
 flags=
@@ -9,9 +11,16 @@ while [ "$1" != -- ]; do
     shift
 done
 shift
+[ "${DEPTH:-}" != some ] || flags="$flags -Xclang -analyzer-config -Xclang max-nodes=50000"
 for file in "$@"; do
+    case ${DEPTH:-}:$file in
+    some:rpcrt/*) checks= ;;
+    some:*) checks='-clang-analyzer-*' ;;
+    *) checks= ;;
+    esac
+    echo "  TIDY  $file"
     # shellcheck disable=SC2086 # flags are words
-    if ! out=$(clang-tidy-14 --quiet "$file" -- $flags 2>&1); then
+    if ! out=$(clang-tidy-14 --quiet --checks="$checks" "$file" -- $flags 2>&1); then
         printf '%s\n' "$out" | grep -E ' (error|warning): ' ||
             printf '%s\n' "$out"
         failed=1
