@@ -27,6 +27,7 @@ say_logs() {
 finish() {
     last=$?
     trap '' HUP INT TERM
+    on_failure "$last" "$dir"
     for name in $three_daemons; do
         daemon_stop "$name" KILL
     done
@@ -35,7 +36,7 @@ finish() {
     *) say_logs || true ;; # the terminal may be gone
     esac
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

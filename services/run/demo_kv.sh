@@ -20,13 +20,14 @@ say_log() {
 finish() {
     last=$?
     trap '' HUP INT TERM
+    on_failure "$last" "$dir"
     daemon_stop kvd TERM
     case $last in
     0 | 130) ;;
     *) say_log || true ;; # the terminal may be gone
     esac
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

@@ -47,6 +47,7 @@ dir=$(mktemp -d)
 finish() {
     last=$?
     trap '' HUP INT TERM
+    on_failure "$last" "$dir"
     launcher_stop
     rm -rf "$dir"
     exit "$last"

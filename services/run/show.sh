@@ -117,7 +117,14 @@ daemon_start() {
     addresses=$(sed -n 's/.* listening on //p' "$name.out")
 }
 
-# Send a signal to a daemon, wait until it exits, and set $code to its exit code:
+# Unless EXIT_CODE means success or Ctrl-C, pass a folder to the program in $ON_FAILURE, with
+# which the tests save logs and stacks: on_failure EXIT_CODE FOLDER
+on_failure() {
+    [ "$1" -eq 0 ] || [ "$1" -eq 130 ] || "${ON_FAILURE:-:}" "$2" || true
+}
+
+# Send a signal to a daemon, wait until it exits, and set $code to its exit code. If the daemon
+# has crashed, set $crashed to 1, which the script then exits with:
 # daemon_stop NAME SIGNAL
 daemon_stop() {
     code=0
@@ -126,6 +133,12 @@ daemon_stop() {
         rm -f "$1.pid"
         kill "-$2" "$pid" 2>/dev/null || true
         { wait "$pid" || code=$?; } 2>/dev/null
+        case $code in 132 | 134 | 135 | 136 | 139) # ILL, ABRT, BUS, FPE, SEGV
+            echo "${0##*/}: $1 crashed with signal $((code - 128))" >&2
+            crashed=1
+            on_failure 1 "$PWD"
+            ;;
+        esac
         # "wait" doesn't cover a daemon that another shell has restarted.
         while [ -e "/proc/$pid/exe" ]; do
             sleep 0.05

@@ -4,6 +4,8 @@
 # With "all", also try a larger cluster and the mistakes that take long to show.
 # shellcheck disable=SC2016,SC2086 # the tool sets $SERVER; $servers are words
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):/usr/bin:$PATH
 all=${2-}
@@ -21,10 +23,11 @@ members_stop() {
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     members_stop
     [ "$last" -eq 0 ] || head -c 6000 "$dir/out" >&2
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 1' HUP INT TERM

@@ -3,6 +3,8 @@
 # are for something else.
 #   sh tests/contract/judge.sh PROGRAMS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,12 +15,13 @@ addresses= # of what daemon_start has started last
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     for name in absent silent crashing lying wordy far3 far80 other strict; do
         daemon_stop "$name" TERM
     done
     [ "$last" -eq 0 ] || head -c 3000 "$dir/out" "$dir/err" >&2
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 1' HUP INT TERM

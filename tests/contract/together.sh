@@ -3,6 +3,8 @@
 #   sh tests/contract/together.sh PROGRAMS
 # shellcheck disable=SC2086 # addresses are words
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,12 +15,13 @@ addresses= # of what daemon_start has started last
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     for name in stores a b replica primary m1 m2 m3; do
         daemon_stop "$name" KILL
     done
     [ "$last" -eq 0 ] || head -c 6000 "$dir/out" "$dir/err" >&2
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 1' HUP INT TERM

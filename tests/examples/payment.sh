@@ -3,6 +3,8 @@
 # and have a shop sell a pet by the first.
 #   sh tests/examples/payment.sh PROGRAMS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
@@ -13,11 +15,12 @@ addresses= # of what daemon_start has started last
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     for name in shop store hasty wrong right; do
         daemon_stop "$name" TERM
     done
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 1' HUP INT TERM

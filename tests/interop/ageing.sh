@@ -3,6 +3,8 @@
 # grow old, under steady calls; one takes few pings, beside a silent call.
 #   sh tests/interop/ageing.sh RPCCTL
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 clients=$here/clients
 BUILD=$(cd "${BUILD:-build}" && pwd)
@@ -14,6 +16,7 @@ work=$(mktemp -d)
 strict=
 finish() {
     last=$?
+    keep_evidence "$last" "$work"
     stop
     server=$strict
     stop

@@ -5,6 +5,8 @@
 #   sh tests/interop/buf.sh PROGRAMS
 # The folder PROGRAMS has the plugin and interop-server.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 cd "$(dirname "$0")/../.."
 PATH=$(cd "$1" && pwd):$PATH
 BUILD=$(cd "${BUILD:-build}" && pwd)
@@ -15,7 +17,7 @@ dir=$(mktemp -d)
 work=$dir
 # shellcheck source=tests/interop/start.sh
 . tests/interop/start.sh
-trap 'stop; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir"; stop; rm -rf "$dir"' EXIT
 # It keeps what it has read, and would ask a registry for what it lacks.
 export HOME="$dir" BUF_CACHE_DIR="$dir/cache"
 passed=0

@@ -4,6 +4,8 @@
 #   sh tests/interop/client.sh PROGRAM [node]
 # PROGRAM is the suite interop. Neither server has HalfDuplexCall.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 clients=$here/clients
 BUILD=$(cd "${BUILD:-build}" && pwd)
@@ -12,7 +14,7 @@ sh "$clients/setup.sh" "${2-}"
 # shellcheck source=tests/interop/start.sh
 . "$here/start.sh"
 work=$(mktemp -d)
-trap 'stop; rm -rf "$work"' EXIT
+trap 'keep_evidence $? "$work"; stop; rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
 # One test at a time: they share the server, where a call would wait behind another's thousand.
 export MATRIX=all CRITERION_JOBS=1

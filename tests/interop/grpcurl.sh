@@ -4,6 +4,8 @@
 #   sh tests/interop/grpcurl.sh PROGRAM
 # PROGRAM is interop-server.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 program=$(realpath "$1")
@@ -15,12 +17,13 @@ find_grpcurl || exit 0
 dir=$(mktemp -d)
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     cd "$dir"
     daemon_stop interop-server TERM
     [ ! -s interop-server.log ] || cat interop-server.log >&2
     cd /
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

@@ -4,6 +4,8 @@
 #   sh tests/interop/nginx.sh SERVER PROGRAM
 # SERVER is interop-server, PROGRAM the suite interop.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 export BUILD
@@ -18,13 +20,14 @@ nginx=$(PATH=$PATH:/usr/sbin command -v nginx) || {
 dir=$(mktemp -d)
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     cd "$dir"
     daemon_stop nginx QUIT
     daemon_stop interop-server TERM
     [ "$last" -eq 0 ] || cat ./*.log >&2
     cd /
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

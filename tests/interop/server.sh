@@ -4,6 +4,8 @@
 #   sh tests/interop/server.sh PROGRAM all      all checks, with and without TLS
 #   sh tests/interop/server.sh PROGRAM script   those by curl and python3-grpcio
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 export BUILD
@@ -13,12 +15,13 @@ program=$(realpath "$1")
 dir=$(mktemp -d)
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     cd "$dir"
     daemon_stop interop-server TERM
     [ ! -s interop-server.log ] || cat interop-server.log >&2
     cd /
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

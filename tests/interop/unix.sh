@@ -4,6 +4,8 @@
 #   sh tests/interop/unix.sh SERVER PROGRAM RPCCTL
 # SERVER is interop-server, PROGRAM the suite interop.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 clients=$here/clients
 BUILD=$(cd "${BUILD:-build}" && pwd)
@@ -17,7 +19,7 @@ sh "$clients/setup.sh"
 . "$here/start.sh"
 work=$(mktemp -d)
 proxy=
-trap '[ -z "$proxy" ] || kill "$proxy"; stop; rm -rf "$work"' EXIT
+trap 'keep_evidence $? "$work"; [ -z "$proxy" ] || kill "$proxy"; stop; rm -rf "$work"' EXIT
 trap 'exit 130' HUP INT TERM
 cd "$work"
 unset http_proxy https_proxy grpc_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY

@@ -111,6 +111,8 @@ outcome=
 finish() {
     code=${outcome:-$?}
     trap '' INT TERM
+    # Let the tests save logs and stacks.
+    [ "$code" -eq 0 ] || "${ON_FAILURE:-:}" "$folder"
     for server in $servers; do
         kill -9 "$server" 2>/dev/null
     done

@@ -1,6 +1,9 @@
 # A store and a payment server in a temporary folder, for repair.sh and the script that writes its
 # data. Source this with the programs in PATH; it changes to that folder.
 
+script=$(realpath "$0")
+# shellcheck source=tests/setup/evidence.sh
+. "${script%/tests/*}/tests/setup/evidence.sh"
 dir=$(mktemp -d)
 cd "$dir" || exit 1
 umask 077
@@ -10,9 +13,11 @@ paymentd_pid=
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     [ "$last" -eq 0 ] || tail -n 5 ./*.log >&2 || true
     for pid in $paymentd_pid $kvd_pid; do
         kill -KILL "$pid" 2>/dev/null || true
+        wait "$pid" 2>/dev/null || [ $? -eq 137 ] || { last=1 && echo "failed: server $pid crashed" >&2; }
     done
     wait
     rm -rf "$dir"
@@ -53,7 +58,7 @@ paymentd_start() {
 # paymentd_stop SIGNAL
 paymentd_stop() {
     kill "-$1" "$paymentd_pid"
-    wait "$paymentd_pid" 2>/dev/null || [ "$1" = KILL ]
+    wait "$paymentd_pid" 2>/dev/null || [ "$? $1" = '137 KILL' ]
     paymentd_pid=
 }
 

@@ -5,6 +5,8 @@
 # script, which write.sh made; without, it opens all. Stops at what fails and says
 # what it is; ends with 0 if nothing does.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 # Members of a cluster keep their ports: in a network of its own they are free.
 if [ -z "${RELEASED_NET:-}" ]; then
@@ -33,6 +35,7 @@ what=certificates
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     if [ "$last" -ne 0 ]; then
         echo "data: failed: $what; the last lines of the logs:" >&2
         tail -q -n 3 "$dir"/now/*.log >&2 || true
@@ -41,7 +44,7 @@ finish() {
         daemon_stop "$name" KILL
     done
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' INT TERM

@@ -7,6 +7,8 @@
 # --list prints SESSION, such a file or its lines with "$ " alone, with what it brings
 # today. Ends with 0 if nothing is gone.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
@@ -23,12 +25,13 @@ cd "$dir"
 umask 077
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     [ "$last" -eq "${failed:-0}" ] || tail -q -n 3 session.d/*.log ./*.log >&2 2>/dev/null || true
     for name in ./*.pid; do
         [ ! -e "$name" ] || daemon_stop "$(basename "$name" .pid)" KILL
     done
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' INT TERM

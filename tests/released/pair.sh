@@ -5,6 +5,8 @@
 #   sh tests/released/pair.sh PROGRAMS OLD_PROGRAMS
 # members.sh runs this for each release that it builds.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 now=$(cd "$1" && pwd)
 old=$(cd "$2" && pwd)
@@ -16,6 +18,7 @@ a=ipc://$dir/a.sock b=ipc://$dir/b.sock
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     : >stop
     for server in a b; do
         [ ! -e $server.pid ] || kill -KILL "$(cat $server.pid)" 2>/dev/null || true

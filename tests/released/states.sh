@@ -5,6 +5,8 @@
 # library then gets today's states. With --list, that library writes its own states, and the
 # script prints them as af71b57d/states has them: key, whether it has a lease, value.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 prefix=${2:+$(cd "$2" && pwd)}
@@ -18,7 +20,7 @@ dir=$(mktemp -d)
 cd "$dir"
 kvd --engine memory --no-auth --listen ipc://kv >address 2>kvd.log &
 kvd=$!
-trap 'kill "$kvd"; wait; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir"; kill "$kvd"; wait; rm -rf "$dir"' EXIT
 trap 'exit 130' INT TERM
 until [ -s address ]; do
     kill -0 "$kvd"

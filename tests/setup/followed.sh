@@ -3,11 +3,13 @@
 # nothing behind if the terminal is closed.
 #   sh tests/setup/followed.sh PROGRAMS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=tests/setup/terminal.sh
 . "$here/terminal.sh"
-trap 'kill $terminal 2>/dev/null || true; exec 3>&-; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir"; kill $terminal 2>/dev/null || true; exec 3>&-; rm -rf "$dir"' EXIT
 demo="sh '$here/../../services/run/demo_kv.sh' '$1'"
 
 terminal_open "PACE=0.5 $demo"

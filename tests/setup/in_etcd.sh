@@ -4,6 +4,8 @@
 # several servers do while the members of a cluster are killed in turn.
 #   sh tests/setup/in_etcd.sh TESTS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 tests=$(cd "$1" && pwd)
 KVD=$(realpath "${KVD:-$tests/../bin/kvd}") # seen from other folders, too
@@ -18,13 +20,14 @@ dir=$(mktemp -d -p /dev/shm 2>/dev/null || mktemp -d)
 
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     cd "$dir"
     for name in etcd-1 three/etcd-1 three/etcd-2 three/etcd-3; do
         daemon_stop "$name" KILL
     done
     cd /
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

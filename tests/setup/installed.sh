@@ -4,12 +4,15 @@
 #   sh tests/setup/installed.sh
 # Wants the release build to be there (`make all`); else it takes long.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 cd "$(dirname "$0")/../.."
 out=${BUILD:-build}/release
 dir=$(mktemp -d)
 kvd=
 finish() {
+    keep_evidence $? "$dir"
     [ -z "$kvd" ] || kill "$kvd" || true
     rm -rf "$dir"
 }

@@ -6,6 +6,8 @@
 #   sh tests/setup/operations.sh PREFIX
 # PREFIX is where `make install` put rpcrt.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 prefix=$(cd "$1" && pwd)
 top=$(cd "$(dirname "$0")/../.." && pwd)
@@ -15,6 +17,7 @@ dir=$(mktemp -d)
 net=127.$(($$ / 250 % 120 + 100)).$(($$ % 250))
 finish() {
     code=$?
+    keep_evidence "$code" "$dir"
     for file in "$dir"/pids/*; do
         [ ! -e "$file" ] || kill -KILL "$(cat "$file")" 2>/dev/null || true
     done

@@ -24,7 +24,8 @@ sh "$top/tests/setup/container.sh" "$build/tree-bare" "$build/deb" "$work"
 mkdir -p "$tree/srv/tests/setup" "$tree/srv/rpcrt/docs"
 cp "$build"/deb/*.deb "$tree/srv"
 cp "$top/README.md" "$tree/srv"
-cp "$top/tests/setup/readme.sh" "$top/tests/setup/near.sh" "$tree/srv/tests/setup"
+cp "$top/tests/setup/readme.sh" "$top/tests/setup/near.sh" "$top/tests/setup/evidence.sh" \
+    "$tree/srv/tests/setup"
 cp "$top/rpcrt/docs/files.awk" "$tree/srv/rpcrt/docs"
 
 inside() {

@@ -4,6 +4,8 @@
 # it again at the same port, on a desktop.
 #   LEVEL=local sh tests/setup/played.sh PROGRAMS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
 # shellcheck source=tests/setup/terminal.sh
@@ -11,7 +13,8 @@ here=$(cd "$(dirname "$0")" && pwd)
 run=$here/../../services/run
 mkdir "$dir/empty" "$dir/bin"
 browser=
-trap 'kill $terminal $browser 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir"
+    kill $terminal $browser 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
 
 # All is built already.
 make_run="env -u MAKEFLAGS -u MAKELEVEL make -C '$here/../..' run O='$(cd "$1/.." && pwd)' SUBMAKE=@:"

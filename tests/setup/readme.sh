@@ -8,6 +8,8 @@
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
 # installcheck`, and evolution.md, which is for tests/interop/evolution.sh.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 prefix=$(cd "$1" && pwd)
 libdir=$(cd "${LIBDIR:-$prefix/lib}" && pwd)
@@ -49,6 +51,7 @@ dir=$(mktemp -d)
 servers=
 finish() {
     code=$?
+    keep_evidence "$code" "$dir"
     # shellcheck disable=SC2086 # several words
     [ -z "$servers" ] || kill $servers 2>/dev/null || true
     rm -rf "$dir"

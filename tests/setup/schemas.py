@@ -19,6 +19,8 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
+import evidence
+
 GRPC_PROTO = Path('/usr/share/grpc-proto')
 PATIENCE_S = 120
 
@@ -129,6 +131,9 @@ class Project:
                 # On a busy machine, the signal may arrive before rpcrt_server_run() handles it.
                 if process.wait(PATIENCE_S) != -signal.SIGTERM:
                     expect(process.returncode, 0)
+            except Exception:
+                evidence.save()
+                raise
             finally:
                 process.kill()
 

@@ -4,6 +4,8 @@
 # The project's user isn't root, and has only conda-forge's compiler and libraries. BUILD has the
 # release build, whose rpcctl is a peer, and the sources of nng and llhttp.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 umask 022
 top=$(cd "$(dirname "$0")/../.." && pwd)
 built=$(cd "$1" && pwd)
@@ -32,7 +34,7 @@ command -v micromamba >/dev/null || leave_out 'there is no micromamba'
 # Another user may not be able to enter the checkout or TMPDIR, so copy everything to /tmp.
 dir=$(mktemp -d /tmp/rpcrt-subproject.XXXXXX)
 server=
-trap '[ -z "$server" ] || kill "$server" 2>/dev/null; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir"; [ -z "$server" ] || kill "$server" 2>/dev/null; rm -rf "$dir"' EXIT
 trap 'exit 1' INT TERM
 env=$dir/env
 sysroot=$env/x86_64-conda-linux-gnu/sysroot

@@ -4,6 +4,8 @@
 #   sh tests/setup/systemd.sh BIN
 # BIN is the folder of the programs.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/evidence.sh"
 
 bin=$(cd "$1" && pwd)
 units=$(cd "$(dirname "$0")/../../services/systemd" && pwd)
@@ -12,6 +14,7 @@ dir=$(mktemp -d)
 pid=
 finish() {
     code=$?
+    keep_evidence "$code" "$dir"
     [ -z "$pid" ] || kill "$pid" 2>/dev/null || true
     rm -rf "$dir"
     exit "$code"

@@ -20,6 +20,8 @@ import sys
 import termios
 import time
 
+import evidence
+
 # Without a line for so long something waits for an answer that nobody gives.
 STILL_S = 180
 PROMPT = re.compile(rb'\[(\d+)\] \$ ')  # with the exit code of the last command
@@ -175,6 +177,7 @@ def main():
         expect_nothing_left(terminal)
         print(terminal.output())
     except Failed as error:
+        evidence.save()
         print(terminal.screen() if terminal else '', flush=True)
         sys.exit(f'FAIL  on a terminal: {shlex.join(sys.argv[1:])}: {error}')
     finally:

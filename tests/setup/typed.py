@@ -20,6 +20,7 @@ import tempfile
 import time
 import urllib.request
 
+import evidence
 from terminal import PROMPT, Failed, Terminal, adopt_orphans, expect_nothing_left, fail_when_stopped, kill_all
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '../..'))
@@ -337,6 +338,7 @@ def main():
                 expect_own_files(typist)
                 print(f'{command:22} {time.monotonic() - started:4.0f} s', flush=True)
         except Failed as error:
+            evidence.save()
             print(typist.screen() if typist else '', flush=True)
             sys.exit(f'FAIL  {command}: {error}')
         finally:

@@ -4,6 +4,7 @@
 #define _GNU_SOURCE /* pipe2() */
 
 #include "support/daemon.h"
+#include "support/evidence.h"
 #include "support/program.h"
 
 #include <criterion/criterion.h>
@@ -19,13 +20,23 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+static int
+signal_and_wait(const struct daemon *daemon, int signal_number)
+{
+    int status = 0;
+
+    cr_assert_eq(kill(daemon->pid, signal_number), 0);
+    cr_assert_eq(waitpid(daemon->pid, &status, 0), daemon->pid);
+    evidence_check_exit(daemon->pid, status, signal_number);
+    return status;
+}
+
 bool
 daemon_start(struct daemon *daemon, const char *variable,
              const char *const *arguments, const struct daemon_options *options)
 {
     static const char mark[] = "listening on ";
-    const char *log =
-        options != NULL && options->log != NULL ? options->log : "/dev/null";
+    char log[PATH_MAX];
     char line[512] = "";
     const char *address = NULL;
     int out[2];
@@ -33,6 +44,7 @@ daemon_start(struct daemon *daemon, const char *variable,
     int err;
 
     cr_assert_eq(pipe2(out, O_CLOEXEC), 0);
+    evidence_choose_log(variable, options != NULL ? options->log : NULL, log);
     err = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     cr_assert_geq(err, 0, "%s", log);
     daemon->pid = program_start(
@@ -42,6 +54,7 @@ daemon_start(struct daemon *daemon, const char *variable,
             .file_size_max = options != NULL ? options->file_size_max : 0,
             .out = out[1],
             .err = err});
+    evidence_watch(daemon->pid, log);
     (void)close(err);
     (void)close(out[1]);
     file = fdopen(out[0], "r");
@@ -54,7 +67,7 @@ daemon_start(struct daemon *daemon, const char *variable,
         (void)snprintf(daemon->address, sizeof(daemon->address), "%.*s",
                        (int)strcspn(address, "\n"), address);
     } else {
-        (void)daemon_end(daemon, SIGKILL);
+        (void)signal_and_wait(daemon, SIGKILL);
     }
     (void)fclose(file);
     return address != NULL;
@@ -63,10 +76,11 @@ daemon_start(struct daemon *daemon, const char *variable,
 int
 daemon_end(struct daemon *daemon, int signal_number)
 {
-    int status = 0;
+    int status = signal_and_wait(daemon, signal_number);
 
-    cr_assert_eq(kill(daemon->pid, signal_number), 0);
-    cr_assert_eq(waitpid(daemon->pid, &status, 0), daemon->pid);
+    cr_expect(signal_number != SIGKILL || !WIFEXITED(status),
+              "the server at %s had already exited with %d", daemon->address,
+              WEXITSTATUS(status));
     return status;
 }
 

@@ -23,7 +23,7 @@ struct daemon {
 struct daemon_options {
     uint64_t
         file_size_max;  /* bytes a file may grow to; 0: as many as it likes */
-    const char *log;    /* file for its standard error; NULL: none */
+    const char *log;    /* file for its standard error; may be NULL */
     const char *folder; /* to run in; NULL: that of the test */
 };
 
@@ -34,7 +34,8 @@ bool daemon_start(struct daemon *daemon, const char *variable,
                   const char *const *arguments,
                   const struct daemon_options *options);
 
-/* Send a signal and wait for the end; returns what waitpid() tells. */
+/* Send a signal and wait for the end; returns what waitpid() tells. The test fails if the
+ * server has crashed, or if its log has a sanitizer's report. */
 int daemon_end(struct daemon *daemon, int signal_number);
 
 /* Read /metrics of a server on 127.0.0.1 with http://, up to the end of the page. */

@@ -4,8 +4,11 @@
 #include "support/group.h"
 
 #include "common/ids.h"
+#include "kv/v1/kv.client.h"
 #include "kv/v1/replication.client.h"
 #include "rpcproxy/proxy.h"
+#include "support/dial.h"
+#include "support/evidence.h"
 
 #include <criterion/criterion.h>
 #include <inttypes.h>
@@ -120,16 +123,49 @@ group_open(struct group *group, unsigned n_members, const char *acknowledge)
 }
 
 void
+group_expect_in_time(const char *what, int64_t took_ms, int64_t limit_ms)
+{
+    char message[200];
+
+    if (took_ms >= limit_ms) {
+        (void)snprintf(message, sizeof(message),
+                       "%s took %" PRId64 " ms; the limit is %" PRId64 " ms",
+                       what, took_ms, limit_ms);
+        evidence_report_late(message);
+    }
+}
+
+/* Read the latest state. Unlike a health check, that needs a Raft node that works. */
+static void
+expect_read(const struct group *group, unsigned member)
+{
+    Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
+    const Kv__V1__RangeReply *reply = NULL;
+
+    request.key = (ProtobufCBinaryData){1, (uint8_t[]){'k'}};
+    DIAL(call, group->members[member].client_address, NULL, AWAIT_MS);
+    cr_assert_eq(kv_range(call, &request, &reply), RPCRT_OK,
+                 "member %u answers no read: %s", member,
+                 rpcrt_call_message(call));
+}
+
+void
 group_close(struct group *group)
 {
     unsigned from;
     unsigned to;
 
+    for (to = 0; to < group->n_members && evidence_is_late(); to++) {
+        if (group->members[to].alive) {
+            expect_read(group, to);
+        }
+    }
     for (to = 0; to < group->n_members; to++) {
         if (group->members[to].alive) {
             group_end(group, to, SIGTERM);
         }
     }
+    evidence_confirm_health();
     for (from = 0; from < GROUP_PLACES; from++) {
         for (to = 0; to < GROUP_MEMBERS_MAX; to++) {
             proxy_stop(group->links[from][to]);
@@ -228,10 +264,9 @@ group_end(struct group *group, unsigned member, int signal_number)
     cr_assert(signal_number != SIGTERM ||
                   (WIFEXITED(status) && WEXITSTATUS(status) == 0),
               "member %u ended with status %d", member, status);
-    cr_assert(signal_number != SIGKILL ||
-                  (WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL),
-              "member %u had ended before, with status %d: see its log", member,
-              status);
+    cr_expect(signal_number != SIGKILL || !evidence_is_late(),
+              "killing member %u after a missed time limit could hide a hang",
+              member);
 }
 
 void

@@ -56,6 +56,10 @@ void group_open(struct group *group, unsigned n_members,
 /* End all that run by SIGTERM, each must end well; remove everything. */
 void group_close(struct group *group);
 
+/* Check a time limit that a busy machine can miss. A late test fails, but goes on. It gets a second
+ * try if nothing else fails, and if each member answers a read in group_close(). */
+void group_expect_in_time(const char *what, int64_t took_ms, int64_t limit_ms);
+
 /* -- members --------------------------------------------------------------- */
 
 /* Start a member, with the role that it had at first, if any; and end it. Only

@@ -16,6 +16,7 @@ export const PROGRAMS = process.env.PROGRAMS ?? "";
 export async function serve(program, args, pattern = /http:\/\/127\.0\.0\.1:[1-9]\d*(?=\D)/) {
   const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] }), ended = once(child, "close");
   let output = "";
+  child.stderr.on("data", (bytes) => process.stderr.write(bytes)); // keep its log in the suite's output
   /** @type {string} */
   const address = await new Promise((resolve, reject) => {
     for (const stream of [child.stdout, child.stderr]) {

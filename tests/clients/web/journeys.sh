@@ -5,6 +5,8 @@
 # and "cases" plays those of the cluster's page, in several shops at once. Everything
 # listens on free ports of 127.0.0.1, and is gone afterwards.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 # The same browser without a window needs half of the processor's time.
 CHROMIUM=$(command -v chromium-headless-shell || command -v chromium) || {
@@ -24,7 +26,7 @@ export PETSTORED_PAY_WITHIN_MS=1800000
 unset PORT
 export PETSTORED_HTTP_ORIGIN=https://shop.example # see proxy.js
 plays=
-trap 'kill $plays 2>/dev/null || true; wait || true; rm -rf "$dir"' EXIT
+trap 'keep_evidence $? "$dir" $(sed -n "s|^  \(.*\)/tips\$|\1|p" "$dir"/*); kill $plays 2>/dev/null || true; wait || true; rm -rf "$dir"' EXIT
 for n in $(seq "$shops"); do
     sh "$here/../../../services/run/play.sh" "$1" >"$dir/$n" 2>&1 &
     plays="$plays $!"

@@ -3,6 +3,8 @@
 #   sh tests/course/test/all.sh BUILT [handout|marks|market]...
 # BUILT has the programs of `make handout-programs`.
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../../setup/evidence.sh"
 
 top=$(cd "$(dirname "$0")/../../.." && pwd)
 here=$top/tests/course/test
@@ -12,7 +14,8 @@ shift
 PATH=/usr/bin:$PATH
 dir=$(mktemp -d)
 started=
-trap 'kill $started 2>/dev/null || true; wait; rm -rf --one-file-system "$dir"' EXIT
+trap 'keep_evidence $? "$dir"
+    kill $started 2>/dev/null || true; wait; rm -rf --one-file-system "$dir"' EXIT
 trap 'exit 130' HUP INT TERM
 cd "$dir"
 

@@ -3,6 +3,8 @@
 # them all.
 #   sh tests/interop/clients/prove.sh
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../../setup/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" node
 clients=$here
@@ -11,7 +13,7 @@ export BUILD
 # shellcheck source=tests/interop/start.sh
 . "$here/../start.sh"
 work=$(mktemp -d)
-trap 'stop; rm -rf "$work"' EXIT
+trap 'keep_evidence $? "$work"; stop; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
 failed=0
 

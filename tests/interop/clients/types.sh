@@ -15,7 +15,9 @@ for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../../rpcrt/man"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
-(cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py)
+(cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py \
+    evidence.py)
+(cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
 if [ "${1-}" = node ]; then
     sh "$here/setup.sh" node
     "$out/node_modules/.bin/tsc" -p "$out/node/tsconfig.json"

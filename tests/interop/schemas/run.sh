@@ -3,6 +3,8 @@
 # generated from it, a validator of replies, and clients for AI.
 #   sh tests/interop/schemas/run.sh PROGRAMS
 set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../../setup/evidence.sh"
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-$here/../../../build}" && pwd)
@@ -15,6 +17,7 @@ dir=$(mktemp -d)
 addresses= # of what daemon_start has started last
 finish() {
     last=$?
+    keep_evidence "$last" "$dir"
     cd "$dir"
     daemon_stop petstored TERM
     daemon_stop routed TERM
@@ -22,7 +25,7 @@ finish() {
     [ "$last" -eq 0 ] || cat ./*.log >&2
     cd /
     rm -rf "$dir"
-    exit "$last"
+    exit "${crashed:-$last}"
 }
 trap finish EXIT
 trap 'exit 130' HUP INT TERM

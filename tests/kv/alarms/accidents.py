@@ -16,14 +16,14 @@ import shutil
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from ground import Cluster, Ground, Program, certificate, fill, own_mounts, say, wait_for
+from ground import Cluster, Ground, Program, certificate, fail_if_late, fill, open_ground
+from ground import own_mounts, say, wait_for
 from sentences import AWAY, DEAD, NEW, REFUSED, SENTENCES, WARNED, WELL, Told
 
 Accident = Callable[[Ground], Iterator[Told]]
@@ -303,8 +303,7 @@ def moved_after_power_cut(ground: Ground) -> Iterator[Told]:
     cluster.await_listed(leader, "new.inside")
     yield Told(leader, "", {leader: WELL, "new": WELL, two: WELL})
     assert "refuse" not in cluster.members[leader].log() + new.log()
-    old.send(signal.SIGKILL)
-    old.end()
+    old.end(signal.SIGKILL)
     ground.running.remove(old)
 
 
@@ -887,22 +886,14 @@ def await_told(ground: Ground, told: Told) -> None:
 
 def happen(accident: Accident, programs: Path) -> None:
     started = time.monotonic()
-    with tempfile.TemporaryDirectory() as folder:
-        ground = Ground(Path(folder), programs)
-        try:
-            at = ""
-            for told in accident(ground):
-                await_told(ground, told)
-                at = told.at
-            servers = [program for program in ground.running if program.http]
-            wait_for(f"{at} takes changes", lambda: any(server.put() for server in servers))
-            await_told(ground, Told(at, "", {server.name: WELL for server in servers}))
-        except BaseException:
-            for program in ground.running:
-                say(f"-- {program.name}:\n{program.log()[-1500:]}")
-            raise
-        finally:
-            ground.close()
+    with open_ground(accident.__name__, programs) as ground:
+        at = ""
+        for told in accident(ground):
+            await_told(ground, told)
+            at = told.at
+        servers = [program for program in ground.running if program.http]
+        wait_for(f"{at} takes changes", lambda: any(server.put() for server in servers))
+        await_told(ground, Told(at, "", {server.name: WELL for server in servers}))
     say(f"{accident.__name__}: {time.monotonic() - started:.1f} s")
 
 
@@ -926,6 +917,7 @@ def main() -> None:
                 happen(accident, programs)
         for future in waiting:
             future.result()
+    fail_if_late()
 
 
 main()

@@ -12,12 +12,11 @@ import json
 import re
 import signal
 import sys
-import tempfile
 import urllib.parse
 from pathlib import Path
 
-from ground import Cluster, Ground, Program, certificate, fill, own_mounts, say
-from ground import wait_for
+from ground import Cluster, Ground, Program, certificate, fail_if_late, fill, open_ground
+from ground import own_mounts, say, wait_for
 
 SERVICES = Path(__file__).resolve().parents[3] / "services" / "prometheus"
 # Operations on a disk: a server has started by then.
@@ -227,13 +226,10 @@ def run(ground: Ground) -> None:
 
 def main() -> None:
     own_mounts()
-    with tempfile.TemporaryDirectory() as folder:
-        ground = Ground(Path(folder), Path(sys.argv[1]))
-        try:
-            rules_check(ground)
-            run(ground)
-        finally:
-            ground.close()
+    with open_ground("alerts", Path(sys.argv[1])) as ground:
+        rules_check(ground)
+        run(ground)
+    fail_if_late()
 
 
 main()

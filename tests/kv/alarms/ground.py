@@ -14,6 +14,8 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -23,19 +25,33 @@ from pathlib import Path
 from typing import Any
 
 PATIENCE_S = 60.0
+EVIDENCE = Path(__file__).resolve().parents[2] / "setup" / "evidence.py"
+REPORT = re.compile(r"(ERROR|WARNING): \w+Sanitizer.*|: runtime error: .*")
+CURRENT = threading.local()  # .ground is the thread's open Ground
+LATE: list[str] = []  # the missed time limits of grounds that had no other failure
 
 
 def say(text: str) -> None:
     print(text, flush=True)
 
 
-def wait_for(what: str, is_so: Callable[[], object], patience_s: float = PATIENCE_S) -> None:
-    """Look until it is so; the last look is at the end of the time."""
+def comes_true(is_so: Callable[[], object], patience_s: float) -> bool:
+    """Poll a condition. The last look is at the end of the time."""
     until = time.monotonic() + patience_s
     while not is_so():
         if time.monotonic() > until:
-            raise AssertionError(f"in vain for {patience_s:.0f} s: {what}")
+            return False
         time.sleep(0.05)
+    return True
+
+
+def wait_for(what: str, is_so: Callable[[], object], patience_s: float = PATIENCE_S) -> None:
+    """Wait for a condition. After the time limit, wait on to tell a late result from a wrong one."""
+    if not comes_true(is_so, patience_s):
+        CURRENT.ground.save_evidence()
+        if not comes_true(is_so, PATIENCE_S):
+            raise AssertionError(f"in vain for {patience_s + PATIENCE_S:.0f} s: {what}")
+        CURRENT.ground.late.append(f"more than {patience_s:.0f} s until {what}")
 
 
 def clock() -> dict[str, str]:
@@ -114,14 +130,33 @@ class Program:
 
         wait_for(f"{self.name} refuses a file", refuses)
 
+    def expect_alive(self) -> None:
+        code = self.process.poll() if self.process is not None else None
+        assert code is None, f"{self.name} crashed with {code}"
+
     def end(self, number: signal.Signals = signal.SIGTERM) -> None:
+        """End it, and fail if it has crashed or hangs."""
+        if self.process is None:
+            return
+        self.expect_alive()
+        if self.ground.late:  # SIGKILL could hide a hang
+            number = signal.SIGTERM
+        self.send(number)
+        self.send(signal.SIGCONT)
+        try:
+            code = self.process.wait(PATIENCE_S)
+        except subprocess.TimeoutExpired:
+            raise AssertionError(f"{self.name} doesn't end at {number.name}") from None
+        self.discard()
+        report = REPORT.search(self.log())
+        assert report is None, f"the log of {self.name} has {report.group()}"
+        assert code in (0, -number), f"{self.name} crashed with {code}"
+
+    def discard(self) -> None:
+        """Kill it without any check."""
         if self.process is not None:
-            if self.process.poll() is None:
-                self.process.send_signal(signal.SIGCONT)
-                self.process.send_signal(number)
-            self.process.wait()
-            assert self.process.stdout is not None
-            self.process.stdout.close()
+            with self.process:
+                self.process.kill()
             self.process = None
 
     def again(self) -> None:
@@ -210,7 +245,9 @@ class Finding:
 
 
 class Ground:
-    def __init__(self, folder: Path, programs: Path) -> None:
+    def __init__(self, name: str, folder: Path, programs: Path) -> None:
+        self.name = name
+        self.late: list[str] = []  # the time limits that wait_for() has missed
         self.folder = folder
         self.programs = programs.resolve()
         self.running: list[Program] = []
@@ -230,9 +267,22 @@ class Ground:
         program.start()
         return program
 
-    def close(self) -> None:
+    def save_evidence(self) -> None:
+        pids = [f"--pid={one.process.pid}" for one in self.running if one.process is not None]
+        subprocess.run([EVIDENCE, "--name", self.name, *pids, self.folder], check=False)
+
+    def end_all(self) -> None:
+        """End all programs. After a missed time limit, each kvd must first answer a read."""
+        for program in self.running:
+            program.expect_alive()
+            if self.late and program.process is not None and program.command[0] == "kvd":
+                assert comes_true(program.get, PATIENCE_S), f"{program.name} answers no read"
         for program in reversed(self.running):
             program.end(signal.SIGKILL)
+
+    def close(self) -> None:
+        for program in reversed(self.running):
+            program.discard()
         self.running.clear()
         self.ports.close()
         for folder in self.disks:
@@ -333,6 +383,33 @@ class Ground:
             raise AssertionError(f"doctor at {server}: {result.stdout}{result.stderr}") from None
         assert told["well"] == (result.returncode == 0) == (not told["findings"]), result.stdout
         return result.returncode, [Finding(one["what"], one["text"]) for one in told["findings"]]
+
+
+@contextlib.contextmanager
+def open_ground(name: str, programs: Path) -> Iterator[Ground]:
+    """Yield a Ground in a temporary folder. If the block fails, save logs and stacks."""
+    with tempfile.TemporaryDirectory() as folder:
+        CURRENT.ground = ground = Ground(name, Path(folder), programs)
+        try:
+            yield ground
+            ground.end_all()
+            LATE.extend(f"{name}: {limit}" for limit in ground.late)
+        except Exception:
+            ground.save_evidence()
+            for program in ground.running:
+                say(f"-- {program.name}:\n{program.log()[-1500:]}")
+            raise
+        finally:
+            ground.close()
+
+
+def fail_if_late() -> None:
+    """Fail for missed time limits, and ask for a second try. Call this after all other checks."""
+    if LATE:
+        line = "; ".join(LATE)
+        if folder := os.environ.get("TEST_EVIDENCE"):
+            Path(folder, "late").write_text(line + "\n")
+        sys.exit(f"FAIL  late: {line}")
 
 
 class Cluster:

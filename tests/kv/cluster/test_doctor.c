@@ -156,7 +156,9 @@ Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
     began_ms = common_monotonic_ms();
     await_finding(AT(&group, 0), "does not get on: it has been at entry");
     cr_expect_null(strstr(result.out, "m1.socket"), "%s", result.out);
-    cr_expect_lt(common_monotonic_ms() - began_ms, 20000); /* 10000 when calm */
+    /* It takes 10 s on an idle machine. */
+    group_expect_in_time("the finding", common_monotonic_ms() - began_ms,
+                         20000);
     while (health(AT(&group, 2), COMMON_READINESS) !=
            RPCRT_HEALTH_NOT_SERVING) {
         (void)poll(NULL, 0, LOOK_MS);

@@ -83,7 +83,7 @@ Test(leader, is_replaced_before_clients_notice_more_than_a_delay,
         cr_log_info("a delay of %d ms\n", (int)times_ms[i]);
     }
     qsort(times_ms, LOSSES, sizeof(*times_ms), times_compare);
-    cr_assert_lt(times_ms[LOSSES / 2], 5000);
+    group_expect_in_time("a failover", times_ms[LOSSES / 2], 5000);
     stores_expect_equal(&group);
 }
 
@@ -251,7 +251,7 @@ expect_unavailable(const struct group *group, unsigned member)
         attempt_end(&attempts[i]);
         cr_assert_eq(attempts[i].code, RPCRT_UNAVAILABLE, "%d",
                      (int)attempts[i].code);
-        cr_assert_lt(attempts[i].took_ms, GIVEN_UP_MS);
+        group_expect_in_time("giving up", attempts[i].took_ms, GIVEN_UP_MS);
     }
 }
 

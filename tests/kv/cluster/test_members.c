@@ -293,7 +293,7 @@ Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
     cr_expect_not_null(strstr(rpcrt_call_message(refused.reader.call),
                               "removed from its cluster"),
                        "%s", rpcrt_call_message(refused.reader.call));
-    cr_expect_lt(refused.longest_ms, 8000);
+    group_expect_in_time("the slowest call", refused.longest_ms, 8000);
     reader_close(&refused.reader);
     (void)snprintf(line, sizeof(line), "%016llx at ipc://m2.socket removed",
                    (unsigned long long)state.id);

@@ -5,7 +5,7 @@
  * PURCHASE_FAULTS   how many rounds (30); make soak: 200
  * PURCHASE_ACTORS   the same in a shop of actors (8)
  * PURCHASE_LEADERS  the same on a cluster, whose leader is killed in each (8)
- * PURCHASE_SEED     of what is left to chance; printed when a test fails
+ * PURCHASE_SEED     of what is left to chance (TEST_SEED); printed when a test fails
  */
 #include "common/ids.h"
 #include "tests/petstore/purchase/customers.h"
@@ -95,7 +95,7 @@ buy_under_faults(const char *engine, const char *model, unsigned n_faults)
                                        .n_purchases = 100,
                                        .rich = &rich,
                                        .poor = &poor};
-    unsigned seed = setting("PURCHASE_SEED", (unsigned)time(NULL));
+    unsigned seed = setting("PURCHASE_SEED", setting("TEST_SEED", 1));
     struct books books = {.n_pets = 0};
 
     (void)fprintf(stderr, "purchases: %u faults, PURCHASE_SEED=%u\n", n_faults,

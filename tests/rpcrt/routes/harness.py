@@ -39,6 +39,9 @@ def serve(*command: str, log: IO[str] | None = None) -> Iterator[int]:
             assert line.startswith("http://127.0.0.1:"), line
             wait_for_handler(server)
             yield int(line.rsplit(":", 1)[1])
+        except BaseException:
+            subprocess.run([TOP + "/tests/setup/evidence.py"], check=False)
+            raise
         finally:
             server.terminate()
     assert server.returncode == 0, f"the server ended with {server.returncode}"
