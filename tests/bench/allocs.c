@@ -69,17 +69,17 @@ malloc(size_t size)
 }
 
 OVERRIDE void *
-calloc(size_t n, size_t size)
+calloc(size_t nmemb, size_t size)
 {
     count_one();
-    return __libc_calloc(n, size);
+    return __libc_calloc(nmemb, size);
 }
 
 OVERRIDE void *
-realloc(void *block, size_t size)
+realloc(void *ptr, size_t size)
 {
     count_one();
-    return __libc_realloc(block, size);
+    return __libc_realloc(ptr, size);
 }
 
 OVERRIDE void *
@@ -90,7 +90,7 @@ aligned_alloc(size_t alignment, size_t size)
 }
 
 OVERRIDE int
-posix_memalign(void **ret_block, size_t alignment, size_t size)
+posix_memalign(void **memptr, size_t alignment, size_t size)
 {
     void *block;
 
@@ -99,6 +99,6 @@ posix_memalign(void **ret_block, size_t alignment, size_t size)
     if (block == NULL) {
         return ENOMEM;
     }
-    *ret_block = block;
+    *memptr = block;
     return 0;
 }

@@ -18,9 +18,15 @@ for file in "$@"; do
     some:*) checks='-clang-analyzer-*' ;;
     *) checks= ;;
     esac
+    # Users compile these files with the code of a page's schema, and assign literals to its fields.
+    case $file in
+    tests/examples/*) own="-isystem $SHOWN/docs -Wno-write-strings" ;;
+    tests/setup/greet.c) own="-isystem $SHOWN/readme -Wno-write-strings" ;;
+    *) own= ;;
+    esac
     echo "  TIDY  $file"
     # shellcheck disable=SC2086 # flags are words
-    if ! out=$(clang-tidy-14 --quiet --checks="$checks" "$file" -- $flags 2>&1); then
+    if ! out=$(clang-tidy-14 --quiet --checks="$checks" "$file" -- $flags $own 2>&1); then
         printf '%s\n' "$out" | grep -E ' (error|warning): ' ||
             printf '%s\n' "$out"
         failed=1

@@ -30,19 +30,18 @@ typedef void store_answered_fn(void *arg, unsigned slot, const char *error,
 /** Connect to members at these ports of 127.0.0.1. Each of `depth` slots makes
  * one call at a time; they are spread evenly over the members. */
 struct store *store_open(const unsigned *ports, unsigned n_ports,
-                         unsigned depth, store_answered_fn *answered,
-                         void *arg);
+                         unsigned depth, store_answered_fn *told, void *arg);
 
 /** No call may be in flight. */
 void store_close(struct store *store);
 
-/** Start a call, whose key has KEY_SIZE bytes. Key and value are not needed
- * after that. */
-void store_put(struct store *store, unsigned slot, const uint8_t *key,
+/** Start a call in slot `number`. The key has KEY_SIZE bytes. Key and value are
+ * not needed after that. */
+void store_put(struct store *store, unsigned number, const uint8_t *key,
                const char *value, size_t value_size);
 
 /** stale: what the member has will do. */
-void store_get(struct store *store, unsigned slot, const uint8_t *key,
+void store_get(struct store *store, unsigned number, const uint8_t *key,
                bool stale);
 
 /** Ask a member who it is and whom it takes for the leader; 0: nobody. False if

@@ -26,7 +26,7 @@ $(SHAPEGEN) &: $(SHAPESRC)/shapes.proto $(PLUGIN)
 	$(Q)$(PROTOC) -I$(SHAPESRC) -I$(PROTO) --plugin=protoc-gen-rpcrt=$(PLUGIN) \
 	    --rpcrt_out=$(SHAPESD)/c shapes.proto google/protobuf/descriptor.proto
 $(SHAPEOBJ) $(SHAPEUSERS): private PREPROCESS := -isystem $(SHAPESD)/c $(PREPROCESS) -Irpcrt -Itests
-$(SHAPEUSERS): $(SHAPEGEN)
+$(SHAPEUSERS) tidy: $(SHAPEGEN)
 $(SHAPEOBJ): $(O)/obj/shapes/%.o: $(SHAPESD)/c/%.c $(O)/flags
 	$(call COMPILE,-w)
 
