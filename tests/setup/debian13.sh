@@ -43,7 +43,7 @@ typed() {
     # Its /proc goes with the command, and so does what that has started.
     script -qec "unshare --mount --pid --fork --kill-child --mount-proc='$tree/proc' \
         chroot '$tree' /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=xterm \
-        LANG=C.UTF-8 GCC_COLORS= MATRIX=once PACE=0 CFLAGS='-O0 -g0' DPKG_DEB_COMPRESSOR_TYPE=none \
+        LANG=C.UTF-8 GCC_COLORS= WERROR=1 MATRIX=once PACE=0 CFLAGS='-O0 -g0' DPKG_DEB_COMPRESSOR_TYPE=none \
         sh -euc 'cd /srv/rpcrt; $1'" "$log" >/dev/null
 }
 typed 'make install-lib'

@@ -6,6 +6,10 @@
 # BUILD/deb/ has the packages; BUILD/tree-bare keeps a tree for the next time.
 set -eu
 
+if [ "$(id -u)" -ne 0 ]; then
+    echo 'packages: left out: installing them needs root'
+    exit 77
+fi
 top=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(cd "$1" && pwd)
 lintian --allow-root --fail-on error "$build"/deb/*.changes

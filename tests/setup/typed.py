@@ -23,6 +23,7 @@ import urllib.request
 from terminal import PROMPT, Failed, Terminal, adopt_orphans, expect_nothing_left, fail_when_stopped, kill_all
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '../..'))
+BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 CTRL_C = '\x03'
 MISSING = 'no-such-package'
 CLONE_NEWNS = 0x20000
@@ -78,6 +79,14 @@ def make_test(typist):
     typist.begin('make test')
     typist.wait(PROMPT, limit_s=1700)
     typist.end()
+
+
+def make_deb(typist):
+    """Keep the packages for packages.sh, which installs them."""
+    typist.run('make deb')
+    kept = os.path.join(BUILD, 'deb')
+    shutil.rmtree(kept, ignore_errors=True)
+    shutil.copytree(os.path.join(typist.place[0], 'build/deb'), kept, ignore=shutil.ignore_patterns('rpcrt'))
 
 
 def make_cluster(typist):
@@ -186,7 +195,7 @@ TRIED = {
     'make install-lib': plain('make install-lib PREFIX=$HOME/library'),
     'make install': plain('make install PREFIX=$HOME/rpcrt'),
     'make uninstall': plain('make uninstall PREFIX=$HOME/rpcrt'),
-    'make deb': plain('make deb'),
+    'make deb': make_deb,
     'make contract': make_contract,
     'make handout': make_handout,
     'make mark': make_mark,
@@ -277,7 +286,7 @@ def clone(folder):
         elif os.path.exists(copy):
             os.remove(copy)
     # The source of nng need not be downloaded again.
-    source = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'nng-src/download')
+    source = os.path.join(BUILD, 'nng-src/download')
     if os.path.exists(source):
         shutil.copytree(source, os.path.join(folder, 'build/nng-src/download'))
 
@@ -291,9 +300,11 @@ def reuse_objects(folder):
     built, copy = os.path.join(TOP, 'build'), os.path.join(folder, 'build')
     if os.environ.get('BUILD', 'build') != 'build':
         return  # the dependency files name another folder
-    parts = ['gen', 'host'] + [f'release/obj/{name}' for name in ('clients', 'codegen', 'gen', 'rpcrt', 'services')]
-    for part in parts:
+    for part in 'gen', 'host', *(f'release/obj/{name}' for name in ('clients', 'codegen', 'gen', 'rpcrt', 'services')):
         shutil.copytree(os.path.join(built, part), os.path.join(copy, part))
+    # The tests' objects are sure to be current only in CI, which has just built them.
+    if os.environ.get('CI') and os.path.isdir(tests := os.path.join(built, 'release/obj/tests')):
+        shutil.copytree(tests, os.path.join(copy, 'release/obj/tests'))
     for stamp in 'flags', 'llhttp-kind':
         shutil.copy(os.path.join(built, 'release', stamp), os.path.join(copy, 'release'))
     now = time.time_ns()
@@ -313,10 +324,18 @@ def open_terminal(home):
     environment = {'HOME': home, 'USER': user.pw_name, 'LOGNAME': user.pw_name, 'SHELL': '/bin/bash',
                    'PATH': '/usr/local/bin:/usr/bin:/bin', 'LANG': 'C.UTF-8',
                    # Save time with short pauses and larger packages.
-                   'PACE': '1', 'DPKG_DEB_COMPRESSOR_TYPE': 'none',
+                   'PACE': '1', 'DPKG_DEB_COMPRESSOR_LEVEL': '1',
                    # Don't crowd out the suites that run beside this one.
                    'TEST_JOBS': '2'}
     return Terminal(folder, user if os.getuid() == 0 else None, environment)
+
+
+def keep_evidence(home):
+    """Save the stacks of what still runs, and what failed suites have left in the clone."""
+    subprocess.run([sys.executable, '-B', os.path.join(TOP, 'tests/setup/evidence.py')], check=False)
+    failures = os.path.join(home, 'rpcrt/build/failures')
+    if 'TEST_EVIDENCE' in os.environ and os.path.isdir(failures):
+        shutil.copytree(failures, os.path.join(os.environ['TEST_EVIDENCE'], 'make-test'))
 
 
 def main():
@@ -338,6 +357,7 @@ def main():
                 print(f'{command:22} {time.monotonic() - started:4.0f} s', flush=True)
         except Failed as error:
             print(typist.screen() if typist else '', flush=True)
+            keep_evidence(home)
             sys.exit(f'FAIL  {command}: {error}')
         finally:
             kill_all()
