@@ -2,13 +2,11 @@
 # Test actorsim as students meet it in lesson 21: the solution passes, each planted mistake is found
 # in its own step and not before, a failure replays, and a program that misbehaves is told why.
 #   sh tests/lessons/actors.sh PROGRAMS
-# The mistakes of the last two steps cost most, so commits take turns with them, unless ALL=1.
 # shellcheck disable=SC2016 # scripts for other shells
 set -eu
 PATH=$(cd "$1" && pwd):/usr/bin:$PATH
 top=$(cd "$(dirname "$0")/../.." && pwd)
 solution=$top/tests/examples/actors.py
-turn=$((0x$(git -C "$top" rev-parse --short=7 HEAD 2>/dev/null || echo 0) % 2))
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 trap 'exit 130' HUP INT TERM
@@ -45,7 +43,6 @@ plant() {
 
 # found STEP FAULT NAME SED-SCRIPT: expect a scripted day of STEP to be the first that fails.
 found() {
-    case ${ALL:+all}$turn:$1 in 0:lose | 1:crash) return ;; esac
     plant "$3" "$4"
     says 1 "^FAULT $2" --step "$1" --run "$3.py" 0
     grep -m 1 ^wrong out | grep -q "(step $1, " || fail "$3.py isn't first found in step $1"

@@ -51,13 +51,6 @@ await() {
     done
 }
 
-# turn QUARTER WORD: print the word on one of four commits, or with ALL=1. That shares out what
-# costs most: the two bare trees, marking twice, wrong Rafts and `kv faults`.
-turn() {
-    commit=$(git -C "$top" rev-parse --short=7 HEAD 2>/dev/null || echo 0)
-    [ -z "${ALL:-}" ] && [ $((${TURN:-0x$commit} % 4)) -ne "$1" ] || echo "$2"
-}
-
 # Ask bwrap itself, so that a fault of ours is no reason to skip.
 has_sandbox() {
     as_user=

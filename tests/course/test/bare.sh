@@ -2,7 +2,6 @@
 # Follow the archive's Containerfile in a bare Debian, and use the archive there as a user who is
 # not root and can't write to it. Needs root and mmdebstrap.
 #   sh tests/course/test/bare.sh UNPACKED-ARCHIVE bookworm|trixie
-# To save time, the packages of the RUN line are only unpacked. With ALL=1 the line is run.
 set -eu
 
 tests=$(cd "$(dirname "$0")/../.." && pwd)
@@ -14,24 +13,9 @@ line() {
     sed -n "s/^$1 //p" "$recipe"
 }
 
-if [ -n "${ALL:-}" ]; then
-    sh "$tests/setup/tree.sh" "$tree" ca-certificates "$2"
-    chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
-        sh -c "$(line RUN)"
-else
-    proxy=$(apt-config dump | grep -i '^Acquire::[a-z]*::Proxy' || true)
-    essential=coreutils,dash,diffutils,findutils,grep,mawk,sed,util-linux
-    sh "$tests/setup/sources.sh" "$2" | grep " $2 " |
-        mmdebstrap --quiet --variant=extract ${proxy:+"--aptopt=$proxy"} \
-        --include="$essential,$(line RUN | sed 's/.*--no-install-recommends //; s/ /,/g')" "$2" "$tree" -
-    # What installing them would add.
-    mkdir -p "$tree/proc" "$tree/tmp"
-    chmod 1777 "$tree/tmp"
-    ln -s mawk "$tree/usr/bin/awk"
-    for folder in bin lib lib64; do
-        [ -e "$tree/$folder" ] || ln -s "usr/$folder" "$tree/$folder"
-    done
-fi
+sh "$tests/setup/tree.sh" "$tree" ca-certificates "$2"
+chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
+    sh -c "$(line RUN)"
 chmod 755 "$tree"
 place=$(line 'COPY \.')
 mkdir -p "$tree$place"

@@ -58,7 +58,7 @@ rpcrt-course/bin/rpcrt-contract petstore --list --level basic >out
 if [ "$(id -u)" -ne 0 ] || ! command -v mmdebstrap >/dev/null || ! unshare --mount --pid --fork true; then
     echo 'course: skipped the bare trees: they need root, mmdebstrap and namespaces'
 else
-    for release in $(turn 0 bookworm) $(turn 2 trixie); do
+    for release in bookworm trixie; do
         [ "$release" = bookworm ] || sh "$top/tests/setup/debian13.sh" || continue
         sh "$here/bare.sh" rpcrt-course "$release" >out 2>&1 || fail "the archive fails on $release"
         echo "course: the archive works on $release"

@@ -20,7 +20,6 @@ marks_of_samples() {
     has groups-marks/copies.txt 'green/raft.py +.rpcrt. tests/examples/raft.py'
 
     # From scratch, and not from the results that are kept.
-    [ -n "$(turn 1 yes)$(turn 3 yes)" ] || return 0
     mv groups-marks first
     sed -i '/^raft *restart/d' plan # it takes longest, and so do blue's JVMs
     mkdir again
@@ -160,8 +159,8 @@ has out 'no sandbox can be made here, so nothing was marked: bwrap: No permissio
 if has_sandbox; then
     marks_of_samples
     marks_of_actors
-    [ -z "$(turn 0 yes)" ] || marks_of_rafts
-    [ -z "$(turn 2 yes)" ] || marks_of_faults
+    marks_of_rafts
+    marks_of_faults
     marks_of_the_unruly
     marks_of_the_unstarted
     echo 'course: the groups have their marks'
