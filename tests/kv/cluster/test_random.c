@@ -161,7 +161,7 @@ run_all(unsigned n_members, unsigned seed)
     while (faults[n_faults].name != NULL) {
         n_faults++;
     }
-    seed = number_of("CLUSTER_SEED", seed);
+    seed = number_of("CLUSTER_SEED", seed + number_of("TEST_SEED", 1) - 1);
     while (left > 0) {
         unsigned n = left < FAULTS_MAX ? left : FAULTS_MAX;
 

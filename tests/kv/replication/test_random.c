@@ -207,7 +207,8 @@ run_all(const char *acknowledge, unsigned seed)
     unsigned n = number_of("REPLICATION_PROMOTIONS", 10);
     unsigned i;
 
-    srandom(number_of("REPLICATION_SEED", seed));
+    srandom(
+        number_of("REPLICATION_SEED", seed + number_of("TEST_SEED", 1) - 1));
     run_open(&run, acknowledge);
     for (i = 0; i < n; i++) {
         round_do(&run);
