@@ -75,9 +75,18 @@ struct rpcrt_http_options {
     /* In the replies of all routes, also print zeros and empty fields. */
     bool routes_emit_defaults;
     /* In the requests of all routes, ignore unknown query parameters and JSON
-     * members. By default, such a request gets status 400. */
+     * members. By default, such a request gets status 400. In the path and the
+     * query, a bad value of a known field gets 400 either way. */
     bool routes_ignore_unknown;
-    uint8_t reserved[2]; /* must be 0; for future members */
+    /* If a PATCH has no update mask, derive it from the members of its JSON
+     * body: {"owner": {"name": "Bob"}} gives the mask "owner.name". Without
+     * this, the log warns once per route of such a request. */
+    bool routes_derive_masks;
+    /* Also serve the routes that a .proto declares for client streams of
+     * google.api.HttpBody. The handler receives the request's body in
+     * pieces. */
+    bool routes_uploads;
+    uint8_t reserved[8]; /* must be 0; for future members */
 };
 
 /**
