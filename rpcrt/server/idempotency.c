@@ -28,6 +28,7 @@ struct cached_reply {
     const uint8_t *headers; /* NULL if there are no headers */
     uint32_t headers_size;
     uint16_t n_headers;
+    uint16_t http_status;
 };
 
 static size_t
@@ -43,7 +44,8 @@ static struct cached_reply
 cached_from_call(struct rpcrt_ctx *ctx)
 {
     struct cached_reply cached = {.code = ctx->result.code,
-                                  .origin = ctx->origin};
+                                  .origin = ctx->origin,
+                                  .http_status = ctx->http_status};
     uint8_t *headers = NULL;
 
     if (ctx->headers.n_entries > 0) {
@@ -136,6 +138,7 @@ cached_to_call(const struct cached_reply *cached, struct rpcrt_ctx *ctx,
     ctx->status_size = cached->status_size;
     ctx->result.code = cached->code;
     ctx->origin = cached->origin;
+    ctx->http_status = cached->http_status;
     return RPCRT_OK;
 }
 

@@ -356,7 +356,9 @@ struct rpcrt_method;
  * optional. */
 struct rpcrt__call_output {
     const struct rpcrt__metadata *headers; /* response headers, or NULL */
-    uint32_t window;         /* more bytes that the client's stream may send */
+    uint16_t http_status; /* with `headers`: a REST route's status, or 0 */
+    bool flushes_headers; /* with `headers`: don't wait for the first reply */
+    uint32_t window;      /* more bytes that the client's stream may send */
     struct rpcrt__data data; /* reply bytes; with `ends`, the call ends after
                                 them */
     /* The final status, valid if `data.ends` is set. Unless the server streams,

@@ -79,9 +79,8 @@ check_metadata(const struct http_fields *request)
     const char *name = NULL;
     int n = http_metadata_read(request, &metadata, &name);
 
-    if (n >= 0 &&
-        http_metadata_write(http_buffer_at(&metadata),
-                            http_buffer_size(&metadata), "", &answer)) {
+    if (n >= 0 && http_metadata_write(http_buffer_at(&metadata),
+                                      http_buffer_size(&metadata), &answer)) {
         if (answer.n != (size_t)n ||
             http_metadata_read(&answer, &again, &name) != n ||
             http_buffer_size(&again) != http_buffer_size(&metadata) ||

@@ -262,9 +262,10 @@ http_metadata_next(const uint8_t **metadata, size_t *size,
     return true;
 }
 
-static bool
-write_entry(const struct http_entry *entry, const char *prefix,
-            struct http_fields *fields)
+bool
+http_metadata_write_entry(const struct http_entry *entry, const char *prefix,
+                          http_keeps_fn *keeps, const void *arg,
+                          struct http_fields *fields)
 {
     bool binary =
         rpcrt__metadata_is_binary((const char *)entry->key, entry->key_size);
@@ -276,9 +277,10 @@ write_entry(const struct http_entry *entry, const char *prefix,
                                                                       : "") &&
         http_buffer_add(&name, entry->key, entry->key_size) &&
         http_buffer_add(&name, "", 1);
+    const char *key =
+        added ? (const char *)http_buffer_at(&name) + strlen(prefix) : NULL;
 
-    if (added &&
-        is_metadata((const char *)http_buffer_at(&name) + strlen(prefix))) {
+    if (added && keeps(arg, key, !is_metadata(key))) {
         added =
             (binary
                  ? http_add_base64(&value, entry->value, entry->value_size,
@@ -293,32 +295,24 @@ write_entry(const struct http_entry *entry, const char *prefix,
     return added;
 }
 
+static bool
+keeps_unreserved(const void *arg, const char *name, bool reserved)
+{
+    (void)arg;
+    (void)name;
+    return !reserved;
+}
+
 bool
-http_metadata_write(const uint8_t *metadata, size_t size, const char *prefix,
+http_metadata_write(const uint8_t *metadata, size_t size,
                     struct http_fields *fields)
 {
     struct http_entry entry;
     bool added = true;
 
     while (added && http_metadata_next(&metadata, &size, &entry)) {
-        added = write_entry(&entry, prefix, fields);
-    }
-    return added;
-}
-
-bool
-http_metadata_add(const struct rpcrt__metadata *metadata,
-                  struct http_fields *fields)
-{
-    bool added = true;
-
-    for (size_t i = 0; added && i < metadata->n_entries; i++) {
-        const struct rpcrt__metadata_entry *from = &metadata->entries[i];
-        const struct http_entry entry = {
-            (const uint8_t *)from->key, from->key_size,
-            (const uint8_t *)from->value, from->value_size};
-
-        added = write_entry(&entry, "", fields);
+        added = http_metadata_write_entry(&entry, "", keeps_unreserved, NULL,
+                                          fields);
     }
     return added;
 }

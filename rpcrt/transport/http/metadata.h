@@ -6,8 +6,6 @@
 
 #include "transport/http/fields.h"
 
-struct rpcrt__metadata;
-
 /* Trailers that an rpcrt server sends for rpcrt's channels. The first means
  * that the runtime, not the handler, ended the call. The second means that the
  * handler didn't run. */
@@ -47,14 +45,21 @@ struct http_entry {
 bool http_metadata_next(const uint8_t **metadata, size_t *size,
                         struct http_entry *ret_entry);
 
-/* Append a call's metadata to `fields` as headers, skipping reserved names.
- * Returns false if out of memory or `fields` is full. */
-RPCRT_MUST_CHECK bool http_metadata_add(const struct rpcrt__metadata *metadata,
-                                        struct http_fields *fields);
-/* Like http_metadata_add(), for metadata in the native frame format. Each name
- * gets `prefix` in front. */
+/* A filter that returns true to send the header `name`. `reserved` means that the
+ * name belongs to HTTP, an RPC protocol or the browser. */
+typedef bool http_keeps_fn(const void *arg, const char *name, bool reserved);
+
+/* Append an entry to `fields` as a header with `prefix` before its name, if
+ * `keeps` agrees. Returns false if out of memory or `fields` is full. */
+RPCRT_MUST_CHECK bool http_metadata_write_entry(const struct http_entry *entry,
+                                                const char *prefix,
+                                                http_keeps_fn *keeps,
+                                                const void *arg,
+                                                struct http_fields *fields);
+
+/* Append metadata in the native frame format to `fields`, skipping reserved
+ * names. Fails like http_metadata_write_entry(). */
 RPCRT_MUST_CHECK bool http_metadata_write(const uint8_t *metadata, size_t size,
-                                          const char *prefix,
                                           struct http_fields *fields);
 
 #endif

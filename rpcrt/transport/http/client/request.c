@@ -79,7 +79,7 @@ http_request_metadata(const struct rpcrt__call_open *open, const char *protocol,
 {
     return add_agent(open, protocol, fields) &&
            (strcmp(protocol, "grpc") != 0 || add_attempts(open, fields)) &&
-           http_metadata_write(open->metadata, open->metadata_size, "", fields);
+           http_metadata_write(open->metadata, open->metadata_size, fields);
 }
 
 /* -- gzip ------------------------------------------------------------------ */

@@ -701,9 +701,7 @@ bool
 http_exchange_take_output(struct http_exchange *exchange,
                           struct rpcrt__call_output *output)
 {
-    if (output->headers != NULL &&
-        (!http_metadata_add(output->headers, &exchange->head) ||
-         !http_respond_begin(exchange))) {
+    if (output->headers != NULL && !http_respond_headers(exchange, output)) {
         return false;
     }
     if (output->window > 0) {

@@ -66,6 +66,10 @@ struct http_exchange {
 
     /* The response. */
     unsigned status;
+    uint16_t chosen_status; /* from rpcrt_ctx_set_http_status(), or 0 */
+    bool has_headers;       /* `head` may have headers of the handler */
+    bool
+        flushed; /* a response without envelopes began before its first reply */
     struct http_fields head;
     struct http_fields trailers;
     struct http_buffer out;  /* response body waiting to be sent */
@@ -80,6 +84,7 @@ struct http_exchange {
     bool head_ready; /* the status and headers can be sent */
     bool aborts;     /* send `out`, then abort the response */
     bool in_type; /* still reading the content type that precedes a raw reply */
+    bool has_lines;  /* a line of JSON has been written */
     bool compresses; /* the handler requested compression */
     bool finished;   /* the end of the response is in `out` or `trailers` */
     uint64_t responded_ns; /* when http_exchange_responded() was called, or 0 */
@@ -165,10 +170,10 @@ bool http_exchange_end_call(struct http_exchange *exchange,
  * thread-local buffer. */
 const char *http_date(void);
 
-/* Start the response of gRPC, gRPC-Web or a Connect stream; the call's header
- * metadata must already be in `head`. Does nothing for other dialects, or if
- * the response has started. Returns false if the connection must close. */
-bool http_respond_begin(struct http_exchange *exchange);
+/* Take the call's headers and HTTP status, and start the response unless it has
+ * to wait for a reply. Returns false if the connection must close. */
+bool http_respond_headers(struct http_exchange *exchange,
+                          const struct rpcrt__call_output *output);
 
 /* Add a piece of a reply to the response. The first piece carries the whole
  * reply's size. If the server doesn't stream, `status` is already final.
@@ -192,6 +197,33 @@ bool http_respond_rejection(struct http_exchange *exchange,
  * close. */
 bool http_respond_plain(struct http_exchange *exchange, unsigned status,
                         const char *type, const void *body, size_t size);
+
+/* -- response_headers.c ---------------------------------------------------- */
+
+/* Add a handler's headers to `head`, or its trailers to `fields`, and log those
+ * that the response can't carry. Each returns false if out of memory. */
+RPCRT_MUST_CHECK bool http_headers_add(struct http_exchange *exchange,
+                                       const struct rpcrt__metadata *headers);
+RPCRT_MUST_CHECK bool http_trailers_add(const struct http_exchange *exchange,
+                                        const struct rpcrt__status *status,
+                                        struct http_fields *fields);
+
+/* Remove the handler's headers that would mislabel a reply or an error that the
+ * server has serialized as `type`. */
+void http_headers_for_message(struct http_exchange *exchange, const char *type);
+
+/* Add the headers that protect a raw reply. Its `type`, unless NULL, replaces the
+ * handler's header. Returns false if out of memory. */
+RPCRT_MUST_CHECK bool http_headers_for_raw(struct http_exchange *exchange,
+                                           const char *type);
+
+/* Return true if a response without envelopes can begin before its first reply,
+ * because its status and type are known. Logs why a route's can't. */
+bool http_headers_can_flush(const struct http_exchange *exchange);
+
+/* Keep shared caches from giving one user's reply, or error, to another. Returns
+ * false if out of memory. */
+RPCRT_MUST_CHECK bool http_headers_keep_private(struct http_exchange *exchange);
 
 /* -- pages: page.c --------------------------------------------------------- */
 
@@ -367,6 +399,11 @@ bool http_origin_is_same(const struct http_exchange *exchange);
 /* Return true if the request has an Origin header that the option `origins`
  * allows. */
 bool http_origin_is_allowed(const struct http_exchange *exchange);
+
+/* Return true if another site made the request, and any site may link to `method`:
+ * it has no side effects, and the option `origins` has "*". */
+bool http_origin_may_link(const struct http_exchange *exchange,
+                          const struct rpcrt_method *method);
 
 /* Return true if the request passes the CORS check. Returns false for a
  * forbidden origin and for a preflight request; http_origin_respond() handles

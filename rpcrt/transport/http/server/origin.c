@@ -255,6 +255,14 @@ http_origin_is_allowed(const struct http_exchange *exchange)
     return origin != NULL && is_named(exchange, origin);
 }
 
+bool
+http_origin_may_link(const struct http_exchange *exchange,
+                     const struct rpcrt_method *method)
+{
+    return (method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) != 0 &&
+           is_named(exchange, "*") && !http_origin_is_same(exchange);
+}
+
 /* Return true for a CORS preflight request. */
 static bool
 is_preflight(const struct http_exchange *exchange)
@@ -280,8 +288,14 @@ http_origin_add_headers(struct http_exchange *exchange)
 {
     const char *origin = http_fields_get(&exchange->request, "origin");
 
-    if (origin == NULL || exchange->conn->port->settings->n_origins == 0) {
+    if (exchange->conn->port->settings->n_origins == 0) {
         return true;
+    }
+    if (origin == NULL) {
+        /* A route's handler can make its reply cacheable. Keep a cache from
+         * giving it to a script, which needs the CORS headers. */
+        return exchange->parsed.route == 0 || !exchange->has_headers ||
+               http_fields_set(&exchange->head, "vary", "origin");
     }
     return http_fields_set(&exchange->head, "vary", "origin") &&
            (!is_named(exchange, origin) ||

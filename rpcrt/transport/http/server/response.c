@@ -65,12 +65,33 @@ should_compress(const struct http_exchange *exchange, size_t size)
              size >= exchange->conn->port->settings->options.gzip_size_min));
 }
 
+/* Return true if a single reply must stay as it is: a range counts the bytes that
+ * the handler sees, and its own encoding must be the only one. */
 static bool
-has_credentials(const struct http_exchange *exchange)
+forbids_compression(const struct http_exchange *exchange)
 {
-    return http_fields_get(&exchange->request, "authorization") != NULL ||
-           (exchange->conn->port->settings->options.pass_cookies &&
-            http_fields_get(&exchange->request, "cookie") != NULL);
+    return exchange->status == 206 ||
+           http_fields_get(&exchange->head, "content-encoding") != NULL;
+}
+
+/* Return true if the handler has chosen a status that has no body. */
+static bool
+omits_body(const struct http_exchange *exchange)
+{
+    unsigned status = exchange->chosen_status;
+
+    return status == 204 || status == 205 || status == 304;
+}
+
+/* Return the HTTP status for a call that has failed. */
+static unsigned
+failure_status(const struct http_exchange *exchange,
+               const struct rpcrt__status *status)
+{
+    return exchange->chosen_status >= 400 &&
+                   status->origin != RPCRT_ORIGIN_RUNTIME
+               ? exchange->chosen_status
+               : http_code_status((enum rpcrt_code)status->code);
 }
 
 /* Set the HTTP status, add the common headers, and mark the headers as ready to
@@ -82,10 +103,8 @@ begin_head(struct http_exchange *exchange, unsigned status, const char *type)
     exchange->status = status;
     exchange->compresses =
         http_fields_hide(&exchange->head, HTTP_COMPRESS_HEADER);
-    /* Keep shared caches from giving one user's reply, or error, to another. */
     if ((exchange->parsed.get || exchange->parsed.route != 0) &&
-        has_credentials(exchange) &&
-        !http_fields_set(&exchange->head, "cache-control", "private")) {
+        !http_headers_keep_private(exchange)) {
         return false;
     }
     return http_fields_set(&exchange->head, "date", http_date()) &&
@@ -103,16 +122,15 @@ set_length(struct http_exchange *exchange, size_t size)
                            http_digits(size, 0, scratch));
 }
 
-/* gRPC and Connect streams name their compression in the headers, before the
- * first message's size is known. */
-bool
-http_respond_begin(struct http_exchange *exchange)
+/* Start the response of gRPC, gRPC-Web or a Connect stream, unless it has
+ * started. Its headers name the compression before a message's size is known. */
+static bool
+begin_enveloped(struct http_exchange *exchange)
 {
     enum http_dialect dialect = exchange->parsed.dialect;
 
-    if (exchange->head_ready || dialect == DIALECT_CONNECT ||
-        dialect == DIALECT_HEALTH || dialect == DIALECT_PAGE ||
-        dialect == DIALECT_MCP) {
+    if (exchange->head_ready || dialect == DIALECT_HEALTH ||
+        dialect == DIALECT_PAGE || dialect == DIALECT_MCP) {
         return true;
     }
     if (!begin_head(exchange, 200, exchange->parsed.type)) {
@@ -125,6 +143,44 @@ http_respond_begin(struct http_exchange *exchange)
     }
     return http_fields_set(&exchange->head, accept_name(dialect), "gzip") &&
            exchange->conn->version->on_output(exchange);
+}
+
+/* Start a successful response without envelopes. `raw_type` is the content type
+ * that a raw reply names, or NULL. */
+static bool
+begin_success(struct http_exchange *exchange, const char *raw_type)
+{
+    const char *type = raw_type != NULL ? raw_type : exchange->parsed.type;
+
+    if ((exchange->parsed.route & RPCRT__JSON_RAW) == 0) {
+        http_headers_for_message(exchange, type);
+    } else if (!http_headers_for_raw(exchange, raw_type)) {
+        return false;
+    } else if (http_fields_get(&exchange->head, "content-type") != NULL) {
+        type = NULL;
+    }
+    /* Send no type without a body: after a 304, it would replace the cached one. */
+    return begin_head(
+        exchange, exchange->chosen_status != 0 ? exchange->chosen_status : 200,
+        omits_body(exchange) ? NULL : type);
+}
+
+bool
+http_respond_headers(struct http_exchange *exchange,
+                     const struct rpcrt__call_output *output)
+{
+    exchange->has_headers = true;
+    exchange->chosen_status = output->http_status;
+    if (!http_headers_add(exchange, output->headers)) {
+        return false;
+    }
+    if (exchange->parsed.dialect != DIALECT_CONNECT) {
+        return begin_enveloped(exchange);
+    }
+    exchange->flushed =
+        output->flushes_headers && http_headers_can_flush(exchange);
+    return !exchange->flushed || (begin_success(exchange, NULL) &&
+                                  exchange->conn->version->on_output(exchange));
 }
 
 /* -- messages -------------------------------------------------------------- */
@@ -217,16 +273,16 @@ enveloped_data(struct http_exchange *exchange, const struct rpcrt__data *data)
 /* Prepare the headers of a successful unary Connect or REST response, which
  * include the call's trailers, and choose whether to compress the body. */
 static bool
-begin_bare(struct http_exchange *exchange, size_t size,
+begin_bare(struct http_exchange *exchange, size_t size, const char *raw_type,
            const struct rpcrt__status *status)
 {
     exchange->message_left = size;
-    if (!http_metadata_write(status->metadata, status->metadata_size,
-                             "trailer-", &exchange->head) ||
-        !begin_head(exchange, 200, exchange->parsed.type)) {
+    if (!http_trailers_add(exchange, status, &exchange->head) ||
+        !begin_success(exchange, raw_type)) {
         return false;
     }
-    if (should_compress(exchange, size) && size > 0) {
+    if (should_compress(exchange, size) && size > 0 &&
+        !forbids_compression(exchange)) {
         return start_compressing(exchange) &&
                http_fields_set(&exchange->head, "content-encoding", "gzip") &&
                http_fields_set(&exchange->head, "vary", "accept-encoding");
@@ -237,14 +293,15 @@ begin_bare(struct http_exchange *exchange, size_t size,
 static bool
 put_bare(struct http_exchange *exchange, const struct rpcrt__data *data)
 {
-    exchange->message_left -= data->size;
     if (exchange->parsed.head) {
         return true;
     }
-    return exchange->compressing
-               ? http_gzip_compress(exchange->gzip, data->bytes, data->size,
-                                    exchange->message_left == 0, &exchange->out)
-               : http_buffer_add(&exchange->out, data->bytes, data->size);
+    if (!exchange->compressing) {
+        return http_buffer_add(&exchange->out, data->bytes, data->size);
+    }
+    exchange->message_left -= data->size;
+    return http_gzip_compress(exchange->gzip, data->bytes, data->size,
+                              exchange->message_left == 0, &exchange->out);
 }
 
 /* Append a piece of a reply that is sent as one line of JSON, either alone or
@@ -252,14 +309,14 @@ put_bare(struct http_exchange *exchange, const struct rpcrt__data *data)
 static bool
 put_line(struct http_exchange *exchange, const struct rpcrt__data *data)
 {
-    const char *separator = exchange->head_ready ? "," : "[";
+    const char *separator = exchange->has_lines ? "," : "[";
 
+    exchange->has_lines = true;
     if (data->starts) {
         exchange->message_left = data->message_size;
     }
     exchange->message_left -= data->size;
-    return (exchange->head_ready ||
-            begin_head(exchange, 200, exchange->parsed.type)) &&
+    return (exchange->head_ready || begin_success(exchange, NULL)) &&
            (!exchange->parsed.array || !data->starts ||
             http_add_text(&exchange->out, separator)) &&
            http_buffer_add(&exchange->out, data->bytes, data->size) &&
@@ -273,19 +330,13 @@ static bool
 begin_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
           size_t type_size, const struct rpcrt__status *status)
 {
-    const char *fallback = exchange->parsed.type;
-    bool ok;
+    const char *type =
+        type_size > 1 && !exchange->in_type ? (const char *)data->bytes : NULL;
 
-    if (type_size > 1 && !exchange->in_type) {
-        exchange->parsed.type = (const char *)data->bytes;
-    }
-    ok =
-        http_fields_set(&exchange->head, "x-content-type-options", "nosniff") &&
-        (exchange->parsed.lines
-             ? begin_head(exchange, 200, exchange->parsed.type)
-             : begin_bare(exchange, data->message_size - type_size, status));
-    exchange->parsed.type = fallback;
-    return ok;
+    return exchange->parsed.lines
+               ? begin_success(exchange, type)
+               : begin_bare(exchange, data->message_size - type_size, type,
+                            status);
 }
 
 /* Append a piece of a google.api.HttpBody reply, which arrives in the form that
@@ -311,9 +362,7 @@ put_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
         rest.bytes += n;
         rest.size -= n;
     }
-    return (exchange->parsed.lines
-                ? http_buffer_add(&exchange->out, rest.bytes, rest.size)
-                : put_bare(exchange, &rest)) &&
+    return put_bare(exchange, &rest) &&
            exchange->conn->version->on_output(exchange);
 }
 
@@ -322,6 +371,9 @@ http_respond_data(struct http_exchange *exchange,
                   const struct rpcrt__data *data,
                   const struct rpcrt__status *status)
 {
+    if (omits_body(exchange)) {
+        return true; /* end_connect() sends the headers */
+    }
     if ((exchange->parsed.route & RPCRT__JSON_RAW) != 0) {
         return put_raw(exchange, data, status);
     }
@@ -336,11 +388,11 @@ http_respond_data(struct http_exchange *exchange,
         return http_buffer_add(&exchange->held, data->bytes, data->size);
     }
     if (exchange->parsed.dialect != DIALECT_CONNECT) {
-        return http_respond_begin(exchange) && enveloped_data(exchange, data) &&
+        return begin_enveloped(exchange) && enveloped_data(exchange, data) &&
                exchange->conn->version->on_output(exchange);
     }
-    return (!data->starts ||
-            begin_bare(exchange, data->message_size, status)) &&
+    return (!data->starts || exchange->flushed ||
+            begin_bare(exchange, data->message_size, NULL, status)) &&
            put_bare(exchange, data) &&
            exchange->conn->version->on_output(exchange);
 }
@@ -398,8 +450,7 @@ add_status(const struct http_exchange *exchange,
                                 http_buffer_at(&text), http_buffer_size(&text));
     }
     http_buffer_free(&text);
-    return added && http_metadata_write(status->metadata, status->metadata_size,
-                                        "", fields);
+    return added && http_trailers_add(exchange, status, fields);
 }
 
 static bool
@@ -424,7 +475,7 @@ static bool
 end_web(struct http_exchange *exchange, const struct rpcrt__status *status)
 {
     struct http_buffer text = {.bytes = NULL};
-    bool added = http_respond_begin(exchange) &&
+    bool added = begin_enveloped(exchange) &&
                  add_status(exchange, status, &exchange->trailers);
 
     for (size_t i = 0; added && i < exchange->trailers.n; i++) {
@@ -536,9 +587,8 @@ end_connect_stream(struct http_exchange *exchange,
     struct http_buffer json = {.bytes = NULL};
     bool failed = status->code != RPCRT_OK;
     bool added =
-        http_respond_begin(exchange) &&
-        http_metadata_write(status->metadata, status->metadata_size, "",
-                            &exchange->trailers) &&
+        begin_enveloped(exchange) &&
+        http_trailers_add(exchange, status, &exchange->trailers) &&
         add_marks(exchange, status, &exchange->trailers) &&
         http_add_text(&json, failed ? "{\"error\":" : "{") &&
         (!failed || add_error(&json, exchange, status)) &&
@@ -569,6 +619,9 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
              unsigned http_status)
 {
     struct http_buffer json = {.bytes = NULL};
+    const char *type = (exchange->parsed.route & RPCRT__JSON_BINARY) != 0
+                           ? exchange->parsed.type
+                           : "application/json";
     bool added;
 
     if (exchange->head_ready) {
@@ -576,14 +629,10 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
          * way left to signal the failure. */
         return exchange->conn->version->reset(exchange, false);
     }
-    added = begin_head(exchange, http_status,
-                       (exchange->parsed.route & RPCRT__JSON_BINARY) != 0
-                           ? exchange->parsed.type
-                           : "application/json") &&
+    http_headers_for_message(exchange, type);
+    added = begin_head(exchange, http_status, type) &&
             add_challenge(exchange, http_status) &&
             add_marks(exchange, status, &exchange->head) &&
-            http_metadata_write(status->metadata, status->metadata_size,
-                                "trailer-", &exchange->head) &&
             (exchange->parsed.route != 0
                  ? http_rest_add_error(&json, exchange, status, http_status)
                  : add_error(&json, exchange, status));
@@ -594,9 +643,9 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
     return added && finish(exchange);
 }
 
-/* End a REST route's stream whose response has started. After an error, abort
- * the response, because some clients would treat the error as one more message
- * and report success. */
+/* End a REST route's response that began before the call's result was known. After
+ * an error, abort the response, because some clients would treat the error as
+ * one more message and report success. */
 static bool
 end_route_stream(struct http_exchange *exchange,
                  const struct rpcrt__status *status)
@@ -604,50 +653,66 @@ end_route_stream(struct http_exchange *exchange,
     struct http_buffer *out = &exchange->out;
     bool array = exchange->parsed.array;
 
-    if (status->code == RPCRT_OK) {
-        return (!array || http_add_text(out, "]\n")) && finish(exchange);
+    exchange->aborts = status->code != RPCRT_OK;
+    if (!exchange->parsed.lines || omits_body(exchange) ||
+        (exchange->parsed.route & RPCRT__JSON_RAW) != 0) {
+        return finish(exchange);
     }
-    exchange->aborts = true;
-    return ((exchange->parsed.route & RPCRT__JSON_RAW) != 0 ||
-            ((!array || http_add_text(out, ",")) &&
-             http_rest_add_error(
-                 out, exchange, status,
-                 http_code_status((enum rpcrt_code)status->code)) &&
-             http_add_text(out, "\n"))) &&
-           finish(exchange);
+    if (status->code == RPCRT_OK) {
+        return (!array ||
+                http_add_text(out, exchange->has_lines ? "]\n" : "[]\n")) &&
+               finish(exchange);
+    }
+    return (!array || http_add_text(out, exchange->has_lines ? "," : "[")) &&
+           http_rest_add_error(out, exchange, status,
+                               failure_status(exchange, status)) &&
+           http_add_text(out, "\n") && finish(exchange);
 }
 
-/* End a server stream that has no envelopes. A failure before the first message
- * becomes an ordinary error response. */
+/* End a stream of JSON lines that isn't a route's, and whose response has started. */
 static bool
 end_lines(struct http_exchange *exchange, const struct rpcrt__status *status)
 {
-    bool failed = status->code != RPCRT_OK;
-
-    if (!exchange->head_ready) {
-        return failed
-                   ? fail_connect(
-                         exchange, status,
-                         http_code_status((enum rpcrt_code)status->code))
-                   : http_respond_plain(exchange, 200, exchange->parsed.type,
-                                        "[]\n", exchange->parsed.array ? 3 : 0);
-    }
-    if (exchange->parsed.route != 0) {
-        return end_route_stream(exchange, status);
-    }
-    return (!failed || (http_add_text(&exchange->out, "{\"error\":") &&
-                        add_error(&exchange->out, exchange, status) &&
-                        http_add_text(&exchange->out, "}\n"))) &&
+    return (status->code == RPCRT_OK ||
+            (http_add_text(&exchange->out, "{\"error\":") &&
+             add_error(&exchange->out, exchange, status) &&
+             http_add_text(&exchange->out, "}\n"))) &&
            finish(exchange);
 }
 
+/* Send the whole response of a successful call that has no reply to send. */
+static bool
+end_empty(struct http_exchange *exchange)
+{
+    const char *body = exchange->parsed.array ? "[]\n" : "";
+
+    return begin_success(exchange, NULL) &&
+           (omits_body(exchange) || (set_length(exchange, strlen(body)) &&
+                                     http_add_text(&exchange->out, body))) &&
+           finish(exchange);
+}
+
+/* End a response that has no envelopes. */
 static bool
 end_connect(struct http_exchange *exchange, const struct rpcrt__status *status)
 {
-    return status->code == RPCRT_OK
-               ? finish(exchange)
-               : fail_connect(exchange, status,
-                              http_code_status((enum rpcrt_code)status->code));
+    bool failed = status->code != RPCRT_OK;
+
+    if (exchange->head_ready && !exchange->parsed.lines && !exchange->flushed) {
+        /* begin_bare() has sent the trailers. */
+        return failed ? exchange->conn->version->reset(exchange, false)
+                      : finish(exchange);
+    }
+    if (!http_trailers_add(exchange, status, &exchange->head)) {
+        return false;
+    }
+    if (!exchange->head_ready) {
+        return failed ? fail_connect(exchange, status,
+                                     failure_status(exchange, status))
+                      : end_empty(exchange);
+    }
+    return exchange->parsed.route != 0 ? end_route_stream(exchange, status)
+                                       : end_lines(exchange, status);
 }
 
 bool
@@ -674,8 +739,7 @@ http_respond_status(struct http_exchange *exchange,
     case DIALECT_PLAIN:
         break;
     }
-    return exchange->parsed.lines ? end_lines(exchange, status)
-                                  : end_connect(exchange, status);
+    return end_connect(exchange, status);
 }
 
 /* -- responses without a call ---------------------------------------------- */

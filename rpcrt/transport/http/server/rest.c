@@ -301,8 +301,9 @@ has_dot_segment(const struct url *url, size_t verb_size)
 }
 
 /* Reject a request from a site whose origin isn't allowed, unless the method
- * only reads, and both bodies are JSON. The CORS check misses links and images,
- * which send no Origin, and forms at http://HOST that post to https://HOST. */
+ * only reads, and either both bodies are JSON or all origins are allowed. The
+ * CORS check misses links and images, which send no Origin, and forms at
+ * http://HOST that post to https://HOST. */
 static bool
 check_site(const struct http_exchange *exchange,
            const struct rpcrt_method *method, struct http_rejection *why)
@@ -313,13 +314,15 @@ check_site(const struct http_exchange *exchange,
     if ((reads &&
          (parsed->route & (RPCRT__JSON_RAW | RPCRT__JSON_BINARY)) == 0 &&
          parsed->body_item == HTTP_ITEM_JSON) ||
-        http_origin_is_same(exchange) || http_origin_is_allowed(exchange)) {
+        http_origin_is_same(exchange) || http_origin_is_allowed(exchange) ||
+        http_origin_may_link(exchange, method)) {
         return true;
     }
     return reject(
         why, 403, RPCRT_PERMISSION_DENIED,
         reads
-            ? "another site can only get JSON, unless its origin is allowed"
+            ? "another site can only get JSON, unless its origin is allowed; "
+              "a link or an image needs the origin \"*\""
             : "another site may not call a method that may have side effects");
 }
 
