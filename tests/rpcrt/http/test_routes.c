@@ -13,9 +13,9 @@ static enum rpcrt_code
 put(void *self, struct rpcrt_ctx *ctx, const Shelf__V1__PutRequest *request,
     Shelf__V1__LookReply *reply)
 {
-    (void)self, (void)ctx;
+    (void)self;
     reply->thing = request->thing;
-    return RPCRT_OK;
+    return rpcrt_ctx_set_header(ctx, "cache-control", "no-cache", 8);
 }
 
 static const struct shelf_service shelf = {.put = put};
@@ -69,6 +69,7 @@ request(struct visitor *visitor)
 {
     visitor_say(visitor, "PUT /things/cup?kinds=GLASS HTTP/1.1\r\nHost: "
                          "test\r\nConnection: close\r\n"
+                         "Authorization: Bearer t\r\n"
                          "Content-Length: 18\r\n\r\n{\"counts\":{\"a\":1}}");
 }
 
