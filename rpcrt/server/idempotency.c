@@ -101,6 +101,28 @@ cached_copy(const struct cached_reply *cached, size_t size_max,
     return block;
 }
 
+/* Replace the headers that a retry's interceptors have set with the cached ones,
+ * unless they have been sent. Returns false if out of memory. */
+static bool
+restore_headers(const struct cached_reply *cached, struct rpcrt_ctx *ctx)
+{
+    struct rpcrt__error error;
+    enum rpcrt_code code = RPCRT_OK;
+
+    pthread_mutex_lock(&ctx->session->lock);
+    if (ctx->headers_state == RPCRT__HEADERS_OPEN) {
+        ctx->http_status = cached->http_status;
+        if (cached->headers != NULL) {
+            rpcrt__metadata_fini(&ctx->headers);
+            code = rpcrt__metadata_decode(&ctx->headers, cached->headers,
+                                          cached->headers_size,
+                                          cached->n_headers, &error);
+        }
+    }
+    pthread_mutex_unlock(&ctx->session->lock);
+    return code == RPCRT_OK;
+}
+
 /* Copy a cached result into a call that has no reply yet. Returns
  * RESOURCE_EXHAUSTED if the reply is too large for the client, or if out of
  * memory. */
@@ -126,10 +148,7 @@ cached_to_call(const struct cached_reply *cached, struct rpcrt_ctx *ctx,
     }
     if ((cached->reply != NULL && ctx->out == NULL) ||
         (cached->status != NULL && ctx->status == NULL) ||
-        (cached->headers != NULL &&
-         rpcrt__metadata_decode(&ctx->headers, cached->headers,
-                                cached->headers_size, cached->n_headers,
-                                ret_error) != RPCRT_OK)) {
+        !restore_headers(cached, ctx)) {
         ctx->status = NULL;
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "no memory for the answer");
@@ -138,7 +157,6 @@ cached_to_call(const struct cached_reply *cached, struct rpcrt_ctx *ctx,
     ctx->status_size = cached->status_size;
     ctx->result.code = cached->code;
     ctx->origin = cached->origin;
-    ctx->http_status = cached->http_status;
     return RPCRT_OK;
 }
 
