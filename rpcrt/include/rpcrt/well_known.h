@@ -47,7 +47,12 @@ rpcrt_any_unpack(struct rpcrt_builder *builder,
 
 /**
  * Check that each path of a mask is "*" or names a field, such as "author.name". A
- * path can't go into a list or a map. `mask` may be NULL.
+ * path can't go into a list. `mask` may be NULL.
+ *
+ * A path can name a map's key, and go on into its value: "labels.env", "pages.7.text".
+ * Put a key in backticks if it is empty or "*", or has a dot or a backtick, which is
+ * then doubled: "labels.`example.org`". In JSON and URLs, do that for capitals,
+ * underscores and commas too, because "labels.aB" there means "labels.a_b".
  *
  * Returns  OK; INVALID_ARGUMENT, and rpcrt_last_error() names the path.
  */
@@ -60,6 +65,10 @@ rpcrt_mask_check(const Google__Protobuf__FieldMask *mask,
  * field is replaced as a whole, and is cleared if `from` doesn't have it. "*" means all
  * fields. An empty or NULL mask means the top-level fields that `from` has. The copies
  * are in the builder's memory, and messages nested in `to` are changed in place.
+ *
+ * A path with a key changes only that entry, and removes it if the path ends there and
+ * `from` doesn't have it. But "labels.a_b" is wrong if `from` lacks that key and either
+ * message has the key "aB", which the client may have meant.
  *
  * A mask can name any field, so check `to` afterwards: "author.name" clears even a
  * required name if `from` has no author. If the builder fails, `to` may be half changed.

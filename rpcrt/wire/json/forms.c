@@ -123,15 +123,46 @@ rpcrt__json_base64_parse(struct rpcrt__json_slice text,
 
 /* -- FieldMask paths ------------------------------------------------------- */
 
+/* Return the size of the text in backticks at `at`, with both, or else 0. */
+static size_t
+quoted_size(const char *at, const char *end)
+{
+    const char *last =
+        *at == '`' ? memchr(at + 1, '`', (size_t)(end - at - 1)) : NULL;
+
+    return last != NULL ? (size_t)(last + 1 - at) : 0;
+}
+
+size_t
+rpcrt__json_path_find(struct rpcrt__json_slice text, char c)
+{
+    size_t i = 0;
+
+    while (i < text.size && text.data[i] != c) {
+        size_t quoted = quoted_size(text.data + i, text.data + text.size);
+
+        i += quoted > 0 ? quoted : 1;
+    }
+    return i;
+}
+
 bool
 rpcrt__json_path_print(const char *path, struct rpcrt__json_buffer *out)
 {
+    const char *end = path + strlen(path);
+
     if (*path == '\0') {
         return false;
     }
     for (; *path != '\0'; path++) {
+        size_t quoted = quoted_size(path, end);
         char c = *path;
 
+        if (quoted > 0) {
+            rpcrt__json_buffer_add(out, path, quoted);
+            path += quoted - 1;
+            continue;
+        }
         if (c >= 'A' && c <= 'Z') {
             return false;
         }
@@ -154,8 +185,14 @@ rpcrt__json_path_parse(struct rpcrt__json_slice text,
     size_t i;
 
     for (i = 0; i < text.size; i++) {
+        size_t quoted = quoted_size(text.data + i, text.data + text.size);
         char c = text.data[i];
 
+        if (quoted > 0) {
+            rpcrt__json_buffer_add(out, text.data + i, quoted);
+            i += quoted - 1;
+            continue;
+        }
         if (c == '_') {
             return false;
         }

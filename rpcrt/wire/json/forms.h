@@ -19,6 +19,27 @@
 bool rpcrt__json_integer_parse(struct rpcrt__json_slice text,
                                bool *ret_negative, uint64_t *ret_magnitude);
 
+/* The range of a Timestamp, in seconds since 1970: 0001-01-01T00:00:00Z to
+ * 9999-12-31T23:59:59Z. */
+#define RPCRT__TIMESTAMP_MIN (-INT64_C(62135596800))
+#define RPCRT__TIMESTAMP_MAX INT64_C(253402300799)
+#define RPCRT__DURATION_MAX INT64_C(315576000000)
+
+static inline bool
+rpcrt__json_is_timestamp(int64_t seconds, int32_t nanos)
+{
+    return seconds >= RPCRT__TIMESTAMP_MIN && seconds <= RPCRT__TIMESTAMP_MAX &&
+           nanos >= 0 && nanos <= 999999999;
+}
+
+static inline bool
+rpcrt__json_is_duration(int64_t seconds, int32_t nanos)
+{
+    return seconds >= -RPCRT__DURATION_MAX && seconds <= RPCRT__DURATION_MAX &&
+           nanos >= (seconds > 0 ? 0 : -999999999) &&
+           nanos <= (seconds < 0 ? 0 : 999999999);
+}
+
 /* Format a Timestamp such as "2026-01-31T09:30:00.500Z". Returns false if it is
  * outside the years 1 to 9999, or `nanos` is out of range. */
 bool rpcrt__json_timestamp_print(int64_t seconds, int32_t nanos,
@@ -47,6 +68,9 @@ void rpcrt__json_base64_print(const uint8_t *data, size_t size,
 bool rpcrt__json_base64_parse(struct rpcrt__json_slice text,
                               struct rpcrt__json_buffer *out);
 
+/* Return the offset of the first `c` in FieldMask paths, or their size. This
+ * function and the next two pass over a map's key in backticks. */
+size_t rpcrt__json_path_find(struct rpcrt__json_slice text, char c);
 /* Append a FieldMask path in its JSON form: foo_bar.baz becomes fooBar.baz.
  * Returns false if the path is empty, has a capital letter, or has an
  * underscore that no lower-case letter follows. */

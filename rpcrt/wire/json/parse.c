@@ -58,12 +58,13 @@ json_parse_field_mask(struct rpcrt__json_parse *parse)
         return false;
     }
     while (text.size > 0) {
-        const char *comma = memchr(text.data, ',', text.size);
-        struct rpcrt__json_slice path = {text.data, text.size};
+        const struct rpcrt__json_slice path = {
+            text.data, rpcrt__json_path_find(text, ',')};
+        bool has_comma = path.size < text.size;
         size_t mark = rpcrt__json_begin(1, &parse->out);
 
-        path.size = comma != NULL ? (size_t)(comma - text.data) : text.size;
-        if (parse->proto_masks && memchr(path.data, '_', path.size) != NULL) {
+        if (parse->proto_masks &&
+            rpcrt__json_path_find(path, '_') < path.size) {
             rpcrt__json_buffer_add(&parse->out, path.data, path.size);
         } else if (memchr(path.data, '\0', path.size) != NULL ||
                    !rpcrt__json_path_parse(path, &parse->out)) {
@@ -71,12 +72,12 @@ json_parse_field_mask(struct rpcrt__json_parse *parse)
                                             "not paths in lowerCamelCase");
         }
         rpcrt__json_finish(mark, &parse->out);
-        if (comma != NULL && path.size + 1 == text.size) {
+        if (has_comma && path.size + 1 == text.size) {
             return rpcrt__json_parse_reject(parse, at,
                                             "not paths in lowerCamelCase");
         }
-        text.data += path.size + (comma != NULL);
-        text.size -= path.size + (comma != NULL);
+        text.data += path.size + has_comma;
+        text.size -= path.size + has_comma;
     }
     return true;
 }

@@ -8,13 +8,7 @@
 
 #include <string.h>
 
-#define NANOS 1000000000
 #define DAY 86400
-/* The range of a Timestamp, in seconds since 1970: 0001-01-01T00:00:00Z to
- * 9999-12-31T23:59:59Z. */
-#define TIMESTAMP_MIN (-INT64_C(62135596800))
-#define TIMESTAMP_MAX INT64_C(253402300799)
-#define DURATION_MAX INT64_C(315576000000)
 
 /* -- digits and fractions -------------------------------------------------- */
 
@@ -159,13 +153,12 @@ rpcrt__json_timestamp_print(int64_t seconds, int32_t nanos,
     int month;
     int day;
 
-    if (seconds < TIMESTAMP_MIN || seconds > TIMESTAMP_MAX || nanos < 0 ||
-        nanos >= NANOS) {
+    if (!rpcrt__json_is_timestamp(seconds, nanos)) {
         return false;
     }
-    since = seconds - TIMESTAMP_MIN;
+    since = seconds - RPCRT__TIMESTAMP_MIN;
     second_of_day = (int)(since % DAY);
-    date_of(since / DAY + TIMESTAMP_MIN / DAY, &year, &month, &day);
+    date_of(since / DAY + RPCRT__TIMESTAMP_MIN / DAY, &year, &month, &day);
     at = rpcrt__decimal_write_padded(ret_text, (uint32_t)year, 4);
     at = print_part(at, '-', month);
     at = print_part(at, '-', day);
@@ -227,7 +220,7 @@ rpcrt__json_timestamp_parse(struct rpcrt__json_slice text, int64_t *ret_seconds,
     }
     sum = days_of(year, month, day) * DAY + hour * 3600 + minute * 60 + second -
           zone;
-    if (sum < TIMESTAMP_MIN || sum > TIMESTAMP_MAX) {
+    if (!rpcrt__json_is_timestamp(sum, 0)) {
         return false;
     }
     *ret_seconds = sum;
@@ -244,8 +237,7 @@ rpcrt__json_duration_print(int64_t seconds, int32_t nanos,
     bool negative = seconds < 0 || nanos < 0;
     char *at;
 
-    if (seconds < -DURATION_MAX || seconds > DURATION_MAX || nanos <= -NANOS ||
-        nanos >= NANOS || (negative && (seconds > 0 || nanos > 0))) {
+    if (!rpcrt__json_is_duration(seconds, nanos)) {
         return false;
     }
     *ret_text = '-';
@@ -266,7 +258,7 @@ rpcrt__json_duration_parse(struct rpcrt__json_slice text, int64_t *ret_seconds,
 
     if (n == 0 || n > 12 || !take_digits(&text, n, &seconds) ||
         !take_fraction(&text, &nanos) || !take(&text, 's') || text.size > 0 ||
-        seconds > DURATION_MAX) {
+        !rpcrt__json_is_duration(seconds, 0)) {
         return false;
     }
     *ret_seconds = negative ? -seconds : seconds;

@@ -25,6 +25,26 @@ rpcrt__builder_ok(const struct rpcrt_builder *builder)
     return builder != NULL && builder->code == RPCRT_OK;
 }
 
+/* Fail the builder because `function` got an unusable message. */
+static inline enum rpcrt_code
+rpcrt__builder_misuse(struct rpcrt_builder *builder, const char *function)
+{
+    rpcrt_builder_fail(builder, RPCRT_INTERNAL,
+                       "%s: a message is NULL, not initialized, of another "
+                       "type, or has CODE_SIZE",
+                       function);
+    return rpcrt_builder_check(builder);
+}
+
+/* Return true if the builder works, and the message has its fields' names. */
+static inline bool
+rpcrt__builder_can_use(const struct rpcrt_builder *builder,
+                       const ProtobufCMessage *message)
+{
+    return rpcrt__builder_ok(builder) && message != NULL &&
+           message->descriptor != NULL && message->descriptor->name != NULL;
+}
+
 /* Allocate memory in the builder's arena. Returns NULL if the builder has
  * already failed, or if out of memory, which fails the builder. */
 void *rpcrt__builder_alloc(struct rpcrt_builder *builder, size_t size);
