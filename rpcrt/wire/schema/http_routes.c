@@ -79,8 +79,11 @@ check_variable(const struct rpcrt__schema *schema,
         struct rpcrt__fields field =
             find_field(message, take_name(&path, &last));
 
-        if (field.at == NULL || rpcrt__schema_is_well_known(message)) {
+        if (field.at == NULL) {
             return "a variable names no field of the request";
+        }
+        if (!rpcrt__schema_has_url_fields(message)) {
+            return "a variable can't name a part of an Any, Struct or Value";
         }
         if (rpcrt__fields_number(field, FIELD_LABEL) == LABEL_REPEATED) {
             return "a variable can't name a repeated field or a map";

@@ -195,6 +195,19 @@ put_paths(struct rpcrt__schema_text *text,
 /* -- components ------------------------------------------------------------ */
 
 static void
+put_schema(struct rpcrt__schema_text *text,
+           const struct rpcrt__schema_item *item, bool for_patch)
+{
+    add(text, item->name);
+    add_text(text, for_patch ? RPCRT__SCHEMA_PARTIAL : "");
+    open_pending(text);
+    text->for_patch = for_patch;
+    rpcrt__schema_put_type(text, item);
+    text->for_patch = false;
+    rpcrt__schema_put_close(text, "}");
+}
+
+static void
 put_components(struct rpcrt__schema_text *text, bool has_routes)
 {
     const struct rpcrt__schema_item *item;
@@ -214,10 +227,10 @@ put_components(struct rpcrt__schema_text *text, bool has_routes)
          i++) {
         if (item->is_used && !rpcrt__schema_is_well_known(item) &&
             !rpcrt__is_map_entry(item->proto)) {
-            add(text, item->name);
-            open_pending(text);
-            rpcrt__schema_put_type(text, item);
-            rpcrt__schema_put_close(text, "}");
+            put_schema(text, item, false);
+            if (item->has_partial) {
+                put_schema(text, item, true);
+            }
         }
     }
     close_all(text, 2);
@@ -237,6 +250,7 @@ rpcrt__schema_openapi(struct rpcrt__schema *schema, const size_t *file,
     }
     rpcrt__json_buffer_init(&operations, schema->allocator);
     rpcrt__openapi_choose(schema, routes, n_routes, &operations);
+    rpcrt__openapi_mark_partial(schema, routes, n_routes);
     rpcrt__schema_text_init(&text, schema, false);
     rpcrt__json_put_open(&text.writer, "{");
     rpcrt__schema_put_text(&text, "openapi", "3.1.0");

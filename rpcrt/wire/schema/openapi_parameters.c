@@ -258,7 +258,7 @@ static void
 put_query_parameter(struct rpcrt__schema_text *text,
                     const struct member *member, bool is_map)
 {
-    bool is_required = true;
+    bool is_required = !text->for_patch;
 
     for (const struct member *m = member; m != NULL; m = m->outer) {
         is_required &= rpcrt__schema_is_required(m->proto);
@@ -344,7 +344,7 @@ rpcrt__openapi_put_parameters(struct rpcrt__schema_text *text,
         }
     }
     if (request != NULL && request->kind == RPCRT__SCHEMA_MESSAGE &&
-        !rpcrt__schema_is_well_known(request) &&
+        rpcrt__schema_has_url_fields(request) &&
         !rpcrt__slice_is(rule->body, "*")) {
         put_query(&(struct query){text, rule, 0}, NULL, request);
     }

@@ -122,6 +122,14 @@ bool rpcrt__openapi_has_route(const struct rpcrt__json_buffer *operations,
 void rpcrt__openapi_put_routes(struct rpcrt__schema_text *text,
                                struct rpcrt__json_buffer *operations);
 
+/* -- openapi_patch.c ------------------------------------------------------- */
+
+/* Set `has_partial` on each message that needs a second schema for the PATCH
+ * routes among `routes`. */
+void rpcrt__openapi_mark_partial(struct rpcrt__schema *schema,
+                                 const struct rpcrt__route *routes,
+                                 size_t n_routes);
+
 /* -- openapi_parameters.c --------------------------------------------------- */
 
 /* Append a rule's path to the pending text in OpenAPI's form, with one

@@ -287,7 +287,7 @@ put_request_body(struct rpcrt__schema_text *text,
         put_raw_content(text);
     } else {
         open_content(text, "application/json");
-        if (n_filled > 0) {
+        if (n_filled > 0 && !rpcrt__schema_is_well_known(body.message)) {
             rpcrt__schema_put_message(text, body.message, filled, n_filled);
         } else {
             put_body_schema(text, &body);
@@ -339,10 +339,12 @@ put_operation(struct rpcrt__schema_text *text,
     rpcrt__schema_put_object(text, http_methods[operation->http_method].member);
     rpcrt__openapi_put_heading(text, operation->service, route->method,
                                route->index, operation->number);
+    text->for_patch = rpcrt__slice_is(route->rule.method, "PATCH");
     rpcrt__openapi_put_parameters(text, route, path_rule);
     if (route->rule.body.size > 0) {
         put_request_body(text, route);
     }
+    text->for_patch = false;
     rpcrt__schema_put_object(text, "responses");
     put_reply(text, route);
     rpcrt__openapi_put_failures(text, true);

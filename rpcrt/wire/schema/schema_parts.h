@@ -18,7 +18,11 @@ enum rpcrt__schema_kind {
 
 struct rpcrt__schema_item {
     enum rpcrt__schema_kind kind;
-    bool is_used; /* the OpenAPI document must describe this item */
+    bool is_used;    /* the OpenAPI document must describe this item */
+    bool is_patched; /* the body of a PATCH can contain this message */
+    /* `is_patched` is set, and the message has a required field at some depth. So
+     * it gets a second schema, which requires nothing. */
+    bool has_partial;
     size_t file;
     size_t name_at; /* offset in `schema->text`, which may move until the schema
                        is indexed */
@@ -109,11 +113,16 @@ void rpcrt__schema_markdown(struct rpcrt__json_slice comment,
  * AI model. */
 #define RPCRT__SCHEMA_MODEL_DEPTH 8u
 
+/* What follows a message's name in the name of its schema for a PATCH. No .proto
+ * name has a hyphen. */
+#define RPCRT__SCHEMA_PARTIAL "-partial"
+
 struct rpcrt__schema_text {
     const struct rpcrt__schema *schema;
     /* The output is for an AI model: it has no references, formats or sensitive
      * fields, and uses the .proto's names. */
     bool for_model;
+    bool for_patch; /* the output is for a PATCH, which requires no field */
     const struct rpcrt__schema_item *open[RPCRT__SCHEMA_MODEL_DEPTH];
     unsigned n_open;
     struct rpcrt__json_writer writer;
@@ -163,6 +172,14 @@ bool rpcrt__schema_is_well_known(const struct rpcrt__schema_item *item);
 /* Return true if an item is a well-known type whose JSON form is a string, a
  * number, a boolean or null. */
 bool rpcrt__schema_is_scalar(const struct rpcrt__schema_item *item);
+
+/* Return true if a URL may name the fields of a message. */
+static inline bool
+rpcrt__schema_has_url_fields(const struct rpcrt__schema_item *message)
+{
+    return !rpcrt__schema_is_well_known(message) ||
+           rpcrt__schema_is_scalar(message);
+}
 
 /* Return true if a FieldDescriptorProto is marked as required, with rpcrt's
  * option or google.api.field_behavior. */

@@ -14,8 +14,9 @@
  * described inline, but only as "object". */
 #define MODEL_SIZE_MAX ((size_t)256 << 10)
 
-/* The field number of (google.api.field_behavior), and its value REQUIRED. */
-enum { OPTION_BEHAVIOR = 1052, BEHAVIOR_REQUIRED = 2 };
+/* The field number of (google.api.field_behavior), and some of its values. */
+enum { OPTION_BEHAVIOR = 1052 };
+enum { BEHAVIOR_REQUIRED = 2, BEHAVIOR_OUTPUT_ONLY, BEHAVIOR_INPUT_ONLY };
 
 static void
 add_text(struct rpcrt__schema_text *text, const char *string)
@@ -240,27 +241,32 @@ is_sensitive(const struct field *field)
     return rpcrt__fields_number(field->options, OPTION_SENSITIVE) != 0;
 }
 
-bool
-rpcrt__schema_is_required(struct rpcrt__fields field)
+static bool
+has_behavior(struct rpcrt__fields field, uint8_t behavior)
 {
     struct rpcrt__fields options = rpcrt__fields_last(field, FIELD_OPTIONS);
     struct rpcrt__wire_field option;
 
-    if (rpcrt__fields_number(options, OPTION_REQUIRED) != 0) {
-        return true;
-    }
     while (options.at < options.end && rpcrt__fields_next(&options, &option)) {
         if (option.number == OPTION_BEHAVIOR &&
             (option.type == RPCRT__WIRE_VARINT
-                 ? option.value == BEHAVIOR_REQUIRED
+                 ? option.value == behavior
                  : option.type == RPCRT__WIRE_BYTES &&
-                       memchr(option.bytes.at, BEHAVIOR_REQUIRED,
+                       memchr(option.bytes.at, behavior,
                               (size_t)(option.bytes.end - option.bytes.at)) !=
                            NULL)) {
             return true;
         }
     }
     return false;
+}
+
+bool
+rpcrt__schema_is_required(struct rpcrt__fields field)
+{
+    return rpcrt__fields_number(rpcrt__fields_last(field, FIELD_OPTIONS),
+                                OPTION_REQUIRED) != 0 ||
+           has_behavior(field, BEHAVIOR_REQUIRED);
 }
 
 /* Write the members that describe a single value of a field. */
@@ -411,6 +417,11 @@ put_field(struct rpcrt__schema_text *text,
     rpcrt__json_put_open(&text->writer, "{");
     rpcrt__schema_put_field_description(text, message, field, index);
     rpcrt__schema_put_values(text, field);
+    if (!text->for_model && has_behavior(field, BEHAVIOR_OUTPUT_ONLY)) {
+        put_literal(text, "readOnly", "true");
+    } else if (!text->for_model && has_behavior(field, BEHAVIOR_INPUT_ONLY)) {
+        put_literal(text, "writeOnly", "true");
+    }
     rpcrt__schema_put_close(text, "}");
 }
 
@@ -458,6 +469,10 @@ rpcrt__schema_put_reference(struct rpcrt__schema_text *text,
         path->size = 0;
         rpcrt__json_buffer_add(path, "#/components/schemas/", 21);
         rpcrt__json_buffer_add(path, item->name.data, item->name.size);
+        if (text->for_patch && item->has_partial) {
+            rpcrt__json_buffer_add(path, RPCRT__SCHEMA_PARTIAL,
+                                   sizeof RPCRT__SCHEMA_PARTIAL - 1);
+        }
         rpcrt__schema_put_member(text, "$ref");
         rpcrt__schema_put_string(
             text,
@@ -535,7 +550,9 @@ rpcrt__schema_put_message(struct rpcrt__schema_text *text,
     if (opened) {
         rpcrt__schema_put_close(text, "}");
     }
-    put_required(text, message->proto, omitted, n_omitted);
+    if (!text->for_patch) {
+        put_required(text, message->proto, omitted, n_omitted);
+    }
 }
 
 /* Return true if an enum value is 0 and its name ends in "_UNSPECIFIED". */
