@@ -1,14 +1,18 @@
 /*
  * REST routes: the option and its templates, and requests as the port passes them on.
  * A request is lines of items, an empty line, and the body. fuzz_http.c tries URLs.
+ * Each input is also tried as the body of a PATCH, and as the header "accept".
  */
 #include "core/arena.h"
 #include "http/shelf.rpc.h"
+#include "http/update.rpc.h"
 #include "transport/http/library.h"
+#include "transport/http/server/accept.h"
 #include "transport/http/server/rest_codec.h"
 #include "wire/schema/http_rule.h"
 #include "wire/schema/transcoder.h"
 
+#include <rpcrt/well_known.h>
 #include <stdlib.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -31,13 +35,12 @@ check_rule(struct rpcrt__rule *rule)
 static size_t
 write_request(char *out, const uint8_t *at, const uint8_t *end)
 {
-    size_t n = 0;
+    bool has_body = at < end && *at != 0 && strchr("jxrf", *at) != NULL;
+    size_t n = has_body ? 0 : 3;
 
+    memcpy(out, "j\0", 3);
     while (at < end && *at != '\n') {
-        out[n] = (char)(*at == 'p' || (n == 0 &&
-                                       (*at == 'j' || *at == 'x' || *at == 'r'))
-                            ? *at
-                            : 'q');
+        out[n] = (char)(*at == 'p' || n == 0 ? *at : 'q');
         n++;
         for (const char *stop = "=\n"; *stop != '\0'; stop++) {
             for (at += at < end; at < end && *at != (uint8_t)*stop; at++) {
@@ -54,10 +57,11 @@ write_request(char *out, const uint8_t *at, const uint8_t *end)
 }
 
 static void
-check_request(const uint8_t *data, size_t size)
+check_request(const uint8_t *data, size_t size,
+              const ProtobufCMessageDescriptor *type,
+              const struct rpcrt_file *file)
 {
-    static const struct rpcrt__host host = {.json = &rpcrt__json_steps};
-    char *text = malloc(size + 8);
+    char *text = malloc(size + 16);
     struct rpcrt__arena arena;
     struct rpcrt_json_options options = {.ignore_unknown = size % 2 == 1,
                                          .allocator = &arena.allocator};
@@ -67,12 +71,10 @@ check_request(const uint8_t *data, size_t size)
     if (text == NULL) {
         return;
     }
-    http_host = &host;
     rpcrt__arena_init(&arena, 1 << 16);
-    if (rpcrt__json_parse_with(
-            http_transcoder.parse, text, write_request(text, data, data + size),
-            &shelf__v1__put_request__descriptor, shelf_rpc.file, &options,
-            &message, &error) != RPCRT_OK &&
+    if (rpcrt__json_parse_with(http_transcoder.parse, text,
+                               write_request(text, data, data + size), type,
+                               file, &options, &message, &error) != RPCRT_OK &&
         error.text[0] == '\0') {
         abort();
     }
@@ -80,9 +82,72 @@ check_request(const uint8_t *data, size_t size)
     free(text);
 }
 
+/* Apply a request's mask to an empty message. With `is_derived`, that must
+ * reproduce the resource, unless a key is a number such as "1e3". */
+static void
+check_mask(const Update__Request *request, bool is_derived)
+{
+    Sample__Json__All to = SAMPLE__JSON__ALL__INIT;
+    struct rpcrt_builder *b = rpcrt_builder_new();
+    enum rpcrt_code code = rpcrt_mask_apply(b, request->update_mask,
+                                            &request->all->base, &to.base);
+
+    if (is_derived &&
+        (code == RPCRT_OK
+             ? !rpcrt_equal(&request->all->base, &to.base)
+             : strstr(rpcrt_last_error(), "has no field \"") != NULL)) {
+        abort();
+    }
+    rpcrt_builder_free(b);
+}
+
+static void
+check_patch(const uint8_t *data, size_t size)
+{
+    static const char items[] = "j*\0\0mupdate_mask\0all\0";
+    char *text = malloc(sizeof items + size);
+    struct rpcrt__arena arena;
+    struct rpcrt_json_options options = {.ignore_unknown = size % 2 == 1,
+                                         .allocator = &arena.allocator};
+    struct rpcrt_json_error error;
+    ProtobufCMessage *message, *sent;
+
+    if (text == NULL) {
+        return;
+    }
+    memcpy(text, items, sizeof items);
+    memcpy(text + sizeof items, data, size);
+    rpcrt__arena_init(&arena, 1 << 16);
+    if (rpcrt__json_parse_with(http_transcoder.parse, text, sizeof items + size,
+                               &update__request__descriptor, &http_update_proto,
+                               &options, &message, &error) == RPCRT_OK &&
+        ((Update__Request *)message)->all != NULL) {
+        options.ignore_unknown = false;
+        check_mask((Update__Request *)message,
+                   rpcrt_json_parse((const char *)data, size,
+                                    message->descriptor, &http_update_proto,
+                                    &options, &sent, &error) == RPCRT_OK &&
+                       ((Update__Request *)sent)->update_mask == NULL);
+    }
+    rpcrt__arena_fini(&arena);
+    free(text);
+}
+
+static void
+check_accept(const uint8_t *data, size_t size)
+{
+    struct http_fields request = {.n = 0};
+
+    if (http_fields_add(&request, "accept", 6, data, size)) {
+        (void)http_accept_prefers(&request, "application/x-protobuf", false);
+    }
+    http_fields_free(&request);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+    static const struct rpcrt__host host = {.json = &rpcrt__json_steps};
     struct rpcrt__rules rules =
         rpcrt__rules_of((struct rpcrt__fields){data, data + size});
     struct rpcrt__rule rule = {.method = {"GET", 3},
@@ -91,6 +156,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     do {
         check_rule(&rule);
     } while (rpcrt__rules_next(&rules, &rule));
-    check_request(data, size);
+    http_host = &host;
+    check_request(data, size, &shelf__v1__put_request__descriptor,
+                  shelf_rpc.file);
+    check_request(data, size, &update__request__descriptor, &http_update_proto);
+    check_patch(data, size);
+    check_accept(data, size);
     return 0;
 }

@@ -122,6 +122,23 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
 
 /* -- REST routes ----------------------------------------------------------- */
 
+/*
+ * URLs: a bool is true, false, 1 or 0, and a number may have leading zeros. A
+ * Timestamp, Duration, FieldMask or wrapper takes its JSON form or its fields,
+ * as in "ts.seconds=5". "plain=" sets a message that has no fields.
+ *
+ * A route without a body answers 400 if a JSON, protobuf or URL-encoded body
+ * gives a field another value than the handler would see. It ignores any other
+ * body, and what exceeds message_size_max, which the log says once.
+ *
+ * With routes_derive_masks, the mask is the request's FieldMask update_mask, or
+ * its only one besides read_mask. Its paths start from the body's field, or for
+ * the body "*" from the only field of the reply's type. They go into messages
+ * and maps, and end at any other value, such as null, {}, a list or a Struct.
+ * Members that routes_ignore_unknown ignores get no path, and the body {} leaves
+ * the mask empty. A protobuf body gets no mask, only the warning.
+ */
+
 struct rpcrt_method;
 
 /**

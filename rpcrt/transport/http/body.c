@@ -66,6 +66,37 @@ buffer_bytes(struct http_body *body, bool compressed, const uint8_t *bytes,
                                   "no memory for a request");
 }
 
+void
+http_body_truncate(struct http_body *body, size_t reserved)
+{
+    body->truncates = true;
+    body->size_max -= reserved < body->size_max ? reserved : body->size_max;
+}
+
+/* Append like buffer_bytes(), but fail only if out of memory. */
+static enum rpcrt_code
+buffer_truncated(struct http_body *body, const uint8_t *bytes, size_t size,
+                 struct rpcrt__error *ret_error)
+{
+    size_t room = body->size_max - http_buffer_size(&body->whole);
+    enum rpcrt_code code;
+
+    if (room == 0) {
+        return RPCRT_OK;
+    }
+    code =
+        buffer_bytes(body, body->compressed, bytes,
+                     body->compressed || size < room ? size : room, ret_error);
+    if (http_buffer_size(&body->whole) > body->size_max) {
+        body->whole.to = body->whole.from + body->size_max;
+    } else if (code == RPCRT_INVALID_ARGUMENT) {
+        body->size_max = http_buffer_size(&body->whole);
+    } else {
+        return code;
+    }
+    return RPCRT_OK;
+}
+
 static void
 deliver_whole(struct http_body *body, struct http_piece *piece)
 {
@@ -109,7 +140,9 @@ read_bare(struct http_body *body, const uint8_t *bytes, size_t size,
           struct rpcrt__error *ret_error)
 {
     if (!body->passthrough) {
-        return buffer_bytes(body, body->compressed, bytes, size, ret_error);
+        return body->truncates ? buffer_truncated(body, bytes, size, ret_error)
+                               : buffer_bytes(body, body->compressed, bytes,
+                                              size, ret_error);
     }
     if (size > body->left) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
@@ -226,7 +259,8 @@ http_body_end(struct http_body *body, bool *ret_found,
         }
         return RPCRT_OK;
     }
-    if (body->gzip != NULL && !http_gzip_ended(body->gzip)) {
+    if (body->gzip != NULL && !body->truncates &&
+        !http_gzip_ended(body->gzip)) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "a truncated compressed body");
     }

@@ -66,6 +66,7 @@ struct http_body {
     bool enveloped;
     bool compressed; /* the bare body is gzip, or enveloped messages may be */
     size_t size_max; /* size limit for a buffered message */
+    bool truncates;  /* see http_body_truncate() */
     /* The state of the current message. */
     uint8_t head[HTTP_ENVELOPE_SIZE];
     unsigned n_head;
@@ -97,6 +98,10 @@ void http_body_fini(struct http_body *body);
 /* Return true if an enveloped body is between two messages, that is, if the
  * next envelope isn't complete yet. */
 bool http_body_at_boundary(const struct http_body *body);
+
+/* Make a bare body of unknown size end early instead of failing: at invalid gzip
+ * data, or `reserved` bytes before its size limit. */
+void http_body_truncate(struct http_body *body, size_t reserved);
 
 /* Return the number of bytes buffered for an incomplete message. */
 static inline size_t

@@ -223,6 +223,30 @@ http_metadata_read(const struct http_fields *fields, struct http_buffer *out,
 }
 
 int
+http_metadata_read_route(const struct http_fields *fields,
+                         struct http_buffer *out)
+{
+    int n = 0;
+
+    for (size_t i = 0; i < fields->n; i++) {
+        const char *name = http_field_name(fields, i);
+
+        if ((strncmp(name, "if-", 3) != 0 &&
+             strcmp(name, "accept-language") != 0) ||
+            !rpcrt__metadata_is_valid_key(name, fields->list[i].name_size) ||
+            rpcrt__metadata_is_binary(name, fields->list[i].name_size) ||
+            is_repeated_key(fields, i)) {
+            continue;
+        }
+        if (!add_entry(fields, i, false, out)) {
+            return -1;
+        }
+        n++;
+    }
+    return n;
+}
+
+int
 http_metadata_read_cookies(const struct http_fields *fields,
                            struct http_buffer *out)
 {

@@ -35,6 +35,12 @@ int http_metadata_read(const struct http_fields *fields,
 int http_metadata_read_cookies(const struct http_fields *fields,
                                struct http_buffer *out);
 
+/* Append the headers that are metadata only on a REST route: the conditions, such
+ * as if-match, and accept-language. Returns the number of entries added, or -1
+ * if out of memory. */
+int http_metadata_read_route(const struct http_fields *fields,
+                             struct http_buffer *out);
+
 /* One entry of metadata in the native frame format. */
 struct http_entry {
     const uint8_t *key;

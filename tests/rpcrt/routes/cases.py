@@ -81,7 +81,7 @@ CASES: list[Case] = [
     ("GET /v1/pets/7?colour=red&age=1", {}, None, 400, "oneof"),
     ("GET /v1/pets/7?password=x", {}, None, 400, "sensitive"),
     ("GET /v1/pets/7?like=x", {}, None, 400, "like"),
-    ("GET /v1/pets/7?since.seconds=1", {}, None, 400, "unknown field"),
+    ("GET /v1/pets/7?since.hours=1", {}, None, 400, "unknown field"),
     ("GET /v1/pets/7?labels.a=b", {}, None, 400, "labels"),
     ("GET /v1/pets/7?like." + "parent." * 200 + "id=1", {}, None, 400, "too deeply"),
     ("GET /v1/pets/7?" + "kinds=1&" * 3500, {}, None, 200, "{}"),
@@ -253,4 +253,5 @@ def main() -> None:
     sys.exit(not all(results))
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -1,4 +1,4 @@
-"""Start routes-server with shop.proto, for the tests of this folder."""
+"""Start routes-server with a schema, for the tests of this folder."""
 import contextlib
 import os
 import signal
@@ -11,11 +11,11 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.normpath(HERE + "/../../..")
 
 
-def compile_schema(folder: str) -> str:
-    """Write the descriptor set of shop.proto, and return its path."""
-    path = folder + "/shop.binpb"
+def compile_schema(folder: str, name: str = "shop") -> str:
+    """Write the descriptor set of NAME.proto, and return its path."""
+    path = f"{folder}/{name}.binpb"
     subprocess.run(["protoc", f"-I{HERE}", f"-I{TOP}/idl", f"-I{TOP}/rpcrt/googleapis",
-                    "--include_imports", "-o", path, "shop.proto"], check=True)
+                    "--include_imports", "-o", path, name + ".proto"], check=True)
     return path
 
 

@@ -8,7 +8,8 @@
  * puts SECRET into the URLs. A METHOD such as "Put" gets ROUTE in place of its own
  * routes. Request headers direct a handler: x-reply-bin is its reply, x-count the length
  * of a stream, x-fail its status code, and x-details-bin the error's details. Cookies
- * come back in x-cookie. Warnings go to stderr.
+ * come back in x-cookie, and the metadata that x-echo names in x-echo. DERIVE_MASKS in the
+ * environment sets routes_derive_masks. Warnings go to stderr.
  */
 #include <rpcrt/details.h>
 #include <rpcrt/dynamic.h>
@@ -80,6 +81,8 @@ mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
     uint8_t *seen = rpcrt_ctx_alloc(ctx, size + 1);
     const char *wanted = rpcrt_ctx_metadata(ctx, "x-reply-bin", &reply_size);
     const char *cookie = rpcrt_ctx_metadata(ctx, "cookie", NULL);
+    const char *key = rpcrt_ctx_metadata(ctx, "x-echo", NULL);
+    const char *echo = key != NULL ? rpcrt_ctx_metadata(ctx, key, NULL) : NULL;
     ProtobufCMessage *given = protobuf_c_message_unpack(
         method->reply, &arena, wanted != NULL ? reply_size : 0,
         (const uint8_t *)(wanted != NULL ? wanted : ""));
@@ -97,6 +100,9 @@ mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
     }
     if (code == RPCRT_OK && cookie != NULL) {
         code = rpcrt_ctx_set_header(ctx, "x-cookie", cookie, strlen(cookie));
+    }
+    if (code == RPCRT_OK && echo != NULL) {
+        code = rpcrt_ctx_set_header(ctx, "x-echo", echo, strlen(echo));
     }
     if (reply != NULL) {
         memcpy(reply, given, method->reply->sizeof_message);
@@ -128,6 +134,7 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
          char **words)
 {
     const char *origins[] = {"https://app.example", getenv("ORIGIN")};
+    bool derive = getenv("DERIVE_MASKS") != NULL;
     bool off = *words != NULL && strcmp(*words, "off") == 0;
     bool lax = *words != NULL && strcmp(*words, "lax") == 0;
     bool secret = *words != NULL && strcmp(*words, "secret") == 0;
@@ -136,6 +143,7 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
                                                    origins[1] != NULL ? 2 : 1,
                                                .pass_cookies = true,
                                                .routes = !off,
+                                               .routes_derive_masks = derive,
                                                .routes_emit_defaults = lax,
                                                .routes_ignore_unknown = lax};
     bool added =

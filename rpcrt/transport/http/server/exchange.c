@@ -251,11 +251,13 @@ open_route(struct http_exchange *exchange, const struct http_piece *piece)
 {
     struct http_buffer *held = &exchange->held;
     uint64_t size = (uint64_t)http_buffer_size(held) + piece->size;
-    bool opened =
-        size <= UINT32_MAX && http_buffer_add(held, piece->bytes, piece->n) &&
-        http_exchange_open(exchange, (uint32_t)size, http_buffer_at(held),
-                           http_buffer_size(held));
+    bool opened;
 
+    http_rest_warn(exchange, piece);
+    opened = size <= UINT32_MAX &&
+             http_buffer_add(held, piece->bytes, piece->n) &&
+             http_exchange_open(exchange, (uint32_t)size, http_buffer_at(held),
+                                http_buffer_size(held));
     empty(held);
     return opened;
 }

@@ -232,6 +232,11 @@ bool http_page_copy(struct http_exchange *exchange, const char *type,
  * or the request is a gRPC call. */
 bool http_rest_find(struct http_exchange *exchange, struct http_rejection *why);
 
+/* Log what a route's request may lose. Call this before opening the call, with
+ * the first piece of the body. */
+void http_rest_warn(const struct http_exchange *exchange,
+                    const struct http_piece *piece);
+
 /* Return true, and prepare a 404 in the routes' error format, if an unknown
  * path has the same first segment as a REST route, unless the request is a gRPC
  * call. */

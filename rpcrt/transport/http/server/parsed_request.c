@@ -1,6 +1,7 @@
 #include "transport/http/server/parsed_request.h"
 
 #include "core/ascii.h"
+#include "transport/http/server/accept.h"
 #include "transport/http/server/rest_codec.h"
 #include "transport/http/server/rest_table.h"
 #include "transport/http/text.h"
@@ -335,6 +336,20 @@ read_body_type(const struct http_fields *request,
     return true;
 }
 
+char
+http_parse_stray_body(const struct http_fields *request)
+{
+    const char *type = http_fields_get(request, "content-type");
+
+    if (type != NULL && is_type(type, PROTOBUF_TYPE)) {
+        return HTTP_ITEM_PROTOBUF;
+    }
+    if (type != NULL && is_type(type, "application/x-www-form-urlencoded")) {
+        return HTTP_ITEM_FORM;
+    }
+    return HTTP_ITEM_JSON;
+}
+
 /* Choose the format of a REST response. For a single message other than an
  * HttpBody, it is the format of the request's body, unless the client states a
  * preference. */
@@ -348,13 +363,11 @@ choose_response(const struct http_fields *request,
         parsed->type = "application/octet-stream";
     } else if (parsed->lines) {
         parsed->array =
-            !http_fields_has_token(request, "accept", "application/x-ndjson");
+            !http_accept_prefers(request, "application/x-ndjson", false);
         parsed->type = parsed->array ? parsed->type : "application/x-ndjson";
     } else if (target->response_type != NULL &&
-               (http_fields_has_token(request, "accept", PROTOBUF_TYPE) ||
-                (parsed->body_item == HTTP_ITEM_PROTOBUF &&
-                 !http_fields_has_token(request, "accept",
-                                        "application/json")))) {
+               http_accept_prefers(request, PROTOBUF_TYPE,
+                                   parsed->body_item == HTTP_ITEM_PROTOBUF)) {
         parsed->route |= RPCRT__JSON_BINARY;
         parsed->type = PROTOBUF_TYPE;
     }

@@ -41,6 +41,7 @@ struct http_parsed_request {
     bool head;      /* a HEAD request: send no body */
     /* the route's response_body, or NULL */
     const ProtobufCFieldDescriptor *reply_field;
+    struct http_patch *patch; /* for http_patch_warn(), or NULL */
 };
 
 /* The reason for rejecting a request: an RPC code with a message, and an HTTP
@@ -72,6 +73,9 @@ RPCRT_MUST_CHECK bool http_parse_route(const struct http_fields *request,
                                        const struct rpcrt_http_options *options,
                                        struct http_parsed_request *ret_parsed,
                                        struct http_rejection *ret_why);
+
+/* Return the enum http_item for the body of a route that has none. */
+char http_parse_stray_body(const struct http_fields *request);
 
 /* Initialise `*ret_parsed` so that a rejection uses the error format of REST
  * routes. */

@@ -240,7 +240,8 @@ add_query(struct http_exchange *exchange, const char *at,
 static bool
 add_body_item(struct http_exchange *exchange, const struct rpcrt__rule *rule)
 {
-    char kind = exchange->parsed.body_item;
+    char kind = rule->body.size > 0 ? exchange->parsed.body_item
+                                    : http_parse_stray_body(&exchange->request);
     const char *type = kind == HTTP_ITEM_RAW
                            ? http_fields_get(&exchange->request, "content-type")
                            : NULL;
@@ -254,10 +255,10 @@ add_body_item(struct http_exchange *exchange, const struct rpcrt__rule *rule)
 
 static bool
 add_items(struct http_exchange *exchange, const struct rpcrt__rule *rule,
-          const struct url *url, struct http_rejection *why)
+          struct http_patch *patch, const struct url *url,
+          struct http_rejection *why)
 {
-    bool added =
-        rule->body.size == 0 || add_body_item(exchange, rule) || no_memory(why);
+    bool added = add_body_item(exchange, rule) || no_memory(why);
 
     for (unsigned i = 0; added && i < rule->n_variables; i++) {
         const struct rpcrt__variable *variable = &rule->variables[i];
@@ -270,6 +271,7 @@ add_items(struct http_exchange *exchange, const struct rpcrt__rule *rule,
                          why);
     }
     return added && add_query(exchange, url->end, why) &&
+           (http_patch_begin(exchange, patch) || no_memory(why)) &&
            (http_buffer_add(&exchange->held, "", 1) || no_memory(why));
 }
 
@@ -406,7 +408,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject(why, 400, RPCRT_INVALID_ARGUMENT,
                       "a segment of the path is empty, \".\" or \"..\"");
     }
-    if (!add_items(exchange, rule, &url, why)) {
+    if (!add_items(exchange, rule, &routes->targets[i].patch, &url, why)) {
         return false;
     }
     if (!add_vary(exchange, method)) {
@@ -416,6 +418,24 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         http_port_find(port, target->method->path, strlen(target->method->path),
                        &exchange->method);
     return true;
+}
+
+void
+http_rest_warn(const struct http_exchange *exchange,
+               const struct http_piece *piece)
+{
+    struct http_port *port = exchange->conn->port;
+
+    if (exchange->parsed.patch != NULL) {
+        http_patch_warn(exchange, piece);
+    }
+    if (exchange->body.truncates && piece->size == exchange->body.size_max &&
+        !atomic_exchange(&port->texts.routes.warned_truncated, true)) {
+        http_port_warn(port, false,
+                       "http: %s: ignored a body that exceeds message_size_max "
+                       "or isn't valid gzip, on a route without one",
+                       exchange->method->path);
+    }
 }
 
 bool

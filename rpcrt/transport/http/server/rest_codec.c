@@ -8,238 +8,14 @@
  */
 #include "transport/http/server/rest_codec.h"
 
-#include "core/ascii.h"
 #include "core/member.h"
-#include "core/utf8.h"
-#include "transport/http/library.h"
-#include "wire/schema/http_rule.h"
-#include "wire/json/output.h"
-#include "wire/json/write.h"
+#include "transport/http/server/rest_reader.h"
 #include "wire/native/native.h"
 #include "wire/protobuf/pack.h"
-#include "wire/schema/transcoder.h"
 #include <stdio.h>
 
 /* Field numbers of google.api.HttpBody. */
 enum { BODY_CONTENT_TYPE = 1, BODY_DATA = 2 };
-
-/* A node in the tree of fields that the URL or the body has set, including the
- * messages that contain them. */
-struct node {
-    const ProtobufCFieldDescriptor *field;
-    struct node *next;
-    struct node *children;
-    bool has_value;
-    bool is_body;
-};
-
-struct item {
-    char kind;
-    const char *name;
-    struct rpcrt__json_slice value;
-};
-
-struct reader {
-    struct rpcrt__json_parse *parse;
-    struct rpcrt__json_writer text; /* the current value, as JSON */
-    struct node root;
-};
-
-static const char no_memory[] = "no memory";
-static const char unknown[] = "unknown field";
-
-/* -- fields ---------------------------------------------------------------- */
-
-static const struct rpcrt__json_type *
-type_of(struct reader *reader, const ProtobufCMessageDescriptor *descriptor)
-{
-    return descriptor == NULL ? NULL
-                              : http_host->json->type_get(
-                                    &reader->parse->resolver, descriptor);
-}
-
-static const ProtobufCMessageDescriptor *
-message_of(const ProtobufCFieldDescriptor *field)
-{
-    return field->type == PROTOBUF_C_TYPE_MESSAGE ? field->descriptor : NULL;
-}
-
-static bool
-share_oneof(const ProtobufCFieldDescriptor *a,
-            const ProtobufCFieldDescriptor *b)
-{
-    return (a->flags & b->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
-           a->quantifier_offset == b->quantifier_offset;
-}
-
-/* Move `*node` to its child for `field`, creating the child if necessary.
- * Returns NULL on success, or an error message. */
-static const char *
-descend(struct reader *reader, struct node **node,
-        const ProtobufCFieldDescriptor *field)
-{
-    ProtobufCAllocator *arena = reader->parse->out.allocator;
-    struct node *child = (*node)->children;
-
-    for (; child != NULL && child->field != field; child = child->next) {
-        if (share_oneof(child->field, field)) {
-            return "another field of the oneof is given";
-        }
-    }
-    if (child == NULL) {
-        child = arena->alloc(arena->allocator_data, sizeof *child);
-        if (child == NULL) {
-            return no_memory;
-        }
-        *child = (struct node){.field = field, .next = (*node)->children};
-        (*node)->children = child;
-    }
-    *node = child;
-    return NULL;
-}
-
-/* -- values from the URL --------------------------------------------------- */
-
-/* Write a value from the URL as JSON. Booleans ignore case, because Google's
- * Python clients write "True" into paths. Returns false if a string isn't
- * UTF-8. */
-static bool
-put_value(struct rpcrt__json_writer *text,
-          const ProtobufCFieldDescriptor *field, struct rpcrt__json_slice value)
-{
-    const ProtobufCMessageDescriptor *type = message_of(field);
-
-    if (field->type == PROTOBUF_C_TYPE_ENUM && value.size > 0 &&
-        rpcrt__json_number_size(value.data, value.size) == value.size) {
-        rpcrt__json_put(text, value.data, value.size);
-        return true;
-    }
-    if ((field->type == PROTOBUF_C_TYPE_BOOL ||
-         (type != NULL && type->name != NULL &&
-          strcmp(type->name, "google.protobuf.BoolValue") == 0)) &&
-        (rpcrt__ascii_same(value.data, "true") ||
-         rpcrt__ascii_same(value.data, "false"))) {
-        rpcrt__json_put_text(text, value.size == 4 ? "true" : "false");
-        return true;
-    }
-    return rpcrt__json_put_string(text, value.data, value.size);
-}
-
-/* Append a URL's value to the message: as a single field, as a list element, or
- * as a map entry if `key` isn't NULL. Returns NULL on success, or an error
- * message. */
-static const char *
-add_value(struct reader *reader, const ProtobufCFieldDescriptor *field,
-          const struct rpcrt__json_slice *key, struct rpcrt__json_slice value,
-          unsigned depth)
-{
-    struct rpcrt__json_parse *parse = reader->parse;
-    struct rpcrt__json_writer *text = &reader->text;
-    bool valid = true;
-
-    text->out.size = 0;
-    if (key != NULL) {
-        const ProtobufCMessageDescriptor *entry = field->descriptor;
-
-        rpcrt__json_put_char(text, '{');
-        valid = rpcrt__json_put_string(text, key->data, key->size);
-        rpcrt__json_put_char(text, ':');
-        valid = valid && put_value(text, &entry->fields[1], value);
-        rpcrt__json_put_char(text, '}');
-    } else if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        rpcrt__json_put_char(text, '[');
-        valid = put_value(text, field, value);
-        rpcrt__json_put_char(text, ']');
-    } else {
-        valid = put_value(text, field, value);
-    }
-    if (text->out.failed || !valid) {
-        return text->out.failed ? no_memory : "not UTF-8";
-    }
-    parse->scan =
-        (struct rpcrt__json_scan){.start = text->out.data,
-                                  .at = text->out.data,
-                                  .end = text->out.data + text->out.size};
-    if (http_host->json->content(parse, field, depth)) {
-        return NULL;
-    }
-    return parse->scan.problem != NULL ? parse->scan.problem : no_memory;
-}
-
-/* Append an item as an entry of the map `field`. `rest` must be "[key]".
- * Returns NULL on success, or an error message. */
-static const char *
-add_entry(struct reader *reader, const ProtobufCFieldDescriptor *field,
-          const char *rest, const struct item *item, unsigned depth)
-{
-    struct rpcrt__json_slice key = rpcrt__slice_of(rest);
-
-    if (*rest != '[' || rest[key.size - 1] != ']') {
-        return "a map needs a key: name[key]=value";
-    }
-    key.data++;
-    key.size -= 2;
-    return add_value(reader, field, &key, item->value, depth);
-}
-
-/* Append an item to a message. `name` is the rest of the item's field path.
- * Returns NULL on success, or an error message. */
-static const char *
-add_item(struct reader *reader, struct node *node,
-         const ProtobufCMessageDescriptor *descriptor, const char *name,
-         const struct item *item, unsigned depth)
-{
-    const struct rpcrt__json_slice part = {name, strcspn(name, ".[")};
-    const struct rpcrt__json_type *type = type_of(reader, descriptor);
-    const struct rpcrt__json_member *member =
-        type != NULL && type->kind == RPCRT__JSON_ORDINARY
-            ? http_host->json->member_find(type, part)
-            : NULL;
-    bool in_body = node->is_body;
-    const ProtobufCFieldDescriptor *field;
-    const char *rest = name + part.size, *problem;
-    size_t mark;
-
-    if (member == NULL || member->index == RPCRT__JSON_NO_FIELD) {
-        return unknown;
-    }
-    field = &type->descriptor->fields[member->index];
-    if (type->fields[member->index].sensitive ||
-        type->fields[member->index].debug_redact) {
-        return "a sensitive field must not be in a URL";
-    }
-    problem = descend(reader, &node, field);
-    if (problem != NULL) {
-        return problem;
-    }
-    if (item->kind == HTTP_ITEM_QUERY && (in_body || node->is_body)) {
-        return "the field belongs in the body";
-    }
-    reader->parse->owner = descriptor;
-    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-        type = type_of(reader, message_of(field));
-        return type != NULL && type->kind == RPCRT__JSON_MAP_ENTRY
-                   ? add_entry(reader, field, rest, item, depth)
-               : *rest == '\0'
-                   ? add_value(reader, field, NULL, item->value, depth)
-                   : unknown;
-    }
-    if (*rest == '\0') {
-        problem = node->has_value
-                      ? "the field is given twice"
-                      : add_value(reader, field, NULL, item->value, depth);
-        node->has_value = true;
-        return problem;
-    }
-    if (*rest != '.' || depth >= RPCRT_MESSAGE_DEPTH_MAX) {
-        return *rest != '.' ? unknown : "nested too deeply";
-    }
-    mark = rpcrt__json_begin(field->id, &reader->parse->out);
-    problem =
-        add_item(reader, node, message_of(field), rest + 1, item, depth + 1);
-    rpcrt__json_finish(mark, &reader->parse->out);
-    return problem;
-}
 
 /* -- requests -------------------------------------------------------------- */
 
@@ -261,7 +37,7 @@ reject(struct rpcrt__json_parse *parse, const char *part, const char *name,
     (void)snprintf(text, sizeof text, "in the %s: %.*s%s%s", part, (int)size,
                    name, size > 0 ? ": " : "", problem);
     memcpy(parse->text, text, sizeof text);
-    parse->out.failed |= problem == no_memory;
+    parse->out.failed |= problem == http_rest_no_memory;
     parse->scan = (struct rpcrt__json_scan){.problem = parse->text};
     return false;
 }
@@ -296,9 +72,9 @@ add_binary_body(struct rpcrt__json_parse *parse,
 }
 
 static bool
-add_body(struct reader *reader, const ProtobufCMessageDescriptor *descriptor,
-         const struct item *item, struct rpcrt__fields body)
+add_body(struct reader *reader, const struct item *item)
 {
+    const ProtobufCMessageDescriptor *descriptor = reader->request;
     struct rpcrt__json_parse *parse = reader->parse;
     const ProtobufCFieldDescriptor *field = NULL;
     struct node *node = &reader->root;
@@ -306,21 +82,18 @@ add_body(struct reader *reader, const ProtobufCMessageDescriptor *descriptor,
     if (*item->name != '*') {
         field = protobuf_c_message_descriptor_get_field_by_name(descriptor,
                                                                 item->name);
-        if (field == NULL || descend(reader, &node, field) != NULL) {
+        if (field == NULL || http_rest_descend(reader, &node, field) != NULL) {
             return reject(parse, "body", item->name,
-                          field == NULL ? unknown : no_memory);
+                          field == NULL ? http_rest_unknown
+                                        : http_rest_no_memory);
         }
     }
     node->is_body = true;
     if (item->kind != HTTP_ITEM_JSON) {
-        return add_binary_body(parse, field, item, body);
+        return add_binary_body(parse, field, item, reader->body);
     }
-    if (body.end - body.at >= 3 && memcmp(body.at, "\xef\xbb\xbf", 3) == 0) {
-        body.at += 3; /* a byte-order mark */
-    }
-    parse->scan = (struct rpcrt__json_scan){
-        .start = body.at, .at = body.at, .end = body.end};
-    if (body.at == body.end) {
+    parse->scan = scan_of(reader->body);
+    if (parse->scan.at == parse->scan.end) {
         return true;
     }
     if (field == NULL) {
@@ -337,50 +110,55 @@ add_body(struct reader *reader, const ProtobufCMessageDescriptor *descriptor,
     return true;
 }
 
-/* Read the item at *at, and move past it. The port wrote it, so it is well-formed. */
-static struct item
-take_item(const char **at)
+/* Append the items from `at` on, which follow the body's. */
+static bool
+add_items(struct reader *reader, const char *at)
 {
-    struct item item = {.kind = **at, .name = *at + 1};
+    while (*at != '\0') {
+        const struct item item = take_item(&at);
+        const char *problem;
 
-    item.value = rpcrt__slice_of(item.name + strlen(item.name) + 1);
-    *at = item.value.data + item.value.size + 1;
-    return item;
+        if (item.kind == HTTP_ITEM_MASK) {
+            http_rest_derive_mask(reader, &item);
+            continue;
+        }
+        problem = http_rest_add_url_item(reader, &item);
+        if (problem != NULL &&
+            !(problem == http_rest_unknown && reader->parse->ignore_unknown &&
+              item.kind == HTTP_ITEM_QUERY)) {
+            return reject(reader->parse, "URL", item.name, problem);
+        }
+    }
+    return true;
 }
 
 static bool
 parse_request(struct rpcrt__json_parse *parse,
               const ProtobufCMessageDescriptor *descriptor, unsigned depth)
 {
-    struct reader reader = {.parse = parse};
-    const char *at = (const char *)parse->scan.start, *last = at;
+    const char *at = (const char *)parse->scan.start;
+    struct reader reader = {.parse = parse, .request = descriptor, .items = at};
+    const struct item body = take_item(&at);
     const uint8_t *end = parse->scan.end;
+    const char *last = at, *lost = NULL;
 
+    (void)depth;
+    while (*last != '\0') {
+        (void)take_item(&last);
+    }
+    reader.body = (struct rpcrt__fields){(const uint8_t *)last + 1, end};
     rpcrt__json_buffer_init(&reader.text.out, parse->out.allocator);
     parse->proto_masks = true;
-    if (*at != '\0' && *at != HTTP_ITEM_PATH && *at != HTTP_ITEM_QUERY) {
-        struct item item = take_item(&at);
-
-        while (*last != '\0') {
-            (void)take_item(&last);
-        }
-        if (!add_body(&reader, descriptor, &item,
-                      (struct rpcrt__fields){(const uint8_t *)last + 1, end})) {
-            return false;
-        }
+    if ((*body.name != '\0' && !add_body(&reader, &body)) ||
+        !add_items(&reader, at)) {
+        return false;
     }
-    while (*at != '\0') {
-        struct item item = take_item(&at);
-        size_t size = parse->out.size;
-        const char *problem = add_item(&reader, &reader.root, descriptor,
-                                       item.name, &item, depth);
-
-        if (problem == unknown && parse->ignore_unknown &&
-            item.kind == HTTP_ITEM_QUERY) {
-            parse->out.size = size;
-        } else if (problem != NULL) {
-            return reject(parse, "URL", item.name, problem);
-        }
+    if (*body.name == '\0' && reader.body.at < end) {
+        lost = http_rest_find_lost(&reader, body.kind);
+    }
+    if (lost != NULL) {
+        return reject(parse, "body", lost,
+                      "this route has no body; put the field in the URL");
     }
     parse->scan =
         (struct rpcrt__json_scan){.start = end, .at = end, .end = end};

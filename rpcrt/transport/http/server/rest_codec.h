@@ -8,15 +8,20 @@
 #ifndef RPCRT_TRANSPORT_HTTP_SERVER_REST_CODEC_H
 #define RPCRT_TRANSPORT_HTTP_SERVER_REST_CODEC_H
 
-/* The kind of an item. The first three describe the body: a request has at most
- * one of them, as its first item, with a field's name or "*" as the path. */
+/* The kind of an item. The first four describe the body: a request has one of
+ * them, as its first item. Its path is a field's name, "*", or "" if the route
+ * has no body. */
 enum http_item {
     HTTP_ITEM_JSON = 'j',
     HTTP_ITEM_PROTOBUF = 'x',
     HTTP_ITEM_RAW =
         'r', /* a google.api.HttpBody; the value is its content type */
+    HTTP_ITEM_FORM = 'f', /* only if the route has no body */
     HTTP_ITEM_PATH = 'p',
-    HTTP_ITEM_QUERY = 'q'
+    HTTP_ITEM_QUERY = 'q',
+    /* The last item may name an update mask to derive from a JSON body. Its
+     * value names the field that the mask applies to. */
+    HTTP_ITEM_MASK = 'm'
 };
 
 /* The longest content type of a raw reply. */

@@ -242,7 +242,7 @@ set_target(struct http_target *target, const struct rpcrt__route *route,
 
 static enum rpcrt_code
 add_targets(struct http_routes *routes, const struct rpcrt_server *server,
-            struct rpcrt__error *ret_error)
+            const struct rpcrt__schema *schema, struct rpcrt__error *ret_error)
 {
     enum rpcrt_code code = RPCRT_OK;
 
@@ -253,6 +253,8 @@ add_targets(struct http_routes *routes, const struct rpcrt_server *server,
     for (size_t i = 0; code == RPCRT_OK && i < routes->n; i++) {
         code = set_target(&routes->targets[i], &routes->list[i], server,
                           ret_error);
+        http_patch_init(&routes->targets[i].patch, &routes->list[i],
+                        routes->targets[i].method, schema);
     }
     return code;
 }
@@ -290,8 +292,9 @@ http_routes_build(struct http_routes *routes,
         return code;
     }
     code = builder.list.failed ? no_memory(ret_error) : sort(routes, ret_error);
-    return code == RPCRT_OK ? add_targets(routes, settings->server, ret_error)
-                            : code;
+    return code == RPCRT_OK
+               ? add_targets(routes, settings->server, schema, ret_error)
+               : code;
 }
 
 void

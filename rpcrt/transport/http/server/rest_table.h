@@ -6,6 +6,7 @@
 #define RPCRT_TRANSPORT_HTTP_SERVER_REST_TABLE_H
 
 #include "core/error.h"
+#include "transport/http/server/rest_patch.h"
 #include "wire/schema/http_routes.h"
 
 #include <rpcrt/gen.h>
@@ -30,6 +31,7 @@ struct http_declared_route *http_declared_route_new(const char *path,
 struct http_target {
     const struct rpcrt_method *method;
     const ProtobufCFieldDescriptor *reply_field; /* response_body, or NULL */
+    struct http_patch patch;
     bool has_body;
     /* The message types of the request body and the response body. Each is NULL
      * if that body isn't a single message. */
@@ -44,6 +46,8 @@ struct http_routes {
     struct rpcrt__route *list;   /* sorted by precedence */
     struct http_target *targets; /* parallel to `list` */
     size_t n;
+    atomic_bool
+        warned_truncated; /* of a stray body that wasn't checked whole */
 };
 
 struct http_settings;

@@ -69,6 +69,12 @@ http_exchange_metadata(struct http_exchange *exchange,
 
     exchange->n_metadata =
         http_metadata_read(&exchange->request, &exchange->metadata, &name);
+    if (exchange->n_metadata >= 0 && exchange->parsed.route != 0) {
+        int n =
+            http_metadata_read_route(&exchange->request, &exchange->metadata);
+
+        exchange->n_metadata = n < 0 ? -1 : exchange->n_metadata + n;
+    }
     /* Pass cookies only for same-origin requests, because browsers also add
      * them to other sites' requests (CSRF). */
     if (exchange->n_metadata >= 0 &&
@@ -207,11 +213,10 @@ begin_call(struct http_exchange *exchange)
         return false;
     }
     if (is_route && exchange->parsed.get) {
-        /* Ignore a body, such as the "" that Google's clients send. */
-        bool ok = http_exchange_feed_body(exchange, NULL, 0);
-
-        exchange->ignored = true;
-        return ok;
+        /* Collect a stray body for rest_stray.c. It shares the size limit with
+         * the URL's items. */
+        http_body_truncate(&exchange->body, http_buffer_size(&exchange->held));
+        return true;
     }
     return !exchange->parsed.get || take_query(exchange);
 }

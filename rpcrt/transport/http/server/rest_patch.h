@@ -1,0 +1,41 @@
+/*
+ * The port's part in a PATCH without an update mask: it asks the call to derive
+ * the mask, or warns that the handler won't get one.
+ */
+#ifndef RPCRT_TRANSPORT_HTTP_SERVER_REST_PATCH_H
+#define RPCRT_TRANSPORT_HTTP_SERVER_REST_PATCH_H
+
+#include "wire/schema/http_routes.h"
+
+#include <rpcrt/gen.h>
+#include <stdatomic.h>
+
+struct http_exchange;
+struct http_piece;
+
+/* The fields of a route's request that make up a partial update. */
+struct http_patch {
+    const ProtobufCFieldDescriptor *mask; /* NULL: the route has no updates */
+    struct rpcrt__json_slice json_name;   /* the mask's; may be empty */
+    /* The message that the mask's paths start from; NULL if that is unclear. */
+    const ProtobufCFieldDescriptor *resource;
+    const struct rpcrt__rule *rule;
+    atomic_bool warned;
+};
+
+/* Find a route's mask and resource. `patch` must be zeroed. */
+void http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
+                     const struct rpcrt_method *method,
+                     const struct rpcrt__schema *schema);
+
+/* Append an HTTP_ITEM_MASK to the URL's items, or else set `parsed.patch` if the
+ * request may need the warning. Returns false if out of memory. */
+RPCRT_MUST_CHECK bool http_patch_begin(struct http_exchange *exchange,
+                                       struct http_patch *patch);
+
+/* Warn, once per route, if a request with `parsed.patch` has no mask. `piece` is
+ * the start of its body. */
+void http_patch_warn(const struct http_exchange *exchange,
+                     const struct http_piece *piece);
+
+#endif

@@ -1,0 +1,249 @@
+"""What a client sends to a route takes effect, or somebody is told: inputs.py ROUTES_SERVER"""
+import base64
+import gzip
+import json
+import re
+import sys
+import tempfile
+from typing import Any, NamedTuple
+
+from cases import JSON, PROTO, ask_http1, ask_http2
+from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
+from harness import compile_schema, serve
+
+
+class Rejected(str):
+    """A text in the error of status 400."""
+
+
+class Case(NamedTuple):
+    line: str
+    body: Any
+    wanted: str  # the handler's request in protobuf's text format, or a Rejected
+    headers: dict[str, str] = JSON
+
+
+def lost(field: str) -> Rejected:
+    return Rejected(f"in the body: {field}{': ' if field else ''}this route has no body")
+
+
+FORM = {"content-type": "application/x-www-form-urlencoded"}
+GZIP = {**JSON, "content-encoding": "gzip"}
+HUGE = b"x" * (5 << 20)
+STRAY_BODIES = [
+    Case("POST /purge", '{"filter": "age>30", "validateOnly": true}', lost("filter")),
+    Case("POST /purge", '{"x": [1], "validate_only": true}', lost("validate_only"), FORM),
+    Case("POST /purge", [b'\xef\xbb\xbf {"fil', b'ter": "a"}'], lost("filter"), {}),
+    Case("POST /purge", gzip.compress(b'{"filter": "a"}'), lost("filter"), GZIP),
+    Case("POST /purge", b'{"filter": "' + HUGE + b'"}', lost("filter")),
+    Case("POST /purge", '{"validateOnly": "yes"}', lost("validate_only")),
+    Case("POST /purge", '{"sold": false}', lost("sold")),
+    Case("POST /purge", '{"plain": {}}', lost("plain")),
+    Case("POST /purge", "x=1&filter=a", lost("filter"), FORM),
+    Case("POST /purge", "id=a", lost(""), FORM),
+    Case("POST /purge", b"\x18\x01", lost("validate_only"), PROTO),
+    Case("POST /purge", b"\x12\x01\xff", lost(""), PROTO),
+    Case("POST /purge?validateOnly=1", '{"validateOnly": false}', lost("validate_only")),
+    Case("POST /purge?tags=a", '{"tags": ["b"]}', lost("tags")),
+    Case("POST /purge?flags[1]=1", '{"flags": {"1": false}}', lost("flags")),
+    Case("POST /purge?owner.name=a", '{"owner": {"email": "b"}}', lost("owner")),
+    Case("DELETE /ids/7", '{"id": 8}', lost("id")),
+    Case("GET /watch", '{"tags": ["a"]}', lost("tags")),
+    Case("POST /names", '"Ada"', lost("value")),
+    *(Case("DELETE /ids/7", body, "id: 7") for body in (
+        "", '""', "{}", "null", "[1]", "text", "{text", '{"x": 1}', '{"id": "7"}', HUGE,
+        '{"filter": "", "validateOnly": false, "tags": [], "owner": null}')),
+    *(Case("DELETE /ids/7", body, "id: 7", GZIP) for body in (b"text", b"\x1f\x8b", gzip.compress(HUGE))),
+    Case("DELETE /ids/7", "id=07&&x=%&y=1&filter", "id: 7", FORM),
+    Case("DELETE /ids/7", b"\x08\x07\xf8\x01\x01\xff", "id: 7", PROTO),
+    Case("POST /purge?tags=a&tags=b", '{"tags": ["a", "b"]}', 'tags: ["a", "b"]'),
+    Case("POST /purge?flags[1]=1&flags[2]=0", '{"flags": {"2": false}}', "flags {key: 1 value: true} flags {key: 2}"),
+    Case("POST /purge?owner.name=a", '{"owner": {"name": "a", "x": 1}}', 'owner {name: "a"}'),
+    Case("POST /names?value=a", '""', 'value: "a"'),
+]
+URLS = [Case(line, None, wanted) for line, wanted in [
+    ("GET /find?validateOnly=1&sold=0", "validate_only: true sold {}"),
+    ("GET /find?validateOnly=2", Rejected("validateOnly: neither")),
+    ("DELETE /ids/010?filter=07&kind=01&width=-00.5", 'id: 10 filter: "07" kind: CAT width: -0.5'),
+    ("DELETE /ids/-07?flags[00]=TRUE", "id: -7 flags {value: true}"),
+    *((f"DELETE /ids/{text}", Rejected("id: not an integer")) for text in ("0x7", "--7", "0-7", "-")),
+    ("GET /find?ts.seconds=5&ts.nanos=6&age.seconds=-1&sold.value=1",
+     "ts {seconds: 5 nanos: 6} age {seconds: -1} sold {value: true}"),
+    ("GET /times/5", "ts {seconds: 5}"),
+    ("GET /find?ts.nanos=-1", Rejected("out of range")),
+    ("GET /find?age.seconds=1e12", Rejected("out of range")),
+    ("GET /times/5?ts=2026-01-31T09:30:00Z", Rejected("twice")),
+    ("GET /find?mask=a&mask.paths=b", Rejected("twice")),
+    ("GET /find?mask.paths=a&mask.paths=b_c", 'mask {paths: ["a", "b_c"]}'),
+    ("GET /find?mask=aB.%60cD,e_%60,f", 'mask {paths: ["a_b.`cD,e_`", "f"]}'),
+    ("GET /find?plain=", "plain {}"),
+    ("GET /find?none", "none {}"),
+    ("GET /find?plain=x", Rejected("plain")),
+    ("GET /find?owner=", Rejected("owner")),
+    ("GET /names/Ada", 'value: "Ada"'),
+    ("DELETE /kinds/cat", Rejected("kind: ")),
+    *((f"GET /find?{name}=cat", Rejected(name + ": ")) for name in (
+        "kind", "kinds", "tags[]", "tags.0", "filter.x", "owner[name]", "extra.a")),
+]]
+STRICT = [
+    Case("GET /find?ts.x=1", None, Rejected("unknown field")),
+    Case("POST /purge", '{"kind": "cat"}', lost("kind")),
+    Case("PUT /names", '"Ada"', 'value: "Ada"'),
+    Case("PATCH /tasks/1", '{"done": false}', 'task {id: "1"}'),
+]
+# These need routes_ignore_unknown and routes_derive_masks.
+LAX = [
+    Case("GET /find?x=1&owner.x=1&ts.x=1&y[]=1&id=1", None, "id: 1"),
+    Case("PUT /tasks/1", '{"kind": "cat", "done": true}', 'task {id: "1" done: true}'),
+    Case("PATCH /tasks/1", '{"owner": {"x": 1}}', 'task {id: "1"} update_mask {}'),
+    Case("PATCH /tasks", '{"readMask": "a", "task": {"owner": {"x": 1}}}', 'task {} read_mask {paths: "a"} update_mask {}'),
+    Case("PATCH /tasks/1", b"\x20\x01", 'task {id: "1" done: true}', PROTO),
+    Case("PATCH /flat", '{"owner": {"name": "a"}}', 'owner {name: "a"}'),
+]
+# A PATCH's URL and body, and the paths of the handler's mask.
+MASKS = [
+    ("/tasks/1", '{"done": false, "longTitle": "", "parts": [], "owner": null}', "done long_title parts owner"),
+    ("/tasks/1", '\ufeff { "owner" : { "n\\u0061me": "Bob" }, "kind": "CAT"}', "owner.name kind"),
+    ("/tasks/1", '{"plain": {}, "labels": { }, "extra": {"a": 1}, "parts": [{"id": "2"}]}', "plain labels extra parts"),
+    ("/tasks/1", '{"labels": {"env": "", "a_b": "", "a.b": "", "aB": "", "`": "", "": "", "*": ""}}',
+     "labels.env labels.a_b labels.`a.b` labels.`aB` labels.```` labels.`` labels.`*`"),
+    ("/tasks/1", '{"helpers": {"-7": {"name": "a"}, "8": {}}}', "helpers.-7.name helpers.8"),
+    ("/tasks/1", '{"x": {"id": 1}, "kind": "cat", "kinds": {"a": "cat", "b": "CAT"}}', "kinds.b"),
+    ("/tasks/1", "{}", ""),
+    ("/tasks/1", "", ""),
+    ("/owners/Bob", "{}", "owner.name"),
+    ("/tasks/1?updateMask=code", '{"done": true}', "code"),
+    ("/tasks/1?update_mask.paths=code", '{"done": true}', "code"),
+    ("/tasks/1?updateMask=&readMask=code", '{"done": true}', "done"),
+    ("/tasks", '{"readMask": "code", "task": {"done": false}}', "done"),
+    ("/tasks", '{"task": {"done": false}, "updateMask": "code"}', "code"),
+    ("/tasks", "", ""),
+]
+
+
+def received(port: int, pool: Any, case: Case, http2: bool = False) -> Any:
+    """Return the request that the handler got, or the text of an error 400."""
+    body = case.body.encode() if isinstance(case.body, str) else case.body
+    status, head, content = (ask_http2 if http2 else ask_http1)(port, case.line, case.headers, body)
+    fields = dict(row.partition(": ")[::2] for row in head.splitlines())
+    if status == 400 and "x-method" not in fields:
+        return content.decode("latin-1")
+    assert status == 200, (case.line, status, content)
+    kind = pool.FindServiceByName("tasks.Tasks").FindMethodByName(fields["x-method"].split("/")[2]).input_type
+    return message_factory.MessageFactory(pool).GetPrototype(kind).FromString(
+        base64.b64decode(fields.get("x-seen-bin", "") + "=="))
+
+
+def check_cases(port: int, pool: Any, cases: list[Case], http2: bool = False) -> None:
+    for case in cases:
+        got = received(port, pool, case, http2)
+        if isinstance(case.wanted, Rejected):
+            good = isinstance(got, str) and case.wanted in got
+        else:
+            good = not isinstance(got, str) and got == text_format.Parse(case.wanted, type(got)())
+        assert good, (case.line, str(case.body)[:100], got)
+
+
+def check_masks(port: int, pool: Any) -> None:
+    for path, body, paths in MASKS:
+        got = received(port, pool, Case("PATCH " + path, body, ""))
+        assert list(got.update_mask.paths) == paths.split(), (path, body, got)
+
+
+def check_conditions(port: int) -> None:
+    """Check that a route's handler gets these headers, and a Connect call's only range."""
+    for name in ("if-match", "if-none-match", "if-modified-since", "if-unmodified-since", "if-range",
+                 "range", "accept-language"):
+        headers = {**JSON, name.title(): '"a"', name: '"b"', "x-echo": name}
+        for line in ("DELETE /ids/7", "GET /watch", "POST /tasks.Tasks/Purge"):
+            head = ask_http1(port, line, headers, "{}")[1]
+            assert ('x-echo: "a", "b"\n' in head) == (name == "range" or "Tasks" not in line), (line, name, head)
+
+
+def check_accept(port: int) -> None:
+    """Check the reply's type. J stands for JSON, and O for the route's other type."""
+    for line, other in (("GET /find", "application/x-protobuf"), ("GET /watch", "application/x-ndjson")):
+        types = {ord("J"): "application/json", ord("O"): other}
+        for accept, wanted in [
+                ("J, O;q=0.1", "J"), ("J;q=0.45, O ; Q=0.5", "O"), ("J, O", "O"), ("*/*", "J"), ("O, */*", "O"),
+                ("O;q=0.9, */*", "J"), ("J;q=0.1, application/*", "O"), ("O;q=0", "J"), ("text/html", "J"),
+                ("O;q=0.5, */*; q=.2", "O"), ('J;q=0.5, O;a="\\",;q=0";seq=0', "O")]:
+            head = ask_http1(port, line, {"accept": accept.translate(types)}, None)[1]
+            assert f"content-type: {wanted.translate(types)}\n" in head, (accept, head)
+    for accept, wanted in [("*/*", "x-protobuf"), ("application/json, */*", "json"), ("application/x-protobuf;q=0", "json")]:
+        head = ask_http1(port, "PUT /tasks/1", {**PROTO, "accept": accept}, b"")[1]
+        assert f"content-type: application/{wanted}\n" in head, (accept, head)
+
+
+def check_openapi(port: int) -> None:
+    document = json.loads(ask_http1(port, "GET /openapi.json", {}, None)[2])
+    paths, schemas = document["paths"], document["components"]["schemas"]
+
+    def required(part: Any) -> set[str]:
+        """Return the required fields of every schema that `part` leads to."""
+        parts = [part]
+        for one in parts:
+            names = set(re.findall(r'#/components/schemas/([^"]+)', json.dumps(one)))
+            parts += [schemas[name] for name in names if schemas[name] not in parts]
+        return {name for one in parts for name in one.get("required", [])}
+
+    for path in ("/tasks/{task.id}", "/tasks", "/flat"):
+        assert required(paths[path]["patch"]["requestBody"]["content"]) == set(), path
+    patch, put = (paths["/tasks/{task.id}"][method] for method in ("patch", "put"))
+    assert required(put["requestBody"]["content"]) == required(patch["responses"]["200"]) == {"longTitle", "email"}
+    assert [one["name"] for one in patch["parameters"] if one.get("required")] == ["task.id"]
+    assert [one["name"] for one in put["parameters"] if one.get("required")] == ["task.id", "updateMask"]
+    assert "tasks.Plain-partial" not in schemas
+    for name in ("tasks.Task", "tasks.Task-partial"):
+        assert [(field, key) for field, schema in schemas[name]["properties"].items() for key in schema
+                if key.endswith("Only")] == [("id", "readOnly"), ("code", "writeOnly")]
+    assert [one["name"] for one in paths["/names"]["post"]["parameters"]] == ["value"]
+
+
+def check_warnings(command: list[str], steps: list[Case]) -> None:
+    """Send each request twice. Check that the log gains one line with `wanted`, or none."""
+    with tempfile.NamedTemporaryFile("w") as log, open(log.name, encoding="utf-8") as reader:
+        with serve(*command, log=log) as port:
+            for step in steps:
+                for _ in range(2):
+                    assert ask_http1(port, step.line, step.headers, step.body)[0] == 200, step
+                text = reader.read()
+                assert step.wanted in text and text.count("\n") == bool(step.wanted), (step, text)
+
+
+def main() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        plain = [sys.argv[1], compile_schema(folder, "tasks")]
+        deriving = ["env", "DERIVE_MASKS=1", *plain, "lax"]
+        pool = descriptor_pool.DescriptorPool()
+        with open(plain[1], "rb") as file:
+            for proto in descriptor_pb2.FileDescriptorSet.FromString(file.read()).file:
+                pool.Add(proto)
+        with serve(*plain) as port:
+            check_cases(port, pool, STRAY_BODIES + URLS + STRICT)
+            check_cases(port, pool, STRAY_BODIES, http2=True)
+            check_conditions(port)
+            check_accept(port)
+            check_openapi(port)
+        with serve(*deriving) as port:
+            check_cases(port, pool, STRAY_BODIES + URLS + LAX)
+            check_masks(port, pool)
+        check_warnings(plain, [
+            *(Case("PATCH /tasks/1?" + name + "=done", "{}", "") for name in ("updateMask", "update_mask.paths")),
+            Case("PUT /tasks/1", "{}", ""),
+            Case("PATCH /maskless", "{}", ""),
+            Case("PATCH /tasks", '{"task": {}, "updateMask": "done"}', ""),
+            Case("PATCH /tasks", b"\x1a\x03\x0a\x01a", "", PROTO),
+            Case("PATCH /tasks/1?readMask=a", '{"done": false}', "set routes_derive_masks: PATCH /tasks/{task.id} of"),
+            Case("PATCH /tasks", '{"task": {"done": false}}', "set routes_derive_masks: PATCH /tasks of"),
+            Case("POST /purge", '""', ""),
+            Case("POST /purge", gzip.compress(HUGE), "/tasks.Tasks/Purge: ignored a body", GZIP)])
+        check_warnings(deriving, [
+            Case("PATCH /tasks/1", '{"done": false}', ""),
+            Case("PATCH /flat", '{"fields": "id"}', ""),
+            Case("PATCH /flat", '{"id": 0}', "can't derive"),
+            Case("PATCH /tasks/1", b"\x20\x01", "can't derive", PROTO)])
+    print("route-inputs: bodies, URLs, headers, masks and OpenAPI are right")
+
+
+main()
