@@ -315,10 +315,10 @@ describe(struct description *description, const struct model *model,
         const struct file *file = &model->files[i];
 
         if (file->wanted && parameters->routes) {
-            description->routes[i] =
-                routes_read(schema, file, problems, warnings);
+            description->routes[i] = routes_read(
+                schema, file, parameters->routes_uploads, problems, warnings);
         } else if (file->wanted) {
-            (void)routes_read(schema, file, NULL, warnings);
+            (void)routes_read(schema, file, false, NULL, warnings);
         }
     }
 }

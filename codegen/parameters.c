@@ -122,12 +122,16 @@ parameters_read(struct parameters *parameters, const char *text,
             parameters->openapi = true;
         } else if (strcmp(parameter, "routes") == 0) {
             parameters->routes = true;
+        } else if (strcmp(parameter, "routes_uploads") == 0) {
+            parameters->routes = true;
+            parameters->routes_uploads = true;
         } else if (size > 0) {
             problems_add(
                 problems, NULL,
                 "unknown parameter '%s'; there are only actors, "
                 "bytes=MESSAGE.FIELD, c_package=FILE:NAME, comments, openapi, "
-                "prefix=SERVICE:PREFIX, protoc_gen_c=PATH and routes",
+                "prefix=SERVICE:PREFIX, protoc_gen_c=PATH, routes and "
+                "routes_uploads",
                 parameter);
         }
         text += size + (text[size] == ',');

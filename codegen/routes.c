@@ -5,6 +5,7 @@
 struct reader {
     const struct rpcrt__schema *schema;
     const struct file *file;
+    bool uploads;
     struct problems *problems; /* NULL: only warn */
     struct problems *warnings;
     struct routes routes;
@@ -63,8 +64,17 @@ read_method(struct reader *reader, struct rpcrt__route *route)
     struct routes *routes = &reader->routes;
 
     for (; rpcrt__rules_next(&rules, &route->rule); route->binding++) {
-        const char *problem = rpcrt__route_check(reader->schema, route);
+        const char *problem =
+            rpcrt__route_why_unserved(reader->schema, route, reader->uploads);
 
+        if (problem != NULL) {
+            /* Warn only if routes are wanted: many files have such rules. */
+            if (reader->problems != NULL) {
+                report(reader, route, false, problem);
+            }
+            continue;
+        }
+        problem = rpcrt__route_check(reader->schema, route);
         if (problem != NULL) {
             report(reader, route, true, problem);
             continue;
@@ -90,10 +100,7 @@ read_service(struct reader *reader, const struct service *service)
         struct rpcrt__route route = {
             .service = service->element.name, .index = i, .method = proto};
 
-        /* Servers ignore the rules of client streams, which many files have. */
-        if (!service->methods[i].client_streaming) {
-            read_method(reader, &route);
-        }
+        read_method(reader, &route);
     }
 }
 
@@ -117,9 +124,10 @@ check_duplicates(const struct reader *reader)
 
 struct routes
 routes_read(const struct rpcrt__schema *schema, const struct file *file,
-            struct problems *problems, struct problems *warnings)
+            bool uploads, struct problems *problems, struct problems *warnings)
 {
-    struct reader reader = {schema, file, problems, warnings, {NULL, 0}, 0};
+    struct reader reader = {schema,   file,      uploads, problems,
+                            warnings, {NULL, 0}, 0};
 
     for (size_t i = 0; i < file->n_services; i++) {
         read_service(&reader, &file->services[i]);

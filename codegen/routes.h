@@ -20,9 +20,10 @@ bool routes_exist(const struct model *model);
 /* Return a file's well-formed routes, including duplicates. `schema` must have
  * been through rpcrt__schema_index(). Errors are added to `problems`, or to
  * `warnings` if `problems` is NULL. A route that two services share is only a
- * warning. */
+ * warning. The rules of client streams are left out, except for uploads if
+ * `uploads` is set; with `problems`, each gets a warning. */
 struct routes routes_read(const struct rpcrt__schema *schema,
-                          const struct file *file, struct problems *problems,
-                          struct problems *warnings);
+                          const struct file *file, bool uploads,
+                          struct problems *problems, struct problems *warnings);
 
 #endif

@@ -13,7 +13,7 @@
 #define KNOWN                                                                  \
     "; there are only actors, bytes=MESSAGE.FIELD, c_package=FILE:NAME, "      \
     "comments, openapi, "                                                      \
-    "prefix=SERVICE:PREFIX, protoc_gen_c=PATH and routes"
+    "prefix=SERVICE:PREFIX, protoc_gen_c=PATH, routes and routes_uploads"
 
 static struct pool *pool;
 

@@ -35,22 +35,39 @@ Test(routes, bad_rules_are_warnings_unless_routes_are_asked_for)
                        result.text);
 }
 
+#define IMPORT_WARNING                                                         \
+    "library.proto:41:5: library.Library.Import: warning: route 'POST "        \
+    "/v1/books:import': a client stream's body must be a "                     \
+    "google.api.HttpBody\n"
+#define DONATE_WARNING                                                         \
+    "library.proto:44:5: library.Library.Donate: warning: route 'POST "        \
+    "/v1/books:donate': an upload needs the option routes_uploads\n"
+
 static void
-summarise(const char *options)
+summarise(const char *options, const char *warnings)
 {
     generate_with(options, "library.proto");
     cr_assert_eq(result.status, 0, "%s", result.text);
-    cr_expect_str_eq(result.text, "");
+    cr_expect_str_eq(result.text, warnings);
     run("/usr/bin/python3 -B tests/codegen/routes/summary.py "
         "<'%s/library.openapi.json'",
         out);
+}
+
+Test(routes, an_upload_is_described_only_if_asked_for)
+{
+    summarise("openapi,routes_uploads", IMPORT_WARNING);
+    cr_expect_not_null(
+        strstr(result.text, "Library_Donate post /v1/books:donate () binary "
+                            "library.Book restError\n"),
+        "%s", result.text);
 }
 
 #define QUERY "pageSize! like.name like.tags labels"
 
 Test(routes, replace_connect_paths_in_openapi_only_if_asked_for)
 {
-    summarise("openapi,routes");
+    summarise("openapi,routes", IMPORT_WARNING DONATE_WARNING);
     cr_expect_str_eq(
         result.text,
         "Library_Purge post /library.Library/Purge () library.Book "
@@ -67,7 +84,7 @@ Test(routes, replace_connect_paths_in_openapi_only_if_asked_for)
         "restError\n"
         "Library_Get_2 get /v1/titles/{name} (name! " QUERY
         ") - [string] restError\n");
-    summarise("openapi");
+    summarise("openapi", "");
     cr_expect_not_null(
         strstr(result.text, "Library_Get post /library.Library/Get "));
     run("grep -ciE '/v1/|rest[.]?error' '%s/library.openapi.json'", out);

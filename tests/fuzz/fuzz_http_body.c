@@ -12,6 +12,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* So little that a small input can be too large. */
 #define SIZE_MAX_OF_MESSAGE 20000u
+#define SPLIT_SIZE 100u
+/* The bit of the first byte that makes the body an upload. */
+#define UPLOAD 16u
 
 /* What came out: a digest of all pieces, whatever their borders. */
 struct result {
@@ -22,9 +25,12 @@ struct result {
 };
 
 static void
-take_piece(struct result *result, const struct http_piece *piece)
+take_piece(struct result *result, const struct http_piece *piece, bool splits)
 {
-    if (piece->starts) {
+    if (splits && (piece->n == 0 || piece->n > SPLIT_SIZE)) {
+        abort();
+    }
+    if (piece->starts && !splits) {
         result->n_messages++;
         result->digest = result->digest * 31 + piece->size;
     }
@@ -45,8 +51,12 @@ read_in_parts(unsigned choice, const uint8_t *data, size_t size, size_t part)
     struct rpcrt__error error;
     bool found;
 
-    http_body_init(&body, choice & 1, choice & 2, SIZE_MAX_OF_MESSAGE,
-                   choice & 4 ? &bare_size : NULL);
+    if (choice & UPLOAD) {
+        http_body_init_split(&body, choice & 2, SPLIT_SIZE);
+    } else {
+        http_body_init(&body, choice & 1, choice & 2, SIZE_MAX_OF_MESSAGE,
+                       choice & 4 ? &bare_size : NULL);
+    }
     while (size > 0 && result.code == RPCRT_OK) {
         size_t used;
 
@@ -56,11 +66,11 @@ read_in_parts(unsigned choice, const uint8_t *data, size_t size, size_t part)
         if (result.code != RPCRT_OK) {
             break;
         }
-        if (used > part || (!found && used < part)) {
+        if (used > part || (!found && used < (body.splits ? 1 : part))) {
             abort();
         }
         if (found) {
-            take_piece(&result, &piece);
+            take_piece(&result, &piece, body.splits);
         }
         data += used;
         size -= used;
@@ -68,7 +78,7 @@ read_in_parts(unsigned choice, const uint8_t *data, size_t size, size_t part)
     if (result.code == RPCRT_OK) {
         result.code = http_body_end(&body, &found, &piece, &error);
         if (result.code == RPCRT_OK && found) {
-            take_piece(&result, &piece);
+            take_piece(&result, &piece, body.splits);
         }
     }
     http_body_fini(&body);
@@ -86,7 +96,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     whole = read_in_parts(data[0], data + 1, size - 1, size);
     /* What is packed can't pass unseen. */
-    if ((data[0] & 3) == 2 && whole.n_bytes > SIZE_MAX_OF_MESSAGE) {
+    if ((data[0] & (UPLOAD | 3)) == 2 && whole.n_bytes > SIZE_MAX_OF_MESSAGE) {
         abort();
     }
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {

@@ -17,6 +17,13 @@ http_body_init(struct http_body *body, bool enveloped, bool compressed,
 }
 
 void
+http_body_init_split(struct http_body *body, bool compressed, size_t size_max)
+{
+    http_body_init(body, false, compressed, size_max, NULL);
+    body->splits = true;
+}
+
+void
 http_body_fini(struct http_body *body)
 {
     http_gzip_free(body->gzip);
@@ -39,6 +46,19 @@ too_large(const struct http_body *body, struct rpcrt__error *ret_error)
                             body->size_max);
 }
 
+/* Create the decompressor, unless the body has one already. */
+static enum rpcrt_code
+start_gzip(struct http_body *body, struct rpcrt__error *ret_error)
+{
+    if (body->gzip == NULL) {
+        body->gzip = http_gzip_new(false);
+    }
+    return body->gzip != NULL
+               ? RPCRT_OK
+               : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                  "no memory to unpack a message");
+}
+
 /* Append bytes to `body->whole`, decompressing them if `compressed` is set.
  * Fails if the message exceeds `size_max`, the gzip data is invalid, or memory
  * runs out. */
@@ -47,15 +67,12 @@ buffer_bytes(struct http_body *body, bool compressed, const uint8_t *bytes,
              size_t size, struct rpcrt__error *ret_error)
 {
     if (compressed) {
-        if (body->gzip == NULL) {
-            body->gzip = http_gzip_new(false);
-        }
-        if (body->gzip == NULL) {
-            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                    "no memory to unpack a message");
-        }
-        return http_gzip_decompress(body->gzip, bytes, size, body->size_max,
-                                    &body->whole, ret_error);
+        enum rpcrt_code code = start_gzip(body, ret_error);
+
+        return code != RPCRT_OK ? code
+                                : http_gzip_decompress(body->gzip, bytes, size,
+                                                       body->size_max,
+                                                       &body->whole, ret_error);
     }
     if (size > body->size_max - http_buffer_size(&body->whole)) {
         return too_large(body, ret_error);
@@ -126,6 +143,36 @@ read_bare(struct http_body *body, const uint8_t *bytes, size_t size,
     return RPCRT_OK;
 }
 
+/* Take the next message of a split body, which may be empty. zlib can hold back
+ * output until more input comes, but not at the end, because gzip's trailer is
+ * then still unread. */
+static enum rpcrt_code
+read_split(struct http_body *body, const uint8_t *bytes, size_t size,
+           size_t *ret_used, struct http_piece *ret_piece,
+           struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code;
+
+    if (!body->compressed) {
+        *ret_used = size < body->size_max ? size : body->size_max;
+        *ret_piece = (struct http_piece){.starts = true,
+                                         .ends = true,
+                                         .size = (uint32_t)*ret_used,
+                                         .bytes = bytes,
+                                         .n = *ret_used};
+        return RPCRT_OK;
+    }
+    http_buffer_clear(&body->whole);
+    code = start_gzip(body, ret_error);
+    if (code == RPCRT_OK) {
+        code =
+            http_gzip_decompress_some(body->gzip, bytes, size, body->size_max,
+                                      &body->whole, ret_used, ret_error);
+    }
+    deliver_whole(body, ret_piece);
+    return code;
+}
+
 /* Consume payload bytes of an enveloped message, and return a piece if one is
  * available. */
 static enum rpcrt_code
@@ -174,6 +221,11 @@ http_body_read(struct http_body *body, const uint8_t *bytes, size_t size,
 
     *ret_found = false;
     *ret_used = size;
+    if (body->splits) {
+        code = read_split(body, bytes, size, ret_used, ret_piece, ret_error);
+        *ret_found = code == RPCRT_OK && ret_piece->n > 0;
+        return code;
+    }
     if (!body->enveloped) {
         return size == 0 ? RPCRT_OK
                          : read_bare(body, bytes, size, ret_found, ret_piece,
@@ -230,7 +282,9 @@ http_body_end(struct http_body *body, bool *ret_found,
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "a truncated compressed body");
     }
-    deliver_whole(body, ret_piece);
-    *ret_found = true;
+    if (!body->splits) {
+        deliver_whole(body, ret_piece);
+        *ret_found = true;
+    }
     return RPCRT_OK;
 }

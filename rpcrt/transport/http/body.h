@@ -3,7 +3,8 @@
  *
  * A body is either bare, which means that it is one message (unary Connect), or
  * a sequence of enveloped messages. An envelope is a 5-byte prefix: one byte of
- * flags and the message's size. This code does no I/O, and is safe on untrusted
+ * flags and the message's size. An upload's body has no structure, and is split
+ * into messages as it arrives. This code does no I/O, and is safe on untrusted
  * input.
  */
 #ifndef RPCRT_TRANSPORT_HTTP_BODY_H
@@ -39,6 +40,14 @@ http_gzip_decompress(struct http_gzip *gzip, const uint8_t *bytes, size_t size,
                      size_t size_max, struct http_buffer *out,
                      struct rpcrt__error *ret_error);
 
+/* Decompress until the input ends or `capacity` bytes are appended to `out`,
+ * and set `*ret_used` to the input consumed. Returns RESOURCE_EXHAUSTED if out
+ * of memory, and INVALID_ARGUMENT if the input isn't valid gzip. */
+RPCRT_MUST_CHECK enum rpcrt_code
+http_gzip_decompress_some(struct http_gzip *gzip, const uint8_t *bytes,
+                          size_t size, size_t capacity, struct http_buffer *out,
+                          size_t *ret_used, struct rpcrt__error *ret_error);
+
 /* Return true if the input so far is complete gzip data, or empty. The
  * decompressor is then ready for another message. */
 bool http_gzip_ended(struct http_gzip *gzip);
@@ -64,6 +73,7 @@ http_envelope_write(uint8_t ret_head[HTTP_ENVELOPE_SIZE], unsigned flags,
 
 struct http_body {
     bool enveloped;
+    bool splits;     /* an upload: see http_body_init_split() */
     bool compressed; /* the bare body is gzip, or enveloped messages may be */
     size_t size_max; /* size limit for a buffered message */
     /* The state of the current message. */
@@ -92,10 +102,14 @@ struct http_piece {
  * it is uncompressed and has a known size. */
 void http_body_init(struct http_body *body, bool enveloped, bool compressed,
                     size_t size_max, const uint32_t *bare_size);
+/* Initialise a parser that splits a body of any size, after decompression, into
+ * messages of 1 to `size_max` bytes. Each piece is a whole message. */
+void http_body_init_split(struct http_body *body, bool compressed,
+                          size_t size_max);
 void http_body_fini(struct http_body *body);
 
 /* Return true if an enveloped body is between two messages, that is, if the
- * next envelope isn't complete yet. */
+ * next envelope isn't complete yet. A split body always is. */
 bool http_body_at_boundary(const struct http_body *body);
 
 /* Return the number of bytes buffered for an incomplete message. */

@@ -109,50 +109,72 @@ http_gzip_ended(struct http_gzip *gzip)
     return gzip->stream.total_in == 0;
 }
 
+static enum rpcrt_code
+no_memory(struct rpcrt__error *ret_error)
+{
+    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                            "no memory to unpack a message");
+}
+
+/* Run zlib once, with room for `capacity` more bytes in `out`. */
+static enum rpcrt_code
+inflate_step(struct http_gzip *gzip, size_t capacity, struct http_buffer *out,
+             struct rpcrt__error *ret_error)
+{
+    z_stream *stream = &gzip->stream;
+    int rc;
+
+    (void)http_gzip_ended(gzip); /* gzip data may have several members */
+    stream->next_out = http_buffer_reserve(out, capacity);
+    if (stream->next_out == NULL) {
+        return no_memory(ret_error);
+    }
+    stream->avail_out = (uInt)capacity;
+    rc = inflate(stream, Z_NO_FLUSH);
+    http_buffer_extend(out, capacity - stream->avail_out);
+    gzip->ended = rc == Z_STREAM_END;
+    if (rc == Z_MEM_ERROR) {
+        return no_memory(ret_error);
+    }
+    /* Z_BUF_ERROR only means that zlib needs more input. */
+    if (rc != Z_OK && rc != Z_STREAM_END && rc != Z_BUF_ERROR) {
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "a message marked as gzip is not valid gzip");
+    }
+    return RPCRT_OK;
+}
+
 enum rpcrt_code
 http_gzip_decompress(struct http_gzip *gzip, const uint8_t *bytes, size_t size,
                      size_t size_max, struct http_buffer *out,
                      struct rpcrt__error *ret_error)
 {
     z_stream *stream = &gzip->stream;
+    enum rpcrt_code code = RPCRT_OK;
 
     set_input(stream, bytes, size);
-    while (stream->avail_in > 0 || stream->avail_out == 0) {
-        uint8_t *at;
-        int rc;
-
-        (void)http_gzip_ended(gzip); /* gzip data may have several members */
-        at = http_buffer_reserve(out, STEP_SIZE);
-        if (at == NULL) {
-            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                    "no memory to unpack a message");
-        }
-        stream->next_out = at;
-        stream->avail_out = STEP_SIZE;
-        rc = inflate(stream, Z_NO_FLUSH);
-        http_buffer_extend(out, STEP_SIZE - stream->avail_out);
+    while (code == RPCRT_OK &&
+           (stream->avail_in > 0 || (stream->avail_out == 0 && !gzip->ended))) {
+        code = inflate_step(gzip, STEP_SIZE, out, ret_error);
         if (http_buffer_size(out) > size_max) {
             return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                     "a message of more than %zu bytes after "
                                     "decompression (message_size_max)",
                                     size_max);
         }
-        gzip->ended = rc == Z_STREAM_END;
-        if (rc == Z_BUF_ERROR) {
-            break; /* zlib needs more input */
-        }
-        if (rc == Z_MEM_ERROR) {
-            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                    "no memory to unpack a message");
-        }
-        if (rc != Z_OK && rc != Z_STREAM_END) {
-            return rpcrt__error_set(
-                ret_error, RPCRT_INVALID_ARGUMENT,
-                "a message marked as gzip is not valid gzip");
-        }
-        if (gzip->ended) {
-            stream->avail_out = 1;
-        }
     }
-    return RPCRT_OK;
+    return code;
+}
+
+enum rpcrt_code
+http_gzip_decompress_some(struct http_gzip *gzip, const uint8_t *bytes,
+                          size_t size, size_t capacity, struct http_buffer *out,
+                          size_t *ret_used, struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code;
+
+    set_input(&gzip->stream, bytes, size);
+    code = inflate_step(gzip, capacity, out, ret_error);
+    *ret_used = size - gzip->stream.avail_in;
+    return code;
 }

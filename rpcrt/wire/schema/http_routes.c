@@ -107,6 +107,42 @@ lacks_field(const struct rpcrt__schema_item *message,
            find_field(message, name).at == NULL;
 }
 
+/* Return true if a route's request body is a single google.api.HttpBody. */
+static bool
+has_raw_body(const struct rpcrt__schema *schema,
+             const struct rpcrt__route *route)
+{
+    struct rpcrt__json_slice type =
+        rpcrt__schema_slice(route->method, METHOD_REQUEST);
+
+    if (!rpcrt__slice_is(route->rule.body, "*")) {
+        struct rpcrt__fields field =
+            find_field(rpcrt__schema_find(schema, type), route->rule.body);
+
+        if (rpcrt__fields_number(field, FIELD_LABEL) == LABEL_REPEATED) {
+            return false;
+        }
+        type = rpcrt__schema_slice(field, FIELD_TYPE_NAME);
+    }
+    return rpcrt__slice_is(type, "." RPCRT__HTTP_BODY);
+}
+
+const char *
+rpcrt__route_why_unserved(const struct rpcrt__schema *schema,
+                          const struct rpcrt__route *route, bool uploads)
+{
+    if (rpcrt__fields_number(route->method, METHOD_CLIENT_STREAMS) == 0) {
+        return NULL;
+    }
+    if (rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0) {
+        return "a bidirectional stream can't have a route";
+    }
+    if (!has_raw_body(schema, route)) {
+        return "a client stream's body must be a " RPCRT__HTTP_BODY;
+    }
+    return uploads ? NULL : "an upload needs the option routes_uploads";
+}
+
 static const char *
 check_method(const struct rpcrt__route *route)
 {
@@ -116,9 +152,6 @@ check_method(const struct rpcrt__route *route)
     bool reads = rpcrt__slice_is(rule->method, "GET") ||
                  rpcrt__slice_is(rule->method, "HEAD");
 
-    if (rpcrt__fields_number(route->method, METHOD_CLIENT_STREAMS) != 0) {
-        return "a client stream can't have a route";
-    }
     if (rpcrt__slice_is(rule->method, "HEAD") &&
         rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0) {
         return "a stream can't have a HEAD route";
@@ -153,7 +186,8 @@ rpcrt__route_check(const struct rpcrt__schema *schema,
     if (lacks_field(reply, rule->response_body)) {
         return "response_body names no field of the reply";
     }
-    problem = check_method(route);
+    problem = rpcrt__route_why_unserved(schema, route, true);
+    problem = problem != NULL ? problem : check_method(route);
     for (unsigned i = 0; problem == NULL && i < rule->n_variables; i++) {
         struct rpcrt__json_slice field = rule->variables[i].field;
 

@@ -29,6 +29,13 @@ struct rpcrt__fields rpcrt__route_field(const struct rpcrt__schema *schema,
  * so must stay out of URLs. */
 bool rpcrt__route_is_sensitive(struct rpcrt__fields field);
 
+/* Return why a client stream's rule isn't served, as a static message. Returns
+ * NULL for other methods, and for an upload if `uploads` is set. Call
+ * rpcrt__schema_index() first. */
+const char *rpcrt__route_why_unserved(const struct rpcrt__schema *schema,
+                                      const struct rpcrt__route *route,
+                                      bool uploads);
+
 /* Parse a route's rule, and check it against the method and its messages. Call
  * rpcrt__schema_index() first. Returns NULL, or a static error message. */
 const char *rpcrt__route_check(const struct rpcrt__schema *schema,

@@ -308,7 +308,9 @@ put_reply(struct rpcrt__schema_text *text, const struct rpcrt__route *route)
     const struct body body = find_body(
         text->schema, rpcrt__schema_slice(route->method, METHOD_REPLY),
         route->rule.response_body);
-    bool is_array = rpcrt__schema_streams(route->method) && !is_raw(&body);
+    bool is_array =
+        rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0 &&
+        !is_raw(&body);
 
     rpcrt__schema_put_object(text, "200");
     rpcrt__schema_put_text(text, "description",

@@ -298,6 +298,20 @@ pass_request(struct http_exchange *exchange, const struct http_piece *piece)
     return http_buffer_add(&exchange->held, piece->bytes, piece->n);
 }
 
+bool
+http_exchange_send(struct http_exchange *exchange,
+                   const struct http_piece *piece)
+{
+    if (exchange->by_call.id == 0) {
+        return true; /* the call has already ended */
+    }
+    if (piece->starts) {
+        exchange->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
+    }
+    return (!piece->starts && piece->n == 0) ||
+           add_data(exchange, piece, false);
+}
+
 static bool
 pass(struct http_exchange *exchange, const struct http_piece *piece)
 {
@@ -307,14 +321,9 @@ pass(struct http_exchange *exchange, const struct http_piece *piece)
     if (!http_exchange_client_streams(exchange)) {
         return pass_request(exchange, piece);
     }
-    if (exchange->by_call.id == 0) {
-        return true; /* the call has already ended */
-    }
-    if (piece->starts) {
-        exchange->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
-    }
-    return (!piece->starts && piece->n == 0) ||
-           add_data(exchange, piece, false);
+    return http_exchange_is_upload(exchange)
+               ? http_upload_send(exchange, piece->bytes, piece->n)
+               : http_exchange_send(exchange, piece);
 }
 
 /* Parse body bytes and pass on the messages, as far as the call's window
@@ -439,6 +448,9 @@ resume(struct http_exchange *exchange)
         http_buffer_drop(&exchange->in, used);
         if (used == size && http_exchange_is_streaming(exchange)) {
             http_buffer_free(&exchange->in);
+        }
+        if (http_exchange_is_upload(exchange)) {
+            http_upload_restart_timeout(exchange);
         }
         freed = used;
         if (exchange->parsed.text) {
@@ -621,6 +633,9 @@ http_exchange_due_ns(const struct http_exchange *exchange)
         return pause_ns < exchange->responded_ns + stall_ns
                    ? pause_ns
                    : exchange->responded_ns + stall_ns;
+    }
+    if (http_exchange_is_upload(exchange) && !exchange->finished) {
+        return http_upload_due_ns(exchange);
     }
     if (exchange->finished /* the client must read the response */
             ? !exchange->head_sent || http_buffer_size(&exchange->out) == 0

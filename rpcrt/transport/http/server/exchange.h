@@ -145,6 +145,11 @@ bool http_exchange_time_out(struct http_exchange *exchange);
 bool http_exchange_open(struct http_exchange *exchange, uint32_t size,
                         const uint8_t *bytes, size_t n);
 
+/* Pass a piece of a client stream's message to the call, and charge it to the
+ * window. Returns false if the connection must close. */
+bool http_exchange_send(struct http_exchange *exchange,
+                        const struct http_piece *piece);
+
 /* Handle the HTTP version having taken bytes from `out`. Once `out` is empty, a
  * blocked call may produce more output. */
 void http_exchange_drained(struct http_exchange *exchange);
@@ -244,6 +249,30 @@ RPCRT_MUST_CHECK bool http_rest_add_error(struct http_buffer *out,
                                           const struct http_exchange *exchange,
                                           const struct rpcrt__status *status,
                                           unsigned http_status);
+
+/* -- uploads: rest_upload.c ------------------------------------------------ */
+
+/* Open the call of a client stream's route, and send it the URL's items as its
+ * first message. Returns false if the connection must close. */
+bool http_upload_begin(struct http_exchange *exchange);
+
+/* Return true if http_upload_begin() has opened the call. */
+static inline bool
+http_exchange_is_upload(const struct http_exchange *exchange)
+{
+    return exchange->body.splits;
+}
+
+/* Send bytes of the body to the call, as one message. Returns false if the
+ * connection must close. */
+bool http_upload_send(struct http_exchange *exchange, const uint8_t *bytes,
+                      size_t size);
+
+/* Return the time by which more of the body must arrive. Returns RPCRT__NEVER
+ * if the body has ended, or flow control holds the client back. */
+uint64_t http_upload_due_ns(const struct http_exchange *exchange);
+/* Give the client a full `stall_timeout_ms` from now. */
+void http_upload_restart_timeout(struct http_exchange *exchange);
 
 /* -- explorer.c ------------------------------------------------------------ */
 

@@ -489,6 +489,7 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
     warn_of_patterns(port);
     warn_of_tools(port);
     http_page_warn_hidden(port);
+    http_routes_warn_unserved(port);
     *ret_link = port;
     return RPCRT_OK;
 }

@@ -704,7 +704,8 @@ http_respond_rejection(struct http_exchange *exchange,
     bool by_http =
         why->status == 405 || why->status == 415 || why->status == 505;
 
-    exchange->refused = true;
+    /* An upload that times out has reached its handler. */
+    exchange->refused = !http_exchange_is_upload(exchange);
     if (why->name != NULL &&
         !http_fields_set(&exchange->head, why->name, why->value)) {
         return false;

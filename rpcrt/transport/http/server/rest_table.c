@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "transport/http/server/http_port.h"
 #include "wire/schema/schema_parts.h"
+#include <stdio.h>
 
 /* The arguments for "%.*s". */
 #define SLICE(slice) (int)(slice).size, (slice).data
@@ -53,6 +54,7 @@ struct builder {
     const struct http_settings *settings;
     const struct rpcrt__schema *schema;
     struct rpcrt__json_buffer list; /* array of struct rpcrt__route */
+    struct rpcrt__json_buffer *warnings;
     struct rpcrt__error *error;
 };
 
@@ -80,6 +82,36 @@ add_route(struct builder *builder, const struct rpcrt_method *method,
     return RPCRT_OK;
 }
 
+/* Add a route from a .proto. A client stream's rule that can't be served is only
+ * a warning, because many files have such rules. */
+static enum rpcrt_code
+add_annotated(struct builder *builder, const struct rpcrt_method *method,
+              struct rpcrt__route *route)
+{
+    const struct rpcrt_http_options *options = &builder->settings->options;
+    const char *why = options->routes
+                          ? rpcrt__route_why_unserved(builder->schema, route,
+                                                      options->routes_uploads)
+                          : "the option routes is off";
+    char line[RPCRT_TEXT_SIZE];
+
+    if (why == NULL) {
+        return add_route(builder, method, route);
+    }
+    (void)snprintf(
+        line, sizeof line, "http: the route %.*s %.*s of %s isn't served: %s",
+        SLICE(route->rule.method), SLICE(route->rule.path), method->path, why);
+    rpcrt__json_buffer_add(builder->warnings, line, strlen(line) + 1);
+    return builder->warnings->failed ? no_memory(builder->error) : RPCRT_OK;
+}
+
+/* Return true if the program expects routes from its .proto files. */
+static bool
+reads_rules(const struct http_settings *settings)
+{
+    return settings->options.routes || settings->options.routes_uploads;
+}
+
 /* Add a method's routes: first those in its .proto, if they are enabled, then
  * those that the program declared. */
 static enum rpcrt_code
@@ -88,8 +120,7 @@ add_method(struct builder *builder, const struct rpcrt_method *method,
 {
     const struct http_declared_route *first = builder->settings->declared;
     struct rpcrt__rules rules = rpcrt__rules_of(route->method);
-    bool annotated = builder->settings->options.routes &&
-                     (method->flags & RPCRT_METHOD_CLIENT_STREAMING) == 0;
+    bool annotated = reads_rules(builder->settings);
     enum rpcrt_code code = RPCRT_OK;
 
     for (const struct http_declared_route *d = first; d != NULL; d = d->next) {
@@ -97,7 +128,7 @@ add_method(struct builder *builder, const struct rpcrt_method *method,
     }
     while (annotated && code == RPCRT_OK &&
            rpcrt__rules_next(&rules, &route->rule)) {
-        code = add_route(builder, method, route);
+        code = add_annotated(builder, method, route);
     }
     for (const struct http_declared_route *d = first;
          d != NULL && code == RPCRT_OK; d = d->next) {
@@ -262,12 +293,14 @@ http_routes_build(struct http_routes *routes,
                   const struct http_settings *settings,
                   struct rpcrt__schema *schema, struct rpcrt__error *ret_error)
 {
-    struct builder builder = {
-        .settings = settings, .schema = schema, .error = ret_error};
+    struct builder builder = {.settings = settings,
+                              .schema = schema,
+                              .warnings = &routes->warnings,
+                              .error = ret_error};
     const struct rpcrt_service *service;
     enum rpcrt_code code = RPCRT_OK;
 
-    if (!settings->options.routes && settings->declared == NULL) {
+    if (!reads_rules(settings) && settings->declared == NULL) {
         return RPCRT_OK;
     }
     if (!rpcrt__schema_index(schema)) {
@@ -278,6 +311,7 @@ http_routes_build(struct http_routes *routes,
         code = check_declared(&builder, d->path);
     }
     rpcrt__json_buffer_init(&builder.list, &http_heap);
+    rpcrt__json_buffer_init(&routes->warnings, &http_heap);
     for (size_t i = 0;
          code == RPCRT_OK &&
          (service = rpcrt_server_service(settings->server, i)) != NULL;
@@ -299,4 +333,16 @@ http_routes_free(struct http_routes *routes)
 {
     rpcrt__free(routes->list);
     rpcrt__free(routes->targets);
+    rpcrt__free(routes->warnings.data);
+}
+
+void
+http_routes_warn_unserved(const struct http_port *port)
+{
+    const struct rpcrt__json_buffer *warnings = &port->texts.routes.warnings;
+    const char *text = (const char *)warnings->data;
+
+    for (size_t at = 0; at < warnings->size; at += strlen(text + at) + 1) {
+        http_port_warn(port, false, "%s", text + at);
+    }
 }

@@ -44,8 +44,11 @@ struct http_routes {
     struct rpcrt__route *list;   /* sorted by precedence */
     struct http_target *targets; /* parallel to `list` */
     size_t n;
+    /* a warning for each rule that isn't served; each ends with a zero byte */
+    struct rpcrt__json_buffer warnings;
 };
 
+struct http_port;
 struct http_settings;
 
 /* Build the table from the program's declarations and, if the option `routes`
@@ -57,5 +60,8 @@ http_routes_build(struct http_routes *routes,
                   const struct http_settings *settings,
                   struct rpcrt__schema *schema, struct rpcrt__error *ret_error);
 void http_routes_free(struct http_routes *routes);
+
+/* Log a warning for each rule of a .proto that the table leaves out. */
+void http_routes_warn_unserved(const struct http_port *port);
 
 #endif

@@ -195,6 +195,9 @@ begin_call(struct http_exchange *exchange)
         return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
                       RPCRT_UNAVAILABLE, HTTP_NO_NEW_CLIENTS);
     }
+    if (is_route && http_exchange_client_streams(exchange)) {
+        return http_upload_begin(exchange);
+    }
     sized = !exchange->parsed.get && bare_size(exchange, &size);
     if (sized && !check_size(exchange, size, &why)) {
         return http_exchange_reject(exchange, &why);
