@@ -16,9 +16,9 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 # These follow the tutorial's pages, and use their programs.
 guides='rpcrt/docs/container.md rpcrt/docs/authentication.md rpcrt/docs/certificates.md
     rpcrt/docs/cookies.md rpcrt/docs/testing.md rpcrt/docs/jobs.md
-    rpcrt/docs/many-clients.md rpcrt/docs/troubleshooting.md'
+    rpcrt/docs/rest.md rpcrt/docs/many-clients.md rpcrt/docs/troubleshooting.md'
 # Those that build by a command, without a Makefile.
-alone='README.md rpcrt/docs/rest.md rpcrt/docs/messages.md'
+alone='README.md rpcrt/docs/messages.md'
 # In the order in which somebody reads them: a page may use the files and servers
 # of those before it.
 tutorial='rpcrt/docs/tutorial.md rpcrt/docs/contract-tests.md rpcrt/docs/async.md
