@@ -301,7 +301,8 @@ bool http_upload_send(struct http_exchange *exchange, const uint8_t *bytes,
                       size_t size);
 
 /* Return the time by which more of the body must arrive. Returns RPCRT__NEVER
- * if the body has ended, or flow control holds the client back. */
+ * if the body has ended, the handler has replied, or flow control holds the
+ * client back. */
 uint64_t http_upload_due_ns(const struct http_exchange *exchange);
 /* Give the client a full `stall_timeout_ms` from now. */
 void http_upload_restart_timeout(struct http_exchange *exchange);

@@ -86,8 +86,9 @@ http_upload_due_ns(const struct http_exchange *exchange)
 {
     uint32_t stall_ms =
         exchange->conn->port->settings->options.stall_timeout_ms;
+    bool replied = exchange->head_ready && !exchange->flushed;
 
-    if (exchange->ended || exchange->ignored ||
+    if (replied || exchange->ended || exchange->ignored ||
         http_buffer_size(&exchange->in) > 0) {
         return RPCRT__NEVER;
     }
