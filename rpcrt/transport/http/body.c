@@ -17,6 +17,13 @@ http_body_init(struct http_body *body, bool enveloped, bool compressed,
 }
 
 void
+http_body_init_split(struct http_body *body, bool compressed, size_t size_max)
+{
+    http_body_init(body, false, compressed, size_max, NULL);
+    body->splits = true;
+}
+
+void
 http_body_fini(struct http_body *body)
 {
     http_gzip_free(body->gzip);
@@ -39,6 +46,19 @@ too_large(const struct http_body *body, struct rpcrt__error *ret_error)
                             body->size_max);
 }
 
+/* Create the decompressor, unless the body has one already. */
+static enum rpcrt_code
+start_gzip(struct http_body *body, struct rpcrt__error *ret_error)
+{
+    if (body->gzip == NULL) {
+        body->gzip = http_gzip_new(false);
+    }
+    return body->gzip != NULL
+               ? RPCRT_OK
+               : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                  "no memory to unpack a message");
+}
+
 /* Append bytes to `body->whole`, decompressing them if `compressed` is set.
  * Fails if the message exceeds `size_max`, the gzip data is invalid, or memory
  * runs out. */
@@ -47,15 +67,12 @@ buffer_bytes(struct http_body *body, bool compressed, const uint8_t *bytes,
              size_t size, struct rpcrt__error *ret_error)
 {
     if (compressed) {
-        if (body->gzip == NULL) {
-            body->gzip = http_gzip_new(false);
-        }
-        if (body->gzip == NULL) {
-            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                    "no memory to unpack a message");
-        }
-        return http_gzip_decompress(body->gzip, bytes, size, body->size_max,
-                                    &body->whole, ret_error);
+        enum rpcrt_code code = start_gzip(body, ret_error);
+
+        return code != RPCRT_OK ? code
+                                : http_gzip_decompress(body->gzip, bytes, size,
+                                                       body->size_max,
+                                                       &body->whole, ret_error);
     }
     if (size > body->size_max - http_buffer_size(&body->whole)) {
         return too_large(body, ret_error);
@@ -64,6 +81,37 @@ buffer_bytes(struct http_body *body, bool compressed, const uint8_t *bytes,
                ? RPCRT_OK
                : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                   "no memory for a request");
+}
+
+void
+http_body_truncate(struct http_body *body, size_t reserved)
+{
+    body->truncates = true;
+    body->size_max -= reserved < body->size_max ? reserved : body->size_max;
+}
+
+/* Append like buffer_bytes(), but fail only if out of memory. */
+static enum rpcrt_code
+buffer_truncated(struct http_body *body, const uint8_t *bytes, size_t size,
+                 struct rpcrt__error *ret_error)
+{
+    size_t room = body->size_max - http_buffer_size(&body->whole);
+    enum rpcrt_code code;
+
+    if (room == 0) {
+        return RPCRT_OK;
+    }
+    code =
+        buffer_bytes(body, body->compressed, bytes,
+                     body->compressed || size < room ? size : room, ret_error);
+    if (http_buffer_size(&body->whole) > body->size_max) {
+        body->whole.to = body->whole.from + body->size_max;
+    } else if (code == RPCRT_INVALID_ARGUMENT) {
+        body->size_max = http_buffer_size(&body->whole);
+    } else {
+        return code;
+    }
+    return RPCRT_OK;
 }
 
 static void
@@ -109,7 +157,9 @@ read_bare(struct http_body *body, const uint8_t *bytes, size_t size,
           struct rpcrt__error *ret_error)
 {
     if (!body->passthrough) {
-        return buffer_bytes(body, body->compressed, bytes, size, ret_error);
+        return body->truncates ? buffer_truncated(body, bytes, size, ret_error)
+                               : buffer_bytes(body, body->compressed, bytes,
+                                              size, ret_error);
     }
     if (size > body->left) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
@@ -124,6 +174,36 @@ read_bare(struct http_body *body, const uint8_t *bytes, size_t size,
     body->delivered = true;
     body->left -= (uint32_t)size;
     return RPCRT_OK;
+}
+
+/* Take the next message of a split body, which may be empty. zlib can hold back
+ * output until more input comes, but not at the end, because gzip's trailer is
+ * then still unread. */
+static enum rpcrt_code
+read_split(struct http_body *body, const uint8_t *bytes, size_t size,
+           size_t *ret_used, struct http_piece *ret_piece,
+           struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code;
+
+    if (!body->compressed) {
+        *ret_used = size < body->size_max ? size : body->size_max;
+        *ret_piece = (struct http_piece){.starts = true,
+                                         .ends = true,
+                                         .size = (uint32_t)*ret_used,
+                                         .bytes = bytes,
+                                         .n = *ret_used};
+        return RPCRT_OK;
+    }
+    http_buffer_clear(&body->whole);
+    code = start_gzip(body, ret_error);
+    if (code == RPCRT_OK) {
+        code =
+            http_gzip_decompress_some(body->gzip, bytes, size, body->size_max,
+                                      &body->whole, ret_used, ret_error);
+    }
+    deliver_whole(body, ret_piece);
+    return code;
 }
 
 /* Consume payload bytes of an enveloped message, and return a piece if one is
@@ -174,6 +254,11 @@ http_body_read(struct http_body *body, const uint8_t *bytes, size_t size,
 
     *ret_found = false;
     *ret_used = size;
+    if (body->splits) {
+        code = read_split(body, bytes, size, ret_used, ret_piece, ret_error);
+        *ret_found = code == RPCRT_OK && ret_piece->n > 0;
+        return code;
+    }
     if (!body->enveloped) {
         return size == 0 ? RPCRT_OK
                          : read_bare(body, bytes, size, ret_found, ret_piece,
@@ -226,11 +311,14 @@ http_body_end(struct http_body *body, bool *ret_found,
         }
         return RPCRT_OK;
     }
-    if (body->gzip != NULL && !http_gzip_ended(body->gzip)) {
+    if (body->gzip != NULL && !body->truncates &&
+        !http_gzip_ended(body->gzip)) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "a truncated compressed body");
     }
-    deliver_whole(body, ret_piece);
-    *ret_found = true;
+    if (!body->splits) {
+        deliver_whole(body, ret_piece);
+        *ret_found = true;
+    }
     return RPCRT_OK;
 }

@@ -69,6 +69,12 @@ http_exchange_metadata(struct http_exchange *exchange,
 
     exchange->n_metadata =
         http_metadata_read(&exchange->request, &exchange->metadata, &name);
+    if (exchange->n_metadata >= 0 && exchange->parsed.route != 0) {
+        int n =
+            http_metadata_read_route(&exchange->request, &exchange->metadata);
+
+        exchange->n_metadata = n < 0 ? -1 : exchange->n_metadata + n;
+    }
     /* Pass cookies only for same-origin requests, because browsers also add
      * them to other sites' requests (CSRF). */
     if (exchange->n_metadata >= 0 &&
@@ -195,6 +201,9 @@ begin_call(struct http_exchange *exchange)
         return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
                       RPCRT_UNAVAILABLE, HTTP_NO_NEW_CLIENTS);
     }
+    if (is_route && http_exchange_client_streams(exchange)) {
+        return http_upload_begin(exchange);
+    }
     sized = !exchange->parsed.get && bare_size(exchange, &size);
     if (sized && !check_size(exchange, size, &why)) {
         return http_exchange_reject(exchange, &why);
@@ -207,11 +216,10 @@ begin_call(struct http_exchange *exchange)
         return false;
     }
     if (is_route && exchange->parsed.get) {
-        /* Ignore a body, such as the "" that Google's clients send. */
-        bool ok = http_exchange_feed_body(exchange, NULL, 0);
-
-        exchange->ignored = true;
-        return ok;
+        /* Collect a stray body for rest_stray.c. It shares the size limit with
+         * the URL's items. */
+        http_body_truncate(&exchange->body, http_buffer_size(&exchange->held));
+        return true;
     }
     return !exchange->parsed.get || take_query(exchange);
 }
