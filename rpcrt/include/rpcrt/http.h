@@ -82,9 +82,9 @@ struct rpcrt_http_options {
      * body: {"owner": {"name": "Bob"}} gives the mask "owner.name". Without
      * this, the log warns once per route of such a request. */
     bool routes_derive_masks;
-    /* Also serve the routes that a .proto declares for client streams of
-     * google.api.HttpBody. The handler receives the request's body in
-     * pieces. */
+    /* With `routes`, also serve the rules of client streams whose body is a
+     * google.api.HttpBody. The handler receives the request's body in pieces.
+     * The log names each client stream's rule that isn't served. */
     bool routes_uploads;
     uint8_t reserved[8]; /* must be 0; for future members */
 };
@@ -125,7 +125,14 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
 /*
  * URLs: a bool is true, false, 1 or 0, and a number may have leading zeros. A
  * Timestamp, Duration, FieldMask or wrapper takes its JSON form or its fields,
- * as in "ts.seconds=5". "plain=" sets a message that has no fields.
+ * as in "ts.seconds=5". "plain=" sets a message that has no fields. An empty,
+ * "." or ".." segment gets 400, as do %00 and invalid UTF-8. A URL counts towards
+ * headers_size_max and, with the body, message_size_max. A page that ends in "/"
+ * loses only to a route with a longer fixed beginning; the log warns of a route
+ * that a page hides.
+ *
+ * An empty body is an empty message. If the reply is application/x-protobuf, an
+ * error is a binary google.rpc.Status.
  *
  * A route without a body answers 400 if a JSON, protobuf or URL-encoded body
  * gives a field another value than the handler would see. It ignores any other
@@ -137,13 +144,22 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * and maps, and end at any other value, such as null, {}, a list or a Struct.
  * Members that routes_ignore_unknown ignores get no path, and the body {} leaves
  * the mask empty. A protobuf body gets no mask, only the warning.
+ *
+ * An upload is a client stream with one reply, whose rule's body is an HttpBody.
+ * Its first message has the URL's fields and the content type, and no data. Each
+ * later one has only data, at most 64 KiB, so the request can't have other proto2
+ * required fields. gzip is decompressed, a multipart body isn't parsed, and
+ * Content-Range gets 400. Only the handler limits the total size, and it may
+ * return before the body ends. x_receive() gives NULL only after a complete body.
+ * It fails if the body breaks off, or if the client pauses for stall_timeout_ms,
+ * which gets status 408.
  */
 
 struct rpcrt_method;
 
 /**
  * Serve a method at a REST route, as if its .proto declared the route with
- * (google.api.http). This works with or without the option `routes`. Call this
+ * (google.api.http). This needs neither `routes` nor `routes_uploads`. Call this
  * before listening, once for each route. The texts are copied.
  *
  * method         such as &petstore_rpc.methods[PETSTORE_METHOD_GET_PET]
