@@ -222,6 +222,16 @@ http_metadata_read(const struct http_fields *fields, struct http_buffer *out,
     return n;
 }
 
+static bool
+is_route_metadata(const char *name, size_t size)
+{
+    static const char language[] = "accept-language";
+
+    return (size > 3 && memcmp(name, "if-", 3) == 0) ||
+           (size == sizeof language - 1 &&
+            memcmp(name, language, sizeof language - 1) == 0);
+}
+
 int
 http_metadata_read_route(const struct http_fields *fields,
                          struct http_buffer *out)
@@ -231,8 +241,7 @@ http_metadata_read_route(const struct http_fields *fields,
     for (size_t i = 0; i < fields->n; i++) {
         const char *name = http_field_name(fields, i);
 
-        if ((strncmp(name, "if-", 3) != 0 &&
-             strcmp(name, "accept-language") != 0) ||
+        if (!is_route_metadata(name, fields->list[i].name_size) ||
             !rpcrt__metadata_is_valid_key(name, fields->list[i].name_size) ||
             rpcrt__metadata_is_binary(name, fields->list[i].name_size) ||
             is_repeated_key(fields, i)) {

@@ -63,7 +63,7 @@ json_parse_field_mask(struct rpcrt__json_parse *parse)
         bool has_comma = path.size < text.size;
         size_t mark = rpcrt__json_begin(1, &parse->out);
 
-        if (parse->proto_masks &&
+        if (parse->proto_masks && memchr(path.data, '_', path.size) != NULL &&
             rpcrt__json_path_find(path, '_') < path.size) {
             rpcrt__json_buffer_add(&parse->out, path.data, path.size);
         } else if (memchr(path.data, '\0', path.size) != NULL ||

@@ -88,6 +88,9 @@ URLS = [Case(line, None, wanted) for line, wanted in [
 STRICT = [
     Case("GET /find?ts.x=1", None, Rejected("unknown field")),
     Case("POST /purge", '{"kind": "cat"}', lost("kind")),
+    # The variable makes the body's length cross 127 bytes.
+    *(Case("PUT /tasks/1?readMask=a", json.dumps({"id": "2", "code": "x" * n}),
+           f'task {{id: "1" code: "{"x" * n}"}} read_mask {{paths: "a"}}') for n in range(118, 125)),
     Case("PUT /names", '"Ada"', 'value: "Ada"'),
     Case("PATCH /tasks/1", '{"done": false}', 'task {id: "1"}'),
 ]

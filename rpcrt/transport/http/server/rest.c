@@ -145,19 +145,12 @@ no_memory(struct http_rejection *why)
     return reject(why, 429, RPCRT_RESOURCE_EXHAUSTED, "no memory for the URL");
 }
 
-/* Percent-decode a part of a URL, and append it with a zero byte. "+" becomes
- * `plus`, and `keeps_slash` leaves %2F encoded. Returns false, and fills in
- * `why`, on failure. */
-static bool
-add_decoded(struct http_buffer *out, struct rpcrt__json_slice text, char plus,
-            bool keeps_slash, struct http_rejection *why)
+/* Percent-decode a part of a URL to `at`, with a zero byte. "+" becomes `plus`,
+ * and `keeps_slash` leaves %2F encoded. Returns the end, or NULL for a bad
+ * escape. */
+static uint8_t *
+decode(uint8_t *at, struct rpcrt__json_slice text, char plus, bool keeps_slash)
 {
-    uint8_t *at = http_buffer_reserve(out, text.size + 1);
-    size_t n = 0;
-
-    if (at == NULL) {
-        return no_memory(why);
-    }
     for (size_t i = 0; i < text.size; i++) {
         unsigned c = (uint8_t)(text.data[i] == '+' ? plus : text.data[i]);
 
@@ -166,19 +159,17 @@ add_decoded(struct http_buffer *out, struct rpcrt__json_slice text, char plus,
 
             if (i + 2 >= text.size ||
                 !rpcrt__hex_decode(text.data + i + 1, &byte, 1) || byte == 0) {
-                return reject(why, 400, RPCRT_INVALID_ARGUMENT,
-                              "the URL has %00, or a % without two hex digits");
+                return NULL;
             }
             if (!keeps_slash || byte != '/') {
                 c = byte;
                 i += 2;
             }
         }
-        at[n++] = (uint8_t)c;
+        *at++ = (uint8_t)c;
     }
-    at[n] = '\0';
-    http_buffer_extend(out, n + 1);
-    return true;
+    *at = '\0';
+    return at + 1;
 }
 
 static bool
@@ -187,10 +178,22 @@ add_item(struct http_buffer *out, char kind, struct rpcrt__json_slice name,
          struct http_rejection *why)
 {
     char plus = kind == HTTP_ITEM_QUERY ? ' ' : '+';
+    uint8_t *start =
+        http_buffer_reserve(out, 1 + name.size + 1 + value.size + 1);
+    uint8_t *at;
 
-    return (http_buffer_add(out, &kind, 1) || no_memory(why)) &&
-           add_decoded(out, name, plus, false, why) &&
-           add_decoded(out, value, plus, keeps_slash, why);
+    if (start == NULL) {
+        return no_memory(why);
+    }
+    *start = (uint8_t)kind;
+    at = decode(start + 1, name, plus, false);
+    at = at != NULL ? decode(at, value, plus, keeps_slash) : NULL;
+    if (at == NULL) {
+        return reject(why, 400, RPCRT_INVALID_ARGUMENT,
+                      "the URL has %00, or a % without two hex digits");
+    }
+    http_buffer_extend(out, (size_t)(at - start));
+    return true;
 }
 
 /* Apply the query parameter "$alt", in which Google's clients send
@@ -245,12 +248,21 @@ add_body_item(struct http_exchange *exchange, const struct rpcrt__rule *rule)
     const char *type = kind == HTTP_ITEM_RAW
                            ? http_fields_get(&exchange->request, "content-type")
                            : NULL;
+    struct rpcrt__json_slice value = rpcrt__slice_of(type != NULL ? type : "");
+    size_t size = 1 + rule->body.size + 1 + value.size + 1;
+    uint8_t *at = http_buffer_reserve(&exchange->held, size);
 
-    type = type != NULL ? type : "";
-    return http_buffer_add(&exchange->held, &kind, 1) &&
-           http_buffer_add(&exchange->held, rule->body.data, rule->body.size) &&
-           http_buffer_add(&exchange->held, "", 1) &&
-           http_buffer_add(&exchange->held, type, strlen(type) + 1);
+    if (at == NULL) {
+        return false;
+    }
+    *at++ = (uint8_t)kind;
+    if (rule->body.size > 0) {
+        memcpy(at, rule->body.data, rule->body.size);
+    }
+    at[rule->body.size] = '\0';
+    memcpy(at + rule->body.size + 1, value.data, value.size + 1);
+    http_buffer_extend(&exchange->held, size);
+    return true;
 }
 
 static bool
@@ -271,7 +283,8 @@ add_items(struct http_exchange *exchange, const struct rpcrt__rule *rule,
                          why);
     }
     return added && add_query(exchange, url->end, why) &&
-           (http_patch_begin(exchange, patch) || no_memory(why)) &&
+           (patch == NULL || http_patch_begin(exchange, patch) ||
+            no_memory(why)) &&
            (http_buffer_add(&exchange->held, "", 1) || no_memory(why));
 }
 
@@ -384,6 +397,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
     const char *path = http_fields_get(&exchange->request, ":path");
     const struct http_target *target;
     const struct rpcrt__rule *rule;
+    struct http_patch *patch;
     size_t i, first;
     struct url url;
 
@@ -402,6 +416,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject_method(exchange, first, &url, why);
     }
     target = &routes->targets[i];
+    patch = strcmp(method, "PATCH") == 0 ? &routes->targets[i].patch : NULL;
     if (!http_parse_route(&exchange->request, target, &port->settings->options,
                           &exchange->parsed, why) ||
         !check_site(exchange, target->method, why)) {
@@ -411,7 +426,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject(why, 400, RPCRT_INVALID_ARGUMENT,
                       "a segment of the path is empty, \".\" or \"..\"");
     }
-    if (!add_items(exchange, rule, &routes->targets[i].patch, &url, why)) {
+    if (!add_items(exchange, rule, patch, &url, why)) {
         return false;
     }
     if (!add_vary(exchange, method)) {

@@ -89,6 +89,7 @@ add_body(struct reader *reader, const struct item *item)
         }
     }
     node->is_body = true;
+    reader->body_field = field;
     if (item->kind != HTTP_ITEM_JSON) {
         return add_binary_body(parse, field, item, reader->body);
     }
@@ -132,6 +133,36 @@ add_items(struct reader *reader, const char *at)
     return true;
 }
 
+/* Join the output's first two fields if both are the message `field`, as the
+ * body "pet" and the variable {pet.id} are. That spares the decoder a merge. */
+static void
+join_body(struct reader *reader, const ProtobufCFieldDescriptor *field)
+{
+    struct rpcrt__json_buffer *out = &reader->parse->out;
+    struct rpcrt__fields rest = output_of(reader);
+    struct rpcrt__wire_field body, next;
+    size_t size, n_after;
+    uint8_t *at;
+
+    if (out->failed || message_of(field) == NULL ||
+        field->label == PROTOBUF_C_LABEL_REPEATED ||
+        !rpcrt__fields_next(&rest, &body) || body.number != field->id ||
+        !rpcrt__fields_next(&rest, &next) || next.number != field->id) {
+        return;
+    }
+    size = (size_t)((body.bytes.end - body.bytes.at) +
+                    (next.bytes.end - next.bytes.at));
+    if (rpcrt__bytes_field_size(field->id, size) - size !=
+        (size_t)(body.bytes.at - out->data)) {
+        return; /* the length would need another byte */
+    }
+    at = rpcrt__put_bytes_header(out->data, field->id, size) +
+         (body.bytes.end - body.bytes.at);
+    n_after = (size_t)(rest.end - next.bytes.at);
+    memmove(at, next.bytes.at, n_after);
+    out->size = (size_t)(at - out->data) + n_after;
+}
+
 static bool
 parse_request(struct rpcrt__json_parse *parse,
               const ProtobufCMessageDescriptor *descriptor, unsigned depth)
@@ -152,6 +183,9 @@ parse_request(struct rpcrt__json_parse *parse,
     if ((*body.name != '\0' && !add_body(&reader, &body)) ||
         !add_items(&reader, at)) {
         return false;
+    }
+    if (reader.body_field != NULL) {
+        join_body(&reader, reader.body_field);
     }
     if (*body.name == '\0' && reader.body.at < end) {
         lost = http_rest_find_lost(&reader, body.kind);

@@ -97,8 +97,7 @@ http_patch_begin(struct http_exchange *exchange, struct http_patch *patch)
     static const char kind = HTTP_ITEM_MASK;
     struct http_buffer *held = &exchange->held;
 
-    if (patch->mask == NULL ||
-        strcmp(http_fields_get(&exchange->request, ":method"), "PATCH") != 0) {
+    if (patch->mask == NULL) {
         return true;
     }
     if (!exchange->conn->port->settings->options.routes_derive_masks ||

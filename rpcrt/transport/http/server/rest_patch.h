@@ -28,7 +28,7 @@ void http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
                      const struct rpcrt_method *method,
                      const struct rpcrt__schema *schema);
 
-/* Append an HTTP_ITEM_MASK to the URL's items, or else set `parsed.patch` if the
+/* Append an HTTP_ITEM_MASK to a PATCH's items, or else set `parsed.patch` if the
  * request may need the warning. Returns false if out of memory. */
 RPCRT_MUST_CHECK bool http_patch_begin(struct http_exchange *exchange,
                                        struct http_patch *patch);

@@ -33,6 +33,7 @@ struct reader {
     const ProtobufCMessageDescriptor *request;
     const char *items;
     struct rpcrt__fields body;
+    const ProtobufCFieldDescriptor *body_field; /* NULL for "*" and for none */
     struct rpcrt__json_writer text; /* the current value as JSON, or the current
                                        path of a mask */
     struct node root;

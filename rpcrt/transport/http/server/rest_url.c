@@ -92,10 +92,16 @@ put_number(struct rpcrt__json_writer *text, struct rpcrt__json_slice value,
     if (size == 0 || *at == '-' || rpcrt__json_number_size(at, size) != size) {
         return false;
     }
-    rpcrt__json_put(text, "\"", quoted);
-    rpcrt__json_put(text, "-", negative);
+    if (quoted) {
+        rpcrt__json_put_char(text, '"');
+    }
+    if (negative) {
+        rpcrt__json_put_char(text, '-');
+    }
     rpcrt__json_put(text, at, size);
-    rpcrt__json_put(text, "\"", quoted);
+    if (quoted) {
+        rpcrt__json_put_char(text, '"');
+    }
     return true;
 }
 
@@ -121,7 +127,7 @@ put_value(struct reader *reader, const ProtobufCFieldDescriptor *field,
                 : NULL;
     } else if (field->type != PROTOBUF_C_TYPE_STRING &&
                field->type != PROTOBUF_C_TYPE_BYTES &&
-               put_number(text, value, is_key)) {
+               put_number(text, value, field->type != PROTOBUF_C_TYPE_ENUM)) {
         return true;
     }
     value = literal != NULL ? rpcrt__slice_of(literal) : value;
