@@ -24,7 +24,11 @@ run_script(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
     enum rpcrt_code code;
 
+    /* Take the lock that the last call's log entry took. That orders the uses
+     * of `reply` for TSan, which can't see through curl. */
+    pthread_mutex_lock(&fixture->lock);
     atomic_fetch_add(&fixture->n_begun, 1);
+    pthread_mutex_unlock(&fixture->lock);
     code = fixture->options.script(fixture, ctx);
     atomic_fetch_add(&fixture->n_ended, 1);
     return code;

@@ -182,8 +182,10 @@ read_process(struct fixture *fixture, struct rpcrt_ctx *ctx)
 static enum rpcrt_code
 read_spare(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
+    bool first = atomic_load(&fixture->go) == 0;
+
     append(fixture->reply, rpcrt_ctx_is_spare(ctx) ? "<spare>" : "<regular>");
-    if (atomic_load(&fixture->n_begun) == 1) {
+    if (first) {
         rpcrt_ctx_keep_place(ctx);
         atomic_store(&fixture->go, 1);
         bed_await(&fixture->n_ended, 1);
