@@ -137,6 +137,9 @@ enum framing { SIZED, CHUNKED, HTTP2, N_FRAMINGS };
 
 #define FRAME_SIZE_MAX 16384u
 
+/* How far away an HTTP/2 client seems: it acknowledges SETTINGS this late. */
+static uint32_t round_trip_ms;
+
 struct upload {
     struct visitor client;
     enum framing framing;
@@ -163,6 +166,7 @@ upload_open(struct upload *upload, const struct ground *ground,
     (void)snprintf(length, sizeof length, "%llu", (unsigned long long)size);
     if (framing == HTTP2) {
         h2_come(&upload->client, ground);
+        bed_sleep_ms(round_trip_ms);
         cr_assert(h2_next(&upload->client, &settings));
         cr_assert(h2_send(&upload->client, H2_HEADERS, H2_END_HEADERS, 1, block,
                           h2_fields(block, fields)));
@@ -199,6 +203,17 @@ read_frame(struct upload *upload)
                           (size_t)frame.payload[2] << 8 | frame.payload[3];
     }
     return frame.type;
+}
+
+static void
+read_window_updates(struct upload *upload)
+{
+    /* Ping twice, because an acknowledgement can overtake a window update. */
+    for (int i = 0; i < 2; i++) {
+        cr_assert(h2_send(&upload->client, H2_PING, 0, 0, pattern, 8));
+        while (read_frame(upload) != H2_PING) {
+        }
+    }
 }
 
 /* Send bytes of the body. The server may have closed, which the response shows. */
@@ -274,12 +289,7 @@ send_until_blocked(struct upload *upload, size_t size_max)
     }
     while (upload->sent < upload->window && upload->sent < size_max) {
         send_up_to(upload, upload->window);
-        /* Ping twice, because an acknowledgement can overtake a window update. */
-        for (int i = 0; i < 2; i++) {
-            cr_assert(h2_send(&upload->client, H2_PING, 0, 0, pattern, 8));
-            while (read_frame(upload) != H2_PING) {
-            }
-        }
+        read_window_updates(upload);
     }
 }
 
@@ -399,6 +409,19 @@ Test(http_uploads, a_slow_handler_holds_the_client_back)
         bed_await(&handler.size, (unsigned)upload.sent);
         cr_assert_eq(shutdown(upload.client.fd, SHUT_RDWR), 0);
         expect_stream_error();
+    }
+}
+
+/* The server must buffer a whole window if the handler slows down. */
+Test(http_uploads, the_window_of_a_distant_client_is_limited)
+{
+    round_trip_ms = 100;
+    GROUND(ground, &uploads);
+    UPLOAD(upload, &ground, HTTP2, "/files/a", UINT32_MAX);
+    while (upload.sent < 12u << 20) {
+        send_up_to(&upload, upload.sent + (1u << 20));
+        read_window_updates(&upload);
+        cr_assert_leq(upload.window - upload.sent, 2u << 20);
     }
 }
 

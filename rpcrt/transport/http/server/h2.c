@@ -14,6 +14,9 @@
  * recognise rpcrt's port from these two values; see client/h2_conn.c. */
 #define STREAM_WINDOW (256 << 10)
 #define CONN_WINDOW (16 << 20)
+/* The largest window of an upload. The exchange buffers all of it when the
+ * handler falls behind. */
+#define UPLOAD_WINDOW_MAX (2u << 20)
 /* The number of queued outgoing frames above which reading pauses. */
 #define QUEUE_MAX 10000u
 
@@ -434,6 +437,12 @@ h2_write(struct http_inbound *conn)
 static bool
 h2_on_consumed(struct http_exchange *exchange, size_t size)
 {
+    if (http_exchange_is_upload(exchange) &&
+        STREAM_WINDOW + exchange->growth.grown >= UPLOAD_WINDOW_MAX) {
+        return nghttp2_session_consume(http_h2_session(&exchange->conn->base),
+                                       exchange->stream,
+                                       size) != NGHTTP2_ERR_NOMEM;
+    }
     return http_h2_consume(&exchange->conn->base, exchange->stream,
                            &exchange->growth, size, exchange->body.left);
 }
