@@ -4,9 +4,10 @@ import json
 import random
 import socket
 import sys
+from pathlib import Path
 from typing import Any
 
-from harness import serve
+from harness import TOP, serve
 
 DOC = "/v1/docs/a.bin"
 CONTENT = DOC + "/content"
@@ -74,7 +75,14 @@ def check_openapi(port: int) -> None:
         "$ref": "#/components/schemas/docs.Document"}
 
 
+def check_excerpt() -> None:
+    """Compare the page's part of the .proto with the file. readme.sh does that only for C."""
+    excerpt = Path(TOP, "rpcrt/docs/rest.md").read_bytes().split(b"```proto\n")[1].split(b"```")[0]
+    assert excerpt in Path(TOP, "tests/examples/documents.proto").read_bytes(), "rest.md misquotes documents.proto"
+
+
 def main() -> None:
+    check_excerpt()
     with serve(sys.argv[1]) as port:
         for check in (check_fields, check_content, check_failed_uploads, check_openapi):
             check(port)
