@@ -13,8 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 /* So little that a small input can be too large. */
 #define SIZE_MAX_OF_MESSAGE 20000u
 #define SPLIT_SIZE 100u
-/* The bit of the first byte that makes the body an upload. */
-#define UPLOAD 16u
+/* A choice besides those of the first byte: the body is an upload. */
+#define UPLOAD 0x100u
 
 /* What came out: a digest of all pieces, whatever their borders. */
 struct result {
@@ -85,29 +85,33 @@ read_in_parts(unsigned choice, const uint8_t *data, size_t size, size_t part)
     return result;
 }
 
-int
-LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void
+check(unsigned choice, const uint8_t *data, size_t size)
 {
     static const size_t parts[] = {1, 2, 5, 7, 1000};
-    struct result whole;
+    struct result whole = read_in_parts(choice, data, size, size);
 
-    if (size == 0) {
-        return 0;
-    }
-    whole = read_in_parts(data[0], data + 1, size - 1, size);
     /* What is packed can't pass unseen. */
-    if ((data[0] & (UPLOAD | 3)) == 2 && whole.n_bytes > SIZE_MAX_OF_MESSAGE) {
+    if ((choice & (UPLOAD | 3)) == 2 && whole.n_bytes > SIZE_MAX_OF_MESSAGE) {
         abort();
     }
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
-        struct result other =
-            read_in_parts(data[0], data + 1, size - 1, parts[i]);
+        struct result other = read_in_parts(choice, data, size, parts[i]);
 
         if (other.code != whole.code ||
             (whole.code == RPCRT_OK && (other.n_messages != whole.n_messages ||
                                         other.digest != whole.digest))) {
             abort();
         }
+    }
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    if (size > 0) {
+        check(data[0], data + 1, size - 1);
+        check(data[0] | UPLOAD, data + 1, size - 1);
     }
     return 0;
 }
