@@ -28,6 +28,7 @@ struct cached_reply {
     const uint8_t *headers; /* NULL if there are no headers */
     uint32_t headers_size;
     uint16_t n_headers;
+    uint16_t http_status;
 };
 
 static size_t
@@ -43,7 +44,8 @@ static struct cached_reply
 cached_from_call(struct rpcrt_ctx *ctx)
 {
     struct cached_reply cached = {.code = ctx->result.code,
-                                  .origin = ctx->origin};
+                                  .origin = ctx->origin,
+                                  .http_status = ctx->http_status};
     uint8_t *headers = NULL;
 
     if (ctx->headers.n_entries > 0) {
@@ -99,6 +101,28 @@ cached_copy(const struct cached_reply *cached, size_t size_max,
     return block;
 }
 
+/* Replace the headers that a retry's interceptors have set with the cached ones,
+ * unless they have been sent. Returns false if out of memory. */
+static bool
+restore_headers(const struct cached_reply *cached, struct rpcrt_ctx *ctx)
+{
+    struct rpcrt__error error;
+    enum rpcrt_code code = RPCRT_OK;
+
+    pthread_mutex_lock(&ctx->session->lock);
+    if (ctx->headers_state == RPCRT__HEADERS_OPEN) {
+        ctx->http_status = cached->http_status;
+        if (cached->headers != NULL) {
+            rpcrt__metadata_fini(&ctx->headers);
+            code = rpcrt__metadata_decode(&ctx->headers, cached->headers,
+                                          cached->headers_size,
+                                          cached->n_headers, &error);
+        }
+    }
+    pthread_mutex_unlock(&ctx->session->lock);
+    return code == RPCRT_OK;
+}
+
 /* Copy a cached result into a call that has no reply yet. Returns
  * RESOURCE_EXHAUSTED if the reply is too large for the client, or if out of
  * memory. */
@@ -124,10 +148,7 @@ cached_to_call(const struct cached_reply *cached, struct rpcrt_ctx *ctx,
     }
     if ((cached->reply != NULL && ctx->out == NULL) ||
         (cached->status != NULL && ctx->status == NULL) ||
-        (cached->headers != NULL &&
-         rpcrt__metadata_decode(&ctx->headers, cached->headers,
-                                cached->headers_size, cached->n_headers,
-                                ret_error) != RPCRT_OK)) {
+        !restore_headers(cached, ctx)) {
         ctx->status = NULL;
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "no memory for the answer");

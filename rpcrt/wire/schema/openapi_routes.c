@@ -287,7 +287,7 @@ put_request_body(struct rpcrt__schema_text *text,
         put_raw_content(text);
     } else {
         open_content(text, "application/json");
-        if (n_filled > 0) {
+        if (n_filled > 0 && !rpcrt__schema_is_well_known(body.message)) {
             rpcrt__schema_put_message(text, body.message, filled, n_filled);
         } else {
             put_body_schema(text, &body);
@@ -308,7 +308,9 @@ put_reply(struct rpcrt__schema_text *text, const struct rpcrt__route *route)
     const struct body body = find_body(
         text->schema, rpcrt__schema_slice(route->method, METHOD_REPLY),
         route->rule.response_body);
-    bool is_array = rpcrt__schema_streams(route->method) && !is_raw(&body);
+    bool is_array =
+        rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0 &&
+        !is_raw(&body);
 
     rpcrt__schema_put_object(text, "200");
     rpcrt__schema_put_text(text, "description",
@@ -339,10 +341,12 @@ put_operation(struct rpcrt__schema_text *text,
     rpcrt__schema_put_object(text, http_methods[operation->http_method].member);
     rpcrt__openapi_put_heading(text, operation->service, route->method,
                                route->index, operation->number);
+    text->for_patch = rpcrt__slice_is(route->rule.method, "PATCH");
     rpcrt__openapi_put_parameters(text, route, path_rule);
     if (route->rule.body.size > 0) {
         put_request_body(text, route);
     }
+    text->for_patch = false;
     rpcrt__schema_put_object(text, "responses");
     put_reply(text, route);
     rpcrt__openapi_put_failures(text, true);

@@ -6,6 +6,7 @@
 #define RPCRT_TRANSPORT_HTTP_SERVER_REST_TABLE_H
 
 #include "core/error.h"
+#include "transport/http/server/rest_patch.h"
 #include "wire/schema/http_routes.h"
 
 #include <rpcrt/gen.h>
@@ -30,6 +31,7 @@ struct http_declared_route *http_declared_route_new(const char *path,
 struct http_target {
     const struct rpcrt_method *method;
     const ProtobufCFieldDescriptor *reply_field; /* response_body, or NULL */
+    struct http_patch patch;
     bool has_body;
     /* The message types of the request body and the response body. Each is NULL
      * if that body isn't a single message. */
@@ -44,8 +46,12 @@ struct http_routes {
     struct rpcrt__route *list;   /* sorted by precedence */
     struct http_target *targets; /* parallel to `list` */
     size_t n;
+    atomic_bool warned_truncated; /* see http_rest_warn() */
+    /* a warning for each rule that isn't served; each ends with a zero byte */
+    struct rpcrt__json_buffer warnings;
 };
 
+struct http_port;
 struct http_settings;
 
 /* Build the table from the program's declarations and, if the option `routes`
@@ -57,5 +63,8 @@ http_routes_build(struct http_routes *routes,
                   const struct http_settings *settings,
                   struct rpcrt__schema *schema, struct rpcrt__error *ret_error);
 void http_routes_free(struct http_routes *routes);
+
+/* Log a warning for each rule of a .proto that the table leaves out. */
+void http_routes_warn_unserved(const struct http_port *port);
 
 #endif
