@@ -57,10 +57,10 @@ summarise(const char *options, const char *warnings)
 Test(routes, an_upload_is_described_only_if_asked_for)
 {
     summarise("openapi,routes_uploads", IMPORT_WARNING);
-    cr_expect_not_null(
-        strstr(result.text, "Library_Donate post /v1/books:donate () binary "
-                            "library.Book restError\n"),
-        "%s", result.text);
+    cr_expect_not_null(strstr(result.text,
+                              "Library_Donate post /v1/books:donate () binary "
+                              "library.Book restError\n"),
+                       "%s", result.text);
 }
 
 #define QUERY "pageSize! like.name like.tags labels"
