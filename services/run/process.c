@@ -195,6 +195,15 @@ state_of(const struct rund_process *process, int status)
     return RUND_STATE(ENDED);
 }
 
+static bool
+is_crash(int status)
+{
+    int number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+
+    return number == SIGSEGV || number == SIGABRT || number == SIGBUS ||
+           number == SIGILL || number == SIGFPE;
+}
+
 bool
 rund_process_poll(struct rund_process *process)
 {
@@ -206,6 +215,10 @@ rund_process_poll(struct rund_process *process)
            waitpid(process->pid, &status, WNOHANG | WUNTRACED | WCONTINUED) ==
                process->pid) {
         process->state = state_of(process, status);
+        if (is_crash(status)) {
+            (void)fprintf(stderr, "rund: %s crashed with signal %d\n",
+                          process->name, WTERMSIG(status));
+        }
         if (process->state == RUND_STATE(ENDED)) {
             process->pid = 0;
         }

@@ -13,7 +13,7 @@ here=$(cd "$(dirname "$0")" && pwd)
 run=$here/../../services/run
 mkdir "$dir/empty" "$dir/bin"
 browser=
-trap 'keep_evidence $? "$dir"
+trap 'keep_evidence $? "$dir" ${shop-}
     kill $terminal $browser 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
 
 # All is built already.
@@ -101,6 +101,7 @@ while read -r line <&4; do
         fail "'$line' ended with $code: $(cat "$dir/got")"
     fi
 done 4<"$dir/lines"
+! grep ' crashed with signal ' "$shop/rund.log" || fail 'a server has crashed'
 close_shop
 
 [ ! -e "$dir/opened" ] || fail 'a browser opens with BROWSER=none'
@@ -111,6 +112,9 @@ panel=$(sed -n 's|^  \(http://.*#.*\).$|\1|p' "$dir/text")
 ! grep -qaF "${panel#*#}" "$dir/opened" || fail "the browser's command line has the secret"
 grep -qF "url=$panel\"" "$address" || fail "$address doesn't redirect to the control panel"
 [ "$(stat -c %a "$address")" = 600 ] || fail "other users can read $address"
+shop=$(sed -n 's|^  \(.*\)/tips.$|\1|p' "$dir/text")
+kill -ABRT "$(cat "$shop/paymentd.pid")"
+await 'rund does not log a crash' grep -qx 'rund: paymentd crashed with signal 6' "$shop/rund.log"
 close_shop
 kill "$browser" || fail 'the browser has ended with the shop'
 echo "played: $(wc -l <"$dir/lines") lines do what they say"

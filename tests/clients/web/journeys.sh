@@ -26,7 +26,10 @@ export PETSTORED_PAY_WITHIN_MS=1800000
 unset PORT
 export PETSTORED_HTTP_ORIGIN=https://shop.example # see proxy.js
 plays=
-trap 'keep_evidence $? "$dir" $(sed -n "s|^  \(.*\)/tips\$|\1|p" "$dir"/*); kill $plays 2>/dev/null || true; wait || true; rm -rf "$dir"' EXIT
+folders() {
+    sed -n 's|^  \(.*\)/tips$|\1|p' "$dir"/*
+}
+trap 'keep_evidence $? "$dir" $(folders); kill $plays 2>/dev/null || true; wait || true; rm -rf "$dir"' EXIT
 for n in $(seq "$shops"); do
     sh "$here/../../../services/run/play.sh" "$1" >"$dir/$n" 2>&1 &
     plays="$plays $!"
@@ -51,3 +54,7 @@ STAFF_PASSWORD=$(cat "$FOLDER/sam.password")
 PROGRAMS=$(cd "$1" && pwd)
 export CHROMIUM FOLDER SHOP PANEL STAFF_PASSWORD PROGRAMS
 node --preserve-symlinks --preserve-symlinks-main "$out/tests/${2:-journeys}.js"
+# A shop goes on without one of its servers, so a journey may not notice a crash.
+for folder in $(folders); do
+    ! grep ' crashed with signal ' "$folder/rund.log" || exit 1
+done
