@@ -5,6 +5,7 @@
  */
 #define _POSIX_C_SOURCE 200809L
 #include "documents.server.h"
+#include <ctype.h>
 #include <pthread.h>
 #include <rpcrt/http.h>
 #include <rpcrt/rpcrt.h>
@@ -159,7 +160,8 @@ create(void *self, struct rpcrt_ctx *ctx, const Docs__Document *request,
     (void)self;
     if (!is_file_name(request->name)) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
-                              "name must be a file name in lower case");
+                              "name: use 1 to 100 of a-z, 0-9, '.', '_' and "
+                              "'-', and no leading dot");
     }
     *reply = *request;
     reply->size = 0;
@@ -277,6 +279,20 @@ append(struct rpcrt_ctx *ctx, struct content *content,
     return RPCRT_OK;
 }
 
+/* Copy a content type. Return false if a download couldn't send it back. */
+static bool
+set_type(struct content *content, const char *type)
+{
+    size_t i = 0;
+
+    for (; i + 1 < sizeof content->type && isprint((unsigned char)type[i]);
+         i++) {
+        content->type[i] = type[i];
+    }
+    content->type[i] = '\0';
+    return type[i] == '\0';
+}
+
 /* Write `piece` and the rest of the stream to a new file. */
 static enum rpcrt_code
 receive(struct rpcrt_ctx *ctx, const Docs__Piece *piece,
@@ -284,9 +300,11 @@ receive(struct rpcrt_ctx *ctx, const Docs__Piece *piece,
 {
     enum rpcrt_code code = RPCRT_OK;
 
+    if (!set_type(content, piece->content->content_type)) {
+        return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
+                              "content-type: too long, or not printable ASCII");
+    }
     content->file = tmpfile();
-    snprintf(content->type, sizeof content->type, "%s",
-             piece->content->content_type);
     while (code == RPCRT_OK && piece != NULL) { /* NULL: the body is complete */
         code = append(ctx, content, piece->content);
         code = code == RPCRT_OK ? docs_upload_receive(ctx, &piece) : code;
@@ -356,28 +374,49 @@ struct range {
     long long first, last;
 };
 
-/* Narrow `range` to "Range: bytes=FIRST-" or "bytes=FIRST-LAST". HTTP lets a
- * server send everything for the other forms. */
+/* Narrow `range` to "bytes=FIRST-LAST", "bytes=FIRST-" or "bytes=-COUNT". Return
+ * false for other forms, for which HTTP lets a server send everything. */
+static bool
+parse_range(const char *text, struct range *range)
+{
+    long long size = range->last + 1, first, last = range->last, count;
+
+    if (strchr(text, ',') != NULL) {
+        return false;
+    }
+    if (sscanf(text, "bytes=-%18lld", &count) == 1) {
+        first = count < size ? size - count : 0;
+    } else if (sscanf(text, "bytes=%18lld-%18lld", &first, &last) < 1 ||
+               first < 0) {
+        return false;
+    }
+    *range = (struct range){first, last < size ? last : size - 1};
+    return true;
+}
+
+/* Follow the header Range, unless If-Range names another version. */
 static enum rpcrt_code
 choose_range(struct rpcrt_ctx *ctx, const char *etag, struct range *range)
 {
     const char *text = rpcrt_ctx_metadata(ctx, "range", NULL);
     const char *version = rpcrt_ctx_metadata(ctx, "if-range", NULL);
-    long long size = range->last + 1, first, last = range->last;
+    long long size = range->last + 1;
     enum rpcrt_code code;
 
-    if (text == NULL || strchr(text, ',') != NULL ||
-        (version != NULL && strcmp(version, etag) != 0) ||
-        sscanf(text, "bytes=%18lld-%18lld", &first, &last) < 1 || first < 0) {
-        return RPCRT_OK;
+    if (text == NULL || (version != NULL && strcmp(version, etag) != 0) ||
+        !parse_range(text, range)) {
+        return set_header(ctx, "accept-ranges", "bytes");
     }
-    *range = (struct range){first, last < size ? last : size - 1};
     if (range->first > range->last) {
-        return fail(ctx, 416, RPCRT_OUT_OF_RANGE, "no such bytes");
+        code = set_header(ctx, "content-range",
+                          rpcrt_ctx_format(ctx, "bytes */%lld", size));
+        return code == RPCRT_OK
+                   ? fail(ctx, 416, RPCRT_OUT_OF_RANGE, "no such bytes")
+                   : code;
     }
     code = set_header(ctx, "content-range",
-                      rpcrt_ctx_format(ctx, "bytes %lld-%lld/%lld", first,
-                                       range->last, size));
+                      rpcrt_ctx_format(ctx, "bytes %lld-%lld/%lld",
+                                       range->first, range->last, size));
     return code == RPCRT_OK ? rpcrt_ctx_set_http_status(ctx, 206) : code;
 }
 

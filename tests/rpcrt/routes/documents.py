@@ -51,8 +51,11 @@ def check_content(port: int) -> None:
     ask(port, f"GET {CONTENT}", 304, if_none_match=head["etag"])
     head, body = ask(port, f"GET {CONTENT}", 206, range="bytes=4900000-", if_range=head["etag"])
     assert body == DATA[4900000:] and head["content-range"] == "bytes 4900000-4999999/5000000"
-    ask(port, f"GET {CONTENT}", 200, range="bytes=1-", if_range='"0"')
-    ask(port, f"GET {CONTENT}", 416, range="bytes=5000000-")
+    assert ask(port, f"GET {CONTENT}", 200, range="bytes=1-", if_range='"0"')[0]["accept-ranges"] == "bytes"
+    for count in (5, 6_000_000):
+        assert ask(port, f"GET {CONTENT}", 206, range=f"bytes=-{count}")[1] == DATA[-count:]
+    for empty in ("bytes=5000000-", "bytes=-0"):
+        assert ask(port, f"GET {CONTENT}", 416, range=empty)[0]["content-range"] == "bytes */5000000"
 
 
 def check_failed_uploads(port: int) -> None:
@@ -64,6 +67,8 @@ def check_failed_uploads(port: int) -> None:
     ask(port, f"PUT {CONTENT}", 412, b"new", if_match='"0"')
     ask(port, f"PUT {CONTENT}", 412, b"new", if_none_match="*")
     ask(port, f"PUT {CONTENT}", 400, b"new", content_range="bytes 6-8/9")
+    for bad_type in ("text/ä".encode().decode("latin-1"), "text/" + "x" * 251):
+        ask(port, f"PUT {CONTENT}", 400, b"new", content_type=bad_type)
     assert ask(port, f"GET {CONTENT}", 200)[1] == DATA
 
 
