@@ -132,7 +132,9 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * that a page hides.
  *
  * An empty body is an empty message. If the reply is application/x-protobuf, an
- * error is a binary google.rpc.Status.
+ * error is a binary google.rpc.Status. A GET route also answers HEAD, unless it
+ * streams. An HttpBody reply gets 500 unless its type is at most 255 printable
+ * ASCII characters; a request's type can be longer, or not ASCII.
  *
  * A route without a body answers 400 if a JSON, protobuf or URL-encoded body
  * gives a field another value than the handler would see. It ignores any other
