@@ -8,6 +8,7 @@
  * what it needs.
  */
 #include "fuzz/fake_loop.h"
+#include "http/files.rpc.h"
 #include "http/shelf.rpc.h"
 #include "server/session.h"
 #include "server/stream.h"
@@ -107,7 +108,9 @@ add_routes(void)
                                  routes[i].route, routes[i].body,
                                  routes[i].response_body) == RPCRT_OK;
     }
-    return added;
+    return added &&
+           rpcrt_http_add_route(server, &files_rpc.methods[FILES_METHOD_PUT],
+                                "POST /u/{name}", "file", NULL) == RPCRT_OK;
 }
 
 static void
@@ -123,6 +126,7 @@ start(void)
     static struct rpcrt_service service = {"S", methods, N_METHODS, NULL};
     static rpcrt_glue_fn *const glue[] = {echo, wait, wait, wait, wait};
     static rpcrt_glue_fn *const tools[] = {wait, put, wait};
+    static rpcrt_glue_fn *const uploads[] = {wait, wait, wait, wait};
     static const char *const origins[] = {"http://o"};
     static const struct rpcrt_server_options options = {
         .message_size_max = 2000, .stream_window = 100};
@@ -138,6 +142,7 @@ start(void)
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         rpcrt_server_add(server, &service, glue, NULL, NULL) != RPCRT_OK ||
         rpcrt_server_add(server, &shelf_rpc, tools, NULL, NULL) != RPCRT_OK ||
+        rpcrt_server_add(server, &files_rpc, uploads, NULL, NULL) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||
         rpcrt_http_offer_tools(server, NULL) != RPCRT_OK || !add_routes()) {
         abort();

@@ -9,7 +9,9 @@
 #include "transport/http/metadata.h"
 
 #include <errno.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -508,6 +510,80 @@ Test(http_uploads, a_body_that_breaks_off_is_an_error)
     break_off(&ground, CHUNKED, BAD_CHUNK);
     break_off(&ground, HTTP2, STREAM_RESET);
     break_off(&ground, HTTP2, EARLY_END);
+}
+
+/* -- TLS ------------------------------------------------------------------- */
+
+/* Add a TLS listener, and make it the one that visitors connect to. */
+static void
+listen_tls(struct ground *ground)
+{
+    struct rpcrt_tls server, client;
+
+    bed_tls(&server, &client);
+    cr_assert_eq(
+        rpcrt_server_listen(ground->server, "https://127.0.0.1:0", &server),
+        RPCRT_OK, "%s", rpcrt_last_error());
+    ground->address = rpcrt_server_address(ground->server, 1);
+    ground->port = (uint16_t)atoi(strrchr(ground->address, ':') + 1);
+}
+
+/* The small window makes the port pause often, with records left to decrypt. */
+Test(http_uploads, the_handler_gets_every_byte_over_tls)
+{
+    const size_t n = LARGE / sizeof pattern;
+    struct ground_options options = uploads;
+
+    options.server.message_size_max = 1000;
+    options.server.stream_window = 2000;
+    GROUND(ground, &options);
+    listen_tls(&ground);
+    for (int http2 = 0; http2 < 2; http2++) {
+        const char *version = http2 ? "2" : "1.1";
+        char command[4096];
+        FILE *curl;
+
+        handler.size = 0;
+        (void)snprintf(
+            command, sizeof command,
+            "curl -sS --noproxy '*' --http%s --cacert '%s' "
+            "--cert '%s' --key '%s' -X POST -T - %s/files/a "
+            "-w ' %%{http_version} %%{http_code}' | grep -q ' %s 200$'",
+            version, bed_cert("ca.pem"), bed_cert("client.pem"),
+            bed_cert("client.key"), ground.address, version);
+        curl = popen(command, "w");
+        cr_assert_not_null(curl);
+        for (size_t i = 0; i < n; i++) {
+            cr_assert_eq(fwrite(pattern, sizeof pattern, 1, curl), 1);
+        }
+        cr_assert_eq(pclose(curl), 0, "%s", command);
+        cr_assert_eq(handler.size, n * sizeof pattern);
+    }
+}
+
+Test(http_uploads, a_clean_end_of_tls_does_not_complete_the_body)
+{
+    static const char head[] = "POST /files/a HTTP/1.1\r\nHost: localhost\r\n"
+                               "Content-Length: 1001\r\n\r\n";
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    SSL *tls = SSL_new(context);
+
+    GROUND(ground, &uploads);
+    listen_tls(&ground);
+    VISITOR(client, &ground);
+    cr_assert(tls != NULL && SSL_set_fd(tls, client.fd) == 1 &&
+              SSL_use_certificate_chain_file(tls, bed_cert("client.pem")) ==
+                  1 &&
+              SSL_use_PrivateKey_file(tls, bed_cert("client.key"),
+                                      SSL_FILETYPE_PEM) == 1);
+    cr_assert_eq(SSL_connect(tls), 1);
+    cr_assert_gt(SSL_write(tls, head, sizeof head - 1), 0);
+    cr_assert_eq(SSL_write(tls, pattern, 1000), 1000);
+    bed_await(&handler.size, 1000);
+    cr_assert_geq(SSL_shutdown(tls), 0);
+    expect_stream_error();
+    SSL_free(tls);
+    SSL_CTX_free(context);
 }
 
 /* -- early responses ------------------------------------------------------- */
