@@ -358,7 +358,8 @@ struct rpcrt__call_output {
     const struct rpcrt__metadata *headers; /* response headers, or NULL */
     uint16_t http_status; /* with `headers`: a REST route's status, or 0 */
     bool flushes_headers; /* with `headers`: don't wait for the first reply */
-    uint32_t window;      /* more bytes that the client's stream may send */
+    bool is_lossy;   /* a route's request may have lost data: log a warning */
+    uint32_t window; /* more bytes that the client's stream may send */
     struct rpcrt__data data; /* reply bytes; with `ends`, the call ends after
                                 them */
     /* The final status, valid if `data.ends` is set. Unless the server streams,

@@ -72,9 +72,9 @@ check_request(const uint8_t *data, size_t size,
         return;
     }
     rpcrt__arena_init(&arena, 1 << 16);
-    if (rpcrt__json_parse_with(http_transcoder.parse, text,
-                               write_request(text, data, data + size), type,
-                               file, &options, &message, &error) != RPCRT_OK &&
+    if (rpcrt__json_parse_with(
+            http_transcoder.parse, text, write_request(text, data, data + size),
+            type, file, &options, &message, NULL, &error) != RPCRT_OK &&
         error.text[0] == '\0') {
         abort();
     }
@@ -120,7 +120,7 @@ check_patch(const uint8_t *data, size_t size)
     rpcrt__arena_init(&arena, 1 << 16);
     if (rpcrt__json_parse_with(http_transcoder.parse, text, sizeof items + size,
                                &update__request__descriptor, &http_update_proto,
-                               &options, &message, &error) == RPCRT_OK &&
+                               &options, &message, NULL, &error) == RPCRT_OK &&
         ((Update__Request *)message)->all != NULL) {
         options.ignore_unknown = false;
         check_mask((Update__Request *)message,
@@ -128,6 +128,36 @@ check_patch(const uint8_t *data, size_t size)
                                     message->descriptor, &http_update_proto,
                                     &options, &sent, &error) == RPCRT_OK &&
                        ((Update__Request *)sent)->update_mask == NULL);
+    }
+    rpcrt__arena_fini(&arena);
+    free(text);
+}
+
+/* Check that a PATCH whose mask isn't derived is reported if it has none. */
+static void
+check_warning(const uint8_t *data, size_t size, char kind)
+{
+    static const char items[] = "j*\0\0mupdate_mask\0\0";
+    char *text = malloc(sizeof items + size);
+    struct rpcrt__arena arena;
+    struct rpcrt_json_options options = {.allocator = &arena.allocator};
+    struct rpcrt_json_error error;
+    ProtobufCMessage *message;
+    bool is_lossy;
+
+    if (text == NULL) {
+        return;
+    }
+    memcpy(text, items, sizeof items);
+    memcpy(text + sizeof items, data, size);
+    *text = kind;
+    rpcrt__arena_init(&arena, 1 << 16);
+    if (rpcrt__json_parse_with(http_transcoder.parse, text, sizeof items + size,
+                               &update__request__descriptor, &http_update_proto,
+                               &options, &message, &is_lossy,
+                               &error) == RPCRT_OK &&
+        ((Update__Request *)message)->update_mask == NULL && !is_lossy) {
+        abort();
     }
     rpcrt__arena_fini(&arena);
     free(text);
@@ -161,6 +191,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                   shelf_rpc.file);
     check_request(data, size, &update__request__descriptor, &http_update_proto);
     check_patch(data, size);
+    check_warning(data, size, HTTP_ITEM_JSON);
+    check_warning(data, size, HTTP_ITEM_PROTOBUF);
     check_accept(data, size);
     return 0;
 }

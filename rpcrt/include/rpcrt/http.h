@@ -76,7 +76,8 @@ struct rpcrt_http_options {
     bool routes_emit_defaults;
     /* In the requests of all routes, ignore unknown query parameters and JSON
      * members. By default, such a request gets status 400. In the path and the
-     * query, a bad value of a known field gets 400 either way. */
+     * query, a bad value of a known field gets 400 either way. A body sent to a
+     * route without one is ignored too, with a warning. */
     bool routes_ignore_unknown;
     /* If a PATCH has no update mask, derive it from the members of its JSON
      * body: {"owner": {"name": "Bob"}} gives the mask "owner.name". Without
@@ -136,7 +137,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  *
  * A route without a body answers 400 if a JSON, protobuf or URL-encoded body
  * gives a field another value than the handler would see. It ignores any other
- * body, and what exceeds message_size_max, which the log says once.
+ * body, and with routes_ignore_unknown every body. The log warns once per route
+ * if that may lose a field, as with malformed JSON or beyond message_size_max.
  *
  * With routes_derive_masks, the mask is the request's FieldMask update_mask, or
  * its only one besides read_mask. Its paths start from the body's field, or for

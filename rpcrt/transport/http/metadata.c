@@ -234,12 +234,11 @@ is_route_metadata(const char *name, size_t size)
 
 int
 http_metadata_read_route(const struct http_fields *fields,
-                         struct http_buffer *out)
+                         struct http_buffer *out, int n)
 {
-    int n = 0;
-
     for (size_t i = 0; i < fields->n; i++) {
         const char *name = http_field_name(fields, i);
+        size_t begin;
 
         if (!is_route_metadata(name, fields->list[i].name_size) ||
             !rpcrt__metadata_is_valid_key(name, fields->list[i].name_size) ||
@@ -247,10 +246,17 @@ http_metadata_read_route(const struct http_fields *fields,
             is_repeated_key(fields, i)) {
             continue;
         }
+        begin = http_buffer_size(out);
         if (!add_entry(fields, i, false, out)) {
             return -1;
         }
-        n++;
+        if ((n >= (int)RPCRT_METADATA_ENTRIES_MAX ||
+             http_buffer_size(out) > RPCRT_METADATA_BYTES_MAX) &&
+            strcmp(name, "accept-language") == 0) {
+            out->to = out->from + begin;
+        } else {
+            n++;
+        }
     }
     return n;
 }

@@ -34,10 +34,10 @@ int http_metadata_read_cookies(const struct http_fields *fields,
                                struct http_buffer *out);
 
 /* Append the headers that are metadata only on a REST route: the conditions, such
- * as if-match, and accept-language. Returns the number of entries added, or -1
- * if out of memory. */
+ * as if-match, and accept-language if it fits, because browsers send it unasked.
+ * `out` has `n` entries. Returns their new number, or -1 if out of memory. */
 int http_metadata_read_route(const struct http_fields *fields,
-                             struct http_buffer *out);
+                             struct http_buffer *out, int n);
 
 /* One entry of metadata in the native frame format. */
 struct http_entry {

@@ -435,6 +435,7 @@ parse_init(struct rpcrt__json_parse *parse, const char *text, size_t size,
     parse->owner = NULL;
     parse->ignore_unknown = options->ignore_unknown;
     parse->proto_masks = false;
+    parse->is_lossy = false;
     parse->quoted_objects = options->quoted_objects;
     parse->code = RPCRT_INVALID_ARGUMENT;
 }
@@ -444,7 +445,7 @@ rpcrt__json_parse_with(rpcrt__json_root_fn *root, const char *text, size_t size,
                        const ProtobufCMessageDescriptor *descriptor,
                        const struct rpcrt_file *file,
                        const struct rpcrt_json_options *options,
-                       ProtobufCMessage **ret_message,
+                       ProtobufCMessage **ret_message, bool *ret_lossy,
                        struct rpcrt_json_error *ret_error)
 {
     struct rpcrt__json_parse parse;
@@ -463,6 +464,9 @@ rpcrt__json_parse_with(rpcrt__json_root_fn *root, const char *text, size_t size,
         (void)rpcrt__json_parse_reject(&parse, parse.scan.at, "no memory");
         describe(&parse, descriptor->name, ret_error);
         code = is_out_of_memory(&parse) ? RPCRT_RESOURCE_EXHAUSTED : parse.code;
+    }
+    if (ret_lossy != NULL) {
+        *ret_lossy = parse.is_lossy;
     }
     rpcrt__json_buffer_fini(&parse.out);
     rpcrt__json_buffer_fini(&parse.decoded);
@@ -483,9 +487,9 @@ rpcrt_json_parse_sized(const char *text, size_t size,
     struct rpcrt_json_error error;
 
     rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
-    error.code =
-        rpcrt__json_parse_with(rpcrt__json_parse_message, text, size,
-                               descriptor, file, &whole, ret_message, &error);
+    error.code = rpcrt__json_parse_with(rpcrt__json_parse_message, text, size,
+                                        descriptor, file, &whole, ret_message,
+                                        NULL, &error);
     if (error.code != RPCRT_OK && ret_error != NULL) {
         rpcrt__sized_copy(ret_error, error_size, &error, sizeof error);
     }

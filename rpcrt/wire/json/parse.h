@@ -41,6 +41,7 @@ struct rpcrt__json_parse {
     bool quoted_objects;
     bool
         proto_masks; /* accept "a_b" in a FieldMask, as Google's Node clients send it */
+    bool is_lossy; /* set by a route's parser: accept the request, but warn */
     enum rpcrt_code code; /* the status if parsing fails; INVALID_ARGUMENT by
                              default */
     /* The members from here on are large, and start uninitialised. */

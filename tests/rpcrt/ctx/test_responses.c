@@ -161,6 +161,32 @@ Test(response, names_the_true_type_and_encoding_of_its_body)
     check(examples, COUNT(examples));
 }
 
+/* A client that resumes with If-Range appends the handler's bytes to those that it
+ * has. If-Match needs the handler's etag unchanged. */
+Test(response, keeps_its_etag_and_is_not_compressed_if_it_offers_ranges)
+{
+    static const struct example examples[] = {
+        {UNARY | RAW, .sets = "etag: \"1\"\naccept-ranges: bytes\n",
+         .sends = GZIP, .sees = "etag: \"1\"\n*hello|!gzip"},
+        {UNARY | RAW, .sets = "etag: \"1\"\naccept-ranges: none\n",
+         .sends = GZIP, .sees = "etag: \"1\"\n*gzip|vary: accept-encoding"},
+    };
+
+    check(examples, COUNT(examples));
+}
+
+Test(response, to_a_failure_of_the_runtime_is_not_cached_like_the_reply)
+{
+    static const char day[] = "cache-control: public, max-age=86400\n";
+    static const struct example examples[] = {
+        {RAW, .sets = day, .raw_type = "\n",
+         .sees = " 500 *cache-control: no-store\n|!max-age", .n_dropped = 1},
+        {RAW, .sets = day, .code = RPCRT_NOT_FOUND, .sees = day},
+    };
+
+    check(examples, COUNT(examples));
+}
+
 Test(response, has_the_chosen_status)
 {
     static const struct example examples[] = {

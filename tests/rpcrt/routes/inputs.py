@@ -30,6 +30,8 @@ def lost(field: str) -> Rejected:
 FORM = {"content-type": "application/x-www-form-urlencoded"}
 GZIP = {**JSON, "content-encoding": "gzip"}
 HUGE = b"x" * (5 << 20)
+PIECES = " " * (1 << 20)  # more than the port reads at once
+IGNORED = "ignored a body that may have fields, because the route has none: "
 STRAY_BODIES = [
     Case("POST /purge", '{"filter": "age>30", "validateOnly": true}', lost("filter")),
     Case("POST /purge", '{"x": [1], "validate_only": true}', lost("validate_only"), FORM),
@@ -46,6 +48,7 @@ STRAY_BODIES = [
     Case("POST /purge?validateOnly=1", '{"validateOnly": false}', lost("validate_only")),
     Case("POST /purge?tags=a", '{"tags": ["b"]}', lost("tags")),
     Case("POST /purge?flags[1]=1", '{"flags": {"1": false}}', lost("flags")),
+    Case("POST /purge?flags[1]=1", '{"flags": {"2": true}}', lost("flags")),
     Case("POST /purge?owner.name=a", '{"owner": {"email": "b"}}', lost("owner")),
     Case("DELETE /ids/7", '{"id": 8}', lost("id")),
     Case("GET /watch", '{"tags": ["a"]}', lost("tags")),
@@ -58,6 +61,8 @@ STRAY_BODIES = [
     Case("DELETE /ids/7", b"\x08\x07\xf8\x01\x01\xff", "id: 7", PROTO),
     Case("POST /purge?tags=a&tags=b", '{"tags": ["a", "b"]}', 'tags: ["a", "b"]'),
     Case("POST /purge?flags[1]=1&flags[2]=0", '{"flags": {"2": false}}', "flags {key: 1 value: true} flags {key: 2}"),
+    Case("POST /purge?flags[3]=1&flags[1]=0&flags[2]=1", '{"flags": {"2": true, "3": true, "1": false}}',
+         "flags {key: 1} flags {key: 2 value: true} flags {key: 3 value: true}"),
     Case("POST /purge?owner.name=a", '{"owner": {"name": "a", "x": 1}}', 'owner {name: "a"}'),
     Case("POST /names?value=a", '""', 'value: "a"'),
 ]
@@ -96,6 +101,8 @@ STRICT = [
 ]
 # These need routes_ignore_unknown and routes_derive_masks.
 LAX = [
+    *(Case("DELETE /ids/7", case.body, "id: 7", case.headers) for case in STRAY_BODIES),
+    Case("DELETE /ids/7", '{"extra": {"a": [' + "0," * 2000000 + "0]}}", "id: 7"),
     Case("GET /find?x=1&owner.x=1&ts.x=1&y[]=1&id=1", None, "id: 1"),
     Case("PUT /tasks/1", '{"kind": "cat", "done": true}', 'task {id: "1" done: true}'),
     Case("PATCH /tasks/1", '{"owner": {"x": 1}}', 'task {id: "1"} update_mask {}'),
@@ -161,6 +168,10 @@ def check_conditions(port: int) -> None:
         for line in ("DELETE /ids/7", "GET /watch", "POST /tasks.Tasks/Purge"):
             head = ask_http1(port, line, headers, "{}")[1]
             assert ('x-echo: "a", "b"\n' in head) == (name == "range" or "Tasks" not in line), (line, name, head)
+    # If the metadata is full, a request runs without its language, but not without its condition.
+    for full, status in (({f"x-{i}": "" for i in range(64)}, 429), ({"x": "a" * 8180}, 431)):
+        assert ask_http1(port, "GET /find", {"accept-language": "en", **full}, None)[0] == 200
+        assert ask_http1(port, "GET /find", {"if-match": "*", **full}, None)[0] == status
 
 
 def check_accept(port: int) -> None:
@@ -229,7 +240,7 @@ def main() -> None:
             check_accept(port)
             check_openapi(port)
         with serve(*deriving) as port:
-            check_cases(port, pool, STRAY_BODIES + URLS + LAX)
+            check_cases(port, pool, URLS + LAX)
             check_masks(port, pool)
         check_warnings(plain, [
             *(Case("PATCH /tasks/1?" + name + "=done", "{}", "") for name in ("updateMask", "update_mask.paths")),
@@ -238,13 +249,18 @@ def main() -> None:
             Case("PATCH /tasks", '{"task": {}, "updateMask": "done"}', ""),
             Case("PATCH /tasks", b"\x1a\x03\x0a\x01a", "", PROTO),
             Case("PATCH /tasks/1?readMask=a", '{"done": false}', "set routes_derive_masks: PATCH /tasks/{task.id} of"),
-            Case("PATCH /tasks", '{"task": {"done": false}}', "set routes_derive_masks: PATCH /tasks of"),
+            Case("PATCH /tasks", PIECES + '{"update\\u004dask": "done"}', ""),
+            Case("PATCH /tasks", PIECES + '{"task": {"done": false}}', "set routes_derive_masks: PATCH /tasks of"),
             Case("POST /purge", '""', ""),
-            Case("POST /purge", gzip.compress(HUGE), "/tasks.Tasks/Purge: ignored a body", GZIP)])
+            Case("POST /purge", gzip.compress(HUGE), IGNORED + "POST /purge of /tasks.Tasks/Purge", GZIP),
+            Case("DELETE /ids/7", b'{"x": "\xe9", "filter": "a"}', IGNORED + "DELETE /ids/{id} of")])
         check_warnings(deriving, [
             Case("PATCH /tasks/1", '{"done": false}', ""),
             Case("PATCH /flat", '{"fields": "id"}', ""),
-            Case("PATCH /flat", '{"id": 0}', "can't derive"),
+            Case("PATCH /flat", '{"id": 0, "fields": ""}', "can't derive"),
+            Case("DELETE /ids/7", '{"id": 7, "x": 1}', ""),
+            Case("DELETE /ids/7", '{"validateOnly": true}', IGNORED + "DELETE /ids/{id} of"),
+            Case("GET /watch", PIECES + '{"id": 7}', IGNORED + "GET /watch of"),
             Case("PATCH /tasks/1", b"\x20\x01", "can't derive", PROTO)])
     print("route-inputs: bodies, URLs, headers, masks and OpenAPI are right")
 

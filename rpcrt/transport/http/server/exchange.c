@@ -253,7 +253,9 @@ open_route(struct http_exchange *exchange, const struct http_piece *piece)
     uint64_t size = (uint64_t)http_buffer_size(held) + piece->size;
     bool opened;
 
-    http_rest_warn(exchange, piece);
+    if (exchange->body.truncates && piece->size == exchange->body.size_max) {
+        http_rest_warn(exchange);
+    }
     opened = size <= UINT32_MAX &&
              http_buffer_add(held, piece->bytes, piece->n) &&
              http_exchange_open(exchange, (uint32_t)size, http_buffer_at(held),
@@ -718,6 +720,9 @@ bool
 http_exchange_take_output(struct http_exchange *exchange,
                           struct rpcrt__call_output *output)
 {
+    if (output->is_lossy) {
+        http_rest_warn(exchange);
+    }
     if (output->headers != NULL && !http_respond_headers(exchange, output)) {
         return false;
     }

@@ -230,6 +230,11 @@ bool http_headers_can_flush(const struct http_exchange *exchange);
  * false if out of memory. */
 RPCRT_MUST_CHECK bool http_headers_keep_private(struct http_exchange *exchange);
 
+/* Replace the handler's cache-control, which it didn't mean for an error of the
+ * runtime. Returns false if out of memory. */
+RPCRT_MUST_CHECK bool
+http_headers_forbid_caching(struct http_exchange *exchange);
+
 /* -- pages: page.c --------------------------------------------------------- */
 
 /* Serve a request for a page. Sets `*ret_found` to false if there is no such
@@ -269,10 +274,9 @@ bool http_page_copy(struct http_exchange *exchange, const char *type,
  * or the request is a gRPC call. */
 bool http_rest_find(struct http_exchange *exchange, struct http_rejection *why);
 
-/* Log what a route's request may lose. Call this before opening the call, with
- * the first piece of the body. */
-void http_rest_warn(const struct http_exchange *exchange,
-                    const struct http_piece *piece);
+/* Log, once per route, that a request may have lost data: its stray body was
+ * ignored, or it is a PATCH without a mask. */
+void http_rest_warn(const struct http_exchange *exchange);
 
 /* Return true, and prepare a 404 in the routes' error format, if an unknown
  * path has the same first segment as a REST route, unless the request is a gRPC

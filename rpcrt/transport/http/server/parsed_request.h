@@ -41,7 +41,7 @@ struct http_parsed_request {
     bool head;      /* a HEAD request: send no body */
     /* the route's response_body, or NULL */
     const ProtobufCFieldDescriptor *reply_field;
-    struct http_patch *patch; /* for http_patch_warn(), or NULL */
+    size_t target; /* a REST route's index in the port's table */
 };
 
 /* The reason for rejecting a request: an RPC code with a message, and an HTTP

@@ -66,11 +66,13 @@ should_compress(const struct http_exchange *exchange, size_t size)
 }
 
 /* Return true if a single reply must stay as it is: a range counts the bytes that
- * the handler sees, and its own encoding must be the only one. */
+ * the handler sees, even one that resumes this reply later. And the handler's own
+ * encoding must be the only one. */
 static bool
 forbids_compression(const struct http_exchange *exchange)
 {
     return exchange->status == 206 ||
+           http_fields_has_token(&exchange->head, "accept-ranges", "bytes") ||
            http_fields_get(&exchange->head, "content-encoding") != NULL;
 }
 
@@ -630,7 +632,9 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
         return exchange->conn->version->reset(exchange, false);
     }
     http_headers_for_message(exchange, type);
-    added = begin_head(exchange, http_status, type) &&
+    added = (status->origin != RPCRT_ORIGIN_RUNTIME ||
+             http_headers_forbid_caching(exchange)) &&
+            begin_head(exchange, http_status, type) &&
             add_challenge(exchange, http_status) &&
             add_marks(exchange, status, &exchange->head) &&
             (exchange->parsed.route != 0

@@ -261,3 +261,17 @@ http_headers_keep_private(struct http_exchange *exchange)
     return http_fields_set(head, name, "private") &&
            (!exchange->has_headers || http_fields_join(head));
 }
+
+bool
+http_headers_forbid_caching(struct http_exchange *exchange)
+{
+    static const char name[] = "cache-control";
+
+    if (!exchange->has_headers ||
+        http_fields_get(&exchange->head, name) == NULL) {
+        return true;
+    }
+    overrule(exchange, name, "no-store",
+             "an error of the runtime gets no-store");
+    return http_fields_set(&exchange->head, name, "no-store");
+}

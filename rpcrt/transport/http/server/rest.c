@@ -267,7 +267,7 @@ add_body_item(struct http_exchange *exchange, const struct rpcrt__rule *rule)
 
 static bool
 add_items(struct http_exchange *exchange, const struct rpcrt__rule *rule,
-          struct http_patch *patch, const struct url *url,
+          const struct http_patch *patch, const struct url *url,
           struct http_rejection *why)
 {
     bool added = add_body_item(exchange, rule) || no_memory(why);
@@ -397,7 +397,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
     const char *path = http_fields_get(&exchange->request, ":path");
     const struct http_target *target;
     const struct rpcrt__rule *rule;
-    struct http_patch *patch;
+    const struct http_patch *patch;
     size_t i, first;
     struct url url;
 
@@ -416,7 +416,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject_method(exchange, first, &url, why);
     }
     target = &routes->targets[i];
-    patch = strcmp(method, "PATCH") == 0 ? &routes->targets[i].patch : NULL;
+    patch = strcmp(method, "PATCH") == 0 ? &target->patch : NULL;
     if (!http_parse_route(&exchange->request, target, &port->settings->options,
                           &exchange->parsed, why) ||
         !check_site(exchange, target->method, why)) {
@@ -426,6 +426,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject(why, 400, RPCRT_INVALID_ARGUMENT,
                       "a segment of the path is empty, \".\" or \"..\"");
     }
+    exchange->parsed.target = i;
     if (!add_items(exchange, rule, patch, &url, why)) {
         return false;
     }
@@ -439,21 +440,26 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
 }
 
 void
-http_rest_warn(const struct http_exchange *exchange,
-               const struct http_piece *piece)
+http_rest_warn(const struct http_exchange *exchange)
 {
-    struct http_port *port = exchange->conn->port;
+    const struct http_port *port = exchange->conn->port;
+    const struct http_routes *routes = &port->texts.routes;
+    const struct rpcrt__rule *rule =
+        &routes->list[exchange->parsed.target].rule;
+    struct http_target *target = &routes->targets[exchange->parsed.target];
 
-    if (exchange->parsed.patch != NULL) {
-        http_patch_warn(exchange, piece);
+    if (atomic_exchange(&target->warned, true)) {
+        return;
     }
-    if (exchange->body.truncates && piece->size == exchange->body.size_max &&
-        !atomic_exchange(&port->texts.routes.warned_truncated, true)) {
-        http_port_warn(port, false,
-                       "http: %s: ignored a body that exceeds message_size_max "
-                       "or isn't valid gzip, on a route without one",
-                       exchange->method->path);
+    if (target->has_body) {
+        http_patch_warn(exchange, &target->patch, rule);
+        return;
     }
+    http_port_warn(port, false,
+                   "http: ignored a body that may have fields, because the "
+                   "route has none: %.*s %.*s of %s",
+                   (int)rule->method.size, rule->method.data,
+                   (int)rule->path.size, rule->path.data, target->method->path);
 }
 
 bool

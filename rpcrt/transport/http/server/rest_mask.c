@@ -179,23 +179,19 @@ add_nested_variables(struct reader *reader, struct rpcrt__json_slice resource)
     }
 }
 
-void
-http_rest_derive_mask(struct reader *reader, const struct item *item)
+static void
+add_mask(struct reader *reader, const ProtobufCFieldDescriptor *mask,
+         const struct item *item)
 {
-    const ProtobufCFieldDescriptor *mask =
-        protobuf_c_message_descriptor_get_field_by_name(reader->request,
-                                                        item->name);
     const ProtobufCFieldDescriptor *resource =
         protobuf_c_message_descriptor_get_field_by_name(reader->request,
                                                         item->value.data);
     const struct rpcrt__json_type *type = type_of(reader, message_of(resource));
-    struct rpcrt__fields given =
-        rpcrt__fields_last(output_of(reader), mask->id);
     struct rpcrt__json_buffer *out = &reader->parse->out;
     bool found, is_empty;
     size_t mark;
 
-    if (given.at != given.end || type == NULL) {
+    if (type == NULL) {
         return;
     }
     mark = rpcrt__json_begin(mask->id, out);
@@ -214,5 +210,24 @@ http_rest_derive_mask(struct reader *reader, const struct item *item)
     rpcrt__json_finish(mark, out);
     if (is_empty && found) {
         empty_resource(reader, resource);
+    }
+}
+
+void
+http_rest_derive_mask(struct reader *reader, const struct item *item)
+{
+    const ProtobufCFieldDescriptor *mask =
+        protobuf_c_message_descriptor_get_field_by_name(reader->request,
+                                                        item->name);
+    struct rpcrt__fields given =
+        rpcrt__fields_last(output_of(reader), mask->id);
+
+    if (given.at != given.end) {
+        return;
+    }
+    if (item->value.size > 0) {
+        add_mask(reader, mask, item);
+    } else {
+        reader->parse->is_lossy = true;
     }
 }

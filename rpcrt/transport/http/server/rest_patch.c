@@ -72,13 +72,7 @@ http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
 {
     patch->mask = route->rule.body.size > 0 ? find_mask(method->request) : NULL;
     if (patch->mask != NULL) {
-        struct rpcrt__fields mask = rpcrt__route_field(
-            schema, rpcrt__schema_slice(route->method, METHOD_REQUEST),
-            rpcrt__slice_of(patch->mask->name));
-
-        patch->json_name = rpcrt__schema_slice(mask, FIELD_JSON_NAME);
         patch->resource = find_resource(method, route->rule.body, schema);
-        patch->rule = &route->rule;
     }
 }
 
@@ -92,111 +86,32 @@ can_derive(const struct http_exchange *exchange, const struct http_patch *patch)
 }
 
 bool
-http_patch_begin(struct http_exchange *exchange, struct http_patch *patch)
+http_patch_begin(struct http_exchange *exchange, const struct http_patch *patch)
 {
     static const char kind = HTTP_ITEM_MASK;
     struct http_buffer *held = &exchange->held;
+    bool derives =
+        exchange->conn->port->settings->options.routes_derive_masks &&
+        can_derive(exchange, patch);
+    const char *resource = derives ? patch->resource->name : "";
 
-    if (patch->mask == NULL) {
-        return true;
-    }
-    if (!exchange->conn->port->settings->options.routes_derive_masks ||
-        !can_derive(exchange, patch)) {
-        exchange->parsed.patch = atomic_load(&patch->warned) ? NULL : patch;
-        return true;
-    }
-    return http_buffer_add(held, &kind, 1) &&
-           http_buffer_add(held, patch->mask->name,
-                           strlen(patch->mask->name) + 1) &&
-           http_buffer_add(held, patch->resource->name,
-                           strlen(patch->resource->name) + 1);
-}
-
-/* Return true if `name` is the mask's .proto name or its JSON name. */
-static bool
-is_mask(const struct http_patch *patch, struct rpcrt__json_slice name)
-{
-    struct rpcrt__json_slice own = rpcrt__slice_of(patch->mask->name);
-    size_t i = 0;
-
-    if (rpcrt__slice_equal(name, own)) {
-        return true;
-    }
-    if (patch->json_name.size > 0) {
-        return rpcrt__slice_equal(name, patch->json_name);
-    }
-    while (i < name.size && rpcrt__json_camel_next(&own) == name.data[i]) {
-        i++;
-    }
-    return i == name.size && own.size == 0;
-}
-
-static bool
-url_lacks_mask(const struct http_patch *patch, const char *at)
-{
-    while (*at != '\0') {
-        const struct item item = take_item(&at);
-
-        if (item.value.size > 0 &&
-            is_mask(patch, (struct rpcrt__json_slice){
-                               item.name, strcspn(item.name, ".")})) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* Return true if a body that is the whole request has no mask. */
-static bool
-body_lacks_mask(const struct http_patch *patch, char kind,
-                struct rpcrt__fields body)
-{
-    struct rpcrt__json_scan scan = scan_of(body);
-    struct rpcrt__json_slice name, raw;
-    bool first = true;
-
-    if (kind == HTTP_ITEM_PROTOBUF) {
-        return rpcrt__fields_count(body, patch->mask->id) == 0;
-    }
-    if (rpcrt__json_peek(&scan) != '{') {
-        return false;
-    }
-    rpcrt__json_open(&scan);
-    while (rpcrt__json_next(&scan, '}', &first)) {
-        if (!rpcrt__json_name(&scan, NULL, &name, &raw) ||
-            is_mask(patch, raw) || !rpcrt__json_skip(&scan)) {
-            return false;
-        }
-    }
-    return scan.problem == NULL;
+    return patch->mask == NULL ||
+           (http_buffer_add(held, &kind, 1) &&
+            http_buffer_add(held, patch->mask->name,
+                            strlen(patch->mask->name) + 1) &&
+            http_buffer_add(held, resource, strlen(resource) + 1));
 }
 
 void
 http_patch_warn(const struct http_exchange *exchange,
-                const struct http_piece *piece)
+                const struct http_patch *patch, const struct rpcrt__rule *rule)
 {
-    struct http_patch *patch = exchange->parsed.patch;
-    const struct rpcrt__rule *rule = patch->rule;
-
-    if (!url_lacks_mask(patch, (const char *)http_buffer_at(&exchange->held))) {
-        return;
-    }
-    /* The port doesn't keep a body, so it checks only one that comes whole. */
-    if (rpcrt__slice_is(rule->body, "*") &&
-        (!piece->ends || piece->n == 0 ||
-         !body_lacks_mask(
-             patch, exchange->parsed.body_item,
-             (struct rpcrt__fields){piece->bytes, piece->bytes + piece->n}))) {
-        return;
-    }
-    if (!atomic_exchange(&patch->warned, true)) {
-        http_port_warn(
-            exchange->conn->port, false,
-            "http: a request without %s may lose data; %s: PATCH %.*s of %s",
-            patch->mask->name,
-            can_derive(exchange, patch)
-                ? "set routes_derive_masks"
-                : "routes_derive_masks can't derive it from this body",
-            (int)rule->path.size, rule->path.data, exchange->method->path);
-    }
+    http_port_warn(
+        exchange->conn->port, false,
+        "http: a request without %s may lose data; %s: PATCH %.*s of %s",
+        patch->mask->name,
+        can_derive(exchange, patch)
+            ? "set routes_derive_masks"
+            : "routes_derive_masks can't derive it from this body",
+        (int)rule->path.size, rule->path.data, exchange->method->path);
 }

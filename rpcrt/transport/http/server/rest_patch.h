@@ -8,19 +8,14 @@
 #include "wire/schema/http_routes.h"
 
 #include <rpcrt/gen.h>
-#include <stdatomic.h>
 
 struct http_exchange;
-struct http_piece;
 
 /* The fields of a route's request that make up a partial update. */
 struct http_patch {
     const ProtobufCFieldDescriptor *mask; /* NULL: the route has no updates */
-    struct rpcrt__json_slice json_name;   /* the mask's; may be empty */
     /* The message that the mask's paths start from; NULL if that is unclear. */
     const ProtobufCFieldDescriptor *resource;
-    const struct rpcrt__rule *rule;
-    atomic_bool warned;
 };
 
 /* Find a route's mask and resource. `patch` must be zeroed. */
@@ -28,14 +23,14 @@ void http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
                      const struct rpcrt_method *method,
                      const struct rpcrt__schema *schema);
 
-/* Append an HTTP_ITEM_MASK to a PATCH's items, or else set `parsed.patch` if the
- * request may need the warning. Returns false if out of memory. */
+/* Append an HTTP_ITEM_MASK to a PATCH's items, if the route has a mask. Returns
+ * false if out of memory. */
 RPCRT_MUST_CHECK bool http_patch_begin(struct http_exchange *exchange,
-                                       struct http_patch *patch);
+                                       const struct http_patch *patch);
 
-/* Warn, once per route, if a request with `parsed.patch` has no mask. `piece` is
- * the start of its body. */
+/* Log that a request had no mask, and whether an option would derive it. */
 void http_patch_warn(const struct http_exchange *exchange,
-                     const struct http_piece *piece);
+                     const struct http_patch *patch,
+                     const struct rpcrt__rule *rule);
 
 #endif

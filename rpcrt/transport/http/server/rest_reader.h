@@ -117,13 +117,14 @@ const char *http_rest_add_url_item(struct reader *reader,
 
 /* Check the body of a route that has none, after the URL's values have been
  * appended. Returns the name of a field whose value the handler wouldn't see, ""
- * if there is no telling which, or NULL if the body can be ignored. */
+ * if there is no telling which, or NULL if the body can be ignored. Sets
+ * `parse->is_lossy` instead if the JSON is malformed, or with `ignore_unknown`. */
 const char *http_rest_find_lost(struct reader *reader, char kind);
 
 /* -- rest_mask.c ----------------------------------------------------------- */
 
-/* Append the mask that an HTTP_ITEM_MASK asks for, unless the output has one.
- * The JSON body must have been parsed without an error. */
+/* Unless the output has the mask of an HTTP_ITEM_MASK, append it or set
+ * `parse->is_lossy`. The body must have been parsed without an error. */
 void http_rest_derive_mask(struct reader *reader, const struct item *item);
 
 #endif

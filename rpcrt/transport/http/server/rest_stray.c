@@ -2,12 +2,19 @@
  * Checks a stray body: one that is sent to a route without `body`. Many clients
  * send "" or {}, or repeat the URL's values, which is harmless. So the body is
  * merged into a copy of the request, and is an error only if the copy changes.
+ * With routes_ignore_unknown, it is only a warning.
  */
 #include "transport/http/server/rest_reader.h"
 
 #include "core/member.h"
 #include "transport/http/text.h"
 #include "wire/protobuf/maps.h"
+
+#include <stdlib.h>
+
+/* The largest body that is checked only for a warning. A larger one could use up
+ * the call's memory, and so fail the call. */
+#define LAX_SIZE_MAX 4096
 
 /* -- appending the body ---------------------------------------------------- */
 
@@ -17,7 +24,7 @@ static const char *
 add_members(struct reader *reader, const struct rpcrt__json_type *type)
 {
     struct rpcrt__json_parse *parse = reader->parse;
-    bool first = true, ignore_unknown = parse->ignore_unknown;
+    bool first = true;
     struct rpcrt__json_slice name, raw;
 
     rpcrt__json_open(&parse->scan);
@@ -31,12 +38,13 @@ add_members(struct reader *reader, const struct rpcrt__json_type *type)
             continue;
         }
         /* Skip unknown members at every depth. */
-        parse->ignore_unknown = ignore_unknown || message_of(field) != NULL;
+        parse->ignore_unknown = message_of(field) != NULL;
         parse->owner = reader->request;
         if (!http_host->json->content(parse, field, 0)) {
             return field->name;
         }
     }
+    parse->is_lossy = parse->scan.problem != NULL; /* fields may follow */
     return NULL;
 }
 
@@ -155,6 +163,40 @@ is_same_value(const ProtobufCFieldDescriptor *field, const void *seen,
                : rpcrt__member_compare(field, seen, merged) == 0;
 }
 
+static int
+compare_keys(const void *left, const void *right)
+{
+    const ProtobufCMessage *a = *(const ProtobufCMessage *const *)left;
+    const ProtobufCMessage *b = *(const ProtobufCMessage *const *)right;
+    const ProtobufCFieldDescriptor *key = &a->descriptor->fields[0];
+
+    return rpcrt__member_compare(key, rpcrt__member_at(key, a, 0),
+                                 rpcrt__member_at(key, b, 0));
+}
+
+/* Return true if each entry that the merge has appended to a map is one of the
+ * URL's, of which there must be some. Sorts those. */
+static bool
+is_same_map(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *seen,
+            const ProtobufCMessage *merged)
+{
+    size_t n = rpcrt__member_count(field, seen);
+    void **entries;
+
+    memcpy(&entries, (const char *)seen + field->offset, sizeof entries);
+    qsort(entries, n, sizeof *entries, compare_keys);
+    for (size_t i = n; i < rpcrt__member_count(field, merged); i++) {
+        const void *entry = rpcrt__member_at(field, merged, i);
+        const void *found =
+            bsearch(entry, entries, n, sizeof *entries, compare_keys);
+
+        if (found == NULL || !is_same_value(field, found, entry)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Return true if the elements of a merged list or map all come from the URL, or
  * repeat the URL's: a list as a whole, and a map's entries in any order. */
 static bool
@@ -163,17 +205,14 @@ is_same_list(const ProtobufCFieldDescriptor *field,
 {
     size_t n = rpcrt__member_count(field, seen);
     size_t n_merged = rpcrt__member_count(field, merged);
-    bool is_map = rpcrt__is_map(seen->descriptor, field);
-    bool same =
-        n_merged == n || n_merged == 2 * n || (is_map && n_merged < 2 * n);
+    bool same = n_merged == n || n_merged == 2 * n;
 
+    if (n > 0 && n_merged > n && rpcrt__is_map(seen->descriptor, field)) {
+        return is_same_map(field, seen, merged);
+    }
     for (size_t i = 0; same && n > 0 && i < n_merged; i++) {
-        same = false;
-        for (size_t j = 0; !same && j < (is_map ? n : 1); j++) {
-            same =
-                is_same_value(field, rpcrt__member_at(field, seen, (i + j) % n),
-                              rpcrt__member_at(field, merged, i));
-        }
+        same = is_same_value(field, rpcrt__member_at(field, seen, i % n),
+                             rpcrt__member_at(field, merged, i));
     }
     return same;
 }
@@ -221,7 +260,11 @@ http_rest_find_lost(struct reader *reader, char kind)
 {
     struct rpcrt__json_buffer *out = &reader->parse->out;
     size_t size = out->size;
-    const char *lost = add_stray(reader, kind);
+    bool is_lax = reader->parse->ignore_unknown;
+    const char *lost =
+        is_lax && reader->body.end - reader->body.at > LAX_SIZE_MAX
+            ? ""
+            : add_stray(reader, kind);
 
     if (lost == NULL && out->size > size) {
         const ProtobufCMessage *seen = decode(reader, size);
@@ -230,5 +273,6 @@ http_rest_find_lost(struct reader *reader, char kind)
         lost = seen != NULL && merged != NULL ? find_change(seen, merged) : "";
     }
     out->size = size;
-    return lost;
+    reader->parse->is_lossy |= lost != NULL;
+    return is_lax ? NULL : lost;
 }

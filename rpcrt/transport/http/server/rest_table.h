@@ -10,6 +10,7 @@
 #include "wire/schema/http_routes.h"
 
 #include <rpcrt/gen.h>
+#include <stdatomic.h>
 
 /* The record of one rpcrt_http_add_route() or rpcrt_http_omit_routes() call. */
 struct http_declared_route {
@@ -32,6 +33,7 @@ struct http_target {
     const struct rpcrt_method *method;
     const ProtobufCFieldDescriptor *reply_field; /* response_body, or NULL */
     struct http_patch patch;
+    atomic_bool warned; /* see http_rest_warn() */
     bool has_body;
     /* The message types of the request body and the response body. Each is NULL
      * if that body isn't a single message. */
@@ -46,7 +48,6 @@ struct http_routes {
     struct rpcrt__route *list;   /* sorted by precedence */
     struct http_target *targets; /* parallel to `list` */
     size_t n;
-    atomic_bool warned_truncated; /* see http_rest_warn() */
     /* a warning for each rule that isn't served; each ends with a zero byte */
     struct rpcrt__json_buffer warnings;
 };

@@ -69,12 +69,6 @@ http_exchange_metadata(struct http_exchange *exchange,
 
     exchange->n_metadata =
         http_metadata_read(&exchange->request, &exchange->metadata, &name);
-    if (exchange->n_metadata >= 0 && exchange->parsed.route != 0) {
-        int n =
-            http_metadata_read_route(&exchange->request, &exchange->metadata);
-
-        exchange->n_metadata = n < 0 ? -1 : exchange->n_metadata + n;
-    }
     /* Pass cookies only for same-origin requests, because browsers also add
      * them to other sites' requests (CSRF). */
     if (exchange->n_metadata >= 0 &&
@@ -84,6 +78,10 @@ http_exchange_metadata(struct http_exchange *exchange,
             http_metadata_read_cookies(&exchange->request, &exchange->metadata);
         exchange->n_metadata =
             n_cookies < 0 ? -1 : exchange->n_metadata + n_cookies;
+    }
+    if (exchange->n_metadata >= 0 && exchange->parsed.route != 0) {
+        exchange->n_metadata = http_metadata_read_route(
+            &exchange->request, &exchange->metadata, exchange->n_metadata);
     }
     if (exchange->n_metadata >= 0 &&
         http_buffer_size(&exchange->metadata) <= RPCRT_METADATA_BYTES_MAX) {
