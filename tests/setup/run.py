@@ -101,6 +101,12 @@ class Queue:
             self.runs.append(Run(suite, self.seed))
             self.idle = Idle()
 
+    def excuse_background(self) -> None:
+        """Don't count a background job's silence while suites may leave it no CPU time."""
+        for run in self.runs:
+            if run.suite.mode == 'background' and len(self.runs) > 1:
+                run.progressed = time.monotonic()
+
     def record(self, result: Result) -> None:
         """Print a result. After a build, release the variant's suites, or drop them if it failed."""
         self.results.append(result)
@@ -131,6 +137,7 @@ class Queue:
             while self.waiting or self.runs:
                 self.start_suites()
                 time.sleep(0.05)
+                self.excuse_background()
                 for run in self.runs[:]:
                     if ending := run.poll():
                         self.runs.remove(run)

@@ -41,7 +41,8 @@ x-skipped  -            -    -     echo left out: no mirror; exit 77
 x-internal -            -    -     echo kvctl: INTERNAL; exit 77
 x-leaks    -            -    -     echo 'ERROR: LeakSanitizer: detected memory leaks'
 x-stuck    -            -    -     echo waiting; (trap '' TERM; exec sleep 600) & echo $! >$O/pid; wait
-x-slow     -            -    -     for i in $(seq 60); do echo $i; sleep 0.1; done
+x-slow     -            -    -     for i in $(seq 60); do echo $i; sleep 0.1; done; touch $O/done
+x-starved  check,background - -    until test -e $O/done; do sleep 0.1; done
 x-late     check,retry  -    -     sh $O/fails-once
 x-punctual -            -    -     sh $O/fails-once
 x-two      check,retry  -    -     $O/tests/fake; sh $O/fails-once
@@ -59,8 +60,8 @@ expect 1 '^3 passed, 2 failed$' ONLY=x-fake SAY='[====] Synthesis: Tested: 5 | P
 expect 1 'no test matches TEST=none' ONLY=x-fake TEST=none SAY='Synthesis: Tested: 0 | Passing: 0'
 expect 2 'no suite is called x-typo; there are: .* x-good' ONLY='x-good x-typo'
 
-# Only silence stops a suite, however long it runs.
-expect 0 '^1 passed' ONLY=x-slow TEST_TIMEOUT=4
+# Only silence stops a suite, however long it runs. A background job may be silent beside it.
+expect 0 '^2 passed' ONLY='x-slow x-starved' TEST_TIMEOUT=4
 expect 1 '^failure: x-stuck: .*without output; the last line was: waiting$' ONLY=x-stuck TEST_TIMEOUT=4
 tries=0
 while grep -qs 'State:.*sleeping' "/proc/$(cat "$dir/pid")/status"; do
