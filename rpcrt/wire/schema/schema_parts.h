@@ -113,8 +113,8 @@ void rpcrt__schema_markdown(struct rpcrt__json_slice comment,
  * AI model. */
 #define RPCRT__SCHEMA_MODEL_DEPTH 8u
 
-/* What follows a message's name in the name of its schema for a PATCH. No .proto
- * name has a hyphen. */
+/* The suffix of a message's schema for PATCH, as in "docs.Document-partial". It
+ * can't clash with another message, because no .proto name has a hyphen. */
 #define RPCRT__SCHEMA_PARTIAL "-partial"
 
 struct rpcrt__schema_text {
