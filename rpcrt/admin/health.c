@@ -9,6 +9,7 @@
 #include <rpcrt/alloc.h>
 #include <rpcrt/build.h>
 #include <rpcrt/health.h>
+#include <rpcrt/queue.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -436,6 +437,7 @@ rpcrt_health_free(struct rpcrt_health *health)
     health->closing = true;
     wake(health);
     pthread_mutex_unlock(&health->lock);
+    rpcrt_queue_send_held();
     (void)pthread_join(health->notifier, NULL);
     while (health->services != NULL) {
         struct service *next = health->services->next;

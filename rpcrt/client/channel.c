@@ -8,6 +8,7 @@
 #include "client/resolve.h"
 
 #include "core/alloc.h"
+#include "core/held.h"
 #include "core/lock.h"
 #include "core/thread.h"
 #include "core/wait.h"
@@ -440,6 +441,7 @@ rpcrt_channel_free(struct rpcrt_channel *channel)
     if (channel == NULL || rpcrt__forked) {
         return; /* a forked child doesn't have the channel's threads to join */
     }
+    rpcrt_queue_send_held();
     close_channel(channel);
     if (rpcrt__channel_may_wait(channel)) {
         finish(channel);

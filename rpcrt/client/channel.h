@@ -128,6 +128,10 @@ struct rpcrt_channel {
     struct rpcrt__list rejected; /* pending completions of starts rejected as
                                     misuse (misuse.c) */
     uint64_t wake_ns;            /* when the timer is next due */
+    /* The thread that holds calls on this channel, or NULL. Both fields are
+     * written under the lock in hold.c. */
+    _Atomic(const char *) holder;
+    struct rpcrt__list held_node;
 };
 
 /* Implement rpcrt_channel_new() and rpcrt_channel_get_stats() on full-size
@@ -162,6 +166,9 @@ void rpcrt__channel_deliver_later(struct rpcrt_channel *channel,
  * that the completion callbacks started. [locked; unlocks] */
 void rpcrt__channel_flush_and_unlock(struct rpcrt_channel *channel,
                                      struct rpcrt__delivery *delivery);
+
+/* Send pending frames, even inside a completion callback. [locked] */
+void rpcrt__channel_send_now(struct rpcrt_channel *channel);
 
 /* Send pending frames, wake the threads that wait on streams, and unlock. Use
  * this when no call has ended. [locked; unlocks] */

@@ -6,6 +6,7 @@
 #include "client/balance.h"
 #include "client/poll.h"
 #include "client/stream.h"
+#include "core/held.h"
 #include "core/lock.h"
 
 /* A running on_event() callback, on its thread's stack. */
@@ -187,7 +188,8 @@ rpcrt__channel_drop_events(struct rpcrt_channel *channel,
     call->on_event = NULL;
     while (call->in_event &&
            !pthread_equal(call->event_thread, pthread_self())) {
-        (void)pthread_cond_wait(&channel->delivered, &channel->lock);
+        (void)rpcrt__send_or_wait(&channel->delivered, &channel->lock,
+                                  RPCRT__NEVER);
     }
 }
 
@@ -259,15 +261,10 @@ run_callbacks(struct rpcrt_channel *channel,
     }
 }
 
-/* Send pending frames on all connections, unless this thread's innermost
- * delivery is for `channel`, and so sends them when it finishes. [locked] */
-static void
-send_all(struct rpcrt_channel *channel)
+void
+rpcrt__channel_send_now(struct rpcrt_channel *channel)
 {
     RPCRT__HOLDS(&channel->lock);
-    if (is_delivering(channel)) {
-        return;
-    }
     RPCRT__EACH(struct rpcrt__connection, connection, node,
                 &channel->connections)
     {
@@ -281,7 +278,10 @@ static void
 send_and_unlock(struct rpcrt_channel *channel,
                 const struct rpcrt__delivery *delivery)
 {
-    send_all(channel);
+    /* A delivery sends the frames when its callbacks have returned. */
+    if (!is_delivering(channel)) {
+        rpcrt__channel_send_now(channel);
+    }
     wake_streams(channel);
     if (delivery != NULL && delivery->runs_callbacks) {
         run_callbacks(channel, delivery);

@@ -17,7 +17,7 @@ uint64_t rpcrt__wait_end_ns(int timeout_ms);
 bool rpcrt__cond_init(pthread_cond_t *cond);
 
 /* Wait on `cond` once, until `end_ns` at the latest. Returns false on
- * timeout. */
+ * timeout. On a program's thread, use rpcrt__send_or_wait() (held.h). */
 bool rpcrt__cond_wait(pthread_cond_t *cond, pthread_mutex_t *lock,
                       uint64_t end_ns);
 

@@ -4,6 +4,7 @@
 #include "server/server.h"
 
 #include "core/alloc.h"
+#include "core/held.h"
 #include "core/lock.h"
 #include "core/thread.h"
 #include "server/localhost.h"
@@ -216,6 +217,7 @@ add_listener(struct rpcrt_server *server, const char *address,
     if (rpcrt__fork_check() != RPCRT_OK) {
         return RPCRT_FAILED_PRECONDITION;
     }
+    rpcrt_queue_send_held(); /* a name lookup may block */
     listener = rpcrt__calloc(1, sizeof *listener);
     if (listener == NULL || address == NULL) {
         enum rpcrt_code code =

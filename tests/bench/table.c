@@ -40,6 +40,8 @@ static const struct table_goal echo_goals[] = {
     {"echo", "calls_per_s", 8, "rpcrt-inline", "grpc", 6, false},
     {"echo", "calls_per_s", 64, "rpcrt-inline", "grpc", 30, false},
     {"echo", "calls_per_s", 1024, "rpcrt-inline", "grpc", 50, false},
+    {"echo", "calls_per_s", 64, "rpcrt-inline-queue", "rpcrt-inline", 0.6,
+     false},
 };
 
 void

@@ -19,6 +19,7 @@
 #include "wire/protobuf/fields.h"
 #include <inttypes.h>
 #include <limits.h>
+#include <rpcrt/queue.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -429,6 +430,7 @@ rpcrt_otlp_free(struct rpcrt_otlp *otlp)
         alarm_set(otlp, otlp->alarm_ns);
         (void)pthread_cond_signal(&otlp->changed);
         pthread_mutex_unlock(&otlp->lock);
+        rpcrt_queue_send_held();
         (void)pthread_join(otlp->thread, NULL);
     }
     release(otlp);
