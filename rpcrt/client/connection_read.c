@@ -10,7 +10,6 @@
 #include "wire/protobuf/unpack.h"
 
 #include <inttypes.h>
-#include <rpcrt/queue.h>
 #include <string.h>
 
 /* The largest reply that is unpacked straight from the transport's message. */
@@ -189,15 +188,14 @@ on_stream_data(struct rpcrt__connection *connection, struct rpcrt_call *call,
 }
 
 /* Unpack a small, complete reply straight from the transport's message, if a
- * completion callback is waiting for it. Returns false if the reply doesn't
+ * completion callback or queue is waiting for it. Returns false if the reply doesn't
  * qualify, or is invalid. */
 static bool
 unpack_whole(struct rpcrt_call *call, const struct rpcrt__data *data)
 {
     if (!data->starts || !data->ends || data->size > SMALL_SIZE ||
         data->size > call->reply_size_max || call->reply_open ||
-        data->message_size != data->size || call->done == NULL ||
-        call->done == rpcrt_queue_done) {
+        data->message_size != data->size || call->done == NULL) {
         return false;
     }
     call->reply_message = rpcrt__try_unpack(call->method->reply, data->bytes,

@@ -19,6 +19,7 @@ static rpcrt__timer_fn on_timer;
 static struct {
     pthread_mutex_t lock;        /* taken after a channel's */
     struct rpcrt__list channels; /* each with a reference */
+    uint64_t due_ns; /* set whenever the list gets a first channel */
     /* A channel's own timer would visit all its calls each time. */
     struct rpcrt__timer timer;
 } held = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -79,19 +80,36 @@ send_own_calls(void)
     send_calls_of(&this_thread);
 }
 
+/* Send all held calls, unless the batch that set the timer has left and a later
+ * one is not yet due. */
 static uint64_t
 on_timer(void *arg, uint64_t now_ns)
 {
+    uint64_t due_ns;
+
     (void)arg;
-    (void)now_ns;
+    if (rpcrt__forked) {
+        return RPCRT__NEVER;
+    }
+    pthread_mutex_lock(&held.lock);
+    due_ns = held.due_ns;
+    pthread_mutex_unlock(&held.lock);
+    if (now_ns < due_ns) {
+        return due_ns;
+    }
     send_calls_of(&any_thread);
     return RPCRT__NEVER;
 }
 
 static void
-add_channel(struct rpcrt_channel *channel)
+add_channel(struct rpcrt_channel *channel, uint64_t now_ns)
 {
     pthread_mutex_lock(&held.lock);
+    if (rpcrt__list_empty(&held.channels)) {
+        held.due_ns = now_ns + rpcrt__hold_ns;
+        /* The open channel keeps the timer thread alive. */
+        (void)rpcrt__timer_set(&held.timer, held.due_ns);
+    }
     if (atomic_load(&channel->holder) == NULL) {
         rpcrt__channel_ref(channel);
         rpcrt__list_append(&held.channels, &channel->held_node);
@@ -113,9 +131,7 @@ rpcrt__call_hold(struct rpcrt_call *call)
         return false;
     }
     if (!is_held_by(channel, &this_thread)) {
-        add_channel(channel);
-        /* The open channel keeps the timer thread alive. */
-        (void)rpcrt__timer_set(&held.timer, call->started_ns + rpcrt__hold_ns);
+        add_channel(channel, call->started_ns);
     }
     rpcrt__held_set(send_own_calls);
     return true;
