@@ -3,6 +3,7 @@
  */
 #include "core/executor.h"
 
+#include "core/clock.h"
 #include <criterion/criterion.h>
 
 static void
@@ -42,7 +43,7 @@ static void
 run_others(struct rpcrt__task *task)
 {
     (void)task;
-    rpcrt__executor_run(loop.executor);
+    rpcrt__executor_run(loop.executor, RPCRT__NEVER);
 }
 
 /* A task that runs others must not make the loop run all that ever come. */
@@ -57,7 +58,7 @@ Test(executor, gives_the_loop_back_behind_a_task_that_ran_others)
     for (unsigned i = 0; i < 3; i++) {
         submit(&loop.tasks[i]);
     }
-    rpcrt__executor_run(loop.executor);
+    rpcrt__executor_run(loop.executor, RPCRT__NEVER);
     cr_assert_eq(loop.n_run, 2);
     cr_assert_geq(loop.n_wakes, 2, "nobody says that there is more");
     rpcrt__executor_free(loop.executor);

@@ -1,0 +1,351 @@
+/*
+ * Graceful shutdown: tells clients to leave, waits for the running calls, and
+ * names those that don't end.
+ */
+#include "server/session.h"
+#include "server/stream.h"
+
+#include "core/alloc.h"
+#include "core/thread.h"
+#include "core/wait.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+/* -- calls that don't end -------------------------------------------------- */
+
+/* Why a call hasn't ended: its handler waits for the client, is running, has
+ * returned RPCRT_LATER, or has not started. */
+enum cause { WAITS, RUNS, IS_LATER, IS_QUEUED, N_CAUSES };
+
+/* Return why a call hasn't ended. The caller holds the lock of the list that
+ * contains the call. */
+static enum cause
+cause_of(const struct rpcrt_server *server, const struct rpcrt_ctx *ctx)
+{
+    if (!ctx->released && ctx->stream != NULL && ctx->stream->n_waiting > 0) {
+        return WAITS;
+    }
+    if (rpcrt__executor_is_running(server->executor, &ctx->task)) {
+        return RUNS;
+    }
+    /* Until a handler starts, ctx->steps has REPLIED from the context's last
+     * use. A call that waits for a later reply doesn't have that bit. */
+    return (ctx->served->may_block || server->uses_event_loop) &&
+                   (atomic_load(&ctx->steps) & RPCRT__STEP_REPLIED) != 0
+               ? IS_QUEUED
+               : IS_LATER;
+}
+
+/* Count the unfinished calls in `calls` that have the method `served` and the
+ * given `cause`. The caller holds the list's lock. */
+static unsigned
+count(const struct rpcrt_server *server, struct rpcrt__list *calls,
+      const struct rpcrt__served *served, enum cause cause)
+{
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+    unsigned n = 0;
+
+    RPCRT__LIST_EACH(node, following, calls)
+    {
+        const struct rpcrt_ctx *ctx =
+            RPCRT__ELEMENT(node, struct rpcrt_ctx, live);
+
+        if (ctx->served == served && (ctx->released || !ctx->handled) &&
+            cause_of(server, ctx) == cause) {
+            n++;
+        }
+    }
+    return n;
+}
+
+static unsigned
+count_all(struct rpcrt_server *server, const struct rpcrt__served *served,
+          enum cause cause)
+{
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+    unsigned n;
+
+    pthread_mutex_lock(&server->pool_lock);
+    n = count(server, &server->released_calls, served, cause);
+    pthread_mutex_unlock(&server->pool_lock);
+    pthread_mutex_lock(&server->lock);
+    RPCRT__LIST_EACH(node, following, &server->sessions)
+    {
+        struct rpcrt__session *session =
+            RPCRT__ELEMENT(node, struct rpcrt__session, node);
+
+        pthread_mutex_lock(&session->lock);
+        n += count(server, &session->live, served, cause);
+        pthread_mutex_unlock(&session->lock);
+    }
+    pthread_mutex_unlock(&server->lock);
+    return n;
+}
+
+/* Describe `cause` for the log. The executor doesn't track non-blocking
+ * handlers, so for them we can't distinguish running from RPCRT_LATER. */
+static const char *
+cause_text(const struct rpcrt__served *served, enum cause cause)
+{
+    return cause == WAITS       ? "whose handler waits for its client: "
+                                  "rpcrt_ctx_end_at_drain() ends that"
+           : cause == RUNS      ? "whose handler has not returned"
+           : cause == IS_QUEUED ? "whose handler has not started"
+           : served->may_block  ? "which said RPCRT_LATER"
+                                : "which said RPCRT_LATER, or has not returned";
+}
+
+void
+rpcrt__server_log_stuck_calls(struct rpcrt_server *server, const char *what,
+                              uint32_t timeout_ms)
+{
+    bool seconds = timeout_ms % 1000 == 0;
+
+    for (size_t i = 0; i < N_CAUSES * server->n_methods; i++) {
+        const struct rpcrt__served *served = &server->methods[i / N_CAUSES];
+        enum cause cause = (enum cause)(i % N_CAUSES);
+        unsigned n = count_all(server, served, cause);
+        char times[32] = "";
+
+        if (n > 1) {
+            (void)snprintf(times, sizeof times, " (%u calls)", n);
+        }
+        if (n > 0) {
+            server->stuck_calls_logged = true;
+            rpcrt__server_log(server, RPCRT_LOG_ERROR,
+                              "%s after %" PRIu32 " %s: %s%s, %s", what,
+                              seconds ? timeout_ms / 1000 : timeout_ms,
+                              seconds ? "s" : "ms", served->method->path, times,
+                              cause_text(served, cause));
+        }
+    }
+}
+
+/* -- the steps of a drain -------------------------------------------------- */
+
+static void
+send_goaways(struct rpcrt_server *server)
+{
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+    struct rpcrt__deferred deferred;
+
+    rpcrt__deferred_init(&deferred);
+    pthread_mutex_lock(&server->lock);
+    RPCRT__LIST_EACH(node, following, &server->sessions)
+    {
+        rpcrt__session_goaway(RPCRT__ELEMENT(node, struct rpcrt__session, node),
+                              &deferred);
+    }
+    pthread_mutex_unlock(&server->lock);
+    rpcrt__deferred_run(&deferred);
+}
+
+/* Fail the streams that have called rpcrt_ctx_end_at_drain(). Set
+ * server->draining first, so that a handler that calls it later sees the
+ * flag. */
+static void
+end_streams(struct rpcrt_server *server)
+{
+    struct rpcrt__list *node;
+    struct rpcrt__list *following;
+
+    pthread_mutex_lock(&server->lock);
+    RPCRT__LIST_EACH(node, following, &server->sessions)
+    {
+        struct rpcrt__session *session =
+            RPCRT__ELEMENT(node, struct rpcrt__session, node);
+        struct rpcrt__list *call;
+        struct rpcrt__list *next;
+
+        pthread_mutex_lock(&session->lock);
+        RPCRT__LIST_EACH(call, next, &session->live)
+        {
+            struct rpcrt_ctx *ctx =
+                RPCRT__ELEMENT(call, struct rpcrt_ctx, live);
+
+            if (ctx->stream != NULL) {
+                rpcrt__stream_drain(ctx->stream);
+            }
+        }
+        pthread_mutex_unlock(&session->lock);
+    }
+    pthread_mutex_unlock(&server->lock);
+}
+
+static bool
+has_no_sessions(struct rpcrt_server *server)
+{
+    return server->n_sessions == 0;
+}
+
+enum rpcrt_code
+rpcrt_server_on_drain(struct rpcrt_server *server, rpcrt_drain_fn *fn,
+                      void *arg)
+{
+    struct rpcrt__drain_hook *hook;
+
+    if (server->listening) {
+        return rpcrt__fail(RPCRT_FAILED_PRECONDITION,
+                           "server: it listens already");
+    }
+    hook = rpcrt__alloc(sizeof *hook);
+    if (hook == NULL) {
+        return rpcrt__fail(RPCRT_RESOURCE_EXHAUSTED, "server: no memory");
+    }
+    *hook = (struct rpcrt__drain_hook){
+        .fn = fn, .arg = arg, .next = server->drain_hooks};
+    server->drain_hooks = hook;
+    return RPCRT_OK;
+}
+
+static void
+begin_drain(struct rpcrt_server *server)
+{
+    const struct rpcrt__drain_hook *hook;
+
+    for (hook = server->drain_hooks; hook != NULL; hook = hook->next) {
+        hook->fn(hook->arg);
+    }
+    rpcrt__timers_hand_off();
+    atomic_store(&server->draining, true);
+    rpcrt__waits_recheck(server);
+    send_goaways(server);
+    end_streams(server);
+}
+
+/* Close all connections, and return the drain's result. `finished` is false if
+ * calls are still running after `timeout_ms`. */
+static enum rpcrt_code
+end_drain(struct rpcrt_server *server, bool finished, uint32_t timeout_ms)
+{
+    if (!finished) {
+        rpcrt__server_log_stuck_calls(server, "still running", timeout_ms);
+    }
+    rpcrt__server_kill_sessions(server);
+    return finished ? RPCRT_OK : RPCRT_DEADLINE_EXCEEDED;
+}
+
+/* -- draining in the program's event loop ---------------------------------- */
+
+static enum rpcrt_code
+check_event_loop(const struct rpcrt_server *server)
+{
+    return server->uses_event_loop
+               ? rpcrt__fork_check()
+               : rpcrt__fail(RPCRT_FAILED_PRECONDITION,
+                             "server: rpcrt_server_fd() wasn't called: use "
+                             "rpcrt_server_drain()");
+}
+
+enum rpcrt_code
+rpcrt_server_drain_start(struct rpcrt_server *server, uint32_t timeout_ms)
+{
+    struct rpcrt__drain *drain = &server->drain;
+    uint64_t until_ns = rpcrt__now_ns() + timeout_ms * RPCRT__MS;
+
+    if (check_event_loop(server) != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    if (drain->phase == RPCRT__DRAIN_NONE) {
+        drain->phase = RPCRT__DRAIN_SERVING;
+        atomic_fetch_add(&server->n_loop_waits, 1);
+        begin_drain(server);
+    }
+    if (drain->phase == RPCRT__DRAIN_SERVING &&
+        until_ns < atomic_load(&drain->until_ns)) {
+        drain->timeout_ms = timeout_ms;
+        atomic_store(&drain->until_ns, until_ns);
+        rpcrt__server_wake(server, until_ns);
+    }
+    rpcrt__event_loop_wake(server); /* an idle server gets no other event */
+    return RPCRT_OK;
+}
+
+uint64_t
+rpcrt__drain_tick(struct rpcrt_server *server, uint64_t now_ns)
+{
+    uint64_t until_ns = atomic_load(&server->drain.until_ns);
+
+    if (now_ns < until_ns) {
+        return until_ns;
+    }
+    rpcrt__event_loop_wake(server);
+    return RPCRT__NEVER;
+}
+
+/* Return true if all clients have left, and all their calls have ended. */
+static bool
+is_idle(struct rpcrt_server *server)
+{
+    bool no_sessions;
+
+    pthread_mutex_lock(&server->lock);
+    no_sessions = has_no_sessions(server);
+    pthread_mutex_unlock(&server->lock);
+    return no_sessions && atomic_load(&server->n_calls) == 0;
+}
+
+void
+rpcrt__drain_step(struct rpcrt_server *server)
+{
+    struct rpcrt__drain *drain = &server->drain;
+
+    if (drain->phase == RPCRT__DRAIN_SERVING &&
+        (is_idle(server) || rpcrt__now_ns() >= atomic_load(&drain->until_ns))) {
+        drain->phase = RPCRT__DRAIN_CLOSED;
+        atomic_store(&drain->until_ns, RPCRT__NEVER);
+        drain->result = end_drain(server, atomic_load(&server->n_calls) == 0,
+                                  drain->timeout_ms);
+    }
+    if (drain->phase == RPCRT__DRAIN_CLOSED &&
+        atomic_load(&server->n_calls) == 0) {
+        drain->phase = RPCRT__DRAIN_OVER;
+        atomic_fetch_sub(&server->n_loop_waits, 1);
+    }
+}
+
+enum rpcrt_code
+rpcrt_server_drain_result(const struct rpcrt_server *server)
+{
+    if (check_event_loop(server) != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    return server->drain.phase == RPCRT__DRAIN_OVER ? server->drain.result
+                                                    : RPCRT_LATER;
+}
+
+/* -- the blocking drain ---------------------------------------------------- */
+
+static bool
+is_closed(struct rpcrt_server *server)
+{
+    return server->drain.phase >= RPCRT__DRAIN_CLOSED;
+}
+
+enum rpcrt_code
+rpcrt_server_drain(struct rpcrt_server *server, uint32_t timeout_ms)
+{
+    uint64_t until_ns = rpcrt__now_ns() + timeout_ms * RPCRT__MS;
+
+    if (rpcrt__fork_check() != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    if (server->uses_event_loop && !is_closed(server)) {
+        /* Leave the timeout to rpcrt__drain_step(), which also runs while a
+         * handler blocks in its stream on this thread. */
+        (void)rpcrt_server_drain_start(server, timeout_ms);
+        (void)rpcrt__event_loop_wait(server, is_closed, &server->lock,
+                                     RPCRT__NEVER);
+        return server->drain.result;
+    }
+    begin_drain(server);
+    /* Clients disconnect when their calls have ended. A client that stays
+     * without calls doesn't fail the drain, so we ignore a timeout here. */
+    (void)rpcrt__server_await(server, has_no_sessions, &server->lock,
+                              &server->changed, until_ns);
+    return end_drain(server, rpcrt__server_await_calls(server, until_ns),
+                     timeout_ms);
+}
