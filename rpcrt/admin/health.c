@@ -22,8 +22,8 @@ struct service {
     char name[];
 };
 
-/* A Watch call. This struct lives in the call's memory, and only the notifier
- * thread finishes the call. */
+/* A Watch call. This struct lives in the call's memory, and only on_event()
+ * finishes the call. */
 struct watcher {
     struct watcher *next;
     struct rpcrt_health *health;
@@ -33,6 +33,7 @@ struct watcher {
     bool has_sent;                 /* `sent` is valid */
     bool full; /* the stream isn't writable until the client reads */
     bool lost; /* the call was cancelled */
+    enum rpcrt_code result; /* RPCRT_LATER while the notifier uses the call */
 };
 
 struct rpcrt_health {
@@ -75,8 +76,8 @@ status_of(const struct rpcrt_health *health, const struct service *service)
 
 /* Watch sends each change of a status. Its calls occupy no worker: the handler
  * passes the call to the notifier, a thread that sends new statuses to writable
- * streams and finishes the calls that have ended. A slow client gets the latest
- * status when its stream is writable again, and delays no other client. */
+ * streams, even while all workers are busy. A slow client gets the latest status
+ * when its stream is writable again, and delays no other client. */
 
 /* -- watcher events -------------------------------------------------------- */
 
@@ -100,16 +101,29 @@ on_cancel(void *arg)
     pthread_mutex_unlock(&health->lock);
 }
 
+/* Tell the notifier that the stream may be writable, or finish a call that it
+ * has handed back. Finishing runs the server's interceptors, so in a program
+ * with an event loop it must happen here, on the loop's thread. */
 static void
-on_writable(void *arg)
+on_event(struct rpcrt_ctx *ctx, void *arg)
 {
     struct watcher *watcher = arg;
     struct rpcrt_health *health = watcher->health;
+    enum rpcrt_code code;
 
     pthread_mutex_lock(&health->lock);
-    watcher->full = false;
-    wake(health);
+    code = watcher->result;
+    if (watcher->full) {
+        watcher->full = false;
+        wake(health);
+    }
     pthread_mutex_unlock(&health->lock);
+    if (code == RPCRT_UNAVAILABLE) {
+        code = rpcrt_ctx_fail(ctx, code, "the server shuts down");
+    }
+    if (code != RPCRT_LATER) {
+        rpcrt_ctx_finish(ctx, code);
+    }
 }
 
 /* Handle a Watch call by passing it to the notifier. */
@@ -126,9 +140,9 @@ watch(void *self, struct rpcrt_ctx *ctx,
     watcher->health = health;
     watcher->ctx = ctx;
     watcher->service = request->service;
-    rpcrt_ctx_on_writable(ctx, on_writable, watcher);
+    watcher->result = RPCRT_LATER;
+    (void)rpcrt_ctx_on_event(ctx, on_event, watcher);
     rpcrt_ctx_on_cancel(ctx, on_cancel, watcher);
-    /* From here on the notifier may end the call at any time. */
     pthread_mutex_lock(&health->lock);
     watcher->next = health->watchers;
     health->watchers = watcher;
@@ -172,7 +186,7 @@ notify_one(struct rpcrt_health *health, struct watcher *watcher)
         if (watcher->has_sent && watcher->sent == status) {
             break;
         }
-        watcher->full = true; /* set first: on_writable() may clear it once we
+        watcher->full = true; /* set first: on_event() may clear it once we
                                  unlock */
         pthread_mutex_unlock(&health->lock);
         code = send_status(watcher->ctx, status, &sent);
@@ -192,18 +206,9 @@ notify_one(struct rpcrt_health *health, struct watcher *watcher)
     return health->ended ? RPCRT_UNAVAILABLE : RPCRT_LATER;
 }
 
-static void
-finish(struct rpcrt_ctx *ctx, enum rpcrt_code code)
-{
-    if (code == RPCRT_UNAVAILABLE) {
-        code = rpcrt_ctx_fail(ctx, code, "the server shuts down");
-    }
-    rpcrt_ctx_finish(ctx, code);
-}
-
-/* Update every watcher once, and finish the calls that have ended. New watchers
- * are added at the head, and only this function removes any, so the walk can
- * continue after each unlock. [locked] */
+/* Update every watcher once, and hand the calls that have ended back to
+ * on_event(). New watchers are added at the head, and only this function removes
+ * any, so the walk can continue after each unlock. [locked] */
 static void
 notify_all(struct rpcrt_health *health)
 {
@@ -221,9 +226,8 @@ notify_all(struct rpcrt_health *health)
             link = &(*link)->next;
         }
         *link = watcher->next;
-        pthread_mutex_unlock(&health->lock);
-        finish(watcher->ctx, code);
-        pthread_mutex_lock(&health->lock);
+        watcher->result = code;
+        rpcrt_ctx_wake(watcher->ctx); /* our lock keeps the call alive */
     }
 }
 

@@ -229,29 +229,61 @@ handle_request(const struct rpcrt_server *server,
     return code;
 }
 
-/* Handle a reflection stream, for both v1 and v1alpha. */
+typedef enum rpcrt_code next_fn(struct rpcrt_ctx *ctx,
+                                const ProtobufCMessage **ret_request);
+
+/* Respond to the requests that `next` returns. Returns the call's result, or
+ * RPCRT_LATER if `next` does. */
 static enum rpcrt_code
-handle_stream(void *self, struct rpcrt_ctx *ctx)
+handle_requests(const struct rpcrt_server *server, struct rpcrt_ctx *ctx,
+                next_fn *next)
 {
-    const struct rpcrt_server *server = self;
-    const Grpc__Reflection__V1__ServerReflectionRequest *request;
+    const ProtobufCMessage *request;
     struct rpcrt__files files = {NULL, 0, 0};
     enum rpcrt_code code = RPCRT_OK;
 
-    if (!rpcrt__files_served(&files, server)) {
-        code = rpcrt_ctx_no_memory(ctx);
-    }
-    while (code == RPCRT_OK) {
-        code =
-            grpc_reflection_v1_server_reflection_server_reflection_info_receive(
-                ctx, &request);
-        if (code != RPCRT_OK || request == NULL) {
-            break;
-        }
-        code = handle_request(server, &files, ctx, request);
+    while (code == RPCRT_OK && (code = next(ctx, &request)) == RPCRT_OK &&
+           request != NULL) {
+        code = files.n_items > 0 || rpcrt__files_served(&files, server)
+                   ? handle_request(server, &files, ctx, (const void *)request)
+                   : rpcrt_ctx_no_memory(ctx);
     }
     rpcrt__files_free_served(&files);
     return code;
+}
+
+/* Take a request only if its response can be sent without blocking. */
+static enum rpcrt_code
+take_if_writable(struct rpcrt_ctx *ctx, const ProtobufCMessage **ret_request)
+{
+    return rpcrt_ctx_writable(ctx) == 0 && rpcrt_ctx_check(ctx) == RPCRT_OK
+               ? RPCRT_LATER
+               : rpcrt_ctx_take(ctx, ret_request);
+}
+
+static void
+on_event(struct rpcrt_ctx *ctx, void *server)
+{
+    enum rpcrt_code code = handle_requests(server, ctx, take_if_writable);
+
+    if (code != RPCRT_LATER) {
+        rpcrt_ctx_finish(ctx, code);
+    }
+}
+
+/* Handle a reflection stream, for both v1 and v1alpha. Tools keep it open while
+ * they make calls, so it must hold up neither a drain nor an event loop. On
+ * workers it blocks, so that streams_max limits anonymous clients. */
+static enum rpcrt_code
+handle_stream(void *server, struct rpcrt_ctx *ctx)
+{
+    int fd;
+    /* The server is listening, so this call changes nothing. */
+    bool in_event_loop = rpcrt_server_fd(server, &fd) == RPCRT_OK;
+
+    rpcrt_ctx_end_at_drain(ctx);
+    return in_event_loop ? rpcrt_ctx_on_event(ctx, on_event, server)
+                         : handle_requests(server, ctx, rpcrt_ctx_receive);
 }
 
 static const struct grpc_reflection_v1_server_reflection_service handlers = {
