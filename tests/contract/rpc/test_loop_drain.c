@@ -1,0 +1,231 @@
+/*
+ * A server shuts down inside the program's event loop.
+ */
+#include "loop.h"
+
+#include <pthread.h>
+#include <stdio.h>
+
+#define N_CALLS 20u
+
+static struct rpcrt_channel *backend;
+static struct rpcrt_ctx *parked;
+static unsigned n_begun;
+static char errors[4][256];
+static atomic_uint n_errors;
+
+static void
+keep_error(void *arg, enum rpcrt_log_level level, const char *line)
+{
+    (void)arg;
+    if (level == RPCRT_LOG_ERROR && n_errors < 4) {
+        (void)snprintf(errors[n_errors], sizeof errors[0], "%s", line);
+        n_errors++;
+    }
+}
+
+/* Forward the call to the backend, through the loop's queue. */
+static enum rpcrt_code
+forward(void *self, struct rpcrt_ctx *ctx,
+        const Probe__V1__WaitRequest *request, Probe__V1__EchoReply *reply)
+{
+    struct rpcrt_call *call = bed_call(backend, RPCRT_NO_DEADLINE);
+    struct loop *loop = self;
+
+    (void)reply;
+    n_begun++;
+    rpcrt_call_set_tag(call, ctx);
+    rpcrt_call_set_parent(call, ctx);
+    probe_wait_start(call, request, rpcrt_queue_done, loop->queue);
+    return RPCRT_LATER;
+}
+
+static void
+on_forwarded(struct rpcrt_call *call)
+{
+    struct rpcrt_ctx *ctx = rpcrt_call_tag(call);
+    enum rpcrt_code code = rpcrt_call_code(call);
+
+    rpcrt_call_free(call);
+    rpcrt_ctx_finish(ctx, code);
+}
+
+static enum rpcrt_code
+park(void *self, struct rpcrt_ctx *ctx, const Probe__V1__EchoRequest *request,
+     Probe__V1__EchoReply *reply)
+{
+    (void)self;
+    (void)request;
+    (void)reply;
+    parked = ctx;
+    return RPCRT_LATER;
+}
+
+static enum rpcrt_code
+shut_down(void *self, struct rpcrt_ctx *ctx,
+          const Probe__V1__EchoRequest *request, Probe__V1__EchoReply *reply)
+{
+    (void)ctx;
+    (void)request;
+    (void)reply;
+    return rpcrt_server_drain_start(((struct loop *)self)->server,
+                                    BED_TIMEOUT_MS);
+}
+
+static enum rpcrt_code
+block_in_stream(void *self, struct rpcrt_ctx *ctx)
+{
+    const Probe__V1__Step *step;
+
+    (void)self;
+    return probe_chat_receive(ctx, &step);
+}
+
+static const struct probe_service service = {
+    .wait = forward, .hang = park, .meet = shut_down, .chat = block_in_stream};
+static const Probe__V1__EchoRequest empty = PROBE__V1__ECHO_REQUEST__INIT;
+
+#define LOGGING_LOOP(name, over_http)                                          \
+    LOOP(name, .http = (over_http), .service = &service,                       \
+         .options.log = keep_error)
+
+/* Start calls that wait at `bed` until its probe may go on. */
+static void
+start_forwarded(struct loop *loop, struct bed *bed, struct rpcrt_call **calls)
+{
+    Probe__V1__WaitRequest request = PROBE__V1__WAIT_REQUEST__INIT;
+
+    request.ms = 2 * BED_TIMEOUT_MS;
+    backend = bed->channel;
+    loop->on_call = on_forwarded;
+    for (unsigned i = 0; i < N_CALLS; i++) {
+        calls[i] = bed_call(loop->channel, RPCRT_NO_DEADLINE);
+        probe_wait_start(calls[i], &request, NULL, NULL);
+    }
+    LOOP_UNTIL(loop, n_begun == N_CALLS);
+}
+
+EACH_PROTOCOL(loop_drain, finishes_calls_that_wait_for_the_queue)
+{
+    const Probe__V1__EchoReply *reply;
+
+    BED(bed, "ipc", NULL, NULL);
+    LOGGING_LOOP(loop, http);
+    CALL_ARRAY(calls, N_CALLS);
+    CALL(late, loop.channel);
+    start_forwarded(&loop, &bed, calls);
+    cr_expect_eq(rpcrt_server_drain_start(loop.server, UINT32_MAX), RPCRT_OK);
+    expect_code(late, RPCRT_UNAVAILABLE, probe_hang(late, &empty, &reply));
+    rpcrt_server_dispatch(loop.server);
+    cr_expect_eq(rpcrt_server_drain_result(loop.server), RPCRT_LATER);
+    atomic_store(&bed.probe.go_on, true);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_OK);
+    for (unsigned i = 0; i < N_CALLS; i++) {
+        expect_ok(calls[i], probe_wait_take(calls[i], &reply));
+    }
+    cr_expect_eq(n_errors, 0, "%s", errors[0]);
+}
+
+EACH_PROTOCOL(loop_drain, cancels_calls_at_the_shortest_timeout)
+{
+    const Probe__V1__EchoReply *reply;
+
+    BED(bed, "ipc", NULL, NULL);
+    LOGGING_LOOP(loop, http);
+    CALL_ARRAY(calls, N_CALLS);
+    start_forwarded(&loop, &bed, calls);
+    rpcrt_server_drain_start(loop.server, UINT32_MAX);
+    rpcrt_server_drain_start(loop.server, 100);
+    rpcrt_server_drain_start(loop.server, UINT32_MAX);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+    atomic_store(&bed.probe.go_on, true);
+    expect_code(calls[0], RPCRT_UNAVAILABLE, probe_wait_take(calls[0], &reply));
+    cr_expect_str_eq(errors[0], "still running after 100 ms: "
+                                "/probe.v1.Probe/Wait (20 calls), which said "
+                                "RPCRT_LATER");
+}
+
+Test(loop_drain, lasts_until_a_cancelled_call_is_finished, .timeout = 60)
+{
+    LOGGING_LOOP(loop, false);
+    CALL(call, loop.channel);
+    probe_hang_start(call, &empty, NULL, NULL);
+    LOOP_UNTIL(&loop, parked != NULL);
+    rpcrt_server_drain_start(loop.server, 0);
+    LOOP_UNTIL(&loop, rpcrt_ctx_cancelled(parked));
+    cr_expect_eq(rpcrt_server_drain_result(loop.server), RPCRT_LATER);
+    rpcrt_ctx_finish(parked, RPCRT_CANCELLED);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+}
+
+Test(loop_drain, of_an_idle_server_ends_at_once, .timeout = 60)
+{
+    LOGGING_LOOP(loop, false);
+    rpcrt_server_dispatch(loop.server);
+    cr_expect_eq(rpcrt_server_drain_result(loop.server), RPCRT_LATER);
+    rpcrt_server_drain_start(loop.server, UINT32_MAX);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_OK);
+    cr_expect_eq(rpcrt_server_drain(loop.server, UINT32_MAX), RPCRT_OK);
+}
+
+/* The handler starts during the drain, and keeps the thread. */
+Test(loop_drain, times_out_while_a_handler_blocks_in_its_stream, .timeout = 60)
+{
+    for (int blocking = 0; blocking < 2; blocking++) {
+        LOGGING_LOOP(loop, false);
+        CALL_OF(call, bed_call(loop.channel, RPCRT_NO_DEADLINE));
+        probe_chat_open(call);
+        loop_await_arrivals(&loop, 1);
+        cr_expect_eq(blocking ? rpcrt_server_drain(loop.server, 50)
+                              : rpcrt_server_drain_start(loop.server, 50),
+                     blocking ? RPCRT_DEADLINE_EXCEEDED : RPCRT_OK);
+        cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+    }
+}
+
+Test(loop_drain, that_a_handler_starts_ends_rpcrt_server_run, .timeout = 60)
+{
+    const Probe__V1__EchoReply *reply;
+
+    LOGGING_LOOP(loop, false);
+    CALL(call, loop.channel);
+    probe_meet_start(call, &empty, NULL, NULL);
+    cr_expect_eq(rpcrt_server_run(loop.server), 0);
+    expect_ok(call, probe_meet_take(call, &reply));
+}
+
+Test(loop_drain, needs_a_descriptor, .timeout = 60)
+{
+    SERVER(server, NULL);
+    cr_expect_eq(rpcrt_server_drain_start(server, 0),
+                 RPCRT_FAILED_PRECONDITION);
+    cr_expect_not_null(strstr(rpcrt_last_error(), "rpcrt_server_fd()"));
+    cr_expect_eq(rpcrt_server_drain_result(server), RPCRT_FAILED_PRECONDITION);
+}
+
+static void *
+finish_when_logged(void *ctx)
+{
+    bed_await(&n_errors, 3);
+    rpcrt_ctx_finish(ctx, RPCRT_OK);
+    return NULL;
+}
+
+Test(loop_drain, is_suggested_while_rpcrt_server_free_waits, .timeout = 60)
+{
+    pthread_t thread;
+
+    LOGGING_LOOP(loop, false);
+    CALL(call, loop.channel);
+    probe_hang_start(call, &empty, NULL, NULL);
+    LOOP_UNTIL(&loop, parked != NULL);
+    cr_assert_eq(rpcrt_server_drain(loop.server, 0), RPCRT_DEADLINE_EXCEEDED);
+    cr_assert_eq(pthread_create(&thread, NULL, finish_when_logged, parked), 0);
+    rpcrt_server_free(loop.server);
+    loop.server = NULL;
+    (void)pthread_join(thread, NULL);
+    cr_expect_str_eq(errors[1],
+                     "rpcrt_server_free() is still waiting after 3 s: "
+                     "/probe.v1.Probe/Hang, which said RPCRT_LATER");
+    cr_expect_not_null(strstr(errors[2], "rpcrt_server_drain_start()"));
+}
