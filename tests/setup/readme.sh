@@ -6,7 +6,7 @@
 #   sh tests/setup/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
-# installcheck`, and evolution.md, which is for tests/interop/evolution.sh.
+# installcheck`, and evolution.md and event-loop.md, which have scripts in tests/interop.
 set -eu
 # shellcheck source=tests/setup/evidence.sh
 . "$(dirname "$0")/evidence.sh"
@@ -39,7 +39,7 @@ check_pages() {
         -name '*.md' -exec grep -l -e '^```c$' -e '^\$ ' {} +)
     for example in $with_examples; do
         # shellcheck disable=SC2086 # several words
-        printf '%s\n' $alone $tutorial $guides rpcrt/docs/actors.md \
+        printf '%s\n' $alone $tutorial $guides rpcrt/docs/actors.md rpcrt/docs/event-loop.md \
             rpcrt/docs/building.md rpcrt/docs/evolution.md | grep -qxF "${example#"$top/"}" || {
             echo "readme: nobody tries the examples of $example: name it here" >&2
             exit 1
@@ -77,13 +77,15 @@ fail() {
 take_files() {
     rm -f code.*
     awk -f "$top/rpcrt/docs/files.awk" "$top/$page"
+    set -- ./*.c
+    [ ! -d event-loop ] || set -- "$@" event-loop/*.c
     for part in code.*; do
         [ -e "$part" ] || break
         awk 'FNR == NR { part = part $0 "\n"; next }
              FNR == 1 { file = "" }
              { file = file $0 "\n" }
              index(file, part) { found = 1; exit }
-             END { exit !found }' "$part" ./*.c || {
+             END { exit !found }' "$part" "$@" || {
             cat "$part" >&2
             fail 'this stands in none of the programs'
         }
@@ -181,7 +183,7 @@ try_pages() {
     mkdir "$dir/$1"
     cd "$dir/$1"
     shift
-    [ "$1" = README.md ] || cp "$prefix"/share/doc/rpcrt/examples/* .
+    [ "$1" = README.md ] || cp -R "$prefix"/share/doc/rpcrt/examples/* .
     for page in "$@"; do
         echo "trying $page"
         take_files
