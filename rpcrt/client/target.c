@@ -206,9 +206,11 @@ check(const char *target, bool tls, struct rpcrt__error *ret_error,
         }
         if (code == RPCRT_OK && rpcrt__scheme_size(dialed) == 0 &&
             has_port(dialed)) {
-            code =
-                rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                 "%s: did you mean tcp://%s?", dialed, dialed);
+            code = rpcrt__error_set(
+                ret_error, RPCRT_INVALID_ARGUMENT,
+                "%s: did you mean %s://%s, or %s://%s for gRPC?", dialed,
+                tls ? "tls+tcp" : "tcp", dialed, tls ? "grpcs" : "grpc",
+                dialed);
         }
         if (code == RPCRT_OK) {
             code = check_server(dialed, tls, ret_error);

@@ -245,7 +245,7 @@ Test(http_unix, explains_bad_addresses, .timeout = 30)
                  RPCRT_INVALID_ARGUMENT, "no host to look up");
     /* A host may be called "unix". */
     expect_error(rpcrt_channel_new("unix:7000", NULL, &channel),
-                 RPCRT_INVALID_ARGUMENT, "did you mean tcp://unix:7000?");
+                 RPCRT_INVALID_ARGUMENT, "did you mean tcp://unix:7000,");
     longest[5 + 107] = '\0';
     SERVER_OF(other, serve(longest));
     expect_served(longest, longest);
