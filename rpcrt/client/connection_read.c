@@ -5,7 +5,7 @@
  */
 #include "client/stream.h"
 #include "core/bulk.h"
-#include "core/utf8.h"
+#include "text/truncate.h"
 #include "wire/protobuf/in_place.h"
 #include "wire/protobuf/unpack.h"
 
@@ -72,10 +72,9 @@ copy_text(struct rpcrt__error *error, const uint8_t *text, size_t size)
     size_t length = size > 0 ? strnlen((const char *)text, size) : 0;
 
     if (length >= sizeof error->text) {
-        length =
-            rpcrt__utf8_truncate((const char *)text, sizeof error->text - 1);
-    }
-    if (length > 0) {
+        memcpy(error->text, text, sizeof error->text);
+        length = rpcrt__text_truncate(error->text, sizeof error->text);
+    } else if (length > 0) {
         memcpy(error->text, text, length);
     }
     error->text[length] = '\0';

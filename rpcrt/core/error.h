@@ -16,7 +16,7 @@ struct rpcrt__error {
 };
 
 /* Set an error's code and message, and return the code. A message that is too
- * long is truncated at a character boundary. */
+ * long is truncated at a character boundary, and ends in "...". */
 enum rpcrt_code rpcrt__error_set(struct rpcrt__error *error,
                                  enum rpcrt_code code, const char *format, ...)
     RPCRT_PRINTF(3, 4);
@@ -33,8 +33,8 @@ enum rpcrt_code rpcrt__fail(enum rpcrt_code code, const char *format, ...)
  * failures, in functions that can't return an error. */
 void rpcrt__report_misuse(const char *text);
 
-/* Format into a buffer of `size` bytes, truncating at a UTF-8 character
- * boundary if necessary. Returns the length written. */
+/* Format into a buffer of `size` bytes, truncating like rpcrt__error_set().
+ * Returns the length written. */
 size_t rpcrt__text_format(char *text, size_t size, const char *format,
                           va_list args) RPCRT_PRINTF(3, 0);
 

@@ -3,11 +3,13 @@
 
 #include "core/alloc.h"
 #include "core/utf8.h"
+#include "text/truncate.h"
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -275,9 +277,10 @@ rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
 {
     size_t length = strlen(text);
     va_list args;
+    int n;
 
     va_start(args, format);
-    (void)rpcrt__text_format(text + length, RPCRT_TEXT_SIZE - length, format,
-                             args);
+    n = vsnprintf(text + length, RPCRT_TEXT_SIZE - length, format, args);
     va_end(args);
+    (void)rpcrt__text_fit(text, RPCRT_TEXT_SIZE, n < 0 ? n : (int)length + n);
 }

@@ -1,5 +1,7 @@
 #include "common/error.h"
 
+#include "text/truncate.h"
+
 #include <rpcrt/channel.h>
 
 #include <stdarg.h>
@@ -14,9 +16,9 @@ common_error_set(struct common_error *error, enum rpcrt_code code,
 
     error->code = code;
     va_start(args, format);
-    if (vsnprintf(error->text, sizeof(error->text), format, args) < 0) {
-        error->text[0] = '\0';
-    }
+    (void)rpcrt__text_fit(
+        error->text, sizeof(error->text),
+        vsnprintf(error->text, sizeof(error->text), format, args));
     va_end(args);
     return code;
 }
@@ -39,20 +41,15 @@ common_error_errno(struct common_error *error, enum rpcrt_code code, int number,
                    const char *format, ...)
 {
     char reason[128];
+    char text[COMMON_ERROR_SIZE];
     va_list args;
-    size_t length;
 
     if (strerror_r(number, reason, sizeof(reason)) != 0) {
         (void)snprintf(reason, sizeof(reason), "error %d", number);
     }
-    error->code = code;
     va_start(args, format);
-    if (vsnprintf(error->text, sizeof(error->text), format, args) < 0) {
-        error->text[0] = '\0';
-    }
+    (void)rpcrt__text_fit(text, sizeof(text),
+                          vsnprintf(text, sizeof(text), format, args));
     va_end(args);
-    length = strlen(error->text);
-    (void)snprintf(error->text + length, sizeof(error->text) - length, ": %s",
-                   reason);
-    return code;
+    return common_error_set(error, code, "%s: %s", text, reason);
 }

@@ -5,6 +5,7 @@
 #include "common/store_inner.h"
 
 #include "common/ids.h"
+#include "text/truncate.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -199,7 +200,9 @@ common_work_set_error(struct common_work *work, enum rpcrt_code code,
     }
     work->error.code = code;
     va_start(args, format);
-    (void)vsnprintf(work->error.text, sizeof(work->error.text), format, args);
+    (void)rpcrt__text_fit(
+        work->error.text, sizeof(work->error.text),
+        vsnprintf(work->error.text, sizeof(work->error.text), format, args));
     va_end(args);
     return code;
 }
@@ -299,8 +302,10 @@ common_work_unpack(struct common_work *work, const char *key,
     if (message == NULL &&
         common_work_set_error(work, RPCRT_DATA_LOSS, "%s: the record is no %s",
                               key, type->name) == RPCRT_RESOURCE_EXHAUSTED) {
-        (void)snprintf(work->error.text, sizeof(work->error.text),
-                       "%s: no memory for the record", key);
+        (void)rpcrt__text_fit(work->error.text, sizeof(work->error.text),
+                              snprintf(work->error.text,
+                                       sizeof(work->error.text),
+                                       "%s: no memory for the record", key));
     }
     return message;
 }

@@ -4,6 +4,7 @@
 #include "common/peer.h"
 #include "payment/v1/charge.rpc.h"
 #include "petstore/text.h"
+#include "text/truncate.h"
 
 #include <rpcrt/health.h>
 #include <rpcrt/rpcrt.h>
@@ -205,11 +206,12 @@ shop_payment_wait(struct shop_payment *payment, struct rpcrt_ctx *ctx,
 static void
 message_keep(struct shop_result *result, const char *message)
 {
-    size_t size = shop_text_whole_size(
-        message, strnlen(message, sizeof(result->message) - 1));
+    char *text = result->message;
+    size_t size =
+        rpcrt__text_fit(text, SHOP_MESSAGE_SIZE,
+                        snprintf(text, SHOP_MESSAGE_SIZE, "%s", message));
 
-    memcpy(result->message, message, size);
-    result->message[size] = '\0';
+    text[shop_text_whole_size(text, size)] = '\0';
 }
 
 /* Set `ret_result` to a locally detected failure, which decides nothing about

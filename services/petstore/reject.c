@@ -1,5 +1,6 @@
 #include "petstore/reject.h"
 #include "petstore/v1/petstore.rpc.h"
+#include "text/truncate.h"
 
 #include <inttypes.h>
 #include <rpcrt/details.h>
@@ -16,9 +17,8 @@ shop_reject_for(struct rpcrt_ctx *ctx, enum rpcrt_code code,
     va_list arguments;
 
     va_start(arguments, format);
-    if (vsnprintf(text, sizeof(text), format, arguments) < 0) {
-        text[0] = '\0';
-    }
+    (void)rpcrt__text_fit(text, sizeof(text),
+                          vsnprintf(text, sizeof(text), format, arguments));
     va_end(arguments);
     return rpcrt_ctx_refuse(ctx, code, SHOP_DOMAIN,
                             petstore__v1__reason__name(reason), "%s", text);

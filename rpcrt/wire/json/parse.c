@@ -6,6 +6,7 @@
 
 #include "core/abi_compat.h"
 #include "core/utf8.h"
+#include "text/truncate.h"
 #include "wire/protobuf/decode.h"
 #include "wire/json/forms.h"
 #include "wire/json/scalar.h"
@@ -370,11 +371,13 @@ describe(const struct rpcrt__json_parse *parse, const char *descriptor_name,
         }
     }
     write_path(parse, error->path, sizeof error->path);
-    (void)snprintf(error->text, sizeof error->text,
-                   "line %" PRIu32 ", column %" PRIu32 ": %s: %s", error->line,
-                   error->column,
-                   error->path[0] != '\0' ? error->path : descriptor_name,
-                   parse->scan.problem);
+    (void)rpcrt__text_fit(
+        error->text, sizeof error->text,
+        snprintf(error->text, sizeof error->text,
+                 "line %" PRIu32 ", column %" PRIu32 ": %s: %s", error->line,
+                 error->column,
+                 error->path[0] != '\0' ? error->path : descriptor_name,
+                 parse->scan.problem));
 }
 
 static bool

@@ -8,6 +8,7 @@
 #include "common/ids.h"
 #include "kv/api/kv.h"
 #include "kv/v1/maintenance.server.h"
+#include "text/truncate.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -40,9 +41,11 @@ staleness_set(struct staleness *staleness, int64_t age_ms, const char *why)
     if (age_ms == KVS_AGE_UNKNOWN) {
         (void)snprintf(staleness->why, sizeof(staleness->why), "%s", why);
     } else {
-        (void)snprintf(staleness->why, sizeof(staleness->why),
-                       "it was last known to be up to date %lld s ago: %.180s",
-                       (long long)(age_ms / 1000), why);
+        (void)rpcrt__text_fit(
+            staleness->why, sizeof(staleness->why),
+            snprintf(staleness->why, sizeof(staleness->why),
+                     "it was last known to be up to date %lld s ago: %s",
+                     (long long)(age_ms / 1000), why));
     }
 }
 
@@ -89,8 +92,10 @@ replica_check(struct kvs_member *member, const struct rpcrt_ctx *ctx,
         age_ms = kvs_member_age(member, follow_error);
     }
     if (age_ms != 0 && follow_error[0] != '\0') {
-        (void)snprintf(why, sizeof(why),
-                       "this replica follows no primary: %.200s", follow_error);
+        (void)rpcrt__text_fit(why, sizeof(why),
+                              snprintf(why, sizeof(why),
+                                       "this replica follows no primary: %s",
+                                       follow_error));
         staleness_set(staleness, age_ms, why);
     } else if (age_ms >= BEHIND_MS) {
         staleness_set(staleness, age_ms,

@@ -180,7 +180,7 @@ canceled(struct kvs_etcd *etcd, struct etcd_cursor *cursor,
             (unsigned long long)cursor->after + 1, (unsigned long long)oldest);
     }
     return common_error_set(
-        ret_error, RPCRT_UNAVAILABLE, "%.100s ends the watch: %.100s",
+        ret_error, RPCRT_UNAVAILABLE, "%.100s ends the watch: %s",
         rpcrt_call_peer(cursor->call), message->cancel_reason);
 }
 

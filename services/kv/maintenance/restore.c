@@ -260,6 +260,6 @@ kvs_restore(struct kvs_engine *engine, const char *path, uint64_t bump,
     }
     return code == RPCRT_OK
                ? RPCRT_OK
-               : common_error_set(ret_error, code, "restore %.128s: %.120s",
-                                  path, error.text);
+               : common_error_set(ret_error, code, "restore %.128s: %s", path,
+                                  error.text);
 }

@@ -8,6 +8,7 @@
 
 #include "common/certificates.h"
 #include "common/ids.h"
+#include "text/truncate.h"
 
 #include <rpcrt/ctx.h>
 #include <stdarg.h>
@@ -52,8 +53,9 @@ kvs_node_stop(struct kvs_node *node, const char *what,
     if (node->stopped[0] != '\0') {
         return;
     }
-    (void)snprintf(node->stopped, sizeof(node->stopped), "can't %s: %.180s",
-                   what, error->text);
+    (void)rpcrt__text_fit(node->stopped, sizeof(node->stopped),
+                          snprintf(node->stopped, sizeof(node->stopped),
+                                   "can't %s: %s", what, error->text));
     kvs_node_report(node, RPCRT_LOG_ERROR,
                     "has stopped: %s. 'kvctl snapshot --stale FILE' here keeps "
                     "what it has",
@@ -65,8 +67,7 @@ kvs_node_check(const struct kvs_node *node, struct common_error *ret_error)
 {
     if (node->stopped[0] != '\0') {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                                "this member has stopped: %.200s",
-                                node->stopped);
+                                "this member has stopped: %s", node->stopped);
     }
     if (node->ended) {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,

@@ -132,7 +132,7 @@ static const struct {
           STATUS_OF("\5\0", "\x0d\0\0\0") "\x1b[31mred\0dead")},
      RPCRT_NOT_FOUND,
      RPCRT_ORIGIN_HANDLER},
-    {{ECHO, "aaa", FRAMES({STATUS, 0, 0, 0, novel, sizeof novel})},
+    {{ECHO, "\xc3\xa9...", FRAMES({STATUS, 0, 0, 0, novel, sizeof novel})},
      RPCRT_NOT_FOUND,
      RPCRT_ORIGIN_HANDLER},
     {{ECHO, "long", FRAMES({STATUS, 0, 0, 0, details, sizeof details})},

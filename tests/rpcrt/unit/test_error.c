@@ -42,13 +42,14 @@ Test(error, long_text_is_cut)
     text[sizeof text - 1] = '\0';
     (void)rpcrt__error_set(&error, RPCRT_INTERNAL, "%s", text);
     cr_assert_eq(strlen(error.text), RPCRT_TEXT_SIZE - 1);
+    cr_assert_str_eq(error.text + RPCRT_TEXT_SIZE - 5, "x...");
 }
 
 Test(error, text_is_cut_at_a_character)
 {
     static const char text[] = "a\xc3\xa4\xe2\x82\xac\xf0\x9f\x98\x80z";
-    /* The length that is left for each size of the buffer. */
-    static const size_t lengths[] = {0, 0, 1, 1, 3, 3, 3, 6, 6, 6, 6, 10, 11};
+    /* The length that is left for each size of the buffer, with the dots. */
+    static const size_t lengths[] = {0, 0, 0, 0, 3, 4, 4, 6, 6, 6, 9, 9, 11};
     char buffer[20];
     size_t size;
 
@@ -63,11 +64,11 @@ Test(error, text_is_cut_at_a_character)
 
 Test(error, bytes_that_are_no_text_are_cut_anywhere)
 {
-    char buffer[5];
+    char buffer[8];
 
-    cr_assert_eq(
-        write_text(buffer, sizeof buffer, "%s", "\x80\x80\x80\x80\x80\x80\x80"),
-        4);
+    cr_assert_eq(write_text(buffer, sizeof buffer, "%s",
+                            "\x80\x80\x80\x80\x80\x80\x80\x80"),
+                 4);
 }
 
 Test(error, nothing_is_written_to_no_buffer)

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/clock.h"
+#include "text/truncate.h"
 #include "transport/http/client/h1_conn.h"
 #include "transport/http/text.h"
 #include "wire/native/flow.h"
@@ -54,8 +55,9 @@ fail_call(struct http_h1_call *call, const char *why, bool sent)
 {
     char text[RPCRT_TEXT_SIZE];
 
-    (void)snprintf(text, sizeof text, "connect %s: %.200s", call->link->address,
-                   why);
+    (void)rpcrt__text_fit(text, sizeof text,
+                          snprintf(text, sizeof text, "connect %s: %s",
+                                   call->link->address, why));
     http_connect_abort(&call->connect, RPCRT_UNAVAILABLE, !sent, text);
     close_call(call);
 }

@@ -4,6 +4,7 @@
 #include "transport/http/client/http_link.h"
 
 #include "core/clock.h"
+#include "text/truncate.h"
 #include "transport/http/h2_common.h"
 #include <stdio.h>
 
@@ -97,6 +98,9 @@ describe_goaway(const nghttp2_goaway *frame, char ret_text[RPCRT_TEXT_SIZE])
         data[i] = (char)(byte >= ' ' && byte <= '~' ? byte : '?');
     }
     data[size] = '\0';
+    if (size < frame->opaque_data_len) {
+        (void)rpcrt__text_truncate(data, sizeof data);
+    }
     if (frame->error_code == NGHTTP2_NO_ERROR) {
         (void)snprintf(ret_text, RPCRT_TEXT_SIZE,
                        "the server is shutting down%s%s", size > 0 ? ": " : "",

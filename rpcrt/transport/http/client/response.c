@@ -4,6 +4,7 @@
 #include "transport/http/client/http_link.h"
 
 #include "core/utf8.h"
+#include "text/truncate.h"
 #include <stdio.h>
 
 void
@@ -100,7 +101,8 @@ copy_text(char text[RPCRT_TEXT_SIZE], const uint8_t *from, size_t size)
 
         step = ok ? step : 1;
         if (step >= RPCRT_TEXT_SIZE - n) {
-            break;
+            text[n] = '\0';
+            return (uint32_t)rpcrt__text_truncate(text, RPCRT_TEXT_SIZE);
         }
         memcpy(text + n, ok ? (const char *)from : "?", step);
         n += (uint32_t)step;

@@ -77,13 +77,11 @@ static bool
 reject(struct http_rejection *why, unsigned status, enum rpcrt_code code,
        const char *format, const char *text)
 {
-    char line[RPCRT_TEXT_SIZE];
+    struct rpcrt__error error; /* `text` may be in `why` */
 
-    (void)snprintf(line, sizeof line, "%s", text);
+    (void)rpcrt__error_set(&error, code, "%s%s", format, text);
     why->status = status;
-    why->error.code = code;
-    (void)snprintf(why->error.text, sizeof why->error.text, "%s%s", format,
-                   line);
+    why->error = error;
     return false;
 }
 

@@ -9,6 +9,7 @@
 #include "transport/http/server/rest_codec.h"
 
 #include "core/member.h"
+#include "text/truncate.h"
 #include "transport/http/server/rest_reader.h"
 #include "wire/native/native.h"
 #include "wire/protobuf/pack.h"
@@ -34,8 +35,10 @@ reject(struct rpcrt__json_parse *parse, const char *part, const char *name,
     }
     /* Format into a temporary buffer, because `problem` may be
      * `parse->text`. */
-    (void)snprintf(text, sizeof text, "in the %s: %.*s%s%s", part, (int)size,
-                   name, size > 0 ? ": " : "", problem);
+    (void)rpcrt__text_fit(text, sizeof text,
+                          snprintf(text, sizeof text, "in the %s: %.*s%s%s",
+                                   part, (int)size, name, size > 0 ? ": " : "",
+                                   problem));
     memcpy(parse->text, text, sizeof text);
     parse->out.failed |= problem == http_rest_no_memory;
     parse->scan = (struct rpcrt__json_scan){.problem = parse->text};
