@@ -8,6 +8,7 @@
 #include "client/resolve.h"
 
 #include "core/alloc.h"
+#include "core/defaults.h"
 #include "core/lock.h"
 #include "core/thread.h"
 #include "core/wait.h"
@@ -124,7 +125,8 @@ fill_defaults(struct rpcrt_channel_options *options)
 #define DEFAULT(member, value)                                                 \
     options->member = options->member == 0 ? (value) : options->member
     DEFAULT(message_size_max, RPCRT_MESSAGE_SIZE_MAX);
-    DEFAULT(arena_size_max, RPCRT_ARENA_SIZE_MAX);
+    DEFAULT(arena_size_max,
+            rpcrt__default_arena_size(options->message_size_max));
     DEFAULT(stream_window, RPCRT_STREAM_WINDOW);
     DEFAULT(contexts, RPCRT_CONTEXTS);
     DEFAULT(connect_timeout_ms, RPCRT_CONNECT_TIMEOUT_MS);

@@ -169,7 +169,8 @@ new_link(struct rpcrt__connection *connection, struct rpcrt__error *ret_error)
         .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,
         .reply_size_max = (uint32_t)channel->options.message_size_max,
         .stream_window = channel->options.stream_window,
-        .json_hooks = channel->json_hooks};
+        .json_hooks = channel->json_hooks,
+        .arena_size_max = channel->options.arena_size_max};
 
     enum rpcrt_code code =
         rpcrt__transport_find(address, ret_error, &connection->transport);

@@ -47,6 +47,10 @@ struct rpcrt__admission {
                                sessions_spare is set */
     atomic_size_t unfinished_bytes;
     atomic_uint n_unfinished; /* calls with an unfinished request */
+    /* Constant limits of unfinished_bytes. Above the first, stalled requests
+     * are dropped; above the second, any. */
+    size_t stalled_bytes_max;
+    size_t unfinished_bytes_max;
 
     /* [server's lock] */
     unsigned n[RPCRT__N_QUOTAS];

@@ -50,9 +50,6 @@ rpcrt__clients_max_defaults(struct rpcrt_server_options *options)
     raise_default(&options->server_calls_max, RPCRT_DEFAULT_SERVER_CALLS_MAX,
                   2 * n);
     raise_default(&options->stream_window, 0, RPCRT_CROWD_STREAM_WINDOW);
-    if (options->server_bytes_max == 0) {
-        options->server_bytes_max = RPCRT_CROWD_SERVER_BYTES_MAX;
-    }
 }
 
 /* Return the level for a warning that must be seen: without a log callback,

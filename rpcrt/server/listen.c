@@ -236,6 +236,9 @@ add_listener(struct rpcrt_server *server, const char *address,
     if (listener->tls.crl_file != NULL) {
         watch_crls(server);
     }
+    if (listener == server->listeners) {
+        rpcrt__byte_limits_log(server);
+    }
     rpcrt__clients_max_prepare(server, listener);
     return RPCRT_OK;
 }

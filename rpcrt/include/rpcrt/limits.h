@@ -11,7 +11,12 @@
 
 /* -- options ------------------------------------------------------------- */
 
-/* Serialized size of one request or reply. */
+/* Serialized size of one request or reply. If you raise message_size_max, the
+ * defaults of other options follow; values that you set stay as they are.
+ * arena_size_max becomes 16 messages. Above 24 MiB, session_bytes_max and HTTP's
+ * held_bytes_max become two messages plus 16 MiB, but less than 4 GiB, and the
+ * limits for all sessions together grow by one message. A server logs its
+ * limits at RPCRT_LOG_INFO when it first listens. */
 #define RPCRT_DEFAULT_MESSAGE_SIZE_MAX (4u << 20)
 /* Size of one call's arena, which holds the unpacked messages and the handler's
  * allocations. protobuf-c can need fifty times the serialized size. */
@@ -77,7 +82,8 @@
  * number of unknown fields. */
 #define RPCRT_UNKNOWN_FIELDS_MAX 4096u
 #define RPCRT_DETAILS_SIZE_MAX (8u << 10)
-/* Size of a status message with its zero byte. Longer ones are truncated. */
+/* Size of a status message with its zero byte. A longer one is truncated at a
+ * UTF-8 character boundary, and ends in "...". */
 #define RPCRT_TEXT_SIZE 512u
 #define RPCRT_ADDRESS_SIZE 256u
 /* Addresses per channel. */

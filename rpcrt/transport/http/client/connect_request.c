@@ -95,9 +95,10 @@ http_connect_add(struct http_connect *connect, struct http_buffer *message,
     if (!connect->json) {
         return add_as(connect, message, out, ret_error);
     }
-    code = http_json_add(connect->method->request, connect->file,
-                         connect->link->json_hooks, message,
-                         is_bare ? out : &json, ret_error);
+    code =
+        http_json_add(connect->method->request, connect->file,
+                      connect->link->json_hooks, connect->link->arena_size_max,
+                      message, is_bare ? out : &json, ret_error);
     if (code == RPCRT_OK && !is_bare) {
         code = add_as(connect, &json, out, ret_error);
     }

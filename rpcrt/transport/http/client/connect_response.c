@@ -191,7 +191,8 @@ deliver_reply(struct http_connect *connect, const uint8_t *body, size_t size)
                                "(message_size_max)",
                                size, max);
     } else if (http_json_pack(connect->method->reply, connect->file,
-                              connect->link->json_hooks, body, size, max,
+                              connect->link->json_hooks,
+                              connect->link->arena_size_max, body, size, max,
                               &packed, &why) == RPCRT_OK) {
         forward_reply(connect, http_buffer_at(&packed),
                       (uint32_t)http_buffer_size(&packed));

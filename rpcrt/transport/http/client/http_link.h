@@ -85,6 +85,7 @@ struct http_link {
     uint64_t peer;           /* peer id of `conn`; 0: none yet */
 
     struct http_chain h2_chain;
+    size_t arena_size_max;
     uint32_t reply_size_max;
     uint32_t stream_window; /* the channel's initial window for each stream */
 

@@ -29,11 +29,11 @@ keep(void *arg, void *block)
 }
 
 static void
-budget_init(struct http_budget *budget)
+budget_init(struct http_budget *budget, size_t size)
 {
     budget->allocator = (ProtobufCAllocator){spend, keep, budget};
     /* The limit counts the requested bytes, without the arena's overhead. */
-    budget->left = RPCRT_ARENA_SIZE_MAX;
+    budget->left = size > RPCRT_ARENA_SIZE_MAX ? size : RPCRT_ARENA_SIZE_MAX;
     rpcrt__arena_init(&budget->arena, SIZE_MAX);
 }
 
@@ -75,7 +75,7 @@ http_json_file(const struct rpcrt_method *method)
 enum rpcrt_code
 http_json_add(const ProtobufCMessageDescriptor *type,
               const struct rpcrt_file *file,
-              const struct rpcrt_json_hooks *hooks,
+              const struct rpcrt_json_hooks *hooks, size_t budget_size,
               const struct http_buffer *message, struct http_buffer *out,
               struct rpcrt__error *ret_error)
 {
@@ -90,7 +90,7 @@ http_json_add(const ProtobufCMessageDescriptor *type,
     enum rpcrt_code code = RPCRT_OK;
 
     strict.warn = NULL; /* fail rather than send part of a request */
-    budget_init(&budget);
+    budget_init(&budget, budget_size);
     unpacked =
         rpcrt__decode_trusted(type, http_buffer_at(message),
                               http_buffer_size(message), &budget.allocator);
@@ -119,7 +119,6 @@ parse(struct http_budget *budget, const ProtobufCMessageDescriptor *type,
     ProtobufCMessage *message = NULL;
     enum rpcrt_code code = RPCRT_INVALID_ARGUMENT;
 
-    budget_init(budget);
     if (size > 0) {
         code = rpcrt_json_parse((const char *)text, size, type, file, &options,
                                 &message, &why);
@@ -140,22 +139,24 @@ http_json_read(struct http_budget *budget,
                const struct rpcrt_file *file, const uint8_t *text, size_t size,
                struct rpcrt__error *ret_error)
 {
+    budget_init(budget, RPCRT_ARENA_SIZE_MAX);
     return parse(budget, type, file, NULL, text, size, ret_error);
 }
 
 enum rpcrt_code
 http_json_pack(const ProtobufCMessageDescriptor *type,
                const struct rpcrt_file *file,
-               const struct rpcrt_json_hooks *hooks, const uint8_t *text,
-               size_t size, size_t size_max, struct http_buffer *out,
-               struct rpcrt__error *ret_error)
+               const struct rpcrt_json_hooks *hooks, size_t budget_size,
+               const uint8_t *text, size_t size, size_t size_max,
+               struct http_buffer *out, struct rpcrt__error *ret_error)
 {
     struct http_budget budget;
     const struct rpcrt_json_hooks client_hooks = hooks_for_client(hooks);
-    ProtobufCMessage *message =
-        parse(&budget, type, file, &client_hooks, text, size, ret_error);
+    ProtobufCMessage *message;
     uint8_t *bytes;
 
+    budget_init(&budget, budget_size);
+    message = parse(&budget, type, file, &client_hooks, text, size, ret_error);
     if (message == NULL) {
         return ret_error->code;
     }

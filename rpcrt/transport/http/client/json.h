@@ -11,7 +11,8 @@
 #include <rpcrt/gen.h>
 
 /* The memory for one conversion. It is limited, because a message's structs can
- * be much larger than its encoding. Don't move this struct while it is in
+ * be much larger than its encoding. A `budget_size` can raise the limit above
+ * RPCRT_ARENA_SIZE_MAX, but not lower it. Don't move this struct while it is in
  * use. */
 struct http_budget {
     ProtobufCAllocator allocator;
@@ -27,18 +28,22 @@ const struct rpcrt_file *http_json_file(const struct rpcrt_method *method);
 /* Convert a binary protobuf message to JSON, and append it to `out`. Fails with
  * rpcrt_json_print()'s error, or with RESOURCE_EXHAUSTED if memory or the
  * conversion's budget runs out. */
-RPCRT_MUST_CHECK enum rpcrt_code http_json_add(
-    const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
-    const struct rpcrt_json_hooks *hooks, const struct http_buffer *message,
-    struct http_buffer *out, struct rpcrt__error *ret_error);
+RPCRT_MUST_CHECK enum rpcrt_code
+http_json_add(const ProtobufCMessageDescriptor *type,
+              const struct rpcrt_file *file,
+              const struct rpcrt_json_hooks *hooks, size_t budget_size,
+              const struct http_buffer *message, struct http_buffer *out,
+              struct rpcrt__error *ret_error);
 
 /* Convert JSON to a binary protobuf message, and append it to `out`. Fails with
  * RESOURCE_EXHAUSTED if the result exceeds `size_max`, the JSON is nested too
  * deeply or memory runs out, and with INTERNAL for any other parse error. */
-RPCRT_MUST_CHECK enum rpcrt_code http_json_pack(
-    const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
-    const struct rpcrt_json_hooks *hooks, const uint8_t *text, size_t size,
-    size_t size_max, struct http_buffer *out, struct rpcrt__error *ret_error);
+RPCRT_MUST_CHECK enum rpcrt_code
+http_json_pack(const ProtobufCMessageDescriptor *type,
+               const struct rpcrt_file *file,
+               const struct rpcrt_json_hooks *hooks, size_t budget_size,
+               const uint8_t *text, size_t size, size_t size_max,
+               struct http_buffer *out, struct rpcrt__error *ret_error);
 
 /* Parse JSON into a message, which lives until http_budget_free(). Returns NULL on
  * failure; http_budget_free() is then harmless, but not needed. */

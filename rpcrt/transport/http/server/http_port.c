@@ -7,6 +7,7 @@
 
 #include "core/alloc.h"
 #include "core/abi_compat.h"
+#include "core/defaults.h"
 #include "transport/http/address.h"
 #include <rpcrt/transport.h>
 #include <stdarg.h>
@@ -35,7 +36,6 @@ fill_defaults(struct rpcrt_http_options *options)
     DEFAULT(stall_timeout_ms, RPCRT_HTTP_STALL_TIMEOUT_MS);
     DEFAULT(gzip_size_min, RPCRT_HTTP_GZIP_SIZE_MIN);
     DEFAULT(threads, RPCRT_HTTP_THREADS);
-    DEFAULT(held_bytes_max, RPCRT_HTTP_HELD_BYTES_MAX);
 #undef DEFAULT
 }
 
@@ -471,6 +471,10 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
         port->conns_max =
             options->slots_max / (2 * RPCRT_CONTEXTS_MAX) + REJECTED_MAX;
         port->request_size_max = options->request_size_max;
+        if (port->settings->options.held_bytes_max == 0) {
+            port->settings->options.held_bytes_max =
+                rpcrt__default_connection_bytes(options->request_size_max);
+        }
         port->stream_window = options->stream_window;
         port->keepalive_ms = options->keepalive_ms;
         port->keepalive_timeout_ms = options->keepalive_timeout_ms;

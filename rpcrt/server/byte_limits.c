@@ -1,0 +1,61 @@
+/*
+ * Derives a server's memory limits from message_size_max, and logs them.
+ */
+#include "server/server.h"
+
+#include "core/defaults.h"
+
+#include <inttypes.h>
+
+/* Unfinished requests may hold session_bytes_max in total. Those that haven't
+ * stalled, or are authenticated, may hold this many times as much. */
+#define UNFINISHED_FACTOR 16u
+
+void
+rpcrt__byte_limits_init(struct rpcrt_server *server)
+{
+    struct rpcrt_server_options *options = &server->options;
+    size_t message = options->message_size_max;
+    size_t session = rpcrt__default_connection_bytes(message);
+    /* Grow the totals by only one message, so that many clients can't fill the
+     * memory with one each. */
+    size_t extra = session > RPCRT_DEFAULT_SESSION_BYTES_MAX ? message : 0;
+    size_t base = options->session_bytes_max;
+
+    if (options->arena_size_max == 0) {
+        options->arena_size_max = rpcrt__default_arena_size(message);
+    }
+    if (options->server_bytes_max == 0 && options->clients_max > 0) {
+        options->server_bytes_max = RPCRT_CROWD_SERVER_BYTES_MAX + extra;
+    }
+    if (base == 0) {
+        options->session_bytes_max = session;
+        base = RPCRT_DEFAULT_SESSION_BYTES_MAX;
+    } else {
+        extra = 0;
+    }
+    server->admission.stalled_bytes_max = base + extra;
+    server->admission.unfinished_bytes_max =
+        base <= SIZE_MAX / UNFINISHED_FACTOR ? UNFINISHED_FACTOR * base + extra
+                                             : SIZE_MAX;
+}
+
+void
+rpcrt__byte_limits_log(struct rpcrt_server *server)
+{
+    const struct rpcrt_server_options *options = &server->options;
+
+    if (options->message_size_max <= RPCRT_DEFAULT_MESSAGE_SIZE_MAX) {
+        return;
+    }
+    rpcrt__server_log(
+        server, RPCRT_LOG_INFO,
+        "limits in bytes: message_size_max %zu, arena_size_max %zu, "
+        "session_bytes_max %zu, server_bytes_max %zu%s, all unfinished "
+        "requests %zu; over HTTP, held_bytes_max defaults to %" PRIu32,
+        options->message_size_max, options->arena_size_max,
+        options->session_bytes_max, options->server_bytes_max,
+        options->server_bytes_max == 0 ? " (no limit)" : "",
+        server->admission.unfinished_bytes_max,
+        rpcrt__default_connection_bytes(options->message_size_max));
+}
