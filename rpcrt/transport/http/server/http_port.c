@@ -24,6 +24,12 @@
 
 /* -- settings -------------------------------------------------------------- */
 
+/* NOLINTNEXTLINE(misc-redundant-expression): two headers define them */
+_Static_assert(RPCRT_HTTP_HELD_BYTES_MAX == RPCRT_DEFAULT_SESSION_BYTES_MAX,
+               "rpcrt__default_connection_bytes() serves both options");
+
+/* Fill in all defaults but held_bytes_max, for which port_open() needs the
+ * server's options. */
 static void
 fill_defaults(struct rpcrt_http_options *options)
 {
