@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -97,6 +98,7 @@ money_read(const char *text, const char *currency, int64_t *ret_minor)
 
 /* -- spreadsheet formats --------------------------------------------------- */
 
+#define DIGITS "0123456789"
 #define GROUPS_MAX 8u
 
 /* An amount split at its separators: "1.234,50" has three groups of digits. */
@@ -152,7 +154,7 @@ groups_read(const char *text, struct groups *groups)
 
     groups->n = 0;
     for (;;) {
-        size_t n = strspn(text, "0123456789");
+        size_t n = strspn(text, DIGITS);
         size_t blank;
 
         if (n == 0 || groups->n == GROUPS_MAX) {
@@ -192,23 +194,55 @@ are_thousands(const struct groups *groups, size_t n)
     return n == 1 || groups->items[0].n_digits <= 3;
 }
 
-enum money_form
-money_plain(const char *text, const char *currency,
-            char ret_plain[MONEY_PLAIN_SIZE])
+/* Parse an amount in scientific notation, "1.25050E+03" or "1,2505e3". Returns
+ * false unless it is a whole number of minor units, up to MINOR_MAX. */
+static bool
+scientific_read(const char *text, const char *currency, int64_t *ret_minor)
 {
-    unsigned exponent = money_exponent(currency);
+    size_t n_whole = strspn(text, DIGITS);
+    const char *mark = text + n_whole;
+    const char *power;
+    int64_t minor = 0;
+    long n_left; /* digits up to and including the minor unit's */
+
+    if (*mark == '.' || *mark == ',') {
+        mark += 1 + strspn(mark + 1, DIGITS);
+    }
+    if (n_whole == 0 || (*mark != 'E' && *mark != 'e')) {
+        return false;
+    }
+    power = mark + (mark[1] == '+' || mark[1] == '-' ? 2 : 1);
+    if (*power == '\0' || strlen(power) > 3 ||
+        power[strspn(power, DIGITS)] != '\0') {
+        return false;
+    }
+    n_left =
+        (long)(n_whole + money_exponent(currency)) + strtol(mark + 1, NULL, 10);
+    for (; text < mark || n_left > 0; n_left--) {
+        int digit;
+
+        text += *text == '.' || *text == ',' ? 1 : 0;
+        digit = text < mark ? *text++ - '0' : 0;
+        minor = n_left > 0 ? 10 * minor + digit : minor;
+        if (minor > MINOR_MAX || (n_left <= 0 && digit != 0)) {
+            return false;
+        }
+    }
+    *ret_minor = minor;
+    return true;
+}
+
+/* Convert an amount without a currency or an exponent, like money_plain(). */
+static enum money_form
+separators_remove(const char *text, unsigned exponent,
+                  char ret_plain[MONEY_PLAIN_SIZE])
+{
     enum money_form form = MONEY_FORM_KNOWN;
-    char copy[MONEY_PLAIN_SIZE];
-    size_t length = strlen(text);
     struct groups groups;
     size_t n_whole;
     size_t i;
 
-    if (length >= sizeof(copy)) {
-        return MONEY_FORM_NONE;
-    }
-    memcpy(copy, text, length + 1);
-    if (!groups_read(currency_strip(copy, currency), &groups)) {
+    if (!groups_read(text, &groups)) {
         return MONEY_FORM_NONE;
     }
     n_whole = groups.n;
@@ -239,6 +273,26 @@ money_plain(const char *text, const char *currency,
     }
     *ret_plain = '\0';
     return form;
+}
+
+enum money_form
+money_plain(const char *text, const char *currency,
+            char ret_plain[MONEY_PLAIN_SIZE])
+{
+    char copy[MONEY_PLAIN_SIZE];
+    size_t length = strlen(text);
+    int64_t minor;
+
+    if (length >= sizeof(copy)) {
+        return MONEY_FORM_NONE;
+    }
+    memcpy(copy, text, length + 1);
+    text = currency_strip(copy, currency);
+    if (scientific_read(text, currency, &minor)) {
+        money_write(minor, currency, ret_plain);
+        return MONEY_FORM_KNOWN;
+    }
+    return separators_remove(text, money_exponent(currency), ret_plain);
 }
 
 /* -- formatting ------------------------------------------------------------ */

@@ -30,9 +30,9 @@ enum money_form {
     MONEY_FORM_NONE       /* the text isn't an amount */
 };
 
-/* Convert an amount from a spreadsheet's format, such as "1.234,50 EUR" or
- * "$1,234.50", to the format of money_read(): "1234.50". Returns whether the
- * text was valid, ambiguous or invalid. */
+/* Convert an amount from a spreadsheet's format, such as "1.234,50 EUR",
+ * "$1,234.50" or "1.2345E+03", to the format of money_read(): "1234.50". Returns
+ * whether the text was valid, ambiguous or invalid. */
 #define MONEY_PLAIN_SIZE 48u
 enum money_form money_plain(const char *text, const char *currency,
                             char ret_plain[MONEY_PLAIN_SIZE]);

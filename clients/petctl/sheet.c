@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <iconv.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +11,8 @@
 
 /* The maximum number of rows that are searched for the heading. */
 #define TITLE_MAX 20u
+
+static const char separators[] = ";,\t";
 
 static const char *const members[] = {
     "id", "species", "name", "price", "currency", "description", "status"};
@@ -100,68 +103,44 @@ decode(const struct cli *cli, const char *path, const char *text)
 
 /* -- rows ------------------------------------------------------------------ */
 
-struct row {
-    const char *cells[SHEET_COLUMNS_MAX];
-    size_t n_cells;
-};
-
-/* Remove the quotes from a quoted cell, in place. A doubled quote becomes one
- * quote, and any text after the closing quote is kept. Returns the end of the
- * cell in the original text. */
-static char *
-unquote(char *cell, const char *ends)
+/* Return a column's name in a spreadsheet: A to Z, then AA, AB and so on. */
+static const char *
+letters(size_t column, char ret_letters[SHEET_COLUMN_SIZE])
 {
-    char *from = cell + 1;
-    char *to = cell;
-    size_t rest;
-
-    while (*from != '\0' && (*from != '"' || from[1] == '"')) {
-        from += *from == '"' ? 1 : 0;
-        *to++ = *from++;
+    ret_letters[0] = '\0';
+    for (size_t n = column + 1; n > 0; n = (n - 1) / 26) {
+        memmove(ret_letters + 1, ret_letters, strlen(ret_letters) + 1);
+        ret_letters[0] = (char)('A' + (n - 1) % 26);
     }
-    from += *from == '"' ? 1 : 0;
-    rest = strcspn(from, ends);
-    memmove(to, from, rest);
-    to += rest;
-    from += rest;
-    if (to < from) {
-        *to = '\0';
-    }
-    return from;
+    return ret_letters;
 }
 
-/* Split the next row of `*text` into cells, in place, and advance `*text`.
- * Cells beyond SHEET_COLUMNS_MAX are dropped. Returns false at the end of the
- * text. */
+/* Print what is wrong with a row's quotes. Returns false if it is an error. */
 static bool
-row_next(char **text, char separator, struct row *ret_row)
+quotes_check(const struct cli *cli, const char *path, const struct csv_row *row)
 {
-    const char ends[] = {separator, '\r', '\n', '\0'};
-    char *at = *text;
-    char end;
+    static const char *const messages[] = {
+        [CSV_QUOTE_AROUND_ROWS] =
+            "the lines of this cell look like rows, but are read as one text; "
+            "check its quotes",
+        [CSV_QUOTE_BEFORE_TEXT] =
+            "the quote that opens here is closed on a later line, with text "
+            "after it; close it where the cell ends, and double each quote "
+            "inside",
+        [CSV_QUOTE_UNCLOSED] = "the quote that opens here is never closed; "
+                               "close it where the cell ends, or remove it"};
+    char column[SHEET_COLUMN_SIZE];
 
-    ret_row->n_cells = 0;
-    if (*at == '\0') {
-        return false;
+    if (row->quote != CSV_QUOTE_OK) {
+        (void)cli_fail(cli, "%s: row %zu, column %s: %s", path, row->number,
+                       letters(row->quote_column, column),
+                       messages[row->quote]);
     }
-    do {
-        char *cell = at + strspn(at, " ");
-
-        at = *cell == '"' ? unquote(cell, ends) : cell + strcspn(cell, ends);
-        end = *at;
-        if (end != '\0') {
-            *at++ = '\0';
-        }
-        if (ret_row->n_cells < SHEET_COLUMNS_MAX) {
-            ret_row->cells[ret_row->n_cells++] = rpcrt__text_trim(cell);
-        }
-    } while (end == separator);
-    *text = at + (end == '\r' && *at == '\n' ? 1 : 0);
-    return true;
+    return row->quote < CSV_QUOTE_BEFORE_TEXT;
 }
 
 static bool
-row_is_empty(const struct row *row)
+row_is_empty(const struct csv_row *row)
 {
     size_t i;
 
@@ -186,7 +165,7 @@ member_find(const char *cell)
 }
 
 static bool
-has_cell(const struct row *row, const char *text)
+has_cell(const struct csv_row *row, const char *text)
 {
     for (size_t i = 0; i < row->n_cells; i++) {
         if (strcasecmp(text, row->cells[i]) == 0) {
@@ -199,40 +178,68 @@ has_cell(const struct row *row, const char *text)
 /* Return true if `row` names the columns that new pets need, or those of a
  * price list. */
 static bool
-is_heading(const struct row *row)
+is_heading(const struct csv_row *row)
 {
     return has_cell(row, "price") &&
            (has_cell(row, "id") ||
             (has_cell(row, "species") && has_cell(row, "name")));
 }
 
-/* Parse rows with `separator` until the heading is found, and advance `*text`
- * past it. Returns the heading's row number, or 0 if there is no heading. */
-static size_t
-heading_find(char **text, char separator, struct row *ret_row)
+/* Read rows up to and including the heading. Returns false if there is none. */
+static bool
+heading_find(struct csv_reader *reader, struct csv_row *ret_row)
 {
-    size_t number = 0;
-
-    while (number < TITLE_MAX && row_next(text, separator, ret_row)) {
-        number++;
+    while (reader->n_rows < TITLE_MAX && csv_next(reader, ret_row)) {
         if (is_heading(ret_row)) {
-            return number;
+            return true;
         }
     }
-    return 0;
+    return false;
 }
 
-static const char *
-letters(size_t column, char ret_letters[SHEET_COLUMN_SIZE])
+static char
+commonest_separator(const char *text)
 {
-    (void)snprintf(ret_letters, SHEET_COLUMN_SIZE, "%s%c",
-                   column >= 26 ? "A" : "", (int)('A' + column % 26));
-    return ret_letters;
+    size_t counts[UCHAR_MAX + 1] = {0};
+    char best = separators[0];
+
+    for (; *text != '\0'; text++) {
+        counts[(unsigned char)*text]++;
+    }
+    for (const char *at = separators; *at != '\0'; at++) {
+        if (counts[(unsigned char)*at] > counts[(unsigned char)best]) {
+            best = *at;
+        }
+    }
+    return best;
+}
+
+/* Print why no heading was found in `text`, which is split in place. A stray
+ * quote may have hidden it. */
+static void
+heading_report(const struct cli *cli, const char *path, char *text)
+{
+    struct csv_reader reader = {.text = text,
+                                .separator = commonest_separator(text),
+                                .price_column = SIZE_MAX};
+    struct csv_row row;
+
+    while (reader.n_rows < TITLE_MAX && csv_next(&reader, &row)) {
+        if (!quotes_check(cli, path, &row)) {
+            return;
+        }
+    }
+    (void)cli_fail(cli,
+                   "%s: expected a JSON array of pets, [...], or a "
+                   "spreadsheet's text (CSV) with a row that names its "
+                   "columns: species, name, price, and maybe id, currency, "
+                   "description; or id and price",
+                   path);
 }
 
 static bool
-columns_take(const struct cli *cli, const char *path, size_t number,
-             const struct row *row, struct sheet *sheet)
+columns_take(const struct cli *cli, const char *path, const struct csv_row *row,
+             struct sheet *sheet)
 {
     char column[SHEET_COLUMN_SIZE];
     size_t i;
@@ -244,7 +251,8 @@ columns_take(const struct cli *cli, const char *path, size_t number,
         for (k = 0; sheet->columns[i] != NULL && k < i; k++) {
             if (sheet->columns[k] == sheet->columns[i]) {
                 (void)cli_fail(cli, "%s: row %zu, column %s: a second '%s'",
-                               path, number, letters(i, column), row->cells[i]);
+                               path, row->number, letters(i, column),
+                               row->cells[i]);
                 return false;
             }
         }
@@ -253,7 +261,7 @@ columns_take(const struct cli *cli, const char *path, size_t number,
                           "%s: %s: row %zu, column %s: '%.64s' is passed over: "
                           "it is none of id, species, name, price, currency, "
                           "description\n",
-                          cli->program, path, number, letters(i, column),
+                          cli->program, path, row->number, letters(i, column),
                           row->cells[i]);
         }
         if (row->cells[i][0] != '\0') {
@@ -335,7 +343,7 @@ cell_value(const char *cell, bool has_ids)
 /* Return the index of the row's first non-empty cell beyond the last named
  * column, or at least `n_cells` if there is none. */
 static size_t
-surplus_find(const struct sheet *sheet, const struct row *row)
+surplus_find(const struct sheet *sheet, const struct csv_row *row)
 {
     size_t i = sheet->n_columns;
 
@@ -360,7 +368,7 @@ is_price_tail(const char *cell)
 /* Return true if a decimal comma may have split the price in column `i`, as in
  * "cat,Zoe,12,50". */
 static bool
-is_price_split(const struct sheet *sheet, const struct row *row, size_t i)
+is_price_split(const struct sheet *sheet, const struct csv_row *row, size_t i)
 {
     const char *point;
     const char *next;
@@ -381,9 +389,12 @@ is_price_split(const struct sheet *sheet, const struct row *row, size_t i)
         row->n_cells > sheet->n_heading_cells) {
         return true;
     }
-    /* If the row has no surplus cell, the price is suspect only when the
-     * description is a bare amount. */
+    /* If the row has no surplus cell, the price is suspect only when the next
+     * cell has an exponent, or the description is a bare amount. */
     unit = next + strspn(next, DIGITS ". ");
+    if (point == NULL && strncasecmp(unit, "E+", 2) == 0) {
+        return true;
+    }
     return i + 1 == column_find(sheet, "description") && point == NULL &&
            strspn(next, DIGITS) <= 3 &&
            (unit[0] == '\0' || strcmp(unit, "\xe2\x82\xac") == 0 ||
@@ -394,7 +405,7 @@ is_price_split(const struct sheet *sheet, const struct row *row, size_t i)
  * description had pushed it out of column `i`, as in "born in May, 2024,
  * shy,30". Returns NULL unless both that cell and column `i` have digits. */
 static const char *
-shifted_price(const struct sheet *sheet, const struct row *row, size_t i)
+shifted_price(const struct sheet *sheet, const struct csv_row *row, size_t i)
 {
     size_t n = row->n_cells;
     const char *other;
@@ -416,7 +427,7 @@ shifted_price(const struct sheet *sheet, const struct row *row, size_t i)
 /* Convert a row to a JSON object, with SHEET_AMBIGUITY set if its price is
  * ambiguous. Returns NULL if out of memory. */
 static json_t *
-pet_make(const struct sheet *sheet, const struct row *row, char separator)
+pet_make(const struct sheet *sheet, const struct csv_row *row, char separator)
 {
     bool has_ids = column_find(sheet, "id") < sheet->n_columns;
     size_t price = column_find(sheet, "price");
@@ -450,8 +461,8 @@ pet_make(const struct sheet *sheet, const struct row *row, char separator)
 }
 
 static void
-surplus_warn(const struct cli *cli, const char *path, size_t number,
-             const struct sheet *sheet, const struct row *row)
+surplus_warn(const struct cli *cli, const char *path, const struct sheet *sheet,
+             const struct csv_row *row)
 {
     char column[SHEET_COLUMN_SIZE];
     size_t i = surplus_find(sheet, row);
@@ -461,23 +472,34 @@ surplus_warn(const struct cli *cli, const char *path, size_t number,
             stderr,
             "%s: %s: row %zu, column %s: '%.64s' has no heading and is "
             "ignored; put quotes around a cell that contains the separator\n",
-            cli->program, path, number, letters(i, column), row->cells[i]);
+            cli->program, path, row->number, letters(i, column), row->cells[i]);
     }
 }
 
-/* Convert the non-empty rows below the heading, which is row `number`, and
- * append them to `pets`. Returns false if out of memory. */
+/* Print that memory ran out, and return false. */
+static bool
+no_memory(const struct cli *cli, const char *path)
+{
+    (void)cli_fail(cli, "%s: out of memory", path);
+    return false;
+}
+
+/* Convert the non-empty rows below the heading, and append them to `pets`.
+ * Returns false after printing an error. */
 static bool
 pets_read(const struct cli *cli, const char *path, struct sheet *sheet,
-          char *text, char separator, size_t number, json_t *pets)
+          struct csv_reader *reader, json_t *pets)
 {
     size_t capacity = 0;
-    struct row row;
+    struct csv_row row;
 
-    while (row_next(&text, separator, &row)) {
+    reader->price_column = column_find(sheet, "price");
+    while (csv_next(reader, &row)) {
         size_t n = json_array_size(pets);
 
-        number++;
+        if (!quotes_check(cli, path, &row)) {
+            return false;
+        }
         if (row_is_empty(&row)) {
             continue;
         }
@@ -486,82 +508,70 @@ pets_read(const struct cli *cli, const char *path, struct sheet *sheet,
                 realloc(sheet->rows, (2 * capacity + 64) * sizeof(*rows));
 
             if (rows == NULL) {
-                return false;
+                return no_memory(cli, path);
             }
             sheet->rows = rows;
             capacity = 2 * capacity + 64;
         }
-        sheet->rows[n] = number;
-        if (json_array_append_new(pets, pet_make(sheet, &row, separator)) !=
-            0) {
-            return false;
+        sheet->rows[n] = row.number;
+        if (json_array_append_new(
+                pets, pet_make(sheet, &row, reader->separator)) != 0) {
+            return no_memory(cli, path);
         }
         if (json_object_get(json_array_get(pets, n), SHEET_AMBIGUITY) == NULL) {
-            surplus_warn(cli, path, number, sheet, &row);
+            surplus_warn(cli, path, sheet, &row);
         }
     }
     return true;
 }
 
-/* Find the separator and the heading. Each separator is tried on a fresh copy
- * of `text`, because parsing modifies the text. Returns the heading's row
- * number, or 0 if there is no heading or no memory. */
-static size_t
-sheet_begin(const char *text, struct sheet *sheet, struct row *ret_heading,
-            char *ret_separator, char **ret_rest)
+/* Find the separator, and read the heading. Each separator is tried on a fresh
+ * copy of `text`, because parsing modifies the text. Returns false after
+ * printing an error. */
+static bool
+sheet_begin(const struct cli *cli, const char *path, char *text,
+            struct sheet *sheet, struct csv_reader *ret_reader)
 {
-    static const char separators[] = ";,\t";
-    size_t number = 0;
-    size_t i;
+    struct csv_row heading;
 
-    for (i = 0; separators[i] != '\0' && number == 0; i++) {
+    for (const char *at = separators; *at != '\0'; at++) {
         free(sheet->text);
         sheet->text = strdup(text);
         if (sheet->text == NULL) {
-            return 0;
+            return no_memory(cli, path);
         }
-        *ret_rest = sheet->text;
-        *ret_separator = separators[i];
-        number = heading_find(ret_rest, separators[i], ret_heading);
+        *ret_reader = (struct csv_reader){
+            .text = sheet->text, .separator = *at, .price_column = SIZE_MAX};
+        if (heading_find(ret_reader, &heading)) {
+            return quotes_check(cli, path, &heading) &&
+                   columns_take(cli, path, &heading, sheet);
+        }
     }
-    return number;
+    heading_report(cli, path, text);
+    return false;
 }
 
 bool
 sheet_read(const struct cli *cli, const char *path, const char *text,
            struct sheet *ret_sheet, json_t **ret_pets)
 {
-    struct row heading;
-    char separator = '\0';
-    size_t number;
-    char *rest = NULL;
-    char *copy;
+    char *copy = decode(cli, path, text);
+    struct csv_reader reader;
     json_t *pets;
+    bool ok;
 
     *ret_sheet = (struct sheet){.text = NULL};
-    copy = decode(cli, path, text);
-    if (copy == NULL) {
-        return false;
-    }
-    number = sheet_begin(copy, ret_sheet, &heading, &separator, &rest);
+    ok = copy != NULL && sheet_begin(cli, path, copy, ret_sheet, &reader);
     free(copy);
-    if (number == 0) {
-        (void)cli_fail(cli,
-                       "%s: expected a JSON array of pets, [...], or a "
-                       "spreadsheet's text (CSV) with a row that names its "
-                       "columns: species, name, price, and maybe id, currency, "
-                       "description; or id and price",
-                       path);
-        return false;
-    }
-    if (!columns_take(cli, path, number, &heading, ret_sheet)) {
+    if (!ok) {
         return false;
     }
     pets = json_array();
-    if (pets == NULL ||
-        !pets_read(cli, path, ret_sheet, rest, separator, number, pets)) {
+    if (pets == NULL) {
+        return no_memory(cli, path);
+    }
+    if (!pets_read(cli, path, ret_sheet, &reader, pets)) {
         json_decref(pets);
-        (void)cli_fail(cli, "%s: out of memory", path);
         return false;
     }
     *ret_pets = pets;

@@ -9,16 +9,16 @@
 #define CLIENTS_PETCTL_SHEET_H
 
 #include "lib/cli.h"
+#include "petctl/csv.h"
 
 #include <jansson.h>
 
-#define SHEET_COLUMNS_MAX 32u
-#define SHEET_COLUMN_SIZE 4u
+#define SHEET_COLUMN_SIZE 16u /* for the letters of any column */
 
 struct sheet {
     char *text; /* a copy of the file, split into cells in place */
     /* The member name for each column; NULL for a column that is ignored. */
-    const char *columns[SHEET_COLUMNS_MAX];
+    const char *columns[CSV_CELLS_MAX];
     size_t n_columns;
     size_t n_heading_cells; /* cells in the heading, including trailing empty
                                cells */
@@ -28,7 +28,8 @@ struct sheet {
 /* Parse the NUL-terminated `text`, which is copied. Sets `*ret_pets` to an
  * array of objects with the members that catalogue.h describes. All values are
  * strings, and empty cells are omitted. Returns false after printing an error.
- * Call sheet_free() in either case. */
+ * A stray quote is such an error, because the rows after it are uncertain. Call
+ * sheet_free() in either case. */
 bool sheet_read(const struct cli *cli, const char *path, const char *text,
                 struct sheet *ret_sheet, json_t **ret_pets);
 void sheet_free(struct sheet *sheet);

@@ -1,5 +1,5 @@
 // Reads and writes pets as spreadsheet text, in the format of `petctl import` and `petctl export`.
-import { isolated, minorOf } from "./page.js";
+import { isolated, minorOf, sign } from "./page.js";
 import { priceFault, priceText } from "./staff.js";
 
 /**
@@ -9,29 +9,89 @@ import { priceFault, priceText } from "./staff.js";
  * @property {Omit<import("./api.js").Pet, "status">} pet
  * @property {boolean} hasId  whether the sheet gives the id
  * @property {string} fault   the error message, or ""
- * @property {string} warning  a message about ignored cells, or ""
+ * @property {string} warning  a message about ignored cells or doubtful quotes, or ""
  */
 
+/**
+ * A row as the text has it.
+ * @typedef {object} SplitRow
+ * @property {string[]} cells  trimmed
+ * @property {Map<number, string[]>} lines  those of each cell that has several, by column
+ * @property {string} fault  the error message for a stray quote, or ""
+ */
+
+const SEPARATORS = ["\t", ";", ","];
 const NEEDED = ["species", "name", "price"], PRICE_LIST = ["id", "price"];
+const COLUMNS = new Set([...NEEDED, "id", "currency", "description", "status"]);
 /** The number of rows searched for the heading, which may follow a title. */
 const TITLE_MAX = 20;
 /** The shop's limits on the length of each field, in characters. */
 const LENGTHS = { species: 40, name: 80, description: 1000 };
+
+/** Return a column's name in a spreadsheet: A to Z, then AA. @param {number} column from 0 @returns {string} */
+const letters = (column) => (column < 0 ? "" : letters(Math.floor(column / 26) - 1) + String.fromCodePoint(65 + column % 26));
+
+/** @param {number} row from 0 @param {number} column from 0 @param {string} message */
+const located = (row, column, message) => `In row ${row + 1}, column ${letters(column)}: ${message}`;
+
+/** Return what is wrong with a quoted cell, or "". @param {string} quoted @param {string} closing @param {string} rest */
+function quoteFault(quoted, closing, rest) {
+  if (!closing) return "the quote that opens here is never closed. Close it where the cell ends, or remove it.";
+  if (!quoted.includes("\n") || !rest.trim()) return "";
+  return "the quote that opens here is closed on a later line, with text after it. Close it where the cell ends, and double each quote inside.";
+}
 
 /**
  * Split text into rows of cells. A quoted cell may hold separators, line ends and doubled quotes.
  * @param {string} text @param {string} separator
  */
 function split(text, separator) {
-  const cell = new RegExp(` *(?:"((?:[^"]|"")*)")?([^${separator}\\n]*)(${separator}|\\n|$)`, "gy");
-  /** @type {string[][]} */
-  const rows = [[]];
-  for (const [, quoted = "", rest = "", end] of text.matchAll(cell)) {
-    rows.at(-1)?.push((quoted.replaceAll('""', '"') + rest).trim());
-    if (end === "\n") rows.push([]);
+  const cell = new RegExp(` *(?:"([^"]*(?:""[^"]*)*)("?))?([^${separator}\\n]*)(${separator}|\\n|$)`, "gy");
+  /** @type {SplitRow[]} */
+  const rows = [];
+  let i = 0;
+  for (const [, quoted = "", closing, rest = "", end] of text.matchAll(cell)) {
+    const row = rows[i] ??= { cells: [], lines: new Map(), fault: "" };
+    const fault = closing === undefined ? "" : quoteFault(quoted, closing, rest);
+    if (fault) row.fault ||= located(i, row.cells.length, fault);
+    if (quoted.includes("\n")) row.lines.set(row.cells.length, quoted.split("\n"));
+    row.cells.push((quoted.replaceAll('""', '"') + rest).trim());
+    if (end === "\n") i++;
     if (!end) break;
   }
   return rows;
+}
+
+/** Return true if `text` has a digit, and no more letters than a currency's code. */
+const looksLikeAmount = (text = "") => /\d/.test(text) && text.replace(/[^a-z]/gi, "").length <= 3;
+
+/**
+ * Return a warning if a line of a cell would be a row with a price, were it not for the quotes; else "".
+ * @param {SplitRow} row @param {number} index @param {string} separator @param {number} priceColumn
+ */
+function linesWarning(row, index, separator, priceColumn) {
+  for (const [column, [first, ...others]] of row.lines) {
+    const rows = [separator.repeat(column) + first, ...others].map((line) => line.split(separator));
+    if (rows.some((cells) => cells.length > 1 && looksLikeAmount(cells[priceColumn]))) {
+      return located(index, column, "the lines of this cell look like rows, but are read as one text. Check its quotes.");
+    }
+  }
+  return "";
+}
+
+/**
+ * Rewrite a spreadsheet's price, such as "1'250.50 EUR" or "1.25050E+03", as one would type it. Returns "" for
+ * "12 50" or "12€50", which must not become 1250.
+ * @param {string} text @param {string} currency
+ */
+function plainPrice(text, currency) {
+  const bare = text.replace(new RegExp(`^${currency}|${currency}$`, "i"), "").replace(sign(currency), "  ").trim().replace(/(?<=\d)[\s'’](?=\d{3}(?!\d))/g, "");
+  const [, whole, part = "", power] = /^(\d+)(?:[.,](\d*))?e([+-]?\d{1,3})$/i.exec(bare) ?? [];
+  if (!whole) return /\d\s+\d/.test(bare) ? "" : bare;
+  // Move the point in the text, because floating point would round.
+  const point = whole.length + Number(power), digits = "0".repeat(Math.max(-point, 0)) + (whole + part).padEnd(point, "0");
+  const plain = `${digits.slice(0, Math.max(point, 0)) || "0"}.${digits.slice(Math.max(point, 0)).replace(/0+$/, "")}`;
+  return Number.isNaN(minorOf(plain, currency)) ? "" : plain;
 }
 
 /**
@@ -61,7 +121,7 @@ function faultOf(cell, currency, taken) {
   if ((cell("currency").toUpperCase() || currency) !== currency) return `The shop’s prices are in ${currency}.`;
   if ((cell("status").toUpperCase() || "AVAILABLE") !== "AVAILABLE") return "Only available pets can be added.";
   if (id && !/^[\w.-]{1,64}$/.test(id)) return "An id can have up to 64 letters, digits, hyphens, underscores or dots.";
-  return taken.has(id) ? "An earlier row has the same id." : priceFault(cell("price"), currency);
+  return taken.has(id) ? "An earlier row has the same id." : priceFault(plainPrice(cell("price"), currency), currency);
 }
 
 /** Return true if a spreadsheet could take `text` for a formula, number, date or boolean. @param {string} text */
@@ -85,7 +145,8 @@ function splitFault(cells, columns, width) {
   const isTail = /^\d/.test(next) && !unit.includes(" ") && (/^\d\d/.test(next) || !/^[a-z]{4}/i.test(unit));
   const isComplete = /,|\.\d\d?([^\d.][^.]*)?$/.test(price), isLong = cells.length > columns.length || cells.slice(width).some(Boolean);
   const isBareAmount = columns[at + 1] === "description" && !price.includes(".") && /^\d{1,3}([. ][\d. ]*)?(€|[A-Z]{3})?$/.test(next);
-  if (!isTail || isComplete || !(isLong || isBareAmount)) return "";
+  const hasExponent = !price.includes(".") && /^e\+/i.test(unit);
+  if (!isTail || isComplete || !(isLong || isBareAmount || hasExponent)) return "";
   return `The price may be ${price} or ${price},${next}. Write it with a decimal point and no comma.`;
 }
 
@@ -111,32 +172,58 @@ function surplusWarning(cells, separator) {
 }
 
 /**
- * Parse spreadsheet text into rows of pets.
- * @param {string} text  separated by tabs, semicolons or commas
- * @param {string} currency  the shop's
- * @returns {Row[] | undefined} undefined if no row names the columns
+ * Convert the rows below the heading to pets.
+ * @param {SplitRow[]} rows @param {number} first the heading's index @param {string} separator @param {string} currency
+ * @returns {Row[]}
  */
-export function sheetRead(text, currency) {
-  for (const separator of ["\t", ";", ","]) {
-    const rows = split(text.replace(/^\uFEFF/, "").replace(/\r\n?/g, "\n"), separator);
-    const first = rows.slice(0, TITLE_MAX).findIndex((cells) =>
+function petsOf(rows, first, separator, currency) {
+  const columns = rows[first].cells.map((cell) => cell.toLowerCase()), taken = new Set();
+  const width = columns.map(Boolean).lastIndexOf(true) + 1;
+  return rows.flatMap((row, i) => {
+    const { cells } = row;
+    if (i <= first || !cells.some(Boolean)) return [];
+    const cell = (/** @type {string} */ column) => {
+      const value = cells[columns.indexOf(column)]?.replace(/[ \t\n]+/g, (blanks) => (/[\t\n]/.test(blanks) ? " " : blanks)) ?? "";
+      return columns.includes("id") && value.startsWith("'") && needsApostrophe(value.slice(1)) ? value.slice(1).trim() : value;
+    };
+    const [species, name, description] = ["species", "name", "description"].map(cell);
+    const fault = (separator === "," && splitFault(cells, columns, width)) || shiftFault(cells, columns, width) || faultOf(cell, currency, taken);
+    const warning = [linesWarning(row, i, separator, columns.indexOf("price")), fault ? "" : surplusWarning(cells.slice(width), separator)].join(" ").trim();
+    const minor = minorOf(plainPrice(cell("price"), currency), currency);
+    const id = cell("id") || idOf([species, name, description, currency], minor, taken);
+    taken.add(id);
+    return { number: i + 1, pet: { id, species, name, description, price: { minor: String(minor), currency } }, hasId: Boolean(cell("id")), fault, warning };
+  });
+}
+
+/** Return an error message if the heading names a column twice; else "". @param {SplitRow} heading @param {number} index */
+function duplicateFault({ cells }, index) {
+  const column = cells.map((cell) => cell.toLowerCase()).findIndex((name, i, all) => COLUMNS.has(name) && all.indexOf(name) < i);
+  return column < 0 ? "" : located(index, column, `a second “${cells[column]}”. Remove or rename one of them.`);
+}
+
+/** Explain why no heading was found. A stray quote may have hidden it. @param {string} text */
+function headingFault(text) {
+  const commonest = SEPARATORS.reduce((best, other) => (text.split(other).length > text.split(best).length ? other : best));
+  return split(text, commonest).slice(0, TITLE_MAX).find((row) => row.fault)?.fault
+    ?? "No header row found. Include the row with the headings species, name and price, or id and price.";
+}
+
+/**
+ * Parse spreadsheet text into rows of pets.
+ * @param {string} pasted  separated by tabs, semicolons or commas
+ * @param {string} currency  the shop's
+ * @returns {{rows: Row[], fault: string}} no rows and an error message if the whole text is unusable
+ */
+export function sheetRead(pasted, currency) {
+  const text = pasted.replace(/^\uFEFF/, "").replace(/\r\n?/g, "\n");
+  for (const separator of SEPARATORS) {
+    const rows = split(text, separator);
+    const first = rows.slice(0, TITLE_MAX).findIndex(({ cells }) =>
       [NEEDED, PRICE_LIST].some((needed) => needed.every((column) => cells.some((cell) => cell.toLowerCase() === column))));
     if (first < 0) continue;
-    const columns = rows[first].map((cell) => cell.toLowerCase()), taken = new Set();
-    const width = columns.map(Boolean).lastIndexOf(true) + 1;
-    return rows.flatMap((cells, i) => {
-      if (i <= first || !cells.some(Boolean)) return [];
-      const cell = (/** @type {string} */ column) => {
-        const value = cells[columns.indexOf(column)]?.replace(/[ \t\n]+/g, (blanks) => (/[\t\n]/.test(blanks) ? " " : blanks)) ?? "";
-        return columns.includes("id") && value.startsWith("'") && needsApostrophe(value.slice(1)) ? value.slice(1).trim() : value;
-      };
-      const [species, name, description] = ["species", "name", "description"].map(cell);
-      const fault = (separator === "," && splitFault(cells, columns, width)) || shiftFault(cells, columns, width) || faultOf(cell, currency, taken);
-      const minor = minorOf(cell("price"), currency), warning = fault ? "" : surplusWarning(cells.slice(width), separator);
-      const id = cell("id") || idOf([species, name, description, currency], minor, taken);
-      taken.add(id);
-      return { number: i + 1, pet: { id, species, name, description, price: { minor: String(minor), currency } }, hasId: Boolean(cell("id")), fault, warning };
-    });
+    const fault = rows.slice(first).find((row) => row.fault)?.fault ?? duplicateFault(rows[first], first);
+    return { rows: fault ? [] : petsOf(rows, first, separator, currency), fault };
   }
-  return undefined;
+  return { rows: [], fault: text.trim() ? headingFault(text) : "" };
 }

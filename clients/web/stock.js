@@ -216,17 +216,17 @@ function pasting(root, currency, changed) {
   };
   text.addEventListener("blur", () => (pets = undefined));
   text.addEventListener("input", async () => {
-    const mine = ++turn, rows = text.value.trim() ? sheetRead(text.value, currency) : [];
-    let wrong = rows ? "" : "No header row found. Include the row with the headings species, name and price, or id and price.";
+    const mine = ++turn, sheet = sheetRead(text.value, currency);
+    let wrong = sheet.fault;
     button.hidden = true;
-    const known = !rows?.length ? [] : await (pets ??= allPets()).catch((error) => {
+    const known = !sheet.rows.length ? [] : await (pets ??= allPets()).catch((error) => {
       pets = undefined;
       wrong = explain(error);
       return [];
     });
     if (mine !== turn) return;
     complain(fault, wrong);
-    steps = wrong ? [] : plan(rows ?? [], known);
+    steps = wrong ? [] : plan(sheet.rows, known);
     for (const { row, outcome } of steps) if (row.warning) outcome.append(element("div", {}, row.warning));
     table.hidden = !steps.length;
     table.tBodies[0].replaceChildren(...steps.map(({ row: { number, pet, fault }, outcome }) => element("tr", {}, element("td", {}, String(number)),

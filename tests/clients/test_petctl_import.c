@@ -173,12 +173,32 @@ Test(petctl, warns_of_cells_without_a_heading_and_goes_on, .timeout = 60)
     cr_expect_null(strstr(front.result.err, "row 3"));
 }
 
-/* The web page has to pass these cases too: see web/stock.js. */
-Test(petctl, reads_the_table_of_sheets, .timeout = 60)
+/* Check that the shop's newest pet has a case's price and description. */
+static void
+expect_newest(struct front *front, const json_t *one)
+{
+    json_t *pet;
+
+    EXPECT_EXIT(
+        front, 0,
+        PETCTL(front, "list", "--sort", "newest", "--limit", "1", "--json"));
+    pet = json_loads(front->result.out, 0, NULL);
+    cr_expect(
+        json_equal(json_object_get(json_object_get(pet, "price"), "minor"),
+                   json_object_get(one, "minor")) &&
+            json_equal(json_object_get(pet, "description"),
+                       json_object_get(one, "description")),
+        "%s", front->result.out);
+    json_decref(pet);
+}
+
+/* A sheet with a `fault` adds no pet, and any other adds one. The web page has to
+ * pass these cases too: see web/stock.js. `pageFault` is its wording, if that
+ * differs. */
+Test(petctl, reads_the_table_of_sheets, .timeout = 120)
 {
     const char *const import[] = {"import", "-", NULL};
     json_t *cases = json_load_file("tests/clients/web/sheets.json", 0, NULL);
-    char text[80];
 
     cr_assert_gt(json_array_size(cases), 0);
     FRONT(front, true);
@@ -186,6 +206,8 @@ Test(petctl, reads_the_table_of_sheets, .timeout = 60)
     for (size_t i = 0; i < json_array_size(cases); i++) {
         const json_t *one = json_array_get(cases, i);
         const char *fault = json_string_value(json_object_get(one, "fault"));
+        const char *warning =
+            json_string_value(json_object_get(one, "warning"));
 
         EXPECT_EXIT(&front, fault != NULL,
                     front_run(&front, "PETCTL",
@@ -193,16 +215,15 @@ Test(petctl, reads_the_table_of_sheets, .timeout = 60)
                               import));
         if (fault != NULL) {
             EXPECT_IN(front.result.err, fault);
+            EXPECT_NOT_IN(front.result.out, "1 is new");
             continue;
         }
-        EXPECT_EXIT(&front, 0,
-                    PETCTL(&front, "list", "--sort", "newest", "--limit", "1",
-                           "--json"));
-        (void)snprintf(text, sizeof(text),
-                       "%d,\"currency\":\"EUR\"},\"description\":\"%s\"",
-                       (int)json_integer_value(json_object_get(one, "minor")),
-                       json_string_value(json_object_get(one, "description")));
-        EXPECT_IN(front.result.out, text);
+        if (warning != NULL) {
+            EXPECT_IN(front.result.err, warning);
+        } else {
+            EXPECT_NOT_IN(front.result.err, "look like rows");
+        }
+        expect_newest(&front, one);
     }
     json_decref(cases);
 }

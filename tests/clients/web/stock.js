@@ -104,10 +104,14 @@ describe("staff work on lists", { concurrency: 3 }, () => {
     await field.fill((await readFile(await file.path(), "utf8")).split("\n").filter((line, i) => !i || line.includes('"stoat"')).join("\n"));
     await page.getByRole("cell", { name: "Already in the shop" }).nth(3).waitFor();
     // petctl has to pass these cases too: see ../test_petctl_import.c.
-    for (const { sheet: text, fault, minor, description } of JSON.parse(await readFile(new URL("sheets.json", import.meta.url), "utf8"))) {
+    const sheets = JSON.parse(await readFile(new URL("sheets.json", import.meta.url), "utf8"));
+    for (const { sheet: text, fault, pageFault = fault, warning, minor, description } of sheets) {
+      await field.fill(""); // or the previous message could pass for this one
       await field.fill(text);
-      await page.getByText(fault ?? "Save 1 row").waitFor();
+      await page.getByText(pageFault ?? "Save 1 row").waitFor();
+      assert.equal(await page.getByRole("button", { name: /^Save \d+ row/ }).isVisible(), !fault, text);
       if (fault) continue;
+      assert.equal(await page.getByText(warning ?? "look like rows").count(), warning ? 1 : 0, text);
       const [request] = await Promise.all([page.waitForRequest("**/AddPet"), page.route("**/AddPet", (route) => route.fulfill({ json: {} }), { times: 1 })
         .then(() => page.getByRole("button", { name: "Save 1 row" }).click())]);
       const { pet } = request.postDataJSON();
