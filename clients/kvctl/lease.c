@@ -1,27 +1,22 @@
 /*
  * kvctl lease: grant, renew, show and revoke leases by hand.
  */
-#include "kv/v1/lease.client.h"
-#include "kvctl/kvctl.h"
 #include "kvctl/keeper.h"
+#include "kvctl/lease_calls.h"
 
 #include <stdio.h>
 #include <string.h>
 
 static bool once;
 
-#define LEASE_METHOD(name) (&kv_lease_rpc.methods[KV_LEASE_METHOD_##name])
-
 static int
 grant(struct cli *cli, uint64_t ttl_ms)
 {
-    Kv__V1__LeaseGrantRequest request = KV__V1__LEASE_GRANT_REQUEST__INIT;
     const Kv__V1__LeaseGrantReply *reply;
-    int exit_code;
+    uint64_t sent_ms;
+    int exit_code = kvctl_lease_grant(cli, (uint32_t)ttl_ms, &sent_ms, &reply);
 
-    request.ttl_ms = (uint32_t)ttl_ms;
-    reply = kvctl_invoke(cli, LEASE_METHOD(GRANT), &request.base, &exit_code);
-    return reply == NULL
+    return exit_code != 0
                ? exit_code
                : kvctl_print(cli, reply, "%llu", (unsigned long long)reply->id);
 }
@@ -29,27 +24,30 @@ grant(struct cli *cli, uint64_t ttl_ms)
 static int
 revoke(struct cli *cli, uint64_t id)
 {
-    Kv__V1__LeaseRevokeRequest request = KV__V1__LEASE_REVOKE_REQUEST__INIT;
     const Kv__V1__LeaseRevokeReply *reply;
-    int exit_code;
+    int exit_code = kvctl_lease_revoke(cli, id, &reply);
 
-    request.id = id;
-    reply = kvctl_invoke(cli, LEASE_METHOD(REVOKE), &request.base, &exit_code);
-    return reply == NULL ? exit_code
-                         : kvctl_print(cli, reply, "deleted %llu",
-                                       (unsigned long long)reply->deleted);
+    if (exit_code != 0) {
+        return exit_code;
+    }
+    if (reply == NULL) {
+        (void)cli_fail(cli,
+                       "warning: lease %llu has ended, but the number of "
+                       "deleted keys is unknown",
+                       (unsigned long long)id);
+        return 0;
+    }
+    return kvctl_print(cli, reply, "deleted %llu",
+                       (unsigned long long)reply->deleted);
 }
 
 static int
 get(struct cli *cli, uint64_t id)
 {
-    Kv__V1__LeaseGetRequest request = KV__V1__LEASE_GET_REQUEST__INIT;
     const Kv__V1__LeaseGetReply *reply;
-    int exit_code;
+    int exit_code = kvctl_lease_get(cli, id, &reply);
 
-    request.id = id;
-    reply = kvctl_invoke(cli, LEASE_METHOD(GET), &request.base, &exit_code);
-    if (reply == NULL) {
+    if (exit_code != 0) {
         return exit_code;
     }
     if (cli->json) {
@@ -102,20 +100,12 @@ keep_on(struct cli *cli, uint64_t id, uint32_t ttl_ms, uint64_t requested_ms)
 static int
 keep(struct cli *cli, uint64_t id)
 {
-    Kv__V1__LeaseKeepAliveRequest request =
-        KV__V1__LEASE_KEEP_ALIVE_REQUEST__INIT;
-    const Kv__V1__LeaseKeepAliveReply *reply = NULL;
     Kv__V1__LeaseKeepAliveReply kept = KV__V1__LEASE_KEEP_ALIVE_REPLY__INIT;
-    uint64_t requested_ms = cli_now_ms();
+    uint64_t requested_ms;
+    int exit_code = kvctl_lease_renew(cli, id, &requested_ms, &kept.ttl_ms);
 
-    request.id = id;
-    kv_lease_keep_alive_open(cli->call);
-    if (kv_lease_keep_alive_send(cli->call, &request) &&
-        kv_lease_keep_alive_next(cli->call, &reply)) {
-        kept.ttl_ms = reply->ttl_ms;
-    }
-    if (kv_lease_keep_alive_finish(cli->call) != RPCRT_OK) {
-        return cli_call_failed(cli);
+    if (exit_code != 0) {
+        return exit_code;
     }
     if (kept.ttl_ms == 0) {
         return report_ended(cli, id);
@@ -160,15 +150,16 @@ static const struct rpcrt__flag flags[] = {
     {"once", NULL, "Renew the lease once and print the time left.",
      RPCRT__FLAG_SWITCH, .target = &once}};
 
-static const char help[] = "VERB:  grant TTL   create a lease that lasts TTL "
-                           "(100ms to a day); print its ID\n"
-                           "       keep ID     keep it alive until you "
-                           "interrupt kvctl or the lease ends\n"
-                           "       revoke ID   end it now and delete its keys\n"
-                           "       get ID      print the time left\n"
-                           "Attach a key to a lease with 'put --lease ID'. The "
-                           "key is deleted when the\n"
-                           "lease ends.";
+static const char help[] =
+    "VERB:  grant TTL   create a lease that lasts TTL "
+    "(100ms to a day); print its ID\n"
+    "       keep ID     keep it alive until you "
+    "interrupt kvctl or the lease ends\n"
+    "       revoke ID   end it now and delete its keys\n"
+    "       get ID      print the time left\n"
+    "Attach a key to a lease with 'put --lease ID'. The "
+    "key is deleted when the\n"
+    "lease ends. While the leader changes, each verb retries until --timeout.";
 
 const struct cli_command command_lease =
     CLI_COMMAND("lease", "VERB TTL|ID", "grant, keep, revoke or get a lease",

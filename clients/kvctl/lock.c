@@ -7,9 +7,9 @@
  * timer for renewing the lease. A program that Ctrl-Z has stopped keeps its
  * lock.
  */
-#include "kv/v1/lease.client.h"
 #include "kvctl/kvctl.h"
 #include "kvctl/keeper.h"
+#include "kvctl/lease_calls.h"
 #include "kvctl/child_process.h"
 
 #include <errno.h>
@@ -138,17 +138,16 @@ signal_await(const struct lock *lock, uint64_t until_ms, siginfo_t *ret_info)
 static int
 lease_begin(struct lock *lock)
 {
-    Kv__V1__LeaseGrantRequest request = KV__V1__LEASE_GRANT_REQUEST__INIT;
-    const Kv__V1__LeaseGrantReply *reply = NULL;
-    uint64_t requested_ms = cli_now_ms();
+    const Kv__V1__LeaseGrantReply *reply;
+    uint64_t requested_ms;
+    int exit_code =
+        kvctl_lease_grant(lock->cli, (uint32_t)ttl_ms, &requested_ms, &reply);
 
-    request.ttl_ms = (uint32_t)ttl_ms;
-    if (kv_lease_grant(lock->cli->call, &request, &reply) != RPCRT_OK ||
-        reply->header == NULL) {
-        return kvctl_call_failed(lock->cli);
+    if (exit_code != 0) {
+        return exit_code;
     }
     return kvctl_keeper_init(&lock->keeper, lock->cli, reply->id,
-                             request.ttl_ms, requested_ms)
+                             (uint32_t)ttl_ms, requested_ms)
                ? 0
                : CLI_EXIT_FAILED;
 }
@@ -158,17 +157,13 @@ lease_begin(struct lock *lock)
 static void
 lease_end(struct lock *lock)
 {
-    Kv__V1__LeaseRevokeRequest request = KV__V1__LEASE_REVOKE_REQUEST__INIT;
-    const Kv__V1__LeaseRevokeReply *reply = NULL;
-    struct rpcrt_call *call = lock->cli->call;
+    const Kv__V1__LeaseRevokeReply *reply;
 
     rpcrt_call_free(lock->check);
-    request.id = lock->keeper.id;
-    if (cli_now_ms() < lock->keeper.end_ms &&
-        kv_lease_revoke(call, &request, &reply) != RPCRT_OK) {
-        (void)cli_call_failed(lock->cli);
-    }
     kvctl_keeper_fini(&lock->keeper);
+    if (cli_now_ms() < lock->keeper.end_ms) {
+        (void)kvctl_lease_revoke(lock->cli, lock->keeper.id, &reply);
+    }
 }
 
 /* -- the key --------------------------------------------------------------- */

@@ -9,6 +9,8 @@
 
 #include <criterion/criterion.h>
 #include <poll.h>
+#include <stdio.h>
+#include <string.h>
 
 #define TTL_MS 3000u
 
@@ -147,4 +149,40 @@ Test(leases, are_kept_alive_by_the_same_stream_under_another_leader,
     }
     group_resume(&group, leader);
     rpcrt_call_cancel(stream);
+}
+
+/* Run `kvctl lease VERB ARGUMENT` at a member. It must succeed. */
+static void
+lease_do(const struct group *group, unsigned member, const char *verb,
+         const char *argument, struct daemon_result *ret_result)
+{
+    const char *const arguments[] = {
+        "--address", group->members[member].client_address,
+        "--timeout", "50s",
+        "lease",     verb,
+        argument,    NULL};
+
+    daemon_run("KVCTL", arguments, NULL, ret_result);
+    cr_assert_eq(ret_result->exit_code, 0, "%s: %s", verb, ret_result->err);
+}
+
+/* The follower still relays to the old leader, which is frozen or dead. */
+Test(leases, are_found_by_kvctl_during_an_election, .timeout = 180)
+{
+    struct daemon_result result;
+    unsigned leader;
+    char id[24];
+
+    CLUSTER(group, 3, NULL);
+    leader = members_leader(&group, 0);
+    lease_do(&group, leader, "grant", "1h", &result);
+    (void)snprintf(id, sizeof(id), "%.*s", (int)strcspn(result.out, "\n"),
+                   result.out);
+    group_pause(&group, leader);
+    lease_do(&group, (leader + 1) % 3, "get", id, &result);
+    group_resume(&group, leader);
+    members_await(&group);
+    leader = members_leader(&group, 0);
+    group_end(&group, leader, SIGKILL);
+    lease_do(&group, (leader + 1) % 3, "revoke", id, &result);
 }
