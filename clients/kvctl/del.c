@@ -13,6 +13,7 @@
 #define PAGE_KEYS 1000u
 
 static struct kvctl_interval interval;
+static bool all_keys;
 static uint64_t keys_max = UINT64_MAX; /* --max; UINT64_MAX: not given, so one
                                           call deletes the keys */
 
@@ -195,16 +196,24 @@ delete_some(struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
 
 /* -- the command ----------------------------------------------------------- */
 
-/* Ask for confirmation if KEY is empty, since that may come from an unset shell
- * variable. Only a user at a terminal is asked. Returns true if the deletion
- * may proceed. */
+/* Check a range that begins with an empty KEY, which may come from an unset shell
+ * variable. A user at a terminal must confirm the deletion of all keys. Scripts
+ * may rely on it, so they only get a warning. Returns true if the deletion may
+ * proceed. */
 static bool
-is_confirmed(const struct cli *cli, const char *key)
+is_confirmed(const struct cli *cli)
 {
     char line[8] = "";
 
-    if (key[0] != '\0' || isatty(STDIN_FILENO) != 1 ||
-        isatty(STDERR_FILENO) != 1) {
+    if (cli->argc > 1) {
+        (void)cli_fail(cli,
+                       "warning: an empty KEY selects all keys before '%s'",
+                       cli->argv[1]);
+        return true;
+    }
+    if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1) {
+        (void)cli_fail(cli, "warning: an empty KEY selects all keys in the "
+                            "namespace; use --all if you mean that");
         return true;
     }
     (void)fprintf(stderr, "Delete all keys of the namespace? (yes/no) ");
@@ -226,8 +235,14 @@ run(struct cli *cli)
     if (exit_code != 0) {
         return exit_code;
     }
-    if ((interval.prefix || interval.from) &&
-        !is_confirmed(cli, cli->argv[0])) {
+    if (all_keys && (cli->argc > 0 || interval.prefix || interval.from)) {
+        return cli_usage(cli, "--all excludes KEY, --prefix and --from");
+    }
+    if (!all_keys && cli->argc == 0) {
+        return cli_usage(cli, "expected KEY [END], or --all");
+    }
+    if (!all_keys && request.key.len == 0 && request.end.len > 0 &&
+        !is_confirmed(cli)) {
         return CLI_EXIT_FAILED;
     }
     return keys_max == UINT64_MAX ? delete_at_once(cli, &request)
@@ -236,6 +251,8 @@ run(struct cli *cli)
 
 static const struct rpcrt__flag flags[] = {
     KVCTL_INTERVAL_FLAGS(interval),
+    {"all", NULL, "Select all keys in the namespace, instead of KEY.",
+     RPCRT__FLAG_SWITCH, .target = &all_keys},
     {"max", "N", "Delete nothing if more than N keys match.",
      RPCRT__FLAG_NUMBER, .target = &keys_max}};
 
@@ -246,8 +263,9 @@ static const char help[] =
     "other\n"
     "clients add meanwhile are kept. An empty KEY with --prefix or --from "
     "selects\n"
-    "all keys in the namespace: on a terminal, you are asked to confirm.";
+    "all keys like --all, but with a warning; on a terminal, you must confirm "
+    "it.";
 
 const struct cli_command command_del =
-    CLI_COMMAND("del", "KEY [END]", "delete keys", .help = help,
+    CLI_COMMAND("del", "[KEY [END]]", "delete keys", .help = help,
                 CLI_FLAGS(flags), .run = run);

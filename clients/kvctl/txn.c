@@ -186,7 +186,10 @@ operations_read(const struct cli *cli, const struct rpcrt__flag_list *list,
                              list->items[i]);
         }
         end = &request->operations[n][i].delete_range.end;
-        if (end->len > 0 && memchr(end->data, ' ', end->len) != NULL) {
+        /* An empty KEY may come from an unset shell variable. */
+        if (end->len > 0 &&
+            (request->operations[n][i].delete_range.key.len == 0 ||
+             memchr(end->data, ' ', end->len) != NULL)) {
             (void)cli_fail(cli, "warning: '%s' deletes all keys before '%.*s'",
                            list->items[i], (int)end->len, (char *)end->data);
         }

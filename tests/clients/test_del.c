@@ -47,6 +47,46 @@ Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
     EXPECT_OUT(&front, "deleted 4\n");
 }
 
+/* An unset variable gives an empty KEY, or none if it has no quotes. */
+Test(del, takes_all_keys_silently_only_with_all, .timeout = 60)
+{
+    static const char *const keys[] = {"a", "b", NULL};
+    static const struct {
+        const char *words[5];
+        int exit_code;
+        const char *message; /* NULL: none */
+        const char *left;
+    } cases[] = {
+        {{"del", "--all"}, 0, NULL, "deleted 0\n"},
+        {{"del", "--all", "--max", "2"}, 0, NULL, "deleted 0\n"},
+        {{"del", "--all", "--max", "1"}, 1, "nothing was", "deleted 2\n"},
+        {{"del", "--prefix", "a"}, 0, NULL, "deleted 1\n"},
+        {{"del", "--prefix", ""}, 0, "use --all", "deleted 0\n"},
+        {{"del", "--from", ""}, 0, "use --all", "deleted 0\n"},
+        {{"del", "", "b"}, 0, "all keys before 'b'", "deleted 1\n"},
+        {{"txn", "--then", "del  b"}, 0, "all keys before 'b'", "deleted 1\n"},
+        {{"del"}, 2, "expected KEY", "deleted 2\n"},
+        {{"del", "--prefix"}, 2, "expected KEY", "deleted 2\n"},
+        {{"del", "--all", "a"}, 2, "excludes", "deleted 2\n"},
+        {{"del", "--all", "--prefix"}, 2, "excludes", "deleted 2\n"}};
+
+    BARE_FRONT(front);
+    cr_assert(
+        front_store(&front, (const char *const[]){"--engine", "memory", NULL}));
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        put_all(&front, keys);
+        EXPECT_EXIT(&front, cases[i].exit_code,
+                    front_run(&front, "KVCTL", NULL, cases[i].words));
+        if (cases[i].message != NULL) {
+            EXPECT_IN(front.result.err, cases[i].message);
+        } else {
+            cr_expect_str_empty(front.result.err);
+        }
+        EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "a", "z"));
+        EXPECT_OUT(&front, cases[i].left);
+    }
+}
+
 static Kv__V1__Header header = KV__V1__HEADER__INIT;
 
 static enum rpcrt_code
