@@ -63,6 +63,20 @@ describe("the explorer", { concurrency: 2 }, () => {
     return explorer;
   }
 
+  test("nothing reads like a result before the call", async () => {
+    const explorer = await Explorer.open(new URL("/rpc", SHOP).href);
+    assert.equal(await explorer.page.locator("#output").innerText(), "Reply type: petstore.v1.RegisterReply");
+    await explorer.close();
+  });
+
+  test("a challenge to authenticate is no secret", async () => {
+    const explorer = await Explorer.open(new URL("/rpc#petstore.v1.Petstore/GetCart", SHOP).href);
+    await explorer.send();
+    await explorer.status();
+    assert.match(await explorer.page.locator("#output").innerText(), /www-authenticate\s+Bearer/);
+    await explorer.close();
+  });
+
   test("whole comments and nested reply types can be read with the keyboard", async (t) => {
     const explorer = await openLibrary(t), { page } = explorer, editor = page.locator("#editor"), type = page.locator("#reply-type");
     assert.match(await editor.innerText(), /Required\. The shelf[^]*shelves\/\{shelf\}/);
@@ -74,7 +88,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.field("book.state").selectOption("LENT");
     assert.match(await editor.innerText(), /A reader has it/);
 
-    for (const name of ["Values of State", "Fields of Book", "Fields of Book"]) {
+    for (const name of ["Reply type", "Values of State", "Fields of Book", "Fields of Book"]) {
       await type.locator("details:not([open]) > summary", { hasText: name }).last().press("Enter");
       await type.locator("details[open]:not(:has(ol))").waitFor({ state: "detached" });
     }

@@ -109,15 +109,16 @@ const failure = ({ failure: { message, details = [] }, method }) => [
 let shown = { call: /** @type {Call | undefined} */ (undefined), items: /** @type {Map<Entry, Element>} */ (new Map()), headers: 0, ended: false };
 
 /**
- * Empty the pane, except for the description of the reply's type, which is folded if there is a call.
+ * Empty the pane, except for the description of the reply's type, which is folded: its comments, such as
+ * "The user is registered", would read like a result.
  * @param {Method} method @param {Call} [call]
  */
 function clear(method, call) {
   const reply = method.schema.messages.get(method.replyName);
   shown = { call, items: new Map(), headers: 0, ended: false };
   for (const part of [status, facts, above, list, below]) part.replaceChildren();
-  byId("reply-type", HTMLElement).replaceChildren(fold(`${method.serverStreams ? "stream " : ""}${method.replyName}`,
-    () => reply ? describeMessage(reply, true) : ["The server doesn't describe this type."], !call));
+  byId("reply-type", HTMLElement).replaceChildren(fold(`Reply type: ${method.serverStreams ? "stream " : ""}${method.replyName}`,
+    () => reply ? describeMessage(reply, true) : ["The server doesn't describe this type."], false));
   if (!call) facts.append("Not called yet");
   status.className = "";
   pane.scrollTop = 0;

@@ -145,4 +145,4 @@ export class Censor {
 
 /** Return true if a metadata key's name suggests a credential. @param {string} key */
 export const isSecretKey = (key) =>
-  /auth|token|secret|key|cookie|pass|session|signature|credential|jwt/i.test(key) && !/^(idempotency|actor)-key$/i.test(key);
+  /auth|token|secret|key|cookie|pass|session|signature|credential|jwt/i.test(key) && !/^((idempotency|actor)-key|(www|proxy)-authenticate)$/i.test(key);
