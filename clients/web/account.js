@@ -7,6 +7,10 @@ import { address, go, leaving } from "./routes.js";
 
 /** @type {() => void} */
 let changed = () => {};
+let hadSession = false;
+
+/** Return true if a session has ended since the page was loaded, so the visitor probably has an account. */
+export const userHadSession = () => hadSession;
 
 export const userName = () => sessionOf()?.user ?? "";
 
@@ -69,6 +73,7 @@ async function enter(user, password, next) {
 
 /** Forget the session after a logout or expiry. The browser keeps the cart. */
 export function accountLeft() {
+  hadSession ||= Boolean(userName());
   cartUnshare();
   sessionKeep();
   recentForget();
@@ -174,7 +179,7 @@ export function loginScreen(query) {
   if (userName()) go(next, true); // another tab has logged in
   const name = one(form, "#user", HTMLInputElement), password = one(form, "#password", HTMLInputElement);
   const button = write(form, ".button", fresh ? "Register" : "Log in");
-  write(root, "h1", fresh ? "Create an account" : "Welcome back");
+  write(root, "h1", fresh ? "Create an account" : "Log in");
   write(form, "#user-rule", fresh ? NAME_RULE : "");
   write(form, "#password-rule", fresh ? PASSWORD_RULE : "");
   password.autocomplete = fresh ? "new-password" : "current-password";

@@ -1,5 +1,5 @@
 // The checkout screen: pay for the cart, or for an order whose card was declined.
-import { accountLeft, userName } from "./account.js";
+import { accountLeft, userHadSession, userName } from "./account.js";
 import { call, failureText, isFull, sessionOf } from "./api.js";
 import { cardFields } from "./card.js";
 import { cartHas, cartPutBack, cartRead, cartSize, cartToggle } from "./cart.js";
@@ -20,7 +20,7 @@ const NUMBERS = ["No", "One", "Two", "Three", "Four", "Five", "Six", "Seven", "E
 /** The form field and message for each reason to reject a card. @type {Record<string, [string, string]>} */
 const REFUSALS = {
   CARD_NUMBER_INVALID: ["number", "This card number isn’t valid. Please check it."],
-  CARD_UNKNOWN: ["number", "Your card was declined, and you weren’t charged. Please use another card."],
+  CARD_UNKNOWN: ["number", "Your card was declined, and you weren’t charged. Choose a test card above."],
   CURRENCY_WRONG: ["number", "This card doesn’t support our currency. You weren’t charged. Please use another card."],
   INSUFFICIENT_FUNDS: ["number", "This card has insufficient funds. You weren’t charged. Please use another card."],
   CARD_EXPIRY_INVALID: ["expiry", "This expiry date isn’t valid."],
@@ -76,14 +76,16 @@ function empty(lost) {
   return root;
 }
 
-/** Replace the card form for visitors, who have to log in first. @param {HTMLElement} root */
+/** Replace the card form for visitors, who have to register or log in first. @param {HTMLElement} root */
 function askForName(root) {
-  const to = { next: address("checkout") };
+  const known = userHadSession();
+  /** @param {string} className @param {string} screen @param {string} text */
+  const link = (className, screen, text) => element("a", { className, href: address(screen, { next: address("checkout") }) }, text);
+  const links = known ? [link("button main", "login", "Log in to pay"), link("button", "register", "Register")]
+    : [link("button main", "register", "Register to pay"), link("button", "login", "Log in")];
   one(root, "form", HTMLElement).replaceWith(element("div", { className: "pay" },
-    element("p", {}, "Log in or register to check out. We’ll keep your cart."),
-    element("p", { className: "tools" },
-      element("a", { className: "button main", href: address("login", to) }, "Log in to pay"),
-      element("a", { className: "button", href: address("register", to) }, "Register"))));
+    element("p", {}, known ? "Log in again to check out." : "Choose a username and a password to check out.", " We’ll keep your cart."),
+    element("p", { className: "tools" }, ...links)));
 }
 
 /** @param {URLSearchParams} query "order": an order whose card was declined */
@@ -150,6 +152,7 @@ export async function checkoutScreen(query) {
     if (field === "number" || field === "expiry") {
       card.wrong[field](text);
       card.focus(field);
+      button.scrollIntoView({ block: "nearest" }); // the error has pushed it down
     } else {
       complain(fault, "Your card was declined, and you weren’t charged. Please use another card.");
     }

@@ -120,7 +120,7 @@ export const openCart = (page) => page.getByRole("link", { name: /^Cart/ }).clic
 
 /** Become a customer, where the shop asks for one. @param {Shop} page @param {string} [name] */
 export async function register(page, name = `visitor-${process.pid}-${++visitors}`) {
-  await page.getByRole("link", { name: /Register$/ }).click();
+  await page.getByRole("link", { name: /Register( to pay)?$/ }).click();
   await page.getByLabel("Name").fill(name);
   await page.getByLabel("Password").fill(PASSWORD);
   await page.getByRole("button", { name: "Register" }).click();
@@ -185,6 +185,34 @@ export async function fits(page, name) {
   }
 }
 
+/**
+ * List the headings and labels that wrap inside a word, stick out of their box in a diagram, or are crossed by a line.
+ * @param {Shop} page
+ */
+export const brokenLabels = (page) => page.locator("body").evaluate((body) => {
+  const found = /** @type {string[]} */ ([]), texts = document.createTreeWalker(body, NodeFilter.SHOW_TEXT), range = document.createRange();
+  while (texts.nextNode()) {
+    const text = texts.currentNode;
+    if (!text.parentElement?.closest("h1, h2, h3, label, button, .button, th")) continue;
+    for (const { 0: word, index } of text.textContent?.matchAll(/\b[a-z]{2,12}\b/gi) ?? []) { // longer words may have to wrap
+      range.setStart(text, index);
+      range.setEnd(text, index + word.length);
+      if (new Set([...range.getClientRects()].map(({ top }) => top)).size > 1) found.push(`wraps: ${word}`);
+    }
+  }
+  for (const box of body.querySelectorAll(".picture > .box")) {
+    if (box.getBoundingClientRect().right > Number(box.parentElement?.getBoundingClientRect().right) + 1) found.push(`sticks out: ${box.textContent}`);
+  }
+  for (const figure of body.querySelectorAll("figure")) {
+    const points = [...figure.querySelectorAll("path")].flatMap((path) => Array.from({ length: path.getTotalLength() }, (_, i) => path.getPointAtLength(i)));
+    for (const label of figure.querySelectorAll("text")) {
+      const { left, right, top, bottom } = DOMRect.fromRect(label.getBBox());
+      if (points.some(({ x, y }) => x > left && x < right && y > top && y < bottom)) found.push(`crossed: ${label.textContent}`);
+    }
+  }
+  return found;
+});
+
 const axe = await readFile(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
 /** A screen fits a phone by night and a desk by day, for everybody. @param {Page} page @param {string} name */
@@ -194,6 +222,7 @@ export async function check(page, name) {
     await page.setViewportSize({ width, height: 844 });
     await page.emulateMedia({ colorScheme, reducedMotion: "reduce" });
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), width, `${name} scrolls sideways`);
+    assert.deepEqual(await brokenLabels(page), [], `${name}, ${width} px`);
     const found = await page.evaluate(`axe.run({ resultTypes: ["violations"] }).then((all) =>
       all.violations.flatMap((one) => one.nodes.map((node) => one.id + ": " + node.html)))`);
     assert.deepEqual(found, [], `${name}, ${width} px, ${colorScheme}`);

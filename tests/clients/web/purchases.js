@@ -88,7 +88,7 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
       assert.equal(await banner(one).innerText(), "");
     }
     await other.goBack();
-    await headline(other, "Welcome back");
+    await headline(other, "Log in");
     assert.doesNotMatch(await other.evaluate(() => JSON.stringify([localStorage, sessionStorage, document.body.innerText])), new RegExp(`${pet.id}|cannolo`, "i"));
 
     const cart = gate(); // the login ends only after the customer has moved on
