@@ -1,5 +1,6 @@
 // The shop's API (idl/petstore/v1/petstore.proto) and the session. Calls use Connect's JSON protocol, and go
 // to the server of these pages.
+import { clickLatest, clickMetadata } from "./clicks.js";
 import { ask, CallError } from "./connect.js";
 
 export { CallError };
@@ -82,19 +83,21 @@ export const failureText = (error) => (isFull(error) ? "We can’t save that rig
  * Call a method of the shop. Retry a REPEATABLE method while the shop is busy or unreachable.
  * @param {string} method
  * @param {object} request
+ * @param {number} [click]  the click that caused the call
  * @returns {Promise<any>} the reply; its fields that are empty or 0 are left out
  * @throws {CallError}
  */
-export async function call(method, request) {
+export async function call(method, request, click = clickLatest()) {
   const url = `../petstore.v1.Petstore/${method}`; // relative, as a proxy may add a path prefix
-  const once = () => ask(url, request, { token: session?.token, keepalive: LASTING.test(method) });
+  const once = () => ask(url, request, { token: session?.token, keepalive: LASTING.test(method), metadata: clickMetadata(click) });
   for (const pause of REPEATABLE.test(method) ? PAUSES_MS : []) {
+    const sent = session; // another call may end the session before this one returns
     try {
       return await once();
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      if (error.code === "unauthenticated" && session && FOR_ALL.includes(method)) {
-        sessionOver(); // the token was rejected, so retry as a visitor
+      if (error.code === "unauthenticated" && sent && FOR_ALL.includes(method)) {
+        if (sent === session) sessionOver(); // the token was rejected, so retry as a visitor
         continue;
       }
       if (error.reason || isFull(error) || !["unavailable", "resource_exhausted"].includes(error.code)) throw error;

@@ -1,6 +1,7 @@
 // The cart. The browser stores it for visitors, so it outlives a reload. At login it is
 // merged into the cart that the shop keeps for each customer.
 import { call, CallError } from "./api.js";
+import { clickLatest, NO_CLICK } from "./clicks.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
 /** @typedef {import("./api.js").Cart} Cart */
@@ -53,13 +54,14 @@ function keep(pets, dropped = []) {
  * Call a method that returns the cart, then store and return the cart. Calls are queued, so an old reply
  * never replaces a newer one.
  * @param {string} method
- * @param {object} [request]
+ * @param {object} request
+ * @param {number} [click]  as for call()
  * @returns {Promise<Cart>}
  */
-function take(method, request = {}) {
+function take(method, request, click = clickLatest()) {
   const mine = left, done = last.then(async () => {
     /** @type {Cart} */
-    const cart = mine === left ? (await call(method, request)).cart ?? {} : {};
+    const cart = mine === left ? (await call(method, request, click)).cart ?? {} : {};
     if (mine !== left) return {}; // the next visitor must not see this cart
     keep((cart.pets ?? []).map((pet) => pet.id));
     if (method !== "GetCart") tabs.postMessage("");
@@ -79,7 +81,7 @@ export function cartOpen(fn) {
   changed = fn;
   load();
   addEventListener("storage", (event) => event.key === PLACE && load());
-  tabs.addEventListener("message", () => shared && cartRead().catch(() => {}));
+  tabs.addEventListener("message", () => shared && cartRead(NO_CLICK).catch(() => {}));
 }
 
 export const cartSize = () => kept.pets.length;
@@ -110,10 +112,13 @@ export async function cartPutBack(pets) {
   }
 }
 
-/** Fetch the cart's pets with their current prices and statuses. @returns {Promise<Cart>} */
-export async function cartRead() {
-  if (shared) return take("GetCart");
-  const found = await Promise.all(kept.pets.map((petId) => call("GetPet", { petId }).catch((error) => {
+/**
+ * Fetch the cart's pets with their current prices and statuses.
+ * @param {number} [click] as for call() @returns {Promise<Cart>}
+ */
+export async function cartRead(click) {
+  if (shared) return take("GetCart", {}, click);
+  const found = await Promise.all(kept.pets.map((petId) => call("GetPet", { petId }, click).catch((error) => {
     if (error.code === "not_found" || error.code === "invalid_argument") return {};
     throw error;
   })));
@@ -136,7 +141,7 @@ function merge(pets, dropped) {
   shared = true;
   unsent.clear();
   last = sent.catch(() => {});
-  return sent.then(cartRead);
+  return sent.then(() => cartRead());
 }
 
 /** Merge the browser's cart into the customer's, after a login. */

@@ -33,17 +33,18 @@ export const serverNow = () => clock.ms + performance.now() - clock.at;
  * Call a unary method.
  * @param {string} url      "http://127.0.0.1:8080/petstore.v1.Petstore/ListPets", or a path on the page's server
  * @param {object} request
- * @param {Options & {timeoutMs?: number, keepalive?: boolean}} [options]  keepalive: the call outlives the page
+ * @param {Options & {timeoutMs?: number, keepalive?: boolean, metadata?: Record<string, string>}} [options]
+ *   keepalive: the call outlives the page
  * @returns {Promise<any>} the reply; its fields that are empty or 0 are left out
  * @throws {CallError}
  */
-export async function ask(url, request, { token, signal, timeoutMs = 10000, keepalive } = {}) {
+export async function ask(url, request, { token, signal, timeoutMs = 10000, keepalive, metadata } = {}) {
   const late = AbortSignal.timeout(timeoutMs + 1000);
   let response, body;
   try {
     response = await fetch(url, {
       method: "POST", credentials: "omit", body: JSON.stringify(request), keepalive,
-      headers: { ...headers("application/json", token), "connect-timeout-ms": String(timeoutMs) },
+      headers: { ...metadata, ...headers("application/json", token), "connect-timeout-ms": String(timeoutMs) },
       signal: signal ? AbortSignal.any([signal, late]) : late,
     });
     const ms = Date.parse(response.headers.get("date") ?? "") + 500;

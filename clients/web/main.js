@@ -4,6 +4,7 @@ import { CallError } from "./api.js";
 import { cartOpen, cartResume, cartSize } from "./cart.js";
 import { catalogueScreen, petScreen } from "./catalogue.js";
 import { checkoutScreen } from "./checkout.js";
+import { clicksOpen } from "./clicks.js";
 import { orderScreen, ordersScreen } from "./orders.js";
 import { complaintsOpen, element, one, put, say, write } from "./page.js";
 import { drawnElement } from "./pets.js";
@@ -76,6 +77,7 @@ function loggedOut() {
   say("You’ve been logged out.");
 }
 
+clicksOpen();
 cartOpen(cartChanged);
 const loginKnown = accountOpen(() => {
   one(document, "#enter", HTMLElement).hidden = Boolean(userName());

@@ -1,6 +1,7 @@
 // One purchase: a Checkout call that can be retried safely until its result is known.
 import { call, CallError, isFull, sessionOf } from "./api.js";
 import { cartRead } from "./cart.js";
+import { clickLatest, NO_CLICK } from "./clicks.js";
 import { isBeingPaid, recentOrderOf, recentRead, recentSent } from "./recent.js";
 
 /** @typedef {import("./api.js").Order} Order */
@@ -32,7 +33,7 @@ const MISSES_MAX = 8;
  * @param {string[]} ids
  */
 async function cartDiffers(ids) {
-  const pets = ((await cartRead()).pets ?? []).filter((pet) => pet.status === "AVAILABLE" || ids.includes(pet.id));
+  const pets = ((await cartRead(NO_CLICK)).pets ?? []).filter((pet) => pet.status === "AVAILABLE" || ids.includes(pet.id));
   return pets.length > 0 && (pets.length !== ids.length || pets.some((pet) => !ids.includes(pet.id)));
 }
 
@@ -40,12 +41,12 @@ async function cartDiffers(ids) {
 export function pay(wish, ids) {
   // All retries share this key, so the shop charges once. (randomUUID() needs HTTPS or a loopback address.)
   const idempotencyKey = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
-  const session = sessionOf();
+  const session = sessionOf(), click = clickLatest();
   let tries = 0, misses = 0, differs = false, sendsIds = !wish.orderId;
   /** @param {Omit<End, "again">} end @returns {Promise<End>} */
   const ended = async (end) => {
     recentSent(false);
-    await cartRead().catch(() => {}); // an order removes its pets from the cart
+    await cartRead(click).catch(() => {}); // an order removes its pets from the cart
     void recentRead();
     return { ...end, again };
   };
@@ -72,7 +73,7 @@ export function pay(wish, ids) {
     recentSent(true);
     tries++;
     try {
-      return await ended({ order: (await call("Checkout", { ...wish, idempotencyKey, petIds: sendsIds ? ids : undefined })).order });
+      return await ended({ order: (await call("Checkout", { ...wish, idempotencyKey, petIds: sendsIds ? ids : undefined }, click)).order });
     } catch (error) {
       if (sendsIds && error instanceof CallError && error.code === "invalid_argument" && error.message.includes('unknown field "petIds"')) {
         // An older shop has replied, during an upgrade or after a rollback. It didn't process this attempt.

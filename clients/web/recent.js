@@ -2,6 +2,7 @@
 // read from the shop and shown above every screen, so they outlive reloads, tabs and logins.
 import { call, CallError, sessionEnd, sessionOf } from "./api.js";
 import { cartHas, cartRead } from "./cart.js";
+import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
 import { element, icon, names, one } from "./page.js";
 import { address } from "./routes.js";
@@ -173,14 +174,14 @@ async function read() {
   /** @type {Order[] | undefined} */
   let found;
   try {
-    found = (await call("ListOrders", { pageSize: 10 })).orders ?? [];
+    found = (await call("ListOrders", { pageSize: 10 }, NO_CLICK)).orders ?? [];
   } catch (error) {
     if (error instanceof CallError && error.code === "unauthenticated" && session === sessionOf()) sessionEnd();
   }
   if (mine !== turn) return latest; // a later read has begun, or the session has ended
   if (!found || sent || found.some(isOpen)) next = setTimeout(recentRead, POLL_MS);
   if (!found) return undefined;
-  if (found[0]?.id !== orders[0]?.id) cartRead().catch(() => {}); // a new order may have emptied the cart
+  if (found[0]?.id !== orders[0]?.id) cartRead(NO_CLICK).catch(() => {}); // a new order may have emptied the cart
   orders = found;
   recentDraw();
   for (const at of document.querySelectorAll("[data-orders]")) at.dispatchEvent(new Event("orders"));

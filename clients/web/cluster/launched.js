@@ -2,7 +2,7 @@
 // buttons that inject faults.
 import { CallError, listen } from "../connect.js";
 import { one } from "../page.js";
-import { news } from "../run/launcher.js";
+import { linkWithSecret, news } from "../run/launcher.js";
 import { Controls } from "./controls.js";
 import { Guide } from "./guide.js";
 import { Lab } from "./lab.js";
@@ -55,13 +55,16 @@ function begin(system) {
 
 /** @param {string} what @param {string} why */
 function excuse(what, why) {
-  one(document, "#cluster", HTMLElement).hidden = false;
+  const cluster = one(document, "#cluster", HTMLElement);
+  if (cluster.hidden) cluster.classList.add("empty"); // no member has been drawn
+  cluster.hidden = false;
   one(document, "#what", HTMLElement).textContent = what;
   one(document, "#why", HTMLElement).textContent = why;
 }
 
 export async function open() {
   for (const hidden of document.querySelectorAll("[data-launched]")) hidden.removeAttribute("hidden");
+  for (const link of one(document, "nav", HTMLElement).querySelectorAll("a")) linkWithSecret(link);
   /** @type {ReturnType<typeof begin>} */
   let page = null;
   try {
@@ -73,7 +76,7 @@ export async function open() {
       page.controls.show();
     }
   } catch (error) {
-    if (error instanceof CallError && error.code === "unauthenticated") excuse("This address lacks the secret.", "Open the full address that “make run” printed, including the part after the #.");
+    if (error instanceof CallError && error.code === "unauthenticated") excuse("This address lacks the secret.", "Follow “Watch the Raft cluster” in the control panel. “make run” printed the panel’s full address, including the part after the #.");
     else excuse("The launcher isn’t responding.", "It has probably exited, and the cluster with it. Start both again with “make run”.");
   }
 }

@@ -1,5 +1,6 @@
-// The waterfall chart of one click in the shop: the browser's call, and below it the calls that the shop made
+// The waterfall chart of one click in the shop: the browser's calls, and below each the calls that the shop made
 // to serve it.
+import { clickIn, NO_CLICK } from "../clicks.js";
 import { element, icon, one, write } from "../page.js";
 
 /** @typedef {import("./launcher.js").Call} Call */
@@ -16,8 +17,12 @@ import { element, icon, one, write } from "../page.js";
 const CLICKS_MAX = 10;
 /** The number of traces kept, since the calls of different traces arrive interleaved. */
 const TRACES_MAX = 20;
-/** The shop's methods that count as a click. Browsing doesn't count. */
+/** The number of traces kept for one click, which may be retried without end. */
+const CLICK_TRACES_MAX = 20;
+/** The shop's methods that belong to a purchase. */
 const ACTS = ["Checkout", "CancelOrder", "AddToCart", "RemoveFromCart"];
+/** The methods for browsing, which pages never poll. */
+const BROWSING = ["ListPets", "GetPet"];
 /** An AddToCart this soon after a failed Checkout is the page refilling the cart, and not a click. */
 const AGAIN_US = 1000000;
 /** Each service's label, as in the system diagram. @type {Record<string, string>} */
@@ -27,8 +32,8 @@ const SILENT = ["UNAVAILABLE", "DEADLINE_EXCEEDED", "CANCELLED"];
 
 /** @type {Map<string, Call[]>} */
 const traces = new Map();
-/** The traces of the last clicks, oldest first. @type {Map<string, Call[]>} */
-const clicks = new Map();
+/** The last clicks, oldest first. @type {{ms: number, traces: Map<string, Call[]>}[]} */
+let clicks = [];
 /** The shown click, counted back from the latest (0). */
 let back = 0;
 /** When the last failed Checkout ended. */
@@ -40,16 +45,17 @@ const nameOf = (/** @type {Call} */ call) => call.method.split("/")[2] ?? "";
 const serviceOf = (/** @type {Call} */ call) => call.method.split(/[/.]/)[1] ?? "";
 
 /** Return the browser's call in a trace, or undefined until that call has ended. @param {Call[]} calls */
-const clickOf = (calls) => calls.find((call) => call.served && !call.parent && serviceOf(call) === "petstore");
+const rootOf = (calls) => calls.find((call) => call.served && call.method.startsWith("/petstore.v1.Petstore/"));
 
 /** Return true if the shop made this call, as a client. @param {Call} call */
 const isMade = (call) => !call.served && call.process === "petstored";
 
 /** Return true if a trace, as received so far, belongs to a click that changes something. @param {Call[]} calls */
 function isAct(calls) {
-  const click = clickOf(calls);
+  const click = rootOf(calls);
   if (click && nameOf(click) === "AddToCart" && start(click) >= refusedUs && start(click) < refusedUs + AGAIN_US) return false;
-  const pays = (/** @type {Call} */ call) => serviceOf(call) === "payment" && nameOf(call) !== "GetPayment"; // viewing an order calls GetPayment
+  // A killed shop logs no Checkout. Its other payment calls also happen without a click, as when an order expires.
+  const pays = (/** @type {Call} */ call) => serviceOf(call) === "payment" && ["Charge", "Authorize"].includes(nameOf(call));
   return click ? ACTS.includes(nameOf(click)) : calls.some(pays) && calls.some(isMade);
 }
 
@@ -60,7 +66,7 @@ function isAct(calls) {
  */
 function isUnreached(calls) {
   const paying = calls.filter((call) => isMade(call) && serviceOf(call) === "payment");
-  return clickOf(calls)?.code === "FAILED_PRECONDITION" && paying.length > 0 && paying.every((call) => SILENT.includes(call.code));
+  return rootOf(calls)?.code === "FAILED_PRECONDITION" && paying.length > 0 && paying.every((call) => SILENT.includes(call.code));
 }
 
 /** Find the first call that succeeded at its server, but whose reply was lost. @param {Call[]} calls */
@@ -69,38 +75,70 @@ function lostIn(calls) {
 }
 
 /**
+ * Return the time of a trace's click, or NO_CLICK. Clients outside the panel don't mark their clicks, so each of
+ * their calls that browses or buys counts as one.
+ * @param {Call[]} calls
+ * @param {boolean} replayed  ignore browsing, such as that of the import that filled the shop
+ */
+function clickTime(calls, replayed) {
+  const root = rootOf(calls), counts = isAct(calls) || (root && !replayed && BROWSING.includes(nameOf(root)));
+  return clickIn(calls[0].trace) ?? (counts ? start(root ?? calls[0]) / 1000 : NO_CLICK);
+}
+
+/** Find or add the click at a time. A click without calls is kept only while it is the latest. @param {number} ms */
+function clickAt(ms) {
+  const known = clicks.find((click) => click.ms === ms);
+  if (known) return known;
+  const added = { ms, traces: new Map() };
+  clicks = [...clicks.filter((click) => click.traces.size > 0 || click.ms > ms), added].toSorted((a, b) => a.ms - b.ms).slice(-CLICKS_MAX);
+  back = 0;
+  return added;
+}
+
+/** Show a click that the shop's page has reported. Its calls, if any, arrive later. @param {number} ms */
+export function callsClicked(ms) {
+  clickAt(ms);
+  draw();
+}
+
+/** Drop all but the last `max` traces. @param {Map<string, Call[]>} map @param {number} max */
+function trim(map, max) {
+  for (const trace of [...map.keys()].slice(0, -max)) map.delete(trace);
+}
+
+/**
  * Add calls to their traces, and redraw if a click's trace has changed.
  * @param {Call[]} calls
- * @returns {Click[]} the clicks that have ended with these calls
+ * @param {boolean} [replayed]  true for calls from before the panel was opened
+ * @returns {Click[]} the calls in ACTS that have ended with these calls
  */
-export function callsTake(calls) {
+export function callsTake(calls, replayed = false) {
   /** @type {Click[]} */
   const ended = [];
   let changed = false;
   for (const call of calls) {
-    const known = traces.get(call.trace) ?? clicks.get(call.trace) ?? [];
+    const owner = clicks.find((click) => click.traces.has(call.trace));
+    const all = [...(owner?.traces ?? traces).get(call.trace) ?? [], call];
     traces.delete(call.trace); // re-inserting moves the trace to the end of the map
-    traces.set(call.trace, [...known, call]);
-    const all = traces.get(call.trace) ?? [];
-    if (call === clickOf(all) && nameOf(call) === "Checkout" && call.code !== "OK") refusedUs = end(call);
-    if (isAct(all)) {
-      if (!clicks.has(call.trace)) back = 0;
-      clicks.set(call.trace, all);
+    traces.set(call.trace, all);
+    if (call === rootOf(all) && nameOf(call) === "Checkout" && call.code !== "OK") refusedUs = end(call);
+    const ms = owner?.ms ?? clickTime(all, replayed);
+    if (ms !== NO_CLICK) {
+      trim(clickAt(ms).traces.set(call.trace, all), CLICK_TRACES_MAX);
       changed = true;
     }
-    if (call === clickOf(all) && isAct(all)) {
+    if (call === rootOf(all) && isAct(all)) {
       ended.push({ method: nameOf(call), code: call.code, ms: Number(call.durationUs ?? 0) / 1000, endMs: end(call) / 1000, lost: Boolean(lostIn(all)), unreached: isUnreached(all) });
     }
   }
-  for (const trace of [...traces.keys()].slice(0, -TRACES_MAX)) traces.delete(trace);
-  for (const trace of [...clicks.keys()].slice(0, -CLICKS_MAX)) clicks.delete(trace);
+  trim(traces, TRACES_MAX);
   if (changed) draw();
   return ended;
 }
 
 /** @param {Call[]} calls @returns {Line[]} */
 function linesOf(calls) {
-  const click = clickOf(calls);
+  const click = rootOf(calls);
   // A caller that dies logs no span, so the server's span is used instead.
   const widowed = calls.filter((call) => call.served && call.parent && !calls.some((other) => other.span === call.parent));
   // Calls that start after the reply are omitted, since the customer didn't wait for them.
@@ -152,19 +190,39 @@ const earlier = one(section, "#earlier", HTMLButtonElement), later = one(section
 
 /** Show an earlier or later click. @param {number} by clicks into the past */
 function step(by) {
-  back = Math.max(0, Math.min(back + by, clicks.size - 1));
+  back = Math.max(0, Math.min(back + by, clicks.length - 1));
   draw();
 }
 earlier.addEventListener("click", () => step(1));
 later.addEventListener("click", () => step(-1));
 
+/** Return true if a trace, as received so far, only reads. @param {Call[]} calls */
+function isRead(calls) {
+  const root = rootOf(calls);
+  return root ? /^(Get|List)/.test(nameOf(root)) : !isAct(calls);
+}
+
+/**
+ * Return a click's lines and their caption. If the click changes something, only the caption names its reads,
+ * since they would crowd out the change.
+ * @param {Call[][]} all  the click's traces
+ */
+function chartOf(all) {
+  const reads = all.every(isRead) ? [] : all.filter(isRead), drawn = all.filter((calls) => !reads.includes(calls));
+  const lines = drawn.map(linesOf).filter((some) => some.length > 0).toSorted((a, b) => a[0].fromUs - b[0].fromUs).flat();
+  if (lines.length === 0) return { lines, caption: "No calls for this click so far." };
+  const ids = drawn.map(([{ trace }]) => `${trace.slice(0, 8)}…`).join(", ");
+  const methods = [...new Set(reads.flatMap((calls) => rootOf(calls) ?? []).map(nameOf))].join(", ");
+  return { lines, caption: `${methods && `Also read: ${methods}. `}Trace${drawn.length > 1 ? "s" : ""} ${ids}` };
+}
+
 function draw() {
-  const [trace = "", calls = []] = [...clicks].at(-1 - back) ?? [], lines = linesOf(calls);
+  const { lines, caption } = chartOf([...clicks.at(-1 - back)?.traces.values() ?? []]);
   write(section, "h2", back ? `Calls from ${back} click${back > 1 ? "s" : ""} ago` : "Calls for the last click");
-  earlier.ariaDisabled = String(back === clicks.size - 1);
+  earlier.ariaDisabled = String(back >= clicks.length - 1);
   later.ariaDisabled = String(back === 0);
   const first = Math.min(...lines.map((line) => line.fromUs)), all = Math.max(...lines.map((line) => line.toUs)) - first || 1;
-  write(section, ".mono", `${trace.slice(0, 8)}…`);
+  write(section, "p", caption);
   write(section, "th.bar", `0 to ${time(all)}`);
   section.querySelector("tbody")?.replaceChildren(...lines.map((line) => {
     const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
@@ -180,5 +238,5 @@ function draw() {
       element("td", {}, codeOf(line)),
       element("td", { className: "num" }, time(line.toUs - line.fromUs)));
   }));
-  section.hidden = false;
+  one(section, "table", HTMLElement).hidden = lines.length === 0;
 }

@@ -24,18 +24,34 @@ import { ask, listen } from "../connect.js";
 
 const PLACE = "run-secret";
 
+/** Return the secret in the address's fragment, if any. An anchor such as "#main" is none. */
+const secretInAddress = () => /^#([0-9a-f]{32})$/.exec(location.hash)?.[1];
+
 /**
  * The launcher's secret, from the address's fragment. It is removed from the address bar, where it could be
  * seen or copied, and kept in sessionStorage for reloads.
  */
 const secret = (() => {
-  const given = location.hash.slice(1);
+  const given = secretInAddress();
   if (given) {
     sessionStorage.setItem(PLACE, given);
     history.replaceState(null, "", location.pathname + location.search);
   }
   return given || (sessionStorage.getItem(PLACE) ?? "");
 })();
+
+// Pasting the full address into an open page changes only the fragment, which loads nothing.
+addEventListener("hashchange", () => secretInAddress() && location.reload());
+
+/**
+ * Make a link to one of the launcher's pages work in a new tab, whose sessionStorage is empty. Browsers send
+ * a fragment to no server. A cookie would go to every port of this host, and localStorage or a
+ * BroadcastChannel is open to the pages of any server that has had this port.
+ * @param {HTMLAnchorElement} link
+ */
+export function linkWithSecret(link) {
+  link.hash = secret;
+}
 
 /**
  * Send a command to the launcher.

@@ -2,8 +2,8 @@
 import { CallError } from "../connect.js";
 import { icon, one, write } from "../page.js";
 import { booksShow } from "./books.js";
-import { callsTake } from "./calls.js";
-import { news, tell } from "./launcher.js";
+import { callsClicked, callsTake } from "./calls.js";
+import { linkWithSecret, news, tell } from "./launcher.js";
 import { stepsShow } from "./steps.js";
 import { onSystem, Purchases } from "./story.js";
 import { systemForget, systemShow } from "./system.js";
@@ -49,6 +49,7 @@ function show(system) {
   if (shop?.address && shop.state === "RUNNING" && !frame.src.startsWith(shop.address)) {
     frame.src = `${shop.address}/shop/`;
     frame.hidden = false;
+    Object.assign(one(document, "#explorer", HTMLAnchorElement), { href: `${shop.address}/rpc`, hidden: false });
   }
   one(document, "#cluster", HTMLElement).hidden = !system.processes.some((process) => /^kvd-\d$/.test(process.name) && process.address);
   systemShow(system, (name, on) => void act("SetFault", { name, on }));
@@ -60,10 +61,12 @@ function take({ system, calls = [], steps = [], books, replayed }) {
   if (system) show(system);
   stepsShow(steps);
   if (books) booksShow(books);
-  const said = purchases.take(steps, callsTake(calls));
+  const said = purchases.take(steps, callsTake(calls, replayed));
   if (!replayed) say(said); // an old purchase must not hide the present state
 }
 
+linkWithSecret(one(document, "#cluster", HTMLAnchorElement));
+addEventListener("message", ({ source, data }) => source === frame.contentWindow && typeof data === "number" && callsClicked(data));
 one(document, "#mend", HTMLButtonElement).addEventListener("click", () => void act("Mend", {}));
 // A page that the browser has kept for Back has lost its stream.
 addEventListener("pageshow", (event) => event.persisted && location.reload());

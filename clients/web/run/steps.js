@@ -7,7 +7,7 @@ import { element, write } from "../page.js";
 /** @type {Record<string, {means: (pets: string) => string, next?: [string, string]}>} */
 const STATES = {
   AUTHORIZING: { means: (pets) => `Reserved: ${pets}`, next: ["Paid", "if the card is accepted"] },
-  DECLINED: { means: () => "The pets stay reserved for a while", next: ["Authorizing", "if the customer tries another card"] },
+  DECLINED: { means: () => "Reserved for a while", next: ["Authorizing", "if the customer tries another card"] },
   CAPTURING: { means: () => "Collecting the money", next: ["Paid", "when the payment service confirms"] },
   PAID: { means: (pets) => `Sold: ${pets}`, next: ["Refunding", "if the pets are returned"] },
   CANCELLING: { means: () => "Waiting for the payment service to release the hold", next: ["Cancelled", "when the hold is released"] },
@@ -39,7 +39,7 @@ function draw() {
   write(section, ".mono", `${shown[0]?.order.slice(0, 8)}…`);
   section.querySelector(".steps")?.replaceChildren(
     ...shown.map((step, i) => element("li", { className: i === shown.length - 1 ? "now" : "" },
-      element("b", {}, title(step.state)), " ", clock(step.timeMs), element("br"),
+      element("b", {}, title(step.state)), " ", clock(step.timeMs), " ",
       element("span", { className: "soft" }, STATES[step.state]?.means(step.pets ?? "") ?? ""))),
     ...(next ? [element("li", { className: "next" }, element("b", {}, next[0]), " ", next[1])] : []));
   section.hidden = false;

@@ -132,9 +132,8 @@ describe("the control panel", () => {
     await headline(shop, "Granita is yours.");
     const click = page.locator(".falls tbody tr").first();
     await click.filter({ hasText: /Checkout.*OK/ }).waitFor();
-    while (!await click.filter({ hasText: /Checkout.*unavailable/ }).count()) { // putting the pet back may count as a click
-      await page.getByRole("button", { name: "‹ Earlier" }).click();
-    }
+    await page.getByRole("button", { name: "‹ Earlier" }).click();
+    await click.filter({ hasText: /Checkout.*unavailable/ }).waitFor();
     await page.context().close();
   });
 
