@@ -119,7 +119,10 @@ for (const [pet, width, height] of /** @type {const} */ ([["Tartufo", 1366, 700]
       context.on("request", (request) => JSON.stringify(request.headers()).includes(SECRET) && receivers.add(new URL(request.url()).origin));
       const cluster = await openInNewTab(page, "Watch the Raft cluster");
       await cluster.getByRole("button", { name: /^kvd-\d term \d+, leader$/ }).waitFor();
-      assert.deepEqual(await brokenLabels(cluster), []);
+      for (const narrowed of [width, 320]) { // as with larger fonts
+        await cluster.setViewportSize({ width: narrowed, height });
+        assert.deepEqual(await brokenLabels(cluster), [], `${narrowed} px`);
+      }
       assert.equal(await cluster.getByRole("link", { name: "Control panel" }).getAttribute("href"), PANEL.href);
       assert.deepEqual([...receivers], [PANEL.origin]);
       assert.ok(!cluster.url().includes(SECRET), "the secret stays in the address bar");
