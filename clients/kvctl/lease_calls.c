@@ -1,5 +1,7 @@
 #include "kvctl/lease_calls.h"
 
+#include <signal.h>
+
 #define PAUSE_MS 100u
 /* The least time for an attempt, so that the last one still gets the server's
  * error. A follower takes two seconds to give up on a renewal. */
@@ -27,6 +29,17 @@ server_switch(struct cli *cli)
     }
 }
 
+/* Return true if a blocked signal asks us to stop: `kvctl lock` blocks them. */
+static bool
+is_interrupted(void)
+{
+    sigset_t pending;
+
+    return sigpending(&pending) == 0 &&
+           (sigismember(&pending, SIGINT) || sigismember(&pending, SIGTERM) ||
+            sigismember(&pending, SIGHUP) || sigismember(&pending, SIGQUIT));
+}
+
 /* Prepare `cli->call` for another attempt. Returns false if its result is
  * final. */
 static bool
@@ -34,7 +47,7 @@ retry(struct cli *cli, struct attempts *attempts)
 {
     uint64_t spent_ms = cli_now_ms() + PAUSE_MS - attempts->began_ms;
 
-    if (rpcrt_call_code(cli->call) != RPCRT_UNAVAILABLE ||
+    if (rpcrt_call_code(cli->call) != RPCRT_UNAVAILABLE || is_interrupted() ||
         (!attempts->retried && !rpcrt_call_may_have_run(cli->call)) ||
         (cli->timeout_ms != 0 && spent_ms >= cli->timeout_ms)) {
         rpcrt_call_set_timeout(cli->call, (uint32_t)cli->timeout_ms);

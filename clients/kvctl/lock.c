@@ -158,10 +158,16 @@ static void
 lease_end(struct lock *lock)
 {
     const Kv__V1__LeaseRevokeReply *reply;
+    uint64_t now_ms = cli_now_ms();
 
     rpcrt_call_free(lock->check);
     kvctl_keeper_fini(&lock->keeper);
-    if (cli_now_ms() < lock->keeper.end_ms) {
+    if (now_ms < lock->keeper.end_ms) {
+        uint64_t left_ms = lock->keeper.end_ms - now_ms;
+
+        if (lock->cli->timeout_ms == 0 || lock->cli->timeout_ms > left_ms) {
+            lock->cli->timeout_ms = left_ms;
+        }
         (void)kvctl_lease_revoke(lock->cli, lock->keeper.id, &reply);
     }
 }

@@ -8,6 +8,7 @@
 #include "support/probe.h"
 
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 
 /* -- a store with one lease, number 7 -------------------------------------- */
@@ -15,6 +16,7 @@
 struct store {
     unsigned period; /* only the last of this many lease calls is served */
     atomic_uint n_calls;
+    bool interrupts; /* send SIGTERM to each caller */
 };
 
 static Kv__V1__Header header = KV__V1__HEADER__INIT;
@@ -22,6 +24,12 @@ static Kv__V1__Header header = KV__V1__HEADER__INIT;
 static enum rpcrt_code
 lease_find(struct store *store, struct rpcrt_ctx *ctx, uint64_t id)
 {
+    struct rpcrt_peer_process kvctl;
+
+    if (store->interrupts && rpcrt_ctx_peer_process(ctx, &kvctl) &&
+        kvctl.pid > 0) {
+        (void)kill((pid_t)kvctl.pid, SIGTERM);
+    }
     if (++store->n_calls % store->period != 0) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "no leader");
     }
@@ -146,6 +154,16 @@ Test(lease, commands_leave_a_member_that_is_cut_off, .timeout = 60)
     expect_all_commands_work(&front, list);
     EXPECT_EXIT(&front, 64 + RPCRT_NOT_FOUND,
                 KVCTL_AT(&front, second.address, "lease", "revoke", "8"));
+}
+
+Test(lease, a_signal_ends_the_wait_of_lock, .timeout = 60)
+{
+    struct store store = {.period = 30, .interrupts = true};
+
+    BARE_FRONT(front);
+    BED_WITH(bed, "ipc", serve, &store);
+    EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE,
+                KVCTL_AT(&front, bed.address, "lock", "a", "--", "true"));
 }
 
 /* Without a server, they don't wait at all. */
