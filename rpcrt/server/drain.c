@@ -15,14 +15,17 @@
 /* -- calls that don't end -------------------------------------------------- */
 
 /* Why a call hasn't ended: its handler waits for the client, is running, has
- * returned RPCRT_LATER, or has not started. */
-enum cause { WAITS, RUNS, IS_LATER, IS_QUEUED, N_CAUSES };
+ * returned RPCRT_LATER, or has not started; or its bytes are on their way. */
+enum cause { WAITS, RUNS, IS_LATER, IS_QUEUED, IN_TRANSIT, N_CAUSES };
 
 /* Return why a call hasn't ended. The caller holds the lock of the list that
  * contains the call. */
 static enum cause
 cause_of(const struct rpcrt_server *server, const struct rpcrt_ctx *ctx)
 {
+    if (!ctx->released && ctx->handled) {
+        return IN_TRANSIT;
+    }
     if (!ctx->released && ctx->stream != NULL && ctx->stream->n_waiting > 0) {
         return WAITS;
     }
@@ -52,8 +55,7 @@ count(const struct rpcrt_server *server, struct rpcrt__list *calls,
         const struct rpcrt_ctx *ctx =
             RPCRT__ELEMENT(node, struct rpcrt_ctx, live);
 
-        if (ctx->served == served && (ctx->released || !ctx->handled) &&
-            cause_of(server, ctx) == cause) {
+        if (ctx->served == served && cause_of(server, ctx) == cause) {
             n++;
         }
     }
@@ -90,12 +92,13 @@ count_all(struct rpcrt_server *server, const struct rpcrt__served *served,
 static const char *
 cause_text(const struct rpcrt__served *served, enum cause cause)
 {
-    return cause == WAITS       ? "whose handler waits for its client: "
-                                  "rpcrt_ctx_end_at_drain() ends that"
-           : cause == RUNS      ? "whose handler has not returned"
-           : cause == IS_QUEUED ? "whose handler has not started"
-           : served->may_block  ? "which said RPCRT_LATER"
-                                : "which said RPCRT_LATER, or has not returned";
+    return cause == WAITS        ? "whose handler waits for its client: "
+                                   "rpcrt_ctx_end_at_drain() ends that"
+           : cause == RUNS       ? "whose handler has not returned"
+           : cause == IS_QUEUED  ? "whose handler has not started"
+           : cause == IN_TRANSIT ? "whose client is slow to send or to read"
+           : served->may_block   ? "which said RPCRT_LATER"
+                               : "which said RPCRT_LATER, or has not returned";
 }
 
 void

@@ -81,8 +81,25 @@ block_in_stream(void *self, struct rpcrt_ctx *ctx)
     return probe_chat_receive(ctx, &step);
 }
 
-static const struct probe_service service = {
-    .wait = forward, .hang = park, .meet = shut_down, .chat = block_in_stream};
+/* Send more than the client's window, and return. */
+static enum rpcrt_code
+flood(void *self, struct rpcrt_ctx *ctx, const Probe__V1__Script *script)
+{
+    Probe__V1__EchoReply reply = PROBE__V1__ECHO_REPLY__INIT;
+
+    (void)self;
+    (void)script;
+    reply.payload = (ProtobufCBinaryData){2u << 20, probe_pattern(0)};
+    cr_expect_eq(probe_pour_reply(ctx, &reply), RPCRT_OK);
+    n_begun++;
+    return probe_pour_reply(ctx, &reply);
+}
+
+static const struct probe_service service = {.pour = flood,
+                                             .wait = forward,
+                                             .hang = park,
+                                             .meet = shut_down,
+                                             .chat = block_in_stream};
 static const Probe__V1__EchoRequest empty = PROBE__V1__ECHO_REQUEST__INIT;
 
 #define LOGGING_LOOP(name, over_http)                                          \
@@ -156,6 +173,21 @@ Test(loop_drain, lasts_until_a_cancelled_call_is_finished, .timeout = 60)
     cr_expect_eq(rpcrt_server_drain_result(loop.server), RPCRT_LATER);
     rpcrt_ctx_finish(parked, RPCRT_CANCELLED);
     cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+}
+
+Test(loop_drain, names_a_call_whose_client_does_not_read, .timeout = 60)
+{
+    Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
+
+    LOGGING_LOOP(loop, false);
+    CALL(call, loop.channel);
+    probe_pour_open(call, &script);
+    LOOP_UNTIL(&loop, n_begun == 1);
+    rpcrt_server_drain_start(loop.server, 50);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+    cr_expect_str_eq(errors[0],
+                     "still running after 50 ms: /probe.v1.Probe/Pour, "
+                     "whose client is slow to send or to read");
 }
 
 Test(loop_drain, of_an_idle_server_ends_at_once, .timeout = 60)

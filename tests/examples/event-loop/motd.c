@@ -106,8 +106,8 @@ on_put(struct motd *motd, struct rpcrt_call *call)
         reply->revision = put->header->revision;
         (void)update(motd, reply->revision, reply->text, strlen(reply->text));
     }
-    rpcrt_call_free(call);
     rpcrt_ctx_finish(change->ctx, code);
+    rpcrt_call_free(call);
 }
 
 static void
