@@ -41,11 +41,15 @@ plant() {
     fi
 }
 
-# found STEP FAULT NAME SED-SCRIPT: expect a scripted day of STEP to be the first that fails.
+# found STEP FAULT NAME SED-SCRIPT: expect a day of STEP to be the first of $scripts that fails.
+scripts=1-27 # without the long outages, which take most of the time
 found() {
     plant "$3" "$4"
-    says 1 "^FAULT $2" --step "$1" --run "$3.py" 0
+    says 1 "^FAULT $2" --step "$1" --scripts "$scripts" --run "$3.py" 0
     grep -m 1 ^wrong out | grep -q "(step $1, " || fail "$3.py isn't first found in step $1"
+    case $2 in *never*) unsafe=0 ;; *) unsafe=1 ;; esac
+    [ "$(grep -m 1 -A 1 ^wrong out | grep -c 'violates safety')" -eq "$unsafe" ] ||
+        fail "the verdict on the safety of $3.py is wrong"
 }
 
 # replays ARGUMENT...: expect the day that the last run has named to end in the same fault.
@@ -124,6 +128,70 @@ found crash 'an order never finishes' untold 's/ and turn.event != "time":/ and 
 found crash 'an order never finishes' no-timer 's/turn.timer(RETRY_MS.*/turn.event == "restart" or &/'
 found crash 'money is taken without a sale' two-saves 's/state\["balance"\] -= amount/&; turn.save()/'
 
+# after MS KIND CODE: print a sed script with which each turn of such an actor begins with CODE, from
+# MS after its first turn.
+after() {
+    echo "s/^        turn = Turn(event)/&; state = turn.state\\
+        if event['kind'] == '$2' and event['now'] - state.setdefault('since', event['now']) > $1:\\
+            $3/"
+}
+# timeouts STEP MS: expect a timeout to fail, whatever it does while two want one pet.
+timeouts() {
+    found "$1" 'a pet is sold twice' "expires-$2" \
+        "$(after "$2" pet 'state.get("sold") or state.update(holder=None, since=event["now"])')"
+    for way in 'Refused:is refused without' 'Cancelled:gives up'; do
+        found "$1" "an order ${way#*:}" "${way%:*}-$2" "$(after "$2" order \
+            "state['outcome'] or advance(turn, '${way%:*}', ['Release', 'Refund']) or turn.send('customer', state['outcome'])")"
+    done
+    found "$1" 'an order never finishes' "stops-$2" "$(after "$2" order 'state["pending"] = []')"
+}
+# drops MS REQUEST: print a sed script with which an order gives up a compensation.
+drops() {
+    after "$1" order "state['pending'] = [each for each in state['pending'] if each != '$2']"
+}
+minute=60000 week=604800000
+scripts=28-28
+timeouts lose 5000
+timeouts lose $minute
+scripts=29-29
+found lose 'an order never finishes' drops-release "$(drops $minute Release)"
+scripts=30-30
+found lose 'money is taken without a sale' drops-refund "$(drops $minute Refund)"
+scripts=31-31
+timeouts crash $((5 * minute))
+scripts=32-32
+timeouts crash $week
+grep -q '10 days later, .* is still down' out || fail "the story doesn't show the jump"
+replays --run stops-$week.py
+scripts=33-34
+found crash 'an order never finishes' drops-release-late "$(drops $week Release)"
+found crash 'money is taken without a sale' drops-refund-late "$(drops $week Refund)"
+scripts=39-39
+found crash 'money is taken without a sale' forgets-refusals \
+    "$(after $week account 'state["paid"] = {key: n for key, n in state["paid"].items() if n}')"
+
+# unsaved CONDITION: print a sed script with which only such a reply is sent before the save.
+unsaved() {
+    echo "s/^    turn.send(turn.sender, kind.*/&; $1 and turn.actions.reverse()/"
+}
+scripts=35-38
+found crash 'money is taken without a sale' declined-early "$(unsaved 'kind == "Declined"')"
+replays --run declined-early.py
+found crash 'an order never finishes' waiter-early \
+    "$(unsaved 'kind == "ReleaseDone" and turn.state.get("holder")')"
+
+# Any pace of retries is right: the fastest, and a backoff that skips timers and has no upper limit.
+plant eager 's/^RETRY_MS = .*/RETRY_MS = 50/'
+says 0 '^nothing was wrong' --scripts 30-32 --run eager.py 0
+plant patient 's/^    turn.state.update(outcome=outcome,/& ticks=0,/
+s/RETRY_MS if/min(2000, RETRY_MS << state["ticks"]) if/
+s/^    for request in .*:/    if turn.event == "time":\
+        state["ticks"] += 1; turn.save()\
+&\
+        if turn.event == "time" and state["ticks"] \& (state["ticks"] - 1):\
+            continue/'
+says 0 '^nothing was wrong' --run patient.py 0
+
 # State in a variable would survive every crash.
 plant memory 's/self.state: Json = .*/self.state: Json = KEPT.setdefault(event["actor"], event["state"])/
 s/^RETRY_MS = .*/&; KEPT: Json = {}/'
@@ -142,6 +210,9 @@ sed -n '/^```text/,/^```$/{/^```/d;p}' "$top/tests/lessons/21-own-actors/README.
 plant rare 's/\["Release", "Refund"\] if/["Refund"] if state.get("pet") == "pet-kiwi" else &/'
 says 1 '^wrong: random day' --step reorder --run rare.py 200
 replays --step reorder --run rare.py
+plant rarer 's/\["Release", "Refund"\] if/["Release"] if state.get("pet") == "pet-kiwi" else &/'
+says 1 '^wrong: random day' --step reorder --run rarer.py 200
+grep -q 'violates safety' out || fail "a random day's wrong balance isn't called unsafe"
 
 # answers REGEXP LINE: expect a complaint about a program that gives this answer to every line.
 answers() {
@@ -167,5 +238,6 @@ answers 'an order never finishes' "$(printf '\357\273\277{"do":null}\r')" # as W
 says 1 'exit code 127: does it exist' --run ./none
 says 2 "'losse': expected deliver, reorder, lose or crash" --step losse --run ./none
 says 2 "no day 'bad-99.1'" --trace bad-99.1 --run ./none
+says 2 "'1-99': expected a range" --scripts 1-99 --run ./none
 says 2 'name your program' --run ''
 exit "$failed"

@@ -5,6 +5,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Mention in the story when a message was sent, if it took longer than this. */
 #define LATE_MS 30
@@ -93,14 +94,16 @@ crashes(struct shop_world *world, unsigned actor, const json_t *actions,
         size_t n_done)
 {
     struct shop_actor *self = &world->actors[actor];
-    unsigned downtime_ms = shop_crash_choose(world, actor);
+    const json_t *last =
+        n_done > 0 ? json_array_get(actions, n_done - 1) : NULL;
+    unsigned downtime_ms =
+        shop_crash_choose(world, actor, json_object_get(last, "send") != NULL);
     char after[DESCRIPTION_SIZE], before[DESCRIPTION_SIZE];
 
     if (downtime_ms == 0) {
         return false;
     }
-    action_describe(n_done > 0 ? json_array_get(actions, n_done - 1) : NULL,
-                    "after", after, sizeof after);
+    action_describe(last, "after", after, sizeof after);
     action_describe(json_array_get(actions, n_done), "before", before,
                     sizeof before);
     shop_story_add(world, actor, actor, 'X', "CRASHES%s%s%s", after,
@@ -158,6 +161,20 @@ arrival_tell(struct shop_world *world, unsigned to,
     }
 }
 
+static void
+heard_add(struct shop_actor *self, const struct shop_letter *letter)
+{
+    unsigned i = 0;
+
+    while (i < self->n_heard &&
+           strcmp(self->heard[i]->json, letter->json) != 0) {
+        i++;
+    }
+    if (i == self->n_heard && i < SHOP_HEARD_MAX) {
+        self->heard[self->n_heard++] = shop_letter_copy(letter);
+    }
+}
+
 void
 shop_deliver(struct shop_world *world, unsigned actor,
              const struct shop_letter *letter)
@@ -172,6 +189,7 @@ shop_deliver(struct shop_world *world, unsigned actor,
                 self->order.outcome == SHOP_OPEN && !self->has_crashed;
         }
         arrival_tell(world, actor, letter);
+        heard_add(self, letter);
         shop_turn(world, actor, "receive", letter);
         /* A Cancel that is cut off by a crash may have left no trace. */
         self->order.must_cancel &= !(letter->is_cancel && self->is_down);

@@ -56,11 +56,16 @@ enum shop_fault {
     SHOP_STALL,       /* a message takes seconds */
     SHOP_LOSS,        /* a message is lost */
     SHOP_OUTAGE,      /* a link loses everything for seconds */
+    SHOP_LONG_OUTAGE, /* it does so for a minute, while timers run */
     SHOP_COPY,        /* a message arrives twice in quick succession */
     SHOP_LATE_COPY,   /* a copy arrives when everything seems to be over */
     SHOP_ACTOR_CRASH, /* an actor crashes before, between or after its actions */
     SHOP_CRASH_LOSS, /* it crashes, and its first message after the restart is lost */
-    SHOP_RANDOM /* any number of the faults that the step allows */
+    SHOP_CRASH_MINUTES, /* the clock jumps by minutes while it is down */
+    SHOP_CRASH_DAYS,    /* the clock jumps by days */
+    SHOP_CRASH_COPY, /* it crashes after a send, and gets an old message again */
+    SHOP_CRASH_DAYS_COPY, /* the same, days later */
+    SHOP_RANDOM           /* any number of the faults that the step allows */
 };
 
 struct shop_day {
@@ -112,8 +117,9 @@ struct shop_counts {
 };
 
 struct shop_result {
-    char *fault; /* for free(); NULL if the audit passed */
-    char *story; /* for free(); NULL if the audit passed without `trace` */
+    char *fault;    /* for free(); NULL if the audit passed */
+    char *story;    /* for free(); NULL if the audit passed without `trace` */
+    bool is_unsafe; /* the fault is a wrong outcome or a wrong balance */
     unsigned n_points; /* at which the scripted fault could have struck */
 };
 

@@ -52,6 +52,11 @@ shop_fail(struct shop_world *world, unsigned actor, const char *format, ...)
         world, shop_is_order(actor) ? world->actors[actor].order.pet : actor);
 }
 
+/* End the day with a violation of safety, unless it has a fault already. */
+#define UNSAFE(world, ...)                                                     \
+    ((world)->is_unsafe |= (world)->fault == NULL,                             \
+     shop_fail(world, __VA_ARGS__))
+
 static double
 balance_of(const struct shop_actor *account)
 {
@@ -64,8 +69,8 @@ shop_audit_state(struct shop_world *world, unsigned actor)
     const struct shop_actor *account = &world->actors[actor];
 
     if (actor >= SHOP_FIRST_ACCOUNT && balance_of(account) < 0) {
-        shop_fail(world, actor, "an account is overdrawn: %s has %.15g",
-                  account->name, balance_of(account));
+        UNSAFE(world, actor, "an account is overdrawn: %s has %.15g",
+               account->name, balance_of(account));
     }
 }
 
@@ -76,19 +81,19 @@ sale_check(struct shop_world *world, unsigned actor)
     unsigned i;
 
     if (buyer->order.must_cancel) {
-        shop_fail(world, actor,
-                  "a Cancel is ignored: %s says Sold, but it got Cancel "
-                  "before it had sent an outcome",
-                  buyer->name);
+        UNSAFE(world, actor,
+               "a Cancel is ignored: %s says Sold, but it got Cancel "
+               "before it had sent an outcome",
+               buyer->name);
     }
     for (i = SHOP_FIRST_ORDER; i < orders_end(world); i++) {
         const struct shop_actor *rival = &world->actors[i];
 
         if (i != actor && rival->order.pet == buyer->order.pet &&
             rival->order.outcome == SHOP_SOLD) {
-            shop_fail(world, actor, "a pet is sold twice: %s, by %s and by %s",
-                      world->actors[buyer->order.pet].name, rival->name,
-                      buyer->name);
+            UNSAFE(world, actor, "a pet is sold twice: %s, by %s and by %s",
+                   world->actors[buyer->order.pet].name, rival->name,
+                   buyer->name);
         }
     }
 }
@@ -102,10 +107,10 @@ shop_audit_outcome(struct shop_world *world, unsigned actor,
 
     if (order->outcome != SHOP_OPEN) {
         if (order->outcome != outcome) {
-            shop_fail(world, actor,
-                      "an order changes its mind: %s said %s, and then %s",
-                      name, shop_outcome_name(order->outcome),
-                      shop_outcome_name(outcome));
+            UNSAFE(world, actor,
+                   "an order changes its mind: %s said %s, and then %s", name,
+                   shop_outcome_name(order->outcome),
+                   shop_outcome_name(outcome));
         }
         return;
     }
@@ -117,9 +122,9 @@ shop_audit_outcome(struct shop_world *world, unsigned actor,
     if (outcome == SHOP_SOLD) {
         sale_check(world, actor);
     } else if (outcome == SHOP_CANCELLED && !order->heard_cancel) {
-        shop_fail(world, actor,
-                  "an order gives up: %s says Cancelled, but it got no Cancel",
-                  name);
+        UNSAFE(world, actor,
+               "an order gives up: %s says Cancelled, but it got no Cancel",
+               name);
     }
 }
 
@@ -143,8 +148,8 @@ progress_check(struct shop_world *world, unsigned busy)
     if (busy != SHOP_ACTORS) {
         shop_fail(world, busy,
                   "the shop never comes to rest: all orders have an outcome, "
-                  "but after %d s %s still gets messages or sets its timer",
-                  SHOP_PATIENCE_S, world->actors[busy].name);
+                  "but %s still gets messages or sets its timer",
+                  world->actors[busy].name);
     }
 }
 
@@ -165,13 +170,12 @@ money_check(struct shop_world *world, unsigned actor)
     }
     expected = (double)account->amount - spent;
     if (balance_of(account) != expected) {
-        shop_fail(world, actor,
-                  "%s: %s began with %u and has bought pets for %u, but it "
-                  "has %.15g",
-                  balance_of(account) < expected
-                      ? "money is taken without a sale"
-                      : "an account has too much money",
-                  account->name, account->amount, spent, balance_of(account));
+        UNSAFE(world, actor,
+               "%s: %s began with %u and has bought pets for %u, but it "
+               "has %.15g",
+               balance_of(account) < expected ? "money is taken without a sale"
+                                              : "an account has too much money",
+               account->name, account->amount, spent, balance_of(account));
     }
 }
 
@@ -209,11 +213,11 @@ refusal_check(struct shop_world *world, unsigned actor)
         }
     }
     if (needed <= account->amount) {
-        shop_fail(world, actor,
-                  "an order is refused without a reason: %s says Refused, but "
-                  "no other order had bought %s, and %s could pay %u",
-                  world->actors[actor].name, pet->name, account->name,
-                  pet->amount);
+        UNSAFE(world, actor,
+               "an order is refused without a reason: %s says Refused, but "
+               "no other order had bought %s, and %s could pay %u",
+               world->actors[actor].name, pet->name, account->name,
+               pet->amount);
     }
 }
 

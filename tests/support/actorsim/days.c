@@ -51,6 +51,19 @@ static const struct shop_scene cancel_waiting = {
 static const struct shop_scene refund = {
     {300, 300}, {500}, 2, {{0, ANN, REX, 35}, {5, ANN, TOM, 0}}};
 
+/* The same for orders that need one more round trip before they pay. */
+static const struct shop_scene later_refund = {
+    {300, 300}, {500}, 2, {{0, ANN, REX, 55}, {5, ANN, TOM, 0}}};
+
+/* Ann cancels while she pays, and Ben waits for her pet. */
+static const struct shop_scene handover = {
+    {300}, {1000, 1000}, 2, {{0, ANN, REX, 25}, {5, BEN, REX, 0}}};
+
+/* Ben gives up waiting for Rex, and Ann turns out to be too poor. */
+static const struct shop_scene no_buyer = {
+    {300}, {100, 1000}, 2, {{0, ANN, REX, 0}, {5, BEN, REX, 5}}};
+
+/* Add new days at the end: commands name a day by its place, as in bad-10.5. */
 const struct shop_script shop_scripts[] = {
     {SHOP_DELIVER, SHOP_NO_FAULT, &sale, "a sale"},
     {SHOP_DELIVER, SHOP_NO_FAULT, &too_late, "the pet is gone"},
@@ -84,6 +97,31 @@ const struct shop_script shop_scripts[] = {
     {SHOP_CRASH, SHOP_ACTOR_CRASH, &cancel_paid,
      "a crash, and a last-moment Cancel"},
     {SHOP_CRASH, SHOP_CRASH_LOSS, &sale, "a crash, and then a lost message"},
+
+    {SHOP_LOSE, SHOP_LONG_OUTAGE, &race,
+     "a minute's outage while two want one pet"},
+    {SHOP_LOSE, SHOP_LONG_OUTAGE, &poor_rival,
+     "a minute's outage, and the first in line can't pay"},
+    {SHOP_LOSE, SHOP_LONG_OUTAGE, &handover,
+     "a minute's outage, and the first in line cancels"},
+
+    {SHOP_CRASH, SHOP_CRASH_MINUTES, &race,
+     "down for minutes while two want one pet"},
+    {SHOP_CRASH, SHOP_CRASH_DAYS, &race,
+     "down for days while two want one pet"},
+    {SHOP_CRASH, SHOP_CRASH_DAYS, &poor_rival,
+     "down for days, and the first in line can't pay"},
+    {SHOP_CRASH, SHOP_CRASH_DAYS, &handover,
+     "down for days, and the first in line cancels"},
+    {SHOP_CRASH, SHOP_CRASH_COPY, &race, "a crash, and a copy after a sale"},
+    {SHOP_CRASH, SHOP_CRASH_COPY, &no_buyer,
+     "a crash, and a copy when the pet is free again"},
+    {SHOP_CRASH, SHOP_CRASH_COPY, &refund,
+     "a crash, and a copy after a refund"},
+    {SHOP_CRASH, SHOP_CRASH_COPY, &later_refund,
+     "a crash, and a copy after a later Cancel"},
+    {SHOP_CRASH, SHOP_CRASH_DAYS_COPY, &refund,
+     "down for days, and a copy after a refund"},
 };
 
 const size_t shop_n_scripts = sizeof(shop_scripts) / sizeof(shop_scripts[0]);

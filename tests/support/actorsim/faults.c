@@ -6,7 +6,12 @@
 #define COPY_MS 22u
 #define STALL_MS 3000u
 #define OUTAGE_MS 5000
+/* Outlast a timeout of one minute, even if the slowest timer checks it. */
+#define LONG_OUTAGE_MS (SHOP_MINUTE_MS + SHOP_TIMER_MAX_MS + 1000)
 #define DOWNTIME_MS 100u
+#define SHORT_JUMP_MS (10 * SHOP_MINUTE_MS)
+/* Outlast a week, but keep "now" well within a 32-bit integer. */
+#define LONG_JUMP_MS (10 * SHOP_DAY_MS)
 /* A random day begins no fault after this time, so that every order can finish. */
 #define CALM_MS 5000
 
@@ -74,6 +79,11 @@ loses(struct shop_world *world, unsigned from, unsigned to)
         (is_stormy(world) && chance(world, weather->outages))) {
         world->cut_until_ms[from][to] = world->now_ms + OUTAGE_MS;
     }
+    if (strikes(world, SHOP_LONG_OUTAGE)) {
+        world->cut_until_ms[from][to] = world->now_ms + LONG_OUTAGE_MS;
+        /* Wait for orders that have backed off all that time. */
+        world->rest_by_ms = SHOP_OUTAGE_PATIENCE_S * 1000;
+    }
     return world->now_ms < world->cut_until_ms[from][to] ||
            strikes(world, SHOP_LOSS) ||
            (is_stormy(world) && chance(world, weather->losses));
@@ -104,8 +114,41 @@ shop_fate_choose(struct shop_world *world, unsigned from, unsigned to)
     return fate;
 }
 
+/* Schedule a jump of the clock, and return the downtime. The actor stays down for a moment after
+ * the jump, so that a rival gets to whatever has expired first. */
+static unsigned
+jump_schedule(struct shop_world *world, unsigned actor, unsigned ms)
+{
+    world->jump_ms = ms;
+    shop_schedule(world, world->now_ms + DOWNTIME_MS, actor, SHOP_EVENT_JUMP,
+                  NULL);
+    return ms + 3 * DOWNTIME_MS;
+}
+
+/* Count one point for each message that the actor has had: an unsaved refusal does harm only when
+ * the request comes again. Return the downtime, or 0. */
+static unsigned
+crash_with_copy(struct shop_world *world, unsigned actor)
+{
+    const struct shop_actor *self = &world->actors[actor];
+    unsigned i;
+
+    for (i = 0; i < self->n_heard; i++) {
+        unsigned ms = DOWNTIME_MS;
+
+        if (strikes(world, SHOP_CRASH_DAYS_COPY)) {
+            ms = jump_schedule(world, actor, LONG_JUMP_MS);
+        } else if (!strikes(world, SHOP_CRASH_COPY)) {
+            continue;
+        }
+        shop_repeat(world, actor, self->heard[i], ms + STALL_MS);
+        return ms;
+    }
+    return 0;
+}
+
 unsigned
-shop_crash_choose(struct shop_world *world, unsigned actor)
+shop_crash_choose(struct shop_world *world, unsigned actor, bool has_sent)
 {
     if (is_stormy(world) && chance(world, world->weather.crashes)) {
         return 1 + pick(world, 5 * DOWNTIME_MS);
@@ -114,5 +157,14 @@ shop_crash_choose(struct shop_world *world, unsigned actor)
         world->unlucky = actor;
         return DOWNTIME_MS;
     }
-    return strikes(world, SHOP_ACTOR_CRASH) ? DOWNTIME_MS : 0;
+    if (strikes(world, SHOP_ACTOR_CRASH)) {
+        return DOWNTIME_MS;
+    }
+    if (strikes(world, SHOP_CRASH_MINUTES)) {
+        return jump_schedule(world, actor, SHORT_JUMP_MS);
+    }
+    if (strikes(world, SHOP_CRASH_DAYS)) {
+        return jump_schedule(world, actor, LONG_JUMP_MS);
+    }
+    return has_sent ? crash_with_copy(world, actor) : 0;
 }

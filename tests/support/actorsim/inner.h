@@ -14,7 +14,13 @@
 #define SHOP_TIMER_MIN_MS 50
 #define SHOP_TIMER_MAX_MS 2000
 #define SHOP_PATIENCE_S 40
+#define SHOP_OUTAGE_PATIENCE_S 300
 #define SHOP_MESSAGES_MAX 20000u
+#define SHOP_MESSAGES_WINDOW_S 10
+
+#define SHOP_MINUTE_MS 60000u
+#define SHOP_DAY_MS (24 * 60 * SHOP_MINUTE_MS)
+#define SHOP_HEARD_MAX 16u
 
 /* Indexes into shop_world.actors. At closing time, each pet gets one more order, which the closing
  * account pays for. */
@@ -54,6 +60,9 @@ struct shop_actor {
     bool is_down;
     uint64_t timer; /* counts settings, so that a replaced timer doesn't fire */
     struct shop_order order;
+    /* Its first distinct messages, of which a crash may bring one back. */
+    struct shop_letter *heard[SHOP_HEARD_MAX];
+    unsigned n_heard;
 };
 
 /* The rates of a random day, in 1000. */
@@ -69,6 +78,7 @@ struct shop_weather {
 enum {
     SHOP_EVENT_POST,
     SHOP_EVENT_ARRIVE,
+    SHOP_EVENT_JUMP,
     SHOP_EVENT_RESTART,
     SHOP_EVENT_FIRST_TIMER
 };
@@ -92,10 +102,13 @@ struct shop_world {
     bool trace;
 
     int64_t now_ms;
+    int64_t rest_by_ms; /* when the shop has to be at rest */
+    unsigned jump_ms;   /* how far SHOP_EVENT_JUMP moves the clock */
     struct sim_queue queue;
     struct shop_actor actors[SHOP_ACTORS];
     unsigned n_orders;
-    unsigned n_messages;
+    unsigned n_messages; /* since window_ms */
+    int64_t window_ms;
     bool is_closing;
 
     uint64_t random;
@@ -110,6 +123,7 @@ struct shop_world {
     size_t rows_capacity;
 
     char *fault;
+    bool is_unsafe;
     uint32_t suspects; /* the actors that the story of the fault shows */
 };
 
@@ -136,6 +150,9 @@ void shop_letter_free(void *what);
 /* Schedule an event for an actor. The queue takes over `letter`, which may be NULL. */
 void shop_schedule(struct shop_world *world, int64_t at_ms, unsigned actor,
                    uint64_t number, struct shop_letter *letter);
+/* Have a message arrive once more, `ms` from now. */
+void shop_repeat(struct shop_world *world, unsigned to,
+                 const struct shop_letter *letter, unsigned ms);
 /* Hand a copy of `letter` to the network. */
 void shop_post(struct shop_world *world, unsigned to,
                const struct shop_letter *letter);
@@ -160,8 +177,10 @@ struct shop_fate {
 void shop_faults_begin(struct shop_world *world);
 struct shop_fate shop_fate_choose(struct shop_world *world, unsigned from,
                                   unsigned to);
-/* Decide whether `actor` crashes at this point. Return its downtime in ms, or 0. */
-unsigned shop_crash_choose(struct shop_world *world, unsigned actor);
+/* Decide whether `actor` crashes at this point, and schedule what comes with the crash. `has_sent`
+ * says that its last action was a send. Return its downtime in ms, or 0. */
+unsigned shop_crash_choose(struct shop_world *world, unsigned actor,
+                           bool has_sent);
 
 /* -- program.c ------------------------------------------------------------- */
 

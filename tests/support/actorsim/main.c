@@ -1,5 +1,6 @@
 /* Play the scripted days of a step, then random ones, and report the first that goes wrong. */
 #include "tests/support/actorsim/actorsim.h"
+#include "tests/support/sim/engine.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,6 +22,8 @@ struct run {
     enum shop_step step;
     uint64_t n_days;
     uint64_t first;
+    uint64_t first_script; /* from 1 */
+    uint64_t last_script;
     const char *replay; /* the only day to play, or NULL */
     struct shop_program *program;
     struct shop_counts counts;
@@ -55,6 +58,14 @@ word_print(const char *word)
         putchar(*word);
     }
     putchar('\'');
+}
+
+static void
+safety_print(const struct shop_result *result)
+{
+    if (result->is_unsafe) {
+        puts(SIM_UNSAFE_LINE);
+    }
 }
 
 static void
@@ -112,6 +123,7 @@ script_play(struct run *run, size_t number, bool tell_story)
     (void)snprintf(name, sizeof(name), "bad-%zu.%u", number + 1, point);
     printf("wrong: %s (step %s, SEED=%s)\n", script->name, steps[script->step],
            name);
+    safety_print(&result);
     if (tell_story) {
         story_print(run, name, &result);
         putchar('\n');
@@ -128,7 +140,7 @@ step_play(struct run *run, enum shop_step step, bool *good)
     size_t n_passed = 0;
     size_t i;
 
-    for (i = 0; i < shop_n_scripts; i++) {
+    for (i = run->first_script - 1; i < run->last_script; i++) {
         if (shop_scripts[i].step != step) {
             continue;
         }
@@ -176,6 +188,7 @@ random_days_play(struct run *run)
             (void)snprintf(name, sizeof(name), "%" PRIu64, run->first + i);
             printf("wrong: random day %" PRIu64 " of %" PRIu64 " (SEED=%s)\n",
                    i + 1, run->n_days, name);
+            safety_print(&result);
             story_print(run, name, &result);
             result_free(&result);
             return false;
@@ -241,6 +254,7 @@ replay(struct run *run)
         return 2;
     }
     result = shop_play(&day, run->program, true, &run->counts);
+    safety_print(&result);
     story_print(run, run->replay, &result);
     code = result.fault != NULL;
     if (code == 0) {
@@ -259,6 +273,8 @@ usage(FILE *out)
           "then DAYS\nrandom ones (100), beginning with the seed FIRST (1).\n\n"
           "  --run COMMAND  the shell command that starts your program\n"
           "  --step STEP    deliver, reorder, lose or crash (the default)\n"
+          "  --scripts N-M  of the step's scripted days, play only bad-N to "
+          "bad-M\n"
           "  --trace DAY    replay one day, such as 17 or bad-5.2, with every "
           "line\n\n"
           "Exit code: 0 if nothing was wrong, 1 if something was, 2 for a "
@@ -275,6 +291,19 @@ reject(const char *word, const char *expected)
 }
 
 static bool
+scripts_read(struct run *run, const char *text)
+{
+    const char *last = number_read(text, '-', &run->first_script);
+
+    if (last == NULL || number_read(last, '\0', &run->last_script) == NULL ||
+        run->first_script == 0 || run->first_script > run->last_script ||
+        run->last_script > shop_n_scripts) {
+        return reject(text, "a range of scripted days, such as 5-12");
+    }
+    return true;
+}
+
+static bool
 flag_read(struct run *run, const char *flag, const char *value)
 {
     if (strcmp(flag, "--run") == 0) {
@@ -282,6 +311,8 @@ flag_read(struct run *run, const char *flag, const char *value)
         run->command = strncmp(value, "exec:", 5) == 0 ? value + 5 : value;
     } else if (strcmp(flag, "--trace") == 0) {
         run->replay = value;
+    } else if (strcmp(flag, "--scripts") == 0) {
+        return scripts_read(run, value);
     } else if (strcmp(flag, "--step") == 0) {
         run->step = SHOP_DELIVER;
         while (strcmp(steps[run->step], value) != 0) {
@@ -290,7 +321,7 @@ flag_read(struct run *run, const char *flag, const char *value)
             }
         }
     } else {
-        return reject(flag, "--run, --step or --trace");
+        return reject(flag, "--run, --step, --scripts or --trace");
     }
     return true;
 }
@@ -328,8 +359,12 @@ arguments_read(struct run *run, int argc, char **argv)
 int
 main(int argc, char **argv)
 {
-    struct run run = {
-        .command = "", .step = SHOP_CRASH, .n_days = 100, .first = 1};
+    struct run run = {.command = "",
+                      .step = SHOP_CRASH,
+                      .n_days = 100,
+                      .first = 1,
+                      .first_script = 1,
+                      .last_script = shop_n_scripts};
     int code;
 
     if (argc == 2 && strcmp(argv[1], "--help") == 0) {

@@ -70,18 +70,34 @@ shop_schedule(struct shop_world *world, int64_t at_ms, unsigned actor,
 }
 
 void
+shop_repeat(struct shop_world *world, unsigned to,
+            const struct shop_letter *letter, unsigned ms)
+{
+    struct shop_letter *copy = shop_letter_copy(letter);
+
+    copy->is_copy = true;
+    world->counts->copies++;
+    shop_schedule(world, world->now_ms + ms, to, SHOP_EVENT_ARRIVE, copy);
+}
+
+void
 shop_post(struct shop_world *world, unsigned to,
           const struct shop_letter *letter)
 {
     struct shop_fate fate = shop_fate_choose(world, letter->from, to);
 
     world->counts->messages++;
+    /* Limit the rate and not the total, because a long outage takes many retries. */
+    if (world->now_ms - world->window_ms >= SHOP_MESSAGES_WINDOW_S * 1000) {
+        world->window_ms = world->now_ms;
+        world->n_messages = 0;
+    }
     if (++world->n_messages > SHOP_MESSAGES_MAX) {
         shop_fail(world, to,
-                  "a flood of messages: more than %u in one day, the last one "
+                  "a flood of messages: more than %u in %d s, the last one "
                   "from %s to %s",
-                  SHOP_MESSAGES_MAX, world->actors[letter->from].name,
-                  world->actors[to].name);
+                  SHOP_MESSAGES_MAX, SHOP_MESSAGES_WINDOW_S,
+                  world->actors[letter->from].name, world->actors[to].name);
     }
     if (fate.ms == 0) {
         world->counts->lost++;
@@ -92,11 +108,6 @@ shop_post(struct shop_world *world, unsigned to,
     shop_schedule(world, world->now_ms + fate.ms, to, SHOP_EVENT_ARRIVE,
                   shop_letter_copy(letter));
     if (fate.copy_ms != 0) {
-        struct shop_letter *copy = shop_letter_copy(letter);
-
-        copy->is_copy = true;
-        world->counts->copies++;
-        shop_schedule(world, world->now_ms + fate.copy_ms, to,
-                      SHOP_EVENT_ARRIVE, copy);
+        shop_repeat(world, to, letter, fate.copy_ms);
     }
 }

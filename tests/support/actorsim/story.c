@@ -28,6 +28,7 @@ struct layout {
     uint32_t actors;
     unsigned column[SHOP_ACTORS];
     unsigned width;
+    int digits; /* of the time column */
 };
 
 void
@@ -67,7 +68,7 @@ has(const struct layout *layout, unsigned actor)
 static struct layout
 layout_make(const struct shop_world *world)
 {
-    struct layout layout = {.width = 0};
+    struct layout layout = {.digits = world->jump_ms == 0 ? 6 : 9};
     unsigned i;
 
     for (i = 0; i < SHOP_ACTORS; i++) {
@@ -113,15 +114,16 @@ heads_print(FILE *out, const struct shop_world *world,
     unsigned i;
 
     for (row = 0; row < 2; row++) {
-        int width = fprintf(out, "\n%6s  %s", row == 0 ? "" : "ms",
-                            row == 0 ? "" : "customer");
+        int width = fprintf(out, "\n%*s  %s", layout->digits,
+                            row == 0 ? "" : "ms", row == 0 ? "" : "customer");
 
         for (i = SHOP_FIRST_ORDER; i < SHOP_ACTORS; i++) {
             const struct shop_actor *actor = &world->actors[i];
 
             if (has(layout, i)) {
                 width += fprintf(
-                    out, "%*s%s", (int)layout->column[i] + 9 - width, "",
+                    out, "%*s%s",
+                    (int)layout->column[i] + layout->digits + 3 - width, "",
                     row == 0 ? actor->kind : strchr(actor->name, '-') + 1);
             }
         }
@@ -152,7 +154,7 @@ row_print(FILE *out, const struct layout *layout, const struct shop_row *row)
         memset(lanes + to + 1, '-', from - to - 1);
         lanes[to + 1] = row->mark == '>' ? '<' : 'x';
     }
-    fprintf(out, "%6lld  %.*s%s\n", (long long)row->ms,
+    fprintf(out, "%*lld  %.*s%s\n", layout->digits, (long long)row->ms,
             (int)(layout->width - LANE + 1), lanes, row->text);
 }
 
@@ -173,11 +175,11 @@ is_routine(const struct shop_row *const *rows, size_t n)
 }
 
 static void
-gap_print(FILE *out, size_t *n_skipped)
+gap_print(FILE *out, const struct layout *layout, size_t *n_skipped)
 {
     if (*n_skipped > 0) {
-        fprintf(out, "%6s  (%zu more row%s)\n", "...", *n_skipped,
-                *n_skipped == 1 ? "" : "s");
+        fprintf(out, "%*s  (%zu more row%s)\n", layout->digits, "...",
+                *n_skipped, *n_skipped == 1 ? "" : "s");
     }
     *n_skipped = 0;
 }
@@ -208,14 +210,14 @@ rows_print(FILE *out, const struct shop_world *world,
 
         if (world->trace || (is_news && (n_passed < HEAD_ROWS ||
                                          n_passed + TAIL_ROWS >= n_news))) {
-            gap_print(out, &n_skipped);
+            gap_print(out, layout, &n_skipped);
             row_print(out, layout, rows[i]);
         } else {
             n_skipped++;
         }
         n_passed += is_news;
     }
-    gap_print(out, &n_skipped);
+    gap_print(out, layout, &n_skipped);
     free(rows);
 }
 

@@ -39,12 +39,28 @@ is_stale(const struct shop_world *world, const struct sim_event *event)
 }
 
 static void
+clock_jump(struct shop_world *world, unsigned actor)
+{
+    bool is_days = world->jump_ms >= SHOP_DAY_MS;
+
+    world->now_ms += world->jump_ms;
+    world->rest_by_ms += world->jump_ms;
+    shop_story_add(world, SHOP_CUSTOMER, SHOP_CUSTOMER, '=',
+                   "%u %s later, %s is still down",
+                   world->jump_ms / (is_days ? SHOP_DAY_MS : SHOP_MINUTE_MS),
+                   is_days ? "days" : "minutes", world->actors[actor].name);
+}
+
+static void
 event_run(struct shop_world *world, const struct sim_event *event)
 {
     unsigned actor = event->member;
     struct shop_letter *letter = event->what;
 
-    world->now_ms = event->at_us / 1000;
+    /* Run the events that the clock has jumped over late, so each timer fires once. */
+    if (world->now_ms < event->at_us / 1000) {
+        world->now_ms = event->at_us / 1000;
+    }
     switch (event->number) {
     case SHOP_EVENT_POST:
         letter->sent_ms = world->now_ms;
@@ -52,6 +68,9 @@ event_run(struct shop_world *world, const struct sim_event *event)
         break;
     case SHOP_EVENT_ARRIVE:
         shop_deliver(world, actor, letter);
+        break;
+    case SHOP_EVENT_JUMP:
+        clock_jump(world, actor);
         break;
     case SHOP_EVENT_RESTART:
         world->actors[actor].is_down = false;
@@ -68,14 +87,14 @@ event_run(struct shop_world *world, const struct sim_event *event)
 static void
 settle(struct shop_world *world)
 {
-    int64_t limit_us = (world->now_ms + SHOP_PATIENCE_S * 1000) * 1000;
     unsigned busy = SHOP_ACTORS;
 
+    world->rest_by_ms = world->now_ms + SHOP_PATIENCE_S * 1000;
     while (world->fault == NULL && world->queue.n > 0 && busy == SHOP_ACTORS) {
         struct sim_event event = sim_queue_take(&world->queue);
 
         if (!is_stale(world, &event)) {
-            if (event.at_us < limit_us) {
+            if (event.at_us < world->rest_by_ms * 1000) {
                 event_run(world, &event);
             } else {
                 busy = event.member;
@@ -98,6 +117,15 @@ actor_add(struct shop_world *world, unsigned actor, const char *kind,
     (void)snprintf(self->name, sizeof(self->name), "%s-%s", kind, name);
     self->kind = kind;
     self->state = sim_need(state);
+}
+
+static void
+actor_free(struct shop_actor *self)
+{
+    json_decref(self->state);
+    while (self->n_heard > 0) {
+        shop_letter_free(self->heard[--self->n_heard]);
+    }
 }
 
 static void
@@ -216,10 +244,11 @@ shop_play(const struct shop_day *day, struct shop_program *program, bool trace,
         result.story = shop_story_tell(&world);
     }
     result.fault = world.fault;
+    result.is_unsafe = world.is_unsafe;
     result.n_points = world.n_points;
 
     for (i = 0; i < SHOP_ACTORS; i++) {
-        json_decref(world.actors[i].state);
+        actor_free(&world.actors[i]);
     }
     json_decref(world.turns);
     sim_queue_clear(&world.queue);

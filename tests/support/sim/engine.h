@@ -8,6 +8,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* The line that both simulators print for a day that violates safety. The marker looks for it. */
+#define SIM_UNSAFE_LINE "This day violates safety."
+
 /* Return the initial state of a random number generator. */
 uint64_t sim_random_seed(uint64_t seed);
 /* Advance the generator, and return a number below `limit`, or 0 if `limit` is 0. */
