@@ -29,6 +29,7 @@ RESET = "chmod -R u+rwX /disk; rm -rf /disk/*; ipcrm --all; cp -a /built/. /disk
 TO_LOG = ">/proc/$PPID/fd/2 2>&1"
 FILES_MAX = 100_000
 PARTIAL_MAX = 0.8  # of the points, if any simulated day goes wrong
+UNSAFE_MAX = 0.5  # if one violates safety
 # What the judges say when their own patience ends.
 TOO_LATE = re.compile(r"deadline|within \d+ (s|ms)|is too slow", re.IGNORECASE)
 
@@ -226,30 +227,37 @@ def contract(watch: Watch, part: str, level: str) -> tuple[float, str]:
 
 
 def simulate(watch: Watch, command: list[str], days: str, first: str, tally: str) -> tuple[float, str]:
-    """Score a simulator's run. The pattern `tally` is how its output ends if a scripted day fails."""
+    """Score a simulator's run. The pattern `tally` is how its output ends if a scripted day fails.
+
+    It counts only the step's own days, so that the earlier steps aren't paid for twice.
+    """
     code = watch.run([*command, days, first])
     if code == 0:
         return 1, f"nothing was wrong on {days} days"
     if code != 1:
         raise Unfair(f"{command[0]} has ended with {code}")
+    out = read("/judge/out")
+    most, remark = PARTIAL_MAX, ""
+    if "\nThis day violates safety.\n" in out:
+        most, remark = UNSAFE_MAX, "; safety was violated"
     # Match only at the end, because the story of a bad day quotes the program.
-    found = re.search(rf"^{tally}\n\Z", read("/judge/out"), re.MULTILINE)
+    found = re.search(rf"^{tally}\n\Z", out, re.MULTILINE)
     if found is None:
-        return PARTIAL_MAX, "all scripted days passed, but a random day went wrong"
+        return most, "all scripted days passed, but a random day went wrong" + remark
     passed, due = int(found[1]), int(found[2])
     if passed == 0 and (unstarted := re.search(r" can't start: (your program .*)", printed())):
         raise Unstarted(unstarted[1][:200])
     why = f"{passed} of {due} scripted days passed" + ", but an earlier step went wrong" * (passed == due)
-    return min(passed / due, PARTIAL_MAX), why
+    return min(passed / due, most), why + remark
 
 
 def raft(watch: Watch, step: str, days: str, first: str) -> tuple[float, str]:
     command = ["raftsim", *(["--step", step] if step != "all" else []), "--core", f"exec:{ENTER} ./run raft"]
-    return simulate(watch, command, days, first, r"(\d+) of (\d+) known bad days passed")
+    return simulate(watch, command, days, first,
+                    r"(\d+) of this step's own (\d+) days passed\n\d+ of \d+ known bad days passed")
 
 
 def actors(watch: Watch, step: str, days: str, first: str) -> tuple[float, str]:
-    """Count only this step's scripted days, so that the earlier steps aren't paid for twice."""
     command = ["actorsim", "--step", step, "--run", f"{ENTER} ./run actors"]
     return simulate(watch, command, days, first,
                     rf"{step}: (\d+) of (\d+) scripted days passed\nNo random day was tried\.")

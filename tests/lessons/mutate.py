@@ -22,8 +22,7 @@ STEPS = ["election", "log", "restart", "snapshot"]
 DAYS = {day: (number, step.lower()) for number, (step, day) in enumerate(re.findall(
     r"SIM_STEP_(\w+),\s+\d,\s+(\w+)\}", (TESTS / "support/cluster/schedules.c").read_text()), 1)}
 # What the simulator says about safety. A mutant that merely crashes doesn't count as found.
-HARM = re.compile(r"Election Safety|Leader Completeness|Log Matching|State Machine Safety|No majority|"
-                  r"persistent state|goes back from term|only conflicting entries|but its log ends with")
+HARM = "\nThis day violates safety.\n"
 
 
 def changed(source: str, change: Change) -> str | None:
@@ -52,7 +51,7 @@ def simulate(source: str, step: str, *arguments: str) -> tuple[int, str]:
 def harms(source: str, step: str, day: str) -> tuple[bool, str]:
     number, first = DAYS[day]
     code, story = simulate(source, step, "1", f"bad-{number}")
-    return STEPS.index(first) <= STEPS.index(step) and code == 1 and bool(HARM.search(story)), story
+    return STEPS.index(first) <= STEPS.index(step) and code == 1 and HARM in story, story
 
 
 Verdicts = Iterator[tuple[str, bool, str]]  # a name, whether the table is right, and raftsim's output
@@ -68,14 +67,14 @@ def stuck() -> Verdicts:
     for row in MUTANTS:
         if isinstance(row, Stuck):
             code, story = simulate(mutant(row), row.step, "50")
-            yield row.name, code == 1 and not HARM.search(story) and "Traceback" not in story, story
+            yield row.name, code == 1 and HARM not in story and "Traceback" not in story, story
 
 
 def legal() -> Verdicts:
     for row in MUTANTS:
         for step in STEPS if isinstance(row, Legal) else []:
             story = simulate(mutant(row), step, "1")[1]
-            yield f"{row.name}, {step}", "1 days in" in story and not HARM.search(story), story
+            yield f"{row.name}, {step}", "1 days in" in story and HARM not in story, story
 
 
 def styles() -> Verdicts:

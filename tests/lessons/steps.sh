@@ -60,6 +60,7 @@ says 0 'nothing was wrong' --step election --core exec:first.py 2
 mistake answers 's/min(self.on_disk, self.agreed)/self.agreed/'
 says 0 '^right' --step log --core exec:answers.py 1 bad-4
 says 1 '^30 of 32 known bad days passed$' --step restart --core exec:answers.py 1
+grep -qx "4 of this step's own 6 days passed" out || { echo 'steps.sh: other days count' && failed=1; }
 # A Raft that doesn't do what the step adds fails even the first day, so it earns no points.
 says 1 '^0 of 9 known' --step election --core "exec:python3 $top/tests/lessons/17-own-raft/raft.py" 1
 mistake unsaved 's/"save": self.save/"save": False/'
@@ -79,6 +80,9 @@ found restart 'has not saved that term' term '/^        self.save = True/d
 s/self.role, self.vote = "candidate", self.id/&; self.save = True/'
 found snapshot 'send InstallSnapshot instead' keeps 's/del self.log\[:event.*/pass/'
 found snapshot 'though everything works' never 's/self.send(other, "InstallSnapshot")/pass/'
+# Random days report a violation of safety, whether a rule or the check of an answer finds it.
+found election 'violates safety' generous 's/self.vote in (None, message."from".)/True/'
+found log 'violates safety' ahead 's/"commit": self.commit/& + 9/'
 
 # The command that a finding ends with shows the same finding.
 says 1 '^again' --days --step election --core exec:silent.py 40

@@ -34,14 +34,18 @@ marks_of_actors() {
     cp -R groups/red groups/blue cast
     cp -R groups/red cast/broken
     echo 'def (' >cast/broken/actors.py
+    # This account sends Declined before it saves.
+    cp -R groups/red cast/hasty
+    sed 's/^    turn.send(turn.sender, kind.*/&; kind == "Declined" and turn.actions.reverse()/
+s/^RETRY_MS = .*/RETRY_MS = 2000/' "$top/tests/examples/actors.py" >cast/hasty/actors.py
     printf 'actors %s 10 3\n' deliver crash >acts
     mark 2 acts cast
-    has cast-marks/marks.csv '^red,10,[0-8],' '^blue,0,0,' '^broken,\?,\?,'
+    has cast-marks/marks.csv '^red,10,[0-8],' '^blue,0,0,' '^broken,\?,\?,' '^hasty,10,5,.*safety was violated'
     has cast-marks/groups/red.txt '^FAULT an order never finishes' "^again: .* RUN='./run actors'"
     has cast-marks/groups/broken.txt SyntaxError
 }
 
-# A wrong Raft gets the share of scripted days that pass, up to 80%. An idle one passes none.
+# A wrong Raft gets the share of the step's own days that pass: up to 80%, or 50% if it is unsafe.
 marks_of_rafts() {
     mkdir rafts
     for group in idle hasty unlucky; do cp -R groups/red "rafts/$group"; done
@@ -50,7 +54,18 @@ marks_of_rafts() {
     sed -i 's/ + self.random.randrange(self.election_ms)//' rafts/unlucky/raft.py
     echo 'raft election 100 40' >votes
     mark 0 votes rafts
-    has rafts-marks/marks.csv '^idle,0,' '^hasty,55,.*5 of 9 scripted' '^unlucky,80,.*a random day went wrong'
+    has rafts-marks/marks.csv '^idle,0,' '^hasty,50,.*5 of 9 scripted' '^unlucky,80,.*a random day went wrong'
+
+    # One loses committed entries, as in figure 8. The other passes the days of the earlier steps,
+    # but confirms entries that aren't written, and forgets its vote.
+    mkdir logs
+    for group in loses volatile; do cp -R groups/red "logs/$group"; done
+    sed -i 's/ and self.term_at(index) == self.term:/:/' logs/loses/raft.py
+    sed -i 's/min(self.on_disk, self.agreed)/self.agreed/; s/self.on_disk if voter/self.last() if voter/
+s/= event\["vote"\]/= None/' logs/volatile/raft.py
+    printf 'raft %s 100 1\n' restart snapshot >entries
+    mark 0 entries logs
+    has logs-marks/marks.csv '^loses,50,50,.*6 of 6 scripted.*31 of 32 scripted' '^volatile,33,50,'
 }
 
 # Servers that tolerate faults get their points, and none sees the files of another.

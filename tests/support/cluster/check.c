@@ -45,10 +45,10 @@ check_leader(struct sim *sim, struct sim_member *member)
         const struct sim_member *first =
             sim_member_find(sim, sim->leaders[term]);
 
-        sim_fault(sim,
-                  "Election Safety: term %llu has two leaders, %.2s and m%u",
-                  (unsigned long long)term,
-                  first == NULL ? "m?" : first->address, member->number);
+        SIM_UNSAFE(sim,
+                   "Election Safety: term %llu has two leaders, %.2s and m%u",
+                   (unsigned long long)term,
+                   first == NULL ? "m?" : first->address, member->number);
     }
     if (sim->leaders[term] == 0) {
         sim->result->elections++;
@@ -68,7 +68,7 @@ sim_check_append(struct sim_disk *disk, uint64_t first)
      * was when the log was last written to. */
     if (member->node != NULL && member->leads_term != 0 &&
         member->leads_term == disk->term && first <= member->leads_last) {
-        sim_fault(
+        SIM_UNSAFE(
             disk->sim,
             "Leader Append-Only: m%u replaces its entry %llu in term %llu",
             disk->member, (unsigned long long)first,
@@ -113,7 +113,7 @@ sim_check_written(struct sim_disk *disk, const struct kvs_log_entry *entry)
     } else if (written->hash != hash_of(entry) ||
                (written->before != 0 && before_term != 0 &&
                 written->before != before_term)) {
-        sim_fault(
+        SIM_UNSAFE(
             sim,
             "Log Matching: two logs have entry %llu of term %llu, but that "
             "of m%u differs there, or before it",
@@ -165,12 +165,12 @@ check_entry(struct sim *sim, const struct sim_member *member, uint64_t index)
         sim->committed[index] = seen;
     } else if (sim->committed[index].term != seen.term ||
                sim->committed[index].hash != seen.hash) {
-        sim_fault(sim,
-                  "State Machine Safety: m%u applies entry %llu of term %llu, "
-                  "where another member has applied one of term %llu",
-                  member->number, (unsigned long long)index,
-                  (unsigned long long)seen.term,
-                  (unsigned long long)sim->committed[index].term);
+        SIM_UNSAFE(sim,
+                   "State Machine Safety: m%u applies entry %llu of term %llu, "
+                   "where another member has applied one of term %llu",
+                   member->number, (unsigned long long)index,
+                   (unsigned long long)seen.term,
+                   (unsigned long long)sim->committed[index].term);
     }
 }
 
@@ -195,11 +195,11 @@ check_complete(struct sim *sim, const struct sim_member *member)
     if (member->node->state.last < index ||
         (entry != NULL && sim->committed[index].term != 0 &&
          entry->term != sim->committed[index].term)) {
-        sim_fault(sim,
-                  "Leader Completeness: m%u leads in term %llu, and lacks the "
-                  "committed entry %llu",
-                  member->number, (unsigned long long)member->node->state.term,
-                  (unsigned long long)index);
+        SIM_UNSAFE(sim,
+                   "Leader Completeness: m%u leads in term %llu, and lacks the "
+                   "committed entry %llu",
+                   member->number, (unsigned long long)member->node->state.term,
+                   (unsigned long long)index);
     }
 }
 
@@ -276,7 +276,7 @@ check_stores(struct sim *sim)
         if (i == 0) {
             expected = hash;
         } else if (hash != expected) {
-            sim_fault(sim, "the store of m%u differs from that of m0", i);
+            SIM_UNSAFE(sim, "the store of m%u differs from that of m0", i);
         }
     }
 }
@@ -373,10 +373,10 @@ sim_check_end(struct sim *sim)
     check_addresses(sim, leader);
     judged = linear_check(&sim->history, LINEAR_MEMORY_MAX);
     if (judged.verdict == LINEAR_WRONG) {
-        sim_fault(sim, "not linearizable: %s\n%s", judged.why,
-                  judged.op == NULL
-                      ? ""
-                      : history_show(&sim->history, judged.op, judged.other));
+        SIM_UNSAFE(sim, "not linearizable: %s\n%s", judged.why,
+                   judged.op == NULL
+                       ? ""
+                       : history_show(&sim->history, judged.op, judged.other));
     }
 }
 

@@ -47,8 +47,9 @@ writing_do(struct sim_disk *disk, const struct writing *writing)
         writing->commit > disk->commit ? writing->commit : disk->commit;
     kvs_tail_truncate(&disk->log, writing->entries[0]->index);
     if (disk->log.first + disk->log.n != writing->entries[0]->index) {
-        sim_fault(disk->sim, "m%u leaves a hole in its log before entry %llu",
-                  disk->member, (unsigned long long)writing->entries[0]->index);
+        SIM_UNSAFE(disk->sim, "m%u leaves a hole in its log before entry %llu",
+                   disk->member,
+                   (unsigned long long)writing->entries[0]->index);
         return;
     }
     for (i = 0; i < writing->n; i++) {

@@ -164,6 +164,7 @@ start(struct stage *stage, unsigned who)
     if (stage->ops->open(&options, &saved, stage->now_ms, &error, &actions,
                          &member->core) != RPCRT_OK) {
         WRONG(stage, "  %u can't start: %s\n", who, error.text);
+        stage->unsafe |= exec_is_unsafe(error.text);
         stage->stopped = true;
         member->core = NULL;
     } else {
@@ -197,6 +198,7 @@ stage_tell(struct stage *stage, unsigned who, struct kvs_core_event event)
         }
     } else if (code != RPCRT_FAILED_PRECONDITION) {
         WRONG(stage, "  %u stops: %s\n", who, error.text);
+        stage->unsafe |= exec_is_unsafe(error.text);
         stage->stopped = true;
     }
 }
@@ -542,9 +544,10 @@ stage_play(const struct stage_schedule *schedule,
     schedule->play(stage);
     stage_end(stage);
     exec_observe(NULL);
-    outcome = stage->stopped ? STAGE_STOPPED
-              : stage->wrong ? STAGE_WRONG
-                             : STAGE_RIGHT;
+    outcome = stage->unsafe    ? STAGE_UNSAFE
+              : stage->stopped ? STAGE_STOPPED
+              : stage->wrong   ? STAGE_WRONG
+                               : STAGE_RIGHT;
     for (i = 1; i <= stage->n; i++) {
         if (stage->members[i].core != NULL) {
             core->close(stage->members[i].core);

@@ -61,6 +61,7 @@ void stage_crash(struct stage *stage, const char *who);
 enum stage_outcome {
     STAGE_RIGHT,
     STAGE_WRONG,
+    STAGE_UNSAFE, /* wrong, because it violates safety */
     STAGE_STOPPED /* wrong, and a core has given up */
 };
 

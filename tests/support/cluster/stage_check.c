@@ -7,6 +7,10 @@
 
 #include <inttypes.h>
 
+/* End the day with a violation of safety, unless it has already gone wrong. */
+#define UNSAFE(stage, ...)                                                     \
+    ((stage)->unsafe |= !(stage)->wrong, WRONG(stage, __VA_ARGS__))
+
 static bool
 log_has(const struct log *log, uint64_t index, uint64_t term)
 {
@@ -24,8 +28,8 @@ check_leader(struct stage *stage, unsigned who, uint64_t term)
     }
     stage->members[who].leads = term;
     if (term < TERMS_MAX && stage->leaders[term] != 0) {
-        WRONG(stage, "  Election Safety: %u and %u lead in term %" PRIu64 "\n",
-              (unsigned)stage->leaders[term], who, term);
+        UNSAFE(stage, "  Election Safety: %u and %u lead in term %" PRIu64 "\n",
+               (unsigned)stage->leaders[term], who, term);
     }
     stage->leaders[term < TERMS_MAX ? term : 0] = who;
     if (stage->step >= SIM_STEP_LOG && log->terms[log->last] != term) {
@@ -35,10 +39,10 @@ check_leader(struct stage *stage, unsigned who, uint64_t term)
     for (i = 1; i <= stage->committed.last; i++) {
         if (stage->committed_in[i] < term &&
             !log_has(log, i, stage->committed.terms[i])) {
-            WRONG(stage,
-                  "  Leader Completeness: %u leads in term %" PRIu64
-                  ", and lacks the committed entry %" PRIu64 "\n",
-                  who, term, i);
+            UNSAFE(stage,
+                   "  Leader Completeness: %u leads in term %" PRIu64
+                   ", and lacks the committed entry %" PRIu64 "\n",
+                   who, term, i);
         }
     }
 }
@@ -56,10 +60,10 @@ check_matching(struct stage *stage, unsigned who)
         for (i = 2; i <= log->last; i++) {
             if (log_has(theirs, i, log->terms[i]) &&
                 theirs->terms[i - 1] != log->terms[i - 1]) {
-                WRONG(stage,
-                      "  Log Matching: %u and %u have entry %" PRIu64
-                      " of term %" PRIu64 ", but differ before it\n",
-                      who, other, i, log->terms[i]);
+                UNSAFE(stage,
+                       "  Log Matching: %u and %u have entry %" PRIu64
+                       " of term %" PRIu64 ", but differ before it\n",
+                       who, other, i, log->terms[i]);
             }
         }
     }
@@ -79,11 +83,11 @@ check_majority(struct stage *stage, uint64_t index, uint64_t term)
                      term);
     }
     if (2 * n <= stage->n) {
-        WRONG(stage,
-              "  No majority: entry %" PRIu64 " is %s of only %u of %u "
-              "members, so it can still be lost (5.3)\n",
-              index, stage_forgets(stage) ? "on the disks" : "in the logs", n,
-              stage->n);
+        UNSAFE(stage,
+               "  No majority: entry %" PRIu64 " is %s of only %u of %u "
+               "members, so it can still be lost (5.3)\n",
+               index, stage_forgets(stage) ? "on the disks" : "in the logs", n,
+               stage->n);
     }
 }
 
@@ -106,11 +110,11 @@ check_committed(struct stage *stage, unsigned who,
                       who, i, log->terms[i]);
             check_majority(stage, i, log->terms[i]);
         } else if (committed->terms[i] != log->terms[i]) {
-            WRONG(stage,
-                  "  State Machine Safety: at %u entry %" PRIu64
-                  " is one of term %" PRIu64 ", and one of term %" PRIu64
-                  " was committed\n",
-                  who, i, log->terms[i], committed->terms[i]);
+            UNSAFE(stage,
+                   "  State Machine Safety: at %u entry %" PRIu64
+                   " is one of term %" PRIu64 ", and one of term %" PRIu64
+                   " was committed\n",
+                   who, i, log->terms[i], committed->terms[i]);
         }
     }
 }
@@ -127,11 +131,11 @@ check_saved(struct stage *stage, unsigned who,
     if (!message->pre_vote && message->type <= TYPE(APPENDED) &&
         (member->term < message->term ||
          (votes && member->vote != (asks ? who : message->peer)))) {
-        WRONG(stage,
-              "  persistent state (figure 2): %u sends a message of term "
-              "%" PRIu64 ", but has not saved %s\n",
-              who, message->term,
-              member->term < message->term ? "that term" : "its vote");
+        UNSAFE(stage,
+               "  persistent state (figure 2): %u sends a message of term "
+               "%" PRIu64 ", but has not saved %s\n",
+               who, message->term,
+               member->term < message->term ? "that term" : "its vote");
     }
 }
 

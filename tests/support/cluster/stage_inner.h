@@ -55,6 +55,7 @@ struct stage {
     uint64_t committed_in[LOG_MAX]; /* the term of the member that committed */
     enum sim_step step;
     bool wrong;
+    bool unsafe;
     bool stopped;
     FILE *story;
 };

@@ -145,11 +145,11 @@ sim_steps_check_message(struct sim *sim, const struct sim_member *from,
         message->type <= TYPE(APPENDED) &&
         sim->options.what != SIM_BREAK_VOTE &&
         (disk->term < message->term || (has_voted && disk->vote != vote))) {
-        sim_fault(sim,
-                  "persistent state (figure 2): m%u sends a message of term "
-                  "%" PRIu64 ", but has not saved %s",
-                  from->number, message->term,
-                  disk->term < message->term ? "that term" : "its vote");
+        SIM_UNSAFE(sim,
+                   "persistent state (figure 2): m%u sends a message of term "
+                   "%" PRIu64 ", but has not saved %s",
+                   from->number, message->term,
+                   disk->term < message->term ? "that term" : "its vote");
     }
 }
 

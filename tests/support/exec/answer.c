@@ -2,14 +2,23 @@
  * An answer becomes state and actions. It is checked first: whatever a program says, it must not
  * damage the log of its member, or send others what no log has.
  */
+#include "tests/support/exec/exec.h"
 #include "tests/support/exec/inner.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 /* False, with the reason for which the member stops. */
 #define WRONG(self, ...)                                                       \
     (common_error_set((self)->error, RPCRT_INTERNAL,                           \
                       "your program " __VA_ARGS__) == RPCRT_OK)
+#define UNSAFE "is unsafe: it "
+
+bool
+exec_is_unsafe(const char *message)
+{
+    return strstr(message, "your program " UNSAFE) != NULL;
+}
 
 /* The entries that it may write now, with their data: a message's, a client's, or the empty one
  * that begins a leader's term. */
@@ -45,19 +54,21 @@ entries_take(struct exec *self, const struct kvs_core_event *event)
 
     if (exec_has_entry(self, wanted[0].index, wanted[0].term)) {
         return WRONG(self,
+                     UNSAFE
                      "writes entry %" PRIu64 " again, and so drops all that "
                      "follows: only conflicting entries are replaced (5.3)",
                      wanted[0].index);
     }
     if (wanted[0].index <= self->state.commit) {
         return WRONG(self,
-                     "breaks State Machine Safety: it replaces entry %" PRIu64
-                     ", which is committed",
+                     UNSAFE "replaces entry %" PRIu64
+                            ", which is committed (State Machine Safety)",
                      wanted[0].index);
     }
     if (wanted[0].index > self->terms.last + 1) {
         return WRONG(self,
-                     "writes entry %" PRIu64 ", but its log ends with %" PRIu64,
+                     UNSAFE "writes entry %" PRIu64
+                            ", but its log ends with %" PRIu64,
                      wanted[0].index, self->terms.last);
     }
     exec_log_truncate(self, wanted[0].index - 1);
@@ -129,7 +140,7 @@ exec_answer_take(struct exec *self, const struct kvs_core_event *event)
     size_t i;
 
     if (answer->term < state->term) {
-        return WRONG(self, "goes back from term %" PRIu64 " to %" PRIu64,
+        return WRONG(self, UNSAFE "goes back from term %" PRIu64 " to %" PRIu64,
                      state->term, answer->term);
     }
     if (event->type == KVS_CORE_SUBMIT && answer->n_entries == 0) {
@@ -139,9 +150,10 @@ exec_answer_take(struct exec *self, const struct kvs_core_event *event)
         return false;
     }
     if (answer->commit > self->terms.last) {
-        return WRONG(
-            self, "commits entry %" PRIu64 ", but its log ends with %" PRIu64,
-            answer->commit, self->terms.last);
+        return WRONG(self,
+                     UNSAFE "commits entry %" PRIu64
+                            ", but its log ends with %" PRIu64,
+                     answer->commit, self->terms.last);
     }
     for (i = 0; i < answer->n_messages; i++) {
         if (!message_check(self, &answer->messages[i])) {

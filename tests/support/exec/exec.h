@@ -23,6 +23,10 @@ struct kvs_core_ops;
 
 bool exec_is_program(const struct kvs_core_ops *core);
 
+/* Return whether a core's error message says that its program has violated safety. A member that
+ * stops keeps only that message. */
+bool exec_is_unsafe(const char *message);
+
 /* Is shown each line that a member hears, then what it says. */
 struct exec_observer {
     void (*hears)(void *arg, const char *name, const char *line);
