@@ -180,9 +180,17 @@ replays --run declined-early.py
 found crash 'an order never finishes' waiter-early \
     "$(unsaved 'kind == "ReleaseDone" and turn.state.get("holder")')"
 
-# Any pace of retries is right: the fastest, and a backoff that skips timers and has no upper limit.
+# A long fault must suit any pace of retries: the fastest timer, bursts, a further retry on each
+# Busy, and a backoff that skips timers.
 plant eager 's/^RETRY_MS = .*/RETRY_MS = 50/'
 says 0 '^nothing was wrong' --scripts 30-32 --run eager.py 0
+plant bursts 's/^RETRY_MS = .*/RETRY_MS = 50/; s/\(for request in .*\):/\1 * 20:/'
+says 0 '^nothing was wrong' --run bursts.py --trace bad-28.1
+plant pesters 's/# Otherwise stay silent.*/else: reply(turn, "Busy")/
+s/^    elif REPLIES.get/    elif turn.type == "Busy" and "Reserve" in state["pending"]:\
+        turn.send(state["pet"], "Reserve")\
+&/'
+says 0 '^nothing was wrong' --run pesters.py --trace bad-28.3
 plant patient 's/^    turn.state.update(outcome=outcome,/& ticks=0,/
 s/RETRY_MS if/min(2000, RETRY_MS << state["ticks"]) if/
 s/^    for request in .*:/    if turn.event == "time":\

@@ -8,6 +8,9 @@
 #define OUTAGE_MS 5000
 /* Outlast a timeout of one minute, even if the slowest timer checks it. */
 #define LONG_OUTAGE_MS (SHOP_MINUTE_MS + SHOP_TIMER_MAX_MS + 1000)
+/* A congested link carries one message per PACE_MS, and bursts of up to BURST. */
+#define PACE_MS 20
+#define BURST 16
 #define DOWNTIME_MS 100u
 #define SHORT_JUMP_MS (10 * SHOP_MINUTE_MS)
 /* Outlast a week, but keep "now" well within a 32-bit integer. */
@@ -65,6 +68,24 @@ random_latency(struct shop_world *world, unsigned stalls)
     return 1 + pick(world, chance(world, stalls) ? STALL_MS : 50);
 }
 
+/* Return whether congestion drops a message. An order that retries both on its timer and on each
+ * Busy sends ever faster, and would otherwise fail a long outage as a flood. */
+static bool
+overflows(struct shop_world *world, unsigned from, unsigned to)
+{
+    int64_t *until_ms = &world->backlog_until_ms[from][to];
+
+    if (world->is_closing || world->now_ms >= world->congested_until_ms) {
+        return false;
+    }
+    if (*until_ms >= world->now_ms + BURST * PACE_MS) {
+        return true;
+    }
+    *until_ms =
+        (*until_ms > world->now_ms ? *until_ms : world->now_ms) + PACE_MS;
+    return false;
+}
+
 /* Return whether a link between two actors loses the next message. */
 static bool
 loses(struct shop_world *world, unsigned from, unsigned to)
@@ -81,11 +102,12 @@ loses(struct shop_world *world, unsigned from, unsigned to)
     }
     if (strikes(world, SHOP_LONG_OUTAGE)) {
         world->cut_until_ms[from][to] = world->now_ms + LONG_OUTAGE_MS;
+        world->congested_until_ms = world->cut_until_ms[from][to];
         /* Wait for orders that have backed off all that time. */
         world->rest_by_ms = SHOP_OUTAGE_PATIENCE_S * 1000;
     }
     return world->now_ms < world->cut_until_ms[from][to] ||
-           strikes(world, SHOP_LOSS) ||
+           overflows(world, from, to) || strikes(world, SHOP_LOSS) ||
            (is_stormy(world) && chance(world, weather->losses));
 }
 

@@ -116,6 +116,8 @@ struct shop_world {
     unsigned n_points;
     unsigned unlucky; /* the actor whose next message is lost; 0: none */
     int64_t cut_until_ms[SHOP_ACTORS][SHOP_ACTORS];
+    int64_t congested_until_ms;
+    int64_t backlog_until_ms[SHOP_ACTORS][SHOP_ACTORS];
 
     json_t *turns; /* today's [line, answer] pairs */
     struct shop_row *rows;
