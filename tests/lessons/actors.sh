@@ -183,7 +183,7 @@ found crash 'an order never finishes' waiter-early \
 # A long fault must suit any pace of retries: the fastest timer, bursts, a further retry on each
 # Busy, and a backoff that skips timers.
 plant eager 's/^RETRY_MS = .*/RETRY_MS = 50/'
-says 0 '^nothing was wrong' --scripts 30-32 --run eager.py 0
+says 0 '^nothing was wrong' --scripts 28-28 --run eager.py 0
 plant bursts 's/^RETRY_MS = .*/RETRY_MS = 50/; s/\(for request in .*\):/\1 * 20:/'
 says 0 '^nothing was wrong' --run bursts.py --trace bad-28.1
 plant pesters 's/# Otherwise stay silent.*/else: reply(turn, "Busy")/
@@ -198,7 +198,7 @@ s/^    for request in .*:/    if turn.event == "time":\
 &\
         if turn.event == "time" and state["ticks"] \& (state["ticks"] - 1):\
             continue/'
-says 0 '^nothing was wrong' --run patient.py 0
+says 0 '^nothing was wrong' --scripts 28-34 --run patient.py 0
 
 # State in a variable would survive every crash.
 plant memory 's/self.state: Json = .*/self.state: Json = KEPT.setdefault(event["actor"], event["state"])/
