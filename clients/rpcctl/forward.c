@@ -46,33 +46,90 @@ is_for_page(const char *key)
            strcmp(key, "clear-site-data") != 0;
 }
 
-static void
-metadata_send(void *arg, const char *key, const char *value, size_t size)
-{
-    struct relay *relay = arg;
+enum section { REQUEST, HEADERS, TRAILERS };
 
-    if (relay->copied == RPCRT_OK) {
-        relay->copied = rpcrt_call_set_metadata(relay->call, key, value, size);
+static const char *
+value_get(const struct relay *relay, enum section section, const char *key,
+          size_t i, size_t *ret_size)
+{
+    return section == REQUEST
+               ? rpcrt_ctx_metadata_at(relay->ctx, key, i, ret_size)
+           : section == HEADERS
+               ? rpcrt_call_header_at(relay->call, key, i, ret_size)
+               : rpcrt_call_trailer_at(relay->call, key, i, ret_size);
+}
+
+/* Pass on value `i` of a key. Value 0 replaces those that the key has. */
+static enum rpcrt_code
+value_put(const struct relay *relay, enum section section, const char *key,
+          size_t i, const char *value, size_t size)
+{
+    if (section == REQUEST) {
+        return i == 0 ? rpcrt_call_set_metadata(relay->call, key, value, size)
+                      : rpcrt_call_add_metadata(relay->call, key, value, size);
+    }
+    if (!is_for_page(key)) {
+        return RPCRT_OK;
+    }
+    if (section == HEADERS) {
+        return i == 0 ? rpcrt_ctx_set_header(relay->ctx, key, value, size)
+                      : rpcrt_ctx_add_header(relay->ctx, key, value, size);
+    }
+    return i == 0 ? rpcrt_ctx_set_trailer(relay->ctx, key, value, size)
+                  : rpcrt_ctx_add_trailer(relay->ctx, key, value, size);
+}
+
+struct copy {
+    struct relay *relay;
+    enum section section;
+};
+
+static void
+key_copy_joined(void *arg, const char *key, const char *joined, size_t size)
+{
+    const struct copy *copy = arg;
+
+    if (copy->relay->copied == RPCRT_OK) {
+        copy->relay->copied =
+            value_put(copy->relay, copy->section, key, 0, joined, size);
     }
 }
 
 static void
-header_return(void *arg, const char *key, const char *value, size_t size)
+key_copy_apart(void *arg, const char *key, const char *joined,
+               size_t joined_size)
 {
-    struct relay *relay = arg;
+    const struct copy *copy = arg;
+    const char *value;
+    size_t size;
 
-    if (relay->copied == RPCRT_OK && is_for_page(key)) {
-        relay->copied = rpcrt_ctx_set_header(relay->ctx, key, value, size);
+    for (size_t i = 0;
+         (value = value_get(copy->relay, copy->section, key, i, &size)) != NULL;
+         i++) {
+        if (value_put(copy->relay, copy->section, key, i, value, size) !=
+            RPCRT_OK) {
+            key_copy_joined(arg, key, joined, joined_size);
+            return;
+        }
     }
 }
 
+/* Pass on all keys with their values joined, which takes the least space. Then
+ * separate the values, as far as the limits allow. */
 static void
-trailer_return(void *arg, const char *key, const char *value, size_t size)
+section_copy(struct relay *relay, enum section section)
 {
-    struct relay *relay = arg;
+    rpcrt_metadata_fn *const passes[] = {key_copy_joined, key_copy_apart};
+    struct copy copy = {relay, section};
 
-    if (relay->copied == RPCRT_OK && is_for_page(key)) {
-        relay->copied = rpcrt_ctx_set_trailer(relay->ctx, key, value, size);
+    for (size_t i = 0; i < 2; i++) {
+        if (section == REQUEST) {
+            rpcrt_ctx_each_metadata(relay->ctx, passes[i], &copy);
+        } else if (section == HEADERS) {
+            rpcrt_call_each_header(relay->call, passes[i], &copy);
+        } else {
+            rpcrt_call_each_trailer(relay->call, passes[i], &copy);
+        }
     }
 }
 
@@ -81,7 +138,7 @@ headers_return(struct relay *relay)
 {
     if (!relay->has_headers) {
         relay->has_headers = true;
-        rpcrt_call_each_header(relay->call, header_return, relay);
+        section_copy(relay, HEADERS);
     }
 }
 
@@ -104,7 +161,7 @@ call_prepare(struct relay *relay)
         rpcrt_call_set_timeout(relay->call,
                                (uint32_t)rpcctl_common.deadline_ms);
     }
-    rpcrt_ctx_each_metadata(relay->ctx, metadata_send, relay);
+    section_copy(relay, REQUEST);
     if (relay->copied != RPCRT_OK) {
         rpcrt_call_free(relay->call);
         return rpcrt_ctx_fail(relay->ctx, relay->copied,
@@ -141,7 +198,7 @@ result_return(struct relay *relay, enum rpcrt_code code,
     const ProtobufCMessage *copy;
 
     headers_return(relay);
-    rpcrt_call_each_trailer(relay->call, trailer_return, relay);
+    section_copy(relay, TRAILERS);
     if (code != RPCRT_OK) {
         return failure_return(relay, code);
     }

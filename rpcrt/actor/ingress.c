@@ -102,9 +102,16 @@ rpcrt__actor_call_finish(struct rpcrt__actor_call *client)
 
 /* -- forwarding to the actor's owner --------------------------------------- */
 
+/* The metadata that forwarding may add, such as a call id, at most. */
+#define OWN_ENTRIES 8u
+#define OWN_BYTES 1024u
+
 struct forwarded {
+    struct rpcrt_ctx *ctx;
     struct rpcrt_call *call;
     enum rpcrt_code code;
+    size_t n_values;
+    size_t size; /* an upper bound for the metadata with its values apart */
 };
 
 static void
@@ -150,13 +157,58 @@ forward_metadata(void *arg, const char *key, const char *value, size_t size)
     }
 }
 
+static void
+forward_values(void *arg, const char *key, const char *value, size_t size)
+{
+    struct forwarded *forwarded = arg;
+
+    for (size_t i = 0; forwarded->code == RPCRT_OK; i++) {
+        value = rpcrt_ctx_metadata_at(forwarded->ctx, key, i, &size);
+        if (value == NULL) {
+            return;
+        }
+        forwarded->code =
+            i == 0 ? rpcrt_call_set_metadata(forwarded->call, key, value, size)
+                   : rpcrt_call_add_metadata(forwarded->call, key, value, size);
+    }
+}
+
+static void
+measure_values(void *arg, const char *key, const char *value, size_t size)
+{
+    struct forwarded *forwarded = arg;
+    size_t n = 1;
+
+    (void)value;
+    while (rpcrt_ctx_metadata_at(forwarded->ctx, key, n, NULL) != NULL) {
+        n++;
+    }
+    forwarded->n_values += n;
+    /* Count the key twice: with its values, and with their ends. */
+    forwarded->size += 2 * (4 + strlen(key)) + size + 2 * n;
+}
+
+/* Copy the request's metadata. Near the limits, leave each key's values joined,
+ * which takes less space, so that the call still fits. */
+static void
+forward_all_metadata(struct forwarded *forwarded)
+{
+    bool fits;
+
+    rpcrt_ctx_each_metadata(forwarded->ctx, measure_values, forwarded);
+    fits = forwarded->n_values <= RPCRT_METADATA_ENTRIES_MAX - OWN_ENTRIES &&
+           forwarded->size <= RPCRT_METADATA_BYTES_MAX - OWN_BYTES;
+    rpcrt_ctx_each_metadata(
+        forwarded->ctx, fits ? forward_values : forward_metadata, forwarded);
+}
+
 static enum rpcrt_code
 forward(struct rpcrt_actors *actors, struct rpcrt__actor_call *client,
         unsigned shard)
 {
     struct rpcrt_ctx *ctx = client->ctx;
     struct rpcrt_channel *channel = NULL;
-    struct forwarded forwarded = {0};
+    struct forwarded forwarded = {.ctx = ctx};
     char caller[RPCRT__CALLER_SIZE];
 
     if (rpcrt_ctx_metadata(ctx, RPCRT__FORWARDED, NULL) == NULL) {
@@ -173,12 +225,16 @@ forward(struct rpcrt_actors *actors, struct rpcrt__actor_call *client,
         return rpcrt_ctx_no_memory(ctx);
     }
     rpcrt_call_set_parent(forwarded.call, ctx);
-    rpcrt_ctx_each_metadata(ctx, forward_metadata, &forwarded);
+    forward_all_metadata(&forwarded);
     rpcrt__once_caller(actors, ctx, caller);
     forward_metadata(&forwarded, RPCRT__FORWARDED, caller, sizeof caller - 1);
     if (forwarded.code != RPCRT_OK) {
+        (void)rpcrt_ctx_fail(
+            ctx, forwarded.code,
+            "can't forward the call to the actor's process: %s",
+            rpcrt_last_error());
         rpcrt_call_free(forwarded.call);
-        return rpcrt_ctx_no_memory(ctx);
+        return forwarded.code;
     }
     rpcrt_call_start(forwarded.call, client->method, client->request, on_reply,
                      client);

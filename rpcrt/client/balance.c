@@ -78,6 +78,23 @@ request_size(const struct rpcrt_call *call)
     return call->out_size - call->out_metadata_size;
 }
 
+/* Return true if a call's metadata is too large for the frames of a native
+ * connection, which only a raised metadata_size_max permits. A retry's own
+ * entries are written later, so assume their largest size. */
+static bool
+overflows_frame(const struct rpcrt__connection *connection,
+                const struct rpcrt_call *call)
+{
+    const struct rpcrt__attempts *attempts = &call->attempts;
+
+    return call->channel->options.metadata_size_max >
+               RPCRT_METADATA_BYTES_MAX &&
+           connection->transport->call == NULL &&
+           call->out_metadata_size + (attempts->n == 1 ? attempts->extra_size
+                                                       : RPCRT__EXTRA_SIZE) >
+               RPCRT_METADATA_BYTES_MAX;
+}
+
 /* Attach a call to a connection, and count it for the endpoint. Returns false,
  * leaving the call unattached, if out of memory. */
 static bool
@@ -109,6 +126,13 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
             call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
             "%s: request of %u bytes, the server takes %u (message_size_max)",
             call->method->path, size, connection->message_size_max);
+    } else if (overflows_frame(connection, call)) {
+        set_peer(call, connection->endpoint);
+        rpcrt__call_fail(
+            call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL, delivery,
+            "%s: too much metadata for %s: native frames hold 8 KiB, and "
+            "metadata_size_max applies only over HTTP",
+            call->method->path, call->peer);
     } else if (!attach(connection, call)) {
         rpcrt__call_fail(call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL,
                          delivery, "%s: no memory", call->method->path);
@@ -245,7 +269,7 @@ may_send_early(const struct rpcrt_call *call,
 {
     return (call->method->flags & RPCRT_METHOD_NO_SIDE_EFFECTS) != 0 &&
            !rpcrt__sends_stream(call) && !call->attempts.bound &&
-           !call->attempts.may_have_run &&
+           !call->attempts.may_have_run && !overflows_frame(connection, call) &&
            (call->n_out_metadata == 0 ||
             rpcrt__address_is_tls(connection->endpoint->address));
 }

@@ -126,6 +126,7 @@ fill_defaults(struct rpcrt_channel_options *options)
     DEFAULT(message_size_max, RPCRT_MESSAGE_SIZE_MAX);
     DEFAULT(arena_size_max, RPCRT_ARENA_SIZE_MAX);
     DEFAULT(stream_window, RPCRT_STREAM_WINDOW);
+    DEFAULT(metadata_size_max, RPCRT_METADATA_BYTES_MAX);
     DEFAULT(contexts, RPCRT_CONTEXTS);
     DEFAULT(connect_timeout_ms, RPCRT_CONNECT_TIMEOUT_MS);
     DEFAULT(backoff_ms_min, RPCRT_BACKOFF_MIN_MS);
@@ -163,6 +164,11 @@ check_options(const struct rpcrt_channel *channel,
     if (options->stream_window > INT32_MAX) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "channel %s: stream_window must be below 2 GiB",
+                                channel->address);
+    }
+    if (!rpcrt__metadata_is_valid_max(options->metadata_size_max)) {
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "channel %s: " RPCRT__METADATA_RANGE,
                                 channel->address);
     }
     return rpcrt__target_check(channel->address, options->tls != NULL,

@@ -167,6 +167,7 @@ new_link(struct rpcrt__connection *connection, struct rpcrt__error *ret_error)
         .loopback_only = is_loopback_only(channel, address),
         .slots = channel->options.contexts,
         .message_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE,
+        .metadata_size_max = (uint32_t)channel->options.metadata_size_max,
         .reply_size_max = (uint32_t)channel->options.message_size_max,
         .stream_window = channel->options.stream_window,
         .json_hooks = channel->json_hooks};

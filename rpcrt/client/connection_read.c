@@ -285,20 +285,23 @@ on_window(struct rpcrt__connection *connection, uint64_t id, uint32_t bytes,
 }
 
 /* Decode response headers or trailers. If there are more than a call can hold,
- * a direct transport passes only their count, and this returns
+ * a direct transport passes only the count UINT16_MAX, and this returns
  * RESOURCE_EXHAUSTED. */
 static enum rpcrt_code
-read_metadata(struct rpcrt__metadata *metadata, const uint8_t *bytes,
-              size_t size, size_t n_entries, struct rpcrt__error *ret_error)
+read_metadata(const struct rpcrt_call *call, struct rpcrt__metadata *metadata,
+              const uint8_t *bytes, size_t size, size_t n_entries,
+              struct rpcrt__error *ret_error)
 {
-    return n_entries > RPCRT_METADATA_ENTRIES_MAX
+    size_t size_max = call->channel->options.metadata_size_max;
+
+    return n_entries == UINT16_MAX
                ? rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                   "the server sent more metadata than a call "
-                                  "can have, which is %u entries and %u bytes",
-                                  RPCRT_METADATA_ENTRIES_MAX,
-                                  RPCRT_METADATA_BYTES_MAX)
+                                  "can have, which is %u entries and %zu bytes "
+                                  "(metadata_size_max)",
+                                  RPCRT_METADATA_ENTRIES_MAX, size_max)
                : rpcrt__metadata_decode(metadata, bytes, size, n_entries,
-                                        ret_error);
+                                        size_max, ret_error);
 }
 
 static enum rpcrt_code
@@ -319,7 +322,7 @@ on_headers(struct rpcrt__connection *connection,
     }
     call->has_reply_metadata = true;
     code =
-        read_metadata(&call->reply_headers, headers->metadata,
+        read_metadata(call, &call->reply_headers, headers->metadata,
                       headers->metadata_size, headers->n_metadata, ret_error);
     if (code == RPCRT_INVALID_ARGUMENT) {
         return code;
@@ -367,7 +370,7 @@ on_status(struct rpcrt__connection *connection,
                                 "protocol: status OK without a reply");
     }
     call->has_reply_metadata = true;
-    taken = read_metadata(&call->reply_metadata, status->metadata,
+    taken = read_metadata(call, &call->reply_metadata, status->metadata,
                           status->metadata_size, status->n_metadata, ret_error);
     if (taken == RPCRT_INVALID_ARGUMENT) {
         return taken;

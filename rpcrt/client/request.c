@@ -84,6 +84,7 @@ static enum rpcrt_code
 set_text(struct rpcrt_call *call, const char *key, const char *value)
 {
     return rpcrt__metadata_set(&call->metadata, key, value, strlen(value),
+                               call->channel->options.metadata_size_max,
                                &call->result);
 }
 
@@ -204,6 +205,6 @@ rpcrt__call_serialize(struct rpcrt_call *call, const ProtobufCMessage *request)
     }
     call->out_size = (uint32_t)(metadata_size + size);
     call->out_metadata_size = (uint32_t)metadata_size;
-    call->n_out_metadata = (uint16_t)call->metadata.n_entries;
+    call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);
     return RPCRT_OK;
 }

@@ -30,10 +30,13 @@ static bool
 entry_fits(const struct rpcrt_call *call, size_t size)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
+    size_t size_max =
+        call->connection != NULL && call->connection->transport->call == NULL
+            ? RPCRT_METADATA_BYTES_MAX
+            : call->channel->options.metadata_size_max;
 
     return attempts->extra_size + size <= sizeof attempts->extra &&
-           call->out_metadata_size + attempts->extra_size + size <=
-               RPCRT_METADATA_BYTES_MAX &&
+           call->out_metadata_size + attempts->extra_size + size <= size_max &&
            call->n_out_metadata + attempts->n_extra <
                RPCRT_METADATA_ENTRIES_MAX;
 }
@@ -55,12 +58,8 @@ add(struct rpcrt_call *call, const char *key, const char *value)
         !entry_fits(call, size)) {
         return false;
     }
-    at[0] = (uint8_t)key_size;
-    at[1] = 0;
-    at[2] = (uint8_t)value_size;
-    at[3] = 0;
-    memcpy(at + 4, key, key_size);
-    memcpy(at + 4 + key_size, value, value_size);
+    memcpy(rpcrt__entry_put_key(at, key, key_size, value_size), value,
+           value_size);
     attempts->extra_size += (uint32_t)size;
     attempts->n_extra++;
     return true;
@@ -132,7 +131,8 @@ is_harmless(const struct rpcrt_call *call, enum rpcrt_origin origin)
            !(attempts->may_have_run || rpcrt__call_may_run(call, origin)) ||
            rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) !=
                NULL ||
-           (call->out_metadata_size + size <= RPCRT_METADATA_BYTES_MAX &&
+           (call->out_metadata_size + size <=
+                call->channel->options.metadata_size_max &&
             n < RPCRT_METADATA_ENTRIES_MAX);
 }
 

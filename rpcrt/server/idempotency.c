@@ -28,6 +28,7 @@ struct cached_reply {
     const uint8_t *headers; /* NULL if there are no headers */
     uint32_t headers_size;
     uint16_t n_headers;
+    uint16_t trailers_size; /* a part of `status_size` */
     uint16_t http_status;
 };
 
@@ -55,7 +56,7 @@ cached_from_call(struct rpcrt_ctx *ctx)
         rpcrt__metadata_encode(&ctx->headers, headers);
         cached.headers = headers;
         cached.headers_size = (uint32_t)ctx->headers.encoded_size;
-        cached.n_headers = (uint16_t)ctx->headers.n_entries;
+        cached.n_headers = rpcrt__metadata_n_encoded(&ctx->headers);
     }
     if (cached.code == RPCRT_OK) {
         cached.reply = ctx->out;
@@ -64,6 +65,7 @@ cached_from_call(struct rpcrt_ctx *ctx)
     if (ctx->status != NULL) {
         cached.status = ctx->status;
         cached.status_size = ctx->status_size;
+        cached.trailers_size = (uint16_t)ctx->reply_metadata.encoded_size;
     }
     return cached;
 }
@@ -114,9 +116,9 @@ restore_headers(const struct cached_reply *cached, struct rpcrt_ctx *ctx)
         ctx->http_status = cached->http_status;
         if (cached->headers != NULL) {
             rpcrt__metadata_fini(&ctx->headers);
-            code = rpcrt__metadata_decode(&ctx->headers, cached->headers,
-                                          cached->headers_size,
-                                          cached->n_headers, &error);
+            code = rpcrt__metadata_decode(
+                &ctx->headers, cached->headers, cached->headers_size,
+                cached->n_headers, ctx->session->metadata_size_max, &error);
         }
     }
     pthread_mutex_unlock(&ctx->session->lock);
@@ -132,6 +134,14 @@ cached_to_call(const struct cached_reply *cached, struct rpcrt_ctx *ctx,
 {
     size_t size_max = ctx->session->message_size_max;
 
+    /* The first attempt may have come over HTTP, with a higher limit. */
+    if (cached->headers_size > ctx->session->metadata_size_max ||
+        cached->trailers_size > ctx->session->metadata_size_max) {
+        return rpcrt__error_set(
+            ret_error, RPCRT_RESOURCE_EXHAUSTED,
+            "the call was executed, but its reply has too much metadata: "
+            "native frames hold 8 KiB");
+    }
     if (cached->reply_size > size_max) {
         return rpcrt__error_set(
             ret_error, RPCRT_RESOURCE_EXHAUSTED,

@@ -109,7 +109,7 @@ enum rpcrt__progress {
  * zero, it only shows that the server is alive. */
 struct rpcrt__response {
     /* The call's response headers. If their metadata exceeds its limits, only
-     * an excessive `n_metadata` is set, which fails the call. */
+     * `n_metadata` is set, to UINT16_MAX, which fails the call. */
     const struct rpcrt__headers *headers;
     const struct rpcrt__data *data;
     const struct rpcrt__status *status; /* ends the call */
@@ -151,9 +151,10 @@ struct rpcrt__client_link_options {
     bool loopback_only;              /* connect only to loopback addresses */
     unsigned slots;
     size_t message_size_max;
-    /* For a direct transport: the largest reply, and each stream's initial
-     * window, in bytes. */
+    /* For a direct transport: the largest reply and metadata, and each stream's
+     * initial window, in bytes. */
     uint32_t reply_size_max;
+    uint32_t metadata_size_max;
     uint32_t stream_window;
     const struct rpcrt_json_hooks *json_hooks; /* may be NULL */
 };
@@ -380,8 +381,9 @@ struct rpcrt__server_calls {
                                   const struct rpcrt_method **ret_method);
     /* Get a peer's session, after on_peer(). Returns NULL if the peer no longer
      * has one, as in a shutdown. Release the session with leave() after
-     * on_peer_gone(). */
-    struct rpcrt__session *(*join)(void *arg, uint64_t peer);
+     * on_peer_gone(). `metadata_size_max` applies to the session's calls. */
+    struct rpcrt__session *(*join)(void *arg, uint64_t peer,
+                                   uint32_t metadata_size_max);
     void (*leave)(struct rpcrt__session *session);
     /* Return true if the client's certificate was revoked after the handshake.
      * The server then rejects calls; the transport must reject requests for its

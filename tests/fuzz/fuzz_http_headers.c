@@ -70,24 +70,65 @@ add_line(struct http_fields *fields, const char *line, size_t size)
            http_fields_add(fields, line, name, line + value, size - value);
 }
 
+/* Convert headers to metadata. Returns the number of entries, or -1. */
+static int
+read_metadata(const struct http_fields *fields, struct http_buffer *out)
+{
+    struct http_parts parts = {.failed = false};
+    const char *name = NULL;
+    int n = http_metadata_read(fields, out, &parts, &name);
+
+    return http_metadata_finish(out, &parts, n);
+}
+
+/* Check that `again` has each entry of `metadata`, with the same values, and that
+ * only the runtime's keys lose their ends. */
+static void
+compare_metadata(const struct http_buffer *metadata,
+                 const struct http_buffer *again)
+{
+    struct rpcrt__entries a = {http_buffer_at(metadata),
+                               http_buffer_size(metadata)};
+    struct rpcrt__entries b = {http_buffer_at(again), http_buffer_size(again)};
+    const struct rpcrt__entries a_parts = rpcrt__entries_parts(a);
+    const struct rpcrt__entries b_parts = rpcrt__entries_parts(b);
+    struct rpcrt__metadata_entry x, y;
+    size_t size;
+
+    while (rpcrt__entries_next(&a, &x) && !rpcrt__entry_is_parts(&x)) {
+        bool several =
+            rpcrt__entries_find(a_parts, x.key, x.key_size, &size) != NULL &&
+            !rpcrt__metadata_is_single(x.key, x.key_size);
+
+        if (!rpcrt__entries_next(&b, &y) ||
+            !rpcrt__entry_has_key(&y, x.key, x.key_size) ||
+            x.value_size != y.value_size ||
+            memcmp(x.value, y.value, x.value_size) != 0 ||
+            rpcrt__entry_split(&x, a_parts) != several ||
+            rpcrt__entry_split(&y, b_parts) != several ||
+            x.n_ends != y.n_ends ||
+            (several && memcmp(x.ends, y.ends, size) != 0)) {
+            abort();
+        }
+    }
+}
+
 static void
 check_metadata(const struct http_fields *request)
 {
     struct http_buffer metadata = {.bytes = NULL};
     struct http_buffer again = {.bytes = NULL};
     struct http_fields answer = {.n = 0};
-    const char *name = NULL;
-    int n = http_metadata_read(request, &metadata, &name);
 
-    if (n >= 0 && http_metadata_write(http_buffer_at(&metadata),
-                                      http_buffer_size(&metadata), &answer)) {
-        if (answer.n != (size_t)n ||
-            http_metadata_read(&answer, &again, &name) != n ||
-            http_buffer_size(&again) != http_buffer_size(&metadata) ||
-            (n > 0 && memcmp(http_buffer_at(&again), http_buffer_at(&metadata),
-                             http_buffer_size(&again)) != 0)) {
+    if (read_metadata(request, &metadata) >= 0 &&
+        http_buffer_size(&metadata) <= RPCRT_METADATA_BYTES_LARGE &&
+        http_metadata_write(http_buffer_at(&metadata),
+                            http_buffer_size(&metadata), "", NULL, NULL,
+                            &answer)) {
+        if (read_metadata(&answer, &again) < 0) {
             abort();
         }
+        compare_metadata(&metadata, &again);
     }
     http_buffer_free(&metadata);
     http_buffer_free(&again);

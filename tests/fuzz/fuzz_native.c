@@ -40,10 +40,14 @@ read_metadata(const uint8_t *bytes, size_t size, uint16_t n_entries)
     struct rpcrt__error error;
 
     rpcrt__metadata_init(&metadata, NULL);
-    if (rpcrt__metadata_decode(&metadata, bytes, size, n_entries, &error) ==
-        RPCRT_OK) {
-        need(metadata.encoded_size == size);
-        need(metadata.n_entries == n_entries);
+    if (rpcrt__metadata_decode(&metadata, bytes, size, n_entries,
+                               RPCRT_METADATA_BYTES_MAX, &error) == RPCRT_OK) {
+        bool has_parts =
+            rpcrt__entries_parts((struct rpcrt__entries){bytes, size}).at !=
+            NULL;
+
+        need(has_parts || metadata.encoded_size == size);
+        need(metadata.n_entries + has_parts == n_entries);
     }
     rpcrt__metadata_fini(&metadata);
 }

@@ -79,12 +79,13 @@ RPCRT_API void rpcrt_call_set_tag(struct rpcrt_call *call, void *tag);
 RPCRT_API void *rpcrt_call_tag(const struct rpcrt_call *call);
 
 /**
- * Send metadata with the next calls. Setting a key again replaces its value.
+ * Send metadata with the next calls. Setting a key again replaces its values.
  *
  * key      lower-case letters, digits, "_", "-" and "."; must end in "-bin" if
  *          the value is not printable ASCII
  * Returns  OK; INVALID_ARGUMENT for a bad key or value; RESOURCE_EXHAUSTED
- *          above RPCRT_METADATA_BYTES_MAX or if out of memory.
+ *          above the channel's metadata_size_max or RPCRT_METADATA_ENTRIES_MAX,
+ *          or if out of memory.
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_call_set_metadata(struct rpcrt_call *call, const char *key,
@@ -94,6 +95,26 @@ rpcrt_call_set_metadata(struct rpcrt_call *call, const char *key,
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_call_set_metadata_text(struct rpcrt_call *call, const char *key,
                              const char *value);
+
+/**
+ * Send one more value for a key, after those that it has. Otherwise this works
+ * like rpcrt_call_set_metadata(). A handler reads the values with
+ * rpcrt_ctx_metadata_at(). HTTP carries each in its own header field.
+ *
+ * Each value counts towards RPCRT_METADATA_ENTRIES_MAX, and its position takes
+ * some bytes too. Values stay when you reuse the call object: to start over, set
+ * the first one.
+ *
+ * The runtime's own keys have a single value, and give INVALID_ARGUMENT:
+ * actor-key, actor-passed, actor-secret, authorization, call-id, content-type,
+ * cookie, first-attempt-ms, idempotency-key, previous-attempts,
+ * retry-pushback-ms, traceparent, tracestate, user-agent, x-api-key and rpcrt-*.
+ * If a peer repeats one, it arrives as one joined value. So to forward any key,
+ * set its first value and add the others.
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_call_add_metadata(struct rpcrt_call *call, const char *key,
+                        const void *value, size_t size);
 
 /** Cancel the running call. It ends with CANCELLED. If no call is running,
  * nothing happens. Any thread may call this, but not a signal handler: it takes
@@ -163,7 +184,7 @@ RPCRT_API const char *rpcrt_call_metadata(const struct rpcrt_call *call,
 
 /** Return a trailer: metadata that arrived at the end of the call. NULL if the
  * key is absent. The value is followed by a zero byte, which the size does not
- * include. */
+ * include. Several values are joined, as by rpcrt_ctx_metadata(). */
 RPCRT_INLINE const char *
 rpcrt_call_trailer(const struct rpcrt_call *call, const char *key,
                    size_t *ret_size)
@@ -177,14 +198,24 @@ rpcrt_call_trailer(const struct rpcrt_call *call, const char *key,
 RPCRT_API const char *rpcrt_call_header(const struct rpcrt_call *call,
                                         const char *key, size_t *ret_size);
 
+/** Return one value of a header or a trailer, counting from 0. NULL after the
+ * last. Otherwise these work like rpcrt_call_header() and
+ * rpcrt_call_trailer(). */
+RPCRT_API const char *rpcrt_call_header_at(const struct rpcrt_call *call,
+                                           const char *key, size_t index,
+                                           size_t *ret_size);
+RPCRT_API const char *rpcrt_call_trailer_at(const struct rpcrt_call *call,
+                                            const char *key, size_t index,
+                                            size_t *ret_size);
+
 /** Wait until a stream's headers, or anything else from it, have arrived. For a
  * unary call, wait until it has finished. Returns OK or DEADLINE_EXCEEDED.
  * timeout_ms is as for rpcrt_call_wait(). */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_call_wait_headers(struct rpcrt_call *call, int timeout_ms);
 
-/** A callback that receives one metadata entry. The value is followed by a zero
- * byte. */
+/** A callback that receives one metadata key, with its values joined. They are
+ * followed by a zero byte. */
 typedef void rpcrt_metadata_fn(void *arg, const char *key, const char *value,
                                size_t size);
 

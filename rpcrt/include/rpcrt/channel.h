@@ -69,6 +69,10 @@ struct rpcrt_channel_options {
      * socket. It doesn't change the name that TLS verifies. Native addresses
      * ignore it. */
     const char *authority;
+    /* Bytes of a call's metadata over HTTP, and of its headers and its trailers:
+     * from 8 KiB, the default, to 48 KiB. A call with more than 8 KiB that goes
+     * to a native address fails with RESOURCE_EXHAUSTED. */
+    size_t metadata_size_max;
 };
 
 /**

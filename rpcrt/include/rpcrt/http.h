@@ -87,7 +87,11 @@ struct rpcrt_http_options {
      * google.api.HttpBody. The handler receives the request's body in pieces.
      * The log names each client stream's rule that isn't served. */
     bool routes_uploads;
-    uint8_t reserved[8]; /* must be 0; for future members */
+    /* Bytes of a call's metadata, and of its headers and its trailers: from
+     * 8 KiB, the default, to 48 KiB. The default of headers_size_max grows with
+     * it. The server's native addresses keep 8 KiB. */
+    uint32_t metadata_size_max;
+    uint8_t reserved[4]; /* must be 0; for future members */
 };
 
 /**

@@ -68,7 +68,10 @@
  * of stream data, plus framing. */
 #define RPCRT_TRANSPORT_MESSAGE_LARGE (1088u << 10)
 #define RPCRT_DATA_FRAME_MAX (64u << 10)
+/* A call's metadata, its headers and its trailers may each have this size. Over
+ * HTTP, the option metadata_size_max raises it, up to the second size. */
 #define RPCRT_METADATA_BYTES_MAX (8u << 10)
+#define RPCRT_METADATA_BYTES_LARGE (48u << 10)
 #define RPCRT_METADATA_ENTRIES_MAX 64u
 #define RPCRT_METHOD_PATH_MAX 255u
 #define RPCRT_METHODS_PER_SESSION_MAX 1024u

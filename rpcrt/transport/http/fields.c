@@ -219,13 +219,16 @@ join(struct http_fields *fields, size_t i)
 }
 
 bool
-http_fields_join(struct http_fields *fields)
+http_fields_join(struct http_fields *fields, const char *name)
 {
     bool joined = true;
 
     for (size_t i = 0; joined && i < fields->n; i++) {
         size_t j = i + 1;
 
+        if (name != NULL && strcmp(http_field_name(fields, i), name) != 0) {
+            continue;
+        }
         while (j < fields->n && !is_same(fields, i, j)) {
             j++;
         }

@@ -76,8 +76,10 @@ bool http_fields_has_token(const struct http_fields *fields, const char *name,
                            const char *token);
 
 /* Merge fields that have the same name, with ", " between their values, or "; "
- * between cookies. Returns false if out of memory. */
-RPCRT_MUST_CHECK bool http_fields_join(struct http_fields *fields);
+ * between cookies. If `name` isn't NULL, merge only its fields. Returns false if
+ * out of memory. */
+RPCRT_MUST_CHECK bool http_fields_join(struct http_fields *fields,
+                                       const char *name);
 
 /* Hide all fields called `name` from lookups and from output, by setting their
  * `name_size` to 0. Returns false if there were none. */

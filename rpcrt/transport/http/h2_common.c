@@ -103,6 +103,10 @@ resize(void *block, size_t size, void *arg)
 
 #define FRAME_HEAD_SIZE 9u
 
+/* The most bytes of headers to send at once. A unary Connect response has both
+ * a call's headers and its trailers, and base64 adds a third to each. */
+#define HEADER_BLOCK_MAX ((size_t)3 * RPCRT_METADATA_BYTES_LARGE)
+
 /* From 1.67 on, nghttp2 also closes a connection after too many frames for
  * streams that were reset, such as the headers and trailers of a late response.
  * The symbol is weak, because the program may run with a different version than
@@ -185,6 +189,8 @@ make_session(struct http_conn *conn, const struct http_h2_side *side,
         nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation(option,
                                                                          1);
         allow_resets(option);
+        nghttp2_option_set_max_send_header_block_length(option,
+                                                        HEADER_BLOCK_MAX);
         nghttp2_session_callbacks_set_send_data_callback(callbacks,
                                                          side->send_data);
         nghttp2_session_callbacks_set_send_callback(callbacks, on_send);

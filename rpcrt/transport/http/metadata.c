@@ -1,6 +1,5 @@
 #include "transport/http/metadata.h"
 
-#include "core/metadata.h"
 #include "transport/http/text.h"
 #include <rpcrt/actor.h>
 #include <rpcrt/retry.h>
@@ -96,22 +95,72 @@ must_be_exact(const char *key)
     return false;
 }
 
+/* An entry whose values are being appended to `out`. */
+struct joiner {
+    const char *key;
+    size_t key_size;
+    struct http_buffer *out;
+    size_t value_at;          /* where the first value begins in `out` */
+    struct http_parts *parts; /* NULL: don't record the values' ends */
+    size_t n_ends;
+};
+
+/* Record that a value ends here. Each call leaves `parts` well-formed, so an
+ * entry that is dropped later needs no cleanup. */
+static void
+record_end(struct joiner *joiner)
+{
+    size_t head = RPCRT__ENTRY_HEADER_SIZE + joiner->key_size;
+    size_t more = joiner->n_ends == 0 ? head + 2 : 2;
+    struct http_parts *parts = joiner->parts;
+    uint8_t *at;
+
+    if (parts == NULL || parts->failed) {
+        return;
+    }
+    at = http_buffer_reserve(&parts->entries, more);
+    if (at == NULL) {
+        parts->failed = true;
+        return;
+    }
+    if (joiner->n_ends++ == 0) {
+        at = rpcrt__entry_put_key(at, joiner->key, joiner->key_size, 0);
+    }
+    at = rpcrt__entry_put_size(at, http_buffer_size(joiner->out) -
+                                       joiner->value_at);
+    at -= head + 2 * joiner->n_ends;
+    (void)rpcrt__entry_put_size(at + 2, 2 * joiner->n_ends);
+    http_buffer_extend(&parts->entries, more);
+}
+
+/* End a value, and append the separator for the next. Returns false if out of
+ * memory. */
+static bool
+separate(struct joiner *joiner, bool binary, bool empty)
+{
+    record_end(joiner);
+    return http_buffer_add(
+        joiner->out,
+        strcmp(joiner->key, "cookie") == 0 ? "; " : RPCRT__SEPARATOR,
+        rpcrt__separator_size(binary, empty));
+}
+
 /* Decode and append a binary header's value, which may be several base64 texts
  * separated by commas. Returns false if one is invalid or memory runs out. */
 static bool
-add_binary(const char *value, size_t size, struct http_buffer *out)
+add_binary(const char *value, size_t size, struct joiner *joiner)
 {
     for (;;) {
         const char *comma = memchr(value, ',', size);
         size_t part = comma == NULL ? size : (size_t)(comma - value);
 
-        if (!http_add_unbase64(out, value, part)) {
+        if (!http_add_unbase64(joiner->out, value, part)) {
             return false;
         }
         if (comma == NULL) {
             return true;
         }
-        if (!http_buffer_add(out, ",", 1)) {
+        if (!separate(joiner, true, false)) {
             return false;
         }
         value += part + 1;
@@ -121,13 +170,6 @@ add_binary(const char *value, size_t size, struct http_buffer *out)
             size--;
         }
     }
-}
-
-static void
-put_u16(uint8_t *at, size_t value)
-{
-    at[0] = (uint8_t)value;
-    at[1] = (uint8_t)(value >> 8);
 }
 
 /* Return true if a field before field `i` has the same metadata key. */
@@ -148,14 +190,15 @@ is_repeated_key(const struct http_fields *fields, size_t i)
  * the metadata limit anyway. */
 static bool
 add_entry(const struct http_fields *fields, size_t i, bool exact,
-          struct http_buffer *out)
+          struct http_buffer *out, struct http_parts *parts)
 {
     const char *key = key_of(fields, i);
     size_t key_size = strlen(key);
     bool binary = rpcrt__metadata_is_binary(key, key_size);
-    const char *between = strcmp(key, "cookie") == 0 ? "; " : ", ";
     size_t begin = http_buffer_size(out);
-    size_t end = begin + 4 + key_size;
+    struct joiner joiner = {key,   key_size,
+                            out,   begin + RPCRT__ENTRY_HEADER_SIZE + key_size,
+                            parts, 0};
     /* rpcrt's clients send the attempt count under two names, so use only the
      * first field. */
     size_t last = strcmp(key, RPCRT_PREVIOUS_ATTEMPTS) == 0 ? i : fields->n - 1;
@@ -166,28 +209,28 @@ add_entry(const struct http_fields *fields, size_t i, bool exact,
         const char *value = http_field_value(fields, j);
         size_t size = fields->list[j].value_size;
 
-        /* Skip other keys, and empty text values, which don't count as elements
-         * of an HTTP list. */
-        if (j > i &&
-            (strcmp(key_of(fields, j), key) != 0 || (size == 0 && !binary))) {
+        if (j > i && strcmp(key_of(fields, j), key) != 0) {
             continue;
         }
-        added = (j == i || http_buffer_add(out, between, binary ? 1 : 2)) &&
-                (binary  ? add_binary(value, size, out)
+        added = (j == i || separate(&joiner, binary, size == 0)) &&
+                (binary  ? add_binary(value, size, &joiner)
                  : exact ? http_buffer_add(out, value, size)
                          : http_add_plain(out, value, size));
     }
+    if (joiner.n_ends > 0) {
+        record_end(&joiner);
+    }
     if (added) {
-        put_u16(out->bytes + out->from + begin, key_size);
-        put_u16(out->bytes + out->from + begin + 2,
-                http_buffer_size(out) - end);
+        (void)rpcrt__entry_put_size(out->bytes + out->from + begin, key_size);
+        (void)rpcrt__entry_put_size(out->bytes + out->from + begin + 2,
+                                    http_buffer_size(out) - joiner.value_at);
     }
     return added;
 }
 
 int
 http_metadata_read(const struct http_fields *fields, struct http_buffer *out,
-                   const char **ret_name)
+                   struct http_parts *parts, const char **ret_name)
 {
     /* The worst-case size of all entries. Once this much is reserved,
      * add_entry() can only fail on invalid base64. */
@@ -209,8 +252,8 @@ http_metadata_read(const struct http_fields *fields, struct http_buffer *out,
         if (n == 0 && http_buffer_reserve(out, size_max) == NULL) {
             return -1;
         }
-        if (add_entry(fields, i, ret_name != NULL && must_be_exact(name),
-                      out)) {
+        if (add_entry(fields, i, ret_name != NULL && must_be_exact(name), out,
+                      parts)) {
             n++;
         } else if (ret_name != NULL) {
             *ret_name = name;
@@ -234,7 +277,8 @@ is_route_metadata(const char *name, size_t size)
 
 int
 http_metadata_read_route(const struct http_fields *fields,
-                         struct http_buffer *out, int n)
+                         struct http_buffer *out, struct http_parts *parts,
+                         int n, size_t size_max)
 {
     for (size_t i = 0; i < fields->n; i++) {
         const char *name = http_field_name(fields, i);
@@ -247,11 +291,11 @@ http_metadata_read_route(const struct http_fields *fields,
             continue;
         }
         begin = http_buffer_size(out);
-        if (!add_entry(fields, i, false, out)) {
+        if (!add_entry(fields, i, false, out, parts)) {
             return -1;
         }
         if ((n >= (int)RPCRT_METADATA_ENTRIES_MAX ||
-             http_buffer_size(out) > RPCRT_METADATA_BYTES_MAX) &&
+             http_buffer_size(out) > size_max) &&
             strcmp(name, "accept-language") == 0) {
             out->to = out->from + begin;
         } else {
@@ -268,90 +312,104 @@ http_metadata_read_cookies(const struct http_fields *fields,
     for (size_t i = 0; i < fields->n; i++) {
         if (fields->list[i].value_size > 0 &&
             strcmp(http_field_name(fields, i), "cookie") == 0) {
-            return add_entry(fields, i, false, out) ? 1 : -1;
+            return add_entry(fields, i, false, out, NULL) ? 1 : -1;
         }
     }
     return 0;
 }
 
+int
+http_metadata_finish(struct http_buffer *out, struct http_parts *parts, int n)
+{
+    uint8_t head[RPCRT__ENTRY_HEADER_SIZE + RPCRT__PARTS_KEY_SIZE];
+    size_t size = http_buffer_size(&parts->entries);
+
+    if (parts->failed) {
+        n = -1;
+    } else if (size == 0) {
+        return n;
+    }
+    /* More ends than an entry holds, about 32,000, leave the values joined. */
+    if (n >= 0 && size <= UINT16_MAX) {
+        (void)rpcrt__entry_put_key(head, RPCRT__PARTS_KEY,
+                                   RPCRT__PARTS_KEY_SIZE, size);
+        n = http_buffer_add(out, head, sizeof head) &&
+                    http_buffer_add(out, http_buffer_at(&parts->entries), size)
+                ? n + 1
+                : -1;
+    }
+    http_buffer_free(&parts->entries);
+    return n;
+}
+
+/* Append one field for each of an entry's values. */
 static bool
-is_pushback(const uint8_t *name, size_t size)
+write_values(const struct rpcrt__metadata_entry *entry, const uint8_t *name,
+             size_t name_size, struct http_fields *fields)
 {
-    return size == sizeof RPCRT_RETRY_PUSHBACK - 1 &&
-           memcmp(name, RPCRT_RETRY_PUSHBACK, size) == 0;
-}
+    bool binary = rpcrt__metadata_is_binary(entry->key, entry->key_size);
+    bool added = true;
 
-bool
-http_metadata_next(const uint8_t **metadata, size_t *size,
-                   struct http_entry *ret_entry)
-{
-    const uint8_t *at = *metadata;
-    size_t used;
+    for (size_t i = 0; added && i < rpcrt__entry_n_values(entry); i++) {
+        size_t size;
+        const uint8_t *value = (const uint8_t *)entry->value +
+                               rpcrt__entry_locate(entry, i, &size);
 
-    if (*size < 4) {
-        return false;
+        if (binary) {
+            struct http_buffer text = {.bytes = NULL};
+
+            added =
+                http_add_base64(&text, value, size, false) &&
+                http_fields_add(fields, name, name_size, http_buffer_at(&text),
+                                http_buffer_size(&text));
+            http_buffer_free(&text);
+        } else {
+            added = http_fields_add(fields, name, name_size, value, size);
+        }
     }
-    ret_entry->key = at + 4;
-    ret_entry->key_size = (size_t)(at[0] | at[1] << 8);
-    ret_entry->value = ret_entry->key + ret_entry->key_size;
-    ret_entry->value_size = (size_t)(at[2] | at[3] << 8);
-    used = 4 + ret_entry->key_size + ret_entry->value_size;
-    *metadata += used;
-    *size -= used;
-    return true;
-}
-
-bool
-http_metadata_write_entry(const struct http_entry *entry, const char *prefix,
-                          http_keeps_fn *keeps, const void *arg,
-                          struct http_fields *fields)
-{
-    bool binary =
-        rpcrt__metadata_is_binary((const char *)entry->key, entry->key_size);
-    struct http_buffer name = {.bytes = NULL};
-    struct http_buffer value = {.bytes = NULL};
-    bool added =
-        http_add_text(&name, prefix) &&
-        http_add_text(&name, is_pushback(entry->key, entry->key_size) ? "grpc-"
-                                                                      : "") &&
-        http_buffer_add(&name, entry->key, entry->key_size) &&
-        http_buffer_add(&name, "", 1);
-    const char *key =
-        added ? (const char *)http_buffer_at(&name) + strlen(prefix) : NULL;
-
-    if (added && keeps(arg, key, !is_metadata(key))) {
-        added =
-            (binary
-                 ? http_add_base64(&value, entry->value, entry->value_size,
-                                   false)
-                 : http_buffer_add(&value, entry->value, entry->value_size)) &&
-            http_fields_add(fields, http_buffer_at(&name),
-                            http_buffer_size(&name) - 1, http_buffer_at(&value),
-                            http_buffer_size(&value));
-    }
-    http_buffer_free(&name);
-    http_buffer_free(&value);
     return added;
 }
 
-static bool
-keeps_unreserved(const void *arg, const char *name, bool reserved)
+bool
+http_metadata_write_entry(const struct rpcrt__metadata_entry *entry,
+                          const char *prefix, http_keeps_fn *keeps,
+                          const void *arg, struct http_fields *fields)
 {
-    (void)arg;
-    (void)name;
-    return !reserved;
+    bool is_pushback = rpcrt__entry_has_key(entry, RPCRT_RETRY_PUSHBACK,
+                                            sizeof RPCRT_RETRY_PUSHBACK - 1);
+    struct http_buffer name = {.bytes = NULL};
+    bool added = http_add_text(&name, prefix) &&
+                 http_add_text(&name, is_pushback ? "grpc-" : "") &&
+                 http_buffer_add(&name, entry->key, entry->key_size) &&
+                 http_buffer_add(&name, "", 1);
+    const char *key =
+        added ? (const char *)http_buffer_at(&name) + strlen(prefix) : NULL;
+
+    if (added && (keeps != NULL ? keeps(arg, key, !is_metadata(key))
+                                : is_metadata(key))) {
+        added = write_values(entry, http_buffer_at(&name),
+                             http_buffer_size(&name) - 1, fields);
+    }
+    http_buffer_free(&name);
+    return added;
 }
 
 bool
-http_metadata_write(const uint8_t *metadata, size_t size,
+http_metadata_write(const uint8_t *metadata, size_t size, const char *prefix,
+                    http_keeps_fn *keeps, const void *arg,
                     struct http_fields *fields)
 {
-    struct http_entry entry;
+    struct rpcrt__entries entries = {metadata, size};
+    const struct rpcrt__entries parts = rpcrt__entries_parts(entries);
+    struct rpcrt__metadata_entry entry;
     bool added = true;
 
-    while (added && http_metadata_next(&metadata, &size, &entry)) {
-        added = http_metadata_write_entry(&entry, "", keeps_unreserved, NULL,
-                                          fields);
+    while (added && rpcrt__entries_next(&entries, &entry)) {
+        if (parts.size > 0) {
+            (void)rpcrt__entry_split(&entry, parts);
+        }
+        added = rpcrt__entry_is_parts(&entry) ||
+                http_metadata_write_entry(&entry, prefix, keeps, arg, fields);
     }
     return added;
 }

@@ -4,6 +4,7 @@
 #ifndef RPCRT_TRANSPORT_HTTP_METADATA_H
 #define RPCRT_TRANSPORT_HTTP_METADATA_H
 
+#include "core/metadata.h"
 #include "transport/http/fields.h"
 
 /* Trailers that an rpcrt server sends for rpcrt's channels. The first means
@@ -14,6 +15,13 @@
 
 /* gRPC's name for RPCRT_PREVIOUS_ATTEMPTS. */
 #define HTTP_GRPC_ATTEMPTS "grpc-previous-rpc-attempts"
+
+/* Where the values of repeated keys end. Start with a zeroed struct, pass it to
+ * the functions that read headers, and then to http_metadata_finish(). */
+struct http_parts {
+    struct http_buffer entries; /* the value of RPCRT__PARTS_KEY */
+    bool failed;                /* memory ran out */
+};
 
 /*
  * Encode the headers that are application metadata into `out`, in the format of
@@ -26,7 +34,8 @@
  * NULL. For a response, pass NULL to skip such headers.
  */
 int http_metadata_read(const struct http_fields *fields,
-                       struct http_buffer *out, const char **ret_name);
+                       struct http_buffer *out, struct http_parts *parts,
+                       const char **ret_name);
 
 /* Append a request's cookies, which http_metadata_read() leaves out, as one
  * entry. Returns the number of entries added, or -1 if out of memory. */
@@ -37,35 +46,31 @@ int http_metadata_read_cookies(const struct http_fields *fields,
  * as if-match, and accept-language if it fits, because browsers send it unasked.
  * `out` has `n` entries. Returns their new number, or -1 if out of memory. */
 int http_metadata_read_route(const struct http_fields *fields,
-                             struct http_buffer *out, int n);
+                             struct http_buffer *out, struct http_parts *parts,
+                             int n, size_t size_max);
 
-/* One entry of metadata in the native frame format. */
-struct http_entry {
-    const uint8_t *key;
-    size_t key_size;
-    const uint8_t *value;
-    size_t value_size;
-};
-/* Read the next entry of well-formed metadata, and advance `*metadata` and
- * `*size`. Returns false at the end. */
-bool http_metadata_next(const uint8_t **metadata, size_t *size,
-                        struct http_entry *ret_entry);
+/* Append `parts` to the `n` entries in `out` if a key was repeated, and free it.
+ * Returns the new number of entries, or -1 if `n` is -1 or memory ran out. */
+int http_metadata_finish(struct http_buffer *out, struct http_parts *parts,
+                         int n);
 
 /* A filter that returns true to send the header `name`. `reserved` means that the
  * name belongs to HTTP, an RPC protocol or the browser. */
 typedef bool http_keeps_fn(const void *arg, const char *name, bool reserved);
 
-/* Append an entry to `fields` as a header with `prefix` before its name, if
- * `keeps` agrees. Returns false if out of memory or `fields` is full. */
-RPCRT_MUST_CHECK bool http_metadata_write_entry(const struct http_entry *entry,
-                                                const char *prefix,
-                                                http_keeps_fn *keeps,
-                                                const void *arg,
-                                                struct http_fields *fields);
+/* Append an entry to `fields` as one header per value, with `prefix` before its
+ * name, if `keeps` agrees. Returns false if out of memory or `fields` is
+ * full. */
+RPCRT_MUST_CHECK bool
+http_metadata_write_entry(const struct rpcrt__metadata_entry *entry,
+                          const char *prefix, http_keeps_fn *keeps,
+                          const void *arg, struct http_fields *fields);
 
-/* Append metadata in the native frame format to `fields`, skipping reserved
- * names. Fails like http_metadata_write_entry(). */
+/* Call http_metadata_write_entry() for each entry of metadata in the native frame
+ * format. If `keeps` is NULL, reserved names are skipped. */
 RPCRT_MUST_CHECK bool http_metadata_write(const uint8_t *metadata, size_t size,
+                                          const char *prefix,
+                                          http_keeps_fn *keeps, const void *arg,
                                           struct http_fields *fields);
 
 #endif

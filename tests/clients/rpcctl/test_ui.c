@@ -378,6 +378,51 @@ Test(ui, uses_token_and_certificate_and_shows_neither, .timeout = 60)
 
 /* -- forwarding ------------------------------------------------------------ */
 
+static enum rpcrt_code
+echo_values(void *arg, struct rpcrt_ctx *ctx)
+{
+    const char *value;
+    size_t size;
+
+    (void)arg;
+    for (size_t i = 0;
+         (value = rpcrt_ctx_metadata_at(ctx, "v", i, &size)) != NULL; i++) {
+        if (rpcrt_ctx_add_header(ctx, "h", value, size) != RPCRT_OK ||
+            rpcrt_ctx_add_trailer(ctx, "t", value, size) != RPCRT_OK) {
+            return RPCRT_INTERNAL;
+        }
+    }
+    return RPCRT_OK;
+}
+
+static void
+add_echo_values(struct rpcrt_server *server)
+{
+    const struct rpcrt_server_interceptor interceptor = {.begin = echo_values};
+
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &interceptor), RPCRT_OK);
+}
+
+Test(ui, forwards_the_values_of_a_key_apart_if_they_fit, .timeout = 60)
+{
+    static struct ui ui;
+    char many[70 * 5 + 1] = "";
+
+    bed_before_listening = add_echo_values;
+    desk_open(&ui.desk, "tcp");
+    START(&ui, "ui", "-H", "v: flag");
+    EXPECT_STATUS(&ui, 200, call(&ui, "Echo", "{}", "v: 1\r\nv: 2\r\n"));
+    EXPECT_IN(ui.heard, "\nh: 1\r\nh: 2\r\n");
+    EXPECT_IN(ui.heard, "\ntrailer-t: 1\r\ntrailer-t: 2\r\n");
+    EXPECT_NOT_IN(ui.heard, "flag");
+    for (size_t i = 0; i < sizeof many - 1; i++) {
+        many[i] = "v:1\r\n"[i % 5];
+    }
+    EXPECT_STATUS(&ui, 200, call(&ui, "Echo", "{}", many));
+    EXPECT_IN(ui.heard, "\nh: 1, 1, 1");
+    finish(&ui);
+}
+
 Test(ui, forwards_calls_with_metadata_errors_and_deadlines, .timeout = 60)
 {
     static struct ui ui;

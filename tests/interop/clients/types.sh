@@ -16,7 +16,7 @@ for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py \
-    evidence.py)
+    evidence.py ../released/metadata.py)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
 if [ "${1-}" = node ]; then
     sh "$here/setup.sh" node

@@ -55,6 +55,8 @@ start(struct node *node, const char *store, const char *address,
     memset(node, 0, sizeof *node);
     if (rpcrt_server_new(NULL, &system.server) != RPCRT_OK ||
         rpcrt_server_add_interceptor(system.server, &namer) != RPCRT_OK ||
+        rpcrt_server_add_interceptor(system.server, &plan->interceptor) !=
+            RPCRT_OK ||
         (store != NULL &&
          rpcrt_channel_new(store, NULL, &system.store) != RPCRT_OK) ||
         rpcrt_actors_new(&system, &node->actors) != RPCRT_OK ||

@@ -67,6 +67,7 @@ struct plan {
     const struct rpcrt_actor_options *options; /* of accounts */
     const char *elsewhere; /* addresses of another system, for host() */
     uint32_t lease_ms;
+    struct rpcrt_server_interceptor interceptor;
 };
 
 /* Start a node as `plan` says. `store` is an address, or NULL. */

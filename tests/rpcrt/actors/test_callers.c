@@ -232,3 +232,56 @@ Test(callers, stay_themselves_in_all_processes, .timeout = 60)
         node_stop(&nodes[i]);
     }
 }
+
+/* Fail a forwarded call with the first value of "role" that its owner got. */
+static enum rpcrt_code
+show_role(void *arg, struct rpcrt_ctx *ctx)
+{
+    (void)arg;
+    return rpcrt_ctx_metadata(ctx, "actor-passed", NULL) == NULL
+               ? RPCRT_OK
+               : rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED, "<%s>",
+                                rpcrt_ctx_metadata_at(ctx, "role", 0, NULL));
+}
+
+/* Call one account after another, until one is in the other process. */
+static void
+expect_forwarded(struct rpcrt_call *call, const char *message)
+{
+    Test__Actors__PayRequest request = TEST__ACTORS__PAY_REQUEST__INIT;
+    const Test__Actors__AccountState *reply;
+    enum rpcrt_code code = RPCRT_OK;
+
+    request.amount = 1;
+    for (unsigned i = 0; code == RPCRT_OK || code == RPCRT_UNAVAILABLE; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof key, "%02u", i % 100);
+        expect_ok(call,
+                  rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key));
+        code = account_pay(call, &request, &reply);
+    }
+    cr_expect_not_null(strstr(rpcrt_call_message(call), message), "%s",
+                       rpcrt_call_message(call));
+}
+
+Test(callers, have_their_metadata_forwarded_as_far_as_it_fits, .timeout = 60)
+{
+    static const char zeros[RPCRT_METADATA_BYTES_MAX];
+    static const struct plan plan = {.name = "test",
+                                     .host = host_accounts,
+                                     .options = &durable,
+                                     .interceptor.begin = show_role};
+
+    MEMORY_STORE(stack, "inproc");
+    NODE_WITH(owner, stack_address(stack, STACK_KV), &plan);
+    NODE_WITH(other, stack_address(stack, STACK_KV), &plan);
+    CALL_OF(call, call_as(other.channel, ann, "00", "1"));
+    expect_ok(call, rpcrt_call_add_metadata(call, "role", "a", 1));
+    expect_ok(call, rpcrt_call_add_metadata(call, "role", "b", 1));
+    expect_forwarded(call, "<a>");
+    expect_ok(call, rpcrt_call_set_metadata(call, "b-bin", zeros, 7500));
+    expect_forwarded(call, "<a, b>");
+    expect_ok(call, rpcrt_call_set_metadata(call, "b-bin", zeros, 8078));
+    expect_forwarded(call, "native frames hold 8 KiB");
+}

@@ -120,11 +120,12 @@ fixture_logged(struct fixture *fixture, const char *text)
 static void
 enable_http(struct fixture *fixture)
 {
-    const struct rpcrt_http_options http = {.origins = &fixture->options.origin,
-                                            .n_origins =
-                                                fixture->options.origin != NULL,
-                                            .gzip_size_min = 1,
-                                            .pass_cookies = true};
+    const struct rpcrt_http_options http = {
+        .origins = &fixture->options.origin,
+        .n_origins = fixture->options.origin != NULL,
+        .gzip_size_min = 1,
+        .metadata_size_max = fixture->options.metadata_size_max,
+        .pass_cookies = true};
 
     cr_assert_eq(rpcrt_http_enable(fixture->server, &http), RPCRT_OK);
     for (size_t i = 0; i < scripted_rpc.n_methods; i++) {

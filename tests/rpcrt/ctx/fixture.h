@@ -29,6 +29,7 @@ struct fixture_options {
     enum protocol protocol;
     enum socket_kind socket;
     const char *origin; /* the allowed origin, or NULL */
+    uint32_t metadata_size_max;
     struct rpcrt_server_options server;
     struct rpcrt_server_interceptor interceptor;
 };

@@ -68,7 +68,7 @@ start_native(struct peer *peer, const struct fixture *fixture,
     static const Scripted__Text request = SCRIPTED__TEXT__INIT;
     struct rpcrt_channel_options options = {.tls = NULL};
     struct rpcrt_tls server, tls;
-    struct header header;
+    struct header header, previous = {.name = ""};
 
     if (fixture->options.socket == SOCKET_TLS) {
         bed_tls(&server, &tls);
@@ -78,8 +78,13 @@ start_native(struct peer *peer, const struct fixture *fixture,
         bed_channel(rpcrt_server_address(fixture->server, 0), &options);
     peer->call = bed_call(peer->channel, BED_TIMEOUT_MS);
     while (header_next(&headers, &header)) {
-        expect_ok(peer->call, rpcrt_call_set_metadata_text(
-                                  peer->call, header.name, header.value));
+        expect_ok(peer->call, strcmp(header.name, previous.name) == 0
+                                  ? rpcrt_call_add_metadata(
+                                        peer->call, header.name, header.value,
+                                        strlen(header.value))
+                                  : rpcrt_call_set_metadata_text(
+                                        peer->call, header.name, header.value));
+        previous = header;
     }
     if (streams(peer)) {
         rpcrt_call_open(peer->call, peer->method, &request.base);

@@ -63,6 +63,26 @@ set_headers(struct fixture *fixture, struct rpcrt_ctx *ctx)
 }
 
 static enum rpcrt_code
+add_headers(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    enum rpcrt_code code = rpcrt_ctx_add_header(ctx, "set-cookie", "a=1", 3);
+
+    (void)fixture;
+    return code == RPCRT_OK ? rpcrt_ctx_add_header(ctx, "set-cookie", "b=2", 3)
+                            : code;
+}
+
+static enum rpcrt_code
+add_trailers(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    enum rpcrt_code code = rpcrt_ctx_add_trailer(ctx, "bird", "owl", 3);
+
+    (void)fixture;
+    return code == RPCRT_OK ? rpcrt_ctx_add_trailer(ctx, "bird", "emu", 3)
+                            : code;
+}
+
+static enum rpcrt_code
 set_http_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
     (void)fixture;
@@ -123,6 +143,18 @@ read_metadata(struct fixture *fixture, struct rpcrt_ctx *ctx)
            or_none(rpcrt_ctx_metadata(ctx, "bird", NULL)),
            or_none(rpcrt_ctx_metadata(ctx, "if-match", NULL)));
     rpcrt_ctx_each_metadata(ctx, add_entry, fixture->reply);
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+read_values(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    static const char *const keys[] = {"bird", "egg-bin", "if-match"};
+
+    for (size_t i = 0; i < 3 * COUNT(keys); i++) {
+        append(fixture->reply, "<%s>",
+               or_none(rpcrt_ctx_metadata_at(ctx, keys[i / 3], i % 3, NULL)));
+    }
     return RPCRT_OK;
 }
 
@@ -295,6 +327,15 @@ static const struct row {
                   {OTHERS, "HTTP/* 200 *<end>|!digest", TWICE,
                    "the trailer content-digest is not sent",
                    "over HTTP drop the names"}}},
+    /* With credentials, a GET's cache-control is joined, but nothing else. */
+    {"ctx_add_header", add_headers, .sends = "authorization: Bearer t\n",
+     .outcomes = {{BOTH(NATIVE), .sees = "\nset-cookie: a=1, b=2\n\n"},
+                  {OTHERS,
+                   .sees = "\nset-cookie: a=1\nset-cookie: b=2\n|!parts"}}},
+    {"ctx_add_trailer", add_trailers,
+     .outcomes = {{BOTH(NATIVE), .sees = "\nbird: owl, emu\nOK"},
+                  {STREAM(CONNECT), .sees = "{\"bird\":?\"owl\",\"emu\"]}"},
+                  {OTHERS, .sees = "bird:*owl\n*bird:*emu\n|!parts"}}},
     {"ctx_set_http_status", set_status,
      .outcomes = {{BOTH(ROUTE), .sees = "HTTP/1.1 201 Created\n*hello"},
                   {BOTH(NATIVE), "hello\nOK|!201",
@@ -318,6 +359,14 @@ static const struct row {
                   {OTHERS, "<owl,none>|<bird=owl>|!if-match",
                    .exception =
                        "the headers that HTTP and browsers use are not"}}},
+    {"ctx_metadata_at", read_values,
+     .sends =
+         "bird: owl\nbird: a, b\negg-bin: YQ, Yg\nif-match: 1\nif-match: 2\n",
+     .outcomes = {{BOTH(NATIVE), .sees = "<owl><a, b><none><YQ, Yg><none>"},
+                  {BOTH(ROUTE),
+                   .sees = "<owl><a, b><none><a><b><none><1><2><none>"},
+                  {OTHERS, "<owl><a, b><none><a><b><none><none>",
+                   .exception = "Commas separate values only in the base64"}}},
     {"ctx_method ctx_kind ctx_peer ctx_call_id ctx_calls_max ctx_time_left_ms",
      read_call, .sends = "call-id: c7\n",
      .outcomes = {{ALL_UNARY, .sees = "</scripted.Scripted/Unary,unary>"

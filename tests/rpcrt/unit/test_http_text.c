@@ -76,7 +76,7 @@ Test(http_text, fields_have_no_blanks_around_them)
     cr_assert(http_fields_set(&fields, "a", "three"));
     cr_assert_str_eq(http_fields_get(&fields, "a"), "one two");
     cr_assert_str_eq(http_fields_get(&fields, "b"), "");
-    cr_assert(http_fields_join(&fields));
+    cr_assert(http_fields_join(&fields, NULL));
     cr_assert_str_eq(http_fields_get(&fields, "a"), "one two, three");
     http_fields_free(&fields);
 }

@@ -28,14 +28,15 @@ finish(void)
 static enum rpcrt_code
 set(const char *key, const char *value)
 {
-    return rpcrt__metadata_set(&metadata, key, value, strlen(value), &error);
+    return rpcrt__metadata_set(&metadata, key, value, strlen(value),
+                               RPCRT_METADATA_BYTES_MAX, &error);
 }
 
 static enum rpcrt_code
 decode(const char *bytes, size_t size, size_t n_entries)
 {
     return rpcrt__metadata_decode(&metadata, (const uint8_t *)bytes, size,
-                                  n_entries, &error);
+                                  n_entries, RPCRT_METADATA_BYTES_MAX, &error);
 }
 
 Test(metadata, gives_back_what_was_set)
@@ -64,12 +65,14 @@ Test(metadata, binary_values_have_a_zero_byte_behind)
     const char *value;
 
     start();
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "x-bin", "\0\xff\n", 3, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "x-bin", "\0\xff\n", 3,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_OK);
     value = rpcrt__metadata_get(&metadata, "x-bin", &size);
     cr_assert_eq(size, 3);
     cr_assert_arr_eq(value, "\0\xff\n", 4);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "y-bin", NULL, 0, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "y-bin", NULL, 0,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_OK);
     finish();
 }
@@ -124,7 +127,8 @@ Test(metadata, refuses_values_that_are_not_printable)
                      "ASCII; only keys that end in '-bin' take any");
     cr_assert_eq(set("key", "\x7f"), RPCRT_INVALID_ARGUMENT);
     cr_assert_eq(set("key", "\xc3\xa4"), RPCRT_INVALID_ARGUMENT);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "key", "", 1, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "key", "", 1,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_INVALID_ARGUMENT);
     cr_assert_eq(set("key-bin", "\n"), RPCRT_OK);
     cr_assert_eq(set("bin", "\n"), RPCRT_INVALID_ARGUMENT);
@@ -145,11 +149,14 @@ Test(metadata, has_a_limit_of_bytes)
     cr_assert_eq(set("k", value), RPCRT_OK, "what it replaces does not count");
     cr_assert_eq(set("k", "v"), RPCRT_OK);
     cr_assert_eq(set("kk", value), RPCRT_RESOURCE_EXHAUSTED);
-    cr_assert_str_eq(error.text, "metadata: more than 8192 bytes in all");
+    cr_assert_str_eq(
+        error.text,
+        "metadata: more than 8192 bytes in all; " RPCRT__METADATA_HINT);
     memset(value, 'k', sizeof value);
     value[sizeof value - 1] = '\0';
     cr_assert_eq(set(value, ""), RPCRT_RESOURCE_EXHAUSTED);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "k", "", SIZE_MAX, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "k", "", SIZE_MAX,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_RESOURCE_EXHAUSTED);
     cr_assert_eq(metadata.encoded_size, 6);
     finish();
@@ -229,12 +236,14 @@ Test(metadata, decodes_what_it_encoded)
     memset(big, 'b', sizeof big - 1);
     cr_assert_eq(set("a", "1"), RPCRT_OK);
     cr_assert_eq(set("big", big), RPCRT_OK);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "c-bin", "\0\1", 2, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "c-bin", "\0\1", 2,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_OK);
     size = metadata.encoded_size;
     rpcrt__metadata_encode(&metadata, bytes);
     rpcrt__metadata_fini(&metadata);
-    cr_assert_eq(rpcrt__metadata_decode(&metadata, bytes, size, 3, &error),
+    cr_assert_eq(rpcrt__metadata_decode(&metadata, bytes, size, 3,
+                                        RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_OK);
     memset(bytes, '#', sizeof bytes);
     cr_assert_eq(metadata.encoded_size, size);
@@ -344,11 +353,16 @@ Test(metadata, forgets_an_entry_that_is_removed)
     size_t size;
 
     rpcrt__metadata_init(&metadata, NULL);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "a", "1", 1, &error), RPCRT_OK);
-    size = metadata.encoded_size;
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "b", "22", 2, &error),
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "a", "1", 1,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
                  RPCRT_OK);
-    cr_assert_eq(rpcrt__metadata_set(&metadata, "c", "3", 1, &error), RPCRT_OK);
+    size = metadata.encoded_size;
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "b", "22", 2,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
+                 RPCRT_OK);
+    cr_assert_eq(rpcrt__metadata_set(&metadata, "c", "3", 1,
+                                     RPCRT_METADATA_BYTES_MAX, &error),
+                 RPCRT_OK);
     rpcrt__metadata_remove(&metadata, "b");
     rpcrt__metadata_remove(&metadata, "nothing");
     cr_assert_null(rpcrt__metadata_get(&metadata, "b", NULL));
@@ -357,4 +371,117 @@ Test(metadata, forgets_an_entry_that_is_removed)
     cr_assert_eq(metadata.encoded_size, 2 * size);
     cr_assert_eq(metadata.n_entries, 2u);
     rpcrt__metadata_fini(&metadata);
+}
+
+/* -- several values -------------------------------------------------------- */
+
+static enum rpcrt_code
+add(const char *key, const char *value)
+{
+    return rpcrt__metadata_add(&metadata, key, value, strlen(value),
+                               RPCRT_METADATA_BYTES_MAX, &error);
+}
+
+static const char *
+value_at(const char *key, size_t index)
+{
+    return rpcrt__metadata_at(&metadata, key, index, NULL);
+}
+
+/* The key "k", with the values "x" and "yz". */
+static const char two_values[] = "\1\0\5\0kx, yz"
+                                 "\17\0\11\0rpcrt-parts-bin\1\0\4\0k\1\0\5\0";
+
+Test(metadata, joins_values_and_sends_their_ends_until_the_key_is_set)
+{
+    uint8_t bytes[sizeof two_values - 1];
+
+    start();
+    cr_assert_eq(add("k", "x"), RPCRT_OK);
+    cr_assert_eq(metadata.encoded_size, 6);
+    cr_assert_eq(add("k", "yz"), RPCRT_OK);
+    cr_assert_eq(add("k", "\r\n"), RPCRT_INVALID_ARGUMENT);
+    cr_assert_eq(metadata.encoded_size, sizeof bytes);
+    rpcrt__metadata_encode(&metadata, bytes);
+    cr_assert_arr_eq(bytes, two_values, sizeof bytes);
+    cr_assert_eq(add("k", value_at("k", 0)), RPCRT_OK);
+    cr_assert_eq(set("k", value_at("k", 2)), RPCRT_OK);
+    cr_assert_str_eq(value_at("k", 0), "x");
+    cr_assert_null(value_at("k", 1));
+    cr_assert_eq(metadata.encoded_size, 6);
+    cr_assert_eq(rpcrt__metadata_n_encoded(&metadata), 1);
+    finish();
+}
+
+Test(metadata, has_one_value_if_the_ends_do_not_fit)
+{
+    start();
+    for (size_t i = sizeof two_values - 10; i < sizeof two_values - 1; i++) {
+        char bytes[sizeof two_values];
+
+        memcpy(bytes, two_values, sizeof bytes);
+        bytes[i]--;
+        cr_assert_eq(decode(bytes, sizeof bytes - 1, 2), RPCRT_OK);
+        cr_assert_str_eq(value_at("k", 0), "x, yz", "byte %zu", i);
+        cr_assert_eq(metadata.n_entries, 1);
+        rpcrt__metadata_fini(&metadata);
+    }
+    finish();
+}
+
+Test(metadata, adds_no_value_to_the_keys_of_the_runtime)
+{
+    start();
+    cr_assert_eq(add("authorization", "a"), RPCRT_INVALID_ARGUMENT);
+    cr_assert_eq(add("rpcrt-pack", "a"), RPCRT_INVALID_ARGUMENT);
+    cr_assert_eq(set("rpcrt-parts-bin", "a"), RPCRT_INVALID_ARGUMENT);
+    finish();
+}
+
+/* Older peers count the ends. But an HTTP request that fitted must still fit. */
+Test(metadata, counts_the_ends_when_it_sends_but_not_when_it_receives)
+{
+    uint8_t bytes[512];
+    uint8_t *at = bytes + sizeof two_values - 1;
+    size_t size;
+
+    start();
+    cr_assert_eq(set("k", "x"), RPCRT_OK);
+    cr_assert_eq(rpcrt__metadata_add(&metadata, "k", "yz", 2,
+                                     sizeof two_values - 2, &error),
+                 RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_eq(rpcrt__metadata_add(&metadata, "k", "yz", 2,
+                                     sizeof two_values - 1, &error),
+                 RPCRT_OK);
+    rpcrt__metadata_encode(&metadata, bytes);
+    rpcrt__metadata_fini(&metadata);
+    for (int i = 0; i < 63; i++) {
+        const char key[] = {(char)('a' + i / 8), (char)('a' + i % 8)};
+
+        at = rpcrt__entry_put_key(at, key, sizeof key, 0);
+    }
+    size = (size_t)(at - bytes);
+    cr_assert_eq(
+        rpcrt__metadata_decode(&metadata, bytes, size, 65, size - 29, &error),
+        RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_eq(
+        rpcrt__metadata_decode(&metadata, bytes, size, 65, size - 28, &error),
+        RPCRT_OK);
+    cr_assert_str_eq(value_at("k", 1), "yz");
+    finish();
+}
+
+Test(metadata, never_joins_values_for_lack_of_memory)
+{
+    start();
+    for (unsigned n = 0; metadata.n_entries == 0; n++) {
+        faulty_alloc_fail_at(n);
+        cr_assert_neq(decode(two_values, sizeof two_values - 1, 2),
+                      RPCRT_INVALID_ARGUMENT);
+    }
+    faulty_alloc_fail_at(0);
+    cr_assert_eq(add("k", "w"), RPCRT_RESOURCE_EXHAUSTED);
+    cr_assert_str_eq(value_at("k", 1), "yz");
+    cr_assert_eq(metadata.encoded_size, sizeof two_values - 1);
+    finish();
 }

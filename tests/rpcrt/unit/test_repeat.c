@@ -29,7 +29,8 @@ ctx_begin(struct rpcrt_ctx *ctx, struct rpcrt_server *server, const char *key)
     rpcrt__metadata_init(&ctx->headers, &ctx->arena);
     rpcrt__list_init(&ctx->task.node);
     cr_assert_eq(rpcrt__metadata_set(&ctx->metadata, RPCRT_IDEMPOTENCY_KEY, key,
-                                     strlen(key), &error),
+                                     strlen(key), RPCRT_METADATA_BYTES_MAX,
+                                     &error),
                  RPCRT_OK);
 }
 

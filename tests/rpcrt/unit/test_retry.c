@@ -39,11 +39,11 @@ Test(retry, heeds_what_the_server_says)
 
         rpcrt__metadata_init(&call.reply_metadata, NULL);
         if (cases[i].trailer != NULL) {
-            cr_assert_eq(rpcrt__metadata_set(&call.reply_metadata,
-                                             RPCRT_RETRY_PUSHBACK,
-                                             cases[i].trailer,
-                                             strlen(cases[i].trailer), &error),
-                         RPCRT_OK);
+            cr_assert_eq(
+                rpcrt__metadata_set(&call.reply_metadata, RPCRT_RETRY_PUSHBACK,
+                                    cases[i].trailer, strlen(cases[i].trailer),
+                                    RPCRT_METADATA_BYTES_MAX, &error),
+                RPCRT_OK);
         }
         call.details = NULL;
         if (cases[i].retry_info_ms != UINT64_MAX) {

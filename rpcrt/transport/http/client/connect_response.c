@@ -38,7 +38,7 @@ http_connect_end(struct http_connect *connect, struct rpcrt__status *status,
 {
     struct http_buffer metadata = {.bytes = NULL};
 
-    http_link_metadata(trailers, &metadata, &status->n_metadata);
+    http_link_metadata(connect->link, trailers, &metadata, &status->n_metadata);
     status->metadata = http_buffer_at(&metadata);
     status->metadata_size = (uint32_t)http_buffer_size(&metadata);
     if (http_fields_get(trailers, HTTP_BY_RUNTIME) != NULL) {

@@ -237,7 +237,8 @@ end_from_trailers(struct http_request *request, enum rpcrt_code code)
     struct rpcrt__status status = {.code = (uint8_t)code};
     bool ok;
 
-    http_link_metadata(&request->fields, &metadata, &status.n_metadata);
+    http_link_metadata(request->link, &request->fields, &metadata,
+                       &status.n_metadata);
     if (message != NULL &&
         !http_add_unpercent(&text, message, strlen(message))) {
         http_buffer_clear(&text);

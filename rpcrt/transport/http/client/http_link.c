@@ -324,6 +324,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     rpcrt__list_init(&link->commands);
     rpcrt__list_init(&link->chains);
     rpcrt__list_init(&link->requests);
+    link->metadata_size_max = options->metadata_size_max;
     link->reply_size_max = options->reply_size_max;
     link->stream_window = options->stream_window;
     if (link->stop < 0 || link->wake_fd < 0 ||

@@ -85,6 +85,7 @@ struct http_link {
     uint64_t peer;           /* peer id of `conn`; 0: none yet */
 
     struct http_chain h2_chain;
+    uint32_t metadata_size_max;
     uint32_t reply_size_max;
     uint32_t stream_window; /* the channel's initial window for each stream */
 
@@ -118,7 +119,8 @@ void http_link_deliver(const struct http_link *link,
  * `*ret_n` to the number of entries. If the metadata exceeds its limits or
  * memory runs out, `out` is left empty and `*ret_n` is too large, which makes
  * the channel fail the call. */
-void http_link_metadata(const struct http_fields *fields,
+void http_link_metadata(const struct http_link *link,
+                        const struct http_fields *fields,
                         struct http_buffer *out, uint16_t *ret_n);
 
 /* Deliver a call's response headers to the channel, if they contain any

@@ -22,18 +22,9 @@ static const uint8_t *
 find_metadata(const struct rpcrt__call_open *open, const char *name,
               size_t *ret_size)
 {
-    const uint8_t *metadata = open->metadata;
-    size_t size = open->metadata_size;
-    struct http_entry entry;
+    const struct rpcrt__entries entries = {open->metadata, open->metadata_size};
 
-    while (http_metadata_next(&metadata, &size, &entry)) {
-        if (entry.key_size == strlen(name) &&
-            memcmp(entry.key, name, entry.key_size) == 0) {
-            *ret_size = entry.value_size;
-            return entry.value;
-        }
-    }
-    return NULL;
+    return rpcrt__entries_find(entries, name, strlen(name), ret_size);
 }
 
 /* Add the user-agent header: the program's own value, if it set one, followed
@@ -79,7 +70,8 @@ http_request_metadata(const struct rpcrt__call_open *open, const char *protocol,
 {
     return add_agent(open, protocol, fields) &&
            (strcmp(protocol, "grpc") != 0 || add_attempts(open, fields)) &&
-           http_metadata_write(open->metadata, open->metadata_size, fields);
+           http_metadata_write(open->metadata, open->metadata_size, "", NULL,
+                               NULL, fields);
 }
 
 /* -- gzip ------------------------------------------------------------------ */

@@ -14,17 +14,21 @@ http_link_deliver(const struct http_link *link,
 }
 
 void
-http_link_metadata(const struct http_fields *fields, struct http_buffer *out,
+http_link_metadata(const struct http_link *link,
+                   const struct http_fields *fields, struct http_buffer *out,
                    uint16_t *ret_n)
 {
-    int n = http_metadata_read(fields, out, NULL);
+    struct http_parts parts = {.failed = false};
+    int n = http_metadata_read(fields, out, &parts, NULL);
 
-    /* An excessive count makes the channel fail the call. */
-    if (n < 0 || http_buffer_size(out) > RPCRT_METADATA_BYTES_MAX) {
-        n = UINT16_MAX;
+    if (n > (int)RPCRT_METADATA_ENTRIES_MAX ||
+        http_buffer_size(out) > link->metadata_size_max) {
+        n = -1;
     }
-    if (n > (int)RPCRT_METADATA_ENTRIES_MAX) {
+    n = http_metadata_finish(out, &parts, n);
+    if (n < 0) {
         http_buffer_clear(out);
+        n = UINT16_MAX; /* makes the channel fail the call */
     }
     *ret_n = (uint16_t)n;
 }
@@ -36,7 +40,7 @@ http_link_headers(const struct http_link *link, uint64_t call,
     struct http_buffer metadata = {.bytes = NULL};
     struct rpcrt__headers headers = {.call = call};
 
-    http_link_metadata(fields, &metadata, &headers.n_metadata);
+    http_link_metadata(link, fields, &metadata, &headers.n_metadata);
     headers.metadata = http_buffer_at(&metadata);
     headers.metadata_size = (uint32_t)http_buffer_size(&metadata);
     if (headers.n_metadata > 0) {

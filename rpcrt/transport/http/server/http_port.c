@@ -29,7 +29,12 @@ fill_defaults(struct rpcrt_http_options *options)
 #define DEFAULT(member, value)                                                 \
     options->member = options->member == 0 ? (value) : options->member
     DEFAULT(streams_max, RPCRT_HTTP_STREAMS_MAX);
-    DEFAULT(headers_size_max, RPCRT_HTTP_HEADERS_SIZE_MAX);
+    DEFAULT(metadata_size_max, RPCRT_METADATA_BYTES_MAX);
+    /* Leave space for base64, which adds a third to binary values. */
+    DEFAULT(headers_size_max,
+            RPCRT_HTTP_HEADERS_SIZE_MAX +
+                (options->metadata_size_max - RPCRT_METADATA_BYTES_MAX) / 3 *
+                    4);
     DEFAULT(headers_timeout_ms, RPCRT_HTTP_HEADERS_TIMEOUT_MS);
     DEFAULT(idle_timeout_ms, RPCRT_HTTP_IDLE_TIMEOUT_MS);
     DEFAULT(stall_timeout_ms, RPCRT_HTTP_STALL_TIMEOUT_MS);
@@ -161,6 +166,9 @@ enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
 
     if (check_origins(options, &error) != RPCRT_OK) {
         return http_host->last_error_set(&error);
+    }
+    if (!rpcrt__metadata_is_valid_max(options->metadata_size_max)) {
+        return fail(RPCRT_INVALID_ARGUMENT, RPCRT__METADATA_RANGE);
     }
     settings = rpcrt__calloc(1, sizeof *settings);
     if (settings == NULL || !copy_origins(settings, options)) {

@@ -561,25 +561,28 @@ add_error(struct http_buffer *json, const struct http_exchange *exchange,
 }
 
 /* Append a Connect stream's trailers, if there are any, as the JSON member
- * "metadata":{"key":["value"]}. */
+ * "metadata":{"key":["value"]}. The fields of one key are adjacent. */
 static bool
 add_metadata(struct http_buffer *json, const struct http_fields *fields)
 {
     bool added = true;
 
     for (size_t i = 0; added && i < fields->n; i++) {
-        added =
-            http_add_text(json, i == 0 ? "\"metadata\":{" : ",") &&
-            http_add_json_string(json,
-                                 (const uint8_t *)http_field_name(fields, i),
-                                 fields->list[i].name_size) &&
-            http_add_text(json, ":[") &&
-            http_add_json_string(json,
-                                 (const uint8_t *)http_field_value(fields, i),
-                                 fields->list[i].value_size) &&
-            http_add_text(json, "]");
+        const char *name = http_field_name(fields, i);
+
+        if (i > 0 && strcmp(name, http_field_name(fields, i - 1)) == 0) {
+            added = http_add_text(json, ",");
+        } else {
+            added = http_add_text(json, i == 0 ? "\"metadata\":{" : "],") &&
+                    http_add_json_string(json, (const uint8_t *)name,
+                                         fields->list[i].name_size) &&
+                    http_add_text(json, ":[");
+        }
+        added = added && http_add_json_string(
+                             json, (const uint8_t *)http_field_value(fields, i),
+                             fields->list[i].value_size);
     }
-    return added && (fields->n == 0 || http_add_text(json, "}"));
+    return added && (fields->n == 0 || http_add_text(json, "]}"));
 }
 
 static bool

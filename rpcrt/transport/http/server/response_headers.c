@@ -110,13 +110,8 @@ http_headers_add(struct http_exchange *exchange,
     bool added = true;
 
     for (size_t i = 0; added && i < headers->n_entries; i++) {
-        const struct rpcrt__metadata_entry *from = &headers->entries[i];
-        const struct http_entry entry = {
-            (const uint8_t *)from->key, from->key_size,
-            (const uint8_t *)from->value, from->value_size};
-
-        added = http_metadata_write_entry(&entry, "", keeps_header, exchange,
-                                          &exchange->head);
+        added = http_metadata_write_entry(
+            &headers->entries[i], "", keeps_header, exchange, &exchange->head);
     }
     return added;
 }
@@ -143,16 +138,9 @@ http_trailers_add(const struct http_exchange *exchange,
 {
     const char *prefix =
         exchange->parsed.dialect == DIALECT_CONNECT ? "trailer-" : "";
-    const uint8_t *at = status->metadata;
-    size_t size = status->metadata_size;
-    struct http_entry entry;
-    bool added = true;
 
-    while (added && http_metadata_next(&at, &size, &entry)) {
-        added = http_metadata_write_entry(&entry, prefix, keeps_trailer,
-                                          exchange, fields);
-    }
-    return added;
+    return http_metadata_write(status->metadata, status->metadata_size, prefix,
+                               keeps_trailer, exchange, fields);
 }
 
 /* -- the headers that describe a body -------------------------------------- */
@@ -259,7 +247,7 @@ http_headers_keep_private(struct http_exchange *exchange)
     }
     /* Send one line, because some caches read only the first. */
     return http_fields_set(head, name, "private") &&
-           (!exchange->has_headers || http_fields_join(head));
+           (!exchange->has_headers || http_fields_join(head, name));
 }
 
 bool

@@ -64,34 +64,36 @@ bool
 http_exchange_metadata(struct http_exchange *exchange,
                        struct http_rejection *why)
 {
+    const struct rpcrt_http_options *options =
+        &exchange->conn->port->settings->options;
+    struct http_buffer *out = &exchange->metadata;
+    struct http_parts parts = {.failed = false};
     const char *name = NULL;
+    int n = http_metadata_read(&exchange->request, out, &parts, &name);
     int n_cookies = 0;
+    bool fits;
 
-    exchange->n_metadata =
-        http_metadata_read(&exchange->request, &exchange->metadata, &name);
     /* Pass cookies only for same-origin requests, because browsers also add
      * them to other sites' requests (CSRF). */
-    if (exchange->n_metadata >= 0 &&
-        exchange->conn->port->settings->options.pass_cookies &&
-        http_origin_is_same(exchange)) {
-        n_cookies =
-            http_metadata_read_cookies(&exchange->request, &exchange->metadata);
-        exchange->n_metadata =
-            n_cookies < 0 ? -1 : exchange->n_metadata + n_cookies;
+    if (n >= 0 && options->pass_cookies && http_origin_is_same(exchange)) {
+        n_cookies = http_metadata_read_cookies(&exchange->request, out);
+        n = n_cookies < 0 ? -1 : n + n_cookies;
     }
-    if (exchange->n_metadata >= 0 && exchange->parsed.route != 0) {
-        exchange->n_metadata = http_metadata_read_route(
-            &exchange->request, &exchange->metadata, exchange->n_metadata);
+    if (n >= 0 && exchange->parsed.route != 0) {
+        n = http_metadata_read_route(&exchange->request, out, &parts, n,
+                                     options->metadata_size_max);
     }
-    if (exchange->n_metadata >= 0 &&
-        http_buffer_size(&exchange->metadata) <= RPCRT_METADATA_BYTES_MAX) {
+    fits = http_buffer_size(out) <= options->metadata_size_max;
+    exchange->n_metadata = http_metadata_finish(out, &parts, n);
+    if (exchange->n_metadata >= 0 && fits) {
         return true;
     }
     if (exchange->n_metadata >= 0) {
         why->status = 431;
         (void)rpcrt__error_set(
             &why->error, RPCRT_RESOURCE_EXHAUSTED,
-            "more than 8 KiB of headers for the call%s",
+            "more than %u KiB of headers for the call (metadata_size_max)%s",
+            options->metadata_size_max >> 10,
             n_cookies > 0
                 ? ", including cookies: delete some of this site's cookies"
                 : "");

@@ -24,7 +24,8 @@ http_session_join(struct http_inbound *conn,
     rpcrt__idmap_init(&conn->calls);
     if (port->events.on_peer(port->arg, conn->base.by_peer.id, info)) {
         conn->session =
-            port->events.calls->join(port->arg, conn->base.by_peer.id);
+            port->events.calls->join(port->arg, conn->base.by_peer.id,
+                                     port->settings->options.metadata_size_max);
     }
     return conn->session != NULL;
 }

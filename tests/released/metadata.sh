@@ -1,0 +1,38 @@
+#!/bin/sh
+# Check that keys with several values reach grpcio apart, and af71b57d joined. That release
+# closes its connection if a native frame repeats a key.
+#   sh tests/released/metadata.sh OUTPUT
+# OUTPUT is build/release, with the libraries.
+set -eu
+# shellcheck source=tests/setup/evidence.sh
+. "$(dirname "$0")/../setup/evidence.sh"
+
+commit=af71b57d
+top=$(cd "$(dirname "$0")/../.." && pwd)
+old=${BUILD:-build}/released/$commit
+if ! git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null; then
+    echo "metadata: skipped: this clone does not have commit $commit"
+    exit 77
+fi
+dir=$(mktemp -d)
+finish() {
+    last=$?
+    keep_evidence "$last" "$dir"
+    rm -rf "$dir"
+    exit "$last"
+}
+trap finish EXIT
+trap 'exit 130' INT TERM
+
+# Build the peer: compile NAME SOURCES OUTPUT
+compile() {
+    "${CC:-gcc}" -std=c11 -D"$1" -I"$2/rpcrt/include" -o "$dir/$1" "$top/tests/setup/metadata_peer.c" \
+        "$3/lib/librpcrt-http.a" "$3/lib/librpcrt-admin.a" "$3/lib/librpcrt.a" "$3/lib/librpcrt-wkt.a" \
+        -lprotobuf-c -lnghttp2 -lssl -lcrypto -lz -lmbedtls -lmbedx509 -lmbedcrypto -pthread
+}
+
+sh "$top/tests/released/build.sh" "$commit" lib/librpcrt.a lib/librpcrt-http.a lib/librpcrt-admin.a \
+    lib/librpcrt-wkt.a
+compile TODAY "$top" "$1"
+compile RELEASED "$old" "$old/build/release"
+/usr/bin/python3 -B "$top/tests/released/metadata.py" "$dir/TODAY" "$dir/RELEASED"
