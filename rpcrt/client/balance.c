@@ -85,14 +85,15 @@ static bool
 overflows_frame(const struct rpcrt__connection *connection,
                 const struct rpcrt_call *call)
 {
-    const struct rpcrt__attempts *attempts = &call->attempts;
+    size_t extra_size;
 
-    return call->channel->options.metadata_size_max >
-               RPCRT_METADATA_BYTES_MAX &&
-           connection->transport->call == NULL &&
-           call->out_metadata_size + (attempts->n == 1 ? attempts->extra_size
-                                                       : RPCRT__EXTRA_SIZE) >
-               RPCRT_METADATA_BYTES_MAX;
+    if (call->channel->options.metadata_size_max == RPCRT_METADATA_BYTES_MAX ||
+        connection->transport->call != NULL) {
+        return false;
+    }
+    extra_size =
+        call->attempts.n == 1 ? call->attempts.extra_size : RPCRT__EXTRA_SIZE;
+    return call->out_metadata_size + extra_size > RPCRT_METADATA_BYTES_MAX;
 }
 
 /* Attach a call to a connection, and count it for the endpoint. Returns false,
