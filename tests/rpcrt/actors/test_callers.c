@@ -256,6 +256,8 @@ expect_forwarded(struct rpcrt_call *call, const char *message)
     for (unsigned i = 0; code == RPCRT_OK || code == RPCRT_UNAVAILABLE; i++) {
         char key[16];
 
+        cr_assert_lt(i, 2000, "not forwarded: %s", rpcrt_call_message(call));
+        bed_sleep_ms(code == RPCRT_UNAVAILABLE ? 10 : 0);
         (void)snprintf(key, sizeof key, "%02u", i % 100);
         expect_ok(call,
                   rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, key));
@@ -268,9 +270,11 @@ expect_forwarded(struct rpcrt_call *call, const char *message)
 Test(callers, have_their_metadata_forwarded_as_far_as_it_fits, .timeout = 60)
 {
     static const char zeros[RPCRT_METADATA_BYTES_MAX];
+    /* Use long leases, so that a stall moves no actors. */
     static const struct plan plan = {.name = "test",
                                      .host = host_accounts,
                                      .options = &durable,
+                                     .lease_ms = 120000,
                                      .interceptor.begin = show_role};
 
     MEMORY_STORE(stack, "inproc");
