@@ -86,6 +86,7 @@ struct http_link {
 
     struct http_chain h2_chain;
     size_t arena_size_max;
+    uint32_t metadata_size_max;
     uint32_t reply_size_max;
     uint32_t stream_window; /* the channel's initial window for each stream */
 
@@ -119,7 +120,8 @@ void http_link_deliver(const struct http_link *link,
  * `*ret_n` to the number of entries. If the metadata exceeds its limits or
  * memory runs out, `out` is left empty and `*ret_n` is too large, which makes
  * the channel fail the call. */
-void http_link_metadata(const struct http_fields *fields,
+void http_link_metadata(const struct http_link *link,
+                        const struct http_fields *fields,
                         struct http_buffer *out, uint16_t *ret_n);
 
 /* Deliver a call's response headers to the channel, if they contain any
