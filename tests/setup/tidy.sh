@@ -22,6 +22,7 @@ for file in "$@"; do
     case $file in
     tests/examples/*) own="-isystem $SHOWN/docs -Wno-write-strings" ;;
     tests/setup/greet.c) own="-isystem $SHOWN/readme -Wno-write-strings" ;;
+    tests/torture/*) own=-Wno-write-strings ;;
     *) own= ;;
     esac
     echo "  TIDY  $file"

@@ -18,6 +18,7 @@ done
 (cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py \
     evidence.py)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
+(cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../setup/evidence.py && pyflakes3 .)
 if [ "${1-}" = node ]; then
     sh "$here/setup.sh" node
     "$out/node_modules/.bin/tsc" -p "$out/node/tsconfig.json"

@@ -1,0 +1,1 @@
+"""Each file here has the SCENARIOS of one subject."""
