@@ -29,6 +29,7 @@ def threads_of(pid: int) -> Iterator[list[bytes]]:
 class Clock:
     def __init__(self) -> None:
         self.now = 0.0
+        self.speed = 1  # the factor for idle time
         self.jiffies = 0
 
     def tick(self, pids: Iterable[int], seconds: float) -> bool:
@@ -36,6 +37,6 @@ class Clock:
         threads = [fields for pid in pids for fields in threads_of(pid) if fields]
         idle = not any(fields[0] in b'RDt' for fields in threads)
         jiffies = sum(int(fields[11]) + int(fields[12]) for fields in threads)
-        self.now += seconds if idle else min(seconds, max(0, jiffies - self.jiffies) * JIFFY_S)
+        self.now += seconds * self.speed if idle else min(seconds, max(0, jiffies - self.jiffies) * JIFFY_S)
         self.jiffies = jiffies
         return idle

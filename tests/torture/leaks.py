@@ -5,7 +5,7 @@ import re
 from collections import Counter
 from pathlib import Path
 
-from run import DEAD_S, Process, Run, Wrong
+from run import Process, Run, Wrong
 
 LEAK_EXIT = 23
 # The environment for expect_no_lost_memory(). fault.so reports crashes itself.
@@ -24,9 +24,9 @@ def descriptors(process: Process) -> Counter[str]:
     return found
 
 
-def expect_descriptors(run: Run, process: Process, allowed: Counter[str], seconds: float = DEAD_S) -> None:
+def expect_descriptors(run: Run, process: Process, allowed: Counter[str]) -> None:
     """Wait until the process has closed all other descriptors."""
-    for _ in run.tries(seconds):
+    for _ in run.tries():
         if not (extra := descriptors(process) - allowed):
             return
     raise Wrong('leak', f'still open: {dict(extra)}')

@@ -8,6 +8,8 @@ ALLOBJ     += $(HELLOOBJ) $(TORTUREOBJ)
 $(HELLOH) $(HELLOH:.h=.c):
 $(HELLOOBJ) $(TORTUREOBJ) all-headers: | $(HELLOH)
 $(TORTUREOBJ): private WARN += -Wno-write-strings
+# Keep the allocations and the stack frames of planted.c.
+$(O)/obj/tests/torture/planted.o: private SAN += -O0
 
 # Link the shared libraries, as users do. The client loads librpcrt-http on demand.
 TORTUREBIN := $(TORTUREOBJ:$(O)/obj/tests/torture/%.o=$(O)/bin/torture-%)

@@ -5,7 +5,7 @@ from collections import Counter
 from functools import partial
 
 from calls import CODES, PATIENT, failed, own, request
-from leaks import LEAK_CHECK, expect_descriptors, expect_no_lost_memory
+from leaks import LEAK_CHECK, descriptors, expect_descriptors, expect_no_lost_memory
 from run import Process, Run, Scenario, Wrong, expect
 
 TCP, HTTP, TLS, HTTPS = (f'{scheme}://127.0.0.1:0' for scheme in ('tcp', 'http', 'tls+tcp', 'https'))
@@ -84,10 +84,12 @@ def calls(side: str, listen: str, scheme: str, run: Run) -> None:
     if listen in (TLS, HTTPS):
         install(run, 'old', 'key', 'cert', 'ca')
     server, address = start_server(run, listen, side == 'server')
+    listeners = descriptors(server)['socket']
     client = start_client(run, scheme, address, side == 'client')
     run.survive(lambda: command(run, client, 'c'))
     if side == 'server':
         command(run, client, 'f')
+        run.until(lambda: descriptors(server)['socket'] <= listeners, 'leak')
     finish(run, server if side == 'server' else client)
 
 

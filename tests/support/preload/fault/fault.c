@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <link.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -210,6 +211,20 @@ fault_next(const char *name)
     function = dlsym(RTLD_NEXT, name);
     inside = was_inside;
     return function;
+}
+
+/* Spare this function's allocations: LeakSanitizer calls it in each new thread,
+ * and aborts if it fails. */
+EXPORTED int
+pthread_getattr_np(pthread_t thread, pthread_attr_t *ret_attributes)
+{
+    int error;
+
+    NEXT(pthread_getattr_np)
+    inside = true;
+    error = next(thread, ret_attributes);
+    inside = false;
+    return error;
 }
 
 static void

@@ -94,7 +94,7 @@ close(int fd)
         mode_t mode = __OPEN_NEEDS_MODE(flags) ? va_arg(rest, mode_t) : 0;     \
         va_end(rest);                                                          \
         NEXT(name)                                                             \
-            return fault_strikes(OPEN) ? -1 : next(__VA_ARGS__, flags, mode);  \
+        return fault_strikes(OPEN) ? -1 : next(__VA_ARGS__, flags, mode);      \
     }
 OPENER(open, (text path, int flags, ...), path)
 OPENER(open64, (text path, int flags, ...), path)

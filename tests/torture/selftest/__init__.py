@@ -1,0 +1,1 @@
+"""The scenarios with which check.py tests the sweep."""
