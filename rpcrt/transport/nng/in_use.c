@@ -17,8 +17,11 @@ rpcrt__nng_open(int (*open_socket)(nng_socket *), nng_socket *ret_socket)
     pthread_mutex_lock(&lock);
     rv = initialised ? 0 : rpcrt__nng_init();
     initialised = rv == 0;
+    if (initialised) {
+        rv = rpcrt__nng_socket_new(open_socket, ret_socket);
+    }
     pthread_mutex_unlock(&lock);
-    return rv == 0 ? open_socket(ret_socket) : rv;
+    return rv;
 }
 
 bool

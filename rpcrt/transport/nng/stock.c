@@ -203,6 +203,12 @@ config_new(struct rpcrt__tls_end *end, nng_tls_mode mode,
 
 /* -- sockets --------------------------------------------------------------- */
 
+int
+rpcrt__nng_socket_new(int (*open_socket)(nng_socket *), nng_socket *ret_socket)
+{
+    return open_socket(ret_socket);
+}
+
 /* Allocating an aio starts nng's threads. Signals are blocked meanwhile, so
  * that those threads never receive any. */
 int

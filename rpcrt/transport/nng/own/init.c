@@ -7,6 +7,7 @@
 #include "transport/nng/link_nng.h"
 #include "transport/nng/own/endpoint.h"
 #include "transport/nng/own/poller.h"
+#include "transport/nng/own/reserve.h"
 #include "transport/nng/own/tasks.h"
 
 #include <errno.h>
@@ -72,8 +73,8 @@ int
 rpcrt__nng_init(void)
 {
     static int (*const steps[])(void) = {
-        nni_init,          nni_aio_sys_init,  rpcrt__poller_init,
-        rpcrt__tasks_init, nni_reap_sys_init, rpcrt__endpoints_init,
+        nni_init,          rpcrt__nng_aios_init, rpcrt__poller_init,
+        rpcrt__tasks_init, nni_reap_sys_init,    rpcrt__endpoints_init,
     };
     static size_t n_done;
     int rv = 0;
