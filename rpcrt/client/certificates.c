@@ -21,9 +21,10 @@ rpcrt__channel_load_certificates(struct rpcrt_channel *channel,
                                  const struct rpcrt_tls *tls,
                                  struct rpcrt__error *ret_error)
 {
-    const struct rpcrt__client_transport *transports[RPCRT__TRANSPORTS];
-    unsigned n = rpcrt__transports_secure(channel->address, transports);
-    enum rpcrt_code code = RPCRT_OK;
+    const struct rpcrt__client_transport *transports[RPCRT__TRANSPORTS] = {
+        NULL};
+    enum rpcrt_code code =
+        rpcrt__transports_secure(channel->address, ret_error, transports);
 
     if (!keep_name(tls->ca_file != NULL ? tls->ca_file
                                         : rpcrt__system_ca_file(),
@@ -38,7 +39,9 @@ rpcrt__channel_load_certificates(struct rpcrt_channel *channel,
     if (tls->ca_file == NULL) {
         rpcrt__file_watch_init(&channel->system_cas, channel->tls.ca_file);
     }
-    for (unsigned i = 0; i < n && code == RPCRT_OK; i++) {
+    for (unsigned i = 0;
+         code == RPCRT_OK && i < RPCRT__TRANSPORTS && transports[i] != NULL;
+         i++) {
         struct rpcrt__identity *identity = &channel->identities[i];
 
         identity->transport = transports[i];

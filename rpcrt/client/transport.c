@@ -2,10 +2,13 @@
 
 #include "transport/host.h"
 #include <dlfcn.h>
+#include <errno.h>
 #include <rpcrt/channel.h>
 #include <rpcrt/transport.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
 #define HTTP_LIBRARY "librpcrt-http.so.0"
 
@@ -102,28 +105,58 @@ begins(const char *text, const char *const *schemes)
     return *schemes != NULL;
 }
 
+/* Explain why dlopen() has failed with errno `number`. In a shortage, dlerror()
+ * may blame a missing file, since the search goes on in other folders. */
+static enum rpcrt_code
+load_error(const char *address, int number, struct rpcrt__error *ret_error)
+{
+    const char *reason = dlerror();
+    char scratch[RPCRT__ERRNO_SIZE];
+
+    if (number == ENOMEM || number == EMFILE || number == ENFILE) {
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "%s: " HTTP_LIBRARY " can't be loaded: %s",
+                                address, rpcrt__errno_text(number, scratch));
+    }
+    return rpcrt__error_set(
+        ret_error, RPCRT_INVALID_ARGUMENT,
+        "%s: HTTP is a library of its own, and " HTTP_LIBRARY
+        " can't be loaded: install it, or link with -lrpcrt-http and call "
+        "rpcrt_http_enable_clients() (%s)",
+        address, reason != NULL ? reason : "it has another version");
+}
+
 /* Load and attach librpcrt-http with dlopen() if necessary, so that a program
- * needn't link it. Returns true if it is available. */
-static bool
-load(void)
+ * needn't link it. `address` is for the error message. */
+static enum rpcrt_code
+load(const char *address, struct rpcrt__error *ret_error)
 {
     void *library;
     rpcrt_http_attach_fn *attach;
+    int fd;
 
     if (atomic_load(&http_transport) != NULL) {
-        return true;
+        return RPCRT_OK;
     }
+    errno = 0;
     library = dlopen(HTTP_LIBRARY, RTLD_NOW | RTLD_LOCAL);
     if (library == NULL) {
-        return false;
+        /* glibc's loader doesn't set errno if it can't open a file. */
+        if (errno != ENOMEM && (fd = eventfd(0, EFD_CLOEXEC)) >= 0) {
+            (void)close(fd);
+        }
+        return load_error(address, errno, ret_error);
     }
     *(void **)&attach = dlsym(library, "rpcrt_http_attach");
-    return attach != NULL &&
-           rpcrt_transport_add_client(
-               attach(rpcrt_transport_host(RPCRT__HOST_VERSION),
-                      RPCRT__HOST_VERSION),
-               RPCRT__HOST_VERSION) &&
-           atomic_load(&http_transport) != NULL;
+    if (attach != NULL) {
+        (void)rpcrt_transport_add_client(
+            attach(rpcrt_transport_host(RPCRT__HOST_VERSION),
+                   RPCRT__HOST_VERSION),
+            RPCRT__HOST_VERSION);
+    }
+    return atomic_load(&http_transport) != NULL
+               ? RPCRT_OK
+               : load_error(address, 0, ret_error);
 }
 
 enum rpcrt_code
@@ -134,13 +167,8 @@ rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
         *ret_transport = &native;
         return RPCRT_OK;
     }
-    if (!load()) {
-        return rpcrt__error_set(
-            ret_error, RPCRT_INVALID_ARGUMENT,
-            "%s: HTTP is a library of its own, and " HTTP_LIBRARY
-            " can't be loaded: install it, or link with -lrpcrt-http and call "
-            "rpcrt_http_enable_clients()",
-            address);
+    if (load(address, ret_error) != RPCRT_OK) {
+        return ret_error->code;
     }
     *ret_transport = atomic_load(&http_transport);
     return RPCRT_OK;
@@ -172,9 +200,9 @@ has_unknown_scheme(const char *address)
     return open;
 }
 
-unsigned
+enum rpcrt_code
 rpcrt__transports_secure(
-    const char *address,
+    const char *address, struct rpcrt__error *ret_error,
     const struct rpcrt__client_transport *ret_list[RPCRT__TRANSPORTS])
 {
     unsigned n = 0;
@@ -182,12 +210,14 @@ rpcrt__transports_secure(
     if (has_unknown_scheme(address) || names(address, native_secure_schemes)) {
         ret_list[n++] = &native;
     }
-    if ((strncmp(address, "file://", 7) == 0 ||
-         names(address, http_secure_schemes)) &&
-        load()) {
-        ret_list[n++] = atomic_load(&http_transport);
+    if (strncmp(address, "file://", 7) == 0 ||
+        names(address, http_secure_schemes)) {
+        if (load(address, ret_error) == RPCRT_RESOURCE_EXHAUSTED) {
+            return RPCRT_RESOURCE_EXHAUSTED;
+        }
+        ret_list[n] = atomic_load(&http_transport); /* NULL if not installed */
     }
-    return n;
+    return RPCRT_OK;
 }
 
 bool

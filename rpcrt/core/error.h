@@ -29,6 +29,10 @@ enum rpcrt_code rpcrt__last_error_set(const struct rpcrt__error *error);
 enum rpcrt_code rpcrt__fail(enum rpcrt_code code, const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
+/* Return the system's text for an errno, which may be in `scratch`. */
+#define RPCRT__ERRNO_SIZE 128u
+const char *rpcrt__errno_text(int number, char scratch[RPCRT__ERRNO_SIZE]);
+
 /* Print a message to stderr. Use this for the program's mistakes, and other
  * failures, in functions that can't return an error. */
 void rpcrt__report_misuse(const char *text);

@@ -175,7 +175,11 @@ add_failure(struct race *race, const struct addrinfo *info, int error)
                    error == NOT_LOOPBACK ? "plain text would leave this machine"
                    : race->several       ? "no answer"
                                          : "given up");
-    if (error > 0 && strerror_r(error, reason, sizeof reason) == 0) {
+    if (error > 0) {
+        char scratch[RPCRT__ERRNO_SIZE];
+
+        (void)snprintf(reason, sizeof reason, "%s",
+                       rpcrt__errno_text(error, scratch));
         reason[0] = rpcrt__ascii_lower(reason[0]);
     }
     if (race->several) {

@@ -67,7 +67,7 @@ static enum rpcrt_code
 file_errno(struct rpcrt__error *error, enum rpcrt__pem_kind kind,
            const char *path, int number)
 {
-    char text[128];
+    char scratch[RPCRT__ERRNO_SIZE];
 
     switch (number) {
     case ENOENT:
@@ -75,12 +75,9 @@ file_errno(struct rpcrt__error *error, enum rpcrt__pem_kind kind,
     case EACCES:
         return file_error(error, kind, path, "permission denied");
     default:
-        break;
+        return file_error(error, kind, path,
+                          rpcrt__errno_text(number, scratch));
     }
-    if (strerror_r(number, text, sizeof text) != 0) {
-        return file_error(error, kind, path, "can't be read");
-    }
-    return file_error(error, kind, path, text);
 }
 
 static enum rpcrt_code

@@ -11,6 +11,7 @@
 #include "common/tracing.h"
 #include "text/build.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <rpcrt/http.h>
 #include <stdlib.h>
@@ -187,8 +188,9 @@ common_daemon_start(struct common_daemon *daemon,
     struct common_error error;
 
     if (!common_standard_files_init()) {
-        *ret_exit = EXIT_FAILURE; /* There may be no file to print a message
-                                     to. */
+        (void)fprintf(stderr, "%s: can't open /dev/null: %s\n", program->name,
+                      strerror(errno));
+        *ret_exit = EXIT_FAILURE;
         return false;
     }
     common_process_begin();

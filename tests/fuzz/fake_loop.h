@@ -37,12 +37,6 @@ http_loops_stop(struct http_loops *loops)
     (void)loops;
 }
 
-const struct http_loop *
-http_loop_current(void)
-{
-    return NULL;
-}
-
 void
 http_loop_tick_by(struct http_loop *loop, uint64_t due_ns)
 {

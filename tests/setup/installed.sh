@@ -259,6 +259,7 @@ END
 cat >host.c <<'END'
 #include <dlfcn.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 int
@@ -273,7 +274,7 @@ main(int argc, char **argv)
         if (plugin != NULL) {
             *(void **)&call = dlsym(plugin, "plugin_call");
         }
-        if (call == NULL || call("ipc://kv.socket") != 0 || dlclose(plugin) != 0) {
+        if (call == NULL || call(getenv("KV")) != 0 || dlclose(plugin) != 0) {
             fprintf(stderr, "%s, load %d: %s\n", argv[i], i, dlerror());
             return 1;
         }
@@ -291,16 +292,18 @@ cc -shared -fPIC -o static.so plugin.c $(pkg-config --cflags rpcrt-kv) \
     "$lib/librpcrt-kv.a" "$lib/librpcrt-wkt.a" "$lib/librpcrt.a" \
     -lprotobuf-c -lmbedtls -lmbedx509 -lmbedcrypto >"$log" 2>&1 ||
     fail 'a plugin with the library in it does not build'
-"$prefix/bin/kvd" --engine memory --no-auth --listen ipc://kv.socket >kvd.log 2>&1 &
+"$prefix/bin/kvd" --engine memory --no-auth --listen ipc://kv.socket --listen unix:grpc.socket >kvd.log 2>&1 &
 kvd=$!
-until grep -q '^kvd: listening' kvd.log; do
+until grep -q '^kvd: listening.*grpc' kvd.log; do
     kill -0 "$kvd" || fail "kvd does not start: $(cat kvd.log)"
     sleep 0.1
 done
 for plugin in ./shared.so ./static.so; do
-    ./host "$plugin" "$plugin" 2>"$dir/said" ||
+    KV=ipc://kv.socket ./host "$plugin" "$plugin" 2>"$dir/said" ||
         fail "$plugin can't be closed and loaded again: $(cat "$dir/said")"
 done
+KV=unix:grpc.socket ./host ./shared.so ./shared.so 2>"$dir/said" ||
+    fail "a plugin can't load librpcrt-http on demand: $(cat "$dir/said")"
 
 # A program that frees what it has ends well under valgrind.
 echo 'int plugin_call(const char *address);

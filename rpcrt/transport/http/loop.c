@@ -17,9 +17,6 @@
 #define PEER_MARK (UINT64_C(1) << 63)
 #define LOOP_SHIFT 48
 
-/* The loop that this thread runs. */
-static _Thread_local const struct http_loop *current_loop;
-
 /* -- waiting --------------------------------------------------------------- */
 
 bool
@@ -44,7 +41,8 @@ wake(struct http_loop *loop)
 {
     const uint64_t one = 1;
 
-    if (current_loop != loop && write(loop->wake, &one, sizeof one) < 0) {
+    if (!http_loop_is_current(loop) &&
+        write(loop->wake, &one, sizeof one) < 0) {
         return; /* the counter is full, so a wake-up is pending */
     }
 }
@@ -158,7 +156,7 @@ http_loop_wake(void *loops, uint64_t peer, enum rpcrt__wake_flag flag)
 
     if (conn != NULL) {
         atomic_fetch_or(&conn->wake_flags, flag);
-        if (current_loop == conn->loop && conn->is_running) {
+        if (http_loop_is_current(conn->loop) && conn->is_running) {
             pthread_mutex_unlock(&conn->loop->lock);
         } else {
             http_loop_unlock(conn);
@@ -280,7 +278,7 @@ run(void *arg)
     struct epoll_event events[EVENTS];
 
     rpcrt__thread_name("rpcrt:http");
-    current_loop = loop;
+    atomic_store(&loop->thread_id, http_thread_id());
     pthread_mutex_lock(&loop->run);
     while (run_ready(loop)) {
         int n;
@@ -308,6 +306,7 @@ run(void *arg)
     }
     free_dead(loop);
     pthread_mutex_unlock(&loop->run);
+    atomic_store(&loop->thread_id, 0);
     return NULL;
 }
 
@@ -351,12 +350,6 @@ http_loops_start(struct http_loops *loops, unsigned n)
         }
     }
     return RPCRT_OK;
-}
-
-const struct http_loop *
-http_loop_current(void)
-{
-    return current_loop;
 }
 
 static void

@@ -26,7 +26,6 @@ struct http_source {
 /* A group of loops that start and stop together, and share one sequence of peer
  * ids. */
 struct http_loops {
-    const void *owner; /* tag that identifies the group's user */
     void (*free_idle)(
         struct rpcrt__list *node); /* frees an object from a loop's `idle`
                                       list */
@@ -43,6 +42,7 @@ struct http_loop {
     struct http_source woken;
     pthread_mutex_t run; /* held by the thread that does the loop's work */
     pthread_t thread;
+    atomic_uintptr_t thread_id; /* 0 unless `thread` is running */
     bool started;
     struct rpcrt__list conns;
     struct rpcrt__list dead; /* closed connections, freed once no pending epoll
@@ -54,6 +54,8 @@ struct http_loop {
     struct http_buffer spare_out;
     struct http_buffer spare_body;
     struct http_gzip *spare_gzip;
+    time_t date_s;           /* the time in `date` */
+    char date[80];           /* the value of the Date header */
     uint64_t tick_ns;        /* next check of timeouts */
     uint64_t sleep_until_ns; /* when the sleeping thread wakes by itself */
     /* The read buffer, for the holder of `run`. It isn't on the stack, which
@@ -74,8 +76,21 @@ RPCRT_MUST_CHECK enum rpcrt_code http_loops_start(struct http_loops *loops,
 /* Stop the loops and close all their connections. Call this even if
  * http_loops_start() failed. */
 void http_loops_stop(struct http_loops *loops);
-/* Return the loop whose thread this is, or NULL on any other thread. */
-const struct http_loop *http_loop_current(void);
+
+/* Return a number other than 0 that identifies this thread. This library has no
+ * thread-local variables: after dlopen(), glibc would allocate them at a thread's
+ * first use, and end the process if that failed. */
+static inline uintptr_t
+http_thread_id(void)
+{
+    return (uintptr_t)pthread_self();
+}
+
+static inline bool
+http_loop_is_current(const struct http_loop *loop)
+{
+    return atomic_load(&loop->thread_id) == http_thread_id();
+}
 
 /* Watch `fd` for epoll events, which are passed to `source`. Returns false if
  * epoll_ctl() fails. */

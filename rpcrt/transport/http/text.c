@@ -8,17 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* -- errno ----------------------------------------------------------------- */
-
-/* Keep this function in a file without _GNU_SOURCE, which selects a different
- * strerror_r() in some C libraries. */
-const char *
-http_errno_text(int number, char scratch[HTTP_ERRNO_SIZE])
-{
-    return strerror_r(number, scratch, HTTP_ERRNO_SIZE) == 0 ? scratch
-                                                             : "unknown error";
-}
-
 /* -- codes ----------------------------------------------------------------- */
 
 static const struct {

@@ -9,7 +9,6 @@
 #include <rpcrt/status.h>
 
 #define HTTP_DIGITS_SIZE 24u
-#define HTTP_ERRNO_SIZE 128u
 
 /* Return Connect's name for a code, such as "not_found". */
 const char *http_code_name(enum rpcrt_code code);
@@ -84,10 +83,6 @@ RPCRT_MUST_CHECK bool http_add_json_string(struct http_buffer *out,
  * pointer into `scratch`, not necessarily to its start. */
 const char *http_digits(uint64_t number, char unit,
                         char scratch[HTTP_DIGITS_SIZE]);
-
-/* Return the message for an errno value, either in `scratch` or as a static
- * string. */
-const char *http_errno_text(int number, char scratch[HTTP_ERRNO_SIZE]);
 
 /* Append a C string, without its zero byte. Returns false if out of memory. */
 RPCRT_MUST_CHECK bool http_add_text(struct http_buffer *out, const char *text);

@@ -62,11 +62,11 @@ rpcrt__nng_error(struct rpcrt__error *ret_error, int nng_code,
         }
     }
     if (nng_code >= NNG_ESYSERR && nng_code < NNG_ETRANERR) {
-        char text[128];
-        if (strerror_r(nng_code - NNG_ESYSERR, text, sizeof(text)) == 0) {
-            return rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "%s %s: %s",
-                                    operation, address, text);
-        }
+        char scratch[RPCRT__ERRNO_SIZE];
+
+        return rpcrt__error_set(
+            ret_error, RPCRT_UNAVAILABLE, "%s %s: %s", operation, address,
+            rpcrt__errno_text(nng_code - NNG_ESYSERR, scratch));
     }
     return rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "%s %s: nng error %d",
                             operation, address, nng_code);

@@ -87,7 +87,7 @@ dial_unix(const struct http_link *link, const struct http_address *parts,
           struct rpcrt__error *ret_error, int *ret_fd)
 {
     struct pollfd stop = {.fd = link->stop, .events = POLLIN};
-    char reason[HTTP_ERRNO_SIZE];
+    char reason[RPCRT__ERRNO_SIZE];
     struct rpcrt__error why;
     int error;
 
@@ -109,7 +109,7 @@ dial_unix(const struct http_link *link, const struct http_address *parts,
                                 : RPCRT_UNAVAILABLE,
                             "connect %s: %s", link->address,
                             error == EAGAIN ? "the server's backlog is full"
-                                            : http_errno_text(error, reason));
+                                            : rpcrt__errno_text(error, reason));
 }
 
 enum rpcrt_code

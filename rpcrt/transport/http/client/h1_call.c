@@ -98,14 +98,14 @@ assign(struct http_link *link)
         struct http_h1_conn *h1 = find_conn(link);
 
         if (h1 == NULL) {
-            char scratch[HTTP_ERRNO_SIZE];
+            char scratch[RPCRT__ERRNO_SIZE];
             int error = errno;
 
             if (calls->n_conns > 0) {
                 return;
             }
             http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
-            fail_call(call, http_errno_text(error, scratch), false);
+            fail_call(call, rpcrt__errno_text(error, scratch), false);
         } else if (!http_buffer_add(&h1->base.out,
                                     http_buffer_at(&call->request),
                                     http_buffer_size(&call->request))) {

@@ -193,10 +193,10 @@ connected(struct http_h1_conn *h1, char *ret_why)
 
     (void)getsockopt(h1->base.fd, SOL_SOCKET, SO_ERROR, &error, &size);
     if (error != 0) {
-        char scratch[HTTP_ERRNO_SIZE];
+        char scratch[RPCRT__ERRNO_SIZE];
 
         (void)snprintf(ret_why, RPCRT_TEXT_SIZE, "%s",
-                       http_errno_text(error, scratch));
+                       rpcrt__errno_text(error, scratch));
         return false;
     }
     h1->connected = true;

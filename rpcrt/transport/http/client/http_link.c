@@ -20,6 +20,7 @@
 static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct http_loops *shared; /* NULL while there are no links */
 static unsigned n_links;
+static atomic_uintptr_t shared_thread_id; /* 0 while there are no links */
 
 static void
 loops_free(struct http_loops *loops)
@@ -39,10 +40,11 @@ loops_acquire(void)
 
     pthread_mutex_lock(&shared_lock);
     if (shared == NULL && (shared = rpcrt__calloc(1, sizeof *shared)) != NULL) {
-        shared->owner = &http_client_transport;
         if (http_loops_start(shared, 1) != RPCRT_OK) {
             loops_free(shared);
             shared = NULL;
+        } else {
+            atomic_store(&shared_thread_id, (uintptr_t)shared->each->thread);
         }
     }
     loops = shared;
@@ -60,6 +62,7 @@ loops_release(void)
     if (--n_links == 0) {
         loops = shared;
         shared = NULL;
+        atomic_store(&shared_thread_id, 0);
     }
     pthread_mutex_unlock(&shared_lock);
     loops_free(loops);
@@ -543,9 +546,7 @@ free_link(void *arg)
 static bool
 is_own_thread(void)
 {
-    const struct http_loop *loop = http_loop_current();
-
-    return loop != NULL && loop->group->owner == &http_client_transport;
+    return atomic_load(&shared_thread_id) == http_thread_id();
 }
 
 /* -- the transport table --------------------------------------------------- */

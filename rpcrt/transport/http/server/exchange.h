@@ -171,9 +171,9 @@ bool http_exchange_end_call(struct http_exchange *exchange,
 
 /* -- responses: response.c ------------------------------------------------- */
 
-/* Return the current time in the format of HTTP's Date header, in a
- * thread-local buffer. */
-const char *http_date(void);
+/* Return the current time in the format of HTTP's Date header, in the loop's
+ * buffer. [loop->run] */
+const char *http_date(struct http_loop *loop);
 
 /* Take the call's headers and HTTP status, and start the response unless it has
  * to wait for a reply. Returns false if the connection must close. */

@@ -309,8 +309,8 @@ reject_malformed(struct http_h1 *h1, unsigned status, const char *what,
     (void)snprintf(head, sizeof head,
                    "HTTP/1.1 %u %s\r\ndate: %s\r\nconnection: close\r\n"
                    "content-type: text/plain\r\ncontent-length: %zu\r\n\r\n",
-                   status, http_status_reason(status), http_date(),
-                   strlen(text));
+                   status, http_status_reason(status),
+                   http_date(conn->base.loop), strlen(text));
     conn->finished = true;
     return http_add_text(&conn->base.out, head) &&
            http_add_text(&conn->base.out, text);

@@ -510,7 +510,14 @@ http_port_warn(const struct http_port *port, bool handshake, const char *format,
 static bool
 port_is_own_thread(void *link)
 {
-    return http_loop_current() != NULL && http_loop_current()->group == link;
+    const struct http_port *port = link;
+
+    for (unsigned i = 0; i < port->loops.n; i++) {
+        if (http_loop_is_current(&port->loops.each[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static const char *const schemes[] = {

@@ -95,7 +95,7 @@ evict_conn(struct http_port *port, bool include_evicted)
     for (unsigned i = 0; i < port->loops.n && peer == 0; i++) {
         struct http_loop *loop = &port->loops.each[(first + i) % port->loops.n];
 
-        if (loop == http_loop_current()) {
+        if (http_loop_is_current(loop)) {
             peer = evict_one(loop, include_evicted);
         } else if (pthread_mutex_trylock(&loop->run) == 0) {
             peer = evict_one(loop, include_evicted);
@@ -292,7 +292,7 @@ bind_unix(struct http_listener *listener,
 {
     const struct rpcrt__socket_access *access = options->access;
     const char *name = parts->unix_name;
-    char reason[HTTP_ERRNO_SIZE];
+    char reason[RPCRT__ERRNO_SIZE];
     int error;
 
     if (!parts->abstract && rpcrt__socket_path_check(name, options->address,
@@ -304,7 +304,7 @@ bind_unix(struct http_listener *listener,
         access != NULL ? rpcrt__socket_access_first_mode(access) : 0);
     if (listener->fd < 0) {
         return fail(ret_error, options->address,
-                    http_errno_text(errno, reason));
+                    rpcrt__errno_text(errno, reason));
     }
     if (!parts->abstract) {
         rpcrt__socket_path_note(name, &listener->file);
@@ -312,7 +312,7 @@ bind_unix(struct http_listener *listener,
     error = access != NULL ? rpcrt__socket_access_apply(access, name) : 0;
     if (error != 0) {
         return fail(ret_error, options->address,
-                    http_errno_text(error, reason));
+                    rpcrt__errno_text(error, reason));
     }
     listener->is_unix = true;
     listener->loopback = true;
@@ -334,7 +334,7 @@ bind_tcp(struct http_listener *listener,
     struct sockaddr_storage bound;
     socklen_t size = sizeof bound;
     struct addrinfo *list;
-    char reason[HTTP_ERRNO_SIZE];
+    char reason[RPCRT__ERRNO_SIZE];
     char other_port[12];
     unsigned port;
     int rc;
@@ -351,7 +351,7 @@ bind_tcp(struct http_listener *listener,
     freeaddrinfo(list);
     if (listener->fd < 0 ||
         getsockname(listener->fd, (struct sockaddr *)&bound, &size) != 0) {
-        return fail(ret_error, address, http_errno_text(errno, reason));
+        return fail(ret_error, address, rpcrt__errno_text(errno, reason));
     }
     *ret_ipv6 = bound.ss_family == AF_INET6;
     port = ntohs(
@@ -436,7 +436,7 @@ http_unlisten(void *link, void *handle)
 {
     struct http_loop *loop = ((struct http_port *)link)->loops.each;
     struct http_listener *listener = handle;
-    bool locks = http_loop_current() != loop;
+    bool locks = !http_loop_is_current(loop);
 
     if (locks) {
         pthread_mutex_lock(&loop->run);

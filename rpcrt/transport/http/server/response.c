@@ -17,25 +17,23 @@
 /* -- headers --------------------------------------------------------------- */
 
 const char *
-http_date(void)
+http_date(struct http_loop *loop)
 {
-    static _Thread_local time_t latest;
-    static _Thread_local char text[80];
     /* strftime() would use the names of the program's locale. */
     static const char days[] = "SunMonTueWedThuFriSat";
     static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
     time_t now = time(NULL);
     struct tm date;
 
-    if (now != latest && gmtime_r(&now, &date) != NULL) {
-        latest = now;
-        (void)snprintf(text, sizeof text,
+    if (now != loop->date_s && gmtime_r(&now, &date) != NULL) {
+        loop->date_s = now;
+        (void)snprintf(loop->date, sizeof loop->date,
                        "%.3s, %02d %.3s %d %02d:%02d:%02d GMT",
                        days + 3 * (size_t)date.tm_wday, date.tm_mday,
                        months + 3 * (size_t)date.tm_mon, date.tm_year + 1900,
                        date.tm_hour, date.tm_min, date.tm_sec);
     }
-    return text;
+    return loop->date;
 }
 
 static const char *
@@ -109,7 +107,8 @@ begin_head(struct http_exchange *exchange, unsigned status, const char *type)
         !http_headers_keep_private(exchange)) {
         return false;
     }
-    return http_fields_set(&exchange->head, "date", http_date()) &&
+    return http_fields_set(&exchange->head, "date",
+                           http_date(exchange->conn->base.loop)) &&
            (type == NULL ||
             http_fields_set(&exchange->head, "content-type", type)) &&
            http_origin_add_headers(exchange);
