@@ -19,11 +19,12 @@ static struct http_inbound *fake_conn;
 /* -- loops ----------------------------------------------------------------- */
 
 enum rpcrt_code
-http_loops_start(struct http_loops *loops, unsigned n)
+http_loops_start(struct http_loops *loops, unsigned n,
+                 struct rpcrt__error *ret_error)
 {
     static struct http_loop loop = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-    (void)n;
+    (void)n, (void)ret_error;
     rpcrt__list_init(&loop.idle);
     loops->each = &loop;
     loops->n = 1;

@@ -1,12 +1,31 @@
 #include "transport/http/bio.h"
 
 #include <openssl/bio.h>
-#include <pthread.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
 
 /* OpenSSL 3.5 deprecates the BIO_meth_get functions without offering a
  * replacement. */
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+/* Create a BIO with the method in `*shared`, which is made at its first use and
+ * never freed. Unlike pthread_once(), this tries again after a failure. */
+static BIO *
+bio_new(BIO_METHOD *_Atomic *shared, BIO_METHOD *(*make)(void))
+{
+    BIO_METHOD *method = atomic_load(shared);
+
+    if (method == NULL) {
+        BIO_METHOD *made = make();
+
+        if (atomic_compare_exchange_strong(shared, &method, made)) {
+            method = made;
+        } else {
+            BIO_meth_free(made);
+        }
+    }
+    return method != NULL ? BIO_new(method) : NULL;
+}
 
 /* -- sockets --------------------------------------------------------------- */
 
@@ -28,9 +47,7 @@ socket_write(BIO *bio, const char *bytes, int size)
     return (int)sent;
 }
 
-static BIO_METHOD *socket_method; /* never freed */
-
-static void
+static BIO_METHOD *
 make_socket_method(void)
 {
     const BIO_METHOD *own = BIO_s_socket();
@@ -41,20 +58,18 @@ make_socket_method(void)
         BIO_meth_set_ctrl(made, BIO_meth_get_ctrl(own)) == 1 &&
         BIO_meth_set_create(made, BIO_meth_get_create(own)) == 1 &&
         BIO_meth_set_destroy(made, BIO_meth_get_destroy(own)) == 1) {
-        socket_method = made;
-    } else {
-        BIO_meth_free(made);
+        return made;
     }
+    BIO_meth_free(made);
+    return NULL;
 }
 
 BIO *
 http_bio_of_socket(int fd)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    BIO *bio;
+    static BIO_METHOD *_Atomic method;
+    BIO *bio = bio_new(&method, make_socket_method);
 
-    (void)pthread_once(&once, make_socket_method);
-    bio = socket_method != NULL ? BIO_new(socket_method) : NULL;
     if (bio != NULL) {
         (void)BIO_set_fd(bio, fd, BIO_NOCLOSE);
     }
@@ -113,9 +128,7 @@ stream_control(BIO *bio, int command, long number, void *pointer)
     return command == BIO_CTRL_FLUSH;
 }
 
-static BIO_METHOD *stream_method; /* never freed */
-
-static void
+static BIO_METHOD *
 make_stream_method(void)
 {
     BIO_METHOD *made = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "tls+tcp://");
@@ -123,20 +136,18 @@ make_stream_method(void)
     if (made != NULL && BIO_meth_set_write_ex(made, stream_write) == 1 &&
         BIO_meth_set_read_ex(made, stream_read) == 1 &&
         BIO_meth_set_ctrl(made, stream_control) == 1) {
-        stream_method = made;
-    } else {
-        BIO_meth_free(made);
+        return made;
     }
+    BIO_meth_free(made);
+    return NULL;
 }
 
 BIO *
 http_bio_of_stream(struct rpcrt__tls_stream *stream)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    BIO *bio;
+    static BIO_METHOD *_Atomic method;
+    BIO *bio = bio_new(&method, make_stream_method);
 
-    (void)pthread_once(&once, make_stream_method);
-    bio = stream_method != NULL ? BIO_new(stream_method) : NULL;
     if (bio != NULL) {
         BIO_set_data(bio, stream);
         BIO_set_init(bio, 1);

@@ -5,6 +5,7 @@
 #include "core/lock.h"
 #include "core/thread.h"
 #include "transport/http/body.h"
+#include <errno.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -312,9 +313,19 @@ run(void *arg)
 
 /* -- starting and stopping ------------------------------------------------- */
 
-static bool
-start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number)
+static enum rpcrt_code
+start_failed(struct rpcrt__error *ret_error, const char *why)
 {
+    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                            "can't start an event loop: %s", why);
+}
+
+static enum rpcrt_code
+start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number,
+          struct rpcrt__error *ret_error)
+{
+    char scratch[RPCRT__ERRNO_SIZE];
+
     loop->group = loops;
     loop->number = number;
     loop->woken.ready = on_woken;
@@ -328,24 +339,28 @@ start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number)
     (void)pthread_mutex_init(&loop->run, NULL);
     loop->epoll = epoll_create1(EPOLL_CLOEXEC);
     loop->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    loop->started = loop->epoll >= 0 && loop->wake >= 0 &&
-                    http_loop_watch(loop, &loop->woken, loop->wake, EPOLLIN) &&
-                    rpcrt__thread_start(&loop->thread, run, loop, false);
-    return loop->started;
+    if (loop->epoll < 0 || loop->wake < 0 ||
+        !http_loop_watch(loop, &loop->woken, loop->wake, EPOLLIN)) {
+        return start_failed(ret_error, rpcrt__errno_text(errno, scratch));
+    }
+    loop->started = rpcrt__thread_start(&loop->thread, run, loop, false);
+    return loop->started ? RPCRT_OK
+                         : start_failed(ret_error, "no memory or no thread");
 }
 
 enum rpcrt_code
-http_loops_start(struct http_loops *loops, unsigned n)
+http_loops_start(struct http_loops *loops, unsigned n,
+                 struct rpcrt__error *ret_error)
 {
     loops->each = rpcrt__calloc(n, sizeof *loops->each);
     if (loops->each == NULL) {
-        return RPCRT_RESOURCE_EXHAUSTED;
+        return start_failed(ret_error, "no memory");
     }
     while (loops->n < n) {
         struct http_loop *loop = &loops->each[loops->n];
 
         loops->n++;
-        if (!start_one(loops, loop, loops->n - 1)) {
+        if (start_one(loops, loop, loops->n - 1, ret_error) != RPCRT_OK) {
             return RPCRT_RESOURCE_EXHAUSTED;
         }
     }

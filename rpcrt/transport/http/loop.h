@@ -10,6 +10,7 @@
 #ifndef RPCRT_TRANSPORT_HTTP_LOOP_H
 #define RPCRT_TRANSPORT_HTTP_LOOP_H
 
+#include "core/error.h"
 #include "core/idmap.h"
 #include "core/list.h"
 #include "transport/http/buffer.h"
@@ -71,8 +72,9 @@ struct http_loop {
 
 /* Start `n` loops, each on its own thread. Returns RESOURCE_EXHAUSTED if
  * memory, file descriptors or threads run out. */
-RPCRT_MUST_CHECK enum rpcrt_code http_loops_start(struct http_loops *loops,
-                                                  unsigned n);
+RPCRT_MUST_CHECK enum rpcrt_code
+http_loops_start(struct http_loops *loops, unsigned n,
+                 struct rpcrt__error *ret_error);
 /* Stop the loops and close all their connections. Call this even if
  * http_loops_start() failed. */
 void http_loops_stop(struct http_loops *loops);

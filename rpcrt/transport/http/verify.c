@@ -13,7 +13,7 @@
 #include "transport/http/verify_text.h"
 
 #include <openssl/x509v3.h>
-#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 
 /* The most alternative paths to try after finding a revoked CA in a chain. */
@@ -27,8 +27,10 @@ struct trust {
     struct http_constraints constraints;
 };
 
-static int trust_index = -1; /* ex_data index of an SSL_CTX's struct trust */
-static int why_index = -1;   /* ex_data index of an SSL's rejection message */
+/* The ex_data indexes of an SSL_CTX's struct trust, and of an SSL's rejection
+ * message. */
+static atomic_int trust_index = -1;
+static atomic_int why_index = -1;
 
 static void
 free_trust(void *parent, void *data, CRYPTO_EX_DATA *all, int index,
@@ -53,11 +55,20 @@ free_why(void *parent, void *why, CRYPTO_EX_DATA *all, int index, long number,
     OPENSSL_free(why);
 }
 
-static void
-reserve_indexes(void)
+/* Reserve an ex_data index, unless `*index` has one. Returns false if out of
+ * memory. If two threads race, the loser's index stays unused. */
+static bool
+reserve_index(atomic_int *index, int type, CRYPTO_EX_free *free_data)
 {
-    trust_index = SSL_CTX_get_ex_new_index(0, NULL, NULL, NULL, free_trust);
-    why_index = SSL_get_ex_new_index(0, NULL, NULL, NULL, free_why);
+    int none = -1;
+
+    if (atomic_load(index) == none) {
+        int made =
+            CRYPTO_get_ex_new_index(type, 0, NULL, NULL, NULL, free_data);
+
+        (void)atomic_compare_exchange_strong(index, &none, made);
+    }
+    return atomic_load(index) >= 0;
 }
 
 /* -- revocation ------------------------------------------------------------ */
@@ -264,11 +275,11 @@ http_verify_why(const SSL *ssl, char ret_why[RPCRT_TEXT_SIZE])
 static struct trust *
 add_trust(SSL_CTX *context, const char *ca_file)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct trust *trust = rpcrt__calloc(1, sizeof *trust);
 
-    (void)pthread_once(&once, reserve_indexes);
-    if (trust == NULL || trust_index < 0 || why_index < 0 ||
+    if (trust == NULL ||
+        !reserve_index(&trust_index, CRYPTO_EX_INDEX_SSL_CTX, free_trust) ||
+        !reserve_index(&why_index, CRYPTO_EX_INDEX_SSL, free_why) ||
         SSL_CTX_set_ex_data(context, trust_index, trust) != 1) {
         rpcrt__free(trust);
         return NULL;

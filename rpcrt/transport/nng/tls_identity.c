@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 
+#include <errno.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/platform_util.h>
 #include <string.h>
@@ -47,10 +48,13 @@ read_key(const char *path, mbedtls_pk_context *key, struct rpcrt__error *error)
         return code;
     }
     rpcrt__tls_lock();
+    /* Check errno, because mbedTLS takes a lack of memory for a bad key. */
+    errno = 0;
     rc = rpcrt__mbedtls_parse_key(key, pem.text, pem.size);
     rpcrt__tls_unlock();
     if (rc != 0) {
-        code = reject(error, RPCRT__PEM_KEY, path, rc);
+        code = errno == ENOMEM ? no_memory(error)
+                               : reject(error, RPCRT__PEM_KEY, path, rc);
     }
     rpcrt__pem_wipe(&pem);
     return code;
@@ -105,8 +109,12 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
         return code;
     }
     rpcrt__tls_lock();
+    errno = 0;
     is_pair = rpcrt__mbedtls_is_key_of(&certs->key, &certs->cert);
     rpcrt__tls_unlock();
+    if (!is_pair && errno == ENOMEM) {
+        return no_memory(error);
+    }
     if (!is_pair) {
         return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION,
                                 "key file %s: is not the key of the "

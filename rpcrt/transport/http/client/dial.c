@@ -53,8 +53,11 @@ handshake(struct http_link *link, int fd, struct rpcrt__error *ret_error,
     struct http_secure *secure = http_link_secure(
         link, fd, link->h2 ? HTTP_OFFER_2 : HTTP_OFFER_2 HTTP_OFFER_1);
     char why[RPCRT_TEXT_SIZE] = RPCRT__NO_HANDSHAKE;
-    enum http_step step = secure == NULL ? HTTP_FAILED : HTTP_WANT_READ;
+    enum http_step step = HTTP_WANT_READ;
 
+    if (secure == NULL) {
+        return fail(link, ret_error, "no memory");
+    }
     while (step == HTTP_WANT_READ || step == HTTP_WANT_WRITE) {
         step = http_secure_handshake(secure, why);
         if ((step == HTTP_WANT_READ && !await(link, fd, POLLIN)) ||

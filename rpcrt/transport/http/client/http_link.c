@@ -9,6 +9,7 @@
 #include "transport/http/address.h"
 #include "transport/http/h2_common.h"
 #include "transport/http/socket.h"
+#include <errno.h>
 #include <rpcrt/http.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
@@ -32,15 +33,15 @@ loops_free(struct http_loops *loops)
 }
 
 /* Return the shared loop with a new reference, starting it if necessary.
- * Returns NULL if it can't be started. */
+ * Returns NULL if it can't be started, and then may set `ret_error`. */
 static struct http_loops *
-loops_acquire(void)
+loops_acquire(struct rpcrt__error *ret_error)
 {
     struct http_loops *loops;
 
     pthread_mutex_lock(&shared_lock);
     if (shared == NULL && (shared = rpcrt__calloc(1, sizeof *shared)) != NULL) {
-        if (http_loops_start(shared, 1) != RPCRT_OK) {
+        if (http_loops_start(shared, 1, ret_error) != RPCRT_OK) {
             loops_free(shared);
             shared = NULL;
         } else {
@@ -298,13 +299,13 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
           struct rpcrt__error *ret_error, void **ret_link)
 {
     struct http_link *link = rpcrt__calloc(1, sizeof *link);
-    struct http_loops *loops = link == NULL ? NULL : loops_acquire();
+    struct rpcrt__error why = {.text = "no memory"};
+    struct http_loops *loops = link == NULL ? NULL : loops_acquire(&why);
 
     if (loops == NULL) {
         rpcrt__free(link);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "connect %s: no memory or no thread",
-                                options->address);
+                                "connect %s: %s", options->address, why.text);
     }
     link->events = *events;
     link->arg = arg;
@@ -314,8 +315,6 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     read_authority(link, options);
     link->loops = loops;
     link->fd = -1;
-    link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     read_scheme(link);
     http_h1_calls_init(&link->h1_calls);
     if (options->server_name != NULL) {
@@ -329,11 +328,17 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     rpcrt__list_init(&link->requests);
     link->reply_size_max = options->reply_size_max;
     link->stream_window = options->stream_window;
+    link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (link->stop < 0 || link->wake_fd < 0 ||
         (options->server_name != NULL && link->server_name == NULL)) {
+        int number = link->stop < 0 || link->wake_fd < 0 ? errno : ENOMEM;
+        char scratch[RPCRT__ERRNO_SIZE];
+
         http_client_transport.free(link);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "connect %s: no memory", options->address);
+                                "connect %s: %s", options->address,
+                                rpcrt__errno_text(number, scratch));
     }
     *ret_link = link;
     return RPCRT_OK;

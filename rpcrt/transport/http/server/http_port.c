@@ -457,8 +457,7 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
     struct http_port *port = rpcrt__calloc(1, sizeof *port);
     enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
 
-    (void)rpcrt__error_set(ret_error, code,
-                           "http: no memory or no thread to start with");
+    (void)rpcrt__error_set(ret_error, code, "http: no memory");
     if (port != NULL) {
         port->loops.free_idle = http_exchange_destroy;
         port->settings = context;
@@ -476,8 +475,8 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
         port->keepalive_timeout_ms = options->keepalive_timeout_ms;
         code = http_texts_make(&port->texts, port->settings, ret_error);
         if (code == RPCRT_OK) {
-            code =
-                http_loops_start(&port->loops, port->settings->options.threads);
+            code = http_loops_start(&port->loops,
+                                    port->settings->options.threads, ret_error);
         }
     }
     if (code != RPCRT_OK) {
