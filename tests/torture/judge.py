@@ -3,6 +3,7 @@ from typing import NamedTuple
 
 import evidence
 from faults import LASTING_MS, Fault, Site
+from foreign import is_foreign
 from run import Ground, Run, Scenario, Wrong
 
 ACCEPTED = ('right', 'unreached', 'fail-stop', 'foreign')
@@ -24,7 +25,8 @@ def verdict_of(run: Run, scenario: Scenario) -> tuple[str, str]:
     try:
         scenario.play(run)
     except Wrong as wrong:
-        found.append((wrong.verdict, wrong.seen))
+        foreign = is_foreign(wrong.verdict, wrong.seen, run.control.fault_trace())
+        found.append(('foreign' if foreign else wrong.verdict, wrong.seen))
     except (LookupError, ValueError, OSError) as error:  # such as a reply that lacks a field
         found.append(('wrong', repr(error)))
     if run.control.crash_trace():

@@ -69,6 +69,7 @@ class Run:
         self.ground, self.program, self.fault = ground, program, fault
         self.errors: list[str] = []  # the errors that the programs reported, which may be right
         self.remarks: list[tuple[str, str]] = []  # verdicts that let the run go on
+        self.env: dict[str, str] = {}  # variables for all processes
         self.processes: list[Process] = []
         self.victim: Process | None = None
         self.clock = Clock()
@@ -181,7 +182,7 @@ class Run:
               stdin: int | IO[bytes] = subprocess.PIPE, stdout: int | IO[bytes] = subprocess.PIPE) -> Process:
         build = self.ground.build
         env = {'PATH': f'{build}/bin:{os.environ["PATH"]}', 'HOME': str(self.folder),
-               'LD_LIBRARY_PATH': f'{build}/lib', 'MALLOC_PERTURB_': '165', **(env or {})}
+               'LD_LIBRARY_PATH': f'{build}/lib', 'MALLOC_PERTURB_': '165', **self.env, **(env or {})}
         if victim:
             env['LD_PRELOAD'] = f'{build}/tests/preload/fault.so {env.get("LD_PRELOAD", "")}'
             env['FAULT_CONTROL'] = str(self.folder / 'control')

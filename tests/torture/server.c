@@ -11,6 +11,7 @@
 #include <rpcrt/reflection.h>
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -101,7 +102,8 @@ main(int argc, char **argv)
     struct rpcrt_server *server = NULL;
     char command;
 
-    if (argc != 2) {
+    if (argc != 2 || (getenv("USE_OPENSSL") != NULL &&
+                      rpcrt_tls_use_openssl() != RPCRT_OK)) {
         return 2;
     }
     setvbuf(stdout, buffer, _IOLBF, sizeof(buffer));

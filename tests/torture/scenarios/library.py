@@ -1,5 +1,6 @@
 """A server and a client on each transport. Neither may leak memory or descriptors."""
 import contextlib
+import errno
 import os
 from collections import Counter
 from functools import partial
@@ -12,6 +13,8 @@ TCP, HTTP, TLS, HTTPS = (f'{scheme}://127.0.0.1:0' for scheme in ('tcp', 'http',
 # The server's address and the client's scheme.
 TRANSPORTS = {'tcp': (TCP, 'tcp'), 'grpc': (HTTP, 'grpc'), 'connect': (HTTP, 'connect'),
               'tls': (TLS, 'tls+tcp'), 'grpcs': (HTTPS, 'grpcs')}
+# For these errors, a message may name the resource in its own words.
+SHORT_OF = {errno.ENOMEM: 'memory', errno.EAGAIN: 'thread'}
 # nng's poller lives as long as the process.
 POLLER = Counter(eventpoll=1, eventfd=1, timerfd=1)
 
@@ -34,7 +37,7 @@ def setup_failed(run: Run, message: str) -> None:
     """Check that the error of a start or a reload gives the system's reason."""
     run.errors.append(message)
     if run.fault and run.fault.error and run.struck():
-        reason = os.strerror(run.fault.error).replace('Cannot allocate ', '')
+        reason = SHORT_OF.get(run.fault.error, os.strerror(run.fault.error))
         if reason.lower() not in message.lower():
             run.remarks.append(('message', f'no "{reason}" in: {message}'))
 
@@ -56,6 +59,8 @@ def command(run: Run, process: Process, letter: str) -> list[str] | None:
             setup_failed(run, message)
         else:
             failed(run, what, CODES[int(code)], message)
+        if run.fault and run.fault.error == errno.EMFILE and 'memory' in message:
+            run.remarks.append(('message', f'descriptors are short, but: {message}'))
     return None if errors else lines
 
 
@@ -93,6 +98,17 @@ def calls(side: str, listen: str, scheme: str, run: Run) -> None:
     finish(run, server if side == 'server' else client)
 
 
+def openssl_engine(run: Run) -> None:
+    run.env['USE_OPENSSL'] = '1'
+    calls('server', *TRANSPORTS['tls'], run)
+
+
+def system_cas(run: Run) -> None:
+    """The process caches the system's CAs, so it must not keep a damaged copy."""
+    run.env['SSL_CERT_FILE'] = 'ca.pem'
+    calls('client', *TRANSPORTS['grpcs'], run)
+
+
 def json_and_rest(run: Run) -> None:
     def work() -> bool:
         name = 'Adé' * 9000
@@ -125,6 +141,8 @@ def reflection(run: Run) -> None:
 SCENARIOS = {
     **{f'{side}-{name}': Scenario(f'torture-{side}', partial(calls, side, *transport))
        for side in ('server', 'client') for name, transport in TRANSPORTS.items()},
+    'server-openssl': Scenario('torture-server', openssl_engine),
+    'client-system-cas': Scenario('torture-client', system_cas),
     'server-json': Scenario('torture-server', json_and_rest),
     'server-reflection': Scenario('torture-server', reflection),
 }
