@@ -7,6 +7,7 @@
 #include "transport/file_watch.h"
 #include "transport/pem.h"
 
+#include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
@@ -221,7 +222,10 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
         X509_STORE *store = SSL_CTX_get_cert_store(context);
 
         code = read_cas(context, path, true, ret_error);
-        if (code == RPCRT_OK && exists && X509_STORE_up_ref(store) == 1) {
+        /* After a failed allocation, certificates may be missing or lack their
+         * keys. context_new() has cleared errno, and will try again. */
+        if (code == RPCRT_OK && exists && errno != ENOMEM &&
+            X509_STORE_up_ref(store) == 1) {
             X509_STORE_free(bundle.store);
             bundle.store = store;
             bundle.file = file;
