@@ -25,8 +25,7 @@ def verdict_of(run: Run, scenario: Scenario) -> tuple[str, str]:
     try:
         scenario.play(run)
     except Wrong as wrong:
-        foreign = is_foreign(wrong.verdict, wrong.seen, run.control.fault_trace())
-        found.append(('foreign' if foreign else wrong.verdict, wrong.seen))
+        found.append(('foreign' if is_foreign(run, wrong) else wrong.verdict, wrong.seen))
     except (LookupError, ValueError, OSError) as error:  # such as a reply that lacks a field
         found.append(('wrong', repr(error)))
     if run.control.crash_trace():

@@ -178,6 +178,10 @@ class Run:
 
     # -- processes --
 
+    def with_trouble(self) -> dict[str, str]:
+        """Return the `env` for a process that obeys the files of support/preload/trouble.h."""
+        return {'LD_PRELOAD': f'{self.ground.build}/tests/preload/disk.so', 'TROUBLE': '1'}
+
     def start(self, *argv: str, victim: bool = False, env: dict[str, str] | None = None,
               stdin: int | IO[bytes] = subprocess.PIPE, stdout: int | IO[bytes] = subprocess.PIPE) -> Process:
         build = self.ground.build

@@ -53,10 +53,12 @@ def pay_and_refund(run: Run, server: Process) -> bool:
 
 def payment(model: str, run: Run) -> None:
     write_credentials(run)
-    store = daemon(run, 'kvd', '--no-auth', '--engine', 'memory')
+    store = daemon(run, 'kvd', '--no-auth', '--engine', 'memory', env=run.with_trouble())
     argv = ('paymentd', '--insecure-plaintext', '--kv', store.ipc, '--model', model,
             '--tokens', 'tokens', '--secrets', 'secrets')
-    server = try_daemon(run, *argv, victim=True) or daemon(run, *argv)
+    if not (victim := try_daemon(run, *argv, victim=True)):
+        (run.folder / 'minute-later').touch()  # don't wait for a lease that it couldn't revoke
+    server = victim or daemon(run, *argv)
     run.survive(lambda: pay_and_refund(run, server))
     run.end(server, SIGTERM)
 
