@@ -23,12 +23,15 @@ class Ledger:
     def __init__(self, run: Run) -> None:
         self.run = run
         self.allowed: dict[str, set[str | None]] = {}
+        self.in_doubt: set[tuple[str, str | None]] = set()  # a failed write may take effect at any time
         self.n = 0
 
     def write(self, server: Process, method: str, body: Json, changes: dict[str, str | None]) -> bool:
         done = request(self.run, server.http, f'/kv.v1.Kv/{method}', body) is not None
         for key, value in changes.items():
             self.allowed[key] = {value} if done else {value, *self.allowed.get(key, {None})}
+        if not done:
+            self.in_doubt.update(changes.items())
         return done
 
     def put(self, server: Process, key: bytes, size: int = 20) -> bool:
@@ -42,7 +45,7 @@ class Ledger:
             return False
         found = {entry['key']: entry['value'] for entry in reply.get('entries', [])}
         for key in {*found, *self.allowed}:
-            if found.get(key) not in self.allowed.get(key, {None}):
+            if found.get(key) not in self.allowed.get(key, {None}) and (key, found.get(key)) not in self.in_doubt:
                 raise Wrong('lost', f'key {base64.b64decode(key)!r} is {found.get(key)!s:.20}')
         if found.get(b64(b't1')) != found.get(b64(b't2')):
             raise Wrong('wrong', 'half of a transaction')
