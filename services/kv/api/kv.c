@@ -12,6 +12,21 @@
 
 /* -- jobs ------------------------------------------------------------------ */
 
+/* Return the call's status, given a write's `error` and the `code` of making
+ * its reply. */
+static enum rpcrt_code
+write_status(struct rpcrt_ctx *ctx, const struct common_error *error,
+             enum rpcrt_code code)
+{
+    struct common_error lost;
+
+    if (code != RPCRT_RESOURCE_EXHAUSTED || error->code != RPCRT_OK) {
+        return code;
+    }
+    (void)kvs_reply_lost(&lost);
+    return kvs_message_error(ctx, &lost);
+}
+
 /* Make the reply to a finished job, or fail the call with the job's error.
  * Returns the call's status. */
 static enum rpcrt_code
@@ -24,7 +39,9 @@ job_reply(struct kvs_job *job)
         code = job->make_reply(job);
     }
     kvs_engine_unpin(job->pin);
-    return code;
+    return job->right == KVS_MAY_CHANGE
+               ? write_status(job->ctx, &job->request.error, code)
+               : code;
 }
 
 static void
@@ -62,6 +79,7 @@ kvs_job_begin(const struct kvs_service *service, struct rpcrt_ctx *ctx,
     job->header = header;
     job->make_reply = make_reply;
     job->space = space;
+    job->right = right;
     job->request.memory = kvs_message_memory(ctx);
     job->request.caller = ctx;
     job->request.done = job_done;
@@ -282,8 +300,9 @@ put(void *self, struct rpcrt_ctx *ctx, const Kv__V1__PutRequest *request,
     /* Try the engine's fast path, which needs no job. */
     if (op.lease == 0 && kvs_engine_put(service->engine, space, op.key,
                                         op.value, &error, &header)) {
-        return kvs_message_header_or_error(ctx, &error, &header,
-                                           &reply->header);
+        code =
+            kvs_message_header_or_error(ctx, &error, &header, &reply->header);
+        return write_status(ctx, &error, code);
     }
     code = kvs_job_begin(self, ctx, KVS_MAY_CHANGE, &reply->header, NULL, &job);
     return code == RPCRT_OK ? write_do_op(self, job, &op) : code;

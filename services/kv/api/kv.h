@@ -96,6 +96,7 @@ struct kvs_job {
      * a header. */
     enum rpcrt_code (*make_reply)(struct kvs_job *job);
     struct kvs_slice space; /* the caller's namespace */
+    enum kvs_right right;
     /* the engine that must keep a Range's revision for the next page; NULL:
      * none */
     struct kvs_engine *paged_engine;

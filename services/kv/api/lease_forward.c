@@ -70,6 +70,9 @@ relay(const struct kvs_service *service, struct rpcrt_ctx *ctx,
         kvs_relay(ctx, call, &kv_lease_rpc.methods[method], request, reply) !=
             RPCRT_OK) {
         (void)kvs_remote_fail(call, may_see_address(service, ctx), &error);
+        if (changes) {
+            kvs_remote_correct(call, &error);
+        }
     }
     rpcrt_call_free(call);
     return kvs_message_error(ctx, &error);

@@ -276,7 +276,7 @@ results_take(struct etcd_job *job, const Etcdserverpb__TxnResponse *reply,
         write->results =
             memory->alloc(memory->arg, ops->n_items * sizeof(*write->results));
         if (write->results == NULL) {
-            return common_error_no_memory(&write->error);
+            return kvs_reply_lost(&write->error);
         }
     }
     for (pass = 0; pass < 2; pass++) {
@@ -284,7 +284,7 @@ results_take(struct etcd_job *job, const Etcdserverpb__TxnResponse *reply,
             if ((ops->items[i].kind == KVS_OP_RANGE) == (pass == 0) &&
                 !response_take(job, &ops->items[i], reply->responses[n++],
                                &write->results[i], &bytes)) {
-                return common_error_no_memory(&write->error);
+                return kvs_reply_lost(&write->error);
             }
         }
     }

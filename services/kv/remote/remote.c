@@ -6,6 +6,7 @@
 #include "common/ids.h"
 #include "kv/access/access.h"
 #include "kv/convert/replies.h"
+#include "kv/store/plan.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -93,6 +94,17 @@ kvs_remote_fail(const struct rpcrt_call *call, bool show_address,
     }
     return common_error_set(ret_error, code, "%.100s: %s",
                             rpcrt_call_peer(call), rpcrt_call_message(call));
+}
+
+void
+kvs_remote_correct(const struct rpcrt_call *call, struct common_error *error)
+{
+    if (error->code == RPCRT_RESOURCE_EXHAUSTED &&
+        (rpcrt_call_code(call) == RPCRT_OK ||
+         (rpcrt_call_may_have_run(call) &&
+          rpcrt_call_origin(call) != RPCRT_ORIGIN_HANDLER))) {
+        (void)kvs_reply_lost(error);
+    }
 }
 
 /* Create a job in the request's memory, with a pooled call in the namespace
@@ -494,6 +506,7 @@ on_store(struct rpcrt_call *call, void *arg)
         header_take(job, reply->header) && !stored_take(job->write, reply)) {
         (void)common_error_no_memory(&job->write->error);
     }
+    kvs_remote_correct(call, &job->write->error);
     job_end(job);
 }
 
@@ -506,6 +519,9 @@ on_txn(struct rpcrt_call *call, void *arg)
     if (reply_check(job, kv_txn_take(call, &reply)) &&
         header_take(job, reply->header)) {
         (void)results_take(reply, job->write);
+    }
+    if (!kvs_plan_only_reads(&job->write->txn)) {
+        kvs_remote_correct(call, &job->write->error);
     }
     job_end(job);
 }

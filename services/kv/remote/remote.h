@@ -40,6 +40,11 @@ kvs_remote_hub_open(struct kvs_remote *remote, struct common_error *ret_error,
 
 /* -- other calls ----------------------------------------------------------- */
 
+/* Correct the `error` of a forwarded write with kvs_reply_lost(), if it is a
+ * RESOURCE_EXHAUSTED that arose after the other server may have applied it. */
+void kvs_remote_correct(const struct rpcrt_call *call,
+                        struct common_error *error);
+
 /* Create a call to the remote server in the namespace `space`. The caller frees
  * it. Returns OK, or RESOURCE_EXHAUSTED if out of memory. */
 RPCRT_MUST_CHECK enum rpcrt_code

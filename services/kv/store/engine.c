@@ -190,6 +190,14 @@ kvs_engine_apply(struct kvs_engine *engine, struct kvs_write *writes)
     return writes;
 }
 
+enum rpcrt_code
+kvs_reply_lost(struct common_error *ret_error)
+{
+    return common_error_set(
+        ret_error, RPCRT_INTERNAL,
+        "out of memory for the reply: the change may have been made");
+}
+
 bool
 kvs_request_is_cancelled(struct kvs_request *request, const char *what)
 {

@@ -92,6 +92,9 @@ struct kvs_engine {
     struct kvs_hold holds[KVS_HOLDS_MAX];
     atomic_bool has_holds; /* false if no hold is active, and briefly during
                               kvs_engine_oldest() */
+    /* Set by a cluster member that is shutting down, so that its store no longer
+     * waits for memory. */
+    _Atomic bool ending;
 };
 
 /* A key that is about to be read or put. */
@@ -341,6 +344,10 @@ RPCRT_MUST_CHECK bool kvs_engine_forward(struct kvs_engine *engine,
  */
 struct kvs_write *kvs_engine_apply(struct kvs_engine *engine,
                                    struct kvs_write *writes);
+
+/* Set the error of a write whose reply was lost for lack of memory. Returns
+ * INTERNAL, because RESOURCE_EXHAUSTED promises that nothing was changed. */
+enum rpcrt_code kvs_reply_lost(struct common_error *ret_error);
 
 /* Read the store's status, which may wait for a disk. Returns OK, or an error
  * such as DATA_LOSS or INTERNAL. */
