@@ -401,8 +401,8 @@ memory_used(void)
     return (rlim_t)pages * (rlim_t)sysconf(_SC_PAGESIZE);
 }
 
-/* LMDB knows of the journal already when there is no memory for a larger map. */
-Test(journal, is_kept_when_its_first_write_stops_the_store, .timeout = 60)
+/* The map fails to grow after the commit that announces the journal. */
+Test(journal, takes_writes_while_the_map_cannot_grow, .timeout = 60)
 {
     struct rlimit limit;
     struct rlimit none;
@@ -417,10 +417,11 @@ Test(journal, is_kept_when_its_first_write_stops_the_store, .timeout = 60)
     none = limit;
     none.rlim_cur = memory_used() + (4u << 20);
     cr_assert_eq(setrlimit(RLIMIT_AS, &none), 0);
-    cr_expect_eq(store_put(&store, "key", "value"), 0);
+    cr_expect_eq(store_put(&store, "key", "first"), 1);
     cr_assert_eq(setrlimit(RLIMIT_AS, &limit), 0);
+    cr_expect_eq(store_put(&store, "key", "second"), 2);
     store_reopen(&store);
-    cr_expect_neq(store_put(&store, "key", "value"), 0);
+    cr_expect_str_eq(store_value(&store, "key", 1), "first");
 }
 #endif
 #endif

@@ -11,6 +11,8 @@
  */
 #include "kv/lmdb/lmdb.h"
 
+#include <errno.h>
+
 int
 lmdb_cursors_open(const struct lmdb_tree *tree, MDB_txn *txn,
                   struct lmdb_cursors *ret_cursors)
@@ -158,6 +160,22 @@ history_prune(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_max,
     return rc;
 }
 
+/* Commit, and return an LMDB code. ENOMEM means that nothing was committed:
+ * only the write of the meta page can leave that open, and after its failure
+ * LMDB begins no transaction. Beginning one allocates nothing. */
+static int
+txn_commit(const struct lmdb_file *file, MDB_txn *txn)
+{
+    MDB_txn *next = NULL;
+    int rc = mdb_txn_commit(txn);
+
+    if (rc == ENOMEM && mdb_txn_begin(file->env, NULL, 0, &next) != 0) {
+        return MDB_PANIC;
+    }
+    mdb_txn_abort(next);
+    return rc;
+}
+
 int
 lmdb_txn_end(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_prune,
              struct kvs_state *state, const struct kvs_mark *mark,
@@ -177,7 +195,7 @@ lmdb_txn_end(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_prune,
         return rc;
     }
     started_us = kvs_now_us(CLOCK_MONOTONIC);
-    rc = mdb_txn_commit(txn);
+    rc = txn_commit(file, txn);
     if (syncs != NULL) {
         lmdb_sync_end(syncs, started_us);
     }

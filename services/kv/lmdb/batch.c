@@ -214,12 +214,13 @@ run_record(struct lmdb *lmdb, struct kvs_plan *plan)
 }
 
 static bool
-batch_change(struct lmdb *lmdb, struct lmdb_batch *batch, struct kvs_view *view,
-             struct kvs_write *write)
+batch_change(struct lmdb *lmdb, struct lmdb_batch *batch,
+             struct lmdb_view *view, struct kvs_write *write)
 {
     struct kvs_plan plan;
-    enum rpcrt_code code = kvs_plan_write(view, write, &plan);
+    enum rpcrt_code code = kvs_plan_write(&view->base, write, &plan);
 
+    write->failed |= view->no_memory;
     if (write->mark.size > 0 && is_local_failure(write)) {
         batch->rc = write->failed ? ENOMEM : MDB_CORRUPTED;
         return false;
@@ -306,7 +307,7 @@ batch_write(struct lmdb *lmdb, struct lmdb_batch *batch,
     }
     view_make(lmdb, batch, &view);
     if (write->kind == KVS_WRITE_TXN || write->kind == KVS_WRITE_REVISIONS) {
-        return batch_change(lmdb, batch, &view.base, write);
+        return batch_change(lmdb, batch, &view, write);
     }
     write->error.code = RPCRT_OK;
     if (write->kind == KVS_WRITE_SNAPSHOT &&
@@ -400,6 +401,7 @@ static int
 write_back_end(struct lmdb *lmdb, const struct lmdb_batch *batch)
 {
     struct lmdb_memtable *memtable = lmdb->memtables.newer;
+    int stored;
     int rc;
 
     mdb_txn_abort(batch->txn);
@@ -423,7 +425,10 @@ write_back_end(struct lmdb *lmdb, const struct lmdb_batch *batch)
         lmdb_publish(lmdb);
         return 0;
     }
-    return lmdb_checkpoint_store(lmdb);
+    /* Don't return ENOMEM: the memtable has the writes, so they can be neither
+     * retried nor rejected. */
+    stored = lmdb_checkpoint_store(lmdb);
+    return stored == ENOMEM ? rc : stored;
 }
 
 /* Return true if the last checkpoint failed, and left its memtable behind. */
@@ -437,18 +442,20 @@ int
 lmdb_write_back(struct lmdb *lmdb, struct kvs_write **writes,
                 struct lmdb_batch *batch)
 {
-    int rc = 0;
-
     *batch = (struct lmdb_batch){.tail = &batch->first};
     if (lmdb->full || !is_plain(lmdb, *writes)) {
         return 0;
     }
     if (!lmdb->options.externally_logged) {
-        rc = lmdb_journal_begin(lmdb);
+        int rc = lmdb_journal_begin(lmdb);
+
+        if (!lmdb->journal.used) {
+            return rc;
+        }
     }
-    if (rc != 0 || lmdb->journal.off || has_failed(lmdb) ||
+    if (lmdb->journal.off || has_failed(lmdb) ||
         !write_back_begin(lmdb, batch)) {
-        return rc;
+        return 0;
     }
     lmdb_batch_fill(lmdb, batch, writes, WRITE_BACK_MAX);
     return write_back_end(lmdb, batch);

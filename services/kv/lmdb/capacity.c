@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -62,6 +63,38 @@ pages_of(const struct lmdb_file *file, uint64_t bytes)
     return (bytes + file->page_size - 1) / file->page_size;
 }
 
+/* Return true if the address space has room for `n` more pages. */
+static bool
+can_map(const struct lmdb_file *file, uint64_t n)
+{
+    size_t size = (size_t)(n * file->page_size);
+    void *map = mmap(NULL, size, PROT_READ, MAP_SHARED, file->fd, 0);
+
+    return map != MAP_FAILED && munmap(map, size) == 0;
+}
+
+/* Map the file at its previous size, because LMDB drops the old map before it
+ * makes the new one. The caller holds `map_lock`, which is released while
+ * waiting for memory. */
+static void
+map_restore(struct lmdb *lmdb)
+{
+    uint64_t size = lmdb->capacity.page_end * lmdb->file.page_size;
+    struct common_error error;
+    bool go_on = true;
+
+    while (go_on) {
+        lmdb->unmapped =
+            lmdb_file_map_again(&lmdb->file, size, &error) != RPCRT_OK;
+        if (!lmdb->unmapped || error.code != RPCRT_RESOURCE_EXHAUSTED) {
+            return;
+        }
+        (void)pthread_rwlock_unlock(&lmdb->map_lock);
+        go_on = lmdb_wait_for_memory(lmdb);
+        (void)pthread_rwlock_wrlock(&lmdb->map_lock);
+    }
+}
+
 /* Resize LMDB's map to `page_end` pages, blocking readers during that time.
  * Returns an LMDB code. */
 static int
@@ -69,10 +102,17 @@ remap(struct lmdb *lmdb, uint64_t page_end)
 {
     int rc;
 
+    if (lmdb->ready &&
+        !can_map(&lmdb->file, page_end - lmdb->capacity.page_end)) {
+        return ENOMEM;
+    }
     (void)pthread_rwlock_wrlock(&lmdb->map_lock);
     rc = mdb_env_set_mapsize(lmdb->file.env,
                              (size_t)(page_end * lmdb->file.page_size));
     lmdb->unmapped = rc != 0;
+    if (rc == ENOMEM && lmdb->ready) {
+        map_restore(lmdb);
+    }
     (void)pthread_rwlock_unlock(&lmdb->map_lock);
     if (rc == 0) {
         lmdb->capacity.page_end = page_end;
@@ -277,14 +317,30 @@ pages_unused(const struct lmdb *lmdb)
     return page_end > capacity->page_next ? page_end - capacity->page_next : 0;
 }
 
+/* Return `rc`, unless it is a shortage that leaves the store usable. In that
+ * case set `stale` and return 0. */
+static int
+shortage_absorb(struct lmdb *lmdb, int rc)
+{
+    if (!lmdb_is_shortage(rc) || lmdb->unmapped) {
+        return rc;
+    }
+    lmdb->capacity.stale = true;
+    return 0;
+}
+
 bool
 lmdb_capacity_exceed(struct lmdb *lmdb)
 {
     uint64_t page_end = lmdb->capacity.page_end;
     uint64_t n = pages_of(&lmdb->file, EXCEED_BYTES);
+    int rc = disk_allocate(lmdb, page_end, n);
 
-    return disk_allocate(lmdb, page_end, n) == 0 &&
-           remap(lmdb, page_end + n) == 0;
+    if (rc == 0) {
+        rc = remap(lmdb, page_end + n);
+    }
+    (void)shortage_absorb(lmdb, rc);
+    return rc == 0;
 }
 
 int
@@ -293,8 +349,10 @@ lmdb_capacity_update(struct lmdb *lmdb)
     struct lmdb_capacity *capacity = &lmdb->capacity;
     uint64_t ahead;
     uint64_t least;
-    int rc = pages_count(lmdb, false);
+    int rc;
 
+    capacity->stale = false;
+    rc = shortage_absorb(lmdb, pages_count(lmdb, false));
     if (rc != 0) {
         return rc;
     }
@@ -309,9 +367,10 @@ lmdb_capacity_update(struct lmdb *lmdb)
     if (pages_unused(lmdb) >= least) {
         return 0;
     }
-    rc = grow(lmdb, larger(capacity->reserve_pages + ahead, least));
+    rc = shortage_absorb(
+        lmdb, grow(lmdb, larger(capacity->reserve_pages + ahead, least)));
     if (rc == 0 && pages_unused(lmdb) < least) {
-        rc = pages_count(lmdb, true);
+        rc = shortage_absorb(lmdb, pages_count(lmdb, true));
     }
     return rc;
 }

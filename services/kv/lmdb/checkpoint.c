@@ -84,7 +84,9 @@ lmdb_checkpoint_store(struct lmdb *lmdb)
             rc = lmdb_batch_commit(lmdb, &batch, 0);
         }
     } while (lmdb_is_full_error(rc) && lmdb_capacity_exceed(lmdb));
-    return lmdb->unmapped ? ENOMEM : rc; /* LMDB is unusable without its map */
+    return lmdb->unmapped || (lmdb_is_full_error(rc) && lmdb->capacity.stale)
+               ? ENOMEM
+               : rc;
 }
 
 static void *
@@ -193,7 +195,9 @@ lmdb_checkpoint_wait(struct lmdb *lmdb)
         return checkpoint_done(lmdb);
     }
     checkpoint->txn_id--;
-    return lmdb_is_full_error(checkpoint->rc) ? 0 : checkpoint->rc;
+    return lmdb_is_full_error(checkpoint->rc) || checkpoint->rc == ENOMEM
+               ? 0
+               : checkpoint->rc;
 }
 
 int

@@ -32,10 +32,17 @@ lmdb_is_full_error(int rc)
            rc == EDQUOT || rc == EFBIG;
 }
 
+bool
+lmdb_is_shortage(int rc)
+{
+    return rc == ENOMEM || rc == EMFILE || rc == ENFILE ||
+           rc == MDB_READERS_FULL;
+}
+
 static enum rpcrt_code
 code_of(int rc)
 {
-    if (lmdb_is_full_error(rc) || rc == ENOMEM || rc == MDB_READERS_FULL) {
+    if (lmdb_is_full_error(rc) || lmdb_is_shortage(rc)) {
         return RPCRT_RESOURCE_EXHAUSTED;
     }
     switch (rc) {
@@ -208,16 +215,18 @@ static int
 names_sync(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc = fd < 0 || (fsync(fd) != 0 && errno != EINVAL) ? errno : 0;
+    int rc;
 
-    if (fd >= 0) {
-        (void)close(fd);
+    if (fd < 0) {
+        return errno;
     }
-    return rc;
+    rc = fsync(fd) != 0 && errno != EINVAL ? errno : 0;
+    (void)close(fd);
+    return lmdb_is_shortage(rc) ? EIO : rc; /* never retry a failed sync */
 }
 
-enum rpcrt_code
-lmdb_directory_sync(const char *directory, struct common_error *ret_error)
+static int
+directory_sync(const char *directory)
 {
     char parent[4096];
     int rc = names_sync(directory);
@@ -228,7 +237,23 @@ lmdb_directory_sync(const char *directory, struct common_error *ret_error)
         /* If we may not read the parent, another user created the directory. */
         rc = rc == EACCES ? 0 : rc;
     }
+    return rc;
+}
+
+enum rpcrt_code
+lmdb_directory_sync(const char *directory, struct common_error *ret_error)
+{
+    int rc = directory_sync(directory);
+
     return rc == 0 ? RPCRT_OK : lmdb_error(ret_error, rc, "sync the directory");
+}
+
+int
+lmdb_directory_try_sync(const char *directory)
+{
+    int rc = directory_sync(directory);
+
+    return rc == 0 || lmdb_is_shortage(rc) ? rc : EIO;
 }
 
 /* -- LMDB's lock file ------------------------------------------------------ */

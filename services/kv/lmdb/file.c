@@ -387,6 +387,31 @@ lmdb_file_reopen(struct lmdb_file *file, struct common_error *ret_error,
                : ret_error->code;
 }
 
+enum rpcrt_code
+lmdb_file_map_again(struct lmdb_file *file, uint64_t map_size,
+                    struct common_error *ret_error)
+{
+    struct lmdb_file again = *file;
+    struct kvs_state state;
+
+    if (lmdb_is_unlinked(file)) {
+        return common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                "data.mdb was deleted or replaced");
+    }
+    again.map_size_max = map_size;
+    if (env_open(&again, 0, ret_error) != RPCRT_OK) {
+        return ret_error->code;
+    }
+    if (store_open(&again, MDB_RDONLY, ret_error, &state) != RPCRT_OK) {
+        mdb_env_close(again.env);
+        return ret_error->code;
+    }
+    mdb_env_close(file->env);
+    again.map_size_max = file->map_size_max;
+    *file = again;
+    return RPCRT_OK;
+}
+
 void
 lmdb_file_close(struct lmdb_file *file)
 {

@@ -77,11 +77,10 @@ int
 lmdb_in_place_allocate(const char *directory, const char *path, uint64_t size,
                        int *ret_fd)
 {
-    struct common_error error;
     int rc = file_allocate(path, size);
 
-    if (rc == 0 && lmdb_directory_sync(directory, &error) != RPCRT_OK) {
-        rc = EIO;
+    if (rc == 0) {
+        rc = lmdb_directory_try_sync(directory);
     }
     if (rc == 0) {
         *ret_fd = open(path, O_RDWR | O_NOFOLLOW | O_CLOEXEC | O_DSYNC);
@@ -102,7 +101,8 @@ lmdb_in_place_write(int fd, const uint8_t *bytes, size_t size, uint64_t at)
         ssize_t n = pwrite(fd, bytes + done, size - done, (off_t)(at + done));
 
         if (n < 0 && errno != EINTR) {
-            return errno;
+            /* Rule out a retry, because the bytes may be on disk. */
+            return lmdb_is_shortage(errno) ? EIO : errno;
         }
         done += n > 0 ? (size_t)n : 0;
     }

@@ -59,8 +59,12 @@ lmdb_journal_begin(struct lmdb *lmdb)
         return 0;
     }
     path_make(lmdb, path);
-    if (lmdb_in_place_allocate(lmdb->file.directory, path, FILE_SIZE,
-                               &journal->fd) != 0) {
+    rc = lmdb_in_place_allocate(lmdb->file.directory, path, FILE_SIZE,
+                                &journal->fd);
+    if (lmdb_is_shortage(rc)) {
+        return 0;
+    }
+    if (rc != 0) {
         journal->off = true;
         lmdb_warn(lmdb, "there can be no journal: writes take longer");
         return 0;
@@ -68,16 +72,17 @@ lmdb_journal_begin(struct lmdb *lmdb)
     journal->seed = lmdb_journal_seed();
     rc = journal_note(lmdb, journal->seed);
     journal->used = rc == 0;
-    journal->off = rc != 0;
+    journal->off = rc != 0 && rc != ENOMEM;
     if (rc != 0) {
         (void)close(journal->fd);
     }
     /* Keep the file after other errors: LMDB may have committed the seed, and
      * the next start would then need the file. */
-    if (lmdb_is_full_error(rc)) {
+    if (lmdb_is_full_error(rc) || (rc == ENOMEM && !lmdb->unmapped)) {
         journal_remove(lmdb);
+        return 0;
     }
-    return lmdb_is_full_error(rc) ? 0 : rc;
+    return rc;
 }
 
 int

@@ -39,8 +39,9 @@ reader_begin(struct lmdb *lmdb, struct common_error *ret_error,
     (void)pthread_rwlock_rdlock(&lmdb->map_lock);
     if (lmdb->unmapped) {
         (void)pthread_rwlock_unlock(&lmdb->map_lock);
-        return common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                                "the store has stopped: its file is unmapped");
+        return common_error_set(
+            ret_error, RPCRT_UNAVAILABLE,
+            "the store can't be read: its file is unmapped");
     }
     rc = mdb_txn_begin(lmdb->file.env, NULL, MDB_RDONLY, ret_txn);
     if (rc != 0) {

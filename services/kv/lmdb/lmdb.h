@@ -22,6 +22,10 @@
  *
  * An "LMDB code" is 0, an MDB_* error or an errno. A "member" is a store in a
  * Raft cluster (`options.externally_logged`).
+ *
+ * A function that writes returns ENOMEM only if it has applied none of the
+ * writes that it was given, or if `unmapped` is set. The writer relies on this
+ * to retry or reject them.
  */
 #ifndef KV_LMDB_LMDB_H
 #define KV_LMDB_LMDB_H
@@ -96,6 +100,9 @@ struct lmdb_capacity {
     uint64_t n_prune_max; /* log records to prune at once, judging by past
                              success */
     uint64_t wanted; /* pages for the last plan, if it didn't fit; else 0 */
+    /* Memory was too short to count the pages or to grow the map, so a write
+     * that doesn't fit is no proof of a full store. */
+    bool stale;
 };
 
 /* The journal file, which holds two journals that are written alternately.
@@ -190,6 +197,10 @@ enum rpcrt_code lmdb_error(struct common_error *ret_error, int rc,
  * is full. */
 bool lmdb_is_full_error(int rc);
 
+/* Return true if an LMDB code means a lack of memory, file descriptors or
+ * reader slots, which may pass. */
+bool lmdb_is_shortage(int rc);
+
 /* Create the directory if necessary, and lock it until `*ret_fd` is closed.
  * Returns FAILED_PRECONDITION if another process has the lock. */
 enum rpcrt_code lmdb_directory_lock(const char *directory,
@@ -200,6 +211,10 @@ enum rpcrt_code lmdb_directory_lock(const char *directory,
  * survive a crash. */
 enum rpcrt_code lmdb_directory_sync(const char *directory,
                                     struct common_error *ret_error);
+
+/* Sync like lmdb_directory_sync(). Returns 0, the errno of a shortage that
+ * prevented the sync, or EIO. */
+int lmdb_directory_try_sync(const char *directory);
 
 struct lmdb_env_options {
     const char *directory;
@@ -239,6 +254,12 @@ void lmdb_file_close(struct lmdb_file *file);
 enum rpcrt_code lmdb_file_reopen(struct lmdb_file *file,
                                  struct common_error *ret_error,
                                  struct kvs_state *ret_state);
+
+/* Replace an environment that has lost its map with one that maps `map_size`
+ * bytes. No other thread may be using it. A failure changes nothing, and is
+ * RESOURCE_EXHAUSTED if a retry may succeed. */
+enum rpcrt_code lmdb_file_map_again(struct lmdb_file *file, uint64_t map_size,
+                                    struct common_error *ret_error);
 
 /* Read the store's state record in a transaction. Returns DATA_LOSS if it is
  * missing or damaged. */
@@ -290,6 +311,7 @@ struct lmdb_view {
     size_t n_newer;         /* visible versions in the newer memtable */
     struct lmdb_gaps *gaps; /* known ranges of deleted keys, or NULL */
     uint64_t gaps_store;
+    bool no_memory; /* a scan has failed for lack of memory */
 };
 
 /* Prune up to `n_prune` log records, store the state and the mark, and commit.
@@ -396,7 +418,8 @@ enum rpcrt_code lmdb_capacity_init(struct lmdb *lmdb,
                                    struct common_error *ret_error);
 
 /* Recount the pages after a transaction, and allocate more if few are left.
- * Returns an LMDB code, which is 0 for a full disk. */
+ * Returns an LMDB code, which is 0 for a full disk. A shortage gives 0 too, and
+ * sets `stale`: the transaction must not look as if it had failed. */
 int lmdb_capacity_update(struct lmdb *lmdb);
 
 /* Return the number of the first page that was never used. */
@@ -459,6 +482,10 @@ void lmdb_sync_sum(struct lmdb_syncs *syncs, struct kvs_sync *ret_sync);
 /* Log a warning for operators. */
 void lmdb_warn(const struct lmdb *lmdb, const char *line);
 
+/* Pause before retrying a step that lacked memory. Returns false if the store
+ * is shutting down, and the caller must give up. */
+bool lmdb_wait_for_memory(struct lmdb *lmdb);
+
 /* Run the writer thread. `arg` is the struct lmdb. */
 void *lmdb_writer_main(void *arg);
 
@@ -519,7 +546,7 @@ struct kvs_write *lmdb_apply_committed(struct kvs_engine *engine,
 /* -- checkpoint.c ---------------------------------------------------------- */
 
 /* A checkpoint writes a memtable to LMDB in one transaction. It runs on its own
- * thread, so that the writer can continue. If it fails for lack of space, the
+ * thread, so that the writer can continue. If it fails for lack of space or memory, the
  * writer's next transaction begins with the same changes. */
 
 /* The age at which a member's change makes a checkpoint due. The Raft log can't
@@ -540,7 +567,7 @@ bool lmdb_checkpoint_begin(struct lmdb *lmdb, bool now);
 
 /* Collect the result of a checkpoint that has ended, without blocking. Returns
  * 0, or an LMDB code that must stop the store. A checkpoint that ran out of
- * space changes nothing, and gives 0. */
+ * space or memory changes nothing, and gives 0. */
 int lmdb_checkpoint_poll(struct lmdb *lmdb);
 
 /* Wait for a running checkpoint, and collect its result. Returns as
@@ -569,8 +596,9 @@ void lmdb_publish(struct lmdb *lmdb);
  * their format. */
 
 /* Create the journal file, if this is its first use. Returns 0, or an LMDB code
- * that must stop the store. If the file can't be created, sets `journal.off`
- * and returns 0. */
+ * that must stop the store. If the file can't be created, returns 0 without
+ * setting `journal.used`, and sets `journal.off` unless a shortage was the
+ * cause. */
 int lmdb_journal_begin(struct lmdb *lmdb);
 
 /* Write all pending changes to LMDB, and remove the journal file. Returns an

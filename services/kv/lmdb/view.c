@@ -297,6 +297,7 @@ view_scan(struct kvs_view *base, const struct kvs_scan *request,
     if (rc == 0) {
         rc = mdb_cursor_open(view->txn, view->tree->index, &scan.keys);
     }
+    view->no_memory |= lmdb_is_shortage(rc);
     code = rc != 0             ? lmdb_error(ret_error, rc, "read")
            : request->span.one ? visit_key(&scan, request->span.first, false)
                                : scan_keys(&scan);

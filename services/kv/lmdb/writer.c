@@ -9,6 +9,10 @@
  * applied it, in which case it uses the reserve: a replica that rejected it
  * could never reach the deletions that follow.
  *
+ * A step that runs out of memory applies none of its writes (lmdb.h). A member
+ * repeats it, because it can't skip a committed write. Any other store rejects
+ * the writes.
+ *
  * If the disk fails, the store stops, and accepts no writes until it is
  * reopened.
  */
@@ -18,6 +22,7 @@
 #include <errno.h>
 #include <rpcrt/ctx.h>
 #include <stdio.h>
+#include <time.h>
 
 /* The maximum number of writes in one transaction. */
 #define BATCH_MAX 1024u
@@ -30,6 +35,8 @@
 #define CHECKPOINT_MS 250
 /* The timeout for the writer's wait when no task is scheduled. */
 #define NO_TASK_MS 3600000
+/* The pause before a step that lacked memory or a thread is retried. */
+#define RETRY_MS 50
 /* The number of pages freed by the last commit that justifies another commit to
  * make them reusable. */
 #define PENDING_MIN 64u
@@ -48,6 +55,7 @@ struct work {
     bool idle; /* the wait for writes has timed out, or is to be skipped */
     int64_t wait_ms;   /* time until the next background task */
     bool prune_failed; /* the last background task made no progress */
+    bool no_memory;    /* the last step ran out of memory */
 };
 
 void
@@ -145,6 +153,16 @@ complete_all(struct work *work)
     rpcrt_thread_uncork();
 }
 
+/* Reset the remedies for a full store, so that the next write starts afresh. */
+static void
+work_reset(struct work *work)
+{
+    work->n_max = BATCH_MAX;
+    work->history_dropped = false;
+    work->urgent = false;
+    work->prune_failed = false;
+}
+
 /* Fail all writes that are not applied yet. */
 static void
 fail_all(struct work *work, enum rpcrt_code code, const char *text)
@@ -178,6 +196,43 @@ drop_abandoned(struct work *work)
             link = &write->next;
         }
     }
+}
+
+/* -- a lack of memory ------------------------------------------------------ */
+
+bool
+lmdb_wait_for_memory(struct lmdb *lmdb)
+{
+    const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
+    bool closing;
+
+    (void)nanosleep(&pause, NULL);
+    common_monitor_lock(&lmdb->monitor);
+    closing = lmdb->closing;
+    common_monitor_unlock(&lmdb->monitor);
+    return !closing && !atomic_load(&lmdb->base.ending);
+}
+
+/* Handle a step that ran out of memory. Returns false if the store must stop,
+ * so that a member that is shutting down applies no later write. */
+static bool
+work_no_memory(struct lmdb *lmdb, struct work *work)
+{
+    bool member = lmdb->options.externally_logged;
+
+    if (!work->no_memory) {
+        lmdb_warn(lmdb, member ? "the store is out of memory: changes wait"
+                               : "the store is out of memory: writes may fail");
+    }
+    /* Release the pages that the aborted batch had claimed. */
+    lmdb->capacity.usage = lmdb->capacity.write_back;
+    if (member) {
+        return work->first == NULL || lmdb_wait_for_memory(lmdb);
+    }
+    fail_all(work, RPCRT_RESOURCE_EXHAUSTED,
+             "the store is out of memory: nothing was changed");
+    work_reset(work);
+    return true;
 }
 
 /* -- freeing space --------------------------------------------------------- */
@@ -246,26 +301,55 @@ work_put_back(struct work *work, struct lmdb_batch *batch)
     work->first = batch->first;
 }
 
+/* Recount the pages. Returns an LMDB code, which is ENOMEM if the count can't
+ * be trusted. */
+static int
+pages_recount(struct lmdb *lmdb)
+{
+    int rc = lmdb_capacity_update(lmdb);
+
+    return rc == 0 && lmdb->capacity.stale ? ENOMEM : rc;
+}
+
+/* Reject the first write, because the store is full. */
+static void
+reject_first(const struct lmdb *lmdb, struct work *work)
+{
+    struct kvs_write *rest = work->first->next;
+    char why[COMMON_ERROR_SIZE];
+
+    work->first->next = NULL;
+    (void)snprintf(
+        why, sizeof(why),
+        "the store is full: have it start with more than %llu bytes "
+        "(--map-size), if its disk has them; or keep all with 'kvctl "
+        "snapshot', then delete something, in small steps",
+        (unsigned long long)lmdb->file.map_size_max);
+    fail_all(work, RPCRT_RESOURCE_EXHAUSTED, why);
+    work->first = rest;
+}
+
 /* Handle a batch that didn't fit. Each call tries the next remedy: commit the
  * memtables separately, halve the batch, drop the history, use the reserve or
  * grow the map if other servers have applied the first write, and finally
- * reject that write, or stop a cluster member. Returns 0, or an LMDB code that
+ * reject that write, or stop a cluster member. Returns 0, ENOMEM, or an LMDB code that
  * must stop the store. */
 static int
 work_no_space(struct lmdb *lmdb, struct work *work)
 {
     struct kvs_write *write = work->first;
-    struct kvs_write *rest;
-    char why[COMMON_ERROR_SIZE];
     int rc;
 
+    if (lmdb->capacity.stale) {
+        return pages_recount(lmdb);
+    }
     if (lmdb_checkpoint_pending(lmdb)) {
         rc = lmdb_checkpoint_store(lmdb);
         if (!lmdb_is_full_error(rc)) {
             return rc;
         }
     }
-    rc = lmdb_capacity_update(lmdb);
+    rc = pages_recount(lmdb);
     if (rc != 0) {
         return rc;
     }
@@ -292,19 +376,13 @@ work_no_space(struct lmdb *lmdb, struct work *work)
         work->urgent = true;
         return 0;
     }
+    if (lmdb->capacity.stale) {
+        return ENOMEM;
+    }
     if (write->mark.size > 0 && write->kind == KVS_WRITE_TXN) {
         return MDB_MAP_FULL; /* stop: a member can't skip a committed write */
     }
-    rest = write->next;
-    write->next = NULL;
-    (void)snprintf(
-        why, sizeof(why),
-        "the store is full: have it start with more than %llu bytes "
-        "(--map-size), if its disk has them; or keep all with 'kvctl "
-        "snapshot', then delete something, in small steps",
-        (unsigned long long)lmdb->file.map_size_max);
-    fail_all(work, RPCRT_RESOURCE_EXHAUSTED, why);
-    work->first = rest;
+    reject_first(lmdb, work);
     return 0;
 }
 
@@ -314,15 +392,15 @@ work_no_space(struct lmdb *lmdb, struct work *work)
 static int
 space_regain(struct lmdb *lmdb)
 {
-    int rc = 0;
+    int rc = lmdb->capacity.stale ? pages_recount(lmdb) : 0;
 
-    if (!lmdb_capacity_has_recovered(lmdb) && has_history(lmdb)) {
+    if (rc == 0 && !lmdb_capacity_has_recovered(lmdb) && has_history(lmdb)) {
         rc = drop_history(lmdb);
     }
     if (rc == 0 && lmdb_capacity_has_recovered(lmdb)) {
         lmdb_set_full(lmdb, false);
     }
-    return rc;
+    return rc == 0 && lmdb->capacity.stale ? ENOMEM : rc;
 }
 
 /* Empty the inactive tree, which holds a replaced store or an incomplete
@@ -349,18 +427,8 @@ drop_other_tree(struct lmdb *lmdb)
 
 /* -- the writer's loop ----------------------------------------------------- */
 
-/* Reset the remedies for a full store, so that the next write starts afresh. */
-static void
-work_succeeded(struct work *work)
-{
-    work->n_max = BATCH_MAX;
-    work->history_dropped = false;
-    work->urgent = false;
-    work->prune_failed = false;
-}
-
 /* Apply writes through write-back, and set `*ret_any` if there were any.
- * Returns 0, or an LMDB code that must stop the store. */
+ * Returns 0, ENOMEM, or an LMDB code that must stop the store. */
 static int
 work_write_back(struct lmdb *lmdb, struct work *work, bool *ret_any)
 {
@@ -381,7 +449,7 @@ work_write_back(struct lmdb *lmdb, struct work *work, bool *ret_any)
     }
     if (batch.first != NULL) {
         *ret_any = true;
-        work_succeeded(work);
+        work_reset(work);
         work_complete(work, batch.first);
         (void)lmdb_checkpoint_begin(lmdb, false);
     }
@@ -403,7 +471,7 @@ work_checkpoint(struct lmdb *lmdb, int *ret_rc)
 }
 
 /* Apply the first writes in an LMDB transaction, and queue them for completion.
- * Returns 0, or an LMDB code that must stop the store. */
+ * Returns 0, ENOMEM, or an LMDB code that must stop the store. */
 static int
 work_some(struct lmdb *lmdb, struct work *work)
 {
@@ -434,7 +502,7 @@ work_some(struct lmdb *lmdb, struct work *work)
         drop_other_tree(lmdb);
     }
     work_complete(work, batch.first);
-    work_succeeded(work);
+    work_reset(work);
     return lmdb->full && lmdb->options.externally_logged ? space_regain(lmdb)
                                                          : 0;
 }
@@ -464,7 +532,7 @@ work_take(struct lmdb *lmdb, struct work *work)
 }
 
 /* Do a background task: start or retry a checkpoint, or prune the history.
- * Returns 0, or an LMDB code that must stop the store. */
+ * Returns 0, ENOMEM, or an LMDB code that must stop the store. */
 static int
 work_idle(struct lmdb *lmdb, struct work *work)
 {
@@ -475,13 +543,15 @@ work_idle(struct lmdb *lmdb, struct work *work)
         !work->idle || lmdb->checkpoint.running) {
         return rc;
     }
+    if (work->no_memory && lmdb->full && lmdb->options.externally_logged) {
+        return space_regain(lmdb);
+    }
     if (lmdb->memtables.older == NULL &&
         (lmdb_checkpoint_pending(lmdb) ? lmdb->options.externally_logged
                                        : !lmdb_prune_pending(&lmdb->state))) {
         return 0; /* no task is due */
     }
-    if (lmdb->memtables.older != NULL) { /* the last checkpoint ran out of
-                                            space */
+    if (lmdb->memtables.older != NULL) { /* the last checkpoint failed */
         rc = lmdb_checkpoint_store(lmdb);
         work->prune_failed = rc != 0;
         return lmdb_is_full_error(rc) ? 0 : rc;
@@ -491,7 +561,7 @@ work_idle(struct lmdb *lmdb, struct work *work)
     return rc;
 }
 
-/* Apply some writes, or do a background task if there are none. Returns 0, or
+/* Apply some writes, or do a background task if there are none. Returns 0, ENOMEM, or
  * an LMDB code that must stop the store. */
 static int
 work_do(struct lmdb *lmdb, struct work *work)
@@ -517,18 +587,20 @@ work_plan(struct lmdb *lmdb, struct work *work)
     bool pending = lmdb_checkpoint_pending(lmdb) && !stopped;
 
     work->idle = !pending && !stopped && !work->prune_failed &&
-                 lmdb_prune_pending(&lmdb->state);
+                 !work->no_memory && lmdb_prune_pending(&lmdb->state);
     work->wait_ms = lmdb->options.externally_logged ? LMDB_MEMBER_MS
                     : pending                       ? CHECKPOINT_MS
                                                     : NO_TASK_MS;
     if (lmdb->memtables.older != NULL) {
-        /* A running checkpoint wakes the writer when it ends. One that ran out
-         * of space is retried after a delay. */
+        /* A running checkpoint wakes the writer when it ends. One that failed
+         * is retried after a delay. */
         work->wait_ms = lmdb->checkpoint.running ? NO_TASK_MS : CHECKPOINT_MS;
+    } else if (work->no_memory) {
+        work->wait_ms = CHECKPOINT_MS;
     } else if (lmdb->options.externally_logged &&
                lmdb->memtables.newer != NULL && lmdb->memtables.newer->used) {
         work->wait_ms = lmdb->memtables.newer->due_ms - common_monotonic_ms();
-        work->wait_ms = work->wait_ms > 0 ? work->wait_ms : 0;
+        work->wait_ms = work->wait_ms > 0 ? work->wait_ms : RETRY_MS;
     }
 }
 
@@ -549,10 +621,13 @@ work_all(struct lmdb *lmdb, struct work *work)
         if (rc == 0 && lmdb->unmapped && lmdb->stopped[0] == '\0') {
             rc = ENOMEM; /* a remapping failed during this step */
         }
-        if (rc != 0) {
+        work->no_memory =
+            rc == ENOMEM && !lmdb->unmapped && work_no_memory(lmdb, work);
+        if (rc != 0 && !work->no_memory) {
             writer_stop(lmdb, rc);
             fail_all(work, RPCRT_INTERNAL,
-                     "the disk failed: this may be kept or not");
+                     rc == ENOMEM ? "out of memory: this may be kept or not"
+                                  : "the disk failed: this may be kept or not");
         } else if (lmdb->stopped[0] != '\0') {
             fail_all(work, RPCRT_UNAVAILABLE, "the store has stopped");
         }

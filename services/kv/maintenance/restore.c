@@ -55,7 +55,12 @@ message_read(struct file *file, const ProtobufCMessageDescriptor *type)
         fread(file->bytes, 1, size, file->stream) == size) {
         (void)crypto_hash_sha256_update(&file->hash, head, n);
         (void)crypto_hash_sha256_update(&file->hash, file->bytes, size);
+        errno = 0;
         message = protobuf_c_message_unpack(type, NULL, size, file->bytes);
+        if (message == NULL && errno == ENOMEM) {
+            (void)common_error_no_memory(file->error);
+            return NULL;
+        }
         file->size = size;
     }
     if (message == NULL && ferror(file->stream)) {
@@ -76,6 +81,9 @@ begin_check(struct file *file)
         message_read(file, &kv__v1__snapshot_begin__descriptor);
     enum rpcrt_code code = RPCRT_OK;
 
+    if (begin == NULL && file->error->code == RPCRT_RESOURCE_EXHAUSTED) {
+        return file->error->code;
+    }
     if (begin == NULL || strcmp(begin->what, WHAT) != 0) {
         code = common_error_set(file->error, RPCRT_INVALID_ARGUMENT,
                                 "this is no snapshot of a key-value store");
