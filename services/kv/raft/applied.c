@@ -103,14 +103,11 @@ mark_from_proto(const Kv__V1__ClusterMark *message,
 bool
 kvs_applied_decode(struct kvs_slice bytes, struct kvs_applied *ret_applied)
 {
-    Kv__V1__ClusterMark *message =
-        kv__v1__cluster_mark__unpack(NULL, bytes.size, bytes.data);
-    bool good = message != NULL && mark_from_proto(message, ret_applied);
+    struct kvs_scratch scratch;
+    const Kv__V1__ClusterMark *message =
+        kvs_scratch_unpack(&scratch, &kv__v1__cluster_mark__descriptor, bytes);
 
-    if (message != NULL) {
-        kv__v1__cluster_mark__free_unpacked(message, NULL);
-    }
-    return good;
+    return message != NULL && mark_from_proto(message, ret_applied);
 }
 
 bool

@@ -48,8 +48,7 @@ struct kvs_session *kvs_session_find(struct kvs_applied *applied, uint64_t id);
  * KVS_MARK_SIZE_MAX. */
 size_t kvs_applied_encode(const struct kvs_applied *applied,
                           uint8_t ret_bytes[KVS_MARK_SIZE_MAX]);
-/* Decode a store's mark. Returns false if the bytes aren't a valid mark, or if
- * out of memory. */
+/* Decode a store's mark. Returns false if the bytes aren't a valid mark. */
 RPCRT_MUST_CHECK bool kvs_applied_decode(struct kvs_slice bytes,
                                          struct kvs_applied *ret_applied);
 RPCRT_MUST_CHECK bool kvs_applied_of_mark(const struct kvs_mark *mark,

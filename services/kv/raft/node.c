@@ -27,6 +27,8 @@
 /* The number of election timeouts without a leader after which requests are
  * rejected at once. A normal election takes only a few. */
 #define LEADERLESS_ELECTIONS 10
+/* The error of a member that waits to reopen its core. */
+#define NO_MEMORY "this member is out of memory"
 
 /* -- logging and errors ---------------------------------------------------- */
 
@@ -71,6 +73,9 @@ kvs_node_check(const struct kvs_node *node, struct common_error *ret_error)
     if (node->ended) {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
                                 "this member is shutting down");
+    }
+    if (node->core == NULL) {
+        return common_error_set(ret_error, RPCRT_UNAVAILABLE, NO_MEMORY);
     }
     if (node->applier.state.index == 0) {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
@@ -131,7 +136,9 @@ run(struct kvs_node *node)
         io_events_handle(node);
         if (!kvs_node_runs(node)) {
             const char *why = node->ended ? "this member is shutting down"
-                                          : "this member has stopped";
+                              : node->stopped[0] == '\0'
+                                  ? NO_MEMORY
+                                  : "this member has stopped";
 
             kvs_node_fail_writes(node, why);
             kvs_node_fail_reads(node, why);
@@ -143,7 +150,7 @@ run(struct kvs_node *node)
             kvs_node_restart_reads(node);
             kvs_node_writes_work(node, kvs_node_now(node));
         }
-        kvs_node_apply_committed(node);
+        (void)kvs_node_apply_committed(node);
         kvs_node_release_reads(node);
         kvs_node_propose_queued(node);
         kvs_node_confirm_reads(node);
@@ -351,15 +358,24 @@ kvs_node_lost(struct kvs_node *node, uint64_t peer)
     kvs_node_run_and_unlock(node);
 }
 
-void
-kvs_node_doubt(struct kvs_node *node)
+/* Pass a pending KVS_CORE_DOUBT to the core, if that is open. [lock] */
+static void
+doubt_deliver(struct kvs_node *node)
 {
     struct kvs_core_event event = {.type = KVS_CORE_DOUBT};
 
-    common_monitor_lock(&node->monitor);
-    if (node->options.core->regain != NULL && kvs_node_runs(node)) {
+    if (node->doubt_due && kvs_node_runs(node)) {
+        node->doubt_due = false;
         (void)kvs_node_step(node, &event, NULL);
     }
+}
+
+void
+kvs_node_doubt(struct kvs_node *node)
+{
+    common_monitor_lock(&node->monitor);
+    node->doubt_due = node->options.core->regain != NULL;
+    doubt_deliver(node);
     kvs_node_run_and_unlock(node);
 }
 
@@ -482,6 +498,10 @@ kvs_node_work(struct kvs_node *node)
     int64_t due_ms;
 
     common_monitor_lock(&node->monitor);
+    if (node->core == NULL && !node->ended && node->stopped[0] == '\0') {
+        kvs_node_core_reopen(node);
+        doubt_deliver(node);
+    }
     now_ms = kvs_node_now(node);
     due_ms = now_ms + kvs_node_heartbeat_ms(node);
     if (kvs_node_runs(node)) {

@@ -5,8 +5,8 @@
  * until they are done.
  *
  * All members apply the same entries. So an error that follows from the store's
- * contents is a reply, which is the same on every member. Any other error stops
- * this member.
+ * contents is a reply, which is the same on every member. A lack of memory only
+ * delays an entry. Any other error stops this member.
  */
 #include "kv/raft/node_inner.h"
 
@@ -64,9 +64,7 @@ write_reply(struct kvs_node *node, const struct kvs_write *applied_write,
         write->n_results =
             write->results == NULL ? 0 : applied_write->n_results;
         if (write->results == NULL) {
-            (void)common_error_set(
-                &write->error, RPCRT_RESOURCE_EXHAUSTED,
-                "the change was made, but there is no memory for the answer");
+            (void)kvs_reply_lost(&write->error);
         }
     }
     kvs_node_queue_reply(node, write);
@@ -116,13 +114,12 @@ on_write_done(void *arg)
 /* Return true if the result of an applied write is deterministic, and so the
  * same on all members. Otherwise stop the node and return false. */
 static bool
-write_check(struct kvs_node *node, const struct kvs_apply_job *job,
-            const struct kvs_write *write)
+write_check(struct kvs_node *node, const struct kvs_write *write)
 {
     enum rpcrt_code code = write->error.code;
 
-    if (!write->failed && !job->pool.failed && code != RPCRT_DATA_LOSS &&
-        code != RPCRT_INTERNAL && code != RPCRT_UNAVAILABLE) {
+    if (!write->failed && code != RPCRT_DATA_LOSS && code != RPCRT_INTERNAL &&
+        code != RPCRT_UNAVAILABLE) {
         return true;
     }
     kvs_node_stop(node, "make a change that is committed", &write->error);
@@ -137,12 +134,12 @@ job_check(struct kvs_node *node, const struct kvs_apply_job *job)
     size_t i;
 
     if (job->n_writes == 0) {
-        return write_check(node, job, &job->none);
+        return write_check(node, &job->none);
     }
     for (i = job->part; i < job->n_writes; i++) {
         const struct kvs_write *write = &job->writes[i];
 
-        if (!write_check(node, job, write)) {
+        if (!write_check(node, write)) {
             return false;
         }
         if (write->used_reserve && !node->store_full) {
@@ -190,15 +187,25 @@ kvs_node_finish_applied(struct kvs_node *node)
 
 /* -- applying entries ------------------------------------------------------ */
 
-static enum rpcrt_code
-writes_decode(struct kvs_apply_job *job, struct kvs_slice bytes,
-              size_t n_writes, struct common_error *ret_error)
+/* Decode a command into the job's `head` and `writes`. Returns false if the
+ * header is invalid. Sets `ret_error` to the status of the whole command. */
+static bool
+command_decode(struct kvs_apply_job *job, const struct kvs_log_entry *entry,
+               struct common_error *ret_error)
 {
     struct kvs_memory memory = kvs_pool_memory(&job->pool);
+    struct kvs_slice bytes = {entry->data, entry->size};
 
-    job->n_writes = n_writes;
-    return kvs_command_writes_decode(bytes, n_writes, &memory, ret_error,
-                                     &job->writes);
+    if (!kvs_command_head_decode(&bytes, &job->head)) {
+        (void)common_error_set(
+            ret_error, RPCRT_DATA_LOSS,
+            "entry %llu is of a form that this program does not know",
+            (unsigned long long)entry->index);
+        return false;
+    }
+    ret_error->code = kvs_command_writes_decode(
+        bytes, job->head.n_writes, &memory, ret_error, &job->writes);
+    return true;
 }
 
 /* Link the job's remaining writes into a list, give each the new mark, and
@@ -253,42 +260,32 @@ writes_apply(struct kvs_node *node, struct kvs_apply_job *job)
     }
 }
 
-/* Process a command entry: open a session, or decode the writes into `job` if
- * the command is the next in its session and valid in this term. Other commands
- * are skipped. Returns an error if decoding fails. */
-static enum rpcrt_code
-command_apply(struct kvs_node *node, struct kvs_apply_job *job,
-              struct common_error *ret_error)
+/* Update the sessions for a command. Returns true if its writes must be
+ * applied: the command is the next in its session, and valid in this term. */
+static bool
+command_accept(struct kvs_node *node, struct kvs_apply_job *job)
 {
     struct kvs_applied *applied = &node->applier.state;
-    struct kvs_slice bytes = {job->entry->data, job->entry->size};
-    struct kvs_command_head head;
+    const struct kvs_command_head *head = &job->head;
 
-    if (!kvs_command_head_decode(&bytes, &head)) {
-        return common_error_set(
-            ret_error, RPCRT_DATA_LOSS,
-            "entry %llu is of a form that this program does not know",
-            (unsigned long long)job->entry->index);
-    }
     if (node->applier.resume) {
-        return writes_decode(job, bytes, head.n_writes, ret_error);
+        return true;
     }
-    if (head.session == 0) {
+    if (head->session == 0) {
         kvs_session_add(applied);
-        kvs_node_session_opened(node, head.sequence, applied->index);
-        return RPCRT_OK;
+        kvs_node_session_opened(node, head->sequence, applied->index);
+        return false;
     }
-    if (!kvs_session_next(applied, head.session, head.sequence)) {
-        if (head.session == node->proposer.session &&
-            kvs_session_find(applied, head.session) == NULL) {
+    if (!kvs_session_next(applied, head->session, head->sequence)) {
+        if (head->session == node->proposer.session &&
+            kvs_session_find(applied, head->session) == NULL) {
             kvs_node_session_expired(node);
         }
-        return RPCRT_OK;
+        return false;
     }
-    job->command = kvs_node_take_command(node, &head);
-    job->rejected = head.term != 0 && head.term != job->entry->term;
-    return job->rejected ? RPCRT_OK
-                         : writes_decode(job, bytes, head.n_writes, ret_error);
+    job->command = kvs_node_take_command(node, head);
+    job->rejected = head->term != 0 && head->term != job->entry->term;
+    return !job->rejected;
 }
 
 /* Make the configuration in `entry` the applied configuration. Returns
@@ -311,7 +308,8 @@ configuration_apply(struct kvs_node *node, const struct kvs_log_entry *entry,
 }
 
 /* Apply the next entry, or resume a partly applied entry. Returns false if the
- * entry can't be read from the log. */
+ * entry can't be read from the log, or if out of memory. The applier is then
+ * unchanged, so the next run can retry. */
 static bool
 entry_apply(struct kvs_node *node)
 {
@@ -320,9 +318,17 @@ entry_apply(struct kvs_node *node)
     uint64_t index = applier->state.index + (applier->resume ? 0 : 1);
     struct kvs_log_entry *entry = kvs_node_entry(node, index);
     enum rpcrt_code code = RPCRT_OK;
-    struct common_error error;
+    struct common_error error = {.code = RPCRT_OK};
+    bool has_head;
 
     if (entry == NULL) {
+        return false;
+    }
+    has_head =
+        entry->kind == KVS_LOG_COMMAND && command_decode(job, entry, &error);
+    if (job->pool.failed) {
+        kvs_pool_reset(&job->pool);
+        kvs_log_entry_free(entry);
         return false;
     }
     job->entry = entry;
@@ -332,10 +338,13 @@ entry_apply(struct kvs_node *node)
     job->rejected = false;
     applier->state.index = index;
     applier->state.term = entry->term;
-    if (entry->kind == KVS_LOG_COMMAND) {
-        code = command_apply(node, job, &error);
-    } else if (entry->kind == KVS_LOG_CONFIGURATION) {
+    if (entry->kind == KVS_LOG_CONFIGURATION) {
         code = configuration_apply(node, entry, &error);
+    } else if (!has_head) {
+        code = error.code;
+    } else if (command_accept(node, job)) {
+        job->n_writes = job->head.n_writes;
+        code = error.code;
     }
     applier->resume = false;
     if (code == RPCRT_OK) {
@@ -347,7 +356,7 @@ entry_apply(struct kvs_node *node)
     return true;
 }
 
-void
+bool
 kvs_node_apply_committed(struct kvs_node *node)
 {
     struct kvs_applier *applier = &node->applier;
@@ -357,9 +366,12 @@ kvs_node_apply_committed(struct kvs_node *node)
         uint64_t last = node->state.commit < node->written ? node->state.commit
                                                            : node->written;
 
-        if ((!applier->resume && applier->state.index >= last) ||
-            !entry_apply(node)) {
-            return;
+        if (!applier->resume && applier->state.index >= last) {
+            break;
+        }
+        if (!entry_apply(node)) {
+            return false;
         }
     }
+    return true;
 }

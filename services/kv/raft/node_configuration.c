@@ -43,7 +43,9 @@ bootstrap(struct kvs_node *node, struct common_error *ret_error)
     }
     *applied = first;
     node->applier.applied = KVS_BOOTSTRAP_INDEX;
-    return kvs_node_core_open(node, ret_error);
+    kvs_node_core_reopen(node);
+    return node->stopped[0] == '\0' ? RPCRT_OK
+                                    : kvs_node_check(node, ret_error);
 }
 
 enum rpcrt_code
@@ -52,7 +54,7 @@ kvs_node_bootstrap(struct kvs_node *node, struct common_error *ret_error)
     enum rpcrt_code code;
 
     common_monitor_lock(&node->monitor);
-    if (node->stopped[0] != '\0' || node->ended) {
+    if (!kvs_node_runs(node)) {
         code = kvs_node_check(node, ret_error);
     } else if (node->options.address[0] == '\0') {
         code = common_error_set(ret_error, RPCRT_UNAVAILABLE,

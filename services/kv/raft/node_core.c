@@ -18,7 +18,8 @@ kvs_node_entry(struct kvs_node *node, uint64_t index)
     struct kvs_log_entry *entry = NULL;
     struct common_error error;
 
-    if (node->log->ops->read(node->log, index, &error, &entry) != RPCRT_OK) {
+    if (node->log->ops->read(node->log, index, &error, &entry) != RPCRT_OK &&
+        error.code != RPCRT_RESOURCE_EXHAUSTED) {
         kvs_node_stop(node, "read the log", &error);
     }
     return entry;
@@ -274,6 +275,31 @@ actions_carry_out(struct kvs_node *node, const struct kvs_core_actions *actions)
     }
 }
 
+static bool
+log_reserve(struct kvs_node *node, size_t n_entries)
+{
+    return node->log->ops->reserve == NULL ||
+           node->log->ops->reserve(node->log, n_entries);
+}
+
+/* Reserve the log's memory for the entries that an event may add, including a
+ * new leader's EMPTY entry. Returns false if the event must be dropped, which
+ * Raft tolerates as it does a lost message or a late timer. */
+static bool
+event_reserve(struct kvs_node *node, const struct kvs_core_event *event)
+{
+    switch (event->type) {
+    case KVS_CORE_RECEIVE:
+        return log_reserve(node, event->message->n_entries + 1);
+    case KVS_CORE_SUBMIT:
+    case KVS_CORE_TIME:
+    case KVS_CORE_LOST:
+        return log_reserve(node, 1);
+    default:
+        return true;
+    }
+}
+
 enum rpcrt_code
 kvs_node_step(struct kvs_node *node, struct kvs_core_event *event,
               struct common_error *ret_error)
@@ -286,6 +312,9 @@ kvs_node_step(struct kvs_node *node, struct kvs_core_event *event,
     if (node->core == NULL || node->stopped[0] != '\0') {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
                                 "this member has stopped");
+    }
+    if (!event_reserve(node, event)) {
+        return common_error_no_memory(ret_error);
     }
     event->now_ms = core_now(node);
     event->pre_votes = node->pre_votes;
@@ -421,12 +450,31 @@ core_start(struct kvs_node *node, const struct kvs_log_saved *log,
         .name = node->options.core->name};
     struct kvs_core_actions actions = {.save_vote = false};
 
+    if (!log_reserve(node, 1)) {
+        return common_error_no_memory(ret_error);
+    }
     if (node->options.core->open(&options, &saved, core_now(node), ret_error,
                                  &actions, &node->core) != RPCRT_OK) {
         return ret_error->code;
     }
     actions_carry_out(node, &actions);
     return RPCRT_OK;
+}
+
+/* Apply the entries known to be committed before the first read, because the
+ * store may have lost its latest changes in a crash. Returns false if an entry
+ * couldn't be read. */
+static bool
+committed_reapply(struct kvs_node *node)
+{
+    while (kvs_node_apply_committed(node)) {
+        if (!kvs_node_runs(node) || node->applier.now.entry == NULL) {
+            return true;
+        }
+        kvs_engine_flush(node->store);
+        kvs_node_finish_applied(node);
+    }
+    return false;
 }
 
 enum rpcrt_code
@@ -467,14 +515,20 @@ kvs_node_core_open(struct kvs_node *node, struct common_error *ret_error)
         kvs_log_entry_free(entries[i]);
     }
     free(entries);
-    /* The entries known to be committed are reapplied before the first read,
-     * because the store may have lost its latest changes in a crash. */
-    kvs_node_apply_committed(node);
-    while (kvs_node_runs(node) && node->applier.now.entry != NULL) {
-        kvs_engine_flush(node->store);
-        kvs_node_finish_applied(node);
-        kvs_node_apply_committed(node);
+    if (!committed_reapply(node)) {
+        (void)common_error_no_memory(ret_error);
     }
     return node->stopped[0] == '\0' ? ret_error->code
                                     : kvs_node_check(node, ret_error);
+}
+
+void
+kvs_node_core_reopen(struct kvs_node *node)
+{
+    struct common_error error;
+    enum rpcrt_code code = kvs_node_core_open(node, &error);
+
+    if (code != RPCRT_OK && code != RPCRT_RESOURCE_EXHAUSTED) {
+        kvs_node_stop(node, "read the log again", &error);
+    }
 }

@@ -248,14 +248,10 @@ kvs_node_receive_part(struct kvs_node *node, uint64_t number,
 void
 kvs_node_receive_failed(struct kvs_node *node, uint64_t number)
 {
-    struct common_error error;
-
     common_monitor_lock(&node->monitor);
     if (number != 0 && number == node->fetch.number && !node->ended) {
         node->fetch.number = 0;
-        if (kvs_node_core_open(node, &error) != RPCRT_OK) {
-            kvs_node_stop(node, "read the log again", &error);
-        }
+        kvs_node_core_reopen(node);
     }
     kvs_node_run_and_unlock(node);
 }

@@ -104,18 +104,47 @@ kvs_configuration_encode(const struct kvs_configuration *configuration,
     return kv__v1__cluster_roster__pack(&roster.message, ret_bytes);
 }
 
+static void *
+scratch_alloc(void *arg, size_t size)
+{
+    struct kvs_scratch *scratch = arg;
+    size_t n = size / sizeof(max_align_t) + 1;
+
+    if (n > sizeof(scratch->units) / sizeof(max_align_t) - scratch->n_used) {
+        return NULL;
+    }
+    scratch->n_used += n;
+    return &scratch->units[scratch->n_used - n];
+}
+
+static void
+scratch_free(void *arg, void *data)
+{
+    (void)arg;
+    (void)data;
+}
+
+const void *
+kvs_scratch_unpack(struct kvs_scratch *scratch,
+                   const ProtobufCMessageDescriptor *type,
+                   struct kvs_slice bytes)
+{
+    ProtobufCAllocator allocator = {scratch_alloc, scratch_free, scratch};
+
+    scratch->n_used = 0;
+    return protobuf_c_message_unpack(type, &allocator, bytes.size, bytes.data);
+}
+
 bool
 kvs_configuration_decode(struct kvs_slice bytes, uint64_t index,
                          struct kvs_configuration *ret_configuration)
 {
-    Kv__V1__ClusterRoster *message =
-        kv__v1__cluster_roster__unpack(NULL, bytes.size, bytes.data);
+    struct kvs_scratch scratch;
+    const Kv__V1__ClusterRoster *message = kvs_scratch_unpack(
+        &scratch, &kv__v1__cluster_roster__descriptor, bytes);
     bool good = message != NULL &&
                 kvs_configuration_from_proto(message, ret_configuration);
 
-    if (message != NULL) {
-        kv__v1__cluster_roster__free_unpacked(message, NULL);
-    }
     ret_configuration->index = index;
     return good;
 }

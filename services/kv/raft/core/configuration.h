@@ -54,6 +54,18 @@ RPCRT_MUST_CHECK bool
 kvs_configuration_from_proto(const Kv__V1__ClusterRoster *message,
                              struct kvs_configuration *ret_configuration);
 
+/* The memory for an unpacked roster or mark, with room for the largest. */
+struct kvs_scratch {
+    size_t n_used;
+    max_align_t units[16384 / sizeof(max_align_t)];
+};
+
+/* Unpack a message into `scratch` instead of the heap, so that a lack of memory
+ * can't make it look damaged. Returns NULL if it is invalid or too large. */
+const void *kvs_scratch_unpack(struct kvs_scratch *scratch,
+                               const ProtobufCMessageDescriptor *type,
+                               struct kvs_slice bytes);
+
 /* The maximum size of an encoded configuration, in bytes. The encoding is the
  * data of a log entry: a serialised ClusterRoster without its index, which the
  * entry supplies. kvs_configuration_encode() returns the actual size. */

@@ -417,8 +417,7 @@ become_leader(struct raft *self)
         kvs_log_entry_new(KVS_LOG_EMPTY, self->state.term, self->state.last + 1,
                           (struct kvs_slice){NULL, 0});
     if (self->own_entry == NULL || !log_push(self, self->own_entry)) {
-        (void)common_error_no_memory(self->error);
-        return;
+        return; /* Without memory, stay a candidate, as if votes were lost. */
     }
     self->actions.entries = &self->own_entry;
     self->actions.n_entries = 1;
@@ -1062,6 +1061,9 @@ on_receive(struct raft *self, const struct kvs_core_event *event)
     bool disruptive =
         message->type == VOTE && !message->granted && has_live_leader(self);
 
+    if (!kvs_terms_reserve(&self->terms, message->n_entries)) {
+        return; /* Without memory, drop the message as the network might. */
+    }
     if (message->term > self->state.term && !message->pre_vote && !disruptive) {
         become_follower(self, message->term, 0);
     }

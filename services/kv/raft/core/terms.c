@@ -22,18 +22,27 @@ kvs_terms_at(const struct kvs_terms *terms, uint64_t index)
     return terms->runs[run_of(terms, index)].term;
 }
 
-static bool
-run_add(struct kvs_terms *terms, uint64_t first, uint64_t term)
+bool
+kvs_terms_reserve(struct kvs_terms *terms, size_t n)
 {
-    if (terms->n_runs == terms->n_runs_max) {
-        size_t n = 2 * terms->n_runs + 8;
-        void *runs = realloc(terms->runs, n * sizeof(*terms->runs));
+    if (terms->n_runs_max - terms->n_runs < n) {
+        size_t n_max = 2 * terms->n_runs + n + 8;
+        void *runs = realloc(terms->runs, n_max * sizeof(*terms->runs));
 
         if (runs == NULL) {
             return false;
         }
         terms->runs = runs;
-        terms->n_runs_max = n;
+        terms->n_runs_max = n_max;
+    }
+    return true;
+}
+
+static bool
+run_add(struct kvs_terms *terms, uint64_t first, uint64_t term)
+{
+    if (!kvs_terms_reserve(terms, 1)) {
+        return false;
     }
     terms->runs[terms->n_runs++] = (struct kvs_terms_run){first, term};
     return true;

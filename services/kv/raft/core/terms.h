@@ -30,6 +30,10 @@ struct kvs_terms {
  * `last`. */
 uint64_t kvs_terms_at(const struct kvs_terms *terms, uint64_t index);
 
+/* Make sure that `n` more entries can be appended, whatever their terms.
+ * Returns false if out of memory. */
+RPCRT_MUST_CHECK bool kvs_terms_reserve(struct kvs_terms *terms, size_t n);
+
 /* Append an entry with this term. Returns false if out of memory. */
 RPCRT_MUST_CHECK bool kvs_terms_push(struct kvs_terms *terms, uint64_t term);
 

@@ -82,7 +82,7 @@ static int
 fail(struct log_journal *journal, int rc)
 {
     journal->failed = true;
-    return lmdb_is_full_error(rc) || rc == ENOMEM ? EIO : rc;
+    return lmdb_is_full_error(rc) || lmdb_is_shortage(rc) ? EIO : rc;
 }
 
 int
@@ -281,6 +281,16 @@ space_reserve(struct log_journal *journal, uint64_t size)
     return segment_create(journal, size);
 }
 
+/* Make the deletion of segments durable. Returns 0 or an errno. */
+static int
+deletions_sync(struct log_journal *journal)
+{
+    int rc = lmdb_directory_try_sync(journal->directory);
+
+    journal->sync_due = rc != 0;
+    return rc == 0 || lmdb_is_shortage(rc) ? rc : fail(journal, rc);
+}
+
 /* Free space for replacing the entries from `index` on, by deleting the last
  * segments that hold only such entries. Returns 0, ENOSPC if there is no such
  * segment, or an I/O error. Entries that those segments had replaced may
@@ -289,7 +299,6 @@ space_reserve(struct log_journal *journal, uint64_t size)
 static int
 tail_drop(struct log_journal *journal, uint64_t index)
 {
-    struct common_error error;
     uint64_t last = journal->saved.first - 1;
     size_t n = journal->n_segments;
     int rc;
@@ -312,9 +321,7 @@ tail_drop(struct log_journal *journal, uint64_t index)
         return rc;
     }
     log_segments_remove(journal, n, journal->n_segments - n);
-    return lmdb_directory_sync(journal->directory, &error) == RPCRT_OK
-               ? 0
-               : fail(journal, EIO);
+    return deletions_sync(journal);
 }
 
 /* -- writing --------------------------------------------------------------- */
@@ -397,6 +404,9 @@ log_journal_write(struct log_journal *journal,
     int rc = entries_check(journal, entries, n_entries, &size);
     bool replaces = rc == 0 && entries[0]->index <= journal->saved.last;
 
+    if (rc == 0 && journal->sync_due) {
+        rc = deletions_sync(journal);
+    }
     if (rc == 0) {
         rc = space_reserve(journal, size);
     }

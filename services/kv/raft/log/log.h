@@ -79,6 +79,10 @@ struct kvs_raft_log_ops {
     enum rpcrt_code (*reset)(struct kvs_raft_log *log, uint64_t first,
                              struct common_error *ret_error);
     void (*status)(struct kvs_raft_log *log, struct kvs_log_status *ret_status);
+    /* Allocate what `append` needs for `n_entries`, because it can only stop
+     * the log if memory runs out. Returns false if out of memory. May be
+     * NULL. */
+    bool (*reserve)(struct kvs_raft_log *log, size_t n_entries);
 };
 
 /*

@@ -21,10 +21,8 @@
  * One thread at a time changes the files, and blocks on the disk. Any thread
  * may read entries and get the size. [lock] means journal->lock.
  *
- * Functions that change the files return 0 or an errno. After ENOMEM, or an
- * error for which lmdb_is_full_error() is true, the call can be retried: it has
- * added nothing, though it may have dropped entries that it was to replace.
- * After any other error the disk can't be trusted: close the log.
+ * Functions that change the files return 0 or an errno. After an error for
+ * which lmdb_is_full_error() or lmdb_is_shortage() is true, the call can be retried: it has added nothing, though it may have dropped entries that it was to replace. After any other error the disk can't be trusted: close the log.
  */
 
 /* A segment: one preallocated file of log entries. */
@@ -53,6 +51,7 @@ struct log_journal {
                               needs it, fewer near `size_max` */
     uint64_t writes;       /* number of the last complete write */
     bool failed;
+    bool sync_due; /* the directory must be synced before the next write */
     struct lmdb_syncs syncs;
 
     pthread_mutex_t

@@ -31,9 +31,20 @@ ring_grow(struct kvs_tail *tail)
 }
 
 bool
+kvs_tail_reserve(struct kvs_tail *tail, size_t n)
+{
+    while (tail->size - tail->n < n) {
+        if (!ring_grow(tail)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
 kvs_tail_push(struct kvs_tail *tail, struct kvs_log_entry *entry)
 {
-    if (tail->n == tail->size && !ring_grow(tail)) {
+    if (!kvs_tail_reserve(tail, 1)) {
         return false;
     }
     *slot_of(tail, tail->n++) = kvs_log_entry_share(entry);

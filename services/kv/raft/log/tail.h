@@ -22,6 +22,9 @@ struct kvs_tail {
  * struct and set `first`. */
 void kvs_tail_fini(struct kvs_tail *tail);
 
+/* Make room for `n` more entries. Returns false if out of memory. */
+RPCRT_MUST_CHECK bool kvs_tail_reserve(struct kvs_tail *tail, size_t n);
+
 /* Append an entry, taking a reference to it. Returns false if out of memory. */
 RPCRT_MUST_CHECK bool kvs_tail_push(struct kvs_tail *tail,
                                     struct kvs_log_entry *entry);
