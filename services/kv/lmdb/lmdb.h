@@ -546,8 +546,8 @@ struct kvs_write *lmdb_apply_committed(struct kvs_engine *engine,
 /* -- checkpoint.c ---------------------------------------------------------- */
 
 /* A checkpoint writes a memtable to LMDB in one transaction. It runs on its own
- * thread, so that the writer can continue. If it fails for lack of space or memory, the
- * writer's next transaction begins with the same changes. */
+ * thread, so that the writer can continue. If it fails for lack of space or
+ * memory, the writer's next transaction begins with the same changes. */
 
 /* The age at which a member's change makes a checkpoint due. The Raft log can't
  * be compacted past the change until that checkpoint. */

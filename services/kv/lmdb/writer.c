@@ -226,12 +226,12 @@ work_no_memory(struct lmdb *lmdb, struct work *work)
     }
     /* Release the pages that the aborted batch had claimed. */
     lmdb->capacity.usage = lmdb->capacity.write_back;
+    work_reset(work);
     if (member) {
         return work->first == NULL || lmdb_wait_for_memory(lmdb);
     }
     fail_all(work, RPCRT_RESOURCE_EXHAUSTED,
              "the store is out of memory: nothing was changed");
-    work_reset(work);
     return true;
 }
 
@@ -274,6 +274,9 @@ drop_history(struct lmdb *lmdb)
     }
     while (rc == 0 && progress) {
         rc = prune_some(lmdb, lmdb->state.revision, &progress);
+        if (rc == 0 && lmdb->capacity.stale) {
+            return ENOMEM; /* without a page count, pruning would end early */
+        }
         progress = progress && lmdb_prune_pending(&lmdb->state);
     }
     for (i = 0; i < 2 && rc == 0; i++) {
@@ -332,8 +335,8 @@ reject_first(const struct lmdb *lmdb, struct work *work)
 /* Handle a batch that didn't fit. Each call tries the next remedy: commit the
  * memtables separately, halve the batch, drop the history, use the reserve or
  * grow the map if other servers have applied the first write, and finally
- * reject that write, or stop a cluster member. Returns 0, ENOMEM, or an LMDB code that
- * must stop the store. */
+ * reject that write, or stop a cluster member. Returns 0, ENOMEM, or an LMDB
+ * code that must stop the store. */
 static int
 work_no_space(struct lmdb *lmdb, struct work *work)
 {
@@ -561,8 +564,8 @@ work_idle(struct lmdb *lmdb, struct work *work)
     return rc;
 }
 
-/* Apply some writes, or do a background task if there are none. Returns 0, ENOMEM, or
- * an LMDB code that must stop the store. */
+/* Apply some writes, or do a background task if there are none. Returns 0,
+ * ENOMEM, or an LMDB code that must stop the store. */
 static int
 work_do(struct lmdb *lmdb, struct work *work)
 {

@@ -92,8 +92,8 @@ struct kvs_engine {
     struct kvs_hold holds[KVS_HOLDS_MAX];
     atomic_bool has_holds; /* false if no hold is active, and briefly during
                               kvs_engine_oldest() */
-    /* Set by a cluster member that is shutting down, so that its store no longer
-     * waits for memory. */
+    /* Set by a cluster member that is shutting down, so that its store no
+     * longer waits for memory. */
     _Atomic bool ending;
 };
 

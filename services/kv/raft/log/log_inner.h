@@ -22,7 +22,9 @@
  * may read entries and get the size. [lock] means journal->lock.
  *
  * Functions that change the files return 0 or an errno. After an error for
- * which lmdb_is_full_error() or lmdb_is_shortage() is true, the call can be retried: it has added nothing, though it may have dropped entries that it was to replace. After any other error the disk can't be trusted: close the log.
+ * which lmdb_is_full_error() or lmdb_is_shortage() is true, the call can be
+ * retried: it has added nothing, though it may have dropped entries that it was
+ * to replace. After any other error the disk can't be trusted: close the log.
  */
 
 /* A segment: one preallocated file of log entries. */
