@@ -21,8 +21,9 @@ class Writer(Ledger):
         """Write a key, and read so much that the reply needs memory of its own."""
         reply = request(self.run, server.http, '/kv.v1.Kv/Txn',
                         {'then': [{'range': {'key': b64(b'b')}}, {'put': {'key': b64(b'0')}}]})
-        # Only the handler promises that nothing was changed. The runtime may fail to write the reply.
-        self.n_swaps += bool(reply or 'resource_exhausted' not in self.run.errors[-1] or 'JSON' in self.run.errors[-1])
+        error = '' if reply else self.run.errors[-1]
+        # The handler's code promises that nothing was changed. "no memory" is from the runtime's JSON printer.
+        self.n_swaps += 'resource_exhausted' not in error or error.endswith('no memory')
         return reply is not None
 
     def work(self, server: Process) -> bool:
