@@ -205,6 +205,15 @@ found(void *self, struct rpcrt_ctx *ctx, const Kv__V1__FoundRequest *request,
     }
     /* Members can't be added until this member has become the leader. */
     while (kvs_node_leads(operators->cluster->node) == 0 && step_wait(ctx)) {
+        struct kvs_status status;
+
+        if (kvs_engine_status(kvs_node_engine(operators->cluster->node), &error,
+                              &status) == RPCRT_OK &&
+            status.stopped[0] != '\0') {
+            return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
+                                  "this member has stopped: %s",
+                                  status.stopped);
+        }
     }
     return reply_with_state(operators->cluster, ctx, reply);
 }

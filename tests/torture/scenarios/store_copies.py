@@ -2,7 +2,7 @@
 from functools import partial
 from signal import SIGKILL, SIGTERM
 
-from calls import Json, daemon, request, try_daemon
+from calls import PATIENT, Json, daemon, request, try_daemon
 from run import Process, Run, Scenario, expect
 from scenarios.store import KVD, RAFT, Ledger, b64, survive_disk
 
@@ -55,8 +55,8 @@ def versions(reply: Json) -> list[tuple[str, int, int]]:
 
 
 def kvctl(run: Run, server: Process, *words: str) -> bool:
-    """Keep the timeout short, because `cluster add` waits even for a member that has stopped."""
-    return run.tool('kvctl', '--address', server.ipc, '--timeout', '3s', *words)[0] == 0
+    timeout = ('--timeout', '3s') if {'add', 'transfer'} & {*words} else PATIENT  # these wait for a stopped member
+    return run.tool('kvctl', '--address', server.ipc, *timeout, *words)[0] == 0
 
 
 def start(run: Run, command: tuple[str, ...], victim: bool) -> Process:
