@@ -5,6 +5,7 @@
 #include "core/lock.h"
 #include "core/thread.h"
 #include "transport/http/body.h"
+#include <errno.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -16,9 +17,6 @@
  * loop's index starts at bit LOOP_SHIFT. */
 #define PEER_MARK (UINT64_C(1) << 63)
 #define LOOP_SHIFT 48
-
-/* The loop that this thread runs. */
-static _Thread_local const struct http_loop *current_loop;
 
 /* -- waiting --------------------------------------------------------------- */
 
@@ -44,7 +42,8 @@ wake(struct http_loop *loop)
 {
     const uint64_t one = 1;
 
-    if (current_loop != loop && write(loop->wake, &one, sizeof one) < 0) {
+    if (!http_loop_is_current(loop) &&
+        write(loop->wake, &one, sizeof one) < 0) {
         return; /* the counter is full, so a wake-up is pending */
     }
 }
@@ -158,7 +157,7 @@ http_loop_wake(void *loops, uint64_t peer, enum rpcrt__wake_flag flag)
 
     if (conn != NULL) {
         atomic_fetch_or(&conn->wake_flags, flag);
-        if (current_loop == conn->loop && conn->is_running) {
+        if (http_loop_is_current(conn->loop) && conn->is_running) {
             pthread_mutex_unlock(&conn->loop->lock);
         } else {
             http_loop_unlock(conn);
@@ -280,7 +279,7 @@ run(void *arg)
     struct epoll_event events[EVENTS];
 
     rpcrt__thread_name("rpcrt:http");
-    current_loop = loop;
+    atomic_store(&loop->thread_id, http_thread_id());
     pthread_mutex_lock(&loop->run);
     while (run_ready(loop)) {
         int n;
@@ -308,14 +307,25 @@ run(void *arg)
     }
     free_dead(loop);
     pthread_mutex_unlock(&loop->run);
+    atomic_store(&loop->thread_id, 0);
     return NULL;
 }
 
 /* -- starting and stopping ------------------------------------------------- */
 
-static bool
-start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number)
+static enum rpcrt_code
+start_failed(struct rpcrt__error *ret_error, const char *why)
 {
+    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                            "can't start an event loop: %s", why);
+}
+
+static enum rpcrt_code
+start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number,
+          struct rpcrt__error *ret_error)
+{
+    char scratch[RPCRT__ERRNO_SIZE];
+
     loop->group = loops;
     loop->number = number;
     loop->woken.ready = on_woken;
@@ -329,34 +339,32 @@ start_one(struct http_loops *loops, struct http_loop *loop, uint64_t number)
     (void)pthread_mutex_init(&loop->run, NULL);
     loop->epoll = epoll_create1(EPOLL_CLOEXEC);
     loop->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    loop->started = loop->epoll >= 0 && loop->wake >= 0 &&
-                    http_loop_watch(loop, &loop->woken, loop->wake, EPOLLIN) &&
-                    rpcrt__thread_start(&loop->thread, run, loop, false);
-    return loop->started;
+    if (loop->epoll < 0 || loop->wake < 0 ||
+        !http_loop_watch(loop, &loop->woken, loop->wake, EPOLLIN)) {
+        return start_failed(ret_error, rpcrt__errno_text(errno, scratch));
+    }
+    loop->started = rpcrt__thread_start(&loop->thread, run, loop, false);
+    return loop->started ? RPCRT_OK
+                         : start_failed(ret_error, "no memory or no thread");
 }
 
 enum rpcrt_code
-http_loops_start(struct http_loops *loops, unsigned n)
+http_loops_start(struct http_loops *loops, unsigned n,
+                 struct rpcrt__error *ret_error)
 {
     loops->each = rpcrt__calloc(n, sizeof *loops->each);
     if (loops->each == NULL) {
-        return RPCRT_RESOURCE_EXHAUSTED;
+        return start_failed(ret_error, "no memory");
     }
     while (loops->n < n) {
         struct http_loop *loop = &loops->each[loops->n];
 
         loops->n++;
-        if (!start_one(loops, loop, loops->n - 1)) {
+        if (start_one(loops, loop, loops->n - 1, ret_error) != RPCRT_OK) {
             return RPCRT_RESOURCE_EXHAUSTED;
         }
     }
     return RPCRT_OK;
-}
-
-const struct http_loop *
-http_loop_current(void)
-{
-    return current_loop;
 }
 
 static void

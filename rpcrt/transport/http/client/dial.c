@@ -53,8 +53,11 @@ handshake(struct http_link *link, int fd, struct rpcrt__error *ret_error,
     struct http_secure *secure = http_link_secure(
         link, fd, link->h2 ? HTTP_OFFER_2 : HTTP_OFFER_2 HTTP_OFFER_1);
     char why[RPCRT_TEXT_SIZE] = RPCRT__NO_HANDSHAKE;
-    enum http_step step = secure == NULL ? HTTP_FAILED : HTTP_WANT_READ;
+    enum http_step step = HTTP_WANT_READ;
 
+    if (secure == NULL) {
+        return fail(link, ret_error, "no memory");
+    }
     while (step == HTTP_WANT_READ || step == HTTP_WANT_WRITE) {
         step = http_secure_handshake(secure, why);
         if ((step == HTTP_WANT_READ && !await(link, fd, POLLIN)) ||
@@ -87,7 +90,7 @@ dial_unix(const struct http_link *link, const struct http_address *parts,
           struct rpcrt__error *ret_error, int *ret_fd)
 {
     struct pollfd stop = {.fd = link->stop, .events = POLLIN};
-    char reason[HTTP_ERRNO_SIZE];
+    char reason[RPCRT__ERRNO_SIZE];
     struct rpcrt__error why;
     int error;
 
@@ -109,7 +112,7 @@ dial_unix(const struct http_link *link, const struct http_address *parts,
                                 : RPCRT_UNAVAILABLE,
                             "connect %s: %s", link->address,
                             error == EAGAIN ? "the server's backlog is full"
-                                            : http_errno_text(error, reason));
+                                            : rpcrt__errno_text(error, reason));
 }
 
 enum rpcrt_code

@@ -9,6 +9,7 @@
 #include "transport/http/address.h"
 #include "transport/http/h2_common.h"
 #include "transport/http/socket.h"
+#include <errno.h>
 #include <rpcrt/http.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct http_loops *shared; /* NULL while there are no links */
 static unsigned n_links;
+static atomic_uintptr_t shared_thread_id; /* 0 while there are no links */
 
 static void
 loops_free(struct http_loops *loops)
@@ -31,18 +33,19 @@ loops_free(struct http_loops *loops)
 }
 
 /* Return the shared loop with a new reference, starting it if necessary.
- * Returns NULL if it can't be started. */
+ * Returns NULL if it can't be started, and then may set `ret_error`. */
 static struct http_loops *
-loops_acquire(void)
+loops_acquire(struct rpcrt__error *ret_error)
 {
     struct http_loops *loops;
 
     pthread_mutex_lock(&shared_lock);
     if (shared == NULL && (shared = rpcrt__calloc(1, sizeof *shared)) != NULL) {
-        shared->owner = &http_client_transport;
-        if (http_loops_start(shared, 1) != RPCRT_OK) {
+        if (http_loops_start(shared, 1, ret_error) != RPCRT_OK) {
             loops_free(shared);
             shared = NULL;
+        } else {
+            atomic_store(&shared_thread_id, (uintptr_t)shared->each->thread);
         }
     }
     loops = shared;
@@ -60,6 +63,7 @@ loops_release(void)
     if (--n_links == 0) {
         loops = shared;
         shared = NULL;
+        atomic_store(&shared_thread_id, 0);
     }
     pthread_mutex_unlock(&shared_lock);
     loops_free(loops);
@@ -295,13 +299,13 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
           struct rpcrt__error *ret_error, void **ret_link)
 {
     struct http_link *link = rpcrt__calloc(1, sizeof *link);
-    struct http_loops *loops = link == NULL ? NULL : loops_acquire();
+    struct rpcrt__error why = {.text = "no memory"};
+    struct http_loops *loops = link == NULL ? NULL : loops_acquire(&why);
 
     if (loops == NULL) {
         rpcrt__free(link);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "connect %s: no memory or no thread",
-                                options->address);
+                                "connect %s: %s", options->address, why.text);
     }
     link->events = *events;
     link->arg = arg;
@@ -311,8 +315,6 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     read_authority(link, options);
     link->loops = loops;
     link->fd = -1;
-    link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     read_scheme(link);
     http_h1_calls_init(&link->h1_calls);
     if (options->server_name != NULL) {
@@ -326,11 +328,17 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     rpcrt__list_init(&link->requests);
     link->reply_size_max = options->reply_size_max;
     link->stream_window = options->stream_window;
+    link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (link->stop < 0 || link->wake_fd < 0 ||
         (options->server_name != NULL && link->server_name == NULL)) {
+        int number = link->stop < 0 || link->wake_fd < 0 ? errno : ENOMEM;
+        char scratch[RPCRT__ERRNO_SIZE];
+
         http_client_transport.free(link);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "connect %s: no memory", options->address);
+                                "connect %s: %s", options->address,
+                                rpcrt__errno_text(number, scratch));
     }
     *ret_link = link;
     return RPCRT_OK;
@@ -543,9 +551,7 @@ free_link(void *arg)
 static bool
 is_own_thread(void)
 {
-    const struct http_loop *loop = http_loop_current();
-
-    return loop != NULL && loop->group->owner == &http_client_transport;
+    return atomic_load(&shared_thread_id) == http_thread_id();
 }
 
 /* -- the transport table --------------------------------------------------- */
