@@ -67,11 +67,12 @@ class Ledger:
 def may_stop(run: Run) -> bool:
     """Return whether the fault leaves the disk's state unknown.
 
-    A write to the journal or to LMDB's meta page is a sync too, so even ENOSPC counts there.
+    A write to the journal, the Raft log or LMDB's meta page is a sync too, so even ENOSPC counts there.
     """
     if not run.fault or run.fault.kind in ('send', 'recv'):
         return False
-    syncs = any('MDB_PANIC' in error for error in run.errors) or run.struck_in()[:1] == ['lmdb_in_place_write']
+    syncs = any('MDB_PANIC' in error or 'write the log: Input/output' in error for error in run.errors)
+    syncs |= run.struck_in()[:1] == ['lmdb_in_place_write']
     return run.fault.error in (errno.EIO, SHORT) or run.fault.kind == 'sync' or (
         run.fault.error == errno.ENOSPC and syncs)
 

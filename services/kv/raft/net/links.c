@@ -45,6 +45,7 @@ stream_make(struct kvs_cluster *cluster, struct kvs_link *link, uint64_t id,
 
     link->id = id;
     if (stream == NULL) {
+        link->starved = error.code == RPCRT_RESOURCE_EXHAUSTED;
         kvs_cluster_log(cluster, RPCRT_LOG_WARNING, "can't reach %s: %s",
                         address, error.text);
         return;
@@ -75,6 +76,7 @@ link_move(struct kvs_cluster *cluster, struct kvs_link *link, uint64_t id,
 {
     struct kvs_stream *previous = link->stream;
 
+    link->starved = false;
     if (previous != NULL && strcmp(previous->address, address) == 0) {
         return NULL;
     }
@@ -138,7 +140,9 @@ link_follow(struct kvs_cluster *cluster, const struct kvs_peer *member,
         if (link->listed[0] != '\0') {
             previous = link_move(cluster, link, member->id, member->address);
         }
-        memcpy(link->listed, member->address, sizeof(link->listed));
+        if (link->listed[0] == '\0' || !link->starved) {
+            memcpy(link->listed, member->address, sizeof(link->listed));
+        }
         link->announced = link->announced && previous == NULL;
     }
     (void)pthread_mutex_unlock(&cluster->links_lock);

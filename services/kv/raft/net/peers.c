@@ -122,6 +122,21 @@ sender_check(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx,
     return kvs_duplicate_check(cluster, ctx, &claimant);
 }
 
+/* Count an inbound stream. Returns false if this member couldn't reply to it:
+ * the sender must then reconnect, because only its first message has its
+ * address. */
+static bool
+inbound_begin(struct kvs_cluster *cluster, struct kvs_link *link)
+{
+    bool can_reply;
+
+    (void)pthread_mutex_lock(&cluster->links_lock);
+    can_reply = link->stream != NULL && !link->starved;
+    link->n_open += can_reply;
+    (void)pthread_mutex_unlock(&cluster->links_lock);
+    return can_reply;
+}
+
 static enum rpcrt_code
 exchange(void *self, struct rpcrt_ctx *ctx, Kv__V1__ExchangeReply *reply)
 {
@@ -147,9 +162,10 @@ exchange(void *self, struct rpcrt_ctx *ctx, Kv__V1__ExchangeReply *reply)
     }
     (void)snprintf(from, sizeof(from), "%s", proto->address);
     id = proto->from;
-    (void)pthread_mutex_lock(&cluster->links_lock);
-    link->n_open++;
-    (void)pthread_mutex_unlock(&cluster->links_lock);
+    if (!inbound_begin(cluster, link)) {
+        return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
+                              "this member can't open a stream to %s", from);
+    }
     (void)pthread_mutex_lock(&link->lock);
     serial = ++link->serial;
     (void)pthread_mutex_unlock(&link->lock);
