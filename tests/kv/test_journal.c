@@ -421,7 +421,7 @@ Test(journal, takes_writes_while_the_map_cannot_grow, .timeout = 60)
     cr_assert_eq(setrlimit(RLIMIT_AS, &limit), 0);
     cr_expect_eq(store_put(&store, "key", "second"), 2);
     store_reopen(&store);
-    cr_expect_str_eq(store_value(&store, "key", 1), "first");
+    cr_expect_str_eq(store_value(&store, "key", 0), "second");
 }
 #endif
 #endif
