@@ -418,6 +418,7 @@ Test(journal, takes_writes_while_the_map_cannot_grow, .timeout = 60)
     none.rlim_cur = memory_used() + (4u << 20);
     cr_assert_eq(setrlimit(RLIMIT_AS, &none), 0);
     cr_expect_eq(store_put(&store, "key", "first"), 1);
+    cr_expect(lmdb->journal.used);
     cr_assert_eq(setrlimit(RLIMIT_AS, &limit), 0);
     cr_expect_eq(store_put(&store, "key", "second"), 2);
     store_reopen(&store);
