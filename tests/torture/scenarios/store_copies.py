@@ -106,12 +106,13 @@ def is_readable(run: Run, server: Process) -> bool:
 
 def promotion(run: Run) -> None:
     """The replica takes over with every acknowledged write, and the old primary follows it."""
+    promoted = False
+
     def work() -> bool:
         nonlocal promoted
         promoted = promoted or kvctl(run, replica, 'promote')
         return (promoted and writer.work(replica)) & is_readable(run, replica)
 
-    promoted = False
     commands, writer = pair_commands(run), Writer(run)
     run.lift()
     primary, replica = (daemon(run, *commands[i], victim=i == 1) for i in (0, 1))
@@ -184,7 +185,7 @@ def cache(run: Run) -> None:
         key = {'key': b64(b'a')}
         if not (cached := read(run, server, key | ANY_AGE)):
             return False
-        then = run.until(lambda: read(run, store, key | {'revision': cached['header']['revision']}))
+        then = run.until(partial(read, run, store, key | {'revision': cached['header']['revision']}))
         expect(cached.get('entries') == then.get('entries'), cached, then)
         run.errors.append('the cache lags')
         return 'stale' in cached['header'] and {cached['entries'][0]['value']} == writer.allowed[b64(b'a')]
