@@ -74,6 +74,8 @@ fails ../sealed
     printf '"}'
 } >large.json
 fails call ipc://../hello.socket call Greet @large.json
+fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
+    --json '{}' "$(cat ../pod)/hello.Hello/Greet"
 fails call ipc://../hello.socket call Cheer name=Ada
 
 [ "$n" -eq "$(grep -c '^### ' "$page")" ] || fail 'nothing provokes the last errors of the page'
