@@ -1,6 +1,6 @@
 #include "actor/once.h"
 
-#include "core/member.h"
+#include "actor/request_hash.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -76,61 +76,7 @@ rpcrt__once_caller(const struct rpcrt_actors *actors,
                    caller[0], caller[1]);
 }
 
-static uint64_t hash_message(const struct rpcrt__hash_key *key,
-                             const struct rpcrt_file *file,
-                             const ProtobufCMessage *message);
-
-static uint64_t
-hash_value(const struct rpcrt__hash_key *key, const struct rpcrt_file *file,
-           ProtobufCType type, const void *value)
-{
-    const ProtobufCBinaryData *bytes = value;
-
-    switch (type) {
-    case PROTOBUF_C_TYPE_MESSAGE:
-        return hash_message(key, file, *(ProtobufCMessage *const *)value);
-    case PROTOBUF_C_TYPE_STRING:
-        return hash_text(key, *(const char *const *)value);
-    case PROTOBUF_C_TYPE_BYTES:
-        return rpcrt__hash(key, bytes->data, bytes->len);
-    default:
-        return rpcrt__hash(key, value, rpcrt__element_size(type));
-    }
-}
-
-/* Hash a message without its sensitive fields, so that they can't be guessed
- * from the stored hash. Returns 0 if it has unknown fields, because a newer
- * program would compute a different hash. */
-static uint64_t
-hash_message(const struct rpcrt__hash_key *key, const struct rpcrt_file *file,
-             const ProtobufCMessage *message)
-{
-    const ProtobufCMessageDescriptor *type = message->descriptor;
-    uint64_t words[3] = {1};
-
-    if (message->n_unknown_fields > 0) {
-        return 0;
-    }
-    for (unsigned i = 0; i < type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
-        size_t n = rpcrt__member_count(field, message);
-
-        if (n == 0 || rpcrt__member_is_sensitive(file, type, field->id)) {
-            continue;
-        }
-        words[1] = field->id;
-        for (size_t j = 0; j < n; j++) {
-            words[2] = hash_value(key, file, field->type,
-                                  rpcrt__member_at(field, message, j));
-            if (words[2] == 0) {
-                return 0;
-            }
-            words[0] = rpcrt__hash(key, words, sizeof words);
-        }
-    }
-    return words[0];
-}
-
+/* Return a call's identity in its own memory, or NULL if out of memory. */
 static Rpcrt__Actor__V1__Identity *
 identify(const struct rpcrt__actor_host *host,
          const struct rpcrt__actor_call *client)
@@ -140,16 +86,18 @@ identify(const struct rpcrt__actor_host *host,
         rpcrt_ctx_alloc(client->ctx, sizeof *identity);
     uint64_t caller[2];
 
-    if (identity != NULL) {
-        rpcrt__actor__v1__identity__init(identity);
-        find_caller(host->actors, client->ctx, caller);
-        identity->caller = caller[0];
-        identity->token = caller[1];
-        identity->method = hash_text(&key, client->method->path);
-        identity->request =
-            hash_message(&key, host->type->service->file, client->request);
+    if (identity == NULL) {
+        return NULL;
     }
-    return identity;
+    rpcrt__actor__v1__identity__init(identity);
+    find_caller(host->actors, client->ctx, caller);
+    identity->caller = caller[0];
+    identity->token = caller[1];
+    identity->method = hash_text(&key, client->method->path);
+    return rpcrt__request_hash(&key, host->type->service->file, client->request,
+                               identity)
+               ? identity
+               : NULL;
 }
 
 /* -- store keys ------------------------------------------------------------ */
@@ -242,8 +190,7 @@ rpcrt__once_match(const struct rpcrt__actor_call *client,
     if (first->method != now->method) {
         return NULL;
     }
-    repeated = first->request == now->request || first->request == 0 ||
-               now->request == 0;
+    repeated = rpcrt__request_matches(first, now);
     rpcrt__actor__v1__outcome__init(rejection);
     if (first->caller == now->caller && first->token == now->token) {
         rejection->code = RPCRT_INVALID_ARGUMENT;

@@ -5,37 +5,16 @@
 # library then gets today's states. With --list, that library writes its own states, and the
 # script prints them as af71b57d/states has them: key, whether it has a lease, value.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
-
 PATH=$(cd "$1" && pwd):$PATH
 prefix=${2:+$(cd "$2" && pwd)}
-top=$(cd "$(dirname "$0")/../.." && pwd)
+# shellcheck source=tests/released/box.sh
+. "$(dirname "$0")/box.sh"
 saved=$top/tests/released/af71b57d/states
 keys=boxes/actor/test.box.Box
 box=box
-export KVCTL_ADDRESS=ipc://kv
-
-dir=$(mktemp -d)
-cd "$dir"
-kvd --engine memory --no-auth --listen ipc://kv >address 2>kvd.log &
-kvd=$!
-trap 'keep_evidence $? "$dir"; kill "$kvd"; wait; rm -rf "$dir"' EXIT
-trap 'exit 130' INT TERM
-until [ -s address ]; do
-    kill -0 "$kvd"
-    sleep 0.02
-done
 
 # -- helpers ------------------------------------------------------------------------
 
-fail() {
-    printf 'states: %s\n' "$*" >&2
-    exit 1
-}
-
-proto() { protoc -I"$top/tests/idl" -I"$top/idl" -I/usr/include "$@" actors/box.proto; }
-hex() { od -An -v -tx1 | tr -d ' \n'; }
 stored() { kvctl get "$keys/$1" | base64 -w 0; }
 stored_hex() { kvctl get "$keys/$1" | hex; }
 
@@ -55,9 +34,7 @@ has() {
 
 # Compile box with the installation, and use it from here on.
 use_release() {
-    proto --plugin="$prefix/bin/protoc-gen-rpcrt" --rpcrt_opt=actors --rpcrt_out=.
-    "${CC:-gcc}" -I. -I"$prefix/include" -o old "$top/tests/support/box/main.c" actors/*.c \
-        -L"$prefix/lib" -Wl,-rpath,"$prefix/lib" -lrpcrt-actor -lrpcrt -lprotobuf-c
+    compile_box old "$prefix"
     box=./old
 }
 

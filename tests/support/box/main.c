@@ -1,7 +1,8 @@
 /*
- * box KEY METHOD: hosts the actors of box.proto for one call, so each call finds
- * only what is in the store at ipc://kv. Reads the packed request from stdin, and
- * writes the packed reply to stdout. It must also compile with released versions.
+ * box KEY METHOD [IDEMPOTENCY-KEY]: hosts the actors of box.proto for one call, so
+ * each call finds only what is in the store at ipc://kv. Reads the packed request
+ * from stdin, and writes the packed reply to stdout. It must also compile with
+ * released versions.
  */
 #include "actors/box.actor.h"
 
@@ -26,6 +27,15 @@ get(struct rpcrt_actor *actor, Test__Box__State *state,
     const Test__Box__State *request, Test__Box__State *reply)
 {
     (void)actor, (void)request;
+    *reply = *state;
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+fill(struct rpcrt_actor *actor, Test__Box__State *state,
+     const Test__Box__Contents *request, Test__Box__State *reply)
+{
+    state->name = rpcrt_actor_format(actor, "%s%s", state->name, request->name);
     *reply = *state;
     return RPCRT_OK;
 }
@@ -85,14 +95,14 @@ relay(struct rpcrt_call *call, const struct rpcrt_method *method)
 {
     uint8_t bytes[4096];
     size_t size = fread(bytes, 1, sizeof bytes, stdin);
-    Test__Box__State *request = test__box__state__unpack(NULL, size, bytes);
+    ProtobufCMessage *request =
+        protobuf_c_message_unpack(method->request, NULL, size, bytes);
     const ProtobufCMessage *reply;
     enum rpcrt_code code =
-        request == NULL
-            ? RPCRT_INVALID_ARGUMENT
-            : rpcrt_call_unary(call, method, &request->base, &reply);
+        request == NULL ? RPCRT_INVALID_ARGUMENT
+                        : rpcrt_call_unary(call, method, request, &reply);
 
-    test__box__state__free_unpacked(request, NULL);
+    protobuf_c_message_free_unpacked(request, NULL);
     if (code != RPCRT_OK) {
         (void)fprintf(stderr, "box: %s: %s\n", rpcrt_code_name(code),
                       rpcrt_call_message(call));
@@ -111,10 +121,12 @@ main(int argc, char **argv)
                                            .get = get,
                                            .watch = watch,
                                            .close = end,
+                                           .fill = fill,
                                            .on_box_get = on_get,
                                            .on_end = on_end};
     static const struct rpcrt_actor_options durable = {.durable = true};
-    const struct rpcrt_method *method = argc == 3 ? method_find(argv[2]) : NULL;
+    const struct rpcrt_method *method =
+        argc == 3 || argc == 4 ? method_find(argv[2]) : NULL;
     struct rpcrt_actors_options options = {.name = "boxes"};
     struct rpcrt_actors *actors = NULL;
     struct rpcrt_channel *channel = NULL;
@@ -122,7 +134,7 @@ main(int argc, char **argv)
     bool ok = false;
 
     if (method == NULL) {
-        (void)fputs("usage: box KEY METHOD\n", stderr);
+        (void)fputs("usage: box KEY METHOD [IDEMPOTENCY-KEY]\n", stderr);
         return 2;
     }
     if (rpcrt_channel_new("ipc://kv", NULL, &options.store) != RPCRT_OK ||
@@ -134,7 +146,9 @@ main(int argc, char **argv)
         rpcrt_channel_new(ADDRESS, NULL, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 60000, &call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(call, RPCRT_ACTOR_KEY, argv[1]) !=
-            RPCRT_OK) {
+            RPCRT_OK ||
+        (argc == 4 && rpcrt_call_set_metadata_text(call, "idempotency-key",
+                                                   argv[3]) != RPCRT_OK)) {
         (void)fprintf(stderr, "box: %s\n", rpcrt_last_error());
     } else {
         ok = relay(call, method);
