@@ -103,6 +103,7 @@ rpcrt__removal_new(struct rpcrt_actors *actors, const char *proof)
     }
     rpcrt__arena_init(&removal->arena, RPCRT_ARENA_SIZE_MAX);
     rpcrt__commit_init(&removal->commit, actors, &removal->arena);
+    removal->commit.patient = true;
     removal->proof = rpcrt__arena_copy(&removal->arena, proof, strlen(proof));
     if (removal->proof == NULL) {
         rpcrt__removal_free(removal);
@@ -186,6 +187,14 @@ end(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
     rpcrt_call_free(call);
 }
 
+static bool
+should_retry(struct rpcrt__commit *commit)
+{
+    return rpcrt__txn_should_retry(commit->call, true, &commit->uncertain) ||
+           (commit->patient &&
+            rpcrt_call_code(commit->call) == RPCRT_RESOURCE_EXHAUSTED);
+}
+
 static void
 on_reply(struct rpcrt_call *call, void *arg)
 {
@@ -196,8 +205,7 @@ on_reply(struct rpcrt_call *call, void *arg)
         rpcrt__txn_reply_is_complete(txn, commit->reply)) {
         end(commit,
             commit->reply->succeeded ? RPCRT__COMMITTED : RPCRT__CONFLICT);
-    } else if (!rpcrt__txn_should_retry(call, true, &commit->uncertain) ||
-               !try_later(commit)) {
+    } else if (!should_retry(commit) || !try_later(commit)) {
         end(commit, RPCRT__COMMIT_FAILED);
     }
 }

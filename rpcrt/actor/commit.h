@@ -42,6 +42,7 @@ struct rpcrt__commit {
     struct rpcrt__deadline deadline; /* time of the next attempt */
     uint32_t backoff_ms;
     bool uncertain; /* an attempt that got no reply may have taken effect */
+    bool patient;   /* also retry after any RESOURCE_EXHAUSTED */
     struct rpcrt__txn txn;
     const Kv__V1__TxnReply *reply;
 };

@@ -46,8 +46,9 @@ rpcrt__dead_letter_add(struct rpcrt__commit *commit,
 }
 
 /* [locked] Start deleting a durable message from the store. Unless `code` is
- * OK, the message is kept as a dead letter with that error. */
-static void
+ * OK, the message is kept as a dead letter with that error. Returns false if
+ * out of memory. */
+static bool
 remove_message(struct rpcrt_actors *actors, const rpcrt__envelope *envelope,
                enum rpcrt_code code, const char *text)
 {
@@ -55,22 +56,23 @@ remove_message(struct rpcrt_actors *actors, const rpcrt__envelope *envelope,
 
     RPCRT__HOLDS(&actors->lock);
     if (envelope->proof[0] == '\0') {
-        return;
+        return true;
     }
     removal = rpcrt__removal_new(actors, envelope->proof);
     if (removal == NULL) {
-        return;
+        return false;
     }
     rpcrt__txn_delete(&removal->commit.txn, rpcrt__key_bytes(removal->proof));
     if (code != RPCRT_OK) {
         rpcrt__dead_letter_add(&removal->commit, envelope, (uint32_t)code,
                                text);
     }
-    if (rpcrt__commit_start(&removal->commit, on_removed)) {
-        actors->n_busy++;
-    } else {
+    if (!rpcrt__commit_start(&removal->commit, on_removed)) {
         rpcrt__removal_free(removal);
+        return false;
     }
+    actors->n_busy++;
+    return true;
 }
 
 /* -- lanes ----------------------------------------------------------------- */
@@ -167,8 +169,9 @@ message_end(struct rpcrt_actors *actors, struct rpcrt__message *message)
 
 /* Deliver the result of an ask to the asker, an actor of this process. The
  * reply carries the request's store key, which the asker's turn deletes. So the
- * receiver's turn and the asker's can't both consume the request. */
-static void
+ * receiver's turn and the asker's can't both consume the request. Returns false
+ * if out of memory. */
+static bool
 reply_to_asker(struct rpcrt_actors *actors, const rpcrt__envelope *request,
                const struct rpcrt__send_result *result)
 {
@@ -197,6 +200,7 @@ reply_to_asker(struct rpcrt_actors *actors, const rpcrt__envelope *request,
                           "%s '%s': no memory for an answer",
                           request->from->service, request->from->key);
     }
+    return message != NULL;
 }
 
 void
@@ -206,11 +210,14 @@ rpcrt__lane_complete(struct rpcrt__lane *lane,
     struct rpcrt_actors *actors = lane->actors;
     struct rpcrt__message *message = lane->in_flight;
     const rpcrt__envelope *envelope = message->envelope;
+    bool repeatable = envelope->proof[0] != '\0' || !result->may_have_run;
+    bool done;
 
     if (envelope->kind == KIND(ASK)) {
-        reply_to_asker(actors, envelope, result);
+        done = reply_to_asker(actors, envelope, result);
     } else {
-        if (result->code != RPCRT_OK) {
+        done = remove_message(actors, envelope, result->code, result->text);
+        if (done && result->code != RPCRT_OK) {
             rpcrt__actors_log(actors, RPCRT_LOG_ERROR,
                               "%s of %s '%s' is lost to %s '%s': %s: %s",
                               envelope->method, envelope->from->service,
@@ -218,9 +225,8 @@ rpcrt__lane_complete(struct rpcrt__lane *lane,
                               envelope->to->key, rpcrt_code_name(result->code),
                               result->text);
         }
-        remove_message(actors, envelope, result->code, result->text);
     }
-    message->delivery = RPCRT__CONSUMED;
+    message->delivery = !done && repeatable ? RPCRT__MOVED : RPCRT__CONSUMED;
     rpcrt__lane_done(actors, message);
 }
 
@@ -331,8 +337,8 @@ at_ns(uint64_t wall_ms)
 
 /* Reply DEADLINE_EXCEEDED to an ask that wasn't consumed in time. An external
  * server may have executed it anyway, through a call that is in flight or one
- * from the asker's previous process. */
-static void
+ * from the asker's previous process. Returns false if out of memory. */
+static bool
 withdraw(struct rpcrt_actors *actors, const struct rpcrt__message *message)
 {
     const rpcrt__envelope *envelope = message->envelope;
@@ -345,25 +351,25 @@ withdraw(struct rpcrt_actors *actors, const struct rpcrt__message *message)
             envelope->suspect ||
             (message->lane != NULL && message->lane->in_flight == message);
     }
-    reply_to_asker(actors, envelope, &result);
+    return reply_to_asker(actors, envelope, &result);
 }
 
-static void
-start(struct rpcrt_actors *actors, struct rpcrt__message *message)
+/* Put a due message into its lane. Returns false if out of memory. */
+static bool
+enter_lane(struct rpcrt_actors *actors, struct rpcrt__message *message)
 {
     struct rpcrt__lane *lane;
 
     if (is_expired(message->envelope)) {
-        withdraw(actors, message);
+        if (!withdraw(actors, message)) {
+            return false;
+        }
         message_end(actors, message);
-        return;
+        return true;
     }
     lane = lane_get(actors, message->envelope);
-    if (lane == NULL) { /* out of memory: retry later */
-        rpcrt__list_append(&actors->timers, &message->node);
-        rpcrt__deadline_set(&actors->wheel, &message->deadline,
-                            rpcrt__now_ns() + BACKOFF_MS_MAX * RPCRT__MS);
-        return;
+    if (lane == NULL) {
+        return false;
     }
     message->lane = lane;
     actors->n_unsent++;
@@ -375,6 +381,30 @@ start(struct rpcrt_actors *actors, struct rpcrt__message *message)
     if (lane->backoff_ms == 0) {
         send_next(lane);
     }
+    return true;
+}
+
+void
+rpcrt__outbox_resume(struct rpcrt_actors *actors)
+{
+    struct rpcrt__list *node;
+
+    RPCRT__HOLDS(&actors->lock);
+    while ((node = rpcrt__list_take(&actors->due)) != NULL) {
+        if (!enter_lane(actors,
+                        RPCRT__ELEMENT(node, struct rpcrt__message, node))) {
+            rpcrt__list_prepend(&actors->due, node);
+            return;
+        }
+    }
+}
+
+/* Send a due message, but never ahead of one that waits for memory. */
+static void
+start(struct rpcrt_actors *actors, struct rpcrt__message *message)
+{
+    rpcrt__list_append(&actors->due, &message->node);
+    rpcrt__outbox_resume(actors);
 }
 
 /* Handle an ask's timeout. A queued ask is withdrawn. If it is in flight and
@@ -389,7 +419,11 @@ on_withdraw(struct rpcrt_actors *actors, struct rpcrt__message *message)
     if (is_in_flight && message->envelope->proof[0] == '\0') {
         return;
     }
-    withdraw(actors, message);
+    if (!withdraw(actors, message)) {
+        rpcrt__deadline_set(&actors->wheel, &message->deadline,
+                            rpcrt__now_ns() + RPCRT__NO_MEMORY_MS * RPCRT__MS);
+        return;
+    }
     message->withdrawn = true;
     if (!is_in_flight) {
         rpcrt__list_remove(&message->node);
@@ -401,7 +435,7 @@ on_withdraw(struct rpcrt_actors *actors, struct rpcrt__message *message)
 }
 
 /* Handle a message's deadline: put a delayed message into its lane, or time out
- * an ask. A lack of memory also delays a message. */
+ * an ask. */
 static void
 on_time(void *arg, struct rpcrt__deadline *deadline)
 {
@@ -438,6 +472,26 @@ rpcrt__outbox_put(struct rpcrt_actors *actors, struct rpcrt__message *message)
     start(actors, message);
 }
 
+/* Drop a shard's messages from a list of those that have no lane yet. */
+static void
+forget_waiting(struct rpcrt_actors *actors, struct rpcrt__list *messages,
+               unsigned shard)
+{
+    struct rpcrt__list *node, *following;
+
+    RPCRT__LIST_EACH(node, following, messages)
+    {
+        struct rpcrt__message *waiting =
+            RPCRT__ELEMENT(node, struct rpcrt__message, node);
+        const Rpcrt__Actor__V1__Address *from = waiting->envelope->from;
+
+        if (rpcrt__shard_of(from->service, from->key) == shard) {
+            rpcrt__list_remove(node);
+            message_end(actors, waiting);
+        }
+    }
+}
+
 void
 rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned shard)
 {
@@ -464,15 +518,6 @@ rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned shard)
             }
         }
     }
-    RPCRT__LIST_EACH(node, following, &actors->timers)
-    {
-        struct rpcrt__message *waiting =
-            RPCRT__ELEMENT(node, struct rpcrt__message, node);
-        const Rpcrt__Actor__V1__Address *from = waiting->envelope->from;
-
-        if (rpcrt__shard_of(from->service, from->key) == shard) {
-            rpcrt__list_remove(node);
-            message_end(actors, waiting);
-        }
-    }
+    forget_waiting(actors, &actors->timers, shard);
+    forget_waiting(actors, &actors->due, shard);
 }

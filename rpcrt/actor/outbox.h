@@ -36,6 +36,9 @@ struct rpcrt__lane {
 void rpcrt__outbox_put(struct rpcrt_actors *actors,
                        struct rpcrt__message *message);
 
+/* Send the due messages in order, until one of them finds no memory. */
+void rpcrt__outbox_resume(struct rpcrt_actors *actors);
+
 /* Handle the end of a delivery attempt, whose result is in `message->delivery`.
  * The lane retries the message, rejects it, or frees it and sends the next. */
 void rpcrt__lane_done(struct rpcrt_actors *actors,
@@ -53,7 +56,8 @@ struct rpcrt__send_result {
 
 /* Finish a lane's in-flight message with `result`. For an ask, the sender gets
  * the result as its reply. Any other message is removed from the store; if it
- * failed, it is logged and, if durable, kept as a dead letter. */
+ * failed, it is logged and, if durable, kept as a dead letter. If out of
+ * memory, the message is sent again, unless that could execute it twice. */
 void rpcrt__lane_complete(struct rpcrt__lane *lane,
                           const struct rpcrt__send_result *result);
 

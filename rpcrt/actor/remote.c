@@ -239,6 +239,8 @@ finish(struct rpcrt__lane *lane, struct rpcrt_call *call, enum rpcrt_code code,
     uint8_t *body = NULL;
 
     if (code == RPCRT_OK) {
+        /* The ask may yet time out, if there is no memory for its reply. */
+        lane->in_flight->may_have_run = true;
         result.body.len = rpcrt__packed_size(reply);
         body = rpcrt__alloc(result.body.len + 1);
         if (body == NULL) {

@@ -9,6 +9,7 @@
 #include "core/clock.h"
 #include "core/lock.h"
 #include "core/wait.h"
+#include "wire/protobuf/decode.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -80,34 +81,42 @@ read_below(struct rpcrt__membership *member, const char *prefix,
 
 /* -- taking shards --------------------------------------------------------- */
 
-/* Send a stored message from a shard that this process has taken over. Unless
- * it is a timer that isn't due yet, it is marked as suspect. [locked] */
-static void
-send_again(struct rpcrt_actors *actors, const Kv__V1__KeyValue *entry)
+/* Append a stored message to `messages`, or log that it is malformed. Unless it
+ * is a timer that isn't due yet, it is marked as suspect. Returns false if out
+ * of memory. */
+static bool
+decode_message(struct rpcrt_actors *actors, const Kv__V1__KeyValue *entry,
+               struct rpcrt__list *messages)
 {
-    rpcrt__envelope *envelope = rpcrt__actor__v1__message__unpack(
-        NULL, entry->value.len, entry->value.data);
-    struct rpcrt__message *message =
-        envelope == NULL || envelope->to == NULL || envelope->from == NULL
-            ? NULL
-            : rpcrt__message_new(envelope);
+    struct rpcrt__error error = {0};
+    struct rpcrt__message *message = NULL;
+    ProtobufCMessage *decoded = NULL;
+    bool malformed = rpcrt__decode_own(&rpcrt__actor__v1__message__descriptor,
+                                       entry->value.data, entry->value.len,
+                                       NULL, &decoded, &error) != RPCRT_OK;
 
-    RPCRT__HOLDS(&actors->lock);
+    if (decoded != NULL) {
+        rpcrt__envelope *envelope = (rpcrt__envelope *)decoded;
+
+        malformed = envelope->to == NULL || envelope->from == NULL;
+        envelope->suspect = envelope->due_ms <= rpcrt__wall_ms();
+        message = malformed ? NULL : rpcrt__message_new(envelope);
+        protobuf_c_message_free_unpacked(decoded, NULL);
+    }
     if (message != NULL) {
-        message->envelope->suspect = envelope->due_ms <= rpcrt__wall_ms();
-        rpcrt__outbox_put(actors, message);
-    } else {
-        rpcrt__actors_log(actors, RPCRT_LOG_ERROR,
-                          "the message %.*s can't be read", (int)entry->key.len,
-                          (const char *)entry->key.data);
+        rpcrt__list_append(messages, &message->node);
+        return true;
     }
-    if (envelope != NULL) {
-        rpcrt__actor__v1__message__free_unpacked(envelope, NULL);
-    }
+    rpcrt__actors_log(actors, RPCRT_LOG_ERROR,
+                      "the message %.*s can't be read%s", (int)entry->key.len,
+                      (const char *)entry->key.data,
+                      malformed ? "" : ": no memory");
+    return malformed;
 }
 
 static enum rpcrt_code
-load(struct rpcrt__membership *member, unsigned shard)
+read_messages(struct rpcrt__membership *member, unsigned shard,
+              struct rpcrt__list *messages)
 {
     struct rpcrt_actors *actors = member->actors;
     char prefix[RPCRT__STORE_KEY_SIZE], after[RPCRT__STORE_KEY_SIZE] = "";
@@ -120,11 +129,11 @@ load(struct rpcrt__membership *member, unsigned shard)
             return rpcrt__membership_fault(member,
                                            "can't read a shard's messages");
         }
-        pthread_mutex_lock(&actors->lock);
         for (i = 0; i < reply->n_entries; i++) {
-            send_again(actors, reply->entries[i]);
+            if (!decode_message(actors, reply->entries[i], messages)) {
+                return RPCRT_RESOURCE_EXHAUSTED;
+            }
         }
-        rpcrt__actors_unlock_and_reply(actors);
         if (reply->n_entries > 0) {
             const ProtobufCBinaryData *last =
                 &reply->entries[reply->n_entries - 1]->key;
@@ -134,6 +143,32 @@ load(struct rpcrt__membership *member, unsigned shard)
         }
     } while (reply->more && reply->n_entries > 0);
     return RPCRT_OK;
+}
+
+/* Send all of a shard's stored messages or none. After a failure the shard is
+ * taken again, and quarantine.c would count that against those that were sent. */
+static enum rpcrt_code
+load(struct rpcrt__membership *member, unsigned shard)
+{
+    struct rpcrt_actors *actors = member->actors;
+    struct rpcrt__list messages, *node;
+    enum rpcrt_code code;
+
+    rpcrt__list_init(&messages);
+    code = read_messages(member, shard, &messages);
+    pthread_mutex_lock(&actors->lock);
+    while ((node = rpcrt__list_take(&messages)) != NULL) {
+        struct rpcrt__message *message =
+            RPCRT__ELEMENT(node, struct rpcrt__message, node);
+
+        if (code == RPCRT_OK) {
+            rpcrt__outbox_put(actors, message);
+        } else {
+            rpcrt__message_free(message);
+        }
+    }
+    rpcrt__actors_unlock_and_reply(actors);
+    return code;
 }
 
 /* Take up to `n_wanted` shards that have no owner, and send their stored

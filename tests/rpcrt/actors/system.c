@@ -6,6 +6,7 @@
 #include "common/ids.h"
 #include "support/port.h"
 
+#include <kv/v1/kv.client.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -175,6 +176,20 @@ struct rpcrt_call *
 owner_call(struct rpcrt_channel *store, uint32_t timeout_ms)
 {
     return call_with(store, timeout_ms, "authorization", "Bearer owner");
+}
+
+size_t
+node_keys(const struct node *node, const char *first, const char *end)
+{
+    Kv__V1__RangeRequest range = KV__V1__RANGE_REQUEST__INIT;
+    const Kv__V1__RangeReply *reply;
+
+    OWNER_CALL(call, node->store, 20000);
+    range.key =
+        (ProtobufCBinaryData){strlen(first), (uint8_t *)(uintptr_t)first};
+    range.end = (ProtobufCBinaryData){strlen(end), (uint8_t *)(uintptr_t)end};
+    cr_assert_eq(kv_range(call, &range, &reply), RPCRT_OK);
+    return reply->n_entries;
 }
 
 static enum rpcrt_code

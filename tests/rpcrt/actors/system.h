@@ -59,6 +59,9 @@ struct rpcrt_call *actor_call(struct rpcrt_channel *channel, const char *key,
 struct rpcrt_call *owner_call(struct rpcrt_channel *store, uint32_t timeout_ms);
 #define OWNER_CALL(name, ...) CALL_OF(name, owner_call(__VA_ARGS__))
 
+/* Count the store's keys from `first` up to, but not including, `end`. */
+size_t node_keys(const struct node *node, const char *first, const char *end);
+
 /* What a process has: the name of its system, its types, and the times. */
 struct plan {
     const char *name;

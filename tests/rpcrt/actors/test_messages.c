@@ -146,21 +146,6 @@ Test(messages, that_nobody_takes_in_time_are_withdrawn)
     cr_expect_eq(account_balance(node.channel, "ben"), 0);
 }
 
-/* How many keys of the store begin with a text. */
-static size_t
-keys_below(const char *prefix, const char *end)
-{
-    Kv__V1__RangeRequest range = KV__V1__RANGE_REQUEST__INIT;
-    const Kv__V1__RangeReply *reply;
-
-    OWNER_CALL(call, node.store, 5000);
-    range.key =
-        (ProtobufCBinaryData){strlen(prefix), (uint8_t *)(uintptr_t)prefix};
-    range.end = (ProtobufCBinaryData){strlen(end), (uint8_t *)(uintptr_t)end};
-    cr_assert_eq(kv_range(call, &range, &reply), RPCRT_OK);
-    return reply->n_entries;
-}
-
 /* Make the only stored message a short timer that a clock one day ahead has set. */
 static void
 timer_misdate(struct rpcrt_call *call, uint32_t delay_ms)
@@ -216,8 +201,8 @@ Test(messages, that_always_fail_are_put_aside_and_their_sender_is_told)
     request.ask = true;
     send("ada", &request);
     cr_expect_str_eq(account_notes(node.channel, "ada", 1), "INTERNAL");
-    cr_expect_eq(keys_below("test/aside/", "test/aside0"), 1);
-    cr_expect_eq(keys_below("test/message/", "test/message0"), 0);
+    cr_expect_eq(node_keys(&node, "test/aside/", "test/aside0"), 1);
+    cr_expect_eq(node_keys(&node, "test/message/", "test/message0"), 0);
     request = payments("ben", 1);
     send("ada", &request);
     cr_expect_str_eq(account_notes(node.channel, "ben", 1), "ada 1");
@@ -255,8 +240,8 @@ Test(messages, wait_until_a_malformed_state_is_repaired)
         cr_assert_eq(account_do_pay(node.channel, "ben", 5, NULL),
                      RPCRT_DATA_LOSS);
     }
-    cr_expect_eq(keys_below("test/aside/", "test/aside0"), 0);
-    cr_expect_eq(keys_below("test/message/", "test/message0"), 1);
+    cr_expect_eq(node_keys(&node, "test/aside/", "test/aside0"), 0);
+    cr_expect_eq(node_keys(&node, "test/message/", "test/message0"), 1);
     cr_expect_eq(ben_overwrite("\x08\x07"), 2); /* a balance of 7 */
     cr_expect_str_eq(account_notes(node.channel, "ben", 1), "ada 1");
     cr_expect_eq(account_balance(node.channel, "ben"), 8);
@@ -326,7 +311,7 @@ Test(messages, tell_the_end_of_an_actor)
     request = payments("ben", 0);
     request.watch = true;
     send("ada", &request);
-    while (keys_below("test/message/", "test/message0") != 0) {
+    while (node_keys(&node, "test/message/", "test/message0") != 0) {
         (void)usleep(1000); /* until ben has it */
     }
     call = actor_call(node.channel, "ben", 5000);
