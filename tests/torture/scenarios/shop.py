@@ -3,7 +3,7 @@ from functools import partial
 from signal import SIGTERM
 
 from calls import Json, daemon, request
-from run import Run, Scenario, expect
+from run import Run, Scenario, Wrong, expect
 
 from . import payment
 from .payment import CARD, euros
@@ -46,6 +46,8 @@ class Shop:
         self.run.arm()
         reply = self.run.retry(lambda: self.call('ann', method, **body))
         self.run.lift()
+        if blaming := [error for error in self.run.errors if 'arena_size_max' in error]:
+            raise Wrong('message', blaming[0])  # no call here is near that limit
         return reply
 
     def stock(self) -> None:
