@@ -13,6 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define DIGEST_SIZE 32u /* in a hash from crypto_pwhash_str_alg() */
+
 _Static_assert(SHOP_PASSWORD_HASH_SIZE == crypto_pwhash_STRBYTES,
                "a hash of libsodium fits");
 
@@ -228,17 +230,31 @@ shop_password_hash(struct shop_passwords *passwords,
     return code;
 }
 
+struct parameters {
+    unsigned long long kib;
+    unsigned long long passes;
+    int length; /* of the text before the salt; 0: another kind of hash */
+};
+
+static struct parameters
+parameters_of(const char *hash)
+{
+    struct parameters found = {0};
+
+    return sscanf(hash, "$argon2id$v=19$m=%llu,t=%llu,p=1%n", &found.kib,
+                  &found.passes, &found.length) == 2
+               ? found
+               : (struct parameters){0};
+}
+
 /* Return the cost of checking `hash`, as KiB of memory times passes, or 0 if
  * its parameters can't be parsed. */
 static uint64_t
 cost_of(const char *hash)
 {
-    unsigned long long memory = 0;
-    unsigned long long passes = 0;
+    struct parameters parameters = parameters_of(hash);
 
-    return sscanf(hash, "$argon2id$v=19$m=%llu,t=%llu,", &memory, &passes) == 2
-               ? memory * passes
-               : 0;
+    return parameters.kib * parameters.passes;
 }
 
 /* Pad a failed check of the given `cost` with extra argon2id work, up to
@@ -284,6 +300,46 @@ hash_copy(const char *hash, char ret_hash[SHOP_PASSWORD_HASH_SIZE])
     return size < SHOP_PASSWORD_HASH_SIZE;
 }
 
+/* Read "$" and `size` bytes in base64 at `*at`, and advance past them. */
+static bool
+bytes_take(const char **at, unsigned char *ret_bytes, size_t size)
+{
+    size_t taken;
+
+    return **at == '$' &&
+           sodium_base642bin(ret_bytes, size, *at + 1, strlen(*at + 1), NULL,
+                             &taken, at,
+                             sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
+           taken == size;
+}
+
+/* Compare a password with a hash. Returns false if out of memory.
+ * crypto_pwhash_str_verify() may report that as a wrong password, so it gets
+ * only the kinds of hash that this server doesn't make. */
+static bool
+hash_verify(const char *hash, const char *password, bool *ret_right)
+{
+    unsigned char salt[crypto_pwhash_SALTBYTES];
+    unsigned char stored[DIGEST_SIZE], computed[DIGEST_SIZE];
+    struct parameters parameters = parameters_of(hash);
+    const char *at = hash + parameters.length;
+    bool done;
+
+    if (!bytes_take(&at, salt, sizeof(salt)) ||
+        !bytes_take(&at, stored, sizeof(stored)) || *at != '\0') {
+        errno = 0;
+        *ret_right =
+            crypto_pwhash_str_verify(hash, password, strlen(password)) == 0;
+        return *ret_right || errno == EINVAL;
+    }
+    done = crypto_pwhash(computed, sizeof(computed), password, strlen(password),
+                         salt, parameters.passes, (size_t)parameters.kib * 1024,
+                         crypto_pwhash_ALG_ARGON2ID13) == 0;
+    *ret_right = done && sodium_memcmp(computed, stored, sizeof(stored)) == 0;
+    sodium_memzero(computed, sizeof(computed));
+    return done;
+}
+
 enum rpcrt_code
 shop_password_check(struct shop_passwords *passwords,
                     const struct shop_hasher *hasher, const char *hash,
@@ -302,9 +358,7 @@ shop_password_check(struct shop_passwords *passwords,
     if (code != RPCRT_OK) {
         return code;
     }
-    errno = 0;
-    right = crypto_pwhash_str_verify(copy, password, strlen(password)) == 0;
-    if (!right && errno != EINVAL) {
+    if (!hash_verify(copy, password, &right)) {
         code = no_memory(ret_error);
     }
     if (!right || hash == NULL) {
