@@ -46,7 +46,7 @@ class Shop:
         self.run.arm()
         reply = self.run.retry(lambda: self.call('ann', method, **body))
         self.run.lift()
-        if blaming := [error for error in self.run.errors if 'arena_size_max' in error]:
+        if blaming := [error for error in self.run.errors if 'used up (arena_size_max)' in error]:
             raise Wrong('message', blaming[0])  # no call here is near that limit
         return reply
 
