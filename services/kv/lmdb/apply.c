@@ -160,9 +160,12 @@ history_prune(const struct lmdb_file *file, MDB_txn *txn, uint64_t n_max,
     return rc;
 }
 
-/* Commit, and return an LMDB code. ENOMEM means that nothing was committed:
- * only the write of the meta page can leave that open, and after its failure
- * LMDB begins no transaction. Beginning one allocates nothing. */
+/* Commit, and return an LMDB code. ENOMEM means that nothing was committed. It
+ * may come from writing or syncing the data pages. A retry is safe even then:
+ * no meta page refers to them, and the retry writes all of its pages again.
+ *
+ * Only a failed write of the meta page leaves the outcome open. Detect that by
+ * beginning a transaction, which LMDB then rejects. This allocates nothing. */
 static int
 txn_commit(const struct lmdb_file *file, MDB_txn *txn)
 {

@@ -140,3 +140,22 @@ Test(fail, by_a_full_disk_changes_nothing, .timeout = 300)
     cr_expect(run.started && run.next == RPCRT_OK);
     cr_expect_leq(n_stopped, WRITES + 1, "%u", n_stopped);
 }
+
+/* The store goes on only if the failure has certainly changed nothing. */
+Test(fail, for_lack_of_memory_loses_nothing, .timeout = 300)
+{
+    struct run run;
+    unsigned n = 1;
+
+    do {
+        run = run_with(n, ENOMEM);
+        cr_expect_eq(run.report.read, RPCRT_OK, "operation %u", n);
+        if (run.first != RPCRT_OK) {
+            cr_expect_eq(run.first,
+                         run.report.stopped ? RPCRT_INTERNAL
+                                            : RPCRT_RESOURCE_EXHAUSTED,
+                         "operation %u", n);
+        }
+    } while (run.failed && n++ < OPERATIONS_MAX);
+    cr_expect(run.started && run.next == RPCRT_OK);
+}
