@@ -288,7 +288,8 @@ check_disk(const Kv__V1__InspectReply *reply, struct kvctl_findings *findings)
         kvctl_findings_add(
             findings, "store-still",
             "The disk hangs: the store has waited %u s for one write, and "
-            "makes no change meanwhile. See what 'dmesg' says of that disk.",
+            "makes no change meanwhile. See what 'dmesg' says of that disk, "
+            "and whether the server's log reports a lack of memory.",
             reply->still_ms / 1000);
     }
     if (reply->commits >= COMMITS_MIN && reply->sync_p99_us >= SYNC_SLOW_US) {

@@ -104,7 +104,7 @@ groups:
           summary: "The disk of {{ $labels.instance }} hangs"
           description: >-
             The store waits for a write, and makes no change meanwhile. See what 'dmesg' says of
-            that disk.
+            that disk, and whether the server's log reports a lack of memory.
 
       - alert: DiskNearlyFull
         expr: >-

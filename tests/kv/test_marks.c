@@ -2,6 +2,7 @@
  * What a store keeps beside changes that others make too says which of them it
  * has: one too many, and after a crash that change would be missing for ever.
  */
+#include "common/ids.h"
 #include "kv/raft/applied.h"
 #include "kv/store/list.h"
 #include "tests/kv/store.h"
@@ -196,10 +197,131 @@ Test(marks, end_before_a_change_that_was_given_up, .timeout = 60)
 
     STORE(store, &kvs_lmdb_engine, 1000, 0);
     all = writes_starve(&store, &n_done);
-    atomic_store(&store.engine->ending, true);
+    kvs_engine_drain(store.engine);
     count_wait(&n_done, WRITES);
     store_reopen(&store);
     cr_expect_leq(expect_marked(&store), 9);
+    writes_free(all);
+}
+
+/* Writes that share a pool, like those of a Raft entry. */
+struct log_entry {
+    struct kvs_engine *engine;
+    struct kvs_pool pool;
+    struct kvs_write writes[3];
+    const char *plans; /* one character for each plan; 'x': it gets no memory */
+    atomic_uint n_done;
+};
+
+/* Each plan calls this once, after it has allocated its results. */
+static void *
+entry_copy(void *arg, const void *data, size_t size)
+{
+    struct log_entry *entry = KVS_LIST_ITEM(arg, struct log_entry, pool);
+
+    return *entry->plans != '\0' && *entry->plans++ == 'x'
+               ? NULL
+               : kvs_pool_memory(arg).copy(arg, data, size);
+}
+
+/* Queue the later writes on the store's thread, so that they form one batch. */
+static void
+entry_done(void *arg)
+{
+    struct log_entry *entry = arg;
+
+    if (atomic_fetch_add(&entry->n_done, 1) == 0 &&
+        (kvs_engine_forward(entry->engine, &entry->writes[1]) ||
+         kvs_engine_forward(entry->engine, &entry->writes[2]))) {
+        abort();
+    }
+}
+
+/* Apply three writes that read a key and put another, and check their results.
+ * Returns the position of their pool. */
+static size_t
+entry_apply(const char *plans, bool draining)
+{
+    const struct kvs_op ops[] = {
+        {.kind = KVS_OP_RANGE, .range.span.first = kvs_slice_text("old")},
+        {.kind = KVS_OP_PUT, .key = kvs_slice_text("new")}};
+    struct log_entry entry = {.plans = plans};
+    struct kvs_txn txn = {.then = {ops, 2}};
+    char value[3000] = "";
+    size_t position;
+
+    STORE(store, &kvs_lmdb_engine, 1000, 0);
+    cr_assert(store_put(&store, "old", memset(value, 'v', sizeof(value) - 1)));
+    store.options.externally_logged = true;
+    store_reopen(&store);
+    if (draining) {
+        kvs_engine_drain(store.engine);
+    }
+    entry.engine = store.engine;
+    txn.space = kvs_slice_text(store.space);
+    for (unsigned i = 0; i < 3; i++) {
+        struct kvs_write *write = &entry.writes[i];
+
+        *write = (struct kvs_write){.memory = kvs_pool_memory(&entry.pool),
+                                    .pool = &entry.pool,
+                                    .mark = kvs_slice_text("mark"),
+                                    .part = i + 2,
+                                    .done = entry_done,
+                                    .arg = &entry};
+        cr_assert(kvs_namespace_txn(&txn, &write->memory, &write->txn));
+        write->memory.copy = entry_copy;
+    }
+    cr_assert_not(kvs_engine_forward(store.engine, &entry.writes[0]));
+    count_wait(&entry.n_done, 3);
+    cr_assert_eq(expect_marked(&store), 4);
+    cr_expect_str_empty(entry.plans);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_expect_eq(
+            kvs_slice_compare(entry.writes[i].results[0].entries->value,
+                              kvs_slice_text(value)),
+            0);
+    }
+    position = kvs_pool_position(&entry.pool);
+    kvs_pool_reset(&entry.pool);
+    return position;
+}
+
+/* The first write succeeds, and the second fails before a checkpoint. In each
+ * "x.x", it then fails in a write-back batch, and succeeds in a transaction that
+ * the third write aborts. */
+Test(marks, retry_without_using_more_memory, .timeout = 60)
+{
+    size_t usual = entry_apply("...", false);
+    size_t used = entry_apply(".xx.xx.xx.xx.xx.xx.xx.xx.xx.xx.xx.xx.x", false);
+
+    cr_expect_eq(used, usual, "%zu bytes instead of %zu", used, usual);
+}
+
+Test(marks, outlast_a_brief_shortage_during_a_shutdown, .timeout = 60)
+{
+    (void)entry_apply("xxxxxx", true);
+}
+
+Test(marks, count_retries_as_one_stalled_write, .timeout = 60)
+{
+    struct common_error error;
+    struct kvs_status status;
+    atomic_uint n_done = 0;
+    struct marked *all;
+    int64_t waited_ms;
+    int64_t began_ms;
+
+    STORE(store, &kvs_lmdb_engine, 1000, 0);
+    all = writes_starve(&store, &n_done);
+    began_ms = common_monotonic_ms();
+    count_wait(&n_starved, atomic_load(&n_starved) + 8);
+    waited_ms = common_monotonic_ms() - began_ms;
+    cr_assert_eq(kvs_engine_status(store.engine, &error, &status), RPCRT_OK);
+    cr_expect_geq(status.still_ms, waited_ms);
+    cr_expect(kvs_engine_lacks_memory(store.engine));
+    atomic_store(&starved_part, 0);
+    count_wait(&n_done, WRITES);
+    cr_expect_not(kvs_engine_lacks_memory(store.engine));
     writes_free(all);
 }
 

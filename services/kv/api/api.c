@@ -15,6 +15,9 @@ on_drain(void *arg)
 {
     struct kvs_service *service = arg;
 
+    /* Do this first, because the steps below take locks whose holders may be
+     * waiting for the store. */
+    kvs_engine_drain(service->engine);
     atomic_store(&service->draining, true);
     kvs_hub_drain(service->hub);
     if (service->leases != NULL) {

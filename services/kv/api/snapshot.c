@@ -99,7 +99,7 @@ replica_check(struct kvs_member *member, const struct rpcrt_ctx *ctx,
     }
 }
 
-/* Wait while a write to the disk is stalled, and fail `ctx` if that lasts too
+/* Wait while a write is stalled, and fail `ctx` if that lasts too
  * long. A snapshot queues behind the current write, so on a hung disk it would
  * never finish, and the missing backup would go unreported. */
 static enum rpcrt_code
@@ -114,8 +114,10 @@ disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
         }
         if (status.still_ms >= OUTDATED_MS || rpcrt_ctx_cancelled(ctx)) {
             return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
-                                  "the disk hangs: the store has waited %u s "
-                                  "for one write",
+                                  "%s: the store has waited %u s for one write",
+                                  kvs_engine_lacks_memory(engine)
+                                      ? "out of memory"
+                                      : "the disk hangs",
                                   status.still_ms / 1000);
         }
         (void)poll(NULL, 0, POLL_MS);

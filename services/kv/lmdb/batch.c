@@ -321,6 +321,18 @@ batch_write(struct lmdb *lmdb, struct lmdb_batch *batch,
     return true;
 }
 
+/* Free a write's plan and results. Otherwise its retries would use up the
+ * memory that they wait for. */
+static void
+plan_drop(struct kvs_write *write)
+{
+    if (write->pool != NULL) {
+        kvs_pool_rewind(write->pool, write->pool_position);
+        write->results = NULL;
+        write->n_results = 0;
+    }
+}
+
 void
 lmdb_batch_fill(struct lmdb *lmdb, struct lmdb_batch *batch,
                 struct kvs_write **writes, size_t n_max)
@@ -330,7 +342,11 @@ lmdb_batch_fill(struct lmdb *lmdb, struct lmdb_batch *batch,
 
     for (n = 0; n < n_max && *writes != NULL; n++) {
         write = *writes;
+        if (write->pool != NULL) {
+            write->pool_position = kvs_pool_position(write->pool);
+        }
         if (!batch_write(lmdb, batch, write)) {
+            plan_drop(write);
             return;
         }
         *writes = write->next;
@@ -345,6 +361,18 @@ lmdb_batch_fill(struct lmdb *lmdb, struct lmdb_batch *batch,
 }
 
 /* -- ending a batch -------------------------------------------------------- */
+
+void
+lmdb_batch_put_back(struct lmdb_batch *batch, struct kvs_write **writes)
+{
+    struct kvs_write *write;
+
+    for (write = batch->first; write != NULL; write = write->next) {
+        plan_drop(write);
+    }
+    *batch->tail = *writes;
+    *writes = batch->first;
+}
 
 int
 lmdb_batch_commit(struct lmdb *lmdb, struct lmdb_batch *batch, uint64_t n_prune)

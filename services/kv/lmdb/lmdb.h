@@ -483,7 +483,7 @@ void lmdb_sync_sum(struct lmdb_syncs *syncs, struct kvs_sync *ret_sync);
 void lmdb_warn(const struct lmdb *lmdb, const char *line);
 
 /* Pause before retrying a step that lacked memory. Returns false if the store
- * is shutting down, and the caller must give up. */
+ * is shutting down and has waited long enough, so the caller must give up. */
 bool lmdb_wait_for_memory(struct lmdb *lmdb);
 
 /* Run the writer thread. `arg` is the struct lmdb. */
@@ -522,6 +522,10 @@ int lmdb_batch_begin(struct lmdb *lmdb, struct lmdb_batch *batch);
  * completes them. */
 void lmdb_batch_fill(struct lmdb *lmdb, struct lmdb_batch *batch,
                      struct kvs_write **writes, size_t n_max);
+
+/* Return the writes of an uncommitted batch to the front of `*writes`, and drop
+ * their plans. */
+void lmdb_batch_put_back(struct lmdb_batch *batch, struct kvs_write **writes);
 
 /* Prune up to `n_prune` log records, plus two for each change, and commit. The
  * transaction ends even on failure. Returns an LMDB code. */

@@ -37,6 +37,8 @@
 #define NO_TASK_MS 3600000
 /* The pause before a step that lacked memory or a thread is retried. */
 #define RETRY_MS 50
+/* The pauses for memory after which a write fails during a shutdown. */
+#define ENDING_WAITS (1000 / RETRY_MS)
 /* The number of pages freed by the last commit that justifies another commit to
  * make them reusable. */
 #define PENDING_MIN 64u
@@ -204,13 +206,15 @@ bool
 lmdb_wait_for_memory(struct lmdb *lmdb)
 {
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
+    unsigned n_waits = atomic_fetch_add(&lmdb->base.n_memory_waits, 1) + 1;
     bool closing;
 
     (void)nanosleep(&pause, NULL);
     common_monitor_lock(&lmdb->monitor);
     closing = lmdb->closing;
     common_monitor_unlock(&lmdb->monitor);
-    return !closing && !atomic_load(&lmdb->base.ending);
+    return !closing &&
+           (n_waits < ENDING_WAITS || !atomic_load(&lmdb->base.ending));
 }
 
 /* Handle a step that ran out of memory. Returns false if the store must stop,
@@ -295,14 +299,6 @@ has_history(const struct lmdb *lmdb)
 }
 
 /* -- a full store ---------------------------------------------------------- */
-
-/* Return the writes of an uncommitted batch to the front of the work list. */
-static void
-work_put_back(struct work *work, struct lmdb_batch *batch)
-{
-    *batch->tail = work->first;
-    work->first = batch->first;
-}
 
 /* Recount the pages. Returns an LMDB code, which is ENOMEM if the count can't
  * be trusted. */
@@ -444,7 +440,7 @@ work_write_back(struct lmdb *lmdb, struct work *work, bool *ret_any)
     }
     rc = lmdb_write_back(lmdb, &work->first, &batch);
     if (rc != 0) {
-        work_put_back(work, &batch);
+        lmdb_batch_put_back(&batch, &work->first);
         return rc;
     }
     if (lmdb->state.revision > revision) {
@@ -494,7 +490,7 @@ work_some(struct lmdb *lmdb, struct work *work)
         rc = lmdb_batch_commit(lmdb, &batch, PRUNE_MAX);
     }
     if (rc != 0) {
-        work_put_back(work, &batch);
+        lmdb_batch_put_back(&batch, &work->first);
         return lmdb_is_full_error(rc) ? work_no_space(lmdb, work) : rc;
     }
     if (batch.n_changes > 0) {
@@ -616,7 +612,10 @@ work_all(struct lmdb *lmdb, struct work *work)
     int rc;
 
     while (go_on) {
-        atomic_store(&lmdb->step_ms, common_monotonic_ms());
+        /* Count the retries after a lack of memory as one step. */
+        if (!kvs_engine_lacks_memory(&lmdb->base)) {
+            atomic_store(&lmdb->step_ms, common_monotonic_ms());
+        }
         (void)pthread_mutex_lock(&lmdb->write_lock);
         rc = lmdb->stopped[0] != '\0' ? 0
              : lmdb->unmapped         ? ENOMEM
@@ -637,7 +636,10 @@ work_all(struct lmdb *lmdb, struct work *work)
         go_on = work->first != NULL;
         work_plan(lmdb, work);
         (void)pthread_mutex_unlock(&lmdb->write_lock);
-        atomic_store(&lmdb->step_ms, 0);
+        if (!go_on || work->done != NULL) {
+            atomic_store(&lmdb->step_ms, 0);
+            atomic_store(&lmdb->base.n_memory_waits, 0);
+        }
         complete_all(work);
     }
 }

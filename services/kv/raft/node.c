@@ -150,7 +150,7 @@ run(struct kvs_node *node)
             kvs_node_restart_reads(node);
             kvs_node_writes_work(node, kvs_node_now(node));
         }
-        (void)kvs_node_apply_committed(node);
+        node->applier.no_memory = !kvs_node_apply_committed(node);
         kvs_node_release_reads(node);
         kvs_node_propose_queued(node);
         kvs_node_confirm_reads(node);

@@ -228,6 +228,7 @@ writes_link(struct kvs_node *node, struct kvs_apply_job *job)
         return &job->none;
     }
     for (first = &writes[i]; i < n; i++) {
+        writes[i].pool = &job->pool;
         writes[i].mark = mark;
         writes[i].part = (uint32_t)i + 1;
         writes[i].next = i + 1 < n ? &writes[i + 1] : NULL;

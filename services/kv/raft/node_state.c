@@ -218,15 +218,19 @@ own_progress_check(struct kvs_node *node)
     bool stalled =
         own_stalled_ms(node) >= (int64_t)STALLED_MS * node->pace.slowdown;
 
-    if (stalled != node->stalled) {
-        node->stalled = stalled;
-        kvs_node_report(node, stalled ? RPCRT_LOG_ERROR : RPCRT_LOG_INFO, "%s",
-                        stalled
-                            ? "does not get on: its store lacks entries that "
-                              "the others have, and the latest state can't "
-                              "be read here. See to its disk"
-                            : "gets on again");
+    if (stalled && !node->stalled) {
+        kvs_node_report(node, RPCRT_LOG_ERROR,
+                        "does not get on: its store lacks entries that the "
+                        "others have, and the latest state can't be read "
+                        "here. %s",
+                        node->applier.no_memory ||
+                                kvs_engine_lacks_memory(node->store)
+                            ? "It is out of memory"
+                            : "See to its disk");
+    } else if (!stalled && node->stalled) {
+        kvs_node_report(node, RPCRT_LOG_INFO, "gets on again");
     }
+    node->stalled = stalled;
 }
 
 void

@@ -190,6 +190,23 @@ kvs_engine_apply(struct kvs_engine *engine, struct kvs_write *writes)
     return writes;
 }
 
+void
+kvs_engine_drain(struct kvs_engine *engine)
+{
+    for (; engine != NULL; engine = engine->inner) {
+        atomic_store(&engine->ending, true);
+    }
+}
+
+bool
+kvs_engine_lacks_memory(const struct kvs_engine *engine)
+{
+    while (engine->inner != NULL) {
+        engine = engine->inner;
+    }
+    return atomic_load(&engine->n_memory_waits) > 0;
+}
+
 enum rpcrt_code
 kvs_reply_lost(struct common_error *ret_error)
 {

@@ -60,9 +60,9 @@ struct kvs_status {
                                         empty while it works. */
     struct kvs_sync sync;            /* zero for engines without a disk */
     uint64_t disk_free; /* free disk space in bytes; 0 without a disk */
-    uint32_t still_ms; /* How long the current disk write has been running; 0 if
-                          there is none. */
-    bool gone;         /* the store's file was deleted or moved while open */
+    uint32_t still_ms;  /* How long the current write has waited for the disk or
+                          for memory; 0 if there is none. */
+    bool gone;          /* the store's file was deleted or moved while open */
 };
 
 /* The number of pin slots. A pin keeps a revision, and all later ones,
@@ -92,9 +92,9 @@ struct kvs_engine {
     struct kvs_hold holds[KVS_HOLDS_MAX];
     atomic_bool has_holds; /* false if no hold is active, and briefly during
                               kvs_engine_oldest() */
-    /* Set by a cluster member that is shutting down, so that its store no
-     * longer waits for memory. */
-    _Atomic bool ending;
+    _Atomic bool ending;   /* set by kvs_engine_drain() */
+    _Atomic unsigned n_memory_waits; /* pauses for memory since the store last
+                                        made progress */
 };
 
 /* A key that is about to be read or put. */
@@ -344,6 +344,13 @@ RPCRT_MUST_CHECK bool kvs_engine_forward(struct kvs_engine *engine,
  */
 struct kvs_write *kvs_engine_apply(struct kvs_engine *engine,
                                    struct kvs_write *writes);
+
+/* Announce a shutdown, without blocking. Writes continue, but the store stops
+ * once a write has waited a second for memory. NULL does nothing. */
+void kvs_engine_drain(struct kvs_engine *engine);
+
+/* Return true if the store's current write has had to wait for memory. */
+bool kvs_engine_lacks_memory(const struct kvs_engine *engine);
 
 /* Set the error of a write whose reply was lost for lack of memory. Returns
  * INTERNAL, because RESOURCE_EXHAUSTED promises that nothing was changed. */

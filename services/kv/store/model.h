@@ -413,6 +413,10 @@ struct kvs_write {
     /* For a Store call: the client's namespace. The value itself is in no
      * namespace. */
     struct kvs_slice owner;
+    /* The pool behind `memory`, or NULL. If set, the store frees each plan that
+     * it drops, so only the store may use the pool until completion. */
+    struct kvs_pool *pool;
+    size_t pool_position; /* used by the engine: where the plan begins */
     /* output, valid on completion */
     bool succeeded;
     struct kvs_result *results; /* one for each operation that ran */
@@ -443,6 +447,13 @@ struct kvs_pool {
 
 /* Return an allocator that takes its memory from `pool`. */
 struct kvs_memory kvs_pool_memory(struct kvs_pool *pool);
+
+/* Return the pool's current position, for kvs_pool_rewind(). */
+size_t kvs_pool_position(const struct kvs_pool *pool);
+
+/* Free everything that was allocated after `position`. Does nothing if the pool
+ * is already at an earlier position. */
+void kvs_pool_rewind(struct kvs_pool *pool, size_t position);
 
 /* Free all of a pool's memory, leaving it empty and reusable. */
 void kvs_pool_reset(struct kvs_pool *pool);

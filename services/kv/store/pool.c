@@ -10,6 +10,7 @@
 
 struct kvs_pool_block {
     struct kvs_pool_block *next;
+    size_t start; /* the total size of all earlier blocks */
     size_t size;
     max_align_t bytes[];
 };
@@ -21,6 +22,7 @@ block_add(struct kvs_pool *pool, size_t size)
 
     if (block != NULL) {
         block->next = pool->blocks;
+        block->start = kvs_pool_position(pool) + pool->left;
         block->size = size;
         pool->blocks = block;
         pool->left = size;
@@ -66,15 +68,37 @@ kvs_pool_memory(struct kvs_pool *pool)
     return (struct kvs_memory){pool_alloc, pool_copy, pool};
 }
 
+size_t
+kvs_pool_position(const struct kvs_pool *pool)
+{
+    const struct kvs_pool_block *block = pool->blocks;
+
+    return block == NULL ? 0 : block->start + block->size - pool->left;
+}
+
+void
+kvs_pool_rewind(struct kvs_pool *pool, size_t position)
+{
+    struct kvs_pool_block *block = pool->blocks;
+
+    while (block != NULL && block->start >= position) {
+        pool->blocks = block->next;
+        pool->left = 0;
+        free(block);
+        block = pool->blocks;
+    }
+    if (block != NULL && kvs_pool_position(pool) > position) {
+        size_t size = kvs_pool_position(pool) - position;
+
+        /* Clear the bytes, because pool_alloc() returns zeroed memory. */
+        memset((uint8_t *)block->bytes + (position - block->start), 0, size);
+        pool->left += size;
+    }
+}
+
 void
 kvs_pool_reset(struct kvs_pool *pool)
 {
-    while (pool->blocks != NULL) {
-        struct kvs_pool_block *next = pool->blocks->next;
-
-        free(pool->blocks);
-        pool->blocks = next;
-    }
-    pool->left = 0;
+    kvs_pool_rewind(pool, 0);
     pool->failed = false;
 }

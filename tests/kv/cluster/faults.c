@@ -155,23 +155,20 @@ faults_prepare(void)
     cr_assert_eq(setenv(TROUBLE, "1", 1), 0);
 }
 
-static void
-trouble_path(const struct group *group, unsigned member, const char *trouble,
-             char ret_path[128])
+void
+faults_trouble(const struct group *group, unsigned member, const char *name,
+               bool begins)
 {
-    char name[32];
-
-    (void)snprintf(name, sizeof(name), "../%s", trouble);
-    group_path(group, member, name, ret_path, 128);
-}
-
-static void
-trouble_make(const struct group *group, unsigned member, const char *trouble)
-{
+    char file[32];
     char path[128];
 
-    trouble_path(group, member, trouble, path);
-    daemon_file_write(path, "");
+    (void)snprintf(file, sizeof(file), "../%s", name);
+    group_path(group, member, file, path, sizeof(path));
+    if (begins) {
+        daemon_file_write(path, "");
+    } else {
+        (void)remove(path);
+    }
 }
 
 static void
@@ -179,31 +176,29 @@ trouble_end(struct group *group, unsigned member)
 {
     static const char *const names[] = {TROUBLE_SLOW_DISK, TROUBLE_CLOCK_AHEAD,
                                         TROUBLE_CLOCK_BEHIND};
-    char path[128];
     unsigned i;
 
     for (i = 0; i < 3; i++) {
-        trouble_path(group, member, names[i], path);
-        (void)remove(path);
+        faults_trouble(group, member, names[i], false);
     }
 }
 
 static void
 disk_begin(struct group *group, unsigned member)
 {
-    trouble_make(group, member, TROUBLE_SLOW_DISK);
+    faults_trouble(group, member, TROUBLE_SLOW_DISK, true);
 }
 
 static void
 ahead_begin(struct group *group, unsigned member)
 {
-    trouble_make(group, member, TROUBLE_CLOCK_AHEAD);
+    faults_trouble(group, member, TROUBLE_CLOCK_AHEAD, true);
 }
 
 static void
 behind_begin(struct group *group, unsigned member)
 {
-    trouble_make(group, member, TROUBLE_CLOCK_BEHIND);
+    faults_trouble(group, member, TROUBLE_CLOCK_BEHIND, true);
 }
 
 const struct fault faults[] = {{"is killed", kill_begin, kill_end},

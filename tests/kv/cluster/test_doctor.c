@@ -124,22 +124,6 @@ Test(doctor, knows_what_ails_a_cluster, .timeout = 120)
     cr_expect_eq(health(AT(&group, 0), "kv.v1.Kv"), RPCRT_HEALTH_SERVING);
 }
 
-static void
-trouble(const struct group *group, unsigned member, const char *name,
-        bool begins)
-{
-    char file[32];
-    char path[128];
-
-    (void)snprintf(file, sizeof(file), "../%s", name);
-    group_path(group, member, file, path, sizeof(path));
-    if (begins) {
-        daemon_file_write(path, "");
-    } else {
-        (void)remove(path);
-    }
-}
-
 /* Its disk does nothing any more, and all else works: it lacks a single entry. One whose disk is
  * only slow gets on. */
 Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
@@ -149,8 +133,8 @@ Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
 
     faults_prepare();
     CLUSTER(group, 3, NULL);
-    trouble(&group, 1, TROUBLE_SLOW_DISK, true);
-    trouble(&group, 2, TROUBLE_STILL_DISK, true);
+    faults_trouble(&group, 1, TROUBLE_SLOW_DISK, true);
+    faults_trouble(&group, 2, TROUBLE_STILL_DISK, true);
     cr_assert_eq(RUN(AT(&group, 0), &result, "put", "key", "1"), 0, "%s",
                  result.err);
     began_ms = common_monotonic_ms();
@@ -165,7 +149,7 @@ Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
     }
     cr_expect_eq(health(AT(&group, 1), COMMON_READINESS), RPCRT_HEALTH_SERVING);
 
-    trouble(&group, 2, TROUBLE_STILL_DISK, false);
+    faults_trouble(&group, 2, TROUBLE_STILL_DISK, false);
     cr_expect_eq(RUN(AT(&group, 2), &result, "get", "key"), 0, "%s",
                  result.err);
     while (RUN(AT(&group, 0), &result, "doctor") != 0 ||

@@ -1,10 +1,14 @@
 /*
- * A slow disk and a clock that jumps, for who is told of them: see trouble.h.
+ * Simulates a slow disk, a clock that jumps and a lack of memory: see trouble.h.
  */
+#define _GNU_SOURCE
 #include "support/preload/trouble.h"
 
+#include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <lmdb.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,6 +19,8 @@
 
 #define SYNC_NS 50000000L
 #define JUMP_S 3600
+/* The function that the wrapper `name` hides. */
+#define NEXT(name) (__extension__(__typeof__(name) *) dlsym(RTLD_NEXT, #name))
 
 static bool watching;
 
@@ -61,6 +67,22 @@ trouble_sync(void)
     if (trouble_has(TROUBLE_SLOW_DISK)) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
     }
+}
+
+__attribute__((visibility("default"))) int
+mdb_txn_begin(MDB_env *env, MDB_txn *parent, unsigned flags, MDB_txn **txn)
+{
+    return trouble_has(TROUBLE_NO_TXN)
+               ? ENOMEM
+               : NEXT(mdb_txn_begin)(env, parent, flags, txn);
+}
+
+__attribute__((visibility("default"))) int
+mdb_cursor_open(MDB_txn *txn, MDB_dbi dbi, MDB_cursor **cursor)
+{
+    return trouble_has(TROUBLE_NO_CURSOR)
+               ? ENOMEM
+               : NEXT(mdb_cursor_open)(txn, dbi, cursor);
 }
 
 __attribute__((visibility("default"))) int

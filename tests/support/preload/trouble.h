@@ -13,6 +13,9 @@
     "still-log" /* the same, only for the Raft log's entries */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
+/* LMDB can't allocate a transaction, or a cursor. */
+#define TROUBLE_NO_TXN "no-txn"
+#define TROUBLE_NO_CURSOR "no-cursor"
 /* The services' clock, CLOCK_BOOTTIME, is a minute later. Never remove this
  * file, because that clock can't go back. */
 #define TROUBLE_MINUTE_LATER "minute-later"

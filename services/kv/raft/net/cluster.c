@@ -492,8 +492,8 @@ kvs_cluster_end(struct kvs_cluster *cluster)
 {
     if (cluster != NULL && cluster->n_threads > 0) {
         atomic_store(&cluster->draining, true);
-        /* Set this first, because the threads may be waiting for the store. */
-        atomic_store(&cluster->options.store->ending, true);
+        /* Do this first, because the threads may be waiting for the store. */
+        kvs_engine_drain(cluster->options.store);
         threads_end(cluster);
         kvs_node_end(cluster->node); /* This fails all waiting requests. */
         common_reloadable_remove(&cluster->certificates);
