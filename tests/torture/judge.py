@@ -10,6 +10,7 @@ ACCEPTED = ('right', 'unreached', 'fail-stop', 'foreign')
 VERDICTS = (*ACCEPTED, 'wrong', 'lost', 'crash', 'hang', 'dead', 'leak', 'message')
 SPINNING = 20000  # failed calls during one lasting fault
 SETUP_TRIES = 3
+FILE_SIZE_MAX = 256 << 20  # far more than any scenario stores
 
 
 class Result(NamedTuple):
@@ -32,6 +33,8 @@ def verdict_of(run: Run, scenario: Scenario) -> tuple[str, str]:
         found.insert(0, ('crash', ''.join(run.errors[-1:])))
     if run.struck() > SPINNING:
         found.append(('hang', f'spins: {run.struck()} failed calls in {LASTING_MS} ms'))
+    found += [('leak', f'{path.name} grows without limit') for path in run.folder.glob('*/data.mdb')
+              if path.stat().st_size > FILE_SIZE_MAX]
     found += [*run.remarks, ('unreached' if run.fault and not run.struck() else 'right', '')]
     return min(found, key=lambda pair: pair[0] in ACCEPTED)
 

@@ -15,6 +15,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 sys.path.append(str(HERE.parent / 'setup'))
 
+from judge import FILE_SIZE_MAX
 from plan import Choice, read_rows
 from run import Ground, Scenario
 from sweep import Sweep
@@ -55,6 +56,7 @@ def main() -> int:
     choice = Choice(not (arguments.all or arguments.at or arguments.fault),
                     arguments.at, arguments.fault, arguments.calls)
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+    resource.setrlimit(resource.RLIMIT_FSIZE, (2 * FILE_SIZE_MAX, 2 * FILE_SIZE_MAX))  # protect the disk
     os.umask(0o077)  # servers reject keys that others can read
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     build = arguments.build.resolve()

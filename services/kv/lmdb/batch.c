@@ -391,6 +391,7 @@ lmdb_batch_commit(struct lmdb *lmdb, struct lmdb_batch *batch, uint64_t n_prune)
     if (rc == 0) {
         lmdb->state = batch->state;
         lmdb->mark = mark;
+        lmdb->capacity.n_disk_waits = 0;
         lmdb->journal.seed =
             batch->seed != 0 ? batch->seed : lmdb->journal.seed;
         lmdb_checkpoint_drop_memtables(lmdb);

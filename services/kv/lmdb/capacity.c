@@ -14,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #define RESERVE_BYTES_MAX (UINT64_C(16) << 20)
 /* The largest reserve for a cluster member, which must also apply changes that
@@ -51,6 +52,9 @@
 /* The step by which the store exceeds its limit, for acknowledged changes that
  * don't fit. */
 #define EXCEED_BYTES (UINT64_C(8) << 20)
+/* Such changes wait up to 5 s for a disk that rejects writes. */
+#define DISK_WAIT_MS 50
+#define DISK_WAITS_MAX 100u
 /* The size of the page header that precedes a large record, in bytes. */
 #define PAGE_HEAD 16u
 /* The bytes that a deletion needs in the log and the index, besides its key.
@@ -329,13 +333,35 @@ shortage_absorb(struct lmdb *lmdb, int rc)
     return 0;
 }
 
+/* Pause for a disk that rejects writes although it grants space: a larger map
+ * wouldn't help. Returns false if that has gone on for too long. */
+static bool
+disk_wait(struct lmdb_capacity *capacity)
+{
+    const struct timespec pause = {.tv_nsec = DISK_WAIT_MS * 1000000L};
+
+    if (capacity->n_disk_waits == DISK_WAITS_MAX) {
+        return false;
+    }
+    capacity->n_disk_waits++;
+    (void)nanosleep(&pause, NULL);
+    return true;
+}
+
 bool
-lmdb_capacity_exceed(struct lmdb *lmdb)
+lmdb_capacity_exceed(struct lmdb *lmdb, int cause)
 {
     uint64_t page_end = lmdb->capacity.page_end;
     uint64_t n = pages_of(&lmdb->file, EXCEED_BYTES);
-    int rc = disk_allocate(lmdb, page_end, n);
+    int rc;
 
+    if (!lmdb_is_full_error(cause)) {
+        return false;
+    }
+    rc = disk_allocate(lmdb, page_end, n);
+    if (rc == 0 && cause != MDB_MAP_FULL) {
+        return disk_wait(&lmdb->capacity);
+    }
     if (rc == 0) {
         rc = remap(lmdb, page_end + n);
     }

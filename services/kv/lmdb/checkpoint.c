@@ -83,7 +83,7 @@ lmdb_checkpoint_store(struct lmdb *lmdb)
         if (rc == 0) {
             rc = lmdb_batch_commit(lmdb, &batch, 0);
         }
-    } while (lmdb_is_full_error(rc) && lmdb_capacity_exceed(lmdb));
+    } while (lmdb_capacity_exceed(lmdb, rc));
     return lmdb->unmapped || (lmdb_is_full_error(rc) && lmdb->capacity.stale)
                ? ENOMEM
                : rc;

@@ -92,7 +92,7 @@ lmdb_journal_end(struct lmdb *lmdb)
 
     do {
         rc = journal_note(lmdb, 0);
-    } while (lmdb_is_full_error(rc) && lmdb_capacity_exceed(lmdb));
+    } while (lmdb_capacity_exceed(lmdb, rc));
     if (rc == 0) {
         journal_remove(lmdb);
     }

@@ -103,6 +103,7 @@ struct lmdb_capacity {
     /* Memory was too short to count the pages or to grow the map, so a write
      * that doesn't fit is no proof of a full store. */
     bool stale;
+    unsigned n_disk_waits; /* since the last commit */
 };
 
 /* The journal file, which holds two journals that are written alternately.
@@ -458,9 +459,10 @@ int lmdb_capacity_claim_memtables(struct lmdb *lmdb);
  * large values. These need contiguous pages, which freed pages rarely are. */
 bool lmdb_capacity_has_contiguous(const struct lmdb *lmdb);
 
-/* Grow the map by one step, even beyond the size limit, for changes that were
- * already acknowledged. Returns false on failure, such as a full disk. */
-bool lmdb_capacity_exceed(struct lmdb *lmdb);
+/* Prepare another try of acknowledged changes that ended with the LMDB code
+ * `cause`. A full map grows by one step, even beyond the size limit. Returns false
+ * if another try is pointless, as on a full disk. */
+bool lmdb_capacity_exceed(struct lmdb *lmdb, int cause);
 
 /* Return how many log records this batch may prune, at most `n`. */
 uint64_t lmdb_capacity_prune_limit(struct lmdb *lmdb, uint64_t n);

@@ -331,10 +331,10 @@ reject_first(const struct lmdb *lmdb, struct work *work)
 /* Handle a batch that didn't fit. Each call tries the next remedy: commit the
  * memtables separately, halve the batch, drop the history, use the reserve or
  * grow the map if other servers have applied the first write, and finally
- * reject that write, or stop a cluster member. Returns 0, ENOMEM, or an LMDB
- * code that must stop the store. */
+ * reject that write, or stop a cluster member. `cause` is the batch's LMDB code.
+ * Returns 0, ENOMEM, or an LMDB code that must stop the store. */
 static int
-work_no_space(struct lmdb *lmdb, struct work *work)
+work_no_space(struct lmdb *lmdb, struct work *work, int cause)
 {
     struct kvs_write *write = work->first;
     int rc;
@@ -371,7 +371,7 @@ work_no_space(struct lmdb *lmdb, struct work *work)
     /* There are enough pages, but they aren't contiguous. Other servers have
      * applied this write, so grow the map. */
     if ((write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS) &&
-        lmdb->capacity.wanted == 0 && lmdb_capacity_exceed(lmdb)) {
+        lmdb->capacity.wanted == 0 && lmdb_capacity_exceed(lmdb, cause)) {
         work->urgent = true;
         return 0;
     }
@@ -479,7 +479,7 @@ work_some(struct lmdb *lmdb, struct work *work)
     int rc = lmdb_batch_begin(lmdb, &batch);
 
     if (rc != 0) {
-        return lmdb_is_full_error(rc) ? work_no_space(lmdb, work) : rc;
+        return lmdb_is_full_error(rc) ? work_no_space(lmdb, work, rc) : rc;
     }
     batch.urgent = work->urgent;
     lmdb_batch_fill(lmdb, &batch, &work->first, work->n_max);
@@ -491,7 +491,7 @@ work_some(struct lmdb *lmdb, struct work *work)
     }
     if (rc != 0) {
         lmdb_batch_put_back(&batch, &work->first);
-        return lmdb_is_full_error(rc) ? work_no_space(lmdb, work) : rc;
+        return lmdb_is_full_error(rc) ? work_no_space(lmdb, work, rc) : rc;
     }
     if (batch.n_changes > 0) {
         kvs_engine_changed(&lmdb->base);
