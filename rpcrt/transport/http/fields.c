@@ -109,10 +109,9 @@ http_fields_write(const struct http_fields *fields, struct http_buffer *out)
 }
 
 const char *
-http_fields_get(const struct http_fields *fields, const char *name)
+http_fields_lookup(const struct http_fields *fields, const char *name,
+                   size_t size)
 {
-    size_t size = strlen(name);
-
     for (size_t i = 0; i < fields->n; i++) {
         if (fields->list[i].name_size == size &&
             memcmp(http_field_name(fields, i), name, size) == 0) {

@@ -6,6 +6,7 @@
 #define RPCRT_TRANSPORT_HTTP_FIELDS_H
 
 #include "transport/http/buffer.h"
+#include <string.h>
 
 /* The most fields in a list. Browsers send up to 180 cookies, each in its own
  * field over HTTP/2. A Connect response can carry a call's headers and
@@ -67,7 +68,15 @@ RPCRT_MUST_CHECK bool http_fields_write(const struct http_fields *fields,
 
 /* Return the value of the first field called `name`, or NULL if there is
  * none. */
-const char *http_fields_get(const struct http_fields *fields, const char *name);
+const char *http_fields_lookup(const struct http_fields *fields,
+                               const char *name, size_t size);
+
+/* Look up a C string. This is inline so that the compiler measures a literal. */
+static inline const char *
+http_fields_get(const struct http_fields *fields, const char *name)
+{
+    return http_fields_lookup(fields, name, strlen(name));
+}
 
 /* Return true if `token` is among the comma-separated values of the fields
  * called `name`, ignoring case. Parameters after ";" are ignored, except that

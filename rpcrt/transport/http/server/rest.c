@@ -40,7 +40,10 @@ split(const char *path, struct url *url)
     path += path[1] == '\0' || path[1] == '?';
     while (*path == '/' && url->n < PARTS_MAX) {
         url->parts[url->n++] = ++path;
-        path += strcspn(path, "/?");
+        /* strcspn() is slower for such short parts. */
+        while (*path != '\0' && *path != '/' && *path != '?') {
+            path++;
+        }
     }
     url->end = path;
     url->parts[url->n] = path + 1;
@@ -70,7 +73,8 @@ span(const struct rpcrt__rule *rule, const struct url *url, unsigned from,
                                       (size_t)(end - url->parts[first])};
 }
 
-static bool
+/* Keep this inline: for most routes, a call costs more than the comparison. */
+__attribute__((always_inline)) static inline bool
 matches(const struct rpcrt__rule *rule, const struct url *url)
 {
     size_t verb = rule->verb.size;
@@ -152,9 +156,11 @@ static uint8_t *
 decode(uint8_t *at, struct rpcrt__json_slice text, char plus, bool keeps_slash)
 {
     for (size_t i = 0; i < text.size; i++) {
-        unsigned c = (uint8_t)(text.data[i] == '+' ? plus : text.data[i]);
+        unsigned c = (uint8_t)text.data[i];
 
-        if (c == '%') {
+        if (c == '+') {
+            c = (uint8_t)plus;
+        } else if (c == '%') {
             uint8_t byte = 0;
 
             if (i + 2 >= text.size ||
