@@ -279,7 +279,7 @@ check_nng_source() {
 check_llhttp_source() {
     why=
     if [ -n "$LLHTTP_SOURCE" ]; then
-        sh "$here/transport/http/llhttp.sh" "$work/llhttp" 2>/dev/null ||
+        sh "$here/http/llhttp.sh" "$work/llhttp" 2>/dev/null ||
             why="LLHTTP_SOURCE=$LLHTTP_SOURCE has no llhttp.c, api.c, http.c and llhttp.h"
     elif [ -n "$LLHTTP_FILE" ] && [ ! -f "$LLHTTP_FILE" ]; then
         why=$(why_no_download)

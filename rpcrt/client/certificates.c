@@ -6,7 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/thread.h"
-#include "transport/pem.h"
+#include "tls/x509/pem.h"
 
 /* Copy a name, which may be NULL. Returns false if out of memory. */
 static bool

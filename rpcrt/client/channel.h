@@ -24,7 +24,7 @@
 #include "core/error.h"
 #include "core/list.h"
 #include "core/timer.h"
-#include "transport/file_watch.h"
+#include "tls/file_watch.h"
 
 #include <pthread.h>
 #include <rpcrt/channel.h>

@@ -5,8 +5,8 @@
 #include "server/certificate.h"
 
 #include "core/alloc.h"
-#include "transport/der.h"
-#include "transport/pem.h"
+#include "tls/x509/der.h"
+#include "tls/x509/pem.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -5,7 +5,7 @@
  *
  *  - A message transport (transport/nng/) carries the native protocol's
  *    messages over REQ/REP. It implements this header's functions.
- *  - A direct transport (transport/http/) has its own protocol, and passes
+ *  - A direct transport (http/) has its own protocol, and passes
  *    calls as structs. It fills in the two tables at the end.
  *
  * A client link is one connection: a REQ socket with `slots` contexts. It never
@@ -21,7 +21,7 @@
 #define RPCRT_TRANSPORT_LINK_H
 
 #include "core/error.h"
-#include "transport/serials.h"
+#include "tls/x509/serials.h"
 #include "wire/native/native.h"
 #include <rpcrt/ctx.h>
 #include <rpcrt/tls.h>

@@ -9,8 +9,8 @@
 #include "fuzz/fake_link.h"
 
 #include "core/alloc.h"
-#include "transport/http/address.h"
-#include "transport/http/server/exchange.h"
+#include "http/address.h"
+#include "http/server/exchange.h"
 
 /* The port, once the server listens, and the connection that there is. */
 static struct http_port *fake_port;

@@ -3,8 +3,8 @@
  * and a trace that is read is written as the same text.
  */
 #include "core/trace.h"
+#include "http/address.h"
 #include "text/scheme.h"
-#include "transport/http/address.h"
 
 #include <rpcrt/trace.h>
 #include <stdlib.h>

@@ -3,8 +3,8 @@
  * next one, and its fields are read. Clearing the "critical" flags must leave none set.
  */
 #include "server/certificate.h"
-#include "transport/constraints.h"
-#include "transport/nng/chain_message.h"
+#include "tls/mbedtls/chain_message.h"
+#include "tls/x509/constraints.h"
 
 #include <rpcrt/ctx.h>
 #include <stdlib.h>

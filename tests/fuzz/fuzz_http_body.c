@@ -3,7 +3,7 @@
  * the same refusal, and none is larger than it may be. The first byte says what
  * the headers would.
  */
-#include "transport/http/body.h"
+#include "http/body.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,8 +3,8 @@
  * Metadata comes back as it was, and small forms are read as they are written.
  * The first byte chooses the method.
  */
-#include "transport/http/server/parsed_request.h"
-#include "transport/http/text.h"
+#include "http/server/parsed_request.h"
+#include "http/text.h"
 
 #include <stdlib.h>
 #include <string.h>

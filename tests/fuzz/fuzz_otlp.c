@@ -6,7 +6,7 @@
 #include "fuzz/text.h"
 #include "core/utf8.h"
 #include "text/control.h"
-#include "transport/http/otlp/exporter.h"
+#include "otlp/exporter.h"
 #include "wire/protobuf/fields.h"
 
 #include <stdio.h>

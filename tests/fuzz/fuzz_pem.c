@@ -4,7 +4,7 @@
  */
 #define _GNU_SOURCE /* memfd_create() */
 #include "fuzz/as_file.h"
-#include "transport/pem.h"
+#include "tls/x509/pem.h"
 
 #include <string.h>
 

@@ -4,11 +4,11 @@
  * Each input is also tried as the body of a PATCH, and as the header "accept".
  */
 #include "core/arena.h"
+#include "http/library.h"
+#include "http/rest/codec.h"
+#include "http/server/accept.h"
 #include "http/shelf.rpc.h"
 #include "http/update.rpc.h"
-#include "transport/http/library.h"
-#include "transport/http/server/accept.h"
-#include "transport/http/server/rest_codec.h"
 #include "wire/schema/http_rule.h"
 #include "wire/schema/transcoder.h"
 

@@ -115,7 +115,7 @@ install=$(tail -n 1 "$out")
 says '^cc ' -DHOST '/host/codegen/'
 lacks '^cc .*(-DBOARD|-static)|^gcc .*-DHOST'
 says -static '-o [^ ]*/bin/protoc-gen-rpcrt'
-lacks 'transport/http/[a-z_0-9]*\.c|llhttp|nghttp2|-lssl|mbed|rpcctl|pages\.py| -shared'
+lacks 'http/[a-z_0-9]*\.c|llhttp|nghttp2|-lssl|mbed|rpcctl|pages\.py| -shared'
 
 # Install empty files in place of what that build would have made.
 for file in release/bin/protoc-gen-rpcrt nng-src/tree/LICENSE.txt $(grep -oE "$dir/build/[^ ]*\\.a\\b" "$out" |
@@ -204,7 +204,7 @@ PATH=$dir/apt:$PATH
 refused make BUILD="$dir/build" PACKAGES=no lib
 says 'the source of nng .*PACKAGES=no forbids downloading it'
 refused env PACKAGES=no sh rpcrt/transport/nng/source.sh "$dir/source"
-refused env PACKAGES=no sh rpcrt/transport/http/llhttp.sh "$dir/source"
+refused env PACKAGES=no sh rpcrt/http/llhttp.sh "$dir/source"
 [ ! -e "$dir/ran" ] || fail "$(cat "$dir/ran")"
 
 claim='NNG_SOURCE'
@@ -231,16 +231,16 @@ tar -czf "$dir/llhttp.tar.gz" -C "$dir" llhttp-9
 # The first copy has the layout of Debian's package, and is the source of the last two.
 for source in llhttp.tar.gz llhttp-9 copy-1 copy-1/usr/share/llhttp; do
     copy=$dir/copy-$((copies = ${copies:-0} + 1))
-    LLHTTP_SOURCE=$dir/$source sh rpcrt/transport/http/llhttp.sh "$copy" >"$out" 2>&1 || fail "$source is refused"
+    LLHTTP_SOURCE=$dir/$source sh rpcrt/http/llhttp.sh "$copy" >"$out" 2>&1 || fail "$source is refused"
     [ "$(cd "$copy/usr/share" && cat llhttp/* include/llhttp/* doc/*/* | tr '\n' ' ')" = \
         'api.c http.c llhttp.c llhttp.h LICENSE-MIT ' ] || fail "$source is not copied"
 done
 
 claim='a forgotten LLHTTP_SOURCE'
 put installed/llhttp.h
-object=$dir/build/release/obj/rpcrt/transport/http/text.o
+object=$dir/build/release/obj/rpcrt/http/text.o
 header=$dir/build/llhttp/usr/share/include/llhttp/llhttp.h
-put build/release/obj/rpcrt/transport/http/text.d "$object: $header" "$header:"
+put build/release/obj/rpcrt/http/text.d "$object: $header" "$header:"
 dry_run CPPFLAGS="-I$dir/installed" "$object"
 lacks 'llhttp\.sh'
 

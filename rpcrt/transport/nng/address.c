@@ -3,9 +3,9 @@
  * syntax is stricter than nng's, which has more schemes and extras such as a
  * source address before a semicolon.
  */
+#include "tls/mbedtls/tls.h"
 #include "transport/descriptor.h"
 #include "transport/nng/link_nng.h"
-#include "transport/nng/tls.h"
 #include "transport/sockets.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>

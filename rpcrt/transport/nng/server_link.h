@@ -5,8 +5,8 @@
 #ifndef RPCRT_TRANSPORT_NNG_SERVER_LINK_H
 #define RPCRT_TRANSPORT_NNG_SERVER_LINK_H
 
+#include "tls/mbedtls/tls.h"
 #include "transport/nng/link_nng.h"
-#include "transport/nng/tls.h"
 
 #include <stdbool.h>
 #include <stddef.h>

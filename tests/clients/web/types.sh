@@ -8,6 +8,6 @@ out=$(sh "$(dirname "$0")/setup.sh")
 "$out/node_modules/.bin/tsc" -p "$out/pages/tsconfig.json"
 "$out/node_modules/.bin/tsc" -p "$out/tests/tsconfig.json"
 cd "$(dirname "$0")/../../.."
-"$out/node_modules/.bin/tsc" -p rpcrt/transport/http/server/explorer/tsconfig.json
+"$out/node_modules/.bin/tsc" -p rpcrt/http/explorer/page/tsconfig.json
 "$out/node_modules/.bin/oxlint" -c tests/clients/web/oxlint.json --deny-warnings clients/web tests/clients/web \
-    rpcrt/transport/http/server/explorer tests/examples/*.mjs
+    rpcrt/http/explorer/page tests/examples/*.mjs

@@ -2,8 +2,8 @@
  * Cases that no row of cases.txt can describe: a lack of memory, a maze of CAs,
  * and a hash function that OpenSSL lacks.
  */
-#include "transport/ancestors.h"
-#include "transport/http/openssl.h"
+#include "tls/openssl/openssl.h"
+#include "tls/x509/ancestors.h"
 
 #include <criterion/criterion.h>
 #include <errno.h>

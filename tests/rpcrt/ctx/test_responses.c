@@ -1,8 +1,8 @@
 /*
  * The status, headers and body of a REST route's response, over HTTP/1.1 and HTTP/2.
  */
+#include "http/server/http_port.h"
 #include "rpcrt/ctx/fixture.h"
-#include "transport/http/server/http_port.h"
 
 #include <stdio.h>
 #include <string.h>

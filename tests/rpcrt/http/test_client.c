@@ -2,9 +2,9 @@
  * What a channel to grpc:// makes of servers that end early, refuse, close, or
  * speak no gRPC at all: each call ends as it should, and the next one works.
  */
+#include "http/fields.h"
 #include "rpcrt/http/host.h"
 #include "support/stream.h"
-#include "transport/http/fields.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
  * OpenSSL's contexts, with handshakes in memory: other paths around revoked CAs, what a session
  * remembers, and the shared system CAs. The suite `certificates` has the cases for all engines.
  */
-#include "transport/http/resume.h"
-#include "transport/http/tls_context.h"
-#include "transport/http/verify.h"
-#include "transport/http/verify_text.h"
+#include "tls/openssl/context.h"
+#include "tls/openssl/resume.h"
+#include "tls/openssl/verify.h"
+#include "tls/openssl/verify_text.h"
 
 #include <criterion/criterion.h>
 #include <openssl/err.h>

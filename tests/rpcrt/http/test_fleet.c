@@ -4,7 +4,7 @@
  */
 #include "rpcrt/http/ground.h"
 #include "server/certificate.h"
-#include "transport/pem.h"
+#include "tls/x509/pem.h"
 
 #include <openssl/pem.h>
 #include <stdio.h>

@@ -2,9 +2,9 @@
  * Each allocation fails once: the client that it was for gets an answer or the
  * end of the connection, the next one is served, and nothing is lost.
  */
+#include "http/body.h"
 #include "rpcrt/http/ground.h"
 #include "support/faulty_alloc.h"
-#include "transport/http/body.h"
 
 #include <errno.h>
 #include <string.h>

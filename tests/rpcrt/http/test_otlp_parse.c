@@ -2,7 +2,7 @@
  * The OTLP exporter's parsers: variables, responses, dates and addresses. Nothing here
  * opens a connection.
  */
-#include "transport/http/otlp/exporter.h"
+#include "otlp/exporter.h"
 
 #include <criterion/criterion.h>
 #include <stdio.h>

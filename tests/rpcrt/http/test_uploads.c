@@ -2,11 +2,11 @@
  * Uploads: a REST request's body reaches a client stream of HttpBody whole, or
  * the stream ends with an error.
  */
+#include "http/body.h"
 #include "http/files.server.h"
+#include "http/metadata.h"
 #include "rpcrt/http/ground.h"
 #include "support/faulty_alloc.h"
-#include "transport/http/body.h"
-#include "transport/http/metadata.h"
 
 #include <errno.h>
 #include <openssl/ssl.h>

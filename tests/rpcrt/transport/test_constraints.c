@@ -1,7 +1,7 @@
 /*
  * Name constraints on hand-written DER, mostly for forms that the openssl command doesn't write.
  */
-#include "transport/constraints.h"
+#include "tls/x509/constraints.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

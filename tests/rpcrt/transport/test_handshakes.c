@@ -1,7 +1,7 @@
 /*
  * The queue of TLS handshakes, with a protocol of single bytes in place of TLS.
  */
-#include "transport/handshakes.h"
+#include "tls/handshakes.h"
 
 #include "core/clock.h"
 

@@ -4,7 +4,7 @@
  */
 #include "rpcrt/transport/raw.h"
 #include "rpcrt/transport/tls_pair.h"
-#include "transport/http/bio.h"
+#include "tls/openssl/bio.h"
 
 #include <criterion/criterion.h>
 #include <openssl/bio.h>

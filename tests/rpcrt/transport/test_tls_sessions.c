@@ -5,7 +5,7 @@
 #include "rpcproxy/proxy.h"
 #include "rpcrt/transport/tls_pair.h"
 #include "support/port.h"
-#include "transport/nng/tls_internal.h"
+#include "tls/mbedtls/internal.h"
 
 #include <criterion/criterion.h>
 #include <stdatomic.h>

@@ -1,8 +1,8 @@
 /*
  * Small forms of the HTTP port, as others write them.
  */
-#include "transport/http/server/parsed_request.h"
-#include "transport/http/text.h"
+#include "http/server/parsed_request.h"
+#include "http/text.h"
 
 #include <criterion/criterion.h>
 #include <string.h>

@@ -10,7 +10,7 @@
 
 #include "core/clock.h"
 #include "core/lock.h"
-#include "transport/handshakes.h"
+#include "tls/handshakes.h"
 #include "transport/nng/own/pipe.h"
 #include "transport/nng/own/socket.h"
 

@@ -13,8 +13,8 @@
 #ifndef RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
 #define RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
 
+#include "tls/mbedtls/tls.h"
 #include "transport/nng/link_nng.h"
-#include "transport/nng/tls.h"
 
 /* The size of a read-ahead buffer. Reading ahead lets one system call fetch a
  * whole small message. */

@@ -1,0 +1,601 @@
+/*
+ * The client's entry point: the transport table for channels. It opens and
+ * closes links, and passes the channel's commands to the loop.
+ */
+#include "http/client/http_link.h"
+
+#include "core/alloc.h"
+#include "http/address.h"
+#include "http/h2_common.h"
+#include "http/socket.h"
+#include "text/scheme.h"
+#include <errno.h>
+#include <rpcrt/http.h>
+#include <rpcrt/transport.h>
+#include <stdio.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+/* -- the loop that all links share ----------------------------------------- */
+
+static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct http_loops *shared; /* NULL while there are no links */
+static unsigned n_links;
+static atomic_uintptr_t shared_thread_id; /* 0 while there are no links */
+
+static void
+loops_free(struct http_loops *loops)
+{
+    if (loops != NULL) {
+        http_loops_stop(loops);
+        rpcrt__free(loops);
+    }
+}
+
+/* Return the shared loop with a new reference, starting it if necessary.
+ * Returns NULL if it can't be started, and then may set `ret_error`. */
+static struct http_loops *
+loops_acquire(struct rpcrt__error *ret_error)
+{
+    struct http_loops *loops;
+
+    pthread_mutex_lock(&shared_lock);
+    if (shared == NULL && (shared = rpcrt__calloc(1, sizeof *shared)) != NULL) {
+        if (http_loops_start(shared, 1, ret_error) != RPCRT_OK) {
+            loops_free(shared);
+            shared = NULL;
+        } else {
+            atomic_store(&shared_thread_id, (uintptr_t)shared->each->thread);
+        }
+    }
+    loops = shared;
+    n_links += loops != NULL;
+    pthread_mutex_unlock(&shared_lock);
+    return loops;
+}
+
+static void
+loops_release(void)
+{
+    struct http_loops *loops = NULL;
+
+    pthread_mutex_lock(&shared_lock);
+    if (--n_links == 0) {
+        loops = shared;
+        shared = NULL;
+        atomic_store(&shared_thread_id, 0);
+    }
+    pthread_mutex_unlock(&shared_lock);
+    loops_free(loops);
+}
+
+/* -- queueing commands, under the channel's lock --------------------------- */
+
+static void
+command_free(struct http_command *command)
+{
+    http_buffer_free(&command->metadata);
+    http_buffer_free(&command->message);
+    rpcrt__free(command);
+}
+
+/* Queue a command for the loop, which takes ownership of it. Wakes the loop,
+ * unless the caller `polls` and so runs the command itself. Always returns
+ * true. */
+static bool
+enqueue(struct http_link *link, struct http_command *command, bool polls)
+{
+    pthread_mutex_lock(&link->lock);
+    rpcrt__list_append(&link->commands, &command->node);
+    pthread_mutex_unlock(&link->lock);
+    if (!polls) {
+        http_loop_wake(link->loops, link->peer, 0);
+    }
+    return true;
+}
+
+static struct http_command *
+command_new(uint64_t call)
+{
+    struct http_command *command = rpcrt__calloc(1, sizeof *command);
+
+    if (command != NULL) {
+        command->call = call;
+    }
+    return command;
+}
+
+static bool
+add_message(struct http_command *command, const uint8_t *bytes, uint32_t size)
+{
+    uint8_t *at = http_buffer_reserve(&command->message,
+                                      HTTP_MESSAGE_HEADROOM + (size_t)size);
+
+    if (at == NULL) {
+        return false;
+    }
+    if (size > 0) {
+        memcpy(at + HTTP_MESSAGE_HEADROOM, bytes, size);
+    }
+    http_buffer_extend(&command->message, HTTP_MESSAGE_HEADROOM + (size_t)size);
+    command->message.from = HTTP_MESSAGE_HEADROOM;
+    command->has_message = true;
+    return true;
+}
+
+static bool
+enqueue_call(void *arg, const struct rpcrt__client_call *call)
+{
+    struct http_link *link = arg;
+    struct http_command *command = command_new(call->open.call);
+    bool streams = (call->method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
+
+    if (command == NULL ||
+        !http_buffer_add(&command->metadata, call->extra, call->extra_size) ||
+        !http_buffer_add(&command->metadata, call->open.metadata,
+                         call->open.metadata_size) ||
+        (!streams &&
+         !add_message(command, call->open.data, call->open.data_size))) {
+        if (command != NULL) {
+            command_free(command);
+        }
+        return false;
+    }
+    command->method = call->method;
+    command->open = call->open;
+    command->open.metadata = http_buffer_at(&command->metadata);
+    command->open.metadata_size =
+        (uint32_t)http_buffer_size(&command->metadata);
+    command->ends = !streams;
+    return enqueue(link, command, call->polls && link->h2);
+}
+
+static bool
+enqueue_message(void *arg, uint64_t call, const uint8_t *bytes, uint32_t size)
+{
+    struct http_command *command = command_new(call);
+
+    if (command == NULL ||
+        (bytes != NULL && !add_message(command, bytes, size))) {
+        rpcrt__free(command);
+        return false;
+    }
+    command->ends = bytes == NULL;
+    return enqueue(arg, command, false);
+}
+
+static bool
+enqueue_window(void *arg, uint64_t call, uint32_t bytes)
+{
+    struct http_command *command = command_new(call);
+
+    if (command != NULL) {
+        command->window = bytes;
+    }
+    return command != NULL && enqueue(arg, command, false);
+}
+
+static bool
+enqueue_cancel(void *arg, uint64_t call)
+{
+    struct http_command *command = command_new(call);
+
+    if (command != NULL) {
+        command->cancels = true;
+    }
+    return command != NULL && enqueue(arg, command, false);
+}
+
+static bool
+enqueue_ping(void *arg)
+{
+    struct http_command *command = command_new(0);
+
+    return command != NULL && enqueue(arg, command, false);
+}
+
+/* -- running commands ------------------------------------------------------ */
+
+static bool
+run_command(struct http_link *link, struct http_command *command)
+{
+    struct rpcrt__idnode *node;
+
+    if (command->method != NULL) {
+        return link->h2 ? http_request_open(link, command)
+                        : http_h1_call_open(link, command);
+    }
+    if (command->call == 0 && link->h2 && !link->hung_up) {
+        return http_h2_ping(link->conn);
+    }
+    if (command->call == 0) { /* no HTTP/2 to ping, so report success */
+        http_link_deliver(link, &(struct rpcrt__response){.call = 0});
+        return true;
+    }
+    node = rpcrt__idmap_find(&link->calls, command->call);
+    return node == NULL ||
+           (link->h2 ? http_request_run_command(
+                           RPCRT__ELEMENT(node, struct http_request, by_call),
+                           command)
+                     : http_h1_call_run_command(
+                           RPCRT__ELEMENT(node, struct http_h1_call, by_call),
+                           command));
+}
+
+bool
+http_link_has_commands(struct http_link *link)
+{
+    bool waits;
+
+    pthread_mutex_lock(&link->lock);
+    waits = !rpcrt__list_empty(&link->commands);
+    pthread_mutex_unlock(&link->lock);
+    return waits;
+}
+
+bool
+http_link_run_commands(struct http_link *link)
+{
+    struct rpcrt__list commands;
+    struct http_command *command;
+    bool ok = true;
+
+    rpcrt__list_init(&commands);
+    pthread_mutex_lock(&link->lock);
+    rpcrt__list_move(&link->commands, &commands);
+    pthread_mutex_unlock(&link->lock);
+    while ((command = RPCRT__TAKE(struct http_command, node, &commands)) !=
+           NULL) {
+        ok = ok && run_command(link, command);
+        command_free(command);
+    }
+    return ok;
+}
+
+/* -- lifecycle ------------------------------------------------------------- */
+
+/* Set the protocol from the address's scheme: "connect", optionally with
+ * "+proto" and "+h2". All other schemes mean gRPC. */
+static void
+read_scheme(struct http_link *link)
+{
+    const char *suffix = link->address + strcspn(link->address, "+:");
+
+    link->uses_connect = strncmp(link->address, "connect", 7) == 0;
+    link->json = strncmp(suffix, "+proto", 6) != 0;
+    link->h2 = !link->uses_connect ||
+               strncmp(suffix + (link->json ? 0 : 6), "+h2", 3) == 0;
+}
+
+/* Choose the authority. Prefer the TLS name to the address's host, because a
+ * server behind dns:/// is configured with its name but may not recognise its
+ * IP address. */
+static void
+read_authority(struct http_link *link,
+               const struct rpcrt__client_link_options *options)
+{
+    const char *name = options->server_name;
+    bool named = name != NULL && strchr(name, ':') == NULL;
+    char *host;
+
+    if (rpcrt__unix_name(link->address, NULL) != NULL) {
+        (void)snprintf(link->authority, sizeof link->authority, "localhost");
+    } else {
+        host = strstr(link->address, "://") + 3;
+        host[strcspn(host, "/")] = '\0';
+        (void)snprintf(link->authority, sizeof link->authority, "%.*s%s",
+                       (int)(sizeof link->authority - sizeof ":65535"),
+                       named ? name : host, named ? strrchr(host, ':') : "");
+    }
+    if (options->authority != NULL) {
+        (void)snprintf(link->authority, sizeof link->authority, "%s",
+                       options->authority);
+    }
+}
+
+static enum rpcrt_code
+open_link(const struct rpcrt__client_link_options *options, void *identity,
+          const struct rpcrt__client_link_events *events, void *arg,
+          struct rpcrt__error *ret_error, void **ret_link)
+{
+    struct http_link *link = rpcrt__calloc(1, sizeof *link);
+    struct rpcrt__error why = {.text = "no memory"};
+    struct http_loops *loops = link == NULL ? NULL : loops_acquire(&why);
+
+    if (loops == NULL) {
+        rpcrt__free(link);
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "connect %s: %s", options->address, why.text);
+    }
+    link->events = *events;
+    link->arg = arg;
+    link->identity = identity;
+    link->json_hooks = options->json_hooks;
+    (void)snprintf(link->address, sizeof link->address, "%s", options->address);
+    read_authority(link, options);
+    link->loops = loops;
+    link->fd = -1;
+    read_scheme(link);
+    http_h1_calls_init(&link->h1_calls);
+    if (options->server_name != NULL) {
+        link->server_name = rpcrt__strdup(options->server_name);
+    }
+    (void)pthread_mutex_init(&link->lock, NULL);
+    (void)pthread_cond_init(&link->changed, NULL);
+    rpcrt__idmap_init(&link->calls);
+    rpcrt__list_init(&link->commands);
+    rpcrt__list_init(&link->chains);
+    rpcrt__list_init(&link->requests);
+    link->arena_size_max = options->arena_size_max;
+    link->metadata_size_max = options->metadata_size_max;
+    link->reply_size_max = options->reply_size_max;
+    link->stream_window = options->stream_window;
+    link->stop = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    link->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (link->stop < 0 || link->wake_fd < 0 ||
+        (options->server_name != NULL && link->server_name == NULL)) {
+        int number = link->stop < 0 || link->wake_fd < 0 ? errno : ENOMEM;
+        char scratch[RPCRT__ERRNO_SIZE];
+
+        http_client_transport.free(link);
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "connect %s: %s", options->address,
+                                rpcrt__errno_text(number, scratch));
+    }
+    *ret_link = link;
+    return RPCRT_OK;
+}
+
+bool
+http_link_adopted(struct http_link *link)
+{
+    uint64_t count;
+    bool wanted;
+
+    pthread_mutex_lock(&link->lock);
+    link->peer = link->conn->by_peer.id;
+    link->fd = link->conn->fd;
+    wanted = read(link->stop, &count, sizeof count) < 0;
+    pthread_mutex_unlock(&link->lock);
+    return wanted;
+}
+
+void
+http_link_forget_socket(struct http_link *link)
+{
+    pthread_mutex_lock(&link->lock);
+    link->fd = -1;
+    pthread_mutex_unlock(&link->lock);
+}
+
+void
+http_link_established(struct http_link *link)
+{
+    pthread_mutex_lock(&link->lock);
+    if (link->state == HTTP_LINK_DIALING) {
+        link->state = HTTP_LINK_UP;
+        link->established = true;
+        (void)pthread_cond_broadcast(&link->changed);
+    }
+    pthread_mutex_unlock(&link->lock);
+}
+
+void
+http_link_closed(struct http_conn *conn, const char *reason)
+{
+    struct http_link *link = conn->owner;
+    bool was_up;
+    struct rpcrt__error why;
+
+    pthread_mutex_lock(&link->lock);
+    if (link->why.code == RPCRT_OK && reason != NULL) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE, "%s", reason);
+    } else if (link->why.code == RPCRT_OK && link->state == HTTP_LINK_DIALING &&
+               rpcrt__unix_name(link->address, NULL) != NULL) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
+                               "the server closed the connection: it may not "
+                               "speak HTTP/2 here, but rpcrt's own protocol "
+                               "(ipc:// or abstract://)");
+    } else if (link->why.code == RPCRT_OK && link->state == HTTP_LINK_DIALING) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
+                               "the server closed the connection: it may not "
+                               "speak HTTP/2 here, or only with TLS (%s://)",
+                               link->uses_connect ? "connects" : "grpcs");
+    } else if (link->why.code == RPCRT_OK) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
+                               "the peer closed the connection");
+    }
+    was_up = link->state == HTTP_LINK_UP;
+    why = link->why;
+    pthread_mutex_unlock(&link->lock);
+    if (was_up) {
+        link->events.on_down(link->arg, &why);
+    }
+    pthread_mutex_lock(&link->lock);
+    link->state = HTTP_LINK_DOWN;
+    (void)pthread_cond_broadcast(&link->changed);
+    pthread_mutex_unlock(&link->lock);
+}
+
+/* Fail a dial whose connection the server reset at once. One read picks up a
+ * TLS alert that may give the reason. Returns UNAVAILABLE. */
+static enum rpcrt_code
+fail_reset(const struct http_link *link, struct rpcrt__error *ret_error)
+{
+    char why[RPCRT_TEXT_SIZE] = "the server closed the connection at once";
+    struct http_secure *secure = link->h1_calls.secure;
+    uint8_t byte;
+    size_t size;
+
+    (void)http_socket_read(link->h1_calls.fd, secure, &byte, 1, &size);
+    (void)http_secure_is_rejected(secure, why);
+    return rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "connect %s: %s",
+                            link->address, why);
+}
+
+static enum rpcrt_code
+dial(void *arg, struct rpcrt__error *ret_error)
+{
+    struct http_link *link = arg;
+    struct http_loop *loop = link->loops->each;
+    struct http_secure *secure = NULL;
+    struct http_conn *conn;
+    enum rpcrt_code code;
+    int fd = -1;
+
+    code = http_dial(link, ret_error, &fd, &secure);
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    if (!link->h2 && !http_h1_calls_dialed(&link->h1_calls, fd, secure)) {
+        return fail_reset(link, ret_error);
+    }
+    conn = link->h2
+               ? http_conn_new(sizeof *conn, &http_h2_ops, loop, fd, secure)
+               : http_conn_new(sizeof *conn, &http_h1_commands_ops, loop, -1,
+                               NULL);
+    if (conn == NULL) {
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "connect %s: no memory", link->address);
+    }
+    conn->owner = link;
+    conn->moved = &link->moved;
+    link->conn = conn;
+    pthread_mutex_lock(&link->lock);
+    link->state = HTTP_LINK_DIALING;
+    pthread_mutex_unlock(&link->lock);
+    http_loop_add(conn);
+    /* A server that is shutting down still accepts TCP connections, so an
+     * HTTP/2 dial succeeds only once the server's SETTINGS arrive. */
+    pthread_mutex_lock(&link->lock);
+    while (link->state == HTTP_LINK_DIALING) {
+        (void)pthread_cond_wait(&link->changed, &link->lock);
+    }
+    if (!link->established) { /* otherwise on_down reports any failure */
+        code = rpcrt__error_set(ret_error, RPCRT_UNAVAILABLE, "connect %s: %s",
+                                link->address, link->why.text);
+    }
+    pthread_mutex_unlock(&link->lock);
+    return code;
+}
+
+static void
+disconnect(void *arg)
+{
+    struct http_link *link = arg;
+    const uint64_t one = 1;
+    uint64_t peer;
+
+    pthread_mutex_lock(&link->lock);
+    peer = link->peer;
+    if (link->state == HTTP_LINK_DIALING) {
+        (void)rpcrt__error_set(&link->why, RPCRT_UNAVAILABLE,
+                               "the server accepts the connection but sends "
+                               "nothing: it may not speak HTTP/2 here");
+    }
+    if (peer == 0 && write(link->stop, &one, sizeof one) < 0) {
+        peer = 0; /* the dial is already aborted */
+    }
+    pthread_mutex_unlock(&link->lock);
+    if (peer != 0) {
+        http_loop_close_conn(link->loops, peer);
+    }
+    http_link_wake(link);
+}
+
+static uint64_t
+moved(void *arg)
+{
+    struct http_link *link = arg;
+    uint64_t size = atomic_load(&link->moved);
+    uint32_t backlog;
+
+    /* Subtract unacknowledged bytes: on a slow network they wait in the socket
+     * for seconds. */
+    pthread_mutex_lock(&link->lock);
+    backlog = http_socket_backlog(link->fd);
+    pthread_mutex_unlock(&link->lock);
+    return size > backlog ? size - backlog : 0;
+}
+
+static void
+free_link(void *arg)
+{
+    struct http_link *link = arg;
+
+    disconnect(link);
+    pthread_mutex_lock(&link->lock);
+    while (link->state == HTTP_LINK_DIALING || link->state == HTTP_LINK_UP) {
+        (void)pthread_cond_wait(&link->changed, &link->lock);
+    }
+    pthread_mutex_unlock(&link->lock);
+    loops_release();
+    while (!rpcrt__list_empty(&link->commands)) {
+        command_free(RPCRT__ELEMENT(rpcrt__list_take(&link->commands),
+                                    struct http_command, node));
+    }
+    http_socket_close(link->h1_calls.fd, link->h1_calls.secure);
+    http_link_remove_chain(link, &link->h2_chain);
+    rpcrt__idmap_fini(&link->calls);
+    http_gzip_free(link->gzip);
+    if (link->stop >= 0) {
+        (void)close(link->stop);
+    }
+    if (link->wake_fd >= 0) {
+        (void)close(link->wake_fd);
+    }
+    (void)pthread_cond_destroy(&link->changed);
+    (void)pthread_mutex_destroy(&link->lock);
+    rpcrt__free(link->server_name);
+    rpcrt__free(link);
+}
+
+static bool
+is_own_thread(void)
+{
+    return atomic_load(&shared_thread_id) == http_thread_id();
+}
+
+/* -- the transport table --------------------------------------------------- */
+
+const struct rpcrt__client_transport http_client_transport = {
+    .check = http_check,
+    .identity_new = http_tls_client,
+    .identity_free = http_tls_free,
+    .identity_renew = http_tls_renew,
+    .open = open_link,
+    .dial = dial,
+    .call = enqueue_call,
+    .message = enqueue_message,
+    .window = enqueue_window,
+    .cancel = enqueue_cancel,
+    .ping = enqueue_ping,
+    .poll = http_link_poll,
+    .wake = http_link_wake,
+    .disconnect = disconnect,
+    .moved = moved,
+    .is_revoked = http_link_is_revoked,
+    .free = free_link,
+    .is_own_thread = is_own_thread};
+
+const void *
+rpcrt_http_attach(const void *host, unsigned version)
+{
+    if (host == NULL || version != RPCRT__HOST_VERSION) {
+        return NULL;
+    }
+    http_host = host;
+    return &http_client_transport;
+}
+
+enum rpcrt_code
+rpcrt_http_enable_clients(void)
+{
+    const void *transport = rpcrt_http_attach(
+        rpcrt_transport_host(RPCRT__HOST_VERSION), RPCRT__HOST_VERSION);
+
+    return transport != NULL &&
+                   rpcrt_transport_add_client(transport, RPCRT__HOST_VERSION)
+               ? RPCRT_OK
+               : RPCRT_FAILED_PRECONDITION;
+}

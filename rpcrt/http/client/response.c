@@ -1,0 +1,156 @@
+/*
+ * Passing a response to the channel, whatever the protocol: headers, data, status.
+ */
+#include "http/client/http_link.h"
+
+#include "core/utf8.h"
+#include "text/truncate.h"
+#include <stdio.h>
+
+void
+http_link_deliver(const struct http_link *link,
+                  const struct rpcrt__response *response)
+{
+    link->events.on_response(link->arg, response);
+}
+
+void
+http_link_metadata(const struct http_link *link,
+                   const struct http_fields *fields, struct http_buffer *out,
+                   uint16_t *ret_n)
+{
+    struct http_parts parts = {.failed = false};
+    int n = http_metadata_read(fields, out, &parts, NULL);
+
+    if (n > (int)RPCRT_METADATA_ENTRIES_MAX ||
+        http_buffer_size(out) > link->metadata_size_max) {
+        n = -1;
+    }
+    n = http_metadata_finish(out, &parts, n);
+    if (n < 0) {
+        http_buffer_clear(out);
+        n = UINT16_MAX; /* makes the channel fail the call */
+    }
+    *ret_n = (uint16_t)n;
+}
+
+void
+http_link_headers(const struct http_link *link, uint64_t call,
+                  const struct http_fields *fields)
+{
+    struct http_buffer metadata = {.bytes = NULL};
+    struct rpcrt__headers headers = {.call = call};
+
+    http_link_metadata(link, fields, &metadata, &headers.n_metadata);
+    headers.metadata = http_buffer_at(&metadata);
+    headers.metadata_size = (uint32_t)http_buffer_size(&metadata);
+    if (headers.n_metadata > 0) {
+        http_link_deliver(link, &(struct rpcrt__response){.headers = &headers});
+    }
+    http_buffer_free(&metadata);
+}
+
+void
+http_link_data(const struct http_link *link, uint64_t call,
+               const struct http_piece *piece)
+{
+    const struct rpcrt__data data = {
+        .call = call,
+        .starts = piece->starts,
+        .message_size = piece->size,
+        .size = (uint32_t)piece->n,
+        .bytes = piece->n > 0 ? piece->bytes : (const uint8_t *)""};
+
+    http_link_deliver(link, &(struct rpcrt__response){.data = &data});
+}
+
+void
+http_link_window(const struct http_link *link, uint64_t call, size_t bytes)
+{
+    http_link_deliver(link, &(struct rpcrt__response){
+                                .call = call, .window = (uint32_t)bytes});
+}
+
+void
+http_link_progress(const struct http_link *link, uint64_t call,
+                   enum rpcrt__progress progress)
+{
+    if (call != 0) {
+        http_link_deliver(link, &(struct rpcrt__response){
+                                    .call = call, .progress = progress});
+    }
+}
+
+void
+http_link_drain(struct http_link *link, const char *why, bool orderly)
+{
+    if (!link->draining) {
+        link->draining = true;
+        http_link_deliver(
+            link, &(struct rpcrt__response){.goaway = why, .orderly = orderly});
+    }
+}
+
+/* Copy a server's status message, truncated to fit, and return its size. Zero
+ * bytes and invalid UTF-8 become "?", because the program may put the text into
+ * a protobuf string. */
+static uint32_t
+copy_text(char text[RPCRT_TEXT_SIZE], const uint8_t *from, size_t size)
+{
+    uint32_t n = 0;
+
+    while (size > 0) {
+        size_t step = rpcrt__utf8_character_size(from, size);
+        bool ok = step > 0 && *from != '\0';
+
+        step = ok ? step : 1;
+        if (step >= RPCRT_TEXT_SIZE - n) {
+            text[n] = '\0';
+            return (uint32_t)rpcrt__text_truncate(text, RPCRT_TEXT_SIZE);
+        }
+        memcpy(text + n, ok ? (const char *)from : "?", step);
+        n += (uint32_t)step;
+        from += step;
+        size -= step;
+    }
+    return n;
+}
+
+/* Append a hint to the message for a bare 404, if it fits, and return the new
+ * size. A proxy that routes by host responds with 404 to an unknown
+ * authority. */
+static uint32_t
+add_authority_hint(const struct http_link *link, char text[RPCRT_TEXT_SIZE],
+                   uint32_t size)
+{
+    size_t capacity = RPCRT_TEXT_SIZE - size;
+    int added;
+
+    text[size] = '\0';
+    if (strstr(text, "HTTP status 404") == NULL) {
+        return size;
+    }
+    added = snprintf(text + size, capacity,
+                     "; a proxy that routes by host may need another authority "
+                     "than %s",
+                     link->authority);
+    return added > 0 && (size_t)added < capacity ? size + (uint32_t)added
+                                                 : size;
+}
+
+void
+http_link_status(const struct http_link *link, struct rpcrt__status *status)
+{
+    char text[RPCRT_TEXT_SIZE];
+
+    status->text_size = copy_text(text, status->text, status->text_size);
+    if (status->code == RPCRT_UNIMPLEMENTED &&
+        status->origin != RPCRT_ORIGIN_HANDLER) {
+        status->text_size = add_authority_hint(link, text, status->text_size);
+    }
+    status->text = (const uint8_t *)text;
+    if (status->details_size > RPCRT_DETAILS_SIZE_MAX) {
+        status->details_size = 0;
+    }
+    http_link_deliver(link, &(struct rpcrt__response){.status = status});
+}

@@ -1,0 +1,194 @@
+#include "http/conn.h"
+
+#include "core/alloc.h"
+#include "http/socket.h"
+
+/* -- lifecycle ------------------------------------------------------------- */
+
+static void
+on_ready(struct http_source *source, unsigned events)
+{
+    struct http_conn *conn = RPCRT__ELEMENT(source, struct http_conn, source);
+
+    if (!conn->dead && !conn->ops->ready(conn, events)) {
+        http_conn_close(conn);
+    }
+}
+
+void *
+http_conn_new(size_t size, const struct http_conn_ops *ops,
+              struct http_loop *loop, int fd, struct http_secure *secure)
+{
+    struct http_conn *conn = rpcrt__calloc(1, size);
+
+    if (conn == NULL) {
+        http_socket_close(fd, secure);
+        return NULL;
+    }
+    conn->source.ready = on_ready;
+    conn->ops = ops;
+    conn->loop = loop;
+    conn->fd = fd;
+    conn->events = EPOLLIN;
+    conn->secure = secure;
+    rpcrt__list_init(&conn->node);
+    rpcrt__list_init(&conn->ready);
+    return conn;
+}
+
+void
+http_conn_run(struct http_conn *conn)
+{
+    bool reads = conn->read_pending && !conn->read_paused;
+
+    if (!rpcrt__list_empty(&conn->node)) {
+        conn->read_pending = conn->read_pending && !reads;
+        on_ready(&conn->source, reads ? EPOLLIN : 0);
+        return;
+    }
+    rpcrt__list_append(&conn->loop->conns, &conn->node);
+    if ((conn->fd >= 0 &&
+         !http_loop_watch(conn->loop, &conn->source, conn->fd, conn->events)) ||
+        !conn->ops->start(conn)) {
+        http_conn_close(conn);
+    }
+}
+
+void
+http_conn_close_socket(struct http_conn *conn)
+{
+    http_buffer_free(&conn->out);
+    /* Unregister explicitly: if a child process has a copy of the socket, epoll
+     * would keep reporting events after close(). */
+    if (conn->fd >= 0) {
+        (void)epoll_ctl(conn->loop->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
+    }
+    http_socket_close(conn->fd, conn->secure);
+    conn->fd = -1;
+    conn->secure = NULL;
+}
+
+void
+http_conn_close(struct http_conn *conn)
+{
+    char why[RPCRT_TEXT_SIZE];
+    bool rejected;
+
+    if (conn->dead) {
+        return;
+    }
+    conn->dead = true;
+    rejected = http_secure_is_rejected(conn->secure, why);
+    http_loop_remove(conn);
+    conn->ops->stop(conn);
+    http_conn_close_socket(conn);
+    if (conn->ops->closed != NULL) {
+        conn->ops->closed(conn, rejected ? why : NULL);
+    }
+}
+
+/* -- socket I/O ------------------------------------------------------------ */
+
+void
+http_conn_want(struct http_conn *conn, unsigned events)
+{
+    struct epoll_event event = {.events = events, .data.ptr = &conn->source};
+
+    if (conn->events != events) {
+        conn->events = events;
+        (void)epoll_ctl(conn->loop->epoll, EPOLL_CTL_MOD, conn->fd, &event);
+    }
+}
+
+void
+http_conn_wait(struct http_conn *conn, unsigned events)
+{
+    http_conn_want(conn,
+                   events | (http_buffer_size(&conn->out) > 0 ? EPOLLOUT : 0));
+}
+
+static void
+count_moved(const struct http_conn *conn, size_t size)
+{
+    if (conn->moved != NULL) {
+        atomic_fetch_add(conn->moved, size);
+    }
+}
+
+enum http_input
+http_conn_read(struct http_conn *conn, unsigned reads_max, bool thorough)
+{
+    uint8_t *bytes = conn->loop->bytes;
+
+    for (unsigned i = 0; i < reads_max; i++) {
+        size_t size = 0;
+        enum http_step step = http_socket_read(conn->fd, conn->secure, bytes,
+                                               HTTP_READ_SIZE, &size);
+        bool taken;
+
+        if (step == HTTP_CLOSED) {
+            return i > 0 ? HTTP_INPUT_LAST : HTTP_INPUT_END;
+        }
+        if (step != HTTP_DONE) {
+            return step == HTTP_FAILED ? HTTP_INPUT_LOST : HTTP_INPUT_EMPTY;
+        }
+        count_moved(conn, size);
+        conn->is_running = true;
+        taken = conn->ops->read(conn, bytes, size);
+        conn->is_running = false;
+        if (!taken) {
+            return HTTP_INPUT_STOPPED;
+        }
+        if (!thorough && conn->secure == NULL && size < HTTP_READ_SIZE) {
+            return HTTP_INPUT_EMPTY;
+        }
+    }
+    return HTTP_INPUT_MORE;
+}
+
+void
+http_conn_read_later(struct http_conn *conn)
+{
+    conn->read_pending = true;
+    http_loop_requeue(conn);
+}
+
+bool
+http_conn_flush(struct http_conn *conn)
+{
+    while (http_buffer_size(&conn->out) > 0) {
+        size_t size = 0;
+        enum http_step step = http_socket_write(
+            conn->fd, conn->secure, http_buffer_at(&conn->out),
+            http_buffer_size(&conn->out), &size);
+
+        if (step != HTTP_DONE) {
+            return step == HTTP_WANT_READ || step == HTTP_WANT_WRITE;
+        }
+        http_buffer_drop(&conn->out, size);
+        conn->sent += size;
+        count_moved(conn, size);
+    }
+    return true;
+}
+
+enum http_step
+http_conn_write(struct http_conn *conn)
+{
+    for (unsigned i = 0; i < HTTP_IO_ROUNDS; i++) {
+        uint64_t sent = conn->sent;
+        bool more = false;
+        bool ok = conn->ops->write(conn, &more);
+
+        /* Flush even if `ops->write` failed, because a queued GOAWAY may
+         * explain the failure to the peer. */
+        if (!http_conn_flush(conn) || !ok) {
+            return ok ? HTTP_CLOSED : HTTP_FAILED;
+        }
+        if (!more && (conn->sent == sent || http_buffer_size(&conn->out) > 0)) {
+            return HTTP_DONE;
+        }
+    }
+    http_loop_requeue(conn);
+    return HTTP_DONE;
+}

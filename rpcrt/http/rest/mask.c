@@ -1,0 +1,233 @@
+/*
+ * Derives the update mask of a PATCH, in a second pass over its JSON body. The
+ * mask has a path for each leaf: a member that isn't a message or a map with
+ * members of its own.
+ */
+#include "http/rest/reader.h"
+
+enum { MASK_PATHS = 1 }; /* the field of google.protobuf.FieldMask */
+
+static bool
+is_lower(char c)
+{
+    return c >= 'a' && c <= 'z';
+}
+
+/* Return true if a map's key needs no backticks, even in the mask's JSON form,
+ * which turns "_a" into "A" and back. */
+static bool
+is_plain_key(struct rpcrt__json_slice key)
+{
+    for (size_t i = 0; i < key.size; i++) {
+        char c = key.data[i];
+
+        if (c == '_' ? i + 1 == key.size || !is_lower(key.data[i + 1])
+                     : !is_lower(c) && c != '-' && (c < '0' || c > '9')) {
+            return false;
+        }
+    }
+    return key.size > 0;
+}
+
+static void
+add_key(struct rpcrt__json_buffer *path, struct rpcrt__json_slice key)
+{
+    bool quoted = !is_plain_key(key);
+
+    rpcrt__json_buffer_add(path, "`", quoted);
+    for (size_t i = 0; i < key.size; i++) {
+        rpcrt__json_buffer_add(path, &key.data[i], 1);
+        rpcrt__json_buffer_add(path, "`", key.data[i] == '`');
+    }
+    rpcrt__json_buffer_add(path, "`", quoted);
+}
+
+/* Return true if the next value is an object with at least one member. */
+static bool
+has_members(struct rpcrt__json_scan ahead)
+{
+    bool first = true;
+
+    if (rpcrt__json_peek(&ahead) != '{') {
+        return false;
+    }
+    rpcrt__json_open(&ahead);
+    return rpcrt__json_next(&ahead, '}', &first);
+}
+
+/* Skip a leaf's value. Returns false if the parser has ignored it as an unknown
+ * enum name, for which a path would clear the field. */
+static bool
+skip_leaf(struct rpcrt__json_parse *parse,
+          const ProtobufCFieldDescriptor *field)
+{
+    size_t size = parse->out.size;
+    bool is_known;
+
+    if (field->type != PROTOBUF_C_TYPE_ENUM ||
+        rpcrt__json_peek(&parse->scan) != '"') {
+        return rpcrt__json_skip(&parse->scan);
+    }
+    is_known =
+        http_host->json->content(parse, field, 0) && parse->out.size > size;
+    parse->out.size = size;
+    return is_known;
+}
+
+/* Append the paths for the next value, a message or map with members. The first
+ * pass has limited the depth. */
+static void
+add_paths(struct reader *reader, const struct rpcrt__json_type *type)
+{
+    struct rpcrt__json_parse *parse = reader->parse;
+    struct rpcrt__json_buffer *path = &reader->text.out;
+    bool first = true, is_map = type->kind == RPCRT__JSON_MAP_ENTRY;
+    struct rpcrt__json_slice name, raw;
+    size_t prefix = path->size;
+
+    (void)rpcrt__json_parse_bracket(parse, '{');
+    while (rpcrt__json_next(&parse->scan, '}', &first) &&
+           rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
+        const ProtobufCFieldDescriptor *field =
+            is_map ? &type->descriptor->fields[1] : field_of(type, name);
+        const struct rpcrt__json_type *inner;
+
+        if (field == NULL) {
+            (void)rpcrt__json_skip(&parse->scan);
+            continue;
+        }
+        path->size = prefix;
+        rpcrt__json_buffer_add(path, ".", prefix > 0);
+        if (is_map) {
+            add_key(path, name);
+        } else {
+            rpcrt__json_buffer_add(path, field->name, strlen(field->name));
+        }
+        inner = type_of(reader, message_of(field));
+        if (inner != NULL && inner->kind <= RPCRT__JSON_MAP_ENTRY &&
+            has_members(parse->scan)) {
+            add_paths(reader, inner);
+        } else if (skip_leaf(parse, field)) {
+            rpcrt__json_add_bytes(MASK_PATHS,
+                                  (struct rpcrt__json_slice){
+                                      (const char *)path->data, path->size},
+                                  &parse->out);
+        }
+    }
+}
+
+/* Move the scanner to the resource's object. Returns false if the body has no
+ * such object, or an empty one. */
+static bool
+find_resource(struct reader *reader, const ProtobufCFieldDescriptor *resource)
+{
+    struct rpcrt__json_scan *scan = &reader->parse->scan;
+    struct rpcrt__json_slice name, raw;
+    bool first = true;
+
+    *scan = scan_of(reader->body);
+    if (!reader->root.is_body) {
+        return has_members(*scan);
+    }
+    (void)rpcrt__json_parse_bracket(reader->parse, '{');
+    while (rpcrt__json_next(scan, '}', &first) &&
+           rpcrt__json_name(scan, &reader->parse->decoded, &name, &raw)) {
+        if (field_of(type_of(reader, reader->request), name) == resource) {
+            return has_members(*scan);
+        }
+        (void)rpcrt__json_skip(scan);
+    }
+    return false;
+}
+
+/* Replace the body's resource in the output with an empty message. */
+static void
+empty_resource(struct reader *reader, const ProtobufCFieldDescriptor *resource)
+{
+    struct rpcrt__json_buffer *out = &reader->parse->out;
+    struct rpcrt__fields rest = output_of(reader);
+    struct rpcrt__wire_field field;
+    size_t start = 0;
+
+    while (rest.at < rest.end && rpcrt__fields_next(&rest, &field)) {
+        if (field.number == resource->id) {
+            out->size = start + (size_t)(rest.end - rest.at);
+            memmove(out->data + start, rest.at, out->size - start);
+            rpcrt__json_add_bytes(resource->id, rpcrt__slice_of(""), out);
+            return;
+        }
+        start = (size_t)(rest.at - out->data);
+    }
+}
+
+/* Append a path for each variable that is nested in the resource: "key.id" for
+ * {pet.key.id}. */
+static void
+add_nested_variables(struct reader *reader, struct rpcrt__json_slice resource)
+{
+    for (const char *at = reader->items; *at != '\0';) {
+        const struct item item = take_item(&at);
+
+        if (item.kind == HTTP_ITEM_PATH &&
+            strncmp(item.name, resource.data, resource.size) == 0 &&
+            item.name[resource.size] == '.' &&
+            strchr(item.name + resource.size + 1, '.') != NULL) {
+            rpcrt__json_add_bytes(
+                MASK_PATHS, rpcrt__slice_of(item.name + resource.size + 1),
+                &reader->parse->out);
+        }
+    }
+}
+
+static void
+add_mask(struct reader *reader, const ProtobufCFieldDescriptor *mask,
+         const struct item *item)
+{
+    const ProtobufCFieldDescriptor *resource =
+        protobuf_c_message_descriptor_get_field_by_name(reader->request,
+                                                        item->value.data);
+    const struct rpcrt__json_type *type = type_of(reader, message_of(resource));
+    struct rpcrt__json_buffer *out = &reader->parse->out;
+    bool found, is_empty;
+    size_t mark;
+
+    if (type == NULL) {
+        return;
+    }
+    mark = rpcrt__json_begin(mask->id, out);
+    found = find_resource(reader, resource);
+    if (found) {
+        reader->text.out.size = 0;
+        add_paths(reader, type);
+        out->failed |= reader->text.out.failed;
+    }
+    /* An empty mask replaces each top-level field that the resource has. Keep it
+     * from replacing a message that has only a variable or ignored members. */
+    is_empty = out->size == mark;
+    if (is_empty) {
+        add_nested_variables(reader, item->value);
+    }
+    rpcrt__json_finish(mark, out);
+    if (is_empty && found) {
+        empty_resource(reader, resource);
+    }
+}
+
+void
+http_rest_derive_mask(struct reader *reader, const struct item *item)
+{
+    const ProtobufCFieldDescriptor *mask =
+        protobuf_c_message_descriptor_get_field_by_name(reader->request,
+                                                        item->name);
+    struct rpcrt__fields given =
+        rpcrt__fields_last(output_of(reader), mask->id);
+
+    if (given.at != given.end) {
+        return;
+    }
+    if (item->value.size > 0) {
+        add_mask(reader, mask, item);
+    } else {
+        reader->parse->is_lossy = true;
+    }
+}

@@ -1,0 +1,117 @@
+#include "http/rest/patch.h"
+
+#include "http/rest/reader.h"
+#include "http/server/exchange.h"
+#include "wire/schema/schema_parts.h"
+
+/* -- the route ------------------------------------------------------------- */
+
+/* Return the full name of a singular message field's type, or else "". */
+static const char *
+type_name(const ProtobufCFieldDescriptor *field)
+{
+    const ProtobufCMessageDescriptor *type = message_of(field);
+
+    return type != NULL && type->name != NULL && field->name != NULL &&
+                   field->label != PROTOBUF_C_LABEL_REPEATED
+               ? type->name
+               : "";
+}
+
+/* Return the FieldMask update_mask, or else the only one besides read_mask. */
+static const ProtobufCFieldDescriptor *
+find_mask(const ProtobufCMessageDescriptor *request)
+{
+    const ProtobufCFieldDescriptor *found = NULL;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < request->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &request->fields[i];
+
+        if (strcmp(type_name(field), "google.protobuf.FieldMask") != 0 ||
+            strcmp(field->name, "read_mask") == 0) {
+            continue;
+        }
+        if (strcmp(field->name, "update_mask") == 0) {
+            return field;
+        }
+        found = field;
+        n++;
+    }
+    return n == 1 ? found : NULL;
+}
+
+/* Return the body's field, or for the body "*" the only field of the reply's
+ * type. Returns NULL unless that is a message whose JSON has its fields. */
+static const ProtobufCFieldDescriptor *
+find_resource(const struct rpcrt_method *method, struct rpcrt__json_slice body,
+              const struct rpcrt__schema *schema)
+{
+    const ProtobufCFieldDescriptor *found = NULL;
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < method->request->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &method->request->fields[i];
+        const struct rpcrt__schema_item *type =
+            rpcrt__schema_find(schema, rpcrt__slice_of(type_name(field)));
+
+        if (type != NULL && !rpcrt__schema_is_well_known(type) &&
+            (rpcrt__slice_is(body, "*") ? field->descriptor == method->reply
+                                        : rpcrt__slice_is(body, field->name))) {
+            found = field;
+            n++;
+        }
+    }
+    return n == 1 ? found : NULL;
+}
+
+void
+http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
+                const struct rpcrt_method *method,
+                const struct rpcrt__schema *schema)
+{
+    patch->mask = route->rule.body.size > 0 ? find_mask(method->request) : NULL;
+    if (patch->mask != NULL) {
+        patch->resource = find_resource(method, route->rule.body, schema);
+    }
+}
+
+/* -- requests -------------------------------------------------------------- */
+
+static bool
+can_derive(const struct http_exchange *exchange, const struct http_patch *patch)
+{
+    return patch->resource != NULL &&
+           exchange->parsed.body_item == HTTP_ITEM_JSON;
+}
+
+bool
+http_patch_begin(struct http_exchange *exchange, const struct http_patch *patch)
+{
+    static const char kind = HTTP_ITEM_MASK;
+    struct http_buffer *held = &exchange->held;
+    bool derives =
+        exchange->conn->port->settings->options.routes_derive_masks &&
+        can_derive(exchange, patch);
+    const char *resource = derives ? patch->resource->name : "";
+
+    return patch->mask == NULL ||
+           (http_buffer_add(held, &kind, 1) &&
+            http_buffer_add(held, patch->mask->name,
+                            strlen(patch->mask->name) + 1) &&
+            http_buffer_add(held, resource, strlen(resource) + 1));
+}
+
+void
+http_patch_warn(const struct http_exchange *exchange,
+                const struct http_patch *patch, const struct rpcrt__rule *rule)
+{
+    http_port_warn(
+        exchange->conn->port, false,
+        "http: a request without %s may lose data; %s: PATCH %.*s of %s",
+        patch->mask->name,
+        can_derive(exchange, patch)
+            ? "set routes_derive_masks"
+            : "routes_derive_masks can't derive it from this body",
+        (int)rule->path.size, rule->path.data, exchange->method->path);
+}

@@ -1,0 +1,103 @@
+/*
+ * Uploads: passes the body of a REST request to a client stream of HttpBody.
+ *
+ * Each message is a request in the encoding of codec.h: the items in
+ * `exchange->held`, and a piece of the body. The first has the content type and
+ * the URL's fields but no data, so a handler can reject an upload before its
+ * body arrives. exchange.c does the flow control, as for any client stream.
+ */
+#include "http/server/exchange.h"
+
+#include "core/clock.h"
+#include <string.h>
+
+/* The most bytes of the body in one message. */
+#define PIECE_SIZE_MAX (64u << 10)
+
+bool
+http_upload_send(struct http_exchange *exchange, const uint8_t *bytes,
+                 size_t size)
+{
+    size_t items_size = http_buffer_size(&exchange->held);
+    const struct http_piece items = {.starts = true,
+                                     .size = (uint32_t)(items_size + size),
+                                     .bytes = http_buffer_at(&exchange->held),
+                                     .n = items_size};
+    const struct http_piece data = {.ends = true, .bytes = bytes, .n = size};
+
+    return http_exchange_send(exchange, &items) &&
+           http_exchange_send(exchange, &data);
+}
+
+/* Drop all items but the first, which names the body's field, and empty its
+ * content type. Returns false if out of memory. */
+static bool
+keep_body_item(struct http_buffer *items)
+{
+    /* These end the field's name, the content type and the list. */
+    static const char zeros[3] = {0};
+
+    items->to = items->from + strlen((const char *)http_buffer_at(items));
+    return http_buffer_add(items, zeros, sizeof zeros);
+}
+
+/* Return how many bytes of the body fit into a message. Without any room,
+ * return 1, so that the call fails with the error of `message_size_max`. */
+static size_t
+piece_size_max(const struct http_exchange *exchange)
+{
+    size_t limit = exchange->conn->port->request_size_max;
+    size_t items_size = http_buffer_size(&exchange->held);
+    size_t size = limit > items_size ? limit - items_size : 1;
+
+    return size < PIECE_SIZE_MAX ? size : PIECE_SIZE_MAX;
+}
+
+bool
+http_upload_begin(struct http_exchange *exchange)
+{
+    static const struct http_rejection partial = {
+        .status = 400,
+        .error = {RPCRT_INVALID_ARGUMENT,
+                  "an upload can't have Content-Range: send the whole body"}};
+
+    /* The handler would take the part for the whole (RFC 9110, 14.5). */
+    if (http_fields_get(&exchange->request, "content-range") != NULL) {
+        return http_exchange_reject(exchange, &partial);
+    }
+    if (!http_exchange_open(exchange, 0, NULL, 0)) {
+        return false;
+    }
+    if (exchange->by_call.id == 0) {
+        return true; /* the server has rejected the call */
+    }
+    if (!http_upload_send(exchange, NULL, 0) ||
+        !keep_body_item(&exchange->held)) {
+        return false;
+    }
+    http_body_init_split(&exchange->body, exchange->parsed.compressed,
+                         piece_size_max(exchange));
+    http_upload_restart_timeout(exchange);
+    return true;
+}
+
+uint64_t
+http_upload_due_ns(const struct http_exchange *exchange)
+{
+    uint32_t stall_ms =
+        exchange->conn->port->settings->options.stall_timeout_ms;
+    bool replied = exchange->head_ready && !exchange->flushed;
+
+    if (replied || exchange->ended || exchange->ignored ||
+        http_buffer_size(&exchange->in) > 0) {
+        return RPCRT__NEVER;
+    }
+    return exchange->moved_ns + stall_ms * RPCRT__MS;
+}
+
+void
+http_upload_restart_timeout(struct http_exchange *exchange)
+{
+    exchange->moved_ns = rpcrt__now_ns();
+    http_loop_tick_by(exchange->conn->base.loop, http_upload_due_ns(exchange));
+}

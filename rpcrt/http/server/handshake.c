@@ -1,0 +1,86 @@
+/*
+ * The steps of a client's TLS handshake, before a loop gets the connection.
+ */
+#include "http/server/handshake.h"
+
+#include "core/alloc.h"
+#include "http/server/inbound.h"
+#include "transport/descriptor.h"
+#include <unistd.h>
+
+#define SCHEME "https://"
+
+struct handshake {
+    struct http_secure *secure;
+    char address[RPCRT_ADDRESS_SIZE]; /* saved early: after a reset it can't be
+                                         read */
+};
+
+static void
+drop(struct rpcrt__handshaker *handshaker, int fd, void *state)
+{
+    struct handshake *handshake = state;
+
+    (void)handshaker;
+    if (handshake != NULL) {
+        http_secure_free(handshake->secure);
+        rpcrt__free(handshake);
+    }
+    (void)close(fd);
+}
+
+/* Create the state of a handshake. On failure, returns NULL or a state whose
+ * `secure` is NULL. */
+static struct handshake *
+begin(const struct http_listener *listener, int fd)
+{
+    struct handshake *handshake = rpcrt__alloc(sizeof *handshake);
+    struct sockaddr_storage from = {.ss_family = AF_UNSPEC};
+    socklen_t size = sizeof from;
+
+    if (handshake != NULL) {
+        *handshake = (struct handshake){
+            http_secure_new(listener->tls, fd, NULL, NULL), "a client"};
+        (void)getpeername(fd, (struct sockaddr *)&from, &size);
+        (void)rpcrt__descriptor_tcp(&from, SCHEME, handshake->address);
+    }
+    return handshake;
+}
+
+static unsigned
+advance(struct rpcrt__handshaker *handshaker, int fd, void **state)
+{
+    const struct http_listener *listener =
+        RPCRT__ELEMENT(handshaker, struct http_listener, handshaker);
+    struct handshake *handshake = *state != NULL ? *state : begin(listener, fd);
+    char why[RPCRT_TEXT_SIZE];
+    enum http_step step;
+
+    if (handshake == NULL || handshake->secure == NULL) {
+        drop(handshaker, fd, handshake);
+        return 0;
+    }
+    *state = handshake;
+    step = http_secure_handshake(handshake->secure, why);
+    if (step == HTTP_WANT_READ || step == HTTP_WANT_WRITE) {
+        return step == HTTP_WANT_WRITE ? EPOLLOUT : EPOLLIN;
+    }
+    if (step != HTTP_DONE) {
+        http_port_warn(listener->port, true,
+                       "%s: TLS handshake with %s failed: %s",
+                       listener->address, handshake->address, why);
+        http_secure_free(handshake->secure);
+        handshake->secure = NULL;
+    }
+    http_inbound_accept(listener, fd, handshake->address, handshake->secure);
+    rpcrt__free(handshake);
+    return 0;
+}
+
+void
+http_handshaker_init(struct http_listener *listener)
+{
+    listener->handshaker = (struct rpcrt__handshaker){
+        advance, drop, SCHEME,
+        listener->port->settings->options.headers_timeout_ms};
+}

@@ -1,0 +1,560 @@
+/*
+ * The server's entry point: the public functions that set up an HTTP port, and
+ * the transport table for librpcrt.
+ */
+#define RPCRT_NO_INLINE
+#include "http/server/exchange.h"
+
+#include "core/alloc.h"
+#include "core/abi_compat.h"
+#include "core/defaults.h"
+#include "http/address.h"
+#include <rpcrt/transport.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+/* Extra connections for clients that only get a rejection, like
+ * RPCRT__REJECTED_SESSIONS_MAX. */
+#define REJECTED_MAX 64u
+
+/* The number of tools, and the size of their list in bytes, above which a
+ * warning is logged. */
+#define TOOLS_MAX 64u
+#define TOOLS_SIZE_MAX (64u << 10)
+
+/* -- settings -------------------------------------------------------------- */
+
+/* NOLINTNEXTLINE(misc-redundant-expression): two headers define them */
+_Static_assert(RPCRT_HTTP_HELD_BYTES_MAX == RPCRT_DEFAULT_SESSION_BYTES_MAX,
+               "rpcrt__default_connection_bytes() serves both options");
+
+/* Fill in all defaults but held_bytes_max, for which port_open() needs the
+ * server's options. */
+static void
+fill_defaults(struct rpcrt_http_options *options)
+{
+#define DEFAULT(member, value)                                                 \
+    options->member = options->member == 0 ? (value) : options->member
+    DEFAULT(streams_max, RPCRT_HTTP_STREAMS_MAX);
+    DEFAULT(metadata_size_max, RPCRT_METADATA_BYTES_MAX);
+    /* Leave space for base64, which adds a third to binary values. */
+    DEFAULT(headers_size_max,
+            RPCRT_HTTP_HEADERS_SIZE_MAX +
+                (options->metadata_size_max - RPCRT_METADATA_BYTES_MAX) / 3 *
+                    4);
+    DEFAULT(headers_timeout_ms, RPCRT_HTTP_HEADERS_TIMEOUT_MS);
+    DEFAULT(idle_timeout_ms, RPCRT_HTTP_IDLE_TIMEOUT_MS);
+    DEFAULT(stall_timeout_ms, RPCRT_HTTP_STALL_TIMEOUT_MS);
+    DEFAULT(gzip_size_min, RPCRT_HTTP_GZIP_SIZE_MIN);
+    DEFAULT(threads, RPCRT_HTTP_THREADS);
+#undef DEFAULT
+}
+
+static void
+free_offer(struct http_offer *offer)
+{
+    if (offer != NULL) {
+        rpcrt__free(offer->name);
+        rpcrt__free(offer->version);
+        rpcrt__free(offer->instructions);
+        rpcrt__free(offer);
+    }
+}
+
+static void
+free_settings(void *context)
+{
+    struct http_settings *settings = context;
+
+    for (size_t i = 0; i < settings->n_origins; i++) {
+        rpcrt__free(settings->origins[i]);
+    }
+    rpcrt__free(settings->origins);
+    while (settings->pages != NULL) {
+        struct http_page *page = settings->pages;
+
+        settings->pages = page->next;
+        rpcrt__free(page->path);
+        rpcrt__free(page);
+    }
+    while (settings->admins != NULL) {
+        struct http_admin *admin = settings->admins;
+
+        settings->admins = admin->next;
+        rpcrt__free(admin->address);
+        rpcrt__free(admin);
+    }
+    while (settings->declared != NULL) {
+        struct http_declared_route *declared = settings->declared;
+
+        settings->declared = declared->next;
+        rpcrt__free(declared);
+    }
+    free_offer(settings->offer);
+    rpcrt__free(settings);
+}
+
+static bool
+copy_origins(struct http_settings *settings,
+             const struct rpcrt_http_options *options)
+{
+    settings->origins =
+        rpcrt__calloc(options->n_origins + 1, sizeof settings->origins[0]);
+    while (settings->origins != NULL &&
+           settings->n_origins < options->n_origins) {
+        char *copy = rpcrt__strdup(options->origins[settings->n_origins]);
+
+        if (copy == NULL) {
+            return false;
+        }
+        settings->origins[settings->n_origins++] = copy;
+    }
+    return settings->origins != NULL;
+}
+
+/* Check that each allowed origin is "*", or has the form that browsers send,
+ * such as "https://shop.example", with no path except a final "/". Returns OK
+ * or INVALID_ARGUMENT. */
+static enum rpcrt_code
+check_origins(const struct rpcrt_http_options *options,
+              struct rpcrt__error *ret_error)
+{
+    for (size_t i = 0; i < options->n_origins; i++) {
+        const char *origin = options->origins[i];
+        const char *host = origin == NULL ? NULL : strstr(origin, "://");
+        size_t size = host == NULL ? 0 : strcspn(host + 3, "/");
+
+        if (origin == NULL || (strcmp(origin, "*") != 0 &&
+                               (size == 0 || (host[3 + size] == '/' &&
+                                              host[4 + size] != '\0')))) {
+            return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                    "http: the origin %s is not like "
+                                    "https://shop.example",
+                                    origin == NULL ? "NULL" : origin);
+        }
+    }
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+fail(enum rpcrt_code code, const char *text)
+{
+    struct rpcrt__error error;
+
+    (void)rpcrt__error_set(&error, code, "http: %s", text);
+    return http_host->last_error_set(&error);
+}
+
+/* Return a server's HTTP settings, or NULL if HTTP isn't enabled. */
+static struct http_settings *
+find_settings(const struct rpcrt_server *server)
+{
+    return http_host == NULL ? NULL
+                             : http_host->port_context(server, &http_transport);
+}
+
+static void
+on_drain(void *arg)
+{
+    struct http_settings *settings = find_settings(arg);
+
+    if (settings != NULL) {
+        atomic_store(&settings->shutting_down, true);
+    }
+}
+
+static enum rpcrt_code
+enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
+{
+    struct http_settings *settings;
+    struct rpcrt__error error;
+    enum rpcrt_code code;
+
+    if (check_origins(options, &error) != RPCRT_OK) {
+        return http_host->last_error_set(&error);
+    }
+    if (!rpcrt__metadata_is_valid_max(options->metadata_size_max)) {
+        return fail(RPCRT_INVALID_ARGUMENT, RPCRT__METADATA_RANGE);
+    }
+    settings = rpcrt__calloc(1, sizeof *settings);
+    if (settings == NULL || !copy_origins(settings, options)) {
+        if (settings != NULL) {
+            free_settings(settings);
+        }
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    settings->server = server;
+    settings->options = *options;
+    fill_defaults(&settings->options);
+    /* Only running out of memory matters here. If it is too late to enable
+     * HTTP, port_add() reports that. */
+    if (rpcrt_server_on_drain(server, on_drain, server) ==
+        RPCRT_RESOURCE_EXHAUSTED) {
+        free_settings(settings);
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    code = http_host->port_add(server, &http_transport, settings, &error);
+    if (code != RPCRT_OK) {
+        free_settings(settings);
+        return http_host->last_error_set(&error);
+    }
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_http_enable_sized(struct rpcrt_server *server,
+                        const struct rpcrt_http_options *options,
+                        size_t options_size)
+{
+    struct rpcrt_http_options whole;
+
+    http_host = rpcrt_transport_host(RPCRT__HOST_VERSION);
+    if (http_host == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
+    return enable(server, &whole);
+}
+
+enum rpcrt_code
+rpcrt_http_enable(struct rpcrt_server *server,
+                  const struct rpcrt_http_options *options)
+{
+    return rpcrt_http_enable_sized(
+        server, options,
+        RPCRT__SIZE_UP_TO(struct rpcrt_http_options, held_bytes_max));
+}
+
+void
+rpcrt_http_pack(struct rpcrt_ctx *ctx)
+{
+    const char *peer = rpcrt_ctx_peer(ctx);
+
+    /* Only mark calls over HTTP: a native client would receive the mark as a
+     * header. */
+    if ((strncmp(peer, "http", 4) == 0 || strncmp(peer, "unix", 4) == 0) &&
+        rpcrt_ctx_set_header(ctx, HTTP_COMPRESS_HEADER, "1", 1) != RPCRT_OK) {
+        return; /* the reply just stays uncompressed */
+    }
+}
+
+enum rpcrt_code
+rpcrt_http_add_page(struct rpcrt_server *server, const char *path,
+                    enum rpcrt_http_audience audience, rpcrt_http_page_fn *fn,
+                    void *arg)
+{
+    struct http_settings *settings = find_settings(server);
+    struct http_page *page;
+
+    if (settings == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    if (path == NULL || path[0] != '/' || fn == NULL) {
+        return fail(RPCRT_INVALID_ARGUMENT, "a page's path begins with /");
+    }
+    page = rpcrt__calloc(1, sizeof *page);
+    if (page != NULL) {
+        *page = (struct http_page){.next = settings->pages,
+                                   .path = rpcrt__strdup(path),
+                                   .audience = audience,
+                                   .fn = fn,
+                                   .arg = arg};
+    }
+    if (page == NULL || page->path == NULL) {
+        rpcrt__free(page);
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    settings->pages = page;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_http_admin(struct rpcrt_server *server, const char *address)
+{
+    struct http_settings *settings = find_settings(server);
+    struct http_admin *admin;
+
+    if (settings == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    admin = rpcrt__calloc(1, sizeof *admin);
+    if (admin != NULL) {
+        admin->address = rpcrt__strdup(address);
+        admin->next = settings->admins;
+    }
+    if (admin == NULL || admin->address == NULL) {
+        rpcrt__free(admin);
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    settings->admins = admin;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_http_set_secret(struct rpcrt_server *server, const char *secret)
+{
+    struct http_settings *settings = find_settings(server);
+    size_t size = secret == NULL ? 0
+                                 : strspn(secret, "abcdefghijklmnopqrstuvwxyz"
+                                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                                  "0123456789-_");
+
+    if (settings == NULL || settings->opened) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    if (size < 16 || size >= sizeof settings->secret || secret[size] != '\0') {
+        return fail(RPCRT_INVALID_ARGUMENT,
+                    "a secret has 16 to 64 letters, digits, - and _");
+    }
+    memcpy(settings->secret, secret, size + 1);
+    return RPCRT_OK;
+}
+
+/* Append a declaration to the settings. `route` is NULL to omit the method's routes. */
+static enum rpcrt_code
+declare_route(struct rpcrt_server *server, const struct rpcrt_method *method,
+              const char *route, const char *body, const char *response_body)
+{
+    struct http_settings *settings = find_settings(server);
+    struct http_declared_route *declared, **last;
+    struct rpcrt__error error;
+    const char *problem;
+
+    if (settings == NULL || settings->opened) {
+        return http_host == NULL
+                   ? RPCRT_FAILED_PRECONDITION
+                   : fail(RPCRT_FAILED_PRECONDITION,
+                          "declare routes after rpcrt_http_enable(), and "
+                          "before listening");
+    }
+    if (method == NULL) {
+        return fail(RPCRT_INVALID_ARGUMENT, "a route's method is NULL");
+    }
+    declared =
+        http_declared_route_new(method->path, route, body, response_body);
+    if (declared == NULL) {
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    problem = declared->omits ? NULL : rpcrt__rule_parse(&declared->rule);
+    if (problem != NULL) {
+        rpcrt__free(declared);
+        (void)rpcrt__error_set(&error, RPCRT_INVALID_ARGUMENT,
+                               "http: %s: %s: %s", method->path, problem,
+                               route);
+        return http_host->last_error_set(&error);
+    }
+    last = &settings->declared;
+    while (*last != NULL) {
+        last = &(*last)->next;
+    }
+    *last = declared;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_http_add_route(struct rpcrt_server *server,
+                     const struct rpcrt_method *method, const char *route,
+                     const char *body, const char *response_body)
+{
+    return declare_route(server, method, route != NULL ? route : "", body,
+                         response_body);
+}
+
+enum rpcrt_code
+rpcrt_http_omit_routes(struct rpcrt_server *server,
+                       const struct rpcrt_method *method)
+{
+    return declare_route(server, method, NULL, NULL, NULL);
+}
+
+/* Copy a string that may be NULL. Returns false if out of memory. */
+static bool
+copy_text(const char *text, char **ret_copy)
+{
+    *ret_copy = text == NULL ? NULL : rpcrt__strdup(text);
+    return (text == NULL) == (*ret_copy == NULL);
+}
+
+enum rpcrt_code
+rpcrt_http_offer_tools_sized(struct rpcrt_server *server,
+                             const struct rpcrt_http_tools *options,
+                             size_t options_size)
+{
+    struct http_settings *settings = find_settings(server);
+    struct rpcrt_http_tools whole;
+    struct http_offer *offer;
+
+    if (settings == NULL || settings->opened) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    if (settings->offer != NULL) {
+        return fail(RPCRT_ALREADY_EXISTS, "tools are offered already");
+    }
+    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
+    offer = rpcrt__calloc(1, sizeof *offer);
+    if (offer == NULL || !copy_text(whole.name, &offer->name) ||
+        !copy_text(whole.version, &offer->version) ||
+        !copy_text(whole.instructions, &offer->instructions)) {
+        free_offer(offer);
+        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+    }
+    offer->read_only = whole.read_only;
+    settings->offer = offer;
+    return RPCRT_OK;
+}
+
+enum rpcrt_code
+rpcrt_http_offer_tools(struct rpcrt_server *server,
+                       const struct rpcrt_http_tools *options)
+{
+    return rpcrt_http_offer_tools_sized(
+        server, options, RPCRT__SIZE_UP_TO(struct rpcrt_http_tools, read_only));
+}
+
+/* -- the port -------------------------------------------------------------- */
+
+static void
+port_free(void *link)
+{
+    struct http_port *port = link;
+
+    http_loops_stop(&port->loops);
+    http_listeners_free(port);
+    http_texts_free(&port->texts);
+    rpcrt__free(port);
+}
+
+/* Warn about allowed origins that contain a wildcard, because patterns aren't
+ * supported. */
+static void
+warn_of_patterns(const struct http_port *port)
+{
+    const struct http_settings *settings = port->settings;
+
+    for (size_t i = 0; i < settings->n_origins; i++) {
+        const char *origin = settings->origins[i];
+
+        if (strcmp(origin, "*") != 0 && strchr(origin, '*') != NULL) {
+            http_port_warn(port, false,
+                           "http: no page has the origin %s: a * in a name "
+                           "stands for nothing else; name each origin, or all "
+                           "by a * alone",
+                           origin);
+        }
+    }
+}
+
+/* Warn if the list of tools is empty, or is large: an AI client includes it in
+ * every conversation. */
+static void
+warn_of_tools(const struct http_port *port)
+{
+    const struct rpcrt__schema_tools *tools = &port->texts.tools;
+    size_t n = tools->list.size / sizeof(struct rpcrt__schema_tool);
+
+    if (port->settings->offer != NULL &&
+        (n == 0 || n > TOOLS_MAX || tools->text.size > TOOLS_SIZE_MAX)) {
+        http_port_warn(port, false,
+                       n == 0 ? "http: no method is a tool: give those that AI "
+                                "clients may call option (rpcrt.v1.tool)"
+                              : "http: %zu tools take %zu bytes of every "
+                                "conversation: offer fewer, or say less",
+                       n, tools->text.size);
+    }
+}
+
+static enum rpcrt_code
+port_open(void *context, const struct rpcrt__server_link_options *options,
+          const struct rpcrt__server_link_events *events, void *arg,
+          struct rpcrt__error *ret_error, void **ret_link)
+{
+    struct http_port *port = rpcrt__calloc(1, sizeof *port);
+    enum rpcrt_code code = RPCRT_RESOURCE_EXHAUSTED;
+
+    (void)rpcrt__error_set(ret_error, code, "http: no memory");
+    if (port != NULL) {
+        port->loops.free_idle = http_exchange_destroy;
+        port->settings = context;
+        port->settings->opened = true;
+        port->events = *events;
+        port->arg = arg;
+        port->handshakes = options->handshakes;
+        /* Recover the number of connections from `slots_max`, which allows 2 *
+         * RPCRT_CONTEXTS_MAX slots for each. */
+        port->conns_max =
+            options->slots_max / (2 * RPCRT_CONTEXTS_MAX) + REJECTED_MAX;
+        port->request_size_max = options->request_size_max;
+        if (port->settings->options.held_bytes_max == 0) {
+            port->settings->options.held_bytes_max =
+                rpcrt__default_connection_bytes(options->request_size_max);
+        }
+        port->stream_window = options->stream_window;
+        port->keepalive_ms = options->keepalive_ms;
+        port->keepalive_timeout_ms = options->keepalive_timeout_ms;
+        code = http_texts_make(&port->texts, port->settings, ret_error);
+        if (code == RPCRT_OK) {
+            code = http_loops_start(&port->loops,
+                                    port->settings->options.threads, ret_error);
+        }
+    }
+    if (code != RPCRT_OK) {
+        if (port != NULL) {
+            port_free(port);
+        }
+        return code;
+    }
+    warn_of_patterns(port);
+    warn_of_tools(port);
+    http_page_warn_hidden(port);
+    http_routes_warn_unserved(port);
+    *ret_link = port;
+    return RPCRT_OK;
+}
+
+void
+http_port_warn(const struct http_port *port, bool handshake, const char *format,
+               ...)
+{
+    char line[RPCRT_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    (void)rpcrt__text_format(line, sizeof line, format, args);
+    va_end(args);
+    port->events.on_warning(port->arg, line, handshake);
+}
+
+static bool
+port_is_own_thread(void *link)
+{
+    const struct http_port *port = link;
+
+    for (unsigned i = 0; i < port->loops.n; i++) {
+        if (http_loop_is_current(&port->loops.each[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static const char *const schemes[] = {
+    "http://", "https://",       "http+fd://", "https+fd://",
+    "unix:",   "unix-abstract:", NULL};
+
+const struct rpcrt__server_transport http_transport = {
+    .schemes = schemes,
+    .check = http_check,
+    .identity_new = http_tls_new,
+    .identity_free = http_tls_free,
+    .identity_renew = http_tls_renew,
+    .identity_crl_ends_s = http_tls_crl_ends_s,
+    .identity_revokes = http_tls_revokes,
+    .open = port_open,
+    .listen = http_listen,
+    .unlisten = http_unlisten,
+    .wake = http_loop_wake,
+    .end = http_session_end,
+    .disconnect = http_loop_close_conn,
+    .free = port_free,
+    .close = free_settings,
+    .is_own_thread = port_is_own_thread};

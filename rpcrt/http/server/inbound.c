@@ -1,0 +1,485 @@
+/*
+ * An accepted connection on its loop. This file chooses the HTTP version,
+ * alternates between running that and the session, and enforces timeouts.
+ */
+#define _GNU_SOURCE /* struct ucred */
+#include "http/server/exchange.h"
+
+#include "core/alloc.h"
+#include "core/clock.h"
+#include "http/socket.h"
+#include <stdio.h>
+#include <sys/socket.h>
+
+/* The start of HTTP/2's connection preface. No HTTP/1 request begins like
+ * this. */
+#define PREFACE "PRI * HTTP/2.0"
+/* How long a lingering connection may be silent before it is closed. While the
+ * client keeps sending, or the socket has unacknowledged output, it stays for
+ * up to `stall_timeout_ms`. */
+#define LINGER_MS 2000u
+/* The fewest acknowledged bytes that count as progress. This is more than a
+ * ping, which the kernel acknowledges even if the client hangs. */
+#define MOVING_SIZE_MIN 512
+/* The least time between two warnings about an old cipher suite: a day. */
+#define CIPHER_WARNING_MS 86400000u
+
+/* -- reading --------------------------------------------------------------- */
+
+static bool
+get_peer_process(int fd, struct rpcrt_peer_process *ret_process)
+{
+    struct ucred peer;
+    socklen_t size = sizeof peer;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0) {
+        return false;
+    }
+    *ret_process = (struct rpcrt_peer_process){
+        .uid = peer.uid, .gid = peer.gid, .pid = peer.pid};
+    return true;
+}
+
+/* Warn if an HTTP/2 connection has a cipher suite that RFC 9113, 9.2.2, advises
+ * against. It is still served, because a gRPC client can't fall back to HTTP/1. */
+static void
+warn_of_old_cipher(const struct http_inbound *conn)
+{
+    const char *cipher = http_secure_old_cipher(conn->base.secure);
+    unsigned long long due_ns = atomic_load(&conn->port->cipher_warning_ns);
+
+    if (cipher != NULL && conn->active_ns >= due_ns &&
+        atomic_compare_exchange_strong(&conn->port->cipher_warning_ns, &due_ns,
+                                       conn->active_ns +
+                                           CIPHER_WARNING_MS * RPCRT__MS)) {
+        http_port_warn(conn->port, false,
+                       "%s: %s uses HTTP/2 with the old cipher suite %s, which "
+                       "lacks forward secrecy or authenticated encryption "
+                       "(logged once a day)",
+                       conn->listener->address, conn->address, cipher);
+    }
+}
+
+/* Start an HTTP version on the connection, and join the server. If the server
+ * is full or shutting down, the connection drains without a session, and
+ * rejects its calls. Returns false if it must close. */
+static bool
+open_version(struct http_inbound *conn, const struct http_version *version)
+{
+    char name[RPCRT_ADDRESS_SIZE];
+    struct rpcrt__peer_info info = {.address = conn->address};
+    struct rpcrt_peer_process process;
+    uint8_t *der = NULL;
+    bool ok;
+
+    if (conn->listener->is_unix && get_peer_process(conn->base.fd, &process)) {
+        info.process = &process;
+        info.address = conn->listener->address; /* conn->address may be
+                                                   truncated */
+    }
+    if (conn->base.secure != NULL &&
+        http_secure_has_certificate(conn->base.secure)) {
+        der =
+            http_secure_certificate(conn->base.secure, &info.certificate_size);
+        if (der == NULL) {
+            return false;
+        }
+        info.certificate = der;
+        info.serials = http_secure_serials(conn->base.secure);
+        info.identity = conn->listener->tls;
+        info.name = http_secure_name(conn->base.secure, name, sizeof name)
+                        ? name
+                        : NULL;
+    }
+    if (conn->base.secure != NULL && version == &http_version_2) {
+        warn_of_old_cipher(conn);
+    }
+    conn->state = HTTP_CONN_OPEN;
+    conn->version = version;
+    ok = version->start(conn) &&
+         (http_session_join(conn, &info) || http_session_drain(conn));
+    rpcrt__free(der);
+    return ok;
+}
+
+/* Choose the HTTP version from the first bytes. While they match the start of
+ * the preface they are only counted, and are replayed later. Returns false if
+ * the connection must close. */
+static bool
+choose_version(struct http_inbound *conn, const uint8_t *bytes, size_t size)
+{
+    size_t before = conn->n_preface;
+    size_t left = sizeof PREFACE - 1 - before;
+    size_t n = size < left ? size : left;
+    bool same = memcmp(bytes, &PREFACE[before], n) == 0;
+
+    if (same && n < left) {
+        conn->n_preface += (unsigned)n;
+        return true;
+    }
+    return open_version(conn, same ? &http_version_2 : &http_version_1) &&
+           (before == 0 ||
+            conn->version->read(conn, (const uint8_t *)PREFACE, before));
+}
+
+static bool
+on_read(struct http_conn *base, const uint8_t *bytes, size_t size)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+
+    if (conn->state == HTTP_CONN_LINGERING) {
+        conn->moved_ns = rpcrt__now_ns();
+        return true;
+    }
+    if (conn->state == HTTP_CONN_NEW && !choose_version(conn, bytes, size)) {
+        return false;
+    }
+    return conn->state == HTTP_CONN_NEW ||
+           conn->version->read(conn, bytes, size);
+}
+
+/* Read and process the available input. Returns false if the connection must
+ * close. */
+static bool
+read_all(struct http_inbound *conn)
+{
+    enum http_input input = http_conn_read(&conn->base, HTTP_IO_ROUNDS, false);
+
+    /* Handle an end of file in a later round, so that the requests before it
+     * can get their responses. */
+    if (input == HTTP_INPUT_MORE || input == HTTP_INPUT_LAST) {
+        http_conn_read_later(&conn->base);
+        return true;
+    }
+    if (input == HTTP_INPUT_END && conn->state == HTTP_CONN_OPEN &&
+        conn->version->on_half_close != NULL &&
+        conn->version->on_half_close(conn)) {
+        conn->half_closed = true;
+        conn->base.read_pending = false;
+        return true;
+    }
+    return input == HTTP_INPUT_EMPTY;
+}
+
+/* -- writing --------------------------------------------------------------- */
+
+/* Shut down writing after the last response, but keep reading. Closing at once
+ * could reset the connection, and the client could lose the response. */
+static void
+linger(struct http_inbound *conn)
+{
+    http_session_leave(conn);
+    if (conn->base.secure != NULL) {
+        http_secure_close(conn->base.secure);
+    }
+    (void)shutdown(conn->base.fd, SHUT_WR);
+    conn->state = HTTP_CONN_LINGERING;
+    conn->active_ns = rpcrt__now_ns();
+    conn->moved_ns = conn->active_ns;
+    http_loop_tick_by(conn->base.loop, conn->active_ns + LINGER_MS * RPCRT__MS);
+    http_conn_want(&conn->base, EPOLLIN);
+}
+
+static bool
+on_write(struct http_conn *base, bool *ret_more)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+    bool ok = http_session_run(conn) && conn->version->write(conn);
+
+    *ret_more = http_session_has_work(conn);
+    return ok;
+}
+
+/* Run the session and send output until neither makes progress, then update the
+ * timeout and the watched events. Returns false if the connection must
+ * close. */
+static bool
+settle(struct http_inbound *conn)
+{
+    struct http_conn *base = &conn->base;
+    uint64_t stall_ns =
+        conn->port->settings->options.stall_timeout_ms * RPCRT__MS;
+    uint64_t sent = base->sent;
+
+    http_buffer_borrow(&base->out, &base->loop->spare_out);
+    if (http_conn_write(base) != HTTP_DONE) {
+        return false;
+    }
+    http_buffer_return(&base->out, &base->loop->spare_out);
+    if (http_buffer_size(&base->out) > 0) {
+        /* Restart the stall timeout if the client accepted some bytes, or the
+         * output has only just blocked. */
+        if (base->sent != sent || (base->events & EPOLLOUT) == 0) {
+            conn->moved_ns = rpcrt__now_ns();
+        }
+        http_loop_tick_by(base->loop, conn->moved_ns + stall_ns);
+    } else if (conn->finished) {
+        linger(conn);
+        return true;
+    }
+    if (base->read_pending && !base->read_paused) {
+        http_loop_requeue(base);
+    }
+    http_conn_wait(base, conn->half_closed   ? 0u
+                         : base->read_paused ? EPOLLRDHUP
+                                             : EPOLLIN);
+    return true;
+}
+
+static bool
+on_ready(struct http_conn *base, unsigned events)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+
+    if ((base->read_paused && (events & (EPOLLRDHUP | EPOLLHUP)) != 0) ||
+        (conn->half_closed && (events & (EPOLLHUP | EPOLLERR)) != 0)) {
+        return false; /* the client has disconnected */
+    }
+    if ((events & HTTP_READABLE) != 0 && !read_all(conn)) {
+        (void)http_conn_flush(base); /* the client may still read the output */
+        return false;
+    }
+    return conn->state != HTTP_CONN_OPEN || settle(conn);
+}
+
+/* -- timeouts -------------------------------------------------------------- */
+
+/* Return true if `timeout_ms` has passed since `since_ns`. Otherwise lower
+ * `*next_ns` to the expiry time. */
+static bool
+has_expired(uint64_t since_ns, uint64_t timeout_ms, uint64_t now_ns,
+            uint64_t *next_ns)
+{
+    uint64_t due_ns = since_ns + timeout_ms * RPCRT__MS;
+
+    if (due_ns > now_ns && due_ns < *next_ns) {
+        *next_ns = due_ns;
+    }
+    return due_ns <= now_ns;
+}
+
+/* End the exchanges whose client has stalled. Returns false if the connection
+ * must close. */
+static bool
+end_stalled(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
+{
+    RPCRT__EACH(struct http_exchange, exchange, node, &conn->exchanges)
+    {
+        if (has_expired(http_exchange_due_ns(exchange), 0, now_ns, next_ns)) {
+            if (!http_exchange_time_out(exchange)) {
+                return false;
+            }
+            http_loop_requeue(&conn->base);
+        }
+    }
+    return true;
+}
+
+void
+http_inbound_watch_backlog(struct http_inbound *conn)
+{
+    uint32_t backlog = http_socket_backlog(conn->base.fd);
+
+    conn->acked = (uint32_t)conn->base.sent - backlog; /* may wrap */
+    conn->watch_ns = 0;
+    if (backlog > 0) {
+        conn->watch_ns =
+            rpcrt__now_ns() + conn->port->keepalive_timeout_ms * RPCRT__MS / 4;
+        http_loop_tick_by(conn->base.loop, conn->watch_ns);
+    }
+}
+
+/* Report the client as alive to the session if it has acknowledged enough
+ * output since the ping. */
+static void
+check_backlog(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
+{
+    uint32_t acked = conn->acked;
+
+    if (conn->watch_ns == 0 ||
+        !has_expired(conn->watch_ns, 0, now_ns, next_ns)) {
+        return;
+    }
+    http_inbound_watch_backlog(conn);
+    if ((int32_t)(conn->acked - acked) >= MOVING_SIZE_MIN) {
+        conn->watch_ns = 0;
+        conn->needs_run = true;
+        http_loop_requeue(&conn->base);
+    } else if (conn->watch_ns != 0) {
+        conn->acked = acked;
+        *next_ns = rpcrt__earlier(*next_ns, conn->watch_ns);
+    }
+}
+
+/* Check the timeouts of an open connection. Returns false if it must close. */
+static bool
+tick_open(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
+{
+    const struct rpcrt_http_options *options = &conn->port->settings->options;
+
+    if (http_buffer_size(&conn->base.out) > 0 &&
+        has_expired(conn->moved_ns, options->stall_timeout_ms, now_ns,
+                    next_ns)) {
+        return false;
+    }
+    if (conn->n_exchanges == 0 && !conn->finished &&
+        has_expired(conn->active_ns,
+                    conn->draining ? HTTP_DRAIN_MS : options->idle_timeout_ms,
+                    now_ns, next_ns)) {
+        /* Drain before closing, because the client's next request may be in
+         * transit. */
+        if (conn->draining) {
+            conn->finished = true; /* the connection lingers once its output is
+                                      sent */
+        } else if (!http_session_drain(conn)) {
+            return false;
+        }
+        http_loop_requeue(&conn->base);
+    }
+    check_backlog(conn, now_ns, next_ns);
+    return end_stalled(conn, now_ns, next_ns);
+}
+
+static bool
+tick(struct http_conn *base, uint64_t now_ns, uint64_t *next_ns)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+    const struct rpcrt_http_options *options = &conn->port->settings->options;
+
+    if (conn->state == HTTP_CONN_OPEN) {
+        return tick_open(conn, now_ns, next_ns);
+    }
+    if (conn->state == HTTP_CONN_LINGERING) {
+        /* On a slow network the last response may still be in the socket. After
+         * a close, the client's next byte would cause a reset, which discards
+         * the rest. */
+        if (conn->moved_ns + LINGER_MS * RPCRT__MS <= now_ns &&
+            http_socket_backlog(base->fd) > 0) {
+            conn->moved_ns = now_ns;
+        }
+        return !has_expired(conn->moved_ns, LINGER_MS, now_ns, next_ns) &&
+               !has_expired(conn->active_ns, options->stall_timeout_ms, now_ns,
+                            next_ns);
+    }
+    return !has_expired(conn->active_ns, options->headers_timeout_ms, now_ns,
+                        next_ns);
+}
+
+/* -- lifecycle ------------------------------------------------------------- */
+
+/* Continue after the TLS handshake: linger if it failed, and start HTTP/2 if
+ * ALPN chose that. Returns false if the connection must close. */
+static bool
+open_secure(struct http_inbound *conn)
+{
+    if (conn->base.secure == NULL) {
+        linger(conn); /* let the client read the TLS alert */
+        return true;
+    }
+    conn->state = HTTP_CONN_NEW;
+    return !http_secure_is_h2(conn->base.secure) ||
+           open_version(conn, &http_version_2);
+}
+
+static bool
+start(struct http_conn *base)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+    uint32_t timeout_ms = conn->port->settings->options.headers_timeout_ms;
+
+    http_loop_tick_by(base->loop,
+                      conn->active_ns +
+                          (conn->surplus ? LINGER_MS : timeout_ms) * RPCRT__MS);
+    return conn->state != HTTP_CONN_HANDSHAKE_DONE ||
+           (http_port_admit(conn->port, conn->address) && open_secure(conn) &&
+            on_ready(base, EPOLLIN));
+}
+
+static void
+stop(struct http_conn *base)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+
+    http_session_leave(conn);
+    if (conn->version != NULL) {
+        conn->version->stop(base);
+    }
+}
+
+static void
+on_closed(struct http_conn *base, const char *cert_error)
+{
+    struct http_inbound *conn = http_inbound_of(base);
+
+    (void)cert_error;
+    atomic_fetch_sub(&conn->port->n_conns, conn->evicted ? 0 : 1);
+    if (conn->surplus) { /* only on the first loop, so no lock */
+        conn->port->n_surplus--;
+    }
+    RPCRT__EACH(struct http_exchange, exchange, node, &conn->exchanges)
+    {
+        http_exchange_free(exchange);
+    }
+    rpcrt__idmap_fini(&conn->calls);
+}
+
+/* Create a connection for one of the port's loops. If out of memory, releases
+ * `fd` and `secure`, and returns NULL. */
+static struct http_inbound *
+inbound_new(struct http_port *port, unsigned loop, int fd,
+            struct http_secure *secure)
+{
+    static const struct http_conn_ops ops = {.start = start,
+                                             .ready = on_ready,
+                                             .read = on_read,
+                                             .write = on_write,
+                                             .tick = tick,
+                                             .stop = stop,
+                                             .closed = on_closed};
+    struct http_inbound *conn =
+        http_conn_new(sizeof *conn, &ops, &port->loops.each[loop], fd, secure);
+
+    if (conn != NULL) {
+        conn->port = port;
+        rpcrt__list_init(&conn->exchanges);
+        conn->active_ns = rpcrt__now_ns();
+        conn->moved_ns = conn->active_ns;
+    }
+    return conn;
+}
+
+void
+http_inbound_accept(const struct http_listener *listener, int fd,
+                    const char *address, struct http_secure *secure)
+{
+    struct http_port *port = listener->port;
+    unsigned loop = atomic_fetch_add(&port->next_loop, 1) % port->loops.n;
+    struct http_inbound *conn = inbound_new(port, loop, fd, secure);
+
+    if (conn == NULL) {
+        http_port_warn(port, false, "%s: no memory for a connection",
+                       listener->address);
+        return;
+    }
+    conn->listener = listener;
+    conn->state =
+        listener->tls != NULL ? HTTP_CONN_HANDSHAKE_DONE : HTTP_CONN_NEW;
+    (void)snprintf(conn->address, sizeof conn->address, "%s", address);
+    atomic_fetch_add(&port->n_conns, 1);
+    http_loop_add(&conn->base);
+}
+
+void
+http_inbound_linger_rejected(struct http_port *port, int fd)
+{
+    struct http_inbound *conn = inbound_new(port, 0, fd, NULL);
+
+    if (conn != NULL) {
+        (void)shutdown(fd, SHUT_WR);
+        conn->state = HTTP_CONN_LINGERING;
+        conn->surplus = true;
+        conn->evicted = true;
+        port->n_surplus++;
+        http_loop_add(&conn->base);
+    }
+}

@@ -1,0 +1,89 @@
+/*
+ * Parsing a request's headers: protocol, message format, compression and
+ * deadline. No I/O.
+ */
+#ifndef RPCRT_HTTP_SERVER_PARSED_REQUEST_H
+#define RPCRT_HTTP_SERVER_PARSED_REQUEST_H
+
+#include "core/error.h"
+#include "http/metadata.h"
+#include <rpcrt/gen.h>
+
+enum http_dialect {
+    DIALECT_PLAIN, /* no RPC protocol: a page, or an unknown media type */
+    DIALECT_GRPC,
+    DIALECT_GRPC_WEB,
+    DIALECT_CONNECT,        /* unary Connect, without envelopes */
+    DIALECT_CONNECT_STREAM, /* streaming Connect */
+    DIALECT_HEALTH,         /* the port's own call for a health check */
+    DIALECT_PAGE,           /* a call that one of the program's pages makes */
+    DIALECT_MCP             /* an AI client's MCP request */
+};
+
+struct http_parsed_request {
+    enum http_dialect dialect;
+    const char *type; /* the response's content type, usually also the
+                         request's */
+    bool text;        /* gRPC-Web in base64 */
+    bool json;
+    bool strict; /* JSON written by hand: unknown fields are errors */
+    bool lines;  /* a server stream without envelopes: one line per message, or
+                    raw HttpBody data */
+    bool get;    /* the request message comes from the URL, not the body */
+    bool compressed; /* the request's messages may be gzip */
+    bool takes_gzip;
+    uint32_t timeout_ms; /* 0: none */
+    /* A REST route is handled as a DIALECT_CONNECT call, with these
+     * differences. */
+    uint8_t route;  /* enum rpcrt__json; 0 unless the request is for a route */
+    char body_item; /* enum http_item */
+    bool array;     /* the response's lines form one JSON array */
+    bool head;      /* a HEAD request: send no body */
+    /* the route's response_body, or NULL */
+    const ProtobufCFieldDescriptor *reply_field;
+    size_t target; /* a REST route's index in the port's table */
+};
+
+/* The reason for rejecting a request: an RPC code with a message, and an HTTP
+ * status, which gRPC clients usually don't see. */
+struct http_rejection {
+    unsigned status;
+    struct rpcrt__error error;
+    const char *name; /* an extra response header, such as "allow", or NULL */
+    const char *value;
+};
+
+/* Parse the headers of a request for `method`; a NULL method is rejected with
+ * 404. `version` is the HTTP version, 1 or 2. Returns false to reject the
+ * request: `*ret_why` then has the reason, and `*ret_parsed` the dialect to
+ * respond in. */
+RPCRT_MUST_CHECK bool http_parse_request(const struct http_fields *request,
+                                         const struct rpcrt_method *method,
+                                         unsigned version,
+                                         struct http_parsed_request *ret_parsed,
+                                         struct http_rejection *ret_why);
+
+struct http_target;
+struct rpcrt_http_options;
+
+/* Parse the headers of a request for a REST route. Returns false, and fills in
+ * `*ret_why`, to reject the request. */
+RPCRT_MUST_CHECK bool http_parse_route(const struct http_fields *request,
+                                       const struct http_target *target,
+                                       const struct rpcrt_http_options *options,
+                                       struct http_parsed_request *ret_parsed,
+                                       struct http_rejection *ret_why);
+
+/* Return the enum http_item for the body of a route that has none. */
+char http_parse_stray_body(const struct http_fields *request);
+
+/* Initialise `*ret_parsed` so that a rejection uses the error format of REST
+ * routes. */
+void http_parse_no_route(struct http_parsed_request *ret_parsed);
+
+/* Return the value of a query parameter, still percent-encoded, and set
+ * `*ret_size`. Returns NULL if the parameter is missing. */
+const char *http_query_get(const char *query, const char *name,
+                           size_t *ret_size);
+
+#endif

@@ -1,0 +1,810 @@
+/*
+ * Writing responses: a call's headers, data and status, in the format of each
+ * protocol.
+ */
+#include "http/server/exchange.h"
+
+#include "core/ascii.h"
+#include "core/clock.h"
+#include "http/rest/codec.h"
+#include "http/server/debug.h"
+#include "http/text.h"
+#include "wire/protobuf/fields.h"
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+/* -- headers --------------------------------------------------------------- */
+
+const char *
+http_date(struct http_loop *loop)
+{
+    /* strftime() would use the names of the program's locale. */
+    static const char days[] = "SunMonTueWedThuFriSat";
+    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
+    time_t now = time(NULL);
+    struct tm date;
+
+    if (now != loop->date_s && gmtime_r(&now, &date) != NULL) {
+        loop->date_s = now;
+        (void)snprintf(loop->date, sizeof loop->date,
+                       "%.3s, %02d %.3s %d %02d:%02d:%02d GMT",
+                       days + 3 * (size_t)date.tm_wday, date.tm_mday,
+                       months + 3 * (size_t)date.tm_mon, date.tm_year + 1900,
+                       date.tm_hour, date.tm_min, date.tm_sec);
+    }
+    return loop->date;
+}
+
+static const char *
+accept_name(enum http_dialect dialect)
+{
+    return dialect == DIALECT_CONNECT_STREAM ? "connect-accept-encoding"
+                                             : "grpc-accept-encoding";
+}
+
+static const char *
+encoding_name(enum http_dialect dialect)
+{
+    return dialect == DIALECT_CONNECT          ? "content-encoding"
+           : dialect == DIALECT_CONNECT_STREAM ? "connect-content-encoding"
+                                               : "grpc-encoding";
+}
+
+/* Return true if a reply of `size` bytes should be compressed. gRPC clients
+ * commonly accept gzip, but most are on fast networks, so for gRPC the handler
+ * must request it. */
+static bool
+should_compress(const struct http_exchange *exchange, size_t size)
+{
+    return exchange->parsed.takes_gzip &&
+           (exchange->compresses ||
+            (exchange->parsed.dialect != DIALECT_GRPC &&
+             size >= exchange->conn->port->settings->options.gzip_size_min));
+}
+
+/* Return true if a single reply must stay as it is: a range counts the bytes that
+ * the handler sees, even one that resumes this reply later. And the handler's own
+ * encoding must be the only one. */
+static bool
+forbids_compression(const struct http_exchange *exchange)
+{
+    return exchange->status == 206 ||
+           http_fields_has_token(&exchange->head, "accept-ranges", "bytes") ||
+           http_fields_get(&exchange->head, "content-encoding") != NULL;
+}
+
+/* Return true if the handler has chosen a status that has no body. */
+static bool
+omits_body(const struct http_exchange *exchange)
+{
+    unsigned status = exchange->chosen_status;
+
+    return status == 204 || status == 205 || status == 304;
+}
+
+/* Return the HTTP status for a call that has failed. */
+static unsigned
+failure_status(const struct http_exchange *exchange,
+               const struct rpcrt__status *status)
+{
+    return exchange->chosen_status >= 400 &&
+                   status->origin != RPCRT_ORIGIN_RUNTIME
+               ? exchange->chosen_status
+               : http_code_status((enum rpcrt_code)status->code);
+}
+
+/* Set the HTTP status, add the common headers, and mark the headers as ready to
+ * send. Returns false if a header can't be added. */
+static bool
+begin_head(struct http_exchange *exchange, unsigned status, const char *type)
+{
+    exchange->head_ready = true;
+    exchange->status = status;
+    exchange->compresses =
+        http_fields_hide(&exchange->head, HTTP_COMPRESS_HEADER);
+    if ((exchange->parsed.get || exchange->parsed.route != 0) &&
+        !http_headers_keep_private(exchange)) {
+        return false;
+    }
+    return http_fields_set(&exchange->head, "date",
+                           http_date(exchange->conn->base.loop)) &&
+           (type == NULL ||
+            http_fields_set(&exchange->head, "content-type", type)) &&
+           http_origin_add_headers(exchange);
+}
+
+static bool
+set_length(struct http_exchange *exchange, size_t size)
+{
+    char scratch[HTTP_DIGITS_SIZE];
+
+    return http_fields_set(&exchange->head, "content-length",
+                           http_digits(size, 0, scratch));
+}
+
+/* Start the response of gRPC, gRPC-Web or a Connect stream, unless it has
+ * started. Its headers name the compression before a message's size is known. */
+static bool
+begin_enveloped(struct http_exchange *exchange)
+{
+    enum http_dialect dialect = exchange->parsed.dialect;
+
+    if (exchange->head_ready || dialect == DIALECT_HEALTH ||
+        dialect == DIALECT_PAGE || dialect == DIALECT_MCP) {
+        return true;
+    }
+    if (!begin_head(exchange, 200, exchange->parsed.type)) {
+        return false;
+    }
+    if (exchange->parsed.takes_gzip &&
+        (dialect != DIALECT_GRPC || exchange->compresses) &&
+        !http_fields_set(&exchange->head, encoding_name(dialect), "gzip")) {
+        return false;
+    }
+    return http_fields_set(&exchange->head, accept_name(dialect), "gzip") &&
+           exchange->conn->version->on_output(exchange);
+}
+
+/* Start a successful response without envelopes. `raw_type` is the content type
+ * that a raw reply names, or NULL. */
+static bool
+begin_success(struct http_exchange *exchange, const char *raw_type)
+{
+    const char *type = raw_type != NULL ? raw_type : exchange->parsed.type;
+
+    if ((exchange->parsed.route & RPCRT__JSON_RAW) == 0) {
+        http_headers_for_message(exchange, type);
+    } else if (!http_headers_for_raw(exchange, raw_type)) {
+        return false;
+    } else if (http_fields_get(&exchange->head, "content-type") != NULL) {
+        type = NULL;
+    }
+    /* Send no type without a body: after a 304, it would replace the cached one. */
+    return begin_head(
+        exchange, exchange->chosen_status != 0 ? exchange->chosen_status : 200,
+        omits_body(exchange) ? NULL : type);
+}
+
+bool
+http_respond_headers(struct http_exchange *exchange,
+                     const struct rpcrt__call_output *output)
+{
+    exchange->has_headers = true;
+    exchange->chosen_status = output->http_status;
+    if (!http_headers_add(exchange, output->headers)) {
+        return false;
+    }
+    if (exchange->parsed.dialect != DIALECT_CONNECT) {
+        return begin_enveloped(exchange);
+    }
+    exchange->flushed =
+        output->flushes_headers && http_headers_can_flush(exchange);
+    return !exchange->flushed || (begin_success(exchange, NULL) &&
+                                  exchange->conn->version->on_output(exchange));
+}
+
+/* -- messages -------------------------------------------------------------- */
+
+/* Append bytes to the response body, as base64 for gRPC-Web's text format. */
+static bool
+put(struct http_exchange *exchange, const void *bytes, size_t size)
+{
+    return exchange->parsed.text
+               ? http_add_base64(&exchange->out, bytes, size, true)
+               : http_buffer_add(&exchange->out, bytes, size);
+}
+
+static bool
+put_envelope(struct http_exchange *exchange, unsigned flags, size_t size)
+{
+    uint8_t head[HTTP_ENVELOPE_SIZE];
+
+    http_envelope_write(head, flags, size);
+    return put(exchange, head, sizeof head);
+}
+
+static bool
+start_compressing(struct http_exchange *exchange)
+{
+    struct http_loop *loop = exchange->conn->base.loop;
+
+    exchange->compressing = true;
+    if (exchange->gzip == NULL) {
+        exchange->gzip =
+            loop->spare_gzip != NULL ? loop->spare_gzip : http_gzip_new(true);
+        loop->spare_gzip = NULL;
+    }
+    return exchange->gzip != NULL;
+}
+
+/* Return the compressor to the loop after a message. zlib's state is too large
+ * to keep in an idle stream. */
+static void
+stop_compressing(struct http_exchange *exchange)
+{
+    struct http_loop *loop = exchange->conn->base.loop;
+
+    http_gzip_free(loop->spare_gzip);
+    loop->spare_gzip = exchange->gzip;
+    exchange->gzip = NULL;
+    exchange->compressing = false;
+    http_buffer_free(&exchange->held);
+}
+
+/* Append a piece of an enveloped reply. A compressed reply is collected in
+ * `held` first, because the envelope needs its final size. */
+static bool
+enveloped_data(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    uint32_t size = data->message_size;
+    bool last;
+
+    if (data->starts) {
+        exchange->message_left = size;
+        exchange->compressing = false;
+        if (should_compress(exchange, size) && size > 0) {
+            if (!start_compressing(exchange)) {
+                return false;
+            }
+        } else if (!put_envelope(exchange, 0, size)) {
+            return false;
+        }
+    }
+    exchange->message_left -= data->size;
+    last = exchange->message_left == 0;
+    if (!exchange->compressing) {
+        return put(exchange, data->bytes, data->size);
+    }
+    if (!http_gzip_compress(exchange->gzip, data->bytes, data->size, last,
+                            &exchange->held)) {
+        return false;
+    }
+    if (last) {
+        size = (uint32_t)http_buffer_size(&exchange->held);
+        if (!put_envelope(exchange, HTTP_ENVELOPE_COMPRESSED, size) ||
+            !put(exchange, http_buffer_at(&exchange->held), size)) {
+            return false;
+        }
+        stop_compressing(exchange);
+    }
+    return true;
+}
+
+/* Prepare the headers of a successful unary Connect or REST response, which
+ * include the call's trailers, and choose whether to compress the body. */
+static bool
+begin_bare(struct http_exchange *exchange, size_t size, const char *raw_type,
+           const struct rpcrt__status *status)
+{
+    exchange->message_left = size;
+    if (!http_trailers_add(exchange, status, &exchange->head) ||
+        !begin_success(exchange, raw_type)) {
+        return false;
+    }
+    if (should_compress(exchange, size) && size > 0 &&
+        !forbids_compression(exchange)) {
+        return start_compressing(exchange) &&
+               http_fields_set(&exchange->head, "content-encoding", "gzip") &&
+               http_fields_set(&exchange->head, "vary", "accept-encoding");
+    }
+    return set_length(exchange, size);
+}
+
+static bool
+put_bare(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    if (exchange->parsed.head) {
+        return true;
+    }
+    if (!exchange->compressing) {
+        return http_buffer_add(&exchange->out, data->bytes, data->size);
+    }
+    exchange->message_left -= data->size;
+    return http_gzip_compress(exchange->gzip, data->bytes, data->size,
+                              exchange->message_left == 0, &exchange->out);
+}
+
+/* Append a piece of a reply that is sent as one line of JSON, either alone or
+ * as an array element. */
+static bool
+put_line(struct http_exchange *exchange, const struct rpcrt__data *data)
+{
+    const char *separator = exchange->has_lines ? "," : "[";
+
+    exchange->has_lines = true;
+    if (data->starts) {
+        exchange->message_left = data->message_size;
+    }
+    exchange->message_left -= data->size;
+    return (exchange->head_ready || begin_success(exchange, NULL)) &&
+           (!exchange->parsed.array || !data->starts ||
+            http_add_text(&exchange->out, separator)) &&
+           http_buffer_add(&exchange->out, data->bytes, data->size) &&
+           (exchange->message_left > 0 ||
+            http_add_text(&exchange->out, "\n")) &&
+           exchange->conn->version->on_output(exchange);
+}
+
+/* Begin the response with the content type of the first raw reply. */
+static bool
+begin_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
+          size_t type_size, const struct rpcrt__status *status)
+{
+    const char *type =
+        type_size > 1 && !exchange->in_type ? (const char *)data->bytes : NULL;
+
+    return exchange->parsed.lines
+               ? begin_success(exchange, type)
+               : begin_bare(exchange, data->message_size - type_size, type,
+                            status);
+}
+
+/* Append a piece of a google.api.HttpBody reply, which arrives in the form that
+ * rest/codec.h describes. */
+static bool
+put_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
+        const struct rpcrt__status *status)
+{
+    struct rpcrt__data rest = *data;
+
+    if (data->starts || exchange->in_type) {
+        const uint8_t *zero =
+            data->size > 0 ? memchr(data->bytes, 0, data->size) : NULL;
+        uint32_t n =
+            zero != NULL ? (uint32_t)(zero + 1 - data->bytes) : data->size;
+
+        exchange->in_type = zero == NULL;
+        /* Take the response's content type from the first piece of the first
+         * reply. */
+        if (!exchange->head_ready && !begin_raw(exchange, data, n, status)) {
+            return false;
+        }
+        rest.bytes += n;
+        rest.size -= n;
+    }
+    return put_bare(exchange, &rest) &&
+           exchange->conn->version->on_output(exchange);
+}
+
+bool
+http_respond_data(struct http_exchange *exchange,
+                  const struct rpcrt__data *data,
+                  const struct rpcrt__status *status)
+{
+    if (omits_body(exchange)) {
+        return true; /* end_connect() sends the headers */
+    }
+    if ((exchange->parsed.route & RPCRT__JSON_RAW) != 0) {
+        return put_raw(exchange, data, status);
+    }
+    if (exchange->parsed.lines) {
+        return put_line(exchange, data);
+    }
+    if (exchange->parsed.dialect == DIALECT_HEALTH) {
+        return http_health_data(exchange, data->bytes, data->size);
+    }
+    if (exchange->parsed.dialect == DIALECT_PAGE ||
+        exchange->parsed.dialect == DIALECT_MCP) {
+        return http_buffer_add(&exchange->held, data->bytes, data->size);
+    }
+    if (exchange->parsed.dialect != DIALECT_CONNECT) {
+        return begin_enveloped(exchange) && enveloped_data(exchange, data) &&
+               exchange->conn->version->on_output(exchange);
+    }
+    return (!data->starts || exchange->flushed ||
+            begin_bare(exchange, data->message_size, NULL, status)) &&
+           put_bare(exchange, data) &&
+           exchange->conn->version->on_output(exchange);
+}
+
+/* -- ending a response ----------------------------------------------------- */
+
+static bool
+finish(struct http_exchange *exchange)
+{
+    const struct http_inbound *conn = exchange->conn;
+
+    exchange->finished = true;
+    exchange->ignored = true; /* discard any rest of the request */
+    exchange->moved_ns = rpcrt__now_ns();
+    http_loop_tick_by(conn->base.loop,
+                      exchange->moved_ns +
+                          conn->port->settings->options.stall_timeout_ms *
+                              RPCRT__MS);
+    return conn->version->on_output(exchange);
+}
+
+/* Add the fields that let rpcrt's channels see that the runtime ended the call,
+ * or that its handler didn't run. */
+static bool
+add_marks(const struct http_exchange *exchange,
+          const struct rpcrt__status *status, struct http_fields *fields)
+{
+    return (status->code == RPCRT_OK ||
+            status->origin != RPCRT_ORIGIN_RUNTIME ||
+            http_fields_set(fields, HTTP_BY_RUNTIME, "1")) &&
+           (!exchange->refused ||
+            http_fields_set(fields, HTTP_NOT_EXECUTED, "1"));
+}
+
+/* Add gRPC's status fields and the trailing metadata to `fields`. */
+static bool
+add_status(const struct http_exchange *exchange,
+           const struct rpcrt__status *status, struct http_fields *fields)
+{
+    struct http_buffer text = {.bytes = NULL};
+    char scratch[HTTP_DIGITS_SIZE];
+    bool added = http_fields_set(fields, "grpc-status",
+                                 http_digits(status->code, 0, scratch)) &&
+                 add_marks(exchange, status, fields);
+    if (added && status->text_size > 0) {
+        added = http_add_percent(&text, status->text, status->text_size) &&
+                http_fields_add(fields, "grpc-message", 12,
+                                http_buffer_at(&text), http_buffer_size(&text));
+        http_buffer_clear(&text);
+    }
+    if (added && status->details_size > 0) {
+        added = http_add_base64(&text, status->details, status->details_size,
+                                false) &&
+                http_fields_add(fields, "grpc-status-details-bin", 23,
+                                http_buffer_at(&text), http_buffer_size(&text));
+    }
+    http_buffer_free(&text);
+    return added && http_trailers_add(exchange, status, fields);
+}
+
+static bool
+end_grpc(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    if (!exchange->head_ready) {
+        /* Send a trailers-only response, which has the status in its
+         * headers. */
+        return begin_head(exchange, 200, exchange->parsed.type) &&
+               http_fields_set(&exchange->head, "grpc-accept-encoding",
+                               "gzip") &&
+               add_status(exchange, status, &exchange->head) &&
+               finish(exchange);
+    }
+    return add_status(exchange, status, &exchange->trailers) &&
+           finish(exchange);
+}
+
+/* End a gRPC-Web response, whose trailers are sent as text in a last
+ * message. */
+static bool
+end_web(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    struct http_buffer text = {.bytes = NULL};
+    bool added = begin_enveloped(exchange) &&
+                 add_status(exchange, status, &exchange->trailers);
+
+    for (size_t i = 0; added && i < exchange->trailers.n; i++) {
+        added =
+            http_add_text(&text, http_field_name(&exchange->trailers, i)) &&
+            http_add_text(&text, ": ") &&
+            http_add_text(&text, http_field_value(&exchange->trailers, i)) &&
+            http_add_text(&text, "\r\n");
+    }
+    http_fields_clear(&exchange->trailers);
+    added = added &&
+            put_envelope(exchange, HTTP_ENVELOPE_TRAILERS,
+                         http_buffer_size(&text)) &&
+            put(exchange, http_buffer_at(&text), http_buffer_size(&text));
+    http_buffer_free(&text);
+    return added && finish(exchange);
+}
+
+/* -- Connect's errors ------------------------------------------------------ */
+
+/* Append one google.protobuf.Any to the "details" array of a Connect error. */
+static bool
+add_detail(struct http_buffer *json, const struct rpcrt_server *server,
+           struct rpcrt__fields any, bool first)
+{
+    static const char prefix[] = "type.googleapis.com/";
+    struct rpcrt__fields type = {NULL, NULL};
+    struct rpcrt__fields value = {NULL, NULL};
+    struct rpcrt__wire_field field;
+
+    while (any.at < any.end && rpcrt__fields_next(&any, &field)) {
+        type = rpcrt__field_is(&field, 1) ? field.bytes : type;
+        value = rpcrt__field_is(&field, 2) ? field.bytes : value;
+    }
+    if ((size_t)(type.end - type.at) >= sizeof prefix - 1 &&
+        memcmp(type.at, prefix, sizeof prefix - 1) == 0) {
+        type.at += sizeof prefix - 1;
+    }
+    return http_add_text(json,
+                         first ? ",\"details\":[{\"type\":" : ",{\"type\":") &&
+           http_add_json_string(json, type.at, (size_t)(type.end - type.at)) &&
+           http_add_text(json, ",\"value\":\"") &&
+           http_add_base64(json, value.at, (size_t)(value.end - value.at),
+                           false) &&
+           http_add_text(json, "\"") &&
+           http_debug_add(json, server, type, value) &&
+           http_add_text(json, "}");
+}
+
+static bool
+add_error(struct http_buffer *json, const struct http_exchange *exchange,
+          const struct rpcrt__status *status)
+{
+    const struct rpcrt_server *server = exchange->conn->port->settings->server;
+    struct rpcrt__fields details = {status->details, status->details};
+    struct rpcrt__wire_field field;
+    bool first = true;
+
+    if (!http_add_text(json, "{\"code\":\"") ||
+        !http_add_text(json, http_code_name((enum rpcrt_code)status->code)) ||
+        !http_add_text(json, "\"")) {
+        return false;
+    }
+    if (status->text_size > 0 &&
+        (!http_add_text(json, ",\"message\":") ||
+         !http_add_json_string(json, status->text, status->text_size))) {
+        return false;
+    }
+    if (status->details_size > 0) {
+        details.end += status->details_size;
+    }
+    while (details.at < details.end && rpcrt__fields_next(&details, &field)) {
+        if (rpcrt__field_is(&field, 3)) {
+            if (!add_detail(json, server, field.bytes, first)) {
+                return false;
+            }
+            first = false;
+        }
+    }
+    return http_add_text(json, first ? "}" : "]}");
+}
+
+/* Append a Connect stream's trailers, if there are any, as the JSON member
+ * "metadata":{"key":["value"]}. The fields of one key are adjacent. */
+static bool
+add_metadata(struct http_buffer *json, const struct http_fields *fields)
+{
+    bool added = true;
+
+    for (size_t i = 0; added && i < fields->n; i++) {
+        const char *name = http_field_name(fields, i);
+
+        if (i > 0 && strcmp(name, http_field_name(fields, i - 1)) == 0) {
+            added = http_add_text(json, ",");
+        } else {
+            added = http_add_text(json, i == 0 ? "\"metadata\":{" : "],") &&
+                    http_add_json_string(json, (const uint8_t *)name,
+                                         fields->list[i].name_size) &&
+                    http_add_text(json, ":[");
+        }
+        added = added && http_add_json_string(
+                             json, (const uint8_t *)http_field_value(fields, i),
+                             fields->list[i].value_size);
+    }
+    return added && (fields->n == 0 || http_add_text(json, "]}"));
+}
+
+static bool
+end_connect_stream(struct http_exchange *exchange,
+                   const struct rpcrt__status *status)
+{
+    struct http_buffer json = {.bytes = NULL};
+    bool failed = status->code != RPCRT_OK;
+    bool added =
+        begin_enveloped(exchange) &&
+        http_trailers_add(exchange, status, &exchange->trailers) &&
+        add_marks(exchange, status, &exchange->trailers) &&
+        http_add_text(&json, failed ? "{\"error\":" : "{") &&
+        (!failed || add_error(&json, exchange, status)) &&
+        (!failed || exchange->trailers.n == 0 || http_add_text(&json, ",")) &&
+        add_metadata(&json, &exchange->trailers) && http_add_text(&json, "}");
+
+    http_fields_clear(&exchange->trailers);
+    added =
+        added &&
+        put_envelope(exchange, HTTP_ENVELOPE_END, http_buffer_size(&json)) &&
+        put(exchange, http_buffer_at(&json), http_buffer_size(&json));
+    http_buffer_free(&json);
+    return added && finish(exchange);
+}
+
+/* Add a default WWW-Authenticate header to a 401 response. RFC 9110, 15.5.2,
+ * requires one, and some clients treat a 401 without it as malformed. */
+static bool
+add_challenge(struct http_exchange *exchange, unsigned http_status)
+{
+    return http_status != 401 ||
+           http_fields_get(&exchange->head, "www-authenticate") != NULL ||
+           http_fields_set(&exchange->head, "www-authenticate", "Bearer");
+}
+
+static bool
+fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
+             unsigned http_status)
+{
+    struct http_buffer json = {.bytes = NULL};
+    const char *type = (exchange->parsed.route & RPCRT__JSON_BINARY) != 0
+                           ? exchange->parsed.type
+                           : "application/json";
+    bool added;
+
+    if (exchange->head_ready) {
+        /* Part of the reply is already out, so a truncated response is the only
+         * way left to signal the failure. */
+        return exchange->conn->version->reset(exchange, false);
+    }
+    http_headers_for_message(exchange, type);
+    added = (status->origin != RPCRT_ORIGIN_RUNTIME ||
+             http_headers_forbid_caching(exchange)) &&
+            begin_head(exchange, http_status, type) &&
+            add_challenge(exchange, http_status) &&
+            add_marks(exchange, status, &exchange->head) &&
+            (exchange->parsed.route != 0
+                 ? http_rest_add_error(&json, exchange, status, http_status)
+                 : add_error(&json, exchange, status));
+    added = added && set_length(exchange, http_buffer_size(&json)) &&
+            http_buffer_add(&exchange->out, http_buffer_at(&json),
+                            http_buffer_size(&json));
+    http_buffer_free(&json);
+    return added && finish(exchange);
+}
+
+/* End a REST route's response that began before the call's result was known. After
+ * an error, abort the response, because some clients would treat the error as
+ * one more message and report success. */
+static bool
+end_route_stream(struct http_exchange *exchange,
+                 const struct rpcrt__status *status)
+{
+    struct http_buffer *out = &exchange->out;
+    bool array = exchange->parsed.array;
+
+    exchange->aborts = status->code != RPCRT_OK;
+    if (!exchange->parsed.lines || omits_body(exchange) ||
+        (exchange->parsed.route & RPCRT__JSON_RAW) != 0) {
+        return finish(exchange);
+    }
+    if (status->code == RPCRT_OK) {
+        return (!array ||
+                http_add_text(out, exchange->has_lines ? "]\n" : "[]\n")) &&
+               finish(exchange);
+    }
+    return (!array || http_add_text(out, exchange->has_lines ? "," : "[")) &&
+           http_rest_add_error(out, exchange, status,
+                               failure_status(exchange, status)) &&
+           http_add_text(out, "\n") && finish(exchange);
+}
+
+/* End a stream of JSON lines that isn't a route's, and whose response has started. */
+static bool
+end_lines(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    return (status->code == RPCRT_OK ||
+            (http_add_text(&exchange->out, "{\"error\":") &&
+             add_error(&exchange->out, exchange, status) &&
+             http_add_text(&exchange->out, "}\n"))) &&
+           finish(exchange);
+}
+
+/* Send the whole response of a successful call that has no reply to send. */
+static bool
+end_empty(struct http_exchange *exchange)
+{
+    const char *body = exchange->parsed.array ? "[]\n" : "";
+
+    return begin_success(exchange, NULL) &&
+           (omits_body(exchange) || (set_length(exchange, strlen(body)) &&
+                                     http_add_text(&exchange->out, body))) &&
+           finish(exchange);
+}
+
+/* End a response that has no envelopes. */
+static bool
+end_connect(struct http_exchange *exchange, const struct rpcrt__status *status)
+{
+    bool failed = status->code != RPCRT_OK;
+
+    if (exchange->head_ready && !exchange->parsed.lines && !exchange->flushed) {
+        /* begin_bare() has sent the trailers. */
+        return failed ? exchange->conn->version->reset(exchange, false)
+                      : finish(exchange);
+    }
+    if (!http_trailers_add(exchange, status, &exchange->head)) {
+        return false;
+    }
+    if (!exchange->head_ready) {
+        return failed ? fail_connect(exchange, status,
+                                     failure_status(exchange, status))
+                      : end_empty(exchange);
+    }
+    return exchange->parsed.route != 0 ? end_route_stream(exchange, status)
+                                       : end_lines(exchange, status);
+}
+
+bool
+http_respond_status(struct http_exchange *exchange,
+                    const struct rpcrt__status *status)
+{
+    if (exchange->finished) {
+        return true;
+    }
+    switch (exchange->parsed.dialect) {
+    case DIALECT_GRPC:
+        return end_grpc(exchange, status);
+    case DIALECT_GRPC_WEB:
+        return end_web(exchange, status);
+    case DIALECT_CONNECT_STREAM:
+        return end_connect_stream(exchange, status);
+    case DIALECT_HEALTH:
+        return http_health_end(exchange, status->code);
+    case DIALECT_PAGE:
+        return http_page_end(exchange, (enum rpcrt_code)status->code);
+    case DIALECT_MCP:
+        return http_mcp_end(exchange, status);
+    case DIALECT_CONNECT:
+    case DIALECT_PLAIN:
+        break;
+    }
+    return end_connect(exchange, status);
+}
+
+/* -- responses without a call ---------------------------------------------- */
+
+/* Return true if the client expects errors in Connect's format. */
+static bool
+expects_connect_errors(const struct http_exchange *exchange)
+{
+    const char *type = http_fields_get(&exchange->request, "content-type");
+
+    return (exchange->parsed.dialect == DIALECT_CONNECT ||
+            exchange->parsed.dialect == DIALECT_CONNECT_STREAM) &&
+           (type == NULL || !rpcrt__ascii_same_n(type, "application/grpc", 16));
+}
+
+bool
+http_respond_rejection(struct http_exchange *exchange,
+                       const struct http_rejection *why)
+{
+    enum http_dialect dialect = exchange->parsed.dialect;
+    const struct rpcrt__status status =
+        http_own_status(why->error.code, why->error.text);
+
+    /* For a wrong HTTP method, media type or version, use the HTTP status,
+     * which clients of every protocol understand. */
+    bool by_http =
+        why->status == 405 || why->status == 415 || why->status == 505;
+
+    /* An upload that times out has reached its handler. */
+    exchange->refused = !http_exchange_is_upload(exchange);
+    if (why->name != NULL &&
+        !http_fields_set(&exchange->head, why->name, why->value)) {
+        return false;
+    }
+    if (by_http && exchange->parsed.route == 0 &&
+        !expects_connect_errors(exchange)) {
+        return http_respond_plain(exchange, why->status,
+                                  "text/plain; charset=utf-8", why->error.text,
+                                  status.text_size);
+    }
+    if ((dialect == DIALECT_GRPC || dialect == DIALECT_GRPC_WEB ||
+         dialect == DIALECT_CONNECT_STREAM) &&
+        !by_http && (why->status != 404 || dialect != DIALECT_CONNECT_STREAM)) {
+        return http_respond_status(exchange, &status);
+    }
+    return fail_connect(exchange, &status, why->status);
+}
+
+bool
+http_respond_plain(struct http_exchange *exchange, unsigned status,
+                   const char *type, const void *body, size_t size)
+{
+    bool has_body = status != 204 && status != 304;
+
+    if (exchange->head_ready) {
+        return true;
+    }
+    return begin_head(exchange, status, type) &&
+           (!has_body || (set_length(exchange, size) &&
+                          http_buffer_add(&exchange->out, body, size))) &&
+           finish(exchange);
+}

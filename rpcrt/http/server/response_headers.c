@@ -1,0 +1,265 @@
+/*
+ * Decides which of a handler's headers and trailers a response carries, adds the
+ * headers that protect a reply, and logs what is dropped. rpcrt/ctx.h states the
+ * rules.
+ */
+#include "http/server/exchange.h"
+
+#include "core/ascii.h"
+#include "core/hash.h"
+#include "core/metadata.h"
+#include "http/text.h"
+#include <string.h>
+
+/* -- warnings -------------------------------------------------------------- */
+
+static uint64_t
+hash_text(uint64_t seed, const char *text)
+{
+    return rpcrt__hash(&(struct rpcrt__hash_key){{seed, 0}}, text,
+                       strlen(text));
+}
+
+/* Record a warning about the call's method. Returns true if the caller should
+ * log it: it is new, and the port's table had a free slot. */
+static bool
+is_new_warning(const struct http_exchange *exchange, const char *kind,
+               const char *name)
+{
+    struct http_port *port = exchange->conn->port;
+    uint64_t hash =
+        hash_text(hash_text((uintptr_t)exchange->method, kind), name) | 1;
+
+    for (size_t i = 0; i < HTTP_WARNINGS_MAX; i++) {
+        atomic_ullong *slot = &port->warned[(hash + i) % HTTP_WARNINGS_MAX];
+        unsigned long long found = atomic_load(slot);
+
+        if (found == 0 && atomic_compare_exchange_strong(slot, &found, hash)) {
+            return true;
+        }
+        if (found == hash) {
+            return false;
+        }
+    }
+    if (!atomic_exchange(&port->warned_full, true)) {
+        http_port_warn(port, false,
+                       "further dropped headers and trailers are not logged");
+    }
+    return false;
+}
+
+/* Log that a header or trailer is dropped. Always returns false. */
+static bool
+drop(const struct http_exchange *exchange, const char *kind, const char *name,
+     const char *reason)
+{
+    if (is_new_warning(exchange, kind, name)) {
+        http_port_warn(exchange->conn->port, false,
+                       "%s: the %s %.64s is not sent: %s",
+                       exchange->method->path, kind, name, reason);
+    }
+    return false;
+}
+
+/* -- the handler's metadata ------------------------------------------------ */
+
+static bool
+starts_with(const char *name, const char *prefix)
+{
+    return strncmp(name, prefix, strlen(prefix)) == 0;
+}
+
+static bool
+transport_owns(const char *name)
+{
+    static const char *const names[] = {
+        "connection", "content-length",    "date",
+        "keep-alive", "proxy-connection",  "te",
+        "trailer",    "transfer-encoding", "upgrade"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (strcmp(name, names[i]) == 0) {
+            return true;
+        }
+    }
+    return starts_with(name, "connect-") || starts_with(name, "grpc-") ||
+           starts_with(name, "rpcrt-");
+}
+
+static bool
+keeps_header(const void *arg, const char *name, bool reserved)
+{
+    const struct http_exchange *exchange = arg;
+
+    if (reserved && transport_owns(name)) {
+        return drop(exchange, "header", name, "the transport owns it");
+    }
+    if (exchange->parsed.route == 0) {
+        return !reserved || drop(exchange, "header", name,
+                                 "over HTTP, only a REST route can send it");
+    }
+    return !starts_with(name, "access-control-") ||
+           drop(exchange, "header", name,
+                "CORS owns it; use the option origins");
+}
+
+bool
+http_headers_add(struct http_exchange *exchange,
+                 const struct rpcrt__metadata *headers)
+{
+    bool added = true;
+
+    for (size_t i = 0; added && i < headers->n_entries; i++) {
+        added = http_metadata_write_entry(
+            &headers->entries[i], "", keeps_header, exchange, &exchange->head);
+    }
+    return added;
+}
+
+static bool
+keeps_trailer(const void *arg, const char *name, bool reserved)
+{
+    const struct http_exchange *exchange = arg;
+
+    if (reserved) {
+        return drop(exchange, "trailer", name, "HTTP reserves this name");
+    }
+    return exchange->parsed.dialect != DIALECT_CONNECT ||
+           !exchange->head_ready ||
+           drop(exchange, "trailer", name,
+                "this response carries trailers in its headers, which have "
+                "been sent");
+}
+
+bool
+http_trailers_add(const struct http_exchange *exchange,
+                  const struct rpcrt__status *status,
+                  struct http_fields *fields)
+{
+    const char *prefix =
+        exchange->parsed.dialect == DIALECT_CONNECT ? "trailer-" : "";
+
+    return http_metadata_write(status->metadata, status->metadata_size, prefix,
+                               keeps_trailer, exchange, fields);
+}
+
+/* -- the headers that describe a body -------------------------------------- */
+
+static bool
+is_raw(const struct http_exchange *exchange)
+{
+    return (exchange->parsed.route & RPCRT__JSON_RAW) != 0;
+}
+
+/* Remove the handler's header `name`, because the response uses `value`
+ * instead. Log that unless both agree. */
+static void
+overrule(struct http_exchange *exchange, const char *name, const char *value,
+         const char *reason)
+{
+    const char *own =
+        exchange->has_headers ? http_fields_get(&exchange->head, name) : NULL;
+
+    if (own != NULL) {
+        if (!rpcrt__ascii_same(own, value)) {
+            (void)drop(exchange, "header", name, reason);
+        }
+        (void)http_fields_hide(&exchange->head, name);
+    }
+}
+
+void
+http_headers_for_message(struct http_exchange *exchange, const char *type)
+{
+    static const char reason[] = "the response is not a google.api.HttpBody";
+
+    overrule(exchange, "content-type", type, reason);
+    if (exchange->has_headers &&
+        !http_fields_has_token(&exchange->head, "content-encoding",
+                               "identity")) {
+        overrule(exchange, "content-encoding", "identity", reason);
+    }
+}
+
+bool
+http_headers_for_raw(struct http_exchange *exchange, const char *type)
+{
+    static const char policy[] = "content-security-policy";
+    struct http_fields *head = &exchange->head;
+
+    if (type != NULL) {
+        overrule(exchange, "content-type", type,
+                 "the reply has another content_type");
+    }
+    overrule(exchange, "x-content-type-options", "nosniff",
+             "a google.api.HttpBody always gets nosniff");
+    /* Without "vary", a cache could answer another site's link with a reply that
+     * was made with cookies, or without the sandbox. */
+    return http_fields_set(head, "x-content-type-options", "nosniff") &&
+           http_fields_set(head, "vary", "sec-fetch-site") &&
+           (!http_origin_may_link(exchange, exchange->method) ||
+            http_fields_get(head, policy) != NULL ||
+            http_fields_set(head, policy, "sandbox"));
+}
+
+bool
+http_headers_can_flush(const struct http_exchange *exchange)
+{
+    const char *advice = NULL;
+
+    if (!exchange->parsed.lines && exchange->chosen_status == 0) {
+        advice = "call rpcrt_ctx_set_http_status()";
+    } else if (is_raw(exchange) &&
+               http_fields_get(&exchange->head, "content-type") == NULL) {
+        advice = "set the header content-type";
+    }
+    if (advice != NULL && exchange->parsed.route != 0 &&
+        is_new_warning(exchange, "flush", "")) {
+        http_port_warn(exchange->conn->port, false,
+                       "%s: on its route, rpcrt_ctx_send_headers() waits for "
+                       "the reply: %s first",
+                       exchange->method->path, advice);
+    }
+    return advice == NULL;
+}
+
+/* -- caches ---------------------------------------------------------------- */
+
+static bool
+has_credentials(const struct http_exchange *exchange)
+{
+    return http_fields_get(&exchange->request, "authorization") != NULL ||
+           http_fields_get(&exchange->request, "x-api-key") != NULL ||
+           (exchange->conn->port->settings->options.pass_cookies &&
+            http_fields_get(&exchange->request, "cookie") != NULL);
+}
+
+bool
+http_headers_keep_private(struct http_exchange *exchange)
+{
+    static const char name[] = "cache-control";
+    struct http_fields *head = &exchange->head;
+
+    if (!has_credentials(exchange) ||
+        http_fields_has_token(head, name, "public") ||
+        http_fields_has_token(head, name, "private")) {
+        return true;
+    }
+    /* Send one line, because some caches read only the first. */
+    return http_fields_set(head, name, "private") &&
+           (!exchange->has_headers || http_fields_join(head, name));
+}
+
+bool
+http_headers_forbid_caching(struct http_exchange *exchange)
+{
+    static const char name[] = "cache-control";
+
+    if (!exchange->has_headers ||
+        http_fields_get(&exchange->head, name) == NULL) {
+        return true;
+    }
+    overrule(exchange, name, "no-store",
+             "an error of the runtime gets no-store");
+    return http_fields_set(&exchange->head, name, "no-store");
+}

@@ -1,0 +1,276 @@
+/*
+ * Routing: finds the page, tool or method that a request's headers ask for,
+ * checks the request, and prepares its call.
+ */
+#include "http/server/exchange.h"
+
+#include "http/text.h"
+#include <string.h>
+
+bool
+http_exchange_reject(struct http_exchange *exchange,
+                     const struct http_rejection *why)
+{
+    exchange->ignored = true;
+    return http_respond_rejection(exchange, why);
+}
+
+static bool
+reject(struct http_exchange *exchange, unsigned status, enum rpcrt_code code,
+       const char *text)
+{
+    struct http_rejection why = {.status = status};
+
+    (void)rpcrt__error_set(&why.error, code, "%s", text);
+    return http_exchange_reject(exchange, &why);
+}
+
+/* Decode the message in a Connect GET's query, and pass it to the call. Returns
+ * false if the connection must close. */
+static bool
+take_query(struct http_exchange *exchange)
+{
+    const char *query =
+        strchr(http_fields_get(&exchange->request, ":path"), '?') + 1;
+    size_t size = 0;
+    const char *message = http_query_get(query, "message", &size);
+    size_t flag_size = 0;
+    const char *flag = http_query_get(query, "base64", &flag_size);
+    struct http_buffer text = {.bytes = NULL};
+    struct http_buffer plain = {.bytes = NULL};
+    bool good = message == NULL || http_add_unquoted(&text, message, size);
+    bool ok;
+
+    if (good && flag != NULL && flag_size == 1 && *flag == '1') {
+        good = http_add_unbase64(&plain, (const char *)http_buffer_at(&text),
+                                 http_buffer_size(&text));
+        http_buffer_free(&text);
+        text = plain;
+    }
+    if (good) {
+        ok = http_exchange_feed_body(exchange, http_buffer_at(&text),
+                                     http_buffer_size(&text));
+        /* The GET's own body, if it has one, is discarded. */
+        exchange->ignored = true;
+    } else {
+        ok = reject(exchange, 400, RPCRT_INVALID_ARGUMENT,
+                    "the message in the query can't be read");
+    }
+    http_buffer_free(&text);
+    return ok;
+}
+
+bool
+http_exchange_metadata(struct http_exchange *exchange,
+                       struct http_rejection *why)
+{
+    const struct rpcrt_http_options *options =
+        &exchange->conn->port->settings->options;
+    struct http_buffer *out = &exchange->metadata;
+    struct http_parts parts = {.failed = false};
+    const char *name = NULL;
+    int n = http_metadata_read(&exchange->request, out, &parts, &name);
+    int n_cookies = 0;
+    bool fits;
+
+    /* Pass cookies only for same-origin requests, because browsers also add
+     * them to other sites' requests (CSRF). */
+    if (n >= 0 && options->pass_cookies && http_origin_is_same(exchange)) {
+        n_cookies = http_metadata_read_cookies(&exchange->request, out);
+        n = n_cookies < 0 ? -1 : n + n_cookies;
+    }
+    if (n >= 0 && exchange->parsed.route != 0) {
+        n = http_metadata_read_route(&exchange->request, out, &parts, n,
+                                     options->metadata_size_max);
+    }
+    fits = http_buffer_size(out) <= options->metadata_size_max;
+    exchange->n_metadata = http_metadata_finish(out, &parts, n);
+    if (exchange->n_metadata >= 0 && fits) {
+        return true;
+    }
+    if (exchange->n_metadata >= 0) {
+        why->status = 431;
+        (void)rpcrt__error_set(
+            &why->error, RPCRT_RESOURCE_EXHAUSTED,
+            "more than %u KiB of headers for the call (metadata_size_max)%s",
+            options->metadata_size_max >> 10,
+            n_cookies > 0
+                ? ", including cookies: delete some of this site's cookies"
+                : "");
+    } else if (name != NULL) {
+        why->status = 400;
+        (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,
+                               "the header %s is not base64", name);
+    } else {
+        why->status = 429;
+        (void)rpcrt__error_set(&why->error, RPCRT_RESOURCE_EXHAUSTED,
+                               "no memory for the headers");
+    }
+    return false;
+}
+
+/* Read content-length into `*ret_size`, capped at UINT32_MAX. Returns false if
+ * the header is missing, or isn't a number of up to 10 digits. */
+static bool
+bare_size(const struct http_exchange *exchange, uint32_t *ret_size)
+{
+    const char *text = http_fields_get(&exchange->request, "content-length");
+
+    return text != NULL && http_timeout_connect(text, ret_size);
+}
+
+/* Check a unary Connect request's content-length against the size limit.
+ * Returns false, and fills in `why`, if it is too large. */
+static bool
+check_size(const struct http_exchange *exchange, uint32_t size,
+           struct http_rejection *why)
+{
+    size_t size_max = exchange->conn->port->request_size_max;
+
+    if (exchange->parsed.dialect != DIALECT_CONNECT || size <= size_max) {
+        return true;
+    }
+    why->status = http_code_status(RPCRT_RESOURCE_EXHAUSTED);
+    (void)rpcrt__error_set(
+        &why->error, RPCRT_RESOURCE_EXHAUSTED,
+        "a request of %u bytes%s, the server takes %zu (message_size_max)",
+        size, exchange->parsed.json ? " of JSON" : "", size_max);
+    return false;
+}
+
+/* Return true, and fill in `why`, if Host or Origin is repeated. A proxy may
+ * have checked a different value than the server would use. */
+static bool
+is_ambiguous(const struct http_fields *request, struct http_rejection *why)
+{
+    static const char *const single[] = {"host", "origin"};
+
+    for (size_t i = 0; i < sizeof single / sizeof single[0]; i++) {
+        unsigned n = 0;
+
+        for (size_t j = 0; j < request->n; j++) {
+            n += strcmp(http_field_name(request, j), single[i]) == 0;
+        }
+        if (n > 1) {
+            why->status = 400;
+            (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,
+                                   "%u headers \"%s\": there may be one", n,
+                                   single[i]);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Check a request that isn't for a page or tool, and prepare to read its body;
+ * or reject it. A client stream's call opens immediately. Returns false if the
+ * connection must close. */
+static bool
+begin_call(struct http_exchange *exchange)
+{
+    const struct http_inbound *conn = exchange->conn;
+    struct http_rejection why = {.status = 0};
+    uint32_t size;
+    bool is_route = exchange->parsed.route != 0;
+    bool sized;
+
+    if (exchange->method != NULL && !is_route &&
+        http_websocket_is_upgrade(exchange) &&
+        !http_websocket_accept(exchange, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
+    if (exchange->method != NULL &&
+        (is_route ||
+         strcmp(http_fields_get(&exchange->request, ":method"), "GET") == 0) &&
+        !http_host_is_ours(exchange)) {
+        return reject(
+            exchange, 421, RPCRT_PERMISSION_DENIED,
+            is_route ? "routes aren't served at this host name, unless the "
+                       "server lists it as an origin"
+                     : "only POST is allowed at this host name, unless the "
+                       "server lists it as an origin");
+    }
+    if ((!is_route &&
+         !http_parse_request(&exchange->request, exchange->method,
+                             exchange->upgrades ? 2 : conn->version->number,
+                             &exchange->parsed, &why)) ||
+        !http_exchange_metadata(exchange, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
+    if (conn->session == NULL) {
+        return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
+                      RPCRT_UNAVAILABLE, HTTP_NO_NEW_CLIENTS);
+    }
+    if (is_route && http_exchange_client_streams(exchange)) {
+        return http_upload_begin(exchange);
+    }
+    sized = !exchange->parsed.get && bare_size(exchange, &size);
+    if (sized && !check_size(exchange, size, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
+    http_body_init(&exchange->body, exchange->parsed.dialect != DIALECT_CONNECT,
+                   exchange->parsed.compressed, conn->port->request_size_max,
+                   sized ? &size : NULL);
+    if (http_exchange_client_streams(exchange) &&
+        !http_exchange_open(exchange, 0, NULL, 0)) {
+        return false;
+    }
+    if (is_route && exchange->parsed.get) {
+        /* Collect a stray body for rest/stray.c. It shares the size limit with
+         * the URL's items. */
+        http_body_truncate(&exchange->body, http_buffer_size(&exchange->held));
+        return true;
+    }
+    return !exchange->parsed.get || take_query(exchange);
+}
+
+bool
+http_exchange_route(struct http_exchange *exchange)
+{
+    struct http_inbound *conn = exchange->conn;
+    const char *path = http_fields_get(&exchange->request, ":path");
+    struct http_rejection why = {.status = 0};
+    bool found;
+
+    if (is_ambiguous(&exchange->request, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
+    if (conn->port->settings->secret[0] != '\0') {
+        bool ok = http_secret_check(exchange, &found);
+
+        if (!found) {
+            return ok;
+        }
+        path = http_fields_get(&exchange->request, ":path");
+    }
+    if (!http_origin_may_proceed(exchange) && !http_page_is_file(exchange)) {
+        exchange->ignored = true;
+        return http_origin_respond(exchange);
+    }
+    exchange->served =
+        http_port_find(conn->port, path, strcspn(path, "?"), &exchange->method);
+    if (exchange->method == NULL && conn->session != NULL &&
+        conn->port->events.calls->is_revoked(conn->session)) {
+        return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
+                      RPCRT_UNAVAILABLE, RPCRT__REVOKED("client"));
+    }
+    if (exchange->method == NULL && http_mcp_matches(exchange)) {
+        return http_mcp_begin(exchange);
+    }
+    if (exchange->method == NULL && conn->port->texts.routes.n > 0 &&
+        !http_rest_find(exchange, &why) && why.status != 0) {
+        return http_exchange_reject(exchange, &why);
+    }
+    if (exchange->method == NULL) {
+        bool ok = http_page_serve(exchange, &found);
+
+        exchange->ignored = found;
+        if (found || !ok) {
+            return ok;
+        }
+        if (http_rest_is_unknown_route(exchange, &why)) {
+            return http_exchange_reject(exchange, &why);
+        }
+    }
+    return begin_call(exchange);
+}

@@ -1,0 +1,114 @@
+/*
+ * The queue of a server's TLS handshakes, shared by all its listeners and
+ * transports.
+ *
+ * If thousands of handshakes ran side by side, all would time out together. So
+ * a few threads take them in order of arrival, and give priority to those
+ * already started. A waiting client costs a file descriptor and one small
+ * allocation. No thread waits for one client, so a stalled client delays no
+ * other.
+ *
+ *   SILENT --data--> QUEUED --its turn--> RUNS --finished--> (removed)
+ *   RUNS --needs I/O--> AWAITED --socket ready--> READY --its turn--> RUNS
+ *
+ * A handshake that times out or is evicted moves to ENDED, and a thread then
+ * closes it. The queue owns a socket until its first step, and the handshaker
+ * owns it from then on. [locked] means the queue's `lock`.
+ */
+#ifndef RPCRT_TLS_HANDSHAKES_H
+#define RPCRT_TLS_HANDSHAKES_H
+
+#include "core/list.h"
+#include "transport/link.h"
+#include <pthread.h>
+
+#define RPCRT__HANDSHAKE_THREADS_MAX 8u
+
+/* A listener's callbacks for its TLS handshakes. They run without a lock, on
+ * the queue's threads; drop() also runs in rpcrt__handshakes_stop(). */
+struct rpcrt__handshaker {
+    /* Advance a handshake as far as the socket allows. `*state` is NULL in the
+     * first call, from which on the callee owns the socket. Returns 0 if the
+     * handshake is over. Otherwise sets `*state`, and returns the epoll events
+     * to wait for. */
+    unsigned (*step)(struct rpcrt__handshaker *handshaker, int fd,
+                     void **state);
+    /* Abort a handshake for which step() has run, and close its socket. */
+    void (*drop)(struct rpcrt__handshaker *handshaker, int fd, void *state);
+    const char *scheme;  /* prefix for client addresses in the log */
+    uint32_t timeout_ms; /* limit for the client's first bytes, and again for
+                            the handshake from its first step */
+};
+
+enum rpcrt__handshake_stage {
+    RPCRT__HANDSHAKE_SILENT,  /* the client has sent nothing */
+    RPCRT__HANDSHAKE_QUEUED,  /* waiting for its first step; no time limit */
+    RPCRT__HANDSHAKE_AWAITED, /* started; waiting for the socket */
+    RPCRT__HANDSHAKE_READY,   /* started; waiting for a thread */
+    RPCRT__HANDSHAKE_RUNS,
+    RPCRT__HANDSHAKE_ENDED, /* waiting for a thread to close it */
+    RPCRT__HANDSHAKE_STAGES
+};
+
+struct rpcrt__handshakes {
+    /* These fields don't change after rpcrt__handshakes_start(). */
+    const struct rpcrt__server_link_events *events;
+    void *arg;
+    unsigned max;
+    unsigned threads_max;
+    int epoll; /* watches SILENT and AWAITED sockets; -1 before the start */
+    int wake;  /* an eventfd that wakes idle threads */
+
+    pthread_mutex_t lock; /* guards the fields below; last in the lock order */
+    /* one per stage, oldest first */
+    struct rpcrt__list lists[RPCRT__HANDSHAKE_STAGES];
+    unsigned counts[RPCRT__HANDSHAKE_STAGES];
+    unsigned n_steps; /* READY steps in a row while a QUEUED handshake was
+                         waiting */
+    unsigned n_owed;  /* file descriptors that clients have borrowed from the
+                         program's reserve (FDS_RESERVED) */
+    uint64_t due_ns;  /* when to check for timeouts next */
+    bool stopping;
+    unsigned n_idle;
+    unsigned n_threads;
+    pthread_t threads[RPCRT__HANDSHAKE_THREADS_MAX];
+};
+
+/* Initialise a queue for up to `max` handshakes. It uses only `on_warning` and
+ * `on_rejected` of `events`. */
+void rpcrt__handshakes_init(struct rpcrt__handshakes *queue, unsigned max,
+                            const struct rpcrt__server_link_events *events,
+                            void *arg);
+void rpcrt__handshakes_fini(struct rpcrt__handshakes *queue);
+
+/* Start the first thread, unless it is running. Call this before adding a
+ * client. Returns RESOURCE_EXHAUSTED, with a message that names `address`, on
+ * failure. */
+enum rpcrt_code rpcrt__handshakes_start(struct rpcrt__handshakes *queue,
+                                        const char *address,
+                                        struct rpcrt__error *ret_error);
+
+/* Abort all handshakes and join the threads. Call this before closing the
+ * listeners. On return, no handshaker callback is running or will run. */
+void rpcrt__handshakes_stop(struct rpcrt__handshakes *queue);
+
+/* Return true if the calling thread is one of the queue's threads. */
+bool rpcrt__handshakes_is_own_thread(const struct rpcrt__handshakes *queue);
+
+/* Take ownership of an accepted socket, and queue its handshake. Closes the
+ * socket instead if the queue is full or stopping, if memory runs out, or if
+ * many are queued and file descriptors are scarce. */
+void rpcrt__handshakes_add(struct rpcrt__handshakes *queue,
+                           struct rpcrt__handshaker *handshaker, int fd);
+
+/* The result of rpcrt__handshakes_shed(), which closes stalled handshakes when
+ * the process is out of file descriptors. */
+enum rpcrt__shed {
+    RPCRT__SHED_NONE,  /* handshakes hold too few descriptors to matter */
+    RPCRT__SHED_LATER, /* handshakes hold many descriptors, but none can be
+                          evicted yet */
+    RPCRT__SHED_SOON   /* stalled handshakes are being closed */
+};
+enum rpcrt__shed rpcrt__handshakes_shed(struct rpcrt__handshakes *queue);
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * A guard against OpenSSL's cleanup at exit(), which frees memory that running
+ * threads may still use; and helpers for certificates.
+ */
+#ifndef RPCRT_TLS_OPENSSL_OPENSSL_H
+#define RPCRT_TLS_OPENSSL_OPENSSL_H
+
+#include <openssl/types.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Call this before OpenSSL functions that use global state. If it returns true,
+ * OpenSSL won't clean up until http_openssl_leave(). If it returns false, the
+ * process is exiting: don't touch or free OpenSSL objects. */
+bool http_openssl_enter(void);
+void http_openssl_leave(void);
+
+/* Return true if a certificate looks self-signed. Its signature isn't
+ * checked. */
+bool http_openssl_is_root(X509 *certificate);
+
+/* Return true if the key of `ca` has signed `cert`. Names aren't compared. */
+bool http_openssl_has_signed(X509 *ca, X509 *cert);
+
+bool http_openssl_is_within_dates(const X509 *cert);
+
+/* Return true if a trusted certificate may sign others. In version 1 only a root
+ * may. OpenSSL recognises a root by its names, so this checks the signature too. */
+bool http_openssl_is_ca(X509 *cert);
+
+/* Convert a date to seconds since 1970. Returns 0 for a malformed one. */
+int64_t http_openssl_seconds(const ASN1_TIME *date);
+
+/* Buffer size for a certificate's name in an error message. */
+#define HTTP_OPENSSL_NAME_SIZE 80u
+
+/* Copy the first common name of a certificate's subject, in UTF-8. Returns
+ * false, and writes "", if the name is missing, too long, or unsafe to display
+ * and compare. */
+bool http_openssl_name(const X509 *certificate, char *ret_name, size_t size);
+
+#endif

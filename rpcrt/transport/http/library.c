@@ -1,7 +1,0 @@
-/*
- * The definition of `http_host`. It isn't in shims.c, because some programs
- * leave that file out.
- */
-#include "transport/http/library.h"
-
-const struct rpcrt__host *_Atomic http_host;
