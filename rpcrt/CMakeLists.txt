@@ -99,7 +99,7 @@ list(JOIN search ":" search)
 
 # -- check now, and build later -------------------------------------------------------
 
-set(run sh "${PROJECT_SOURCE_DIR}/subproject/run.sh")
+set(run sh "${PROJECT_SOURCE_DIR}/packaging/subproject/run.sh")
 set(out "${PROJECT_BINARY_DIR}")
 execute_process(
   COMMAND "${CMAKE_COMMAND}" -E env "PKG_CONFIG_PATH=${search}" ${run} configure "${out}" ${settings}
@@ -113,7 +113,7 @@ foreach(name major libraries headers include_dirs link_dirs tls_libs http_libs)
   string(REGEX MATCH "(^|\n)${name}=([^\n]*)" line "${answers}")
   separate_arguments(${name} UNIX_COMMAND "${CMAKE_MATCH_2}")
 endforeach()
-file(GLOB makefiles "${PROJECT_SOURCE_DIR}/../Makefile" rules.mk subproject/*)
+file(GLOB makefiles "${PROJECT_SOURCE_DIR}/../Makefile" rules.mk packaging/subproject/*)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${makefiles} include/rpcrt/api.h)
 
 # rpcrt_generate() reads these in the project's folders.
@@ -141,7 +141,7 @@ if(NOT rpcrt_static)
   install(FILES ${libraries} TYPE LIB)
 endif()
 
-include(cmake/rpcrtFunctions.cmake)
+include(packaging/cmake/rpcrtFunctions.cmake)
 file(MAKE_DIRECTORY "${out}/include")
 _rpcrt_libraries(LIB "${out}" SUFFIX "${suffix}" HTTP "${rpcrt_HTTP}"
   INCLUDE "${PROJECT_SOURCE_DIR}/include" WKT_INCLUDE "${out}/include" ${include_dirs}

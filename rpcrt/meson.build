@@ -44,7 +44,7 @@ endforeach
 
 # -- check now, and build later -------------------------------------------------------
 
-run = [find_program('sh', native: true), files('subproject/run.sh')]
+run = [find_program('sh', native: true), files('packaging/subproject/run.sh')]
 out = meson.current_build_dir()
 search.set('PROJECT_DIR', meson.global_source_root())
 checked = run_command(run, 'configure', out, settings, get_option('settings'),

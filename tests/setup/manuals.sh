@@ -51,12 +51,12 @@ groff -man -wmac -Tutf8 -z $(grep -rL '^\.so ' "$MANPATH") 2>"$dir/faults"
 
 # The same input gives the same pages, wherever they are made. A program that does not
 # explain itself gets none.
-/usr/bin/python3 -B rpcrt/man/pages.py library "$dir/again" "$("$prefix/bin/rpcctl" --version | cut -d' ' -f2)"
+/usr/bin/python3 -B rpcrt/packaging/man/pages.py library "$dir/again" "$("$prefix/bin/rpcctl" --version | cut -d' ' -f2)"
 diff -r "$dir/again/man3" "$MANPATH/man3" || fail 'pages made again are different'
 for said in 'exit 0' 'echo "rpcctl: does something"' 'echo "rpcctl: fails"; exit 1'; do
     printf '#!/bin/sh\n%s\n' "$said" >"$dir/rpcctl"
     chmod +x "$dir/rpcctl"
-    ! /usr/bin/python3 -B rpcrt/man/pages.py program "$dir/rpcctl.1" 0 "$dir/rpcctl" 2>"$dir/why" ||
+    ! /usr/bin/python3 -B rpcrt/packaging/man/pages.py program "$dir/rpcctl.1" 0 "$dir/rpcctl" 2>"$dir/why" ||
         fail "a program without a text has a page: $said"
     grep -q '^rpcctl --help: ' "$dir/why" || fail "a wrong reason: $(cat "$dir/why")"
     [ ! -e "$dir/rpcctl.1" ] || fail 'there is a page all the same'

@@ -247,8 +247,8 @@ lacks 'llhttp\.sh'
 claim='find_package() when cross-compiling'
 config=$dir/board/lib/cmake/rpcrt
 mkdir -p "$config" "$dir/board/bin" "$dir/host-bin" "$dir/cross"
-cp rpcrt/cmake/rpcrtFunctions.cmake "$config"
-sed 's|@PREFIX@|..|; s|@[A-Z_]*@||' rpcrt/cmake/rpcrtConfig.cmake >"$config/rpcrtConfig.cmake"
+cp rpcrt/packaging/cmake/rpcrtFunctions.cmake "$config"
+sed 's|@PREFIX@|..|; s|@[A-Z_]*@||' rpcrt/packaging/cmake/rpcrtConfig.cmake >"$config/rpcrtConfig.cmake"
 printf '#!/bin/sh\nexit 126\n' >"$dir/board/bin/protoc-gen-rpcrt"
 printf '#!/bin/sh\n' >"$dir/host-bin/protoc-gen-rpcrt"
 chmod +x "$dir/board/bin/protoc-gen-rpcrt" "$dir/host-bin/protoc-gen-rpcrt"

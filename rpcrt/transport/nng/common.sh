@@ -1,4 +1,4 @@
-# Shell functions for source.sh and build.sh, which set $log, and for rpcrt/dependencies.sh.
+# Shell functions for source.sh and build.sh, which set $log, and for rpcrt/packaging/dependencies.sh.
 # shellcheck shell=sh disable=SC2154,SC2034
 
 # The releases of nng that rpcrt accepts. Some have an old number in nng.h: 1.9.0 has 1.8.0.

@@ -12,7 +12,7 @@ flock 8
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" \
     "$here/../../evolution" "$here/../../rpcrt/routes" "$here/../../codegen/routes" \
-    "$here/../../../rpcrt/man"; do
+    "$here/../../../rpcrt/packaging/man"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py \

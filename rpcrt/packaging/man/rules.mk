@@ -5,7 +5,7 @@ MAN      := $(BUILD)/man
 MANUALS  := $(if $(CROSS),,$(if $(WITH_DOCS),$(filter-out rund,$(notdir $(PROGRAMS)))))
 MANUALS  := $(foreach p,$(MANUALS),$(MAN)/$(if $(filter $(SERVICES:%=%d),$(p)),man8/$(p).8,man1/$(p).1))
 MANTOOLS := $(wildcard clients/rpc*.md services/*/*ctl.md)
-MANMAKER := $(wildcard rpcrt/man/*.py)
+MANMAKER := $(wildcard rpcrt/packaging/man/*.py)
 MANTEXTS := $(addsuffix /README.md,clients codegen services services/payment services/petstore) \
             services/kv/operations.md
 MANTEXTS += $(patsubst %,services/%.md,configuration monitoring kv/choosing kv/setup kv/backup \
@@ -14,7 +14,7 @@ FIND_LIBRARIES := $(if $(LIBRARY_DIRS),LD_LIBRARY_PATH=$(subst : ,:,$(LIBRARY_DI
 define PAGE
 $(call say,MAN,$@)
 $(Q)mkdir -p $(@D)
-$(Q)$(FIND_LIBRARIES) $(PYTHON) -B rpcrt/man/pages.py program $@ $(VERSION) $<
+$(Q)$(FIND_LIBRARIES) $(PYTHON) -B rpcrt/packaging/man/pages.py program $@ $(VERSION) $<
 endef
 $(MAN)/man1/%.1: $(O)/bin/% $(MANMAKER) $(MANTEXTS) $(MANTOOLS)
 	$(PAGE)
@@ -27,4 +27,4 @@ $(INDEXES) &: rpcrt/include/rpcrt $(wildcard rpcrt/include/rpcrt/*.h) README.md 
         rpcrt/docs/README.md $(MANMAKER)
 	$(call say,MAN,$(MAN)/man3)
 	$(Q)rm -rf $(MAN)/man3 $(MAN)/man7
-	$(Q)$(PYTHON) -B rpcrt/man/pages.py library $(MAN) $(VERSION)
+	$(Q)$(PYTHON) -B rpcrt/packaging/man/pages.py library $(MAN) $(VERSION)

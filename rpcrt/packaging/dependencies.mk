@@ -47,8 +47,8 @@ LIBRARY_DIRS  := $(patsubst -L%,%,$(call unique,$(filter -L%,$(LDFLAGS) $(PKG_AL
 
 # -- the compiler and the target ------------------------------------------------------
 
-# The words that rpcrt/probe.in prints, such as has_clang. $(call has,WORD) tests for one.
-PROBED := $(shell $(CC) $(USER_CPPFLAGS) $(USER_CFLAGS) -E -P -x c rpcrt/probe.in 2>/dev/null | \
+# The words that rpcrt/packaging/probe.in prints, such as has_clang. $(call has,WORD) tests for one.
+PROBED := $(shell $(CC) $(USER_CPPFLAGS) $(USER_CFLAGS) -E -P -x c rpcrt/packaging/probe.in 2>/dev/null | \
             sed -n 's/^probe //p')
 has     = $(filter $(1),$(PROBED))
 # The size of a long, and the compiler's version. Everything is compiled again when they change.
@@ -141,7 +141,7 @@ CHECK_ENV = $(foreach v,SCOPE MAKE_VERSION VERSION BUILD PACKAGES WITH_TLS WITH_
               HOSTPLUGIN PROTOC PROTO PYTHON PKG_CONFIG NNG NNG_SOURCE LLHTTP_SOURCE LLHTTP_FILE \
               $(addsuffix _LIBS,PROTOBUF CORE TLS NGHTTP2 LLHTTP OPENSSL ZLIB JANSSON LMDB SODIUM UTF8PROC), \
               $(v)=$(call quote,$(strip $($(v)))))
-CHECK = $(if $(shell $(CHECK_ENV) sh rpcrt/dependencies.sh && echo passed),, \
+CHECK = $(if $(shell $(CHECK_ENV) sh rpcrt/packaging/dependencies.sh && echo passed),, \
           $(error something that rpcrt needs is missing; see the list above))
 
 # $(O)/checked lists the settings that have passed, so `sudo make install` after `make` needs no

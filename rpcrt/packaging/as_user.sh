@@ -1,7 +1,7 @@
 #!/bin/sh
 # Under sudo, build as the user who owns the clone. Files of root's in the build folder would stop
 # that user's next make.
-#   sh rpcrt/as_user.sh BUILD COMMAND...
+#   sh rpcrt/packaging/as_user.sh BUILD COMMAND...
 # If the clone isn't that user's, or BUILD is outside it, do nothing: the caller then builds as root.
 set -eu
 

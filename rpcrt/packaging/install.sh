@@ -1,6 +1,6 @@
 #!/bin/sh
 # Install what was built, or remove it again.
-#   sh rpcrt/install.sh [--look|--undo]
+#   sh rpcrt/packaging/install.sh [--look|--undo]
 # --look only checks that the folders are writable. The Makefile passes these variables:
 #   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
 #   TYPED                 make's arguments, such as "install-lib", to repeat in a message
@@ -276,7 +276,7 @@ write_cmake() {
     for file in rpcrtConfig rpcrtConfigVersion rpcrtFunctions; do
         sed "s|@PREFIX@|$from_libraries|; s|@VERSION@|$VERSION|; s|@TLS_LIBS@|$CORE_LIBS|
             s|@HTTP_LIBS@|$HTTP_LIBS|" \
-            "rpcrt/cmake/$file.cmake" >"$lib/cmake/rpcrt/$file.cmake"
+            "rpcrt/packaging/cmake/$file.cmake" >"$lib/cmake/rpcrt/$file.cmake"
     done
 }
 
@@ -345,7 +345,7 @@ copy_libraries
 copy_headers
 write_packages
 write_cmake
-install -m 644 rpcrt/valgrind.supp rpcrt/tsan.supp "$root/share/rpcrt"
+install -m 644 rpcrt/packaging/valgrind.supp rpcrt/packaging/tsan.supp "$root/share/rpcrt"
 folder "$documents"
 if [ -n "$WITH_DOCS" ]; then
     copy_pages

@@ -9,7 +9,7 @@
 set -eu
 
 action=$1
-top=$(cd "$(dirname "$0")/../.." && pwd -P)
+top=$(cd "$(dirname "$0")/../../.." && pwd -P)
 mkdir -p "$2"
 out=$(cd "$2" && pwd -P)
 shift 2

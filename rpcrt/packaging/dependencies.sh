@@ -1,14 +1,14 @@
 #!/bin/sh
 # List everything that the build needs and that is missing or too old, and exit with status 1 if
 # the list is not empty. Download nothing.
-#   sh rpcrt/dependencies.sh
+#   sh rpcrt/packaging/dependencies.sh
 # make passes its settings and findings in the environment; see CHECK_ENV in dependencies.mk.
 # Commands and flags are lists of words, and each_library calls functions by name.
 # shellcheck disable=SC2086,SC2317
 set -u
 here=$(dirname "$0")
 # shellcheck source=rpcrt/transport/nng/common.sh
-. "$here/transport/nng/common.sh"
+. "$here/../transport/nng/common.sh"
 
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
@@ -279,7 +279,7 @@ check_nng_source() {
 check_llhttp_source() {
     why=
     if [ -n "$LLHTTP_SOURCE" ]; then
-        sh "$here/http/llhttp.sh" "$work/llhttp" 2>/dev/null ||
+        sh "$here/../http/llhttp.sh" "$work/llhttp" 2>/dev/null ||
             why="LLHTTP_SOURCE=$LLHTTP_SOURCE has no llhttp.c, api.c, http.c and llhttp.h"
     elif [ -n "$LLHTTP_FILE" ] && [ ! -f "$LLHTTP_FILE" ]; then
         why=$(why_no_download)
