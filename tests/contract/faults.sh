@@ -4,8 +4,8 @@
 # With "all", also try a larger cluster and the mistakes that take long to show.
 # shellcheck disable=SC2016,SC2086 # the tool sets $SERVER; $servers are words
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 PATH=$(cd "$1" && pwd):/usr/bin:$PATH
 all=${2-}

@@ -3,8 +3,8 @@
 #   sh tests/contract/together.sh PROGRAMS
 # shellcheck disable=SC2086 # addresses are words
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)

@@ -283,7 +283,7 @@ def run_seed(seed: int, program: str, plugin: str, backend: Backend) -> tuple[in
             except Failure as failure:
                 if failed == 0:
                     report(seed, case, families[case.family], failure)
-                    subprocess.run([TOP / 'tests/setup/evidence.py'], check=False)
+                    subprocess.run([TOP / 'tests/runner/evidence.py'], check=False)
                 else:
                     print(f'failure: SEED={seed}: {case.title}: {str(failure).splitlines()[0]}')
                 failed += 1

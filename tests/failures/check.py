@@ -77,7 +77,7 @@ def run(command: str, limit_s: int) -> str:
     kind = 'criterion' if '--filter' in command else 'script'
     with tempfile.TemporaryDirectory() as build:
         environment = {**os.environ, 'BUILD': build, 'CI': '1', 'LIMIT': str(limit_s), 'SETTINGS_release': ''}
-        text = subprocess.run([sys.executable, '-B', 'tests/setup/run.py'], env=environment, text=True,
+        text = subprocess.run([sys.executable, '-B', 'tests/runner/run.py'], env=environment, text=True,
                               input=f'case release {kind} retry {command}\n', check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
         for folder in re.findall(r'(?m)^folder: (/tmp/rpcrt-test-\w+)$', text):

@@ -2,8 +2,8 @@
 # Fail on purpose, for check.py.
 #   sh tests/failures/failing.sh PROGRAMS exit|crash|report
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 # shellcheck source=services/run/show.sh
 . "$(dirname "$0")/../../services/run/show.sh"
 

@@ -3,8 +3,8 @@
 # grow old, under steady calls; one takes few pings, beside a silent call.
 #   sh tests/interop/ageing.sh RPCCTL
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 clients=$here/clients
 BUILD=$(cd "${BUILD:-build}" && pwd)

@@ -5,8 +5,8 @@
 #   sh tests/interop/buf.sh PROGRAMS
 # The folder PROGRAMS has the plugin and interop-server.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 cd "$(dirname "$0")/../.."
 PATH=$(cd "$1" && pwd):$PATH
 BUILD=$(cd "${BUILD:-build}" && pwd)

@@ -3,8 +3,8 @@
 #   sh tests/interop/event_loop.sh PREFIX
 set -eu
 top=$(cd "$(dirname "$0")/../.." && pwd)
-# shellcheck source=tests/setup/evidence.sh
-. "$top/tests/setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$top/tests/runner/evidence.sh"
 # shellcheck source=services/run/show.sh
 . "$top/services/run/show.sh"
 # shellcheck source=services/run/etcd.sh

@@ -4,8 +4,8 @@
 #   sh tests/interop/grpcurl.sh PROGRAM
 # PROGRAM is interop-server.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 program=$(realpath "$1")

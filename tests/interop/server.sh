@@ -4,8 +4,8 @@
 #   sh tests/interop/server.sh PROGRAM all      all checks, with and without TLS
 #   sh tests/interop/server.sh PROGRAM script   those by curl and python3-grpcio
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-build}" && pwd)
 export BUILD

@@ -3,13 +3,13 @@
 # is killed as the leader, and while a program crashes, hangs or is slow.
 #   sh tests/lessons/programs.sh BUILT
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
 built=$(cd "$1" && pwd)
-# shellcheck source=tests/setup/terminal.sh
-. "$here/../setup/terminal.sh"
+# shellcheck source=tests/runner/terminal.sh
+. "$here/../runner/terminal.sh"
 trap 'keep_evidence $? "$dir"
     kill $terminal 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
 make_run="env -u MAKEFLAGS -u MAKELEVEL PATH='/usr/bin:$PATH' make -C '$here/../..' run O='$built' SUBMAKE=@:"

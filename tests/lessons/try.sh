@@ -3,8 +3,8 @@
 #   sh tests/lessons/try.sh BUILT [N...]
 # BUILT is as for lesson.sh. Without numbers all lessons are given.
 set -u
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 lessons=$(dirname "$0")
 built=$1
 shift

@@ -2,8 +2,8 @@
 # data. Source this with the programs in PATH; it changes to that folder.
 
 script=$(realpath "$0")
-# shellcheck source=tests/setup/evidence.sh
-. "${script%/tests/*}/tests/setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "${script%/tests/*}/tests/runner/evidence.sh"
 dir=$(mktemp -d)
 cd "$dir" || exit 1
 umask 077

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Sourced by the checks that run box. Starts its store in a temporary folder, and goes there.
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
 export KVCTL_ADDRESS=ipc://kv

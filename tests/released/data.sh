@@ -5,8 +5,8 @@
 # script, which write.sh made; without, it opens all. Stops at what fails and says
 # what it is; ends with 0 if nothing does.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 # Members of a cluster keep their ports: in a network of its own they are free.
 if [ -z "${RELEASED_NET:-}" ]; then

@@ -4,8 +4,8 @@
 #   sh tests/released/metadata.sh OUTPUT
 # OUTPUT is build/release, with the libraries.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 commit=af71b57d
 top=$(cd "$(dirname "$0")/../.." && pwd)

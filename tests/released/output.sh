@@ -7,8 +7,8 @@
 # --list prints SESSION, such a file or its lines with "$ " alone, with what it brings
 # today. Ends with 0 if nothing is gone.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)

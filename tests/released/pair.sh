@@ -5,8 +5,8 @@
 #   sh tests/released/pair.sh PROGRAMS OLD_PROGRAMS
 # members.sh runs this for each release that it builds.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 now=$(cd "$1" && pwd)
 old=$(cd "$2" && pwd)

@@ -32,7 +32,7 @@ if [ $# -eq 0 ]; then
     set -- demo test
 fi
 
-sh "$(dirname "$0")/tree.sh" "$tree" ca-certificates,git,make
+sh "$(dirname "$0")/../runner/tree.sh" "$tree" ca-certificates,git,make
 
 mount -t proc proc "$tree/proc"
 mount --rbind /dev "$tree/dev"

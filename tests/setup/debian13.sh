@@ -11,7 +11,7 @@ set -eu
 cd "$(dirname "$0")/../.."
 
 if [ $# -eq 0 ]; then
-    mirror=$(sh tests/setup/sources.sh trixie | awk '{ print $2; exit }')
+    mirror=$(sh tests/runner/sources.sh trixie | awk '{ print $2; exit }')
     file=$(mktemp -d)
     trap 'rm -rf "$file"' EXIT
     chmod 755 "$file"
@@ -27,7 +27,7 @@ mkdir -p "$1"
 tree=$(cd "$1" && pwd)/tree-13
 log=$tree.log
 trap '[ $? -eq 0 ] || tail -n 40 "$log" >&2' EXIT
-sh tests/setup/tree.sh "$tree" ca-certificates,git,make trixie
+sh tests/runner/tree.sh "$tree" ca-certificates,git,make trixie
 project=$tree/srv/rpcrt
 mkdir -p "$project"
 find "$project" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +

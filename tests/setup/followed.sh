@@ -3,12 +3,12 @@
 # nothing behind if the terminal is closed.
 #   sh tests/setup/followed.sh PROGRAMS
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
-# shellcheck source=tests/setup/terminal.sh
-. "$here/terminal.sh"
+# shellcheck source=tests/runner/terminal.sh
+. "$here/../runner/terminal.sh"
 trap 'keep_evidence $? "$dir"; kill $terminal 2>/dev/null || true; exec 3>&-; rm -rf "$dir"' EXIT
 demo="sh '$here/../../services/run/demo_kv.sh' '$1'"
 

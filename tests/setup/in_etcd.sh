@@ -4,8 +4,8 @@
 # several servers do while the members of a cluster are killed in turn.
 #   sh tests/setup/in_etcd.sh TESTS
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 tests=$(cd "$1" && pwd)
 KVD=$(realpath "${KVD:-$tests/../bin/kvd}") # seen from other folders, too

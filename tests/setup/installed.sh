@@ -4,8 +4,8 @@
 #   sh tests/setup/installed.sh
 # Wants the release build to be there (`make all`); else it takes long.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 cd "$(dirname "$0")/../.."
 out=${BUILD:-build}/release

@@ -6,8 +6,8 @@
 #   sh tests/setup/operations.sh PREFIX
 # PREFIX is where `make install` put rpcrt.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 prefix=$(cd "$1" && pwd)
 top=$(cd "$(dirname "$0")/../.." && pwd)
@@ -85,7 +85,7 @@ placed manual | awk '
     inside && /\\$/ { sub(/ *\\$/, ""); held = held $0; next }
     inside && /\|$/ { held = held $0; next }
     inside { sub(/^5 3 \* \* \* kvd /, ""); print held $0; held = "" }' >commands
-sh "$top/tests/setup/near.sh" commands
+sh "$top/tests/runner/near.sh" commands
 n=0
 while read -r command <&3; do
     n=$((n + 1))

@@ -14,7 +14,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(cd "$1" && pwd)
 lintian --allow-root --fail-on error "$build"/deb/*.changes
 
-sh "$top/tests/setup/tree.sh" "$build/tree-bare" ca-certificates
+sh "$top/tests/runner/tree.sh" "$build/tree-bare" ca-certificates
 work=$(mktemp -d "$build/tree.XXXXXX")
 tree=$work/build
 finish() {
@@ -25,12 +25,10 @@ finish() {
 trap finish EXIT
 sh "$top/tests/setup/container.sh" "$build/tree-bare" "$build/deb" "$work"
 
-mkdir -p "$tree/srv/tests/setup" "$tree/srv/rpcrt/docs"
+mkdir -p "$tree/srv"
 cp "$build"/deb/*.deb "$tree/srv"
-cp "$top/README.md" "$tree/srv"
-cp "$top/tests/setup/readme.sh" "$top/tests/setup/near.sh" "$top/tests/setup/evidence.sh" \
-    "$tree/srv/tests/setup"
-cp "$top/rpcrt/docs/files.awk" "$tree/srv/rpcrt/docs"
+tar -C "$top" -cf - README.md rpcrt/docs/files.awk tests/setup/readme.sh tests/runner/near.sh \
+    tests/runner/evidence.sh | tar -C "$tree/srv" -xf -
 
 inside() {
     chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \

@@ -4,12 +4,12 @@
 # it again at the same port, on a desktop.
 #   LEVEL=local sh tests/setup/played.sh PROGRAMS
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 here=$(cd "$(dirname "$0")" && pwd)
-# shellcheck source=tests/setup/terminal.sh
-. "$here/terminal.sh"
+# shellcheck source=tests/runner/terminal.sh
+. "$here/../runner/terminal.sh"
 run=$here/../../services/run
 mkdir "$dir/empty" "$dir/bin"
 browser=

@@ -8,8 +8,8 @@
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
 # installcheck`, and evolution.md and event-loop.md, which have scripts in tests/interop.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 prefix=$(cd "$1" && pwd)
 libdir=$(cd "${LIBDIR:-$prefix/lib}" && pwd)
@@ -33,8 +33,8 @@ tutorial='rpcrt/docs/tutorial.md rpcrt/docs/contract-tests.md rpcrt/docs/async.m
 
 # No page with an example may be missing above.
 check_pages() {
-    sh "$top/tests/setup/links.sh"
-    sh "$top/tests/setup/questions.sh"
+    sh "$top/tests/lint/links.sh"
+    sh "$top/tests/lint/questions.sh"
     with_examples=$(find "$top" \( -path "$top/build" -o -name .git \) -prune -o \
         -name '*.md' -exec grep -l -e '^```c$' -e '^\$ ' {} +)
     for example in $with_examples; do
@@ -125,7 +125,7 @@ run_commands() {
         inside { print }
     ' "$top/$page" >expected
     sed -n 's/^\$ //p' expected >commands
-    sh "$top/tests/setup/near.sh" commands
+    sh "$top/tests/runner/near.sh" commands
     while read -r command <&3; do
         printf '$ %s\n' "$command"
         case $command in
@@ -158,7 +158,7 @@ quick_start() {
 # Run the quick start as one block, so that nothing here waits for its server.
 paste_quick_start() {
     quick_start sh >commands
-    sh "$top/tests/setup/near.sh" commands
+    sh "$top/tests/runner/near.sh" commands
     set +e
     # shellcheck source=/dev/null
     . ./commands >got 2>&1

@@ -19,8 +19,8 @@ fail() {
 expect() {
     wanted=$1 pattern=$2 code=0
     shift 2
-    env "$@" sh -c 'sh tests/setup/suites.sh commands >"$O/rows" &&
-        /usr/bin/python3 -B tests/setup/run.py <"$O/rows"' >"$dir/out" 2>&1 || code=$?
+    env "$@" sh -c 'sh tests/runner/suites.sh commands >"$O/rows" &&
+        /usr/bin/python3 -B tests/runner/run.py <"$O/rows"' >"$dir/out" 2>&1 || code=$?
     [ "$code" -eq "$wanted" ] || fail "$*: exit code $code"
     grep -qE -e "$pattern" "$dir/out" || fail "$*: no line is like '$pattern'"
 }
@@ -129,7 +129,7 @@ expect 0 '^the 10 most expensive:$' ONLY='x-cheap-* x-dear'
 grep -A 1 '^the 10' "$dir/out" | grep -q '^  x-dear ' || fail 'another suite comes first'
 
 # These never wait for ALL=1.
-WHEN='check asan' sh tests/setup/suites.sh commands >"$dir/out"
+WHEN='check asan' sh tests/runner/suites.sh commands >"$dir/out"
 for name in cluster replication disk fault cache linear purchase; do
     grep -q "^$name asan " "$dir/out" || fail "$name does not run under ASan"
 done
@@ -138,12 +138,12 @@ for name in accidents-1 accidents-2 accidents-3 released-members; do
 done
 
 # A suite asks for its own packages and programs alone.
-[ "$(ONLY=x-good sh tests/setup/suites.sh packages | xargs)" = 'lib curl' ] || fail 'other packages'
-[ "$(ONLY='x-good x-fake' sh tests/setup/suites.sh programs | xargs)" = 'kvd tests/fake' ] ||
+[ "$(ONLY=x-good sh tests/runner/suites.sh packages | xargs)" = 'lib curl' ] || fail 'other packages'
+[ "$(ONLY='x-good x-fake' sh tests/runner/suites.sh programs | xargs)" = 'kvd tests/fake' ] ||
     fail 'other programs'
-! sh tests/setup/suites.sh packages | grep -E 'browser|shells' || fail 'make test needs these packages'
+! sh tests/runner/suites.sh packages | grep -E 'browser|shells' || fail 'make test needs these packages'
 # shellcheck disable=SC2046 # several words
-for group in $(ONLY='*' sh tests/setup/suites.sh packages); do
+for group in $(ONLY='*' sh tests/runner/suites.sh packages); do
     grep '^#:' .ci/packages | tr ' ' '\n' | grep -qxF "$group" || fail ".ci/packages has no group $group"
 done
 

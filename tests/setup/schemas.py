@@ -19,6 +19,7 @@ import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / 'runner'))
 import evidence
 
 GRPC_PROTO = Path('/usr/share/grpc-proto')

@@ -4,8 +4,8 @@
 # The project's user isn't root, and has only conda-forge's compiler and libraries. BUILD has the
 # release build, whose rpcctl is a peer, and the sources of nng and llhttp.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 umask 022
 top=$(cd "$(dirname "$0")/../.." && pwd)
 built=$(cd "$1" && pwd)

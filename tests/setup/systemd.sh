@@ -4,8 +4,8 @@
 #   sh tests/setup/systemd.sh BIN
 # BIN is the folder of the programs.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../runner/evidence.sh"
 
 bin=$(cd "$1" && pwd)
 units=$(cd "$(dirname "$0")/../../services/systemd" && pwd)

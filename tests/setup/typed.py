@@ -20,6 +20,7 @@ import tempfile
 import time
 import urllib.request
 
+sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../runner'))
 import evidence
 from terminal import PROMPT, Failed, Terminal, adopt_orphans, expect_nothing_left, fail_when_stopped, kill_all
 
@@ -333,7 +334,7 @@ def open_terminal(home):
 
 def keep_evidence(home):
     """Save the stacks of what still runs, and what failed suites have left in the clone."""
-    subprocess.run([sys.executable, '-B', os.path.join(TOP, 'tests/setup/evidence.py')], check=False)
+    subprocess.run([sys.executable, '-B', os.path.join(TOP, 'tests/runner/evidence.py')], check=False)
     failures = os.path.join(home, 'rpcrt/build/failures')
     if 'TEST_EVIDENCE' in os.environ and os.path.isdir(failures):
         shutil.copytree(failures, os.path.join(os.environ['TEST_EVIDENCE'], 'make-test'))

@@ -58,7 +58,7 @@ init(void)
     *(void **)&self.kill = dlsym(RTLD_NEXT, "kill");
     self.pid = getpid();
     if (evidence != NULL && access(evidence, W_OK) == 0 &&
-        realpath(script != NULL ? script : "tests/setup/evidence.py",
+        realpath(script != NULL ? script : "tests/runner/evidence.py",
                  self.script) != NULL) {
         self.evidence = evidence;
     }

@@ -13,7 +13,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / 'setup'))
+sys.path.append(str(HERE.parent / 'runner'))
 
 from judge import FILE_SIZE_MAX
 from plan import Choice, read_rows

@@ -1,6 +1,6 @@
 /*
  * The embedded files of the explorer, the page at /rpc. embed.sh generates
- * the table from the folder explorer/.
+ * the table from the folder page/.
  */
 #ifndef RPCRT_HTTP_EXPLORER_EXPLORER_H
 #define RPCRT_HTTP_EXPLORER_EXPLORER_H

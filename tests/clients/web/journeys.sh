@@ -5,8 +5,8 @@
 # and "cases" plays those of the cluster's page, in several shops at once. Everything
 # listens on free ports of 127.0.0.1, and is gone afterwards.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../../runner/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 # The same browser without a window needs half of the processor's time.
 CHROMIUM=$(command -v chromium-headless-shell || command -v chromium) || {

@@ -3,8 +3,8 @@
 #   sh tests/course/test/all.sh BUILT [handout|marks|market]...
 # BUILT has the programs of `make handout-programs`.
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../../runner/evidence.sh"
 
 top=$(cd "$(dirname "$0")/../../.." && pwd)
 here=$top/tests/course/test

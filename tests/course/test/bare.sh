@@ -13,7 +13,7 @@ line() {
     sed -n "s/^$1 //p" "$recipe"
 }
 
-sh "$tests/setup/tree.sh" "$tree" ca-certificates "$2"
+sh "$tests/runner/tree.sh" "$tree" ca-certificates "$2"
 chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive \
     sh -c "$(line RUN)"
 chmod 755 "$tree"

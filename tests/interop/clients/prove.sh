@@ -3,8 +3,8 @@
 # them all.
 #   sh tests/interop/clients/prove.sh
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../../runner/evidence.sh"
 here=$(cd "$(dirname "$0")" && pwd)
 sh "$here/setup.sh" node
 clients=$here

@@ -15,10 +15,10 @@ for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../../rpcrt/packaging/man"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
-(cd "$here/../../setup" && mypy --strict --cache-dir "$out/mypy" run.py compile_commands.py schemas.py \
-    evidence.py ../released/metadata.py)
+(cd "$here/../../runner" && mypy --strict --cache-dir "$out/mypy" run.py evidence.py \
+    ../lint/compile_commands.py ../setup/schemas.py ../released/metadata.py)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
-(cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../setup/evidence.py && pyflakes3 .)
+(cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../runner/evidence.py && pyflakes3 .)
 if [ "${1-}" = node ]; then
     sh "$here/setup.sh" node
     "$out/node_modules/.bin/tsc" -p "$out/node/tsconfig.json"

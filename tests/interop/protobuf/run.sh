@@ -27,7 +27,7 @@ if ldd "$runner" 2>&1 | grep -q 'not found'; then
         echo "protobuf: unpacking Debian 13's C library for the runner"
         proxy=$(apt-config dump | grep -i '^Acquire::[a-z]*::Proxy' || true)
         rm -rf "$tree.new"
-        sh tests/setup/sources.sh trixie | mmdebstrap --quiet --mode=chrootless --variant=extract \
+        sh tests/runner/sources.sh trixie | mmdebstrap --quiet --mode=chrootless --variant=extract \
             --include=libstdc++6 ${proxy:+"--aptopt=$proxy"} trixie "$tree.new" -
         mv "$tree.new" "$tree"
     fi

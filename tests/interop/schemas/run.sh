@@ -3,8 +3,8 @@
 # generated from it, a validator of replies, and clients for AI.
 #   sh tests/interop/schemas/run.sh PROGRAMS
 set -eu
-# shellcheck source=tests/setup/evidence.sh
-. "$(dirname "$0")/../../setup/evidence.sh"
+# shellcheck source=tests/runner/evidence.sh
+. "$(dirname "$0")/../../runner/evidence.sh"
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)
 BUILD=$(cd "${BUILD:-$here/../../../build}" && pwd)

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 PATIENCE_S = 60.0
-EVIDENCE = Path(__file__).resolve().parents[2] / "setup" / "evidence.py"
+EVIDENCE = Path(__file__).resolve().parents[2] / "runner" / "evidence.py"
 REPORT = re.compile(r"(ERROR|WARNING): \w+Sanitizer.*|: runtime error: .*")
 CURRENT = threading.local()  # .ground is the thread's open Ground
 LATE: list[str] = []  # the missed time limits of grounds that had no other failure

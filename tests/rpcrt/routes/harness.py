@@ -40,7 +40,7 @@ def serve(*command: str, log: IO[str] | None = None) -> Iterator[int]:
             wait_for_handler(server)
             yield int(line.rsplit(":", 1)[1])
         except BaseException:
-            subprocess.run([TOP + "/tests/setup/evidence.py"], check=False)
+            subprocess.run([TOP + "/tests/runner/evidence.py"], check=False)
             raise
         finally:
             server.terminate()

@@ -5,7 +5,7 @@
 # Demos and lessons are shipped without the tests, so they get the program from this variable.
 if [ -d "${TEST_EVIDENCE-}" ]; then
     ON_FAILURE=$(realpath "$0")
-    export ON_FAILURE="${ON_FAILURE%/tests/*}/tests/setup/evidence.py"
+    export ON_FAILURE="${ON_FAILURE%/tests/*}/tests/runner/evidence.py"
 fi
 
 # Call this first in the EXIT trap, while the servers still run: keep_evidence EXIT_CODE FOLDER...

@@ -1,6 +1,6 @@
 """Turn the output of `make -nB V=1` into a compilation database.
 
-    python3 tests/setup/compile_commands.py FILE <commands
+    python3 tests/lint/compile_commands.py FILE <commands
 """
 import json
 import os

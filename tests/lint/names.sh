@@ -2,7 +2,7 @@
 # Check that the source files and functions which the pages about the code name in
 # backticks exist. A file is looked for from the top of the tree, or anywhere in the
 # page's part of it; a function() must be defined or called in some source file.
-#   sh tests/setup/names.sh
+#   sh tests/lint/names.sh
 set -euf
 cd "$(dirname "$0")/../.."
 

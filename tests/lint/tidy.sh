@@ -1,6 +1,6 @@
 #!/bin/sh
 # Run clang-tidy on some files; for xargs.
-#   sh tests/setup/tidy.sh FLAG... -- FILE...
+#   sh tests/lint/tidy.sh FLAG... -- FILE...
 # The static analyzer takes most of the time. With DEPTH=some it reads only rpcrt/, and follows fewer
 # paths. The other checks always read every file.
 set -u

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Select rows of tests/suites.txt, and print one of their columns.
-#   sh tests/setup/suites.sh packages|programs|commands
+#   sh tests/runner/suites.sh packages|programs|commands
 # "commands" prints the lines that run.py reads. This is awk because it runs before any package is
 # installed. The environment selects the rows:
 #   ONLY     names, or patterns with * and ?

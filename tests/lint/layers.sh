@@ -3,7 +3,7 @@
 #   services, clients -> generated code -> rpcrt -> libraries
 # and that what does no I/O includes nothing to do it with. A program's own
 # list of what it may include is in the Makefile (-I); this names the trespass.
-#   sh tests/setup/layers.sh [TREE]
+#   sh tests/lint/layers.sh [TREE]
 set -u
 cd "${1:-.}" || exit 2
 
@@ -146,7 +146,7 @@ rooms='api raft/net raft raft/log raft/core replica maintenance cache remote etc
 above=
 for room in $rooms; do
     [ -z "$above" ] || refuse "services/kv/$room/*.[ch]" "kv/($above)/[^/]*\\.h\$" \
-        "kv/$room/ is below that folder, see tests/setup/layers.sh"
+        "kv/$room/ is below that folder, see tests/lint/layers.sh"
     refuse "services/kv/$room/*.[ch]" 'kv/[^/]*\.h$' 'flags are for main.c'
     above="$above${above:+|}$room"
 done

@@ -2,7 +2,7 @@
 # Run libFuzzer programs one after the other on their corpora. What they find
 # new stays in build/; a crash is kept there too and fails the run. To have what was
 # found replayed from now on: -merge=1 into a folder, and corpus.sh keep.
-#   sh tests/setup/fuzz.sh SECONDS PROGRAM...
+#   sh tests/runner/fuzz.sh SECONDS PROGRAM...
 set -u
 seconds=$1
 shift

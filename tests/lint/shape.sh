@@ -1,7 +1,7 @@
 #!/bin/sh
 # Check what lets a reader find their way in the C sources: no function has more than 60 lines,
 # and each file of the product begins with a comment, or has a header that does.
-#   sh tests/setup/shape.sh [TREE]
+#   sh tests/lint/shape.sh [TREE]
 set -u
 cd "${1:-.}" || exit 2
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Check that a reader finds the answer to a question by searching for its own words.
-#   sh tests/setup/questions.sh
+#   sh tests/lint/questions.sh
 # A page is a result if one of its sections has all the words of the question, and the page's
 # title, that section's heading or a bold phrase in it has at least one. The answer must be
 # among at most five results.

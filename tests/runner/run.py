@@ -1,6 +1,6 @@
 """Run test suites from one queue, print what each costs, and sum up.
 
-    sh tests/setup/suites.sh commands | python3 tests/setup/run.py
+    sh tests/runner/suites.sh commands | python3 tests/runner/run.py
 
 A suite's output is shown only if it fails. The lines that say why are repeated at the end, after
 "failure: ". The last line is "N passed, N failed". The environment has the options:

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Make a Debian 12 with little in it, for chroot; packages come from where this
 # machine's apt gets them. Needs root and mmdebstrap.
-#   sh tests/setup/tree.sh FOLDER PACKAGE,PACKAGE... [SUITE]
+#   sh tests/runner/tree.sh FOLDER PACKAGE,PACKAGE... [SUITE]
 # SUITE is another release, which the same mirrors have. A tree that is there already stays
 # as it is.
 set -eu

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Print the entries of this machine's apt as those of a release of Debian: mirrors have several.
-#   sh tests/setup/sources.sh SUITE
+#   sh tests/runner/sources.sh SUITE
 set -eu
 
 here=bookworm

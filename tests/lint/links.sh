@@ -2,7 +2,7 @@
 # Check the links between pages: a relative one leads to a file that exists, and to
 # a heading of it if it names one; and every page is in an index, which README.md links to.
 # The rules that comments of a .proto name are those that rpcrt-contract has. Also runs names.sh.
-#   sh tests/setup/links.sh
+#   sh tests/lint/links.sh
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -71,5 +71,5 @@ for table in clients/contract/*/rules.def; do
         fi
     done
 done
-sh tests/setup/names.sh || bad=1
+sh tests/lint/names.sh || bad=1
 [ "$bad" -eq 0 ]

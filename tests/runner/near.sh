@@ -1,6 +1,6 @@
 #!/bin/sh
 # Refuse commands that would reach another machine, before any of them is run.
-#   sh tests/setup/near.sh FILE
+#   sh tests/runner/near.sh FILE
 set -eu
 
 # Addresses with a host, and those without a scheme.

@@ -5,7 +5,7 @@ set -eu
 out=${BUILD:-build}/coverage
 
 [ ! -d "$out" ] || find "$out" -name '*.gcda' -delete
-suites=${ONLY:-$(WHEN='test check' TEST='*' sh tests/setup/suites.sh commands |
+suites=${ONLY:-$(WHEN='test check' TEST='*' sh tests/runner/suites.sh commands |
     awk '$1 != "stock-nng" { printf "%s ", $1 }')}
 code=0
 ${MAKE:-make} --no-print-directory VARIANT=coverage ONLY="$suites" test || code=$?

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Compile each public header, and each generated one, alone: as C11 under the
 # project's warnings, unless it is for C++ (.hpp), and as C++17.
-#   sh tests/setup/headers.sh GENERATED 'CC FLAGS' [HEADER...]
+#   sh tests/lint/headers.sh GENERATED 'CC FLAGS' [HEADER...]
 # Without headers: all, on all cores.
 set -u
 generated=$1
