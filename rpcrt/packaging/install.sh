@@ -194,7 +194,7 @@ copy_documents() {
     done
     rm -rf "$documents/examples" # files.awk doesn't overwrite an existing C file
     install -d "$documents/examples"
-    install -m 644 tests/examples/*.c tests/examples/*.proto "$documents/examples"
+    install -m 644 rpcrt/examples/*.c rpcrt/examples/*.proto "$documents/examples"
     top=$PWD
     for page in building tutorial http messages jobs many-clients; do
         page=$top/rpcrt/docs/$page.md
@@ -202,8 +202,8 @@ copy_documents() {
     done
     rm -f "$documents"/examples/code.*
     chmod 644 "$documents"/examples/*
-    for file in $(cd tests/examples && find event-loop -type f); do
-        install -D -m 644 "tests/examples/$file" "$documents/examples/$file"
+    for file in $(cd rpcrt/examples && find event_loop -type f); do
+        install -D -m 644 "rpcrt/examples/$file" "$documents/examples/$file"
     done
 }
 

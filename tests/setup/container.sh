@@ -25,7 +25,7 @@ mkdir "$work/context"
 cd "$work/context"
 ln -s "$deb" deb
 awk -f "$top/rpcrt/docs/files.awk" "$top/rpcrt/docs/tutorial.md"
-cp "$top/tests/examples/hellod.c" .
+cp "$top/rpcrt/examples/container.c" .
 # One instruction a line.
 awk '/^```/ { inside = /dockerfile/; next }
      inside && sub(/\\$/, "") { printf "%s", $0; next }

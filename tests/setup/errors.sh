@@ -66,7 +66,7 @@ fails call "$(sed 's/^http/tcp/' ../pod)" call Greet name=Ada
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hello \
     -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:other \
     -keyout own.key -out own.pem 2>openssl.log
-fails ../sealed
+fails ../tls
 
 {
     printf '{"name": "'

@@ -78,7 +78,7 @@ take_files() {
     rm -f code.*
     awk -f "$top/rpcrt/docs/files.awk" "$top/$page"
     set -- ./*.c
-    [ ! -d event-loop ] || set -- "$@" event-loop/*.c
+    [ ! -d event_loop ] || set -- "$@" event_loop/*.c
     for part in code.*; do
         [ -e "$part" ] || break
         awk 'FNR == NR { part = part $0 "\n"; next }
@@ -103,7 +103,7 @@ server_up() {
     name=${1%% *}
     text=$1
     [ ! -e "$name.c" ] || text=$(cat "$name.c")
-    socket=$(echo "$text" | sed -n 's|.*ipc://\([a-z.]*\).*|\1|p' | head -n 1)
+    socket=$(echo "$text" | sed -n 's|.*ipc://\([a-z_.]*\).*|\1|p' | head -n 1)
     tries=0
     file=$(address_file "$1")
     until if [ -n "$file" ]; then [ -s "$file" ]; else [ -S "$socket" ]; fi; do

@@ -40,9 +40,9 @@ main(void)
         rpcrt_channel_new(rpcrt_server_address(server, 0), &options,
                           &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
-        fprintf(stderr, "sealed: %s\n", rpcrt_last_error());
+        fprintf(stderr, "tls: %s\n", rpcrt_last_error());
     } else if (hello_greet(call, &request, &reply) != RPCRT_OK) {
-        fprintf(stderr, "sealed: %s\n", rpcrt_call_message(call));
+        fprintf(stderr, "tls: %s\n", rpcrt_call_message(call));
     } else {
         failed = puts(reply->text) < 0;
     }

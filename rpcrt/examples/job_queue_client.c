@@ -65,16 +65,18 @@ main(int argc, char **argv)
     int failed = 1;
 
     if (argc < 2 || (argc == 2 && atoi(argv[1]) <= 0)) {
-        fprintf(stderr, "usage: job ID KIND [ARG...], or job COUNT to work\n");
+        fprintf(stderr,
+                "usage: job_queue_client ID KIND [ARG...]  submit a job\n"
+                "       job_queue_client COUNT             work\n");
     } else if (rpcrt_channel_new("ipc://jobs.socket", NULL, &channel) !=
                    RPCRT_OK ||
                rpcrt_channel_add_interceptor(channel, &token) != RPCRT_OK ||
                rpcrt_call_new(channel, 1000, &call) != RPCRT_OK) {
-        fprintf(stderr, "job: %s\n", rpcrt_last_error());
+        fprintf(stderr, "job_queue_client: %s\n", rpcrt_last_error());
     } else if ((argc == 2
                     ? work(call, atoi(argv[1]))
                     : submit(call, argv + 1, (size_t)argc - 1)) != RPCRT_OK) {
-        fprintf(stderr, "job: %s\n", rpcrt_call_message(call));
+        fprintf(stderr, "job_queue_client: %s\n", rpcrt_call_message(call));
     } else {
         failed = 0;
     }

@@ -112,8 +112,8 @@ serve_users(struct rpcrt_server *server)
     static const struct hello_service service = {.greet = greet_user};
 
     return hello_serve(server, &service, NULL) == RPCRT_OK &&
-           rpcrt_server_listen_ipc(server, "ipc://warden.socket", 0660, NULL,
-                                   NULL) == RPCRT_OK;
+           rpcrt_server_listen_ipc(server, "ipc://bearer_token.socket", 0660,
+                                   NULL, NULL) == RPCRT_OK;
 }
 
 int
@@ -136,7 +136,7 @@ main(int argc, char **argv)
         !(tokens         ? serve_tokens(server, secret)
           : certificates ? serve_certificates(server)
                          : serve_users(server))) {
-        fprintf(stderr, "warden: %s\n", rpcrt_last_error());
+        fprintf(stderr, "bearer_token: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));
         fflush(stdout);

@@ -23,7 +23,7 @@ main(void)
     if (rpcrt_channel_new("ipc://nobody.socket,hello.socket", &options,
                           &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
-        fprintf(stderr, "several: %s\n", rpcrt_last_error());
+        fprintf(stderr, "load_balancing: %s\n", rpcrt_last_error());
         return 1;
     }
     failed = hello_greet(call, &request, &reply) != RPCRT_OK;

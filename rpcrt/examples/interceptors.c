@@ -119,7 +119,7 @@ main(void)
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_server_listen(server, "ipc://door.socket", NULL) != RPCRT_OK) {
-        fprintf(stderr, "doorman: %s\n", rpcrt_last_error());
+        fprintf(stderr, "interceptors: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);
         rpcrt_metrics_print(metrics, text_print, NULL);

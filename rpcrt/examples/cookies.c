@@ -68,7 +68,7 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    char *secret = getenv("MEMBERS_SESSION");
+    char *secret = getenv("SESSION");
     const struct rpcrt_http_options options = {.pass_cookies = true};
     const struct rpcrt_server_interceptor guard = {.begin = check_session,
                                                    .arg = secret};
@@ -76,7 +76,7 @@ main(void)
     int failed = 1;
 
     if (secret == NULL || *secret == '\0') {
-        fputs("usage: MEMBERS_SESSION=SECRET members\n", stderr);
+        fputs("usage: SESSION=SECRET cookies\n", stderr);
         return 2;
     }
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
@@ -84,7 +84,7 @@ main(void)
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_http_enable(server, &options) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
-        fprintf(stderr, "members: %s\n", rpcrt_last_error());
+        fprintf(stderr, "cookies: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));
         fflush(stdout);

@@ -51,7 +51,7 @@ main(void)
     int failed = 1;
 
     if (rpcrt_metrics_new(&metrics) != RPCRT_OK) {
-        fprintf(stderr, "gauge: no memory\n");
+        fprintf(stderr, "metrics: no memory\n");
         return 1;
     }
     counter = rpcrt_metrics_server(metrics);
@@ -63,7 +63,7 @@ main(void)
         rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL, metrics_page,
                             metrics) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
-        fprintf(stderr, "gauge: %s\n", rpcrt_last_error());
+        fprintf(stderr, "metrics: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));
         fflush(stdout);

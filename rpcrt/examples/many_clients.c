@@ -143,9 +143,9 @@ main(void)
 
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         telemetry_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://collector.socket", NULL) !=
+        rpcrt_server_listen(server, "ipc://many_clients.socket", NULL) !=
             RPCRT_OK) {
-        fprintf(stderr, "collector: %s\n", rpcrt_last_error());
+        fprintf(stderr, "many_clients: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server); /* until SIGTERM or SIGINT */
     }

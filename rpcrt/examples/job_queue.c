@@ -196,7 +196,7 @@ main(void)
     int failed = 1;
 
     if (auth.arg == NULL) {
-        fprintf(stderr, "jobsd: set JOBS_TOKEN\n");
+        fprintf(stderr, "job_queue: set JOBS_TOKEN\n");
     } else if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
                rpcrt_server_add_interceptor(server, &tokens) != RPCRT_OK ||
                jobs_serve(server, &service, NULL) != RPCRT_OK ||
@@ -208,7 +208,7 @@ main(void)
                    RPCRT_OK ||
                rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) !=
                    RPCRT_OK) {
-        fprintf(stderr, "jobsd: %s\n", rpcrt_last_error());
+        fprintf(stderr, "job_queue: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 1));
         fflush(stdout);

@@ -1,6 +1,6 @@
 /*
  * A server with the methods of hello.Hello that stream, and with health and
- * reflection; guest.c calls it. See rpcrt/docs/streams.md.
+ * reflection; streaming_client.c calls it. See rpcrt/docs/streams.md.
  */
 #include "hello.server.h"
 #include <rpcrt/health.h>
@@ -81,8 +81,9 @@ main(void)
         rpcrt_health_new(&health) != RPCRT_OK ||
         rpcrt_health_serve(server, health) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://party.socket", NULL) != RPCRT_OK) {
-        fprintf(stderr, "party: %s\n", rpcrt_last_error());
+        rpcrt_server_listen(server, "ipc://streaming.socket", NULL) !=
+            RPCRT_OK) {
+        fprintf(stderr, "streaming: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);
     }

@@ -17,11 +17,11 @@ main(void)
     Telemetry__Reading reading = TELEMETRY__READING__INIT;
 
     for (unsigned i = 0; i < DEVICES; i++) {
-        if (rpcrt_channel_new("ipc://collector.socket", NULL, &channels[i]) !=
-                RPCRT_OK ||
+        if (rpcrt_channel_new("ipc://many_clients.socket", NULL,
+                              &channels[i]) != RPCRT_OK ||
             rpcrt_call_new(channels[i], RPCRT_NO_DEADLINE, &calls[i]) !=
                 RPCRT_OK) {
-            fprintf(stderr, "devices: %s\n", rpcrt_last_error());
+            fprintf(stderr, "many_clients_devices: %s\n", rpcrt_last_error());
             return 1;
         }
         rpcrt_call_set_wait_for_ready(calls[i], true);

@@ -27,7 +27,7 @@ main(void)
         rpcrt_reflection_serve(server) != RPCRT_OK || /* for rpcctl */
         rpcrt_http_enable(server, NULL) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
-        fprintf(stderr, "web: %s\n", rpcrt_last_error());
+        fprintf(stderr, "http: %s\n", rpcrt_last_error());
         return 1;
     }
     puts(rpcrt_server_address(server, 0));

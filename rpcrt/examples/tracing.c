@@ -37,8 +37,8 @@ serve(struct rpcrt_tracer *tracer)
         rpcrt_server_add_interceptor(server, &tracing) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://traced.socket", NULL) != RPCRT_OK) {
-        fprintf(stderr, "traced: %s\n", rpcrt_last_error());
+        rpcrt_server_listen(server, "ipc://tracing.socket", NULL) != RPCRT_OK) {
+        fprintf(stderr, "tracing: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);
     }
@@ -65,7 +65,7 @@ serve_and_export(const char *url)
     int failed;
 
     if (rpcrt_otlp_new(url, &options, &otlp) != RPCRT_OK) {
-        fprintf(stderr, "traced: %s\n", rpcrt_last_error());
+        fprintf(stderr, "tracing: %s\n", rpcrt_last_error());
         return 1;
     }
     tracer = rpcrt_otlp_tracer(otlp);

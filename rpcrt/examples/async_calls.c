@@ -23,7 +23,7 @@ main(void)
     if (rpcrt_channel_new("ipc://hello.socket", NULL, &channel) != RPCRT_OK ||
         rpcrt_queue_new(&queue) != RPCRT_OK ||
         rpcrt_queue_fd(queue, &loop.fd) != RPCRT_OK) {
-        fprintf(stderr, "many: %s\n", rpcrt_last_error());
+        fprintf(stderr, "async_calls: %s\n", rpcrt_last_error());
         return 1;
     }
     for (i = 0; i < CROWD && rpcrt_call_new(channel, 5000, &call) == RPCRT_OK;

@@ -110,13 +110,13 @@ main(void)
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
         hello_serve(server, &service, &guests) != RPCRT_OK ||
         rpcrt_server_add_interceptor(server, &users) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://again", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://again", &options, &channel) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://retries", NULL) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://retries", &options, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(call, "x-api-key", "7f3a") != RPCRT_OK) {
-        fprintf(stderr, "again: %s\n", rpcrt_last_error());
+        fprintf(stderr, "retries: %s\n", rpcrt_last_error());
     } else if (hello_greet(call, &request, &reply) != RPCRT_OK) {
-        fprintf(stderr, "again: %s\n", rpcrt_call_message(call));
+        fprintf(stderr, "retries: %s\n", rpcrt_call_message(call));
     } else {
         printf("%s (attempt %d)\n", reply->text,
                (int)rpcrt_call_attempts(call));

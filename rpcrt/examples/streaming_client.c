@@ -1,5 +1,5 @@
 /*
- * Calls each kind of stream of party.c. See rpcrt/docs/streams.md.
+ * Calls each kind of stream of streaming.c. See rpcrt/docs/streams.md.
  */
 #include "hello.client.h"
 #include <rpcrt/rpcrt.h>
@@ -71,12 +71,13 @@ main(void)
     struct rpcrt_call *call = NULL;
     int failed = 1;
 
-    if (rpcrt_channel_new("ipc://party.socket", NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_channel_new("ipc://streaming.socket", NULL, &channel) !=
+            RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
-        fprintf(stderr, "guest: %s\n", rpcrt_last_error());
+        fprintf(stderr, "streaming_client: %s\n", rpcrt_last_error());
     } else if (cheer(call) != RPCRT_OK || greet_all(call) != RPCRT_OK ||
                greet_each(call) != RPCRT_OK) {
-        fprintf(stderr, "guest: %s\n", rpcrt_call_message(call));
+        fprintf(stderr, "streaming_client: %s\n", rpcrt_call_message(call));
     } else {
         failed = 0;
     }

@@ -507,7 +507,7 @@ print_warning(void *arg, enum rpcrt_log_level level, const char *line)
 {
     (void)arg;
     if (level <= RPCRT_LOG_WARNING) {
-        fprintf(stderr, "documents: %s\n", line);
+        fprintf(stderr, "rest: %s\n", line);
     }
 }
 
@@ -530,7 +530,7 @@ main(void)
         docs_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
-        fprintf(stderr, "documents: %s\n", rpcrt_last_error());
+        fprintf(stderr, "rest: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));
         fflush(stdout);

@@ -13,10 +13,10 @@ main(void)
     struct rpcrt_channel *channel = NULL;
     struct rpcrt_call *call = NULL;
 
-    if (rpcrt_channel_new("ipc://collector.socket", NULL, &channel) !=
+    if (rpcrt_channel_new("ipc://many_clients.socket", NULL, &channel) !=
             RPCRT_OK ||
         rpcrt_call_new(channel, RPCRT_NO_DEADLINE, &call) != RPCRT_OK) {
-        fprintf(stderr, "dashboard: %s\n", rpcrt_last_error());
+        fprintf(stderr, "many_clients_dashboard: %s\n", rpcrt_last_error());
     } else {
         rpcrt_call_set_wait_for_ready(call, true);
         telemetry_follow_open(call, &request);
@@ -28,7 +28,8 @@ main(void)
             }
         }
         if (telemetry_follow_finish(call) != RPCRT_CANCELLED) {
-            fprintf(stderr, "dashboard: %s\n", rpcrt_call_message(call));
+            fprintf(stderr, "many_clients_dashboard: %s\n",
+                    rpcrt_call_message(call));
         }
     }
     rpcrt_call_free(call);

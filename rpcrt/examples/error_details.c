@@ -75,10 +75,12 @@ main(void)
 
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://parrot", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://parrot", NULL, &channel) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://error_details", NULL) !=
+            RPCRT_OK ||
+        rpcrt_channel_new("inproc://error_details", NULL, &channel) !=
+            RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
-        fprintf(stderr, "parrot: %s\n", rpcrt_last_error());
+        fprintf(stderr, "error_details: %s\n", rpcrt_last_error());
     } else {
         ask(call, "");
         ask(call, "Ada");

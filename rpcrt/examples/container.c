@@ -40,7 +40,7 @@ main(int argc, char **argv)
     int failed = 1;
 
     if (argc != 2) {
-        fputs("usage: hellod ADDRESS\n", stderr);
+        fputs("usage: container ADDRESS\n", stderr);
         return 2;
     }
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
@@ -50,7 +50,7 @@ main(int argc, char **argv)
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_http_enable(server, NULL) != RPCRT_OK ||
         rpcrt_server_listen(server, argv[1], NULL) != RPCRT_OK) {
-        fprintf(stderr, "hellod: %s\n", rpcrt_last_error());
+        fprintf(stderr, "container: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));
         fflush(stdout);
