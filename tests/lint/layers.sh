@@ -70,51 +70,88 @@ waits='poll\.h|sys/(e?poll|select|ioctl)'
 files='unistd|fcntl|sys/(mman|stat|file|wait)|dirent|lmdb'
 threads='pthread|threads\.h|semaphore|signal\.h|time\.h|sys/time'
 
-# The libraries that only the transport may know.
-refuse "rpcrt/include rpcrt/core rpcrt/wire rpcrt/client rpcrt/server codegen \
-        services clients" 'nng/|mbedtls/|nghttp2/|uv\.h|openssl/' \
-    'only rpcrt/transport/ knows this library'
-find rpcrt -maxdepth 1 -name '*.c' -exec echo '{}: belongs in a folder' \; >>"$found"
-for transport in rpcrt/transport/*/; do
-    if [ "$transport" != rpcrt/transport/nng/ ]; then
-        refuse "$transport" 'nng/|mbedtls/' \
-            'only rpcrt/transport/nng/ knows this library'
-    fi
-done
+# others FOLDER...: the runtime's source folders but these, each as a pattern for its own files.
+others() {
+    find rpcrt -mindepth 2 -name '*.[ch]' -exec dirname '{}' + | sort -u |
+        grep -Ev "^rpcrt/($(echo "$*" | tr ' ' '|'))(/|\$)" | sed 's|$|/*.[ch]|'
+}
 
-# Upwards, or sideways.
+# confine HEADERS FOLDER...: only these folders of rpcrt/ include that library.
+confine() {
+    headers=$1
+    shift
+    refuse "$(others "$@") codegen services clients" "$headers" "only these folders of rpcrt/ may: $*"
+}
+confine 'nng/' transport/nng tls/mbedtls
+confine 'mbedtls/|psa/' tls/mbedtls
+confine 'openssl/' tls/openssl http/explorer
+confine 'nghttp2/' http
+confine 'llhttp\.h' http otlp
+confine 'uv\.h' examples
+
+# The folders of rpcrt/, and the other folders and files that each may include. A folder that has no
+# row of its own has its parent's. All but text/ may include the public headers.
+# The three groups are librpcrt, librpcrt-http, and the rest.
+runtime='
+include
+text
+core            text/
+wire            core/ text/
+tls/x509        core/ text/
+tls             core/ tls/x509/ transport/[a-z]*.h
+tls/mbedtls     core/ tls/[a-z_]*.h tls/x509/ transport/link.h
+transport       core/ text/ wire/native/ tls/handshakes.h tls/x509/
+transport/nng   core/ wire/native/ tls/[a-z_]*.h tls/x509/ tls/mbedtls/tls.h transport/[a-z]*.h
+client          core/ text/ wire/ tls/[a-z_]*.h tls/x509/ transport/[a-z]*.h
+server          core/ text/ wire/ tls/[a-z_]*.h tls/x509/ transport/[a-z]*.h
+interceptors    core/ text/
+
+tls/openssl     core/ tls/[a-z_]*.h tls/x509/ transport/link.h http/library.h
+http            core/ text/ wire/ tls/[a-z_]*.h tls/x509/ tls/openssl/ transport/[a-z]*.h
+otlp            core/ text/ wire/ tls/[a-z_]*.h tls/x509/ tls/openssl/ transport/dial.h http/[a-z]*.h
+
+admin           wire/protobuf/descriptor.h
+actor           core/ text/ wire/
+examples
+'
+includes rpcrt | awk -F'\t' -v table="$runtime" '
+    # Return the row that a path below rpcrt/ belongs to, or "".
+    function row(path) {
+        while (sub(/\/[^\/]*$/, "", path)) { if (path in may) { return path } }
+        return ""
+    }
+    BEGIN {
+        for (i = split(table, lines, "\n"); i > 0; i--) {
+            if ((n = split(lines[i], words, " ")) > 0) { may[words[1]] = "^$" }
+            for (; n > 1; n--) { may[words[1]] = may[words[1]] "|^" words[n] }
+        }
+        for (folder in may) { gsub(/\./, "[.]", may[folder]) }
+    }
+    {
+        from = row(substr($1, length("rpcrt/") + 1))
+        header = $3
+        sub(/^(\.\.\/)*(rpcrt\/)?/, "", header)
+        if (from == "") {
+            print $1 ": has no place among the folders of tests/lint/layers.sh"
+        } else if (row(header) != "" && row(header) != from && header !~ may[from]) {
+            print $1 ":" $2 ": includes " $3 ": it is not below " from "/"
+        }
+    }' >>"$found"
+
 refuse rpcrt '(\.\./)*(services|clients|codegen|tests|payment/|petstore/)' \
     'rpcrt knows no service and no client'
-refuse "$(find rpcrt -mindepth 1 -maxdepth 1 -type d ! -name actor)" '(\.\./)*kv/' \
-    'only actors stand on the key-value store'
+refuse "$(others actor)" '(\.\./)*kv/' 'only actors stand on the key-value store'
 refuse rpcrt/actor '(\.\./)*kv/([^v]|v1/[^/]*\.(pb-c|rpc|server)\.h)' \
     'actors are clients of the key-value store'
-refuse "rpcrt/include" '[^/]*$|core/|wire/|client/|server/|transport/' \
-    'public headers include public headers' # the C library's are taken out below
-refuse "rpcrt/core rpcrt/wire" '(rpcrt/)?(client|server|transport|actor)/' \
-    'core/ and wire/ know nothing above them'
-refuse "rpcrt/core" '(rpcrt/)?wire/' 'core/ knows nothing above it'
-refuse "rpcrt/text" '(rpcrt|core|wire|client|server|transport|actor)/' \
-    'text/ stands alone: library, daemons and tools have a copy each'
-refuse "rpcrt/admin" '(\.\./)*(rpcrt/)?(core|wire/([^p]|protobuf/([^d]|de[ct]))|client|server|transport|actor)/?' \
-    'admin/ is written on the public headers, generated code and wire/protobuf/descriptor.h'
-refuse "rpcrt/actor" '(\.\./)*(rpcrt/)?(client|server|transport|admin)/|rpcrt/(health|reflection|http)\.h' \
-    'actor/ stands on the public headers, core/ and generated code'
-refuse "rpcrt/core rpcrt/wire rpcrt/client rpcrt/server rpcrt/transport" \
-    '(rpcrt/)?admin/|rpcrt/(health|reflection)\.h' 'librpcrt does not know who uses it'
-refuse "rpcrt/core rpcrt/wire rpcrt/client rpcrt/server rpcrt/transport/nng" \
-    '.*\.(pb-c|rpc|client|server)\.h$' 'librpcrt holds no generated code'
-refuse "rpcrt/transport" '(rpcrt/)?(client|server|actor)/' \
-    'a transport serves whoever is above it'
-refuse "rpcrt/client" '(rpcrt/)?(server|transport/nng)/' \
-    'client/ knows neither server/ nor the transports behind link.h'
-refuse "rpcrt/server" '(rpcrt/)?(client|transport/nng)/' \
-    'server/ knows neither client/ nor the transports behind link.h'
-refuse "rpcrt/interceptors" '(rpcrt/)?(client|server|wire|transport)/' \
-    'interceptors stand on the public API'
+refuse rpcrt/include '[^/]*$' 'public headers include public headers' # the C library's are taken out below
+refuse rpcrt/text 'rpcrt/' 'text/ stands alone: library, daemons and tools have a copy each'
+refuse "$(others admin examples include)" 'rpcrt/(health|reflection)\.h' 'only programs use librpcrt-admin'
+refuse rpcrt/actor 'rpcrt/http\.h' 'actors work without librpcrt-http'
+refuse "$(others admin actor http examples include)" '.*\.(pb-c|rpc|client|server)\.h$' \
+    'librpcrt holds no generated code'
 refuse codegen '(\.\./)*(rpcrt|services|clients)/' \
     'the plugin stands on protobuf-c alone'
-refuse "services clients" '(\.\./)*(rpcrt/)?((core|wire|client|server|transport)/|actor/([^t]|t[^x]))' \
+refuse "services clients" '(\.\./)*(rpcrt/)?((core|wire|client|server|transport|tls|http|otlp)/|actor/([^t]|t[^x]))' \
     "not one of rpcrt's public headers"
 refuse "rpcrt/actor/txn.[ch] clients" 'core/|wire/|actor/([^t]|t[^x])' \
     'actor/txn.h stands on the public headers: actors and services/common have a copy each'
@@ -160,19 +197,11 @@ find services/kv -mindepth 2 -name '*.c' -exec dirname '{}' + | sort -u |
 # shellcheck disable=SC2086 # words
 refuse_calls services/kv $rooms
 
-# The HTTP library: what its folders share knows none of them, and they don't know each other.
-http=rpcrt/transport/http
-sides=
-for folder in "$http"/*/; do
-    side=$(basename "$folder")
-    sides=$sides${sides:+,}$side
-    refuse "$http/*.[ch]" "(http/)?$side/" 'shared files know neither side'
-    for other in "$http"/*/; do
-        [ "$other" = "$folder" ] || refuse "$other" "(transport/http|\\.\\.)/$side/" \
-            'the folders of the HTTP library do not know each other'
-    done
-done
-refuse_calls "$http" "$sides" .
+# The HTTP library: what its folders share knows none of them, and client and server are apart.
+refuse 'rpcrt/http/*.[ch]' 'http/[a-z]*/' 'shared files know neither side'
+refuse rpcrt/http/client 'http/(server|rest|mcp|explorer)/' 'the client does not know the server'
+refuse "$(others http/client)" 'http/client/' 'only the client knows its files'
+refuse_calls rpcrt/http client,server .
 
 # The files of these services call each other one way, so each can be read from the bottom up.
 for service in common payment petstore run; do
@@ -196,7 +225,7 @@ refuse "rpcrt/wire" "$threads" 'wire/ has no threads and no clock'
 refuse "rpcrt/client rpcrt/server" "$sockets" 'sockets belong to rpcrt/transport/'
 
 # What follows the program's locale. Only rpcrt's own programs have text/flags.c.
-grep -rnE --include='*.[ch]' --exclude=flags.c \
+grep -rnE --include='*.[ch]' --exclude=flags.c --exclude-dir=examples \
     'include <ctype\.h>|\<(strn?casecmp|strcasestr|strcoll|str[fp]time)\([^)]' rpcrt |
     sed 's|^\([^:]*:[^:]*\):.*|\1: depends on the locale, see rpcrt/core/ascii.h|' >>"$found"
 

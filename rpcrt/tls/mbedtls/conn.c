@@ -18,10 +18,10 @@
 #define MBEDTLS_ALLOW_PRIVATE_ACCESS
 #include "tls/mbedtls/internal.h"
 #include "tls/mbedtls/tap.h"
-#include "transport/nng/link_nng.h"
 
 #include <mbedtls/net_sockets.h>
 #include <mbedtls/platform_util.h>
+#include <nng/nng.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -7,8 +7,8 @@
 #include "core/list.h"
 #include "tls/mbedtls/internal.h"
 #include "tls/mbedtls/tap.h"
-#include "transport/nng/link_nng.h"
 
+#include <nng/nng.h>
 #include <stdio.h>
 
 enum state {

@@ -1,8 +1,8 @@
 #include "tls/mbedtls/tap.h"
 
 #include "tls/mbedtls/internal.h"
-#include "transport/nng/link_nng.h"
 
+#include <nng/nng.h>
 #include <string.h>
 
 /* The most bytes to discard while lingering. A peer's flight of handshake
