@@ -8,6 +8,9 @@
 
 #include "transport/link.h"
 
+/* The buffer size for a TCP peer's address and port. */
+#define RPCRT__PEER_ADDRESS_SIZE 64u
+
 /* The error message in a library that was built without TLS; otherwise NULL. */
 extern const char *const rpcrt__tls_missing;
 
