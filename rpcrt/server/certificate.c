@@ -6,7 +6,7 @@
 
 #include "core/alloc.h"
 #include "tls/x509/der.h"
-#include "tls/x509/pem.h"
+#include "tls/x509/name_text.h"
 #include <stdio.h>
 #include <string.h>
 

@@ -5,6 +5,7 @@
 #include "server/certificate.h"
 #include "tls/mbedtls/chain_message.h"
 #include "tls/x509/constraints.h"
+#include "tls/x509/name_text.h"
 
 #include <rpcrt/ctx.h>
 #include <stdlib.h>
@@ -40,6 +41,19 @@ check_pair(const struct rpcrt__x509 *below, const struct rpcrt__x509 *ca)
     }
 }
 
+/* Check that a message about a certificate is safe to log. */
+static void
+check_message(const uint8_t *der, size_t size)
+{
+    char text[RPCRT_TEXT_SIZE] = "";
+
+    rpcrt__x509_append_label(text, der, size);
+    rpcrt__x509_append_names(text, der, size);
+    if (!rpcrt__name_is_text((const uint8_t *)text, strlen(text))) {
+        abort();
+    }
+}
+
 static void
 check_chain(const uint8_t *message, size_t size)
 {
@@ -54,6 +68,7 @@ check_chain(const uint8_t *message, size_t size)
 
         rpcrt__x509_read(der, reader.der_size, &x509);
         check_pair(&below, &x509);
+        check_message(der, reader.der_size);
         for (int field = 0; field <= RPCRT_CERT_IP; field++) {
             (void)rpcrt__certificate_field(der, reader.der_size,
                                            (enum rpcrt_cert_field)field, 1,

@@ -11,7 +11,8 @@
 #include "tls/mbedtls/compat.h"
 #include "tls/mbedtls/lock.h"
 #include "tls/mbedtls/tls.h"
-#include "tls/x509/der.h"
+#include "tls/x509/constraints.h"
+#include "tls/x509/name_text.h"
 #include "tls/x509/pem.h"
 
 #include <mbedtls/pem.h>
@@ -184,6 +185,36 @@ uint32_t rpcrt__tls_verify_path(struct rpcrt__tls_verify *verify,
  * server, or by a client if `server` is false. */
 bool rpcrt__tls_is_made_for(const mbedtls_x509_crt *crt, bool server);
 
+/* Copy the first common name of a certificate's subject. Returns false if there
+ * is none, or if it is too long or isn't printable ASCII or UTF-8. */
+bool rpcrt__tls_common_name(const mbedtls_x509_crt *crt,
+                            char ret_name[RPCRT__TLS_NAME_SIZE]);
+
+/* -- verify_text.c --------------------------------------------------------- */
+
+/* A certificate that is being checked. */
+struct rpcrt__tls_subject {
+    struct rpcrt__tls_verify *verify;
+    unsigned depth;
+    const mbedtls_x509_crt *crt;
+    struct rpcrt__x509 x509;
+    uint32_t faults; /* the flags of the faults described so far */
+};
+
+/* Record a fault, and begin its description. The first fault names the certificate. */
+void rpcrt__tls_add_fault(struct rpcrt__tls_subject *subject, uint32_t flag,
+                          const char *description);
+
+/* Describe the faults that mbedTLS has found. */
+void rpcrt__tls_describe_flags(struct rpcrt__tls_subject *subject,
+                               uint32_t flags);
+
+/* Describe how `name` violates the name constraints of `ca`. */
+void rpcrt__tls_describe_violation(struct rpcrt__tls_subject *subject,
+                                   const mbedtls_x509_crt *ca,
+                                   const struct rpcrt__der *name,
+                                   enum rpcrt__verdict verdict);
+
 /* Append " (NAME) can't be read: CAUSE" for a certificate. The name is omitted
  * if `der` has none, or `size` is 0. */
 void rpcrt__tls_append_unreadable(char text[RPCRT_TEXT_SIZE],
@@ -203,11 +234,6 @@ void rpcrt__tls_verify_usage(struct rpcrt__tls_verify *verify, uint32_t flags);
  * valid. */
 bool rpcrt__tls_dates_text(const mbedtls_x509_crt *crt,
                            char text[RPCRT_TEXT_SIZE]);
-
-/* Copy the first common name of a certificate's subject. Returns false if there
- * is none, or if it is too long or isn't printable ASCII or UTF-8. */
-bool rpcrt__tls_common_name(const mbedtls_x509_crt *crt,
-                            char ret_name[RPCRT__TLS_NAME_SIZE]);
 
 /* -- path.c ---------------------------------------------------------------- */
 

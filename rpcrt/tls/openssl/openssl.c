@@ -5,6 +5,7 @@
 #define _GNU_SOURCE /* dladdr() */
 #include "tls/openssl/openssl.h"
 
+#include "tls/x509/name_text.h"
 #include "tls/x509/pem.h"
 #include <dlfcn.h>
 #include <openssl/err.h>

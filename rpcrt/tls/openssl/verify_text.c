@@ -5,14 +5,11 @@
 
 #include "core/error.h"
 #include "tls/openssl/openssl.h"
-#include "tls/x509/pem.h"
+#include "tls/x509/name_text.h"
 
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
-#include <string.h>
 #include <time.h>
-
-#define NAMES_SHOWN_MAX 5
 
 static void
 append_dates(char why[RPCRT_TEXT_SIZE], const X509 *cert, bool expired)
@@ -29,86 +26,25 @@ append_dates(char why[RPCRT_TEXT_SIZE], const X509 *cert, bool expired)
 
 /* -- names ----------------------------------------------------------------- */
 
-/* Format a subject alternative name that is a host name, IP address or URI, as
- * in "DNS:localhost". Returns false for other kinds, and for a name that is
- * malformed, too long or unsafe to log. */
-static bool
-alt_name_text(const GENERAL_NAME *name, char ret_text[HTTP_OPENSSL_NAME_SIZE])
+/* Call a function of x509/name_text.h. Without memory, the message lacks the names. */
+static void
+append_from_der(char why[RPCRT_TEXT_SIZE], const X509 *cert,
+                void (*append)(char *text, const uint8_t *der, size_t size))
 {
-    int kind;
-    const ASN1_STRING *value = GENERAL_NAME_get0_value(name, &kind);
-    const uint8_t *bytes;
-    size_t size;
+    unsigned char *der = NULL;
+    int size = i2d_X509(cert, &der);
 
-    if (kind != GEN_DNS && kind != GEN_IPADD && kind != GEN_URI) {
-        return false;
+    if (size > 0) {
+        append(why, der, (size_t)size);
     }
-    bytes = ASN1_STRING_get0_data(value);
-    size = (size_t)ASN1_STRING_length(value);
-    if (kind == GEN_IPADD) {
-        memcpy(ret_text, "IP:", sizeof "IP:");
-        return rpcrt__ip_text(bytes, size, ret_text + strlen("IP:"));
-    }
-    return size > 0 && rpcrt__name_is_text(bytes, size) &&
-           snprintf(ret_text, HTTP_OPENSSL_NAME_SIZE, "%s:%.*s",
-                    kind == GEN_DNS ? "DNS" : "URI", (int)size,
-                    (const char *)bytes) < (int)HTTP_OPENSSL_NAME_SIZE;
-}
-
-/* Write a label for a certificate: its common name, or else its whole subject,
- * or else its first alternative name. Returns false if it has none of these. */
-static bool
-label_of(const X509 *cert, char ret_text[HTTP_OPENSSL_NAME_SIZE])
-{
-    GENERAL_NAMES *names;
-    bool found = false;
-
-    if (http_openssl_name(cert, ret_text, HTTP_OPENSSL_NAME_SIZE) ||
-        (X509_NAME_oneline(X509_get_subject_name(cert), ret_text,
-                           HTTP_OPENSSL_NAME_SIZE) != NULL &&
-         ret_text[0] != '\0')) {
-        return true;
-    }
-    names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
-    for (int i = 0; !found && i < sk_GENERAL_NAME_num(names); i++) {
-        found = alt_name_text(sk_GENERAL_NAME_value(names, i), ret_text);
-    }
-    GENERAL_NAMES_free(names);
-    return found;
+    OPENSSL_free(der);
 }
 
 static void
 append_subject(char why[RPCRT_TEXT_SIZE], const char *role, const X509 *cert)
 {
-    char label[HTTP_OPENSSL_NAME_SIZE];
-
     rpcrt__tls_append(why, "the %s's certificate", role);
-    if (label_of(cert, label)) {
-        rpcrt__tls_append(why, " (%s)", label);
-    }
-}
-
-/* Append the names that a certificate carries, as in ", only DNS:a, DNS:b". */
-static void
-append_names(char why[RPCRT_TEXT_SIZE], const X509 *cert)
-{
-    GENERAL_NAMES *names =
-        X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
-    char text[HTTP_OPENSSL_NAME_SIZE];
-    int n = 0;
-
-    if (names == NULL && http_openssl_name(cert, text, sizeof text)) {
-        rpcrt__tls_append(why, ", only CN=%s", text);
-    }
-    for (int i = 0; i < sk_GENERAL_NAME_num(names) && n <= NAMES_SHOWN_MAX;
-         i++) {
-        if (alt_name_text(sk_GENERAL_NAME_value(names, i), text)) {
-            rpcrt__tls_append(why, n == 0 ? ", only %s" : ", %s",
-                              n < NAMES_SHOWN_MAX ? text : "...");
-            n++;
-        }
-    }
-    GENERAL_NAMES_free(names);
+    append_from_der(why, cert, rpcrt__x509_append_label);
 }
 
 static void
@@ -127,7 +63,7 @@ append_mismatch(char why[RPCRT_TEXT_SIZE], X509_STORE_CTX *check,
                           ip != NULL ? ip : "");
         OPENSSL_free(ip);
     }
-    append_names(why, cert);
+    append_from_der(why, cert, rpcrt__x509_append_names);
 }
 
 /* -- causes ---------------------------------------------------------------- */

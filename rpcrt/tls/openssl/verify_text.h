@@ -1,6 +1,6 @@
 /*
  * Error messages for certificates that fail verification, worded like those in
- * mbedtls/verify.c.
+ * mbedtls/verify_text.c.
  */
 #ifndef RPCRT_TLS_OPENSSL_VERIFY_TEXT_H
 #define RPCRT_TLS_OPENSSL_VERIFY_TEXT_H

@@ -2,12 +2,8 @@
 #include "tls/x509/pem.h"
 
 #include "core/alloc.h"
-#include "core/utf8.h"
-#include "text/truncate.h"
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,26 +232,6 @@ rpcrt__pem_wipe(struct rpcrt__pem *pem)
     }
 }
 
-bool
-rpcrt__name_is_text(const uint8_t *name, size_t size)
-{
-    for (size_t i = 0; i < size; i++) {
-        if (name[i] < 0x20 || name[i] == 0x7f) {
-            return false;
-        }
-    }
-    return rpcrt__utf8_valid_size(name, size) == size;
-}
-
-bool
-rpcrt__ip_text(const uint8_t *ip, size_t size,
-               char ret_text[RPCRT__IP_TEXT_SIZE])
-{
-    return (size == 4 || size == 16) &&
-           inet_ntop(size == 4 ? AF_INET : AF_INET6, ip, ret_text,
-                     RPCRT__IP_TEXT_SIZE) != NULL;
-}
-
 int64_t
 rpcrt__utc_s(const struct tm *utc)
 {
@@ -267,17 +243,4 @@ rpcrt__utc_s(const struct tm *utc)
                    (153 * month + 2) / 5 + utc->tm_mday - 719469;
 
     return ((days * 24 + utc->tm_hour) * 60 + utc->tm_min) * 60 + utc->tm_sec;
-}
-
-void
-rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
-{
-    size_t length = strlen(text);
-    va_list args;
-    int n;
-
-    va_start(args, format);
-    n = vsnprintf(text + length, RPCRT_TEXT_SIZE - length, format, args);
-    va_end(args);
-    (void)rpcrt__text_fit(text, RPCRT_TEXT_SIZE, n < 0 ? n : (int)length + n);
 }

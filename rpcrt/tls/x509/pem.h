@@ -1,7 +1,7 @@
 /*
  * Reads PEM files for the TLS libraries to parse, with errors that name the
  * file and its fault. The text may hold a key, so it is wiped before it is
- * freed. Also has helpers for certificates that the transports share.
+ * freed.
  */
 #ifndef RPCRT_TLS_X509_PEM_H
 #define RPCRT_TLS_X509_PEM_H
@@ -49,21 +49,6 @@ const char *rpcrt__system_ca_file(void);
 
 /* Zero and free the text of a PEM file. */
 void rpcrt__pem_wipe(struct rpcrt__pem *pem);
-
-/* Return true if a name from a certificate is valid UTF-8 without ASCII control
- * characters. */
-bool rpcrt__name_is_text(const uint8_t *name, size_t size);
-
-/* Format a certificate's binary IP address as text. Returns false unless `size`
- * is 4 or 16. */
-#define RPCRT__IP_TEXT_SIZE 46u
-bool rpcrt__ip_text(const uint8_t *ip, size_t size,
-                    char ret_text[RPCRT__IP_TEXT_SIZE]);
-
-/* Append to a TLS error message, truncating at a UTF-8 character boundary if
- * necessary. */
-void rpcrt__tls_append(char text[RPCRT_TEXT_SIZE], const char *format, ...)
-    RPCRT_PRINTF(2, 3);
 
 /* Convert a UTC date from a certificate or CRL to seconds since 1970. Unlike
  * timegm(), this works beyond 2038 where time_t has 32 bits. */

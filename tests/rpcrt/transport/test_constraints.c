@@ -1,7 +1,9 @@
 /*
- * Name constraints on hand-written DER, mostly for forms that the openssl command doesn't write.
+ * Names and name constraints in hand-written DER, mostly in forms that the openssl command doesn't
+ * write.
  */
 #include "tls/x509/constraints.h"
+#include "tls/x509/name_text.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
@@ -161,4 +163,42 @@ Test(constraints, odd_encodings_are_checked_or_rejected)
     UNCHECKABLE(URI("a"), URI("urn:a"));
     UNCHECKABLE(IP("\1\2\3\4"), IP("\1\2\3\4"));
     UNCHECKABLE(wrap(0x88, RAW("\x2a")), wrap(0x88, RAW("\x2a")));
+}
+
+/* Expect the label and the list of names for a certificate. */
+static void
+expect_shown(struct bytes subject, struct bytes alt_names, const char *expected)
+{
+    struct bytes extension = wrap(
+        RPCRT__DER_SEQUENCE,
+        join(RAW("\x06\x03\x55\x1d\x11"),
+             wrap(RPCRT__DER_OCTETS, wrap(RPCRT__DER_SEQUENCE, alt_names))));
+    /* Begin with the serial number, algorithm, issuer and dates. The key follows the subject. */
+    struct bytes der = RAW("\x02\x01\x01\x30\0\x30\0\x30\0");
+    char text[RPCRT_TEXT_SIZE] = "";
+
+    der = join(join(der, wrap(RPCRT__DER_SEQUENCE, subject)), RAW("\x30\0"));
+    der = join(der,
+               wrap(RPCRT__DER_FIELD_3, wrap(RPCRT__DER_SEQUENCE, extension)));
+    der = wrap(RPCRT__DER_SEQUENCE, wrap(RPCRT__DER_SEQUENCE, der));
+    rpcrt__x509_append_label(text, der.at, der.size);
+    rpcrt__x509_append_names(text, der.at, der.size);
+    cr_expect_str_eq(text, expected);
+}
+
+Test(constraints, messages_show_the_names_that_are_safe)
+{
+    const struct bytes org = ORG(RPCRT__DER_UTF8, "Zoo");
+    const struct bytes three = join(DNS("a"), join(URI("b:c"), IP("\1\2\3\4")));
+
+    expect_shown(join(CN(RPCRT__DER_UTF8, "Zo\xc3\xab"), org), NOTHING,
+                 " (Zo\xc3\xab), only CN=Zo\xc3\xab");
+    expect_shown(CN(RPCRT__DER_BMP, "\0Z\0o\0\xeb"), DNS("a"),
+                 " (Zo\\u00eb), only DNS:a");
+    expect_shown(join(org, CN(RPCRT__DER_UTF8, "a\nb")), NOTHING, " (Zoo)");
+    expect_shown(NOTHING, join(DNS("a\0b"), EMAIL("a@b")),
+                 " (email:a@b), only email:a@b");
+    expect_shown(
+        org, join(three, join(three, three)),
+        " (Zoo), only DNS:a, URI:b:c, IP:1.2.3.4, DNS:a, URI:b:c, ...");
 }
