@@ -6,6 +6,7 @@
  *   directory.c     the data directory and its lock, for any LMDB file
  *   file.c          a store's file and its format
  *   pages.c         checks all pages before LMDB trusts them
+ *   index_check.c   compares the index with the log during that check
  *   view.c          reads a state of the store, inside a transaction
  *   apply.c         writes changes, prunes history and receives snapshots
  *   audit.c         searches for damage, inside a transaction
@@ -224,7 +225,7 @@ struct lmdb_env_options {
     unsigned flags; /* for mdb_env_open(); MDB_NOTLS is added */
 };
 
-/* Open data.mdb. Unless this process created the file, call lmdb_check()
+/* Open data.mdb. Unless this process created the file, call lmdb_pages_check()
  * first. */
 enum rpcrt_code lmdb_env_open(const struct lmdb_env_options *options,
                               struct common_error *ret_error,
@@ -288,13 +289,23 @@ int lmdb_mark_put(const struct lmdb_file *file, MDB_txn *txn,
 
 /* -- pages.c --------------------------------------------------------------- */
 
+/* A callback for each entry of each database. `value` has its full size, but
+ * only the bytes in its first page may be read. */
+typedef void lmdb_entry_fn(void *arg, struct kvs_slice database,
+                           struct kvs_slice key, struct kvs_slice value);
+
 /* Check an LMDB file that no process is writing. This covers all pages, or only
  * the two meta pages if more than `size_max` bytes are in use. Returns OK,
- * DATA_LOSS, or the error that prevented the check.
- *
- * `ret_index_differs` is NULL unless the file is a store. A full check of a
- * store also compares the active index with its log. A difference is DATA_LOSS
- * in the first tree; in the second it only sets `*ret_index_differs`. */
+ * DATA_LOSS, or the error that prevented the check. `visit` may be NULL. */
+enum rpcrt_code lmdb_pages_check(const char *path, uint64_t size_max,
+                                 lmdb_entry_fn *visit, void *arg,
+                                 struct common_error *ret_error);
+
+/* -- index_check.c --------------------------------------------------------- */
+
+/* Check a store's file with lmdb_pages_check(). A full check also compares the
+ * active index with its log. A difference is DATA_LOSS in the first tree; in the
+ * second it only sets `*ret_index_differs`. */
 enum rpcrt_code lmdb_check(const char *path, uint64_t size_max,
                            struct common_error *ret_error,
                            bool *ret_index_differs);

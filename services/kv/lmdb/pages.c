@@ -8,16 +8,6 @@
  * Pages 0 and 1 are the meta pages, which transactions write alternately. The
  * newer one points to two trees: the free list, and the names of the databases.
  * Each database is another tree.
- *
- * In a store, every version in the log must also be in the index under its key,
- * and vice versa. Otherwise a key with a flipped bit would seem not to exist.
- * So both sides sum hashes of key, position and kind, and the sums must be
- * equal. The key of a damaged record is unknown, but reading that record fails
- * anyway. The record and its index entry are therefore left out of the sums,
- * which takes a second pass. A store has two pairs of log and index, and only
- * the active pair is compared: the other one is dropped at the start. Earlier
- * releases didn't compare the second pair, and a new check must not keep a
- * store from opening, so a difference there is only reported to the caller.
  */
 #include "kv/lmdb/lmdb.h"
 
@@ -230,96 +220,6 @@ node_child(const struct node *node)
     return (size_t)((uint64_t)node->flags << 32 | node->low);
 }
 
-/* -- comparing the log with the index -------------------------------------- */
-
-/* The maximum number of damaged records that the check tolerates. */
-#define DAMAGED_MAX 64u
-
-struct tally {
-    uint64_t log;
-    uint64_t index;
-    size_t n_damaged; /* number of damaged log records */
-    struct kvs_log_pos damaged[DAMAGED_MAX];
-    size_t n_left_out; /* index entries that point to damaged records */
-};
-
-struct tallies {
-    struct tally trees[2];
-    unsigned active; /* the index in `trees` that the store's state names */
-};
-
-/* Scramble a number, so that sums over different sets of numbers are equal only
- * by chance. */
-static uint64_t
-mix(uint64_t number)
-{
-    number = (number ^ number >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    number = (number ^ number >> 27) * UINT64_C(0x94d049bb133111eb);
-    return number ^ number >> 31;
-}
-
-static uint64_t
-version_hash(struct kvs_slice key, struct kvs_log_pos pos, bool deleted)
-{
-    uint64_t hash = mix((uint64_t)key.size << 33 | (uint64_t)pos.number << 1 |
-                        (deleted ? 1 : 0));
-    size_t at;
-
-    hash = mix(hash ^ pos.revision);
-    for (at = 0; at < key.size; at += sizeof(hash)) {
-        size_t left = key.size - at;
-        uint64_t word = 0;
-
-        memcpy(&word, key.data + at, left < sizeof(word) ? left : sizeof(word));
-        hash = mix(hash ^ word);
-    }
-    return hash;
-}
-
-static bool
-is_damaged(const struct tally *tally, struct kvs_log_pos pos)
-{
-    size_t i;
-
-    for (i = 0; i < tally->n_damaged && i < DAMAGED_MAX; i++) {
-        if (tally->damaged[i].revision == pos.revision &&
-            tally->damaged[i].number == pos.number) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void
-log_visit(struct tally *tally, struct kvs_slice key, struct kvs_slice value)
-{
-    struct kvs_log_pos pos = {0, 0};
-    struct kvs_entry entry;
-
-    if (kvs_log_pos_read(key, &pos) &&
-        kvs_record_read(value, pos, true, &entry)) {
-        tally->log += version_hash(entry.key, pos, entry.version == 0);
-    } else if (!is_damaged(tally, pos)) {
-        tally->damaged[tally->n_damaged % DAMAGED_MAX] = pos;
-        tally->n_damaged++;
-    }
-}
-
-static void
-index_visit(struct tally *tally, struct kvs_slice key, struct kvs_slice value)
-{
-    struct kvs_log_pos pos = {0, 0};
-    bool deleted = false;
-
-    if (!kvs_pointer_read(value, &pos, &deleted)) {
-        tally->index++;
-    } else if (is_damaged(tally, pos)) {
-        tally->n_left_out++;
-    } else {
-        tally->index += version_hash(key, pos, deleted);
-    }
-}
-
 /* -- LMDB's file structures ------------------------------------------------ */
 
 struct tree {
@@ -346,7 +246,8 @@ struct meta {
 };
 
 struct walk {
-    struct tallies *tallies; /* NULL if the file is not a store */
+    lmdb_entry_fn *visit; /* may be NULL */
+    void *arg;
     int fd;
     size_t page_size;
     size_t n_pages;
@@ -593,29 +494,13 @@ free_check(struct job *job, size_t page_no, const struct node *node)
 }
 
 static bool
-is_in(const struct job *job, const char *database)
-{
-    return kvs_slice_equal(job->database, kvs_slice_text(database));
-}
-
-static bool
 entry_visit(struct job *job, struct kvs_slice key, struct kvs_slice value)
 {
-    struct tallies *tallies = job->walk->tallies;
-    struct kvs_state state;
+    const struct walk *walk = job->walk;
 
     job->n_entries++;
-    if (tallies == NULL) {
-        return true;
-    }
-    if (is_in(job, "log") || is_in(job, "log.1")) {
-        log_visit(&tallies->trees[is_in(job, "log.1")], key, value);
-    } else if (is_in(job, "index") || is_in(job, "index.1")) {
-        index_visit(&tallies->trees[is_in(job, "index.1")], key, value);
-    } else if (is_in(job, "meta") &&
-               kvs_slice_equal(key, kvs_slice_text("state")) &&
-               kvs_state_read(value, &state)) {
-        tallies->active = state.tree;
+    if (walk->visit != NULL) {
+        walk->visit(walk->arg, job->database, key, value);
     }
     return true;
 }
@@ -778,11 +663,12 @@ file_check(struct walk *walk, uint64_t size_max)
     return tree_check(&free_pages) && tree_check(&names);
 }
 
-static enum rpcrt_code
-pages_check(const char *path, uint64_t size_max, struct tallies *tallies,
-            struct common_error *ret_error)
+enum rpcrt_code
+lmdb_pages_check(const char *path, uint64_t size_max, lmdb_entry_fn *visit,
+                 void *arg, struct common_error *ret_error)
 {
-    struct walk walk = {.tallies = tallies,
+    struct walk walk = {.visit = visit,
+                        .arg = arg,
                         .fd = open(path, O_RDONLY | O_CLOEXEC),
                         .page_size = PAGE_SIZE_MIN,
                         .error = ret_error};
@@ -798,28 +684,4 @@ pages_check(const char *path, uint64_t size_max, struct tallies *tallies,
     free(walk.value);
     (void)close(walk.fd);
     return ok ? RPCRT_OK : ret_error->code;
-}
-
-enum rpcrt_code
-lmdb_check(const char *path, uint64_t size_max, struct common_error *ret_error,
-           bool *ret_index_differs)
-{
-    struct tallies tallies = {0};
-    enum rpcrt_code code = pages_check(
-        path, size_max, ret_index_differs != NULL ? &tallies : NULL, ret_error);
-    struct tally *tally = &tallies.trees[tallies.active];
-
-    if (code == RPCRT_OK && tally->n_damaged > 0) {
-        tally->log = tally->index = tally->n_left_out = 0;
-        code = pages_check(path, size_max, &tallies, ret_error);
-    }
-    if (code != RPCRT_OK || ret_index_differs == NULL) {
-        return code;
-    }
-    *ret_index_differs =
-        tally->log != tally->index || tally->n_damaged != tally->n_left_out;
-    return *ret_index_differs && tallies.active == 0
-               ? common_error_set(ret_error, RPCRT_DATA_LOSS,
-                                  "the index does not go with the log")
-               : RPCRT_OK;
 }

@@ -293,7 +293,7 @@ log_format_read(const char *directory, struct common_error *ret_error,
                                : common_error_errno(ret_error, RPCRT_INTERNAL,
                                                     errno, "examine data.mdb");
     }
-    if (lmdb_check(path, CHECK_MAX, ret_error, NULL) != RPCRT_OK ||
+    if (lmdb_pages_check(path, CHECK_MAX, NULL, NULL, ret_error) != RPCRT_OK ||
         format1_open(directory, (uint64_t)status.st_size, ret_error, &file) !=
             RPCRT_OK) {
         return ret_error->code;
