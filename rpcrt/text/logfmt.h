@@ -1,10 +1,11 @@
 /*
- * Builds log lines in logfmt: code=OK msg="no key \"x\"". Untrusted text is
- * quoted and escaped as in JSON, so it can't forge a line.
+ * Builds and reads log lines in logfmt: code=OK msg="no key \"x\"". Untrusted
+ * text is quoted and escaped as in JSON, so it can't forge a line.
  */
 #ifndef RPCRT_TEXT_LOGFMT_H
 #define RPCRT_TEXT_LOGFMT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #if defined(__GNUC__)
@@ -29,5 +30,10 @@ void rpcrt__logfmt_add(struct rpcrt__logfmt *line, const char *format,
  * is empty. */
 void rpcrt__logfmt_add_text(struct rpcrt__logfmt *line, const char *key,
                             const char *text);
+
+/* Decode the value at `*at` in place, advance past it, and return it. A value
+ * without quotes ends at any character in `ends`. `*ret_whole` is false if the
+ * line ended first. NUL and short escapes such as \n become spaces. */
+char *rpcrt__logfmt_take(char **at, const char *ends, bool *ret_whole);
 
 #endif

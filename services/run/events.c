@@ -4,7 +4,7 @@
  */
 #define _GNU_SOURCE /* for strptime() */
 #include "run/launcher.h"
-#include "text/hex.h"
+#include "text/logfmt.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,63 +13,27 @@
 
 /* -- logfmt fields --------------------------------------------------------- */
 
-/* A log line consists of fields in the format of common/log.h: key=value key="a
- * text". */
+/* One key=value of a log line. Both point into the line. */
+struct field {
+    const char *key;
+    const char *value;
+};
 
-/* Parse a quoted value into `field`, starting after the opening quote. Returns
- * the position after the closing quote. The escapes are \", \\ and \u00XX for a
- * control character. */
-static const char *
-parse_quoted(const char *at, struct rund_field *field)
-{
-    size_t n = 0;
-
-    while (*at != '\0' && *at != '"') {
-        char c = *at++;
-
-        if (c == '\\' && *at == 'u' && strnlen(at, 5) == 5) {
-            uint8_t byte = 0;
-
-            (void)rpcrt__hex_decode(at + 3, &byte, 1);
-            c = (char)byte;
-            at += 5;
-        } else if (c == '\\' && *at != '\0') {
-            c = *at++;
-        }
-        if (n < sizeof(field->value) - 1) {
-            field->value[n++] = c;
-        }
-    }
-    field->value[n] = '\0';
-    return *at == '"' ? at + 1 : at;
-}
-
-static const char *
-parse_word(const char *at, const char *end, char *ret_word, size_t size)
-{
-    size_t length = strcspn(at, end);
-    size_t kept = length < size ? length : size - 1;
-
-    memcpy(ret_word, at, kept);
-    ret_word[kept] = '\0';
-    return at + length;
-}
-
-/* Parse the next field, and advance `*at` past it. Returns false if there is
- * none. */
+/* Parse the next field in place, and advance `*at` past it. Returns false if
+ * there is none. */
 static bool
-field_next(const char **at, struct rund_field *ret_field)
+field_next(char **at, struct field *ret_field)
 {
-    const char *next = *at + strspn(*at, " ");
+    char *key = *at + strspn(*at, " ");
+    char *end = key + strcspn(key, "= ");
+    bool whole;
 
-    next = parse_word(next, "= ", ret_field->key, sizeof(ret_field->key));
-    if (*next != '=') {
+    if (*end != '=') {
         return false;
     }
-    next++;
-    *at = *next == '"' ? parse_quoted(next + 1, ret_field)
-                       : parse_word(next, " ", ret_field->value,
-                                    sizeof(ret_field->value));
+    *end = '\0';
+    *at = end + 1;
+    *ret_field = (struct field){key, rpcrt__logfmt_take(at, " ", &whole)};
     return true;
 }
 
@@ -116,7 +80,7 @@ trace_read(const char *text, struct rund_call *call)
 }
 
 static void
-call_parse_field(const struct rund_field *field, struct rund_call *call)
+call_parse_field(const struct field *field, struct rund_call *call)
 {
     const char *key = field->key;
     const char *value = field->value;
@@ -137,7 +101,7 @@ call_parse_field(const struct rund_field *field, struct rund_call *call)
 }
 
 static void
-step_parse_field(const struct rund_field *field, struct rund_step *step)
+step_parse_field(const struct field *field, struct rund_step *step)
 {
     if (strcmp(field->key, "state") == 0) {
         COPY_VALUE(step->state, field->value);
@@ -149,9 +113,9 @@ step_parse_field(const struct rund_field *field, struct rund_step *step)
 /* The fourth field, after time, level and program, gives the kind of event:
  * "span" for a call, or "order" for a step. */
 bool
-rund_event_read(const char *line, struct rund_event *ret_event)
+rund_event_read(char *line, struct rund_event *ret_event)
 {
-    struct rund_field field;
+    struct field field;
     bool is_call = false;
     unsigned i;
 

@@ -169,8 +169,7 @@ should_report(const struct rund_process *process,
 }
 
 static void
-line_handle(struct rund *rund, const struct rund_process *process,
-            const char *line)
+line_handle(struct rund *rund, const struct rund_process *process, char *line)
 {
     struct rund_event event;
 
@@ -191,7 +190,7 @@ static void
 logs_read(struct rund *rund)
 {
     char path[RUND_NAME_SIZE + 4];
-    const char *line;
+    char *line;
     size_t i;
 
     for (i = 0; i < rund->n_processes; i++) {

@@ -159,12 +159,6 @@ void rund_trap_poll(struct rund *rund);
 
 /* -- log events ------------------------------------------------------------ */
 
-/* One key=value field of a log line. Long keys and values are truncated. */
-struct rund_field {
-    char key[16];
-    char value[256];
-};
-
 #define RUND_EVENTS_MAX 512u
 
 struct rund_call {
@@ -197,9 +191,9 @@ struct rund_events {
     uint64_t n; /* total events so far, including overwritten ones */
 };
 
-/* Parse a process's log line. Returns false if it describes neither a call nor
- * a step of an order. */
-bool rund_event_read(const char *line, struct rund_event *ret_event);
+/* Parse a process's log line in place. Returns false if it describes neither a
+ * call nor a step of an order. */
+bool rund_event_read(char *line, struct rund_event *ret_event);
 
 /* -- logs ------------------------------------------------------------------ */
 

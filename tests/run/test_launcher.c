@@ -46,7 +46,7 @@ paper_close(struct paper *paper)
 static void
 expect_event(struct paper *paper, struct rund_event *ret_event)
 {
-    const char *line = rund_log_next(&paper->reader, paper->path);
+    char *line = rund_log_next(&paper->reader, paper->path);
 
     cr_assert_not_null(line);
     cr_assert(rund_event_read(line, ret_event), "%s", line);
@@ -92,14 +92,14 @@ Test(events, are_steps_of_orders_whatever_pets_are_called)
     common_log_text(&paper.log, RPCRT_LOG_INFO, "order=\"x\" state=PAID");
     common_log_fields(&paper.log, RPCRT_LOG_DEBUG,
                       "order=\"0a1b\" state=CAPTURING "
-                      "pets=\"Tom, \\\" state=PAID \\u0007\"");
+                      "pets=\"Tom, \\\" state=PAID \\u0007\\u0085\"");
     cr_assert(
         !rund_event_read(rund_log_next(&paper.reader, paper.path), &event));
     expect_event(&paper, &event);
     cr_expect(event.is_step);
     cr_expect_str_eq(event.step.order, "0a1b");
     cr_expect_str_eq(event.step.state, "CAPTURING");
-    cr_expect_str_eq(event.step.pets, "Tom, \" state=PAID \a");
+    cr_expect_str_eq(event.step.pets, "Tom, \" state=PAID \a\xc2\x85");
     cr_expect(event.step.time_ms >= before_ms &&
               event.step.time_ms <= common_now_ms());
     cr_expect_null(rund_log_next(&paper.reader, paper.path));
