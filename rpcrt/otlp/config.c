@@ -7,6 +7,7 @@
 
 #include "core/ascii.h"
 #include "core/utf8.h"
+#include <locale.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,16 +27,25 @@ struct reader {
 
 /* -- values ---------------------------------------------------------------- */
 
+/* Report a setting that doesn't apply as given, on stderr if there is no log. */
+static void
+report(const struct otlp_config *config, const char *line)
+{
+    if (config->options.log != NULL) {
+        config->options.log(config->options.log_arg, RPCRT_LOG_WARNING, line);
+    } else {
+        rpcrt__report_misuse(line);
+    }
+}
+
 void
 otlp_config_warn(const struct otlp_config *config, const char *name,
                  const char *why)
 {
     char line[RPCRT_TEXT_SIZE + 128];
 
-    if (config->options.log != NULL) {
-        (void)snprintf(line, sizeof line, "otlp: ignoring %s: %s", name, why);
-        config->options.log(config->options.log_arg, RPCRT_LOG_WARNING, line);
-    }
+    (void)snprintf(line, sizeof line, "otlp: ignoring %s: %s", name, why);
+    report(config, line);
 }
 
 /* Warn that the variable that was read last is ignored. */
@@ -139,47 +149,75 @@ read_disabled(struct reader *reader)
            rpcrt__ascii_same(value, "always_off");
 }
 
-/* Convert a ratio such as "0.25" to N in "one in N". Returns UINT32_MAX for a
- * ratio of 0, and 0 if the text is malformed or the ratio isn't within 2% of
- * any 1/N. strtod() would depend on the program's locale. */
-static uint32_t
-ratio_to_one_in(const char *text)
+/* Parse a number from 0 to 1 as strtod() does in the C locale, whatever the
+ * program's locale is. Returns NULL, or an error message. */
+static const char *
+ratio_parse(const char *text, double *ret_ratio)
 {
-    const uint64_t one = 1000000000;
-    uint64_t ratio = 0, unit = one, n;
+    locale_t plain = newlocale(LC_ALL_MASK, "C", (locale_t)0);
+    locale_t previous;
+    char *end;
 
-    if (strpbrk(text, DIGITS) == NULL) {
-        return 0;
+    if (plain == (locale_t)0) {
+        return "out of memory";
     }
-    if (*text == '0' || *text == '1') {
-        ratio = *text++ == '1' ? one : 0;
-    }
-    if (*text == '.') {
-        for (text++; *text >= '0' && *text <= '9'; text++) {
-            unit /= 10;
-            ratio += unit * (uint64_t)(*text - '0');
-        }
-    }
-    if (*text != '\0' || ratio > one) {
-        return 0;
-    }
-    if (ratio == 0) {
+    previous = uselocale(plain);
+    *ret_ratio = strtod(text, &end);
+    (void)uselocale(previous);
+    freelocale(plain);
+    return end != text && end[strspn(end, " \t\r\n")] == '\0' &&
+                   *ret_ratio >= 0 && *ret_ratio <= 1
+               ? NULL
+               : "expected a number from 0 to 1, such as 0.25 or 1e-3";
+}
+
+/* Return the N whose 1/N is nearest to a ratio. Rounding 1 / ratio would turn
+ * 0.7 into 1. */
+static uint32_t
+nearest_one_in(double ratio)
+{
+    uint32_t n;
+
+    if (ratio * UINT32_MAX <= 1) {
         return UINT32_MAX;
     }
-    n = (one + ratio / 2) / ratio;
-    return n * ratio >= one - one / 50 && n * ratio <= one + one / 50
-               ? (uint32_t)n
-               : 0;
+    n = (uint32_t)(1 / ratio);
+    return 1.0 / n - ratio < ratio - 1 / (n + 1.0) ? n : n + 1;
+}
+
+/* Return the sampler's ratio as N in "one in N". Warn if that is more than 2%
+ * off. */
+static uint32_t
+read_ratio(struct reader *reader)
+{
+    const char *value = read_text(reader, "OTEL_TRACES_SAMPLER_ARG");
+    double ratio = 1;
+    const char *problem = value != NULL ? ratio_parse(value, &ratio) : NULL;
+    char line[sizeof reader->name + 96];
+    uint32_t n;
+
+    if (problem != NULL) {
+        ignore(reader, problem);
+        return 1;
+    }
+    n = nearest_one_in(ratio);
+    if (ratio > 0 && (n * ratio < 0.98 || n * ratio > 1.02)) {
+        (void)snprintf(
+            line, sizeof line,
+            "otlp: rounding %s to 1/%u: a tracer samples one in N traces",
+            reader->name, (unsigned)n);
+        report(reader->config, line);
+    }
+    return n;
 }
 
 /* Return the tracer's `sample_one_in` from the environment. A tracer always
- * follows the caller's decision, so only the parent-based samplers fit.
+ * follows the caller's decision, so a sampler applies only to new traces.
  * UINT32_MAX is the closest value to "never". */
 static uint32_t
 read_sampler(struct reader *reader)
 {
     const char *value = read_text(reader, "OTEL_TRACES_SAMPLER");
-    uint32_t one_in;
 
     if (value == NULL || rpcrt__ascii_same(value, "parentbased_always_on")) {
         return 1;
@@ -188,18 +226,13 @@ read_sampler(struct reader *reader)
         rpcrt__ascii_same(value, "always_off")) {
         return UINT32_MAX;
     }
-    if (!rpcrt__ascii_same(value, "parentbased_traceidratio")) {
-        ignore(reader, "use parentbased_always_on, parentbased_always_off, "
-                       "parentbased_traceidratio or always_off");
-        return 1;
+    if (rpcrt__ascii_same(value, "parentbased_traceidratio") ||
+        rpcrt__ascii_same(value, "traceidratio")) {
+        return read_ratio(reader);
     }
-    value = read_text(reader, "OTEL_TRACES_SAMPLER_ARG");
-    one_in = value != NULL ? ratio_to_one_in(value) : 1;
-    if (one_in == 0) {
-        ignore(reader, "expected 0, or 1/N as a decimal, such as 0.25 or 0.01");
-        return 1;
-    }
-    return one_in;
+    ignore(reader, "use parentbased_always_on, parentbased_always_off, "
+                   "parentbased_traceidratio, traceidratio or always_off");
+    return 1;
 }
 
 /* -- the collector --------------------------------------------------------- */

@@ -50,7 +50,8 @@ struct rpcrt_otlp_options {
     uint32_t drain_timeout_ms; /* how long rpcrt_otlp_free() may send */
     rpcrt_log_fn *log; /* warned of dropped spans, at most once a minute and at
                           the end, on the exporter's thread; and of ignored
-                          variables, in rpcrt_otlp_new(). May be NULL */
+                          or rounded variables, in rpcrt_otlp_new(). NULL: only
+                          the latter are reported, on stderr */
     void *log_arg;
     const char *default_service; /* the service.name if neither service nor the
                                     environment has one; NULL: "unknown_service" */
@@ -84,7 +85,10 @@ RPCRT_API void rpcrt_otlp_free(struct rpcrt_otlp *otlp);
 
 /** Return a tracer that reports to the exporter, and samples as
  * OTEL_TRACES_SAMPLER says. To override the variable, set sample_one_in. If the
- * environment disables the export, fn is NULL. */
+ * environment disables the export, fn is NULL.
+ *
+ * A ratio applies to the traces that begin here: even with "traceidratio", a
+ * caller's decision is followed. */
 RPCRT_API struct rpcrt_tracer rpcrt_otlp_tracer(struct rpcrt_otlp *otlp);
 
 /** Queue a span. Use this as the fn of a struct rpcrt_tracer, with an exporter

@@ -5,6 +5,7 @@
 #include "otlp/exporter.h"
 
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -190,7 +191,7 @@ Test(otlp_env, warns_of_bad_values_and_ignores_them)
     static const char *const bad[] = {
         "OTEL_SDK_DISABLED=1",
         "OTEL_TRACES_EXPORTER=zipkin",
-        "OTEL_TRACES_SAMPLER=traceidratio",
+        "OTEL_TRACES_SAMPLER=jaeger_remote",
         "OTEL_SERVICE_NAME=\xff",
         "OTEL_RESOURCE_ATTRIBUTES=a=1,secret",
         "OTEL_RESOURCE_ATTRIBUTES=a=%00",
@@ -234,26 +235,64 @@ Test(otlp_env, takes_the_shorter_timeout_and_zero_as_no_limit)
     cr_assert_eq(config.options.timeout_ms, 7);
 }
 
-Test(otlp_env, converts_a_ratio_to_one_in_n)
+static void
+expect_ratio(const char *ratio, uint32_t one_in, const char *warning)
 {
-    static const struct {
-        const char *ratio;
-        uint32_t one_in; /* 0: ignored */
-    } cases[] = {{"", 1},      {"1.0", 1},  {"0.25", 4},       {".001", 1000},
-                 {"0.333", 3}, {"0.75", 0}, {"0", UINT32_MAX}, {"1.5", 0},
-                 {"-0.5", 0},  {".", 0},    {"0,5", 0}};
+    static const char *const samplers[] = {
+        "OTEL_TRACES_SAMPLER=parentbased_traceidratio",
+        "OTEL_TRACES_SAMPLER=traceidratio"};
     char argument[64];
 
-    for (size_t i = 0; i < COUNT(cases); i++) {
-        (void)snprintf(argument, sizeof argument, "OTEL_TRACES_SAMPLER_ARG=%s",
-                       cases[i].ratio);
-        configure(
-            URL, OPTIONS(0),
-            ENV("OTEL_TRACES_SAMPLER=parentbased_traceidratio", argument));
-        cr_assert_eq(config.sample_one_in,
-                     cases[i].one_in > 0 ? cases[i].one_in : 1, "%s", argument);
-        cr_assert_eq(logged[0] != '\0', cases[i].one_in == 0, "%s", argument);
+    (void)snprintf(argument, sizeof argument, "OTEL_TRACES_SAMPLER_ARG=%s",
+                   ratio);
+    for (size_t i = 0; i < COUNT(samplers); i++) {
+        configure(URL, OPTIONS(0), ENV(samplers[i], argument));
+        cr_assert_eq(config.sample_one_in, one_in, "%s", ratio);
+        cr_assert(warning != NULL ? strstr(logged, warning) != NULL
+                                  : logged[0] == '\0',
+                  "%s: %s", ratio, logged);
     }
+}
+
+Test(otlp_env, takes_a_ratio_in_any_spelling)
+{
+    static const char *const good[] = {
+        "0.25", ".25", "+00.250", "2.5e-1", "25.E-02", "0x1p-2", " 0.25\r\n"};
+    static const char *const bad[] = {"1.5", "-0.5", ".",  "0,5", "1e",
+                                      "nan", "inf",  "1%", " "};
+
+    for (size_t i = 0; i < COUNT(good); i++) {
+        expect_ratio(good[i], 4, NULL);
+    }
+    for (size_t i = 0; i < COUNT(bad); i++) {
+        expect_ratio(bad[i], 1, "ignoring OTEL_TRACES_SAMPLER_ARG");
+    }
+}
+
+Test(otlp_env, rounds_a_ratio_to_the_nearest_one_in_n)
+{
+    expect_ratio("", 1, NULL);
+    expect_ratio("1.0", 1, NULL);
+    expect_ratio("0.01", 100, NULL);
+    expect_ratio("0.333", 3, NULL);
+    expect_ratio("0.49", 2, NULL);
+    expect_ratio("0.51", 2, NULL);
+    expect_ratio("0", UINT32_MAX, NULL);
+    expect_ratio("0.489", 2, "rounding OTEL_TRACES_SAMPLER_ARG to 1/2:");
+    expect_ratio("0.511", 2, "to 1/2:");
+    expect_ratio("0.7", 2, "to 1/2:");
+    expect_ratio("0.8", 1, "to 1/1:");
+    expect_ratio("1e-300", UINT32_MAX, "to 1/4294967295:");
+}
+
+Test(otlp_env, warns_on_stderr_without_a_log, .init = cr_redirect_stderr)
+{
+    variables =
+        ENV("OTEL_TRACES_SAMPLER=traceidratio", "OTEL_TRACES_SAMPLER_ARG=0.3");
+    cr_assert_null(otlp_config_read(&config, URL, variable_get));
+    (void)fflush(stderr);
+    cr_assert_stderr_eq_str("rpcrt: otlp: rounding OTEL_TRACES_SAMPLER_ARG to "
+                            "1/3: a tracer samples one in N traces\n");
 }
 
 /* -- responses ------------------------------------------------------------- */
