@@ -158,6 +158,50 @@ Test(reflected, an_old_server_is_asked_in_its_own_version, .timeout = 60)
     EXPECT_OUT(&desk, "{\"payload\":\"aGk=\"}\n");
 }
 
+/* The statuses with which a proxy fails v1 and v1alpha; OK lets a call pass. */
+static atomic_int proxy_codes[2];
+
+static enum rpcrt_code
+proxy_begin(void *arg, struct rpcrt_ctx *ctx)
+{
+    (void)arg;
+    return (enum rpcrt_code)atomic_load(
+        &proxy_codes[strstr(rpcrt_ctx_method(ctx), "v1alpha") != NULL]);
+}
+
+static void
+proxy_add(struct rpcrt_server *server)
+{
+    const struct rpcrt_server_interceptor interceptor = {.begin = proxy_begin};
+
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &interceptor), RPCRT_OK);
+}
+
+/* If both versions fail, rpcctl reports the status that explains more. */
+Test(reflected, v1alpha_is_tried_if_a_proxy_fails_v1, .timeout = 60)
+{
+    static const struct {
+        int v1, v1alpha, exit_code;
+    } cases[] = {
+        {RPCRT_UNAVAILABLE, RPCRT_OK, 0},
+        {RPCRT_PERMISSION_DENIED, RPCRT_OK, 0},
+        {RPCRT_UNKNOWN, RPCRT_OK, 0},
+        {RPCRT_DEADLINE_EXCEEDED, RPCRT_OK, 64 + RPCRT_DEADLINE_EXCEEDED},
+        {RPCRT_UNAVAILABLE, RPCRT_UNIMPLEMENTED, 64 + RPCRT_UNAVAILABLE},
+        {RPCRT_UNIMPLEMENTED, RPCRT_UNAVAILABLE, 64 + RPCRT_UNAVAILABLE},
+        {RPCRT_UNAVAILABLE, RPCRT_UNAUTHENTICATED, 64 + RPCRT_UNAUTHENTICATED},
+        {RPCRT_UNAUTHENTICATED, RPCRT_UNKNOWN, 64 + RPCRT_UNAUTHENTICATED}};
+
+    bed_before_listening = proxy_add;
+    DESK(desk, "ipc");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        atomic_store(&proxy_codes[0], cases[i].v1);
+        atomic_store(&proxy_codes[1], cases[i].v1alpha);
+        EXPECT_EXIT(&desk, cases[i].exit_code,
+                    RPCCTL_REFLECTED(&desk, "template", "Echo"));
+    }
+}
+
 Test(reflected, a_service_that_is_not_served_is_not_listed, .timeout = 60)
 {
     atomic_int manner = HAS_ANOTHER;
