@@ -436,7 +436,7 @@ without_position(const struct rpcrt_json_error *error)
 
 bool
 rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *target,
-                 const char *where, size_t line, const char *text, size_t size,
+                 struct rpcctl_position start, const char *text, size_t size,
                  ProtobufCMessage **ret_message, int *ret_exit)
 {
     const ProtobufCMessageDescriptor *type = target->method->request;
@@ -449,12 +449,13 @@ rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *target,
         return true;
     }
     fields_offer(type, &error, &suggestion);
-    if (line == 0 || error.line == 0) {
-        (void)cli_fail(cli, "%s: %s%s", where, without_position(&error),
+    if (start.line == 0 || error.line == 0) {
+        (void)cli_fail(cli, "%s: %s%s", start.input, without_position(&error),
                        rpcrt__suggestion_hint(&suggestion, ""));
     } else {
-        (void)cli_fail(cli, "%s, line %zu: column %u: %s%s", where,
-                       line + error.line - 1, error.column,
+        (void)cli_fail(cli, "%s, line %zu: column %zu: %s%s", start.input,
+                       start.line + error.line - 1,
+                       error.column + (error.line == 1 ? start.offset : 0),
                        without_position(&error),
                        rpcrt__suggestion_hint(&suggestion, ""));
     }
@@ -463,15 +464,30 @@ rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *target,
     return false;
 }
 
-/* Return true if an argument is a JSON value rather than an item. Requests such
- * as StringValue aren't objects. An item's key may begin with a quote or a
- * bracket, so the end of the text is checked too. */
+static const char spaces[] = " \t\r\n";
+
+/* Return true if a text has only JSON strings, with any spaces after each. */
 static bool
-looks_like_json(const char *text)
+has_only_strings(const char *text)
 {
-    static const char spaces[] = " \t\r\n";
+    while (*text == '"') {
+        for (text++; *text != '"'; text++) {
+            text += *text == '\\';
+            if (*text == '\0') {
+                return false;
+            }
+        }
+        text += 1 + strspn(text + 1, spaces);
+    }
+    return *text == '\0';
+}
+
+/* Requests such as StringValue aren't objects. An item's key may begin with a
+ * quote or a bracket, so the end of the text is checked too. */
+bool
+rpcctl_looks_like_json(const char *text)
+{
     size_t size;
-    size_t i = 1;
 
     text += strspn(text, spaces);
     size = strlen(text);
@@ -482,17 +498,14 @@ looks_like_json(const char *text)
         return size > 0;
     }
     if (strchr(text, '=') == NULL) {
+        size = strcspn(text, spaces);
         return strchr("\"[0123456789", text[text[0] == '-' && size > 1]) !=
                    NULL ||
                (size == 4 && strncmp(text, "true", size) == 0) ||
                (size == 5 && strncmp(text, "false", size) == 0) ||
                (size == 4 && strncmp(text, "null", size) == 0);
     }
-    while (text[0] == '"' && i < size && text[i] != '"') {
-        i += text[i] == '\\' ? 2 : 1;
-    }
-    return text[0] == '"' ? i == size - 1
-                          : text[0] == '[' && text[size - 1] == ']';
+    return has_only_strings(text) || (text[0] == '[' && text[size - 1] == ']');
 }
 
 bool
@@ -502,22 +515,21 @@ rpcctl_request_read(const struct cli *cli, const struct rpcctl_method *target,
 {
     const char *first = argc == 1 ? argv[0] : "";
     struct cli_bytes text = {NULL, 0};
-    size_t line = 1;
+    struct rpcctl_position start = {.input = "request", .line = 1};
     bool done;
 
     *ret_exit = CLI_EXIT_FAILED;
     if (strcmp(first, "@-") == 0 || strcmp(first, "-") == 0) {
         done = cli_text(cli, "-", RPCCTL_REQUEST_SIZE_MAX, &text);
-    } else if (first[0] == '@' || looks_like_json(first)) {
+    } else if (first[0] == '@' || rpcctl_looks_like_json(first)) {
         done = cli_text(cli, first, RPCCTL_REQUEST_SIZE_MAX, &text);
     } else {
-        line = 0;
+        start.line = 0;
         done = items_read(cli, target->method->request, argc, argv, &text,
                           ret_exit);
     }
-    done = done && rpcctl_text_read(cli, target, "request", line,
-                                    (const char *)text.data, text.size,
-                                    ret_message, ret_exit);
+    done = done && rpcctl_text_read(cli, target, start, (const char *)text.data,
+                                    text.size, ret_message, ret_exit);
     free(text.data);
     return done;
 }

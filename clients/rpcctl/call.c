@@ -3,7 +3,7 @@
  */
 #include "rpcctl/rpcctl.h"
 
-#include <stdio.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -39,10 +39,12 @@ call_unary(struct cli *cli, const struct rpcctl_method *target,
                : CLI_EXIT_FAILED;
 }
 
-/* Return true if standard input is a pipe or a file with unread data. */
+/* Return true if standard input is a file with unread data, or a pipe that has
+ * data or may still get some. Some shells make their pipes of sockets. */
 static bool
-input_waits(void)
+input_may_have_data(void)
 {
+    struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     struct stat status;
     int n_bytes = 0;
 
@@ -52,8 +54,23 @@ input_waits(void)
     if (S_ISREG(status.st_mode)) {
         return lseek(STDIN_FILENO, 0, SEEK_CUR) < status.st_size;
     }
-    return S_ISFIFO(status.st_mode) &&
-           ioctl(STDIN_FILENO, FIONREAD, &n_bytes) == 0 && n_bytes > 0;
+    return (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode)) &&
+           (poll(&input, 1, 0) == 0 ||
+            (ioctl(STDIN_FILENO, FIONREAD, &n_bytes) == 0 && n_bytes > 0));
+}
+
+/* If the arguments give a request, the input usually belongs to a shell's
+ * "while read" loop, so it gets no warning. */
+void
+rpcctl_unread_input_warn(const struct cli *cli,
+                         const struct rpcrt_method *method)
+{
+    if (cli->argc == 1 && method->request->n_fields > 0 &&
+        (method->flags & RPCRT_METHOD_CLIENT_STREAMING) == 0 &&
+        input_may_have_data()) {
+        rpcctl_warn(cli, "sending an empty request; write @- to read it from "
+                         "standard input, or {} to hide this warning");
+    }
 }
 
 static int
@@ -67,12 +84,6 @@ run_unary(struct cli *cli, const struct rpcctl_method *target, int argc,
         exit_code = call_unary(cli, target, request);
         protobuf_c_message_free_unpacked(request, NULL);
     }
-    if (argc == 0 && input_waits()) {
-        (void)fprintf(stderr,
-                      "%s: standard input was not read: for a request from "
-                      "there write @-\n",
-                      cli->program);
-    }
     return exit_code;
 }
 
@@ -85,6 +96,7 @@ run(struct cli *cli)
     if (!rpcctl_method_load(cli, cli->argv[0], &target, &exit_code)) {
         return exit_code;
     }
+    rpcctl_unread_input_warn(cli, target.method);
     exit_code = (target.method->flags & RPCCTL_STREAMING) != 0
                     ? rpcctl_stream(cli, &target, defaults, cli->argc - 1,
                                     cli->argv + 1)
@@ -107,10 +119,10 @@ static const char help[] =
     "  name=text  a.b=text  list[]=text  name:=5  name:='{\"a\": [1, 2]}'\n"
     "In items, bytes fields take text; in JSON they take base64: "
     "name:='\"aGk=\"'.\n"
-    "The default request is {}. A client stream is read from standard input as "
-    "JSON\n"
-    "values, each starting on a new line; end of input (Ctrl-D) ends the "
-    "stream.\n"
+    "The default request is {}. A client stream takes any number of JSON "
+    "values, on\n"
+    "one line or several, by default from standard input until its end "
+    "(Ctrl-D).\n"
     "Streamed replies are printed one per line as they arrive. Ctrl-C "
     "cancels.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 call kv.v1.Kv/Load key=5f2c\n"

@@ -1,63 +1,16 @@
 /*
- * rpcctl's connection: metadata from the command line, and the handling of
- * Ctrl-C.
+ * rpcctl's connection: its calls, and the handling of Ctrl-C.
  */
 #include "rpcctl/rpcctl.h"
 
-#include <ctype.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
-#include <string.h>
 #include <unistd.h>
 
-#define KEY_SIZE 128u
 #define EXIT_INTERRUPTED 130
 
-/* -- metadata -------------------------------------------------------------- */
-
-/* Parse "key: value" and add it to the call's metadata. Returns false after
- * printing the error. */
-static bool
-header_set(const struct cli *cli, struct rpcrt_call *call, const char *header)
-{
-    const char *colon = strchr(header, ':');
-    size_t length = colon != NULL ? (size_t)(colon - header) : 0;
-    char key[KEY_SIZE];
-    size_t i;
-
-    if (length == 0 || length >= KEY_SIZE) {
-        (void)cli_usage(cli, "-H '%s': expected 'key: value'", header);
-        return false;
-    }
-    for (i = 0; i < length; i++) {
-        key[i] = (char)tolower((unsigned char)header[i]);
-    }
-    key[length] = '\0';
-    colon += 1 + strspn(colon + 1, " ");
-    if (rpcrt_call_set_metadata_text(call, key, colon) != RPCRT_OK) {
-        (void)cli_usage(cli,
-                        "-H '%.200s': it can't be sent as metadata: printable "
-                        "ASCII, up to %u entries and %u bytes together",
-                        header, RPCRT_METADATA_ENTRIES_MAX,
-                        RPCRT_METADATA_BYTES_MAX);
-        return false;
-    }
-    return true;
-}
-
-static bool
-headers_set(const struct cli *cli, struct rpcrt_call *call)
-{
-    size_t i;
-
-    for (i = 0; i < rpcctl_common.headers.n_items; i++) {
-        if (!header_set(cli, call, rpcctl_common.headers.items[i])) {
-            return false;
-        }
-    }
-    return true;
-}
+/* -- calls ----------------------------------------------------------------- */
 
 bool
 rpcctl_call_new(struct cli *cli, struct rpcrt_call **ret_call)
@@ -67,7 +20,7 @@ rpcctl_call_new(struct cli *cli, struct rpcrt_call **ret_call)
     if (!cli_call_new(cli, &call)) {
         return false;
     }
-    if (!headers_set(cli, call)) {
+    if (!rpcctl_metadata_set(cli, call)) {
         rpcrt_call_free(call);
         return false;
     }
@@ -93,10 +46,11 @@ rpcctl_connect(struct cli *cli, int *ret_exit)
         *ret_exit = cli_fail(cli, "%s", rpcrt_last_error());
         return false;
     }
-    if (!headers_set(cli, cli->call)) {
+    if (!rpcctl_metadata_set(cli, cli->call)) {
         *ret_exit = CLI_EXIT_USAGE;
         return false;
     }
+    rpcctl_metadata_warn(cli);
     return true;
 }
 

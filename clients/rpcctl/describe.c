@@ -162,7 +162,8 @@ full_name(const struct rpcrt_types *types, const char *name)
 static int
 run(struct cli *cli)
 {
-    const char *symbol = cli->argc > 0 ? cli->argv[0] : NULL;
+    const char *symbol =
+        cli->argc > 0 ? rpcctl_without_dot(cli->argv[0]) : NULL;
     const struct rpcrt_file *file = NULL;
     struct rpcrt_types *types = NULL;
     int exit_code = 0;
@@ -200,7 +201,7 @@ static const char help[] =
     "SYMBOL is a service, method, message or enum. Without it, prints "
     "everything.\n"
     "A method or message is followed by the messages and enums that it uses.\n"
-    "Comments are included if the descriptors have them.\n\n"
+    "Comments and REST routes are included if the descriptors have them.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 describe kv.v1.PutRequest\n"
     "  rpcctl --descriptors kv.set describe kv.v1.Kv/Put";
 

@@ -36,6 +36,7 @@ static const struct flag {
     {"header", HEADER, true, "-H"}, /* the spelling of curl and buf curl */
     {"rpc-header", HEADER, true, "-H"},
     {"reflect-header", HEADER, true, "-H"},
+    {"metadata", HEADER, true, "--metadata"}, /* listed to hide its value */
     {"d", DATA, true, NULL},
     {"proto", PROTO, true, NULL},
     {"import-path", IMPORT_PATH, true, NULL},
@@ -269,16 +270,31 @@ put_values(const struct line *line, enum action action, const char *prefix)
     }
 }
 
+/* Return true if the same flag gives a header's key another value. */
+static bool
+is_repeated(const struct line *line, const struct word *header)
+{
+    for (size_t i = 0; i < line->n_words; i++) {
+        const struct word *word = &line->words[i];
+
+        if (word != header && word->flag == header->flag &&
+            rpcctl_key_is_same(word->value, header->value)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Print a header without its value. Any header may be a credential, and errors end up
  * in logs. */
 static void
-put_header(const char *header)
+put_header(const char *header, bool adds)
 {
     char key[128];
 
     (void)snprintf(key, sizeof key, "%.*s: ...",
                    (int)strspn(header, LETTERS DIGITS "-_."), header);
-    put_word("", "-H");
+    put_word("", adds || rpcctl_key_is_binary(header) ? "--metadata" : "-H");
     put_word("", key);
 }
 
@@ -291,12 +307,12 @@ put_seconds(const char *text)
 }
 
 static void
-put_translated(const struct word *word)
+put_translated(const struct line *line, const struct word *word)
 {
     const struct flag *flag = word->flag;
 
     if (flag == NULL && strncmp(word->text, "-H", 2) == 0) {
-        put_header(word->text + 2); /* curl's -HKEY:VALUE */
+        put_header(word->text + 2, false); /* curl's -HKEY:VALUE */
     } else if (flag == NULL) {
         put_word("", word->text);
         if (word->value != NULL) {
@@ -305,7 +321,8 @@ put_translated(const struct word *word)
     } else if (flag->action == DATA) {
         put_word("", strcmp(word->value, "@") == 0 ? "@-" : word->value);
     } else if (flag->action == HEADER) {
-        put_header(word->value);
+        put_header(word->value, strcmp(flag->ours, "--metadata") == 0 ||
+                                    is_repeated(line, word));
     } else if (flag->action == SECONDS) {
         put_word("", flag->ours);
         put_seconds(word->value);
@@ -340,7 +357,7 @@ put_command(const struct line *line)
     for (int theirs = 0; theirs < 2; theirs++) {
         for (size_t i = 0; i < line->n_words; i++) {
             if ((line->words[i].flag != NULL) == theirs) {
-                put_translated(&line->words[i]);
+                put_translated(line, &line->words[i]);
             }
         }
     }

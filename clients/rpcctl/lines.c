@@ -28,6 +28,14 @@ lines_init(struct lines *lines, int fd, size_t size_max)
 }
 
 void
+lines_set_text(struct lines *lines, char *text, size_t size)
+{
+    lines->data = text;
+    lines->size = lines->capacity = size;
+    lines->at_end = true;
+}
+
+void
 lines_fini(struct lines *lines)
 {
     (void)close(lines->stop[0]);
@@ -103,42 +111,46 @@ read_more(struct lines *lines)
 }
 
 static bool
-is_blank(const char *text, size_t size)
+is_space(char c)
 {
-    size_t i;
+    return c == ' ' || c == '\t' || c == '\r' || c == '\n';
+}
 
-    for (i = 0; i < size; i++) {
-        if (text[i] != ' ' && text[i] != '\t' && text[i] != '\r') {
-            return false;
-        }
+/* Advance past `size` bytes of the buffer, and count their lines. */
+static void
+consume(struct lines *lines, size_t size)
+{
+    for (; size > 0; size--) {
+        bool ends_line = lines->data[lines->start++] == '\n';
+
+        lines->n_lines += ends_line;
+        lines->n_bytes = ends_line ? 0 : lines->n_bytes + 1;
     }
-    return true;
 }
 
 /* The state of the search for the end of a value. */
 struct scan {
     size_t at;
     size_t depth; /* the nesting depth of braces and brackets */
-    size_t n_lines;
     bool in_string;
     bool escaped;
 };
 
-/* Scan for the newline that ends a value, and return true with `scan->at` at
- * that newline. A newline inside a string also ends the value, so that a
- * missing quote doesn't swallow later lines. */
+/* Scan for the end of a value, and return true with its size in `scan->at`. A
+ * newline inside a string also ends the value, so that a missing quote doesn't
+ * swallow later lines. */
 static bool
 find_end(struct scan *scan, const char *text, size_t size)
 {
-    for (; scan->at < size; scan->at++) {
+    while (scan->at < size) {
         char c = text[scan->at];
+        bool is_inside = scan->in_string || scan->depth > 0;
 
-        if (c == '\n') {
-            scan->n_lines++;
-            if (scan->in_string || scan->depth == 0) {
-                return true;
-            }
-        } else if (scan->in_string) {
+        if (is_inside ? scan->in_string && c == '\n' : is_space(c)) {
+            return true;
+        }
+        scan->at++;
+        if (scan->in_string) {
             scan->in_string = c != '"' || scan->escaped;
             scan->escaped = c == '\\' && !scan->escaped;
         } else if (c == '"') {
@@ -148,8 +160,23 @@ find_end(struct scan *scan, const char *text, size_t size)
         } else if ((c == '}' || c == ']') && scan->depth > 0) {
             scan->depth--;
         }
+        if (is_inside && !scan->in_string && scan->depth == 0) {
+            return true;
+        }
     }
     return false;
+}
+
+/* Skip the spaces before a value. Returns true if the buffer has all of it. */
+static bool
+has_value(struct lines *lines, struct scan *scan)
+{
+    while (lines->start < lines->size && is_space(lines->data[lines->start])) {
+        consume(lines, 1);
+    }
+    return lines->start < lines->size &&
+           find_end(scan, lines->data + lines->start,
+                    lines->size - lines->start);
 }
 
 bool
@@ -157,26 +184,16 @@ lines_next(struct lines *lines, const char **ret_text, size_t *ret_size)
 {
     struct scan scan = {.at = 0};
 
-    for (;;) {
-        char *text = lines->data + lines->start;
-        size_t left = lines->size - lines->start;
-        bool ended = left > 0 && find_end(&scan, text, left);
-
-        if (!ended && !lines->at_end) {
-            lines->at_end = !read_more(lines);
-            continue;
-        }
-        if (lines->error != NULL || (!ended && left == 0)) {
-            return false;
-        }
-        lines->start += scan.at + (ended ? 1 : 0);
-        lines->number = lines->n_lines + 1;
-        lines->n_lines += scan.n_lines;
-        if (!is_blank(text, scan.at)) {
-            *ret_text = text;
-            *ret_size = scan.at;
-            return true;
-        }
-        scan = (struct scan){.at = 0};
+    while (!has_value(lines, &scan) && !lines->at_end) {
+        lines->at_end = !read_more(lines);
     }
+    if (lines->error != NULL || scan.at == 0) {
+        return false;
+    }
+    *ret_text = lines->data + lines->start;
+    *ret_size = scan.at;
+    lines->number = lines->n_lines + 1;
+    lines->offset = lines->n_bytes;
+    consume(lines, scan.at);
+    return true;
 }

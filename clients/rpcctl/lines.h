@@ -1,6 +1,6 @@
 /*
  * Reads JSON values from a file, a pipe or a terminal as they arrive. A value
- * may span several lines, and ends at the end of a line. Another thread can
+ * may span several lines, or share a line with others. Another thread can
  * interrupt the wait for input.
  */
 #ifndef CLIENTS_RPCCTL_LINES_H
@@ -22,7 +22,9 @@ struct lines {
     size_t size_max; /* the maximum size of one value in bytes; checked only
                         before each read */
     size_t n_lines;  /* the number of lines consumed so far */
-    size_t number; /* the line on which the last value began, counted from 1 */
+    size_t number;  /* the line on which the last value began, counted from 1 */
+    size_t n_bytes; /* the number of bytes consumed of the current line */
+    size_t offset;  /* the number of bytes before the last value on its line */
     bool at_end;
     const char *error; /* why the input ended prematurely, or NULL */
     char too_long[56]; /* the buffer for the error message about an oversized
@@ -32,6 +34,9 @@ struct lines {
 /* Initialise a reader for `fd`. Returns false if out of memory or file
  * descriptors. */
 bool lines_init(struct lines *lines, int fd, size_t size_max);
+
+/* Make a text in UTF-8 the whole input of a new reader, which will free it. */
+void lines_set_text(struct lines *lines, char *text, size_t size);
 
 void lines_fini(struct lines *lines);
 

@@ -299,6 +299,7 @@ run(struct cli *cli)
             exit_code = cli_usage(cli, "%s has a stream", cli->argv[0]);
         } else if (rpcctl_request_read(cli, &target, cli->argc - 1,
                                        cli->argv + 1, &request, &exit_code)) {
+            rpcctl_unread_input_warn(cli, target.method);
             exit_code = run_load(cli, load, request);
             protobuf_c_message_free_unpacked(request, NULL);
         }

@@ -145,7 +145,8 @@ list_served(struct cli *cli)
 static int
 run(struct cli *cli)
 {
-    const char *wanted = cli->argc > 0 ? cli->argv[0] : NULL;
+    const char *wanted =
+        cli->argc > 0 ? rpcctl_without_dot(cli->argv[0]) : NULL;
     const struct rpcrt_service *service;
     struct rpcctl_names served = {NULL, 0};
     struct rpcrt_types *types = NULL;

@@ -146,8 +146,7 @@ log_entry(void *direction, const char *name, const char *value, size_t size)
     (void)fprintf(stderr, "%s%s: ", (const char *)direction, name);
     if (is_secret(name)) {
         (void)fputs("[redacted]", stderr);
-    } else if (strlen(name) > 4 &&
-               strcmp(name + strlen(name) - 4, "-bin") == 0) {
+    } else if (rpcctl_key_is_binary(name)) {
         for (i = 0; i < size; i++) {
             (void)fprintf(stderr, "%02x", (unsigned char)value[i]);
         }
@@ -162,8 +161,6 @@ void
 rpcctl_log_start(const struct cli *cli, const struct rpcctl_method *target)
 {
     char direction[] = "> ";
-    char name[128];
-    size_t i;
 
     if (!rpcctl_common.verbose) {
         return;
@@ -171,15 +168,7 @@ rpcctl_log_start(const struct cli *cli, const struct rpcctl_method *target)
     rpcctl_colour(stderr, RPCCTL_DIM);
     (void)fprintf(stderr, "> %s at %s\n", target->method->path, cli->address);
     rpcctl_colour(stderr, RPCCTL_PLAIN);
-    for (i = 0; i < rpcctl_common.headers.n_items; i++) {
-        const char *header = rpcctl_common.headers.items[i];
-        size_t size = strcspn(header, ":");
-        const char *value = header + size + 1;
-
-        value += strspn(value, " ");
-        (void)snprintf(name, sizeof name, "%.*s", (int)size, header);
-        log_entry(direction, name, value, strlen(value));
-    }
+    rpcctl_metadata_each(log_entry, direction);
 }
 
 void

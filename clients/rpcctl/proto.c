@@ -2,6 +2,8 @@
 
 #include "rpcctl/features.h"
 #include "text/control.h"
+#include "wire/protobuf/fields.h"
+#include "wire/protobuf/varint.h"
 
 #include <rpcrt/rpcrt.h>
 #include <rpcrt/message.h>
@@ -17,6 +19,8 @@ enum { MESSAGE_ONEOF = 8, SERVICE_METHOD = 2, ENUM_VALUE = 2 };
 enum { LABEL_REPEATED = 3, TYPE_GROUP = 10 };
 /* The field numbers of the options debug_redact and (rpcrt.v1.sensitive). */
 enum { OPTION_DEBUG_REDACT = 16, OPTION_SENSITIVE = 58100 };
+/* The field numbers of (google.api.http), and of the messages in its HttpRule. */
+enum { OPTION_HTTP = 72295728, RULE_CUSTOM = 8, RULE_BINDINGS = 11 };
 
 Google__Protobuf__FileDescriptorProto *
 rpcctl_proto_unpack(const struct rpcrt_file *file)
@@ -587,6 +591,98 @@ put_message(struct rpcctl_proto *proto,
     put_end(proto);
 }
 
+/* -- REST routes ----------------------------------------------------------- */
+
+static void
+put_rule_text(struct rpcctl_proto *proto, const char *name,
+              struct rpcrt__fields text)
+{
+    put(proto, "%s: \"", name);
+    for (const uint8_t *c = text.at; c != text.end; c++) {
+        if (*c < ' ' || *c > '~' || *c == '"' || *c == '\\') {
+            (void)fprintf(proto->out, "\\%03o", *c);
+        } else {
+            (void)fputc(*c, proto->out);
+        }
+    }
+    (void)fputs("\"\n", proto->out);
+}
+
+/* Print the fields of an HttpRule. Only a method's main rule may have additional
+ * bindings, which bounds the recursion. */
+static void
+put_rule(struct rpcctl_proto *proto, struct rpcrt__fields rule, bool is_main)
+{
+    static const char *const names[] = {
+        [2] = "get",   [3] = "put",  [4] = "post",          [5] = "delete",
+        [6] = "patch", [7] = "body", [12] = "response_body"};
+    struct rpcrt__wire_field field;
+
+    while (rule.at != rule.end && rpcrt__fields_next(&rule, &field)) {
+        if (rpcrt__field_is(&field, RULE_CUSTOM)) {
+            put(proto, "custom {\n");
+            proto->indent++;
+            put_rule_text(proto, "kind", rpcrt__fields_last(field.bytes, 1));
+            put_rule_text(proto, "path", rpcrt__fields_last(field.bytes, 2));
+            put_end(proto);
+        } else if (rpcrt__field_is(&field, RULE_BINDINGS) && is_main) {
+            put(proto, "additional_bindings {\n");
+            proto->indent++;
+            put_rule(proto, field.bytes, false);
+            put_end(proto);
+        } else if (field.type == RPCRT__WIRE_BYTES &&
+                   field.number < sizeof names / sizeof names[0] &&
+                   names[field.number] != NULL) {
+            put_rule_text(proto, names[field.number], field.bytes);
+        }
+    }
+}
+
+/* Find the next part of (google.api.http) among the unknown fields from `*i` on.
+ * protoc writes one part for each option statement. */
+static bool
+rule_next(const ProtobufCMessage *options, unsigned *i,
+          struct rpcrt__fields *ret_rule)
+{
+    while (*i < options->n_unknown_fields) {
+        const ProtobufCMessageUnknownField *field =
+            &options->unknown_fields[(*i)++];
+
+        if (field->tag == OPTION_HTTP &&
+            field->wire_type == PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED) {
+            ret_rule->end = field->data + field->len;
+            ret_rule->at = rpcrt__read_varint(field->data, ret_rule->end,
+                                              RPCRT__VARINT_SIZE_MAX)
+                               .next;
+            return ret_rule->at != NULL;
+        }
+    }
+    return false;
+}
+
+static bool
+has_routes(const ProtobufCMessage *options)
+{
+    struct rpcrt__fields rule;
+    unsigned i = 0;
+
+    return rule_next(options, &i, &rule);
+}
+
+static void
+put_routes(struct rpcctl_proto *proto, const ProtobufCMessage *options)
+{
+    struct rpcrt__fields rule;
+
+    put(proto, "option (google.api.http) = {\n");
+    proto->indent++;
+    for (unsigned i = 0; rule_next(options, &i, &rule);) {
+        put_rule(proto, rule, true);
+    }
+    proto->indent--;
+    put(proto, "};\n");
+}
+
 /* -- services -------------------------------------------------------------- */
 
 static void
@@ -604,7 +700,8 @@ put_method(struct rpcctl_proto *proto,
         rpcctl_proto_type(proto, method->input_type),
         method->server_streaming ? "stream " : "",
         rpcctl_proto_type(proto, method->output_type));
-    if (level == 0 && (options == NULL || !options->deprecated)) {
+    if (options == NULL ||
+        (level == 0 && !options->deprecated && !has_routes(&options->base))) {
         (void)fputs(";\n", proto->out);
         return;
     }
@@ -614,6 +711,9 @@ put_method(struct rpcctl_proto *proto,
         put(proto, "option idempotency_level = %s;\n", levels[level]);
     }
     put_deprecated(proto, options->deprecated);
+    if (has_routes(&options->base)) {
+        put_routes(proto, &options->base);
+    }
     put_end(proto);
 }
 

@@ -19,8 +19,13 @@ static const struct rpcrt__flag all_flags[] = {
      "                       --include_source_info --descriptor_set_out=FILE "
      "...",
      RPCRT__FLAG_TEXT, .target = &rpcctl_common.descriptors},
-    {"H", "'KEY: VALUE'", "Send metadata; can be repeated.", RPCRT__FLAG_LIST,
-     .target = &rpcctl_common.headers},
+    {"H", "'KEY: VALUE'",
+     "Send metadata as typed; can be repeated for other keys.",
+     RPCRT__FLAG_LIST, .target = &rpcctl_common.headers},
+    {"metadata", "'KEY: VALUE'",
+     "Like -H, but a repeated KEY sends all its values, and\n"
+     "                       VALUE is base64 if KEY ends in -bin.",
+     RPCRT__FLAG_LIST, .target = &rpcctl_common.metadata},
     {"deadline", "TIME",
      "Like --timeout, but for streams too: without it they have\n"
      "                       no limit.",

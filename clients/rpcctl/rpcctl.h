@@ -20,9 +20,10 @@ struct rpcctl_common {
     const char *descriptors;         /* the path of a descriptor file; NULL: use
                                         reflection */
     struct rpcrt__flag_list headers; /* the values of -H, each "key: value" */
-    uint64_t deadline_ms;            /* 0: unary calls use --timeout, and
+    struct rpcrt__flag_list metadata; /* the values of --metadata, likewise */
+    uint64_t deadline_ms;             /* 0: unary calls use --timeout, and
                                         streams have no deadline */
-    uint64_t reply_size_max;         /* bytes; 0: the default */
+    uint64_t reply_size_max;          /* bytes; 0: the default */
     bool verbose;
 };
 extern struct rpcctl_common rpcctl_common;
@@ -40,11 +41,11 @@ extern const struct cli_command command_ui, command_ls, command_describe,
 
 /* -- connection: connect.c ------------------------------------------ */
 
-/* Connect unless already connected, and add the metadata of -H to `cli->call`.
+/* Connect unless already connected, and add the flags' metadata to `cli->call`.
  * On failure, print the error, set `*ret_exit` and return false. */
 bool rpcctl_connect(struct cli *cli, int *ret_exit);
 
-/* Create another call, with the token and the metadata of -H. Returns false
+/* Create another call, with the token and the flags' metadata. Returns false
  * after printing the error. */
 bool rpcctl_call_new(struct cli *cli, struct rpcrt_call **ret_call);
 
@@ -64,6 +65,23 @@ void rpcctl_interrupt_wait(void); /* block until Ctrl-C */
  * server replies, even with an error; otherwise prints the failure and returns
  * the exit code. */
 int rpcctl_health_try(struct cli *cli);
+
+/* -- -H and --metadata: metadata.c ---------------------------------- */
+
+/* Give a call the metadata. Returns false after printing the error. */
+bool rpcctl_metadata_set(const struct cli *cli, struct rpcrt_call *call);
+
+/* Warn of values that are dropped, or probably not sent as they were meant. */
+void rpcctl_metadata_warn(const struct cli *cli);
+
+/* Call `fn` for each value that is sent, with its key as it was typed. */
+void rpcctl_metadata_each(rpcrt_metadata_fn *fn, void *arg);
+
+bool rpcctl_metadata_has(const char *key);
+
+/* Test keys, in any case. Each argument is "key" or "key: value". */
+bool rpcctl_key_is_binary(const char *header);
+bool rpcctl_key_is_same(const char *a, const char *b);
 
 /* -- types: types.c, reflect.c ------------------------------- */
 
@@ -124,6 +142,10 @@ struct rpcctl_method {
 bool rpcctl_method_load(struct cli *cli, const char *name,
                         struct rpcctl_method *ret_method, int *ret_exit);
 
+/* Return a name without the dot that may precede a full name, as in
+ * ".kv.v1.Kv". */
+const char *rpcctl_without_dot(const char *name);
+
 /* Return true if `name` is a proper suffix of a full name such as
  * "/kv.v1.Kv/Put", and starts after a '.' or '/'. */
 bool rpcctl_ends_with(const char *full, const char *name);
@@ -178,12 +200,20 @@ bool rpcctl_request_read(const struct cli *cli,
                          char **argv, ProtobufCMessage **ret_message,
                          int *ret_exit);
 
-/* Parse a JSON text into a request, with the results of rpcctl_request_read().
- * Errors name the input `where`, in which the text starts at `line`, counted
- * from 1. If `line` is 0, the text was built from items, and errors give no
- * position. */
+/* Return true if an argument is JSON rather than an item. */
+bool rpcctl_looks_like_json(const char *text);
+
+/* Where a JSON text starts, for error messages. */
+struct rpcctl_position {
+    const char *input; /* such as "standard input" */
+    size_t line;       /* counted from 1; 0 if the text was built from items */
+    size_t offset;     /* the number of bytes before the text on that line */
+};
+
+/* Parse a JSON text into a request, with the results of
+ * rpcctl_request_read(). */
 bool rpcctl_text_read(const struct cli *cli, const struct rpcctl_method *target,
-                      const char *where, size_t line, const char *text,
+                      struct rpcctl_position start, const char *text,
                       size_t size, ProtobufCMessage **ret_message,
                       int *ret_exit);
 
@@ -230,7 +260,12 @@ void rpcctl_log_end(const struct rpcrt_call *call);
 /* Print why a call failed, with its details; returns the exit code. */
 int rpcctl_failed(const struct cli *cli, const struct rpcrt_call *call);
 
-/* -- calls with streams: stream.c ----------------------------------- */
+/* -- calls: call.c, stream.c ---------------------------------------- */
+
+/* Warn if a command "METHOD [REQUEST]..." is about to send the default request,
+ * although standard input may hold one. Never reads or waits for that input. */
+void rpcctl_unread_input_warn(const struct cli *cli,
+                              const struct rpcrt_method *method);
 
 int rpcctl_stream(struct cli *cli, const struct rpcctl_method *target,
                   bool defaults, int argc, char **argv);

@@ -51,10 +51,11 @@ send_lines(void *arg)
 
     while (going && lines_next(&stream->lines, &text, &size)) {
         ProtobufCMessage *message = NULL;
+        struct rpcctl_position start = {stream->input, stream->lines.number,
+                                        stream->lines.offset};
 
-        going = rpcctl_text_read(stream->cli, stream->target, stream->input,
-                                 stream->lines.number, text, size, &message,
-                                 &stream->exit_code);
+        going = rpcctl_text_read(stream->cli, stream->target, start, text, size,
+                                 &message, &stream->exit_code);
         if (going) {
             going = send_message(stream, message);
         } else {
@@ -71,7 +72,7 @@ send_lines(void *arg)
 }
 
 /* Open the source of a client stream's requests, and return its file
- * descriptor. Returns -1 if the arguments themselves are the only request, or
+ * descriptor. Returns -1 if the arguments themselves are the requests, or
  * -2 after printing an error. */
 static int
 input_open(struct stream *stream, int argc, char **argv)
@@ -88,6 +89,7 @@ input_open(struct stream *stream, int argc, char **argv)
         return STDIN_FILENO;
     }
     if (argc > 1 || argv[0][0] != '@') {
+        stream->input = "request";
         return -1;
     }
     stream->input = argv[0] + 1;
@@ -117,12 +119,23 @@ send_arguments(struct stream *stream, int argc, char **argv)
     return true;
 }
 
+/* Start sending the values in `fd`, or in `argument` if `fd` is -1. Returns false
+ * after printing the error. */
 static bool
-sender_start(struct stream *stream, int fd)
+sender_start(struct stream *stream, int fd, const char *argument)
 {
+    struct cli_bytes text;
+
     if (!lines_init(&stream->lines, fd, RPCCTL_REQUEST_SIZE_MAX)) {
         (void)cli_fail(stream->cli, "%s", strerror(errno));
         return false;
+    }
+    if (fd < 0) {
+        if (!cli_text(stream->cli, argument, RPCCTL_REQUEST_SIZE_MAX, &text)) {
+            lines_fini(&stream->lines);
+            return false;
+        }
+        lines_set_text(&stream->lines, (char *)text.data, text.size);
     }
     stream->has_sender =
         pthread_create(&stream->sender, NULL, send_lines, stream) == 0;
@@ -139,7 +152,7 @@ sender_end(struct stream *stream)
     if (stream->has_sender) {
         lines_stop(&stream->lines);
         (void)pthread_join(stream->sender, NULL);
-        if (stream->lines.fd != STDIN_FILENO) {
+        if (stream->lines.fd > STDIN_FILENO) {
             (void)close(stream->lines.fd);
         }
         lines_fini(&stream->lines);
@@ -203,14 +216,16 @@ static int
 run_from_client(struct stream *stream, int argc, char **argv)
 {
     int fd = input_open(stream, argc, argv);
+    const char *argument = argc == 1 ? argv[0] : "";
     bool printed = false;
 
     if (fd == -2) {
         return CLI_EXIT_FAILED;
     }
     rpcrt_call_open(stream->cli->call, stream->target->method, NULL);
-    if (fd >= 0 ? sender_start(stream, fd)
-                : send_arguments(stream, argc, argv)) {
+    if (fd >= 0 || rpcctl_looks_like_json(argument)
+            ? sender_start(stream, fd, argument)
+            : send_arguments(stream, argc, argv)) {
         printed = receive(stream);
     } else {
         rpcrt_call_cancel(stream->cli->call);

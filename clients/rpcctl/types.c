@@ -118,6 +118,12 @@ rpcctl_types_load(struct cli *cli, const char *symbol,
 
 /* -- methods --------------------------------------------------------------- */
 
+const char *
+rpcctl_without_dot(const char *name)
+{
+    return name[0] == '.' && name[1] != '\0' ? name + 1 : name;
+}
+
 bool
 rpcctl_ends_with(const char *full, const char *name)
 {
@@ -205,7 +211,7 @@ name_read(const struct cli *cli, const char *text, char name[NAME_SIZE],
 {
     char *slash;
 
-    text += *text == '/' ? 1 : 0;
+    text = *text == '/' ? text + 1 : rpcctl_without_dot(text);
     if (strlen(text) >= NAME_SIZE) {
         (void)cli_fail(cli, "'%s' is not a method name", text);
         return false;

@@ -71,15 +71,7 @@ flags_put(FILE *out, const struct cli *cli)
 static bool
 sends_token(const struct cli *cli)
 {
-    static const char key[] = "authorization:";
-    const struct rpcrt__flag_list *headers = &rpcctl_common.headers;
-
-    for (size_t i = 0; i < headers->n_items; i++) {
-        if (strncasecmp(headers->items[i], key, sizeof key - 1) == 0) {
-            return true;
-        }
-    }
-    return cli->token_file != NULL;
+    return cli->token_file != NULL || rpcctl_metadata_has("authorization");
 }
 
 static void

@@ -164,12 +164,26 @@ has_odd_aliases(const pb::Message &message)
            numbers.size() == static_cast<size_t>(type->value_size());
 }
 
+/* A method with (google.api.http), which protoc can't read without the import. */
+bool
+has_route(const pb::Message &message)
+{
+    const pb::UnknownFieldSet &fields = message.GetReflection()->GetUnknownFields(message);
+
+    for (int i = 0; i < fields.field_count(); i++) {
+        if (fields.field(i).number() == 72295728) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool
 has_odd_text(const pb::Message &message)
 {
     const pb::Reflection *reflection = message.GetReflection();
     std::vector<const pb::FieldDescriptor *> fields;
-    bool found = has_odd_bytes(message) || has_odd_aliases(message);
+    bool found = has_odd_bytes(message) || has_odd_aliases(message) || has_route(message);
 
     reflection->ListFields(message, &fields);
     for (const pb::FieldDescriptor *field : fields) {

@@ -69,6 +69,17 @@ Test(grpcurl, a_hint_has_no_header_values, .timeout = 60)
     EXPECT_NOT_IN(desk.result.err, "secret");
 }
 
+Test(grpcurl, binary_and_repeated_headers_keep_their_meaning, .timeout = 60)
+{
+    struct desk desk;
+
+    EXPECT_HINT(&desk,
+                "  rpcctl ipc://none ls --metadata 'a-bin: ...' --metadata 'b: "
+                "...' -H 'c: ...' --metadata 'B: ...' --metadata 'd: ...'\n",
+                "ipc://none", "list", "-H", "a-bin: AAH/", "-H", "b: 1", "-H",
+                "c: 2", "-H", "B: 3", "--metadata", "d: 4");
+}
+
 Test(grpcurl, other_mistakes_get_no_hint, .timeout = 60)
 {
     struct desk desk;

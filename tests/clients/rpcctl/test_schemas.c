@@ -21,7 +21,8 @@ compile(struct desk *desk, const char *proto)
     char path[160];
 
     (void)snprintf(command, sizeof command,
-                   "protoc -I%s -I/usr/include --include_imports -o%s %s",
+                   "protoc -I%s -Irpcrt/googleapis -I/usr/include "
+                   "--include_imports -o%s %s",
                    desk->folder, desk->set,
                    desk_write(desk, "a.proto", proto, path));
     cr_assert_eq(system(command), 0);
@@ -62,6 +63,50 @@ expect_template(struct desk *desk, const char *part)
 }
 
 /* clang-format off */
+
+#define ROUTES PROTO3 "import 'google/api/annotations.proto'; message M {}"
+
+Test(schemas, describe_shows_routes_as_protoc_takes_them, .timeout = 60)
+{
+#define SERVICE \
+        "service S {\n" \
+        "  rpc A(M) returns (M) {\n" \
+        "    option (google.api.http) = {\n" \
+        "      patch: \"/v1/{name=a/*}\"\n" \
+        "      body: \"*\"\n" \
+        "      additional_bindings {\n" \
+        "        custom {\n" \
+        "          kind: \"HEAD\"\n" \
+        "          path: \"/\\033\\042\\000\"\n" \
+        "        }\n" \
+        "      }\n" \
+        "      response_body: \"b\"\n" \
+        "    };\n" \
+        "  }\n" \
+        "}\n"
+    DESK(desk, NULL);
+    compile(&desk, ROUTES SERVICE);
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "S"));
+    EXPECT_OUT(&desk, SERVICE);
+    compile(&desk, ROUTES "service S { rpc A(M) returns (M) {"
+        "option (google.api.http).post = '/a'; option (google.api.http).body = '*'; } }");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "describe", "A"));
+    EXPECT_IN(desk.result.out, "= {\n    post: \"/a\"\n    body: \"*\"\n  };\n");
+}
+
+Test(schemas, a_stream_takes_scalars_in_one_argument, .timeout = 60)
+{
+    DESK(desk, "ipc");
+    compile(&desk, PROTO3 IMPORT("wrappers")
+        "service Probe { rpc Chat(stream google.protobuf.BytesValue)"
+        "                returns (stream google.protobuf.BytesValue);"
+        "                rpc Sum(stream google.protobuf.BoolValue)"
+        "                returns (google.protobuf.UInt64Value); }");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Chat", "\"YQ==\" \"Yg==\""));
+    EXPECT_OUT(&desk, "\"YQ==\"\n\"Yg==\"\n");
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Sum", "false false false"));
+    EXPECT_OUT(&desk, "\"3\"\n");
+}
 
 Test(schemas, describe_shows_each_used_type_once, .timeout = 60)
 {

@@ -96,6 +96,23 @@ Test(reflected, types_come_over_tls, .timeout = 60)
     reflected_on("tls");
 }
 
+Test(reflected, names_may_begin_with_a_dot, .timeout = 60)
+{
+    static const char *const cases[][3] = {
+        {"ls", ".probe.v1.Probe", "probe.v1.Probe/Chat\n"},
+        {"describe", ".probe.v1.SumReply", "message SumReply {"},
+        {"describe", ".probe.v1.Probe.Chat", "rpc Chat("},
+        {"template", ".probe.v1.Probe.Wait", "\"ms\""},
+        {"call", ".probe.v1.Probe/Echo", "{}"}};
+
+    DESK(desk, "ipc");
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        EXPECT_EXIT(&desk, 0,
+                    RPCCTL_REFLECTED(&desk, cases[i][0], cases[i][1]));
+        EXPECT_IN(desk.result.out, cases[i][2]);
+    }
+}
+
 Test(reflected, a_server_without_it_is_told_of, .timeout = 60)
 {
     struct desk desk;
@@ -149,6 +166,24 @@ Test(streams, of_a_client_are_lines_too, .timeout = 60)
     EXPECT_IN(desk.result.out, "{\"count\":\"2\"");
     EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, "", "call", "Sum", "--json"));
     EXPECT_OUT(&desk, "{}\n");
+}
+
+Test(streams, take_several_messages_on_one_line, .timeout = 60)
+{
+    static const char steps[] = "{\"text\":\"} {\"} {}{\n}\t{} ";
+
+    DESK(desk, "ipc");
+    EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, steps, "call", "Sum", "--json"));
+    EXPECT_IN(desk.result.out, "{\"count\":\"4\"");
+    cr_assert_str_empty(desk.result.err);
+    EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Sum", steps, "--json"));
+    EXPECT_IN(desk.result.out, "{\"count\":\"4\"");
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{\n} {} {\"x\":1}"));
+    EXPECT_IN(desk.result.err, "request, line 2: column 7: ");
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{}, {}"));
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{} {"));
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "{} {}"));
+    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Pour", "{} {}"));
 }
 
 Test(streams, end_at_a_line_that_is_no_message, .timeout = 60)
