@@ -294,6 +294,7 @@ describe("the explorer", { concurrency: 2 }, () => {
     assert.equal(await explorer.status(), "OK");
     assert.deepEqual(await page.locator("#output :is(dt, dd)").allTextContents(), metadata);
     await explorer.checkAccess("a bidirectional stream");
+    assert.match(await explorer.code("rpcctl"), /--metadata 'x-grpc-test-echo-trailing-bin: q6ur'/);
     assert.match(await run(await explorer.code("rpcctl")), /^\{"payload":\{"body":"A{400}"\}\}\n$/);
 
     await explorer.choose("StreamingInputCall");

@@ -105,6 +105,12 @@ function wrap(words) {
 /** @param {Plan} plan */
 const headers = (plan) => plan.metadata.map(([key, value]) => `-H ${word([`${key}: `, value])}`);
 
+/** Return rpcctl's flags for the metadata. Its -H neither decodes base64 nor repeats a key. @param {Plan} plan */
+const metadataFlags = ({ metadata }) => metadata.map(([key, value]) => {
+  const isPlain = !key.endsWith("-bin") && metadata.filter(([other]) => other === key).length === 1;
+  return `${isPlain ? "-H" : "--metadata"} ${word([`${key}: `, value])}`;
+});
+
 /** @param {Plan} plan */
 export function rpcctl(plan) {
   const { server, method, request } = plan, message = method.schema.messages.get(method.requestName);
@@ -119,7 +125,7 @@ export function rpcctl(plan) {
     server.tls !== undefined && !server.address && `--tls-ca ${variable("CA_FILE")}`,
     server.tls === "mutual" && !server.address && `--tls-cert ${variable("CERT_FILE")} --tls-key ${variable("KEY_FILE")}`,
     server.reflection === false && `--descriptors ${variable("DESCRIPTORS_FILE")}`, plan.token && `--token-file ${variable("TOKEN_FILE")}`,
-    `call ${word([namesakes.length > 1 ? method.path : method.name])}`, ...headers(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
+    `call ${word([namesakes.length > 1 ? method.path : method.name])}`, ...metadataFlags(plan), plan.deadlineMs > 0 && `--deadline ${plan.deadlineMs}ms`,
     ...method.clientStreams ? [] : piped ? ["@-"] : asItems ? items(message, request) : [word(json(request))],
   ]);
 }
