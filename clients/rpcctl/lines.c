@@ -116,15 +116,16 @@ is_space(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-/* Advance past `size` bytes of the buffer, and count their lines. */
+/* Advance past `size` bytes of the buffer, and track the line and column. */
 static void
 consume(struct lines *lines, size_t size)
 {
     for (; size > 0; size--) {
-        bool ends_line = lines->data[lines->start++] == '\n';
+        char c = lines->data[lines->start++];
 
-        lines->n_lines += ends_line;
-        lines->n_bytes = ends_line ? 0 : lines->n_bytes + 1;
+        lines->n_lines += c == '\n';
+        lines->n_characters =
+            c == '\n' ? 0 : lines->n_characters + ((c & 0xc0) != 0x80);
     }
 }
 
@@ -193,7 +194,7 @@ lines_next(struct lines *lines, const char **ret_text, size_t *ret_size)
     *ret_text = lines->data + lines->start;
     *ret_size = scan.at;
     lines->number = lines->n_lines + 1;
-    lines->offset = lines->n_bytes;
+    lines->offset = lines->n_characters;
     consume(lines, scan.at);
     return true;
 }

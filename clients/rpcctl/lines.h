@@ -22,9 +22,9 @@ struct lines {
     size_t size_max; /* the maximum size of one value in bytes; checked only
                         before each read */
     size_t n_lines;  /* the number of lines consumed so far */
-    size_t number;  /* the line on which the last value began, counted from 1 */
-    size_t n_bytes; /* the number of bytes consumed of the current line */
-    size_t offset;  /* the number of bytes before the last value on its line */
+    size_t number; /* the line on which the last value began, counted from 1 */
+    size_t offset; /* the characters before that value on its line */
+    size_t n_characters; /* the characters consumed of the current line */
     bool at_end;
     const char *error; /* why the input ended prematurely, or NULL */
     char too_long[56]; /* the buffer for the error message about an oversized

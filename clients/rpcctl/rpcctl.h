@@ -207,7 +207,7 @@ bool rpcctl_looks_like_json(const char *text);
 struct rpcctl_position {
     const char *input; /* such as "standard input" */
     size_t line;       /* counted from 1; 0 if the text was built from items */
-    size_t offset;     /* the number of bytes before the text on that line */
+    size_t offset; /* the number of characters before the text on that line */
 };
 
 /* Parse a JSON text into a request, with the results of

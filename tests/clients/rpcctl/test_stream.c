@@ -178,8 +178,10 @@ Test(streams, take_several_messages_on_one_line, .timeout = 60)
     cr_assert_str_empty(desk.result.err);
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "call", "Sum", steps, "--json"));
     EXPECT_IN(desk.result.out, "{\"count\":\"4\"");
-    EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{\n} {} {\"x\":1}"));
-    EXPECT_IN(desk.result.err, "request, line 2: column 7: ");
+    EXPECT_EXIT(
+        &desk, 2,
+        RPCCTL(&desk, "call", "Sum", "{\n} {\"text\":\"\xc3\xa9\"} {\"x\":1}"));
+    EXPECT_IN(desk.result.err, "request, line 2: column 17: ");
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{}, {}"));
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "{} {"));
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Echo", "{} {}"));
