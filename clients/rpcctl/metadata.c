@@ -19,7 +19,7 @@ struct entry {
     char key[KEY_SIZE]; /* in lower case */
     const char *value;  /* points into `typed` or `decoded` */
     size_t size;
-    uint8_t decoded[RPCRT_METADATA_BYTES_LARGE];
+    uint8_t decoded[RPCRT_METADATA_BYTES_MAX];
 };
 
 bool

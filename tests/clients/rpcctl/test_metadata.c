@@ -69,7 +69,7 @@ Test(metadata, that_is_replaced_gets_a_warning, .timeout = 60)
 
 Test(metadata, that_is_invalid_is_named_without_its_value, .timeout = 60)
 {
-    static char large[2 * RPCRT_METADATA_BYTES_LARGE] = "a-bin:";
+    static char large[2 * RPCRT_METADATA_BYTES_MAX] = "a-bin:";
 
     DESK(desk, "ipc");
     EXPECT_EXIT(&desk, 2, POUR(&desk, "--metadata", "a-bin: secret!"));
