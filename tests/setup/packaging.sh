@@ -77,7 +77,7 @@ says 'nng/build\.sh' -DPACKAGED -fstack-clash -ffile-prefix-map "LDFLAGS='-Wl,-O
 says -DPACKAGED -fstack-clash '-c -o [^ ]*/host/codegen/'
 says -Wl,-O1 '-o [^ ]*/host/protoc-gen-rpcrt'
 says -Wl,-O1 -fstack-clash '-o [^ ]*/bin/protoc-gen-rpcrt'
-says "nng/include .*-isystem $dir/sdk/include" 'tls_conn\.o'
+says "nng/include .*-isystem $dir/sdk/include" 'mbedtls/conn\.o'
 says '-soname,librpcrt\.so' "-L$dir/sdk/lib -lmbedtls -lmbedx509 .*-ltfpsacrypto" ' -lprotobuf-c'
 says '^protoc ' "-I$dir/sdk/include"
 says "^LD_LIBRARY_PATH=$dir/sdk/lib:.* snake " 'rpcctl\.1'
