@@ -1,8 +1,8 @@
 #!/bin/sh
 # Do what the pages tell newcomers to do: take the files out of each page, run its
-# commands ("$ ...") against an installed rpcrt, in a copy of the installed examples,
+# commands ("$ ...") against an installed rpcrt, in a fresh copy of the installed examples,
 # and compare what they print with what the page says. C code on a page that is no
-# file of its own must stand in one of the programs. Links are looked after too.
+# file of its own must stand in one of the programs, and be whole statements. Links are looked after too.
 #   sh tests/setup/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
@@ -15,49 +15,23 @@ prefix=$(cd "$1" && pwd)
 libdir=$(cd "${LIBDIR:-$prefix/lib}" && pwd)
 shift
 top=$(cd "$(dirname "$0")/../.." && pwd)
-# These follow the tutorial's pages, and use their programs.
-guides='rpcrt/docs/container.md rpcrt/docs/authentication.md rpcrt/docs/certificates.md
-    rpcrt/docs/cookies.md rpcrt/docs/testing.md rpcrt/docs/jobs.md
-    rpcrt/docs/rest.md rpcrt/docs/many-clients.md rpcrt/docs/troubleshooting.md'
-# Those that build by a command, without a Makefile.
-alone='README.md rpcrt/docs/messages.md'
-# In the order in which somebody reads them: a page may use the files and servers
-# of those before it.
-tutorial='rpcrt/docs/tutorial.md rpcrt/docs/contract-tests.md rpcrt/docs/async.md
-    rpcrt/docs/streams.md rpcrt/docs/errors.md rpcrt/docs/interceptors.md
-    rpcrt/docs/running.md rpcrt/docs/retries.md rpcrt/docs/balancing.md
-    rpcrt/docs/http.md rpcrt/docs/openapi.md rpcrt/docs/grpc-client.md rpcrt/docs/json.md
-    rpcrt/docs/endpoints.md rpcrt/docs/local.md rpcrt/docs/tracing.md
-    rpcrt/docs/opentelemetry.md rpcrt/docs/protocol.md services/kv/kvctl.md
-    clients/rpcctl.md clients/rpcrt-contract.md clients/rpcproxy.md'
 
-# No page with an example may be missing above.
-check_pages() {
-    sh "$top/tests/lint/links.sh"
-    sh "$top/tests/lint/questions.sh"
-    with_examples=$(find "$top" \( -path "$top/build" -o -name .git \) -prune -o \
-        -name '*.md' -exec grep -l -e '^```c$' -e '^\$ ' {} +)
-    for example in $with_examples; do
-        # shellcheck disable=SC2086 # several words
-        printf '%s\n' $alone $tutorial $guides rpcrt/docs/actors.md rpcrt/docs/event-loop.md \
-            rpcrt/docs/building.md rpcrt/docs/evolution.md | grep -qxF "${example#"$top/"}" || {
-            echo "readme: nobody tries the examples of $example: name it here" >&2
-            exit 1
-        }
-    done
+# Print the pages that have C code or commands, and that no other script tries.
+all_pages() {
+    (cd "$top" && grep -rl --include='*.md' -e '^```c$' -e '^\$ ' README.md clients codegen rpcrt services tests) |
+        grep -vE '^rpcrt/docs/(building|evolution|event-loop)\.md$' | LC_ALL=C sort
 }
 
 dir=$(mktemp -d)
 servers=
-finish() {
+stop_servers() {
     code=$?
     keep_evidence "$code" "$dir"
     # shellcheck disable=SC2086 # several words
     [ -z "$servers" ] || kill $servers 2>/dev/null || true
-    rm -rf "$dir"
     exit "$code"
 }
-trap finish EXIT
+trap 'rm -rf "$dir"' EXIT
 
 # What the make that runs this was told is not for the makes of the pages.
 unset MAKEFLAGS MFLAGS MAKELEVEL
@@ -81,6 +55,11 @@ take_files() {
     [ ! -d event_loop ] || set -- "$@" event_loop/*.c
     for part in code.*; do
         [ -e "$part" ] || break
+        awk '{ open += gsub(/[({]/, "&") - gsub(/[)}]/, "&"); last = $0 }
+             END { exit open != 0 || last !~ /[;}>]$|\*\/$/ }' "$part" || {
+            cat "$part" >&2
+            fail 'this is cut out of a statement'
+        }
         awk 'FNR == NR { part = part $0 "\n"; next }
              FNR == 1 { file = "" }
              { file = file $0 "\n" }
@@ -136,7 +115,7 @@ run_commands() {
             }
             ;;
         *' &')
-            rm -f -- "$(address_file "$command")" # an earlier page may have written it
+            rm -f -- "$(address_file "$command")" # an earlier command may have written it
             eval "$command"
             servers="$! $servers"
             server_up "$command"
@@ -170,34 +149,43 @@ paste_quick_start() {
 # A program that links may still crash at its start, so a command must have run each one. errors.sh
 # runs its own, and the tutorial's `make test` runs ./contract.
 check_all_ran() {
-    ! grep -q '^make .*test' ran || echo ./contract >>ran
+    ! grep -q '^make .*test' commands || echo ./contract >>commands
     find . \( -name CMakeFiles -o -name meson-private -o -name errors \) -prune -o \
         -type f -perm -u+x -print | sed 's|^\./\(.*/\)|\1|' >programs
     while read -r program; do
-        grep -v '^ldd ' ran | grep -qwF "$program" || fail "no page up to this one runs $program"
+        grep -v '^ldd ' commands | grep -qwF "$program" || fail "no command runs $program"
     done <programs
 }
 
-# Do what some pages say, one after the other. Only README.md begins in an empty folder.
-try_pages() {
-    mkdir "$dir/$1"
-    cd "$dir/$1"
-    shift
-    [ "$1" = README.md ] || cp -R "$prefix"/share/doc/rpcrt/examples/* .
-    for page in "$@"; do
-        echo "trying $page"
-        take_files
-        if [ "$page" = README.md ]; then
-            paste_quick_start
-        else
-            run_commands
-        fi
-        cat commands >>ran
-        [ "$page" != rpcrt/docs/troubleshooting.md ] || sh "$top/tests/setup/errors.sh"
-        if grep -q '^-> ' "$top/$page"; then
-            python3 "$top/tests/setup/wire_example.py" "$top/$page" hello.socket
-        fi
-    done
+# Copy the examples here. Their generated code is compiled once for all pages.
+copy_examples() {
+    if [ ! -d "$dir/examples" ]; then
+        cp -R "$prefix/share/doc/rpcrt/examples" "$dir"
+        CFLAGS="-Wall -Wextra -Werror" make -s -C "$dir/examples" libshared.a
+    fi
+    cp -pR "$dir/examples/." .
+}
+
+# Do what a page says, in a folder of its own. The first two that people read begin with an empty one.
+try_page() {
+    echo "trying $page"
+    cd "$(mktemp -d "$dir/page.XXXX")"
+    case $page in
+    README.md | rpcrt/docs/tutorial.md) ;;
+    *) copy_examples ;;
+    esac
+    take_files
+    if [ "$page" = README.md ]; then
+        # Who installs to /usr/local has the libraries where programs find them.
+        export LD_LIBRARY_PATH="$libdir"
+        paste_quick_start
+    else
+        run_commands
+    fi
+    [ "$page" != rpcrt/docs/troubleshooting.md ] || sh "$top/tests/setup/errors.sh"
+    if grep -q '^-> ' "$top/$page"; then
+        python3 "$top/tests/setup/wire_example.py" "$top/$page" hello.socket
+    fi
     check_all_ran
     # The last one first: a client whose server leaves would end with its error.
     for server in $servers; do
@@ -207,18 +195,17 @@ try_pages() {
     servers=
 }
 
-# Who installs to /usr/local has the libraries where programs find them.
-export LD_LIBRARY_PATH="$libdir"
-if [ $# -gt 0 ]; then
-    try_pages only "$@"
-    echo "readme: what these pages tell to do works"
-    exit 0
+if [ $# -eq 0 ]; then
+    sh "$top/tests/lint/links.sh"
+    sh "$top/tests/lint/questions.sh"
+    # shellcheck disable=SC2046 # several words
+    set -- $(all_pages)
 fi
-check_pages
-# shellcheck disable=SC2086 # several words
-try_pages first $alone
-unset LD_LIBRARY_PATH
-# shellcheck disable=SC2086 # several words
-try_pages second $tutorial $guides
-try_pages third rpcrt/docs/actors.md
+# A subshell keeps a page's variables from the next page.
+for page; do
+    (
+        trap stop_servers EXIT
+        try_page
+    )
+done
 echo "readme: the examples build, run and print what they should"
