@@ -6,7 +6,7 @@
 #include "core/arena.h"
 #include "http/library.h"
 #include "http/rest/codec.h"
-#include "http/server/accept.h"
+#include "http/rest/accept_header.h"
 #include "http/shelf.rpc.h"
 #include "http/update.rpc.h"
 #include "wire/schema/http_rule.h"

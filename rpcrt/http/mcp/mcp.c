@@ -7,7 +7,7 @@
 #include "http/server/exchange.h"
 
 #include "core/ascii.h"
-#include "http/server/debug.h"
+#include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/json/scan.h"
 #include <rpcrt/http.h>

@@ -101,7 +101,7 @@ scan_of(struct rpcrt__fields body)
         .start = body.at, .at = body.at, .end = body.end};
 }
 
-/* -- url.c ----------------------------------------------------------------- */
+/* -- url_fields.c ---------------------------------------------------------- */
 
 /* Move `*node` to its child for `field`, creating the child if necessary.
  * Returns NULL on success, or an error message. */
@@ -113,7 +113,7 @@ const char *http_rest_descend(struct reader *reader, struct node **node,
 const char *http_rest_add_url_item(struct reader *reader,
                                    const struct item *item);
 
-/* -- stray.c --------------------------------------------------------------- */
+/* -- stray_body.c ---------------------------------------------------------- */
 
 /* Check the body of a route that has none, after the URL's values have been
  * appended. Returns the name of a field whose value the handler wouldn't see, ""
@@ -121,7 +121,7 @@ const char *http_rest_add_url_item(struct reader *reader,
  * `parse->is_lossy` instead if the JSON is malformed, or with `ignore_unknown`. */
 const char *http_rest_find_lost(struct reader *reader, char kind);
 
-/* -- mask.c ---------------------------------------------------------------- */
+/* -- update_mask.c --------------------------------------------------------- */
 
 /* Unless the output has the mask of an HTTP_ITEM_MASK, append it or set
  * `parse->is_lossy`. The body must have been parsed without an error. */

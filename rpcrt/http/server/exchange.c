@@ -1,6 +1,6 @@
 /*
  * The lifecycle of an exchange, and the path from a request's body to a call on
- * the server. route.c handles the request's headers.
+ * the server. dispatch.c handles the request's headers.
  */
 #include "http/server/exchange.h"
 

@@ -455,7 +455,7 @@ bool http_origin_respond(struct http_exchange *exchange);
  * false if they can't be added. */
 bool http_origin_add_headers(struct http_exchange *exchange);
 
-/* -- secret.c -------------------------------------------------------------- */
+/* -- url_secret.c ---------------------------------------------------------- */
 
 /* On a port with a secret, check the request's host, origin and secret. Either
  * strips the secret from the path and sets `*ret_passed`, or rejects the

@@ -6,7 +6,7 @@
 #include "http/server/inbound.h"
 
 #include "http/address.h"
-#include "http/server/handshake.h"
+#include "http/server/tls_handshake.h"
 #include "http/socket.h"
 #include "http/text.h"
 

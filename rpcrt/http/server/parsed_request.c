@@ -3,7 +3,7 @@
 #include "core/ascii.h"
 #include "http/rest/codec.h"
 #include "http/rest/table.h"
-#include "http/server/accept.h"
+#include "http/rest/accept_header.h"
 #include "http/text.h"
 #include "wire/native/native.h"
 #include <rpcrt/http.h>

@@ -7,7 +7,7 @@
 #include "core/ascii.h"
 #include "core/clock.h"
 #include "http/rest/codec.h"
-#include "http/server/debug.h"
+#include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/protobuf/fields.h"
 #include <stdio.h>

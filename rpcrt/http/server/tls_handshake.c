@@ -1,7 +1,7 @@
 /*
  * The steps of a client's TLS handshake, before a loop gets the connection.
  */
-#include "http/server/handshake.h"
+#include "http/server/tls_handshake.h"
 
 #include "core/alloc.h"
 #include "http/server/inbound.h"

@@ -216,7 +216,7 @@ begin_call(struct http_exchange *exchange)
         return false;
     }
     if (is_route && exchange->parsed.get) {
-        /* Collect a stray body for rest/stray.c. It shares the size limit with
+        /* Collect a stray body for rest/stray_body.c. It shares the size limit with
          * the URL's items. */
         http_body_truncate(&exchange->body, http_buffer_size(&exchange->held));
         return true;

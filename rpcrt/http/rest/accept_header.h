@@ -1,8 +1,8 @@
 /*
  * Chooses a response's media type from the header "accept" (RFC 9110, 12.5.1).
  */
-#ifndef RPCRT_HTTP_SERVER_ACCEPT_H
-#define RPCRT_HTTP_SERVER_ACCEPT_H
+#ifndef RPCRT_HTTP_REST_ACCEPT_HEADER_H
+#define RPCRT_HTTP_REST_ACCEPT_HEADER_H
 
 #include "http/fields.h"
 

@@ -1,4 +1,4 @@
-#include "http/server/debug.h"
+#include "http/server/error_details.h"
 
 #include "google/protobuf/any.pb-c.h"
 #include "http/text.h"

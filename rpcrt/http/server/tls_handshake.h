@@ -3,8 +3,8 @@
  * server's handshake queue (tls/handshakes.h). A loop gets the connection
  * afterwards.
  */
-#ifndef RPCRT_HTTP_SERVER_HANDSHAKE_H
-#define RPCRT_HTTP_SERVER_HANDSHAKE_H
+#ifndef RPCRT_HTTP_SERVER_TLS_HANDSHAKE_H
+#define RPCRT_HTTP_SERVER_TLS_HANDSHAKE_H
 
 #include "http/server/http_port.h"
 

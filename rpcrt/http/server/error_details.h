@@ -2,8 +2,8 @@
  * Error details as JSON, for people and web pages. A Connect error has them in
  * the member `debug`, which mirrors the binary `value`.
  */
-#ifndef RPCRT_HTTP_SERVER_DEBUG_H
-#define RPCRT_HTTP_SERVER_DEBUG_H
+#ifndef RPCRT_HTTP_SERVER_ERROR_DETAILS_H
+#define RPCRT_HTTP_SERVER_ERROR_DETAILS_H
 
 #include "http/buffer.h"
 #include "wire/protobuf/fields.h"

@@ -1,4 +1,4 @@
-#include "http/server/accept.h"
+#include "http/rest/accept_header.h"
 
 #include "core/ascii.h"
 
