@@ -198,10 +198,17 @@ find services/kv -mindepth 2 -name '*.c' -exec dirname '{}' + | sort -u |
 refuse_calls services/kv $rooms
 
 # The HTTP library: what its folders share knows none of them, and client and server are apart.
-refuse 'rpcrt/http/*.[ch]' 'http/[a-z]*/' 'shared files know neither side'
-refuse rpcrt/http/client 'http/(server|rest|mcp|explorer)/' 'the client does not know the server'
+# The extensions stand side by side on the server, and only setup/ knows them.
+refuse 'rpcrt/http/*.[ch]' '(http/[a-z]*|client|server|rest|mcp|explorer|setup)/' \
+    'shared files know neither side'
+refuse rpcrt/http/client '(.*/)?server/' 'the client does not know the server'
 refuse "$(others http/client)" 'http/client/' 'only the client knows its files'
-refuse_calls rpcrt/http client,server .
+for extension in rest mcp explorer; do
+    refuse "$(others "http/$extension" http/setup)" "(.*/)?$extension/" \
+        'reach an extension through http/server/extension.h'
+done
+refuse_calls rpcrt/http setup client,rest,mcp,explorer
+refuse_calls rpcrt/http setup rest,mcp,explorer client,server .
 
 # The files of these services call each other one way, so each can be read from the bottom up.
 for service in common payment petstore run; do

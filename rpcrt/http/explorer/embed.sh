@@ -3,7 +3,7 @@
 #   sh rpcrt/http/explorer/embed.sh FILE...
 set -eu
 
-echo '#include "http/explorer/explorer.h"'
+echo '#include "http/explorer/files.h"'
 n=0
 for file in "$@"; do
     echo "static const uint8_t file_${n}[] = {"

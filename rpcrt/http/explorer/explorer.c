@@ -1,11 +1,11 @@
 /*
  * The explorer, a web page that calls the server's methods. This file serves
- * its assets and a description of the server. page.c decides which clients get
- * them.
+ * its assets and a description of the server. server/page.c reserves their
+ * paths, and decides which clients get them.
  */
 #include "http/explorer/explorer.h"
 
-#include "http/server/exchange.h"
+#include "http/explorer/files.h"
 #include "http/text.h"
 #include "wire/schema/schema_parts.h"
 #include <string.h>
@@ -78,13 +78,13 @@ add_member(struct http_buffer *out, const char *name,
 /* Append the JSON member "routes", in order of precedence, unless there are no
  * routes. */
 static bool
-add_routes(struct http_buffer *out, const struct http_routes *routes)
+add_routes(struct http_buffer *out, const struct http_texts *texts)
 {
     char digits[HTTP_DIGITS_SIZE];
     bool added = true;
 
-    for (size_t i = 0; added && i < routes->n; i++) {
-        const struct rpcrt__route *route = &routes->list[i];
+    for (size_t i = 0; added && i < texts->n_routes; i++) {
+        const struct rpcrt__route *route = &texts->routes[i];
 
         added =
             http_add_text(out, i > 0 ? "," : ",\"routes\":[") &&
@@ -96,7 +96,7 @@ add_routes(struct http_buffer *out, const struct http_routes *routes)
             add_member(out, ",\"body\":", route->rule.body) &&
             http_add_text(out, ",\"binding\":") &&
             http_add_text(out, http_digits(route->binding, 0, digits)) &&
-            http_add_text(out, i + 1 < routes->n ? "}" : "}]");
+            http_add_text(out, i + 1 < texts->n_routes ? "}" : "}]");
     }
     return added;
 }
@@ -121,7 +121,7 @@ add_server(struct http_buffer *out, const struct http_exchange *exchange)
     }
     return added && http_add_text(out, "],\"reflection\":") &&
            http_add_text(out, conn->port->texts.reflects ? "true" : "false") &&
-           add_routes(out, &conn->port->texts.routes) &&
+           add_routes(out, &conn->port->texts) &&
            http_add_text(out, conn->port->settings->options.explorer_websocket
                                   ? ",\"websocket\":true"
                                   : "") &&
@@ -136,9 +136,10 @@ is_named(const char *name, size_t size, const char *wanted)
     return strlen(wanted) == size && memcmp(name, wanted, size) == 0;
 }
 
-bool
-http_explorer_serve(struct http_exchange *exchange, const char *name,
-                    size_t size, bool *ret_found)
+/* Serve /rpc/NAME. Sets `*ret_found` to false if there is no such file. */
+static bool
+serve_file(struct http_exchange *exchange, const char *name, size_t size,
+           bool *ret_found)
 {
     struct http_buffer body = {.bytes = NULL};
 
@@ -167,3 +168,56 @@ http_explorer_serve(struct http_exchange *exchange, const char *name,
     *ret_found = false;
     return true;
 }
+
+/* Serve /rpc and the paths below it. Browsers get the explorer, and other
+ * clients a list of curl commands. */
+static bool
+show_methods(struct http_exchange *exchange, const char *path, size_t size,
+             bool *ret_found)
+{
+    static const char index[] = "index.html";
+
+    if (size > 4) {
+        return serve_file(exchange, path + 5, size - 5, ret_found);
+    }
+    return http_fields_set(&exchange->head, "vary", "accept") &&
+           (http_fields_has_token(&exchange->request, "accept", "text/html")
+                ? serve_file(exchange, index, sizeof index - 1, ret_found)
+                : http_curl_commands_serve(exchange));
+}
+
+/* Redirect "/" to /rpc. On a port with a secret the location is relative, so
+ * that the URL keeps the secret. */
+static bool
+redirect_to_methods(struct http_exchange *exchange)
+{
+    return http_fields_set(&exchange->head, "location",
+                           http_secret_is_set(exchange) ? "rpc" : "/rpc") &&
+           http_respond_plain(exchange, 302, "text/plain", "/rpc\n", 5);
+}
+
+static bool
+claim_page(void *state, struct http_exchange *exchange, bool *ret_claimed)
+{
+    const char *http_method = http_fields_get(&exchange->request, ":method");
+    const char *path = http_fields_get(&exchange->request, ":path");
+    size_t size = strcspn(path, "?");
+
+    (void)state;
+    if (strcmp(http_method, "GET") != 0 && strcmp(http_method, "HEAD") != 0) {
+        return true;
+    }
+    if (is_named(path, size, "/")) {
+        *ret_claimed = !exchange->conn->port->settings->options.hide_methods &&
+                       http_is_local_request(exchange);
+        return !*ret_claimed || redirect_to_methods(exchange);
+    }
+    *ret_claimed =
+        (is_named(path, size, "/rpc") || strncmp(path, "/rpc/", 5) == 0) &&
+        http_page_shows_methods(exchange);
+    return !*ret_claimed || show_methods(exchange, path, size, ret_claimed);
+}
+
+const struct http_extension http_explorer_extension = {
+    .claim = {[HTTP_BEFORE_H1_CALL] = http_websocket_claim,
+              [HTTP_AFTER_PAGES] = claim_page}};

@@ -1,20 +1,18 @@
 /*
- * The embedded files of the explorer, the page at /rpc. embed.sh generates
- * the table from the folder page/.
+ * The explorer, the page at /rpc, as an extension of the HTTP server.
  */
 #ifndef RPCRT_HTTP_EXPLORER_EXPLORER_H
 #define RPCRT_HTTP_EXPLORER_EXPLORER_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "http/server/exchange.h"
 
-struct http_explorer_file {
-    const char *name; /* NULL ends the table */
-    const char *type;
-    const uint8_t *gzip;
-    size_t size;
-};
+extern const struct http_extension http_explorer_extension;
 
-extern const struct http_explorer_file http_explorer_files[];
+/* Respond with a curl command for each method. Returns false if the connection
+ * must close. */
+bool http_curl_commands_serve(struct http_exchange *exchange);
+
+/* Claim a request that opens the explorer's WebSocket, if that is enabled. */
+http_claim_fn http_websocket_claim;
 
 #endif

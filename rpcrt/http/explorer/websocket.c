@@ -11,7 +11,7 @@
  * The server sends one text message with the status and the headers, then the
  * response body as binary messages, and closes.
  */
-#include "http/server/exchange.h"
+#include "http/explorer/explorer.h"
 
 #include "core/alloc.h"
 #include "core/utf8.h"
@@ -69,13 +69,12 @@ struct websocket {
 
 /* -- the handshake --------------------------------------------------------- */
 
-bool
-http_websocket_is_upgrade(const struct http_exchange *exchange)
+static bool
+is_upgrade(const struct http_exchange *exchange)
 {
     const struct http_fields *request = &exchange->request;
 
     return exchange->conn->port->settings->options.explorer_websocket &&
-           exchange->conn->version == &http_version_1 &&
            http_fields_has_token(request, "upgrade", "websocket") &&
            http_fields_has_token(request, "sec-websocket-protocol", PROTOCOL) &&
            strcmp(http_fields_get(request, ":method"), "GET") == 0;
@@ -199,11 +198,13 @@ is_handshake(const struct http_fields *request)
            http_fields_get(request, "transfer-encoding") == NULL;
 }
 
-bool
-http_websocket_accept(struct http_exchange *exchange,
-                      struct http_rejection *why)
+/* Check a handshake, and rewrite it as the request of a Connect stream. Returns
+ * false, and fills in `why`, to reject it. */
+static bool
+accept_handshake(struct http_exchange *exchange, struct http_rejection *why)
 {
     struct http_fields *request = &exchange->request;
+    bool valid;
 
     if (!http_page_shows_methods(exchange) || !http_origin_is_own(exchange)) {
         why->status = 403;
@@ -222,18 +223,18 @@ http_websocket_accept(struct http_exchange *exchange,
     }
     (void)http_fields_hide(request, ":method");
     (void)http_fields_hide(request, "content-type");
-    exchange->upgrades =
+    valid =
         (exchange->method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
                                     RPCRT_METHOD_SERVER_STREAMING)) != 0 &&
         is_handshake(request) && http_fields_set(request, ":method", "POST") &&
         http_fields_set(request, "content-type", "application/connect+json") &&
         add_headers(request);
-    if (!exchange->upgrades) {
+    if (!valid) {
         why->status = 400;
         (void)rpcrt__error_set(&why->error, RPCRT_INVALID_ARGUMENT,
                                "not a valid WebSocket for a streaming method");
     }
-    return exchange->upgrades;
+    return valid;
 }
 
 static bool
@@ -533,9 +534,8 @@ websocket_stop(struct http_conn *conn)
     rpcrt__free(conn->http);
 }
 
-bool
-http_websocket_start(struct http_exchange *exchange,
-                     const struct http_buffer *early)
+static bool
+websocket_start(struct http_exchange *exchange, const struct http_buffer *early)
 {
     static const struct http_version version = {
         .number = 1,
@@ -558,4 +558,25 @@ http_websocket_start(struct http_exchange *exchange,
            websocket_read(conn, http_buffer_at(early),
                           http_buffer_size(early)) &&
            websocket_write(conn);
+}
+
+static bool
+begin_upgrade(struct http_exchange *exchange)
+{
+    struct http_rejection why = {.status = 0};
+
+    if (!accept_handshake(exchange, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
+    exchange->upgrade = websocket_start;
+    return http_exchange_begin_call(exchange);
+}
+
+bool
+http_websocket_claim(void *state, struct http_exchange *exchange,
+                     bool *ret_claimed)
+{
+    (void)state;
+    *ret_claimed = is_upgrade(exchange);
+    return !*ret_claimed || begin_upgrade(exchange);
 }

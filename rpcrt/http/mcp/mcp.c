@@ -4,9 +4,12 @@
  * is kept between requests. A tool's call is an ordinary call on the server,
  * with the request's headers as metadata.
  */
-#include "http/server/exchange.h"
+#define RPCRT_NO_INLINE
+#include "http/mcp/mcp.h"
 
+#include "core/abi_compat.h"
 #include "core/ascii.h"
+#include "http/mcp/tools.h"
 #include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/json/scan.h"
@@ -23,6 +26,13 @@ static const char *const earlier_revisions[] = {"2025-11-25", "2025-06-18",
     (sizeof earlier_revisions / sizeof earlier_revisions[0])
 /* Caching hints for results that change only with the program. */
 #define CACHE ",\"ttlMs\":3600000,\"cacheScope\":\"public\""
+
+static const struct http_mcp *
+mcp_of(const struct http_exchange *exchange)
+{
+    return http_settings_state(exchange->conn->port->settings,
+                               &http_mcp_extension);
+}
 
 /* -- parsing JSON-RPC requests --------------------------------------------- */
 
@@ -283,7 +293,7 @@ static bool
 respond_result(struct http_exchange *exchange, struct rpcrt__json_slice id,
                bool latest, struct http_buffer *members)
 {
-    const struct http_buffer *identity = &exchange->conn->port->texts.identity;
+    const struct http_buffer *identity = &mcp_of(exchange)->identity;
     bool ok = true;
 
     if (latest) {
@@ -383,8 +393,10 @@ respond_call(struct http_exchange *exchange, const struct rpcrt__status *status)
     return ok;
 }
 
-bool
-http_mcp_end(struct http_exchange *exchange, const struct rpcrt__status *status)
+/* Respond with the result of a tool's call, or with the error that prevented a
+ * call. */
+static bool
+on_end(struct http_exchange *exchange, const struct rpcrt__status *status)
 {
     static const struct rpcrt__json_slice no_id = {"", 0};
     bool large = status->code == RPCRT_RESOURCE_EXHAUSTED;
@@ -406,7 +418,7 @@ static const struct rpcrt_method *
 find_tool(struct http_exchange *exchange, const char *name)
 {
     const struct http_port *port = exchange->conn->port;
-    const struct rpcrt__json_buffer *list = &port->texts.tools.list;
+    const struct rpcrt__json_buffer *list = &mcp_of(exchange)->tools.list;
     const struct rpcrt__schema_tool *tools = (const void *)list->data;
     const struct rpcrt_method *method = NULL;
 
@@ -478,7 +490,7 @@ call(struct http_exchange *exchange, const struct request *request)
 static bool
 initialize(struct http_exchange *exchange, const struct request *request)
 {
-    const struct http_texts *texts = &exchange->conn->port->texts;
+    const struct http_mcp *mcp = mcp_of(exchange);
     struct http_buffer members = {.bytes = NULL};
     size_t i = N_EARLIER_REVISIONS - 1;
 
@@ -490,11 +502,11 @@ initialize(struct http_exchange *exchange, const struct request *request)
         http_add_text(&members, earlier_revisions[i]) &&
         http_add_text(&members,
                       "\",\"capabilities\":{\"tools\":{}},\"serverInfo\":") &&
-        http_buffer_add(&members, http_buffer_at(&texts->identity),
-                        http_buffer_size(&texts->identity)) &&
+        http_buffer_add(&members, http_buffer_at(&mcp->identity),
+                        http_buffer_size(&mcp->identity)) &&
         http_add_text(&members, ",\"instructions\":") &&
-        http_buffer_add(&members, http_buffer_at(&texts->instructions),
-                        http_buffer_size(&texts->instructions))) {
+        http_buffer_add(&members, http_buffer_at(&mcp->instructions),
+                        http_buffer_size(&mcp->instructions))) {
         return respond_result(exchange, request->id, request->describes_itself,
                               &members);
     }
@@ -505,15 +517,15 @@ initialize(struct http_exchange *exchange, const struct request *request)
 static bool
 discover(struct http_exchange *exchange, const struct request *request)
 {
-    const struct http_texts *texts = &exchange->conn->port->texts;
+    const struct http_mcp *mcp = mcp_of(exchange);
     struct http_buffer members = {.bytes = NULL};
 
     if (http_add_text(
             &members,
             "\"supportedVersions\":[\"" MCP_LATEST
             "\"],\"capabilities\":{\"tools\":{}},\"instructions\":") &&
-        http_buffer_add(&members, http_buffer_at(&texts->instructions),
-                        http_buffer_size(&texts->instructions)) &&
+        http_buffer_add(&members, http_buffer_at(&mcp->instructions),
+                        http_buffer_size(&mcp->instructions)) &&
         http_add_text(&members, CACHE)) {
         return respond_result(exchange, request->id, true, &members);
     }
@@ -524,8 +536,7 @@ discover(struct http_exchange *exchange, const struct request *request)
 static bool
 list(struct http_exchange *exchange, const struct request *request)
 {
-    const struct rpcrt__json_buffer *tools =
-        &exchange->conn->port->texts.tools.text;
+    const struct rpcrt__json_buffer *tools = &mcp_of(exchange)->tools.text;
     struct http_buffer members = {.bytes = NULL};
 
     if (http_add_text(&members, "\"tools\":") &&
@@ -669,12 +680,12 @@ serve(struct http_exchange *exchange, const struct request *request)
                          NULL);
 }
 
-bool
-http_mcp_handle_body(struct http_exchange *exchange, const uint8_t *body,
-                     size_t size)
+/* Handle the JSON-RPC message in a request's body, which comes in one piece. */
+static bool
+on_body(struct http_exchange *exchange, const struct http_piece *body)
 {
     struct request request;
-    enum code code = read_request(body, size, &request);
+    enum code code = read_request(body->bytes, body->n, &request);
     const char *why = code == MCP_NO_JSON
                           ? "the body is not JSON"
                           : "a request is an object with a method, and an id "
@@ -703,16 +714,6 @@ http_mcp_handle_body(struct http_exchange *exchange, const uint8_t *body,
     return ok;
 }
 
-bool
-http_mcp_matches(const struct http_exchange *exchange)
-{
-    const char *path = http_fields_get(&exchange->request, ":path");
-    size_t size = strcspn(path, "?");
-
-    return exchange->conn->port->settings->offer != NULL &&
-           size == sizeof PATH - 1 && memcmp(path, PATH, size) == 0;
-}
-
 /* Return true if the request's body is JSON, either uncompressed or gzip, and
  * set `*ret_compressed`. */
 static bool
@@ -738,9 +739,13 @@ rejection(unsigned status, enum rpcrt_code code, const char *text)
     return why;
 }
 
-bool
-http_mcp_begin(struct http_exchange *exchange)
+/* Check a request's headers, and prepare to read its body. Returns false if the
+ * connection must close. */
+static bool
+begin_request(struct http_exchange *exchange)
 {
+    static const struct http_call_hooks hooks = {
+        .json = RPCRT__JSON_FOR_MODEL, .on_body = on_body, .on_end = on_end};
     /* A placeholder unary method, until the tool is known. */
     static const struct rpcrt_method none = {.path = PATH};
     const struct http_inbound *conn = exchange->conn;
@@ -749,7 +754,8 @@ http_mcp_begin(struct http_exchange *exchange)
 
     exchange->method = &none;
     exchange->parsed =
-        (struct http_parsed_request){.dialect = DIALECT_MCP,
+        (struct http_parsed_request){.dialect = DIALECT_EXTENSION,
+                                     .hooks = &hooks,
                                      .type = "application/json",
                                      .json = true,
                                      .strict = true,
@@ -776,4 +782,53 @@ http_mcp_begin(struct http_exchange *exchange)
     http_body_init(&exchange->body, false, compressed,
                    conn->port->request_size_max, NULL);
     return true;
+}
+
+/* -- the extension --------------------------------------------------------- */
+
+static bool
+claim(void *state, struct http_exchange *exchange, bool *ret_claimed)
+{
+    const struct http_mcp *mcp = state;
+    const char *path;
+
+    if (mcp->offer == NULL) {
+        return true;
+    }
+    path = http_fields_get(&exchange->request, ":path");
+    *ret_claimed = strcspn(path, "?") == sizeof PATH - 1 &&
+                   memcmp(path, PATH, sizeof PATH - 1) == 0;
+    return !*ret_claimed || begin_request(exchange);
+}
+
+const struct http_extension http_mcp_extension = {
+    .state_size = sizeof(struct http_mcp),
+    .open = http_tools_open,
+    .warn = http_tools_warn,
+    .claim = {[HTTP_BEFORE_PAGES] = claim},
+    .close = http_tools_close,
+    .fini = http_tools_fini};
+
+enum rpcrt_code
+rpcrt_http_offer_tools_sized(struct rpcrt_server *server,
+                             const struct rpcrt_http_tools *options,
+                             size_t options_size)
+{
+    struct http_settings *settings = http_settings_find(server);
+    struct rpcrt_http_tools whole;
+
+    if (settings == NULL || settings->opened) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
+    return http_tools_offer(http_settings_state(settings, &http_mcp_extension),
+                            &whole);
+}
+
+enum rpcrt_code
+rpcrt_http_offer_tools(struct rpcrt_server *server,
+                       const struct rpcrt_http_tools *options)
+{
+    return rpcrt_http_offer_tools_sized(
+        server, options, RPCRT__SIZE_UP_TO(struct rpcrt_http_tools, read_only));
 }

@@ -2,8 +2,9 @@
  * Writes the errors of REST routes: as JSON following Google's AIP-193, or as a
  * binary google.rpc.Status.
  */
+#include "http/rest/rest.h"
+
 #include "http/server/error_details.h"
-#include "http/server/exchange.h"
 #include "http/text.h"
 #include "wire/native/native.h"
 

@@ -2,7 +2,7 @@
  * Finds the REST route of a request, checks the request, and decodes its URL into the
  * items of codec.h. A path is split before it is decoded.
  */
-#include "http/server/exchange.h"
+#include "http/rest/rest.h"
 
 #include "core/ascii.h"
 #include "http/rest/codec.h"
@@ -350,10 +350,9 @@ check_site(const struct http_exchange *exchange,
 /* Reject the request with 405, and list the path's HTTP methods in "allow"
  * headers. Always returns false. */
 static bool
-reject_method(struct http_exchange *exchange, size_t first,
-              const struct url *url, struct http_rejection *why)
+reject_method(const struct http_routes *routes, struct http_exchange *exchange,
+              size_t first, const struct url *url, struct http_rejection *why)
 {
-    const struct http_routes *routes = &exchange->conn->port->texts.routes;
     size_t verb_size = routes->list[first].rule.verb.size;
 
     for (size_t i = first;
@@ -395,10 +394,10 @@ add_vary(struct http_exchange *exchange, const char *method)
 }
 
 bool
-http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
+http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
+               struct http_rejection *why)
 {
     const struct http_port *port = exchange->conn->port;
-    const struct http_routes *routes = &port->texts.routes;
     const char *method = http_fields_get(&exchange->request, ":method");
     const char *path = http_fields_get(&exchange->request, ":path");
     const struct http_target *target;
@@ -419,7 +418,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
     }
     if (rule == NULL) {
         http_parse_no_route(&exchange->parsed);
-        return reject_method(exchange, first, &url, why);
+        return reject_method(routes, exchange, first, &url, why);
     }
     target = &routes->targets[i];
     patch = strcmp(method, "PATCH") == 0 ? &target->patch : NULL;
@@ -432,7 +431,7 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
         return reject(why, 400, RPCRT_INVALID_ARGUMENT,
                       "a segment of the path is empty, \".\" or \"..\"");
     }
-    exchange->parsed.target = i;
+    exchange->parsed.target = &routes->targets[i];
     if (!add_items(exchange, rule, patch, &url, why)) {
         return false;
     }
@@ -445,34 +444,11 @@ http_rest_find(struct http_exchange *exchange, struct http_rejection *why)
     return true;
 }
 
-void
-http_rest_warn(const struct http_exchange *exchange)
-{
-    const struct http_port *port = exchange->conn->port;
-    const struct http_routes *routes = &port->texts.routes;
-    const struct rpcrt__rule *rule =
-        &routes->list[exchange->parsed.target].rule;
-    struct http_target *target = &routes->targets[exchange->parsed.target];
-
-    if (atomic_exchange(&target->warned, true)) {
-        return;
-    }
-    if (target->has_body) {
-        http_patch_warn(exchange, &target->patch, rule);
-        return;
-    }
-    http_port_warn(port, false,
-                   "http: ignored a body that may have fields, because the "
-                   "route has none: %.*s %.*s of %s",
-                   (int)rule->method.size, rule->method.data,
-                   (int)rule->path.size, rule->path.data, target->method->path);
-}
-
 bool
-http_rest_is_unknown_route(struct http_exchange *exchange,
+http_rest_is_unknown_route(const struct http_routes *routes,
+                           struct http_exchange *exchange,
                            struct http_rejection *why)
 {
-    const struct http_routes *routes = &exchange->conn->port->texts.routes;
     const char *path = http_fields_get(&exchange->request, ":path");
     const struct rpcrt__json_slice first = {
         path + (*path == '/'), strcspn(path + (*path == '/'), "/?")};

@@ -4,7 +4,7 @@
 #include "http/rest/table.h"
 
 #include "core/alloc.h"
-#include "http/server/http_port.h"
+#include "http/server/exchange.h"
 #include "wire/schema/schema_parts.h"
 #include <stdio.h>
 
@@ -51,6 +51,7 @@ http_declared_route_new(const char *path, const char *route, const char *body,
 /* -- the table ------------------------------------------------------------- */
 
 struct builder {
+    const struct http_declared_route *declared;
     const struct http_settings *settings;
     const struct rpcrt__schema *schema;
     struct rpcrt__json_buffer list; /* array of struct rpcrt__route */
@@ -118,7 +119,7 @@ static enum rpcrt_code
 add_method(struct builder *builder, const struct rpcrt_method *method,
            struct rpcrt__route *route)
 {
-    const struct http_declared_route *first = builder->settings->declared;
+    const struct http_declared_route *first = builder->declared;
     struct rpcrt__rules rules = rpcrt__rules_of(route->method);
     bool annotated = reads_rules(builder->settings);
     enum rpcrt_code code = RPCRT_OK;
@@ -252,6 +253,7 @@ set_target(struct http_target *target, const struct rpcrt__route *route,
     for (size_t i = 1; strcmp(service->name, route->service) != 0; i++) {
         service = rpcrt_server_service(server, i);
     }
+    target->rule = rule;
     target->method = &service->methods[route->index];
     target->has_body = rule->body.size > 0;
     target->body_type =
@@ -292,23 +294,25 @@ add_targets(struct http_routes *routes, const struct rpcrt_server *server,
 
 enum rpcrt_code
 http_routes_build(struct http_routes *routes,
+                  const struct http_declared_route *declared,
                   const struct http_settings *settings,
                   struct rpcrt__schema *schema, struct rpcrt__error *ret_error)
 {
-    struct builder builder = {.settings = settings,
+    struct builder builder = {.declared = declared,
+                              .settings = settings,
                               .schema = schema,
                               .warnings = &routes->warnings,
                               .error = ret_error};
     const struct rpcrt_service *service;
     enum rpcrt_code code = RPCRT_OK;
 
-    if (!reads_rules(settings) && settings->declared == NULL) {
+    if (!reads_rules(settings) && declared == NULL) {
         return RPCRT_OK;
     }
     if (!rpcrt__schema_index(schema)) {
         return no_memory(ret_error);
     }
-    for (const struct http_declared_route *d = settings->declared;
+    for (const struct http_declared_route *d = declared;
          d != NULL && code == RPCRT_OK; d = d->next) {
         code = check_declared(&builder, d->path);
     }
@@ -337,12 +341,58 @@ http_routes_free(struct http_routes *routes)
     rpcrt__free(routes->list);
     rpcrt__free(routes->targets);
     rpcrt__free(routes->warnings.data);
+    *routes = (struct http_routes){.n = 0};
+}
+
+/* -- warnings -------------------------------------------------------------- */
+
+/* Write a path that a rule matches, with "*" for each wildcard. */
+static void
+write_sample_path(char path[RPCRT_TEXT_SIZE], const struct rpcrt__rule *rule)
+{
+    size_t size = 0;
+
+    memcpy(path, "/", 2);
+    for (unsigned i = 0; i < rule->n_segments; i++) {
+        struct rpcrt__json_slice text = rule->segments[i].text;
+
+        text = text.size > 0 ? text : rpcrt__slice_of("*");
+        (void)snprintf(path + size, RPCRT_TEXT_SIZE - size, "/%.*s",
+                       (int)text.size, text.data);
+        size += strlen(path + size);
+    }
+    size = strlen(path);
+    (void)snprintf(path + size, RPCRT_TEXT_SIZE - size, "%.*s",
+                   (int)rule->verb.size, rule->verb.data);
 }
 
 void
-http_routes_warn_unserved(const struct http_port *port)
+http_routes_warn_hidden(const struct http_routes *routes,
+                        const struct http_port *port)
 {
-    const struct rpcrt__json_buffer *warnings = &port->texts.routes.warnings;
+    for (size_t i = 0; i < routes->n; i++) {
+        const struct rpcrt__rule *rule = &routes->list[i].rule;
+        char http_method[16], path[RPCRT_TEXT_SIZE];
+
+        (void)snprintf(http_method, sizeof http_method, "%.*s",
+                       (int)rule->method.size, rule->method.data);
+        write_sample_path(path, rule);
+        if (http_page_hides(port, *http_method == '*' ? "GET" : http_method,
+                            path, strlen(path), rule)) {
+            http_port_warn(port, false,
+                           "http: a page hides the route %s %.*s of %s: change "
+                           "one of the paths",
+                           http_method, (int)rule->path.size, rule->path.data,
+                           routes->targets[i].method->path);
+        }
+    }
+}
+
+void
+http_routes_warn_unserved(const struct http_routes *routes,
+                          const struct http_port *port)
+{
+    const struct rpcrt__json_buffer *warnings = &routes->warnings;
     const char *text = (const char *)warnings->data;
 
     for (size_t at = 0; at < warnings->size; at += strlen(text + at) + 1) {

@@ -30,10 +30,11 @@ struct http_declared_route *http_declared_route_new(const char *path,
 
 /* A route's method, with the types of its request and response bodies. */
 struct http_target {
+    const struct rpcrt__rule *rule;
     const struct rpcrt_method *method;
     const ProtobufCFieldDescriptor *reply_field; /* response_body, or NULL */
     struct http_patch patch;
-    atomic_bool warned; /* see http_rest_warn() */
+    atomic_bool warned; /* a possible loss of data has been logged */
     bool has_body;
     /* The message types of the request body and the response body. Each is NULL
      * if that body isn't a single message. */
@@ -61,11 +62,17 @@ struct http_settings;
  * failure. */
 RPCRT_MUST_CHECK enum rpcrt_code
 http_routes_build(struct http_routes *routes,
+                  const struct http_declared_route *declared,
                   const struct http_settings *settings,
                   struct rpcrt__schema *schema, struct rpcrt__error *ret_error);
 void http_routes_free(struct http_routes *routes);
 
+/* Log a warning for each route that a page makes unreachable. */
+void http_routes_warn_hidden(const struct http_routes *routes,
+                             const struct http_port *port);
+
 /* Log a warning for each rule of a .proto that the table leaves out. */
-void http_routes_warn_unserved(const struct http_port *port);
+void http_routes_warn_unserved(const struct http_routes *routes,
+                               const struct http_port *port);
 
 #endif

@@ -4,11 +4,10 @@
  * Each message is a request in the encoding of codec.h: the items in
  * `exchange->held`, and a piece of the body. The first has the content type and
  * the URL's fields but no data, so a handler can reject an upload before its
- * body arrives. exchange.c does the flow control, as for any client stream.
+ * body arrives. The server does the flow control, as for any client stream.
  */
-#include "http/server/exchange.h"
+#include "http/rest/rest.h"
 
-#include "core/clock.h"
 #include <string.h>
 
 /* The most bytes of the body in one message. */
@@ -77,27 +76,6 @@ http_upload_begin(struct http_exchange *exchange)
     }
     http_body_init_split(&exchange->body, exchange->parsed.compressed,
                          piece_size_max(exchange));
-    http_upload_restart_timeout(exchange);
+    http_exchange_restart_upload_timeout(exchange);
     return true;
-}
-
-uint64_t
-http_upload_due_ns(const struct http_exchange *exchange)
-{
-    uint32_t stall_ms =
-        exchange->conn->port->settings->options.stall_timeout_ms;
-    bool replied = exchange->head_ready && !exchange->flushed;
-
-    if (replied || exchange->ended || exchange->ignored ||
-        http_buffer_size(&exchange->in) > 0) {
-        return RPCRT__NEVER;
-    }
-    return exchange->moved_ns + stall_ms * RPCRT__MS;
-}
-
-void
-http_upload_restart_timeout(struct http_exchange *exchange)
-{
-    exchange->moved_ns = rpcrt__now_ns();
-    http_loop_tick_by(exchange->conn->base.loop, http_upload_due_ns(exchange));
 }

@@ -1,5 +1,5 @@
 /*
- * Routing: finds the page, tool or method that a request's headers ask for,
+ * Finds the method, page or extension that a request's headers ask for,
  * checks the request, and prepares its call.
  */
 #include "http/server/exchange.h"
@@ -162,66 +162,108 @@ is_ambiguous(const struct http_fields *request, struct http_rejection *why)
     return false;
 }
 
-/* Check a request that isn't for a page or tool, and prepare to read its body;
- * or reject it. A client stream's call opens immediately. Returns false if the
- * connection must close. */
-static bool
-begin_call(struct http_exchange *exchange)
+bool
+http_exchange_admit(struct http_exchange *exchange, struct http_rejection *why)
 {
-    const struct http_inbound *conn = exchange->conn;
-    struct http_rejection why = {.status = 0};
-    uint32_t size;
-    bool is_route = exchange->parsed.route != 0;
-    bool sized;
+    if (!http_exchange_metadata(exchange, why)) {
+        return false;
+    }
+    if (exchange->conn->session == NULL) {
+        why->status = http_code_status(RPCRT_UNAVAILABLE);
+        (void)rpcrt__error_set(&why->error, RPCRT_UNAVAILABLE,
+                               HTTP_NO_NEW_CLIENTS);
+        return false;
+    }
+    return true;
+}
 
-    if (exchange->method != NULL && !is_route &&
-        http_websocket_is_upgrade(exchange) &&
-        !http_websocket_accept(exchange, &why)) {
-        return http_exchange_reject(exchange, &why);
-    }
-    if (exchange->method != NULL &&
-        (is_route ||
-         strcmp(http_fields_get(&exchange->request, ":method"), "GET") == 0) &&
-        !http_host_is_ours(exchange)) {
-        return reject(
-            exchange, 421, RPCRT_PERMISSION_DENIED,
-            is_route ? "routes aren't served at this host name, unless the "
-                       "server lists it as an origin"
-                     : "only POST is allowed at this host name, unless the "
-                       "server lists it as an origin");
-    }
-    if ((!is_route &&
-         !http_parse_request(&exchange->request, exchange->method,
-                             exchange->upgrades ? 2 : conn->version->number,
-                             &exchange->parsed, &why)) ||
-        !http_exchange_metadata(exchange, &why)) {
-        return http_exchange_reject(exchange, &why);
-    }
-    if (conn->session == NULL) {
-        return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
-                      RPCRT_UNAVAILABLE, HTTP_NO_NEW_CLIENTS);
-    }
-    if (is_route && http_exchange_client_streams(exchange)) {
-        return http_upload_begin(exchange);
-    }
-    sized = !exchange->parsed.get && bare_size(exchange, &size);
-    if (sized && !check_size(exchange, size, &why)) {
-        return http_exchange_reject(exchange, &why);
+bool
+http_exchange_expect_body(struct http_exchange *exchange,
+                          struct http_rejection *why)
+{
+    uint32_t size;
+    bool sized = !exchange->parsed.get && bare_size(exchange, &size);
+
+    if (sized && !check_size(exchange, size, why)) {
+        return false;
     }
     http_body_init(&exchange->body, exchange->parsed.dialect != DIALECT_CONNECT,
-                   exchange->parsed.compressed, conn->port->request_size_max,
+                   exchange->parsed.compressed,
+                   exchange->conn->port->request_size_max,
                    sized ? &size : NULL);
+    return true;
+}
+
+bool
+http_exchange_begin_call(struct http_exchange *exchange)
+{
+    unsigned version =
+        exchange->upgrade != NULL ? 2 : exchange->conn->version->number;
+    struct http_rejection why = {.status = 0};
+
+    if (exchange->method != NULL &&
+        strcmp(http_fields_get(&exchange->request, ":method"), "GET") == 0 &&
+        !http_host_is_ours(exchange)) {
+        return reject(exchange, 421, RPCRT_PERMISSION_DENIED,
+                      "only POST is allowed at this host name, unless the "
+                      "server lists it as an origin");
+    }
+    if (!http_parse_request(&exchange->request, exchange->method, version,
+                            &exchange->parsed, &why) ||
+        !http_exchange_admit(exchange, &why) ||
+        !http_exchange_expect_body(exchange, &why)) {
+        return http_exchange_reject(exchange, &why);
+    }
     if (http_exchange_client_streams(exchange) &&
         !http_exchange_open(exchange, 0, NULL, 0)) {
         return false;
     }
-    if (is_route && exchange->parsed.get) {
-        /* Collect a stray body for rest/stray_body.c. It shares the size limit with
-         * the URL's items. */
-        http_body_truncate(&exchange->body, http_buffer_size(&exchange->held));
-        return true;
-    }
     return !exchange->parsed.get || take_query(exchange);
+}
+
+/* Offer a request to the extensions, until one claims it. Returns false if the
+ * connection must close. */
+static bool
+offer(struct http_exchange *exchange, enum http_stage stage, bool *ret_claimed)
+{
+    const struct http_settings *settings = exchange->conn->port->settings;
+
+    *ret_claimed = false;
+    for (size_t i = 0; i < settings->n_registered && !*ret_claimed; i++) {
+        const struct http_registration *entry = &settings->registered[i];
+        http_claim_fn *claim = entry->extension->claim[stage];
+
+        if (claim != NULL && !claim(entry->state, exchange, ret_claimed)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Handle a request whose path names no method. Returns false if the connection
+ * must close. */
+static bool
+dispatch_other(struct http_exchange *exchange)
+{
+    const struct http_inbound *conn = exchange->conn;
+    bool found;
+    bool ok;
+
+    if (conn->session != NULL &&
+        conn->port->events.calls->is_revoked(conn->session)) {
+        return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
+                      RPCRT_UNAVAILABLE, RPCRT__REVOKED("client"));
+    }
+    ok = offer(exchange, HTTP_BEFORE_PAGES, &found);
+    if (ok && !found) {
+        ok = http_page_serve(exchange, &found);
+        exchange->ignored = found;
+    }
+    if (ok && !found) {
+        ok = offer(exchange, HTTP_AFTER_PAGES, &found);
+    }
+    /* Reject what is left as an unknown method, in the client's protocol. */
+    return ok && (found || http_exchange_begin_call(exchange));
 }
 
 bool
@@ -235,7 +277,7 @@ http_exchange_route(struct http_exchange *exchange)
     if (is_ambiguous(&exchange->request, &why)) {
         return http_exchange_reject(exchange, &why);
     }
-    if (conn->port->settings->secret[0] != '\0') {
+    if (http_secret_is_set(exchange)) {
         bool ok = http_secret_check(exchange, &found);
 
         if (!found) {
@@ -249,28 +291,12 @@ http_exchange_route(struct http_exchange *exchange)
     }
     exchange->served =
         http_port_find(conn->port, path, strcspn(path, "?"), &exchange->method);
-    if (exchange->method == NULL && conn->session != NULL &&
-        conn->port->events.calls->is_revoked(conn->session)) {
-        return reject(exchange, http_code_status(RPCRT_UNAVAILABLE),
-                      RPCRT_UNAVAILABLE, RPCRT__REVOKED("client"));
-    }
-    if (exchange->method == NULL && http_mcp_matches(exchange)) {
-        return http_mcp_begin(exchange);
-    }
-    if (exchange->method == NULL && conn->port->texts.routes.n > 0 &&
-        !http_rest_find(exchange, &why) && why.status != 0) {
-        return http_exchange_reject(exchange, &why);
-    }
     if (exchange->method == NULL) {
-        bool ok = http_page_serve(exchange, &found);
-
-        exchange->ignored = found;
-        if (found || !ok) {
-            return ok;
-        }
-        if (http_rest_is_unknown_route(exchange, &why)) {
-            return http_exchange_reject(exchange, &why);
-        }
+        return dispatch_other(exchange);
     }
-    return begin_call(exchange);
+    if (conn->version->number != 1) {
+        return http_exchange_begin_call(exchange);
+    }
+    return offer(exchange, HTTP_BEFORE_H1_CALL, &found) &&
+           (found || http_exchange_begin_call(exchange));
 }

@@ -1,21 +1,14 @@
 /*
- * The lifecycle of an exchange, and the path from a request's body to a call on
- * the server. dispatch.c handles the request's headers.
+ * The life of an exchange: its pool, the count of its buffered bytes, and its
+ * timeouts.
  */
 #include "http/server/exchange.h"
 
 #include "core/alloc.h"
 #include "core/clock.h"
-#include "http/rest/codec.h"
-#include "http/text.h"
-#include "wire/native/flow.h"
-#include <string.h>
 
 /* The most exchanges that a loop keeps in its pool. */
 #define IDLE_MAX 1024u
-/* The largest capacity that a pooled exchange keeps in each of its byte
- * buffers. */
-#define IDLE_BUFFER_SIZE_MAX 4096u
 /* How long a client that already has its response may pause before finishing
  * its request. The stream isn't reset at once, because some clients would lose
  * the response. */
@@ -56,17 +49,6 @@ http_exchange_new(struct http_inbound *conn, int32_t stream)
     return exchange;
 }
 
-/* Empty a buffer that may stay unused for long, and free its memory if it is
- * large. */
-static void
-empty(struct http_buffer *buffer)
-{
-    http_buffer_clear(buffer);
-    if (buffer->capacity > IDLE_BUFFER_SIZE_MAX) {
-        http_buffer_free(buffer);
-    }
-}
-
 /* Zero an exchange for reuse, keeping the memory of its small buffers. */
 static void
 reset_exchange(struct http_exchange *exchange)
@@ -84,10 +66,10 @@ reset_exchange(struct http_exchange *exchange)
     http_fields_clear(&kept.request);
     http_fields_clear(&kept.head);
     http_fields_clear(&kept.trailers);
-    empty(&kept.metadata);
-    empty(&kept.in);
-    empty(&kept.out);
-    empty(&kept.held);
+    http_exchange_empty_buffer(&kept.metadata);
+    http_exchange_empty_buffer(&kept.in);
+    http_exchange_empty_buffer(&kept.out);
+    http_exchange_empty_buffer(&kept.held);
     *exchange = kept;
 }
 
@@ -107,50 +89,15 @@ http_exchange_destroy(struct rpcrt__list *node)
     rpcrt__free(exchange);
 }
 
-static const struct rpcrt__server_calls *
-server_of(const struct http_exchange *exchange)
-{
-    return exchange->conn->port->events.calls;
-}
-
-/* Detach the exchange from its call, if it has one. With `cancels`, also cancel
- * the call on the server. */
-static void
-close_call(struct http_exchange *exchange, bool cancels)
-{
-    struct http_inbound *conn = exchange->conn;
-
-    if (exchange->by_call.id == 0) {
-        return;
-    }
-    if (cancels && conn->session != NULL) {
-        server_of(exchange)->cancel(conn->session, exchange->by_call.id);
-    }
-    (void)rpcrt__idmap_remove(&conn->calls, exchange->by_call.id);
-    exchange->by_call.id = 0;
-}
-
-/* Record how many bytes of an unfinished request the exchange buffers. The
- * session gets the new total on its next run. */
-static void
-set_unfinished(struct http_exchange *exchange, size_t size)
-{
-    if (exchange->unfinished != size) {
-        exchange->conn->unfinished += size - exchange->unfinished;
-        exchange->conn->needs_run = true;
-        exchange->unfinished = size;
-    }
-}
-
 void
 http_exchange_free(struct http_exchange *exchange)
 {
     struct http_inbound *conn = exchange->conn;
     struct http_loop *loop = conn->base.loop;
 
-    close_call(exchange, true);
+    http_exchange_close_call(exchange, true);
     conn->held -= exchange->counted_bytes;
-    set_unfinished(exchange, 0);
+    http_exchange_set_unfinished(exchange, 0);
     conn->active_ns = rpcrt__now_ns();
     conn->n_exchanges--;
     if (conn->draining) {
@@ -168,206 +115,6 @@ http_exchange_free(struct http_exchange *exchange)
     }
 }
 
-/* -- opening a call -------------------------------------------------------- */
-
-/* Cancel the call, respond with a runtime error, and discard the rest of the
- * request. Returns false if the connection must close. */
-static bool
-fail(struct http_exchange *exchange, const struct rpcrt__error *why)
-{
-    const struct rpcrt__status status = http_own_status(why->code, why->text);
-
-    close_call(exchange, true);
-    exchange->ignored = true;
-    return exchange->finished || http_respond_status(exchange, &status);
-}
-
-bool
-http_exchange_open(struct http_exchange *exchange, uint32_t size,
-                   const uint8_t *bytes, size_t n)
-{
-    struct http_inbound *conn = exchange->conn;
-    const struct rpcrt__call_open open = {
-        .call = ++conn->last_call,
-        .json = (uint8_t)(exchange->parsed.route |
-                          (exchange->parsed.json ? RPCRT__JSON : 0) |
-                          (exchange->parsed.strict ? RPCRT__JSON_STRICT : 0) |
-                          (exchange->parsed.dialect == DIALECT_MCP
-                               ? RPCRT__JSON_FOR_MODEL
-                               : 0)),
-        .timeout_ms = exchange->parsed.timeout_ms,
-        .message_size = size,
-        .metadata_size = (uint32_t)http_buffer_size(&exchange->metadata),
-        .n_metadata = (uint16_t)exchange->n_metadata,
-        .metadata = http_buffer_at(&exchange->metadata),
-        .data = bytes,
-        .data_size = (uint32_t)n,
-        .transcoder = &http_transcoder,
-        .reply_field = exchange->parsed.reply_field};
-    struct rpcrt__error why;
-    enum rpcrt_code code =
-        server_of(exchange)->open(conn->session, exchange->served, &open, &why);
-
-    conn->needs_run = true;
-    exchange->opened = true;
-    http_buffer_clear(&exchange->metadata);
-    if (http_exchange_is_streaming(exchange)) {
-        http_buffer_free(&exchange->metadata);
-    }
-    if (code != RPCRT_OK) {
-        struct rpcrt__status status = http_own_status(code, why.text);
-
-        status.refused = true;
-        return http_exchange_end_call(exchange, &status);
-    }
-    rpcrt__idmap_add(&conn->calls, &exchange->by_call, open.call);
-    exchange->window = conn->port->stream_window;
-    return true;
-}
-
-/* -- the body -------------------------------------------------------------- */
-
-/* Pass a piece of a message to the open call, or with `ends` the end of the
- * client's stream. Returns false if the connection must close. */
-static bool
-add_data(struct http_exchange *exchange, const struct http_piece *piece,
-         bool ends)
-{
-    const struct rpcrt__data data = {.call = exchange->by_call.id,
-                                     .starts = piece->starts,
-                                     .ends = ends,
-                                     .message_size = piece->size,
-                                     .size = (uint32_t)piece->n,
-                                     .bytes = piece->bytes};
-
-    exchange->conn->needs_run = true;
-    return server_of(exchange)->data(exchange->conn->session, &data);
-}
-
-/* Open a REST route's call with the URL's items, followed by the first piece of
- * the body. */
-static bool
-open_route(struct http_exchange *exchange, const struct http_piece *piece)
-{
-    struct http_buffer *held = &exchange->held;
-    uint64_t size = (uint64_t)http_buffer_size(held) + piece->size;
-    bool opened;
-
-    if (exchange->body.truncates && piece->size == exchange->body.size_max) {
-        http_rest_warn(exchange);
-    }
-    opened = size <= UINT32_MAX &&
-             http_buffer_add(held, piece->bytes, piece->n) &&
-             http_exchange_open(exchange, (uint32_t)size, http_buffer_at(held),
-                                http_buffer_size(held));
-    empty(held);
-    return opened;
-}
-
-/* Pass on a piece of a call's single request. The first piece opens the
- * call. */
-static bool
-send_request(struct http_exchange *exchange, const struct http_piece *piece)
-{
-    if (piece->starts) {
-        return exchange->parsed.route != 0
-                   ? open_route(exchange, piece)
-                   : http_exchange_open(exchange, piece->size, piece->bytes,
-                                        piece->n);
-    }
-    return exchange->by_call.id == 0 || add_data(exchange, piece, false);
-}
-
-/* Handle a piece of a call's single request. An enveloped body could contain a
- * second message, which is an error, so the last piece is delayed until the
- * body ends, to keep the handler from running early. */
-static bool
-pass_request(struct http_exchange *exchange, const struct http_piece *piece)
-{
-    struct rpcrt__error why;
-
-    if (!exchange->body.enveloped) {
-        return send_request(exchange, piece);
-    }
-    if (exchange->last.ends) {
-        (void)rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
-                               "%s takes one message, more came",
-                               exchange->method->path);
-        return fail(exchange, &why);
-    }
-    if (!piece->ends) {
-        return send_request(exchange, piece);
-    }
-    exchange->last = *piece;
-    return http_buffer_add(&exchange->held, piece->bytes, piece->n);
-}
-
-bool
-http_exchange_send(struct http_exchange *exchange,
-                   const struct http_piece *piece)
-{
-    if (exchange->by_call.id == 0) {
-        return true; /* the call has already ended */
-    }
-    if (piece->starts) {
-        exchange->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
-    }
-    return (!piece->starts && piece->n == 0) ||
-           add_data(exchange, piece, false);
-}
-
-static bool
-pass(struct http_exchange *exchange, const struct http_piece *piece)
-{
-    if (exchange->parsed.dialect == DIALECT_MCP) {
-        return http_mcp_handle_body(exchange, piece->bytes, piece->n);
-    }
-    if (!http_exchange_client_streams(exchange)) {
-        return pass_request(exchange, piece);
-    }
-    return http_exchange_is_upload(exchange)
-               ? http_upload_send(exchange, piece->bytes, piece->n)
-               : http_exchange_send(exchange, piece);
-}
-
-/* Parse body bytes and pass on the messages, as far as the call's window
- * allows. Sets `*ret_used` to the bytes consumed. Returns false if the
- * connection must close. */
-static bool
-read_body(struct http_exchange *exchange, const uint8_t *bytes, size_t size,
-          size_t *ret_used)
-{
-    size_t all = size;
-
-    while (size > 0 && !exchange->ignored) {
-        struct http_piece piece;
-        struct rpcrt__error why;
-        size_t used;
-        bool found;
-        enum rpcrt_code code;
-
-        if (http_exchange_client_streams(exchange) && exchange->window <= 0 &&
-            http_body_at_boundary(&exchange->body)) {
-            break;
-        }
-        code = http_body_read(&exchange->body, bytes, size, &used, &found,
-                              &piece, &why);
-        if (code != RPCRT_OK) {
-            if (!fail(exchange, &why)) {
-                return false;
-            }
-            break;
-        }
-        if (found && !pass(exchange, &piece)) {
-            return false;
-        }
-        bytes += used;
-        size -= used;
-    }
-    *ret_used = exchange->ignored ? all : all - size;
-    return true;
-}
-
 bool
 http_exchange_count_held(struct http_exchange *exchange)
 {
@@ -379,229 +126,12 @@ http_exchange_count_held(struct http_exchange *exchange)
 
     conn->held = conn->held - exchange->counted_bytes + counted_bytes;
     exchange->counted_bytes = counted_bytes;
-    set_unfinished(exchange,
-                   exchange->ended || exchange->complete || exchange->ignored
-                       ? 0
-                       : http_body_unfinished(&exchange->body) +
-                             (exchange->last.ends ? exchange->last.n : 0));
+    http_exchange_set_unfinished(
+        exchange, exchange->ended || exchange->complete || exchange->ignored
+                      ? 0
+                      : http_body_unfinished(&exchange->body) +
+                            (exchange->last.ends ? exchange->last.n : 0));
     return conn->held <= conn->port->settings->options.held_bytes_max;
-}
-
-/* Pass on the request's last piece, which was delayed until the end of the
- * body. */
-static bool
-send_last(struct http_exchange *exchange)
-{
-    struct http_piece piece = exchange->last;
-    bool sent;
-
-    piece.bytes = http_buffer_at(&exchange->held);
-    sent = send_request(exchange, &piece);
-    http_buffer_clear(&exchange->held);
-    (void)http_exchange_count_held(exchange); /* only updates the count */
-    return sent;
-}
-
-/* Complete the request, once the body has ended and all its bytes are parsed.
- * Fails the call if a message is truncated or missing. Returns false if the
- * connection must close. */
-static bool
-end_request(struct http_exchange *exchange)
-{
-    static const struct http_piece none = {.bytes = (const uint8_t *)""};
-    struct http_piece piece;
-    struct rpcrt__error why;
-    bool found = false;
-    enum rpcrt_code code;
-
-    if (exchange->complete) {
-        return true; /* a late window update can lead here again */
-    }
-    exchange->complete = true;
-    code = http_body_end(&exchange->body, &found, &piece, &why);
-    if (code == RPCRT_OK && ((found && !pass(exchange, &piece)) ||
-                             (exchange->last.ends && !send_last(exchange)))) {
-        return false;
-    }
-    if (code == RPCRT_OK && !exchange->opened) {
-        code = rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
-                                "%s takes one message, none came",
-                                exchange->method->path);
-    }
-    if (code != RPCRT_OK) {
-        return fail(exchange, &why);
-    }
-    return !http_exchange_client_streams(exchange) ||
-           exchange->by_call.id == 0 || add_data(exchange, &none, true);
-}
-
-/* Parse the body bytes that were waiting for the call's window, and complete
- * the request if none remain and the body has ended. Returns false if the
- * connection must close. */
-static bool
-resume(struct http_exchange *exchange)
-{
-    size_t size = http_buffer_size(&exchange->in);
-    size_t used = 0;
-    size_t freed;
-
-    if (size > 0) {
-        if (!read_body(exchange, http_buffer_at(&exchange->in), size, &used)) {
-            return false;
-        }
-        http_buffer_drop(&exchange->in, used);
-        if (used == size && http_exchange_is_streaming(exchange)) {
-            http_buffer_free(&exchange->in);
-        }
-        if (http_exchange_is_upload(exchange)) {
-            http_upload_restart_timeout(exchange);
-        }
-        freed = used;
-        if (exchange->parsed.text) {
-            /* Decoded bytes don't map one to one to base64, so return the
-             * credit only when the buffer is empty. */
-            freed = used == size ? exchange->held_back : 0;
-        }
-        exchange->held_back -= freed;
-        if (freed > 0 &&
-            !exchange->conn->version->on_consumed(exchange, freed)) {
-            return false;
-        }
-    }
-    return !exchange->ended || exchange->ignored || used < size ||
-           end_request(exchange);
-}
-
-/* Fail the call with `why`, and free the message that the exchange is
- * collecting. */
-static bool
-fail_and_release(struct http_exchange *exchange, const struct rpcrt__error *why)
-{
-    http_body_fini(&exchange->body);
-    if (exchange->parsed.dialect != DIALECT_MCP) {
-        /* MCP's response needs the request id in `held`. */
-        http_buffer_free(&exchange->held);
-    }
-    set_unfinished(exchange, 0);
-    return fail(exchange, why);
-}
-
-/* Fail the call if the connection buffers more than `held_bytes_max`, unless
- * the request is already `ignored`. Returns false if the connection must
- * close. */
-static bool
-check_held(struct http_exchange *exchange)
-{
-    struct rpcrt__error why;
-
-    if (http_exchange_count_held(exchange) || exchange->ignored) {
-        return true;
-    }
-    (void)rpcrt__error_set(
-        &why, RPCRT_RESOURCE_EXHAUSTED,
-        "messages that have to be whole fill the %u bytes "
-        "that the server keeps for a connection (held_bytes_max)",
-        exchange->conn->port->settings->options.held_bytes_max);
-    return fail_and_release(exchange, &why);
-}
-
-bool
-http_exchange_drop(struct http_exchange *exchange)
-{
-    static const struct rpcrt__error why = {RPCRT_RESOURCE_EXHAUSTED,
-                                            RPCRT__TOO_MUCH_UNFINISHED};
-
-    return exchange->unfinished == 0 || fail_and_release(exchange, &why);
-}
-
-/* Decode the buffered base64 group into `in`, or fail the call if it is
- * invalid. The body's last group may lack its padding. */
-static bool
-take_group(struct http_exchange *exchange)
-{
-    size_t size = exchange->n_group;
-    struct rpcrt__error why;
-
-    exchange->n_group = 0;
-    if (http_add_unbase64(&exchange->in, exchange->group, size)) {
-        return true;
-    }
-    (void)rpcrt__error_set(&why, RPCRT_INVALID_ARGUMENT,
-                           "the body is not base64");
-    return fail(exchange, &why);
-}
-
-/* Decode a base64 body in groups of four characters, because the text may be
- * split anywhere, and may have padding in the middle. */
-static bool
-take_text(struct http_exchange *exchange, const uint8_t *bytes, size_t size)
-{
-    for (size_t i = 0; i < size && !exchange->ignored; i++) {
-        exchange->group[exchange->n_group++] = (char)bytes[i];
-        if (exchange->n_group == sizeof exchange->group &&
-            !take_group(exchange)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-bool
-http_exchange_data(struct http_exchange *exchange, const uint8_t *bytes,
-                   size_t size)
-{
-    size_t used = 0;
-
-    /* While a finished response waits to be read, more request bytes don't
-     * count as progress. */
-    if (!exchange->finished || exchange->responded_ns != 0) {
-        exchange->moved_ns = rpcrt__now_ns();
-        exchange->slow_ns += size * RPCRT__MS;
-    }
-    if (exchange->ignored) { /* Return the credit, so that the client can finish
-                                sending. */
-        return exchange->conn->version->on_consumed(exchange, size);
-    }
-    if (exchange->parsed.text) {
-        exchange->held_back += size;
-        return take_text(exchange, bytes, size) && resume(exchange) &&
-               check_held(exchange);
-    }
-    if (http_buffer_size(&exchange->in) == 0 &&
-        !read_body(exchange, bytes, size, &used)) {
-        return false;
-    }
-    if (used > 0 && !exchange->conn->version->on_consumed(exchange, used)) {
-        return false;
-    }
-    exchange->held_back += size - used;
-    return (used == size ||
-            http_buffer_add(&exchange->in, bytes + used, size - used)) &&
-           check_held(exchange);
-}
-
-bool
-http_exchange_end(struct http_exchange *exchange)
-{
-    exchange->ended = true;
-    set_unfinished(exchange, 0);
-    if (exchange->n_group > 0 && !exchange->ignored) {
-        return take_group(exchange) && resume(exchange);
-    }
-    if (exchange->ignored || http_buffer_size(&exchange->in) > 0) {
-        return true;
-    }
-    return end_request(exchange);
-}
-
-bool
-http_exchange_feed_body(struct http_exchange *exchange, const uint8_t *bytes,
-                        size_t size)
-{
-    size_t used;
-
-    return read_body(exchange, bytes, size, &used) &&
-           (exchange->ignored || end_request(exchange));
 }
 
 /* -- timeouts -------------------------------------------------------------- */
@@ -623,6 +153,30 @@ http_exchange_responded(struct http_exchange *exchange)
     return size == 0 || exchange->conn->version->on_consumed(exchange, size);
 }
 
+/* Return the time by which more of an upload must arrive. Returns RPCRT__NEVER
+ * if the body has ended, the handler has replied, or flow control holds the
+ * client back. */
+static uint64_t
+upload_due_ns(const struct http_exchange *exchange)
+{
+    uint32_t stall_ms =
+        exchange->conn->port->settings->options.stall_timeout_ms;
+    bool replied = exchange->head_ready && !exchange->flushed;
+
+    if (replied || exchange->ended || exchange->ignored ||
+        http_buffer_size(&exchange->in) > 0) {
+        return RPCRT__NEVER;
+    }
+    return exchange->moved_ns + stall_ms * RPCRT__MS;
+}
+
+void
+http_exchange_restart_upload_timeout(struct http_exchange *exchange)
+{
+    exchange->moved_ns = rpcrt__now_ns();
+    http_loop_tick_by(exchange->conn->base.loop, upload_due_ns(exchange));
+}
+
 uint64_t
 http_exchange_due_ns(const struct http_exchange *exchange)
 {
@@ -639,7 +193,7 @@ http_exchange_due_ns(const struct http_exchange *exchange)
                    : exchange->responded_ns + stall_ns;
     }
     if (http_exchange_is_upload(exchange) && !exchange->finished) {
-        return http_upload_due_ns(exchange);
+        return upload_due_ns(exchange);
     }
     if (exchange->finished /* the client must read the response */
             ? !exchange->head_sent || http_buffer_size(&exchange->out) == 0
@@ -679,105 +233,6 @@ http_exchange_time_out(struct http_exchange *exchange)
     if (exchange->method == NULL && exchange->conn->version->number == 2) {
         return false;
     }
-    close_call(exchange, true);
+    http_exchange_close_call(exchange, true);
     return http_exchange_reject(exchange, &why);
-}
-
-/* -- the call's output ----------------------------------------------------- */
-
-/* Add as much of a reply to the response as fits into HTTP_WINDOW. The session
- * keeps the rest. Returns false if the connection must close. */
-static bool
-take_data(struct http_exchange *exchange, struct rpcrt__call_output *output)
-{
-    struct rpcrt__data part = output->data;
-
-    if (part.starts && http_exchange_is_streaming(exchange)) {
-        http_buffer_borrow(&exchange->out,
-                           &exchange->conn->base.loop->spare_body);
-    }
-    while (part.starts || output->n_taken < output->data.size) {
-        size_t waiting = http_buffer_size(&exchange->out);
-        size_t capacity = waiting < HTTP_WINDOW ? HTTP_WINDOW - waiting : 0;
-        uint32_t left = output->data.size - output->n_taken;
-
-        if (capacity == 0 && left > 0) {
-            exchange->full = true;
-            return true;
-        }
-        part.size = left < capacity ? left : (uint32_t)capacity;
-        if (!http_respond_data(exchange, &part, &output->status)) {
-            return false;
-        }
-        output->n_taken += part.size;
-        part.bytes += part.size;
-        part.starts = false;
-    }
-    return http_buffer_size(&exchange->held) == 0 || check_held(exchange);
-}
-
-bool
-http_exchange_take_output(struct http_exchange *exchange,
-                          struct rpcrt__call_output *output)
-{
-    if (output->is_lossy) {
-        http_rest_warn(exchange);
-    }
-    if (output->headers != NULL && !http_respond_headers(exchange, output)) {
-        return false;
-    }
-    if (output->window > 0) {
-        exchange->window += output->window;
-        if (!resume(exchange)) {
-            return false;
-        }
-    }
-    if (exchange->by_call.id == 0) { /* a request error has ended the call */
-        output->n_taken = output->data.size;
-        return true;
-    }
-    return take_data(exchange, output) &&
-           (output->n_taken < output->data.size || !output->data.ends ||
-            exchange->by_call.id == 0 ||
-            http_exchange_end_call(exchange, &output->status));
-}
-
-bool
-http_exchange_end_call(struct http_exchange *exchange,
-                       const struct rpcrt__status *status)
-{
-    exchange->refused = status->refused;
-    close_call(exchange, false);
-    /* REFUSED_STREAM makes a gRPC client retry elsewhere, because it means that
-     * the request wasn't processed. */
-    if (status->refused && exchange->conn->draining &&
-        exchange->parsed.dialect == DIALECT_GRPC && !exchange->head_sent) {
-        exchange->ignored = true;
-        return exchange->conn->version->reset(exchange, true);
-    }
-    /* Reset the stream, because a client that isn't reading would never reach
-     * the status behind the pending output. */
-    if (status->code == RPCRT_DEADLINE_EXCEEDED &&
-        status->origin == RPCRT_ORIGIN_RUNTIME && exchange->head_sent &&
-        http_buffer_size(&exchange->out) > 0) {
-        return exchange->conn->version->reset(exchange, false);
-    }
-    return http_respond_status(exchange, status);
-}
-
-void
-http_exchange_drained(struct http_exchange *exchange)
-{
-    struct http_inbound *conn = exchange->conn;
-
-    if (!exchange->full && http_exchange_is_streaming(exchange)) {
-        http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
-    }
-    /* Refill only an empty buffer, since an earlier refill would have to move
-     * the remaining bytes. */
-    if (exchange->full && http_buffer_size(&exchange->out) == 0) {
-        exchange->full = false;
-        conn->needs_run = true;
-        server_of(exchange)->resume(conn->session, exchange->by_call.id);
-    }
 }

@@ -59,7 +59,7 @@ struct http_exchange {
     bool ended;     /* the whole request has arrived */
     bool complete;  /* the whole request has been passed to the call */
     bool ignored;   /* the rest of the request is discarded */
-    bool upgrades;  /* the call continues over a WebSocket */
+    http_upgrade_fn *upgrade; /* NULL unless the call leaves HTTP/1.1 */
 
     size_t counted_bytes; /* this exchange's share of conn->held */
     size_t unfinished;    /* this exchange's share of conn->unfinished */
@@ -99,6 +99,60 @@ struct http_exchange {
     void *on_reply_arg;
 };
 
+/* Return true if the exchange's method takes a stream of requests. */
+static inline bool
+http_exchange_client_streams(const struct http_exchange *exchange)
+{
+    return (exchange->method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
+}
+
+/* Return true if the exchange's method streams in either direction, so that the
+ * call may be idle for a long time. */
+static inline bool
+http_exchange_is_streaming(const struct http_exchange *exchange)
+{
+    return exchange->method != NULL &&
+           (exchange->method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
+                                       RPCRT_METHOD_SERVER_STREAMING)) != 0;
+}
+
+/* Return true if the call is open, and gets a body without envelopes as a stream
+ * of messages. */
+static inline bool
+http_exchange_is_upload(const struct http_exchange *exchange)
+{
+    return exchange->body.splits;
+}
+
+/* The largest capacity that a pooled exchange keeps in each of its byte
+ * buffers. */
+#define HTTP_IDLE_BUFFER_SIZE_MAX 4096u
+
+/* Empty a buffer that may stay unused for long, and free its memory if it is
+ * large. */
+static inline void
+http_exchange_empty_buffer(struct http_buffer *buffer)
+{
+    http_buffer_clear(buffer);
+    if (buffer->capacity > HTTP_IDLE_BUFFER_SIZE_MAX) {
+        http_buffer_free(buffer);
+    }
+}
+
+/* Record how many bytes of an unfinished request the exchange buffers. The
+ * session gets the new total on its next run. */
+static inline void
+http_exchange_set_unfinished(struct http_exchange *exchange, size_t size)
+{
+    if (exchange->unfinished != size) {
+        exchange->conn->unfinished += size - exchange->unfinished;
+        exchange->conn->needs_run = true;
+        exchange->unfinished = size;
+    }
+}
+
+/* -- life and timeouts: exchange.c ----------------------------------------- */
+
 /* Create an exchange for a new request, reusing one from the loop's pool if
  * possible. Returns NULL if out of memory. */
 struct http_exchange *http_exchange_new(struct http_inbound *conn,
@@ -112,24 +166,9 @@ void http_exchange_free(struct http_exchange *exchange);
 /* Free the memory of a pooled exchange, given its list node. */
 void http_exchange_destroy(struct rpcrt__list *node);
 
-/* Handle a request's complete headers: route it to a method, tool or page, or
- * reject it. Returns false if the connection must close. */
-bool http_exchange_route(struct http_exchange *exchange);
-/* Handle the next bytes of the request body. Returns false if the connection
- * must close. */
-bool http_exchange_data(struct http_exchange *exchange, const uint8_t *bytes,
-                        size_t size);
-/* Handle the end of the request body. Returns false if the connection must
- * close. */
-bool http_exchange_end(struct http_exchange *exchange);
-
 /* Update the connection's count of buffered bytes with this exchange's buffers.
  * Returns false if the total exceeds `held_bytes_max`. */
 bool http_exchange_count_held(struct http_exchange *exchange);
-
-/* Fail the exchange if it buffers an unfinished request, as RPCRT__WAKE_DROP
- * demands. Returns false if the connection must close. */
-RPCRT_MUST_CHECK bool http_exchange_drop(struct http_exchange *exchange);
 
 /* Handle a response that was sent completely before its request ended: free the
  * request's buffers, and start a short timeout for the rest of it. Returns
@@ -144,11 +183,44 @@ uint64_t http_exchange_due_ns(const struct http_exchange *exchange);
  * DEADLINE_EXCEEDED) or a reset. Returns false if the connection must close. */
 bool http_exchange_time_out(struct http_exchange *exchange);
 
+/* Give the client of an upload a full `stall_timeout_ms` from now. */
+void http_exchange_restart_upload_timeout(struct http_exchange *exchange);
+
+/* -- the call: exchange_call.c --------------------------------------------- */
+
+/* Handle the next bytes of the request body. Returns false if the connection
+ * must close. */
+bool http_exchange_data(struct http_exchange *exchange, const uint8_t *bytes,
+                        size_t size);
+/* Handle the end of the request body. Returns false if the connection must
+ * close. */
+bool http_exchange_end(struct http_exchange *exchange);
+
+/* Pass `bytes` to the call as the whole request body, for a request such as a
+ * GET whose real body isn't used. Returns false if the connection must
+ * close. */
+RPCRT_MUST_CHECK bool http_exchange_feed_body(struct http_exchange *exchange,
+                                              const uint8_t *bytes,
+                                              size_t size);
+
+/* Fail the exchange if it buffers an unfinished request, as RPCRT__WAKE_DROP
+ * demands. Returns false if the connection must close. */
+RPCRT_MUST_CHECK bool http_exchange_drop(struct http_exchange *exchange);
+
 /* Open the call. Unless the client streams, `size` is the request's size, and
  * `bytes` has its first `n` bytes. If the server rejects the call, the exchange
  * responds with the error. Returns false if the connection must close. */
 bool http_exchange_open(struct http_exchange *exchange, uint32_t size,
                         const uint8_t *bytes, size_t n);
+
+/* Detach the exchange from its call, if it has one. With `cancels`, also cancel
+ * the call on the server. */
+void http_exchange_close_call(struct http_exchange *exchange, bool cancels);
+
+/* Pass on a piece of a call's single request. The first piece opens the call.
+ * Returns false if the connection must close. */
+bool http_exchange_send_single(struct http_exchange *exchange,
+                               const struct http_piece *piece);
 
 /* Pass a piece of a client stream's message to the call, and charge it to the
  * window. Returns false if the connection must close. */
@@ -251,9 +323,6 @@ bool http_page_hides(const struct http_port *port, const char *http_method,
                      const char *path, size_t size,
                      const struct rpcrt__rule *rule);
 
-/* Log a warning for each route that a page makes unreachable. */
-void http_page_warn_hidden(const struct http_port *port);
-
 /* Finish a page whose call has ended: pass the reply in `held` to the page's
  * callback. Returns false if the connection must close. */
 bool http_page_end(struct http_exchange *exchange, enum rpcrt_code code);
@@ -266,97 +335,6 @@ bool http_page_shows_methods(const struct http_exchange *exchange);
 bool http_page_copy(struct http_exchange *exchange, const char *type,
                     const void *body, size_t size);
 
-/* -- REST routes: rest.c, rest/error.c ------------------------------------- */
-
-/* Find a request's REST route, and put the URL's items (rest/codec.h) into
- * `exchange->held`. Returns false with `why->status` set to reject the request,
- * or with `why->status` still 0 if no route matches, a page takes precedence,
- * or the request is a gRPC call. */
-bool http_rest_find(struct http_exchange *exchange, struct http_rejection *why);
-
-/* Log, once per route, that a request may have lost data: its stray body was
- * ignored, or it is a PATCH without a mask. */
-void http_rest_warn(const struct http_exchange *exchange);
-
-/* Return true, and prepare a 404 in the routes' error format, if an unknown
- * path has the same first segment as a REST route, unless the request is a gRPC
- * call. */
-bool http_rest_is_unknown_route(struct http_exchange *exchange,
-                                struct http_rejection *why);
-
-/* Append the body of a REST route's error response. Returns false if out of
- * memory. */
-RPCRT_MUST_CHECK bool http_rest_add_error(struct http_buffer *out,
-                                          const struct http_exchange *exchange,
-                                          const struct rpcrt__status *status,
-                                          unsigned http_status);
-
-/* -- uploads: rest/upload.c ------------------------------------------------ */
-
-/* Open the call of a client stream's route, and send it the URL's items as its
- * first message. Returns false if the connection must close. */
-bool http_upload_begin(struct http_exchange *exchange);
-
-/* Return true if http_upload_begin() has opened the call. */
-static inline bool
-http_exchange_is_upload(const struct http_exchange *exchange)
-{
-    return exchange->body.splits;
-}
-
-/* Send bytes of the body to the call, as one message. Returns false if the
- * connection must close. */
-bool http_upload_send(struct http_exchange *exchange, const uint8_t *bytes,
-                      size_t size);
-
-/* Return the time by which more of the body must arrive. Returns RPCRT__NEVER
- * if the body has ended, the handler has replied, or flow control holds the
- * client back. */
-uint64_t http_upload_due_ns(const struct http_exchange *exchange);
-/* Give the client a full `stall_timeout_ms` from now. */
-void http_upload_restart_timeout(struct http_exchange *exchange);
-
-/* -- explorer.c ------------------------------------------------------------ */
-
-/* Serve a GET of /rpc/NAME. Sets `*ret_found` to false if there is no such
- * file. Returns false if the connection must close. */
-bool http_explorer_serve(struct http_exchange *exchange, const char *name,
-                         size_t size, bool *ret_found);
-
-/* -- websocket.c ----------------------------------------------------------- */
-
-/* Return true if a request for a method asks to open the explorer's WebSocket,
- * and that feature is enabled. */
-bool http_websocket_is_upgrade(const struct http_exchange *exchange);
-
-/* Check a WebSocket handshake, and rewrite it as the request of a Connect
- * stream. Returns false, and fills in `why`, to reject it. */
-RPCRT_MUST_CHECK bool http_websocket_accept(struct http_exchange *exchange,
-                                            struct http_rejection *why);
-
-/* Take over the connection after HTTP/1.1 has stopped. `early` has the bytes
- * that arrived after the request. Returns false if the connection must
- * close. */
-RPCRT_MUST_CHECK bool http_websocket_start(struct http_exchange *exchange,
-                                           const struct http_buffer *early);
-
-/* -- AI clients: mcp.c ----------------------------------------------------- */
-
-/* Return true if the request is for /mcp and the server offers tools. */
-bool http_mcp_matches(const struct http_exchange *exchange);
-
-/* Check an MCP request's headers, and prepare to read its body. Returns false
- * if the connection must close. */
-bool http_mcp_begin(struct http_exchange *exchange);
-/* Handle the JSON-RPC message in an MCP request's complete body. Returns false
- * if the connection must close. */
-bool http_mcp_handle_body(struct http_exchange *exchange, const uint8_t *body,
-                          size_t size);
-/* Respond with the result of a tool's call, or with the error that prevented a
- * call. Returns false if the connection must close. */
-bool http_mcp_end(struct http_exchange *exchange,
-                  const struct rpcrt__status *status);
-
 /* -- health.c -------------------------------------------------------------- */
 
 /* Start the health check for /healthz, or with `readiness` for /readyz.
@@ -368,29 +346,26 @@ bool http_health_data(struct http_exchange *exchange, const uint8_t *bytes,
                       size_t n);
 bool http_health_end(struct http_exchange *exchange, unsigned code);
 
-/* Return true if the exchange's method takes a stream of requests. */
-static inline bool
-http_exchange_client_streams(const struct http_exchange *exchange)
-{
-    return (exchange->method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
-}
+/* -- checking a request: dispatch.c ---------------------------------------- */
 
-/* Return true if the exchange's method streams in either direction, so that the
- * call may be idle for a long time. */
-static inline bool
-http_exchange_is_streaming(const struct http_exchange *exchange)
-{
-    return exchange->method != NULL &&
-           (exchange->method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
-                                       RPCRT_METHOD_SERVER_STREAMING)) != 0;
-}
+/* Handle a request's complete headers: pass it to a method, page or extension,
+ * or reject it. Returns false if the connection must close. */
+bool http_exchange_route(struct http_exchange *exchange);
 
-/* Pass `bytes` to the call as the whole request body, for a request such as a
- * GET whose real body isn't used. Returns false if the connection must
- * close. */
-RPCRT_MUST_CHECK bool http_exchange_feed_body(struct http_exchange *exchange,
-                                              const uint8_t *bytes,
-                                              size_t size);
+/* Check a gRPC, gRPC-Web or Connect request, and prepare to read its body; or
+ * reject it. A client stream's call opens immediately. Returns false if the
+ * connection must close. */
+bool http_exchange_begin_call(struct http_exchange *exchange);
+
+/* Build the call's metadata, and check that the connection has a session. Returns
+ * false, and fills in `why`, to reject the request. */
+RPCRT_MUST_CHECK bool http_exchange_admit(struct http_exchange *exchange,
+                                          struct http_rejection *why);
+
+/* Prepare to read the body that `exchange->parsed` describes. Returns false, and
+ * fills in `why`, if it is too large. */
+RPCRT_MUST_CHECK bool http_exchange_expect_body(struct http_exchange *exchange,
+                                                struct http_rejection *why);
 
 /* Convert the request's headers to the call's metadata. Returns false, and
  * fills in `why`, to reject the request. */
@@ -456,6 +431,12 @@ bool http_origin_respond(struct http_exchange *exchange);
 bool http_origin_add_headers(struct http_exchange *exchange);
 
 /* -- url_secret.c ---------------------------------------------------------- */
+
+static inline bool
+http_secret_is_set(const struct http_exchange *exchange)
+{
+    return exchange->conn->port->settings->secret[0] != '\0';
+}
 
 /* On a port with a secret, check the request's host, origin and secret. Either
  * strips the secret from the path and sets `*ret_passed`, or rejects the

@@ -247,7 +247,7 @@ on_complete(llhttp_t *parser)
     struct http_h1 *h1 = h1_of(parser);
 
     h1->request_complete = true;
-    return h1->exchange->upgrades || http_exchange_end(h1->exchange)
+    return h1->exchange->upgrade != NULL || http_exchange_end(h1->exchange)
                ? HPE_PAUSED
                : -1;
 }
@@ -475,7 +475,7 @@ next_request(struct http_h1 *h1)
     return ok;
 }
 
-/* Free the HTTP/1.1 state, and hand the connection over to websocket.c. */
+/* Free the HTTP/1.1 state, and hand the connection over to an extension. */
 static bool
 upgrade(struct http_h1 *h1)
 {
@@ -485,7 +485,7 @@ upgrade(struct http_h1 *h1)
 
     h1->rest = (struct http_buffer){.bytes = NULL};
     h1_stop(&h1->conn->base);
-    ok = http_websocket_start(exchange, &early);
+    ok = exchange->upgrade(exchange, &early);
     http_buffer_free(&early);
     return ok;
 }
@@ -496,7 +496,7 @@ h1_write(struct http_inbound *conn)
     struct http_h1 *h1 = conn->base.http;
 
     while (!conn->finished && h1->exchange != NULL &&
-           h1->exchange->head_ready && !h1->exchange->upgrades &&
+           h1->exchange->head_ready && h1->exchange->upgrade == NULL &&
            http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
         struct http_exchange *exchange = h1->exchange;
 
@@ -514,7 +514,8 @@ h1_write(struct http_inbound *conn)
             return false;
         }
     }
-    if (!conn->finished && h1->exchange != NULL && h1->exchange->upgrades) {
+    if (!conn->finished && h1->exchange != NULL &&
+        h1->exchange->upgrade != NULL) {
         return upgrade(h1);
     }
     if ((conn->draining && h1->exchange == NULL) ||

@@ -1,26 +1,18 @@
 /*
- * The server's entry point: the public functions that set up an HTTP port, and
- * the transport table for librpcrt.
+ * The functions that set up an HTTP port, and the transport table for librpcrt.
  */
 #define RPCRT_NO_INLINE
 #include "http/server/exchange.h"
 
 #include "core/alloc.h"
-#include "core/abi_compat.h"
 #include "core/defaults.h"
 #include "http/address.h"
-#include <rpcrt/transport.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 /* Extra connections for clients that only get a rejection, like
  * RPCRT__REJECTED_SESSIONS_MAX. */
 #define REJECTED_MAX 64u
-
-/* The number of tools, and the size of their list in bytes, above which a
- * warning is logged. */
-#define TOOLS_MAX 64u
-#define TOOLS_SIZE_MAX (64u << 10)
 
 /* -- settings -------------------------------------------------------------- */
 
@@ -51,17 +43,6 @@ fill_defaults(struct rpcrt_http_options *options)
 }
 
 static void
-free_offer(struct http_offer *offer)
-{
-    if (offer != NULL) {
-        rpcrt__free(offer->name);
-        rpcrt__free(offer->version);
-        rpcrt__free(offer->instructions);
-        rpcrt__free(offer);
-    }
-}
-
-static void
 free_settings(void *context)
 {
     struct http_settings *settings = context;
@@ -84,13 +65,14 @@ free_settings(void *context)
         rpcrt__free(admin->address);
         rpcrt__free(admin);
     }
-    while (settings->declared != NULL) {
-        struct http_declared_route *declared = settings->declared;
+    for (size_t i = 0; i < settings->n_registered; i++) {
+        const struct http_registration *entry = &settings->registered[i];
 
-        settings->declared = declared->next;
-        rpcrt__free(declared);
+        if (entry->extension->fini != NULL) {
+            entry->extension->fini(entry->state);
+        }
+        rpcrt__free(entry->state);
     }
-    free_offer(settings->offer);
     rpcrt__free(settings);
 }
 
@@ -136,8 +118,8 @@ check_origins(const struct rpcrt_http_options *options,
     return RPCRT_OK;
 }
 
-static enum rpcrt_code
-fail(enum rpcrt_code code, const char *text)
+enum rpcrt_code
+http_settings_fail(enum rpcrt_code code, const char *text)
 {
     struct rpcrt__error error;
 
@@ -145,9 +127,8 @@ fail(enum rpcrt_code code, const char *text)
     return http_host->last_error_set(&error);
 }
 
-/* Return a server's HTTP settings, or NULL if HTTP isn't enabled. */
-static struct http_settings *
-find_settings(const struct rpcrt_server *server)
+struct http_settings *
+http_settings_find(const struct rpcrt_server *server)
 {
     return http_host == NULL ? NULL
                              : http_host->port_context(server, &http_transport);
@@ -156,15 +137,48 @@ find_settings(const struct rpcrt_server *server)
 static void
 on_drain(void *arg)
 {
-    struct http_settings *settings = find_settings(arg);
+    struct http_settings *settings = http_settings_find(arg);
 
     if (settings != NULL) {
         atomic_store(&settings->shutting_down, true);
     }
 }
 
-static enum rpcrt_code
-enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
+/* Allocate each extension's state. Returns false if out of memory. */
+static bool
+register_extensions(struct http_settings *settings,
+                    const struct http_extension *const *extensions, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        size_t size = extensions[i]->state_size;
+        void *state = size > 0 ? rpcrt__calloc(1, size) : NULL;
+
+        if (size > 0 && state == NULL) {
+            return false;
+        }
+        settings->registered[settings->n_registered++] =
+            (struct http_registration){extensions[i], state};
+    }
+    return true;
+}
+
+void *
+http_settings_state(const struct http_settings *settings,
+                    const struct http_extension *extension)
+{
+    const struct http_registration *entry = settings->registered;
+
+    while (entry->extension != extension) {
+        entry++;
+    }
+    return entry->state;
+}
+
+enum rpcrt_code
+http_server_enable(struct rpcrt_server *server,
+                   const struct rpcrt_http_options *options,
+                   const struct http_extension *const *extensions,
+                   size_t n_extensions)
 {
     struct http_settings *settings;
     struct rpcrt__error error;
@@ -174,14 +188,17 @@ enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
         return http_host->last_error_set(&error);
     }
     if (!rpcrt__metadata_is_valid_max(options->metadata_size_max)) {
-        return fail(RPCRT_INVALID_ARGUMENT, RPCRT__METADATA_RANGE);
+        return http_settings_fail(RPCRT_INVALID_ARGUMENT,
+                                  RPCRT__METADATA_RANGE);
     }
-    settings = rpcrt__calloc(1, sizeof *settings);
-    if (settings == NULL || !copy_origins(settings, options)) {
+    settings = rpcrt__calloc(
+        1, sizeof *settings + n_extensions * sizeof settings->registered[0]);
+    if (settings == NULL || !copy_origins(settings, options) ||
+        !register_extensions(settings, extensions, n_extensions)) {
         if (settings != NULL) {
             free_settings(settings);
         }
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+        return http_settings_fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
     }
     settings->server = server;
     settings->options = *options;
@@ -191,7 +208,7 @@ enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
     if (rpcrt_server_on_drain(server, on_drain, server) ==
         RPCRT_RESOURCE_EXHAUSTED) {
         free_settings(settings);
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+        return http_settings_fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
     }
     code = http_host->port_add(server, &http_transport, settings, &error);
     if (code != RPCRT_OK) {
@@ -199,30 +216,6 @@ enable(struct rpcrt_server *server, const struct rpcrt_http_options *options)
         return http_host->last_error_set(&error);
     }
     return RPCRT_OK;
-}
-
-enum rpcrt_code
-rpcrt_http_enable_sized(struct rpcrt_server *server,
-                        const struct rpcrt_http_options *options,
-                        size_t options_size)
-{
-    struct rpcrt_http_options whole;
-
-    http_host = rpcrt_transport_host(RPCRT__HOST_VERSION);
-    if (http_host == NULL) {
-        return RPCRT_FAILED_PRECONDITION;
-    }
-    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
-    return enable(server, &whole);
-}
-
-enum rpcrt_code
-rpcrt_http_enable(struct rpcrt_server *server,
-                  const struct rpcrt_http_options *options)
-{
-    return rpcrt_http_enable_sized(
-        server, options,
-        RPCRT__SIZE_UP_TO(struct rpcrt_http_options, held_bytes_max));
 }
 
 void
@@ -243,14 +236,15 @@ rpcrt_http_add_page(struct rpcrt_server *server, const char *path,
                     enum rpcrt_http_audience audience, rpcrt_http_page_fn *fn,
                     void *arg)
 {
-    struct http_settings *settings = find_settings(server);
+    struct http_settings *settings = http_settings_find(server);
     struct http_page *page;
 
     if (settings == NULL) {
         return RPCRT_FAILED_PRECONDITION;
     }
     if (path == NULL || path[0] != '/' || fn == NULL) {
-        return fail(RPCRT_INVALID_ARGUMENT, "a page's path begins with /");
+        return http_settings_fail(RPCRT_INVALID_ARGUMENT,
+                                  "a page's path begins with /");
     }
     page = rpcrt__calloc(1, sizeof *page);
     if (page != NULL) {
@@ -262,7 +256,7 @@ rpcrt_http_add_page(struct rpcrt_server *server, const char *path,
     }
     if (page == NULL || page->path == NULL) {
         rpcrt__free(page);
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+        return http_settings_fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
     }
     settings->pages = page;
     return RPCRT_OK;
@@ -271,7 +265,7 @@ rpcrt_http_add_page(struct rpcrt_server *server, const char *path,
 enum rpcrt_code
 rpcrt_http_admin(struct rpcrt_server *server, const char *address)
 {
-    struct http_settings *settings = find_settings(server);
+    struct http_settings *settings = http_settings_find(server);
     struct http_admin *admin;
 
     if (settings == NULL) {
@@ -284,7 +278,7 @@ rpcrt_http_admin(struct rpcrt_server *server, const char *address)
     }
     if (admin == NULL || admin->address == NULL) {
         rpcrt__free(admin);
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
+        return http_settings_fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
     }
     settings->admins = admin;
     return RPCRT_OK;
@@ -293,7 +287,7 @@ rpcrt_http_admin(struct rpcrt_server *server, const char *address)
 enum rpcrt_code
 rpcrt_http_set_secret(struct rpcrt_server *server, const char *secret)
 {
-    struct http_settings *settings = find_settings(server);
+    struct http_settings *settings = http_settings_find(server);
     size_t size = secret == NULL ? 0
                                  : strspn(secret, "abcdefghijklmnopqrstuvwxyz"
                                                   "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
@@ -303,112 +297,12 @@ rpcrt_http_set_secret(struct rpcrt_server *server, const char *secret)
         return RPCRT_FAILED_PRECONDITION;
     }
     if (size < 16 || size >= sizeof settings->secret || secret[size] != '\0') {
-        return fail(RPCRT_INVALID_ARGUMENT,
-                    "a secret has 16 to 64 letters, digits, - and _");
+        return http_settings_fail(
+            RPCRT_INVALID_ARGUMENT,
+            "a secret has 16 to 64 letters, digits, - and _");
     }
     memcpy(settings->secret, secret, size + 1);
     return RPCRT_OK;
-}
-
-/* Append a declaration to the settings. `route` is NULL to omit the method's routes. */
-static enum rpcrt_code
-declare_route(struct rpcrt_server *server, const struct rpcrt_method *method,
-              const char *route, const char *body, const char *response_body)
-{
-    struct http_settings *settings = find_settings(server);
-    struct http_declared_route *declared, **last;
-    struct rpcrt__error error;
-    const char *problem;
-
-    if (settings == NULL || settings->opened) {
-        return http_host == NULL
-                   ? RPCRT_FAILED_PRECONDITION
-                   : fail(RPCRT_FAILED_PRECONDITION,
-                          "declare routes after rpcrt_http_enable(), and "
-                          "before listening");
-    }
-    if (method == NULL) {
-        return fail(RPCRT_INVALID_ARGUMENT, "a route's method is NULL");
-    }
-    declared =
-        http_declared_route_new(method->path, route, body, response_body);
-    if (declared == NULL) {
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
-    }
-    problem = declared->omits ? NULL : rpcrt__rule_parse(&declared->rule);
-    if (problem != NULL) {
-        rpcrt__free(declared);
-        (void)rpcrt__error_set(&error, RPCRT_INVALID_ARGUMENT,
-                               "http: %s: %s: %s", method->path, problem,
-                               route);
-        return http_host->last_error_set(&error);
-    }
-    last = &settings->declared;
-    while (*last != NULL) {
-        last = &(*last)->next;
-    }
-    *last = declared;
-    return RPCRT_OK;
-}
-
-enum rpcrt_code
-rpcrt_http_add_route(struct rpcrt_server *server,
-                     const struct rpcrt_method *method, const char *route,
-                     const char *body, const char *response_body)
-{
-    return declare_route(server, method, route != NULL ? route : "", body,
-                         response_body);
-}
-
-enum rpcrt_code
-rpcrt_http_omit_routes(struct rpcrt_server *server,
-                       const struct rpcrt_method *method)
-{
-    return declare_route(server, method, NULL, NULL, NULL);
-}
-
-/* Copy a string that may be NULL. Returns false if out of memory. */
-static bool
-copy_text(const char *text, char **ret_copy)
-{
-    *ret_copy = text == NULL ? NULL : rpcrt__strdup(text);
-    return (text == NULL) == (*ret_copy == NULL);
-}
-
-enum rpcrt_code
-rpcrt_http_offer_tools_sized(struct rpcrt_server *server,
-                             const struct rpcrt_http_tools *options,
-                             size_t options_size)
-{
-    struct http_settings *settings = find_settings(server);
-    struct rpcrt_http_tools whole;
-    struct http_offer *offer;
-
-    if (settings == NULL || settings->opened) {
-        return RPCRT_FAILED_PRECONDITION;
-    }
-    if (settings->offer != NULL) {
-        return fail(RPCRT_ALREADY_EXISTS, "tools are offered already");
-    }
-    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
-    offer = rpcrt__calloc(1, sizeof *offer);
-    if (offer == NULL || !copy_text(whole.name, &offer->name) ||
-        !copy_text(whole.version, &offer->version) ||
-        !copy_text(whole.instructions, &offer->instructions)) {
-        free_offer(offer);
-        return fail(RPCRT_RESOURCE_EXHAUSTED, "no memory");
-    }
-    offer->read_only = whole.read_only;
-    settings->offer = offer;
-    return RPCRT_OK;
-}
-
-enum rpcrt_code
-rpcrt_http_offer_tools(struct rpcrt_server *server,
-                       const struct rpcrt_http_tools *options)
-{
-    return rpcrt_http_offer_tools_sized(
-        server, options, RPCRT__SIZE_UP_TO(struct rpcrt_http_tools, read_only));
 }
 
 /* -- the port -------------------------------------------------------------- */
@@ -420,7 +314,7 @@ port_free(void *link)
 
     http_loops_stop(&port->loops);
     http_listeners_free(port);
-    http_texts_free(&port->texts);
+    http_schema_close(port);
     rpcrt__free(port);
 }
 
@@ -444,22 +338,15 @@ warn_of_patterns(const struct http_port *port)
     }
 }
 
-/* Warn if the list of tools is empty, or is large: an AI client includes it in
- * every conversation. */
 static void
-warn_of_tools(const struct http_port *port)
+warn_of_extensions(const struct http_port *port)
 {
-    const struct rpcrt__schema_tools *tools = &port->texts.tools;
-    size_t n = tools->list.size / sizeof(struct rpcrt__schema_tool);
+    for (size_t i = 0; i < port->settings->n_registered; i++) {
+        const struct http_registration *entry = &port->settings->registered[i];
 
-    if (port->settings->offer != NULL &&
-        (n == 0 || n > TOOLS_MAX || tools->text.size > TOOLS_SIZE_MAX)) {
-        http_port_warn(port, false,
-                       n == 0 ? "http: no method is a tool: give those that AI "
-                                "clients may call option (rpcrt.v1.tool)"
-                              : "http: %zu tools take %zu bytes of every "
-                                "conversation: offer fewer, or say less",
-                       n, tools->text.size);
+        if (entry->extension->warn != NULL) {
+            entry->extension->warn(entry->state, port);
+        }
     }
 }
 
@@ -491,7 +378,7 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
         port->stream_window = options->stream_window;
         port->keepalive_ms = options->keepalive_ms;
         port->keepalive_timeout_ms = options->keepalive_timeout_ms;
-        code = http_texts_make(&port->texts, port->settings, ret_error);
+        code = http_schema_open(port, ret_error);
         if (code == RPCRT_OK) {
             code = http_loops_start(&port->loops,
                                     port->settings->options.threads, ret_error);
@@ -504,9 +391,7 @@ port_open(void *context, const struct rpcrt__server_link_options *options,
         return code;
     }
     warn_of_patterns(port);
-    warn_of_tools(port);
-    http_page_warn_hidden(port);
-    http_routes_warn_unserved(port);
+    warn_of_extensions(port);
     *ret_link = port;
     return RPCRT_OK;
 }

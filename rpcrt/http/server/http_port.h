@@ -6,36 +6,39 @@
 #define RPCRT_HTTP_SERVER_HTTP_PORT_H
 
 #include "http/conn.h"
-#include "http/rest/table.h"
+#include "http/server/extension.h"
 #include "transport/sockets.h"
+#include "wire/schema/http_routes.h"
 #include "wire/schema/schema.h"
 
 #include <rpcrt/gen.h>
 #include <rpcrt/http.h>
 
-/* -- service descriptions, built when the port opens ----------------------- */
-
-struct http_settings;
+/* -- service descriptions: service_schema.c -------------------------------- */
 
 /* The descriptions of the server's services. A zeroed struct is empty. */
 struct http_texts {
     struct rpcrt__json_buffer openapi; /* the OpenAPI document, without gRPC's
                                           own services */
     bool reflects; /* the server has reflection, so its schema is public */
-    struct http_routes routes;
-    /* For MCP, if the server offers tools. */
-    struct rpcrt__schema_tools tools;
-    struct http_buffer identity;     /* {"name":"shop","version":"1"} */
-    struct http_buffer instructions; /* a JSON string */
+    /* The methods' additional paths, sorted by precedence. The extension that
+     * serves them sets this in its open(), and owns the array. */
+    const struct rpcrt__route *routes;
+    size_t n_routes;
 };
 
-/* Describe the services, and build the table of routes. Fails with
- * INVALID_ARGUMENT for a bad route or two tools with the same name, or with
- * RESOURCE_EXHAUSTED. */
+/* Read the services' schema, open the extensions with it, and fill in
+ * `port->texts`. Fails with an extension's error, or with RESOURCE_EXHAUSTED. Call
+ * http_schema_close() even after a failure. */
 RPCRT_MUST_CHECK enum rpcrt_code
-http_texts_make(struct http_texts *texts, const struct http_settings *settings,
-                struct rpcrt__error *ret_error);
-void http_texts_free(struct http_texts *texts);
+http_schema_open(struct http_port *port, struct rpcrt__error *ret_error);
+void http_schema_close(struct http_port *port);
+
+#define HTTP_NO_MEMORY_FOR_SCHEMA "http: no memory to describe the services"
+
+/* Return true if a service is the program's, and not one of gRPC's standard
+ * services. */
+bool http_service_is_own(const struct rpcrt_service *service);
 
 /* Append the .proto files of all services as a
  * google.protobuf.FileDescriptorSet. Returns false if out of memory. */
@@ -62,13 +65,10 @@ struct http_admin {
     char *address;
 };
 
-/* A copy of the options of rpcrt_http_offer_tools(). The strings may be
- * NULL. */
-struct http_offer {
-    char *name;
-    char *version;
-    char *instructions;
-    bool read_only;
+/* An extension, with its state for one server. */
+struct http_registration {
+    const struct http_extension *extension;
+    void *state;
 };
 
 struct http_settings {
@@ -78,12 +78,27 @@ struct http_settings {
     size_t n_origins;
     struct http_page *_Atomic pages; /* newest first */
     struct http_admin *admins;
-    struct http_declared_route *declared;
-    struct http_offer *offer;  /* NULL if no tools are offered */
     bool opened;               /* the port has been opened */
     atomic_bool shutting_down; /* the server is shutting down */
     char secret[65];           /* from rpcrt_http_set_secret(), or empty */
+    size_t n_registered;
+    struct http_registration registered[];
 };
+
+/* Do the work of rpcrt_http_enable(), and register the static `extensions`. */
+RPCRT_MUST_CHECK enum rpcrt_code http_server_enable(
+    struct rpcrt_server *server, const struct rpcrt_http_options *options,
+    const struct http_extension *const *extensions, size_t n_extensions);
+
+/* Return a server's HTTP settings, or NULL if HTTP isn't enabled. */
+struct http_settings *http_settings_find(const struct rpcrt_server *server);
+
+/* Return the state of an extension, which must be registered. */
+void *http_settings_state(const struct http_settings *settings,
+                          const struct http_extension *extension);
+
+/* Set the thread's last error to "http: TEXT", and return `code`. */
+enum rpcrt_code http_settings_fail(enum rpcrt_code code, const char *text);
 
 /* -- the port -------------------------------------------------------------- */
 

@@ -95,7 +95,7 @@ void http_inbound_linger_rejected(struct http_port *port, int fd);
  * that output counts as a sign of life. */
 void http_inbound_watch_backlog(struct http_inbound *conn);
 
-/* -- HTTP versions: h1.c, h2.c, websocket.c -------------------------------- */
+/* -- HTTP versions: h1.c, h2.c --------------------------------------------- */
 
 /* The operations of one HTTP version. They return false if the connection must
  * close. */
@@ -120,7 +120,7 @@ struct http_version {
      * the version has no pings. */
     bool (*ping)(struct http_conn *conn);
     /* Announce that the connection accepts no more calls. NULL for HTTP/1.1,
-     * whose next response has "connection: close", and for WebSockets. */
+     * whose next response has "connection: close", and after an upgrade. */
     bool (*drain)(struct http_inbound *conn);
     /* Handle the end of the client's input. Returns true if the client may
      * still be waiting for a response. If NULL, the connection closes. */
@@ -128,7 +128,7 @@ struct http_version {
 };
 extern const struct http_version http_version_1;
 extern const struct http_version http_version_2;
-/* The operations shared by HTTP/1.1 and WebSocket connections, which have one
+/* The operations shared by HTTP/1.1 and upgraded connections, which have one
  * exchange at a time. */
 bool http_serial_on_output(struct http_exchange *exchange);
 bool http_serial_on_consumed(struct http_exchange *exchange, size_t size);

@@ -322,7 +322,7 @@ http_origin_respond(struct http_exchange *exchange)
         return http_respond_rejection(exchange, &why);
     }
     return http_fields_set(&exchange->head, "access-control-allow-methods",
-                           exchange->conn->port->texts.routes.n > 0
+                           exchange->conn->port->texts.n_routes > 0
                                ? "GET, POST, PUT, PATCH, DELETE"
                                : "GET, POST") &&
            http_fields_set(&exchange->head, "access-control-allow-headers",

@@ -8,9 +8,6 @@
 #include "http/text.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/pack.h"
-#include "text/scheme.h"
-#include "wire/protobuf/maps.h"
-#include <stdio.h>
 #include <string.h>
 
 struct rpcrt_http_request {
@@ -172,225 +169,6 @@ rpcrt_http_ask(struct rpcrt_http_request *request,
     }
 }
 
-/* -- /rpc ------------------------------------------------------------------ */
-
-/* The levels of nested messages that a sample request shows. Deeper messages
- * are left empty. */
-#define SAMPLE_DEPTH 3u
-
-static bool add_sample(struct http_buffer *out,
-                       const ProtobufCMessageDescriptor *type, unsigned depth);
-
-static bool
-add_value(struct http_buffer *out, const ProtobufCFieldDescriptor *field,
-          unsigned depth)
-{
-    const ProtobufCEnumDescriptor *list = field->descriptor;
-
-    switch (field->type) {
-    case PROTOBUF_C_TYPE_STRING:
-    case PROTOBUF_C_TYPE_BYTES:
-        return http_add_text(out, "\"\"");
-    case PROTOBUF_C_TYPE_BOOL:
-        return http_add_text(out, "false");
-    case PROTOBUF_C_TYPE_ENUM: /* the first value often means "unspecified" */
-        return http_add_text(out, "\"") &&
-               http_add_text(out, list->values[list->n_values > 1].name) &&
-               http_add_text(out, "\"");
-    case PROTOBUF_C_TYPE_MESSAGE:
-        return add_sample(out, field->descriptor, depth + 1);
-    default:
-        return http_add_text(out, "0");
-    }
-}
-
-/* Return true if a sample request should show a field. It omits oneof members,
- * Google's message types, which may have special JSON forms, and types without
- * names. */
-static bool
-is_sampled(const ProtobufCMessageDescriptor *type,
-           const ProtobufCFieldDescriptor *field)
-{
-    const ProtobufCMessageDescriptor *inner = field->descriptor;
-    const ProtobufCEnumDescriptor *list = field->descriptor;
-
-    return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 &&
-           (field->type != PROTOBUF_C_TYPE_ENUM || list->name != NULL) &&
-           (field->type != PROTOBUF_C_TYPE_MESSAGE ||
-            (inner != NULL && inner->name != NULL &&
-             strncmp(inner->name, "google.", 7) != 0 &&
-             (!rpcrt__is_map(type, field) ||
-              is_sampled(inner, &inner->fields[1]))));
-}
-
-/* Append a sample map with one entry. JSON needs the key quoted, whatever its
- * type. */
-static bool
-add_map(struct http_buffer *out, const ProtobufCMessageDescriptor *entry,
-        unsigned depth)
-{
-    const char *quote =
-        entry->fields[0].type == PROTOBUF_C_TYPE_STRING ? "" : "\"";
-
-    return http_add_text(out, "{") && http_add_text(out, quote) &&
-           add_value(out, &entry->fields[0], depth) &&
-           http_add_text(out, quote) && http_add_text(out, ": ") &&
-           add_value(out, &entry->fields[1], depth) && http_add_text(out, "}");
-}
-
-/* Append a sample message as JSON, with one element in each list. With
- * optimize_for = CODE_SIZE, a type has no names, so its sample is empty. */
-static bool
-add_sample(struct http_buffer *out, const ProtobufCMessageDescriptor *type,
-           unsigned depth)
-{
-    bool first = true;
-    bool added = http_add_text(out, "{");
-
-    for (unsigned i = 0; added && type->name != NULL && depth < SAMPLE_DEPTH &&
-                         i < type->n_fields;
-         i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
-        bool map = rpcrt__is_map(type, field);
-        bool list = field->label == PROTOBUF_C_LABEL_REPEATED && !map;
-
-        if (is_sampled(type, field)) {
-            added = http_add_text(out, first ? "\"" : ", \"") &&
-                    http_add_text(out, field->name) &&
-                    http_add_text(out, list ? "\": [" : "\": ") &&
-                    (map ? add_map(out, field->descriptor, depth)
-                         : add_value(out, field, depth)) &&
-                    http_add_text(out, list ? "]" : "");
-            first = false;
-        }
-    }
-    return added && http_add_text(out, "}");
-}
-
-/* Return the host for the sample commands: the request's host if it is safe to
- * paste into a shell, and otherwise the listener's. */
-static const char *
-host_of(const struct http_exchange *exchange)
-{
-    const char *host = http_host_get(exchange);
-
-    if (host == NULL || host[0] == '\0' ||
-        host[strspn(host, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                          "0123456789.-:[]")] != '\0') {
-        host = strstr(http_listener_url(exchange->conn->listener), "://") + 3;
-    }
-    return host;
-}
-
-static bool
-has_secret(const struct http_exchange *exchange)
-{
-    return exchange->conn->port->settings->secret[0] != '\0';
-}
-
-/* Add curl's option for the Unix socket that the request came through, if any.
- * A name that would need quoting is left for the reader to fill in. */
-static bool
-add_socket_option(struct http_buffer *out, const struct http_listener *listener)
-{
-    bool abstract = false;
-    const char *name = rpcrt__unix_name(listener->address, &abstract);
-
-    if (name == NULL) {
-        return true;
-    }
-    if (name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                          "0123456789._-/@")] != '\0') {
-        name = "SOCKET";
-    }
-    return http_add_text(out, abstract ? "--abstract-unix-socket "
-                                       : "--unix-socket ") &&
-           http_add_text(out, name) && http_add_text(out, " ");
-}
-
-static bool
-add_method(struct http_buffer *out, const struct http_exchange *exchange,
-           const struct rpcrt_method *method)
-{
-    bool secure = exchange->conn->base.secure != NULL;
-    bool mutual =
-        secure && http_secure_has_certificate(exchange->conn->base.secure);
-    bool streams = (method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
-
-    if ((method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0) {
-        return http_add_text(out, "# ") && http_add_text(out, method->path) &&
-               http_add_text(out, " takes a stream: call it by rpcctl, or a "
-                                  "client of gRPC or Connect\n");
-    }
-    return http_add_text(out, "curl ") &&
-           add_socket_option(out, exchange->conn->listener) &&
-           http_add_text(out, streams ? "-N " : "") &&
-           http_add_text(out, secure ? "--cacert CA.pem " : "") &&
-           http_add_text(out, mutual ? "--cert CERT.pem --key KEY.pem " : "") &&
-           http_add_text(out, "-d '") && add_sample(out, method->request, 0) &&
-           http_add_text(out, "' -H 'content-type: application/json' ") &&
-           http_add_text(out, secure ? "https://" : "http://") &&
-           http_add_text(out, host_of(exchange)) &&
-           http_add_text(out, has_secret(exchange) ? "/SECRET" : "") &&
-           http_add_text(out, method->path) && http_add_text(out, "\n");
-}
-
-/* Add a comment line for each of a method's REST routes. */
-static bool
-add_routes(struct http_buffer *out, const struct http_routes *routes,
-           const struct rpcrt_service *service, size_t index)
-{
-    bool added = true;
-
-    for (size_t i = 0; added && i < routes->n; i++) {
-        const struct rpcrt__route *route = &routes->list[i];
-        const struct rpcrt__rule *rule = &route->rule;
-
-        if (route->index == index &&
-            strcmp(route->service, service->name) == 0) {
-            added =
-                http_add_text(out, "#   also ") &&
-                http_buffer_add(out, rule->method.data, rule->method.size) &&
-                http_add_text(out, " ") &&
-                http_buffer_add(out, rule->path.data, rule->path.size) &&
-                http_add_text(out, "\n");
-        }
-    }
-    return added;
-}
-
-static bool
-list_services(struct http_exchange *exchange)
-{
-    const struct rpcrt_server *server = exchange->conn->port->settings->server;
-    const struct rpcrt_service *service;
-    struct http_buffer out = {.bytes = NULL};
-    bool ok = http_add_text(
-        &out,
-        "# One line a method, with all fields; leave out what you don't need.\n"
-        "# Where a token is needed add\n"
-        "#   -H 'authorization: Bearer TOKEN'\n# Bytes are base64 in "
-        "JSON: \"$(printf hello | base64)\".\n");
-
-    for (size_t i = 0;
-         ok && (service = rpcrt_server_service(server, i)) != NULL; i++) {
-        ok = http_add_text(&out, "\n# ") &&
-             http_add_text(&out, service->name) && http_add_text(&out, "\n");
-        for (size_t j = 0; ok && j < service->n_methods; j++) {
-            ok = add_method(&out, exchange, &service->methods[j]) &&
-                 add_routes(&out, &exchange->conn->port->texts.routes, service,
-                            j);
-        }
-    }
-    ok =
-        ok &&
-        http_fields_set(&exchange->head, "x-content-type-options", "nosniff") &&
-        http_respond_plain(exchange, 200, "text/plain; charset=utf-8",
-                           http_buffer_at(&out), http_buffer_size(&out));
-    http_buffer_free(&out);
-    return ok;
-}
-
 /* -- page lookup ----------------------------------------------------------- */
 
 /* Return the program's page for a path, or NULL. Local-only pages are
@@ -466,49 +244,6 @@ http_page_hides(const struct http_port *port, const char *http_method,
            (size >= 5 && memcmp(path, "/rpc/", 5) == 0);
 }
 
-/* Write a path that a rule matches, with "*" for each wildcard. */
-static void
-write_sample_path(char path[RPCRT_TEXT_SIZE], const struct rpcrt__rule *rule)
-{
-    size_t size = 0;
-
-    memcpy(path, "/", 2);
-    for (unsigned i = 0; i < rule->n_segments; i++) {
-        struct rpcrt__json_slice text = rule->segments[i].text;
-
-        text = text.size > 0 ? text : rpcrt__slice_of("*");
-        (void)snprintf(path + size, RPCRT_TEXT_SIZE - size, "/%.*s",
-                       (int)text.size, text.data);
-        size += strlen(path + size);
-    }
-    size = strlen(path);
-    (void)snprintf(path + size, RPCRT_TEXT_SIZE - size, "%.*s",
-                   (int)rule->verb.size, rule->verb.data);
-}
-
-void
-http_page_warn_hidden(const struct http_port *port)
-{
-    const struct http_routes *routes = &port->texts.routes;
-
-    for (size_t i = 0; i < routes->n; i++) {
-        const struct rpcrt__rule *rule = &routes->list[i].rule;
-        char http_method[16], path[RPCRT_TEXT_SIZE];
-
-        (void)snprintf(http_method, sizeof http_method, "%.*s",
-                       (int)rule->method.size, rule->method.data);
-        write_sample_path(path, rule);
-        if (http_page_hides(port, *http_method == '*' ? "GET" : http_method,
-                            path, strlen(path), rule)) {
-            http_port_warn(port, false,
-                           "http: a page hides the route %s %.*s of %s: change "
-                           "one of the paths",
-                           http_method, (int)rule->path.size, rule->path.data,
-                           routes->targets[i].method->path);
-        }
-    }
-}
-
 bool
 http_page_shows_methods(const struct http_exchange *exchange)
 {
@@ -536,34 +271,6 @@ http_page_copy(struct http_exchange *exchange, const char *type,
     ok = http_respond_plain(exchange, 200, type, body, size);
     (void)http_exchange_count_held(exchange);
     return ok;
-}
-
-/* Serve /rpc and the paths below it. Browsers get the explorer, and other
- * clients a list of curl commands. */
-static bool
-show_methods(struct http_exchange *exchange, const char *path, size_t size,
-             bool *ret_found)
-{
-    static const char index[] = "index.html";
-
-    if (size > 4) {
-        return http_explorer_serve(exchange, path + 5, size - 5, ret_found);
-    }
-    return http_fields_set(&exchange->head, "vary", "accept") &&
-           (http_fields_has_token(&exchange->request, "accept", "text/html")
-                ? http_explorer_serve(exchange, index, sizeof index - 1,
-                                      ret_found)
-                : list_services(exchange));
-}
-
-/* Redirect "/" to /rpc. On a port with a secret the location is relative, so
- * that the URL keeps the secret. */
-static bool
-redirect_to_methods(struct http_exchange *exchange)
-{
-    return http_fields_set(&exchange->head, "location",
-                           has_secret(exchange) ? "rpc" : "/rpc") &&
-           http_respond_plain(exchange, 302, "text/plain", "/rpc\n", 5);
 }
 
 /* Serve an OPTIONS request. Some load balancers send OPTIONS for "/" or "*" as
@@ -626,18 +333,11 @@ http_page_serve(struct http_exchange *exchange, bool *ret_found)
     if (is_path(path, size, "/healthz") || is_path(path, size, "/readyz")) {
         return http_health_begin(exchange, path[1] == 'r');
     }
-    if ((is_path(path, size, "/rpc") || strncmp(path, "/rpc/", 5) == 0) &&
-        http_page_shows_methods(exchange)) {
-        return show_methods(exchange, path, size, ret_found);
-    }
     if (is_path(path, size, "/openapi.json") &&
         (port->texts.reflects || http_page_shows_methods(exchange))) {
         return http_page_copy(exchange, "application/json",
                               port->texts.openapi.data,
                               port->texts.openapi.size);
-    }
-    if (local && !hidden && is_path(path, size, "/")) {
-        return redirect_to_methods(exchange);
     }
     if (!local && ((!hidden && (is_path(path, size, "/rpc") ||
                                 is_path(path, size, "/openapi.json"))) ||

@@ -1,9 +1,6 @@
 #include "http/server/parsed_request.h"
 
 #include "core/ascii.h"
-#include "http/rest/codec.h"
-#include "http/rest/table.h"
-#include "http/rest/accept_header.h"
 #include "http/text.h"
 #include "wire/native/native.h"
 #include <rpcrt/http.h>
@@ -300,108 +297,11 @@ http_parse_request(const struct http_fields *request,
            read_timeout(request, ret_parsed, ret_why);
 }
 
-/* -- REST routes ----------------------------------------------------------- */
-
-#define PROTOBUF_TYPE "application/x-protobuf"
-
-static bool
-is_type(const char *text, const char *wanted)
-{
-    size_t size = strcspn(text, "; \t");
-
-    return size == strlen(wanted) && rpcrt__ascii_same_n(text, wanted, size);
-}
-
-static bool
-read_body_type(const struct http_fields *request,
-               const struct http_target *target,
-               struct http_parsed_request *parsed, struct http_rejection *why)
-{
-    const char *type = http_fields_get(request, "content-type");
-
-    if (target->raw_body) {
-        parsed->body_item = HTTP_ITEM_RAW;
-    } else if (type == NULL || is_type(type, "application/json")) {
-        parsed->body_item = HTTP_ITEM_JSON;
-    } else if (target->body_type != NULL && is_type(type, PROTOBUF_TYPE)) {
-        parsed->body_item = HTTP_ITEM_PROTOBUF;
-    } else {
-        return reject(
-            why, 415, RPCRT_INVALID_ARGUMENT,
-            "the body must be JSON: use -H 'content-type: application/json'",
-            target->body_type != NULL ? "; or " PROTOBUF_TYPE : "");
-    }
-    return true;
-}
-
-char
-http_parse_stray_body(const struct http_fields *request)
-{
-    const char *type = http_fields_get(request, "content-type");
-
-    if (type != NULL && is_type(type, PROTOBUF_TYPE)) {
-        return HTTP_ITEM_PROTOBUF;
-    }
-    if (type != NULL && is_type(type, "application/x-www-form-urlencoded")) {
-        return HTTP_ITEM_FORM;
-    }
-    return HTTP_ITEM_JSON;
-}
-
-/* Choose the format of a REST response. For a single message other than an
- * HttpBody, it is the format of the request's body, unless the client states a
- * preference. */
-static void
-choose_response(const struct http_fields *request,
-                const struct http_target *target,
-                struct http_parsed_request *parsed)
-{
-    if (target->raw_response) {
-        parsed->route |= RPCRT__JSON_RAW;
-        parsed->type = "application/octet-stream";
-    } else if (parsed->lines) {
-        parsed->array =
-            !http_accept_prefers(request, "application/x-ndjson", false);
-        parsed->type = parsed->array ? parsed->type : "application/x-ndjson";
-    } else if (target->response_type != NULL &&
-               http_accept_prefers(request, PROTOBUF_TYPE,
-                                   parsed->body_item == HTTP_ITEM_PROTOBUF)) {
-        parsed->route |= RPCRT__JSON_BINARY;
-        parsed->type = PROTOBUF_TYPE;
-    }
-}
-
-void
-http_parse_no_route(struct http_parsed_request *ret_parsed)
-{
-    *ret_parsed = (struct http_parsed_request){.dialect = DIALECT_CONNECT,
-                                               .type = "application/json",
-                                               .json = true,
-                                               .route = RPCRT__JSON_ROUTE,
-                                               .body_item = HTTP_ITEM_JSON};
-}
-
 bool
-http_parse_route(const struct http_fields *request,
-                 const struct http_target *target,
-                 const struct rpcrt_http_options *options,
-                 struct http_parsed_request *ret_parsed,
-                 struct http_rejection *ret_why)
+http_parse_call_options(const struct http_fields *request,
+                        struct http_parsed_request *parsed,
+                        struct http_rejection *ret_why)
 {
-    http_parse_no_route(ret_parsed);
-    ret_parsed->strict = !options->routes_ignore_unknown;
-    ret_parsed->route |=
-        options->routes_emit_defaults ? RPCRT__JSON_DEFAULTS : 0;
-    ret_parsed->lines =
-        (target->method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
-    ret_parsed->get = !target->has_body;
-    ret_parsed->head = strcmp(http_fields_get(request, ":method"), "HEAD") == 0;
-    ret_parsed->reply_field = target->reply_field;
-    if (target->has_body &&
-        !read_body_type(request, target, ret_parsed, ret_why)) {
-        return false;
-    }
-    choose_response(request, target, ret_parsed);
-    return read_encoding(request, ret_parsed, ret_why) &&
-           read_timeout(request, ret_parsed, ret_why);
+    return read_encoding(request, parsed, ret_why) &&
+           read_timeout(request, parsed, ret_why);
 }

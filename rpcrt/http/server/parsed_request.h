@@ -17,11 +17,12 @@ enum http_dialect {
     DIALECT_CONNECT_STREAM, /* streaming Connect */
     DIALECT_HEALTH,         /* the port's own call for a health check */
     DIALECT_PAGE,           /* a call that one of the program's pages makes */
-    DIALECT_MCP             /* an AI client's MCP request */
+    DIALECT_EXTENSION       /* an extension writes the whole response */
 };
 
 struct http_parsed_request {
     enum http_dialect dialect;
+    const struct http_call_hooks *hooks; /* see extension.h; may be NULL */
     const char *type; /* the response's content type, usually also the
                          request's */
     bool text;        /* gRPC-Web in base64 */
@@ -33,15 +34,15 @@ struct http_parsed_request {
     bool compressed; /* the request's messages may be gzip */
     bool takes_gzip;
     uint32_t timeout_ms; /* 0: none */
-    /* A REST route is handled as a DIALECT_CONNECT call, with these
-     * differences. */
+    /* A route, which is a method's additional path, is handled as a
+     * DIALECT_CONNECT call with these differences. */
     uint8_t route;  /* enum rpcrt__json; 0 unless the request is for a route */
-    char body_item; /* enum http_item */
+    char body_item; /* for the extension: the body's format */
     bool array;     /* the response's lines form one JSON array */
     bool head;      /* a HEAD request: send no body */
     /* the route's response_body, or NULL */
     const ProtobufCFieldDescriptor *reply_field;
-    size_t target; /* a REST route's index in the port's table */
+    void *target; /* for the extension: the route */
 };
 
 /* The reason for rejecting a request: an RPC code with a message, and an HTTP
@@ -63,23 +64,12 @@ RPCRT_MUST_CHECK bool http_parse_request(const struct http_fields *request,
                                          struct http_parsed_request *ret_parsed,
                                          struct http_rejection *ret_why);
 
-struct http_target;
-struct rpcrt_http_options;
-
-/* Parse the headers of a request for a REST route. Returns false, and fills in
- * `*ret_why`, to reject the request. */
-RPCRT_MUST_CHECK bool http_parse_route(const struct http_fields *request,
-                                       const struct http_target *target,
-                                       const struct rpcrt_http_options *options,
-                                       struct http_parsed_request *ret_parsed,
-                                       struct http_rejection *ret_why);
-
-/* Return the enum http_item for the body of a route that has none. */
-char http_parse_stray_body(const struct http_fields *request);
-
-/* Initialise `*ret_parsed` so that a rejection uses the error format of REST
- * routes. */
-void http_parse_no_route(struct http_parsed_request *ret_parsed);
+/* Parse only the headers for compression and the deadline, in `parsed->dialect`.
+ * Returns false, and fills in `*ret_why`, to reject the request. */
+RPCRT_MUST_CHECK bool
+http_parse_call_options(const struct http_fields *request,
+                        struct http_parsed_request *parsed,
+                        struct http_rejection *ret_why);
 
 /* Return the value of a query parameter, still percent-encoded, and set
  * `*ret_size`. Returns NULL if the parameter is missing. */

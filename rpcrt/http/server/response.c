@@ -6,7 +6,6 @@
 
 #include "core/ascii.h"
 #include "core/clock.h"
-#include "http/rest/codec.h"
 #include "http/server/error_details.h"
 #include "http/text.h"
 #include "wire/protobuf/fields.h"
@@ -131,7 +130,7 @@ begin_enveloped(struct http_exchange *exchange)
     enum http_dialect dialect = exchange->parsed.dialect;
 
     if (exchange->head_ready || dialect == DIALECT_HEALTH ||
-        dialect == DIALECT_PAGE || dialect == DIALECT_MCP) {
+        dialect == DIALECT_PAGE || dialect == DIALECT_EXTENSION) {
         return true;
     }
     if (!begin_head(exchange, 200, exchange->parsed.type)) {
@@ -340,8 +339,8 @@ begin_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
                             status);
 }
 
-/* Append a piece of a google.api.HttpBody reply, which arrives in the form that
- * rest/codec.h describes. */
+/* Append a piece of a google.api.HttpBody reply, which arrives as a content type,
+ * a zero byte and the data. */
 static bool
 put_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
         const struct rpcrt__status *status)
@@ -385,7 +384,7 @@ http_respond_data(struct http_exchange *exchange,
         return http_health_data(exchange, data->bytes, data->size);
     }
     if (exchange->parsed.dialect == DIALECT_PAGE ||
-        exchange->parsed.dialect == DIALECT_MCP) {
+        exchange->parsed.dialect == DIALECT_EXTENSION) {
         return http_buffer_add(&exchange->held, data->bytes, data->size);
     }
     if (exchange->parsed.dialect != DIALECT_CONNECT) {
@@ -640,7 +639,8 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
             add_challenge(exchange, http_status) &&
             add_marks(exchange, status, &exchange->head) &&
             (exchange->parsed.route != 0
-                 ? http_rest_add_error(&json, exchange, status, http_status)
+                 ? exchange->parsed.hooks->add_error(&json, exchange, status,
+                                                     http_status)
                  : add_error(&json, exchange, status));
     added = added && set_length(exchange, http_buffer_size(&json)) &&
             http_buffer_add(&exchange->out, http_buffer_at(&json),
@@ -670,8 +670,8 @@ end_route_stream(struct http_exchange *exchange,
                finish(exchange);
     }
     return (!array || http_add_text(out, exchange->has_lines ? "," : "[")) &&
-           http_rest_add_error(out, exchange, status,
-                               failure_status(exchange, status)) &&
+           exchange->parsed.hooks->add_error(
+               out, exchange, status, failure_status(exchange, status)) &&
            http_add_text(out, "\n") && finish(exchange);
 }
 
@@ -739,8 +739,8 @@ http_respond_status(struct http_exchange *exchange,
         return http_health_end(exchange, status->code);
     case DIALECT_PAGE:
         return http_page_end(exchange, (enum rpcrt_code)status->code);
-    case DIALECT_MCP:
-        return http_mcp_end(exchange, status);
+    case DIALECT_EXTENSION:
+        return exchange->parsed.hooks->on_end(exchange, status);
     case DIALECT_CONNECT:
     case DIALECT_PLAIN:
         break;

@@ -1,5 +1,6 @@
 /*
- * Describing the services when the port opens: OpenAPI, tools, descriptors.
+ * Collects the services' .proto files: as a schema for OpenAPI and the extensions
+ * when the port opens, and as descriptors.
  */
 #include "http/server/http_port.h"
 #include "http/text.h"
@@ -33,10 +34,8 @@ add_file(struct files *files, const struct rpcrt_file *file)
     }
 }
 
-/* Return true if a service is the program's, and not one of gRPC's standard
- * services. */
-static bool
-is_own(const struct rpcrt_service *service)
+bool
+http_service_is_own(const struct rpcrt_service *service)
 {
     return strncmp(service->name, "grpc.", 5) != 0;
 }
@@ -55,7 +54,7 @@ add_services(struct http_texts *texts, const struct rpcrt_server *server,
     for (size_t i = 0; (service = rpcrt_server_service(server, i)) != NULL;
          i++) {
         texts->reflects |= strncmp(service->name, "grpc.reflection.", 16) == 0;
-        if (is_own(service) && service->file != NULL) {
+        if (http_service_is_own(service) && service->file != NULL) {
             add_file(&files, service->file);
             rpcrt__schema_add_service(schema, service->name);
         }
@@ -102,104 +101,55 @@ http_add_descriptors(struct http_buffer *out, const struct rpcrt_server *server)
     return added;
 }
 
-/* -- tools ----------------------------------------------------------------- */
+/* -- opening and closing --------------------------------------------------- */
 
-static bool
-add_string(struct http_buffer *out, const char *text)
-{
-    return http_add_json_string(out, (const uint8_t *)text, strlen(text));
-}
-
-/* Build the server's name, version and instructions for MCP. The default name
- * and instructions come from the services and their comments. Returns false if
- * out of memory. */
-static bool
-make_server_info(struct http_texts *texts, const struct http_settings *settings)
-{
-    const struct http_offer *offer = settings->offer;
-    const struct rpcrt_service *first;
-    const char *name = offer->name;
-
-    for (size_t i = 0;
-         name == NULL &&
-         (first = rpcrt_server_service(settings->server, i)) != NULL;
-         i++) {
-        name = is_own(first) ? first->name : NULL;
-    }
-    return http_add_text(&texts->identity, "{\"name\":") &&
-           add_string(&texts->identity, name != NULL ? name : "rpcrt") &&
-           http_add_text(&texts->identity, ",\"version\":") &&
-           add_string(&texts->identity,
-                      offer->version != NULL ? offer->version : "0") &&
-           http_add_text(&texts->identity, "}") &&
-           (offer->instructions != NULL
-                ? add_string(&texts->instructions, offer->instructions)
-                : http_buffer_add(&texts->instructions, texts->tools.about.data,
-                                  texts->tools.about.size));
-}
-
-/* Return INVALID_ARGUMENT if two tools have the same name, and otherwise OK. */
 static enum rpcrt_code
-check_names(const struct rpcrt__schema_tools *tools,
-            struct rpcrt__error *ret_error)
+describe(struct http_port *port, struct rpcrt__schema *schema,
+         struct rpcrt__error *ret_error)
 {
-    const struct rpcrt__schema_tool *list = (const void *)tools->list.data;
-    size_t n = tools->list.size / sizeof *list;
+    struct http_texts *texts = &port->texts;
 
-    for (size_t i = 0; i < n; i++) {
-        for (size_t j = 0; j < i; j++) {
-            if (list[i].name.size == list[j].name.size &&
-                memcmp(list[i].name.data, list[j].name.data,
-                       list[i].name.size) == 0) {
-                return rpcrt__error_set(
-                    ret_error, RPCRT_INVALID_ARGUMENT,
-                    "http: two tools are named %.*s, that of %.*s and that of "
-                    "%.*s: give one another name",
-                    (int)list[i].name.size, list[i].name.data,
-                    (int)list[j].service.size, list[j].service.data,
-                    (int)list[i].service.size, list[i].service.data);
-            }
+    if (!add_services(texts, port->settings->server, schema)) {
+        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                HTTP_NO_MEMORY_FOR_SCHEMA);
+    }
+    for (size_t i = 0; i < port->settings->n_registered; i++) {
+        const struct http_registration *entry = &port->settings->registered[i];
+
+        if (entry->extension->open != NULL &&
+            entry->extension->open(entry->state, port, schema, ret_error) !=
+                RPCRT_OK) {
+            return ret_error->code;
         }
     }
-    return RPCRT_OK;
+    return rpcrt__schema_openapi(schema, NULL, texts->routes, texts->n_routes,
+                                 &texts->openapi)
+               ? RPCRT_OK
+               : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                  HTTP_NO_MEMORY_FOR_SCHEMA);
 }
 
-/* -- building and freeing -------------------------------------------------- */
-
 enum rpcrt_code
-http_texts_make(struct http_texts *texts, const struct http_settings *settings,
-                struct rpcrt__error *ret_error)
+http_schema_open(struct http_port *port, struct rpcrt__error *ret_error)
 {
-    const struct http_offer *offer = settings->offer;
     struct rpcrt__schema schema;
-    bool made;
+    enum rpcrt_code code;
 
     rpcrt__schema_init(&schema, &http_heap);
-    made = add_services(texts, settings->server, &schema);
-    if (made && http_routes_build(&texts->routes, settings, &schema,
-                                  ret_error) != RPCRT_OK) {
-        rpcrt__schema_fini(&schema);
-        return ret_error->code;
-    }
-    made =
-        made &&
-        rpcrt__schema_openapi(&schema, NULL, texts->routes.list,
-                              texts->routes.n, &texts->openapi) &&
-        (offer == NULL ||
-         (rpcrt__schema_tools_make(&schema, offer->read_only, &texts->tools) &&
-          make_server_info(texts, settings)));
+    code = describe(port, &schema, ret_error);
     rpcrt__schema_fini(&schema);
-    return made ? check_names(&texts->tools, ret_error)
-                : rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                   "http: no memory to describe the services");
+    return code;
 }
 
 void
-http_texts_free(struct http_texts *texts)
+http_schema_close(struct http_port *port)
 {
-    rpcrt__json_buffer_fini(&texts->openapi);
-    http_routes_free(&texts->routes);
-    rpcrt__schema_tools_free(&texts->tools);
-    http_buffer_free(&texts->identity);
-    http_buffer_free(&texts->instructions);
+    rpcrt__json_buffer_fini(&port->texts.openapi);
+    for (size_t i = 0; i < port->settings->n_registered; i++) {
+        const struct http_registration *entry = &port->settings->registered[i];
+
+        if (entry->extension->close != NULL) {
+            entry->extension->close(entry->state);
+        }
+    }
 }

@@ -1,5 +1,5 @@
 /*
- * A connection's session with librpcrt's server. exchange.c opens the calls;
+ * A connection's session with librpcrt's server. exchange_call.c opens the calls;
  * this file runs them, and handles their output and the server's wake flags.
  */
 #include "http/server/exchange.h"

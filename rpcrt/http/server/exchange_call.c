@@ -1,0 +1,520 @@
+/*
+ * The call of an exchange: opens it, passes it the request's body under flow
+ * control, and hands its output to response.c.
+ */
+#include "http/server/exchange.h"
+
+#include "core/clock.h"
+#include "http/text.h"
+#include "wire/native/flow.h"
+#include <string.h>
+
+static const struct rpcrt__server_calls *
+server_of(const struct http_exchange *exchange)
+{
+    return exchange->conn->port->events.calls;
+}
+
+void
+http_exchange_close_call(struct http_exchange *exchange, bool cancels)
+{
+    struct http_inbound *conn = exchange->conn;
+
+    if (exchange->by_call.id == 0) {
+        return;
+    }
+    if (cancels && conn->session != NULL) {
+        server_of(exchange)->cancel(conn->session, exchange->by_call.id);
+    }
+    (void)rpcrt__idmap_remove(&conn->calls, exchange->by_call.id);
+    exchange->by_call.id = 0;
+}
+
+/* -- opening a call -------------------------------------------------------- */
+
+/* Cancel the call, respond with a runtime error, and discard the rest of the
+ * request. Returns false if the connection must close. */
+static bool
+fail(struct http_exchange *exchange, const struct rpcrt__error *why)
+{
+    const struct rpcrt__status status = http_own_status(why->code, why->text);
+
+    http_exchange_close_call(exchange, true);
+    exchange->ignored = true;
+    return exchange->finished || http_respond_status(exchange, &status);
+}
+
+bool
+http_exchange_open(struct http_exchange *exchange, uint32_t size,
+                   const uint8_t *bytes, size_t n)
+{
+    struct http_inbound *conn = exchange->conn;
+    const struct http_call_hooks *hooks = exchange->parsed.hooks;
+    const struct rpcrt__call_open open = {
+        .call = ++conn->last_call,
+        .json = (uint8_t)(exchange->parsed.route |
+                          (exchange->parsed.json ? RPCRT__JSON : 0) |
+                          (exchange->parsed.strict ? RPCRT__JSON_STRICT : 0) |
+                          (hooks != NULL ? hooks->json : 0)),
+        .timeout_ms = exchange->parsed.timeout_ms,
+        .message_size = size,
+        .metadata_size = (uint32_t)http_buffer_size(&exchange->metadata),
+        .n_metadata = (uint16_t)exchange->n_metadata,
+        .metadata = http_buffer_at(&exchange->metadata),
+        .data = bytes,
+        .data_size = (uint32_t)n,
+        .transcoder = hooks != NULL ? hooks->transcoder : NULL,
+        .reply_field = exchange->parsed.reply_field};
+    struct rpcrt__error why;
+    enum rpcrt_code code =
+        server_of(exchange)->open(conn->session, exchange->served, &open, &why);
+
+    conn->needs_run = true;
+    exchange->opened = true;
+    http_buffer_clear(&exchange->metadata);
+    if (http_exchange_is_streaming(exchange)) {
+        http_buffer_free(&exchange->metadata);
+    }
+    if (code != RPCRT_OK) {
+        struct rpcrt__status status = http_own_status(code, why.text);
+
+        status.refused = true;
+        return http_exchange_end_call(exchange, &status);
+    }
+    rpcrt__idmap_add(&conn->calls, &exchange->by_call, open.call);
+    exchange->window = conn->port->stream_window;
+    return true;
+}
+
+/* -- the body -------------------------------------------------------------- */
+
+/* Pass a piece of a message to the open call, or with `ends` the end of the
+ * client's stream. Returns false if the connection must close. */
+static bool
+add_data(struct http_exchange *exchange, const struct http_piece *piece,
+         bool ends)
+{
+    const struct rpcrt__data data = {.call = exchange->by_call.id,
+                                     .starts = piece->starts,
+                                     .ends = ends,
+                                     .message_size = piece->size,
+                                     .size = (uint32_t)piece->n,
+                                     .bytes = piece->bytes};
+
+    exchange->conn->needs_run = true;
+    return server_of(exchange)->data(exchange->conn->session, &data);
+}
+
+bool
+http_exchange_send_single(struct http_exchange *exchange,
+                          const struct http_piece *piece)
+{
+    if (piece->starts) {
+        return http_exchange_open(exchange, piece->size, piece->bytes,
+                                  piece->n);
+    }
+    return exchange->by_call.id == 0 || add_data(exchange, piece, false);
+}
+
+/* Handle a piece of a call's single request. An enveloped body could contain a
+ * second message, which is an error, so the last piece is delayed until the
+ * body ends, to keep the handler from running early. */
+static bool
+pass_request(struct http_exchange *exchange, const struct http_piece *piece)
+{
+    struct rpcrt__error why;
+
+    if (!exchange->body.enveloped) {
+        return http_exchange_send_single(exchange, piece);
+    }
+    if (exchange->last.ends) {
+        (void)rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
+                               "%s takes one message, more came",
+                               exchange->method->path);
+        return fail(exchange, &why);
+    }
+    if (!piece->ends) {
+        return http_exchange_send_single(exchange, piece);
+    }
+    exchange->last = *piece;
+    return http_buffer_add(&exchange->held, piece->bytes, piece->n);
+}
+
+bool
+http_exchange_send(struct http_exchange *exchange,
+                   const struct http_piece *piece)
+{
+    if (exchange->by_call.id == 0) {
+        return true; /* the call has already ended */
+    }
+    if (piece->starts) {
+        exchange->window -= (int64_t)piece->size + RPCRT__MESSAGE_COST;
+    }
+    return (!piece->starts && piece->n == 0) ||
+           add_data(exchange, piece, false);
+}
+
+static bool
+pass(struct http_exchange *exchange, const struct http_piece *piece)
+{
+    if (exchange->parsed.hooks != NULL) {
+        return exchange->parsed.hooks->on_body(exchange, piece);
+    }
+    return http_exchange_client_streams(exchange)
+               ? http_exchange_send(exchange, piece)
+               : pass_request(exchange, piece);
+}
+
+/* Parse body bytes and pass on the messages, as far as the call's window
+ * allows. Sets `*ret_used` to the bytes consumed. Returns false if the
+ * connection must close. */
+static bool
+read_body(struct http_exchange *exchange, const uint8_t *bytes, size_t size,
+          size_t *ret_used)
+{
+    size_t all = size;
+
+    while (size > 0 && !exchange->ignored) {
+        struct http_piece piece;
+        struct rpcrt__error why;
+        size_t used;
+        bool found;
+        enum rpcrt_code code;
+
+        if (http_exchange_client_streams(exchange) && exchange->window <= 0 &&
+            http_body_at_boundary(&exchange->body)) {
+            break;
+        }
+        code = http_body_read(&exchange->body, bytes, size, &used, &found,
+                              &piece, &why);
+        if (code != RPCRT_OK) {
+            if (!fail(exchange, &why)) {
+                return false;
+            }
+            break;
+        }
+        if (found && !pass(exchange, &piece)) {
+            return false;
+        }
+        bytes += used;
+        size -= used;
+    }
+    *ret_used = exchange->ignored ? all : all - size;
+    return true;
+}
+
+/* Pass on the request's last piece, which was delayed until the end of the
+ * body. */
+static bool
+send_last(struct http_exchange *exchange)
+{
+    struct http_piece piece = exchange->last;
+    bool sent;
+
+    piece.bytes = http_buffer_at(&exchange->held);
+    sent = http_exchange_send_single(exchange, &piece);
+    http_buffer_clear(&exchange->held);
+    (void)http_exchange_count_held(exchange); /* only updates the count */
+    return sent;
+}
+
+/* Complete the request, once the body has ended and all its bytes are parsed.
+ * Fails the call if a message is truncated or missing. Returns false if the
+ * connection must close. */
+static bool
+end_request(struct http_exchange *exchange)
+{
+    static const struct http_piece none = {.bytes = (const uint8_t *)""};
+    struct http_piece piece;
+    struct rpcrt__error why;
+    bool found = false;
+    enum rpcrt_code code;
+
+    if (exchange->complete) {
+        return true; /* a late window update can lead here again */
+    }
+    exchange->complete = true;
+    code = http_body_end(&exchange->body, &found, &piece, &why);
+    if (code == RPCRT_OK && ((found && !pass(exchange, &piece)) ||
+                             (exchange->last.ends && !send_last(exchange)))) {
+        return false;
+    }
+    if (code == RPCRT_OK && !exchange->opened) {
+        code = rpcrt__error_set(&why, RPCRT_UNIMPLEMENTED,
+                                "%s takes one message, none came",
+                                exchange->method->path);
+    }
+    if (code != RPCRT_OK) {
+        return fail(exchange, &why);
+    }
+    return !http_exchange_client_streams(exchange) ||
+           exchange->by_call.id == 0 || add_data(exchange, &none, true);
+}
+
+/* Parse the body bytes that were waiting for the call's window, and complete
+ * the request if none remain and the body has ended. Returns false if the
+ * connection must close. */
+static bool
+resume(struct http_exchange *exchange)
+{
+    size_t size = http_buffer_size(&exchange->in);
+    size_t used = 0;
+    size_t freed;
+
+    if (size > 0) {
+        if (!read_body(exchange, http_buffer_at(&exchange->in), size, &used)) {
+            return false;
+        }
+        http_buffer_drop(&exchange->in, used);
+        if (used == size && http_exchange_is_streaming(exchange)) {
+            http_buffer_free(&exchange->in);
+        }
+        if (http_exchange_is_upload(exchange)) {
+            http_exchange_restart_upload_timeout(exchange);
+        }
+        freed = used;
+        if (exchange->parsed.text) {
+            /* Decoded bytes don't map one to one to base64, so return the
+             * credit only when the buffer is empty. */
+            freed = used == size ? exchange->held_back : 0;
+        }
+        exchange->held_back -= freed;
+        if (freed > 0 &&
+            !exchange->conn->version->on_consumed(exchange, freed)) {
+            return false;
+        }
+    }
+    return !exchange->ended || exchange->ignored || used < size ||
+           end_request(exchange);
+}
+
+/* Fail the call with `why`, and free the message that the exchange is
+ * collecting. */
+static bool
+fail_and_release(struct http_exchange *exchange, const struct rpcrt__error *why)
+{
+    http_body_fini(&exchange->body);
+    if (exchange->parsed.dialect != DIALECT_EXTENSION) {
+        /* An extension may need `held` for its response. */
+        http_buffer_free(&exchange->held);
+    }
+    http_exchange_set_unfinished(exchange, 0);
+    return fail(exchange, why);
+}
+
+/* Fail the call if the connection buffers more than `held_bytes_max`, unless
+ * the request is already `ignored`. Returns false if the connection must
+ * close. */
+static bool
+check_held(struct http_exchange *exchange)
+{
+    struct rpcrt__error why;
+
+    if (http_exchange_count_held(exchange) || exchange->ignored) {
+        return true;
+    }
+    (void)rpcrt__error_set(
+        &why, RPCRT_RESOURCE_EXHAUSTED,
+        "messages that have to be whole fill the %u bytes "
+        "that the server keeps for a connection (held_bytes_max)",
+        exchange->conn->port->settings->options.held_bytes_max);
+    return fail_and_release(exchange, &why);
+}
+
+bool
+http_exchange_drop(struct http_exchange *exchange)
+{
+    static const struct rpcrt__error why = {RPCRT_RESOURCE_EXHAUSTED,
+                                            RPCRT__TOO_MUCH_UNFINISHED};
+
+    return exchange->unfinished == 0 || fail_and_release(exchange, &why);
+}
+
+/* Decode the buffered base64 group into `in`, or fail the call if it is
+ * invalid. The body's last group may lack its padding. */
+static bool
+take_group(struct http_exchange *exchange)
+{
+    size_t size = exchange->n_group;
+    struct rpcrt__error why;
+
+    exchange->n_group = 0;
+    if (http_add_unbase64(&exchange->in, exchange->group, size)) {
+        return true;
+    }
+    (void)rpcrt__error_set(&why, RPCRT_INVALID_ARGUMENT,
+                           "the body is not base64");
+    return fail(exchange, &why);
+}
+
+/* Decode a base64 body in groups of four characters, because the text may be
+ * split anywhere, and may have padding in the middle. */
+static bool
+take_text(struct http_exchange *exchange, const uint8_t *bytes, size_t size)
+{
+    for (size_t i = 0; i < size && !exchange->ignored; i++) {
+        exchange->group[exchange->n_group++] = (char)bytes[i];
+        if (exchange->n_group == sizeof exchange->group &&
+            !take_group(exchange)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool
+http_exchange_data(struct http_exchange *exchange, const uint8_t *bytes,
+                   size_t size)
+{
+    size_t used = 0;
+
+    /* While a finished response waits to be read, more request bytes don't
+     * count as progress. */
+    if (!exchange->finished || exchange->responded_ns != 0) {
+        exchange->moved_ns = rpcrt__now_ns();
+        exchange->slow_ns += size * RPCRT__MS;
+    }
+    if (exchange->ignored) { /* Return the credit, so that the client can finish
+                                sending. */
+        return exchange->conn->version->on_consumed(exchange, size);
+    }
+    if (exchange->parsed.text) {
+        exchange->held_back += size;
+        return take_text(exchange, bytes, size) && resume(exchange) &&
+               check_held(exchange);
+    }
+    if (http_buffer_size(&exchange->in) == 0 &&
+        !read_body(exchange, bytes, size, &used)) {
+        return false;
+    }
+    if (used > 0 && !exchange->conn->version->on_consumed(exchange, used)) {
+        return false;
+    }
+    exchange->held_back += size - used;
+    return (used == size ||
+            http_buffer_add(&exchange->in, bytes + used, size - used)) &&
+           check_held(exchange);
+}
+
+bool
+http_exchange_end(struct http_exchange *exchange)
+{
+    exchange->ended = true;
+    http_exchange_set_unfinished(exchange, 0);
+    if (exchange->n_group > 0 && !exchange->ignored) {
+        return take_group(exchange) && resume(exchange);
+    }
+    if (exchange->ignored || http_buffer_size(&exchange->in) > 0) {
+        return true;
+    }
+    return end_request(exchange);
+}
+
+bool
+http_exchange_feed_body(struct http_exchange *exchange, const uint8_t *bytes,
+                        size_t size)
+{
+    size_t used;
+
+    return read_body(exchange, bytes, size, &used) &&
+           (exchange->ignored || end_request(exchange));
+}
+
+/* -- the call's output ----------------------------------------------------- */
+
+/* Add as much of a reply to the response as fits into HTTP_WINDOW. The session
+ * keeps the rest. Returns false if the connection must close. */
+static bool
+take_data(struct http_exchange *exchange, struct rpcrt__call_output *output)
+{
+    struct rpcrt__data part = output->data;
+
+    if (part.starts && http_exchange_is_streaming(exchange)) {
+        http_buffer_borrow(&exchange->out,
+                           &exchange->conn->base.loop->spare_body);
+    }
+    while (part.starts || output->n_taken < output->data.size) {
+        size_t waiting = http_buffer_size(&exchange->out);
+        size_t capacity = waiting < HTTP_WINDOW ? HTTP_WINDOW - waiting : 0;
+        uint32_t left = output->data.size - output->n_taken;
+
+        if (capacity == 0 && left > 0) {
+            exchange->full = true;
+            return true;
+        }
+        part.size = left < capacity ? left : (uint32_t)capacity;
+        if (!http_respond_data(exchange, &part, &output->status)) {
+            return false;
+        }
+        output->n_taken += part.size;
+        part.bytes += part.size;
+        part.starts = false;
+    }
+    return http_buffer_size(&exchange->held) == 0 || check_held(exchange);
+}
+
+bool
+http_exchange_take_output(struct http_exchange *exchange,
+                          struct rpcrt__call_output *output)
+{
+    if (output->is_lossy) {
+        exchange->parsed.hooks->on_lossy(exchange);
+    }
+    if (output->headers != NULL && !http_respond_headers(exchange, output)) {
+        return false;
+    }
+    if (output->window > 0) {
+        exchange->window += output->window;
+        if (!resume(exchange)) {
+            return false;
+        }
+    }
+    if (exchange->by_call.id == 0) { /* a request error has ended the call */
+        output->n_taken = output->data.size;
+        return true;
+    }
+    return take_data(exchange, output) &&
+           (output->n_taken < output->data.size || !output->data.ends ||
+            exchange->by_call.id == 0 ||
+            http_exchange_end_call(exchange, &output->status));
+}
+
+bool
+http_exchange_end_call(struct http_exchange *exchange,
+                       const struct rpcrt__status *status)
+{
+    exchange->refused = status->refused;
+    http_exchange_close_call(exchange, false);
+    /* REFUSED_STREAM makes a gRPC client retry elsewhere, because it means that
+     * the request wasn't processed. */
+    if (status->refused && exchange->conn->draining &&
+        exchange->parsed.dialect == DIALECT_GRPC && !exchange->head_sent) {
+        exchange->ignored = true;
+        return exchange->conn->version->reset(exchange, true);
+    }
+    /* Reset the stream, because a client that isn't reading would never reach
+     * the status behind the pending output. */
+    if (status->code == RPCRT_DEADLINE_EXCEEDED &&
+        status->origin == RPCRT_ORIGIN_RUNTIME && exchange->head_sent &&
+        http_buffer_size(&exchange->out) > 0) {
+        return exchange->conn->version->reset(exchange, false);
+    }
+    return http_respond_status(exchange, status);
+}
+
+void
+http_exchange_drained(struct http_exchange *exchange)
+{
+    struct http_inbound *conn = exchange->conn;
+
+    if (!exchange->full && http_exchange_is_streaming(exchange)) {
+        http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
+    }
+    /* Refill only an empty buffer, since an earlier refill would have to move
+     * the remaining bytes. */
+    if (exchange->full && http_buffer_size(&exchange->out) == 0) {
+        exchange->full = false;
+        conn->needs_run = true;
+        server_of(exchange)->resume(conn->session, exchange->by_call.id);
+    }
+}

@@ -1,0 +1,38 @@
+/*
+ * rpcrt_http_enable(), which puts the HTTP server and its extensions together.
+ */
+#define RPCRT_NO_INLINE
+#include "core/abi_compat.h"
+#include "http/explorer/explorer.h"
+#include "http/mcp/mcp.h"
+#include "http/rest/rest.h"
+#include <rpcrt/transport.h>
+
+/* REST comes last, because a route's wildcards may match the others' paths. */
+static const struct http_extension *const extensions[] = {
+    &http_mcp_extension, &http_explorer_extension, &http_rest_extension};
+
+enum rpcrt_code
+rpcrt_http_enable_sized(struct rpcrt_server *server,
+                        const struct rpcrt_http_options *options,
+                        size_t options_size)
+{
+    struct rpcrt_http_options whole;
+
+    http_host = rpcrt_transport_host(RPCRT__HOST_VERSION);
+    if (http_host == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
+    return http_server_enable(server, &whole, extensions,
+                              sizeof extensions / sizeof extensions[0]);
+}
+
+enum rpcrt_code
+rpcrt_http_enable(struct rpcrt_server *server,
+                  const struct rpcrt_http_options *options)
+{
+    return rpcrt_http_enable_sized(
+        server, options,
+        RPCRT__SIZE_UP_TO(struct rpcrt_http_options, held_bytes_max));
+}
