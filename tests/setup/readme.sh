@@ -107,6 +107,10 @@ run_commands() {
     sh "$top/tests/runner/near.sh" commands
     while read -r command <&3; do
         printf '$ %s\n' "$command"
+        # Never start a client with an empty address.
+        for file in $(echo "$command" | grep -o '[$](cat [a-z_.]*)' | sed 's/.* //; s/)//'); do
+            [ -s "$file" ] || fail "no earlier command writes $file: $command"
+        done
         case $command in
         make* | cmake\ * | meson\ *)
             CFLAGS="-Wall -Wextra -Werror" sh -c "$command" >make.log 2>&1 || {
