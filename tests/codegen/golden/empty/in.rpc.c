@@ -3,12 +3,12 @@
  */
 #include "in.rpc.h"
 
-static const ProtobufCMessageDescriptor *const messages[] = {
+static const ProtobufCMessageDescriptor *const rpcrt__in_proto_messages[] = {
     &empty__v1__m__descriptor,
 };
 
 /* The serialized google.protobuf.FileDescriptorProto. */
-static const uint8_t descriptor[] = {
+static const uint8_t rpcrt__in_proto_descriptor[] = {
     0x0a, 0x08, 0x69, 0x6e, 0x2e, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x12, 0x08,
     0x65, 0x6d, 0x70, 0x74, 0x79, 0x2e, 0x76, 0x31, 0x22, 0x03, 0x0a, 0x01,
     0x4d, 0x32, 0x09, 0x0a, 0x07, 0x4e, 0x6f, 0x74, 0x68, 0x69, 0x6e, 0x67,
@@ -22,9 +22,9 @@ static const uint8_t descriptor[] = {
 
 const struct rpcrt_file in_proto = {
     .name = "in.proto",
-    .descriptor = descriptor,
-    .descriptor_size = sizeof descriptor,
-    .messages = messages,
+    .descriptor = rpcrt__in_proto_descriptor,
+    .descriptor_size = sizeof rpcrt__in_proto_descriptor,
+    .messages = rpcrt__in_proto_messages,
     .n_messages = 1,
 };
 

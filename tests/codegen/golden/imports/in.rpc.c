@@ -6,21 +6,21 @@
 #include "google/protobuf/empty.rpc.h"
 #include "other/far.rpc.h"
 
-static const struct rpcrt_file *const imports[] = {
+static const struct rpcrt_file *const rpcrt__in_proto_imports[] = {
     &google_protobuf_empty_proto,
     &other_far_proto,
 };
 
-static const struct rpcrt_sensitive_field sensitive[] = {
+static const struct rpcrt_sensitive_field rpcrt__in_proto_sensitive[] = {
     {&importer__local__descriptor, 1}, /* near */
 };
 
-static const ProtobufCMessageDescriptor *const messages[] = {
+static const ProtobufCMessageDescriptor *const rpcrt__in_proto_messages[] = {
     &importer__local__descriptor,
 };
 
 /* The serialized google.protobuf.FileDescriptorProto. */
-static const uint8_t descriptor[] = {
+static const uint8_t rpcrt__in_proto_descriptor[] = {
     0x0a, 0x08, 0x69, 0x6e, 0x2e, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x12, 0x08,
     0x69, 0x6d, 0x70, 0x6f, 0x72, 0x74, 0x65, 0x72, 0x1a, 0x1b, 0x67, 0x6f,
     0x6f, 0x67, 0x6c, 0x65, 0x2f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x62, 0x75,
@@ -44,13 +44,13 @@ static const uint8_t descriptor[] = {
 
 const struct rpcrt_file in_proto = {
     .name = "in.proto",
-    .descriptor = descriptor,
-    .descriptor_size = sizeof descriptor,
-    .imports = imports,
+    .descriptor = rpcrt__in_proto_descriptor,
+    .descriptor_size = sizeof rpcrt__in_proto_descriptor,
+    .imports = rpcrt__in_proto_imports,
     .n_imports = 2,
-    .sensitive = sensitive,
+    .sensitive = rpcrt__in_proto_sensitive,
     .n_sensitive = 1,
-    .messages = messages,
+    .messages = rpcrt__in_proto_messages,
     .n_messages = 1,
 };
 

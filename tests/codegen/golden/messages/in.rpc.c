@@ -3,12 +3,12 @@
  */
 #include "in.rpc.h"
 
-static const struct rpcrt_sensitive_field sensitive[] = {
+static const struct rpcrt_sensitive_field rpcrt__in_proto_sensitive[] = {
     {&a__b__c__everything__descriptor, 2}, /* secrets */
     {&a__b__c__everything__descriptor, 5}, /* text */
 };
 
-static const ProtobufCMessageDescriptor *const messages[] = {
+static const ProtobufCMessageDescriptor *const rpcrt__in_proto_messages[] = {
     &a__b__c__everything__inner__descriptor,
     &a__b__c__everything__by_name_entry__descriptor,
     &a__b__c__everything__secrets_entry__descriptor,
@@ -16,7 +16,7 @@ static const ProtobufCMessageDescriptor *const messages[] = {
 };
 
 /* The serialized google.protobuf.FileDescriptorProto. */
-static const uint8_t descriptor[] = {
+static const uint8_t rpcrt__in_proto_descriptor[] = {
     0x0a, 0x08, 0x69, 0x6e, 0x2e, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x12, 0x05,
     0x61, 0x2e, 0x62, 0x2e, 0x63, 0x22, 0x8c, 0x08, 0x0a, 0x0a, 0x45, 0x76,
     0x65, 0x72, 0x79, 0x74, 0x68, 0x69, 0x6e, 0x67, 0x12, 0x36, 0x0a, 0x07,
@@ -110,10 +110,10 @@ static const uint8_t descriptor[] = {
 
 const struct rpcrt_file in_proto = {
     .name = "in.proto",
-    .descriptor = descriptor,
-    .descriptor_size = sizeof descriptor,
-    .sensitive = sensitive,
+    .descriptor = rpcrt__in_proto_descriptor,
+    .descriptor_size = sizeof rpcrt__in_proto_descriptor,
+    .sensitive = rpcrt__in_proto_sensitive,
     .n_sensitive = 2,
-    .messages = messages,
+    .messages = rpcrt__in_proto_messages,
     .n_messages = 4,
 };

@@ -3,17 +3,17 @@
  */
 #include "in.rpc.h"
 
-static const struct rpcrt_sensitive_field sensitive[] = {
+static const struct rpcrt_sensitive_field rpcrt__in_proto_sensitive[] = {
     {&ren__request__descriptor, 2}, /* password */
 };
 
-static const ProtobufCMessageDescriptor *const messages[] = {
+static const ProtobufCMessageDescriptor *const rpcrt__in_proto_messages[] = {
     &ren__request__descriptor,
     &ren__reply__descriptor,
 };
 
 /* The serialized google.protobuf.FileDescriptorProto. */
-static const uint8_t descriptor[] = {
+static const uint8_t rpcrt__in_proto_descriptor[] = {
     0x0a, 0x08, 0x69, 0x6e, 0x2e, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x12, 0x16,
     0x6f, 0x72, 0x67, 0x2e, 0x65, 0x78, 0x61, 0x6d, 0x70, 0x6c, 0x65, 0x2e,
     0x72, 0x65, 0x6e, 0x61, 0x6d, 0x65, 0x64, 0x2e, 0x76, 0x31, 0x1a, 0x20,
@@ -53,11 +53,11 @@ static const uint8_t descriptor[] = {
 
 const struct rpcrt_file in_proto = {
     .name = "in.proto",
-    .descriptor = descriptor,
-    .descriptor_size = sizeof descriptor,
-    .sensitive = sensitive,
+    .descriptor = rpcrt__in_proto_descriptor,
+    .descriptor_size = sizeof rpcrt__in_proto_descriptor,
+    .sensitive = rpcrt__in_proto_sensitive,
     .n_sensitive = 1,
-    .messages = messages,
+    .messages = rpcrt__in_proto_messages,
     .n_messages = 2,
 };
 
