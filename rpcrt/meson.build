@@ -44,7 +44,8 @@ endforeach
 
 # -- check now, and build later -------------------------------------------------------
 
-run = [find_program('sh', native: true), files('packaging/subproject/run.sh')]
+sh = find_program('sh', native: true)
+run = [sh, files('packaging/subproject/run.sh')]
 out = meson.current_build_dir()
 search.set('PROJECT_DIR', meson.global_source_root())
 checked = run_command(run, 'configure', out, settings, get_option('settings'),
@@ -117,6 +118,9 @@ foreach part : ['pb-c', 'rpc', 'client', 'server']
 endforeach
 # A generator can depend only on a target with a single output.
 plugin_built = custom_target(input: made[0], output: 'plugin-built', command: ['touch', '@OUTPUT@'])
-rpcrt_generate = generator(protoc, output: generated, depends: plugin_built, arguments: [
+rpcrt_generate = generator(sh, output: generated, depends: plugin_built, depfile: '@PLAINNAME@.d',
+                           arguments: [
+  meson.current_source_dir() / 'packaging/cmake/generate.sh', 'meson', '@DEPFILE@', '@OUTPUT0@',
+  protoc.full_path(),
   '@EXTRA_ARGS@', '-I@CURRENT_SOURCE_DIR@', '-I' + out / 'include', '-I' + googleapis,
   '--plugin=' + made[0].full_path(), '--rpcrt_out=@BUILD_DIR@', '@INPUT@'])

@@ -278,6 +278,7 @@ write_cmake() {
             s|@HTTP_LIBS@|$HTTP_LIBS|" \
             "rpcrt/packaging/cmake/$file.cmake" >"$lib/cmake/rpcrt/$file.cmake"
     done
+    install -m 644 rpcrt/packaging/cmake/generate.sh "$lib/cmake/rpcrt"
 }
 
 # put_first VARIABLE FOLDER: print the shell command that prepends a folder to a search path.

@@ -2,7 +2,7 @@
 #
 #   rpcrt::rpcrt  rpcrt::admin  rpcrt::actor  rpcrt::http
 #   rpcrt_generate(TARGET target PROTOS file.proto...
-#                  [IMPORT_DIRS folder...] [OPTIONS option...])
+#                  [IMPORT_DIRS folder...] [OPTIONS option...] [INSTALL_HEADERS folder])
 #
 # Each installed client library of a service gets a target too, such as rpcrt::kv. To link the
 # libraries statically, set rpcrt_USE_STATIC_LIBS first.

@@ -1,4 +1,10 @@
-# The functions that find_package(rpcrt) and rpcrt/CMakeLists.txt share.
+# The functions that find_package(rpcrt) and rpcrt/CMakeLists.txt share. They work with CMake 3.7.
+
+# Let CMake adapt the paths in dependency files. include() keeps this policy from the project.
+if(POLICY CMP0116)
+  cmake_policy(SET CMP0116 NEW)
+endif()
+set_property(GLOBAL PROPERTY _rpcrt_script "${CMAKE_CURRENT_LIST_DIR}/generate.sh")
 
 # Add the imported target rpcrt::NAME, unless it exists. FILE is a static or a shared library, and
 # LINKED is what its users link too. Only a static library passes on LINKED_IF_STATIC.
@@ -35,20 +41,10 @@ function(_rpcrt_libraries)
   endif()
 endfunction()
 
-# Generate the C code of .proto files, and compile it into a target, which other targets can link.
-# IMPORT_DIRS is the import path, by default the current source folder. OPTIONS go to the plugin.
+# Set `result` to the protoc command that writes to the folder `out`, without its input file.
 # The variables rpcrt_PLUGIN and rpcrt_PROTO_DIR name the plugin and rpcrt's own import path, and
 # rpcrt_GOOGLEAPIS_DIR has rpcrt's versions of google/api/*.proto.
-function(rpcrt_generate)
-  cmake_parse_arguments(PARSE_ARGV 0 arg "" TARGET "PROTOS;IMPORT_DIRS;OPTIONS")
-  if(NOT TARGET "${arg_TARGET}" OR NOT arg_PROTOS OR arg_UNPARSED_ARGUMENTS)
-    message(FATAL_ERROR "rpcrt_generate(TARGET target PROTOS file.proto... "
-      "[IMPORT_DIRS folder...] [OPTIONS option...]): '${arg_TARGET}' must be a target")
-  endif()
-  get_property(languages GLOBAL PROPERTY ENABLED_LANGUAGES)
-  if(NOT C IN_LIST languages)
-    message(FATAL_ERROR "rpcrt_generate: what it writes is C: name C in project()")
-  endif()
+function(_rpcrt_protoc_command result out folders options)
   find_program(rpcrt_PROTOC protoc)
   if(NOT rpcrt_PROTOC)
     message(FATAL_ERROR "rpcrt_generate: needs protoc (protobuf-compiler)")
@@ -57,66 +53,197 @@ function(rpcrt_generate)
     message(FATAL_ERROR "rpcrt_generate: cross-compiling needs a protoc-gen-rpcrt that runs on "
       "this machine. Put one on the PATH, or name it with -Drpcrt_HOST_PLUGIN=FILE.")
   endif()
-  if(NOT arg_IMPORT_DIRS)
-    set(arg_IMPORT_DIRS "${CMAKE_CURRENT_SOURCE_DIR}")
+  # The script needs a path, but the project may have named a target, such as protobuf::protoc.
+  set(command "${rpcrt_PROTOC}")
+  if(TARGET "${rpcrt_PROTOC}")
+    set(command "$<TARGET_FILE:${rpcrt_PROTOC}>")
   endif()
-
-  set(out "${CMAKE_CURRENT_BINARY_DIR}/rpcrt/${arg_TARGET}")
-  file(MAKE_DIRECTORY "${out}")
-  set(command "${rpcrt_PROTOC}" "--plugin=protoc-gen-rpcrt=${rpcrt_PLUGIN}" "--rpcrt_out=${out}")
-  foreach(option IN LISTS arg_OPTIONS)
+  list(APPEND command "--plugin=protoc-gen-rpcrt=${rpcrt_PLUGIN}" "--rpcrt_out=${out}")
+  foreach(option IN LISTS options)
     list(APPEND command "--rpcrt_opt=${option}")
   endforeach()
-  set(folders)
-  foreach(folder IN LISTS arg_IMPORT_DIRS)
-    get_filename_component(folder "${folder}" ABSOLUTE)
-    list(APPEND folders "${folder}")
+  foreach(folder IN LISTS folders rpcrt_PROTO_DIR)
     list(APPEND command "-I${folder}")
   endforeach()
-  list(APPEND command "-I${rpcrt_PROTO_DIR}")
   # protoc searches its own include folder last, but a user's google/api there must win too.
   get_filename_component(protoc_include "${rpcrt_PROTOC}/../../include" ABSOLUTE)
   if(EXISTS "${protoc_include}/google/api")
     list(APPEND command "-I${protoc_include}")
   endif()
-  list(APPEND command "-I${rpcrt_GOOGLEAPIS_DIR}")
+  set(${result} ${command} "-I${rpcrt_GOOGLEAPIS_DIR}" PARENT_SCOPE)
+endfunction()
+
+# Set `result` to the absolute paths of the other arguments.
+function(_rpcrt_absolute result)
+  set(paths "")
+  foreach(path IN LISTS ARGN)
+    get_filename_component(path "${path}" ABSOLUTE)
+    list(APPEND paths "${path}")
+  endforeach()
+  set(${result} "${paths}" PARENT_SCOPE)
+endfunction()
+
+# Set `result` to those of the other arguments that the build itself writes.
+function(_rpcrt_built_files result)
+  set(built "")
+  foreach(file IN LISTS ARGN)
+    get_source_file_property(generated "${file}" GENERATED)
+    if(generated OR NOT EXISTS "${file}")
+      list(APPEND built "${file}")
+    endif()
+  endforeach()
+  set(${result} "${built}" PARENT_SCOPE)
+endfunction()
+
+# Set `result` to the name that imports `proto`, without ".proto".
+function(_rpcrt_stem result proto folders)
+  foreach(folder IN LISTS folders)
+    string(FIND "${proto}" "${folder}/" place)
+    if(place EQUAL 0)
+      file(RELATIVE_PATH stem "${folder}" "${proto}")
+      string(REGEX REPLACE "\\.proto$" "" stem "${stem}")
+      set(${result} "${stem}" PARENT_SCOPE)
+      return()
+    endif()
+  endforeach()
+  message(FATAL_ERROR "rpcrt_generate: ${proto} is below none of IMPORT_DIRS")
+endfunction()
+
+# Set `result` to the files that the plugin writes with these options. Their paths start with `base`.
+function(_rpcrt_outputs result base options)
   set(parts pb-c rpc client server)
-  if(actors IN_LIST arg_OPTIONS)
+  if(actors IN_LIST options)
     list(APPEND parts actor)
   endif()
+  set(outputs "")
+  foreach(part IN LISTS parts)
+    list(APPEND outputs "${base}.${part}.c" "${base}.${part}.h")
+  endforeach()
+  set(${result} "${outputs}" PARENT_SCOPE)
+endfunction()
 
-  set(protos)
-  foreach(proto IN LISTS arg_PROTOS)
-    get_filename_component(proto "${proto}" ABSOLUTE)
-    list(APPEND protos "${proto}")
-  endforeach()
-  foreach(proto IN LISTS protos)
-    set(stem)
-    foreach(folder IN LISTS folders)
-      string(FIND "${proto}" "${folder}/" place)
-      if(place EQUAL 0 AND NOT stem)
-        file(RELATIVE_PATH stem "${folder}" "${proto}")
-        string(REGEX REPLACE "\\.proto$" "" stem "${stem}")
-      endif()
-    endforeach()
-    if(NOT stem)
-      message(FATAL_ERROR "rpcrt_generate: ${proto} is below none of IMPORT_DIRS")
+# Run protoc's `command` whenever a file in `depends` changes, or one that its last run has read.
+function(_rpcrt_add_rule out stem outputs command depends)
+  get_property(script GLOBAL PROPERTY _rpcrt_script)
+  set(base "${out}/${stem}")
+  list(GET outputs 0 first)
+  if(CMAKE_GENERATOR MATCHES "Ninja")
+    set(tracking DEPFILE "${base}.d")
+    if(NOT POLICY CMP0116)
+      file(RELATIVE_PATH first "${CMAKE_BINARY_DIR}" "${first}")
     endif()
-    set(written)
-    foreach(part IN LISTS parts)
-      list(APPEND written "${out}/${stem}.${part}.c" "${out}/${stem}.${part}.h")
-    endforeach()
-    add_custom_command(OUTPUT ${written}
-      COMMAND ${command} "${proto}"
-      DEPENDS ${protos} "${rpcrt_PLUGIN}"
-      COMMENT "Generating C code of ${stem}.proto"
-      VERBATIM)
-    target_sources("${arg_TARGET}" PRIVATE ${written})
+  else()
+    # With make, DEPFILE needs CMake 3.20, and then never forgets an import: once that file is
+    # deleted, every build runs protoc. So compare the times ourselves, in a rule that always runs.
+    add_custom_command(OUTPUT "${base}.always" COMMAND : COMMENT "")
+    set_source_files_properties("${base}.always" PROPERTIES SYMBOLIC ON)
+    add_custom_command(OUTPUT "${base}.changed" COMMAND sh "${script}" check "${base}"
+      DEPENDS "${base}.always" COMMENT "" VERBATIM)
+    set(tracking DEPENDS "${base}.changed")
+  endif()
+  add_custom_command(OUTPUT ${outputs}
+    COMMAND sh "${script}" cmake "${base}" "${first}" ${command}
+    DEPENDS ${depends} "${rpcrt_PLUGIN}" ${tracking}
+    COMMENT "Generating C code of ${stem}.proto"
+    VERBATIM)
+  set_property(GLOBAL APPEND PROPERTY _rpcrt_bases "${base}")
+endfunction()
+
+# Remove the code of files that have left their target. If a file has moved to another target, its
+# old headers would hide the current ones.
+function(_rpcrt_remove_stale_code)
+  get_property(bases GLOBAL PROPERTY _rpcrt_bases)
+  foreach(base IN LISTS _rpcrt_last_bases)
+    if(NOT base IN_LIST bases)
+      _rpcrt_outputs(outputs "${base}" actors)
+      file(REMOVE ${outputs})
+    endif()
   endforeach()
-  # Set the properties directly. target_link_libraries() must be used either always with or always
-  # without keywords such as PUBLIC, and the project may have chosen either form.
-  set_property(TARGET "${arg_TARGET}" APPEND PROPERTY INCLUDE_DIRECTORIES "${out}")
-  set_property(TARGET "${arg_TARGET}" APPEND PROPERTY INTERFACE_INCLUDE_DIRECTORIES "${out}")
-  set_property(TARGET "${arg_TARGET}" APPEND PROPERTY LINK_LIBRARIES rpcrt::rpcrt)
-  set_property(TARGET "${arg_TARGET}" APPEND PROPERTY INTERFACE_LINK_LIBRARIES rpcrt::rpcrt)
+  set(_rpcrt_last_bases "${bases}" CACHE INTERNAL "")
+endfunction()
+
+# Add generated files to a target. CMake gives a rule only to targets of the rule's own folder, so
+# a target of another folder waits for a helper target here.
+function(_rpcrt_add_sources target files)
+  target_sources("${target}" PRIVATE ${files})
+  get_target_property(home "${target}" BINARY_DIR)
+  if(home STREQUAL CMAKE_CURRENT_BINARY_DIR)
+    return()
+  endif()
+  string(MD5 id "${files}")
+  string(SUBSTRING "${id}" 0 8 id)
+  set(helper "${target}_rpcrt_${id}")
+  add_custom_target("${helper}" DEPENDS ${files})
+  add_dependencies("${helper}" rpcrt::rpcrt)
+  add_dependencies("${target}" "${helper}")
+  if(CMAKE_VERSION VERSION_GREATER_EQUAL 3.18)
+    set_source_files_properties(${files} TARGET_DIRECTORY "${target}" PROPERTIES GENERATED ON)
+    return()
+  endif()
+  # An older CMake can't mark another folder's sources as generated, so they must exist already.
+  foreach(file IN LISTS files)
+    if(NOT EXISTS "${file}")
+      file(WRITE "${file}" "")
+      execute_process(COMMAND touch -t 198001010000 "${file}")
+    endif()
+  endforeach()
+endfunction()
+
+# Give a target and its users rpcrt and the headers in `out`, or once installed, in `destination`.
+# Set the properties directly. target_link_libraries() must be used either always with or always
+# without keywords such as PUBLIC, and the project may have chosen either form.
+function(_rpcrt_add_usage target out destination)
+  set_property(TARGET "${target}" APPEND PROPERTY INCLUDE_DIRECTORIES "${out}")
+  set_property(TARGET "${target}" APPEND PROPERTY INTERFACE_INCLUDE_DIRECTORIES
+    "$<BUILD_INTERFACE:${out}>")
+  if(destination)
+    set_property(TARGET "${target}" APPEND PROPERTY INTERFACE_INCLUDE_DIRECTORIES
+      "$<INSTALL_INTERFACE:${destination}>")
+  endif()
+  set_property(TARGET "${target}" APPEND PROPERTY LINK_LIBRARIES rpcrt::rpcrt)
+  set_property(TARGET "${target}" APPEND PROPERTY INTERFACE_LINK_LIBRARIES rpcrt::rpcrt)
+endfunction()
+
+# Generate the C code of .proto files, and compile it into a target, which other targets can link.
+# IMPORT_DIRS is the import path, by default the current source folder. OPTIONS go to the plugin.
+# INSTALL_HEADERS installs the headers in that folder, where users of the exported target find them.
+function(rpcrt_generate)
+  cmake_parse_arguments(PARSE_ARGV 0 arg "" "TARGET;INSTALL_HEADERS" "PROTOS;IMPORT_DIRS;OPTIONS")
+  if(NOT TARGET "${arg_TARGET}" OR NOT arg_PROTOS OR arg_UNPARSED_ARGUMENTS)
+    message(FATAL_ERROR "rpcrt_generate(TARGET target PROTOS file.proto... [IMPORT_DIRS folder...] "
+      "[OPTIONS option...] [INSTALL_HEADERS folder]): '${arg_TARGET}' must be a target")
+  endif()
+  get_property(languages GLOBAL PROPERTY ENABLED_LANGUAGES)
+  if(NOT C IN_LIST languages)
+    message(FATAL_ERROR "rpcrt_generate: what it writes is C: name C in project()")
+  endif()
+  if(NOT arg_IMPORT_DIRS)
+    set(arg_IMPORT_DIRS "${CMAKE_CURRENT_SOURCE_DIR}")
+  endif()
+  get_property(called GLOBAL PROPERTY _rpcrt_bases SET)
+  if(NOT called AND CMAKE_VERSION VERSION_GREATER_EQUAL 3.19)
+    cmake_language(DEFER DIRECTORY "${CMAKE_SOURCE_DIR}" CALL _rpcrt_remove_stale_code)
+  endif()
+
+  set(out "${CMAKE_CURRENT_BINARY_DIR}/rpcrt/${arg_TARGET}")
+  file(MAKE_DIRECTORY "${out}")
+  _rpcrt_absolute(folders ${arg_IMPORT_DIRS})
+  _rpcrt_absolute(protos ${arg_PROTOS})
+  _rpcrt_protoc_command(command "${out}" "${folders}" "${arg_OPTIONS}")
+  # Imports are unknown before protoc's first run, so wait for every .proto that the build writes.
+  _rpcrt_built_files(built ${protos})
+  set(sources "")
+  foreach(proto IN LISTS protos)
+    _rpcrt_stem(stem "${proto}" "${folders}")
+    _rpcrt_outputs(outputs "${out}/${stem}" "${arg_OPTIONS}")
+    _rpcrt_add_rule("${out}" "${stem}" "${outputs}" "${command};${proto}" "${proto};${built}")
+    list(APPEND sources ${outputs})
+    if(arg_INSTALL_HEADERS)
+      list(FILTER outputs INCLUDE REGEX "\\.h$")
+      get_filename_component(folder "${arg_INSTALL_HEADERS}/${stem}" DIRECTORY)
+      install(FILES ${outputs} DESTINATION "${folder}")
+    endif()
+  endforeach()
+  _rpcrt_add_sources("${arg_TARGET}" "${sources}")
+  _rpcrt_add_usage("${arg_TARGET}" "${out}" "${arg_INSTALL_HEADERS}")
 endfunction()

@@ -1,0 +1,67 @@
+#!/bin/sh
+# Run protoc for CMake's and Meson's rpcrt_generate, and track the files that it reads.
+#   sh generate.sh cmake BASE OUTPUT PROTOC ARGUMENT...
+#   sh generate.sh check BASE
+#   sh generate.sh meson DEPFILE OUTPUT PROTOC ARGUMENT...
+# `cmake` lists these files in BASE.inputs, and as OUTPUT's prerequisites in the dependency file
+# BASE.d. `check` touches BASE.changed if one of them has changed or gone since then.
+# protoc's own dependency file won't do: it escapes no spaces, and names undeclared outputs.
+set -eu
+
+# run_protoc LIST PROTOC ARGUMENT...: write the files that protoc reads to LIST, one on each line.
+run_protoc() {
+    list=$1
+    shift
+    "$@" --dependency_out="$list.raw"
+    awk 'sub(/^.*\.server\.h:/, "") { inputs = 1 }
+         inputs { sub(/^ /, ""); sub(/\\$/, ""); print }' "$list.raw" >"$list"
+    rm "$list.raw"
+}
+
+# print_rule OUTPUT LIST
+print_rule() {
+    printf '%s:\n' "$1" | cat - "$2" | sed 's/[ #]/\\&/g; s/\$/$$/g' | paste -s -d ' '
+}
+
+# is_current LIST
+is_current() {
+    [ -f "$1" ] || return 1
+    while IFS= read -r input; do
+        # shellcheck disable=SC3013 # every Linux shell has -nt
+        [ -e "$input" ] && [ ! "$input" -nt "$1" ] || return 1
+    done <"$1"
+}
+
+# hand_over FILE DEPFILE: Meson gives v1/x.proto and v2/x.proto the same DEPFILE, so wait until
+# Ninja has read and removed the other's. One that stays for five seconds is left over.
+hand_over() {
+    for _ in $(seq 100); do
+        if (set -C && cat "$1" >"$2") 2>/dev/null; then
+            return
+        fi
+        sleep 0.05
+    done
+    cat "$1" >"$2"
+}
+
+case $1 in
+cmake)
+    base=$2 output=$3
+    shift 3
+    run_protoc "$base.inputs" "$@"
+    print_rule "$output" "$base.inputs" >"$base.d"
+    ;;
+check)
+    if [ ! -e "$2.changed" ] || ! is_current "$2.inputs"; then
+        mkdir -p "${2%/*}"
+        touch "$2.changed"
+    fi
+    ;;
+meson)
+    depfile=$2 output=$3
+    shift 3
+    run_protoc "$output.inputs" "$@"
+    print_rule "$output" "$output.inputs" >"$output.rule"
+    hand_over "$output.rule" "$depfile"
+    ;;
+esac
