@@ -14,14 +14,17 @@ if(DEFINED rpcrt_USE_STATIC_LIBS)
 endif()
 option(rpcrt_TLS "Support tls+tcp:// addresses, with mbedTLS" ON)
 option(rpcrt_HTTP "Build rpcrt::http, with nghttp2, llhttp, OpenSSL and zlib" ON)
-# A variable that the project has set wins over these defaults.
-if(POLICY CMP0126)
-  cmake_policy(SET CMP0126 NEW)
-endif()
-set(rpcrt_NNG source CACHE STRING "source: build nng from rpcrt_NNG_SOURCE; system: link libnng")
-set(rpcrt_NNG_SOURCE "" CACHE FILEPATH "nng's source: a folder or an archive")
-set(rpcrt_LLHTTP_SOURCE "" CACHE FILEPATH "llhttp's source, if not installed")
-set(rpcrt_HOSTCC cc CACHE STRING "The compiler for the protoc plugin, when cross-compiling")
+
+# Add a cache entry, unless the project has set the variable. CMake 3.20 would discard its value.
+function(_rpcrt_default name value type help)
+  if(DEFINED CACHE{${name}} OR NOT DEFINED ${name})
+    set(${name} "${value}" CACHE ${type} "${help}")
+  endif()
+endfunction()
+_rpcrt_default(rpcrt_NNG source STRING "source: build nng from rpcrt_NNG_SOURCE; system: link libnng")
+_rpcrt_default(rpcrt_NNG_SOURCE "" FILEPATH "nng's source: a folder or an archive")
+_rpcrt_default(rpcrt_LLHTTP_SOURCE "" FILEPATH "llhttp's source, if not installed")
+_rpcrt_default(rpcrt_HOSTCC cc STRING "The compiler for the protoc plugin, when cross-compiling")
 
 # -- translate the project's settings into make's -------------------------------------
 

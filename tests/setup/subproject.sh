@@ -77,12 +77,32 @@ copy_inputs() {
         "$dir/rpcrt" file:///srv/git/rpcrt.git >"$dir/.gitconfig"
     take_files "$top/README.md" 'Quick start'
     take_files "$top/rpcrt/docs/subproject.md" "$section"
+    [ "$system" != cmake ] || use_local_archives
     become=
     if [ "$(id -u)" -eq 0 ]; then
         become='setpriv --reuid=65534 --regid=65534 --clear-groups'
         chown 65534:65534 "$dir"
         chown -R 65534:65534 "$dir/rpcrt" "$dir/project" "$dir/llhttp"
     fi
+}
+
+# Let the page's CMakeLists.txt fetch local archives. Debian's source package has the very archive
+# of nng that the page names, without Debian's patches, so its hash is checked too.
+use_local_archives() {
+    lists=$dir/project/CMakeLists.txt
+    version=$(sed -n 's|.*/nng/.*/v\(.*\)\.tar\.gz$|\1|p' "$lists")
+    if cp "$built/nng-src/download/nng_$version.orig.tar.gz" "$dir/nng.tar.gz" 2>/dev/null; then
+        sed -i "s|https://.*/nng/.*|file://$dir/nng.tar.gz|" "$lists"
+    else
+        replace_archive nng
+    fi
+    tar -cf "$dir/llhttp.tar" -C "$dir" llhttp
+    replace_archive llhttp
+    ! grep https: "$lists" >"$log" || fail 'the project would download this'
+}
+replace_archive() {
+    hash=$(sha256sum <"$dir/$1.tar")
+    sed -i "\\|https://.*/$1/|{s|https://.*|file://$dir/$1.tar|; n; s|=[0-9a-f]*|=${hash%% *}|;}" "$lists"
 }
 
 # take_files PAGE SECTION: write the files of a section into the project, and its commands into
@@ -98,11 +118,12 @@ take_files() {
         /`[a-zA-Z_.\/]*`:$/ { name = $NF; gsub(/[`:]/, "", name) }' "$1")
 }
 
-# Replace this shell with a command of the project's user. -O0 keeps the suite cheap.
+# Replace this shell with a command of the project's user. -O0 keeps the suite cheap, and
+# -std=gnu99 must not reach rpcrt's own files.
 exec_as_user() {
     # shellcheck disable=SC2086 # several words
     exec $become env -i HOME="$dir" PATH="$dir/bin:$env/bin:/usr/bin:/bin" GIT_ALLOW_PROTOCOL=file \
-        CC=x86_64-conda-linux-gnu-gcc CFLAGS='-O0 -g0' PKG_CONFIG_LIBDIR="$env/lib/pkgconfig" \
+        CC=x86_64-conda-linux-gnu-gcc CFLAGS='-O0 -g0 -std=gnu99' PKG_CONFIG_LIBDIR="$env/lib/pkgconfig" \
         NNG_SOURCE="$dir/nng.tar" LLHTTP_SOURCE="$dir/llhttp" "$@"
 }
 as_user() {
@@ -169,7 +190,7 @@ switch_kind() {
     cmake)
         rm -r build/CMakeCache.txt build/CMakeFiles
         step cmake -B build -G Ninja -DBUILD_SHARED_LIBS=ON -DFETCHCONTENT_SOURCE_DIR_RPCRT="$PWD/$fetched" \
-            -Drpcrt_NNG_SOURCE="$dir/nng.tar" -Drpcrt_LLHTTP_SOURCE="$dir/llhttp"
+            -DFETCHCONTENT_FULLY_DISCONNECTED=ON
         ;;
     meson) step meson configure build -Drpcrt:default_library=static ;;
     esac
@@ -266,6 +287,38 @@ check_rebuilds() {
     [ "$(grep -c '^ *CC ' "$log")" -eq 1 ] || fail 'more than the changed file is compiled'
 }
 
+# write_mode VERSION NUMBER: write an enum whose first value is a default in VERSION/job.proto.
+write_mode() {
+    echo "syntax = 'proto2'; package $1; enum Mode { FIRST_$2 = $2; }" | as_user tee "$1/mode.proto" >/dev/null
+}
+
+# Meson's generator follows imports, even of files with the same name, and in a unity build.
+# projects.py covers CMake's rpcrt_generate(), which needs no subproject.
+check_imports() {
+    for version in v1 v2; do
+        as_user mkdir $version
+        write_mode $version 1
+        echo "syntax = 'proto2'; package $version; import '$version/mode.proto';
+            message Job { optional Mode mode = 1; }" >$version/job.proto
+    done
+    printf '%s\n' '#include "v1/job.rpc.h"' '#include "v2/job.rpc.h"' '#include <stdio.h>' \
+        'V1__Job a = V1__JOB__INIT; V2__Job b = V2__JOB__INIT;' \
+        'int main(void) { return printf("%d %d", a.mode, b.mode) < 0; }' >jobs.c
+    cat >>meson.build <<'END'
+jobs = rpcrt_generate.process('v1/job.proto', 'v2/job.proto', 'v1/mode.proto', 'v2/mode.proto',
+                              preserve_path_from: meson.current_source_dir())
+executable('jobs', 'jobs.c', jobs, dependencies: dependency('rpcrt'),
+           override_options: ['unity=on', 'unity_size=20'])
+END
+    step ninja -C build jobs
+    for version in v1 v2; do
+        write_mode $version 2
+        step ninja -C build jobs
+        [ "$(grep -c 'Generating from' "$log")" -eq 2 ] || fail "an edit in $version doesn't regenerate two files"
+    done
+    [ "$(as_user build/jobs)" = '2 2' ] || fail 'a default is stale after the edit of an import'
+}
+
 make_environment
 copy_inputs
 cd "$dir/rpcrt"
@@ -273,7 +326,9 @@ step sh -c 'git init -q -b main && git add . && git commit -q -m "the working tr
 cd "$dir/project"
 
 # Without nng's source, already the first command fails, and says what to do.
-! as_user NNG_SOURCE= sh -c "$(head -n 1 commands.sh)" >"$log" 2>&1 || fail "configuring needs no nng"
+configure=$(head -n 1 commands.sh)
+[ "$system" != cmake ] || configure="cmake -S $dir/rpcrt/rpcrt -B bare"
+! as_user NNG_SOURCE= sh -c "$configure" >"$log" 2>&1 || fail "configuring needs no nng"
 grep -q NNG_SOURCE= "$log" || fail "the error doesn't name NNG_SOURCE"
 
 step sh -e commands.sh
@@ -292,5 +347,6 @@ for kind in $kinds; do
     check_programs
     check_rebuilds "$kind"
 done
+[ "$system" != meson ] || check_imports
 step sh "$dir/rpcrt/tests/setup/handshakes.sh" build/handshakes
 echo "subproject: a $section project builds rpcrt, and its calls succeed"
