@@ -23,11 +23,11 @@ print_rule() {
     printf '%s:\n' "$1" | cat - "$2" | sed 's/[ #]/\\&/g; s/\$/$$/g' | paste -s -d ' '
 }
 
-# is_current LIST
+# is_current LIST: succeed if each listed file exists, and is no newer than LIST.
+# shellcheck disable=SC2094,SC3013 # LIST is only read, and every Linux shell has -nt
 is_current() {
     [ -f "$1" ] || return 1
     while IFS= read -r input; do
-        # shellcheck disable=SC3013 # every Linux shell has -nt
         [ -e "$input" ] && [ ! "$input" -nt "$1" ] || return 1
     done <"$1"
 }
