@@ -115,7 +115,7 @@ install=$(tail -n 1 "$out")
 says '^cc ' -DHOST '/host/codegen/'
 lacks '^cc .*(-DBOARD|-static)|^gcc .*-DHOST'
 says -static '-o [^ ]*/bin/protoc-gen-rpcrt'
-lacks 'http/[a-z_0-9]*\.c|llhttp|nghttp2|-lssl|mbed|rpcctl|pages\.py| -shared'
+lacks 'http/[a-z_0-9]*\.c|llhttp|nghttp2|-lssl|-lmbed|mbedtls/conn|rpcctl|pages\.py| -shared'
 
 # Install empty files in place of what that build would have made.
 for file in release/bin/protoc-gen-rpcrt nng-src/tree/LICENSE.txt $(grep -oE "$dir/build/[^ ]*\\.a\\b" "$out" |
