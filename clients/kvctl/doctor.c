@@ -295,12 +295,16 @@ run(struct cli *cli)
     return exit_code;
 }
 
-static const char help[] = "Asks every server in --address, and prints one "
-                           "line per finding, the most\n"
-                           "important first. The exit code is 0 if all is "
-                           "well, 3 if everything works but is\n"
-                           "slow, and 1 otherwise. Notes don't change it. "
-                           "Requires an operator's token.";
+static const char help[] =
+    "Asks every server in --address, and prints one "
+    "line per finding, the most\n"
+    "important first. The exit code is 0 if all is "
+    "well, 3 if everything works but is\n"
+    "slow, and 1 otherwise. Notes don't change it. "
+    "Requires an operator's token.\n\n"
+    "A server with another store than the first is a finding. Notes name a\n"
+    "cluster of two, which survives no failure, and an address that is silent\n"
+    "while another one answers.";
 
 const struct cli_command command_doctor =
     CLI_COMMAND("doctor", "", "diagnose problems and suggest fixes",

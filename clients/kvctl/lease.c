@@ -159,7 +159,11 @@ static const char help[] =
     "       get ID      print the time left\n"
     "Attach a key to a lease with 'put --lease ID'. The "
     "key is deleted when the\n"
-    "lease ends. While the leader changes, each verb retries until --timeout.";
+    "lease ends. While the leader changes, each verb retries until "
+    "--timeout.\n\n"
+    "Under a new leader or primary, each lease starts again with its full\n"
+    "time. If a retry of revoke finds the lease ended, it succeeds with a\n"
+    "warning instead of the number of keys.";
 
 const struct cli_command command_lease =
     CLI_COMMAND("lease", "VERB TTL|ID", "grant, keep, revoke or get a lease",

@@ -590,7 +590,10 @@ static const char help[] =
     "so a resource that remembers the largest token can reject smaller "
     "ones.\n"
     "To keep that true after a restore, use 'kvd --bump-revision'.\n\n"
-    "Example: kvctl lock backup -- sh -c 'save --token $KVCTL_LOCK_REVISION'";
+    "Example: kvctl lock backup -- sh -c 'save --token "
+    "$KVCTL_LOCK_REVISION'\n\n"
+    "The holder checks KEY every second. If --wait runs out, the error names\n"
+    "the holder. While the leader changes, calls are retried until --timeout.";
 
 const struct cli_command command_lock = CLI_COMMAND(
     "lock", "KEY -- COMMAND...", "run a command while holding a lock",

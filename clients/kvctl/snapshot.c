@@ -488,7 +488,10 @@ static const char help[] =
     "then\n"
     "fails; within that minute it only warns. With --stale, the stale data is "
     "saved\n"
-    "and nothing is deleted.";
+    "and nothing is deleted.\n\n"
+    "The command also fails if the server has had no contact since it "
+    "started.\n"
+    "It warns if a replica lags by four seconds or more.";
 
 const struct cli_command command_snapshot = CLI_COMMAND(
     "snapshot", "[status] FILE", "back up the whole store to a file",

@@ -326,7 +326,21 @@ static const char help[] =
     "pet\n"
     "with its species and name; the columns id and price are enough. Without "
     "it, a\n"
-    "row without an id counts as a new pet if its price has changed.";
+    "row without an id counts as a new pet if its price has changed.\n\n"
+    "Each change is printed, as is each new pet with a namesake in the shop.\n"
+    "With --update, an empty description changes nothing. A row is rejected\n"
+    "if several pets or rows match, or if its id belongs to a pet with\n"
+    "another species or name.\n\n"
+    "In CSV, errors name the row and column. A line break in a cell becomes a\n"
+    "space. A price that can be read in two ways is rejected, such as 12,50\n"
+    "without quotes in a comma-separated file. Other cells beyond the last\n"
+    "heading are ignored with a warning. A price such as 1.25050E+03 is\n"
+    "accepted if it needs no rounding.\n\n"
+    "A cell that begins with a quote runs to its closing quote; elsewhere a\n"
+    "quote is text, as in 5\" tall. Nothing is imported if a quote is never\n"
+    "closed, or if a cell of several lines has text after its closing quote.\n"
+    "If a cell's lines look like rows, you get a warning. The apostrophe that\n"
+    "export puts before a formula, number or date is removed.";
 
 const struct cli_command command_import =
     CLI_COMMAND("import", "FILE", "import a catalogue (staff)", .help = help,

@@ -90,11 +90,16 @@ run(struct cli *cli)
     return exit_code;
 }
 
-static const char help[] = "Saves the session token in the --session-file for "
-                           "later commands. Reads the\n"
-                           "password from --password-file or standard input. "
-                           "On a terminal, prompts for it\n"
-                           "without echo.";
+static const char help[] =
+    "Saves the session token in the --session-file for "
+    "later commands. Reads the\n"
+    "password from --password-file or standard input. "
+    "On a terminal, prompts for it\n"
+    "without echo.\n\n"
+    "Listing and showing pets and downloading pictures send no session.\n"
+    "petctl warns before it sends the session to a different shop. Another\n"
+    "port on the same host counts as the same shop if its certificate is\n"
+    "valid for that host.";
 
 const struct cli_command command_login =
     CLI_COMMAND("login", "NAME", "start a session", .help = help,

@@ -1,4 +1,9 @@
 // The user's session, and the screens to log in, to register and to change the password.
+//
+// All tabs of a browser share one session and one cart. Each tab keeps the session in its
+// sessionStorage, and a new tab asks the others for it. The session is gone when the last tab
+// closes, but the browser keeps the cart. Logging out clears the cart, the banner and the screen in
+// all tabs, even if the shop doesn't answer.
 import { call, CallError, failureText, isFull, sessionKeep, sessionOf, sessionOnEnd } from "./api.js";
 import { cartForget, cartResume, cartShare, cartUnshare } from "./cart.js";
 import { complain, copy, one, row, say, write } from "./page.js";

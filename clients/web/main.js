@@ -1,4 +1,16 @@
 // The shop's entry point: shows the screen that the address names, and updates the page header.
+//
+// There is no framework: index.html has a template for every screen, and the modules fill them in.
+// The files are compiled into petstored, so run make and restart it after a change. Keep to these
+// rules:
+//
+// - Insert user input as text, never as HTML. Scripts, styles and pictures come only from the shop
+//   (Content-Security-Policy: default-src 'self'), which also rules out inline styles.
+// - make joins main.js and the modules that it imports into one file, which saves a distant phone
+//   several round trips. Keep to the forms of import and export that services/common/web_join.sh
+//   lists.
+// - Pass NO_CLICK to a call() that polls, or the control panel shows it under the last click.
+// - Compare the shop's times with serverNow(), since the browser's clock may be wrong.
 import { accountLeft, accountOpen, loginScreen, logOut, passwordScreen, userIsStaff, userName } from "./account.js";
 import { CallError } from "./api.js";
 import { cartOpen, cartResume, cartSize } from "./cart.js";

@@ -1,4 +1,9 @@
 // One purchase: a Checkout call that can be retried safely until its result is known.
+//
+// The card is kept only in the page's memory. If the shop dies during a purchase, the page repeats
+// the call every two seconds. After a reload it can't, so the shop cancels that order and charges
+// nothing. If the cart holds other pets by then, the page stops repeating the call and only reads
+// the orders.
 import { call, CallError, isFull, sessionOf } from "./api.js";
 import { cartRead } from "./cart.js";
 import { clickLatest, NO_CLICK } from "./clicks.js";

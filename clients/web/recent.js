@@ -1,5 +1,8 @@
 // The customer's recent purchases: open, held for another card, or just ended. They are
 // read from the shop and shown above every screen, so they outlive reloads, tabs and logins.
+//
+// The banner is in every tab, and shows the outcome of the last order for ten minutes. It also
+// reports a purchase that ended without an order, until it is hidden or reloaded.
 import { call, CallError, sessionEnd, sessionOf } from "./api.js";
 import { cartHas, cartRead } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";

@@ -1,4 +1,6 @@
 // The staff screen to add, edit or remove a pet.
+//
+// The form keeps the species, so that staff can add pets one after the other.
 import { userIsStaff } from "./account.js";
 import { call, CallError, isFull } from "./api.js";
 import { amount, amountFault, complain, copy, element, isolated, minorOf, one, say, sign, twice, write } from "./page.js";

@@ -1,4 +1,9 @@
 // The staff's stock screen: a table of all pets with editable prices, and import from a spreadsheet.
+//
+// Enter saves a price and goes to the next. A pasted row's outcome is shown before it is saved.
+// Pasted rows have the columns of petctl import, and get the same ids. Using both on one sheet adds
+// no duplicates. Rows update pets as with --update, unless you tick "Add as another pet instead".
+// Ambiguous prices and extra cells are handled as in petctl.
 import { userIsStaff } from "./account.js";
 import { call, CallError } from "./api.js";
 import { amount, complain, copy, element, isolated, kind, minorOf, one, say, sign, write } from "./page.js";

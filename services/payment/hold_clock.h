@@ -1,6 +1,14 @@
 /*
  * Protects authorizations from a wall clock that is ahead of the one that dated them. The store's
  * revisions give each authorization's age on this server's monotonic clock; see common/ages.h.
+ *
+ * That age is right to within a few percent. The server warns if it finds that
+ * its wall clock is more than 30 s ahead.
+ *
+ * A server can't measure the time before it started. It keeps an older
+ * authorization for ten minutes, and then trusts its wall clock, unless that
+ * was set forward or has caused a warning. In that case it waits for the
+ * authorization's full time.
  */
 #ifndef PAYMENT_HOLD_CLOCK_H
 #define PAYMENT_HOLD_CLOCK_H

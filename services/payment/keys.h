@@ -2,6 +2,12 @@
  * Builds the store's keys, which record.proto lists. Each function allocates
  * its result in `work`, a batch of reads and writes (common/store.h). If out of
  * memory, it fails the work and returns NULL.
+ *
+ * A merchant has 256 accounts in each currency, chosen by the last digits of
+ * the payment's id, and the outside world has sixteen. Otherwise all of a
+ * shop's payments would compete for one record. A refund comes from the account
+ * that received the payment. A card is a single record, but 64 concurrent calls
+ * with the same card all get their turn.
  */
 #ifndef PAYMENT_KEYS_H
 #define PAYMENT_KEYS_H

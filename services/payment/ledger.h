@@ -2,6 +2,14 @@
  * Reads and writes the records of one payment step: the payment, its card, and
  * the merchant's account. The functions in payment_state.h change copies in
  * memory. The copies are committed only if the stored records are unchanged.
+ *
+ * Each batch of records is read at one revision. After a conflict, the handler
+ * starts again after a short random pause, up to 50 times. If all records are
+ * cached, the commit is the only round trip to the store. If none is:
+ *
+ *   Authorize, Charge  2: idempotency key, secrets and card; commit
+ *   Capture, Refund    3: idempotency key and payment; card and account; commit
+ *   Void               3, or 4 by key; 2 if no authorization has arrived yet
  */
 #ifndef PAYMENT_LEDGER_H
 #define PAYMENT_LEDGER_H

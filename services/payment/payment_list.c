@@ -1,5 +1,8 @@
 /*
  * The handlers of GetPayment and ListPayments.
+ *
+ * A wrong clock doesn't reorder ListPayments, except for payments less than
+ * 0.1 s apart.
  */
 #include "payment/call.h"
 #include "payment/handlers.h"

@@ -2,6 +2,9 @@
  * Checks the secrets file against the secrets that the store's data was made
  * with, and registers a new secret. For each secret, the store has an HMAC:
  * enough to recognise the secret, but not to learn it.
+ *
+ * The list is under the key "secrets". IssueCard, Authorize and GetBalance read
+ * it together with the card, and the first two commit only if it is unchanged.
  */
 #include "common/store.h"
 #include "payment/record.pb-c.h"

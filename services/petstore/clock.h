@@ -3,6 +3,32 @@
  *
  * The wall clock is trusted only within the bounds that common/ages.h derives
  * from the store's revisions.
+ *
+ * A server can't measure the time before it started:
+ *
+ * - It keeps an older declined order for the full --pay-within-ms, counted from
+ *   its start. After ten minutes it also believes its wall clock. With actors,
+ *   the order continues its own count instead.
+ * - It checks an older session against its wall clock, unless it has logged a
+ *   warning about clocks. Then it counts on from the last login before its
+ *   start.
+ * - It deletes an older session after running for that session's full length,
+ *   or for ten minutes if it expired more than a week ago and no clocks are
+ *   known to differ.
+ *
+ * A server also warns if every session in the store seems to have expired when
+ * it starts. It can't tell a clock that is ahead from a shop that was closed,
+ * so sessions that were valid at the last login work again for the time they
+ * had left, unless they expired more than a week ago. A clock that is ahead by
+ * less than a session's length, or by more than a week, may reject older
+ * sessions. That stops within a minute of the next login at a server whose
+ * clock is right.
+ *
+ * Some sessions have only an expiry time, and always follow the wall clock:
+ * those of earlier versions, and those opened while the store was full. The
+ * times that customers see come from the wall clock of the server that wrote
+ * them. Lists of orders and of the newest pets keep their true order, except
+ * for entries less than 0.1 s apart.
  */
 #ifndef PETSTORE_CLOCK_H
 #define PETSTORE_CLOCK_H

@@ -1,6 +1,12 @@
 /*
  * Draws a picture of a pet from its species and id. The same pet always looks
  * the same.
+ *
+ * The id seeds the choice of coat, pattern, expression and accessories. The
+ * templates in clients/web/pets/ are SVG files that you can open in any editor.
+ * cat.svg is a cat in sample colours with every feature a cat can have, and
+ * all.svg has the accessories for all species. drawing.c fills in the pet's
+ * colours and removes the features it doesn't have.
  */
 #ifndef PETSTORE_DRAWING_H
 #define PETSTORE_DRAWING_H

@@ -1,6 +1,8 @@
 /*
  * Reads the type and dimensions of a PNG or JPEG file from its header, and
  * strips its metadata. The pixels are never decoded.
+ *
+ * The metadata is Exif, XMP and text. Only the orientation is kept.
  */
 #ifndef PETSTORE_IMAGE_H
 #define PETSTORE_IMAGE_H

@@ -1,6 +1,21 @@
 /*
  * How most handlers run: identify the caller, work on the store, and start
  * again after a conflict.
+ *
+ * The caller is identified before the request is looked at. Sessions, carts and
+ * pets come from a cache, and the commit checks that they are unchanged. That
+ * saves round trips to the store:
+ *
+ *   call       cached                 not cached
+ *   AddToCart  1: write the cart      3: first read the session, then cart
+ *                                     and pet
+ *   Checkout   2: write the order,    5: first read the session, then cart
+ *              then PAID              and idempotency key, then the pets
+ *
+ * With nothing cached, AddToCart needs one more read if the cart already has
+ * pets. If the payment service takes money in two steps, Checkout also writes
+ * CAPTURING between its two writes. Up to ten times a second, a server reads
+ * the newest order, so that a wrong clock can't reorder the lists.
  */
 #ifndef PETSTORE_JOB_H
 #define PETSTORE_JOB_H

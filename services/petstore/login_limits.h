@@ -4,6 +4,14 @@
  * guessing of passwords. Names and addresses are kept only as hashes, with a
  * random key. There is no I/O and no lock: the caller must serialise access to
  * a limiter.
+ *
+ * The server computes up to --hash-jobs hashes at a time. Another 48 calls may
+ * wait, and any more are rejected at once. No user name or client address may
+ * occupy more than a quarter of these slots. The limit per address doesn't
+ * apply to local callers, since they may be proxies.
+ *
+ * After ten wrong passwords for one name from one address, further attempts are
+ * queued, up to 5 s apart. Four may wait, and any more are rejected.
  */
 #ifndef PETSTORE_LOGIN_LIMITS_H
 #define PETSTORE_LOGIN_LIMITS_H

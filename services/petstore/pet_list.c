@@ -1,5 +1,15 @@
 /*
  * The handler of ListPets: scans an index, filters the pets, and fills a page.
+ *
+ * A page of results needs one scan of a list and one read of the records it
+ * points to. With the session lookup, that makes three round trips, however
+ * large the catalogue is.
+ *
+ * The scan filters by species and availability, and by price range if the list
+ * is sorted by price. The other filters are text, and price in a list by name
+ * or age. They are checked against the records, up to 1,000 for each page. The
+ * records are read after the index, so a pet that changed in between is
+ * filtered by its current state.
  */
 #include "petstore/handlers.h"
 #include "common/ids.h"

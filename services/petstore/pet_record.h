@@ -2,6 +2,11 @@
  * Pets in the store. A pet has one record and several index entries
  * (pet_index.h). Only this module decides which entries to write, so that they
  * always agree with the record.
+ *
+ * A pet is in six lists: by price, name and age, both among all pets and within
+ * its species. It has two entries in each, one permanent and one while it is
+ * AVAILABLE. Reserving, selling or releasing a pet therefore costs seven
+ * operations, and a cart of 16 pets fits into one transaction.
  */
 #ifndef PETSTORE_PET_RECORD_H
 #define PETSTORE_PET_RECORD_H

@@ -12,6 +12,15 @@
  * All servers read the same lists in the store's order, so a page token works
  * on any of them. pet_list.c skips the keys that a pet shouldn't have, and this
  * module replaces them for as long as the server runs.
+ *
+ * Each server checks all keys when it starts, and then 128 a second. Meanwhile
+ * an older version may list a pet twice, and a client may miss a pet that moves
+ * between two pages.
+ *
+ * Species are stored in one spelling: normalized (NFC), in lower case, and
+ * without surrounding spaces. Older versions store "lÖwe" and "dog " as they
+ * arrive. Every ten seconds, each server checks one key for each of up to 64
+ * species, and rewrites the pets that have another spelling.
  */
 #ifndef PETSTORE_PET_REPAIR_H
 #define PETSTORE_PET_REPAIR_H

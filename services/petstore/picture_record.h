@@ -1,6 +1,8 @@
 /*
  * Pictures that staff have uploaded, in the store. Each file is split into
  * parts that fit into a value, and all parts change in one commit.
+ *
+ * There are four parts, and the commit also has the pet's record.
  */
 #ifndef PETSTORE_PICTURE_RECORD_H
 #define PETSTORE_PICTURE_RECORD_H

@@ -5,6 +5,8 @@
  *   /shop/pictures/ID                a pet's picture, as from GetPicture
  *   /shop/pictures/drawn/SPECIES/ID  a drawing; the pet needn't exist
  *   /shop/pictures/gone/SPECIES/ID   the outline that a sold pet has left
+ *
+ * A pet's picture is served with an ETag.
  */
 #ifndef PETSTORE_PICTURES_H
 #define PETSTORE_PICTURES_H

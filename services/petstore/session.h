@@ -1,6 +1,13 @@
 /*
  * Sessions, which last from Login until Logout or expiry. The store has only
  * the hash of a session's token.
+ *
+ * A token is 32 random bytes, and the hash is SHA-256. Once a minute, each
+ * server reads all sessions and deletes the expired ones: see clock.h.
+ *
+ * While the store is full, only staff can log in, so that they can remove pets.
+ * The new session replaces one of their own, or takes room that the server
+ * reserved for them at its start or at the end of their last session.
  */
 #ifndef PETSTORE_SESSION_H
 #define PETSTORE_SESSION_H

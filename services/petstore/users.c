@@ -1,5 +1,11 @@
 /*
  * The handlers of Register, Login, ChangePassword and Logout.
+ *
+ * A login with an unknown name also computes one hash, and gets the same error
+ * message as a wrong password.
+ *
+ * Accented letters match in both composed and decomposed form, because Login
+ * tries both. The hash is computed from the password as it was sent.
  */
 #include "petstore/handlers.h"
 #include "common/store.h"

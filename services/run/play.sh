@@ -7,6 +7,13 @@
 #   PORT     the shop's port; the control panel gets the next one
 #   BROWSER  the command that opens the control panel on a desktop, or "none"
 #   CORE     the cluster's Raft core: one for all members, or one for each, with commas
+#
+# The folder gets certificates, tokens, cards, and a script NAME.sh for each process. rund
+# runs these scripts, and puts a proxy on the links between the processes, so it can break
+# both. However this script ends, rund and all its processes end with it.
+#
+# The browser is given a file in the folder that redirects to the control panel, so other
+# users can't read the secret in its command line.
 set -eu
 
 programs=$(cd "$1" && pwd)

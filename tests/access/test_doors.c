@@ -1,5 +1,5 @@
 /*
- * The table "Permissions" of services/access.md, row by row, at daemons as they are started:
+ * The table "Permissions" of services/operating.md, row by row, at daemons as they are started:
  * somebody who lacks what a door asks for stays out. These rows have their tests elsewhere,
  * as ONLY=SUITE runs them:
  *

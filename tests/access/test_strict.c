@@ -1,5 +1,5 @@
 /*
- * The table "Strict servers" of services/access.md, row by row: what is more open than it
+ * The table "Strict servers" of services/operating.md, row by row: what is more open than it
  * need be. Daemons say so and go on, and with --strict refuse it.
  */
 #include "common/strict.h"

@@ -1,5 +1,5 @@
 /*
- * The table "Limits per client" of services/access.md, at daemons as they are started.
+ * The table "Limits per client" of services/operating.md, at daemons as they are started.
  * These rows have their tests elsewhere, as ONLY=SUITE runs them:
  *
  *   unfinished requests       protocol: giving_way; http: http_giving_way

@@ -8,10 +8,7 @@ cd "$(dirname "$0")/../.."
 
 # PAGE:PART
 pages='rpcrt/docs/internals.md:rpcrt services/kv/README.md:services/kv
-    services/petstore/README.md:services/petstore
-    services/petstore/architecture.md:services/petstore
-    services/petstore/actors/README.md:services/petstore/actors
-    services/payment/architecture.md:services/payment'
+    services/petstore/README.md:services/petstore'
 
 bad=0
 complain() {

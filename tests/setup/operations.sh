@@ -76,7 +76,7 @@ unit_start() {
 
 # Commands of the pages, each in a line; those of cron without time and user. A page uses
 # the files and servers of the pages before it.
-for page in choosing setup operations backup troubleshooting; do
+for page in choosing setup operations troubleshooting; do
     cat "$top/services/kv/$page.md"
 done >manual
 placed manual | awk '

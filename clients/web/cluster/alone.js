@@ -1,5 +1,7 @@
 // The cluster's page as served by one member. It shows that member's event stream, and the leader's view of
 // the other members. It needs an operator's token.
+//
+// The token is kept only in the page's memory.
 import { ask, CallError, listen } from "../connect.js";
 import { complain, one } from "../page.js";
 import { Story } from "./story.js";

@@ -1,5 +1,10 @@
 // Plays the cases of cases.js: injects their faults, shows their commentary, and displays whether the final
 // claim held on the real members.
+//
+// If the commentary stays the same for five seconds, the page says what it is waiting for. If a
+// busy machine can't play a case in time, the page tries once more, then says so and makes no
+// claim. The messages that confirm the leader for a read are drawn only in the two cases about
+// reads.
 import { CallError } from "../connect.js";
 import { element, icon, one } from "../page.js";
 import { CASES } from "./cases.js";

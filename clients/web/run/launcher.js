@@ -1,4 +1,8 @@
 // The client of the launcher of `make run` (idl/run/v1/run.proto): its event stream and its commands.
+//
+// The launcher rejects calls without the secret, and calls from pages of other origins. The links
+// between the panel and the cluster's page have the secret after the #, so they work in a new tab.
+// Each tab keeps the secret in its sessionStorage, never in a cookie or in localStorage.
 import { ask, listen } from "../connect.js";
 
 /** @typedef {{name: string, state: "STARTING" | "RUNNING" | "PAUSED" | "ENDED", address?: string, token?: string, leads?: boolean}} Process */

@@ -10,11 +10,11 @@ from roff import Page, bold, escape, paragraph, prose, typed
 
 # The Markdown sources of the programs' manual pages, each a file and its section titles. The
 # title "" is the text before the first section, and an empty list means all sections.
-SERVER = ("services/configuration.md", ["Reload with SIGHUP", "systemd"])
+# "FILE#Title" treats that one section as the whole page.
+SERVER = ("services/operating.md", ["Reload with SIGHUP", "systemd"])
 BUSY_SERVER = (SERVER[0], [*SERVER[1], "Overload and load shedding"])
 KV_PAGES: list[tuple[str, list[str]]] = [
-    (f"services/kv/{page}.md", [])
-    for page in ("choosing", "setup", "operations", "backup", "troubleshooting")
+    (f"services/kv/{page}.md", []) for page in ("choosing", "setup", "operations", "troubleshooting")
 ]
 SOURCES: dict[str, list[tuple[str, list[str]]]] = {
     "protoc-gen-rpcrt": [
@@ -25,19 +25,23 @@ SOURCES: dict[str, list[tuple[str, list[str]]]] = {
     ],
     "kvd": [*KV_PAGES, SERVER],
     "paymentd": [
-        ("services/payment/README.md", ["", "Tokens", "Secrets", "Card numbers", "Namespace"]),
+        ("services/payment/README.md", ["", "Tokens", "Card numbers", "Secrets"]),
         BUSY_SERVER,
     ],
     "petstored": [("services/petstore/README.md", ["", "Users"]), BUSY_SERVER],
 }
 # The page of a tool is in clients/, unless the tool belongs to one service.
 SOURCES |= {
-    tool: [(f"services/{service}/{tool}.md", [])]
-    for tool, service in (("kvctl", "kv"), ("payctl", "payment"), ("petctl", "petstore"))
+    tool: [(f"services/{page}.md#{tool}", [])]
+    for tool, page in (
+        ("kvctl", "kv/setup"),
+        ("payctl", "payment/README"),
+        ("petctl", "petstore/README"),
+    )
 }
 
 for daemon in ("kvd", "paymentd", "petstored"):
-    SOURCES[daemon].append(("services/monitoring.md", ["Logs", "Metrics", "Tracing"]))
+    SOURCES[daemon].append(("services/operating.md", ["Logs", "Metrics", "Tracing"]))
 
 
 @dataclass
@@ -181,7 +185,8 @@ def sections_for(name: str) -> dict[str, list[markdown.Block]]:
     """Return the Markdown sections for a program's page, by title. Exit if one is missing."""
     sections: dict[str, list[markdown.Block]] = {}
     for file, wanted in SOURCES.get(name, [(f"clients/{name}.md", [])]):
-        found = markdown.parts(markdown.section(Path(file), ""))
+        path, _, heading = file.partition("#")
+        found = markdown.parts(markdown.section(Path(path), heading))
         missing = [title for title in wanted if title not in found]
         if missing:
             raise SystemExit(f"{file}: has no section '{missing[0]}' for the page of {name}")

@@ -4,12 +4,11 @@ MAN      := $(BUILD)/man
 # Cross-compiled programs get no page, because we can't run their --help.
 MANUALS  := $(if $(CROSS),,$(if $(WITH_DOCS),$(filter-out rund,$(notdir $(PROGRAMS)))))
 MANUALS  := $(foreach p,$(MANUALS),$(MAN)/$(if $(filter $(SERVICES:%=%d),$(p)),man8/$(p).8,man1/$(p).1))
-MANTOOLS := $(wildcard clients/rpc*.md services/*/*ctl.md)
+MANTOOLS := $(wildcard clients/rpc*.md)
 MANMAKER := $(wildcard rpcrt/packaging/man/*.py)
 MANTEXTS := $(addsuffix /README.md,clients codegen services services/payment services/petstore) \
             services/kv/operations.md
-MANTEXTS += $(patsubst %,services/%.md,configuration monitoring kv/choosing kv/setup kv/backup \
-              kv/troubleshooting kv/kvctl)
+MANTEXTS += $(patsubst %,services/%.md,operating kv/choosing kv/setup kv/troubleshooting)
 FIND_LIBRARIES := $(if $(LIBRARY_DIRS),LD_LIBRARY_PATH=$(subst : ,:,$(LIBRARY_DIRS:=:) )$${LD_LIBRARY_PATH:-/dev/null})
 define PAGE
 $(call say,MAN,$@)

@@ -1,6 +1,11 @@
 /*
  * Sends payment steps from handlers to actors. The handler reads the records
  * first, and the actor performs the step only if they are unchanged.
+ *
+ * The message has the idempotency key to write. If the payment, that key or the
+ * list of secrets has changed, the handler reads again. So a key takes effect
+ * once, even with different cards. The handler itself writes a payment without
+ * a card, such as one with a wrong number.
  */
 #ifndef PAYMENT_ACTORS_ASK_H
 #define PAYMENT_ACTORS_ASK_H

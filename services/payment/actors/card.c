@@ -1,6 +1,14 @@
 /*
  * The turns of a Card actor. The actor owns the card's balance and holds, and
  * handles one message at a time, so no money can be spent twice.
+ *
+ * A turn writes the card's record, payments and their entries, due/,
+ * idempotency keys and repair/. A card keeps the key, and therefore the actor,
+ * derived from the secret it was issued under.
+ *
+ * Expiry works as in the default model: the expiry thread, or a call that
+ * notices first, notifies the card. A timer for each authorization would linger
+ * for seven days, although most are captured within a second.
  */
 #include "payment/actors/turns.h"
 #include "payment/keys.h"

@@ -2,6 +2,15 @@
  * The turns of a Till actor, which is one of a merchant's accounts. It reserves
  * capacity for incoming money, or funds for outgoing money, then asks the card,
  * and moves the money when the card has agreed.
+ *
+ * Money moves between two actors, but a turn writes for only one. Each actor
+ * therefore has its own account for the outside world (x/). A turn records both
+ * sides of each movement, and all accounts add up to zero after every commit.
+ * On its way from a card to a merchant, money is briefly in these outside
+ * accounts. It can't bounce, because the merchant's account reserves room
+ * before the card decides. Capture returns when the money has arrived, though a
+ * repeated call may return slightly earlier. A Void of a Charge takes the same
+ * path as a refund.
  */
 #include "payment/actors/turns.h"
 #include "payment/keys.h"

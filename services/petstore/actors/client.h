@@ -3,6 +3,12 @@
  * actor server, which forwards it to the process that hosts the actor. Calls
  * are retried while an actor moves between processes, which is safe because an
  * actor recognises a repeated message.
+ *
+ * Handlers identify the caller, check the request and read the records they
+ * need. But instead of committing, they send a message. For example, Pet.Change
+ * carries the pet as it was read and as it should be. The turn that handles the
+ * message also writes the records for lists and pages, under the same keys as
+ * in the default model.
  */
 #ifndef PETSTORE_ACTORS_CLIENT_H
 #define PETSTORE_ACTORS_CLIENT_H

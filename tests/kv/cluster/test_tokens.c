@@ -1,5 +1,5 @@
 /*
- * The members' token is changed, in the order of services/configuration.md, while
+ * The members' token is changed, in the order of services/operating.md, while
  * clients write, watch and keep a lease.
  */
 #include "kv/cluster/members.h"
