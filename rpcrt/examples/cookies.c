@@ -1,5 +1,5 @@
 /*
- * Identify a caller by a session cookie. See rpcrt/docs/cookies.md.
+ * Identify a caller by a session cookie. See rpcrt/docs/authentication.md.
  */
 #include "hello.server.h"
 #include <rpcrt/http.h>

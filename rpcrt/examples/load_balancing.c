@@ -1,15 +1,23 @@
 /*
  * A channel with several addresses, one of which nobody listens at; `server`
- * has the other. See rpcrt/docs/balancing.md.
+ * has the other. See rpcrt/docs/addresses.md.
  */
 #include "hello.client.h"
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
 
+static enum rpcrt_code
+open_channel(struct rpcrt_channel **ret_channel)
+{
+    struct rpcrt_channel_options options = {.balancing = RPCRT_PICK_FIRST};
+
+    return rpcrt_channel_new("ipc://nobody.socket,hello.socket", &options,
+                             ret_channel);
+}
+
 int
 main(void)
 {
-    struct rpcrt_channel_options options = {.balancing = RPCRT_PICK_FIRST};
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
     struct rpcrt_endpoint_stats servers[2];
@@ -20,8 +28,7 @@ main(void)
     int failed;
 
     request.name = "Ada";
-    if (rpcrt_channel_new("ipc://nobody.socket,hello.socket", &options,
-                          &channel) != RPCRT_OK ||
+    if (open_channel(&channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "load_balancing: %s\n", rpcrt_last_error());
         return 1;

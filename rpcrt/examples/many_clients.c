@@ -1,6 +1,6 @@
 /*
  * Collect readings from thousands of devices, and stream them to dashboards,
- * without a thread for each. See rpcrt/docs/many-clients.md.
+ * without a thread for each. See rpcrt/docs/streams.md.
  */
 #include "telemetry.server.h"
 #include <pthread.h>

@@ -1,5 +1,5 @@
 /*
- * Print the collector's readings as they arrive. See rpcrt/docs/many-clients.md.
+ * Print the collector's readings as they arrive. See rpcrt/docs/streams.md.
  */
 #include "telemetry.client.h"
 #include <rpcrt/rpcrt.h>

@@ -1,6 +1,6 @@
 /*
  * Simulate 300 devices. Each has its own connection, sends a reading every second, and opens
- * its stream again if the collector restarts. See rpcrt/docs/many-clients.md.
+ * its stream again if the collector restarts. See rpcrt/docs/streams.md.
  */
 #include "telemetry.client.h"
 #include <rpcrt/rpcrt.h>

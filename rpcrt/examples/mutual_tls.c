@@ -1,6 +1,6 @@
 /*
  * Accept only the client whose certificate has the name "billing".
- * See rpcrt/docs/authentication.md.
+ * See rpcrt/docs/tls.md.
  */
 #include "hello.server.h"
 #include <rpcrt/reflection.h>
@@ -22,21 +22,27 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
+static enum rpcrt_code
+listen_tls(struct rpcrt_server *server)
+{
+    const struct rpcrt_tls tls = {.cert_file = "greeter.pem",
+                                  .key_file = "greeter.key",
+                                  .ca_file = "ca.pem"};
+
+    return rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &tls);
+}
+
 int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    const struct rpcrt_tls tls = {.cert_file = "greeter.pem",
-                                  .key_file = "greeter.key",
-                                  .ca_file = "ca.pem"};
     struct rpcrt_server *server = NULL;
     int failed = 1;
 
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &tls) !=
-            RPCRT_OK) {
+        listen_tls(server) != RPCRT_OK) {
         fprintf(stderr, "mutual_tls: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

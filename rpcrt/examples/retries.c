@@ -1,5 +1,5 @@
 /*
- * Retries by a service config, hedging, and calls that are executed once: a
+ * Retries by a service config, and calls that are executed once: a
  * server that fails now and then, and its client, in one program. See
  * rpcrt/docs/retries.md.
  */
@@ -70,10 +70,11 @@ static void
 admit_twice(struct rpcrt_call *call, Hello__GreetRequest *request)
 {
     const Hello__GreetReply *reply;
+    enum rpcrt_code code;
     int i;
 
-    if (rpcrt_call_set_metadata_text(call, RPCRT_IDEMPOTENCY_KEY,
-                                     "ticket 42") != RPCRT_OK) {
+    code = rpcrt_call_set_metadata_text(call, RPCRT_IDEMPOTENCY_KEY, "seat 42");
+    if (code != RPCRT_OK) {
         return;
     }
     for (i = 0; i < 2; i++) {
@@ -85,7 +86,7 @@ admit_twice(struct rpcrt_call *call, Hello__GreetRequest *request)
     if (hello_admit(call, request, &reply) != RPCRT_OK) {
         puts(rpcrt_call_message(call));
     }
-    request->name = "Ben"; /* has the same ticket, and an API key of his own */
+    request->name = "Ben"; /* has the same seat, and an API key of his own */
     if (rpcrt_call_set_metadata_text(call, "x-api-key", "b05d") == RPCRT_OK &&
         hello_admit(call, request, &reply) == RPCRT_OK) {
         puts(reply->text);

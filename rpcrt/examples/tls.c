@@ -1,6 +1,6 @@
 /*
  * A server with a certificate and a client that trusts it, in one program. See
- * rpcrt/docs/running.md.
+ * rpcrt/docs/tls.md.
  */
 #include "hello.client.h"
 #include "hello.server.h"
@@ -17,14 +17,28 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
+static enum rpcrt_code
+listen_tls(struct rpcrt_server *server)
+{
+    const struct rpcrt_tls tls = {.cert_file = "own.pem",
+                                  .key_file = "own.key"};
+
+    return rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &tls);
+}
+
+static enum rpcrt_code
+open_channel(const char *address, struct rpcrt_channel **ret_channel)
+{
+    const struct rpcrt_tls tls = {.ca_file = "own.pem"};
+    const struct rpcrt_channel_options options = {.tls = &tls};
+
+    return rpcrt_channel_new(address, &options, ret_channel);
+}
+
 int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    const struct rpcrt_tls own = {.cert_file = "own.pem",
-                                  .key_file = "own.key"};
-    const struct rpcrt_tls trusted = {.ca_file = "own.pem"};
-    const struct rpcrt_channel_options options = {.tls = &trusted};
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
     struct rpcrt_server *server = NULL;
@@ -35,10 +49,8 @@ main(void)
     request.name = "Ada";
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &own) !=
-            RPCRT_OK ||
-        rpcrt_channel_new(rpcrt_server_address(server, 0), &options,
-                          &channel) != RPCRT_OK ||
+        listen_tls(server) != RPCRT_OK ||
+        open_channel(rpcrt_server_address(server, 0), &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "tls: %s\n", rpcrt_last_error());
     } else if (hello_greet(call, &request, &reply) != RPCRT_OK) {

@@ -196,13 +196,13 @@ copy_documents() {
     install -d "$documents/examples"
     install -m 644 rpcrt/examples/*.c rpcrt/examples/*.proto "$documents/examples"
     top=$PWD
-    for page in building tutorial http messages jobs many-clients; do
+    for page in building tutorial http messages jobs; do
         page=$top/rpcrt/docs/$page.md
         [ ! -e "$page" ] || (cd "$documents/examples" && awk -f "$top/rpcrt/docs/files.awk" "$page")
     done
     rm -f "$documents"/examples/code.*
     chmod 644 "$documents"/examples/*
-    for file in $(cd rpcrt/examples && find event_loop -type f); do
+    for file in $(cd rpcrt/examples && find . -mindepth 2 -type f); do
         install -D -m 644 "rpcrt/examples/$file" "$documents/examples/$file"
     done
 }

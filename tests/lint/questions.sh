@@ -58,9 +58,9 @@ rpcrt/docs/interceptors.md      Does it work with OpenTelemetry?
 rpcrt/docs/container.md         How do I run it in Docker?
 rpcrt/docs/interceptors.md      How do I add middleware?
 rpcrt/docs/streams.md           Does streaming have backpressure?
-rpcrt/docs/balancing.md         Can it do load balancing with failover?
-rpcrt/docs/authentication.md    How do I use mutual TLS for authentication?
-rpcrt/docs/certificates.md      How do I revoke a certificate with a CRL?
+rpcrt/docs/addresses.md         Can it do load balancing with failover?
+rpcrt/docs/tls.md               How do I use mutual TLS for authentication?
+rpcrt/docs/tls.md               How do I revoke a certificate with a CRL?
 rpcrt/docs/contract-tests.md    How do I unit test a handler?
 rpcrt/docs/evolution.md         How do I find breaking changes?
 rpcrt/docs/choosing.md          How do I migrate from gRPC?

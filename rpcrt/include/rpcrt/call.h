@@ -81,6 +81,10 @@ RPCRT_API void *rpcrt_call_tag(const struct rpcrt_call *call);
 /**
  * Send metadata with the next calls. Setting a key again replaces its values.
  *
+ * Native frames always hold 8 KiB of metadata. Forwarding more to a native
+ * address, or to an actor in another process, fails with RESOURCE_EXHAUSTED.
+ * Near the limits, an actor's process gets each key's values joined.
+ *
  * key      lower-case letters, digits, "_", "-" and "."; must end in "-bin" if
  *          the value is not printable ASCII
  * Returns  OK; INVALID_ARGUMENT for a bad key or value; RESOURCE_EXHAUSTED

@@ -99,6 +99,18 @@ struct rpcrt_channel_options {
  * In a list or file, each server is reached as its own address says: tls+tcp://
  * with TLS and tcp:// without, even if you give certificates for the others.
  *
+ * A channel uses up to RPCRT_ENDPOINTS_MAX addresses. If a name has more, it
+ * uses the first ones. If one name can't be resolved, the channel uses the
+ * others.
+ *
+ * Without dns:///, a host with several IP addresses counts as one server. The
+ * channel connects to the address that answers first. It tries the next one
+ * when an attempt fails or has had no answer for 250 ms.
+ *
+ * A Connect address over TCP may end with a path, as in
+ * connect://HOST:PORT/api. In a list, give each address its path. With
+ * connects://, the server chooses the HTTP version.
+ *
  * address  in one of these forms
  * options  copied; NULL for the defaults
  * Returns  OK; INVALID_ARGUMENT for a bad address or option (for a service
@@ -255,6 +267,49 @@ RPCRT_WRAPPER(size_t, rpcrt_channel_get_stats,
 #define rpcrt_channel_new rpcrt_channel_new_inline
 #define rpcrt_channel_get_stats rpcrt_channel_get_stats_inline
 #endif
+
+/* -- connections to gRPC and Connect servers ------------------------------- */
+
+/*
+ * If no connection can be made, the next calls look up the host name again.
+ *
+ * Keepalive: over HTTP/2, the channel pings a silent server. rpcrt servers
+ * accept pings at any time. Others are pinged only during a call, first after
+ * keepalive_ms and then every five minutes, as gRPC servers allow. A frozen
+ * process can therefore go unnoticed for that long. If you set keepalive_ms
+ * yourself, it applies to every server, and doubles when a server answers
+ * "too_many_pings". A transfer that makes progress on a slow line counts as a
+ * sign of life.
+ *
+ * TCP keepalive: by default, HTTP clients and servers probe after 5 seconds of
+ * silence, and give up on a dead machine 6 seconds later. A keepalive_ms other
+ * than the default replaces the first time, and a keepalive_timeout_ms other
+ * than the default the second, in whole seconds. To keep a mobile link quiet
+ * and let streams survive an outage, raise both options at both ends.
+ *
+ * GOAWAY: running calls finish, and calls that the server has not seen are sent
+ * again (retry.h). If a call fails after a GOAWAY, its message has the server's
+ * error code and text.
+ *
+ * Concurrent calls: an HTTP/2 server limits the calls on a connection, nginx to
+ * 128 by default. Further calls wait. If a deadline passes meanwhile, the error
+ * names the limit as the cause.
+ *
+ * To name your program in the server's logs, set the metadata "user-agent". It
+ * goes before the library's own name.
+ *
+ * The authority doesn't change the name in the TLS handshake (SNI).
+ * tls->server_name sets that, as --tls-name does for the tools.
+ *
+ * An error without a code gets the one that matches its HTTP status. 413 and
+ * 431 become RESOURCE_EXHAUSTED, where gRPC has UNKNOWN.
+ *
+ * Clients don't support:
+ *   - gRPC-Web, and Connect's GET requests;
+ *   - servers below a path with gRPC, or on a Unix socket;
+ *   - compressing single messages of a gRPC call. They accept compressed
+ *     messages whatever grpc-encoding says.
+ */
 
 RPCRT_END_DECLS
 

@@ -3,6 +3,9 @@
  * They are a google.rpc.Status with messages from
  * google/rpc/error_details.proto: ErrorInfo (why the call failed), RetryInfo
  * (when to retry) and BadRequest (which fields are wrong).
+ * Connect clients also get them as JSON, in the member "debug". That includes
+ * your own details, if the server knows their type: see
+ * rpcrt_server_add_types().
  *
  *   return rpcrt_ctx_refuse(ctx, RPCRT_FAILED_PRECONDITION, "payment.v1",
  *                           "INSUFFICIENT_FUNDS", "the balance is too low");

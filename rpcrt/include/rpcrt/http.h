@@ -68,7 +68,30 @@ struct rpcrt_http_options {
      * this off if you rely on a proxy to remove headers or to block POST. */
     bool explorer_websocket;
     /* Give calls the request's cookies, as the metadata "cookie". Calls that a
-     * browser makes for another origin get none. See docs/cookies.md. */
+     * browser makes for another origin get none, even if you allow that origin
+     * or "*". Sec-Fetch-Site decides this, or else Origin. Over plain HTTP, a
+     * GET may have neither, and keeps its cookies. A request whose Origin you
+     * haven't allowed gets status 403.
+     *
+     * This applies to every protocol on the port, to MCP tools, and to the
+     * explorer and its WebSocket. "rpcctl ui" never passes a cookie on, in
+     * either direction. Pages of rpcrt_http_add_page() have only the check of
+     * Origin, and always get cookies from rpcrt_http_request_header().
+     *
+     *   - Cookies count towards a call's 8 KiB of metadata. A call with more
+     *     fails with RESOURCE_EXHAUSTED, and its message says to delete
+     *     cookies.
+     *   - Bytes other than printable ASCII become %XX.
+     *   - The reply to a GET with cookies has cache-control: private, so shared
+     *     caches don't keep it. A route's handler can say public instead.
+     *   - rpcrt's logs, traces and metrics never contain cookies, and
+     *     rpcrt_call_set_parent() doesn't pass them on. If you print or forward
+     *     metadata with rpcrt_ctx_each_metadata(), skip cookie: it also has the
+     *     cookies of other applications on your host name, whatever their port.
+     *   - A channel drops the metadata cookie at HTTP addresses, but sends it
+     *     to native ones. So a native client can set it with or without the
+     *     option, and a call keeps it on the way to an actor in another
+     *     process. */
     bool pass_cookies;
     /* Also serve methods at the REST routes that their .proto declares with
      * (google.api.http). See docs/rest.md. */

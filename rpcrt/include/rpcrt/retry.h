@@ -25,6 +25,19 @@
  * second attempt on, the metadata RPCRT_PREVIOUS_ATTEMPTS has the number of
  * earlier attempts.
  *
+ * Transparent retries need no policy. A call of any method is sent again at
+ * once, within its deadline, if the protocol proves that no handler ran: an
+ * rpcrt server refused it with UNAVAILABLE, or HTTP/2 sent GOAWAY or
+ * REFUSED_STREAM. A lost connection proves nothing.
+ *   - This happens twice at most, and once if the only server keeps the
+ *     connection open.
+ *   - A client or bidirectional stream buffers its first 256 KiB for this,
+ *     counting 32 bytes more for each message, until the server answers, the
+ *     stream sends more, or about 10 s pass. A later refusal ends it with
+ *     UNAVAILABLE, and rpcrt_call_may_have_run() is false.
+ *   - A call without side effects is also sent again if its connection fails
+ *     while it is being opened.
+ *
  * A method with (rpcrt.v1.once) carries an RPCRT_IDEMPOTENCY_KEY. The key is
  * generated for each call unless you set one, and is the same for all its
  * attempts. The server executes a key once, and gives a repeat the first reply.
@@ -32,6 +45,15 @@
  * it is gone, the call fails and rpcrt_call_may_have_run() is true. The
  * exception is a method that is also idempotent: its handler keeps track of
  * keys itself, so any server may be tried.
+ *
+ * The server options once_ms, once_count_max and once_bytes_max limit the
+ * stored keys. A key belongs to one method and one caller: see
+ * rpcrt_ctx_caller(). A repeat must have the same bytes, so other languages
+ * need deterministic serialization for maps. Unless rpcrt_ctx_set_caller()
+ * names the caller, a repeat with another token
+ *   - runs again if the client has no certificate;
+ *   - otherwise ends with FAILED_PRECONDITION ("the call may have been
+ *     executed"), unless once_any_token is set.
  *
  * The service config is JSON in gRPC's format:
  *
@@ -45,6 +67,7 @@
  *     } ],
  *     "retryThrottling": { "maxTokens": 10, "tokenRatio": 0.1 } }
  *
+ * All five members of "retryPolicy" are required. Its alternative
  * "hedgingPolicy" has "maxAttempts", "hedgingDelay" and "nonFatalStatusCodes".
  * "timeout" caps the call's own timeout. "waitForReady" applies unless the
  * caller has set it. Unknown members are ignored. "loadBalancingConfig" accepts

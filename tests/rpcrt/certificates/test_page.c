@@ -1,17 +1,33 @@
 /*
- * Keep the differences in cases.txt and those on the page in step.
+ * Keep the differences in cases.txt and those on the manual page, tls.h, in step.
  */
 #include "rpcrt/certificates/table.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-#define PAGE_PATH "rpcrt/docs/tls-engines.md"
-#define RULES_PATH "rpcrt/docs/certificates.md"
-#define DIFFERENCES "## Differences between mbedTLS and OpenSSL"
+#define PAGE_PATH "rpcrt/include/rpcrt/tls.h"
+#define DIFFERENCES "-- differences between mbedTLS and OpenSSL"
 
 static char page[1 << 15];
-static char rules[1 << 15];
+
+/* Read the header, with each paragraph or list item of a comment on one line. */
+static void
+read_page(void)
+{
+    char *to = page;
+
+    read_text(PAGE_PATH, page, sizeof page);
+    for (const char *from = page; *from != '\0';) {
+        if (strncmp(from, "\n * ", 4) == 0) {
+            from += 4 + strspn(from + 4, " ");
+            *to++ = *from == '-' ? '\n' : ' ';
+        } else {
+            *to++ = *from++;
+        }
+    }
+    *to = '\0';
+}
 
 static bool
 has_a_difference(const struct row *row)
@@ -34,17 +50,13 @@ Test(page, states_each_difference_of_the_table)
     size_t n_rows;
     const struct row *rows = table_read(&n_rows);
 
-    read_text(PAGE_PATH, page, sizeof page);
-    read_text(RULES_PATH, rules, sizeof rules);
+    read_page();
     for (const struct row *row = rows; row < rows + n_rows; row++) {
         const char *words = row_get(row, "", "page");
 
         cr_expect(!has_a_difference(row) ||
-                      (words != NULL && (strstr(page, words) != NULL ||
-                                         strstr(rules, words) != NULL)),
-                  TABLE_PATH ":%u: page= must quote a line of " PAGE_PATH
-                             " or " RULES_PATH,
-                  row->line);
+                      (words != NULL && strstr(page, words) != NULL),
+                  TABLE_PATH ":%u: page= must quote " PAGE_PATH, row->line);
     }
 }
 
@@ -55,13 +67,16 @@ Test(page, states_no_difference_without_a_row)
     unsigned n_lines = 0;
     char *rest;
 
-    read_text(PAGE_PATH, page, sizeof page);
+    read_page();
     rest = strstr(page, DIFFERENCES);
-    cr_assert(rest != NULL && (rest = strstr(rest, "\n|---")) != NULL);
-    rest = strchr(rest + 1, '\n') + 1;
-    for (char *line; (line = strsep(&rest, "\n"))[0] == '|'; n_lines++) {
+    cr_assert(rest != NULL);
+    for (char *line; (line = strsep(&rest, "\n")) != NULL;) {
         bool is_tried = false;
 
+        if (line[0] != '-' || line[1] != ' ') {
+            continue;
+        }
+        n_lines++;
         for (const struct row *row = rows; row < rows + n_rows; row++) {
             const char *words = row_get(row, "", "page");
 
