@@ -1,5 +1,7 @@
 /*
- * Runs the steps: request, parameters, model, checks, emitters.
+ * Runs the steps: request, parameters, model, checks, emitters. Also builds the
+ * request for protoc-gen-c, and writes OpenAPI with wire/schema/openapi.c, which
+ * servers use too.
  */
 #include "generate.h"
 

@@ -1,6 +1,21 @@
 /*
  * Serve a job queue: clients submit and watch jobs, and workers run them.
- * See rpcrt/docs/jobs.md.
+ * It also serves health checks, and gRPC and JSON clients.
+ * See rpcrt/docs/tutorial.md.
+ *
+ *   - All handlers share one mutex and one condition variable. rpcrt_ctx_wait()
+ *     also returns when the client has left, the deadline has passed or the
+ *     server is shutting down. The handler then returns that code. For a time
+ *     limit of your own, use rpcrt_ctx_wait_ms().
+ *   - A stream can last for days, and memory from rpcrt_ctx_alloc() lasts until
+ *     the call ends. Streams therefore use rpcrt_ctx_reply_copy(), whose copy
+ *     is freed once the reply has been sent.
+ *   - A client that got no reply submits the same job again. The server
+ *     recognises it with rpcrt_equal(), so nothing happens twice.
+ *   - An interceptor checks the token before every call, including reflection.
+ *     `open` lists the services that need no token.
+ *   - If a worker dies, its job goes back into the queue for the next one.
+ *   - JOBS_MAX bounds the state in memory. An error says when the queue is full.
  */
 #include "jobs.server.h"
 #include <pthread.h>

@@ -1,6 +1,6 @@
 /*
  * Submit a job and wait for its result, or act as a worker.
- * See rpcrt/docs/jobs.md.
+ * See rpcrt/docs/tutorial.md.
  */
 #include "jobs.client.h"
 #include <rpcrt/auth.h>

@@ -1,5 +1,6 @@
 /*
- * Read a request from JSON, and write it as JSON again. See rpcrt/docs/json.md.
+ * Read a request from JSON, and write it as JSON again.
+ * See rpcrt/docs/messages.md.
  */
 #include "hello.pb-c.h"
 #include "hello.rpc.h"

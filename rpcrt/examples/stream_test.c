@@ -1,6 +1,6 @@
 /*
  * Contract tests for a stream, in C that is also C++. See
- * rpcrt/docs/contract-tests.md.
+ * rpcrt/docs/testing.md.
  */
 #include "hello.client.h"
 #include "hello.server.h"

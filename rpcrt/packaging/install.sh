@@ -2,7 +2,7 @@
 # Install what was built, or remove it again.
 #   sh rpcrt/packaging/install.sh [--look|--undo]
 # --look only checks that the folders are writable. The Makefile passes these variables:
-#   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
+#   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/install.md
 #   TYPED                 make's arguments, such as "install-lib", to repeat in a message
 #   VERSION               rpcrt's version
 #   O, GEN, MAN           the folders of what was built, of generated code and of manual pages
@@ -194,15 +194,15 @@ copy_documents() {
     done
     rm -rf "$documents/examples" # files.awk doesn't overwrite an existing C file
     install -d "$documents/examples"
-    install -m 644 rpcrt/examples/*.c rpcrt/examples/*.proto "$documents/examples"
+    install -m 644 rpcrt/examples/*.c rpcrt/examples/*.cc rpcrt/examples/*.proto "$documents/examples"
     top=$PWD
-    for page in building tutorial http messages jobs many-clients; do
+    for page in building tutorial http messages many-clients; do
         page=$top/rpcrt/docs/$page.md
         [ ! -e "$page" ] || (cd "$documents/examples" && awk -f "$top/rpcrt/docs/files.awk" "$page")
     done
     rm -f "$documents"/examples/code.*
     chmod 644 "$documents"/examples/*
-    for file in $(cd rpcrt/examples && find event_loop -type f); do
+    for file in $(cd rpcrt/examples && find . -mindepth 2 -type f); do
         install -D -m 644 "rpcrt/examples/$file" "$documents/examples/$file"
     done
 }

@@ -1,4 +1,4 @@
-"""The edits that rpcrt/docs/evolution.md calls safe or compatible.
+"""The edits that rpcrt/docs/schemas.md calls safe or compatible.
 
 Each edit changes the new version of a family. An edit that needs a certain kind of field first adds
 one to both versions, so that it applies to every schema.

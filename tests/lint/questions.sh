@@ -61,8 +61,8 @@ rpcrt/docs/streams.md           Does streaming have backpressure?
 rpcrt/docs/balancing.md         Can it do load balancing with failover?
 rpcrt/docs/authentication.md    How do I use mutual TLS for authentication?
 rpcrt/docs/certificates.md      How do I revoke a certificate with a CRL?
-rpcrt/docs/contract-tests.md    How do I unit test a handler?
-rpcrt/docs/evolution.md         How do I find breaking changes?
+rpcrt/docs/testing.md           How do I unit test a handler?
+rpcrt/docs/schemas.md           How do I find breaking changes?
 rpcrt/docs/choosing.md          How do I migrate from gRPC?
 rpcrt/docs/troubleshooting.md   What is "error while loading shared libraries"?
 END

@@ -2,13 +2,13 @@
 # Provoke each error that rpcrt/docs/troubleshooting.md has as a heading, and check that a
 # program prints that text.
 #   sh tests/setup/errors.sh
-# readme.sh runs this in its folder of built examples, while the servers of the pages run.
+# readme.sh runs this in its copy of the examples, while the page's HTTP server runs.
 set -eu
 
 page=$(cd "$(dirname "$0")/../.." && pwd)/rpcrt/docs/troubleshooting.md
 mkdir errors
 cd errors
-cp ../hello.proto ../Makefile .
+cp ../hello.proto ../Makefile ../address .
 # shellcheck disable=SC2016 # the backticks are Markdown
 sed -n 's/^### `\(.*\)`$/\1/p' "$page" >headings
 
@@ -16,6 +16,8 @@ fail() {
     echo "errors: $*" >&2
     exit 1
 }
+
+[ -s address ] || fail "the page's server has written no address"
 
 # next_heading: set $heading to the next one of the page
 n=0
@@ -60,22 +62,33 @@ else
 fi
 fails env LD_LIBRARY_PATH="$libdir" ./plain
 
-fails ../client Ada
-fails call "$(sed 's/^http/tcp/' ../pod)" call Greet name=Ada
+for program in client server tls; do
+    # shellcheck disable=SC2046 # several words
+    cc -I../gen -o $program ../$program.c ../libshared.a -Wl,-rpath,"$libdir" \
+        $(pkg-config --cflags --libs rpcrt-admin rpcrt-http)
+done
+fails ./client Ada
+fails call "$(sed 's/^http/tcp/' address)" call Greet name=Ada
 
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hello \
     -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:other \
     -keyout own.key -out own.pem 2>openssl.log
-fails ../tls
+fails ./tls
+
+mkfifo listening
+./server >listening &
+server=$!
+trap 'kill "$server"' EXIT
+read -r _ <listening || fail "the tutorial's server does not start"
 
 {
     printf '{"name": "'
     head -c 5000000 /dev/zero | tr '\0' a
     printf '"}'
 } >large.json
-fails call ipc://../hello.socket call Greet @large.json
+fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
-    --json '{}' "$(cat ../pod)/hello.Hello/Greet"
-fails call ipc://../hello.socket call Cheer name=Ada
+    --json '{}' "$(cat address)/hello.Hello/Greet"
+fails call ipc://hello.socket call Cheer name=Ada
 
 [ "$n" -eq "$(grep -c '^### ' "$page")" ] || fail 'nothing provokes the last errors of the page'

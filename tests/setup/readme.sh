@@ -6,7 +6,7 @@
 #   sh tests/setup/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
-# installcheck`, and evolution.md and event-loop.md, which have scripts in tests/interop.
+# installcheck`, and schemas.md and event-loop.md, which have scripts in tests/interop.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
@@ -19,7 +19,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 # Print the pages that have C code or commands, and that no other script tries.
 all_pages() {
     (cd "$top" && grep -rl --include='*.md' -e '^```c$' -e '^\$ ' README.md clients codegen rpcrt services tests) |
-        grep -vE '^rpcrt/docs/(building|evolution|event-loop)\.md$' | LC_ALL=C sort
+        grep -vE '^rpcrt/docs/(building|schemas|event-loop)\.md$' | LC_ALL=C sort
 }
 
 dir=$(mktemp -d)
@@ -170,12 +170,12 @@ copy_examples() {
     cp -pR "$dir/examples/." .
 }
 
-# Do what a page says, in a folder of its own. The first two that people read begin with an empty one.
+# Do what a page says, in a folder of its own. Three pages begin with an empty one.
 try_page() {
     echo "trying $page"
     cd "$(mktemp -d "$dir/page.XXXX")"
     case $page in
-    README.md | rpcrt/docs/tutorial.md) ;;
+    README.md | rpcrt/docs/tutorial.md | rpcrt/docs/building.md) ;;
     *) copy_examples ;;
     esac
     take_files

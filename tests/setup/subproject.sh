@@ -1,5 +1,5 @@
 #!/bin/sh
-# Follow rpcrt/docs/subproject.md: a project fetches rpcrt and builds the README's service.
+# Follow rpcrt/docs/building.md: a project fetches rpcrt and builds the README's service.
 #   sh tests/setup/subproject.sh BUILD cmake|meson
 # The project's user isn't root, and has only conda-forge's compiler and libraries. BUILD has the
 # release build, whose rpcctl is a peer, and the sources of nng and llhttp.
@@ -76,7 +76,7 @@ copy_inputs() {
     printf '[user]\nname = test\nemail = test@localhost\n[url "file://%s"]\ninsteadOf = %s\n' \
         "$dir/rpcrt" file:///srv/git/rpcrt.git >"$dir/.gitconfig"
     take_files "$top/README.md" 'Quick start'
-    take_files "$top/rpcrt/docs/subproject.md" "$section"
+    take_files "$top/rpcrt/docs/building.md" "$section"
     [ "$system" != cmake ] || use_local_archives
     become=
     if [ "$(id -u)" -eq 0 ]; then
@@ -141,13 +141,13 @@ step() {
 
 case $system in
 cmake)
-    section=CMake
+    section='CMake FetchContent'
     fetched=build/_deps/rpcrt-src
     made=build/_deps/rpcrt-build
     build='cmake --build build'
     ;;
 meson)
-    section=Meson
+    section='Meson wrap'
     fetched=subprojects/rpcrt
     made=build/subprojects/rpcrt/rpcrt
     build='ninja -C build'

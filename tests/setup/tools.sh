@@ -9,7 +9,7 @@ set -eu
 
 prefix=$(cd "$1" && pwd)
 lib=${LIBDIR:-$prefix/lib}
-page=$(cd "$(dirname "$0")/../.." && pwd)/rpcrt/docs/process.md
+page=$(cd "$(dirname "$0")/../.." && pwd)/rpcrt/docs/testing.md
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 cd "$dir"
@@ -183,7 +183,7 @@ g++ -std=c++17 -Wall -Wextra -Werror -g -fsanitize=thread -o tests tests.cc hell
 
 # As the page says.
 grep -E '^(supp|TSAN_OPTIONS)=' "$page" >run
-[ "$(wc -l <run)" -eq 2 ] || fail 'process.md has no command for ThreadSanitizer'
+[ "$(wc -l <run)" -eq 2 ] || fail 'testing.md has no command for ThreadSanitizer'
 sh run >log 2>&1 || fail "a correct program whose handler throws ends with $?"
 for method in Greet Count; do
     grep -q "^rpcrt: /Hello/$method threw an exception: std::bad_exception\$" log ||

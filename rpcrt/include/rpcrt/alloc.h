@@ -3,6 +3,12 @@
  * allocation may fail. The operation then ends with RESOURCE_EXHAUSTED, and
  * nothing is lost. nng does not use this allocator, nor do the tables that JSON and
  * rpcrt_print() keep for each message type (see json.h).
+ *
+ * After a burst, rpcrt keeps up to 64 MiB of large buffers for reuse, and returns
+ * them to the system after an idle second. glibc keeps other freed memory for the
+ * threads that used it, so the process may stay almost as large as at its peak.
+ * Call malloc_trim(0) at a quiet moment to return that too. kvd, paymentd and
+ * petstored do so after five quiet seconds, if they have grown by 16 MiB.
  */
 #ifndef RPCRT_ALLOC_H
 #define RPCRT_ALLOC_H
@@ -27,6 +33,11 @@ RPCRT_API void rpcrt_set_allocator(const struct rpcrt_allocator *allocator);
  * Set the stack size of threads that start from now on. The size is in bytes,
  * at least 128 KiB; 0 restores the default. Handlers and callbacks run on these
  * threads. With `make NNG=system`, nng's threads keep the system's default.
+ *
+ * The default is the system's (ulimit -s), but at least 1 MiB. Only the used part
+ * takes memory, unless you call mlockall(), so set a size before that. glibc takes
+ * thread-local variables from the stack of every thread, including yours. Each of
+ * rpcrt's libraries needs less than 2 KiB for them.
  */
 RPCRT_API void rpcrt_set_stack_size(size_t size);
 

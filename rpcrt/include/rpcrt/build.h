@@ -118,7 +118,8 @@ rpcrt_bytes(const void *data, size_t size)
 
 /** Set a field to a value, and mark it as present: this sets its has_x or its
  * oneof's case. An enum takes one of its constants, or a value of its type, so cast
- * an int or the result of ?:. */
+ * an int or the result of ?:. In C, a literal number passes as an enum. So does
+ * another enum's constant, if clang finds rpcrt's headers in a system folder. */
 #define RPCRT_SET(builder, message, field, ...)                                \
     RPCRT__STORE(builder, message, field, , 0, (__VA_ARGS__))
 

@@ -16,6 +16,9 @@
  * --rpcrt_opt=bytes=MESSAGE.FIELD. A duplicate field or map key is rejected,
  * where others use the last value.
  *
+ * With `redact`, sensitive fields inside an Any are redacted like all others.
+ * rpcrt_print() doesn't unpack an Any, so it redacts the whole content.
+ *
  * Any thread may call these functions, and they block only if your hooks do.
  * The first conversion of a message type builds a table of its names, which
  * later ones reuse. These tables come from malloc(), up to 32 MiB for generated
@@ -43,7 +46,8 @@ struct rpcrt_json_hooks {
     /* Finds the type of an Any that the .proto doesn't import. name is a full
      * name such as "books.Book", and may come from an untrusted peer. Returns a
      * file that defines or imports the type, or NULL. A file that lacks the type
-     * is as good as NULL. The file must outlive the conversion. */
+     * is as good as NULL, so if you have only one file, return it for every name.
+     * The file must outlive the conversion. */
     const struct rpcrt_file *(*find_type)(void *arg, const char *name);
     /* For tools that show messages to people: warns instead of failing.
      *

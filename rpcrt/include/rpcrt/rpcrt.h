@@ -16,20 +16,66 @@
  *     or log, to stderr.
  *   - Structs may grow: see api.h.
  *
- * Signals, fork() and plugins:
+ * The library's threads, as top -H and gdb name them:
+ *   - rpcrt:timer runs deadlines, retries and keepalive. There is one while a
+ *     channel, a server or actors exist, and another while a callback blocks it.
+ *   - rpcrt:worker runs handlers and actors' turns. They start as needed, up to
+ *     workers_max plus streams_max per server.
+ *   - rpcrt:connect opens and closes a channel's connections. Each address has
+ *     one, until it has been idle for a second.
+ *   - rpcrt:resolve watches one channel's dns:/// name or file:// list.
+ *   - rpcrt:lookup resolves one host name, so that deadlines hold meanwhile.
+ *   - rpcrt:close briefly runs to finish freeing one channel for a callback.
+ *   - rpcrt:http does HTTP I/O. A server has two by default, and all channels
+ *     share one.
+ *   - rpcrt:otlp sends one exporter's spans to a collector.
+ *   - rpcrt:handshake does TLS handshakes. A server with TLS has one, and as
+ *     needed up to one per core (at least 2, at most 8).
+ *   - rpcrt:health notifies the watchers of one health table.
+ *   - rpcrt:actors renews the lease of one actor system with a store.
+ *   - nng:poll does native I/O and runs non-blocking handlers. There are 1 to 8.
+ *   - nng:reap2 is nng's one thread for cleanup.
+ *
+ * The nng threads start when you first use a native address, and one of each
+ * stays until the process ends. The others end when you free the objects that
+ * they serve.
+ *
+ * If mbedTLS was built without MBEDTLS_THREADING_C (Debian's has it), tls+tcp://
+ * handshakes take turns. From mbedTLS 3.6.1 on, your own threads must not use its
+ * TLS 1.3 or its PSA API meanwhile. With mbedTLS 4, encryption takes turns too,
+ * and your threads must not call mbedTLS at all.
+ *
+ * The native transport holds three file descriptors until the process ends: an
+ * epoll instance, a timerfd and an eventfd. Connections need more, even over
+ * inproc://, where each is a pair of Unix sockets. A server with TLS holds
+ * another epoll instance and eventfd.
+ *
+ * Signals, fork(), exit() and plugins:
  *   - The library's threads block all signals except faults such as
  *     SIGSEGV. Programs that a handler starts inherit that signal mask.
  *   - A signal handler may call only rpcrt_server_stop() and
- *     rpcrt_call_cancel_from_signal().
+ *     rpcrt_call_cancel_from_signal(). Any other function can deadlock on a
+ *     lock that the interrupted thread holds.
+ *   - Only rpcrt_server_run() installs signal handlers, until the shutdown
+ *     begins. It leaves the signal mask alone, so you can use a signalfd().
+ *   - Writing to a closed connection raises no SIGPIPE.
  *   - You may call fork() or daemon() before the first call and the first
  *     rpcrt_server_listen(). Create a channel for a DNS name or a file only
  *     after the fork: it is in use from the start. The same goes for
- *     rpcrt_health_new().
+ *     rpcrt_health_new(). With mbedTLS 4.0, it goes for tls+tcp:// channels
+ *     too, or the processes get the same random numbers.
  *   - In a child that is forked later, functions that can fail return
  *     FAILED_PRECONDITION with the reason, and x_free() does nothing.
+ *     exec() works as usual.
  *   - If a handler forks, the child exits when the handler returns in it.
+ *   - You can exit without freeing anything. If librpcrt-http is the first to
+ *     use OpenSSL, it turns off OpenSSL's cleanup at exit, because its threads
+ *     may still be running. Otherwise that cleanup waits up to a second for
+ *     them. OpenSSL 4 cleans up only if you call OPENSSL_cleanup().
+ *   - librpcrt loads librpcrt-http only when a channel needs it.
  *   - A plugin that uses rpcrt can be unloaded once it has freed
- *     everything. The library itself stays in memory.
+ *     everything. The library itself stays in memory, because nng's threads
+ *     run its code.
  */
 #ifndef RPCRT_RPCRT_H
 #define RPCRT_RPCRT_H

@@ -20,7 +20,7 @@ SOURCES: dict[str, list[tuple[str, list[str]]]] = {
     "protoc-gen-rpcrt": [
         (
             "codegen/README.md",
-            ["", "Files", "Names", "Actors", "Options in a .proto", "Errors"],
+            ["", "Files", "Names", "Editions", "Actors", "Options in a .proto", "Errors"],
         )
     ],
     "kvd": [*KV_PAGES, SERVER],

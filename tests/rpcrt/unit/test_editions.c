@@ -248,7 +248,7 @@ Test(editions, generated_pack_functions_send_assigned_values)
     cr_expect_arr_eq(bytes, expected, 9);
     cr_expect_eq(user__order__pack_to_buffer(&order, &buffer.base), 9);
     cr_expect_arr_eq(buffer.data, expected, 9);
-    /* The limit that editions.md states. */
+    /* The limit that codegen/README.md states. */
     cr_expect_eq(protobuf_c_message_pack(&item.base, bytes), 0);
 }
 

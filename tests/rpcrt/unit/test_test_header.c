@@ -1,6 +1,6 @@
 /*
  * The reports of rpcrt/test.h. The suite `readme` tries its transports and its cleanup,
- * with contract-tests.md.
+ * with testing.md.
  */
 #include "support/json.rpc.h"
 #include "support/sample2.rpc.h"
