@@ -12,17 +12,18 @@
  * Callbacks and non-blocking handlers run on threads that other calls need, so
  * they should not block. If they wait, or free an object that is in use:
  *   - A blocking call, rpcrt_call_wait() or a wait for a stream fails with
- *     FAILED_PRECONDITION in a callback of the same channel. Over HTTP, it fails
- *     in any callback on the thread that all HTTP channels share. On any other
- *     channel it waits, and its deadline holds.
+ *     FAILED_PRECONDITION in a callback of the same channel. Over HTTP, it
+ *     fails in any callback on the thread that all HTTP channels share. On
+ *     any other channel it waits, and its deadline holds.
  *   - rpcrt_queue_wait_any() and rpcrt_queue_wait_all() fail with
  *     FAILED_PRECONDITION in a client's callback.
  *   - rpcrt_channel_free() works there, if necessary in the background.
- *   - rpcrt_queue_free() there prints an error on stderr if calls remain, and
- *     the queue stays.
- *   - rpcrt_server_free() only logs an error in the server's own handler, or in
- *     a callback for a call or page. Use rpcrt_server_stop().
- *   - rpcrt_server_drain() in a handler waits for that handler until the timeout.
+ *   - rpcrt_queue_free() there prints an error on stderr if calls remain,
+ *     and the queue stays.
+ *   - rpcrt_server_free() only logs an error in the server's own handler,
+ *     or in a callback for a call or page. Use rpcrt_server_stop().
+ *   - rpcrt_server_drain() in a handler waits for that handler until the
+ *     timeout.
  *   - rpcrt_actors_free() in a turn only prints an error on stderr.
  *
  * rpcrt can't detect every cycle. Don't let two callbacks free each other's calls

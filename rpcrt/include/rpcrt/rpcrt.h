@@ -17,23 +17,27 @@
  *   - Structs may grow: see api.h.
  *
  * The library's threads, as top -H and gdb name them:
- *   - rpcrt:timer runs deadlines, retries and keepalive. There is one while a
- *     channel, a server or actors exist, and another while a callback blocks it.
- *   - rpcrt:worker runs handlers and actors' turns. They start as needed, up to
- *     workers_max plus streams_max per server.
- *   - rpcrt:connect opens and closes a channel's connections. Each address has
- *     one, until it has been idle for a second.
+ *   - rpcrt:timer runs deadlines, retries and keepalive. There is one
+ *     while a channel, a server or actors exist, and another while a
+ *     callback blocks it.
+ *   - rpcrt:worker runs handlers and actors' turns. They start as needed,
+ *     up to workers_max plus streams_max per server.
+ *   - rpcrt:connect opens and closes a channel's connections. Each address
+ *     has one, until it has been idle for a second.
  *   - rpcrt:resolve watches one channel's dns:/// name or file:// list.
- *   - rpcrt:lookup resolves one host name, so that deadlines hold meanwhile.
- *   - rpcrt:close briefly runs to finish freeing one channel for a callback.
- *   - rpcrt:http does HTTP I/O. A server has two by default, and all channels
- *     share one.
+ *   - rpcrt:lookup resolves one host name, so that deadlines hold
+ *     meanwhile.
+ *   - rpcrt:close briefly runs to finish freeing one channel for a
+ *     callback.
+ *   - rpcrt:http does HTTP I/O. A server has two by default, and all
+ *     channels share one.
  *   - rpcrt:otlp sends one exporter's spans to a collector.
- *   - rpcrt:handshake does TLS handshakes. A server with TLS has one, and as
- *     needed up to one per core (at least 2, at most 8).
+ *   - rpcrt:handshake does TLS handshakes. A server with TLS has one, and
+ *     as needed up to one per core (at least 2, at most 8).
  *   - rpcrt:health notifies the watchers of one health table.
  *   - rpcrt:actors renews the lease of one actor system with a store.
- *   - nng:poll does native I/O and runs non-blocking handlers. There are 1 to 8.
+ *   - nng:poll does native I/O and runs non-blocking handlers. There are 1
+ *     to 8.
  *   - nng:reap2 is nng's one thread for cleanup.
  *
  * The nng threads start when you first use a native address, and one of each
@@ -54,28 +58,30 @@
  *   - The library's threads block all signals except faults such as
  *     SIGSEGV. Programs that a handler starts inherit that signal mask.
  *   - A signal handler may call only rpcrt_server_stop() and
- *     rpcrt_call_cancel_from_signal(). Any other function can deadlock on a
- *     lock that the interrupted thread holds.
+ *     rpcrt_call_cancel_from_signal(). Any other function can deadlock on
+ *     a lock that the interrupted thread holds.
  *   - Only rpcrt_server_run() installs signal handlers, until the shutdown
- *     begins. It leaves the signal mask alone, so you can use a signalfd().
+ *     begins. It leaves the signal mask alone, so you can use a
+ *     signalfd().
  *   - Writing to a closed connection raises no SIGPIPE.
  *   - You may call fork() or daemon() before the first call and the first
- *     rpcrt_server_listen(). Create a channel for a DNS name or a file only
- *     after the fork: it is in use from the start. The same goes for
- *     rpcrt_health_new(). With mbedTLS 4.0, it goes for tls+tcp:// channels
- *     too, or the processes get the same random numbers.
+ *     rpcrt_server_listen(). Create a channel for a DNS name or a file
+ *     only after the fork: it is in use from the start. The same goes for
+ *     rpcrt_health_new(). With mbedTLS 4.0, it goes for tls+tcp://
+ *     channels too, or the processes get the same random numbers.
  *   - In a child that is forked later, functions that can fail return
  *     FAILED_PRECONDITION with the reason, and x_free() does nothing.
  *     exec() works as usual.
  *   - If a handler forks, the child exits when the handler returns in it.
- *   - You can exit without freeing anything. If librpcrt-http is the first to
- *     use OpenSSL, it turns off OpenSSL's cleanup at exit, because its threads
- *     may still be running. Otherwise that cleanup waits up to a second for
- *     them. OpenSSL 4 cleans up only if you call OPENSSL_cleanup().
+ *   - You can exit without freeing anything. If librpcrt-http is the first
+ *     to use OpenSSL, it turns off OpenSSL's cleanup at exit, because its
+ *     threads may still be running. Otherwise that cleanup waits up to a
+ *     second for them. OpenSSL 4 cleans up only if you call
+ *     OPENSSL_cleanup().
  *   - librpcrt loads librpcrt-http only when a channel needs it.
  *   - A plugin that uses rpcrt can be unloaded once it has freed
- *     everything. The library itself stays in memory, because nng's threads
- *     run its code.
+ *     everything. The library itself stays in memory, because nng's
+ *     threads run its code.
  */
 #ifndef RPCRT_RPCRT_H
 #define RPCRT_RPCRT_H
