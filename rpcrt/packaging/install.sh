@@ -2,7 +2,7 @@
 # Install what was built, or remove it again.
 #   sh rpcrt/packaging/install.sh [--look|--undo]
 # --look only checks that the folders are writable. The Makefile passes these variables:
-#   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
+#   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/install.md
 #   TYPED                 make's arguments, such as "install-lib", to repeat in a message
 #   VERSION               rpcrt's version
 #   O, GEN, MAN           the folders of what was built, of generated code and of manual pages
@@ -194,9 +194,9 @@ copy_documents() {
     done
     rm -rf "$documents/examples" # files.awk doesn't overwrite an existing C file
     install -d "$documents/examples"
-    install -m 644 rpcrt/examples/*.c rpcrt/examples/*.proto "$documents/examples"
+    install -m 644 rpcrt/examples/*.c rpcrt/examples/*.cc rpcrt/examples/*.proto "$documents/examples"
     top=$PWD
-    for page in building tutorial http messages jobs; do
+    for page in building tutorial http messages; do
         page=$top/rpcrt/docs/$page.md
         [ ! -e "$page" ] || (cd "$documents/examples" && awk -f "$top/rpcrt/docs/files.awk" "$page")
     done
