@@ -8,6 +8,23 @@
  *
  * The usual exit codes: 0 on success; 64 + the status code if a call failed
  * (69: NOT_FOUND); 2 for an invalid command line; 1 for other errors.
+ *
+ * Each command is one file, such as clients/kvctl/put.c. Two commands that
+ * differ only in the call they make share a file, like capture and refund in
+ * payctl. To add a command to kvctl:
+ *
+ *   - End its file with a definition like command_put: the flags, the --help
+ *     texts and the function to run.
+ *   - Declare it in kvctl.h.
+ *   - List it in kvctl.c, at the position it should have in --help.
+ *
+ * Completion and the manual page pick it up from there. In a usage string,
+ * lower-case words are literal (text|json) and upper-case words are
+ * placeholders. clients/lib/completion.bash asks the server for a placeholder's
+ * possible values.
+ *
+ * A tool is a folder with a .c file of the same name. It must not include
+ * anything from services/ or tests/.
  */
 #ifndef CLIENTS_LIB_CLI_H
 #define CLIENTS_LIB_CLI_H

@@ -129,7 +129,28 @@ static const char help[] =
     "  rpcctl tcp://127.0.0.1:7001 call Put '{\"key\": \"YQ==\"}' -v\n"
     "  printf '{\"n\":1}\\n"
     "{\"n\":2}\\n"
-    "' | rpcctl ipc:///run/x call Sum";
+    "' | rpcctl ipc:///run/x call Sum\n\n"
+    "The JSON may be any value that the request's type takes: '\"hello\"' for "
+    "a\n"
+    "StringValue, for example. Strings may contain U+0000.\n\n"
+    "If a request, a reply or an error detail has an Any, rpcctl asks the\n"
+    "server's reflection for its type. With --descriptors, it looks only in\n"
+    "that file. A request with an unknown type is rejected.\n\n"
+    "A reply is printed even if JSON can't represent all of it. The exit code\n"
+    "stays that of the call, and a warning goes to standard error. An Any of\n"
+    "unknown type or with damaged content gets \"@type\", \"@error\", and its\n"
+    "bytes in \"@value\", as base64. An invalid Timestamp, Duration, "
+    "FieldMask\n"
+    "or Value gets \"@error\" and its plain fields. A message with a field "
+    "that\n"
+    "was left out (see describe) gets \"@error\" and \"@value\". Each byte "
+    "that\n"
+    "isn't UTF-8 becomes U+FFFD. An extension or an unknown field gets only\n"
+    "the warning.\n\n"
+    "A connect:// server sends JSON, so an Any of unknown type is printed as\n"
+    "it came, and a field that was left out gets only the warning. Sensitive\n"
+    "fields are redacted in error details and with -v, and so is \"@value\",\n"
+    "which may hold such a field.";
 
 const struct cli_command command_call =
     CLI_COMMAND("call", "METHOD [REQUEST]...", "call a method", .help = help,

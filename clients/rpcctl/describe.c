@@ -203,7 +203,15 @@ static const char help[] =
     "A method or message is followed by the messages and enums that it uses.\n"
     "Comments and REST routes are included if the descriptors have them.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 describe kv.v1.PutRequest\n"
-    "  rpcctl --descriptors kv.set describe kv.v1.Kv/Put";
+    "  rpcctl --descriptors kv.set describe kv.v1.Kv/Put\n\n"
+    "Up to 500 used types are shown, and a well-known type such as Timestamp\n"
+    "gets an example in JSON. Methods are shown with their REST routes.\n\n"
+    "rpcctl leaves out groups (DELIMITED fields in editions), extensions, and\n"
+    "every file, type, field or method that is invalid or needs a missing\n"
+    "type. All other methods and fields work. A request that names such a\n"
+    "field is rejected. The commands ls -l, describe, template and ui warn of\n"
+    "groups and invalid definitions. Plain ls prints the server's list of\n"
+    "services, and reads no types.";
 
 const struct cli_command command_describe =
     CLI_COMMAND("describe", "[SYMBOL]", "print a symbol's .proto definition",

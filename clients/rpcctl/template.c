@@ -288,7 +288,9 @@ static const char help[] =
     "Prints every field with a placeholder value; for a oneof, only its first "
     "field.\nA recursive message is left out where it occurs again.\n\n"
     "  rpcctl tcp://127.0.0.1:7001 template Put >request.json\n"
-    "  rpcctl tcp://127.0.0.1:7001 call Put @request.json";
+    "  rpcctl tcp://127.0.0.1:7001 call Put @request.json\n\n"
+    "A template is up to 12 levels deep. Above 32,768 fields it has fewer\n"
+    "levels, and a warning is printed.";
 
 const struct cli_command command_template =
     CLI_COMMAND("template", "METHOD", "print a request for you to fill in",

@@ -318,7 +318,26 @@ static const char help[] =
     "server made\n"
     "calls of its own, or otherwise the latest of all.\n\n"
     "  rpcctl trace --method Checkout petstored.log paymentd.log kvd.log\n"
-    "  journalctl -u petstored -u paymentd -u kvd | rpcctl trace --slowest -";
+    "  journalctl -u petstored -u paymentd -u kvd | rpcctl trace --slowest "
+    "-\n\n"
+    "The list has each trace's id, start, milliseconds, spans, first method\n"
+    "and its code. --json prints a line for each span, or for each trace in\n"
+    "the list.\n\n"
+    "A log line may have any prefix, as from journalctl or docker compose\n"
+    "logs. It may be a string in JSON, as with journalctl -o json, or a JSON\n"
+    "object with the same keys. gzip, colours, CRLF, byte-order marks and\n"
+    "UTF-16 are accepted. Cut lines are skipped and counted, and a span that\n"
+    "is in two logs is drawn once. A span is labelled with the line's\n"
+    "\"program\", or otherwise with the journal's or the file's name. All "
+    "spans\n"
+    "are held in memory, unless you use --id.\n\n"
+    "A span whose parent is in none of the logs is drawn without "
+    "indentation.\n\n"
+    "Clocks may be skewed. If a span begins before its parent, or ends after\n"
+    "its client had the reply, it is moved to the middle of the parent, along\n"
+    "with its own calls. A line with ~ shows a move of 1 ms or more. A clock\n"
+    "that is ahead isn't detected if the call timed out, was cancelled or was\n"
+    "retried.";
 
 const struct cli_command command_trace =
     CLI_COMMAND("trace", "LOG...", "draw a trace from logs as a waterfall",

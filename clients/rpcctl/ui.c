@@ -235,7 +235,28 @@ static const char help[] =
     "browser\n"
     "that BROWSER names, or the default one; BROWSER=none opens none.\n\n"
     "  rpcctl ipc://kv.socket ui\n"
-    "  rpcctl grpc://127.0.0.1:50051 ui --descriptors shop.pb --port 8090";
+    "  rpcctl grpc://127.0.0.1:50051 ui --descriptors shop.pb --port 8090\n\n"
+    "A token, metadata or a deadline that you enter in the page replaces that\n"
+    "of the flags. The types are read once, at the start, except those that\n"
+    "an Any needs. The page doesn't know which of their fields are sensitive,\n"
+    "so it hides such an Any until you press \"show\".\n\n"
+    "Ctrl-C also cancels the running calls. The browser keeps its history of\n"
+    "calls for each port, so use the same one to see your earlier calls.\n"
+    "Through ssh -L, use the same port at both ends.\n\n"
+    "To keep the address off the browser's command line, rpcctl opens a file\n"
+    "in TMPDIR or /tmp that redirects to the page. Only you can read that\n"
+    "file, and rpcctl removes it when it ends. A sandboxed browser, such as a\n"
+    "snap or a Flatpak, may not find it: paste the printed address instead.\n\n"
+    "rpcctl listens only on 127.0.0.1. It rejects requests without the\n"
+    "secret, which changes at each start. It rejects any other Host, even\n"
+    "localhost, and requests from pages of other origins. The page gets the\n"
+    "names of your token and certificate files, for the commands that it\n"
+    "shows. It doesn't get their contents, or the values of -H\n"
+    "and --metadata.\n\n"
+    "rpcctl doesn't send the browser's cookies to the server. It drops\n"
+    "authorization, set-cookie and clear-site-data from the server's\n"
+    "metadata. It doesn't filter replies: if one quotes your token, the page\n"
+    "shows it.";
 
 const struct cli_command command_ui =
     CLI_COMMAND("ui", "", "call methods from a browser", .help = help,

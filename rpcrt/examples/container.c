@@ -1,6 +1,6 @@
 /*
  * A server for a container: it takes its address from the command line, reports its
- * health, and exits before the container is killed. See rpcrt/docs/container.md.
+ * health, and exits before the container is killed. See rpcrt/docs/running.md.
  */
 #include "hello.server.h"
 #include <rpcrt/health.h>

@@ -1,6 +1,6 @@
 /*
  * A server with a chain of interceptors and overload control. See
- * rpcrt/docs/interceptors.md and rpcrt/docs/running.md.
+ * rpcrt/docs/observability.md and rpcrt/docs/running.md.
  */
 #include "hello.server.h"
 #include <rpcrt/reflection.h>

@@ -1,5 +1,5 @@
 /*
- * A server whose calls Prometheus counts, by a page /metrics. See rpcrt/docs/endpoints.md.
+ * Serve Prometheus metrics at /metrics. See rpcrt/docs/observability.md.
  */
 #include "hello.server.h"
 #include <rpcrt/http.h>
@@ -41,11 +41,23 @@ metrics_page(void *metrics, struct rpcrt_http_request *request)
     }
 }
 
+static enum rpcrt_code
+add_metrics(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
+{
+    struct rpcrt_server_interceptor counter = rpcrt_metrics_server(metrics);
+    enum rpcrt_code code = rpcrt_server_add_interceptor(server, &counter);
+
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    return rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL,
+                               metrics_page, metrics);
+}
+
 int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server_interceptor counter;
     struct rpcrt_metrics *metrics = NULL;
     struct rpcrt_server *server = NULL;
     int failed = 1;
@@ -54,14 +66,11 @@ main(void)
         fprintf(stderr, "metrics: no memory\n");
         return 1;
     }
-    counter = rpcrt_metrics_server(metrics);
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        rpcrt_server_add_interceptor(server, &counter) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_http_enable(server, NULL) != RPCRT_OK ||
-        rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL, metrics_page,
-                            metrics) != RPCRT_OK ||
+        add_metrics(server, metrics) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
         fprintf(stderr, "metrics: %s\n", rpcrt_last_error());
     } else {

@@ -1,7 +1,7 @@
 /*
  * A server that traces its calls. It sends the spans to the OpenTelemetry
  * collector that its argument names, or logs them if there is none. See
- * rpcrt/docs/tracing.md and opentelemetry.md.
+ * rpcrt/docs/observability.md.
  */
 #include "hello.server.h"
 #include <rpcrt/otlp.h>

@@ -4,7 +4,7 @@
  *
  * When the server reaches a limit, it evicts the least useful connection or
  * drops its unfinished requests, so that one client can't lock the others out
- * (Slowloris). docs/limits.md has the rules as users see them.
+ * (Slowloris). rpcrt/server.h has the rules as users see them.
  */
 #ifndef RPCRT_SERVER_ADMISSION_H
 #define RPCRT_SERVER_ADMISSION_H

@@ -54,9 +54,9 @@ while read -r page question; do
     fi
 done <<'END'
 rpcrt/docs/running.md           How do I limit the request rate?
-rpcrt/docs/interceptors.md      Does it work with OpenTelemetry?
-rpcrt/docs/container.md         How do I run it in Docker?
-rpcrt/docs/interceptors.md      How do I add middleware?
+rpcrt/docs/observability.md     Does it work with OpenTelemetry?
+rpcrt/docs/running.md           How do I run it in Docker?
+rpcrt/docs/observability.md     How do I add middleware?
 rpcrt/docs/streams.md           Does streaming have backpressure?
 rpcrt/docs/addresses.md         Can it do load balancing with failover?
 rpcrt/docs/tls.md               How do I use mutual TLS for authentication?

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Follow the Dockerfile of rpcrt/docs/container.md with chroot in place of Docker. Then start
+# Follow the Dockerfile of rpcrt/docs/running.md with chroot in place of Docker. Then start
 # the image's program as process 1, probe it, call it and stop it. Needs root.
 #   sh tests/setup/container.sh TREE DEB WORK
 # TREE is a bare Debian 12, and DEB has rpcrt's packages. Each stage stays in WORK under its
@@ -10,7 +10,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 bare=$(cd "$1" && pwd)
 deb=$(cd "$2" && pwd)
 work=$(cd "$3" && pwd)
-page=$top/rpcrt/docs/container.md
+page=$top/rpcrt/docs/running.md
 log=$work/log
 runner=
 trap '[ -z "$runner" ] || kill -KILL "$runner" 2>/dev/null || true' EXIT

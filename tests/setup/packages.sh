@@ -1,5 +1,5 @@
 #!/bin/sh
-# Follow the Dockerfile of rpcrt/docs/container.md in a bare Debian 12. In its first stage,
+# Follow the Dockerfile of rpcrt/docs/running.md in a bare Debian 12. In its first stage,
 # which has a compiler and little else, install the other Debian packages, make the first
 # service of README.md, and let the daemons serve. Needs root.
 #   sh tests/setup/packages.sh BUILD

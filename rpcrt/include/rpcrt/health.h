@@ -46,7 +46,7 @@ RPCRT_API void rpcrt_health_free(struct rpcrt_health *health);
  * Serve a health table. The services added so far, and the server as a whole,
  * are SERVING unless rpcrt_health_set() has given them another status. Check
  * and List are answered even while all workers are busy. A server can have only
- * one table.
+ * one table. Watch streams the changes, and takes no thread per call.
  *
  * Returns  the same as rpcrt_server_add(): OK; ALREADY_EXISTS;
  *          FAILED_PRECONDITION once the server is listening;

@@ -13,8 +13,11 @@
  *        http://127.0.0.1:8080/hello.Hello/Greet
  *
  * The server's limits, deadlines, interceptors and overload control apply as
- * they do for native addresses. See docs/http.md for the details of each
- * protocol.
+ * they do for native addresses.
+ *
+ * If a program is linked with this library but doesn't use it, Debian's gcc
+ * leaves it out. clang needs -Wl,--as-needed for that; otherwise the program
+ * still loads OpenSSL, which takes about 2 MB of memory.
  */
 #ifndef RPCRT_HTTP_H
 #define RPCRT_HTTP_H
@@ -49,7 +52,16 @@ RPCRT_BEGIN_DECLS
 struct rpcrt_http_options {
     /* CORS: other origins whose web pages may call this server, such as
      * "https://shop.example". "*" allows any origin. By default, no other
-     * origin is allowed. */
+     * origin is allowed.
+     *
+     * An origin may have its default port, and there is no pattern but "*".
+     * Links and images send no origin, so only "*" lets them fetch a route's
+     * file.
+     *
+     * Behind a proxy on the same machine, allow the server's own public origin,
+     * too. At a loopback address without TLS, and on a Unix socket, the server
+     * accepts only localhost, IP addresses and names without a dot as its own.
+     * Any other name could be made to point there (DNS rebinding). */
     const char *const *origins;
     size_t n_origins;
     uint32_t streams_max;
@@ -94,7 +106,7 @@ struct rpcrt_http_options {
      *     process. */
     bool pass_cookies;
     /* Also serve methods at the REST routes that their .proto declares with
-     * (google.api.http). See docs/rest.md. */
+     * (google.api.http). */
     bool routes;
     /* In the replies of all routes, also print zeros and empty fields. */
     bool routes_emit_defaults;
@@ -149,9 +161,89 @@ rpcrt_http_enable(struct rpcrt_server *server,
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
 
+/* -- protocols ------------------------------------------------------------- */
+
+/*
+ * The content type selects the protocol:
+ *
+ *   - application/grpc, also with +proto or +json: gRPC, over HTTP/2 only.
+ *   - application/grpc-web, also with -text, +proto or +json: gRPC-Web.
+ *   - application/json or application/proto: a unary Connect call. A method
+ *     with NO_SIDE_EFFECTS also takes a GET.
+ *   - application/json without connect-protocol-version, for a server stream:
+ *     one line of JSON per message (application/x-ndjson).
+ *   - application/connect+json or +proto: a Connect stream. Bidirectional
+ *     streaming needs HTTP/2.
+ *
+ * With TLS, clients choose HTTP/2 by ALPN. Without TLS, they start with it
+ * (prior knowledge). Clients may compress requests with gzip, and gRPC clients
+ * also with deflate.
+ *
+ * Unknown fields in JSON are an error, except from Connect clients. Unary calls
+ * start when the whole request has arrived, and so do server streams.
+ *
+ * An HTTP/1.1 client that closes the connection cancels its call. If it only
+ * shuts down its sending half, it still gets the answer to a unary call. To
+ * tell the two apart, the server sends 100 Continue, which clients ignore; an
+ * HTTP/1.0 client's call is cancelled in both cases.
+ *
+ * Calls rejected during a shutdown end with REFUSED_STREAM, and gRPC clients
+ * send them to another server.
+ *
+ * The server may reject a request before all of it has arrived. It then keeps
+ * reading for a while, so that the client sees the error. A wrong HTTP method,
+ * content type or HTTP version gets a plain-text answer, unless the client
+ * speaks Connect.
+ *
+ * A body gets 30 s, plus 1 ms for each byte received. A request beyond a limit
+ * gets an HTTP status and a text that names the limit. On a full server
+ * (server.h), a slow request can end sooner.
+ *
+ * An HTTP/2 client may cancel 20,000 calls in a burst, then 5,000 a second. A
+ * faster one loses its connection, with all calls on it. A deadline that passes
+ * counts as cancelling. Frames for HTTP/2 streams that have ended are ignored.
+ */
+
+/* -- headers and metadata -------------------------------------------------- */
+
+/*
+ * Request headers become the call's metadata, and the handler's metadata
+ * becomes response headers. Headers that HTTP and browsers use themselves are
+ * left out, and so are names that metadata can't have. Cookies are left out
+ * unless you set pass_cookies. A REST route also gets accept-language and
+ * conditions such as if-match.
+ *
+ * The log names each header or trailer of a handler that is left out, once per
+ * method. A REST route sends every header that the transport and CORS don't
+ * own, such as cache-control. ctx.h has the rules for each protocol.
+ *
+ *   - A header that is sent twice has two values. Spaces around each are
+ *     removed.
+ *   - Bytes other than printable ASCII become %XX. In authorization,
+ *     idempotency-key and actor-key they are an error instead.
+ *   - grpc-previous-rpc-attempts becomes previous-attempts. An rpcrt client
+ *     that retries a gRPC call sends both.
+ */
+
 /* -- REST routes ----------------------------------------------------------- */
 
 /*
+ * The path wins over the body. The query sets fields outside the body: a.b=1,
+ * tags=x&tags=y, labels[key]=value. Unknown names and bad values get 400.
+ *
+ * A body is application/json, application/x-protobuf or an HttpBody; others get
+ * 415. The reply follows accept, or else the body's format. Errors follow
+ * Google's AIP-193. Methods' own paths come before routes, and so do pages for
+ * a GET.
+ *
+ * A server stream has no content-length, and answers HEAD with 405. If it fails
+ * midway, the response breaks off; a JSON stream sends the error first.
+ *
+ * Another site's link or image gets 403, unless the method has NO_SIDE_EFFECTS,
+ * and either replies with JSON or origins has "*". It then gets no cookies, and
+ * an HttpBody is sandboxed. Browsers mark such requests only for HTTPS and
+ * localhost.
+ *
  * URLs: a bool is true, false, 1 or 0, and a number may have leading zeros. A
  * Timestamp, Duration, FieldMask or wrapper takes its JSON form or its fields,
  * as in "ts.seconds=5". "plain=" sets a message that has no fields. An empty,
@@ -185,6 +277,10 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * return before the body ends. x_receive() gives NULL only after a complete body.
  * It fails if the body breaks off, or if the client pauses for stall_timeout_ms,
  * which gets status 408.
+ *
+ * "POST /v1/logs" with the body "*" receives OpenTelemetry's http/protobuf
+ * exporters. Don't use their http/json: it writes trace and span ids in hex,
+ * which a route misreads as base64.
  */
 
 struct rpcrt_method;
@@ -217,6 +313,153 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_http_omit_routes(struct rpcrt_server *server,
                        const struct rpcrt_method *method);
 
+/* -- routes and protoc ----------------------------------------------------- */
+
+/*
+ * rpcrt installs its own versions of annotations.proto, http.proto,
+ * httpbody.proto, field_behavior.proto, client.proto and resource.proto from
+ * google/api/, with Google's names and numbers. client.proto has only the
+ * options. The library has the messages of http.proto and httpbody.proto. If
+ * you generate code for them, your headers and objects are used instead.
+ *
+ * The plugin checks each rule as a server does when it starts, and warns about
+ * a bad one, with its file and line. With --rpcrt_opt=routes, that is an error.
+ * Two services with one route get only a warning, because different servers may
+ * serve them. The plugin doesn't see routes that are declared in C.
+ *
+ * The plugin's option routes also warns about each rule of a client stream,
+ * which it leaves out. If your server sets routes_uploads, give the plugin that
+ * option instead, to check and describe the uploads too.
+ */
+
+/* -- differences from grpc-gateway and Envoy ------------------------------- */
+
+/*
+ * This compares rpcrt's routes with the defaults of the two gateways.
+ *
+ *   - %2F in {id} becomes "/", as in Envoy. grpc-gateway splits the segment.
+ *   - If two routes match, the most exact wins, as in Envoy. In grpc-gateway,
+ *     the last declared wins.
+ *   - "+" in a query is a space, as in grpc-gateway. In Envoy it is a plus.
+ *   - An unknown parameter gets 400, unless you set routes_ignore_unknown.
+ *     grpc-gateway ignores it, and Envoy passes the request on unconverted.
+ *   - Replies omit zeros, as in Envoy, unless you set routes_emit_defaults.
+ *     grpc-gateway prints them.
+ *   - A server stream is an array, as in Envoy, or lines for
+ *     "accept: application/x-ndjson". grpc-gateway wraps lines in "result".
+ *   - An error is inside "error". grpc-gateway sends a bare status, and Envoy
+ *     uses headers.
+ *   - X-HTTP-Method-Override is ignored. grpc-gateway follows it for forms.
+ *   - An update mask is derived only with routes_derive_masks. grpc-gateway
+ *     derives it from a PATCH body by default.
+ */
+
+/* -- OpenAPI --------------------------------------------------------------- */
+
+/*
+ * /openapi.json describes all services except gRPC's own, as OpenAPI 3.1. The
+ * plugin's option openapi writes the same description, one file per .proto.
+ * Generators that only know OpenAPI 3.0 can read the file after you change its
+ * version to "openapi": "3.0.3". Each type in components.schemas is a JSON
+ * Schema. ajv accepts it with strict: false.
+ *
+ * The description contains:
+ *
+ *   - Comments, if the code was generated with --rpcrt_opt=comments.
+ *   - Required fields: those marked (rpcrt.v1.required) or
+ *     (google.api.field_behavior) = REQUIRED. TypeScript finds a misspelled
+ *     field name only if a required field is then missing. The server always
+ *     rejects it.
+ *   - readOnly and writeOnly, for the field behaviours OUTPUT_ONLY and
+ *     INPUT_ONLY.
+ *   - No streaming methods, except server streams with a route. The description
+ *     of their service names the others.
+ *
+ * A method's routes replace its Connect path, which still works. Routes are
+ * described like this:
+ *
+ *   - {pet_id} is a path parameter with that name, and the field's type and
+ *     comment. Each "*" in a variable's pattern is named after the segment
+ *     before it, as in shelves/{shelvesId}/books/{booksId}.
+ *   - "**" is one parameter. Generated clients encode its slashes, and the
+ *     handler then gets %2F.
+ *   - Other request fields are query parameters with their JSON names, up to
+ *     four levels deep. Sensitive fields are left out.
+ *   - In a PATCH, no field is required. A message that has required fields gets
+ *     a second schema, such as shop.Pet-partial.
+ *   - The operationId of a method's second route ends in _2.
+ *   - A server stream is an array, and an HttpBody is binary content of any
+ *     type.
+ *   - The reply is under 200, even if the handler chooses another status.
+ *     Errors have the schema rest.Error.
+ *   - An HTTP method that OpenAPI lacks, such as PURGE, is left out. A method
+ *     with no other route keeps its Connect path.
+ */
+
+/* -- the explorer ---------------------------------------------------------- */
+
+/*
+ * The explorer is the page that browsers get at /rpc. Its form takes bytes as
+ * text, base64 or a file, and well-known types in their JSON form. A mask may
+ * also use the .proto's field names. A nested message is sent if you fill in
+ * one of its fields. Empty fields show the .proto's default, if any. The token,
+ * the metadata and the deadline go with every call. If a reply has a field
+ * "token", the page offers to log in with it.
+ *
+ * The page keeps the last 200 messages of each call. A message with a misspelt
+ * field isn't sent, so its stream stays open. The history stores neither
+ * replies nor requests of more than 20,000 characters, and a long request gets
+ * no link.
+ *
+ * Secrets are left out of the history and of links. Commands and C programs
+ * read them from environment variables. In a reply, secrets are hidden until
+ * you click them. The page treats these as secrets:
+ *
+ *   - The token. It stays in the page's memory, so enter it again after a
+ *     reload.
+ *   - Fields marked (rpcrt.v1.sensitive) or debug_redact, and strings with
+ *     names such as password, csrf_token or apiKey. Page tokens aren't secrets.
+ *   - Request fields that aren't in the .proto, since a typo may hide a
+ *     password.
+ *   - Metadata whose key suggests a credential, such as authorization or
+ *     x-api-key.
+ *
+ * The commands that the page shows are for a POSIX shell, such as sh, bash or
+ * zsh. They are safe to paste even if the request came from a link: control and
+ * format characters are escaped, and long lines are split. If a command needs
+ * one of these variables and it isn't set, the shell names it and runs nothing:
+ *
+ *   - RPC_PASSWORD and the like: a secret in a field or in the metadata. Inside
+ *     JSON, escape its quotes and backslashes yourself.
+ *   - TOKEN, TOKEN_FILE: the token, or for rpcctl a file that has it.
+ *   - CA_FILE, CERT_FILE, KEY_FILE: the server's CA; your certificate and its
+ *     key.
+ *   - DESCRIPTORS_FILE: for a server without reflection, a copy of its
+ *     /rpc/descriptors.
+ *
+ * For a client stream, the commands send the message that is in the form. The
+ * curl command uses the method's first route that can carry the request.
+ * Otherwise it uses the Connect path, for example if a secret would be in the
+ * URL. The page itself always calls with Connect. In the text that curl gets
+ * from /rpc, a comment names each route.
+ *
+ * The C program uses the default names of the code generator, and c_prefix.
+ * Adjust it if you rename anything with other options. A comment marks each
+ * value that you have to fill in yourself, such as an Any. There is no program
+ * if the schema has a name that isn't safe to paste into C.
+ *
+ * With explorer_websocket, the page opens a WebSocket for a client stream, and
+ * for a server stream if three are running already. It is open to the same
+ * clients as the page. rpcrt's example services leave it off. The token and the
+ * metadata are encoded in Sec-WebSocket-Protocol, where a proxy can't remove
+ * them.
+ *
+ * The server rejects the WebSocket if its metadata has a key that is also a
+ * header of the request, so a client can't add to a header that the proxy sets.
+ * It also rejects keys that belong to well-known proxies, such as forwarded,
+ * x-forwarded-for and x-real-ip.
+ */
+
 /* -- MCP server: tools for AI clients -------------------------------------- */
 
 /* Maximum size of a tool's reply. A larger one becomes an error that says
@@ -240,6 +483,20 @@ struct rpcrt_http_tools {
  * with (rpcrt.v1.tool) become tools at /mcp on each http:// and https://
  * address. Calls carry the token that the client sends, and handlers check
  * access as usual. Call this before listening.
+ *
+ *   - Request headers become metadata, except those that begin with "mcp-".
+ *   - Gateways may judge a call by the headers Mcp-Method and Mcp-Name if
+ *     MCP-Protocol-Version is 2026-07-28. The server rejects such a request
+ *     unless these headers match the message. In earlier revisions they mean
+ *     nothing.
+ *   - The list of tools is part of every conversation. The log warns if there
+ *     are more than 64, or if the list is larger than 64 KiB.
+ *   - The server supports the revisions of MCP from 2025-03-26 to 2026-07-28,
+ *     without sessions, event streams, resources and prompts. It takes no
+ *     batches, which only revision 2025-03-26 has: send each request by itself.
+ *   - To cancel a call, close the connection. The notification
+ *     notifications/cancelled, which clients up to revision 2025-11-25 send,
+ *     has no effect.
  *
  * options  copied; NULL for the defaults
  * Returns  OK; ALREADY_EXISTS if called twice; FAILED_PRECONDITION without
@@ -314,6 +571,29 @@ enum rpcrt_http_audience {
 /**
  * Add a page, or replace an existing one. /healthz, /readyz, /rpc and / are
  * built in. Replacing /rpc also removes the explorer's files below it.
+ *
+ * /healthz reports the grpc.health.v1 status of "". /readyz reports that of
+ * "readiness", if there is such a service, and 503 during a shutdown.
+ * "OPTIONS /" is the same as /readyz, for load balancers that check this way.
+ *
+ * RPCRT_HTTP_LOCAL pages, such as /rpc, are for this machine. A request counts
+ * as coming from this machine if all of these are true:
+ *
+ *   - It arrives at a loopback address or a Unix socket.
+ *   - It names the server by that address, by localhost, or by the machine's
+ *     own name.
+ *   - No proxy has forwarded it. The server recognizes a proxy by the headers
+ *     Forwarded, Via, X-Real-IP and X-Forwarded-..., by the host name of an
+ *     allowed origin, by HTTP/1.0, and by the HTTP/2 settings of nginx's
+ *     grpc_pass.
+ *
+ * Have a proxy on the same machine send X-Forwarded-For. Without that header
+ * its clients can read these pages: with proxy_pass alone, a request from nginx
+ * 1.30 or later is the same as one from curl on this machine.
+ *
+ * To share static files with pages of every origin, add them with
+ * RPCRT_HTTP_FILE. Browsers need this for modules behind a proxy, where they
+ * send the page's origin and not the server's host name.
  *
  * path     "/metrics"; a path that ends with "/" also matches all paths below
  *          it

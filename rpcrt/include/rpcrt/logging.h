@@ -6,6 +6,10 @@
  *
  * Untrusted text is quoted and escaped as in JSON, so a peer can't forge a log
  * line.
+ *
+ * If a JSON request with a sensitive or debug_redact field can't be parsed, the
+ * error names the offending field only to the client. The log shows its line
+ * and column, because the name may be part of a password.
  */
 #ifndef RPCRT_LOGGING_H
 #define RPCRT_LOGGING_H

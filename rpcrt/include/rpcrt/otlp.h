@@ -13,8 +13,8 @@
  * "tracestate") and message fields are never sent.
  *
  * An exporter reads OpenTelemetry's environment variables, such as
- * OTEL_SERVICE_NAME and OTEL_SDK_DISABLED; opentelemetry.md lists them. The URL
- * and the options that you set take precedence.
+ * OTEL_SERVICE_NAME and OTEL_SDK_DISABLED, which are listed below. The URL and
+ * the options that you set take precedence.
  *
  * Calls never wait for the collector: they add their spans to a queue, and the
  * exporter's thread sends them in batches. Spans that don't fit in the queue,
@@ -98,6 +98,100 @@ RPCRT_API void rpcrt_otlp_span(void *otlp, const struct rpcrt_span *span);
 /** Get the numbers of spans so far. */
 RPCRT_API void rpcrt_otlp_get_stats(struct rpcrt_otlp *otlp,
                                     struct rpcrt_otlp_stats *ret_stats);
+
+/* -- attributes ------------------------------------------------------------ */
+
+/*
+ * Spans are sent as protobuf, with these attributes:
+ *
+ *   - service.name, host.name: the program and its machine.
+ *   - rpc.system.name: rpcrt.
+ *   - rpc.method, rpc.status_code: such as kv.v1.Kv/Put and NOT_FOUND.
+ *   - server.address, server.port: in a client's span, the server's host and
+ *     port, or a socket's path. A copy of a span that you pass to
+ *     rpcrt_otlp_span() has neither.
+ *   - error.type: the code again, if the span is an error.
+ *
+ * Every failed call is an error for its client. For its server, only UNKNOWN,
+ * DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS are.
+ */
+
+/* -- environment variables ------------------------------------------------- */
+
+/*
+ * An exporter reads these variables when it is created. No variable starts an
+ * export: you need rpcrt_otlp_new(), or the example services' --trace-to. A
+ * URL, flag or option that you set wins over its variable. An invalid or
+ * unsupported value is ignored, with a warning in the log, or on stderr without
+ * one. Setuid programs read none.
+ *
+ *   - OTEL_SDK_DISABLED=true, OTEL_TRACES_EXPORTER=none: send nothing if your
+ *     URL is "env"; any other URL wins. The log gets a warning either way.
+ *   - OTEL_SERVICE_NAME: service.name; it overrides the option default_service,
+ *     but not service.
+ *   - OTEL_RESOURCE_ATTRIBUTES: more attributes of the program, as
+ *     key=value,key=value with %XX escapes; up to 128, in under 8 KiB.
+ *   - OTEL_EXPORTER_OTLP_ENDPOINT: the collector if your URL is "env", as in
+ *     --trace-to env; /v1/traces is appended; the default is
+ *     http://localhost:4318.
+ *   - OTEL_EXPORTER_OTLP_HEADERS: request headers, written like the attributes:
+ *     authorization=Bearer%20TOKEN.
+ *   - OTEL_EXPORTER_OTLP_CERTIFICATE: a file with the CAs to trust for
+ *     https://.
+ *   - OTEL_EXPORTER_OTLP_TIMEOUT, OTEL_BSP_EXPORT_TIMEOUT: milliseconds for a
+ *     batch and its retries; the shorter applies, and 0 is no limit.
+ *   - OTEL_BSP_SCHEDULE_DELAY: milliseconds that a span may wait in the queue.
+ *   - OTEL_BSP_MAX_QUEUE_SIZE: the queue's size, from 4 to 65,536 spans of 256
+ *     bytes.
+ *   - OTEL_BSP_MAX_EXPORT_BATCH_SIZE: the most spans in one request; by default
+ *     the whole queue.
+ *   - OTEL_TRACES_SAMPLER: parentbased_always_on, parentbased_traceidratio,
+ *     traceidratio (which also follows the caller), parentbased_always_off or
+ *     always_off.
+ *   - OTEL_TRACES_SAMPLER_ARG: the ratio, from 0 to 1; rounded to the nearest
+ *     1/N, with a warning if that is more than 2% off.
+ *
+ * Each OTEL_EXPORTER_OTLP_ variable has a form with TRACES_, which takes
+ * precedence. The URL in OTEL_EXPORTER_OTLP_TRACES_ENDPOINT is used as it is.
+ * gRPC, JSON, compression and client certificates aren't supported.
+ *
+ * Header values are never logged. If the environment names an endpoint, its
+ * headers and CAs are used only for that scheme, host and port, so another
+ * collector never gets its credentials.
+ *
+ * The sampler sets sample_one_in in rpcrt_otlp_tracer(), and --trace-one-in
+ * overrides it. parentbased_always_off and a ratio of 0 sample one new trace in
+ * four billion. So does always_off, unless your URL is "env": it then turns the
+ * export off, even with --trace-one-in.
+ *
+ * By default, the exporter trusts the system's CAs, and reads them again when
+ * their file changes.
+ */
+
+/* -- if the collector is slow or down -------------------------------------- */
+
+/*
+ * Calls add their spans to a queue of 512 KiB, about 2,500 spans, which a
+ * thread sends after a second, or when it is half full. If the connection
+ * fails, or the response is 429, 502, 503 or 504, the thread retries for up to
+ * 10 seconds. At shutdown it gets 2 seconds for the last spans. struct
+ * rpcrt_otlp_options changes these limits.
+ *
+ * If such a response has Retry-After, in seconds or as a date, the exporter
+ * sends nothing until then, for at most an hour. It drops a batch whose time
+ * would run out first, and keeps new spans in the queue. If the pause would
+ * outlast a shutdown, it drops the last spans at once.
+ *
+ * Any 2xx response accepts a batch, except for the spans that a partial success
+ * rejects. A 200 with a web page, as from a wrong port, accepts none, and
+ * neither does a response of more than 4 MiB.
+ *
+ * Spans that don't fit in the queue, run out of time or are rejected are
+ * dropped. rpcrt_otlp_get_stats() counts them, as does
+ * rpcrt_spans_dropped_total in the services' /metrics. The log gets a warning
+ * with the reason and the start of the collector's message, at most once a
+ * minute.
+ */
 
 /* The functions behind rpcrt_otlp_new() and rpcrt_otlp_get_stats(): see api.h. */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code

@@ -19,7 +19,7 @@ struct rpcrt_file;
  * { id: 7 }`. Bytes and strings are escaped as in C.
  *
  * file     the generated table of the message's .proto, which says what to
- *          redact
+ *          redact; with optimize_for = CODE_SIZE, that is every field
  * text     receives at most size bytes, including the terminating zero
  * Returns  the length of the complete text, like snprintf().
  */

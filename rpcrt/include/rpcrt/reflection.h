@@ -14,6 +14,13 @@ RPCRT_BEGIN_DECLS
  * Serve reflection for all of a server's services, including those added later.
  * Call this before listening.
  *
+ * Each file comes with all of its imports, as grpcurl and buf curl require.
+ * Imports that only define options have no generated code, so reflection leaves
+ * them out of the file's list of imports. The exception is
+ * google/protobuf/descriptor.proto, which is built in: a file that declares
+ * options, such as csi.proto, keeps them. Only a declaration whose type is in
+ * an omitted import is left out, and then so are the file's comments.
+ *
  * Returns  the same as rpcrt_server_add(): OK; ALREADY_EXISTS;
  *          FAILED_PRECONDITION once the server is listening;
  *          RESOURCE_EXHAUSTED.

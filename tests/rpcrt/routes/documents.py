@@ -81,9 +81,12 @@ def check_openapi(port: int) -> None:
 
 
 def check_excerpt() -> None:
-    """Compare the page's part of the .proto with the file. readme.sh does that only for C."""
-    excerpt = Path(TOP, "rpcrt/docs/rest.md").read_bytes().split(b"```proto\n")[1].split(b"```")[0]
-    assert excerpt in Path(TOP, "rpcrt/examples/documents.proto").read_bytes(), "rest.md misquotes documents.proto"
+    """Compare the page's parts of the .proto with the file. readme.sh does that only for C."""
+    proto = Path(TOP, "rpcrt/examples/documents.proto").read_bytes()
+    blocks = Path(TOP, "rpcrt/docs/rest.md").read_bytes().split(b"```proto\n")[1:]
+    assert blocks, "rest.md doesn't quote documents.proto"
+    for block in blocks:
+        assert block.split(b"```")[0] in proto, "rest.md misquotes documents.proto"
 
 
 def main() -> None:
