@@ -20,7 +20,7 @@ mark:
 
 market:
 	$(Q)test -n "$$COURSE_GROUPS" || \
-	    { echo 'market: make market GROUPS=FILE; see tests/course/market.md' >&2; exit 2; }
+	    { echo 'market: make market GROUPS=FILE; see tests/course/README.md' >&2; exit 2; }
 	$(Q)sh .ci/install lib
 	$(Q)exec $(DIE_WITH_MAKE) /usr/bin/python3 -B tests/course/market.py "$$COURSE_GROUPS" \
 	    $(LISTEN:%=--listen %) $(ROUNDS:%=--rounds %) $(PAUSE:%=--pause %)

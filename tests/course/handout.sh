@@ -21,11 +21,11 @@ mkdir -p "$to/bin" "$to/lessons" "$to/lib"
     find rpcrt services clients codegen -name '*.md'
     find tests/lessons/[0-9]* -type f ! -name raft.c ! -path '*/17-own-raft/*' \
         \( -name '*.md' -o -name '*.c' -o -name '*.py' -o -name '*.sh' -o -name '*.proto' \)
-    printf '%s\n' services/run/*.sh clients/catalogue.json
+    printf '%s\n' services/run/*.sh clients/catalogue.json tests/course/marking.md
     printf 'tests/support/%s\n' actorsim/days.c cluster/schedules.c
     # The marker, for `make check`: all but the teacher's own programs.
     printf '%s\n' tests/course/*.py | grep -Ev '/(alike|board|mark|market|names|pages|sheet|trade)\.py$'
-    printf 'tests/lessons/%s\n' README.md lesson.h lesson.sh services.proto \
+    printf 'tests/lessons/%s\n' README.md json-lines.md lesson.h lesson.sh services.proto \
         17-own-raft/README.md 17-own-raft/lines.md 17-own-raft/raft.py
 } | xargs cp --parents -t "$to"
 cp tests/course/handout/* "$to"

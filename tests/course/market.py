@@ -1,7 +1,7 @@
 """Hold a market: in each round, each shop is paid through another group's payment service.
 
 All shops use the market's address as their payment service. A shop's token is the name of its
-group, and tells the market where to pass a call on. See market.md.
+group, and tells the market where to pass a call on. See README.md.
 """
 
 import argparse

@@ -24,18 +24,19 @@ def anchors(page: Path) -> set[str]:
 
 def resolve(link: str, page: Path, top: Path) -> str | None:
     """Return the link as it works in the archive, or None if its target isn't there."""
-    name, _, anchor = link.partition("#")
-    target = (page.parent / name).resolve() if name else page
     if "://" in link:
         return link
-    if target == top / "README.md" and page.parent != top:  # the students' page has replaced the project's
+    name, mark, anchor = link.partition("#")
+    moved = top / "tests/course/handout"  # these pages are at the top of the archive
+    origin = moved if page.parent == top else page.parent
+    target = (origin / name).resolve() if name else page
+    if name and target == top / "README.md":  # the students' page has replaced the project's
         return None
-    if target.parent == top / "tests/course/handout":  # these pages have moved to the top
+    if target.parent == moved:
         target = top / target.name
-        link = os.path.relpath(target, page.parent) + ("#" + anchor if anchor else "")
     if not target.exists() or (anchor and target.suffix == ".md" and anchor not in anchors(target)):
         return None
-    return link
+    return os.path.relpath(target, page.parent) + mark + anchor if name else link
 
 
 def fit(page: Path, top: Path) -> None:

@@ -4,6 +4,10 @@
 #   sh tests/interop/conformance.sh PROGRAM [ARGUMENT...]
 #   sh tests/interop/conformance.sh reference     one that others wrote: it passes
 #   sh tests/interop/conformance.sh client PROGRAM [ARGUMENT...]
+# The cases are this project's own. They cover all protocols, with and without gzip, TLS and client
+# certificates. The programs are conformance-server and conformance-client, which Connect's runner
+# can start too. The client makes 1,600 calls over gRPC and Connect, with both HTTP versions and
+# both formats, to a connect-node server and to one that gives wrong replies.
 set -eu
 clients=$(cd "$(dirname "$0")" && pwd)/clients
 BUILD=$(cd "${BUILD:-build}" && pwd)

@@ -2,6 +2,8 @@
 # Compare the spans that the daemons send with --trace-to against those of OpenTelemetry's own
 # exporter for Node.js.
 #   sh tests/interop/otlp.sh PROGRAMS
+# That exporter sends the spans of kvd and petstored again, and the requests must be equal, field
+# for field.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)

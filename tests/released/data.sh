@@ -4,6 +4,8 @@
 # PROGRAMS is the folder of the programs. FILE is COMMIT/LEVEL.tar.xz beside this
 # script, which write.sh made; without, it opens all. Stops at what fails and says
 # what it is; ends with 0 if nothing does.
+# local.tar.xz has a pet shop's data on one kvd, and raft.tar.xz on a cluster of three. Both have
+# the tools' output at the time.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"

@@ -4,6 +4,7 @@
 # versions then calls and serves the others.
 #   [UNDER="valgrind -q --error-exitcode=1"] sh tests/released/frozen.sh BUILD
 # BUILD has the release build.
+# The oldest client and server are compiled against clients/ in 629f7b7b/programs.tar.xz.
 set -eu
 
 build=$(cd "$1" && pwd)

@@ -3,6 +3,7 @@
 # closes its connection if a native frame repeats a key.
 #   sh tests/released/metadata.sh OUTPUT
 # OUTPUT is build/release, with the libraries.
+# build.sh builds that release from git.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"

@@ -6,6 +6,7 @@
 # session with a pet shop, and what it brought: it is had again with today's programs.
 # --list prints SESSION, such a file or its lines with "$ " alone, with what it brings
 # today. Ends with 0 if nothing is gone.
+# The names of metrics must stay too.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"

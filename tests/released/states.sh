@@ -4,6 +4,7 @@
 # PROGRAMS is the folder with kvd, kvctl and box. PREFIX is an installation of af71b57d, whose
 # library then gets today's states. With --list, that library writes its own states, and the
 # script prints them as af71b57d/states has them: key, whether it has a lease, value.
+# Those states come with and without fields from 15001 on.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
 prefix=${2:+$(cd "$2" && pwd)}

@@ -30,6 +30,9 @@ has rpcrt-course/plan '^raft +election +8 +50$' '^limit runs 1$'
 find rpcrt-course -name '*.md' -exec grep -Ho '](\([^):#]\+\)[)#]' {} + | sed 's|[^/]*:](||; s/.$//' |
     while read -r target; do [ -e "$target" ] || echo "$target"; done >out
 [ ! -s out ] || fail 'the archive has dead links'
+# pages.py turns a dead link into text, which must not hide a page that students need.
+! grep -r 'not in this archive' rpcrt-course/*.md rpcrt-course/tests/lessons \
+    rpcrt-course/clients/rpcrt-contract.md >out || fail 'the archive lacks a page that students need'
 # The students' page lists exactly the lessons whose exercise has no note.
 plain=$(grep -L 'needs a C compiler' rpcrt-course/tests/lessons/*/README.md |
     sed 's|.*/lessons/0*||; s/-.*//' | xargs | sed 's/ /, /g; s/\(.*\),/\1 and/')

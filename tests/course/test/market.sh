@@ -26,7 +26,7 @@ for round in 1 2 3 4 5; do
     echo >&3
     await out "^Round $round of 6" $market
     [ "$round" -eq 4 ] || continue
-    # Replies are lost, so red's shop holds the price twice. Green looks as market.md describes.
+    # Replies are lost, so red's shop holds the price twice. Green looks as the students' page says.
     get "$address" >page
     has page 'still to be found: 1' 'Round 3: blue.*Found by the auditor'
     ! grep -q 'Round 4: red' page || fail 'the page gives the wrong money away'
@@ -50,7 +50,7 @@ printf '\n\n' >&3
 wait "$market" || fail 'the market has failed'
 exec 3>&-
 sed -n '/^group /,/^$/p' out >table
-as_on market.md table
+as_on README.md table
 has out "^Round 4: green's service: Capture: accepted, but" "^Round 4: red's shop sold for 0.00"
 has list.csv '^blue,5,4,4,0,6,6,0'
 has list.html 'The market is closed'

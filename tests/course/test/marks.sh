@@ -16,7 +16,7 @@ marks_of_samples() {
     has groups-marks/groups/green.txt 'a vote is lost in a crash'
     has groups-marks/groups/red.txt '^BROKEN +what_is_deleted'
     grep -v '(rpcrt)' groups-marks/copies.txt >copies
-    as_on exam.md copies
+    as_on README.md copies
     has groups-marks/copies.txt 'green/raft.py +.rpcrt. tests/examples/raft.py'
 
     # From scratch, and not from the results that are kept.
@@ -182,5 +182,5 @@ if has_sandbox; then
 else
     echo "course: skipped marking: $(cat out)"
     python3 -B "$top/tests/course/alike.py" groups/* | grep -v '(rpcrt)' >copies
-    as_on exam.md copies
+    as_on README.md copies
 fi

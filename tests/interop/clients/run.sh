@@ -4,6 +4,12 @@
 #   sh tests/interop/clients/run.sh [--ca FILE] [--no-node] http[s]://HOST:PORT [WORD...]
 # --no-node is for curl and python3-grpcio alone. Words choose checks by what their
 # lines say: "grpc -json", "connect-node 1.1".
+# The clients are connect-node, grpc-js, `buf curl`, curl, and python3-grpcio, which has the core of
+# gRPC's C++ client. They test calls, metadata, status codes, compression, streams, deadlines and
+# cancellation, over HTTP/1.1 and HTTP/2; bidirectional streams only over HTTP/2.
+# The server must implement grpc.testing.TestService, as tests/support/interop/service.c does, and
+# interop.Extra (tests/idl/interop/extra.proto), but not UnimplementedCall or UnimplementedService.
+# prove.sh shows that third-party servers pass.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 out=${BUILD:-build}

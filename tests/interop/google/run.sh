@@ -1,6 +1,8 @@
 #!/bin/sh
 # Call REST routes with Google's Node.js client for Secret Manager, on loopback.
 #   sh tests/interop/google/run.sh PROGRAMS
+# It checks requests, replies, errors, and a stream that fails midway. The client gets a dummy
+# credential, and contacts nothing else.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
 here=$(cd "$(dirname "$0")" && pwd)

@@ -2,6 +2,10 @@
 # Judge what a pet shop tells of itself by HTTP, with what others wrote: a linter, clients that are
 # generated from it, a validator of replies, and clients for AI.
 #   sh tests/interop/schemas/run.sh PROGRAMS
+# Redocly lints /openapi.json. A misspelled field must not compile in the generated TypeScript
+# client. Another client uses all six routes of a shop with --routes. The official MCP clients find
+# a pet and put it into a cart. MCP's conformance tests need Node.js 22, or micromamba to install
+# it, and are skipped otherwise.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../../runner/evidence.sh"

@@ -15,7 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Limits, as lines.md of lesson 17 states them. The first answer may wait for a compiler. */
+/* Limits, as the lessons' pages state them. The first answer may wait for a compiler. */
 #define FIRST_ANSWER_S 60
 #define ANSWER_S 5
 #define SLOW_MS 50
