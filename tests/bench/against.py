@@ -1,10 +1,11 @@
 """Whether a build is slower than another one: both in turns, on the same machine.
 
-usage: against.py OLD NEW SECONDS PAIRS [echo|stream|http]
+usage: against.py OLD NEW SECONDS PAIRS [echo|stream|http|codec|messages]
 
 OLD and NEW are folders with the subjects rpcrt and stream_rpcrt, see subject.h. Each row
 is measured PAIRS times with either, for SECONDS each. NEW/against.json has the results.
-h2load calls the HTTP port, beside the client of the build.
+h2load calls the HTTP port, beside the client of the build. shapes/pairs.py measures the rows
+of codec and messages, with the programs in OLD/shapes and NEW/shapes.
 """
 
 import json
@@ -16,12 +17,18 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
+from pairs import call_turns, codec_turns, order
+
 DRAWS = 1000
 DEARER = 1.03
+SHAPED = ("codec", "messages")
+# Messages has many rows, so each of its runs gets only this share of SECONDS.
+MESSAGES_SHARE = 0.15
 
 
 @dataclass(frozen=True)
@@ -64,7 +71,7 @@ ROWS = {
 class Sample:
     rate: float  # calls or messages a second
     cpu_us: float  # processor time of both sides for each; of h2load's calls the server's
-    switches: float  # of threads, for each
+    switches: float = 0  # of threads, for each; 0 if they aren't counted
 
 
 def h2load(row: Row, port: int, seconds: float, body: Path) -> tuple[float, float]:
@@ -117,6 +124,33 @@ def measure(folder: Path, row: Row, seconds: float, bodies: Path) -> Sample:
     )
 
 
+def small_turns(
+    bench: str, folders: list[Path], seconds: float, pairs: int
+) -> Iterator[tuple[str, int, Sample]]:
+    """Yield a row's name, the index of a build's folder, and a sample."""
+    with tempfile.TemporaryDirectory() as scratch:
+        bodies = Path(scratch)
+        # One field of 64 bytes, behind the 5 bytes that gRPC puts before a message.
+        (bodies / "grpc").write_bytes(b"\0\0\0\0\x42\x0a\x40" + b"x" * 64)
+        (bodies / "json").write_text(json.dumps({"payload": "eHh4" * 21 + "eA=="}))
+        for pair in range(pairs):
+            for row in ROWS[bench]:
+                for i in order(pair):
+                    yield row.text, i, measure(folders[i], row, seconds, bodies)
+
+
+def shaped_turns(
+    bench: str, folders: list[Path], seconds: float, pairs: int
+) -> Iterator[tuple[str, int, Sample]]:
+    """Yield the same for the benchmarks with real messages."""
+    shapes = [folder / "shapes" for folder in folders]
+    if bench == "codec":
+        turns = codec_turns(shapes, pairs)
+    else:
+        turns = call_turns(shapes, pairs, seconds * MESSAGES_SHARE)
+    return ((row, i, Sample(sample.per_s, sample.cpu_us)) for row, i, sample in turns)
+
+
 def spread(samples: list[float]) -> tuple[float, float]:
     """Between which ratios of medians a build is to itself, in 95 of 100 cases.
 
@@ -131,21 +165,22 @@ def spread(samples: list[float]) -> tuple[float, float]:
     return ratios[DRAWS // 40], ratios[-DRAWS // 40]
 
 
-def report(bench: str, old: dict[Row, list[Sample]], new: dict[Row, list[Sample]]) -> list[dict[str, object]]:
+def report(bench: str, old: dict[str, list[Sample]], new: dict[str, list[Sample]]) -> list[dict[str, object]]:
     print(f"\n{bench:26} {'a second':>10} {'ratio':>6} {'with itself':>12}", end="")
     print(f" {'CPU us':>8} {'ratio':>6} {'with itself':>12} {'switches':>9}")
     results = []
-    for row in ROWS[bench]:
-        result: dict[str, object] = {"bench": bench, "row": row.text}
+    for row in new:
+        result: dict[str, object] = {"bench": bench, "row": row}
         verdicts = []
-        print(f"{row.text:26}", end="")
+        print(f"{row:26}", end="")
         for name, digits in (("rate", 0), ("cpu_us", 2)):
             was = [getattr(sample, name) for sample in old[row]]
             now = median(getattr(sample, name) for sample in new[row])
             low, high = spread(was)
             ratio = now / median(was)
             result[name] = {"new": now, "ratio": ratio, "low": low, "high": high}
-            if name == "rate" and ratio < low:
+            # Among so many rows, several would fall just below their range by chance.
+            if name == "rate" and ratio < (min(low, 1 / DEARER) if bench in SHAPED else low):
                 verdicts.append("slower")
             if name == "cpu_us" and ratio > max(high, DEARER):
                 verdicts.append("more processor time")
@@ -154,36 +189,28 @@ def report(bench: str, old: dict[Row, list[Sample]], new: dict[Row, list[Sample]
         switches = [median(s.switches for s in side[row]) for side in (old, new)]
         result["switches"] = {"old": switches[0], "new": switches[1]}
         result["verdict"] = " and ".join(verdicts) or "not slower"
-        print(f" {switches[1] / switches[0] if switches[0] else 1:8.2f}x", end="")
+        print(f" {switches[1] / switches[0]:8.2f}x" if switches[0] else "", end="")
         print("  " + " and ".join(verdicts) if verdicts else "")
         results.append(result)
     return results
 
 
 def main() -> None:
-    old_folder, new_folder = Path(sys.argv[1]), Path(sys.argv[2])
+    folders = [Path(sys.argv[1]), Path(sys.argv[2])]
     seconds, pairs = float(sys.argv[3]), int(sys.argv[4])
+    known = [*ROWS, *(SHAPED if (folders[0] / "shapes").exists() else ())]
     results = []
-    with tempfile.TemporaryDirectory() as scratch:
-        bodies = Path(scratch)
-        # One field of 64 bytes, behind the 5 bytes that gRPC puts before a message.
-        (bodies / "grpc").write_bytes(b"\0\0\0\0\x42\x0a\x40" + b"x" * 64)
-        (bodies / "json").write_text(json.dumps({"payload": "eHh4" * 21 + "eA=="}))
-        for bench in sys.argv[5:] or ROWS:
-            if bench not in ROWS:
-                sys.exit(f"against: BENCH={bench}: echo, stream and http can be compared")
-            old: dict[Row, list[Sample]] = {row: [] for row in ROWS[bench]}
-            new: dict[Row, list[Sample]] = {row: [] for row in ROWS[bench]}
-            sides = [(old_folder, old), (new_folder, new)]
-            began = time.monotonic()
-            for _ in range(pairs):
-                for row in ROWS[bench]:
-                    for folder, samples in sides:
-                        samples[row].append(measure(folder, row, seconds, bodies))
-                sides.reverse()
-            results += report(bench, old, new)
-            print(f"{pairs} pairs in {time.monotonic() - began:.0f} s")
-    (new_folder / "against.json").write_text(json.dumps(results, indent=2) + "\n")
+    for bench in sys.argv[5:] or known:
+        if bench not in known:
+            sys.exit(f"against: BENCH={bench}: with that commit, choose from {', '.join(known)}")
+        sides: list[dict[str, list[Sample]]] = [{}, {}]
+        turns = shaped_turns if bench in SHAPED else small_turns
+        began = time.monotonic()
+        for row, i, sample in turns(bench, folders, seconds, pairs):
+            sides[i].setdefault(row, []).append(sample)
+        results += report(bench, *sides)
+        print(f"{pairs} pairs in {time.monotonic() - began:.0f} s", flush=True)
+    (folders[1] / "against.json").write_text(json.dumps(results, indent=2) + "\n")
 
 
 if __name__ == "__main__":

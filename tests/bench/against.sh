@@ -11,21 +11,28 @@ commit=$(git rev-parse --verify --quiet "$2^{commit}") || {
 }
 tree=$build/against/$(git rev-parse --short "$commit")
 programs='build/bench/rpcrt build/bench/stream_rpcrt'
+shapes=tests/bench/shapes/shapes.proto
 
-if [ ! -e "$tree/built" ]; then
+# The file "built" is a copy of the types that the programs were built with.
+if ! cmp -s "$shapes" "$tree/built"; then
     echo "bench: building $2, which can take minutes" >&2
     mkdir -p "$tree/build/nng-src"
     git archive "$commit" | tar -x -C "$tree"
+    # Both builds must know the same messages.
+    if [ -e "$tree/$shapes" ]; then
+        cp "$shapes" "$tree/$shapes"
+        programs="$programs build/bench/shapes/codec_rpcrt build/bench/shapes/calls_rpcrt"
+    fi
     # nng's source is there already.
     [ ! -e "$build/nng-src/download" ] || cp -R "$build/nng-src/download" "$tree/build/nng-src/"
     # What the make that runs this was told is not for that commit.
-    # shellcheck disable=SC2086 # two programs
+    # shellcheck disable=SC2086 # several programs
     env -u MAKEFLAGS -u MAKELEVEL -u BUILD -u VARIANT make -C "$tree" -j"$(nproc)" \
         PACKAGES=own $programs >"$tree/log" 2>&1 || {
         tail -n 20 "$tree/log" >&2
         echo "bench: $2 does not build (all of it: $tree/log)" >&2
         exit 1
     }
-    touch "$tree/built"
+    cp "$shapes" "$tree/built"
 fi
 echo "$tree/build/bench"

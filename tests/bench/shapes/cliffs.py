@@ -2,13 +2,12 @@
 
 import random
 import statistics
-import tempfile
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing
 from pathlib import Path
 
 import messages
-from inputs import Inputs, encode, item
+from inputs import Inputs, encode, item, scratch_inputs
 from program import Program
 
 TURNS = 9
@@ -18,12 +17,6 @@ SIZES = [round(64 * 2 ** (step / 4)) for step in range(64)]
 
 # Microseconds in each pass, by rising size.
 Costs = dict[int, list[float]]
-
-
-@contextmanager
-def scratch_inputs(descriptor_set: Path) -> Iterator[Inputs]:
-    with tempfile.TemporaryDirectory() as scratch:
-        yield Inputs(descriptor_set, Path(scratch))
 
 
 def fields_us(folder: Path, operation: str, n: int, shuffled: bool = False) -> float:

@@ -1,6 +1,6 @@
 """CPU time and rate of whole calls with real messages, beside gRPC C++.
 
-usage: messages.py FOLDER RPCRT GRPC     (FOLDER has shapes.binpb; the others are calls programs)
+usage: messages.py FOLDER RPCRT GRPC...     (FOLDER has shapes.binpb; the others are calls programs)
 
 BENCH_ROWS and BENCH_OPS choose shapes and tables. FOLDER/messages.json gets the results.
 """
@@ -13,14 +13,13 @@ import re
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import report
-from inputs import TITLES, Input, Inputs
+from inputs import TITLES, Input, Inputs, scratch_inputs
 from program import Program
 
 ROUNDS = int(os.environ.get("BENCH_ROUNDS", "7"))
@@ -30,6 +29,13 @@ DEADLINE_S = 60
 # Fewer calls in a turn would rarely have DEPTH in flight.
 CALLS_MIN = 4 * DEPTH
 ECHO_PATH = "/shapes.Boxes/Echo"
+# The faster gRPC's CPU time over rpcrt's: in each row, and as the geometric mean of the calls.
+ROW_GOAL = 1.0
+MEAN_GOAL = 1.8
+# The tables that have these goals, and their commands.
+COMMANDS = {"calls": "echo", "pour": "pour", "sink": "sink"}
+# The server's scheme, by the client's.
+SCHEMES = {"tcp": "tcp", "grpc": "http"}
 
 
 @dataclass
@@ -129,7 +135,7 @@ class Table:
 
 # A client encodes its message anew, so it can't send fields in another order.
 CALLED = [shape for shape in TITLES if shape not in ("page-reversed", "page-shuffled")]
-STREAMED = ("small", "flat", "page", "spans", "blob")
+STREAMED = ("small", "flat", "page", "spans", "blob", "trees", "sparse", "points", "deltas", "source")
 TABLES = {
     "calls": Table("calls", "calls", CALLED),
     "pour": Table("stream to the client", "messages", STREAMED),
@@ -139,31 +145,41 @@ TABLES = {
 }
 
 
-def start_columns(table: str, rpcrt: str, grpc: str) -> list[Column]:
-    """Start a table's programs. The ratios compare the last column with each of the others."""
+def version(program: str) -> str:
+    return subprocess.check_output([program, "version"], text=True).strip()
+
+
+def own_column(table: str, scheme: str, rpcrt: str) -> OwnClient:
+    return OwnClient(f"`{scheme}://`", COMMANDS[table], rpcrt, (SCHEMES[scheme], scheme))
+
+
+def start_columns(table: str, rpcrt: str) -> list[Column]:
     if table == "json":
-        return [OverHttp1("binary", rpcrt, False), OverHttp1("JSON", rpcrt, True)]
+        return [OverHttp1("binary", rpcrt, False)]
     if table == "tls":
         return [
             OwnClient("mbedTLS", "echo", rpcrt, ("tls+tcp", "tls+tcp")),
             OwnClient("OpenSSL", "echo", rpcrt, ("openssl", "openssl")),
             OwnClient("`grpcs://`", "echo", rpcrt, ("https", "grpcs")),
-            OwnClient("gRPC", "echo", grpc, ("grpc-tls", "grpc-tls")),
         ]
-    command, subject = ("echo", "grpc") if table == "calls" else (table, "grpc-streams")
-    return [
-        OwnClient("`tcp://`", command, rpcrt, ("tcp", "tcp")),
-        OwnClient("`grpc://`", command, rpcrt, ("http", "grpc")),
-        OwnClient("gRPC", command, grpc, (subject, subject)),
-    ]
+    return [own_column(table, scheme, rpcrt) for scheme in SCHEMES]
 
 
-def calls_per_turn(column: Column) -> int:
-    """Warm a column up, and return how many calls take it about TURN_S of CPU time."""
+def start_rivals(table: str, rpcrt: str, grpcs: Sequence[str]) -> list[Column]:
+    """Start a table's last columns. A ratio compares the fastest of them with another column."""
+    if table == "json":
+        return [OverHttp1("JSON", rpcrt, True)]
+    command = COMMANDS.get(table, "echo")
+    subject = {"calls": "grpc", "tls": "grpc-tls"}.get(table, "grpc-streams")
+    return [OwnClient(version(grpc), command, grpc, (subject, subject)) for grpc in grpcs]
+
+
+def calls_per_turn(column: Column, turn_s: float = TURN_S) -> int:
+    """Warm a column up, and return how many calls take it about turn_s of CPU time."""
     n = CALLS_MIN
-    while n * (call_s := column.run(n).cpu_us / 1e6) < TURN_S / 4:
+    while n * (call_s := column.run(n).cpu_us / 1e6) < turn_s / 4:
         n *= 4
-    return max(CALLS_MIN, math.ceil(TURN_S / call_s))
+    return max(CALLS_MIN, math.ceil(turn_s / call_s))
 
 
 def measure(columns: list[Column], inputs: Inputs, message: Input) -> list[Sample]:
@@ -182,28 +198,26 @@ def measure(columns: list[Column], inputs: Inputs, message: Input) -> list[Sampl
     ]
 
 
-def goal(table: str, shape: str) -> float:
-    """Return the lowest ratio of gRPC's CPU time to rpcrt's that rpcrt aims for."""
-    if table != "calls":
-        return 0
-    return 1.5 if shape in ("blob", "varints") else 2
+# By row, and then by column.
+Figures = dict[str, dict[str, dict[str, float]]]
 
 
 def print_table(
-    name: str, columns: list[Column], inputs: Inputs, messages: list[Input]
-) -> dict[str, dict[str, dict[str, float]]]:
+    name: str, own: list[Column], rivals: list[Column], inputs: Inputs, messages: list[Input]
+) -> Figures:
     """Measure and print a table row by row, and return its figures."""
     table = TABLES[name]
+    columns = own + rivals
     titles = [column.title for column in columns]
     figures = {}
     report.head(
         table.title,
         "bytes",
         *(f"{title}: µs; {table.unit}/s" for title in titles),
-        *(f"{titles[-1]} / {title}" for title in titles[:-1]),
+        *(f"{titles[-1].split()[0]} / {column.title}" for column in own),
     )
     # A row has a key, a title, a message, and a command if it needs another than the table's.
-    rows = [(message.shape, message.title(), message, "") for message in messages]
+    rows = [(message.shape, inputs.title(message.shape), message, "") for message in messages]
     if name == "tls":
         small = [message for message in messages if message.shape == "small"]
         rows += [("dial", "a new connection and one call", message, "dial") for message in small]
@@ -211,36 +225,56 @@ def print_table(
         for column in columns:
             column.command = command or column.command
         samples = measure(columns, inputs, message)
-        ratios = [samples[-1].cpu_us / sample.cpu_us for sample in samples[:-1]]
+        rival_us = min(sample.cpu_us for sample in samples[len(own) :])
+        ratios = [rival_us / sample.cpu_us for sample in samples[: len(own)]]
         report.row(
             title,
             f"{len(message.binary):,}",
             *(f"{report.number(s.cpu_us)}; {report.rate(s.per_s)}" for s in samples),
-            *(report.ratio(ratio, ratio >= goal(name, message.shape)) for ratio in ratios),
+            *(report.ratio(ratio, ratio >= ROW_GOAL or name not in COMMANDS) for ratio in ratios),
         )
         figures[key] = {t.strip("`"): asdict(s) for t, s in zip(titles, samples)}
+        for cell, ratio in zip(figures[key].values(), ratios):
+            cell["ratio"] = ratio
     return figures
 
 
+def print_summary(results: dict[str, Figures]) -> None:
+    ratios = {
+        f"{TABLES[name].title}, `{shape}`, `{scheme}://`": cells[f"{scheme}://"]["ratio"]
+        for name in COMMANDS
+        for shape, cells in results.get(name, {}).items()
+        for scheme in SCHEMES
+    }
+    if ratios:
+        report.summary_head()
+        report.worst("calls and streams", ratios, ROW_GOAL, is_limit=False)
+    if calls := results.get("calls"):
+        for scheme in SCHEMES:
+            mean = statistics.geometric_mean(c[f"{scheme}://"]["ratio"] for c in calls.values())
+            title = f"calls, `{scheme}://`, geometric mean of {len(calls)} rows"
+            report.row(title, report.ratio(mean, mean >= MEAN_GOAL), f"≥ {MEAN_GOAL:g}", "")
+
+
 def main() -> None:
-    folder, rpcrt, grpc = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
+    folder, rpcrt, grpcs = Path(sys.argv[1]), sys.argv[2], sys.argv[3:]
     shapes = report.chosen("BENCH_ROWS", TITLES)
     tables = report.chosen("BENCH_OPS", TABLES)
-    versions = [subprocess.check_output([p, "version"], text=True).strip() for p in (rpcrt, grpc)]
+    versions = [version(program) for program in (rpcrt, *grpcs)]
     # A system's choice of ciphers must not change the figures.
     os.environ["OPENSSL_CONF"] = os.devnull
     print(f"\nmessages: {', '.join(versions)}. {DEPTH} calls in flight, or one stream.")
     print(f"CPU time of both sides, medians of {ROUNDS} turns. A bold ratio misses its goal.")
     results = {}
-    with tempfile.TemporaryDirectory() as scratch:
-        inputs = Inputs(folder / "shapes.binpb", Path(scratch))
+    with scratch_inputs(folder / "shapes.binpb") as inputs:
         for name in tables:
             messages = [inputs.write(s, name == "json") for s in shapes if s in TABLES[name].shapes]
             if messages:
-                columns = start_columns(name, rpcrt, grpc)
-                results[name] = print_table(name, columns, inputs, messages)
-                for column in columns:
+                own, rivals = start_columns(name, rpcrt), start_rivals(name, rpcrt, grpcs)
+                results[name] = print_table(name, own, rivals, inputs, messages)
+                for column in own + rivals:
                     column.close()
+    print_summary(results)
     (folder / "messages.json").write_text(json.dumps(results, indent=2) + "\n")
 
 

@@ -41,3 +41,21 @@ def head(*cells: str) -> None:
     print()
     row(*cells)
     print("|---" * len(cells) + "|")
+
+
+def summary_head() -> None:
+    head("summary", "ratio", "goal", "rows that miss it")
+
+
+def worst(title: str, ratios: dict[str, float], goal: float, is_limit: bool) -> None:
+    """Print the summary of some rows, if any ran. The goal is an upper limit, or a lower one."""
+    if not ratios:
+        return
+    name = (max if is_limit else min)(ratios, key=ratios.__getitem__)
+    misses = sum(value > goal if is_limit else value < goal for value in ratios.values())
+    row(
+        f"{title}, worst row: {name}",
+        ratio(ratios[name], misses == 0),
+        f"{'≤' if is_limit else '≥'} {goal:g}",
+        f"{misses} of {len(ratios)}",
+    )

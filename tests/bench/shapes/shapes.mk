@@ -1,5 +1,5 @@
 # The benchmarks with real messages; see tests/bench/messages.md.
-# PEERS: a folder with conda-forge's protobuf and gRPC, which then take the place of Debian's.
+# PEERS: a folder with conda-forge's protobuf and gRPC.
 
 .PHONY: codec-bench messages-bench record-instructions
 
@@ -111,16 +111,24 @@ $(PEERD)/calls_grpc.o: $(PEERD)/shapes.grpc.pb.cc $(SHAPESRC)/calls.h $(SHAPESRC
 $(PEERD)/calls_grpc: $(PEERD)/calls_grpc.o $(PEERD)/shapes.grpc.pb.o $(PEERD)/shapes.pb.o $(CALLS_MAIN)
 	$(call PEER_PROGRAM,-lgrpc++ -lgrpc -lgpr $(GRPC_LIBS) $(PEER_LIBS))
 
-UPBGEN := $(foreach s,shapes google/protobuf/descriptor,$(foreach e,upb_minitable upbdefs,$(PEERD)/upb/$(s).$(e).c))
+# The arguments are the program's folder, the stems of the .proto files, and protoc's -I flags.
+upb_sources = $(foreach e,upb_minitable upbdefs,$(2:%=$(1)/upb/%.$(e).c))
+define UPB_GENERATE
+$(call say,GEN,$(1)/upb)
+$(Q)mkdir -p $(1)/upb
+$(Q)$(PEER_PROTOC) $(3) $(foreach g,upb upb_minitable upbdefs,--$(g)_out=$(1)/upb) $(2:=.proto)
+endef
+define UPB_PROGRAM
+$(call say,CC,$@)
+$(Q)$(CC) -isystem $(@D)/upb $(PEER_FLAGS) -Wall -Wextra -o $@ $^ $(PEER_LINK) -lupb -lutf8_range -lm \
+    -DUPB_RELEASE="\"$$($(PEER_ROOT)/bin/protoc --version | cut -d' ' -f2)\""
+endef
+UPBSTEMS := shapes google/protobuf/descriptor
+UPBGEN   := $(call upb_sources,$(PEERD),$(UPBSTEMS))
 $(UPBGEN) &: $(SHAPESRC)/shapes.proto $(PEERD)/root
-	$(call say,GEN,$(PEERD)/upb)
-	$(Q)mkdir -p $(PEERD)/upb
-	$(Q)$(PEER_PROTOC) -I$(SHAPESRC) $(foreach g,upb upb_minitable upbdefs,--$(g)_out=$(PEERD)/upb) \
-	    shapes.proto google/protobuf/descriptor.proto
+	$(call UPB_GENERATE,$(PEERD),$(UPBSTEMS),-I$(SHAPESRC))
 $(PEERD)/codec_upb: $(SHAPESRC)/codec_upb.c $(UPBGEN) $(CODEC_MAIN)
-	$(call say,CC,$@)
-	$(Q)$(CC) -isystem $(PEERD)/upb $(PEER_FLAGS) -Wall -Wextra -o $@ $^ $(PEER_LINK) -lupb -lutf8_range -lm \
-	    -DUPB_RELEASE="\"$$($(PEER_ROOT)/bin/protoc --version | cut -d' ' -f2)\""
+	$(UPB_PROGRAM)
 
 # -- running ------------------------------------------------------------------------
 
@@ -128,11 +136,17 @@ CODECS := $(SHAPESD)/codec_rpcrt $(PEERD)/codec_cpp $(if $(PEERS),$(PEERD)/codec
 codec-bench: $(CODECS) $(SHAPESD)/shapes.binpb $(if $(BENCH),,crowd-bench)
 	$(Q)$(SHAPES_PYTHON)/codec.py $(SHAPESD) $(CODECS)
 CALLERS := $(SHAPESD)/calls_rpcrt $(PEERD)/calls_grpc
+# Debian's gRPC always takes part, because it is the faster one for some messages.
+OLDER_GRPC := $(if $(PEERS),$(SHAPESD)/debian/calls_grpc)
 messages-bench: $(CALLERS) $(SHAPESD)/shapes.binpb $(if $(BENCH),,codec-bench)
+	$(if $(OLDER_GRPC),$(SUBMAKE) PEERS= $(OLDER_GRPC))
 	$(Q)sh services/run/certs.sh $(BENCHD)/certs
-	$(Q)$(SHAPES_PYTHON)/messages.py $(SHAPESD) $(CALLERS)
+	$(Q)$(SHAPES_PYTHON)/messages.py $(SHAPESD) $(CALLERS) $(OLDER_GRPC)
+run-against: $(addprefix $(SHAPESD)/,codec_rpcrt calls_rpcrt shapes.binpb)
 
 record-instructions:
 	$(Q)sh .ci/install lib valgrind grpcio
 	$(SUBMAKE) VARIANT=release $(BUILD)/release/tests/codec
 	$(Q)$(SHAPES_PYTHON)/counts.py $(BUILD)/release/tests/codec $(SHAPESD)/shapes.binpb --record
+
+include $(SHAPESRC)/real/real.mk

@@ -1,0 +1,61 @@
+"""Samples for against.py: two builds take turns on the rows of codec.py and messages.py.
+
+Each pair of turns has new processes, because a process's addresses change its speed by some percent.
+"""
+
+import os
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, closing
+from itertools import product
+from pathlib import Path
+
+import codec
+import messages
+import report
+from inputs import TITLES, scratch_inputs
+
+# A row's name, the index of the build's folder, and what was measured.
+Turn = tuple[str, int, messages.Sample]
+
+
+def order(pair: int) -> tuple[int, int]:
+    return (1, 0) if pair % 2 else (0, 1)
+
+
+def codec_turns(folders: Sequence[Path], pairs: int) -> Iterator[Turn]:
+    shapes = report.chosen("BENCH_ROWS", TITLES)
+    with scratch_inputs(folders[-1] / "shapes.binpb") as inputs:
+        for shape in shapes:
+            inputs.write(shape, with_json=True)
+        for pair, shape in product(range(pairs), shapes):
+            with ExitStack() as stack:
+                sides = [codec.Codec(folder / "codec_rpcrt", inputs.folder) for folder in folders]
+                for side in sides:
+                    stack.enter_context(closing(side))
+                    os.sched_setaffinity(side.process.pid, {max(os.sched_getaffinity(0))})
+                    side.ask("load", shape)
+                for operation, i in product(codec.OPERATIONS, order(pair)):
+                    if codec.applies(operation, shape):
+                        us = float(sides[i].ask("time", operation)) / 1000
+                        yield f"{operation} {shape}", i, messages.Sample(us, 1e6 / us)
+
+
+def call_turns(folders: Sequence[Path], pairs: int, seconds: float) -> Iterator[Turn]:
+    shapes = report.chosen("BENCH_ROWS", TITLES)
+    sizes: dict[str, int] = {}
+    with scratch_inputs(folders[-1] / "shapes.binpb") as inputs:
+        for shape in shapes:
+            inputs.write(shape, with_json=False)
+        for pair, table, scheme in product(range(pairs), messages.COMMANDS, messages.SCHEMES):
+            with ExitStack() as stack:
+                sides = [messages.own_column(table, scheme, f"{f}/calls_rpcrt") for f in folders]
+                for side in sides:
+                    stack.enter_context(closing(side))
+                rows = [shape for shape in shapes if shape in messages.TABLES[table].shapes]
+                for shape, i in product(rows, order(pair)):
+                    row = f"{table} {scheme}:// {shape}"
+                    sides[i].client.ask("load", inputs.folder / f"{shape}.bin")
+                    if row not in sizes:
+                        sizes[row] = messages.calls_per_turn(sides[i], seconds)
+                    sides[i].run(messages.DEPTH)  # this run pays for the new size's pages
+                    yield row, i, sides[i].run(sizes[row])
