@@ -6,6 +6,7 @@
 
 #include "core/bulk.h"
 #include "wire/protobuf/pack_writer.h"
+#include "wire/protobuf/plan.h"
 #include "wire/protobuf/wire_types.h"
 
 /* -- measuring ------------------------------------------------------------- */
@@ -63,7 +64,7 @@ list_size(const ProtobufCFieldDescriptor *field, const char *values, size_t n)
                : n * tag_size(field->id) + size;
 }
 
-static size_t
+__attribute__((always_inline)) static inline size_t
 field_size(const ProtobufCFieldDescriptor *field,
            const ProtobufCMessage *message)
 {
@@ -84,14 +85,38 @@ field_size(const ProtobufCFieldDescriptor *field,
     return size > 0 ? tag_size(field->id) + size : 0;
 }
 
+/* Return the size of a message's known fields. */
+static size_t
+planned_size(const struct rpcrt__plan *plan, const ProtobufCMessage *message)
+{
+    const struct rpcrt__step *cursor = plan->end;
+    const struct rpcrt__step *step;
+    size_t size = 0;
+
+    while ((step = rpcrt__plan_next(&cursor, -1, message)) != NULL) {
+        size +=
+            rpcrt__is_number_op(step->op)
+                ? step->tag_size +
+                      value_size(step->field->type,
+                                 (const char *)message + step->offset, false)
+                : field_size(step->field, message);
+    }
+    return size;
+}
+
 size_t
 rpcrt__packed_size(const ProtobufCMessage *message)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
+    const struct rpcrt__plan *plan = rpcrt__plan_of(type);
     size_t size = 0;
 
-    for (unsigned i = 0; i < type->n_fields; i++) {
-        size += field_size(&type->fields[i], message);
+    if (plan != NULL) {
+        size = planned_size(plan, message);
+    } else {
+        for (unsigned i = 0; i < type->n_fields; i++) {
+            size += field_size(&type->fields[i], message);
+        }
     }
     for (unsigned i = 0; i < message->n_unknown_fields; i++) {
         const ProtobufCMessageUnknownField *field = &message->unknown_fields[i];

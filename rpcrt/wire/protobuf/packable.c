@@ -8,6 +8,7 @@
 
 #include "core/asan.h"
 #include "core/utf8.h"
+#include "wire/protobuf/plan.h"
 #include <rpcrt/pack.h>
 #include <stdio.h>
 #include <string.h>
@@ -299,7 +300,7 @@ has_pointers(const ProtobufCFieldDescriptor *field, const char *message)
     return field->type >= PROTOBUF_C_TYPE_STRING && is_set(field, message);
 }
 
-static enum rpcrt_code
+__attribute__((always_inline)) static inline enum rpcrt_code
 check_field(const ProtobufCFieldDescriptor *field, const char *message,
             const struct path *outer, struct rpcrt__error *ret_error)
 {
@@ -322,6 +323,25 @@ check_field(const ProtobufCFieldDescriptor *field, const char *message,
                : check_value(field, value, &path, ret_error);
 }
 
+/* Check only the fields that may be set. */
+static enum rpcrt_code
+check_planned(const struct rpcrt__plan *plan, const ProtobufCMessage *message,
+              const struct path *path, struct rpcrt__error *ret_error)
+{
+    const struct rpcrt__step *cursor = plan->steps;
+    const struct rpcrt__step *step;
+    enum rpcrt_code code = RPCRT_OK;
+
+    while (code == RPCRT_OK &&
+           (step = rpcrt__plan_next(&cursor, 1, message)) != NULL) {
+        if (!rpcrt__is_number_op(step->op)) {
+            code = check_field(step->field, (const char *)message, path,
+                               ret_error);
+        }
+    }
+    return code;
+}
+
 _Static_assert(RPCRT_MESSAGE_DEPTH_MAX == 100, "a refusal says it");
 
 static enum rpcrt_code
@@ -330,6 +350,7 @@ check_message(const ProtobufCMessageDescriptor *type,
               struct rpcrt__error *ret_error)
 {
     enum rpcrt_code code = RPCRT_OK;
+    const struct rpcrt__plan *plan;
 
     if (message->descriptor != type || type == NULL) {
         code = check_foreign_type(type, message, path, ret_error);
@@ -342,6 +363,10 @@ check_message(const ProtobufCMessageDescriptor *type,
         return reject(path, RPCRT_RESOURCE_EXHAUSTED,
                       "is nested deeper than 100 levels, or in itself",
                       ret_error);
+    }
+    plan = rpcrt__plan_of(type);
+    if (plan != NULL) {
+        return check_planned(plan, message, path, ret_error);
     }
     for (unsigned i = 0; i < type->n_fields && code == RPCRT_OK; i++) {
         code = check_field(&type->fields[i], (const char *)message, path,
