@@ -27,6 +27,10 @@ Test(bulk, copies_any_size_at_any_distance)
             rpcrt__bulk_copy(to + offset, from, sizes[i]);
             cr_assert_eq(memcmp(to, expected, ROOM), 0, "%zu bytes to +%zu",
                          sizes[i], offset);
+            memset(to, 0, ROOM);
+            rpcrt__copy_in_steps(to + offset, from, sizes[i]);
+            cr_assert_eq(memcmp(to, expected, ROOM), 0, "%zu bytes in steps",
+                         sizes[i]);
         }
     }
 }
