@@ -19,6 +19,8 @@ static const ProtobufCMessageDescriptor *everything =
 static const ProtobufCMessageDescriptor *node = &sample__v1__node__descriptor;
 static const ProtobufCMessageDescriptor *old = &sample__v2__old__descriptor;
 static const ProtobufCMessageDescriptor *wide = &sample__v2__wide__descriptor;
+static const ProtobufCMessageDescriptor *series =
+    &sample__v2__series__descriptor;
 
 static struct rpcrt__error error;
 
@@ -494,6 +496,58 @@ Test(decode, reads_long_packed_lists_as_protobuf_c_does)
     }
 }
 
+/* Varints of each size follow each other, and some of their bytes equal the list's tag. */
+Test(decode, reads_loose_lists_as_protobuf_c_does)
+{
+    static const unsigned numbers[] = {4, 5, 6, 7, 16};
+    uint8_t bytes[2000];
+
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        const uint64_t tag = (uint64_t)numbers[i] << 3;
+        const uint64_t values[] = {1,         tag, tag << 7,
+                                   tag << 14, 300, UINT64_MAX};
+        const size_t n = sizeof values / sizeof values[0];
+        uint8_t *at = bytes;
+
+        for (size_t j = 0; j < 2 * n * n; j++) {
+            ProtobufCMessage *messages[2];
+
+            at = rpcrt__put_varint(at, tag);
+            at = rpcrt__put_varint(at, values[j % 2 ? j / 2 % n : j / 2 / n]);
+            messages[0] = decode(series, bytes, (size_t)(at - bytes));
+            messages[1] = protobuf_c_message_unpack(
+                series, NULL, (size_t)(at - bytes), bytes);
+            cr_assert(messages[0] != NULL &&
+                          rpcrt_equal(messages[0], messages[1]),
+                      "field %u, element %zu", numbers[i], j);
+            protobuf_c_message_free_unpacked(messages[0], NULL);
+            protobuf_c_message_free_unpacked(messages[1], NULL);
+        }
+    }
+}
+
+Test(decode, joins_interleaved_loose_lists)
+{
+    /* The value of field 5 equals the tag of field 4. */
+    READ_AS(series, "\x20\x01\x28\x20\x20\x02", "\x20\x01\x20\x02\x28\x20");
+    READ_AS(series, "\x45ghij\x49ghijklmn\x49opqrstuv\x45klmn",
+            "\x45ghij\x45klmn\x49ghijklmn\x49opqrstuv");
+}
+
+/* In an arena, the elements of such a list are decoded without a frame. */
+Test(decode, keeps_presence_and_defaults_in_messages_of_numbers)
+{
+    READ_AS(series, "\x0a\x00\x0a\x02\x08\x00",
+            "\x0a\x02\x28\x01\x0a\x04\x08\x00\x28\x01");
+    READ_AS(series, "\x0a\x09\xa0\x01\x02\x28\x07\x08\x03\x08\x05",
+            "\x0a\x07\x08\x05\x28\x07\xa0\x01\x01");
+    READ_AS(series, "\x1a\x02\x08\x01\x1a\x02\x10\x02",
+            "\x1a\x04\x08\x01\x10\x00\x1a\x04\x08\x00\x10\x02");
+    REFUSED(series, "\x12\x02\x10\x01",
+            "sample.v2.Point.x: required, but missing from the message that "
+            "ends at byte 4");
+}
+
 Test(decode, finds_a_bad_varint_in_a_long_list)
 {
     uint8_t bytes[4 + 200] = {0xaa, 0x01, 0xc8, 0x01};
@@ -726,23 +780,33 @@ Test(decode, watches_all_fields_of_a_wide_message)
                    "message that ends at byte 3");
 }
 
-/* Every prefix of a good message, and every change of one byte, is decoded or rejected. */
+/* Decode every prefix of a good message, and every change of one byte. */
+static void
+check_damaged(const ProtobufCMessageDescriptor *descriptor, char *bytes,
+              size_t size)
+{
+    expect_taken(descriptor, bytes, size);
+    for (size_t i = 0; i < size; i++) {
+        char good = bytes[i];
+
+        (void)check(descriptor, bytes, i);
+        for (int value = 0; value < 256; value++) {
+            bytes[i] = (char)value;
+            (void)check(descriptor, bytes, size);
+        }
+        bytes[i] = good;
+    }
+}
+
 Test(decode, survives_damaged_messages)
 {
-    static const char good[] = "\x08\x96\x01\x7a\x05hello\x8a\x01\x04\x0a\x02hi"
-                               "\xaa\x01\x03\x01\x80\x01\xa2\x06\x03\x12\x01z";
-    char bytes[sizeof good - 1];
-    size_t i;
-    int value;
+    char mixed[] = "\x08\x96\x01\x7a\x05hello\x8a\x01\x04\x0a\x02hi"
+                   "\xaa\x01\x03\x01\x80\x01\xa2\x06\x03\x12\x01z";
+    char numbers[] = "\x0a\x13\x08\x03\x11ghijklmn\x25ghij\xa0\x01\x01"
+                     "\x0a\x04\x28\x80\x80\x01\x30\x01\x30\x81\x01\x30\x02";
 
-    for (i = 0; i < sizeof bytes; i++) {
-        (void)check(everything, good, i);
-        for (value = 0; value < 256; value++) {
-            memcpy(bytes, good, sizeof bytes);
-            bytes[i] = (char)value;
-            (void)check(everything, bytes, sizeof bytes);
-        }
-    }
+    check_damaged(everything, mixed, sizeof mixed - 1);
+    check_damaged(series, numbers, sizeof numbers - 1);
 }
 
 static void *
