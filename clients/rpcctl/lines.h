@@ -1,6 +1,6 @@
 /*
  * Reads JSON values from a file, a pipe or a terminal as they arrive. A value
- * may span several lines, and ends at the end of a line. Another thread can
+ * may span several lines, or share a line with others. Another thread can
  * interrupt the wait for input.
  */
 #ifndef CLIENTS_RPCCTL_LINES_H
@@ -23,6 +23,8 @@ struct lines {
                         before each read */
     size_t n_lines;  /* the number of lines consumed so far */
     size_t number; /* the line on which the last value began, counted from 1 */
+    size_t offset; /* the characters before that value on its line */
+    size_t n_characters; /* the characters consumed of the current line */
     bool at_end;
     const char *error; /* why the input ended prematurely, or NULL */
     char too_long[56]; /* the buffer for the error message about an oversized
@@ -32,6 +34,9 @@ struct lines {
 /* Initialise a reader for `fd`. Returns false if out of memory or file
  * descriptors. */
 bool lines_init(struct lines *lines, int fd, size_t size_max);
+
+/* Make a text in UTF-8 the whole input of a new reader, which will free it. */
+void lines_set_text(struct lines *lines, char *text, size_t size);
 
 void lines_fini(struct lines *lines);
 
