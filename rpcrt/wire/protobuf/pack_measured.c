@@ -13,7 +13,7 @@
 
 /* Return the encoded size of a value without its tag. Returns 0 if the value is
  * omitted, because it is 0 or empty and `implicit` is set. */
-static inline size_t
+__attribute__((always_inline)) static inline size_t
 value_size(ProtobufCType type, const void *member, bool implicit)
 {
     const void *data;
@@ -85,23 +85,26 @@ field_size(const ProtobufCFieldDescriptor *field,
     return size > 0 ? tag_size(field->id) + size : 0;
 }
 
-/* Return the size of a message's known fields. */
-static size_t
-planned_size(const struct rpcrt__plan *plan, const ProtobufCMessage *message)
+/* Return the size of a field that rpcrt__plan_next() has found. */
+static inline size_t
+step_size(const struct rpcrt__step *step, const ProtobufCMessage *message)
 {
-    const struct rpcrt__step *cursor = plan->end;
-    const struct rpcrt__step *step;
-    size_t size = 0;
+    const void *member = (const char *)message + step->offset;
+    const char *const *pointer = member;
 
-    while ((step = rpcrt__plan_next(&cursor, -1, message)) != NULL) {
-        size +=
-            rpcrt__is_number_op(step->op)
-                ? step->tag_size +
-                      value_size(step->field->type,
-                                 (const char *)message + step->offset, false)
-                : field_size(step->field, message);
+    if (rpcrt__is_number_op(step->op)) {
+        return step->tag_size + value_size(step->field->type, member, false);
     }
-    return size;
+    if (step->op == RPCRT__OP_STRING && *pointer != NULL &&
+        *pointer != step->field->default_value && **pointer != '\0') {
+        return step->tag_size +
+               value_size(PROTOBUF_C_TYPE_STRING, member, false);
+    }
+    if (step->op == RPCRT__OP_MESSAGE && *pointer != NULL) {
+        return step->tag_size +
+               value_size(PROTOBUF_C_TYPE_MESSAGE, member, false);
+    }
+    return field_size(step->field, message);
 }
 
 size_t
@@ -112,10 +115,17 @@ rpcrt__packed_size(const ProtobufCMessage *message)
     size_t size = 0;
 
     if (plan != NULL) {
-        size = planned_size(plan, message);
+        const struct rpcrt__step *cursor = plan->end;
+        const struct rpcrt__step *step;
+
+        while ((step = rpcrt__plan_next(&cursor, -1, message)) != NULL) {
+            size += step_size(step, message);
+        }
     } else {
-        for (unsigned i = 0; i < type->n_fields; i++) {
-            size += field_size(&type->fields[i], message);
+        const ProtobufCFieldDescriptor *field = type->fields;
+
+        for (unsigned n = type->n_fields; n > 0; n--) {
+            size += field_size(field++, message);
         }
     }
     for (unsigned i = 0; i < message->n_unknown_fields; i++) {

@@ -253,7 +253,7 @@ check_list(const ProtobufCFieldDescriptor *field, const char *list, size_t n,
 }
 
 /* Return true if a singular field holds a value that may be packed. */
-static bool
+static inline bool
 is_set(const ProtobufCFieldDescriptor *field, const char *message)
 {
     const void *quantifier = message + field->quantifier_offset;
@@ -289,7 +289,7 @@ is_half_set(const ProtobufCFieldDescriptor *field, const char *message)
 
 /* Return true if a field has pointers to check: it is a non-empty list, or a
  * string, `bytes` or message that is set. */
-static bool
+static inline bool
 has_pointers(const ProtobufCFieldDescriptor *field, const char *message)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -300,27 +300,37 @@ has_pointers(const ProtobufCFieldDescriptor *field, const char *message)
     return field->type >= PROTOBUF_C_TYPE_STRING && is_set(field, message);
 }
 
-__attribute__((always_inline)) static inline enum rpcrt_code
-check_field(const ProtobufCFieldDescriptor *field, const char *message,
-            const struct path *outer, struct rpcrt__error *ret_error)
+static enum rpcrt_code
+check_pointers(const ProtobufCFieldDescriptor *field, const char *message,
+               const struct path *outer, struct rpcrt__error *ret_error)
 {
     struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
                         outer->walk};
     const void *value = message + field->offset;
     const void *n = message + field->quantifier_offset;
 
-    if (!has_pointers(field, message)) {
-        if (path.walk->warn != NULL && is_half_set(field, message)) {
-            report(&path, field,
-                   "is NULL, though its oneof says that it is set: nothing is "
-                   "sent for it");
-        }
-        return RPCRT_OK;
-    }
     return field->label == PROTOBUF_C_LABEL_REPEATED
                ? check_list(field, *(const char *const *)value,
                             *(const size_t *)n, &path, ret_error)
                : check_value(field, value, &path, ret_error);
+}
+
+__attribute__((always_inline)) static inline enum rpcrt_code
+check_field(const ProtobufCFieldDescriptor *field, const char *message,
+            const struct path *outer, struct rpcrt__error *ret_error)
+{
+    if (has_pointers(field, message)) {
+        return check_pointers(field, message, outer, ret_error);
+    }
+    if (outer->walk->warn != NULL && is_half_set(field, message)) {
+        struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
+                            outer->walk};
+
+        report(&path, field,
+               "is NULL, though its oneof says that it is set: nothing is "
+               "sent for it");
+    }
+    return RPCRT_OK;
 }
 
 /* Check only the fields that may be set. */
