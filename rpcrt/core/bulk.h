@@ -16,7 +16,8 @@
 #define RPCRT__MAY_BE_ZEN 0
 #endif
 
-static inline void
+/* Keep this rare path out of line, so that callers stay small enough to be inlined themselves. */
+__attribute__((noinline, unused)) static void
 rpcrt__copy_in_steps(void *to, const void *from, size_t size)
 {
     /* The compiler would turn a copy of a known size into `rep movs` too. */
