@@ -5,6 +5,7 @@
 #include "wire/json/parse.h"
 
 #include "core/utf8.h"
+#include "wire/json/names.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -209,42 +210,6 @@ rpcrt__json_is_type_name(struct rpcrt__json_slice name)
     return name.size == 5 && memcmp(name.data, "@type", 5) == 0;
 }
 
-/* Return true if `size` bytes are equal. Sizes from 4 to 16 need no function
- * call. */
-static inline bool
-are_equal(const uint8_t *a, const char *b, size_t size)
-{
-    if (size < 4 || size > 16) {
-        return memcmp(a, b, size) == 0;
-    }
-    return size < 8 ? memcmp(a, b, 4) == 0 &&
-                          memcmp(a + size - 4, b + size - 4, 4) == 0
-                    : memcmp(a, b, 8) == 0 &&
-                          memcmp(a + size - 8, b + size - 8, 8) == 0;
-}
-
-/* Skip the next member's name and colon, and return true, if they are those of
- * the expected field. Most writers send fields in order, and then no name has
- * to be scanned or looked up. */
-static inline bool
-take_expected(struct rpcrt__json_scan *scan, const struct object *object)
-{
-    const struct rpcrt__json_field *field;
-    size_t size;
-
-    if (object->expected >= object->type->descriptor->n_fields) {
-        return false;
-    }
-    field = &object->type->fields[object->expected];
-    size = field->json_name.size + 3;
-    if (!field->owns_name || (size_t)(scan->end - scan->at) < size ||
-        !are_equal(scan->at, field->json_name.data - 1, size)) {
-        return false;
-    }
-    scan->at += size;
-    return true;
-}
-
 /* Read a member's name, and look up its field's index. If there is no such
  * field, either reject the member and return false, or skip its value and set
  * `*ret_index` to RPCRT__JSON_NO_FIELD. */
@@ -282,12 +247,14 @@ parse_members(struct rpcrt__json_parse *parse, struct object *object)
     bool first = true;
 
     while (rpcrt__json_next(&parse->scan, '}', &first)) {
-        uint32_t index = object->expected;
         const uint8_t *name_at;
+        uint32_t index;
 
         rpcrt__json_skip_space(&parse->scan);
         name_at = parse->scan.at;
-        if (!take_expected(&parse->scan, object) &&
+        index = rpcrt__json_guess_field(&parse->scan, object->type,
+                                        object->expected);
+        if (index == RPCRT__JSON_NO_FIELD &&
             !take_name(parse, object, &index)) {
             return false;
         }

@@ -19,12 +19,12 @@
 
 /* -- well-known types ------------------------------------------------------ */
 
-/* This section reads Timestamp, Duration, FieldMask, Value and Any.
+/* This section reads Timestamp, Duration, FieldMask and Any.
  * parse_special() reads the other well-known types as maps, arrays, scalars or
  * ordinary objects. */
 
 /* Read a Timestamp or a Duration. */
-static bool
+__attribute__((noinline)) static bool
 json_parse_time(struct rpcrt__json_parse *parse, enum rpcrt__json_kind kind)
 {
     struct rpcrt__json_slice text;
@@ -49,7 +49,7 @@ json_parse_time(struct rpcrt__json_parse *parse, enum rpcrt__json_kind kind)
     return true;
 }
 
-static bool
+__attribute__((noinline)) static bool
 json_parse_field_mask(struct rpcrt__json_parse *parse)
 {
     struct rpcrt__json_slice text;
@@ -81,26 +81,6 @@ json_parse_field_mask(struct rpcrt__json_parse *parse)
         text.size -= path.size + has_comma;
     }
     return true;
-}
-
-static bool
-json_parse_any_value(struct rpcrt__json_parse *parse,
-                     const ProtobufCMessageDescriptor *descriptor,
-                     unsigned depth)
-{
-    static const char firsts[] = "n0\"t{[";
-    char c = rpcrt__json_peek(&parse->scan);
-    const char *at;
-    bool added;
-
-    if (c == '\0') {
-        return false;
-    }
-    at = strchr(firsts, c == 'f' ? 't' : c);
-    /* `firsts` has the same order as the fields of a Value, so the index
-     * selects the field. */
-    return rpcrt__json_parse_value(parse, &descriptor->fields[at - firsts],
-                                   depth, &added);
 }
 
 /* Look ahead for the "@type" member of the object at the scan's position.
@@ -229,7 +209,7 @@ parse_known_any(struct rpcrt__json_parse *parse, struct rpcrt__json_slice url,
     return done;
 }
 
-static bool
+__attribute__((noinline)) static bool
 json_parse_any(struct rpcrt__json_parse *parse, unsigned depth)
 {
     const ProtobufCMessageDescriptor *descriptor;
@@ -291,7 +271,7 @@ parse_special(struct rpcrt__json_parse *parse,
     case RPCRT__JSON_STRUCT:
         return rpcrt__json_parse_map(parse, &descriptor->fields[0], depth);
     case RPCRT__JSON_VALUE:
-        return json_parse_any_value(parse, descriptor, depth);
+        return rpcrt__json_parse_untyped(parse, descriptor, depth);
     case RPCRT__JSON_LIST_VALUE:
         return rpcrt__json_parse_array(parse, &descriptor->fields[0], depth);
     case RPCRT__JSON_WRAPPER:
@@ -313,8 +293,11 @@ rpcrt__json_parse_message(struct rpcrt__json_parse *parse,
     const struct rpcrt__json_type *type =
         rpcrt__json_type_get(&parse->resolver, descriptor);
 
-    return type != NULL && type->kind == RPCRT__JSON_ORDINARY
-               ? rpcrt__json_parse_object(parse, type, false, depth)
+    if (type != NULL && type->kind == RPCRT__JSON_ORDINARY) {
+        return rpcrt__json_parse_object(parse, type, false, depth);
+    }
+    return type != NULL && type->kind == RPCRT__JSON_VALUE
+               ? rpcrt__json_parse_untyped(parse, descriptor, depth)
                : parse_special(parse, descriptor, type, depth);
 }
 

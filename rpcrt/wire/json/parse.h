@@ -129,6 +129,11 @@ bool rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
                              const ProtobufCFieldDescriptor *field,
                              unsigned depth, bool *ret_added);
 
+/* Read any JSON value as a google.protobuf.Value, and append its one field. */
+bool rpcrt__json_parse_untyped(struct rpcrt__json_parse *parse,
+                               const ProtobufCMessageDescriptor *descriptor,
+                               unsigned depth);
+
 /* Read the JSON array of a repeated field. */
 bool rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
                              const ProtobufCFieldDescriptor *field,

@@ -9,6 +9,7 @@
 #include "core/abi_compat.h"
 #include "text/enum.h"
 #include "wire/protobuf/decode.h"
+#include "wire/protobuf/plan.h"
 #include "wire/json/forms.h"
 #include "wire/schema/transcoder.h"
 
@@ -218,14 +219,14 @@ rpcrt__json_print_key(struct rpcrt__json_printer *printer, const char *name)
 /* Write a field's name and colon. Returns false if the name is not UTF-8. The
  * table stores the name with its quotes and colon, so compact output usually
  * needs only one fixed-size copy. */
-static inline bool
+__attribute__((always_inline)) static inline bool
 put_field_name(struct rpcrt__json_printer *printer,
                const struct rpcrt__json_field *info)
 {
     struct rpcrt__json_writer *writer = &printer->writer;
     struct rpcrt__json_slice name =
         printer->options.proto_names ? info->proto_name : info->json_name;
-    size_t key_size = name.size + 3;
+    size_t key_size = name.size + RPCRT__JSON_KEY_MARKS;
     size_t comma_size = !writer->first;
     uint8_t *at;
 
@@ -266,7 +267,7 @@ is_redacted(const struct rpcrt_json_options *options,
                                                    info->debug_redact));
 }
 
-static inline bool
+__attribute__((always_inline)) static inline bool
 print_field(struct rpcrt__json_printer *printer,
             const ProtobufCMessage *message,
             const ProtobufCFieldDescriptor *field,
@@ -294,20 +295,89 @@ print_field(struct rpcrt__json_printer *printer,
                                    depth);
 }
 
+/* Return true if the field of a step from rpcrt__plan_next() is set. */
+static inline bool
+is_set(const struct rpcrt__step *step, const ProtobufCMessage *message)
+{
+    return (step->op != RPCRT__OP_STRING && step->op != RPCRT__OP_MESSAGE &&
+            step->op != RPCRT__OP_OTHER) ||
+           rpcrt__member_count(step->field, message) > 0;
+}
+
+/* Print the fields that are set. */
+static inline bool
+print_with_plan(struct rpcrt__json_printer *printer,
+                const struct rpcrt__json_type *type,
+                const struct rpcrt__plan *plan, const ProtobufCMessage *message,
+                unsigned depth)
+{
+    const ProtobufCFieldDescriptor *fields = message->descriptor->fields;
+    const struct rpcrt__step *cursor = plan->steps, *step;
+
+    while ((step = rpcrt__plan_next(&cursor, 1, message)) != NULL) {
+        if (is_set(step, message) &&
+            !print_field(printer, message, step->field,
+                         &type->fields[step->field - fields], depth)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Print the case of a oneof that is set, if it is the field `cases` or one of
+ * the `n_more_cases` after it. */
+__attribute__((noinline)) static bool
+print_case(struct rpcrt__json_printer *printer, const ProtobufCMessage *message,
+           const ProtobufCFieldDescriptor *cases,
+           const struct rpcrt__json_field *infos, unsigned depth)
+{
+    uint32_t id;
+    size_t i = 0;
+
+    memcpy(&id, (const char *)message + cases->quantifier_offset, sizeof id);
+    for (size_t n = 1u + infos->n_more_cases; n > 1; n -= n / 2) {
+        i += cases[i + n / 2].id <= id ? n / 2 : 0;
+    }
+    return rpcrt__member_count(&cases[i], message) == 0 ||
+           print_field(printer, message, &cases[i], &infos[i], depth);
+}
+
+/* Print the fields that are set, and those that `emit_defaults` adds. */
+static inline bool
+print_without_plan(struct rpcrt__json_printer *printer,
+                   const struct rpcrt__json_type *type,
+                   const ProtobufCMessage *message, unsigned depth)
+{
+    const ProtobufCFieldDescriptor *field = message->descriptor->fields;
+    const struct rpcrt__json_field *info = type->fields;
+    const struct rpcrt__json_field *end = info + message->descriptor->n_fields;
+
+    for (; info < end; field++, info++) {
+        if (__builtin_expect(info->n_more_cases > 0, 0)) {
+            if (!print_case(printer, message, field, info, depth)) {
+                return false;
+            }
+            field += info->n_more_cases;
+            info += info->n_more_cases;
+        } else if (is_shown(&printer->options, field, message) &&
+                   !print_field(printer, message, field, info, depth)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool
 rpcrt__json_print_fields(struct rpcrt__json_printer *printer,
                          const struct rpcrt__json_type *type,
                          const ProtobufCMessage *message, unsigned depth)
 {
-    const ProtobufCFieldDescriptor *field = message->descriptor->fields;
-    const struct rpcrt__json_field *info = type->fields;
+    const struct rpcrt__plan *plan = rpcrt__plan_of(message->descriptor);
 
-    for (unsigned n = message->descriptor->n_fields; n > 0;
-         n--, field++, info++) {
-        if (is_shown(&printer->options, field, message) &&
-            !print_field(printer, message, field, info, depth)) {
-            return false;
-        }
+    if (plan != NULL && !printer->options.emit_defaults
+            ? !print_with_plan(printer, type, plan, message, depth)
+            : !print_without_plan(printer, type, message, depth)) {
+        return false;
     }
     if (message->n_unknown_fields > 0 &&
         printer->resolver.hooks->warn != NULL) {

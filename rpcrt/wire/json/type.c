@@ -1,10 +1,13 @@
 /*
- * Builds a type's table from its serialized DescriptorProto. Names are sorted
- * rather than hashed, so that no descriptor or text can make a lookup slow.
+ * Builds a type's table from its serialized DescriptorProto. Names are sorted,
+ * so that no descriptor or text can make a lookup slow. The hash table of
+ * names.h is only a shortcut.
  */
 #include "wire/json/type.h"
 
+#include "wire/json/names.h"
 #include "wire/protobuf/editions.h"
+#include "wire/protobuf/plan.h"
 
 #include <rpcrt/pack.h>
 #include <stdlib.h>
@@ -181,11 +184,11 @@ index_of(const ProtobufCMessageDescriptor *descriptor, uint64_t number)
 
 /* Offsets of a table's parts within its block. */
 struct layout {
-    size_t fields, members, gaps, seen_fields, sensitive, text, size;
+    size_t fields, members, guesses, gaps, seen_fields, sensitive, text, size;
 };
 
-/* The extra bytes stored with each name: two quotes and a colon. */
-#define KEY_MARKS 3u
+/* A field has up to two names, so most slots of the hash table stay empty. */
+#define HASHES_PER_FIELD 8u
 
 static size_t
 reserve(size_t *size, size_t n, size_t element_size)
@@ -207,12 +210,14 @@ layout_of(const struct rpcrt__json_source *source)
     struct declared field;
 
     for (size_t i = 0; i < n; i++) {
-        text += 2 * (strlen(descriptor->fields[i].name) + KEY_MARKS);
+        text +=
+            2 * (strlen(descriptor->fields[i].name) + RPCRT__JSON_KEY_MARKS);
     }
     if (source->file != NULL) {
         text += slice_of(source->proto).size;
         for (; next_declared(&rest, &field); n_declared++) {
-            text += field.name.size + field.json_name.size + KEY_MARKS;
+            text +=
+                field.name.size + field.json_name.size + RPCRT__JSON_KEY_MARKS;
             n_gaps +=
                 index_of(descriptor, field.number) == RPCRT__JSON_NO_FIELD;
         }
@@ -221,6 +226,9 @@ layout_of(const struct rpcrt__json_source *source)
     layout.members =
         reserve(&layout.size, 2 * (source->file != NULL ? n_declared : n),
                 sizeof(struct rpcrt__json_member));
+    layout.guesses =
+        reserve(&layout.size, n * HASHES_PER_FIELD + RPCRT__JSON_GUESSES_MAX,
+                sizeof(struct rpcrt__json_guess));
     layout.gaps = reserve(&layout.size, n_gaps, sizeof(struct rpcrt__json_gap));
     layout.seen_fields = reserve(&layout.size, n, sizeof *descriptor->fields);
     layout.sensitive = reserve(
@@ -415,6 +423,22 @@ finish_field(struct builder *builder, uint32_t index)
     }
 }
 
+/* Set each field's `n_more_cases`. */
+static void
+count_cases(struct rpcrt__json_type *type)
+{
+    const ProtobufCFieldDescriptor *fields = type->descriptor->fields;
+
+    for (size_t i = type->descriptor->n_fields; i-- > 1;) {
+        uint16_t n = type->fields[i].n_more_cases;
+
+        if ((fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+            fields[i - 1].quantifier_offset == fields[i].quantifier_offset) {
+            type->fields[i - 1].n_more_cases = (uint16_t)(n + (n < UINT16_MAX));
+        }
+    }
+}
+
 static int
 compare_names(struct rpcrt__json_slice a, struct rpcrt__json_slice b)
 {
@@ -433,8 +457,7 @@ compare_members(const void *left, const void *right)
     return order != 0 ? order : (a->rank > b->rank) - (a->rank < b->rank);
 }
 
-/* Sort the members, keep the one with the lowest rank for each name, and set
- * each field's `owns_name`. */
+/* Sort the members, and keep the one with the lowest rank for each name. */
 static void
 sort_members(struct rpcrt__json_type *type)
 {
@@ -449,13 +472,53 @@ sort_members(struct rpcrt__json_type *type)
         }
     }
     type->n_members = n;
-    for (size_t i = 0; i < type->seen.n_fields; i++) {
-        struct rpcrt__json_field *field = &type->fields[i];
-        const struct rpcrt__json_member *member =
-            rpcrt__json_member_find(type, field->json_name);
+}
 
-        field->owns_name =
-            field->is_plain && member != NULL && member->index == i;
+/* Return true if field `index` has plain names, and `name` selects it. */
+static bool
+owns(const struct rpcrt__json_type *type, uint32_t index,
+     struct rpcrt__json_slice name)
+{
+    const struct rpcrt__json_member *member =
+        rpcrt__json_member_find(type, name);
+
+    return type->fields[index].is_plain && member != NULL &&
+           member->index == index;
+}
+
+static void
+add_guess(struct rpcrt__json_type *type, uint32_t index,
+          struct rpcrt__json_slice name, bool is_proto_name)
+{
+    const uint8_t *at = (const uint8_t *)name.data;
+    struct rpcrt__json_guess *guesses = rpcrt__json_guesses(
+        type, at, at + name.size + RPCRT__JSON_NAME_PADDING);
+
+    for (unsigned i = 0; i < RPCRT__JSON_GUESSES_MAX && index <= UINT16_MAX;
+         i++) {
+        if (!guesses[i].is_used) {
+            guesses[i] = (struct rpcrt__json_guess){(uint16_t)index,
+                                                    is_proto_name, true};
+            return;
+        }
+    }
+}
+
+/* Fill the hash table, and set each field's `owns_name`. */
+static void
+add_guesses(struct rpcrt__json_type *type)
+{
+    for (uint32_t i = 0; i < type->seen.n_fields; i++) {
+        struct rpcrt__json_field *field = &type->fields[i];
+
+        field->owns_name = owns(type, i, field->json_name);
+        if (field->owns_name) {
+            add_guess(type, i, field->json_name, false);
+        }
+        if (compare_names(field->proto_name, field->json_name) != 0 &&
+            owns(type, i, field->proto_name)) {
+            add_guess(type, i, field->proto_name, true);
+        }
     }
 }
 
@@ -474,6 +537,8 @@ rpcrt__json_type_build(void *memory, const struct rpcrt__json_source *source)
                                       : rpcrt__json_well_known(descriptor);
     type->fields = (void *)(block + layout.fields);
     type->members = (void *)(block + layout.members);
+    type->guesses = (void *)(block + layout.guesses);
+    type->n_hashes = descriptor->n_fields * HASHES_PER_FIELD;
     type->gaps = (void *)(block + layout.gaps);
     type->seen.name =
         store(&builder, descriptor->name, strlen(descriptor->name) + 1);
@@ -487,7 +552,9 @@ rpcrt__json_type_build(void *memory, const struct rpcrt__json_source *source)
     for (uint32_t i = 0; i < descriptor->n_fields; i++) {
         finish_field(&builder, i);
     }
+    count_cases(type);
     sort_members(type);
+    add_guesses(type);
     return type;
 }
 
@@ -517,21 +584,38 @@ names_match(const struct rpcrt__json_type *type,
     return true;
 }
 
-bool
-rpcrt__json_type_matches(const struct rpcrt__json_type *type,
-                         const ProtobufCMessageDescriptor *descriptor,
-                         const struct rpcrt_file *file)
+/* Return true if a table fits the descriptor that is now at its address. A plan
+ * is unloaded with its descriptor, so it can remember a match. Another table
+ * may get the address of a freed one, but is then newer than the plan. */
+static bool
+descriptor_matches(const struct rpcrt__json_type *type)
 {
-    if (type->descriptor != descriptor ||
-        type->seen.n_fields != descriptor->n_fields ||
+    const ProtobufCMessageDescriptor *descriptor = type->descriptor;
+    struct rpcrt__plan *plan =
+        rpcrt__plan_of(descriptor) != NULL ? descriptor->reserved3 : NULL;
+
+    if (plan != NULL && atomic_load(&plan->json_table) == (uintptr_t)type) {
+        return true;
+    }
+    if (type->seen.n_fields != descriptor->n_fields ||
         strcmp(type->seen.name, descriptor->name) != 0 ||
         !same_bytes(type->seen.fields, descriptor->fields,
-                    descriptor->n_fields * sizeof *descriptor->fields)) {
+                    descriptor->n_fields * sizeof *descriptor->fields) ||
+        (type->seen.proto.at == NULL &&
+         !names_match(type, descriptor->fields))) {
         return false;
     }
+    if (plan != NULL) {
+        atomic_store(&plan->json_table, (uintptr_t)type);
+    }
+    return true;
+}
+
+static bool
+file_matches(const struct rpcrt__json_type *type, const struct rpcrt_file *file)
+{
     if (type->seen.proto.at == NULL) {
-        return (file == NULL || type->kind > RPCRT__JSON_MAP_ENTRY) &&
-               names_match(type, descriptor->fields);
+        return file == NULL || type->kind > RPCRT__JSON_MAP_ENTRY;
     }
     return file != NULL && file->descriptor_size == type->seen.file_size &&
            file->n_sensitive == type->seen.n_sensitive &&
@@ -540,6 +624,15 @@ rpcrt__json_type_matches(const struct rpcrt__json_type *type,
                       slice_of(type->seen.proto).size) &&
            same_bytes(type->seen.sensitive, file->sensitive,
                       file->n_sensitive * sizeof *file->sensitive);
+}
+
+bool
+rpcrt__json_type_matches(const struct rpcrt__json_type *type,
+                         const ProtobufCMessageDescriptor *descriptor,
+                         const struct rpcrt_file *file)
+{
+    return type->descriptor == descriptor && file_matches(type, file) &&
+           descriptor_matches(type);
 }
 
 /* -- lookups --------------------------------------------------------------- */

@@ -32,6 +32,8 @@ enum rpcrt__json_kind {
 
 /* Bytes that may be read after the end of a name, for copies of a fixed size. */
 #define RPCRT__JSON_NAME_PADDING 32u
+/* The extra bytes stored with each name: two quotes and a colon. */
+#define RPCRT__JSON_KEY_MARKS 3u
 
 struct rpcrt__json_field {
     /* The field's JSON name. This name and `proto_name` are stored unescaped
@@ -47,6 +49,9 @@ struct rpcrt__json_field {
     bool sensitive; /* marked as sensitive, or the table was built without a
                           .proto */
     bool debug_redact; /* the field has protobuf's debug_redact option */
+    /* How many cases of the field's oneof directly follow it, up to
+     * UINT16_MAX. */
+    uint16_t n_more_cases;
 };
 
 /* A name that a JSON object's member can have, and the field that it
@@ -76,6 +81,8 @@ struct rpcrt__json_type {
     size_t n_members;
     struct rpcrt__json_gap *gaps;
     size_t n_gaps;
+    struct rpcrt__json_guess *guesses; /* see names.h */
+    uint32_t n_hashes; /* the slots of `guesses` at which a search can begin */
     /* Copies of the sources, for rpcrt__json_type_matches(). */
     struct {
         const char *name;

@@ -194,31 +194,108 @@ rpcrt__json_parse_value(struct rpcrt__json_parse *parse,
     return parse_scalar(parse, field, next, ret_added);
 }
 
+bool
+rpcrt__json_parse_untyped(struct rpcrt__json_parse *parse,
+                          const ProtobufCMessageDescriptor *descriptor,
+                          unsigned depth)
+{
+    /* The indexes of a Value's fields. */
+    enum { NULL_VALUE, NUMBER, STRING, BOOL, STRUCT, LIST };
+    const ProtobufCFieldDescriptor *fields = descriptor->fields;
+    char next = rpcrt__json_peek(&parse->scan);
+    bool added;
+
+    if (parse->out.failed) {
+        return rpcrt__json_parse_reject(parse, parse->scan.at, "no memory");
+    }
+    parse->owner = descriptor;
+    switch (next) {
+    case '\0':
+        return false;
+    case '0':
+        return parse_scalar(parse, &fields[NUMBER], next, &added);
+    case '"':
+        return parse_text(parse, &fields[STRING]);
+    case '{':
+    case '[':
+        return parse_nested(parse, &fields[next == '{' ? STRUCT : LIST], depth);
+    default:
+        rpcrt__json_add_varint(fields[next == 'n' ? NULL_VALUE : BOOL].id,
+                               next == 't', &parse->out);
+        return rpcrt__json_literal(&parse->scan);
+    }
+}
+
 /* -- arrays and maps ------------------------------------------------------- */
+
+/* Return true if a field's type is google.protobuf.Value. */
+static inline bool
+is_value_field(struct rpcrt__json_parse *parse,
+               const ProtobufCFieldDescriptor *field)
+{
+    const struct rpcrt__json_type *type =
+        field->type == PROTOBUF_C_TYPE_MESSAGE
+            ? rpcrt__json_type_get(&parse->resolver, field->descriptor)
+            : NULL;
+
+    return type != NULL && type->kind == RPCRT__JSON_VALUE;
+}
+
+/* Read an element of an array of Values, without looking up its type again. */
+static inline bool
+parse_untyped_element(struct rpcrt__json_parse *parse,
+                      const ProtobufCFieldDescriptor *field, unsigned depth)
+{
+    size_t mark;
+
+    (void)rpcrt__json_peek(&parse->scan); /* an error points to the value */
+    if (!rpcrt__json_parse_deeper(parse, depth)) {
+        return false;
+    }
+    mark = rpcrt__json_begin(field->id, &parse->out);
+    if (!rpcrt__json_parse_untyped(parse, field->descriptor, depth + 1)) {
+        return false;
+    }
+    rpcrt__json_finish(mark, &parse->out);
+    return true;
+}
+
+/* Read an element of an array. For integers, first read as many plain ones as
+ * possible, and count them in `step`. */
+static inline bool
+parse_element(struct rpcrt__json_parse *parse,
+              const ProtobufCFieldDescriptor *field, unsigned depth,
+              struct rpcrt__json_path_step *step)
+{
+    bool added;
+
+    if (rpcrt__json_is_integer(field) && !parse->out.failed) {
+        step->index +=
+            rpcrt__json_add_plain_integers(field, &parse->scan, &parse->out);
+    }
+    if (rpcrt__json_peek(&parse->scan) == 'n' &&
+        !rpcrt__json_takes_null(field)) {
+        return rpcrt__json_parse_reject(parse, parse->scan.at,
+                                        "null in an array");
+    }
+    return rpcrt__json_parse_value(parse, field, depth, &added);
+}
 
 bool
 rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
                         const ProtobufCFieldDescriptor *field, unsigned depth)
 {
+    bool is_untyped = is_value_field(parse, field);
     struct rpcrt__json_path_step *step;
     bool first = true;
-    bool added;
 
     if (!rpcrt__json_parse_bracket(parse, '[')) {
         return false;
     }
     step = rpcrt__json_parse_enter(parse);
     for (; rpcrt__json_next(&parse->scan, ']', &first); step->index++) {
-        if (rpcrt__json_is_integer(field) && !parse->out.failed) {
-            step->index += rpcrt__json_add_plain_integers(field, &parse->scan,
-                                                          &parse->out);
-        }
-        if (rpcrt__json_peek(&parse->scan) == 'n' &&
-            !rpcrt__json_takes_null(field)) {
-            return rpcrt__json_parse_reject(parse, parse->scan.at,
-                                            "null in an array");
-        }
-        if (!rpcrt__json_parse_value(parse, field, depth, &added)) {
+        if (is_untyped ? !parse_untyped_element(parse, field, depth)
+                       : !parse_element(parse, field, depth, step)) {
             return false;
         }
     }

@@ -181,17 +181,24 @@ copy_plain(uint8_t *to, const uint8_t *from, size_t size, bool is_valid)
     return size;
 }
 
+/* The second byte of each two-byte escape. */
+static const char letters['\\' + 1] = {
+    ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+    ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+
+static inline bool
+has_letter(unsigned code)
+{
+    return code < sizeof letters && letters[code] != '\0';
+}
+
 static void
 put_escape(struct rpcrt__json_writer *writer, unsigned code)
 {
     static const char hex[] = "0123456789abcdef";
-    static const char letters[' '] = {
-        ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
 
     rpcrt__json_put_char(writer, '\\');
-    if (code == '"' || code == '\\') {
-        rpcrt__json_put_char(writer, (char)code);
-    } else if (code < sizeof letters && letters[code] != '\0') {
+    if (has_letter(code)) {
         rpcrt__json_put_char(writer, letters[code]);
     } else {
         const char text[] = {'u', hex[code >> 12], hex[code >> 8 & 15],
@@ -222,20 +229,39 @@ put_special(struct rpcrt__json_writer *writer, const uint8_t *text)
     return 1;
 }
 
+/* Write valid UTF-8 while it needs only two-byte escapes, and the buffer needn't
+ * grow for them. `size` bytes must be free. Returns the number of bytes consumed. */
+static size_t
+put_common(struct rpcrt__json_buffer *out, const uint8_t *text, size_t size)
+{
+    size_t spare = out->capacity - out->size - size;
+    uint8_t *to = out->data + out->size;
+    size_t at = 0, escapes_at;
+
+    do {
+        size_t n = copy_plain(to, text + at, size - at, true);
+
+        to += n;
+        at += n;
+        escapes_at = at;
+        for (; at < size && has_letter(text[at]) && spare > 0; spare--) {
+            *to++ = '\\';
+            *to++ = (uint8_t)letters[text[at++]];
+        }
+    } while (at > escapes_at);
+    out->size = (size_t)(to - out->data);
+    return at;
+}
+
 /* Write valid UTF-8 with its escapes. */
 static void
 put_valid(struct rpcrt__json_writer *writer, const uint8_t *text, size_t size)
 {
     for (size_t at = 0; at < size;) {
-        uint8_t *to = rpcrt__json_buffer_reserve(&writer->out, size - at);
-        size_t n;
-
-        if (to == NULL) {
+        if (rpcrt__json_buffer_reserve(&writer->out, size - at) == NULL) {
             return;
         }
-        n = copy_plain(to, text + at, size - at, true);
-        writer->out.size += n;
-        at += n;
+        at += put_common(&writer->out, text + at, size - at);
         if (at < size) {
             at += put_special(writer, text + at);
         }
