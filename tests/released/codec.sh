@@ -1,5 +1,5 @@
 #!/bin/sh
-# Fuzz the binary codec against af71b57d, which has no plans. Each pairing of its and today's
+# Fuzz the codec and JSON against af71b57d, which has no plans. Each pairing of its and today's
 # generated code and library must give the same bytes, messages, errors and warnings.
 #   [SEED=FIRST] [SEEDS=N] sh tests/released/codec.sh OUTPUT
 # OUTPUT is build/release, with the plugin and librpcrt.a.
@@ -34,12 +34,12 @@ fail() {
 # Write the code of all messages to $dir/NAME/all.c, and put the library's objects into
 # $dir/NAME.a, because librpcrt.a hides internal functions: prepare NAME OUTPUT
 prepare() {
-    ar rcT "$dir/$1.a" "$2"/obj/rpcrt/core/*.o "$2"/obj/rpcrt/text/*.o "$2"/obj/rpcrt/wire/protobuf/*.o
+    ar rcT "$dir/$1.a" "$2"/obj/rpcrt/core/*.o "$2"/obj/rpcrt/text/*.o "$2"/obj/rpcrt/wire/*/*.o
     mkdir "$dir/$1"
     protoc -I"$top/tests/released/codec" --plugin="$2/bin/protoc-gen-rpcrt" --rpcrt_out="$dir/$1" \
-        three.proto two.proto
+        three.proto two.proto google/protobuf/struct.proto
     sh "$top/tests/codegen/editions/generate.sh" "$2/bin/protoc-gen-rpcrt" "$dir/$1" '' editions/shapes.proto
-    printf '#include "%s.pb-c.c"\n' three two editions/shapes >"$dir/$1/all.c"
+    printf '#include "%s.pb-c.c"\n' three two editions/shapes google/protobuf/struct >"$dir/$1/all.c"
 }
 
 # Build and run the cases, and compare with the first run: check NAME CODE SOURCES ARGUMENT...
@@ -75,5 +75,8 @@ set -- "$top/rpcrt/core/arena.c"
 for file in decode pack pack_measured pack_writer packable plan varint; do
     set -- "$@" "$top/rpcrt/wire/protobuf/$file.c"
 done
-check 'portable, with sanitizers' new "$top" -O0 -g1 -fsanitize=address,undefined \
+for file in object print scan type write; do
+    set -- "$@" "$top/rpcrt/wire/json/$file.c"
+done
+check 'portable, with sanitizers' new "$top" -U__SSE2__ -O0 -g1 -fsanitize=address,undefined \
     -fno-sanitize-recover=all "$@" "$dir/new.a"

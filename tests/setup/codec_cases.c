@@ -1,5 +1,5 @@
 /*
- * Runs random messages and damaged bytes through the codec, and prints a line for each result.
+ * Runs random messages, damaged bytes and damaged JSON through the codec, and prints each result.
  * tests/released/codec.sh compares the output of several builds, so it depends only on the seeds.
  *
  *   codec_cases FIRST_SEED N_SEEDS
@@ -10,6 +10,7 @@
 #include "wire/protobuf/packable.h"
 
 #include <inttypes.h>
+#include <rpcrt/json.h>
 #include <rpcrt/message.h>
 #include <rpcrt/pack.h>
 #include <stdio.h>
@@ -21,7 +22,7 @@
 extern const ProtobufCMessageDescriptor three__root__descriptor,
     three__choices__descriptor, two__root__descriptor,
     shapes__explicit__descriptor, shapes__defaults__descriptor,
-    shapes__mixed__descriptor;
+    shapes__mixed__descriptor, google__protobuf__value__descriptor;
 
 static uint64_t seed, random_state;
 static struct rpcrt__arena arena;
@@ -412,6 +413,142 @@ run(const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message)
     }
 }
 
+/* -- JSON ------------------------------------------------------------------ */
+
+#define PIECE_SIZE_MAX 40u
+
+/* Return a piece of a JSON string, or with `any` perhaps one that is invalid there. */
+static const char *
+random_piece(bool any)
+{
+    static const char *const valid[] = {
+        "a",        "a longer run than the scanner's block",
+        "\\n",      "\\\"",
+        "\\\\",     "\\/",
+        "\\u001f",  "\\u009F",
+        "\\u2028",  "\\uD83D\\ude00",
+        "\xc3\xa4", "\xe2\x82\xac"};
+    static const char *const others[] = {"\\",
+                                         "\\u",
+                                         "\\ud800",
+                                         "\\udfff",
+                                         "\\u0000",
+                                         "\xe2\x82",
+                                         "\n",
+                                         " ",
+                                         "\"",
+                                         "null,",
+                                         "\"a_int32\":null,",
+                                         "\"high\":\"\","};
+
+    return any && below(2) == 0 ? others[below(COUNT(others))]
+                                : valid[below(COUNT(valid))];
+}
+
+/* Print with random options. Returns the text, or NULL if the message is rejected. */
+static const char *
+print_json(const ProtobufCMessage *message)
+{
+    uint64_t bits = random_bits();
+    const struct rpcrt_json_options options = {.pretty = (bits & 7) == 0,
+                                               .proto_names = (bits & 8) == 0,
+                                               .emit_defaults =
+                                                   (bits & 48) == 0};
+    struct rpcrt_json_error error;
+    char *text, *kept;
+    size_t size;
+
+    if (rpcrt_json_print(message, NULL, &options, &text, &size, &error) !=
+        RPCRT_OK) {
+        print_text("unprintable", error.text);
+        return NULL;
+    }
+    print_hash("printed", hash_bytes(text, size));
+    kept = memcpy(allocate(size + 1), text, size);
+    free(text);
+    return kept;
+}
+
+/* Cut the error's path at a map key: for an invalid key, af71b57d quotes stray memory. */
+static void
+print_parse_error(char *text)
+{
+    char *key = strstr(text, "[\"");
+    const char *problem = key != NULL ? strrchr(key, ':') : NULL;
+
+    if (problem != NULL) {
+        memmove(key, problem, strlen(problem) + 1);
+    }
+    print_text("unparsable", text);
+}
+
+/* Parse a text from memory whose bounds ASan knows, and print the result. */
+static void
+parse_json(const ProtobufCMessageDescriptor *type, const char *text,
+           size_t size)
+{
+    const struct rpcrt_json_options options = {.ignore_unknown = below(2) == 0};
+    char *copy = memcpy(checked(malloc(size)), text, size);
+    struct rpcrt_json_error error;
+    ProtobufCMessage *message;
+
+    if (rpcrt_json_parse(copy, size, type, NULL, &options, &message, &error) ==
+        RPCRT_OK) {
+        (void)print_json(message);
+        protobuf_c_message_free_unpacked(message, NULL);
+    } else {
+        print_parse_error(error.text);
+    }
+    free(copy);
+}
+
+/* Parse a text as it is, cut off, with a piece inserted, and with one bit flipped. */
+static void
+parse_variants(const ProtobufCMessageDescriptor *type, const char *text)
+{
+    size_t size = strlen(text), at = below(size), bit = below(8 * size);
+    char *damaged = allocate(size + PIECE_SIZE_MAX);
+
+    parse_json(type, text, size);
+    parse_json(type, text, at + 1);
+    (void)snprintf(damaged, size + PIECE_SIZE_MAX, "%.*s%s%s", (int)at, text,
+                   random_piece(true), text + at);
+    parse_json(type, damaged, strlen(damaged));
+    memcpy(damaged, text, size + 1);
+    ((uint8_t *)damaged)[bit / 8] ^= (uint8_t)(1u << bit % 8);
+    parse_json(type, damaged, size);
+}
+
+static const char *
+random_json_string(void)
+{
+    size_t n = below(150);
+    char *text = allocate((n + 1) * PIECE_SIZE_MAX), *end = text;
+
+    for (*end++ = '"'; n > 0; n--) {
+        end = stpcpy(end, random_piece(is_mistake()));
+    }
+    *end = '"';
+    return text;
+}
+
+/* The printer trusts pointers, so a string takes the place of a message with mistakes. */
+static void
+run_json(const ProtobufCMessage *message)
+{
+    const ProtobufCMessageDescriptor *value =
+        &google__protobuf__value__descriptor;
+    const char *text =
+        makes_mistakes ? random_json_string() : print_json(message);
+
+    /* Parse few long texts, which would take most of the time. */
+    if (text != NULL && below(strlen(text)) < 1000) {
+        parse_variants(makes_mistakes || below(4) == 0 ? value
+                                                       : message->descriptor,
+                       text);
+    }
+}
+
 int
 main(int argc, char **argv)
 {
@@ -437,6 +574,7 @@ main(int argc, char **argv)
         rpcrt__arena_init(&arena, (size_t)1 << 30);
         message = random_message(type);
         run(type, type == types[0] && below(8) == 0 ? bury(message) : message);
+        run_json(message);
         rpcrt__arena_fini(&arena);
     }
     return 0;

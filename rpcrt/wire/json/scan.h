@@ -96,7 +96,7 @@ rpcrt__json_skip_space(struct rpcrt__json_scan *scan)
 }
 
 /* Read a member's name and its colon. `ret_name` is decoded, and `ret_raw` is
- * as written. */
+ * as written, or empty if the string is invalid. */
 bool rpcrt__json_name(struct rpcrt__json_scan *scan,
                       struct rpcrt__json_buffer *decoded,
                       struct rpcrt__json_slice *ret_name,

@@ -241,61 +241,31 @@ is_value_field(struct rpcrt__json_parse *parse,
     return type != NULL && type->kind == RPCRT__JSON_VALUE;
 }
 
-/* Read an element of an array of Values, without looking up its type again. */
-static inline bool
-parse_untyped_element(struct rpcrt__json_parse *parse,
-                      const ProtobufCFieldDescriptor *field, unsigned depth)
-{
-    size_t mark;
-
-    (void)rpcrt__json_peek(&parse->scan); /* an error points to the value */
-    if (!rpcrt__json_parse_deeper(parse, depth)) {
-        return false;
-    }
-    mark = rpcrt__json_begin(field->id, &parse->out);
-    if (!rpcrt__json_parse_untyped(parse, field->descriptor, depth + 1)) {
-        return false;
-    }
-    rpcrt__json_finish(mark, &parse->out);
-    return true;
-}
-
-/* Read an element of an array. For integers, first read as many plain ones as
- * possible, and count them in `step`. */
-static inline bool
-parse_element(struct rpcrt__json_parse *parse,
-              const ProtobufCFieldDescriptor *field, unsigned depth,
-              struct rpcrt__json_path_step *step)
-{
-    bool added;
-
-    if (rpcrt__json_is_integer(field) && !parse->out.failed) {
-        step->index +=
-            rpcrt__json_add_plain_integers(field, &parse->scan, &parse->out);
-    }
-    if (rpcrt__json_peek(&parse->scan) == 'n' &&
-        !rpcrt__json_takes_null(field)) {
-        return rpcrt__json_parse_reject(parse, parse->scan.at,
-                                        "null in an array");
-    }
-    return rpcrt__json_parse_value(parse, field, depth, &added);
-}
-
 bool
 rpcrt__json_parse_array(struct rpcrt__json_parse *parse,
                         const ProtobufCFieldDescriptor *field, unsigned depth)
 {
+    /* Ask once, because rpcrt__json_takes_null() compares names. */
     bool is_untyped = is_value_field(parse, field);
     struct rpcrt__json_path_step *step;
     bool first = true;
+    bool added;
 
     if (!rpcrt__json_parse_bracket(parse, '[')) {
         return false;
     }
     step = rpcrt__json_parse_enter(parse);
     for (; rpcrt__json_next(&parse->scan, ']', &first); step->index++) {
-        if (is_untyped ? !parse_untyped_element(parse, field, depth)
-                       : !parse_element(parse, field, depth, step)) {
+        if (rpcrt__json_is_integer(field) && !parse->out.failed) {
+            step->index += rpcrt__json_add_plain_integers(field, &parse->scan,
+                                                          &parse->out);
+        }
+        if (rpcrt__json_peek(&parse->scan) == 'n' && !is_untyped &&
+            !rpcrt__json_takes_null(field)) {
+            return rpcrt__json_parse_reject(parse, parse->scan.at,
+                                            "null in an array");
+        }
+        if (!rpcrt__json_parse_value(parse, field, depth, &added)) {
             return false;
         }
     }

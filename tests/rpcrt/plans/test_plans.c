@@ -10,8 +10,10 @@
 
 #include <criterion/criterion.h>
 #include <pthread.h>
+#include <rpcrt/json.h>
 #include <rpcrt/message.h>
 #include <rpcrt/pack.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 
 #define GENERATED (&sample__v1__everything__descriptor)
@@ -27,6 +29,7 @@ static uint64_t
 
 static Sample__V1__Everything message = SAMPLE__V1__EVERYTHING__INIT;
 static const uint8_t expected[] = {0x08, 5, 0xc8, 0x02, 7};
+static const char expected_json[] = "{\"i32\":5,\"numberChoice\":7}";
 
 static void
 set_up(void)
@@ -44,7 +47,19 @@ set_up(void)
 
 TestSuite(plans, .init = set_up);
 
-/* Measure and pack the message, pack it for a stream, and copy it. */
+static bool
+prints_as(const char *json)
+{
+    char *text = NULL;
+    bool good = rpcrt_json_print(&message.base, NULL, NULL, &text, NULL,
+                                 NULL) == RPCRT_OK &&
+                strcmp(text, json) == 0;
+
+    free(text);
+    return good;
+}
+
+/* Measure and pack the message, pack it for a stream, copy it, and print it. */
 static bool
 works_on_every_path(void)
 {
@@ -52,12 +67,12 @@ works_on_every_path(void)
         rpcrt__piece_pack(&type, &message.base, sizeof expected);
     Sample__V1__Everything *copy = rpcrt_copy_message(&message.base);
     uint8_t bytes[sizeof expected];
-    bool good = rpcrt_packed_size(&message.base) == sizeof expected &&
-                rpcrt_pack(&message.base, bytes) == sizeof expected &&
-                memcmp(bytes, expected, sizeof expected) == 0 &&
-                piece != NULL &&
-                memcmp(piece->bytes, expected, sizeof expected) == 0 &&
-                copy != NULL && copy->i32 == 5 && copy->number_choice == 7;
+    bool good =
+        rpcrt_packed_size(&message.base) == sizeof expected &&
+        rpcrt_pack(&message.base, bytes) == sizeof expected &&
+        memcmp(bytes, expected, sizeof expected) == 0 && piece != NULL &&
+        memcmp(piece->bytes, expected, sizeof expected) == 0 && copy != NULL &&
+        copy->i32 == 5 && copy->number_choice == 7 && prints_as(expected_json);
 
     if (piece != NULL) {
         rpcrt__piece_free(piece);
@@ -84,6 +99,17 @@ Test(plans, no_path_visits_an_absent_field)
         }
     }
     cr_assert(works_on_every_path());
+}
+
+/* A descriptor can only change when dlopen() replaces it, and that also zeroes its plan. */
+Test(plans, json_compares_a_descriptor_once_for_each_time_it_is_loaded)
+{
+    cr_assert(prints_as(expected_json)); /* builds the table */
+    cr_assert(prints_as(expected_json)); /* compares it */
+    fields[0].name = "renamed";
+    cr_assert(prints_as(expected_json));
+    memset(memory, 0, sizeof memory);
+    cr_assert(prints_as("{\"renamed\":5,\"numberChoice\":7}"));
 }
 
 /* The original may have been in a plugin that dlclose() has unmapped. */

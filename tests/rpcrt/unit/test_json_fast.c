@@ -8,6 +8,7 @@
 #include "support/json.rpc.h"
 #include "support/sample2.rpc.h"
 #include "wire/json/keys.h"
+#include "wire/json/names.h"
 
 #include <criterion/criterion.h>
 #include <inttypes.h>
@@ -188,6 +189,138 @@ Test(json_fast, duplicates_are_found_among_hundreds_of_fields)
     }
 }
 
+/* A type whose fields are the cases of one oneof, and get their names from a test. */
+enum { N_CASES = 40 };
+static char case_names[N_CASES][N_CASES + 1];
+
+static const ProtobufCMessageDescriptor *
+choice_type(void)
+{
+    static ProtobufCFieldDescriptor fields[N_CASES];
+    static const ProtobufCIntRange ranges[] = {{1, 0}, {0, N_CASES}};
+    static const ProtobufCMessageDescriptor type = {
+        .magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+        .name = "Choice",
+        .sizeof_message = sizeof(ProtobufCMessage) + 2 * sizeof(int32_t),
+        .n_fields = N_CASES,
+        .fields = fields,
+        .n_field_ranges = 1,
+        .field_ranges = ranges};
+
+    for (unsigned i = 0; i < N_CASES; i++) {
+        fields[i] = (ProtobufCFieldDescriptor){
+            .name = case_names[i],
+            .id = i + 1,
+            .label = PROTOBUF_C_LABEL_NONE,
+            .type = PROTOBUF_C_TYPE_INT32,
+            .quantifier_offset = sizeof(ProtobufCMessage),
+            .offset = sizeof(ProtobufCMessage) + sizeof(int32_t),
+            .flags = PROTOBUF_C_FIELD_FLAG_ONEOF};
+    }
+    return &type;
+}
+
+/* Return true if a text is accepted. It must then be printed the same, but for trailing spaces. */
+static bool
+comes_back(const char *text)
+{
+    ProtobufCMessage *message;
+    char *back;
+    size_t size;
+
+    if (rpcrt_json_parse(text, strlen(text), choice_type(), NULL, NULL,
+                         &message, &error) != RPCRT_OK) {
+        return false;
+    }
+    cr_assert_eq(rpcrt_json_print(message, NULL, NULL, &back, &size, &error),
+                 RPCRT_OK);
+    cr_assert(strncmp(back, text, size) == 0, "%s gives %s", text, back);
+    free(back);
+    protobuf_c_message_free_unpacked(message, NULL);
+    return true;
+}
+
+/* Check that each key selects its case, and none with a wrong byte does. */
+static void
+check_cases(void)
+{
+    char text[128];
+
+    for (int n = 0; n < N_CASES * 3; n++) {
+        (void)snprintf(text, sizeof text, "{\"%.40s\":7}%*s", case_names[n / 3],
+                       n % 3 * 15, "");
+        cr_assert(comes_back(text), "%s", error.text);
+        for (char *at = strchr(text, ':'); at > text; at--) {
+            *at ^= 0x40;
+            if (comes_back(text)) {
+                cr_assert_fail("%s is accepted", text);
+            }
+            *at ^= 0x40;
+        }
+    }
+}
+
+Test(json_fast, names_of_every_length)
+{
+    for (size_t i = 0; i < N_CASES; i++) {
+        memset(case_names[i], 'a', i + 1);
+    }
+    check_cases();
+}
+
+Test(json_fast, names_are_found_even_if_all_hashes_collide)
+{
+    /* A name that wants the last slot of a large table also wants that of a smaller one. */
+    enum { N_HASHES = 1024 };
+    static struct rpcrt__json_guess guesses[N_HASHES];
+    const struct rpcrt__json_type large = {.guesses = guesses,
+                                           .n_hashes = N_HASHES};
+    unsigned candidate = 0;
+    uint8_t key[16];
+
+    for (size_t i = 0; i < N_CASES; i++) {
+        do {
+            (void)snprintf((char *)key, sizeof key, "%07u\"", candidate++);
+        } while (rpcrt__json_guesses(&large, key, key + 8) !=
+                 &guesses[N_HASHES - 1]);
+        memcpy(case_names[i], key, 7);
+    }
+    check_cases();
+}
+
+/* The buffer for decoded text ends at every position within the repeated part. */
+Test(json_fast, escapes_are_decoded_while_the_buffer_grows)
+{
+    static const char written[] =
+        "\\n\\uD83D\\ude00\\u20ac\\u00e4\\u0041"
+        "text that is longer than a block \xe2\x82\xac\\\"\xc3\xa4";
+    static const char meaning[] =
+        "\n\xf0\x9f\x98\x80\xe2\x82\xac\xc3\xa4"
+        "Atext that is longer than a block \xe2\x82\xac\"\xc3\xa4";
+
+    for (int shift = 0; shift < (int)sizeof written; shift++) {
+        char text[1024], expected[1024];
+        char *at =
+            text + snprintf(text, sizeof text, "{\"word\":\"%*s", shift, "");
+        char *to =
+            expected + snprintf(expected, sizeof expected, "%*s", shift, "");
+        Sample__Json__Presence *message;
+
+        for (int i = 0; i < 12; i++) {
+            at = stpcpy(at, written);
+            to = stpcpy(to, meaning);
+        }
+        (void)stpcpy(at, "\"}");
+        message = parse(text, &sample__json__presence__descriptor);
+        cr_assert_not_null(message, "%s", error.text);
+        cr_assert_str_eq(message->word, expected);
+        protobuf_c_message_free_unpacked(&message->base, NULL);
+        *strchr(text, '\xa4') = 'x';
+        cr_assert_null(parse(text, &sample__json__presence__descriptor));
+        cr_assert_not_null(strstr(error.text, "invalid UTF-8"));
+    }
+}
+
 static uint64_t
 next_random(uint64_t *state)
 {
@@ -282,6 +415,20 @@ check_keys(char keys[][8], size_t n)
         cr_assert_null(parse(text, &sample__json__maps__descriptor));
         cr_assert_not_null(strstr(error.text, "the same key twice"));
     }
+}
+
+/* The error goes to the sender, who must not see the memory after its text. */
+Test(json_fast, an_error_in_a_key_quotes_nothing_beyond_the_text)
+{
+    static const char memory[] = "{\"sizes\":{\"a longer key\":1,\"secret";
+    ProtobufCMessage *message;
+
+    cr_assert_eq(rpcrt_json_parse(memory, strlen(memory) - strlen("secret"),
+                                  &sample__json__maps__descriptor,
+                                  &support_json_proto, NULL, &message, &error),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_str_eq(error.text,
+                     "line 1, column 29: sizes[\"\"]: the text ends too early");
 }
 
 Test(json_fast, duplicate_keys_are_found_even_if_all_hashes_collide)
