@@ -21,7 +21,7 @@
 
 /* This section reads Timestamp, Duration, FieldMask and Any.
  * parse_special() reads the other well-known types as maps, arrays, scalars or
- * ordinary objects. */
+ * ordinary objects. Inlining these functions would slow down those types. */
 
 /* Read a Timestamp or a Duration. */
 __attribute__((noinline)) static bool

@@ -324,22 +324,20 @@ print_with_plan(struct rpcrt__json_printer *printer,
     return true;
 }
 
-/* Print the case of a oneof that is set, if it is the field `cases` or one of
- * the `n_more_cases` after it. */
-__attribute__((noinline)) static bool
-print_case(struct rpcrt__json_printer *printer, const ProtobufCMessage *message,
-           const ProtobufCFieldDescriptor *cases,
-           const struct rpcrt__json_field *infos, unsigned depth)
+/* Return how many of the `n_more` cases of a oneof that follow `field` can be
+ * skipped: those before the one that is set, or else all. */
+static size_t
+count_unset_cases(const ProtobufCFieldDescriptor *field, size_t n_more,
+                  const ProtobufCMessage *message)
 {
     uint32_t id;
     size_t i = 0;
 
-    memcpy(&id, (const char *)message + cases->quantifier_offset, sizeof id);
-    for (size_t n = 1u + infos->n_more_cases; n > 1; n -= n / 2) {
-        i += cases[i + n / 2].id <= id ? n / 2 : 0;
+    memcpy(&id, (const char *)message + field->quantifier_offset, sizeof id);
+    for (size_t n = 1 + n_more; n > 1 && id > field->id; n -= n / 2) {
+        i += field[i + n / 2].id <= id ? n / 2 : 0;
     }
-    return rpcrt__member_count(&cases[i], message) == 0 ||
-           print_field(printer, message, &cases[i], &infos[i], depth);
+    return i > 0 ? i - 1 : n_more;
 }
 
 /* Print the fields that are set, and those that `emit_defaults` adds. */
@@ -353,15 +351,15 @@ print_without_plan(struct rpcrt__json_printer *printer,
     const struct rpcrt__json_field *end = info + message->descriptor->n_fields;
 
     for (; info < end; field++, info++) {
-        if (__builtin_expect(info->n_more_cases > 0, 0)) {
-            if (!print_case(printer, message, field, info, depth)) {
+        if (is_shown(&printer->options, field, message)) {
+            if (!print_field(printer, message, field, info, depth)) {
                 return false;
             }
-            field += info->n_more_cases;
-            info += info->n_more_cases;
-        } else if (is_shown(&printer->options, field, message) &&
-                   !print_field(printer, message, field, info, depth)) {
-            return false;
+        } else if (__builtin_expect(info->n_more_cases > 0, 0)) {
+            size_t n = count_unset_cases(field, info->n_more_cases, message);
+
+            field += n;
+            info += n;
         }
     }
     return true;

@@ -522,6 +522,28 @@ add_guesses(struct rpcrt__json_type *type)
     }
 }
 
+/* Return where a descriptor's plan stores the table that matches it, or NULL if
+ * it has no plan. A plan is unloaded with its descriptor, so the match stays
+ * true. Another table may get the address of a freed one, but is then newer
+ * than the plan, and so was built from the same descriptor. */
+static atomic_uintptr_t *
+known_match(const ProtobufCMessageDescriptor *descriptor)
+{
+    struct rpcrt__plan *plan = descriptor->reserved3;
+
+    return rpcrt__plan_of(descriptor) != NULL ? &plan->json_table : NULL;
+}
+
+static void
+remember_match(const struct rpcrt__json_type *type)
+{
+    atomic_uintptr_t *match = known_match(type->descriptor);
+
+    if (match != NULL) {
+        atomic_store(match, (uintptr_t)type);
+    }
+}
+
 const struct rpcrt__json_type *
 rpcrt__json_type_build(void *memory, const struct rpcrt__json_source *source)
 {
@@ -555,6 +577,7 @@ rpcrt__json_type_build(void *memory, const struct rpcrt__json_source *source)
     count_cases(type);
     sort_members(type);
     add_guesses(type);
+    remember_match(type);
     return type;
 }
 
@@ -584,17 +607,14 @@ names_match(const struct rpcrt__json_type *type,
     return true;
 }
 
-/* Return true if a table fits the descriptor that is now at its address. A plan
- * is unloaded with its descriptor, so it can remember a match. Another table
- * may get the address of a freed one, but is then newer than the plan. */
+/* Return true if a table fits the descriptor that is now at its address. */
 static bool
 descriptor_matches(const struct rpcrt__json_type *type)
 {
     const ProtobufCMessageDescriptor *descriptor = type->descriptor;
-    struct rpcrt__plan *plan =
-        rpcrt__plan_of(descriptor) != NULL ? descriptor->reserved3 : NULL;
+    atomic_uintptr_t *match = known_match(descriptor);
 
-    if (plan != NULL && atomic_load(&plan->json_table) == (uintptr_t)type) {
+    if (match != NULL && atomic_load(match) == (uintptr_t)type) {
         return true;
     }
     if (type->seen.n_fields != descriptor->n_fields ||
@@ -605,9 +625,7 @@ descriptor_matches(const struct rpcrt__json_type *type)
          !names_match(type, descriptor->fields))) {
         return false;
     }
-    if (plan != NULL) {
-        atomic_store(&plan->json_table, (uintptr_t)type);
-    }
+    remember_match(type);
     return true;
 }
 

@@ -104,8 +104,7 @@ Test(plans, no_path_visits_an_absent_field)
 /* A descriptor can only change when dlopen() replaces it, and that also zeroes its plan. */
 Test(plans, json_compares_a_descriptor_once_for_each_time_it_is_loaded)
 {
-    cr_assert(prints_as(expected_json)); /* builds the table */
-    cr_assert(prints_as(expected_json)); /* compares it */
+    cr_assert(prints_as(expected_json));
     fields[0].name = "renamed";
     cr_assert(prints_as(expected_json));
     memset(memory, 0, sizeof memory);
