@@ -317,7 +317,8 @@ Test(json_fast, escapes_are_decoded_while_the_buffer_grows)
         protobuf_c_message_free_unpacked(&message->base, NULL);
         *strchr(text, '\xa4') = 'x';
         cr_assert_null(parse(text, &sample__json__presence__descriptor));
-        cr_assert_not_null(strstr(error.text, "invalid UTF-8"));
+        cr_assert_not_null(strstr(error.text, ": word: invalid UTF-8"));
+        cr_assert_eq(error.line, 1, "%s", error.text);
     }
 }
 
