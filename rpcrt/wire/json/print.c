@@ -324,43 +324,53 @@ print_with_plan(struct rpcrt__json_printer *printer,
     return true;
 }
 
-/* Return how many of the `n_more` cases of a oneof that follow `field` can be
- * skipped: those before the one that is set, or else all. */
+/* Print those of `n` fields that are set, or that `emit_defaults` adds. */
+__attribute__((always_inline)) static inline bool
+print_each(struct rpcrt__json_printer *printer, const ProtobufCMessage *message,
+           const ProtobufCFieldDescriptor *field,
+           const struct rpcrt__json_field *info, size_t n, unsigned depth)
+{
+    for (; n > 0; n--, field++, info++) {
+        if (is_shown(&printer->options, field, message) &&
+            !print_field(printer, message, field, info, depth)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Return the index of the only one of a oneof's `n` cases that may be set. */
 static size_t
-count_unset_cases(const ProtobufCFieldDescriptor *field, size_t n_more,
-                  const ProtobufCMessage *message)
+find_case(const ProtobufCFieldDescriptor *cases, size_t n,
+          const ProtobufCMessage *message)
 {
     uint32_t id;
     size_t i = 0;
 
-    memcpy(&id, (const char *)message + field->quantifier_offset, sizeof id);
-    for (size_t n = 1 + n_more; n > 1 && id > field->id; n -= n / 2) {
-        i += field[i + n / 2].id <= id ? n / 2 : 0;
+    memcpy(&id, (const char *)message + cases->quantifier_offset, sizeof id);
+    for (; n > 1; n -= n / 2) {
+        i += cases[i + n / 2].id <= id ? n / 2 : 0;
     }
-    return i > 0 ? i - 1 : n_more;
+    return i;
 }
 
-/* Print the fields that are set, and those that `emit_defaults` adds. */
-static inline bool
-print_without_plan(struct rpcrt__json_printer *printer,
-                   const struct rpcrt__json_type *type,
-                   const ProtobufCMessage *message, unsigned depth)
+/* Print like print_each(), but visit only one of a oneof's adjacent cases. */
+__attribute__((noinline)) static bool
+print_with_oneofs(struct rpcrt__json_printer *printer,
+                  const struct rpcrt__json_type *type,
+                  const ProtobufCMessage *message, unsigned depth)
 {
-    const ProtobufCFieldDescriptor *field = message->descriptor->fields;
-    const struct rpcrt__json_field *info = type->fields;
-    const struct rpcrt__json_field *end = info + message->descriptor->n_fields;
+    const ProtobufCFieldDescriptor *fields = message->descriptor->fields;
 
-    for (; info < end; field++, info++) {
-        if (is_shown(&printer->options, field, message)) {
-            if (!print_field(printer, message, field, info, depth)) {
-                return false;
-            }
-        } else if (__builtin_expect(info->n_more_cases > 0, 0)) {
-            size_t n = count_unset_cases(field, info->n_more_cases, message);
+    for (size_t next = 0; next < message->descriptor->n_fields;) {
+        size_t n = 1u + type->fields[next].n_more_cases;
+        size_t i = n > 1 ? next + find_case(&fields[next], n, message) : next;
 
-            field += n;
-            info += n;
+        if (!print_each(printer, message, &fields[i], &type->fields[i], 1,
+                        depth)) {
+            return false;
         }
+        next += n;
     }
     return true;
 }
@@ -371,10 +381,17 @@ rpcrt__json_print_fields(struct rpcrt__json_printer *printer,
                          const ProtobufCMessage *message, unsigned depth)
 {
     const struct rpcrt__plan *plan = rpcrt__plan_of(message->descriptor);
+    bool done;
 
-    if (plan != NULL && !printer->options.emit_defaults
-            ? !print_with_plan(printer, type, plan, message, depth)
-            : !print_without_plan(printer, type, message, depth)) {
+    if (plan != NULL && !printer->options.emit_defaults) {
+        done = print_with_plan(printer, type, plan, message, depth);
+    } else if (type->has_many_cases) {
+        done = print_with_oneofs(printer, type, message, depth);
+    } else {
+        done = print_each(printer, message, message->descriptor->fields,
+                          type->fields, message->descriptor->n_fields, depth);
+    }
+    if (!done) {
         return false;
     }
     if (message->n_unknown_fields > 0 &&

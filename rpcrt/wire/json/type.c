@@ -423,11 +423,12 @@ finish_field(struct builder *builder, uint32_t index)
     }
 }
 
-/* Set each field's `n_more_cases`. */
+/* Set each field's `n_more_cases`, and `has_many_cases`. */
 static void
 count_cases(struct rpcrt__json_type *type)
 {
     const ProtobufCFieldDescriptor *fields = type->descriptor->fields;
+    size_t n_skipped = 0;
 
     for (size_t i = type->descriptor->n_fields; i-- > 1;) {
         uint16_t n = type->fields[i].n_more_cases;
@@ -435,8 +436,11 @@ count_cases(struct rpcrt__json_type *type)
         if ((fields[i].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
             fields[i - 1].quantifier_offset == fields[i].quantifier_offset) {
             type->fields[i - 1].n_more_cases = (uint16_t)(n + (n < UINT16_MAX));
+            n_skipped++;
         }
     }
+    type->has_many_cases =
+        n_skipped >= 4 && n_skipped >= type->descriptor->n_fields / 4;
 }
 
 static int

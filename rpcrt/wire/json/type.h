@@ -83,6 +83,7 @@ struct rpcrt__json_type {
     size_t n_gaps;
     struct rpcrt__json_guess *guesses; /* see names.h */
     uint32_t n_hashes; /* the slots of `guesses` at which a search can begin */
+    bool has_many_cases; /* it pays to skip cases with `n_more_cases` */
     /* Copies of the sources, for rpcrt__json_type_matches(). */
     struct {
         const char *name;
