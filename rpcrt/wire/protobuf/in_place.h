@@ -2,7 +2,8 @@
  * Lets the decoder use a large `bytes` value without copying it. Programs may
  * cast such a value to a struct, so it can stay in the received message only if
  * it is aligned there. The receiver arranges that: it inspects the first part
- * of a message, and then chooses the message's address.
+ * of a message, and then chooses the message's address. A packed array of
+ * fixed-width numbers, such as floats, counts as a `bytes` value here.
  */
 #ifndef RPCRT_WIRE_PROTOBUF_IN_PLACE_H
 #define RPCRT_WIRE_PROTOBUF_IN_PLACE_H

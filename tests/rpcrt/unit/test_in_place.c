@@ -73,6 +73,44 @@ Test(in_place, a_value_stays_at_every_offset)
     }
 }
 
+Test(in_place, an_array_of_doubles_stays_unless_it_comes_in_two_parts)
+{
+    enum { N = VALUE_SIZE / sizeof(double) };
+    static double reals[N];
+    Everything sent = SAMPLE__V1__EVERYTHING__INIT;
+    size_t size = 0;
+
+    for (size_t i = 0; i < N; i++) {
+        reals[i] = (double)i;
+    }
+    for (size_t part = 0; part < 2; part++) {
+        ProtobufCMessage *message = NULL;
+        struct rpcrt__arena arena;
+        struct rpcrt__error error;
+        const Everything *got;
+        uint8_t *bytes;
+
+        /* The second part has the last element. */
+        sent.reals = reals + part * (N - 1);
+        sent.n_reals = part == 0 ? N - 1 : 1;
+        size += protobuf_c_message_pack(&sent.base, wire + size);
+        rpcrt__arena_init(&arena, 1 << 20);
+        bytes = rpcrt__alloc_incoming(&arena, TYPE, (uint32_t)size, wire,
+                                      HEAD_SIZE);
+        cr_assert_not_null(bytes);
+        cr_assert_eq(rpcrt__unpack(TYPE, memcpy(bytes, wire, size), size,
+                                   &arena, &message, &error),
+                     RPCRT_OK);
+        got = (const void *)message;
+        cr_assert_eq(got->n_reals, N - 1 + part);
+        cr_expect_eq(memcmp(got->reals, reals, got->n_reals * sizeof(double)),
+                     0);
+        cr_expect_eq((uintptr_t)got->reals - (uintptr_t)bytes < size,
+                     part == 0);
+        rpcrt__arena_fini(&arena);
+    }
+}
+
 Test(in_place, the_search_follows_large_messages_only)
 {
     /* choice.data_choice is field 43, inner 17, and name 15. */
