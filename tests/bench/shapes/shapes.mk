@@ -79,6 +79,7 @@ PEER_LINK  := -L$(PEER_ROOT)/lib -Wl,-rpath,$(PEER_ROOT)/lib
 PEER_LIBS   = -lprotobuf -lutf8_validity $(wildcard $(PEER_ROOT)/lib/libabsl_*.so)
 endif
 PEER_FLAGS += -O2 -DNDEBUG -Itests -isystem $(PEERD)
+GRPC_PLUGIN = --plugin=protoc-gen-grpc=$(if $(PEERS),$(PEER_ROOT)/bin/grpc_cpp_plugin,$$(command -v grpc_cpp_plugin))
 
 $(PEERD)/root: $(call if_changed,$(PEERD)/root,$(or $(PEER_ROOT),Debian))
 	$(if $(PEERS),@test -x '$(PEER_ROOT)/bin/protoc-gen-upb' || { echo "bench: PEERS=$(PEERS) has no \
@@ -105,8 +106,7 @@ $(PEERD)/codec_cpp: $(PEERD)/codec_cpp.o $(PEERD)/shapes.pb.o $(CODEC_MAIN)
 
 $(PEERD)/shapes.grpc.pb.cc: $(SHAPESRC)/shapes.proto $(PEERD)/shapes.pb.cc
 	$(call say,GEN,$@)
-	$(Q)$(PEER_PROTOC) -I$(SHAPESRC) --grpc_out=$(@D) shapes.proto \
-	    --plugin=protoc-gen-grpc=$(if $(PEERS),$(PEER_ROOT)/bin/grpc_cpp_plugin,$$(command -v grpc_cpp_plugin))
+	$(Q)$(PEER_PROTOC) -I$(SHAPESRC) --grpc_out=$(@D) $(GRPC_PLUGIN) shapes.proto
 $(PEERD)/calls_grpc.o: $(PEERD)/shapes.grpc.pb.cc $(SHAPESRC)/calls.h $(SHAPESRC)/files.h tests/bench/tuned_grpc.h
 $(PEERD)/calls_grpc: $(PEERD)/calls_grpc.o $(PEERD)/shapes.grpc.pb.o $(PEERD)/shapes.pb.o $(CALLS_MAIN)
 	$(call PEER_PROGRAM,-lgrpc++ -lgrpc -lgpr $(GRPC_LIBS) $(PEER_LIBS))
