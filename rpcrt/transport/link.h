@@ -382,9 +382,11 @@ struct rpcrt__server_calls {
                                   const struct rpcrt_method **ret_method);
     /* Get a peer's session, after on_peer(). Returns NULL if the peer no longer
      * has one, as in a shutdown. Release the session with leave() after
-     * on_peer_gone(). `metadata_size_max` applies to the session's calls. */
+     * on_peer_gone(). `metadata_size_max` applies to the session's calls.
+     * `serial` marks HTTP/1.1, which runs one call at a time, and can announce the
+     * connection's end only in a response. */
     struct rpcrt__session *(*join)(void *arg, uint64_t peer,
-                                   uint32_t metadata_size_max);
+                                   uint32_t metadata_size_max, bool serial);
     void (*leave)(struct rpcrt__session *session);
     /* Return true if the client's certificate was revoked after the handshake.
      * The server then rejects calls; the transport must reject requests for its
@@ -421,8 +423,9 @@ enum rpcrt__wake_flag {
     RPCRT__WAKE_OUTPUT = 1u << 0, /* calls have output */
     RPCRT__WAKE_PING = 1u << 1,   /* send a keepalive ping */
     RPCRT__WAKE_DRAIN = 1u << 2,  /* accept no new calls */
-    RPCRT__WAKE_DROP = 1u << 3    /* reject buffered unfinished requests, with
+    RPCRT__WAKE_DROP = 1u << 3,   /* reject buffered unfinished requests, with
                                      the message below */
+    RPCRT__WAKE_AGED = 1u << 4    /* make the next response the last */
 };
 #define RPCRT__TOO_MUCH_UNFINISHED                                             \
     "unfinished requests hold more than the server keeps for them "            \

@@ -52,6 +52,7 @@ struct http_inbound {
     uint64_t last_call;
     bool needs_run; /* the session has new input, and must be run */
     bool draining;  /* closes once idle; requests in transit are still served */
+    bool aged;      /* HTTP/1.1: the next response is the last */
     bool evicted;   /* no longer counted in port->n_conns, and about to close */
     bool surplus;   /* rejected because the port was full */
     bool last_goaway_queued; /* HTTP/2: the GOAWAY with the final stream id is

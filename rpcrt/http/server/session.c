@@ -25,7 +25,8 @@ http_session_join(struct http_inbound *conn,
     if (port->events.on_peer(port->arg, conn->base.by_peer.id, info)) {
         conn->session =
             port->events.calls->join(port->arg, conn->base.by_peer.id,
-                                     port->settings->options.metadata_size_max);
+                                     port->settings->options.metadata_size_max,
+                                     conn->version->number == 1);
     }
     return conn->session != NULL;
 }
@@ -183,6 +184,9 @@ http_session_run(struct http_inbound *conn)
             conn->base.is_running = false;
         }
         wake_flags = atomic_exchange(&conn->base.wake_flags, 0);
+        if ((wake_flags & RPCRT__WAKE_AGED) != 0) {
+            conn->aged = true;
+        }
         ok = ((wake_flags & HTTP_WAKE_END) == 0 || take_ends(conn)) &&
              ((wake_flags & RPCRT__WAKE_DROP) == 0 || drop_unfinished(conn)) &&
              ((wake_flags & RPCRT__WAKE_PING) == 0 || ping(conn)) &&
