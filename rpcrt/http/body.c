@@ -51,7 +51,8 @@ static enum rpcrt_code
 start_gzip(struct http_body *body, struct rpcrt__error *ret_error)
 {
     if (body->gzip == NULL) {
-        body->gzip = http_gzip_new(false);
+        body->gzip =
+            body->deflate ? http_gzip_new_for_deflate() : http_gzip_new(false);
     }
     return body->gzip != NULL
                ? RPCRT_OK

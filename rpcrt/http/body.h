@@ -22,6 +22,9 @@ struct http_gzip;
 /* Create a compressor, or a decompressor if `compresses` is false. Returns NULL
  * if out of memory. */
 struct http_gzip *http_gzip_new(bool compresses);
+/* Create a decompressor for gRPC's "deflate", which is the zlib format (RFC 1950).
+ * Returns NULL if out of memory. */
+struct http_gzip *http_gzip_new_for_deflate(void);
 void http_gzip_free(struct http_gzip *gzip); /* accepts NULL */
 
 /* Compress the next bytes and append the result to `out`. With `last`, also
@@ -75,6 +78,7 @@ struct http_body {
     bool enveloped;
     bool splits;     /* an upload: see http_body_init_split() */
     bool compressed; /* the bare body is gzip, or enveloped messages may be */
+    bool deflate; /* deflate replaces gzip; set this after http_body_init() */
     size_t size_max; /* size limit for a buffered message */
     bool truncates;  /* see http_body_truncate() */
     /* The state of the current message. */

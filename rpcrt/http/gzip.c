@@ -7,8 +7,9 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-/* zlib's windowBits for a 32 KiB window and the gzip format. */
-#define GZIP_WINDOW (15 + 16)
+/* zlib's windowBits for a 32 KiB window in the zlib and gzip formats. */
+#define ZLIB_WINDOW 15
+#define GZIP_WINDOW (ZLIB_WINDOW + 16)
 /* The fastest compression level, because responses are compressed on the loop's
  * thread. */
 #define GZIP_LEVEL 1
@@ -16,6 +17,7 @@
 
 struct http_gzip {
     z_stream stream;
+    const char *format; /* its name, for errors */
     bool compresses;
     bool ended;
 };
@@ -34,8 +36,8 @@ free_block(void *arg, void *block)
     rpcrt__free(block);
 }
 
-struct http_gzip *
-http_gzip_new(bool compresses)
+static struct http_gzip *
+create(bool compresses, int window, const char *format)
 {
     struct http_gzip *gzip = rpcrt__calloc(1, sizeof *gzip);
     int rc;
@@ -43,17 +45,30 @@ http_gzip_new(bool compresses)
     if (gzip == NULL) {
         return NULL;
     }
+    gzip->format = format;
     gzip->compresses = compresses;
     gzip->stream.zalloc = alloc_block;
     gzip->stream.zfree = free_block;
     rc = compresses ? deflateInit2(&gzip->stream, GZIP_LEVEL, Z_DEFLATED,
-                                   GZIP_WINDOW, 8, Z_DEFAULT_STRATEGY)
-                    : inflateInit2(&gzip->stream, GZIP_WINDOW);
+                                   window, 8, Z_DEFAULT_STRATEGY)
+                    : inflateInit2(&gzip->stream, window);
     if (rc != Z_OK) {
         rpcrt__free(gzip);
         return NULL;
     }
     return gzip;
+}
+
+struct http_gzip *
+http_gzip_new(bool compresses)
+{
+    return create(compresses, GZIP_WINDOW, "gzip");
+}
+
+struct http_gzip *
+http_gzip_new_for_deflate(void)
+{
+    return create(false, ZLIB_WINDOW, "deflate");
 }
 
 void
@@ -139,7 +154,8 @@ inflate_step(struct http_gzip *gzip, size_t capacity, struct http_buffer *out,
     /* Z_BUF_ERROR only means that zlib needs more input. */
     if (rc != Z_OK && rc != Z_STREAM_END && rc != Z_BUF_ERROR) {
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "a message marked as gzip is not valid gzip");
+                                "a message marked as %s is not valid %s",
+                                gzip->format, gzip->format);
     }
     return RPCRT_OK;
 }

@@ -191,6 +191,7 @@ http_exchange_expect_body(struct http_exchange *exchange,
                    exchange->parsed.compressed,
                    exchange->conn->port->request_size_max,
                    sized ? &size : NULL);
+    exchange->body.deflate = exchange->parsed.deflate;
     return true;
 }
 

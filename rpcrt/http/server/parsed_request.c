@@ -108,6 +108,7 @@ read_encoding(const struct http_fields *request,
                  [DIALECT_CONNECT_STREAM] = {"connect-content-encoding",
                                              "connect-accept-encoding"}};
     const char *encoding = http_fields_get(request, names[parsed->dialect].of);
+    bool grpc = http_dialect_is_grpc(parsed->dialect);
 
     parsed->takes_gzip =
         http_fields_has_token(request, names[parsed->dialect].accepts, "gzip");
@@ -115,18 +116,24 @@ read_encoding(const struct http_fields *request,
         http_coding_read(encoding, strlen(encoding), &parsed->compressed)) {
         return true;
     }
+    if (grpc && rpcrt__ascii_same(encoding, "deflate")) {
+        parsed->compressed = true;
+        parsed->deflate = true;
+        return true;
+    }
     why->name = names[parsed->dialect].accepts;
-    why->value = "gzip";
+    why->value = http_dialect_encodings(parsed->dialect);
     return reject(why, 501, RPCRT_UNIMPLEMENTED,
-                  "the server can only decompress gzip, not ", encoding);
+                  grpc ? "the server can only decompress gzip and deflate, not "
+                       : "the server can only decompress gzip, not ",
+                  encoding);
 }
 
 static bool
 read_timeout(const struct http_fields *request,
              struct http_parsed_request *parsed, struct http_rejection *why)
 {
-    bool grpc =
-        parsed->dialect == DIALECT_GRPC || parsed->dialect == DIALECT_GRPC_WEB;
+    bool grpc = http_dialect_is_grpc(parsed->dialect);
     const char *name = grpc ? "grpc-timeout" : "connect-timeout-ms";
     const char *text = http_fields_get(request, name);
 

@@ -32,6 +32,7 @@ struct http_parsed_request {
                     raw HttpBody data */
     bool get;    /* the request message comes from the URL, not the body */
     bool compressed; /* the request's messages may be gzip */
+    bool deflate;    /* with `compressed`: deflate replaces gzip */
     bool takes_gzip;
     uint32_t timeout_ms; /* 0: none */
     /* A route, which is a method's additional path, is handled as a
@@ -75,5 +76,19 @@ http_parse_call_options(const struct http_fields *request,
  * `*ret_size`. Returns NULL if the parameter is missing. */
 const char *http_query_get(const char *query, const char *name,
                            size_t *ret_size);
+
+/* Return true for gRPC and gRPC-Web. */
+static inline bool
+http_dialect_is_grpc(enum http_dialect dialect)
+{
+    return dialect == DIALECT_GRPC || dialect == DIALECT_GRPC_WEB;
+}
+
+/* Return the list of encodings that the server accepts in requests. */
+static inline const char *
+http_dialect_encodings(enum http_dialect dialect)
+{
+    return http_dialect_is_grpc(dialect) ? "gzip,deflate" : "gzip";
+}
 
 #endif

@@ -141,7 +141,8 @@ begin_enveloped(struct http_exchange *exchange)
         !http_fields_set(&exchange->head, encoding_name(dialect), "gzip")) {
         return false;
     }
-    return http_fields_set(&exchange->head, accept_name(dialect), "gzip") &&
+    return http_fields_set(&exchange->head, accept_name(dialect),
+                           http_dialect_encodings(dialect)) &&
            exchange->conn->version->on_output(exchange);
 }
 
@@ -461,7 +462,7 @@ end_grpc(struct http_exchange *exchange, const struct rpcrt__status *status)
          * headers. */
         return begin_head(exchange, 200, exchange->parsed.type) &&
                http_fields_set(&exchange->head, "grpc-accept-encoding",
-                               "gzip") &&
+                               http_dialect_encodings(DIALECT_GRPC)) &&
                add_status(exchange, status, &exchange->head) &&
                finish(exchange);
     }

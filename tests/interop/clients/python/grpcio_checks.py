@@ -93,7 +93,7 @@ def add_unary_checks(suite: Suite, schema: Schema, service: Service) -> None:
         sent += [(f"x-many-{at}", f"{at}") for at in range(55)]
         service.EmptyCall(testing("Empty"), metadata=sent, timeout=SECONDS)
 
-    @check("gzip request")
+    @check("gzip and deflate requests")
     def _():
         yes = testing("BoolValue", value=True)
         request = testing(
@@ -103,8 +103,9 @@ def add_unary_checks(suite: Suite, schema: Schema, service: Service) -> None:
             response_size=200_000,
             response_compressed=yes,
         )
-        reply = service.UnaryCall(request, compression=grpc.Compression.Gzip, timeout=SECONDS)
-        expect(len(reply.payload.body), 200_000)
+        for compression in grpc.Compression.Gzip, grpc.Compression.Deflate:
+            reply = service.UnaryCall(request, compression=compression, timeout=SECONDS)
+            expect(len(reply.payload.body), 200_000)
 
     @check("200 calls at once on one connection")
     def _():
