@@ -2,6 +2,7 @@
  * Resolves a channel's address string to a list of servers. DNS names and files
  * expand to fixed addresses, whose syntax the transport checks.
  */
+#define _GNU_SOURCE /* memrchr() */
 #include "client/resolve.h"
 
 #include "client/transport.h"
@@ -125,10 +126,12 @@ dialed_name(const char *item, bool tls, char ret_address[RPCRT_ADDRESS_SIZE])
     if (strncmp(item, DNS, strlen(DNS)) != 0) {
         return false;
     }
+    if (rpcrt__scheme_size(name) > 0) {
+        memcpy(ret_address, name, strlen(name) + 1);
+        return true;
+    }
     (void)snprintf(ret_address, RPCRT_ADDRESS_SIZE, "%s%.*s",
-                   rpcrt__scheme_size(name) > 0 ? ""
-                   : tls                        ? TLS_SCHEME
-                                                : "tcp://",
+                   tls ? TLS_SCHEME : "tcp://",
                    (int)(RPCRT_ADDRESS_SIZE - sizeof TLS_SCHEME), name);
     return true;
 }
@@ -246,7 +249,7 @@ struct finding {
     struct rpcrt__servers *servers;
     char scheme[48];
     char host[RPCRT_ADDRESS_SIZE];
-    const char *port;
+    const char *port; /* with the path, if there is one */
     struct rpcrt__error *error;
 };
 
@@ -258,12 +261,28 @@ on_address(void *arg, const char *host)
 {
     struct finding *finding = arg;
     char address[RPCRT_ADDRESS_SIZE];
+    int size = snprintf(address, sizeof address, "%s%s:%s", finding->scheme,
+                        host, finding->port);
 
-    (void)snprintf(address, sizeof address, "%s%s:%s", finding->scheme, host,
-                   finding->port);
+    if (size < 0 || (size_t)size >= sizeof address) {
+        (void)rpcrt__error_set(finding->error, RPCRT_INVALID_ARGUMENT,
+                               "%.40s...: longer than %u bytes", address,
+                               RPCRT_ADDRESS_SIZE - 1);
+        return false;
+    }
     return finding->servers->n == RPCRT_ENDPOINTS_MAX ||
            add(finding->servers, address, finding->host, finding->error) ==
                RPCRT_OK;
+}
+
+/* Return the colon before the port in a checked "host:port/path". The host and the
+ * path may have colons too. */
+static const char *
+port_colon(const char *authority)
+{
+    const char *first = strchr(authority, ':');
+
+    return memrchr(first, ':', strcspn(first, "/"));
 }
 
 static enum rpcrt_code
@@ -273,7 +292,7 @@ look_up(const char *item, bool tls, struct rpcrt__error *ret_error,
     struct finding finding = {.servers = servers, .error = ret_error};
     size_t scheme = rpcrt__scheme_size(item + strlen(DNS));
     const char *authority = item + strlen(DNS) + scheme;
-    const char *colon = strrchr(authority, ':');
+    const char *colon = port_colon(authority);
     size_t size = (size_t)(colon - authority);
     size_t bracket = authority[0] == '[' ? 1 : 0;
 

@@ -51,16 +51,11 @@ check_unix(const char *name, bool abstract)
 /* Split "host:port" or "[v6]:port". Returns NULL on success, or a message that
  * describes the problem. */
 static const char *
-split_host(const char *host, struct http_address *ret_address)
+split_host(const char *host, size_t size, struct http_address *ret_address)
 {
-    size_t size = strlen(host);
-    const char *colon;
+    const char *colon = memrchr(host, ':', size);
     size_t digits;
 
-    if (size > 0 && host[size - 1] == '/') {
-        size--; /* browsers add a trailing slash */
-    }
-    colon = memrchr(host, ':', size);
     if (colon == NULL ||
         memchr(colon, ']', size - (size_t)(colon - host)) != NULL) {
         return "the port is missing";
@@ -93,11 +88,62 @@ split_host(const char *host, struct http_address *ret_address)
                : NULL;
 }
 
+/* Check that a path can go into a request as it is (RFC 3986, 3.3). Returns NULL,
+ * or a message that describes the problem. */
+static const char *
+check_path(const char *path)
+{
+    static const char allowed[] = "abcdefghijklmnopqrstuvwxyz"
+                                  "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                  "0123456789-._~!$&'()*+;=:@/%";
+
+    if (strpbrk(path, "?#") != NULL) {
+        return "the path can't have a query or a fragment";
+    }
+    if (strstr(path, "//") != NULL) {
+        return "the path has two slashes in a row";
+    }
+    for (const char *c = path; *c != '\0'; c++) {
+        if (strchr(allowed, *c) == NULL ||
+            (*c == '%' && strspn(c + 1, "0123456789abcdefABCDEF") < 2)) {
+            return "the path has a character that must be written as %XX";
+        }
+    }
+    return NULL;
+}
+
+/* Split "scheme://host:port/path". Returns NULL on success, or a message that
+ * describes the problem. */
+static const char *
+split_url(const char *url, struct http_address *ret_address)
+{
+    const char *host = strstr(url, "://") + 3;
+    const char *path = host + strcspn(host, "/");
+    const char *why = split_host(host, (size_t)(path - host), ret_address);
+    size_t size = strlen(path);
+
+    if (size > 0 && path[size - 1] == '/') {
+        size--; /* browsers add a trailing slash */
+    }
+    if (why != NULL || size == 0) {
+        return why;
+    }
+    if (strncmp(url, "connect", 7) != 0) {
+        return "only a client's connect:// or connects:// address can have a "
+               "path";
+    }
+    ret_address->path = path;
+    ret_address->path_size = size;
+    return check_path(path);
+}
+
 const char *
 http_address_split(const char *text, struct http_address *ret_address)
 {
     const char *suffix = text + strcspn(text, "+:");
 
+    ret_address->path = "";
+    ret_address->path_size = 0;
     ret_address->unix_name = rpcrt__unix_name(text, &ret_address->abstract);
     if (ret_address->unix_name != NULL) {
         ret_address->secure = false;
@@ -117,7 +163,7 @@ http_address_split(const char *text, struct http_address *ret_address)
         return "behind connect there may be +proto, +h2 or +proto+h2, and then "
                "comes :// or, without TLS, +unix:";
     }
-    return split_host(strstr(suffix, "://") + 3, ret_address);
+    return split_url(text, ret_address);
 }
 
 enum rpcrt_code

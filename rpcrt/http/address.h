@@ -1,6 +1,6 @@
 /*
  * Parsing of client and server addresses, such as "https://host:port",
- * "connect+h2://host:port", "http+fd://3" and "unix:///run/x.sock". No I/O.
+ * "connect+h2://host:port/api", "http+fd://3" and "unix:///run/x.sock". No I/O.
  */
 #ifndef RPCRT_HTTP_ADDRESS_H
 #define RPCRT_HTTP_ADDRESS_H
@@ -15,6 +15,10 @@ struct http_address {
     bool abstract;
     char host[RPCRT_ADDRESS_SIZE];
     char port[8];
+    /* A Connect address's path, without a trailing slash. It points into the parsed
+     * text, and may be empty. */
+    const char *path;
+    size_t path_size;
 };
 
 /* Split an address into its parts. Returns NULL on success, or a message that

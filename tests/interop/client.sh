@@ -19,13 +19,17 @@ trap 'exit 130' HUP INT TERM
 # One test at a time: they share the server, where a call would wait behind another's thousand.
 export MATRIX=all CRITERION_JOBS=1
 if [ "${2-}" = node ]; then
-    # Each answer has headers that only HTTP knows.
+    # Each answer has headers that only HTTP knows. For Connect, the server is below a path.
+    export INTEROP_PATH=/api
     connect_node odd
-    host=${address#*://}
+    host=${address#*://}$INTEROP_PATH
     INTEROP_TARGET=connect+proto+h2://$host "$1" --filter 'interop/!(half_duplex)_tcp'
     # HTTP/1.1 has no streams both ways.
     INTEROP_TARGET=connect://$host "$1" \
         --filter 'interop/@(empty_unary|large_unary|*_streaming|*_soak|concurrent*)_tcp'
+    stop
+    unset INTEROP_PATH
+    connect_node odd
 else
     grpcio
 fi

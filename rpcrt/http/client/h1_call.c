@@ -140,14 +140,16 @@ add_head(struct http_h1_call *call, const struct rpcrt__call_open *open)
 {
     struct http_buffer *out = &call->request;
     struct http_fields fields = {.n = 0};
-    bool added = http_connect_headers(&call->connect, open, &fields) &&
-                 http_add_text(out, "POST ") &&
-                 http_add_text(out, call->connect.method->path) &&
-                 http_add_text(out, " HTTP/1.1\r\nhost: ") &&
-                 http_add_text(out, call->link->authority) &&
-                 http_add_text(out, "\r\ncontent-type: ") &&
-                 http_add_text(out, http_connect_type(&call->connect)) &&
-                 http_add_text(out, "\r\n") && http_fields_write(&fields, out);
+    bool added =
+        http_connect_headers(&call->connect, open, &fields) &&
+        http_add_text(out, "POST ") &&
+        http_buffer_add(out, call->link->prefix, call->link->prefix_size) &&
+        http_add_text(out, call->connect.method->path) &&
+        http_add_text(out, " HTTP/1.1\r\nhost: ") &&
+        http_add_text(out, call->link->authority) &&
+        http_add_text(out, "\r\ncontent-type: ") &&
+        http_add_text(out, http_connect_type(&call->connect)) &&
+        http_add_text(out, "\r\n") && http_fields_write(&fields, out);
 
     http_fields_free(&fields);
     return added;

@@ -76,6 +76,25 @@ write_timeout(uint32_t ms, char scratch[HTTP_DIGITS_SIZE])
                           : http_digits(ms / 1000 + 1, 'S', scratch);
 }
 
+/* Add :path, which is a method's `path` below the address's. */
+static bool
+add_path(const struct http_link *link, const char *path,
+         struct http_fields *fields)
+{
+    struct http_buffer whole = {.bytes = NULL};
+    bool added;
+
+    if (link->prefix_size == 0) {
+        return http_fields_set(fields, ":path", path);
+    }
+    added = http_buffer_add(&whole, link->prefix, link->prefix_size) &&
+            http_add_text(&whole, path) &&
+            http_fields_add(fields, ":path", 5, http_buffer_at(&whole),
+                            http_buffer_size(&whole));
+    http_buffer_free(&whole);
+    return added;
+}
+
 bool
 http_request_start(struct http_request *request, const char *path,
                    const char *type)
@@ -86,7 +105,7 @@ http_request_start(struct http_request *request, const char *path,
     return http_fields_set(fields, ":method", "POST") &&
            http_fields_set(fields, ":scheme",
                            link->identity != NULL ? "https" : "http") &&
-           http_fields_set(fields, ":path", path) &&
+           add_path(link, path, fields) &&
            http_fields_set(fields, ":authority", link->authority) &&
            http_fields_set(fields, "content-type", type);
 }

@@ -271,26 +271,43 @@ read_scheme(struct http_link *link)
  * server behind dns:/// is configured with its name but may not recognise its
  * IP address. */
 static void
-read_authority(struct http_link *link,
+read_authority(struct http_link *link, const struct http_address *parts,
                const struct rpcrt__client_link_options *options)
 {
     const char *name = options->server_name;
     bool named = name != NULL && strchr(name, ':') == NULL;
-    char *host;
 
-    if (rpcrt__unix_name(link->address, NULL) != NULL) {
+    if (parts->unix_name != NULL) {
         (void)snprintf(link->authority, sizeof link->authority, "localhost");
+    } else if (named) {
+        (void)snprintf(link->authority, sizeof link->authority, "%.*s:%.5s",
+                       (int)(sizeof link->authority - sizeof ":65535"), name,
+                       parts->port);
     } else {
-        host = strstr(link->address, "://") + 3;
-        host[strcspn(host, "/")] = '\0';
-        (void)snprintf(link->authority, sizeof link->authority, "%.*s%s",
-                       (int)(sizeof link->authority - sizeof ":65535"),
-                       named ? name : host, named ? strrchr(host, ':') : "");
+        const char *host = strstr(options->address, "://") + 3;
+
+        (void)snprintf(link->authority, sizeof link->authority, "%.*s",
+                       (int)strcspn(host, "/"), host);
     }
     if (options->authority != NULL) {
         (void)snprintf(link->authority, sizeof link->authority, "%s",
                        options->authority);
     }
+}
+
+/* Copy the address, which http_check() has accepted, and apply its parts. */
+static void
+read_address(struct http_link *link,
+             const struct rpcrt__client_link_options *options)
+{
+    struct http_address parts;
+
+    (void)snprintf(link->address, sizeof link->address, "%s", options->address);
+    (void)http_address_split(link->address, &parts);
+    link->prefix = parts.path;
+    link->prefix_size = parts.path_size;
+    read_authority(link, &parts, options);
+    read_scheme(link);
 }
 
 static enum rpcrt_code
@@ -311,11 +328,9 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     link->arg = arg;
     link->identity = identity;
     link->json_hooks = options->json_hooks;
-    (void)snprintf(link->address, sizeof link->address, "%s", options->address);
-    read_authority(link, options);
+    read_address(link, options);
     link->loops = loops;
     link->fd = -1;
-    read_scheme(link);
     http_h1_calls_init(&link->h1_calls);
     if (options->server_name != NULL) {
         link->server_name = rpcrt__strdup(options->server_name);

@@ -66,6 +66,9 @@ struct http_link {
     char address[RPCRT_ADDRESS_SIZE];
     char authority[RPCRT_ADDRESS_SIZE]; /* value of :authority or Host, such as
                                            "host:port" */
+    const char
+        *prefix; /* the path in `address`, which precedes each method's */
+    size_t prefix_size;
     char *server_name; /* name for TLS; NULL: the address's host */
     struct http_tls *identity;
     int stop;    /* eventfd that aborts a dial */

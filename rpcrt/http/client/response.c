@@ -130,10 +130,12 @@ add_authority_hint(const struct http_link *link, char text[RPCRT_TEXT_SIZE],
     if (strstr(text, "HTTP status 404") == NULL) {
         return size;
     }
-    added = snprintf(text + size, capacity,
-                     "; a proxy that routes by host may need another authority "
-                     "than %s",
-                     link->authority);
+    added = snprintf(
+        text + size, capacity,
+        "; %sa proxy that routes by host may need another authority "
+        "than %s",
+        link->prefix_size > 0 ? "the address's path may be wrong, or " : "",
+        link->authority);
     return added > 0 && (size_t)added < capacity ? size + (uint32_t)added
                                                  : size;
 }

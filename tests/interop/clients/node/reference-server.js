@@ -113,9 +113,9 @@ const extra = {
   },
 };
 
-const handler = connectNodeAdapter({
-  routes: (router) => router.service(TestService, testService).service(Extra, extra),
-});
+/** @param {import('@connectrpc/connect').ConnectRouter} router */
+const routes = (router) => router.service(TestService, testService).service(Extra, extra);
+const handler = connectNodeAdapter({ routes, requestPathPrefix: process.env.INTEROP_PATH ?? '' });
 
 /** Headers as proxies and others add them: HTTP allows each. With its own an answer has 64. */
 const ODD = {
