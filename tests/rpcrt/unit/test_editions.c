@@ -379,3 +379,14 @@ Test(editions, a_later_edition_is_refused_by_name)
                      "not supported: use proto2, proto3, or edition 2023 or "
                      "2024");
 }
+
+/* This is one of the limits in editions.md. */
+Test(editions, a_closed_enum_keeps_an_unknown_number)
+{
+    Shapes__Defaults *message =
+        shapes__defaults__unpack(NULL, 2, (const uint8_t *)"\x30\x63");
+
+    cr_assert_not_null(message);
+    cr_expect_eq((int)message->size, 99);
+    protobuf_c_message_free_unpacked(&message->base, NULL);
+}
