@@ -68,6 +68,29 @@ on_header(nghttp2_session *session, const nghttp2_frame *frame,
     return 0;
 }
 
+/* Log, once, why a client that sends its socket's path as the authority fails: the
+ * client only sees PROTOCOL_ERROR. nghttp2 names an invalid pseudo-header nowhere but
+ * in this text, and would accept it only with all its HTTP checks off. */
+static int
+on_error(nghttp2_session *session, int code, const char *text, size_t size,
+         void *arg)
+{
+    const struct http_inbound *conn = arg;
+
+    (void)session;
+    (void)size;
+    if (code == NGHTTP2_ERR_HTTP_HEADER && conn->listener->is_unix &&
+        strstr(text, "name: [:authority]") != NULL &&
+        !atomic_exchange(&conn->port->warned_of_authority, true)) {
+        http_port_warn(conn->port, false,
+                       "%s: rejected a request whose :authority is not a host "
+                       "name; HTTP/2 forbids a socket's path there, so set the "
+                       "client's authority to localhost (logged once)",
+                       conn->listener->address);
+    }
+    return 0;
+}
+
 /* Send 100 Continue to a client that waits for it. */
 static bool
 send_continue(const struct http_exchange *exchange)
@@ -374,6 +397,7 @@ h2_start(struct http_inbound *conn)
                                              .on_data = on_data,
                                              .on_stream_close = on_stream_close,
                                              .on_frame_send = on_frame_send,
+                                             .on_error = on_error,
                                              .send_data = send_out,
                                              .stream_window = STREAM_WINDOW,
                                              .conn_window = CONN_WINDOW};

@@ -157,6 +157,7 @@ struct http_port {
     /* The hashes of response_headers.c's warnings; 0 marks a free slot. */
     atomic_ullong warned[HTTP_WARNINGS_MAX];
     atomic_bool warned_full;
+    atomic_bool warned_of_authority; /* see on_error() in h2.c */
 };
 _Static_assert(offsetof(struct http_port, loops) == 0, "see its comment");
 

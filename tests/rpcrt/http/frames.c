@@ -14,9 +14,15 @@
 void
 h2_come(struct visitor *visitor, const struct ground *ground)
 {
+    visitor_come(visitor, ground);
+    h2_greet(visitor);
+}
+
+void
+h2_greet(struct visitor *visitor)
+{
     nghttp2_hd_inflater *fields;
 
-    visitor_come(visitor, ground);
     cr_assert_eq(nghttp2_hd_inflate_new(&fields), 0);
     visitor->fields = fields;
     visitor_say(visitor, PREFACE);

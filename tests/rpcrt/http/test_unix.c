@@ -353,3 +353,47 @@ Test(http_unix, authority_can_not_add_a_header, .timeout = 30)
                      RPCRT_INVALID_ARGUMENT, "the authority must be");
     }
 }
+
+static void
+count_authority_warning(void *arg, enum rpcrt_log_level level, const char *line)
+{
+    if (level == RPCRT_LOG_WARNING && strstr(line, "unix:s: ") != NULL &&
+        strstr(line, ":authority") != NULL) {
+        atomic_fetch_add((atomic_uint *)arg, 1);
+    }
+}
+
+/* Expect a protocol error, for the stream or the whole connection. */
+static void
+expect_malformed(const char *path, const char *authority)
+{
+    const char *const fields[] = {":method",    "GET",     ":scheme",
+                                  "http",       ":path",   path,
+                                  ":authority", authority, NULL};
+    CLOSED_BY(visitor_leave) struct visitor visitor;
+    struct answer answer;
+    uint8_t block[200];
+
+    visitor_init(&visitor, rpcrt__unix_connect("s", false));
+    cr_assert_eq(fcntl(visitor.fd, F_SETFL, 0), 0);
+    h2_greet(&visitor);
+    cr_assert(h2_send(&visitor, H2_HEADERS, H2_END_HEADERS | H2_END_STREAM, 1,
+                      block, h2_fields(block, fields)));
+    cr_expect(!h2_answer(&visitor, 1, &answer) || answer.reset);
+}
+
+Test(http_unix, a_path_as_the_authority_is_logged_once, .timeout = 30)
+{
+    atomic_uint n_warnings = 0;
+    const struct rpcrt_server_options options = {.log = count_authority_warning,
+                                                 .log_arg = &n_warnings};
+
+    bed_before_listening = enable;
+    SERVER_OF(server, bed_serve(&probe, "unix:s", NULL, &options));
+    expect_malformed("", "localhost");
+    cr_expect_eq(atomic_load(&n_warnings), 0);
+    for (unsigned i = 0; i < 2; i++) {
+        expect_malformed("/", "/run/plugin.sock");
+        cr_expect_eq(atomic_load(&n_warnings), 1);
+    }
+}
