@@ -24,12 +24,13 @@ struct http_mcp {
     struct http_buffer instructions; /* a JSON string */
 };
 
-/* Copy the program's options into `mcp->offer`. Sets the last error on failure. */
+/* Copy the program's options into `mcp->offer`. Sets the last error on
+ * failure. */
 RPCRT_MUST_CHECK enum rpcrt_code
 http_tools_offer(struct http_mcp *mcp, const struct rpcrt_http_tools *options);
 
-/* The functions of struct http_extension. Opening fails with INVALID_ARGUMENT if
- * two tools have the same name. */
+/* The functions of struct http_extension. Opening fails with INVALID_ARGUMENT
+ * if two tools have the same name. */
 enum rpcrt_code http_tools_open(void *state, struct http_port *port,
                                 struct rpcrt__schema *schema,
                                 struct rpcrt__error *ret_error);

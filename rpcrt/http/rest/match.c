@@ -1,6 +1,6 @@
 /*
- * Finds the REST route of a request, checks the request, and decodes its URL into the
- * items of codec.h. A path is split before it is decoded.
+ * Finds the REST route of a request, checks the request, and decodes its URL
+ * into the items of codec.h. A path is split before it is decoded.
  */
 #include "http/rest/rest.h"
 

@@ -11,10 +11,10 @@ extern const struct http_extension http_rest_extension;
 
 /* -- match.c --------------------------------------------------------------- */
 
-/* Find a request's route, and put the URL's items (codec.h) into `exchange->held`.
- * Returns false with `why->status` set to reject the request, or with
- * `why->status` still 0 if no route matches, a page takes precedence, or the
- * request is a gRPC call. */
+/* Find a request's route, and put the URL's items (codec.h) into
+ * `exchange->held`. Returns false with `why->status` set to reject the request,
+ * or with `why->status` still 0 if no route matches, a page takes precedence,
+ * or the request is a gRPC call. */
 bool http_rest_find(const struct http_routes *routes,
                     struct http_exchange *exchange, struct http_rejection *why);
 

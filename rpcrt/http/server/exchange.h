@@ -116,8 +116,8 @@ http_exchange_is_streaming(const struct http_exchange *exchange)
                                        RPCRT_METHOD_SERVER_STREAMING)) != 0;
 }
 
-/* Return true if the call is open, and gets a body without envelopes as a stream
- * of messages. */
+/* Return true if the call is open, and gets a body without envelopes as a
+ * stream of messages. */
 static inline bool
 http_exchange_is_upload(const struct http_exchange *exchange)
 {
@@ -357,13 +357,13 @@ bool http_exchange_route(struct http_exchange *exchange);
  * connection must close. */
 bool http_exchange_begin_call(struct http_exchange *exchange);
 
-/* Build the call's metadata, and check that the connection has a session. Returns
- * false, and fills in `why`, to reject the request. */
+/* Build the call's metadata, and check that the connection has a session.
+ * Returns false, and fills in `why`, to reject the request. */
 RPCRT_MUST_CHECK bool http_exchange_admit(struct http_exchange *exchange,
                                           struct http_rejection *why);
 
-/* Prepare to read the body that `exchange->parsed` describes. Returns false, and
- * fills in `why`, if it is too large. */
+/* Prepare to read the body that `exchange->parsed` describes. Returns false,
+ * and fills in `why`, if it is too large. */
 RPCRT_MUST_CHECK bool http_exchange_expect_body(struct http_exchange *exchange,
                                                 struct http_rejection *why);
 

@@ -20,8 +20,9 @@ struct http_exchange;
 struct http_port;
 struct rpcrt__schema;
 
-/* The points at which dispatch.c offers a request to the extensions, in the order
- * of their list. The request has passed the checks of its secret and origin. */
+/* The points at which dispatch.c offers a request to the extensions, in the
+ * order of their list. The request has passed the checks of its secret and
+ * origin. */
 enum http_stage {
     HTTP_BEFORE_H1_CALL, /* the path of an HTTP/1.1 request names a method */
     HTTP_BEFORE_PAGES,   /* the path names no method */
@@ -29,15 +30,16 @@ enum http_stage {
     HTTP_N_STAGES
 };
 
-/* Either leave a request alone, or set `*ret_claimed` and then respond or prepare
- * its call. Several loops may run this at once. Returns false if the connection
- * must close, which only a claimed request can cause. */
+/* Either leave a request alone, or set `*ret_claimed` and then respond or
+ * prepare its call. Several loops may run this at once. Returns false if the
+ * connection must close, which only a claimed request can cause. */
 typedef bool http_claim_fn(void *state, struct http_exchange *exchange,
                            bool *ret_claimed);
 
 /* Any of the functions may be NULL. */
 struct http_extension {
-    /* The size of `state`, which starts zeroed and lives as long as the server. */
+    /* The size of `state`, which starts zeroed and lives as long as the
+     * server. */
     size_t state_size;
     /* Prepare to serve the services in `schema`, which is only valid during the
      * call. A failure keeps the port from opening. */
@@ -47,7 +49,8 @@ struct http_extension {
     /* Log likely mistakes in the settings, once the port has opened. */
     void (*warn)(const void *state, const struct http_port *port);
     http_claim_fn *claim[HTTP_N_STAGES];
-    /* Undo open(), even if that failed or didn't run. open() may follow again. */
+    /* Undo open(), even if that failed or didn't run. open() may follow
+     * again. */
     void (*close)(void *state);
     /* Free what `state` still points to when the server is freed. */
     void (*fini)(void *state);
@@ -76,9 +79,9 @@ struct http_call_hooks {
                       const struct rpcrt__status *status, unsigned http_status);
 };
 
-/* As `exchange->upgrade`, take over the connection after HTTP/1.1 has stopped, by
- * setting `conn->version`. `early` has the bytes that arrived after the request.
- * Returns false if the connection must close. */
+/* As `exchange->upgrade`, take over the connection after HTTP/1.1 has stopped,
+ * by setting `conn->version`. `early` has the bytes that arrived after the
+ * request. Returns false if the connection must close. */
 typedef bool http_upgrade_fn(struct http_exchange *exchange,
                              const struct http_buffer *early);
 

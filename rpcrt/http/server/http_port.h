@@ -28,8 +28,8 @@ struct http_texts {
 };
 
 /* Read the services' schema, open the extensions with it, and fill in
- * `port->texts`. Fails with an extension's error, or with RESOURCE_EXHAUSTED. Call
- * http_schema_close() even after a failure. */
+ * `port->texts`. Fails with an extension's error, or with RESOURCE_EXHAUSTED.
+ * Call http_schema_close() even after a failure. */
 RPCRT_MUST_CHECK enum rpcrt_code
 http_schema_open(struct http_port *port, struct rpcrt__error *ret_error);
 void http_schema_close(struct http_port *port);

@@ -65,8 +65,9 @@ RPCRT_MUST_CHECK bool http_parse_request(const struct http_fields *request,
                                          struct http_parsed_request *ret_parsed,
                                          struct http_rejection *ret_why);
 
-/* Parse only the headers for compression and the deadline, in `parsed->dialect`.
- * Returns false, and fills in `*ret_why`, to reject the request. */
+/* Parse only the headers for compression and the deadline, in
+ * `parsed->dialect`. Returns false, and fills in `*ret_why`, to reject the
+ * request. */
 RPCRT_MUST_CHECK bool
 http_parse_call_options(const struct http_fields *request,
                         struct http_parsed_request *parsed,

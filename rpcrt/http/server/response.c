@@ -340,8 +340,8 @@ begin_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
                             status);
 }
 
-/* Append a piece of a google.api.HttpBody reply, which arrives as a content type,
- * a zero byte and the data. */
+/* Append a piece of a google.api.HttpBody reply, which arrives as a content
+ * type, a zero byte and the data. */
 static bool
 put_raw(struct http_exchange *exchange, const struct rpcrt__data *data,
         const struct rpcrt__status *status)

@@ -1,6 +1,6 @@
 /*
- * Collects the services' .proto files: as a schema for OpenAPI and the extensions
- * when the port opens, and as descriptors.
+ * Collects the services' .proto files: as a schema for OpenAPI and the
+ * extensions when the port opens, and as descriptors.
  */
 #include "http/server/http_port.h"
 #include "http/text.h"
