@@ -82,7 +82,7 @@ struct rpcrt_channel_options {
  * tcp://HOST:PORT or tls+tcp://HOST:PORT. For any gRPC server, use
  * grpc://HOST:PORT, grpcs://HOST:PORT, unix:PATH or unix-abstract:NAME. For a
  * Connect or JSON server, use connect://, connects:// or connect+unix:PATH (see
- * http.h).
+ * http.h). The first two may have a path, as in connect://HOST:PORT/api.
  *
  * Separate several addresses with commas. An address without a scheme has the
  * scheme of the one before it.
