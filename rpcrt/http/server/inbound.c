@@ -322,15 +322,10 @@ tick_open(struct http_inbound *conn, uint64_t now_ns, uint64_t *next_ns)
                     next_ns)) {
         return false;
     }
-    if (conn->n_exchanges > 0) {
-        /* Check again later, because the end of an exchange sets no idle timer. */
-        *next_ns = rpcrt__earlier(*next_ns, now_ns + options->idle_timeout_ms *
-                                                         RPCRT__MS);
-    } else if (!conn->finished &&
-               has_expired(conn->active_ns,
-                           conn->draining ? HTTP_DRAIN_MS
-                                          : options->idle_timeout_ms,
-                           now_ns, next_ns)) {
+    if (conn->n_exchanges == 0 && !conn->finished &&
+        has_expired(conn->active_ns,
+                    conn->draining ? HTTP_DRAIN_MS : options->idle_timeout_ms,
+                    now_ns, next_ns)) {
         /* Drain before closing, because the client's next request may be in
          * transit. */
         if (conn->draining) {

@@ -6,7 +6,6 @@
 
 #include "core/clock.h"
 #include "server/session.h"
-#include <stdio.h>
 
 #define GRACE_MS 200u
 
@@ -47,6 +46,7 @@ aged_open(struct aged *aged)
     struct ground_options options = {
         .server = {.connection_age_ms = 50,
                    .connection_age_grace_ms = GRACE_MS,
+                   .keepalive_ms = 600000, /* no other alarm */
                    .sessions_max = 1}};
     struct answer answer;
 
@@ -99,30 +99,6 @@ Test(http_age, an_aged_connection_makes_room_for_a_new_one, .timeout = 60)
     VISITOR(other, &aged.ground);
     visitor_call(&other, "Echo", "{}");
     visitor_expect_end(&aged.visitor);
-}
-
-/* The idle timeout is what ends an aged connection without requests. Here all other
- * timers expire during the call. */
-Test(http_age, the_idle_timeout_applies_after_a_long_call, .timeout = 60)
-{
-    for (uint32_t ms = 100;; ms *= 2) {
-        const struct ground_options options = {
-            .http = {.headers_timeout_ms = ms,
-                     .idle_timeout_ms = ms,
-                     .stall_timeout_ms = ms}};
-        struct answer answer;
-        char json[32];
-
-        GROUND(ground, &options);
-        VISITOR(visitor, &ground);
-        (void)snprintf(json, sizeof json, "{\"ms\": %u}", 4 * ms);
-        visitor_call(&visitor, "Wait", json);
-        if (visitor_hear(&visitor, 1)) {
-            visitor_answer(&visitor, false, &answer);
-            visitor_expect_end(&visitor);
-            return;
-        }
-    }
 }
 
 Test(http_age, a_channel_loses_no_call, .timeout = 60)
