@@ -6,13 +6,14 @@
 
 #include "core/bulk.h"
 #include "wire/protobuf/pack_writer.h"
+#include "wire/protobuf/plan.h"
 #include "wire/protobuf/wire_types.h"
 
 /* -- measuring ------------------------------------------------------------- */
 
 /* Return the encoded size of a value without its tag. Returns 0 if the value is
  * omitted, because it is 0 or empty and `implicit` is set. */
-static inline size_t
+__attribute__((always_inline)) static inline size_t
 value_size(ProtobufCType type, const void *member, bool implicit)
 {
     const void *data;
@@ -63,7 +64,7 @@ list_size(const ProtobufCFieldDescriptor *field, const char *values, size_t n)
                : n * tag_size(field->id) + size;
 }
 
-static size_t
+__attribute__((always_inline)) static inline size_t
 field_size(const ProtobufCFieldDescriptor *field,
            const ProtobufCMessage *message)
 {
@@ -84,14 +85,48 @@ field_size(const ProtobufCFieldDescriptor *field,
     return size > 0 ? tag_size(field->id) + size : 0;
 }
 
+/* Return the size of a field that rpcrt__plan_next() has found. */
+static inline size_t
+step_size(const struct rpcrt__step *step, const ProtobufCMessage *message)
+{
+    const void *member = (const char *)message + step->offset;
+    const char *const *pointer = member;
+
+    if (rpcrt__is_number_op(step->op)) {
+        return step->tag_size + value_size(step->field->type, member, false);
+    }
+    if (step->op == RPCRT__OP_STRING && *pointer != NULL &&
+        *pointer != step->field->default_value && **pointer != '\0') {
+        return step->tag_size +
+               value_size(PROTOBUF_C_TYPE_STRING, member, false);
+    }
+    if (step->op == RPCRT__OP_MESSAGE && *pointer != NULL) {
+        return step->tag_size +
+               value_size(PROTOBUF_C_TYPE_MESSAGE, member, false);
+    }
+    return field_size(step->field, message);
+}
+
 size_t
 rpcrt__packed_size(const ProtobufCMessage *message)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
+    const struct rpcrt__plan *plan = rpcrt__plan_of(type);
     size_t size = 0;
 
-    for (unsigned i = 0; i < type->n_fields; i++) {
-        size += field_size(&type->fields[i], message);
+    if (plan != NULL) {
+        const struct rpcrt__step *cursor = plan->end;
+        const struct rpcrt__step *step;
+
+        while ((step = rpcrt__plan_next(&cursor, -1, message)) != NULL) {
+            size += step_size(step, message);
+        }
+    } else {
+        const ProtobufCFieldDescriptor *field = type->fields;
+
+        for (unsigned n = type->n_fields; n > 0; n--) {
+            size += field_size(field++, message);
+        }
     }
     for (unsigned i = 0; i < message->n_unknown_fields; i++) {
         const ProtobufCMessageUnknownField *field = &message->unknown_fields[i];

@@ -8,6 +8,7 @@
 
 #include "core/asan.h"
 #include "core/utf8.h"
+#include "wire/protobuf/plan.h"
 #include <rpcrt/pack.h>
 #include <stdio.h>
 #include <string.h>
@@ -252,7 +253,7 @@ check_list(const ProtobufCFieldDescriptor *field, const char *list, size_t n,
 }
 
 /* Return true if a singular field holds a value that may be packed. */
-static bool
+static inline bool
 is_set(const ProtobufCFieldDescriptor *field, const char *message)
 {
     const void *quantifier = message + field->quantifier_offset;
@@ -288,7 +289,7 @@ is_half_set(const ProtobufCFieldDescriptor *field, const char *message)
 
 /* Return true if a field has pointers to check: it is a non-empty list, or a
  * string, `bytes` or message that is set. */
-static bool
+static inline bool
 has_pointers(const ProtobufCFieldDescriptor *field, const char *message)
 {
     if (field->label == PROTOBUF_C_LABEL_REPEATED) {
@@ -300,26 +301,55 @@ has_pointers(const ProtobufCFieldDescriptor *field, const char *message)
 }
 
 static enum rpcrt_code
-check_field(const ProtobufCFieldDescriptor *field, const char *message,
-            const struct path *outer, struct rpcrt__error *ret_error)
+check_pointers(const ProtobufCFieldDescriptor *field, const char *message,
+               const struct path *outer, struct rpcrt__error *ret_error)
 {
     struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
                         outer->walk};
     const void *value = message + field->offset;
     const void *n = message + field->quantifier_offset;
 
-    if (!has_pointers(field, message)) {
-        if (path.walk->warn != NULL && is_half_set(field, message)) {
-            report(&path, field,
-                   "is NULL, though its oneof says that it is set: nothing is "
-                   "sent for it");
-        }
-        return RPCRT_OK;
-    }
     return field->label == PROTOBUF_C_LABEL_REPEATED
                ? check_list(field, *(const char *const *)value,
                             *(const size_t *)n, &path, ret_error)
                : check_value(field, value, &path, ret_error);
+}
+
+__attribute__((always_inline)) static inline enum rpcrt_code
+check_field(const ProtobufCFieldDescriptor *field, const char *message,
+            const struct path *outer, struct rpcrt__error *ret_error)
+{
+    if (has_pointers(field, message)) {
+        return check_pointers(field, message, outer, ret_error);
+    }
+    if (outer->walk->warn != NULL && is_half_set(field, message)) {
+        struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
+                            outer->walk};
+
+        report(&path, field,
+               "is NULL, though its oneof says that it is set: nothing is "
+               "sent for it");
+    }
+    return RPCRT_OK;
+}
+
+/* Check only the fields that may be set. */
+static enum rpcrt_code
+check_planned(const struct rpcrt__plan *plan, const ProtobufCMessage *message,
+              const struct path *path, struct rpcrt__error *ret_error)
+{
+    const struct rpcrt__step *cursor = plan->steps;
+    const struct rpcrt__step *step;
+    enum rpcrt_code code = RPCRT_OK;
+
+    while (code == RPCRT_OK &&
+           (step = rpcrt__plan_next(&cursor, 1, message)) != NULL) {
+        if (!rpcrt__is_number_op(step->op)) {
+            code = check_field(step->field, (const char *)message, path,
+                               ret_error);
+        }
+    }
+    return code;
 }
 
 _Static_assert(RPCRT_MESSAGE_DEPTH_MAX == 100, "a refusal says it");
@@ -330,6 +360,7 @@ check_message(const ProtobufCMessageDescriptor *type,
               struct rpcrt__error *ret_error)
 {
     enum rpcrt_code code = RPCRT_OK;
+    const struct rpcrt__plan *plan;
 
     if (message->descriptor != type || type == NULL) {
         code = check_foreign_type(type, message, path, ret_error);
@@ -342,6 +373,10 @@ check_message(const ProtobufCMessageDescriptor *type,
         return reject(path, RPCRT_RESOURCE_EXHAUSTED,
                       "is nested deeper than 100 levels, or in itself",
                       ret_error);
+    }
+    plan = rpcrt__plan_of(type);
+    if (plan != NULL) {
+        return check_planned(plan, message, path, ret_error);
     }
     for (unsigned i = 0; i < type->n_fields && code == RPCRT_OK; i++) {
         code = check_field(&type->fields[i], (const char *)message, path,
