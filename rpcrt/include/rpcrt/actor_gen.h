@@ -1,6 +1,6 @@
 /*
  * Support for generated actor code. Don't use it in programs. Programs may keep
- * their generated code, so these structs never change.
+ * their generated code, so these structs never change. Link with rpcrt-actor.
  */
 #ifndef RPCRT_ACTOR_GEN_H
 #define RPCRT_ACTOR_GEN_H

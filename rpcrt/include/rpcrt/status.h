@@ -1,7 +1,27 @@
 /*
  * Status codes: how a call ended. One enum covers local errors, network errors
  * and rejections by a handler, so your code needs only one error path. The
- * numbers and meanings are gRPC's.
+ * numbers and meanings are gRPC's:
+ *
+ * RPCRT_OK                   success
+ * RPCRT_CANCELLED            the caller cancelled the call
+ * RPCRT_UNKNOWN              an error that no other code describes
+ * RPCRT_INVALID_ARGUMENT     the request is wrong, whatever the server's state
+ * RPCRT_DEADLINE_EXCEEDED    the time ran out; the handler may have run
+ * RPCRT_NOT_FOUND            the thing that the request names doesn't exist
+ * RPCRT_ALREADY_EXISTS       the thing to create exists already
+ * RPCRT_PERMISSION_DENIED    the caller is known, but may not do this
+ * RPCRT_RESOURCE_EXHAUSTED   a limit or quota is reached, or memory ran out
+ * RPCRT_FAILED_PRECONDITION  the state must change before this can succeed
+ * RPCRT_ABORTED              a conflict with another change; read again and
+ *                            start over
+ * RPCRT_OUT_OF_RANGE         a position is outside the range that is valid now
+ * RPCRT_UNIMPLEMENTED        the server lacks the method or feature
+ * RPCRT_INTERNAL             a bug, or a violation of the protocol
+ * RPCRT_UNAVAILABLE          the server can't be reached or can't serve now;
+ *                            check rpcrt_call_may_have_run() before you retry
+ * RPCRT_DATA_LOSS            stored data is lost or damaged
+ * RPCRT_UNAUTHENTICATED      the credentials are missing or invalid
  */
 #ifndef RPCRT_STATUS_H
 #define RPCRT_STATUS_H
@@ -10,7 +30,7 @@
 
 RPCRT_BEGIN_DECLS
 
-/* X(name, number on the wire, human-readable text) */
+/* The table of status codes. X(name, number on the wire, readable text) */
 #define RPCRT_CODES(X)                                                         \
     X(OK, 0, "ok")                                                             \
     X(CANCELLED, 1, "cancelled")                                               \
@@ -49,6 +69,12 @@ enum rpcrt_code {
     X(TRANSPORT, 2, "transport")                                               \
     X(LOCAL, 3, "local")
 
+/*
+ * RPCRT_ORIGIN_HANDLER    the handler, or one of the server's interceptors
+ * RPCRT_ORIGIN_RUNTIME    the server's library, for example at a limit
+ * RPCRT_ORIGIN_TRANSPORT  the connection failed or broke
+ * RPCRT_ORIGIN_LOCAL      the client's library, for example at the deadline
+ */
 enum rpcrt_origin {
 #define RPCRT_X(name, number, text) RPCRT_ORIGIN_##name = number,
     RPCRT_ORIGINS(RPCRT_X)

@@ -1,7 +1,7 @@
 """Parse the public headers into declarations and the comments that document them."""
 
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 
 WIDTH = 72
@@ -20,14 +20,18 @@ class Piece:
         found = re.fullmatch(r"-- (.*?) -*", self.comment[0]) if self.comment else None
         return found[1] if found else ""
 
+    @property
+    def names(self) -> dict[str, str]:
+        return names_in("\n".join(self.code))
+
 
 @dataclass
 class Header:
     name: str  # "call"
+    file: str  # "call.h"
     about: list[str]
     pieces: list[Piece]
-    functions: list[str] = field(default_factory=list)
-    types: list[str] = field(default_factory=list)
+    names: dict[str, str]  # as from names_in(), including the names that no piece shows
 
 
 # Macros that only matter to compilers, and are left out of the manual pages.
@@ -36,21 +40,64 @@ FUNCTION = re.compile(r"\bRPCRT_(?:API|INLINE)\b[^;{]*?\b(rpcrt_\w+)\s*(?:\(|;)"
 # One part of a header: a comment, a struct or function with its body, another line, or a blank.
 PART = re.compile(r"^/\*.*?\*/$|^(?:[^\n{;]*\{$.*?^\}[^\n]*|[^\n]+)$|^$", re.M | re.S)
 TYPE = re.compile(r"^(?:struct|enum) (rpcrt_\w+) \{|^typedef [^;]*?\b(rpcrt_\w+)\(", re.M)
+# A macro that the header defines, or that a comment tells the program to define.
+MACRO = re.compile(r"\b[Dd]efine[ *\n]+(RPCRT_\w+)")
+ENUM = re.compile(r"^enum [^{;(]*\{(.*?)\};", re.M | re.S)
+STRUCT = re.compile(r"^struct (rpcrt_\w+) \{(.*?)^\};", re.M | re.S)
+COMMENT = re.compile(r"/\*.*?\*/", re.S)
+# The lines that fill an enum from an X macro. The groups are the constants' prefix and the macro.
+EXPANSION = re.compile(r"^#define RPCRT_X\(.*\) (\w+)##name.*\n +(\w+)\(RPCRT_X\)\n#undef.*", re.M)
+# Private names have two underscores, and include guards end like their files.
+PRIVATE = re.compile(r"__|_H$|_HPP$")
 
 
 def read(path: Path) -> Header:
-    text = "\n".join(without_conditions(path.read_text().split("\n")))
-    pieces = split(text)
+    text = expand_enums(path.read_text())
+    if path.suffix == ".hpp":
+        text = without_namespaces(text)
+    pieces = split("\n".join(without_conditions(text.split("\n"))))
     if not pieces or not pieces[0].comment:
         raise SystemExit(f"{path}: no comment says what it is for")
-    header = Header(path.stem, pieces[0].comment, pieces[1:])
-    header.functions = functions(text.split("\n"))
-    header.types = [a or b for a, b in TYPE.findall(text)]
-    return header
+    # NAME.inc and the headers in NAME/ are parts of NAME.h.
+    for part in sorted([*path.parent.glob(f"{path.stem}.inc"), *path.with_suffix("").glob("*.h")]):
+        text += part.read_text()
+    names = {name: kind for name, kind in names_in(text).items() if kind in ("macro", "constant")}
+    for piece in pieces:
+        names |= piece.names
+    name = "hpp" if path.suffix == ".hpp" else path.stem
+    return Header(name, path.name, pieces[0].comment, pieces[1:], names)
 
 
-def functions(code: list[str]) -> list[str]:
-    return FUNCTION.findall("\n".join(code))
+def names_in(text: str) -> dict[str, str]:
+    """Map the public names that a text declares to their kinds: type, function, macro, constant,
+    or member. A member's name is "STRUCT.MEMBER"."""
+    code = COMMENT.sub("", text)
+    names = {a or b: "type" for a, b in TYPE.findall(code)}
+    names |= dict.fromkeys(FUNCTION.findall(code), "function")
+    names |= dict.fromkeys(MACRO.findall(text), "macro")
+    for body in ENUM.findall(code):
+        names |= dict.fromkeys(re.findall(r"(?:^|,)\s*(RPCRT_\w+)", body), "constant")
+    for struct, body in STRUCT.findall(code):
+        for a, b in re.findall(r"^    \S.*?(?:\(\*(\w+)\)|(\w+)(?:\[.*\])?;)", body, re.M):
+            names[f"{struct}.{a or b}"] = "member"
+    return {name: kind for name, kind in names.items() if not PRIVATE.search(name)}
+
+
+def expand_enums(text: str) -> str:
+    """Spell out the enum constants that an X macro generates."""
+
+    def constants(found: re.Match[str]) -> str:
+        table = text.partition(f"#define {found[2]}(X)")[2].partition("\n\n")[0]
+        rows = re.findall(r"X\((\w+), (\d+)", table)
+        return "\n".join(f"    {found[1]}{name} = {number}," for name, number in rows)
+
+    return EXPANSION.sub(constants, text)
+
+
+def without_namespaces(text: str) -> str:
+    """Return a C++ header's public declarations, outside of any namespace or condition."""
+    text = re.sub(r"^namespace detail$.*?// namespace detail$", "", text, flags=re.M | re.S)
+    return re.sub(r"^(namespace \w+\n\{|\} // namespace.*|#.*)\n", "", text, flags=re.M)
 
 
 def without_conditions(lines: list[str]) -> list[str]:
@@ -87,11 +134,13 @@ def split(text: str) -> list[Piece]:
 
 
 def shown(code: list[str]) -> list[str]:
-    """Return declarations as a page shows them: without attribute macros or function bodies.
-    A piece that has only forward declarations of structs gives no lines."""
+    """Return declarations as a page shows them: without attribute macros, function bodies or
+    the private bodies of macros. Forward declarations of structs alone give no lines."""
     if all(re.fullmatch(r"struct \w+;", line) for line in code):
         return []
-    text = re.sub(r"\n\{\n.*", ";", MARKS.sub("", "\n".join(code)), flags=re.S)
+    text = MARKS.sub("", "\n".join(code))
+    text = re.sub(r"\n( *)\{\n(?!  public:).*?^\1\}$", ";", text, flags=re.M | re.S)
+    text = re.sub(r"^(#define \w+\(.*\)) +\\\n +(?i:rpcrt__)(?:.*\\\n)*.*", r"\1", text, flags=re.M)
     text = re.sub(r" +\\$", r" \\", text, flags=re.M)
     return [line for part in re.split(r"(?<=[;}])\n(?=\S)", text) for line in laid_out(part)]
 

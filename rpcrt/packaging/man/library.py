@@ -7,6 +7,8 @@ import headers
 import markdown
 from roff import Page, bold, plain, prose
 
+EXAMPLES = Path("rpcrt/examples/reference")
+
 
 def summary(comment: list[str]) -> str:
     """Return a comment's first sentence, or only its first clause if the sentence is long."""
@@ -17,11 +19,11 @@ def summary(comment: list[str]) -> str:
 
 
 def write(folder: Path, version: str) -> None:
-    """Write a page for each header, a link to that page for each of its functions and types,
-    and the overview rpcrt(7)."""
+    """Write a page for each header, a link to that page for each of its public names, and
+    the overview rpcrt(7)."""
     include = Path("rpcrt/include/rpcrt")
-    everything = [headers.read(p) for p in sorted(include.glob("*.h")) if p.stem != "rpcrt"]
-    homes = {name: f"rpcrt_{h.name}" for h in everything for name in h.types + h.functions}
+    everything = [headers.read(p) for p in sorted(include.glob("*.h*")) if p.name != "rpcrt.h"]
+    homes = {name: f"rpcrt_{h.name}" for h in everything for name in h.names if "." not in name}
     pages = {}
     for section in ("man3", "man7"):
         (folder / section).mkdir(parents=True, exist_ok=True)
@@ -70,40 +72,68 @@ def page_of(header: headers.Header, version: str, homes: dict[str, str]) -> Page
     page.heading("NAME")
     page.request(rf"{page.name} \- {prose(summary(header.about))}")
     for piece in header.pieces:
-        names = [x for x in headers.functions(piece.code) if not x.endswith("_sized")]
-        if piece.comment and names and names != [page.name]:
+        names = [
+            name
+            for name, kind in piece.names.items()
+            if kind in ("function", "macro") and not name.endswith("_sized")
+        ]
+        if piece.comment and not piece.heading and names and names != [page.name]:
             page.request(".br")
             page.request(rf"{', '.join(names)} \- {prose(summary(piece.comment))}")
     page.heading("SYNOPSIS")
     library = re.search(r"Link with (rpcrt-\w+)( and criterion)?", " ".join(header.about))
     packages = library[1] + (" criterion" if library[2] else "") if library else "rpcrt"
-    page.verbatim([f"#include <rpcrt/{header.name}.h>"], "B")
-    page.verbatim([f"cc ... $(pkg-config --cflags --libs {packages})"])
+    page.verbatim([f"#include <rpcrt/{header.file}>"], "B", "c")
+    language, compiler = ("cpp", "c++") if header.name == "hpp" else ("c", "cc")
+    page.verbatim([f"{compiler} ... $(pkg-config --cflags --libs {packages})"])
     page.heading("DESCRIPTION")
+    shown = {name for piece in header.pieces for name in piece.names}
+    for name, kind in header.names.items():
+        if name not in shown:
+            page.hint("name", kind, name)
     plain(page, header.about)
+    write_example(page, header, language)
     page.heading("DECLARATIONS")
     for piece in header.pieces:
-        declared(page, piece)
+        declared(page, piece, language)
     see_also(page, header, homes)
     return page
 
 
-def declared(page: Page, piece: headers.Piece) -> None:
-    """Write a piece's declarations, then its comment. For #defines, the comment comes first."""
+def write_example(page: Page, header: headers.Header, language: str) -> None:
+    """Write EXAMPLES. The first comment of the example's file introduces its code."""
+    path = EXAMPLES / f"{header.name}.{language}"
+    if not path.exists():
+        raise SystemExit(f"{header.file} needs an example: write {path}")
+    comment, _, code = path.read_text().partition("*/\n")
+    page.heading("EXAMPLES")
+    plain(page, headers.uncomment(comment))
+    page.inside()
+    page.verbatim(code.splitlines(), language=language)
+    page.outside()
+    if '#include "notes.' in code:
+        page.paragraph(prose("The schema is share/doc/rpcrt/examples/reference/idl/notes.proto."))
+
+
+def declared(page: Page, piece: headers.Piece, language: str) -> None:
+    """Write a piece's declarations, then its comment. For constants, the comment comes first."""
     comment = piece.comment
     if piece.heading:
         page.heading(piece.heading[0].upper() + piece.heading[1:], 2)
         comment = comment[1:]
     code = headers.shown(piece.code)
-    numbers = code[:1] != [] and code[0].startswith("#define") and "(X)" not in code[0]
+    page.hint("declaration")
+    for name, kind in piece.names.items():
+        page.hint("name", kind, name)
+    numbers = code and re.match(r"#define \w+ ", code[0])
     if numbers and comment:
         plain(page, comment)
         page.inside()
-        page.verbatim(code, "B")
+        page.verbatim(code, "B", language)
         page.outside()
         return
     if code:
-        page.verbatim(code, "B")
+        page.verbatim(code, "B", language)
     if comment:
         page.inside()
         plain(page, comment)

@@ -96,7 +96,7 @@ def write_block(page: Page, block: Block) -> None:
     first = block[0]
     if first.startswith("```"):
         page.inside()
-        page.verbatim(block[1:-1])
+        page.verbatim(block[1:-1], language=first[3:])
         page.outside()
     elif first.startswith("#"):
         page.heading(first.lstrip("# "), 2)
@@ -111,8 +111,7 @@ def write_block(page: Page, block: Block) -> None:
 def items(page: Page, block: Block) -> None:
     for item in re.split(r"\n(?=- |\d+\. )", "\n".join(block)):
         mark, text = item.split(" ", 1)
-        page.request(f'.IP "{typed(mark) if mark != "-" else chr(92) + "(bu"}" 4')
-        page.fill(inline(" ".join(text.split())))
+        page.item(r"\(bu" if mark == "-" else typed(mark), inline(" ".join(text.split())))
 
 
 def table(page: Page, block: Block) -> None:

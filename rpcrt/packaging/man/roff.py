@@ -44,6 +44,10 @@ class Page:
     def request(self, line: str) -> None:
         self.lines.append(line)
 
+    def hint(self, *words: str) -> None:
+        """Add a comment that tells site/manual.py about the next lines."""
+        self.request(rf'.\" {" ".join(words)}')
+
     def heading(self, title: str, level: int = 1) -> None:
         self.request(f'.{"SH" if level == 1 else "SS"} "{typed(title)}"')
 
@@ -71,9 +75,16 @@ class Page:
         self.request(rf"\&{tag}" if tag[0] in ".'" else tag)
         self.fill(text or r"\&")
 
-    def verbatim(self, lines: list[str], font: str = "") -> None:
+    def item(self, mark: str, text: str) -> None:
+        """Add an item to a list with bullets or numbers."""
+        self.request(f'.IP "{mark}" 4')
+        self.fill(text)
+
+    def verbatim(self, lines: list[str], font: str = "", language: str = "") -> None:
         """Add lines that keep their layout, in the font `font` if it is given."""
         self.space()
+        if language:
+            self.hint("language", language)
         self.request(".nf")
         for line in lines:
             text = rf"\f{font}{typed(line)}\fR" if font and line else typed(line)
@@ -92,12 +103,13 @@ class Page:
 
 def plain(page: Page, lines: list[str]) -> None:
     """Write plain text in the format of header comments and --help: paragraphs, verbatim blocks,
-    and lists of "word  meaning", whose continuation lines are aligned with the meaning."""
+    and lists of "- text" or "word  text", whose continuation lines are aligned with the text."""
     for block in "\n".join(lines).strip("\n").split("\n\n"):
         paragraph(page, [line.rstrip() for line in block.split("\n") if line.strip()])
 
 
-TAG = re.compile(r"(\w+)( {2,})(\S.*)")
+TAG = re.compile(r"(\w+) {2,}(?P<text>\S.*)")
+ITEM = re.compile(r" *- (?P<text>\S.*)")
 AS_IT_IS = re.compile(r"  \S")
 
 
@@ -111,15 +123,19 @@ def paragraph(page: Page, lines: list[str]) -> None:
 
     while lines:
         tag = TAG.fullmatch(lines[0])
-        if tag:
+        entry = tag or ITEM.fullmatch(lines[0])
+        if entry:
             end()
-            column = tag.start(3)
-            meaning = [tag[3]]
+            column = entry.start("text")
+            meaning = [entry["text"]]
             lines = lines[1:]
             while lines and re.match(rf" {{{column}}}\S", lines[0]):
                 meaning.append(lines[0].strip())
                 lines = lines[1:]
-            page.entry(bold(tag[1]), prose(" ".join(meaning)))
+            if tag:
+                page.entry(bold(tag[1]), prose(" ".join(meaning)))
+            else:
+                page.item(r"\(bu", prose(" ".join(meaning)))
         elif AS_IT_IS.search(lines[0]):
             end()
             n = next((i for i, x in enumerate(lines) if not AS_IT_IS.search(x)), len(lines))

@@ -23,8 +23,8 @@ $(MAN)/man8/%.8: $(O)/bin/% $(MANMAKER) $(MANTEXTS)
 # One page for each header, a link for each name in it, and rpcrt(7).
 INDEXES  := $(MAN)/man7/rpcrt.7 $(MAN)/man3/rpcrt_call.3
 LIBPAGES := $(if $(WITH_DOCS),$(INDEXES))
-$(INDEXES) &: rpcrt/include/rpcrt $(wildcard rpcrt/include/rpcrt/*.h) README.md \
-        rpcrt/docs/README.md $(MANMAKER)
+$(INDEXES) &: rpcrt/include/rpcrt $(wildcard rpcrt/include/rpcrt/*.* rpcrt/include/rpcrt/*/*) \
+        $(wildcard rpcrt/examples/reference/*) README.md rpcrt/docs/README.md $(MANMAKER)
 	$(call say,MAN,$(MAN)/man3)
 	$(Q)rm -rf $(MAN)/man3 $(MAN)/man7
 	$(Q)$(PYTHON) -B rpcrt/packaging/man/pages.py library $(MAN) $(VERSION)

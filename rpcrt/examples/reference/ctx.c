@@ -1,0 +1,17 @@
+/* Read metadata in a handler, and reply with an error or a formatted string. */
+#include "notes.server.h"
+#include <rpcrt/ctx.h>
+
+enum rpcrt_code
+get_note(void *self, struct rpcrt_ctx *ctx, const Query *request, Note *reply)
+{
+    const char *folder = rpcrt_ctx_metadata(ctx, "folder", NULL);
+
+    (void)self;
+    if (request->title[0] == '\0') {
+        return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "no title");
+    }
+    reply->title = rpcrt_ctx_format(ctx, "%s/%s", folder ? folder : "inbox",
+                                    request->title);
+    return reply->title != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+}

@@ -1,0 +1,21 @@
+/* Serve gRPC, Connect, JSON and a REST route at an address such as
+ * "http://127.0.0.1:8080". Call this after notes_serve(). */
+#include "notes.server.h"
+#include <rpcrt/http.h>
+
+enum rpcrt_code
+listen_http(struct rpcrt_server *server, const char *address)
+{
+    const struct rpcrt_http_options options = {.routes_derive_masks = true};
+    enum rpcrt_code code = rpcrt_http_enable(server, &options);
+
+    if (code == RPCRT_OK) {
+        code = rpcrt_http_add_route(
+            server, &notes_rpc.methods[NOTES_METHOD_UPDATE],
+            "PATCH /v1/notes/{note.title}", "note", NULL);
+    }
+    if (code == RPCRT_OK) {
+        code = rpcrt_server_listen(server, address, NULL);
+    }
+    return code;
+}
