@@ -1,10 +1,12 @@
 #!/bin/sh
 # Install what was built, or remove it again.
-#   sh rpcrt/packaging/install.sh [--look|--undo]
-# --look only checks that the folders are writable. The Makefile passes these variables:
+#   sh rpcrt/packaging/install.sh [--look|--documents|--undo]
+# --look only checks that the folders are writable, and --documents installs only the pages and
+# examples, for `make docs`. The Makefile passes these variables:
 #   DESTDIR, PREFIX, LIBDIR, SYSTEMD_UNITS  where files go; see rpcrt/docs/packaging.md
 #   TYPED                 make's arguments, such as "install-lib", to repeat in a message
 #   VERSION               rpcrt's version
+#   PYTHON                the interpreter, unless the documentation is left out
 #   O, GEN, MAN           the folders of what was built, of generated code and of manual pages
 #   PROGRAMS, CLIENTS     the programs, and the services that have a client library
 #   KNOWN                 protobuf's well-known types
@@ -74,7 +76,7 @@ undo() {
     done
     rm -rf "$lib/cmake/rpcrt"
     rm -f "$root/share/rpcrt/valgrind.supp" "$root/share/rpcrt/tsan.supp"
-    rm -f "$pages"/man3/rpcrt_*.3 "$pages/man7/rpcrt.7"
+    rm -f "$pages"/man3/rpcrt_*.3 "$pages"/man3/RPCRT_*.3 "$pages/man7/rpcrt.7"
     rm -rf "$documents"
     if [ -e "$made" ]; then
         folders=$(LC_ALL=C sort -r "$made")
@@ -187,11 +189,7 @@ copy_pages() {
 # that links to them work. The examples folder also gets the files that the pages show, so that
 # `make` builds the examples there. The tutorial's Makefile replaces the one from building.md.
 copy_documents() {
-    find README.md clients codegen idl rpcrt services tests \
-        \( -name '*.md' -o -path 'idl/*.proto' -o -path 'services/prometheus/*' \
-        -o -path 'services/systemd/default/*' \) -print | while read -r page; do
-        install -D -m 644 "$page" "$documents/$page"
-    done
+    ${PYTHON:-python3} -B rpcrt/packaging/site/documents.py "$documents"
     rm -rf "$documents/examples" # files.awk doesn't overwrite an existing C file
     install -d "$documents/examples"
     install -m 644 rpcrt/examples/*.c rpcrt/examples/*.proto "$documents/examples"
@@ -202,7 +200,7 @@ copy_documents() {
     done
     rm -f "$documents"/examples/code.*
     chmod 644 "$documents"/examples/*
-    for file in $(cd rpcrt/examples && find event_loop -type f); do
+    for file in $(cd rpcrt/examples && find . -mindepth 2 -type f); do
         install -D -m 644 "rpcrt/examples/$file" "$documents/examples/$file"
     done
 }
@@ -327,6 +325,7 @@ say_next() {
 
 case ${1:-} in
 --look) look ;;
+--documents) copy_documents ;;
 --undo) undo ;;
 esac
 [ $# -eq 0 ] || exit 0

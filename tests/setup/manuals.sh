@@ -1,5 +1,5 @@
 #!/bin/sh
-# Look at the manual pages of an installed rpcrt as their readers do: each public function
+# Look at the manual pages of an installed rpcrt as their readers do: each public name
 # is found, each flag that --help tells stands in the page, and roff finds no fault.
 #   sh tests/setup/manuals.sh PREFIX
 # PREFIX is where `make install` put rpcrt.
@@ -23,6 +23,25 @@ nm -D --defined-only "$prefix"/lib/librpcrt.so "$prefix"/lib/librpcrt-a*.so \
 # shellcheck disable=SC2046 # names are words
 man -w $(cat "$dir/functions") >/dev/null || fail 'these functions have no page'
 ! man -w rpcrt_call_old 2>/dev/null || fail 'a function that does not exist has a page'
+
+# So is each macro and enum constant that the compiler sees, and each that a program may define.
+printf '#include "%s"\n' "$prefix"/include/rpcrt/*.h >"$dir/all.c"
+{
+    cc -E -dD -I"$prefix/include" -I"$prefix/include/rpcrt-wkt" "$dir/all.c" | sed 's/"\(\\.\|[^"\\]\)*"//g'
+    grep -rh '^#if' "$prefix"/include/rpcrt/*.* "$prefix/include/rpcrt/test"
+} | grep -oE '\<RPCRT_\w+' | grep -vE '__|_(|H|HPP|X)$' | sort -u >"$dir/macros"
+grep -qx RPCRT_DATA_LOSS "$dir/macros" || fail 'the headers have lost their constants'
+while read -r name; do
+    read -r _ page <"$MANPATH/man3/$name.3" || fail "$name has no page"
+    grep -qE "$name\>" "$MANPATH/$page" || fail "$page doesn't mention $name"
+done <"$dir/macros"
+
+# man -k finds topics. Index a copy, to leave the installation as it is.
+cp -R "$MANPATH" "$dir/index"
+mandb -q "$dir/index"
+for topic in keepalive 'message size'; do
+    MANPATH=$dir/index man -k "$topic" | grep -qi "^rpcrt_" || fail "man -k finds no $topic"
+done
 
 # Each command of a program, and each flag of either, begins a line of its page.
 # shellcheck disable=SC2046 # names are words
@@ -62,13 +81,15 @@ for said in 'exit 0' 'echo "rpcctl: does something"' 'echo "rpcctl: fails"; exit
     [ ! -e "$dir/rpcctl.1" ] || fail 'there is a page all the same'
 done
 
-# Installed pages lead to each other; pictures stay behind.
+# Installed pages have no dead link or picture, and those for maintainers stay behind.
 cd "$prefix/share/doc/rpcrt"
-for page in README.md rpcrt/docs/*.md clients/*.md; do
-    case $page in */*) folder=${page%/*} ;; *) folder=. ;; esac
-    links=$(grep -o '](\([^)#]*\)' "$page") || true
+[ ! -e rpcrt/docs/contributing.md ] || fail 'a page for maintainers is installed'
+pages=$(find . -name '*.md')
+for page in $pages; do
+    folder=${page%/*}
+    links=$(awk '/^```/ { code = !code } !code' "$page" | grep -o '](\([^)#]*\)') || true
     for link in $links; do
-        case $link in *://* | *.png) continue ;; esac
+        case $link in *://*) continue ;; esac
         [ -e "$folder/${link#??}" ] || fail "$page: nothing is at $link"
     done
 done

@@ -197,6 +197,7 @@ TRIED = {
     'make install-lib': plain('make install-lib PREFIX=$HOME/library'),
     'make install': plain('make install PREFIX=$HOME/rpcrt'),
     'make uninstall': plain('make uninstall PREFIX=$HOME/rpcrt'),
+    'make docs': plain('make docs SPHINX_PYTHON=true'),  # the suite docs runs Sphinx
     'make deb': make_deb,
     'make contract': make_contract,
     'make handout': make_handout,

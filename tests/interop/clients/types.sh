@@ -12,11 +12,11 @@ flock 8
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" \
     "$here/../../evolution" "$here/../../rpcrt/routes" "$here/../../codegen/routes" \
-    "$here/../../../rpcrt/packaging/man"; do
+    "$here/../../../rpcrt/packaging/man" "$here/../../../rpcrt/packaging/site"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../runner" && mypy --strict --cache-dir "$out/mypy" run.py evidence.py \
-    ../lint/compile_commands.py ../setup/schemas.py ../released/metadata.py)
+    ../lint/compile_commands.py ../setup/schemas.py ../setup/docs.py ../released/metadata.py)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../runner/evidence.py && pyflakes3 .)
 if [ "${1-}" = node ]; then

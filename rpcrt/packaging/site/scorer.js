@@ -1,0 +1,19 @@
+// Rank search results: titles and names first, then the guide, the C API, other pages and sources.
+var Scorer = {
+  objNameMatch: 100,
+  objPartialMatch: 10,
+  objPrio: {},
+  objPrioDefault: 0,
+  title: 15,
+  partialTitle: 7,
+  term: 5,
+  partialTerm: 2,
+  score: ([page, title, , kind, score]) => {
+    // A heading needs only one of several words to score. A name has them all.
+    if (kind && /q=[^&]*(\+|%20)/.test(location.search)) score += 10;
+    if (kind && title.includes("_options.")) return score + 3;
+    if (page.startsWith("rpcrt/")) return score + 4;
+    if (page.startsWith("man/rpcrt_")) return score + 2;
+    return page.includes(".") ? score - 1 : score;
+  },
+};
