@@ -20,7 +20,7 @@ for file in "$@"; do
     esac
     # Users compile these files with the code of a page's schema, and assign literals to its fields.
     case $file in
-    rpcrt/examples/reference/*) own="-isystem $SHOWN/reference -Wno-missing-prototypes" ;;
+    rpcrt/examples/reference/*) own="-isystem $SHOWN/docs -Wno-missing-prototypes" ;;
     rpcrt/examples/*) own="-isystem $SHOWN/docs -Wno-write-strings" ;;
     tests/setup/greet.c) own="-isystem $SHOWN/readme -Wno-write-strings" ;;
     tests/torture/*) own=-Wno-write-strings ;;

@@ -3,7 +3,7 @@
 import re
 from pathlib import Path
 
-from roff import Page, bold, escape, prose, typed
+from roff import Page, bold, escape, typed
 
 # The first column headings of tables that repeat the --help output, and so are skipped.
 TOLD_BY_HELP = ("command", "flag", "`--rpcrt_opt=`")

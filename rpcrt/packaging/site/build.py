@@ -120,8 +120,8 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as folder:
         arrange(documents, man, Path(folder, "source"))
         shutil.rmtree(output, ignore_errors=True)
-        flags = ["-q", "-W", "--keep-going", "-c", str(Path(__file__).parent), "-d", f"{folder}/cache"]
-        return build_main([*flags, f"{folder}/source", str(output)])
+        flags = ["-q", "-W", "--keep-going", "-c", str(Path(__file__).parent)]
+        return build_main([*flags, "-d", f"{folder}/cache", f"{folder}/source", str(output)])
 
 
 if __name__ == "__main__":

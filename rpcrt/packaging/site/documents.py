@@ -73,7 +73,8 @@ def copy(folder: Path) -> None:
     def installed(link: Link) -> str:
         if link.target.is_relative_to("rpcrt/examples"):
             return link.to(link.target.relative_to("rpcrt"))
-        if link.target in files:
+        # Keep a link that is dead in the source tree too, so that the checks report it.
+        if link.target in files or not link.target.exists():
             return link.to(link.target)
         return f"{link.text} (`{link.target}` in the source tree)"
 

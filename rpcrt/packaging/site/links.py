@@ -39,7 +39,8 @@ def find(app: Sphinx, page: str, code: str) -> Target | None:
         file = re.sub(r"^(share/doc/)?rpcrt/(?=examples|idl)|\.md$", "", name)
         folders = [posixpath.dirname(page), ""]
         if in_library:
-            folders += ["examples", f"examples/{posixpath.basename(page).replace('-', '_')}", "rpcrt"]
+            topic = posixpath.basename(page).replace("-", "_")
+            folders += [f"examples/{topic}", "examples", "rpcrt"]
         pages += [posixpath.join(folder, file) for folder in folders]
     for candidate in pages:
         if candidate in app.env.found_docs:

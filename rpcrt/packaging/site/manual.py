@@ -15,6 +15,7 @@ from sphinx.application import Sphinx
 from sphinx.parsers import Parser
 
 KINDS = ("type", "function", "macro", "constant", "member")
+TITLE_NAMES = 4
 ESCAPES = {"e": "\\", "-": "-", "&": "", "(ga": "`", "(ha": "^", "(ti": "~", "(aq": "'", "(dq": '"'}
 # Code in prose: text in backticks, a file, or a name with an underscore.
 CODE = re.compile(r"(`[^`]+`|\b[\w./-]+\.(?:h|hpp|md|proto)\b|\b[A-Za-z]\w*_\w+)")
@@ -76,7 +77,8 @@ class ManualParser(Parser):
         elif request == "TP":
             self.item = nodes.definition()
             term = nodes.term("", "", *inline(lines.pop(0)))
-            self.open_list(nodes.definition_list).append(nodes.definition_list_item("", term, self.item))
+            entry = nodes.definition_list_item("", term, self.item)
+            self.open_list(nodes.definition_list).append(entry)
         elif request == "IP":
             self.item = nodes.list_item()
             kind = nodes.enumerated_list if argument[0].isdigit() else nodes.bullet_list
@@ -123,10 +125,13 @@ class ManualParser(Parser):
             self.anchor = addnodes.desc_signature(_toc_name=name, _toc_parts=(name,))
             self.anchor.append(addnodes.desc_name(text=name))
             self.body = addnodes.desc_content()
-            entry = addnodes.desc("", self.anchor, self.body, domain="std", objtype=kind, classes=["c"])
+            entry = addnodes.desc("", self.anchor, self.body, domain="std", objtype=kind)
+            entry["classes"].append("c")
             self.sections[-1].append(entry)
-        elif self.anchor is not self.body and kind in ("function", "macro") and len(self.anchor) < 5:
-            self.anchor.append(addnodes.desc_name(text=f", {name if len(self.anchor) < 4 else '…'}"))
+        elif self.anchor is not self.body and kind in ("function", "macro"):
+            n = len(self.anchor)
+            if n <= TITLE_NAMES:
+                self.anchor.append(addnodes.desc_name(text=f", {name if n < TITLE_NAMES else '…'}"))
         self.anchor["ids"].append(name)
         self.document.settings.env.get_domain("std").note_object(kind, name, name)
 

@@ -55,4 +55,4 @@ class Navigation:
     def toctrees(self, page: Path) -> str:
         """Return the Markdown to append to a page."""
         groups = self.groups if page == HOME else {"": self.children.get(page, [])}
-        return "".join(toctree([self.entry(x) for x in group], name) for name, group in groups.items())
+        return "".join(toctree([*map(self.entry, x)], name) for name, x in groups.items())
