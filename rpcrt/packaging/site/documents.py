@@ -18,7 +18,7 @@ EXTRAS = (
     "idl/**/*.proto",
     "services/prometheus/*",
     "services/systemd/default/*",
-    "tests/lessons/[0-9]*/*",
+    "tests/lessons/[0-9]*/[a-z]*.*",
 )
 # Match code too, so that nothing inside it counts as a link.
 LINK = re.compile(r"^```.*?^```|`[^`]*`|\[([^\[\]]*)\]\(([^)#:\s]+)(#[^)]*)?\)", re.M | re.S)
