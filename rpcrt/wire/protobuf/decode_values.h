@@ -24,7 +24,8 @@
 #endif
 
 #define INLINE __attribute__((always_inline)) static inline
-#define OUTLINE __attribute__((noinline)) static
+/* Start at a cache line, or the speed changes with the size of unrelated code. */
+#define OUTLINE __attribute__((noinline, aligned(64))) static
 #define LIKELY(condition) __builtin_expect(condition, 1)
 
 #define EACH_BYTE(value) (UINT64_C(0x0101010101010101) * (value))
