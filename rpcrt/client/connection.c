@@ -26,6 +26,7 @@ start_direct_call(struct rpcrt__connection *connection, struct rpcrt_call *call,
                                                 : rpcrt__extra_renew(call);
     const struct rpcrt__client_call request = {
         .method = call->method,
+        .share = call->out_share,
         .extra = call->attempts.extra,
         .extra_size = extra_size,
         .polls = rpcrt__poll_claim(connection),
@@ -66,9 +67,7 @@ send_direct_stream(struct rpcrt__connection *connection,
         struct rpcrt__piece *piece = rpcrt__outflow_next(out);
         size_t writable = rpcrt__outflow_writable(out);
 
-        ok = transport->message(connection->link, call->by_id.id,
-                                piece == NULL ? NULL : piece->bytes,
-                                piece == NULL ? 0 : piece->size);
+        ok = transport->message(connection->link, call->by_id.id, piece);
         if (piece == NULL) {
             out->end_sent = true;
         } else {
@@ -109,11 +108,15 @@ send_direct(struct rpcrt__connection *connection)
 /* -- sending native messages ----------------------------------------------- */
 
 /* Allocate a message. If out of memory, set the connection's error and return
- * NULL; the connection must then be closed. */
+ * NULL; the connection must then be closed. Sets `*ret_gaps` if the message may
+ * have gaps. */
 static struct rpcrt__msg *
-new_message(struct rpcrt__connection *connection, size_t size)
+new_message(struct rpcrt__connection *connection, size_t size,
+            struct rpcrt__gaps **ret_gaps)
 {
-    struct rpcrt__msg *msg = rpcrt__msg_new(size);
+    struct rpcrt__msg *msg = size >= RPCRT__SHARE_MIN
+                                 ? rpcrt__msg_new_gapped(size, ret_gaps)
+                                 : rpcrt__msg_new(size);
 
     if (msg == NULL && connection->error.code == RPCRT_OK) {
         (void)rpcrt__error_set(&connection->error, RPCRT_RESOURCE_EXHAUSTED,
@@ -126,7 +129,7 @@ new_message(struct rpcrt__connection *connection, size_t size)
  * that header. */
 static void
 send_message(struct rpcrt__connection *connection, struct rpcrt__msg *msg,
-             size_t size)
+             size_t size, const struct rpcrt__gaps *gaps)
 {
     struct rpcrt__header header = {.keep = connection->credits.keep,
                                    .session = connection->session};
@@ -147,6 +150,9 @@ send_message(struct rpcrt__connection *connection, struct rpcrt__msg *msg,
     connection->bytes_in_flight += size;
     connection->transport->send(connection->link, slot, msg,
                                 rpcrt__poll_claim(connection));
+    if (gaps != NULL) {
+        rpcrt__msg_fill_gaps(msg);
+    }
 }
 
 /* Return true if pending frames should wait to be batched with later ones,
@@ -200,6 +206,8 @@ rpcrt__connection_send(struct rpcrt__connection *connection)
     }
     while (up && rpcrt__client_credits_can_send(&connection->credits)) {
         struct rpcrt__msg *msg;
+        struct rpcrt__gaps *gaps = NULL;
+        size_t size;
 
         if (rpcrt__connection_has_frames(connection)
                 ? should_delay(connection)
@@ -207,14 +215,16 @@ rpcrt__connection_send(struct rpcrt__connection *connection)
                       &connection->credits, replies_expected(connection))) {
             return;
         }
-        msg = new_message(connection, rpcrt__connection_estimate(connection));
+        size = rpcrt__connection_estimate(connection);
+        msg = new_message(connection, size, &gaps);
         if (msg == NULL) {
             connection->transport->disconnect(connection->link);
             return;
         }
         send_message(connection, msg,
                      rpcrt__connection_write(connection, rpcrt__msg_body(msg),
-                                             rpcrt__msg_size(msg)));
+                                             size, gaps),
+                     gaps);
     }
     if (up && rpcrt__connection_has_frames(connection)) {
         rpcrt__client_credits_starved(&connection->credits);
@@ -441,14 +451,15 @@ rpcrt__connection_send_hello(struct rpcrt__connection *connection)
         .stream_window = connection->channel->options.stream_window,
         .transport_size_max = RPCRT_TRANSPORT_MESSAGE_LARGE};
     const uint32_t size = RPCRT__FRAME_SIZE + RPCRT__HELLO_SIZE;
+    struct rpcrt__gaps *gaps = NULL;
     struct rpcrt__msg *msg;
     uint8_t *body;
 
     connection->message_size_max = RPCRT_MESSAGE_SIZE_MAX;
     connection->transport_size_max = RPCRT_TRANSPORT_MESSAGE_MAX - size;
     rpcrt__channel_assign_early(connection);
-    msg =
-        new_message(connection, size + rpcrt__connection_estimate(connection));
+    msg = new_message(connection, size + rpcrt__connection_estimate(connection),
+                      &gaps);
     if (msg == NULL) {
         return false;
     }
@@ -459,7 +470,9 @@ rpcrt__connection_send_hello(struct rpcrt__connection *connection)
                            &hello);
     send_message(connection, msg,
                  size + rpcrt__connection_write(connection, body + size,
-                                                rpcrt__msg_size(msg) - size));
+                                                rpcrt__msg_size(msg) - size,
+                                                gaps),
+                 gaps);
     return true;
 }
 

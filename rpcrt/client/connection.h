@@ -190,7 +190,8 @@ size_t rpcrt__connection_estimate(const struct rpcrt__connection *connection);
 /* Write as many pending frames as fit into `body`, leaving space for the
  * message header. Returns the size used, including that header. */
 size_t rpcrt__connection_write(struct rpcrt__connection *connection,
-                               uint8_t *body, size_t size);
+                               uint8_t *body, size_t size,
+                               struct rpcrt__gaps *gaps);
 bool rpcrt__connection_has_frames(const struct rpcrt__connection *connection);
 enum rpcrt_code rpcrt__connection_read(struct rpcrt__connection *connection,
                                        const uint8_t *bytes, size_t size,

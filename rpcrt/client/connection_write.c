@@ -3,7 +3,6 @@
  * and then the calls take turns, one frame each.
  */
 #include "client/stream.h"
-#include "core/bulk.h"
 #include "core/hash.h"
 
 #include <string.h>
@@ -116,7 +115,8 @@ put_method(struct rpcrt__connection *connection, const struct rpcrt_call *call,
  * Returns their end, or NULL if they don't fit. */
 static uint8_t *
 put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
-         uint8_t *at, const uint8_t *end, uint64_t *now_ns)
+         uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps,
+         uint64_t *now_ns)
 {
     size_t method_size = call->method_session != connection->session
                              ? find_method(connection, call)
@@ -155,7 +155,7 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
         at += extra_size;
     }
     call->out_sent = call->out_metadata_size + data_size;
-    rpcrt__bulk_copy(at, call->out, call->out_sent);
+    rpcrt__put_payload(at, call->out, call->out_sent, call->out_share, gaps);
     call->written = true;
     if (streams) {
         call->stream->out.window = connection->stream_window;
@@ -168,7 +168,8 @@ put_open(struct rpcrt__connection *connection, struct rpcrt_call *call,
 /* Write the next DATA frame of a partly sent request. Returns its end, or NULL
  * if too little space is left. */
 static uint8_t *
-put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end)
+put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end,
+         struct rpcrt__gaps *gaps)
 {
     uint32_t size;
 
@@ -177,21 +178,23 @@ put_data(struct rpcrt_call *call, uint8_t *at, const uint8_t *end)
         return NULL;
     }
     at = rpcrt__put_frame(at, RPCRT__FRAME_DATA, 0, 0, call->by_id.id, size);
-    rpcrt__bulk_copy(at, call->out + call->out_sent, size);
+    rpcrt__put_payload(at, call->out + call->out_sent, size, call->out_share,
+                       gaps);
     call->out_sent += size;
     return at + size;
 }
 
 static uint8_t *
 put_next(struct rpcrt__connection *connection, struct rpcrt_call *call,
-         uint8_t *at, const uint8_t *end, uint64_t *now_ns)
+         uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps,
+         uint64_t *now_ns)
 {
     if (!call->written) {
-        return put_open(connection, call, at, end, now_ns);
+        return put_open(connection, call, at, end, gaps, now_ns);
     }
     return call->out_sent < call->out_size
-               ? put_data(call, at, end)
-               : rpcrt__call_stream_put(call, at, end);
+               ? put_data(call, at, end, gaps)
+               : rpcrt__call_stream_put(call, at, end, gaps);
 }
 
 static bool
@@ -250,7 +253,7 @@ rpcrt__connection_estimate(const struct rpcrt__connection *connection)
 
 size_t
 rpcrt__connection_write(struct rpcrt__connection *connection, uint8_t *body,
-                        size_t size)
+                        size_t size, struct rpcrt__gaps *gaps)
 {
     uint8_t *at = body + RPCRT__HEADER_SIZE;
     const uint8_t *end = body + size;
@@ -260,7 +263,7 @@ rpcrt__connection_write(struct rpcrt__connection *connection, uint8_t *body,
     while (!rpcrt__list_empty(&connection->sending)) {
         struct rpcrt_call *call =
             RPCRT__ELEMENT(connection->sending.next, struct rpcrt_call, queue);
-        uint8_t *next = put_next(connection, call, at, end, &now_ns);
+        uint8_t *next = put_next(connection, call, at, end, gaps, &now_ns);
 
         if (next == NULL) {
             break;

@@ -196,6 +196,7 @@ make(struct rpcrt_call *call)
     other->deadline_ns = call->deadline_ns;
     other->avoid = call->endpoint;
     other->out = call->out;
+    other->out_share = call->out_share;
     other->out_size = call->out_size;
     other->out_metadata_size = call->out_metadata_size;
     other->n_out_metadata = call->n_out_metadata;

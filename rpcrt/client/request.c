@@ -5,6 +5,7 @@
 #include "client/call.h"
 
 #include "core/alloc.h"
+#include "core/share.h"
 #include "core/trace.h"
 #include "wire/protobuf/pack_arena.h"
 #include "wire/protobuf/packable.h"
@@ -203,6 +204,10 @@ rpcrt__call_serialize(struct rpcrt_call *call, const ProtobufCMessage *request)
     if (metadata_size > 0) {
         rpcrt__metadata_encode(&call->metadata, call->out);
     }
+    if (size >= RPCRT__SHARE_MIN) {
+        rpcrt__arena_share(&call->arena, call->out);
+    }
+    call->out_share = call->arena.share;
     call->out_size = (uint32_t)(metadata_size + size);
     call->out_metadata_size = (uint32_t)metadata_size;
     call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);

@@ -45,7 +45,7 @@ size_t rpcrt__call_stream_frames_size(const struct rpcrt_call *call);
 /* Write the stream's next frame at `at`, and return its end. Returns NULL if
  * too little space is left before `end`. */
 uint8_t *rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at,
-                                const uint8_t *end);
+                                const uint8_t *end, struct rpcrt__gaps *gaps);
 
 /* Update the stream after part of its send queue was written: keep a finished
  * message for replay, and wake a blocked sender. `writable` is the queue's free

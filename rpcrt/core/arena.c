@@ -11,6 +11,7 @@
 
 #include "core/alloc.h"
 #include "core/asan.h"
+#include "core/share.h"
 
 #include <stdalign.h>
 #include <stdint.h>
@@ -68,10 +69,15 @@ block_clear(struct rpcrt__arena_block *block)
 }
 
 static void
-block_free(struct rpcrt__arena_block *block)
+block_free(struct rpcrt__arena *arena, struct rpcrt__arena_block *block)
 {
     UNPOISON(block->data, block->capacity);
-    rpcrt__free_large(block, HEADER_SIZE + block->capacity);
+    if (arena->share != NULL && arena->share->block == block) {
+        rpcrt__share_unref(arena->share);
+        arena->share = NULL;
+    } else {
+        rpcrt__free_large(block, HEADER_SIZE + block->capacity);
+    }
 }
 
 /* Free the list from `block` up to, but not including, `stop`, which may be
@@ -86,7 +92,7 @@ blocks_free(struct rpcrt__arena *arena, struct rpcrt__arena_block *block,
         arena->size -= block->at == (unsigned char *)block
                            ? 0
                            : HEADER_SIZE + block->capacity;
-        block_free(block);
+        block_free(arena, block);
         block = next;
     }
     return block;
@@ -100,6 +106,7 @@ rpcrt__arena_init(struct rpcrt__arena *arena, size_t size_max)
     arena->size = 0;
     arena->exhausted = false;
     arena->slim = false;
+    arena->share = NULL;
     arena->allocator.alloc = message_alloc;
     arena->allocator.free = message_free;
     arena->allocator.allocator_data = arena;
@@ -152,16 +159,35 @@ rpcrt__arena_adopt(struct rpcrt__arena *arena, void *memory, size_t size)
     *link = block;
 }
 
-bool
-rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address)
+static struct rpcrt__arena_block *
+block_of(const struct rpcrt__arena *arena, const void *address)
 {
-    const struct rpcrt__arena_block *block = arena->blocks;
+    struct rpcrt__arena_block *block = arena->blocks;
 
     while (block != NULL &&
            (uintptr_t)address - (uintptr_t)block->data >= block->capacity) {
         block = block->next;
     }
-    return block != NULL;
+    return block;
+}
+
+bool
+rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address)
+{
+    return block_of(arena, address) != NULL;
+}
+
+_Static_assert(RPCRT__SHARE_MIN > BLOCK_SIZE_MIN,
+               "a reset must not reuse a shared block");
+
+void
+rpcrt__arena_share(struct rpcrt__arena *arena, const void *message)
+{
+    struct rpcrt__arena_block *block = block_of(arena, message);
+
+    if (block != NULL && arena->share == NULL) {
+        arena->share = rpcrt__share_new(block, HEADER_SIZE + block->capacity);
+    }
 }
 
 static bool
@@ -184,7 +210,7 @@ reset_all(struct rpcrt__arena *arena)
         if (kept == NULL && is_reusable(block)) {
             kept = block;
         } else {
-            block_free(block);
+            block_free(arena, block);
         }
         block = next;
     }

@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 struct rpcrt__arena_block;
+struct rpcrt__share;
 
 struct rpcrt__arena {
     struct rpcrt__arena_block *blocks; /* list; its head is the block being
@@ -21,6 +22,7 @@ struct rpcrt__arena {
     size_t size;    /* total bytes of the blocks that count towards the limit */
     bool exhausted; /* an allocation failed because of `size_max` */
     bool slim;      /* start with small blocks */
+    struct rpcrt__share *share; /* the block of rpcrt__arena_share(), or NULL */
     ProtobufCAllocator allocator; /* lets protobuf-c allocate from this arena */
 };
 
@@ -34,7 +36,8 @@ void rpcrt__arena_fini(struct rpcrt__arena *arena);
  * for an arena that will be held for a long time. */
 void rpcrt__arena_slim(struct rpcrt__arena *arena);
 
-/* Move all blocks from `other` to `arena`, leaving `other` empty. */
+/* Move all blocks from `other` to `arena`, leaving `other` empty. It must
+ * have no shared block. */
 void rpcrt__arena_join(struct rpcrt__arena *arena, struct rpcrt__arena *other);
 
 /* Take over a block from rpcrt__alloc_large(), and free it with the arena's own. It doesn't count
@@ -44,6 +47,10 @@ void rpcrt__arena_adopt(struct rpcrt__arena *arena, void *memory, size_t size);
 
 /* Return true if `address` lies in one of the arena's blocks. */
 bool rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address);
+
+/* Let the block of a packed message, of at least RPCRT__SHARE_MIN bytes, outlive
+ * the arena. Sets `arena->share`, unless it is set already or memory runs out. */
+void rpcrt__arena_share(struct rpcrt__arena *arena, const void *message);
 
 /* Discard all allocations. At most one block, of 4 KiB, is kept for reuse. */
 void rpcrt__arena_reset(struct rpcrt__arena *arena);

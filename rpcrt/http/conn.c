@@ -115,15 +115,24 @@ count_moved(const struct http_conn *conn, size_t size)
     }
 }
 
+void
+http_conn_count_sent(struct http_conn *conn, size_t size)
+{
+    conn->sent += size;
+    count_moved(conn, size);
+}
+
 enum http_input
 http_conn_read(struct http_conn *conn, unsigned reads_max, bool thorough)
 {
     uint8_t *bytes = conn->loop->bytes;
+    size_t capacity =
+        conn->stream_window > 0 ? HTTP_H2_READ_SIZE : HTTP_READ_SIZE;
 
     for (unsigned i = 0; i < reads_max; i++) {
         size_t size = 0;
-        enum http_step step = http_socket_read(conn->fd, conn->secure, bytes,
-                                               HTTP_READ_SIZE, &size);
+        enum http_step step =
+            http_socket_read(conn->fd, conn->secure, bytes, capacity, &size);
         bool taken;
 
         if (step == HTTP_CLOSED) {
@@ -139,9 +148,10 @@ http_conn_read(struct http_conn *conn, unsigned reads_max, bool thorough)
         if (!taken) {
             return HTTP_INPUT_STOPPED;
         }
-        if (!thorough && conn->secure == NULL && size < HTTP_READ_SIZE) {
+        if (!thorough && conn->secure == NULL && size < capacity) {
             return HTTP_INPUT_EMPTY;
         }
+        i += (unsigned)((size - 1) / HTTP_READ_SIZE);
     }
     return HTTP_INPUT_MORE;
 }
@@ -166,8 +176,7 @@ http_conn_flush(struct http_conn *conn)
             return step == HTTP_WANT_READ || step == HTTP_WANT_WRITE;
         }
         http_buffer_drop(&conn->out, size);
-        conn->sent += size;
-        count_moved(conn, size);
+        http_conn_count_sent(conn, size);
     }
     return true;
 }

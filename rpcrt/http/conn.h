@@ -127,13 +127,17 @@ enum http_input {
 
 /* Read from the socket up to `reads_max` times, and pass the bytes to
  * `ops->read`. Returns why reading stopped. Without TLS, a short read counts as
- * the last, which saves a system call, unless `thorough` is set. */
+ * the last, which saves a system call, unless `thorough` is set. A read counts
+ * once for each HTTP_READ_SIZE bytes or part of that. */
 enum http_input http_conn_read(struct http_conn *conn, unsigned reads_max,
                                bool thorough);
 
 /* Make the loop resume reading after it has served the other connections. The
  * connection must have a peer id. */
 void http_conn_read_later(struct http_conn *conn);
+
+/* Record that `size` bytes were written to the socket. */
+void http_conn_count_sent(struct http_conn *conn, size_t size);
 
 /* Write as much of `out` as the socket accepts. Returns false if the socket has
  * failed or closed. */

@@ -143,9 +143,10 @@ on_send(nghttp2_session *session, const uint8_t *bytes, size_t size, int flags,
                : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
-int
-http_h2_send_data(struct http_conn *conn, const uint8_t *head,
-                  struct http_buffer *body, size_t size)
+/* Append a frame's header and the first `size` bytes of `body` to the output. */
+static int
+put_frame(struct http_conn *conn, const uint8_t *head, struct http_buffer *body,
+          size_t size)
 {
     size_t waiting = http_buffer_size(&conn->out);
     size_t capacity = FRAME_HEAD_SIZE + size;
@@ -168,6 +169,48 @@ http_h2_send_data(struct http_conn *conn, const uint8_t *head,
     http_buffer_extend(&conn->out, FRAME_HEAD_SIZE + size);
     http_buffer_drop(body, size);
     return 0;
+}
+
+/* Append a frame that ends with bytes of `tail`. Not inlined, to keep small
+ * frames cheap. */
+__attribute__((noinline)) static int
+put_tail_frame(struct http_conn *conn, const uint8_t *head,
+               struct http_buffer *body, struct rpcrt__slice *tail, size_t size)
+{
+    size_t waiting = http_buffer_size(&conn->out);
+    size_t n_body = http_buffer_size(body);
+    bool copies = conn->secure != NULL;
+
+    if (waiting >= HTTP_OUT_SIZE) {
+        return NGHTTP2_ERR_WOULDBLOCK;
+    }
+    if ((copies && conn->out.capacity <= HTTP_OUT_SIZE &&
+         http_buffer_reserve(&conn->out, HTTP_OUT_SIZE - waiting + size) ==
+             NULL) ||
+        !http_buffer_add(&conn->out, head, FRAME_HEAD_SIZE) ||
+        !http_buffer_add(&conn->out, http_buffer_at(body), n_body) ||
+        (copies && !http_buffer_add(&conn->out, tail->bytes, size - n_body))) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
+    if (!copies) {
+        http_gather_add(conn, tail, size - n_body);
+    }
+    http_buffer_clear(body);
+    rpcrt__slice_drop(tail, size - n_body);
+    return 0;
+}
+
+int
+http_h2_send_data(struct http_conn *conn, const uint8_t *head,
+                  struct http_buffer *body, struct rpcrt__slice *tail,
+                  size_t size)
+{
+    if (conn->loop->gather.n > 0 && http_gather_is_full(conn)) {
+        return NGHTTP2_ERR_WOULDBLOCK;
+    }
+    return size <= http_buffer_size(body)
+               ? put_frame(conn, head, body, size)
+               : put_tail_frame(conn, head, body, tail, size);
 }
 
 static int
@@ -319,7 +362,8 @@ widen(struct http_conn *conn, int32_t stream, struct http_window_growth *growth,
 
 bool
 http_h2_consume(struct http_conn *conn, int32_t stream,
-                struct http_window_growth *growth, size_t size, uint32_t left)
+                struct http_window_growth *growth, size_t size, uint32_t left,
+                bool is_last)
 {
     uint32_t window = conn->stream_window + growth->grown;
 
@@ -328,8 +372,9 @@ http_h2_consume(struct http_conn *conn, int32_t stream,
         return false;
     }
     /* A message that has started is always consumed to its end, so let a
-     * distant sender send the whole rest at once. */
-    if (left > window && rpcrt__rtt_is_high(&conn->rtt) &&
+     * distant sender send the whole rest at once. A near one may too, unless
+     * later messages could pile up in the larger window. */
+    if (left > window && (is_last || rpcrt__rtt_is_high(&conn->rtt)) &&
         may_widen(conn, left)) {
         return widen(conn, stream, growth, left);
     }

@@ -51,12 +51,13 @@ RPCRT_MUST_CHECK bool http_h2_start(struct http_conn *conn,
 void http_h2_stop(struct http_conn *conn);
 bool http_h2_ping(struct http_conn *conn);
 
-/* Move `size` bytes of `body` to the connection's output, after the DATA
+/* Move `size` bytes of `body`, and then of `tail`, to the output, after the DATA
  * frame's header `head`. The bytes bypass nghttp2's buffer, which saves a copy
  * and leaves most of its pages untouched. Returns the result for nghttp2's
- * send_data callback. */
+ * send_data callback. This may add to the loop's list of payloads (gather.h). */
 int http_h2_send_data(struct http_conn *conn, const uint8_t *head,
-                      struct http_buffer *body, size_t size);
+                      struct http_buffer *body, struct rpcrt__slice *tail,
+                      size_t size);
 
 /* Record that the peer acknowledged our SETTINGS, which gives the round-trip
  * time. */
@@ -64,10 +65,11 @@ void http_h2_settings_acked(struct http_conn *conn);
 
 /* Return `size` consumed bytes to a stream's receive window, and enlarge the
  * window if it throttles a distant sender. `left` is the number of bytes that
- * the current message still lacks. Returns false if out of memory. */
+ * the current message still lacks, and `is_last` means that no message follows.
+ * Returns false if out of memory. */
 RPCRT_MUST_CHECK bool http_h2_consume(struct http_conn *conn, int32_t stream,
                                       struct http_window_growth *growth,
-                                      size_t size, uint32_t left);
+                                      size_t size, uint32_t left, bool is_last);
 
 /* Fill `list` with the fields in nghttp2's format, skipping hidden ones, and
  * return their number. The entries point into `fields`; nghttp2 copies them on

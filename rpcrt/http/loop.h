@@ -14,10 +14,14 @@
 #include "core/idmap.h"
 #include "core/list.h"
 #include "http/buffer.h"
+#include "http/gather.h"
 #include "http/library.h"
 #include <stdatomic.h>
 
+/* The most bytes of one read. HTTP/2 can afford more, because its windows limit
+ * the input that has to be buffered. */
 #define HTTP_READ_SIZE (64u << 10)
+#define HTTP_H2_READ_SIZE (256u << 10)
 
 /* The callback for a file descriptor that a loop watches. */
 struct http_source {
@@ -55,6 +59,7 @@ struct http_loop {
     struct http_buffer spare_out;
     struct http_buffer spare_body;
     struct http_gzip *spare_gzip;
+    struct http_gather gather;
     time_t date_s;           /* the time in `date` */
     char date[80];           /* the value of the Date header */
     uint64_t tick_ns;        /* next check of timeouts */
@@ -62,7 +67,7 @@ struct http_loop {
     /* The read buffer, for the holder of `run`. It isn't on the stack, which
      * may be small, nor thread-local, which would cost every thread of the
      * program. */
-    uint8_t bytes[HTTP_READ_SIZE];
+    uint8_t bytes[HTTP_H2_READ_SIZE];
 
     pthread_mutex_t lock; /* guards the fields below */
     struct rpcrt__idmap by_peer;

@@ -82,6 +82,33 @@ http_socket_backlog(int fd)
     return fd >= 0 && ioctl(fd, TIOCOUTQ, &size) == 0 ? (uint32_t)size : 0;
 }
 
+size_t
+http_socket_space(int fd)
+{
+    /* The start of SO_MEMINFO's array. Not every C library has its header. */
+    struct {
+        uint32_t rmem_alloc, rcvbuf, wmem_alloc, sndbuf, fwd_alloc, wmem_queued;
+    } info = {0};
+    socklen_t size = sizeof info;
+    uint32_t used;
+
+    (void)getsockopt(fd, SOL_SOCKET, SO_MEMINFO, &info, &size);
+    /* TCP counts in `wmem_queued`, and Unix sockets in `wmem_alloc`. */
+    used =
+        info.wmem_queued > info.wmem_alloc ? info.wmem_queued : info.wmem_alloc;
+    /* Leave half for the kernel's own overhead. */
+    return used < info.sndbuf ? (info.sndbuf - used) / 2 : 0;
+}
+
+size_t
+http_socket_write_parts(int fd, struct iovec *parts, uint8_t n)
+{
+    const struct msghdr message = {.msg_iov = parts, .msg_iovlen = n};
+    ssize_t size = sendmsg(fd, &message, MSG_NOSIGNAL);
+
+    return size > 0 ? (size_t)size : 0;
+}
+
 static enum http_step
 result_of(ssize_t size, enum http_step waits, size_t *ret_size)
 {

@@ -6,6 +6,7 @@
 
 #include "tls/openssl/tls.h"
 #include <stdint.h>
+#include <sys/uio.h>
 
 /*
  * Set a TCP socket's options: TCP_NODELAY, and keepalive probes to detect a
@@ -27,6 +28,12 @@ void http_socket_keep_alive(int fd, uint32_t keepalive_ms, uint32_t timeout_ms,
 /* Return the number of written bytes that the peer hasn't acknowledged, or 0 if
  * `fd` is -1. */
 uint32_t http_socket_backlog(int fd);
+
+/* Return a low estimate of the bytes that a write would accept now. */
+size_t http_socket_space(int fd);
+
+/* Write `n` parts without TLS. Returns the bytes written, or 0 after any error. */
+size_t http_socket_write_parts(int fd, struct iovec *parts, uint8_t n);
 
 /* Read or write once, without blocking. `secure` is NULL without TLS.
  * `*ret_size` is set if the result is HTTP_DONE. */

@@ -22,6 +22,7 @@
 
 #include "core/error.h"
 #include "tls/x509/serials.h"
+#include "wire/native/gaps.h"
 #include "wire/native/native.h"
 #include <rpcrt/ctx.h>
 #include <rpcrt/tls.h>
@@ -41,6 +42,14 @@ uint8_t *rpcrt__msg_body(struct rpcrt__msg *msg);
 size_t rpcrt__msg_size(const struct rpcrt__msg *msg);
 /* Shorten a message's body to `size` bytes. */
 void rpcrt__msg_trim(struct rpcrt__msg *msg, size_t size);
+
+/* Allocate a message whose body may have gaps. `*ret_gaps` is NULL if the
+ * transport can't send gaps. Otherwise call rpcrt__msg_fill_gaps() right after
+ * passing the message to a link. That copies the payloads that are still unsent,
+ * so a message that waits for a stalled peer keeps no other memory alive. */
+struct rpcrt__msg *rpcrt__msg_new_gapped(size_t size,
+                                         struct rpcrt__gaps **ret_gaps);
+void rpcrt__msg_fill_gaps(struct rpcrt__msg *msg);
 
 /* -- addresses and TLS ----------------------------------------------------- */
 
@@ -362,8 +371,9 @@ struct rpcrt__call_output {
     bool flushes_headers; /* with `headers`: don't wait for the first reply */
     bool is_lossy;   /* a route's request may have lost data: log a warning */
     uint32_t window; /* more bytes that the client's stream may send */
-    struct rpcrt__data data; /* reply bytes; with `ends`, the call ends after
+    struct rpcrt__data data;    /* reply bytes; with `ends`, the call ends after
                                 them */
+    struct rpcrt__share *share; /* may hold `data`; may be NULL */
     /* The final status, valid if `data.ends` is set. Unless the server streams,
      * it is already known with the first data. */
     struct rpcrt__status status;
@@ -499,6 +509,7 @@ struct rpcrt__channel_end {
 struct rpcrt__client_call {
     const struct rpcrt_method *method; /* valid while the call runs */
     struct rpcrt__call_open open;
+    struct rpcrt__share *share; /* holds the request, or is NULL */
     const uint8_t *extra; /* encoded metadata that precedes the call's own */
     uint32_t extra_size;
     bool polls; /* this thread will poll() next, for the link's only running
@@ -537,12 +548,12 @@ struct rpcrt__client_transport {
     void (*send)(void *link, unsigned slot, struct rpcrt__msg *msg, bool polls);
     /* A direct transport has these five instead of send(). call() starts a
      * call. message() sends one whole stream message, or the half-close if
-     * `bytes` is NULL. window() lets the server's stream send more. None of
+     * `piece` is NULL. window() lets the server's stream send more. None of
      * them runs a callback on the caller's stack. Each returns false if out of
      * memory. */
     bool (*call)(void *link, const struct rpcrt__client_call *call);
-    bool (*message)(void *link, uint64_t call, const uint8_t *bytes,
-                    uint32_t size);
+    bool (*message)(void *link, uint64_t call,
+                    const struct rpcrt__piece *piece);
     bool (*window)(void *link, uint64_t call, uint32_t bytes);
     bool (*cancel)(void *link, uint64_t call);
     bool (*ping)(void *link);

@@ -55,6 +55,7 @@ http_request_free(struct http_request *request)
     rpcrt__list_remove(&request->node);
     request->link->conn->grown -= request->growth.grown;
     http_buffer_free(&request->out);
+    rpcrt__slice_clear(&request->tail);
     http_buffer_free(&request->in);
     http_fields_free(&request->fields);
     http_body_fini(&request->body);
@@ -110,6 +111,40 @@ add_headers(struct http_request *request, const struct http_command *command)
            http_request_metadata(open, "grpc", fields);
 }
 
+/* Move the bytes of a slice to the end of a buffer. Returns false if out of
+ * memory. */
+static bool
+move_slice(struct rpcrt__slice *from, struct http_buffer *to)
+{
+    if (from->size > 0 && !http_buffer_add(to, from->bytes, from->size)) {
+        return false;
+    }
+    rpcrt__slice_clear(from);
+    return true;
+}
+
+/* Append the command's message to the request body. Returns false if out of
+ * memory. */
+static bool
+add_message(struct http_request *request, struct http_command *command)
+{
+    uint8_t head[HTTP_ENVELOPE_SIZE];
+
+    /* Copy the rest of the previous message, which the window keeps small. */
+    if (!move_slice(&request->tail, &request->out)) {
+        return false;
+    }
+    if (command->shared.size == 0 || request->compresses) {
+        return move_slice(&command->shared, &command->message) &&
+               http_link_envelope(request->link, &command->message,
+                                  request->compresses, &request->out);
+    }
+    http_envelope_write(head, 0, command->shared.size);
+    request->tail = command->shared;
+    command->shared.size = 0;
+    return http_buffer_add(&request->out, head, sizeof head);
+}
+
 bool
 http_request_open(struct http_link *link, struct http_command *command)
 {
@@ -139,9 +174,7 @@ http_request_open(struct http_link *link, struct http_command *command)
     http_body_init(&request->body, true, true, link->reply_size_max, NULL);
     request->compresses = http_request_compresses(&command->open);
     request->request_complete = command->ends;
-    return (!command->has_message ||
-            http_link_envelope(link, &command->message, request->compresses,
-                               &request->out)) &&
+    return (!command->has_message || add_message(request, command)) &&
            add_headers(request, command) && http_h2_submit(request);
 }
 
@@ -150,12 +183,11 @@ http_request_open(struct http_link *link, struct http_command *command)
 static bool
 on_message(struct http_request *request, struct http_command *command)
 {
-    size_t size = http_buffer_size(&command->message);
+    size_t size = http_buffer_size(&command->message) + command->shared.size;
 
     if (command->has_message) {
         request->credit_due += size + RPCRT__MESSAGE_COST;
-        if (!http_link_envelope(request->link, &command->message,
-                                request->compresses, &request->out)) {
+        if (!add_message(request, command)) {
             return false;
         }
     }
@@ -171,7 +203,7 @@ http_request_drained(struct http_request *request)
     size_t credit_due = request->credit_due;
 
     if (request->by_call.id != 0 && credit_due >= HTTP_WINDOW / 2 &&
-        http_buffer_size(&request->out) <= HTTP_WINDOW / 2) {
+        http_request_unsent(request) <= HTTP_WINDOW / 2) {
         request->credit_due = 0;
         http_link_window(request->link, request->by_call.id, credit_due);
     }

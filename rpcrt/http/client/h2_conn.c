@@ -182,7 +182,7 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
     }
     /* A stream stays open until the client has also ended its half, so reset it
      * if the request is unfinished. */
-    return request->request_complete && http_buffer_size(&request->out) == 0
+    return request->request_complete && http_request_unsent(request) == 0
                ? 0
                : nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE,
                                            frame->hd.stream_id,
@@ -287,7 +287,7 @@ read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes,
          void *arg)
 {
     struct http_request *request = source->ptr;
-    size_t size = http_buffer_size(&request->out);
+    size_t size = http_request_unsent(request);
 
     (void)session;
     (void)stream;
@@ -300,7 +300,7 @@ read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes,
     if (size > 0) {
         *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     }
-    if (request->request_complete && http_buffer_size(&request->out) == size) {
+    if (request->request_complete && http_request_unsent(request) == size) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
     } else if (size == 0) {
         request->deferred = true;
@@ -314,7 +314,7 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
          size_t size, nghttp2_data_source *source, void *arg)
 {
     struct http_request *request = source->ptr;
-    int rc = http_h2_send_data(arg, head, &request->out, size);
+    int rc = http_h2_send_data(arg, head, &request->out, &request->tail, size);
 
     (void)session;
     (void)frame;
@@ -369,7 +369,8 @@ http_h2_release_window(struct http_request *request, size_t size)
 
     return request->server_streams
                ? http_h2_consume(request->link->conn, request->stream,
-                                 &request->growth, size, request->body.left)
+                                 &request->growth, size, request->body.left,
+                                 false)
                : widen(request) &&
                      nghttp2_session_consume(session, request->stream, size) !=
                          NGHTTP2_ERR_NOMEM;
@@ -448,12 +449,18 @@ write_bytes(struct http_conn *conn, bool *ret_more)
 {
     struct http_link *link = conn->owner;
     nghttp2_session *session = http_h2_session(conn);
+    bool ok;
 
     *ret_more = false;
     if (link->hung_up) {
         return true;
     }
-    if (!http_link_run_commands(link) || nghttp2_session_send(session) != 0) {
+    ok = http_link_run_commands(link) && nghttp2_session_send(session) == 0;
+    if (conn->loop->gather.n > 0) {
+        ok = http_gather_send(conn) && ok;
+        *ret_more = nghttp2_session_want_write(session) != 0;
+    }
+    if (!ok) {
         return false;
     }
     link->hung_up = nghttp2_session_want_read(session) == 0 &&

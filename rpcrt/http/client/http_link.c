@@ -5,10 +5,12 @@
 #include "http/client/http_link.h"
 
 #include "core/alloc.h"
+#include "core/bulk.h"
 #include "http/address.h"
 #include "http/h2_common.h"
 #include "http/socket.h"
 #include "text/scheme.h"
+#include "wire/native/flow.h"
 #include <errno.h>
 #include <rpcrt/http.h>
 #include <rpcrt/transport.h>
@@ -76,6 +78,7 @@ command_free(struct http_command *command)
 {
     http_buffer_free(&command->metadata);
     http_buffer_free(&command->message);
+    rpcrt__slice_clear(&command->shared);
     rpcrt__free(command);
 }
 
@@ -106,7 +109,7 @@ command_new(uint64_t call)
 }
 
 static bool
-add_message(struct http_command *command, const uint8_t *bytes, uint32_t size)
+copy_message(struct http_command *command, const uint8_t *bytes, uint32_t size)
 {
     uint8_t *at = http_buffer_reserve(&command->message,
                                       HTTP_MESSAGE_HEADROOM + (size_t)size);
@@ -115,11 +118,22 @@ add_message(struct http_command *command, const uint8_t *bytes, uint32_t size)
         return false;
     }
     if (size > 0) {
-        memcpy(at + HTTP_MESSAGE_HEADROOM, bytes, size);
+        rpcrt__bulk_copy(at + HTTP_MESSAGE_HEADROOM, bytes, size);
     }
     http_buffer_extend(&command->message, HTTP_MESSAGE_HEADROOM + (size_t)size);
     command->message.from = HTTP_MESSAGE_HEADROOM;
+    return true;
+}
+
+static bool
+add_message(const struct http_link *link, struct http_command *command,
+            struct rpcrt__share *share, const uint8_t *bytes, uint32_t size)
+{
     command->has_message = true;
+    if (!rpcrt__share_holds(share, bytes) || link->uses_connect) {
+        return copy_message(command, bytes, size);
+    }
+    command->shared = rpcrt__share_slice(share, bytes, size);
     return true;
 }
 
@@ -134,8 +148,8 @@ enqueue_call(void *arg, const struct rpcrt__client_call *call)
         !http_buffer_add(&command->metadata, call->extra, call->extra_size) ||
         !http_buffer_add(&command->metadata, call->open.metadata,
                          call->open.metadata_size) ||
-        (!streams &&
-         !add_message(command, call->open.data, call->open.data_size))) {
+        (!streams && !add_message(link, command, call->share, call->open.data,
+                                  call->open.data_size))) {
         if (command != NULL) {
             command_free(command);
         }
@@ -151,16 +165,17 @@ enqueue_call(void *arg, const struct rpcrt__client_call *call)
 }
 
 static bool
-enqueue_message(void *arg, uint64_t call, const uint8_t *bytes, uint32_t size)
+enqueue_message(void *arg, uint64_t call, const struct rpcrt__piece *piece)
 {
     struct http_command *command = command_new(call);
 
     if (command == NULL ||
-        (bytes != NULL && !add_message(command, bytes, size))) {
+        (piece != NULL &&
+         !add_message(arg, command, piece->share, piece->bytes, piece->size))) {
         rpcrt__free(command);
         return false;
     }
-    command->ends = bytes == NULL;
+    command->ends = piece == NULL;
     return enqueue(arg, command, false);
 }
 

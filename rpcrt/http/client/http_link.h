@@ -47,6 +47,8 @@ struct http_command {
     bool has_message; /* `message` is set, with HTTP_MESSAGE_HEADROOM before
                          it */
     struct http_buffer message;
+    struct rpcrt__slice
+        shared;   /* gRPC: a large message, instead of `message` */
     bool ends;    /* no more request messages follow */
     bool cancels; /* the channel has ended the call */
     uint32_t window;
@@ -232,12 +234,13 @@ struct http_request {
     bool sent;   /* the request's headers may have been sent */
     bool wide;   /* the stream's window was enlarged for the largest reply */
 
-    bool compresses;        /* request messages are compressed with gzip */
-    struct http_buffer out; /* request body waiting to be sent */
-    size_t credit_due;      /* message bytes taken from the channel, and not yet
+    bool compresses;          /* request messages are compressed with gzip */
+    struct http_buffer out;   /* request body waiting to be sent */
+    struct rpcrt__slice tail; /* a large message that follows `out` */
+    size_t credit_due;     /* message bytes taken from the channel, and not yet
                           returned to its window */
-    bool request_complete;  /* the last request bytes are in `out`, or sent */
-    bool deferred;          /* nghttp2 waits for http_h2_resume_body() */
+    bool request_complete; /* the last request bytes are in `out`, or sent */
+    bool deferred;         /* nghttp2 waits for http_h2_resume_body() */
 
     struct http_fields fields; /* request headers, then response headers, then
                                   trailers */
@@ -254,6 +257,13 @@ struct http_request {
     bool done;              /* the call has ended for the channel */
     bool closed;            /* the HTTP/2 stream is closed */
 };
+
+/* Return the bytes of the request body that are waiting to be sent. */
+static inline size_t
+http_request_unsent(const struct http_request *request)
+{
+    return http_buffer_size(&request->out) + request->tail.size;
+}
 
 /* Create and submit the request for the call that `command` opens. A draining
  * link rejects the call instead. Returns false if the connection must close. */

@@ -24,10 +24,10 @@ static bool
 push(struct http_link *link)
 {
     struct http_conn *conn = link->conn;
-    bool ignored;
-    bool ok = conn->ops->write(conn, &ignored);
-    bool more = http_buffer_size(&conn->out) >= HTTP_OUT_SIZE;
+    bool more;
+    bool ok = conn->ops->write(conn, &more);
 
+    more = more || http_buffer_size(&conn->out) >= HTTP_OUT_SIZE;
     if (ok && !http_conn_flush(conn)) {
         ok = http_h2_receive_rest(conn);
     }

@@ -113,6 +113,20 @@ server_of(const struct http_exchange *exchange)
     return exchange->conn->port->events.calls;
 }
 
+/* Let go of a large reply whose call has ended early, because the session no
+ * longer counts it. Keep a copy of its next bytes, which nghttp2 may already have
+ * announced. Without memory for that, the stall timeout frees the reply. */
+static void
+cut_tail(struct http_exchange *exchange)
+{
+    struct rpcrt__slice *tail = &exchange->tail;
+
+    if (http_buffer_add(&exchange->out, tail->bytes,
+                        tail->size < HTTP_WINDOW ? tail->size : HTTP_WINDOW)) {
+        rpcrt__slice_clear(tail);
+    }
+}
+
 /* Detach the exchange from its call, if it has one. With `cancels`, also cancel
  * the call on the server. */
 static void
@@ -122,6 +136,9 @@ close_call(struct http_exchange *exchange, bool cancels)
 
     if (exchange->by_call.id == 0) {
         return;
+    }
+    if (exchange->tail.size > 0) {
+        cut_tail(exchange);
     }
     if (cancels && conn->session != NULL) {
         server_of(exchange)->cancel(conn->session, exchange->by_call.id);
@@ -148,6 +165,7 @@ http_exchange_free(struct http_exchange *exchange)
     struct http_inbound *conn = exchange->conn;
     struct http_loop *loop = conn->base.loop;
 
+    rpcrt__slice_clear(&exchange->tail);
     close_call(exchange, true);
     conn->held -= exchange->counted_bytes;
     set_unfinished(exchange, 0);
@@ -368,6 +386,17 @@ read_body(struct http_exchange *exchange, const uint8_t *bytes, size_t size,
     return true;
 }
 
+/* Return the output of an HTTP/2 connection beyond its ordinary buffer. There is
+ * some if the socket accepted much less than it seemed to have space for. */
+static size_t
+excess_output(const struct http_inbound *conn)
+{
+    size_t size = http_buffer_size(&conn->base.out);
+    size_t ordinary = (size_t)2 * HTTP_OUT_SIZE;
+
+    return size > ordinary && conn->version->number == 2 ? size - ordinary : 0;
+}
+
 bool
 http_exchange_count_held(struct http_exchange *exchange)
 {
@@ -384,7 +413,8 @@ http_exchange_count_held(struct http_exchange *exchange)
                        ? 0
                        : http_body_unfinished(&exchange->body) +
                              (exchange->last.ends ? exchange->last.n : 0));
-    return conn->held <= conn->port->settings->options.held_bytes_max;
+    return conn->held + excess_output(conn) <=
+           conn->port->settings->options.held_bytes_max;
 }
 
 /* Pass on the request's last piece, which was delayed until the end of the
@@ -642,7 +672,7 @@ http_exchange_due_ns(const struct http_exchange *exchange)
         return http_upload_due_ns(exchange);
     }
     if (exchange->finished /* the client must read the response */
-            ? !exchange->head_sent || http_buffer_size(&exchange->out) == 0
+            ? !exchange->head_sent || http_exchange_unsent(exchange) == 0
             : exchange->head_ready || exchange->ended || exchange->ignored ||
                   (exchange->opened &&
                    http_exchange_client_streams(exchange))) {
@@ -685,6 +715,42 @@ http_exchange_time_out(struct http_exchange *exchange)
 
 /* -- the call's output ----------------------------------------------------- */
 
+/* Return true if a reply can be sent from the session's memory, as it is. */
+static bool
+can_be_tail(const struct http_exchange *exchange,
+            const struct rpcrt__call_output *output)
+{
+    return output->data.size > HTTP_WINDOW && output->data.starts &&
+           exchange->parsed.dialect == DIALECT_GRPC &&
+           exchange->conn->version->number == 2 &&
+           rpcrt__share_holds(output->share, output->data.bytes) &&
+           !(exchange->head_ready
+                 ? exchange->compresses
+                 : http_fields_get(&exchange->head, HTTP_COMPRESS_HEADER) !=
+                       NULL);
+}
+
+/* Queue a reply without copying or consuming it. The session offers it again
+ * after it has been sent, and only then is it consumed. Returns false if the
+ * connection must close. */
+static bool
+take_tail(struct http_exchange *exchange, struct rpcrt__call_output *output)
+{
+    struct rpcrt__data envelope = output->data;
+
+    if (exchange->has_tail) {
+        exchange->has_tail = false;
+        output->n_taken = output->data.size;
+        return true;
+    }
+    exchange->tail = rpcrt__share_slice(output->share, output->data.bytes,
+                                        output->data.size);
+    exchange->has_tail = true;
+    exchange->full = true;
+    envelope.size = 0;
+    return http_respond_data(exchange, &envelope, &output->status);
+}
+
 /* Add as much of a reply to the response as fits into HTTP_WINDOW. The session
  * keeps the rest. Returns false if the connection must close. */
 static bool
@@ -692,6 +758,9 @@ take_data(struct http_exchange *exchange, struct rpcrt__call_output *output)
 {
     struct rpcrt__data part = output->data;
 
+    if (can_be_tail(exchange, output)) {
+        return take_tail(exchange, output);
+    }
     if (part.starts && http_exchange_is_streaming(exchange)) {
         http_buffer_borrow(&exchange->out,
                            &exchange->conn->base.loop->spare_body);
@@ -759,7 +828,7 @@ http_exchange_end_call(struct http_exchange *exchange,
      * the status behind the pending output. */
     if (status->code == RPCRT_DEADLINE_EXCEEDED &&
         status->origin == RPCRT_ORIGIN_RUNTIME && exchange->head_sent &&
-        http_buffer_size(&exchange->out) > 0) {
+        http_exchange_unsent(exchange) > 0) {
         return exchange->conn->version->reset(exchange, false);
     }
     return http_respond_status(exchange, status);
@@ -773,9 +842,12 @@ http_exchange_drained(struct http_exchange *exchange)
     if (!exchange->full && http_exchange_is_streaming(exchange)) {
         http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
     }
+    if (exchange->tail.size > 0) {
+        conn->needs_run = true; /* count a client that reads as alive */
+    }
     /* Refill only an empty buffer, since an earlier refill would have to move
      * the remaining bytes. */
-    if (exchange->full && http_buffer_size(&exchange->out) == 0) {
+    if (exchange->full && http_exchange_unsent(exchange) == 0) {
         exchange->full = false;
         conn->needs_run = true;
         server_of(exchange)->resume(conn->session, exchange->by_call.id);

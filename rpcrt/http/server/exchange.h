@@ -70,9 +70,14 @@ struct http_exchange {
     bool has_headers;       /* `head` may have headers of the handler */
     bool
         flushed; /* a response without envelopes began before its first reply */
+    bool
+        has_tail; /* the session's current reply is in `tail`, or was sent from it */
     struct http_fields head;
     struct http_fields trailers;
-    struct http_buffer out;  /* response body waiting to be sent */
+    struct http_buffer out; /* response body waiting to be sent */
+    /* gRPC: a large reply that follows `out`. The session keeps the reply, and
+     * counts it, until all of it is sent. */
+    struct rpcrt__slice tail;
     struct http_buffer held; /* a request or reply that can't be passed on
                                 yet */
     struct http_gzip *gzip;  /* compressor for the current reply */
@@ -383,6 +388,13 @@ http_exchange_is_streaming(const struct http_exchange *exchange)
     return exchange->method != NULL &&
            (exchange->method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
                                        RPCRT_METHOD_SERVER_STREAMING)) != 0;
+}
+
+/* Return the bytes of the response body that are waiting to be sent. */
+static inline size_t
+http_exchange_unsent(const struct http_exchange *exchange)
+{
+    return http_buffer_size(&exchange->out) + exchange->tail.size;
 }
 
 /* Pass `bytes` to the call as the whole request body, for a request such as a

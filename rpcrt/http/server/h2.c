@@ -226,21 +226,20 @@ read_out(nghttp2_session *session, int32_t stream, uint8_t *bytes,
          void *arg)
 {
     struct http_exchange *exchange = source->ptr;
-    size_t size = http_buffer_size(&exchange->out);
+    size_t unsent = http_exchange_unsent(exchange);
+    size_t size = unsent < capacity ? unsent : capacity;
     nghttp2_nv list[HTTP_FIELDS_MAX];
 
     (void)bytes;
     (void)arg;
-    size = size < capacity ? size : capacity;
     if (size > 0) {
         *flags |= NGHTTP2_DATA_FLAG_NO_COPY;
     }
     if (exchange->aborts) { /* the error makes nghttp2 reset the stream */
-        return http_buffer_size(&exchange->out) > 0
-                   ? (ssize_t)size
-                   : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+        return unsent > 0 ? (ssize_t)size
+                          : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
-    if (exchange->finished && http_buffer_size(&exchange->out) == size) {
+    if (exchange->finished && unsent == size) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
         if (exchange->trailers.n > 0) {
             *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
@@ -264,14 +263,15 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
 {
     struct http_exchange *exchange = source->ptr;
     struct http_inbound *conn = arg;
-    int rc = http_h2_send_data(&conn->base, head, &exchange->out, size);
+    int rc = http_h2_send_data(&conn->base, head, &exchange->out,
+                               &exchange->tail, size);
 
     (void)session;
     (void)frame;
     if (rc != 0) {
         return rc;
     }
-    if (http_buffer_size(&exchange->out) > 0) {
+    if (http_exchange_unsent(exchange) > 0) {
         exchange->moved_ns = rpcrt__now_ns(); /* restart the stall timeout */
     }
     http_exchange_drained(exchange);
@@ -408,10 +408,27 @@ h2_read(struct http_inbound *conn, const uint8_t *bytes, size_t size)
                                     size) >= 0;
 }
 
+/* Send the payloads that nghttp2 has framed. While there is space, first fetch
+ * the trailers and messages that follow them, which saves system calls. Returns
+ * false if the connection must close, which `ok` may already say. */
+static bool
+send_gathered(struct http_inbound *conn, bool ok)
+{
+    for (unsigned i = 0;
+         ok && i < HTTP_IO_ROUNDS && http_session_has_work(conn) &&
+         !http_gather_is_full(&conn->base);
+         i++) {
+        ok = http_session_run(conn) &&
+             nghttp2_session_send(http_h2_session(&conn->base)) == 0;
+    }
+    return http_gather_send(&conn->base) && ok;
+}
+
 static bool
 h2_write(struct http_inbound *conn)
 {
     nghttp2_session *session = conn->base.http;
+    bool ok;
 
     /* Send the final GOAWAY now if the client hasn't acknowledged the PING in
      * time. */
@@ -419,10 +436,11 @@ h2_write(struct http_inbound *conn)
         send_last_goaway(conn) != 0) {
         return false;
     }
-    if (nghttp2_session_send(session) != 0) {
-        return false;
-    }
-    if (http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
+    ok = nghttp2_session_send(session) == 0;
+    if (conn->base.loop->gather.n > 0) {
+        ok = send_gathered(conn,
+                           ok); /* another round follows, once it is sent */
+    } else if (http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
         conn->finished = (conn->last_goaway_queued && conn->n_exchanges == 0) ||
                          (nghttp2_session_want_read(session) == 0 &&
                           nghttp2_session_want_write(session) == 0);
@@ -431,7 +449,7 @@ h2_write(struct http_inbound *conn)
      * even a rejected one, can add a response. */
     conn->base.read_paused =
         nghttp2_session_get_outbound_queue_size(session) > QUEUE_MAX;
-    return true;
+    return ok;
 }
 
 static bool
@@ -444,7 +462,8 @@ h2_on_consumed(struct http_exchange *exchange, size_t size)
                                        size) != NGHTTP2_ERR_NOMEM;
     }
     return http_h2_consume(&exchange->conn->base, exchange->stream,
-                           &exchange->growth, size, exchange->body.left);
+                           &exchange->growth, size, exchange->body.left,
+                           !http_exchange_is_streaming(exchange));
 }
 
 static bool

@@ -352,3 +352,19 @@ rpcrt__link_destroy(void (*end)(void *link), void *link)
     (void)sem_destroy(&ending->done);
     rpcrt__free(ending);
 }
+
+/* -- messages -------------------------------------------------------------- */
+
+/* Allocate an ordinary message, because nng's transports send only its body. */
+struct rpcrt__msg *
+rpcrt__msg_new_gapped(size_t size, struct rpcrt__gaps **ret_gaps)
+{
+    *ret_gaps = NULL;
+    return rpcrt__msg_new(size);
+}
+
+void
+rpcrt__msg_fill_gaps(struct rpcrt__msg *msg)
+{
+    (void)msg;
+}

@@ -52,7 +52,12 @@ padded_piece_new(size_t size, size_t padding)
 struct rpcrt__piece *
 rpcrt__piece_new(uint32_t size)
 {
-    return padded_piece_new(size, 0);
+    struct rpcrt__piece *piece = padded_piece_new(size, 0);
+
+    if (size >= RPCRT__SHARE_MIN && piece != NULL) {
+        piece->share = rpcrt__share_new(piece, sizeof *piece + size);
+    }
+    return piece;
 }
 
 static size_t
@@ -64,7 +69,9 @@ allocated_size(const struct rpcrt__piece *piece)
 void
 rpcrt__piece_free(struct rpcrt__piece *piece)
 {
-    if (piece != NULL) {
+    if (piece != NULL && piece->share != NULL) {
+        rpcrt__share_unref(piece->share);
+    } else if (piece != NULL) {
         rpcrt__free_large(piece, allocated_size(piece));
     }
 }
@@ -228,7 +235,7 @@ rpcrt__outflow_taken(struct rpcrt__outflow *flow, struct rpcrt__piece *piece,
 
 uint8_t *
 rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call, bool with_end,
-                   uint8_t *at, const uint8_t *end)
+                   uint8_t *at, const uint8_t *end, struct rpcrt__gaps *gaps)
 {
     bool end_due = with_end && flow->closed;
     struct rpcrt__piece *piece;
@@ -251,7 +258,8 @@ rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call, bool with_end,
         piece->started = true;
         flow->window -= (int64_t)cost_of(piece);
     }
-    rpcrt__bulk_copy(at, piece->bytes + piece->done, size);
+    rpcrt__put_payload(at, piece->bytes + piece->done, size, piece->share,
+                       gaps);
     flow->end_sent = end_due && piece->done + size == piece->size;
     (void)rpcrt__outflow_next(flow);
     rpcrt__outflow_taken(flow, piece, size);

@@ -21,6 +21,7 @@
 #include "core/arena.h"
 #include "core/error.h"
 #include "core/list.h"
+#include "wire/native/gaps.h"
 #include "wire/native/native.h"
 #include "wire/native/rtt.h"
 
@@ -43,10 +44,11 @@ struct rpcrt__piece {
     bool aligned;   /* `bytes` is positioned so that a large value needs no copy
                     (in_place.h) */
     uint8_t *bytes; /* points into the piece's own allocation */
+    struct rpcrt__share *share; /* owns a large piece to send; may be NULL */
 };
 
-/* Allocate a piece for a message of `size` bytes. Returns NULL if out of
- * memory. */
+/* Allocate a piece for sending a message of `size` bytes. Returns NULL if out
+ * of memory. */
 struct rpcrt__piece *rpcrt__piece_new(uint32_t size);
 void rpcrt__piece_free(struct rpcrt__piece *piece); /* `piece` may be NULL */
 
@@ -116,9 +118,10 @@ void rpcrt__outflow_taken(struct rpcrt__outflow *flow,
 
 /* Write the next DATA frame of a flow that is ready. With `with_end`, the
  * stream's last frame gets the END flag. Returns the end of the frame, or NULL
- * if too little space is left before `end`. */
+ * if too little space is left before `end`. `gaps` may be NULL. */
 uint8_t *rpcrt__outflow_put(struct rpcrt__outflow *flow, uint64_t call,
-                            bool with_end, uint8_t *at, const uint8_t *end);
+                            bool with_end, uint8_t *at, const uint8_t *end,
+                            struct rpcrt__gaps *gaps);
 
 /* -- receiving ------------------------------------------------------------- */
 

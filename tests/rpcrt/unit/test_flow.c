@@ -57,7 +57,7 @@ static unsigned
 pass(bool with_end, size_t room)
 {
     uint8_t *behind =
-        rpcrt__outflow_put(&out, CALL, with_end, wire, wire + room);
+        rpcrt__outflow_put(&out, CALL, with_end, wire, wire + room, NULL);
     struct rpcrt__frame frame;
     struct rpcrt__data data;
 
@@ -208,7 +208,7 @@ Test(flow, end_comes_alone_when_nothing_is_left, .init = begin, .fini = end)
     cr_assert_not(rpcrt__outflow_ready(&out, false));
     cr_assert(rpcrt__outflow_ready(&out, true));
     cr_assert_null(rpcrt__outflow_put(&out, CALL, true, wire,
-                                      wire + RPCRT__FRAME_SIZE - 1));
+                                      wire + RPCRT__FRAME_SIZE - 1, NULL));
     cr_assert_eq(pass(true, sizeof wire), RPCRT__END);
     cr_assert(in.ended);
     cr_assert_not(rpcrt__outflow_ready(&out, true));
@@ -218,12 +218,12 @@ Test(flow, frame_of_little_worth_waits_for_more_room, .init = begin,
      .fini = end)
 {
     add(2000, 'a');
-    cr_assert_null(rpcrt__outflow_put(&out, CALL, false, wire,
-                                      wire + RPCRT__FRAME_SIZE + 4 + 1023));
+    cr_assert_null(rpcrt__outflow_put(
+        &out, CALL, false, wire, wire + RPCRT__FRAME_SIZE + 4 + 1023, NULL));
     cr_assert_eq(out.window, WINDOW);
     cr_assert_eq(pass(false, RPCRT__FRAME_SIZE + 4 + 1024), RPCRT__START);
     cr_assert_null(rpcrt__outflow_put(&out, CALL, false, wire,
-                                      wire + RPCRT__FRAME_SIZE + 975));
+                                      wire + RPCRT__FRAME_SIZE + 975, NULL));
     cr_assert_eq(pass(false, RPCRT__FRAME_SIZE + 976), 0);
     take(2000, 'a');
 }

@@ -1,5 +1,6 @@
 #include "transport/nng/own/framer.h"
 
+#include "transport/nng/own/msg_gaps.h"
 #include "transport/nng/own/socket.h"
 
 #include <errno.h>
@@ -312,7 +313,8 @@ rpcrt__framer_send(struct rpcrt__framer *framer, nng_msg *msg)
 {
     size_t n_head = head_size(framer);
     size_t n_header = nng_msg_header_len(msg);
-    uint64_t length = n_header + nng_msg_len(msg);
+    size_t n_body = nng_msg_len(msg);
+    uint64_t length = n_header + n_body;
 
     framer->front[0] = 1;
     for (size_t i = 1; i <= LENGTH_SIZE; i++, length >>= 8) {
@@ -321,7 +323,8 @@ rpcrt__framer_send(struct rpcrt__framer *framer, nng_msg *msg)
     memcpy(framer->front + n_head, nng_msg_header(msg), n_header);
     framer->n_front = n_head + n_header;
     framer->body = nng_msg_body(msg);
-    framer->n_body = nng_msg_len(msg);
+    framer->n_body = n_body;
+    framer->out = n_body >= RPCRT__GAP_MIN ? msg : NULL;
     framer->n_out = 0;
 }
 
@@ -338,10 +341,63 @@ plain_flush(struct rpcrt__framer *framer, size_t *ret_n)
     return socket_write(framer, parts, 2, ret_n);
 }
 
+/* Write a message from its start, with the payloads in place of its gaps. */
+static int
+write_gapped(struct rpcrt__framer *framer, const struct rpcrt__gaps *gaps)
+{
+    struct iovec parts[2 * RPCRT__GAPS_MAX + 2];
+    uint8_t *from = framer->body;
+    uint8_t n = 0;
+
+    parts[n++] = (struct iovec){framer->front, framer->n_front};
+    for (unsigned i = 0; i < gaps->n; i++) {
+        const struct rpcrt__gap *gap = &gaps->each[i];
+
+        parts[n++] = (struct iovec){from, (size_t)(gap->at - from)};
+        parts[n++] = (struct iovec){(void *)(uintptr_t)gap->payload.bytes,
+                                    gap->payload.size};
+        from = gap->at + gap->payload.size;
+    }
+    parts[n++] =
+        (struct iovec){from, (size_t)(framer->body + framer->n_body - from)};
+    return socket_write(framer, parts, n, &framer->n_out);
+}
+
+/* Try once to send the message's gaps, if it has any, and fill the unsent ones.
+ * TLS needs all filled, or each frame's header would cost a record. Not inlined,
+ * so that small messages don't pay for its stack. */
+__attribute__((noinline)) static int
+flush_gaps(struct rpcrt__framer *framer)
+{
+    struct rpcrt__gaps *gaps = rpcrt__msg_gaps_lock(framer->out);
+    int rv = 0;
+
+    framer->out = NULL;
+    if (gaps == NULL) {
+        return 0;
+    }
+    if (gaps->n > 0 && framer->tls == NULL) {
+        rv = write_gapped(framer, gaps);
+    }
+    rpcrt__gaps_fill(
+        gaps,
+        framer->body + (framer->n_out - least(framer->n_out, framer->n_front)));
+    rpcrt__msg_gaps_unlock(gaps);
+    return rv;
+}
+
 int
 rpcrt__framer_flush(struct rpcrt__framer *framer)
 {
     size_t first = framer->n_out;
+
+    if (framer->out != NULL) {
+        int rv = flush_gaps(framer);
+
+        if (rv != 0) {
+            return rv;
+        }
+    }
 
     while (framer->n_out < framer->n_front + framer->n_body) {
         size_t n = 0;

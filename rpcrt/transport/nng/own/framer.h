@@ -55,6 +55,7 @@ struct rpcrt__framer {
     bool more; /* the TLS record being written isn't the last of its message */
     uint8_t front[RPCRT__FRAMER_HEAD_MAX + RPCRT__NNG_HEADER_MAX];
     size_t n_front;
+    nng_msg *out; /* a large message that may still have gaps, or NULL */
     uint8_t *body;
     size_t n_body;
     size_t n_out; /* bytes of `front` and `body` sent so far */
