@@ -3,6 +3,7 @@
  * tests overwrites freed memory, so a payload that is freed too early arrives wrong.
  */
 #include "rpcrt/payload/valve.h"
+#include "server/server.h"
 #include "support/faulty_alloc.h"
 #include "support/port.h"
 #include "support/probe.h"
@@ -412,14 +413,26 @@ BOTH_SCHEMES(is_shared_by_hedged_attempts)
     cr_assert_gt(rpcrt_call_attempts(call), 1);
 }
 
+static void *
+drain(void *server)
+{
+    (void)rpcrt_server_drain(server, BED_TIMEOUT_MS);
+    return NULL;
+}
+
 BOTH_SCHEMES(is_delivered_by_a_graceful_shutdown)
 {
+    pthread_t thread;
+
     LINE(line, scheme, 0, NULL);
     CALL(call, line.channel);
     stall(&line, TO_CLIENT, call);
-    cr_assert_eq(rpcrt_server_drain_start(line.server, BED_TIMEOUT_MS),
-                 RPCRT_OK);
+    cr_assert_eq(pthread_create(&thread, NULL, drain, line.server), 0);
+    while (!line.server->draining) {
+        bed_sleep_ms(1);
+    }
     valve_release(&line.valve);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
     expect_ok(call, finish(call, LARGE));
 }
 
