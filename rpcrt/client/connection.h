@@ -188,7 +188,8 @@ rpcrt__connection_on_response(struct rpcrt__connection *connection,
 size_t rpcrt__connection_estimate(const struct rpcrt__connection *connection);
 
 /* Write as many pending frames as fit into `body`, leaving space for the
- * message header. Returns the size used, including that header. */
+ * message header. Returns the size used, including that header. `gaps` may be
+ * NULL. */
 size_t rpcrt__connection_write(struct rpcrt__connection *connection,
                                uint8_t *body, size_t size,
                                struct rpcrt__gaps *gaps);

@@ -43,7 +43,7 @@ bool rpcrt__call_stream_has_frames(const struct rpcrt_call *call);
 size_t rpcrt__call_stream_frames_size(const struct rpcrt_call *call);
 
 /* Write the stream's next frame at `at`, and return its end. Returns NULL if
- * too little space is left before `end`. */
+ * too little space is left before `end`. `gaps` may be NULL. */
 uint8_t *rpcrt__call_stream_put(struct rpcrt_call *call, uint8_t *at,
                                 const uint8_t *end, struct rpcrt__gaps *gaps);
 

@@ -75,18 +75,18 @@ struct http_body {
     bool enveloped;
     bool splits;     /* an upload: see http_body_init_split() */
     bool compressed; /* the bare body is gzip, or enveloped messages may be */
-    size_t size_max; /* size limit for a buffered message */
     bool truncates;  /* see http_body_truncate() */
+    size_t size_max; /* size limit for a buffered message */
     /* The state of the current message. */
     uint8_t head[HTTP_ENVELOPE_SIZE];
-    unsigned n_head;
     bool passthrough; /* pass the bytes on without buffering them */
-    uint32_t left;    /* bytes of the message still to arrive */
+    bool delivered;   /* `whole`, or the first piece of a bare body, has
+                                 been returned */
+    unsigned n_head;
+    uint32_t left; /* bytes of the message still to arrive */
     struct http_gzip *gzip;
     struct http_buffer whole; /* buffers a message that is compressed, or of
                                  unknown size */
-    bool delivered;           /* `whole`, or the first piece of a bare body, has
-                                 been returned */
 };
 
 /* A part of a message. */

@@ -43,9 +43,6 @@ struct http_exchange {
     struct http_parsed_request parsed;
     const struct rpcrt_method *method;
     struct rpcrt__served *served;
-    struct http_buffer metadata; /* the call's metadata, until the call is
-                                    opened */
-    int n_metadata;
     struct http_body body;
     /* final piece of a single enveloped request, delayed until the body ends;
      * its bytes are in `held` */
@@ -55,10 +52,13 @@ struct http_exchange {
     char group[4];    /* an incomplete group of base64 characters */
     unsigned n_group;
     int64_t window; /* request stream bytes that the call still accepts */
-    bool opened;    /* the call has been submitted to the session */
-    bool ended;     /* the whole request has arrived */
-    bool complete;  /* the whole request has been passed to the call */
-    bool ignored;   /* the rest of the request is discarded */
+    struct http_buffer metadata; /* the call's metadata, until the call is
+                                    opened */
+    int n_metadata;
+    bool opened;   /* the call has been submitted to the session */
+    bool ended;    /* the whole request has arrived */
+    bool complete; /* the whole request has been passed to the call */
+    bool ignored;  /* the rest of the request is discarded */
     http_upgrade_fn *upgrade; /* NULL unless the call leaves HTTP/1.1 */
 
     size_t counted_bytes; /* this exchange's share of conn->held */
@@ -70,8 +70,6 @@ struct http_exchange {
     bool has_headers;       /* `head` may have headers of the handler */
     bool
         flushed; /* a response without envelopes began before its first reply */
-    bool
-        has_tail; /* the session's current reply is in `tail`, or was sent from it */
     struct http_fields head;
     struct http_fields trailers;
     struct http_buffer out; /* response body waiting to be sent */
@@ -93,6 +91,7 @@ struct http_exchange {
     bool compresses; /* the handler requested compression */
     bool finished;   /* the end of the response is in `out` or `trailers` */
     uint64_t responded_ns; /* when http_exchange_responded() was called, or 0 */
+    bool has_tail;         /* the current reply is, or was, in `tail` */
     bool head_sent; /* the HTTP version has taken the status and headers */
     bool deferred;  /* HTTP/2: nghttp2 waits for more output */
     /* the running health check is for the service "readiness"; if that is

@@ -464,6 +464,7 @@ take_tail(struct http_exchange *exchange, struct rpcrt__call_output *output)
 
     if (exchange->has_tail) {
         exchange->has_tail = false;
+        http_exchange_drained(exchange); /* an idle stream keeps no buffer */
         output->n_taken = output->data.size;
         return true;
     }

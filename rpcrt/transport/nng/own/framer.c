@@ -80,7 +80,7 @@ ahead_release(struct rpcrt__framer *framer)
 /* Write `parts` to the socket, and store the number of bytes written in
  * `ret_n`. `n_parts` is narrow because msg_iovlen is a size_t in glibc and an
  * int in musl. */
-static int
+static inline int
 socket_write(struct rpcrt__framer *framer, struct iovec *parts, uint8_t n_parts,
              size_t *ret_n)
 {

@@ -34,8 +34,8 @@ struct rpcrt__framer {
     struct rpcrt__framer_options options;
     struct rpcrt__tls_conn *tls;
     const struct rpcrt__tls_calls *calls; /* the TLS engine's functions */
-    int greeting; /* the peer's greeting: 1 valid, -1 invalid, 0 not received */
     uint64_t n_moved;
+    int greeting; /* the peer's greeting: 1 valid, -1 invalid, 0 not received */
     bool closed;
 
     bool drained;   /* the last read emptied the socket; wait for an event */
