@@ -73,8 +73,8 @@ struct http_exchange {
     struct http_fields head;
     struct http_fields trailers;
     struct http_buffer out; /* response body waiting to be sent */
-    /* gRPC: a large reply that follows `out`. The session keeps the reply, and
-     * counts it, until all of it is sent. */
+    /* gRPC: a large reply that follows `out`. The session keeps these bytes, and
+     * counts them, until they are sent. */
     struct rpcrt__slice tail;
     struct http_buffer held; /* a request or reply that can't be passed on
                                 yet */

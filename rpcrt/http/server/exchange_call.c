@@ -454,26 +454,30 @@ can_be_tail(const struct http_exchange *exchange,
                        NULL);
 }
 
-/* Queue a reply without copying or consuming it. The session offers it again
- * after it has been sent, and only then is it consumed. Returns false if the
- * connection must close. */
+/* Queue a reply without copying or consuming it. Returns false if the connection
+ * must close. */
 static bool
-take_tail(struct http_exchange *exchange, struct rpcrt__call_output *output)
+take_tail(struct http_exchange *exchange,
+          const struct rpcrt__call_output *output)
 {
     struct rpcrt__data envelope = output->data;
 
-    if (exchange->has_tail) {
-        exchange->has_tail = false;
-        http_exchange_drained(exchange); /* an idle stream keeps no buffer */
-        output->n_taken = output->data.size;
-        return true;
-    }
     exchange->tail = rpcrt__share_slice(output->share, output->data.bytes,
                                         output->data.size);
     exchange->has_tail = true;
     exchange->full = true;
     envelope.size = 0;
     return http_respond_data(exchange, &envelope, &output->status);
+}
+
+/* Consume the bytes that were sent from the tail since the session last offered
+ * its reply. */
+static void
+consume_tail(struct http_exchange *exchange, struct rpcrt__call_output *output)
+{
+    output->n_taken = output->data.size - (uint32_t)exchange->tail.size;
+    exchange->has_tail = exchange->tail.size > 0;
+    exchange->full = exchange->has_tail;
 }
 
 /* Add as much of a reply to the response as fits into HTTP_WINDOW. The session
@@ -483,6 +487,10 @@ take_data(struct http_exchange *exchange, struct rpcrt__call_output *output)
 {
     struct rpcrt__data part = output->data;
 
+    if (exchange->has_tail && part.size > 0) {
+        consume_tail(exchange, output);
+        return true;
+    }
     if (can_be_tail(exchange, output)) {
         return take_tail(exchange, output);
     }
@@ -564,15 +572,13 @@ http_exchange_drained(struct http_exchange *exchange)
 {
     struct http_inbound *conn = exchange->conn;
 
-    if (!exchange->full && http_exchange_is_streaming(exchange)) {
+    if ((!exchange->full || exchange->has_tail) &&
+        http_exchange_is_streaming(exchange)) {
         http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
-    }
-    if (exchange->tail.size > 0) {
-        conn->needs_run = true; /* count a client that reads as alive */
     }
     /* Refill only an empty buffer, since an earlier refill would have to move
      * the remaining bytes. */
-    if (exchange->full && http_exchange_unsent(exchange) == 0) {
+    if (exchange->full && http_buffer_size(&exchange->out) == 0) {
         exchange->full = false;
         conn->needs_run = true;
         server_of(exchange)->resume(conn->session, exchange->by_call.id);
