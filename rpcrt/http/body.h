@@ -81,7 +81,7 @@ struct http_body {
     uint8_t head[HTTP_ENVELOPE_SIZE];
     bool passthrough; /* pass the bytes on without buffering them */
     bool delivered;   /* `whole`, or the first piece of a bare body, has
-                                 been returned */
+                         been returned */
     unsigned n_head;
     uint32_t left; /* bytes of the message still to arrive */
     struct http_gzip *gzip;

@@ -438,8 +438,8 @@ h2_write(struct http_inbound *conn)
     }
     ok = nghttp2_session_send(session) == 0;
     if (conn->base.loop->gather.n > 0) {
-        ok = send_gathered(conn,
-                           ok); /* another round follows, once it is sent */
+        /* Leave `finished` to the round that follows this write. */
+        ok = send_gathered(conn, ok);
     } else if (http_buffer_size(&conn->base.out) < HTTP_OUT_SIZE) {
         conn->finished = (conn->last_goaway_queued && conn->n_exchanges == 0) ||
                          (nghttp2_session_want_read(session) == 0 &&
