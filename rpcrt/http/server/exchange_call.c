@@ -15,6 +15,20 @@ server_of(const struct http_exchange *exchange)
     return exchange->conn->port->events.calls;
 }
 
+/* Let go of a large reply whose call has ended early, because the session no
+ * longer counts it. Keep a copy of its next bytes, which nghttp2 may already have
+ * announced. Without memory for that, the stall timeout frees the reply. */
+static void
+cut_tail(struct http_exchange *exchange)
+{
+    struct rpcrt__slice *tail = &exchange->tail;
+
+    if (http_buffer_add(&exchange->out, tail->bytes,
+                        tail->size < HTTP_WINDOW ? tail->size : HTTP_WINDOW)) {
+        rpcrt__slice_clear(tail);
+    }
+}
+
 void
 http_exchange_close_call(struct http_exchange *exchange, bool cancels)
 {
@@ -22,6 +36,9 @@ http_exchange_close_call(struct http_exchange *exchange, bool cancels)
 
     if (exchange->by_call.id == 0) {
         return;
+    }
+    if (exchange->tail.size > 0) {
+        cut_tail(exchange);
     }
     if (cancels && conn->session != NULL) {
         server_of(exchange)->cancel(conn->session, exchange->by_call.id);
@@ -422,6 +439,47 @@ http_exchange_feed_body(struct http_exchange *exchange, const uint8_t *bytes,
 
 /* -- the call's output ----------------------------------------------------- */
 
+/* Return true if a reply can be sent from the session's memory, as it is. */
+static bool
+can_be_tail(const struct http_exchange *exchange,
+            const struct rpcrt__call_output *output)
+{
+    return output->data.size > HTTP_WINDOW && output->data.starts &&
+           exchange->parsed.dialect == DIALECT_GRPC &&
+           exchange->conn->version->number == 2 &&
+           rpcrt__share_holds(output->share, output->data.bytes) &&
+           !(exchange->head_ready
+                 ? exchange->compresses
+                 : http_fields_get(&exchange->head, HTTP_COMPRESS_HEADER) !=
+                       NULL);
+}
+
+/* Queue a reply without copying or consuming it. Returns false if the connection
+ * must close. */
+static bool
+take_tail(struct http_exchange *exchange,
+          const struct rpcrt__call_output *output)
+{
+    struct rpcrt__data envelope = output->data;
+
+    exchange->tail = rpcrt__share_slice(output->share, output->data.bytes,
+                                        output->data.size);
+    exchange->has_tail = true;
+    exchange->full = true;
+    envelope.size = 0;
+    return http_respond_data(exchange, &envelope, &output->status);
+}
+
+/* Consume the bytes that were sent from the tail since the session last offered
+ * its reply. */
+static void
+consume_tail(struct http_exchange *exchange, struct rpcrt__call_output *output)
+{
+    output->n_taken = output->data.size - (uint32_t)exchange->tail.size;
+    exchange->has_tail = exchange->tail.size > 0;
+    exchange->full = exchange->has_tail;
+}
+
 /* Add as much of a reply to the response as fits into HTTP_WINDOW. The session
  * keeps the rest. Returns false if the connection must close. */
 static bool
@@ -429,6 +487,13 @@ take_data(struct http_exchange *exchange, struct rpcrt__call_output *output)
 {
     struct rpcrt__data part = output->data;
 
+    if (exchange->has_tail && part.size > 0) {
+        consume_tail(exchange, output);
+        return true;
+    }
+    if (can_be_tail(exchange, output)) {
+        return take_tail(exchange, output);
+    }
     if (part.starts && http_exchange_is_streaming(exchange)) {
         http_buffer_borrow(&exchange->out,
                            &exchange->conn->base.loop->spare_body);
@@ -496,7 +561,7 @@ http_exchange_end_call(struct http_exchange *exchange,
      * the status behind the pending output. */
     if (status->code == RPCRT_DEADLINE_EXCEEDED &&
         status->origin == RPCRT_ORIGIN_RUNTIME && exchange->head_sent &&
-        http_buffer_size(&exchange->out) > 0) {
+        http_exchange_unsent(exchange) > 0) {
         return exchange->conn->version->reset(exchange, false);
     }
     return http_respond_status(exchange, status);
@@ -507,7 +572,8 @@ http_exchange_drained(struct http_exchange *exchange)
 {
     struct http_inbound *conn = exchange->conn;
 
-    if (!exchange->full && http_exchange_is_streaming(exchange)) {
+    if ((!exchange->full || exchange->has_tail) &&
+        http_exchange_is_streaming(exchange)) {
         http_buffer_return(&exchange->out, &conn->base.loop->spare_body);
     }
     /* Refill only an empty buffer, since an earlier refill would have to move
