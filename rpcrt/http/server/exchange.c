@@ -95,6 +95,7 @@ http_exchange_free(struct http_exchange *exchange)
     struct http_inbound *conn = exchange->conn;
     struct http_loop *loop = conn->base.loop;
 
+    rpcrt__slice_clear(&exchange->tail);
     http_exchange_close_call(exchange, true);
     conn->held -= exchange->counted_bytes;
     http_exchange_set_unfinished(exchange, 0);
@@ -115,6 +116,17 @@ http_exchange_free(struct http_exchange *exchange)
     }
 }
 
+/* Return the output of an HTTP/2 connection beyond its ordinary buffer. There is
+ * some if the socket accepted much less than it seemed to have space for. */
+static size_t
+excess_output(const struct http_inbound *conn)
+{
+    size_t size = http_buffer_size(&conn->base.out);
+    size_t ordinary = (size_t)2 * HTTP_OUT_SIZE;
+
+    return size > ordinary && conn->version->number == 2 ? size - ordinary : 0;
+}
+
 bool
 http_exchange_count_held(struct http_exchange *exchange)
 {
@@ -131,7 +143,8 @@ http_exchange_count_held(struct http_exchange *exchange)
                       ? 0
                       : http_body_unfinished(&exchange->body) +
                             (exchange->last.ends ? exchange->last.n : 0));
-    return conn->held <= conn->port->settings->options.held_bytes_max;
+    return conn->held + excess_output(conn) <=
+           conn->port->settings->options.held_bytes_max;
 }
 
 /* -- timeouts -------------------------------------------------------------- */
@@ -196,7 +209,7 @@ http_exchange_due_ns(const struct http_exchange *exchange)
         return upload_due_ns(exchange);
     }
     if (exchange->finished /* the client must read the response */
-            ? !exchange->head_sent || http_buffer_size(&exchange->out) == 0
+            ? !exchange->head_sent || http_exchange_unsent(exchange) == 0
             : exchange->head_ready || exchange->ended || exchange->ignored ||
                   (exchange->opened &&
                    http_exchange_client_streams(exchange))) {

@@ -43,9 +43,6 @@ struct http_exchange {
     struct http_parsed_request parsed;
     const struct rpcrt_method *method;
     struct rpcrt__served *served;
-    struct http_buffer metadata; /* the call's metadata, until the call is
-                                    opened */
-    int n_metadata;
     struct http_body body;
     /* final piece of a single enveloped request, delayed until the body ends;
      * its bytes are in `held` */
@@ -55,10 +52,13 @@ struct http_exchange {
     char group[4];    /* an incomplete group of base64 characters */
     unsigned n_group;
     int64_t window; /* request stream bytes that the call still accepts */
-    bool opened;    /* the call has been submitted to the session */
-    bool ended;     /* the whole request has arrived */
-    bool complete;  /* the whole request has been passed to the call */
-    bool ignored;   /* the rest of the request is discarded */
+    struct http_buffer metadata; /* the call's metadata, until the call is
+                                    opened */
+    int n_metadata;
+    bool opened;   /* the call has been submitted to the session */
+    bool ended;    /* the whole request has arrived */
+    bool complete; /* the whole request has been passed to the call */
+    bool ignored;  /* the rest of the request is discarded */
     http_upgrade_fn *upgrade; /* NULL unless the call leaves HTTP/1.1 */
 
     size_t counted_bytes; /* this exchange's share of conn->held */
@@ -72,7 +72,10 @@ struct http_exchange {
         flushed; /* a response without envelopes began before its first reply */
     struct http_fields head;
     struct http_fields trailers;
-    struct http_buffer out;  /* response body waiting to be sent */
+    struct http_buffer out; /* response body waiting to be sent */
+    /* gRPC: a large reply that follows `out`. The session keeps these bytes, and
+     * counts them, until they are sent. */
+    struct rpcrt__slice tail;
     struct http_buffer held; /* a request or reply that can't be passed on
                                 yet */
     struct http_gzip *gzip;  /* compressor for the current reply */
@@ -88,6 +91,7 @@ struct http_exchange {
     bool compresses; /* the handler requested compression */
     bool finished;   /* the end of the response is in `out` or `trailers` */
     uint64_t responded_ns; /* when http_exchange_responded() was called, or 0 */
+    bool has_tail;         /* the current reply is, or was, in `tail` */
     bool head_sent; /* the HTTP version has taken the status and headers */
     bool deferred;  /* HTTP/2: nghttp2 waits for more output */
     /* the running health check is for the service "readiness"; if that is
@@ -98,6 +102,13 @@ struct http_exchange {
     rpcrt_http_reply_fn *on_reply; /* builds a page from the call's reply */
     void *on_reply_arg;
 };
+
+/* Return the bytes of the response body that are waiting to be sent. */
+static inline size_t
+http_exchange_unsent(const struct http_exchange *exchange)
+{
+    return http_buffer_size(&exchange->out) + exchange->tail.size;
+}
 
 /* Return true if the exchange's method takes a stream of requests. */
 static inline bool

@@ -34,8 +34,8 @@ struct rpcrt__framer {
     struct rpcrt__framer_options options;
     struct rpcrt__tls_conn *tls;
     const struct rpcrt__tls_calls *calls; /* the TLS engine's functions */
-    int greeting; /* the peer's greeting: 1 valid, -1 invalid, 0 not received */
     uint64_t n_moved;
+    int greeting; /* the peer's greeting: 1 valid, -1 invalid, 0 not received */
     bool closed;
 
     bool drained;   /* the last read emptied the socket; wait for an event */
@@ -55,6 +55,7 @@ struct rpcrt__framer {
     bool more; /* the TLS record being written isn't the last of its message */
     uint8_t front[RPCRT__FRAMER_HEAD_MAX + RPCRT__NNG_HEADER_MAX];
     size_t n_front;
+    nng_msg *out; /* a large message that may still have gaps, or NULL */
     uint8_t *body;
     size_t n_body;
     size_t n_out; /* bytes of `front` and `body` sent so far */
