@@ -1,9 +1,12 @@
 #include "http/socket.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <rpcrt/limits.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -82,6 +85,40 @@ http_socket_backlog(int fd)
     return fd >= 0 && ioctl(fd, TIOCOUTQ, &size) == 0 ? (uint32_t)size : 0;
 }
 
+/* Return the system's default for TCP_NOTSENT_LOWAT, which getsockopt() doesn't report. */
+static uint32_t
+default_unsent_max(void)
+{
+    static atomic_uint cached;
+
+    if (cached == 0) {
+        int fd =
+            open("/proc/sys/net/ipv4/tcp_notsent_lowat", O_RDONLY | O_CLOEXEC);
+        char text[16] = "";
+        uint32_t value = 0;
+
+        if (fd >= 0) {
+            if (read(fd, text, sizeof text - 1) > 0) {
+                value = (uint32_t)strtoul(text, NULL, 10);
+            }
+            (void)close(fd);
+        }
+        cached = value > 0 ? value : UINT32_MAX;
+    }
+    return cached;
+}
+
+/* Return the number of unsent bytes at which a socket refuses more. */
+static uint32_t
+unsent_max(int fd)
+{
+    uint32_t value = UINT32_MAX; /* for a Unix socket */
+    socklen_t size = sizeof value;
+
+    (void)getsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &value, &size);
+    return value > 0 ? value : default_unsent_max();
+}
+
 size_t
 http_socket_space(int fd)
 {
@@ -90,14 +127,17 @@ http_socket_space(int fd)
         uint32_t rmem_alloc, rcvbuf, wmem_alloc, sndbuf, fwd_alloc, wmem_queued;
     } info = {0};
     socklen_t size = sizeof info;
+    uint32_t most = unsent_max(fd);
     uint32_t used;
+    uint32_t space;
 
     (void)getsockopt(fd, SOL_SOCKET, SO_MEMINFO, &info, &size);
     /* TCP counts in `wmem_queued`, and Unix sockets in `wmem_alloc`. */
     used =
         info.wmem_queued > info.wmem_alloc ? info.wmem_queued : info.wmem_alloc;
     /* Leave half for the kernel's own overhead. */
-    return used < info.sndbuf ? (info.sndbuf - used) / 2 : 0;
+    space = used < info.sndbuf ? (info.sndbuf - used) / 2 : 0;
+    return space < most ? space : most;
 }
 
 size_t

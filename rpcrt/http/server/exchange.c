@@ -103,6 +103,11 @@ http_exchange_free(struct http_exchange *exchange)
     conn->n_exchanges--;
     if (conn->draining) {
         http_loop_tick_by(loop, conn->active_ns + HTTP_DRAIN_MS * RPCRT__MS);
+    } else if (conn->n_exchanges == 0) {
+        http_loop_tick_by(loop,
+                          conn->active_ns +
+                              conn->port->settings->options.idle_timeout_ms *
+                                  RPCRT__MS);
     }
     conn->base.grown -= exchange->growth.grown;
     rpcrt__list_remove(&exchange->node);
@@ -190,6 +195,15 @@ http_exchange_restart_upload_timeout(struct http_exchange *exchange)
     http_loop_tick_by(exchange->conn->base.loop, upload_due_ns(exchange));
 }
 
+/* Return true if only the last window of a large unary reply is unsent. The stall
+ * timeout then applies, as it does to a finished response in `out`. */
+static bool
+is_ending(const struct http_exchange *exchange)
+{
+    return exchange->tail.size > 0 && exchange->tail.size <= HTTP_WINDOW &&
+           (exchange->method->flags & RPCRT_METHOD_SERVER_STREAMING) == 0;
+}
+
 uint64_t
 http_exchange_due_ns(const struct http_exchange *exchange)
 {
@@ -207,6 +221,9 @@ http_exchange_due_ns(const struct http_exchange *exchange)
     }
     if (http_exchange_is_upload(exchange) && !exchange->finished) {
         return upload_due_ns(exchange);
+    }
+    if (is_ending(exchange)) {
+        return since_ns + stall_ns;
     }
     if (exchange->finished /* the client must read the response */
             ? !exchange->head_sent || http_exchange_unsent(exchange) == 0
@@ -239,7 +256,7 @@ http_exchange_time_out(struct http_exchange *exchange)
         .error = {RPCRT_DEADLINE_EXCEEDED, "the rest of the request did not "
                                            "come in time"}};
 
-    if (exchange->finished) {
+    if (exchange->finished || is_ending(exchange)) {
         return exchange->conn->version->reset(exchange, false);
     }
     /* HTTP/2 can't respond to a request before its headers are complete. */

@@ -296,6 +296,7 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
     }
     if (http_exchange_unsent(exchange) > 0) {
         exchange->moved_ns = rpcrt__now_ns(); /* restart the stall timeout */
+        http_loop_tick_by(conn->base.loop, http_exchange_due_ns(exchange));
     }
     http_exchange_drained(exchange);
     return 0;

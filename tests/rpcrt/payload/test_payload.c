@@ -8,10 +8,13 @@
 #include "support/port.h"
 #include "support/probe.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <rpcrt/http.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 /* More than the sockets of a stalled connection hold. */
 #define LARGE ((size_t)3 << 20)
@@ -330,6 +333,18 @@ Test(payload, counts_towards_held_bytes_max_if_too_much_was_framed,
                     finish(second, 10));
         expect_ok(first, finish(first, LARGE));
     }
+}
+
+/* Such a socket refuses bytes long before its buffer is full. */
+Test(payload, is_not_framed_beyond_the_limit_for_unsent_bytes)
+{
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    cr_assert_eq(setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){1000},
+                            sizeof(int)),
+                 0);
+    cr_expect_eq(__real_http_socket_space(fd), 1000);
+    (void)close(fd);
 }
 
 /* An ended call no longer counts, so its reply must not stay either. */
