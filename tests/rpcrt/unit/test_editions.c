@@ -380,7 +380,7 @@ Test(editions, a_later_edition_is_refused_by_name)
                      "2024");
 }
 
-/* This is one of the limits in editions.md. */
+/* This is one of the limits in codegen/README.md. */
 Test(editions, a_closed_enum_keeps_an_unknown_number)
 {
     Shapes__Defaults *message =
