@@ -28,7 +28,7 @@ ETCD=$etcd sh "$top/tests/setup/readme.sh" "$prefix" rpcrt/docs/event-loop.md
 daemon_stop etcd-1 KILL
 
 unset MAKEFLAGS MFLAGS MAKELEVEL
-cp -R "$prefix"/share/doc/rpcrt/examples/event_loop/. .
+cp -R "$prefix"/share/doc/rpcrt/examples/etcd_daemon/. .
 PKG_CONFIG_PATH=$prefix/lib/pkgconfig make -s CC='cc -g -fsanitize=address,undefined -fno-sanitize-recover=all'
 protoc -Iidl -I"$top/idl" --python_out=. motd.proto rpcrt/v1/options.proto
 PYTHONPATH=. /usr/bin/python3 -B "$top/tests/interop/event_loop.py" "$etcd"

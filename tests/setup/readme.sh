@@ -52,7 +52,7 @@ take_files() {
     rm -f code.*
     awk -f "$top/rpcrt/docs/files.awk" "$top/$page"
     set -- ./*.c
-    [ ! -d event_loop ] || set -- "$@" event_loop/*.c actors/*.c
+    [ ! -d etcd_daemon ] || set -- "$@" etcd_daemon/*.c actors/*.c
     for part in code.*; do
         [ -e "$part" ] || break
         awk '{ open += gsub(/[({]/, "&") - gsub(/[)}]/, "&"); last = $0 }
