@@ -5,7 +5,7 @@ usage: crowd.py FOLDER CLIENTS SECONDS     (the folder has the programs of crowd
 All clients connect at once, and rest while the server's memory is read. Then each sends a
 message and waits for the reply, again and again, for three times SECONDS. At last the server
 is killed and started again. A fifth as many clients use TLS. The table has the form of
-README.md; FOLDER/crowd.json has the figures for programs.
+performance.md; FOLDER/crowd.json has the figures for programs.
 """
 
 import json

@@ -1,4 +1,4 @@
-# The benchmarks with real messages; see tests/bench/messages.md.
+# The benchmarks with real messages; see tests/bench/README.md.
 # PEERS: a folder with conda-forge's protobuf and gRPC.
 
 .PHONY: codec-bench messages-bench record-instructions
@@ -83,7 +83,7 @@ GRPC_PLUGIN = --plugin=protoc-gen-grpc=$(if $(PEERS),$(PEER_ROOT)/bin/grpc_cpp_p
 
 $(PEERD)/root: $(call if_changed,$(PEERD)/root,$(or $(PEER_ROOT),Debian))
 	$(if $(PEERS),@test -x '$(PEER_ROOT)/bin/protoc-gen-upb' || { echo "bench: PEERS=$(PEERS) has no \
-	bin/protoc-gen-upb; tests/bench/messages.md says how to make that folder" >&2; exit 2; })
+	bin/protoc-gen-upb; rpcrt/docs/performance.md says how to make that folder" >&2; exit 2; })
 	$(call WRITE,$(or $(PEER_ROOT),Debian))
 $(PEERD)/shapes.pb.cc: $(SHAPESRC)/shapes.proto $(PEERD)/root
 	$(call say,GEN,$@)
