@@ -42,7 +42,7 @@ append_as(ProtobufCType type, uint32_t tag, const uint8_t *next,
     const uint8_t *at;
 
     do {
-        at = next = decode_number(type, rpcrt__wire_types[type], next, end,
+        at = next = decode_number(&type, rpcrt__wire_types[type], next, end,
                                   list + i++ * size);
     } while (at != NULL && at < end && read_tag(&next, end) == tag);
     *n = i;
@@ -94,12 +94,14 @@ decode_step(const struct rpcrt__step *step, const uint8_t *at,
         *(protobuf_c_boolean *)(void *)(message + field->quantifier_offset) = 1;
     }
     if (step->op == RPCRT__OP_FIXED32) {
-        return decode_number(field->type, RPCRT__WIRE_FIXED32, at, end, member);
+        return decode_number(&field->type, RPCRT__WIRE_FIXED32, at, end,
+                             member);
     }
     if (step->op == RPCRT__OP_FIXED64) {
-        return decode_number(field->type, RPCRT__WIRE_FIXED64, at, end, member);
+        return decode_number(&field->type, RPCRT__WIRE_FIXED64, at, end,
+                             member);
     }
-    return decode_number(field->type, RPCRT__WIRE_VARINT, at, end, member);
+    return decode_number(&field->type, RPCRT__WIRE_VARINT, at, end, member);
 }
 
 /* Decode a flat message into the arena's current block, where it must fit, without a frame.

@@ -275,16 +275,17 @@ copy_fixed(void *to, const uint8_t *from, size_t total, size_t size)
 }
 
 /* Decode a number that has the right wire type, and return its end. Returns
- * NULL if it is malformed, without setting an error. */
+ * NULL if it is malformed, without setting an error. `type` is a pointer, so that it
+ * needs no register while the varint is read. */
 INLINE const uint8_t *
-decode_number(ProtobufCType type, unsigned wire_type, const uint8_t *at,
+decode_number(const ProtobufCType *type, unsigned wire_type, const uint8_t *at,
               const uint8_t *end, void *member)
 {
     if (LIKELY(wire_type == RPCRT__WIRE_VARINT)) {
         struct rpcrt__varint varint =
             rpcrt__read_varint(at, end, RPCRT__VARINT_SIZE_MAX);
 
-        rpcrt__store_varint(type, varint.value, member);
+        rpcrt__store_varint(*type, varint.value, member);
         return varint.next;
     }
     if (wire_type == RPCRT__WIRE_FIXED64 && end - at >= 8) {
@@ -418,7 +419,7 @@ decode_value(struct decoder *decoder, const struct frame *frame,
     bool good;
 
     if (field->type < PROTOBUF_C_TYPE_STRING) {
-        return decode_number(field->type, rpcrt__wire_types[field->type], at,
+        return decode_number(&field->type, rpcrt__wire_types[field->type], at,
                              decoder->end, member);
     }
     content = content_at(decoder, at);
