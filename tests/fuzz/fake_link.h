@@ -40,6 +40,20 @@ rpcrt__msg_new(size_t size)
     return msg;
 }
 
+/* Leave no gaps, because the fuzzer reads the whole body. */
+struct rpcrt__msg *
+rpcrt__msg_new_gapped(size_t size, struct rpcrt__gaps **ret_gaps)
+{
+    *ret_gaps = NULL;
+    return rpcrt__msg_new(size);
+}
+
+void
+rpcrt__msg_fill_gaps(struct rpcrt__msg *msg)
+{
+    (void)msg;
+}
+
 void
 rpcrt__msg_free(struct rpcrt__msg *msg)
 {
