@@ -11,6 +11,7 @@
 #include "core/alloc.h"
 #include "http/address.h"
 #include "http/server/exchange.h"
+#include "http/socket.h"
 
 /* The port, once the server listens, and the connection that there is. */
 static struct http_port *fake_port;
@@ -178,6 +179,27 @@ void
 http_inbound_watch_backlog(struct http_inbound *conn)
 {
     (void)conn;
+}
+
+/* Accept nothing, so that gathered payloads end up in `conn->out` with all other output. */
+size_t
+http_socket_write_parts(int fd, struct iovec *parts, uint8_t n)
+{
+    (void)fd, (void)parts, (void)n;
+    return 0;
+}
+
+size_t
+http_socket_space(int fd)
+{
+    (void)fd;
+    return 0;
+}
+
+void
+http_conn_count_sent(struct http_conn *conn, size_t size)
+{
+    conn->sent += size;
 }
 
 /* Begin one, of HTTP/1.1 or HTTP/2. */
