@@ -6,9 +6,8 @@
 
 #include "core/ascii.h"
 #include "core/clock.h"
-#include "http/server/error_details.h"
+#include "http/server/connect_json.h"
 #include "http/text.h"
-#include "wire/protobuf/fields.h"
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -495,95 +494,6 @@ end_web(struct http_exchange *exchange, const struct rpcrt__status *status)
     return added && finish(exchange);
 }
 
-/* -- Connect's errors ------------------------------------------------------ */
-
-/* Append one google.protobuf.Any to the "details" array of a Connect error. */
-static bool
-add_detail(struct http_buffer *json, const struct rpcrt_server *server,
-           struct rpcrt__fields any, bool first)
-{
-    static const char prefix[] = "type.googleapis.com/";
-    struct rpcrt__fields type = {NULL, NULL};
-    struct rpcrt__fields value = {NULL, NULL};
-    struct rpcrt__wire_field field;
-
-    while (any.at < any.end && rpcrt__fields_next(&any, &field)) {
-        type = rpcrt__field_is(&field, 1) ? field.bytes : type;
-        value = rpcrt__field_is(&field, 2) ? field.bytes : value;
-    }
-    if ((size_t)(type.end - type.at) >= sizeof prefix - 1 &&
-        memcmp(type.at, prefix, sizeof prefix - 1) == 0) {
-        type.at += sizeof prefix - 1;
-    }
-    return http_add_text(json,
-                         first ? ",\"details\":[{\"type\":" : ",{\"type\":") &&
-           http_add_json_string(json, type.at, (size_t)(type.end - type.at)) &&
-           http_add_text(json, ",\"value\":\"") &&
-           http_add_base64(json, value.at, (size_t)(value.end - value.at),
-                           false) &&
-           http_add_text(json, "\"") &&
-           http_debug_add(json, server, type, value) &&
-           http_add_text(json, "}");
-}
-
-static bool
-add_error(struct http_buffer *json, const struct http_exchange *exchange,
-          const struct rpcrt__status *status)
-{
-    const struct rpcrt_server *server = exchange->conn->port->settings->server;
-    struct rpcrt__fields details = {status->details, status->details};
-    struct rpcrt__wire_field field;
-    bool first = true;
-
-    if (!http_add_text(json, "{\"code\":\"") ||
-        !http_add_text(json, http_code_name((enum rpcrt_code)status->code)) ||
-        !http_add_text(json, "\"")) {
-        return false;
-    }
-    if (status->text_size > 0 &&
-        (!http_add_text(json, ",\"message\":") ||
-         !http_add_json_string(json, status->text, status->text_size))) {
-        return false;
-    }
-    if (status->details_size > 0) {
-        details.end += status->details_size;
-    }
-    while (details.at < details.end && rpcrt__fields_next(&details, &field)) {
-        if (rpcrt__field_is(&field, 3)) {
-            if (!add_detail(json, server, field.bytes, first)) {
-                return false;
-            }
-            first = false;
-        }
-    }
-    return http_add_text(json, first ? "}" : "]}");
-}
-
-/* Append a Connect stream's trailers, if there are any, as the JSON member
- * "metadata":{"key":["value"]}. The fields of one key are adjacent. */
-static bool
-add_metadata(struct http_buffer *json, const struct http_fields *fields)
-{
-    bool added = true;
-
-    for (size_t i = 0; added && i < fields->n; i++) {
-        const char *name = http_field_name(fields, i);
-
-        if (i > 0 && strcmp(name, http_field_name(fields, i - 1)) == 0) {
-            added = http_add_text(json, ",");
-        } else {
-            added = http_add_text(json, i == 0 ? "\"metadata\":{" : "],") &&
-                    http_add_json_string(json, (const uint8_t *)name,
-                                         fields->list[i].name_size) &&
-                    http_add_text(json, ":[");
-        }
-        added = added && http_add_json_string(
-                             json, (const uint8_t *)http_field_value(fields, i),
-                             fields->list[i].value_size);
-    }
-    return added && (fields->n == 0 || http_add_text(json, "]}"));
-}
-
 static bool
 end_connect_stream(struct http_exchange *exchange,
                    const struct rpcrt__status *status)
@@ -595,9 +505,10 @@ end_connect_stream(struct http_exchange *exchange,
         http_trailers_add(exchange, status, &exchange->trailers) &&
         add_marks(exchange, status, &exchange->trailers) &&
         http_add_text(&json, failed ? "{\"error\":" : "{") &&
-        (!failed || add_error(&json, exchange, status)) &&
+        (!failed || http_connect_add_error(&json, exchange, status)) &&
         (!failed || exchange->trailers.n == 0 || http_add_text(&json, ",")) &&
-        add_metadata(&json, &exchange->trailers) && http_add_text(&json, "}");
+        http_connect_add_metadata(&json, &exchange->trailers) &&
+        http_add_text(&json, "}");
 
     http_fields_clear(&exchange->trailers);
     added =
@@ -642,7 +553,7 @@ fail_connect(struct http_exchange *exchange, const struct rpcrt__status *status,
             (exchange->parsed.route != 0
                  ? exchange->parsed.hooks->add_error(&json, exchange, status,
                                                      http_status)
-                 : add_error(&json, exchange, status));
+                 : http_connect_add_error(&json, exchange, status));
     added = added && set_length(exchange, http_buffer_size(&json)) &&
             http_buffer_add(&exchange->out, http_buffer_at(&json),
                             http_buffer_size(&json));
@@ -682,7 +593,7 @@ end_lines(struct http_exchange *exchange, const struct rpcrt__status *status)
 {
     return (status->code == RPCRT_OK ||
             (http_add_text(&exchange->out, "{\"error\":") &&
-             add_error(&exchange->out, exchange, status) &&
+             http_connect_add_error(&exchange->out, exchange, status) &&
              http_add_text(&exchange->out, "}\n"))) &&
            finish(exchange);
 }
