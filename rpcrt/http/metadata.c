@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Headers that belong to HTTP, an RPC protocol or the browser, and aren't
- * metadata. Sorted for bsearch(). */
+ * metadata. Sorted for bsearch(). rpcrt/channel.h lists them for users. */
 static const char *const reserved_names[] = {
     "cache-control",
     "connection",
@@ -45,23 +45,33 @@ compare(const void *name, const void *element)
  * "grpc-" headers don't. */
 #define GRPC_PUSHBACK "grpc-retry-pushback-ms"
 
-static bool
-is_metadata(const char *name)
+#define N_NAMES (sizeof reserved_names / sizeof reserved_names[0])
+#define N_PREFIXES (sizeof reserved_prefixes / sizeof reserved_prefixes[0])
+_Static_assert(N_NAMES + N_PREFIXES <= 32, "each rule needs a bit");
+
+uint32_t
+http_reserving_rule(const char *name)
 {
+    const char *const *found;
+
     if (strcmp(name, GRPC_PUSHBACK) == 0) {
-        return true;
+        return 0;
     }
-    for (size_t i = 0;
-         i < sizeof reserved_prefixes / sizeof reserved_prefixes[0]; i++) {
+    for (size_t i = 0; i < N_PREFIXES; i++) {
         const char *prefix = reserved_prefixes[i];
 
         if (*name == *prefix && strncmp(name, prefix, strlen(prefix)) == 0) {
-            return false;
+            return UINT32_C(1) << (N_NAMES + i);
         }
     }
-    return bsearch(name, reserved_names,
-                   sizeof reserved_names / sizeof reserved_names[0],
-                   sizeof reserved_names[0], compare) == NULL;
+    found = bsearch(name, reserved_names, N_NAMES, sizeof *found, compare);
+    return found != NULL ? UINT32_C(1) << (found - reserved_names) : 0;
+}
+
+static bool
+is_metadata(const char *name)
+{
+    return http_reserving_rule(name) == 0;
 }
 
 /* Return the metadata key for field `i`. This is the header's name, except that

@@ -16,6 +16,10 @@
 /* gRPC's name for RPCRT_PREVIOUS_ATTEMPTS. */
 #define HTTP_GRPC_ATTEMPTS "grpc-previous-rpc-attempts"
 
+/* Return 0 if the header `name` is metadata. Otherwise return one bit, which
+ * stands for the reserved name or prefix that it matches. */
+uint32_t http_reserving_rule(const char *name);
+
 /* Where the values of repeated keys end. Start with a zeroed struct, pass it to
  * the functions that read headers, and then to http_metadata_finish(). */
 struct http_parts {

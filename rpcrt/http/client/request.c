@@ -8,6 +8,8 @@
 #include <rpcrt/http.h>
 #include <rpcrt/interceptor.h>
 #include <rpcrt/retry.h>
+#include <stdatomic.h>
+#include <stdio.h>
 #include <string.h>
 
 /* The metadata key that marks a call for compression. Like all keys that start
@@ -64,14 +66,41 @@ add_attempts(const struct rpcrt__call_open *open, struct http_fields *fields)
                                         sizeof HTTP_GRPC_ATTEMPTS - 1, n, size);
 }
 
+/* Drop a reserved key, and tell the programmer. Warn once per rule, not per key,
+ * so that a peer whose metadata is forwarded can't flood stderr. */
+static bool
+keeps_key(const void *arg, const char *name, bool reserved)
+{
+    static atomic_uint_least32_t warned;
+    char text[160];
+    uint32_t rule;
+
+    (void)arg;
+    if (!reserved) {
+        return true;
+    }
+    if (strcmp(name, "user-agent") == 0 || strcmp(name, COMPRESS_MARK) == 0) {
+        return false; /* these take effect elsewhere */
+    }
+    rule = http_reserving_rule(name);
+    if ((atomic_fetch_or(&warned, rule) & rule) == 0) {
+        (void)snprintf(text, sizeof text,
+                       "the metadata %.64s is not sent: HTTP channels reserve "
+                       "this key (man rpcrt_channel)",
+                       name);
+        rpcrt__report_misuse(text);
+    }
+    return false;
+}
+
 bool
 http_request_metadata(const struct rpcrt__call_open *open, const char *protocol,
                       struct http_fields *fields)
 {
     return add_agent(open, protocol, fields) &&
            (strcmp(protocol, "grpc") != 0 || add_attempts(open, fields)) &&
-           http_metadata_write(open->metadata, open->metadata_size, "", NULL,
-                               NULL, fields);
+           http_metadata_write(open->metadata, open->metadata_size, "",
+                               keeps_key, NULL, fields);
 }
 
 /* -- gzip ------------------------------------------------------------------ */

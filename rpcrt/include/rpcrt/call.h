@@ -104,7 +104,8 @@ RPCRT_API void *rpcrt_call_tag(const struct rpcrt_call *call);
  *
  * Native frames always hold 8 KiB of metadata. Forwarding more to a native
  * address, or to an actor in another process, fails with RESOURCE_EXHAUSTED.
- * Near the limits, an actor's process gets each key's values joined.
+ * Near the limits, an actor's process gets each key's values joined. An HTTP
+ * channel doesn't send the reserved keys that channel.h lists, such as cookie.
  *
  * key      lower-case letters, digits, "_", "-" and "."; must end in "-bin" if
  *          the value is not printable ASCII

@@ -298,6 +298,13 @@ RPCRT_WRAPPER(size_t, rpcrt_channel_get_stats,
  * To name your program in the server's logs, set the metadata "user-agent". It
  * goes before the library's own name.
  *
+ * Reserved metadata: some keys belong to HTTP, its protocols or browsers. The
+ * call runs without them, and the process warns on stderr, once for each of:
+ * accept*, cache-control, connect-*, connection, content-*, cookie, date, dnt,
+ * expect, grpc-*, host, if-*, keep-alive, origin, pragma, priority, proxy-*,
+ * referer, rpcrt-*, sec-*, te, trailer, transfer-encoding, upgrade,
+ * upgrade-insecure-requests, via, x-grpc-web and x-user-agent.
+ *
  * The authority doesn't change the name in the TLS handshake (SNI).
  * tls->server_name sets that, as --tls-name does for the tools.
  *
