@@ -167,6 +167,8 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.choose("Mix");
     await explorer.fillIn({ implicit: "1", id: "2" });
     assert.equal(await explorer.field("id").getAttribute("aria-required"), "true");
+    for (const value of ["red", "blue"]) await explorer.addMetadata("tag", value);
+    assert.match(await explorer.code("c"), /set_metadata_text\(call, "tag", "red"\).*add_metadata\(call, "tag", "blue"/s);
     compile(await explorer.code("c"));
     await explorer.close();
   });

@@ -164,6 +164,16 @@ function calling(method) {
     ...method.serverStreams ? each : once(`${stub}_finish(call, &reply)`)];
 }
 
+/** Return the C calls that set each key's first value, and add the others. @param {Plan["metadata"]} metadata */
+const metadataSteps = (metadata) => metadata.map(([key, value], i) => {
+  const isFirst = metadata.findIndex(([other]) => other === key) === i;
+  if (key.endsWith("-bin") && typeof value === "string") {
+    return `rpcrt_call_${isFirst ? "set" : "add"}_metadata(call, ${literal(key)}, ${literal(toBytes(value))}, ${toBytes(value).length})`;
+  }
+  return isFirst ? `rpcrt_call_set_metadata_text(call, ${literal(key)}, ${string(value)})`
+    : `rpcrt_call_add_metadata(call, ${literal(key)}, ${string(value)}, strlen(${string(value)}))`;
+});
+
 /** @param {Plan} plan */
 function source({ server, method, request, metadata, token, deadlineMs }) {
   const builder = new Builder(method.schema), address = server.address ?? location.origin;
@@ -173,9 +183,7 @@ function source({ server, method, request, metadata, token, deadlineMs }) {
   const steps = [
     `rpcrt_channel_new(${literal(address)}, NULL, &channel)`, `rpcrt_call_new(channel, ${deadlineMs || "RPCRT_NO_DEADLINE"}, &call)`,
     ...token ? ['rpcrt_call_set_metadata_text(call, "authorization", bearer)'] : [],
-    ...metadata.map(([key, value]) => key.endsWith("-bin") && typeof value === "string"
-      ? `rpcrt_call_set_metadata(call, ${literal(key)}, ${literal(toBytes(value))}, ${toBytes(value).length})`
-      : `rpcrt_call_set_metadata_text(call, ${literal(key)}, ${string(value)})`),
+    ...metadataSteps(metadata),
   ];
   const hasSecrets = builder.hasSecrets || token || metadata.some(([, value]) => value instanceof Secret);
   const file = `${method.file.name.replace(/\.proto$/, "").replace(/\W/g, "_").replace(/^(?=\d)/, "file_")}_proto`;
