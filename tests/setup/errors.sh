@@ -27,12 +27,23 @@ next_heading() {
     [ -n "$heading" ] || fail "troubleshooting.md has no error number $n"
 }
 
-# fails COMMAND...: it must fail, and print the next heading
-fails() {
+# printed COMMAND...: check that the command, which has run, printed the next heading
+printed() {
     next_heading
-    ! "$@" >printed 2>&1 || fail "'$*' succeeds, but should print: $heading"
     grep -qF -e "$heading" printed ||
         fail "troubleshooting.md has '$heading', but '$*' prints: $(cat printed)"
+}
+
+# fails COMMAND...: it must fail, and print the next heading
+fails() {
+    ! "$@" >printed 2>&1 || fail "'$*' succeeds, but should fail"
+    printed "$@"
+}
+
+# warns COMMAND...: it must succeed, and print the next heading
+warns() {
+    "$@" >printed 2>&1 || fail "'$*' fails: $(cat printed)"
+    printed "$@"
 }
 
 libdir=$(pkg-config --variable=libdir rpcrt)
@@ -62,7 +73,7 @@ else
 fi
 fails env LD_LIBRARY_PATH="$libdir" ./plain
 
-for program in client server tls; do
+for program in client server tls mutual_tls; do
     # shellcheck disable=SC2046 # several words
     cc -I../gen -o $program ../$program.c ../libshared.a -Wl,-rpath,"$libdir" \
         $(pkg-config --cflags --libs rpcrt-admin rpcrt-http)
@@ -70,17 +81,35 @@ done
 fails ./client Ada
 fails call "$(sed 's/^http/tcp/' address)" call Greet name=Ada
 
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=hello \
-    -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:other \
-    -keyout own.key -out own.pem 2>openssl.log
+# certify NAME ALT-NAME [COMMON-NAME]: create a self-signed NAME.pem, and NAME.key
+certify() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${3:-$1}" \
+        -addext basicConstraints=CA:FALSE -addext "subjectAltName=$2" \
+        -keyout "$1.key" -out "$1.pem" 2>openssl.log
+}
+
+# start PROGRAM: run a server until this script ends, and set $listening to its first line
+servers=
+start() {
+    mkfifo "$1.output"
+    "./$1" >"$1.output" &
+    servers="$servers $!"
+    trap 'kill $servers' EXIT
+    read -r listening <"$1.output" || fail "the example $1 does not start"
+}
+
+certify own DNS:other hello
 fails ./tls
 
-mkfifo listening
-./server >listening &
-server=$!
-trap 'kill "$server"' EXIT
-read -r _ <listening || fail "the tutorial's server does not start"
+for name in greeter other ca; do
+    certify $name IP:127.0.0.1
+done
+start mutual_tls
+fails call "${listening:?}" --tls-ca other.pem call Greet
+fails call "$listening" --tls-ca greeter.pem call Greet
+fails call "$listening" --tls-ca greeter.pem --tls-cert other.pem --tls-key other.key call Greet
 
+start server
 {
     printf '{"name": "'
     head -c 5000000 /dev/zero | tr '\0' a
@@ -89,6 +118,7 @@ read -r _ <listening || fail "the tutorial's server does not start"
 fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
     --json '{}' "$(cat address)/hello.Hello/Greet"
+warns call "$(cat address)" call Greet -H 'priority: high' name=Ada
 fails call ipc://hello.socket call Cheer name=Ada
 
 [ "$n" -eq "$(grep -c '^### ' "$page")" ] || fail 'nothing provokes the last errors of the page'
