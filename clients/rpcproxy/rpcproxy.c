@@ -196,8 +196,7 @@ faults_describe(char *text, size_t size)
         (void)fprintf(out, "  %-22s %s\n", name->name, name->help);
     }
     (void)fputs(
-        "Message faults apply only to nng messages on connections without TLS.",
-        out);
+        "Message faults apply only to nng messages over TCP without TLS.", out);
     (void)fclose(out);
 }
 
@@ -321,9 +320,12 @@ run(struct cli *cli)
 /* -- the command line ------------------------------------------------------ */
 
 static const struct rpcrt__flag flags[] = {
-    {"listen", "ADDRESS", "Listen on tcp://HOST:PORT (port 0: any free port).",
+    {"listen", "ADDRESS",
+     "Listen on tcp://HOST:PORT (port 0: any free port)\n"
+     "or ipc://PATH.",
      RPCRT__FLAG_TEXT, .target = &options.listen},
-    {"target", "ADDRESS", "Forward to the server at tcp://HOST:PORT.",
+    {"target", "ADDRESS",
+     "Forward to the server at tcp://HOST:PORT or ipc://PATH.",
      RPCRT__FLAG_TEXT, .target = &options.target},
     {"control", "ADDRESS",
      "Serve proxy.v1.Proxy at ipc://PATH or tcp://HOST:PORT.\n"

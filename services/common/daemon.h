@@ -101,8 +101,8 @@ struct common_daemon {
          "to peers and other services (mbedtls). OpenSSL is faster.",          \
          RPCRT__FLAG_TEXT, .target = &(daemon)->tls_engine},                   \
         {"admin-listen", "ADDRESS",                                            \
-         "Also listen on this http:// or https:// address, and serve\n"        \
-         "/metrics and /rpc there to any client, as on loopback\n"             \
+         "Also listen on this http://, https:// or unix: address, and\n"       \
+         "serve /metrics and /rpc there to any client, as on loopback\n"       \
          "addresses.",                                                         \
          RPCRT__FLAG_LIST, .target = &(daemon)->admin_listen},                 \
         {"http-origin", "ORIGIN",                                              \

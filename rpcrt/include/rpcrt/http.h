@@ -41,7 +41,9 @@ RPCRT_BEGIN_DECLS
 #define RPCRT_HTTP_HEADERS_TIMEOUT_MS 10000u
 /* A connection without calls is closed after this time. */
 #define RPCRT_HTTP_IDLE_TIMEOUT_MS 300000u
-/* Longest pause between two parts of a body, and for a client to read. */
+/* Longest pause between two parts of a body, and for a client to read. Until a
+ * call ends, an HTTP/2 client may pause its replies by flow control for longer:
+ * the deadline and keepalive limit that. */
 #define RPCRT_HTTP_STALL_TIMEOUT_MS 30000u
 /* Replies of this size or more are compressed, if the client accepts gzip. */
 #define RPCRT_HTTP_GZIP_SIZE_MIN 1024u
@@ -372,8 +374,8 @@ rpcrt_http_omit_routes(struct rpcrt_server *server,
  *     rejects it.
  *   - readOnly and writeOnly, for the field behaviours OUTPUT_ONLY and
  *     INPUT_ONLY.
- *   - No streaming methods, except server streams with a route. The description
- *     of their service names the others.
+ *   - No streaming methods, except server streams and uploads with a route.
+ *     The description of their service names the others.
  *
  * A method's routes replace its Connect path, which still works. Routes are
  * described like this:

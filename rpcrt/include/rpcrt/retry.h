@@ -17,7 +17,8 @@
  *     with OK or with a code outside the list decides, and the others are
  *     cancelled.
  *   - All attempts share the call's deadline. Cancelling ends them all.
- *   - Retries stop while too many calls fail (throttling, gRFC A6).
+ *   - With "retryThrottling" in the service config, retries stop while too
+ *     many calls fail (gRFC A6).
  *
  * The server can set the time of the next attempt, with the trailer
  * RPCRT_RETRY_PUSHBACK or a google.rpc.RetryInfo. A delay of more than 24 days
@@ -69,6 +70,7 @@
  *
  * All five members of "retryPolicy" are required. Its alternative
  * "hedgingPolicy" has "maxAttempts", "hedgingDelay" and "nonFatalStatusCodes".
+ * In both, "maxAttempts" includes the first attempt, and must be at least 2.
  * "timeout" caps the call's own timeout. "waitForReady" applies unless the
  * caller has set it. Unknown members are ignored. "loadBalancingConfig" accepts
  * "pick_first", "round_robin" and "least_request_experimental" (or

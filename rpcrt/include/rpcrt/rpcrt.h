@@ -1,7 +1,7 @@
 /*
  * rpcrt: remote procedure calls for plain C. This header includes all of
  * librpcrt except build.h, well_known.h and gen.h. Other libraries provide
- * health.h and reflection.h (librpcrt-admin), http.h (librpcrt-http) and
+ * health.h and reflection.h (librpcrt-admin), http.h and otlp.h (librpcrt-http), and
  * actor.h (librpcrt-actor). For a client, read status.h, channel.h, call.h and
  * queue.h. For a server, read ctx.h and server.h. stream.h is for both.
  *
