@@ -383,10 +383,15 @@ Test(editions, a_later_edition_is_refused_by_name)
 /* This is one of the limits in codegen/README.md. */
 Test(editions, a_closed_enum_keeps_an_unknown_number)
 {
-    Shapes__Defaults *message =
-        shapes__defaults__unpack(NULL, 2, (const uint8_t *)"\x30\x63");
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__arena arena;
+    struct rpcrt__error error;
 
-    cr_assert_not_null(message);
-    cr_expect_eq((int)message->size, 99);
-    protobuf_c_message_free_unpacked(&message->base, NULL);
+    rpcrt__arena_init(&arena, 1u << 16);
+    cr_assert_eq(rpcrt__unpack(&shapes__defaults__descriptor,
+                               (const uint8_t *)"\x30\x63", 2, &arena, &message,
+                               &error),
+                 RPCRT_OK);
+    cr_expect_eq((int)((const Shapes__Defaults *)message)->size, 99);
+    rpcrt__arena_fini(&arena);
 }
