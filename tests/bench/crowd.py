@@ -37,6 +37,16 @@ SUBJECTS = (
     ("`grpcs://`", "crowd_rpcrt", "grpcs", 5),
     ("gRPC C++, TLS", "crowd_grpc", "grpcs", 5),
 )
+# The same curve for all. gRPC C++ and mbedTLS choose P-256 themselves. With OpenSSL, rpcrt follows
+# this configuration, and without any (/dev/null) it would use X25519.
+OPENSSL_CONF = """openssl_conf = init
+[init]
+ssl_conf = ssl
+[ssl]
+system_default = defaults
+[defaults]
+Groups = P-256
+"""
 
 
 class Program:
@@ -226,7 +236,8 @@ def main() -> None:
     last_end = time.monotonic() + ALL_S
     results: dict[str, Figures] = {}
     allow_files(n_clients)
-    os.environ["OPENSSL_CONF"] = str(Path(__file__).resolve().parent / "openssl.cnf")
+    (folder / "crowd.cnf").write_text(OPENSSL_CONF)
+    os.environ["OPENSSL_CONF"] = str(folder / "crowd.cnf")
     for i, (heading, program, scheme, divisor) in enumerate(SUBJECTS, 1):
         n = max(1, n_clients // divisor)
         end = min(time.monotonic() + RUN_S, last_end - LATER_RUN_S * (len(SUBJECTS) - i))

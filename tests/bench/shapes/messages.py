@@ -261,7 +261,8 @@ def main() -> None:
     shapes = report.chosen("BENCH_ROWS", TITLES)
     tables = report.chosen("BENCH_OPS", TABLES)
     versions = [version(program) for program in (rpcrt, *grpcs)]
-    os.environ["OPENSSL_CONF"] = str(Path(__file__).resolve().parents[1] / "openssl.cnf")
+    # A system's choice of ciphers must not change the figures.
+    os.environ["OPENSSL_CONF"] = os.devnull
     print(f"\nmessages: {', '.join(versions)}. {DEPTH} calls in flight, or one stream.")
     print(f"CPU time of both sides, medians of {ROUNDS} turns. A bold ratio misses its goal.")
     results = {}
