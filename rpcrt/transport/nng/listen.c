@@ -252,7 +252,9 @@ listener_start(struct rpcrt__server_link *link,
     pthread_mutex_unlock(&link->lock);
     rv = listener_set(listener, made);
     if (rv == 0) {
-        rv = nng_listener_start(made, 0);
+        rv = listener->options->access != NULL
+                 ? rpcrt__nng_listener_start_private(made)
+                 : nng_listener_start(made, 0);
     }
     if (rv == 0) {
         warn_of_stock(link);

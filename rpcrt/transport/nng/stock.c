@@ -4,6 +4,7 @@
  * lend a connection to a polling caller. TLS is still ours, registered as an
  * nng TLS engine.
  */
+#define _GNU_SOURCE /* for unshare() */
 #include "transport/nng/link_nng.h"
 
 #include "core/alloc.h"
@@ -11,7 +12,9 @@
 
 #include <errno.h>
 #include <nng/supplemental/tls/tls.h>
+#include <sched.h>
 #include <semaphore.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -264,6 +267,37 @@ rpcrt__nng_listener_setup(nng_listener listener,
         nng_tls_config_free(config);
     }
     return rv;
+}
+
+struct starting {
+    nng_listener listener;
+    int rv;
+};
+
+static void *
+start_with_own_umask(void *arg)
+{
+    struct starting *starting = arg;
+
+    if (unshare(CLONE_FS) == 0) {
+        (void)umask(S_IRWXG | S_IRWXO);
+    }
+    starting->rv = nng_listener_start(starting->listener, 0);
+    return NULL;
+}
+
+/* nng calls chmod() after bind(), and a connect() can pass the permission check in
+ * between. So bind on a thread with its own umask, and leave the program's alone. */
+int
+rpcrt__nng_listener_start_private(nng_listener listener)
+{
+    struct starting starting = {listener, NNG_ENOMEM};
+    pthread_t thread;
+
+    if (rpcrt__thread_start(&thread, start_with_own_umask, &starting, false)) {
+        (void)pthread_join(thread, NULL);
+    }
+    return starting.rv;
 }
 
 void

@@ -564,6 +564,13 @@ rpcrt__nng_listener_setup(nng_listener listener,
     return nng_listener_set(listener, SETUP, setup, sizeof *setup);
 }
 
+/* rpcrt__unix_listen() sets the mode before it binds. */
+int
+rpcrt__nng_listener_start_private(nng_listener listener)
+{
+    return nng_listener_start(listener, 0);
+}
+
 /* Only the socket is closed, because pipes and queued handshakes still point to
  * the endpoint. */
 void
