@@ -319,8 +319,8 @@ wait_for_hello(struct rpcrt__connection *connection)
 
 /* Set up a connection of a direct transport, which has no HELLO, with fixed
  * limits. Its server doesn't identify its instance either, so a random id keeps
- * calls that must run only once from being retried on a later connection.
- * [locked] */
+ * calls that must run only once from being retried on a later connection, whose
+ * server may be too old to know RPCRT_REPLAY_ONLY. [locked] */
 static void
 skip_hello(struct rpcrt__connection *connection)
 {

@@ -24,6 +24,13 @@
 
 /* -- per-attempt metadata -------------------------------------------------- */
 
+static bool
+is_over_http(const struct rpcrt_call *call)
+{
+    return call->connection != NULL &&
+           call->connection->transport->call != NULL;
+}
+
 /* Return true if another metadata entry of `size` encoded bytes fits both
  * `extra` and the protocol's limits. */
 static bool
@@ -99,6 +106,10 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 
     attempts->extra_size = attempts->key_size;
     attempts->n_extra = attempts->key_size > 0;
+    if (attempts->bound && is_over_http(call)) {
+        /* is_harmless() has checked that this fits. */
+        (void)add(call, RPCRT_REPLAY_ONLY, "1");
+    }
     if ((call->method->flags & RPCRT_METHOD_ONCE) != 0) {
         /* Send the key's age, so that the server can detect that it may have
          * forgotten the key. */
@@ -117,23 +128,31 @@ rpcrt__extra_renew(struct rpcrt_call *call)
 #define AGE_DIGITS 13u
 
 /* Return true if a retry can't execute the call twice in a harmful way. A
- * server that has forgotten an idempotency key would run the call again, so the
- * retry needs space in its metadata for the key's age. */
+ * server without the idempotency key would run the call again, so the retry
+ * needs space in its metadata for the key's age and, over HTTP, for
+ * RPCRT_REPLAY_ONLY. */
 static bool
 is_harmless(const struct rpcrt_call *call, enum rpcrt_origin origin)
 {
     const struct rpcrt__attempts *attempts = &call->attempts;
-    size_t size =
-        attempts->key_size + 4 + strlen(RPCRT_FIRST_ATTEMPT) + AGE_DIGITS;
+    size_t size = (size_t)call->out_metadata_size + attempts->key_size;
     size_t n = (size_t)call->n_out_metadata + (attempts->key_size > 0);
 
-    return rpcrt__method_repeats(call->method) ||
-           !(attempts->may_have_run || rpcrt__call_may_run(call, origin)) ||
-           rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) !=
-               NULL ||
-           (call->out_metadata_size + size <=
-                call->channel->options.metadata_size_max &&
-            n < RPCRT_METADATA_ENTRIES_MAX);
+    if (rpcrt__method_repeats(call->method) ||
+        !(attempts->may_have_run || rpcrt__call_may_run(call, origin))) {
+        return true;
+    }
+    if (rpcrt__metadata_get(&call->metadata, RPCRT_FIRST_ATTEMPT, NULL) ==
+        NULL) {
+        size += 4 + strlen(RPCRT_FIRST_ATTEMPT) + AGE_DIGITS;
+        n++;
+    }
+    if (is_over_http(call)) {
+        size += RPCRT__REPLAY_ONLY_SIZE;
+        n++;
+    }
+    return size <= call->channel->options.metadata_size_max &&
+           n <= RPCRT_METADATA_ENTRIES_MAX;
 }
 
 /* -- starting a use -------------------------------------------------------- */
@@ -447,6 +466,17 @@ rpcrt__attempts_tick(struct rpcrt_channel *channel, uint64_t now_ns,
 
 /* -- the result ------------------------------------------------------------ */
 
+/* Return true if the previous attempt's error explains the result: the call
+ * ended locally, or the server had no result to replay. */
+static bool
+needs_previous_error(const struct rpcrt_call *call)
+{
+    return call->attempts.text != NULL &&
+           (call->origin == RPCRT_ORIGIN_LOCAL ||
+            (call->attempts.bound && call->origin == RPCRT_ORIGIN_RUNTIME &&
+             call->result.code == RPCRT_FAILED_PRECONDITION));
+}
+
 void
 rpcrt__attempts_describe(struct rpcrt_call *call)
 {
@@ -462,11 +492,6 @@ rpcrt__attempts_describe(struct rpcrt_call *call)
     memcpy(text, call->result.text, sizeof text);
     (void)rpcrt__error_set(
         &call->result, call->result.code, "%s; attempt %" PRIu32 "%s%s", text,
-        attempts->n,
-        call->origin == RPCRT_ORIGIN_LOCAL && attempts->text != NULL
-            ? "; the one before: "
-            : "",
-        call->origin == RPCRT_ORIGIN_LOCAL && attempts->text != NULL
-            ? attempts->text
-            : "");
+        attempts->n, needs_previous_error(call) ? "; the one before: " : "",
+        needs_previous_error(call) ? attempts->text : "");
 }

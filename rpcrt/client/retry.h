@@ -6,7 +6,8 @@
  *
  * The rules are those of gRFC A6, with one addition. Once a call that only its
  * idempotency key makes repeatable may have run, its retries go only to the
- * same server instance, because no other has seen the key.
+ * same server instance, because no other has seen the key. HTTP doesn't name the
+ * instance, so there they also carry RPCRT_REPLAY_ONLY.
  */
 #ifndef RPCRT_CLIENT_RETRY_H
 #define RPCRT_CLIENT_RETRY_H
@@ -14,6 +15,7 @@
 #include "client/service_config.h"
 #include "core/list.h"
 
+#include <rpcrt/retry.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -38,6 +40,8 @@ struct rpcrt_channel;
 /* The buffer size for the encoded metadata that the runtime adds to an
  * attempt. */
 #define RPCRT__EXTRA_SIZE 128u
+/* The encoded size of RPCRT_REPLAY_ONLY, which an HTTP attempt may have too. */
+#define RPCRT__REPLAY_ONLY_SIZE (4 + sizeof(RPCRT_REPLAY_ONLY "1") - 1)
 
 /* The next step for a call in channel->attempts_due. */
 enum rpcrt__next {
@@ -51,7 +55,7 @@ enum rpcrt__next {
  * next to the hot fields of struct rpcrt_call. */
 struct rpcrt__attempts {
     /* Encoded metadata that the runtime adds to the program's. */
-    uint8_t extra[RPCRT__EXTRA_SIZE];
+    uint8_t extra[RPCRT__EXTRA_SIZE + RPCRT__REPLAY_ONLY_SIZE];
 
     /* The fields from here to `primary` are for retries and hedging. */
     struct rpcrt__list due; /* in channel->attempts_due */

@@ -373,7 +373,8 @@ replay(struct rpcrt_ctx *ctx, const struct cached_reply *cached)
 }
 
 /* Add the entry for a call whose key isn't in the cache. Returns RUN, or REJECT
- * if the key may have been evicted or the cache is full. [cache's lock] */
+ * if the key may have been evicted, the call only asks for an earlier result, or
+ * the cache is full. [cache's lock] */
 static enum rpcrt__idempotency_action
 add(struct rpcrt_ctx *ctx, uint64_t id,
     struct rpcrt__idempotency_entry *key_entry, uint64_t now_ns)
@@ -385,6 +386,11 @@ add(struct rpcrt_ctx *ctx, uint64_t id,
         return reject(ctx, RPCRT_FAILED_PRECONDITION, false,
                       "the call may have been executed: the server has "
                       "forgotten keys that are as old");
+    }
+    if (rpcrt__metadata_get(&ctx->metadata, RPCRT_REPLAY_ONLY, NULL) != NULL) {
+        return reject(ctx, RPCRT_FAILED_PRECONDITION, true,
+                      "the call may have been executed: this server process "
+                      "doesn't have its idempotency key");
     }
     if (!evict_for(ctx->server, now_ns, 1, sizeof *key_entry)) {
         return reject(ctx, RPCRT_RESOURCE_EXHAUSTED, false,

@@ -6,7 +6,8 @@
  *
  * The cache is limited in entries, bytes and age, and evicts the oldest
  * finished entries first. A retry reports how long ago its first attempt was.
- * If its key may have been evicted since, the retry is rejected.
+ * If its key may have been evicted since, the retry is rejected. So is a retry
+ * with RPCRT_REPLAY_ONLY and an unknown key: another process may have run it.
  *
  *   first call --> RUNNING --reply--> DONE --too old, or cache full--> freed
  *                     +--rejected without being executed-------------> freed

@@ -58,6 +58,7 @@ fail(struct http_exchange *exchange, const struct rpcrt__error *why)
 
     http_exchange_close_call(exchange, true);
     exchange->ignored = true;
+    exchange->refused = exchange->refused || !exchange->opened;
     return exchange->finished || http_respond_status(exchange, &status);
 }
 

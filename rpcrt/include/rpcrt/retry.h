@@ -42,10 +42,17 @@
  * A method with (rpcrt.v1.once) carries an RPCRT_IDEMPOTENCY_KEY. The key is
  * generated for each call unless you set one, and is the same for all its
  * attempts. The server executes a key once, and gives a repeat the first reply.
- * This works within one server process, so all attempts go to that process. If
- * it is gone, the call fails and rpcrt_call_may_have_run() is true. The
- * exception is a method that is also idempotent: its handler keeps track of
- * keys itself, so any server may be tried.
+ * Only one server process knows the key. So after an attempt that may have run:
+ *   - A native retry goes only to that process.
+ *   - Over HTTP, a proxy or a restart can put another process behind the same
+ *     connection. The retry keeps to the connection, and has RPCRT_REPLAY_ONLY:
+ *     it gets the stored or running result, or FAILED_PRECONDITION from a
+ *     process without the key. Servers before 0.3.0 ignore this, and run it.
+ *   - If the call fails, rpcrt_call_may_have_run() is true.
+ *
+ * A method that is also idempotent keeps track of keys in its handler, so any
+ * server may run its retry. A new call with your own key is no retry: a process
+ * without the key runs it.
  *
  * The server options once_ms, once_count_max and once_bytes_max limit the
  * stored keys. A key belongs to one method and one caller: see
@@ -94,6 +101,9 @@ RPCRT_BEGIN_DECLS
 /** Request metadata on a retry of a call with an idempotency key: milliseconds
  * since the first attempt. */
 #define RPCRT_FIRST_ATTEMPT "first-attempt-ms"
+/** Request metadata beside an idempotency key, with the value "1": ask for the
+ * result of an earlier attempt, and never run the handler. */
+#define RPCRT_REPLAY_ONLY "idempotency-replay-only"
 
 /**
  * Tell the client when it may retry. Use this in a handler that returns an
