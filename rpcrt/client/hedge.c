@@ -88,7 +88,11 @@ rpcrt__hedge_end(struct rpcrt_call *call)
             rpcrt__call_fail(other, RPCRT_CANCELLED, RPCRT_ORIGIN_LOCAL,
                              &delivery, "another attempt was faster");
         }
+        call->attempts.may_have_run =
+            call->attempts.may_have_run || other->may_have_run;
     }
+    /* Count the hedges only now: one can be sent after its primary has ended. */
+    call->may_have_run = call->may_have_run || call->attempts.may_have_run;
     rpcrt__channel_flush_and_unlock(call->channel, &delivery);
 }
 
@@ -160,9 +164,10 @@ on_done(struct rpcrt_call *other, void *arg)
     pthread_mutex_lock(&channel->lock);
     rpcrt__list_remove(&other->attempts.hedge);
     call = other->attempts.primary;
+    if (call != NULL && other->may_have_run) {
+        call->attempts.may_have_run = true;
+    }
     if (call != NULL && call->state != RPCRT__CALL_IDLE) {
-        call->attempts.may_have_run =
-            call->attempts.may_have_run || other->may_have_run;
         if (code != RPCRT_OK &&
             rpcrt__policy_retries(call->attempts.policy, code)) {
             (void)schedule_next(call, other);
