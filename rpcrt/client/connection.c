@@ -269,6 +269,12 @@ forget(struct rpcrt__connection *connection, struct rpcrt_call *call)
 {
     struct rpcrt__endpoint *endpoint = connection->endpoint;
 
+    if (connection->pinned == call) {
+        /* Wait until the link has finished with the call's method. */
+        pthread_mutex_lock(&connection->pin_lock);
+        connection->pinned = NULL;
+        pthread_mutex_unlock(&connection->pin_lock);
+    }
     connection->n_calls--;
     connection->n_reply_streams -= rpcrt__receives_stream(call);
     connection->n_bidi_streams -= is_bidi(call);
@@ -486,6 +492,13 @@ static _Thread_local struct response_batch {
     struct rpcrt__error error;
 } * response_batch;
 
+/* Return true if this thread holds the channel's lock for a batch. */
+static bool
+is_in_batch(const struct rpcrt__connection *connection)
+{
+    return response_batch != NULL && response_batch->connection == connection;
+}
+
 static void
 responses_begin(struct rpcrt__connection *connection,
                 struct response_batch *now)
@@ -555,7 +568,7 @@ connection_on_response(void *arg, const struct rpcrt__response *response)
 {
     struct arrival arrival = {.connection = arg, .response = response};
 
-    if (response_batch != NULL && response_batch->connection == arg) {
+    if (is_in_batch(arg)) {
         arrival_take(&arrival);
     } else {
         /* A progress report comes from the link itself, so it doesn't show that
@@ -565,8 +578,43 @@ connection_on_response(void *arg, const struct rpcrt__response *response)
     }
 }
 
+/* Use a lock of its own, so that converting a large message to JSON doesn't
+ * block the channel's other callers. */
+static const struct rpcrt_method *
+pin_method(void *arg, uint64_t id)
+{
+    struct rpcrt__connection *connection = arg;
+    const struct rpcrt_method *method = NULL;
+    bool locked = is_in_batch(connection);
+    struct rpcrt__idnode *node;
+
+    if (!locked) {
+        pthread_mutex_lock(&connection->channel->lock);
+    }
+    node = rpcrt__idmap_find(&connection->calls, id);
+    if (node != NULL) {
+        pthread_mutex_lock(&connection->pin_lock);
+        connection->pinned = RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
+        method = connection->pinned->method;
+    }
+    if (!locked) {
+        pthread_mutex_unlock(&connection->channel->lock);
+    }
+    return method;
+}
+
+static void
+unpin_method(void *arg)
+{
+    struct rpcrt__connection *connection = arg;
+
+    pthread_mutex_unlock(&connection->pin_lock);
+}
+
 const struct rpcrt__client_link_events rpcrt__connection_events = {
     .on_reply = on_reply,
     .on_down = on_down,
     .on_response = connection_on_response,
-    .on_responses = connection_on_responses};
+    .on_responses = connection_on_responses,
+    .pin_method = pin_method,
+    .unpin_method = unpin_method};

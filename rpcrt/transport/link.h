@@ -149,6 +149,11 @@ struct rpcrt__client_link_events {
     /* Call `run`, which may call on_response() any number of times, as one
      * batch. Completion callbacks run after `run` has returned. */
     void (*on_responses)(void *arg, void (*run)(void *run_arg), void *run_arg);
+    /* Return the method of a direct transport's call, or NULL if the call has
+     * ended. Otherwise the call can't end, and so the program can't free the
+     * method, until unpin_method(). Deliver no event in between. */
+    const struct rpcrt_method *(*pin_method)(void *arg, uint64_t call);
+    void (*unpin_method)(void *arg);
 };
 
 struct rpcrt__client_link_options {
@@ -510,7 +515,7 @@ struct rpcrt__channel_end {
 /* A call that a channel starts on a direct transport. Unless the client
  * streams, it includes the whole request. */
 struct rpcrt__client_call {
-    const struct rpcrt_method *method; /* valid while the call runs */
+    const struct rpcrt_method *method; /* valid in call(); see pin_method() */
     struct rpcrt__call_open open;
     struct rpcrt__share *share; /* holds the request, or is NULL */
     const uint8_t *extra; /* encoded metadata that precedes the call's own */

@@ -16,15 +16,11 @@ struct rpcrt__call_open;
 struct Http__ConnectError;
 struct http_command;
 struct rpcrt__status;
-struct rpcrt_file;
-struct rpcrt_method;
 
 struct http_connect {
     struct http_link *link;
     uint64_t call; /* the channel's call id */
-    const struct rpcrt_method *method;
-    bool json;                     /* messages are JSON, not binary protobuf */
-    const struct rpcrt_file *file; /* tables for JSON; see http_json_file() */
+    bool json;     /* messages are JSON, not binary protobuf */
     bool client_streams;
     bool server_streams;
     bool compresses; /* request messages are compressed with gzip */

@@ -11,16 +11,12 @@ void
 http_connect_init(struct http_connect *connect, struct http_link *link,
                   const struct http_command *command)
 {
-    const struct rpcrt_method *method = command->method;
-
     *connect = (struct http_connect){
         .link = link,
         .call = command->call,
-        .method = method,
         .json = link->json,
-        .file = http_json_file(method),
-        .client_streams = (method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0,
-        .server_streams = (method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0,
+        .client_streams = (command->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0,
+        .server_streams = (command->flags & RPCRT_METHOD_SERVER_STREAMING) != 0,
         .compresses = http_request_compresses(&command->open),
         .window = link->stream_window};
 }
@@ -83,6 +79,27 @@ add_as(const struct http_connect *connect, struct http_buffer *message,
                                     "no memory for the request");
 }
 
+/* Append a request as JSON. Fails with CANCELLED if the call has ended. */
+static enum rpcrt_code
+add_json(const struct http_connect *connect, const struct http_buffer *message,
+         struct http_buffer *out, struct rpcrt__error *ret_error)
+{
+    const struct http_link *link = connect->link;
+    const struct rpcrt_method *method =
+        link->events.pin_method(link->arg, connect->call);
+    enum rpcrt_code code;
+
+    if (method == NULL) {
+        return rpcrt__error_set(ret_error, RPCRT_CANCELLED,
+                                "the call has ended");
+    }
+    code =
+        http_json_add(method->request, http_json_file(method), link->json_hooks,
+                      link->arena_size_max, message, out, ret_error);
+    link->events.unpin_method(link->arg);
+    return code;
+}
+
 enum rpcrt_code
 http_connect_add(struct http_connect *connect, struct http_buffer *message,
                  struct http_buffer *out, struct rpcrt__error *ret_error)
@@ -95,10 +112,7 @@ http_connect_add(struct http_connect *connect, struct http_buffer *message,
     if (!connect->json) {
         return add_as(connect, message, out, ret_error);
     }
-    code =
-        http_json_add(connect->method->request, connect->file,
-                      connect->link->json_hooks, connect->link->arena_size_max,
-                      message, is_bare ? out : &json, ret_error);
+    code = add_json(connect, message, is_bare ? out : &json, ret_error);
     if (code == RPCRT_OK && !is_bare) {
         code = add_as(connect, &json, out, ret_error);
     }

@@ -168,6 +168,27 @@ forward_reply(struct http_connect *connect, const uint8_t *bytes, uint32_t size)
     http_link_data(connect->link, connect->call, &piece);
 }
 
+/* Convert a reply from JSON. Fails with CANCELLED if the call has ended. */
+static enum rpcrt_code
+pack_json(const struct http_connect *connect, const uint8_t *text, size_t size,
+          struct http_buffer *out, struct rpcrt__error *ret_error)
+{
+    const struct http_link *link = connect->link;
+    const struct rpcrt_method *method =
+        link->events.pin_method(link->arg, connect->call);
+    enum rpcrt_code code;
+
+    if (method == NULL) {
+        return rpcrt__error_set(ret_error, RPCRT_CANCELLED,
+                                "the call has ended");
+    }
+    code = http_json_pack(method->reply, http_json_file(method),
+                          link->json_hooks, link->arena_size_max, text, size,
+                          link->reply_size_max, out, ret_error);
+    link->events.unpin_method(link->arg);
+    return code;
+}
+
 /* Deliver a reply to the channel, converting it from JSON if necessary. If the
  * reply is invalid, too large or unexpected, ends the call and returns
  * false. */
@@ -190,10 +211,7 @@ deliver_reply(struct http_connect *connect, const uint8_t *body, size_t size)
                                "a reply of %zu bytes, the client takes %zu "
                                "(message_size_max)",
                                size, max);
-    } else if (http_json_pack(connect->method->reply, connect->file,
-                              connect->link->json_hooks,
-                              connect->link->arena_size_max, body, size, max,
-                              &packed, &why) == RPCRT_OK) {
+    } else if (pack_json(connect, body, size, &packed, &why) == RPCRT_OK) {
         forward_reply(connect, http_buffer_at(&packed),
                       (uint32_t)http_buffer_size(&packed));
         http_buffer_free(&packed);

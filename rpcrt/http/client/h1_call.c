@@ -136,15 +136,15 @@ wait_for_conn(struct http_h1_call *call)
 /* -- requests -------------------------------------------------------------- */
 
 static bool
-add_head(struct http_h1_call *call, const struct rpcrt__call_open *open)
+add_head(struct http_h1_call *call, const struct http_command *command)
 {
     struct http_buffer *out = &call->request;
     struct http_fields fields = {.n = 0};
     bool added =
-        http_connect_headers(&call->connect, open, &fields) &&
+        http_connect_headers(&call->connect, &command->open, &fields) &&
         http_add_text(out, "POST ") &&
         http_buffer_add(out, call->link->prefix, call->link->prefix_size) &&
-        http_add_text(out, call->connect.method->path) &&
+        http_add_text(out, command->path) &&
         http_add_text(out, " HTTP/1.1\r\nhost: ") &&
         http_add_text(out, call->link->authority) &&
         http_add_text(out, "\r\ncontent-type: ") &&
@@ -225,7 +225,7 @@ http_h1_call_open(struct http_link *link, struct http_command *command)
         call_free(call);
         return true;
     }
-    if (!add_head(call, &command->open)) {
+    if (!add_head(call, command)) {
         return false;
     }
     if (command->has_message) {

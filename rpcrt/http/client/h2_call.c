@@ -118,8 +118,7 @@ add_headers(struct http_request *request, const struct http_command *command)
     struct http_fields *fields = &request->fields;
     char scratch[HTTP_DIGITS_SIZE];
 
-    return http_request_start(request, command->method->path,
-                              "application/grpc") &&
+    return http_request_start(request, command->path, "application/grpc") &&
            http_fields_set(fields, "te", "trailers") &&
            http_fields_set(fields, "grpc-accept-encoding", "identity, gzip") &&
            (open->timeout_ms == 0 ||
@@ -167,7 +166,7 @@ add_message(struct http_request *request, struct http_command *command)
 bool
 http_request_open(struct http_link *link, struct http_command *command)
 {
-    unsigned flags = command->method->flags;
+    unsigned flags = command->flags;
     struct http_request *request = rpcrt__calloc(1, sizeof *request);
 
     if (request == NULL) {

@@ -58,7 +58,7 @@ http_request_connect_open(struct http_request *request,
         return false;
     }
     http_connect_init(request->connect, request->link, command);
-    if (!submit(request, command->method->path, &command->open)) {
+    if (!submit(request, command->path, &command->open)) {
         return false;
     }
     request->request_complete = command->ends;

@@ -141,7 +141,9 @@ static bool
 enqueue_call(void *arg, const struct rpcrt__client_call *call)
 {
     struct http_link *link = arg;
-    struct http_command *command = command_new(call->open.call);
+    size_t path_size = strlen(call->method->path) + 1;
+    struct http_command *command =
+        rpcrt__calloc(1, sizeof *command + path_size);
     bool streams = (call->method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
 
     if (command == NULL ||
@@ -155,7 +157,10 @@ enqueue_call(void *arg, const struct rpcrt__client_call *call)
         }
         return false;
     }
-    command->method = call->method;
+    command->call = call->open.call;
+    command->opens = true;
+    command->flags = call->method->flags;
+    memcpy(command->path, call->method->path, path_size);
     command->open = call->open;
     command->open.metadata = http_buffer_at(&command->metadata);
     command->open.metadata_size =
@@ -216,7 +221,7 @@ run_command(struct http_link *link, struct http_command *command)
 {
     struct rpcrt__idnode *node;
 
-    if (command->method != NULL) {
+    if (command->opens) {
         return link->h2 ? http_request_open(link, command)
                         : http_h1_call_open(link, command);
     }

@@ -40,8 +40,8 @@ enum http_link_state {
 struct http_command {
     struct rpcrt__list node;
     uint64_t call;
-    const struct rpcrt_method *method; /* non-NULL if this command opens the
-                                          call */
+    bool opens;     /* `flags`, `open`, `metadata` and `path` are set */
+    unsigned flags; /* the method's */
     struct rpcrt__call_open open;
     struct http_buffer metadata;
     bool has_message; /* `message` is set, with HTTP_MESSAGE_HEADROOM before
@@ -52,6 +52,8 @@ struct http_command {
     bool ends;    /* no more request messages follow */
     bool cancels; /* the channel has ended the call */
     uint32_t window;
+    char
+        path[]; /* a copy, because the method may be freed when the call ends */
 };
 
 /* The server's verified certificate chain on one connection. With HTTP/1.1 a

@@ -72,7 +72,8 @@ rpcrt_call_new(struct rpcrt_channel *channel, uint32_t timeout_ms,
 
 /** Free a call object and its replies. If the call is running, this function
  * cancels it and waits for its completion callback. So a completion callback
- * may free only its own call. NULL does nothing. */
+ * may free only its own call. Afterwards the library uses nothing that you gave
+ * the call, so you may free its method and types. NULL does nothing. */
 RPCRT_API void rpcrt_call_free(struct rpcrt_call *call);
 
 /** Change the time limit for the next calls. */

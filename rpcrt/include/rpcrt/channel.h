@@ -141,7 +141,8 @@ struct rpcrt_json_hooks;
 /**
  * Set JSON hooks (json.h), so that an Any may hold a type that the method's .proto
  * doesn't import. Only connect:// addresses without +proto need them. The hooks
- * run on any thread and must not block; warn applies to replies.
+ * run on any thread and must not block, because their call can't end meanwhile;
+ * warn applies to replies.
  *
  * hooks    must outlive the channel
  * Returns  OK, or FAILED_PRECONDITION once the channel has been used.
