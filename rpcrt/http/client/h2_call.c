@@ -53,6 +53,7 @@ http_request_free(struct http_request *request)
 {
     unregister_call(request);
     rpcrt__list_remove(&request->node);
+    rpcrt__list_remove(&request->waiting);
     request->link->conn->grown -= request->growth.grown;
     http_buffer_free(&request->out);
     rpcrt__slice_clear(&request->tail);
@@ -163,6 +164,17 @@ add_message(struct http_request *request, struct http_command *command)
     return http_buffer_add(&request->out, head, sizeof head);
 }
 
+static bool
+open_grpc(struct http_request *request, struct http_command *command)
+{
+    http_body_init(&request->body, true, true, request->link->reply_size_max,
+                   NULL);
+    request->compresses = http_request_compresses(&command->open);
+    request->request_complete = command->ends;
+    return (!command->has_message || add_message(request, command)) &&
+           add_headers(request, command);
+}
+
 bool
 http_request_open(struct http_link *link, struct http_command *command)
 {
@@ -172,6 +184,7 @@ http_request_open(struct http_link *link, struct http_command *command)
     if (request == NULL) {
         return false;
     }
+    rpcrt__list_init(&request->waiting);
     request->link = link;
     request->client_streams = (flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
     request->server_streams = (flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
@@ -183,17 +196,17 @@ http_request_open(struct http_link *link, struct http_command *command)
     link->n_calls++;
     if (link->draining) {
         http_request_lost(request);
+    } else if (!(link->uses_connect
+                     ? http_request_connect_open(request, command)
+                     : open_grpc(request, command))) {
+        return false;
+    }
+    if (request->done) {
         http_request_free(request);
-        return true;
+    } else {
+        http_h2_enqueue(request);
     }
-    if (link->uses_connect) {
-        return http_request_connect_open(request, command);
-    }
-    http_body_init(&request->body, true, true, link->reply_size_max, NULL);
-    request->compresses = http_request_compresses(&command->open);
-    request->request_complete = command->ends;
-    return (!command->has_message || add_message(request, command)) &&
-           add_headers(request, command) && http_h2_submit(request);
+    return true;
 }
 
 /* Send the next message of a client stream, or its end. Returns false if out of

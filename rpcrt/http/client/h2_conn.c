@@ -17,6 +17,14 @@
 #define PORT_STREAM_WINDOW (256u << 10)
 #define PORT_CONN_WINDOW (16 << 20)
 
+/* Return the server's limit on concurrent streams. */
+static uint32_t
+streams_max(const struct http_link *link)
+{
+    return nghttp2_session_get_remote_settings(
+        http_h2_session(link->conn), NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+}
+
 /* -- responses ------------------------------------------------------------- */
 
 static int
@@ -67,8 +75,7 @@ report_pings(const struct http_link *link, bool free)
 }
 
 /* Return the unsent calls to the channel, such as those waiting for the
- * server's stream limit. nghttp2 would reject them only when a running stream
- * ends, which may take days. Returns false if the connection must close. */
+ * server's stream limit. Returns false if the connection must close. */
 static bool
 reject_unsent(struct http_link *link)
 {
@@ -78,6 +85,9 @@ reject_unsent(struct http_link *link)
             http_request_lost(request);
             if (!http_h2_cancel(request)) {
                 return false;
+            }
+            if (request->closed) {
+                http_request_free(request);
             }
         }
     }
@@ -225,6 +235,7 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
     if (request == NULL) {
         return 0;
     }
+    request->link->n_streams--;
     if (awaits_reader(request)) {
         request->closed = true;
         return nghttp2_session_set_stream_user_data(session, stream, NULL);
@@ -314,41 +325,72 @@ send_out(nghttp2_session *session, nghttp2_frame *frame, const uint8_t *head,
          size_t size, nghttp2_data_source *source, void *arg)
 {
     struct http_request *request = source->ptr;
-    int rc = http_h2_send_data(arg, head, &request->out, &request->tail, size);
+    int rc;
 
     (void)session;
     (void)frame;
+    if (size > http_request_unsent(request)) {
+        /* A cancel has dropped the body, so make nghttp2 drop the frame. */
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    rc = http_h2_send_data(arg, head, &request->out, &request->tail, size);
     if (rc == 0) {
         http_request_drained(request);
     }
     return rc;
 }
 
-bool
-http_h2_submit(struct http_request *request)
+void
+http_h2_enqueue(struct http_request *request)
 {
-    const nghttp2_data_provider body = {.source.ptr = request,
-                                        .read_callback = read_out};
-    nghttp2_nv list[HTTP_FIELDS_MAX];
+    struct http_link *link = request->link;
 
-    /* Stream ids have 31 bits, so drain the link before they run out. */
-    if (nghttp2_session_get_next_stream_id(
-            http_h2_session(request->link->conn)) > STREAM_LAST) {
-        http_link_drain(request->link, "there were 2^30 calls", false);
-    }
-    request->stream = nghttp2_submit_request(
-        http_h2_session(request->link->conn), NULL, list,
-        http_fields_list(&request->fields, list), &body, request);
-    http_fields_clear(&request->fields); /* reused for the response */
-    request->queued =
-        request->link->n_calls > nghttp2_session_get_remote_settings(
-                                     http_h2_session(request->link->conn),
-                                     NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
+    rpcrt__list_append(&link->waiting, &request->waiting);
+    request->queued = link->n_calls > streams_max(link);
     if (request->queued) {
-        http_link_progress(request->link, request->by_call.id,
-                           RPCRT__PROGRESS_QUEUED);
+        http_link_progress(link, request->by_call.id, RPCRT__PROGRESS_QUEUED);
     }
-    return request->stream >= 0;
+}
+
+/* Return true if a request is waiting, and could be sent now. nghttp2 gets no
+ * other requests, because it frees a cancelled one only when its turn comes. */
+static bool
+may_submit(const struct http_link *link)
+{
+    return !rpcrt__list_empty(&link->waiting) &&
+           link->n_streams < streams_max(link) &&
+           http_buffer_size(&link->conn->out) < HTTP_OUT_SIZE;
+}
+
+/* Pass waiting requests to nghttp2. Returns false if the connection must close. */
+static bool
+submit_waiting(struct http_link *link)
+{
+    nghttp2_session *session = http_h2_session(link->conn);
+
+    while (may_submit(link)) {
+        struct http_request *request =
+            RPCRT__ELEMENT(link->waiting.next, struct http_request, waiting);
+        const nghttp2_data_provider body = {.source.ptr = request,
+                                            .read_callback = read_out};
+        nghttp2_nv list[HTTP_FIELDS_MAX];
+
+        /* Stream ids have 31 bits, so drain the link before they run out. */
+        if (nghttp2_session_get_next_stream_id(session) > STREAM_LAST) {
+            http_link_drain(link, "there were 2^30 calls", false);
+            return reject_unsent(link);
+        }
+        rpcrt__list_remove(&request->waiting);
+        request->stream = nghttp2_submit_request(
+            session, NULL, list, http_fields_list(&request->fields, list),
+            &body, request);
+        if (request->stream < 0) {
+            return false;
+        }
+        http_fields_clear(&request->fields); /* reused for the response */
+        link->n_streams++;
+    }
+    return true;
 }
 
 bool
@@ -379,6 +421,11 @@ http_h2_release_window(struct http_request *request, size_t size)
 bool
 http_h2_cancel(struct http_request *request)
 {
+    /* Don't wait for the stream to close: a frozen server never takes the reset. */
+    http_buffer_free(&request->out);
+    rpcrt__slice_clear(&request->tail);
+    request->request_complete = false;
+    request->closed = request->closed || request->stream == 0;
     return request->closed ||
            nghttp2_submit_rst_stream(http_h2_session(request->link->conn),
                                      NGHTTP2_FLAG_NONE, request->stream,
@@ -455,7 +502,8 @@ write_bytes(struct http_conn *conn, bool *ret_more)
     if (link->hung_up) {
         return true;
     }
-    ok = http_link_run_commands(link) && nghttp2_session_send(session) == 0;
+    ok = http_link_run_commands(link) && submit_waiting(link) &&
+         nghttp2_session_send(session) == 0;
     if (conn->loop->gather.n > 0) {
         ok = http_gather_send(conn) && ok;
         *ret_more = nghttp2_session_want_write(session) != 0;
@@ -463,6 +511,7 @@ write_bytes(struct http_conn *conn, bool *ret_more)
     if (!ok) {
         return false;
     }
+    *ret_more = *ret_more || may_submit(link); /* a reset has freed a stream */
     link->hung_up = nghttp2_session_want_read(session) == 0 &&
                     nghttp2_session_want_write(session) == 0;
     return true;

@@ -8,16 +8,6 @@
 
 /* -- requests -------------------------------------------------------------- */
 
-static bool
-submit(struct http_request *request, const char *path,
-       const struct rpcrt__call_open *open)
-{
-    return http_request_start(request, path,
-                              http_connect_type(request->connect)) &&
-           http_connect_headers(request->connect, open, &request->fields) &&
-           http_h2_submit(request);
-}
-
 /* Mark the request as done unless the call is still `active`. If the client
  * aborted the call before the response was complete, also reset the stream.
  * Returns false if the connection must close. */
@@ -58,7 +48,10 @@ http_request_connect_open(struct http_request *request,
         return false;
     }
     http_connect_init(request->connect, request->link, command);
-    if (!submit(request, command->path, &command->open)) {
+    if (!http_request_start(request, command->path,
+                            http_connect_type(request->connect)) ||
+        !http_connect_headers(request->connect, &command->open,
+                              &request->fields)) {
         return false;
     }
     request->request_complete = command->ends;

@@ -106,7 +106,9 @@ struct http_link {
     uint64_t polled_until_ns;    /* until when the loop leaves reading to
                                     pollers (poll.c); 0: the loop reads */
     struct rpcrt__list requests; /* all HTTP/2 requests */
-    struct rpcrt__idmap calls;   /* running calls, by call id */
+    struct rpcrt__list waiting; /* the requests that nghttp2 doesn't have yet */
+    uint32_t n_streams;         /* open requests that nghttp2 has */
+    struct rpcrt__idmap calls;  /* running calls, by call id */
     size_t n_calls;
     struct http_gzip *gzip; /* compressor for requests; NULL until first used */
     bool uses_connect;      /* the protocol is Connect, not gRPC */
@@ -227,10 +229,11 @@ RPCRT_MUST_CHECK bool http_link_envelope(struct http_link *link,
  * otherwise, the functions below that return bool return false if the
  * connection must close. */
 struct http_request {
-    struct rpcrt__list node; /* in link->requests */
+    struct rpcrt__list node;    /* in link->requests */
+    struct rpcrt__list waiting; /* in link->waiting */
     struct rpcrt__idnode by_call;
     struct http_link *link;
-    int32_t stream;
+    int32_t stream; /* 0 while the request is waiting */
     struct http_window_growth growth;
     uint64_t due_ns; /* the call's deadline */
     bool server_streams;
@@ -330,11 +333,12 @@ bool http_h2_receive(struct http_conn *conn);
  * responded before it closed. Returns false in the same cases as
  * http_h2_receive(). */
 bool http_h2_receive_rest(struct http_conn *conn);
-/* Submit a request, whose headers are in `request->fields`, to nghttp2. Returns
- * false on failure. */
-bool http_h2_submit(struct http_request *request);
+/* Queue a request, whose headers are in `request->fields`, for the next write. */
+void http_h2_enqueue(struct http_request *request);
 bool http_h2_resume_body(struct http_request *request);
 bool http_h2_release_window(struct http_request *request, size_t size);
+/* Drop the unsent body of a request that is done, and reset its stream. A
+ * request without a stream becomes `closed`, and the caller must free it. */
 bool http_h2_cancel(struct http_request *request);
 
 /* -- polling by the caller: poll.c ----------------------------------------- */
