@@ -191,7 +191,7 @@ counts_as_error(const struct rpcrt_call *call)
 {
     struct rpcrt__connection *connection = call->connection;
 
-    if (call->refused) {
+    if (call->refused || call->maybe_refused) {
         return false;
     }
     if (connection->state == RPCRT__CONNECTION_DEAD) {

@@ -294,6 +294,7 @@ rpcrt__attempts_forget(struct rpcrt_call *call, enum rpcrt_code code,
     call->reply_open = false;
     call->reply = NULL;
     call->refused = false;
+    call->maybe_refused = false;
     call->details = NULL;
     call->details_size = 0;
     call->headers_received = false;
@@ -317,15 +318,19 @@ is_worth_resending(const struct rpcrt_call *call, enum rpcrt_origin origin)
 }
 
 /* Schedule a resend, whatever the method, if the server refused the call with
- * UNAVAILABLE without executing it, and a resend may succeed. Returns true if
- * one was scheduled. A stream can't start over once the program may have read
- * part of the response. */
+ * UNAVAILABLE without executing it, and a resend may succeed. An unproven refusal
+ * is enough if the method may run twice. Returns true if a resend was scheduled.
+ * A stream can't start over once the program may have read part of the
+ * response. */
 static bool
 retry_transparently(struct rpcrt_call *call, enum rpcrt_code code,
                     enum rpcrt_origin origin)
 {
-    if (!call->refused || code != RPCRT_UNAVAILABLE ||
-        call->connection == NULL || !is_worth_resending(call, origin)) {
+    bool safe = call->refused ||
+                (call->maybe_refused && rpcrt__method_repeats(call->method));
+
+    if (!safe || code != RPCRT_UNAVAILABLE || call->connection == NULL ||
+        !is_worth_resending(call, origin)) {
         return false;
     }
     if (call->streaming &&

@@ -13,6 +13,9 @@
 #define HTTP_BY_RUNTIME "rpcrt-by-runtime"
 #define HTTP_NOT_EXECUTED "rpcrt-not-executed"
 
+/* The part of a channel's user agent between the protocol and the version. */
+#define HTTP_AGENT_MARK "-c-rpcrt/"
+
 /* gRPC's name for RPCRT_PREVIOUS_ATTEMPTS. */
 #define HTTP_GRPC_ATTEMPTS "grpc-previous-rpc-attempts"
 

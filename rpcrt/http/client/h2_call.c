@@ -566,6 +566,23 @@ http_request_lost(struct http_request *request)
                             : NO_MORE_CALLS);
 }
 
+/* End a call whose stream was refused. A response that has begun disproves the
+ * refusal. Always returns true. */
+static bool
+end_refused(struct http_request *request)
+{
+    struct rpcrt__status status =
+        http_own_status(RPCRT_UNAVAILABLE,
+                        "the peer refused the stream, as some proxies do when "
+                        "their server fails; the call may have been executed");
+
+    if (request->status == 0 && http_h2_trusts_refusal(request)) {
+        return end_with_text(request, RPCRT_UNAVAILABLE, true, NO_MORE_CALLS);
+    }
+    status.maybe_refused = request->status == 0;
+    return end_call(request, &status);
+}
+
 bool
 http_request_reset(struct http_request *request, uint32_t code)
 {
@@ -575,9 +592,8 @@ http_request_reset(struct http_request *request, uint32_t code)
         return true;
     }
     switch (code) {
-    case 7: /* REFUSED_STREAM; not trusted once a response has started */
-        return end_with_text(request, RPCRT_UNAVAILABLE, request->status == 0,
-                             NO_MORE_CALLS);
+    case 7: /* REFUSED_STREAM */
+        return end_refused(request);
     case 8: /* CANCEL, which servers also send when a deadline expires */
         return rpcrt__now_ns() + EARLY_MS * RPCRT__MS > request->due_ns
                    ? end_with_text(

@@ -13,7 +13,7 @@
 #define STREAM_LAST 0x7fff0000u
 /* The initial windows of rpcrt's HTTP port (server/h2.c). No other known server
  * uses these values, so they identify a server that accepts pings at any
- * time. */
+ * time, and whose refusals are true. */
 #define PORT_STREAM_WINDOW (256u << 10)
 #define PORT_CONN_WINDOW (16 << 20)
 
@@ -137,6 +137,7 @@ on_goaway(struct http_link *link, const nghttp2_goaway *frame)
         link->draining = false; /* report this reason even after an earlier
                                    GOAWAY */
     }
+    link->last_stream = frame->last_stream_id;
     describe_goaway(frame, text);
     http_link_drain(link, text, orderly);
     return reject_unsent(link);
@@ -146,6 +147,7 @@ static int
 on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
 {
     struct http_conn *conn = arg;
+    struct http_link *link = conn->owner;
     struct http_request *request;
     bool ends = (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0;
     bool ok = true;
@@ -155,19 +157,19 @@ on_frame_recv(nghttp2_session *session, const nghttp2_frame *frame, void *arg)
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
             http_h2_settings_acked(conn);
         }
-        http_link_established(conn->owner);
+        http_link_established(link);
         return 0;
     case NGHTTP2_WINDOW_UPDATE:
         if (is_port(session, frame)) {
-            report_pings(conn->owner, true);
+            link->is_port = true;
+            report_pings(link, true);
         }
         return 0;
     case NGHTTP2_GOAWAY:
-        return http_h2_result(on_goaway(conn->owner, &frame->goaway));
+        return http_h2_result(on_goaway(link, &frame->goaway));
     case NGHTTP2_PING:
         if ((frame->hd.flags & NGHTTP2_FLAG_ACK) != 0) {
-            http_link_deliver(conn->owner,
-                              &(struct rpcrt__response){.call = 0});
+            http_link_deliver(link, &(struct rpcrt__response){.call = 0});
         }
         return 0;
     case NGHTTP2_HEADERS:
@@ -221,6 +223,19 @@ static bool
 awaits_reader(const struct http_request *request)
 {
     return request->response_complete && !request->done;
+}
+
+/* RFC 9113, 8.7 says that it always does. But HAProxy also sends REFUSED_STREAM
+ * when its server dies in the handler, so ask foreign peers for more evidence. */
+bool
+http_h2_trusts_refusal(const struct http_request *request)
+{
+    const struct http_link *link = request->link;
+
+    return link->is_port || !request->sent ||
+           request->stream > link->last_stream ||
+           request->n_ahead >= streams_max(link) ||
+           (!request->client_streams && http_request_unsent(request) > 0);
 }
 
 static int
@@ -388,7 +403,7 @@ submit_waiting(struct http_link *link)
             return false;
         }
         http_fields_clear(&request->fields); /* reused for the response */
-        link->n_streams++;
+        request->n_ahead = link->n_streams++;
     }
     return true;
 }

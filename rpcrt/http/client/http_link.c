@@ -351,6 +351,7 @@ open_link(const struct rpcrt__client_link_options *options, void *identity,
     read_address(link, options);
     link->loops = loops;
     link->fd = -1;
+    link->last_stream = INT32_MAX;
     http_h1_calls_init(&link->h1_calls);
     if (options->server_name != NULL) {
         link->server_name = rpcrt__strdup(options->server_name);

@@ -99,11 +99,13 @@ struct http_link {
 
     /* The fields below are for the holder of the loop's `run` lock. The
      * settings among them are constant after the dial. */
-    struct http_conn *conn;      /* the connection that has the peer id and runs
+    struct http_conn *conn;   /* the connection that has the peer id and runs
                                     the commands */
-    bool draining;               /* new calls go to another link */
-    bool hung_up;                /* HTTP/2 can't send or receive any more */
-    uint64_t polled_until_ns;    /* until when the loop leaves reading to
+    bool draining;            /* new calls go to another link */
+    bool is_port;             /* the peer is an rpcrt server, not a proxy */
+    int32_t last_stream;      /* from the latest GOAWAY; INT32_MAX before any */
+    bool hung_up;             /* HTTP/2 can't send or receive any more */
+    uint64_t polled_until_ns; /* until when the loop leaves reading to
                                     pollers (poll.c); 0: the loop reads */
     struct rpcrt__list requests; /* all HTTP/2 requests */
     struct rpcrt__list waiting; /* the requests that nghttp2 doesn't have yet */
@@ -233,7 +235,8 @@ struct http_request {
     struct rpcrt__list waiting; /* in link->waiting */
     struct rpcrt__idnode by_call;
     struct http_link *link;
-    int32_t stream; /* 0 while the request is waiting */
+    int32_t stream;   /* 0 while the request is waiting */
+    uint32_t n_ahead; /* streams that were open when this one was submitted */
     struct http_window_growth growth;
     uint64_t due_ns; /* the call's deadline */
     bool server_streams;
@@ -335,6 +338,8 @@ bool http_h2_receive(struct http_conn *conn);
 bool http_h2_receive_rest(struct http_conn *conn);
 /* Queue a request, whose headers are in `request->fields`, for the next write. */
 void http_h2_enqueue(struct http_request *request);
+/* Return true if REFUSED_STREAM proves that no handler ran for this request. */
+bool http_h2_trusts_refusal(const struct http_request *request);
 bool http_h2_resume_body(struct http_request *request);
 bool http_h2_release_window(struct http_request *request, size_t size);
 /* Drop the unsent body of a request that is done, and reset its stream. A

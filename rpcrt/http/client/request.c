@@ -47,7 +47,7 @@ add_agent(const struct rpcrt__call_open *open, const char *protocol,
     added = (size == 0 || (http_buffer_add(&text, own, size) &&
                            http_add_text(&text, " "))) &&
             http_add_text(&text, protocol) &&
-            http_add_text(&text, "-c-rpcrt/" RPCRT_VERSION_TEXT) &&
+            http_add_text(&text, HTTP_AGENT_MARK RPCRT_VERSION_TEXT) &&
             http_fields_add(fields, "user-agent", 10, http_buffer_at(&text),
                             http_buffer_size(&text));
     http_buffer_free(&text);

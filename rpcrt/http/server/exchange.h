@@ -55,10 +55,11 @@ struct http_exchange {
     struct http_buffer metadata; /* the call's metadata, until the call is
                                     opened */
     int n_metadata;
-    bool opened;   /* the call has been submitted to the session */
-    bool ended;    /* the whole request has arrived */
-    bool complete; /* the whole request has been passed to the call */
-    bool ignored;  /* the rest of the request is discarded */
+    bool opened;       /* the call has been submitted to the session */
+    bool ended;        /* the whole request has arrived */
+    bool complete;     /* the whole request has been passed to the call */
+    bool from_channel; /* see http_exchange_is_from_channel() */
+    bool ignored;      /* the rest of the request is discarded */
     http_upgrade_fn *upgrade; /* NULL unless the call leaves HTTP/1.1 */
 
     size_t counted_bytes; /* this exchange's share of conn->held */
@@ -173,6 +174,10 @@ struct http_exchange *http_exchange_new(struct http_inbound *conn,
  * whether or not it has responded. Cancels its call if that is still
  * running. */
 void http_exchange_free(struct http_exchange *exchange);
+
+/* Return true if the client is an rpcrt channel, perhaps behind a proxy. Save
+ * the result in `from_channel` before you free the request's headers. */
+bool http_exchange_is_from_channel(const struct http_exchange *exchange);
 
 /* Free the memory of a pooled exchange, given its list node. */
 void http_exchange_destroy(struct rpcrt__list *node);

@@ -546,15 +546,26 @@ http_exchange_take_output(struct http_exchange *exchange,
 }
 
 bool
+http_exchange_is_from_channel(const struct http_exchange *exchange)
+{
+    const char *agent = http_fields_get(&exchange->request, "user-agent");
+
+    return exchange->from_channel ||
+           (agent != NULL && strstr(agent, HTTP_AGENT_MARK) != NULL);
+}
+
+bool
 http_exchange_end_call(struct http_exchange *exchange,
                        const struct rpcrt__status *status)
 {
     exchange->refused = status->refused;
     http_exchange_close_call(exchange, false);
     /* REFUSED_STREAM makes a gRPC client retry elsewhere, because it means that
-     * the request wasn't processed. */
+     * the request wasn't processed. Our channels distrust it behind a proxy, so
+     * they get a status with HTTP_NOT_EXECUTED. */
     if (status->refused && exchange->conn->draining &&
-        exchange->parsed.dialect == DIALECT_GRPC && !exchange->head_sent) {
+        exchange->parsed.dialect == DIALECT_GRPC && !exchange->head_sent &&
+        !http_exchange_is_from_channel(exchange)) {
         exchange->ignored = true;
         return exchange->conn->version->reset(exchange, true);
     }

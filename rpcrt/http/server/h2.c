@@ -118,6 +118,7 @@ shed_request(struct http_exchange *exchange)
     if (exchange->parsed.dialect == DIALECT_GRPC &&
         http_exchange_is_streaming(exchange) &&
         http_fields_get(&exchange->request, "origin") == NULL) {
+        exchange->from_channel = http_exchange_is_from_channel(exchange);
         http_fields_free(&exchange->request);
     }
 }

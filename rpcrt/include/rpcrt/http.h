@@ -190,7 +190,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * HTTP/1.0 client's call is cancelled in both cases.
  *
  * Calls rejected during a shutdown end with REFUSED_STREAM, and gRPC clients
- * send them to another server.
+ * send them to another server. rpcrt's channels get a status that says the same,
+ * because a proxy passes that on unchanged.
  *
  * The server may reject a request before all of it has arrived. It then keeps
  * reading for a while, so that the client sees the error. A wrong HTTP method,

@@ -28,8 +28,13 @@
  *
  * Transparent retries need no policy. A call of any method is sent again at
  * once, within its deadline, if the protocol proves that no handler ran: an
- * rpcrt server refused it with UNAVAILABLE, or HTTP/2 sent GOAWAY or
- * REFUSED_STREAM. A lost connection proves nothing.
+ * rpcrt server refused it with UNAVAILABLE, or the last stream id of a GOAWAY is
+ * below the call's. A lost connection proves nothing.
+ *   - REFUSED_STREAM from any other peer is proof only if the stream exceeded
+ *     the peer's limit, or a single request wasn't yet sent whole. This departs
+ *     from RFC 9113, 8.7, because HAProxy also sends it when a server dies in
+ *     the handler. Without proof, the call may have run: it is sent again only
+ *     if it has an idempotency_level. A `once` method follows its policy.
  *   - This happens twice at most, and once if the only server keeps the
  *     connection open.
  *   - A client or bidirectional stream buffers its first 256 KiB for this,

@@ -138,7 +138,8 @@ struct rpcrt__data {
 #define RPCRT__STATUS_SIZE 16u
 struct rpcrt__status {
     uint64_t call;
-    bool refused; /* no handler was or will be run */
+    bool refused;       /* no handler was or will be run */
+    bool maybe_refused; /* an HTTP peer claims that, without proof */
     uint8_t code;
     uint8_t origin;
     uint16_t n_metadata;
