@@ -323,9 +323,8 @@ http_h2_settings_acked(struct http_conn *conn)
  * Return true if a stream's window may grow by `more` bytes. The growth of all
  * streams together is limited to half of the connection's initial window.
  *
- * An unread stream can fill its whole window, and nghttp2 replenishes the
- * connection's window half at a time. So widen() grows the connection's window
- * by twice the amount, which leaves capacity for as many unread streams as
+ * nghttp2 replenishes the connection's window half at a time. So widen() grows
+ * it by twice the amount, which lets other streams have as much in flight as
  * before.
  */
 static bool
@@ -369,7 +368,7 @@ http_h2_consume(struct http_conn *conn, int32_t stream,
 {
     uint32_t window = conn->stream_window + growth->grown;
 
-    if (nghttp2_session_consume(conn->http, stream, size) ==
+    if (nghttp2_session_consume_stream(conn->http, stream, size) ==
         NGHTTP2_ERR_NOMEM) {
         return false;
     }

@@ -31,16 +31,6 @@ unregister_call(struct http_request *request)
     }
 }
 
-bool
-http_request_discard(struct http_request *request)
-{
-    size_t size = http_buffer_size(&request->in) + request->held;
-
-    request->held = 0;
-    http_buffer_clear(&request->in);
-    return size == 0 || http_h2_release_window(request, size);
-}
-
 void
 http_request_set_done(struct http_request *request)
 {
@@ -645,7 +635,6 @@ http_request_run_command(struct http_request *request,
     bool ok = run_command(request, command);
 
     if (request->closed && request->done) {
-        ok = http_request_discard(request) && ok;
         http_request_free(request);
     }
     return ok;

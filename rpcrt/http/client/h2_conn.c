@@ -210,10 +210,13 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 
     (void)flags;
     (void)arg;
-    if (request == NULL) {
-        return nghttp2_session_consume(session, stream, size);
+    /* Return the connection's credit at once, so that unread bytes hold back
+     * only their own stream. */
+    if (nghttp2_session_consume_connection(session, size) != 0) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
-    return http_h2_result(http_request_data(request, bytes, size));
+    return http_h2_result(request == NULL ||
+                          http_request_data(request, bytes, size));
 }
 
 /* Return true if the whole response has arrived, but the channel hasn't taken
@@ -255,7 +258,7 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
         request->closed = true;
         return nghttp2_session_set_stream_user_data(session, stream, NULL);
     }
-    ok = http_request_discard(request) && http_request_reset(request, code);
+    ok = http_request_reset(request, code);
     http_request_free(request);
     return http_h2_result(ok);
 }
@@ -284,9 +287,8 @@ before_frame_send(nghttp2_session *session, const nghttp2_frame *frame,
 }
 
 /* For a distant server, enlarge the window of a call with a single reply, up to
- * CONN_WINDOW, so that the largest reply needs no window update. The reply's
- * bytes are consumed at once, so they don't block other streams in the
- * connection's window. Returns false if out of memory. */
+ * CONN_WINDOW, so that the largest reply needs no window update. Returns false
+ * if out of memory. */
 static bool
 widen(struct http_request *request)
 {
@@ -429,8 +431,8 @@ http_h2_release_window(struct http_request *request, size_t size)
                                  &request->growth, size, request->body.left,
                                  false)
                : widen(request) &&
-                     nghttp2_session_consume(session, request->stream, size) !=
-                         NGHTTP2_ERR_NOMEM;
+                     nghttp2_session_consume_stream(session, request->stream,
+                                                    size) != NGHTTP2_ERR_NOMEM;
 }
 
 bool

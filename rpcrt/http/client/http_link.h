@@ -300,9 +300,6 @@ bool http_request_reset(struct http_request *request, uint32_t code);
  * new requests. */
 void http_request_lost(struct http_request *request);
 void http_request_drained(struct http_request *request);
-/* Discard the buffered response bytes, which would otherwise occupy part of the
- * connection's window forever. Returns false if out of memory. */
-bool http_request_discard(struct http_request *request);
 void http_request_free(struct http_request *request);
 
 /* -- Connect over HTTP/2: h2_connect.c, and its helpers in h2_call.c ------- */

@@ -215,10 +215,13 @@ on_data(nghttp2_session *session, uint8_t flags, int32_t stream,
 
     (void)flags;
     (void)arg;
-    if (exchange == NULL) {
-        return nghttp2_session_consume(session, stream, size);
+    /* Return the connection's credit at once, so that unread bytes hold back
+     * only their own stream. */
+    if (nghttp2_session_consume_connection(session, size) != 0) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
     }
-    return http_h2_result(http_exchange_data(exchange, bytes, size));
+    return http_h2_result(exchange == NULL ||
+                          http_exchange_data(exchange, bytes, size));
 }
 
 static int
@@ -231,10 +234,7 @@ on_stream_close(nghttp2_session *session, int32_t stream, uint32_t code,
     (void)code;
     (void)arg;
     if (exchange != NULL) {
-        size_t left = exchange->held_back;
-
         http_exchange_free(exchange);
-        return left > 0 ? nghttp2_session_consume_connection(session, left) : 0;
     }
     return 0;
 }
@@ -483,9 +483,9 @@ h2_on_consumed(struct http_exchange *exchange, size_t size)
 {
     if (http_exchange_is_upload(exchange) &&
         STREAM_WINDOW + exchange->growth.grown >= UPLOAD_WINDOW_MAX) {
-        return nghttp2_session_consume(http_h2_session(&exchange->conn->base),
-                                       exchange->stream,
-                                       size) != NGHTTP2_ERR_NOMEM;
+        return nghttp2_session_consume_stream(
+                   http_h2_session(&exchange->conn->base), exchange->stream,
+                   size) != NGHTTP2_ERR_NOMEM;
     }
     return http_h2_consume(&exchange->conn->base, exchange->stream,
                            &exchange->growth, size, exchange->body.left,
