@@ -152,6 +152,29 @@ http_exchange_count_held(struct http_exchange *exchange)
            conn->port->settings->options.held_bytes_max;
 }
 
+struct http_exchange *
+http_exchange_find_victim(struct http_exchange *asking)
+{
+    struct http_inbound *conn = asking->conn;
+    size_t half_max = conn->port->settings->options.held_bytes_max / 2;
+    struct http_exchange *victim = NULL;
+
+    if (asking->counted_bytes > half_max) {
+        return asking;
+    }
+    RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
+    {
+        size_t size =
+            http_buffer_size(&each->in) + http_body_unfinished(&each->body);
+
+        if (size > half_max / conn->n_exchanges &&
+            (victim == NULL || each->moved_ns < victim->moved_ns)) {
+            victim = each;
+        }
+    }
+    return victim != NULL ? victim : asking;
+}
+
 /* -- timeouts -------------------------------------------------------------- */
 
 bool

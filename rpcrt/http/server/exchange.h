@@ -99,6 +99,7 @@ struct http_exchange {
      * unknown, the whole server is checked next */
     bool checks_readiness;
     bool refused;                  /* the handler didn't run */
+    bool exhausted;                /* the call's status is RESOURCE_EXHAUSTED */
     bool serving;                  /* the health check's reply is SERVING */
     rpcrt_http_reply_fn *on_reply; /* builds a page from the call's reply */
     void *on_reply_arg;
@@ -185,6 +186,11 @@ void http_exchange_destroy(struct rpcrt__list *node);
 /* Update the connection's count of buffered bytes with this exchange's buffers.
  * Returns false if the total exceeds `held_bytes_max`. */
 bool http_exchange_count_held(struct http_exchange *exchange);
+
+/* Choose the exchange that fails because `asking` has exceeded `held_bytes_max`:
+ * the one that has stalled longest, among those whose request holds half an equal
+ * share. Returns `asking` if there is none, or if it holds most of the bytes. */
+struct http_exchange *http_exchange_find_victim(struct http_exchange *asking);
 
 /* Handle a response that was sent completely before its request ended: free the
  * request's buffers, and start a short timeout for the rest of it. Returns

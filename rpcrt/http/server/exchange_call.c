@@ -290,6 +290,7 @@ resume(struct http_exchange *exchange)
         if (http_exchange_is_upload(exchange)) {
             http_exchange_restart_upload_timeout(exchange);
         }
+        (void)http_exchange_count_held(exchange); /* only updates the counts */
         freed = used;
         if (exchange->parsed.text) {
             /* Decoded bytes don't map one to one to base64, so return the
@@ -306,37 +307,47 @@ resume(struct http_exchange *exchange)
            end_request(exchange);
 }
 
-/* Fail the call with `why`, and free the message that the exchange is
- * collecting. */
+/* Fail the call with `why`, and free the request's bytes. */
 static bool
 fail_and_release(struct http_exchange *exchange, const struct rpcrt__error *why)
 {
     http_body_fini(&exchange->body);
+    http_buffer_free(&exchange->in);
     if (exchange->parsed.dialect != DIALECT_EXTENSION) {
         /* An extension may need `held` for its response. */
         http_buffer_free(&exchange->held);
     }
-    http_exchange_set_unfinished(exchange, 0);
+    exchange->ignored = true;
+    (void)http_exchange_count_held(exchange); /* only updates the counts */
     return fail(exchange, why);
 }
 
-/* Fail the call if the connection buffers more than `held_bytes_max`, unless
- * the request is already `ignored`. Returns false if the connection must
- * close. */
+/* Fail a call because of `held_bytes_max`. */
 static bool
-check_held(struct http_exchange *exchange)
+evict(struct http_exchange *exchange)
 {
     struct rpcrt__error why;
 
-    if (http_exchange_count_held(exchange) || exchange->ignored) {
-        return true;
-    }
     (void)rpcrt__error_set(
         &why, RPCRT_RESOURCE_EXHAUSTED,
-        "messages that have to be whole fill the %u bytes "
+        "messages that wait, or have to be whole, fill the %u bytes "
         "that the server keeps for a connection (held_bytes_max)",
         exchange->conn->port->settings->options.held_bytes_max);
     return fail_and_release(exchange, &why);
+}
+
+/* While the connection buffers more than `held_bytes_max`, fail its stalled
+ * requests, or else this one, unless it is already `ignored`. Returns false if
+ * the connection must close. */
+static bool
+check_held(struct http_exchange *exchange)
+{
+    while (!http_exchange_count_held(exchange) && !exchange->ignored) {
+        if (!evict(http_exchange_find_victim(exchange))) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool

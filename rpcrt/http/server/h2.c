@@ -495,12 +495,13 @@ h2_on_consumed(struct http_exchange *exchange, size_t size)
 static bool
 h2_reset(struct http_exchange *exchange, bool refused)
 {
-    return nghttp2_submit_rst_stream(http_h2_session(&exchange->conn->base),
-                                     NGHTTP2_FLAG_NONE, exchange->stream,
-                                     refused ? NGHTTP2_REFUSED_STREAM
-                                     : exchange->responded_ns != 0
-                                         ? NGHTTP2_NO_ERROR
-                                         : NGHTTP2_CANCEL) == 0;
+    return nghttp2_submit_rst_stream(
+               http_h2_session(&exchange->conn->base), NGHTTP2_FLAG_NONE,
+               exchange->stream,
+               refused                       ? NGHTTP2_REFUSED_STREAM
+               : exchange->responded_ns != 0 ? NGHTTP2_NO_ERROR
+               : exchange->exhausted         ? NGHTTP2_ENHANCE_YOUR_CALM
+                                             : NGHTTP2_CANCEL) == 0;
 }
 
 static bool

@@ -35,7 +35,8 @@ RPCRT_BEGIN_DECLS
 #define RPCRT_HTTP_HEADERS_SIZE_MAX (32u << 10)
 /* Bytes that the HTTP layer buffers per connection: requests that must be
  * complete before the server sees them, and outgoing replies. This default
- * grows with message_size_max: see rpcrt/limits.h. */
+ * grows with message_size_max: see rpcrt/limits.h. At the limit, the large request
+ * that has stalled longest ends with RESOURCE_EXHAUSTED. */
 #define RPCRT_HTTP_HELD_BYTES_MAX (64u << 20)
 /* Time from a request's first byte to the end of its headers, including TLS. */
 #define RPCRT_HTTP_HEADERS_TIMEOUT_MS 10000u

@@ -1,0 +1,99 @@
+/*
+ * Chooses the streams that fail when a session reaches session_bytes_max. The
+ * call that needs the next byte is usually a healthy one, since stalled streams
+ * have long stopped asking.
+ */
+#include "server/session.h"
+#include "server/stream.h"
+
+enum rpcrt_code
+rpcrt__stream_bytes_error(const struct rpcrt_ctx *ctx,
+                          struct rpcrt__error *ret_why)
+{
+    return rpcrt__error_set(ret_why, RPCRT_RESOURCE_EXHAUSTED,
+                            "%s: messages that wait fill the %zu bytes "
+                            "that the server keeps for a connection "
+                            "(session_bytes_max)",
+                            ctx->served->method->path,
+                            ctx->server->options.session_bytes_max);
+}
+
+/* Return the bytes of the messages that wait in a call's stream, if it has one. */
+static size_t
+waiting_bytes(const struct rpcrt_ctx *ctx)
+{
+    return ctx == NULL || ctx->stream == NULL
+               ? 0
+               : ctx->stream->in.buffered + ctx->stream->out.queued;
+}
+
+/* Return when the stream's fuller direction last moved. */
+static uint64_t
+last_move(const struct rpcrt__stream *stream)
+{
+    return stream->in.buffered > stream->out.queued ? stream->in_moved
+                                                    : stream->out_moved;
+}
+
+/* Return the stream that has stalled longest, among those with at least half an
+ * equal share of the limit. Returns NULL if unary calls hold most of the bytes. */
+static struct rpcrt_ctx *
+find_victim(struct rpcrt__session *session, size_t half_max)
+{
+    struct rpcrt_ctx *victim = NULL;
+    size_t total = 0;
+
+    RPCRT__EACH(struct rpcrt_ctx, ctx, live, &session->live)
+    {
+        size_t size = waiting_bytes(ctx);
+
+        total += size;
+        if (size > half_max / session->n_live &&
+            (victim == NULL ||
+             last_move(ctx->stream) < last_move(victim->stream))) {
+            victim = ctx;
+        }
+    }
+    return total > session->bytes / 2 ? victim : NULL;
+}
+
+static void
+evict(struct rpcrt_ctx *ctx, struct rpcrt__deferred *deferred)
+{
+    struct rpcrt__session *session = ctx->session;
+    struct rpcrt__deferred own;
+    struct rpcrt__error why;
+
+    rpcrt__deferred_init(&own);
+    (void)rpcrt__stream_bytes_error(ctx, &why);
+    if (!rpcrt__stream_abort(ctx->stream, &why, &own)) {
+        rpcrt__session_abort(session, "replies that nobody reads");
+    }
+    /* Leave the cancel callback to the timer: this thread may be in another call's
+     * x_reply(), and hold one of the program's locks that the callback takes. */
+    rpcrt__list_move(&own.notify, &session->pending_cancels);
+    rpcrt__list_move(&own.recycle, &deferred->recycle);
+    rpcrt__session_wake(session, rpcrt__now_ns());
+}
+
+bool
+rpcrt__streams_evict(struct rpcrt__session *session,
+                     const struct rpcrt_ctx *asking, size_t more,
+                     struct rpcrt__deferred *deferred)
+{
+    size_t max = session->server->options.session_bytes_max;
+
+    RPCRT__HOLDS(&session->lock);
+    if (waiting_bytes(asking) + more > max / 2) {
+        return false; /* this call would hold most of the bytes itself */
+    }
+    while (session->bytes + more > max) {
+        struct rpcrt_ctx *victim = find_victim(session, max / 2);
+
+        if (victim == NULL || victim == asking) {
+            return false;
+        }
+        evict(victim, deferred);
+    }
+    return true;
+}
