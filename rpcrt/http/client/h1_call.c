@@ -64,9 +64,26 @@ fail_call(struct http_h1_call *call, const char *why, bool sent)
 
 /* -- connections ----------------------------------------------------------- */
 
+/* Return true if the streams, or else the unary calls, may use no further
+ * connection. */
+static bool
+is_full(struct http_h1_calls *calls, bool streams)
+{
+    unsigned n = 0;
+
+    if (calls->n_conns < HTTP_H1_CONNS_MAX) {
+        return false;
+    }
+    RPCRT__EACH(struct http_h1_conn, h1, base.node, &calls->conns)
+    {
+        n += h1->call != NULL &&
+             http_connect_is_stream(&h1->call->connect) == streams;
+    }
+    return n >= HTTP_H1_CONNS_MAX;
+}
+
 /* Return a usable idle connection, or dial a new one. Stale connections are
- * closed. Returns NULL and sets errno on failure; errno is 0 if the pool is
- * full. */
+ * closed. Returns NULL and sets errno on failure. */
 static struct http_h1_conn *
 find_conn(struct http_link *link)
 {
@@ -83,20 +100,20 @@ find_conn(struct http_link *link)
             http_conn_close(&h1->base);
         }
     }
-    errno = 0;
-    return calls->n_conns < HTTP_H1_CONNS_MAX ? http_h1_dial(link) : NULL;
+    return http_h1_dial(link);
 }
 
-/* Assign connections to waiting calls, for as long as connections are
- * available. */
+/* Assign connections to the waiting streams, or else unary calls, for as long as
+ * connections are available. */
 static void
-assign(struct http_link *link)
+assign_kind(struct http_link *link, bool streams)
 {
     struct http_h1_calls *calls = &link->h1_calls;
+    struct rpcrt__list *waiting = &calls->waiting[streams];
 
-    while (!rpcrt__list_empty(&calls->waiting)) {
+    while (!rpcrt__list_empty(waiting) && !is_full(calls, streams)) {
         struct http_h1_call *call =
-            RPCRT__ELEMENT(calls->waiting.next, struct http_h1_call, node);
+            RPCRT__ELEMENT(waiting->next, struct http_h1_call, node);
         struct http_h1_conn *h1 = find_conn(link);
 
         if (h1 == NULL) {
@@ -126,10 +143,19 @@ assign(struct http_link *link)
 }
 
 static void
+assign(struct http_link *link)
+{
+    assign_kind(link, false);
+    assign_kind(link, true);
+}
+
+static void
 wait_for_conn(struct http_h1_call *call)
 {
     rpcrt__list_remove(&call->node);
-    rpcrt__list_append(&call->link->h1_calls.waiting, &call->node);
+    rpcrt__list_append(
+        &call->link->h1_calls.waiting[http_connect_is_stream(&call->connect)],
+        &call->node);
     assign(call->link);
 }
 
@@ -346,7 +372,8 @@ http_h1_calls_init(struct http_h1_calls *calls)
 {
     calls->fd = -1;
     rpcrt__list_init(&calls->conns);
-    rpcrt__list_init(&calls->waiting);
+    rpcrt__list_init(&calls->waiting[0]);
+    rpcrt__list_init(&calls->waiting[1]);
     rpcrt__list_init(&calls->running);
 }
 
@@ -399,7 +426,8 @@ stop(struct http_conn *conn)
     {
         http_conn_close(each);
     }
-    rpcrt__list_move(&calls->waiting, &calls->running);
+    rpcrt__list_move(&calls->waiting[0], &calls->running);
+    rpcrt__list_move(&calls->waiting[1], &calls->running);
     RPCRT__EACH(struct http_h1_call, call, node, &calls->running)
     {
         call_free(call);

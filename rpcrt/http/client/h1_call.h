@@ -14,7 +14,8 @@
 #include "http/conn.h"
 #include <sys/socket.h>
 
-/* The most connections per link. Further calls wait for a free connection. */
+/* The most connections that a link's unary calls use. Its streams may use as many
+ * again, so that stalled ones block no unary call. Further calls wait. */
 #define HTTP_H1_CONNS_MAX 100u
 
 /* A link's HTTP/1.1 connection pool and calls. */
@@ -25,7 +26,8 @@ struct http_h1_calls {
     struct http_secure *secure;
     struct rpcrt__list conns; /* the most recently used connection first */
     unsigned n_conns;
-    struct rpcrt__list waiting; /* calls that wait for a connection */
+    struct rpcrt__list
+        waiting[2]; /* unary calls and streams that wait for a connection */
     struct rpcrt__list running; /* all other calls */
     bool keep_alive; /* the server has sent two responses on one connection */
     uint64_t closed_ns; /* when the server last closed a connection unannounced
