@@ -116,8 +116,8 @@ void
 rpcrt__get_status(const struct rpcrt__frame *frame,
                   struct rpcrt__status *ret_status)
 {
-    ret_status->call = frame->call;
-    ret_status->refused = (frame->flags & RPCRT__REFUSED) != 0;
+    *ret_status = (struct rpcrt__status){
+        .call = frame->call, .refused = (frame->flags & RPCRT__REFUSED) != 0};
     rpcrt__read_status(frame->payload, ret_status);
 }
 
