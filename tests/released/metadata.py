@@ -1,6 +1,9 @@
-"""Exchange metadata between today's peer, a released peer and grpcio: see metadata.sh.
+"""Exchange metadata between today's peer, a released peer and grpcio: see peers.sh.
 
     metadata.py TODAY RELEASED
+
+Keys with several values must reach grpcio apart, and af71b57d joined. That release closes its
+connection if a native frame repeats a key.
 """
 import contextlib
 import subprocess

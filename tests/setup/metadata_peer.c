@@ -1,5 +1,5 @@
 /*
- * A peer for ../released/metadata.sh, which compiles it against today's library
+ * A peer for ../released/peers.sh, which compiles it against today's library
  * and, with -DRELEASED, against one whose keys have a single value.
  *   peer                       prints its two addresses, and returns each call's
  *                              metadata until its input ends

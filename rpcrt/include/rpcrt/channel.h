@@ -109,7 +109,8 @@ struct rpcrt_channel_options {
  *
  * A Connect address over TCP may end with a path, as in
  * connect://HOST:PORT/api. In a list, give each address its path. With
- * connects://, the server chooses the HTTP version.
+ * connects://, the server chooses the HTTP version. Over HTTP/1.1, up to 100
+ * unary calls and 100 streams run at each address, and further ones wait.
  *
  * address  in one of these forms
  * options  copied; NULL for the defaults

@@ -14,19 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SCHEME_TEST(name, suffix, scheme)                                      \
-    Test(goaway, name##_##suffix, .timeout = 60)                               \
-    {                                                                          \
-        name##_body(scheme);                                                   \
-    }
-
-#define EACH_SCHEME(name)                                                      \
-    static void name##_body(const char *scheme);                               \
-    SCHEME_TEST(name, native, "tcp")                                           \
-    SCHEME_TEST(name, grpc, "grpc")                                            \
-    SCHEME_TEST(name, connect, "connect+proto+h2")                             \
-    static void name##_body(const char *scheme)
-
 /* Wait until a condition on the channel's internals is true. */
 #define AWAIT(channel, condition)                                              \
     for (unsigned ms_ = 0;; ms_++) {                                           \
@@ -243,7 +230,7 @@ expect_steps(struct rollout *rollout, bool bidirectional, unsigned server)
 
 /* -- unseen calls are sent again ------------------------------------------- */
 
-EACH_SCHEME(resends_a_unary_call)
+EACH_SCHEME(goaway, resends_a_unary_call)
 {
     static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
@@ -258,7 +245,7 @@ EACH_SCHEME(resends_a_unary_call)
     cr_assert_str_eq(rpcrt_call_peer(rollout.call), rollout.addresses[NEW]);
 }
 
-EACH_SCHEME(resends_a_server_stream)
+EACH_SCHEME(goaway, resends_a_server_stream)
 {
     ROLLOUT(rollout, scheme, NULL);
     hide_goaway(&rollout);
@@ -269,7 +256,7 @@ EACH_SCHEME(resends_a_server_stream)
     cr_assert_eq(atomic_load(&rollout.servers[OLD].probe.n_poured), 0);
 }
 
-EACH_SCHEME(resends_a_sending_stream_after_any_step)
+EACH_SCHEME(goaway, resends_a_sending_stream_after_any_step)
 {
     for (unsigned i = 0; i < 2 * N_STEPS; i++) {
         bool bidirectional = i % 2 == 1;
@@ -285,7 +272,7 @@ EACH_SCHEME(resends_a_sending_stream_after_any_step)
     }
 }
 
-EACH_SCHEME(leaves_an_accepted_stream_at_its_server)
+EACH_SCHEME(goaway, leaves_an_accepted_stream_at_its_server)
 {
     for (unsigned i = 0; i < 2 * (N_STEPS - 1); i++) {
         bool bidirectional = i % 2 == 1;
@@ -304,7 +291,7 @@ EACH_SCHEME(leaves_an_accepted_stream_at_its_server)
 }
 
 /* A lost connection proves nothing, although the messages are still buffered. */
-EACH_SCHEME(does_not_resend_without_proof)
+EACH_SCHEME(goaway, does_not_resend_without_proof)
 {
     ROLLOUT(rollout, scheme, NULL);
     do_steps(rollout.call, false, 0, 2);
@@ -319,7 +306,7 @@ EACH_SCHEME(does_not_resend_without_proof)
 
 /* -- the replay buffer ----------------------------------------------------- */
 
-EACH_SCHEME(keeps_the_room_and_flow_control_of_a_resent_stream)
+EACH_SCHEME(goaway, keeps_the_room_and_flow_control_of_a_resent_stream)
 {
     ROLLOUT(rollout, scheme, NULL);
     hide_goaway(&rollout);
@@ -357,7 +344,7 @@ Test(goaway, resends_a_half_sent_message, .timeout = 60)
     expect_sum(rollout.call, 1, 4000000);
 }
 
-EACH_SCHEME(fails_as_not_run_beyond_the_buffer)
+EACH_SCHEME(goaway, fails_as_not_run_beyond_the_buffer)
 {
     /* The payload's tag and length take 4 bytes. */
     const size_t fits = RPCRT__REPLAY_BYTES - RPCRT__MESSAGE_COST - 4;
@@ -381,7 +368,7 @@ EACH_SCHEME(fails_as_not_run_beyond_the_buffer)
     }
 }
 
-EACH_SCHEME(frees_the_buffer_when_the_server_answers_or_stays_silent)
+EACH_SCHEME(goaway, frees_the_buffer_when_the_server_answers_or_stays_silent)
 {
     const Probe__V1__EchoReply *reply;
     struct rpcrt__replay *replay;
@@ -408,7 +395,7 @@ EACH_SCHEME(frees_the_buffer_when_the_server_answers_or_stays_silent)
     expect_sum(rollout.call, 2, 100);
 }
 
-EACH_SCHEME(ends_a_waiting_stream_on_cancel_and_deadline)
+EACH_SCHEME(goaway, ends_a_waiting_stream_on_cancel_and_deadline)
 {
     for (unsigned cancels = 0; cancels < 2; cancels++) {
         ROLLOUT(rollout, scheme, NULL);
@@ -432,7 +419,7 @@ EACH_SCHEME(ends_a_waiting_stream_on_cancel_and_deadline)
 
 /* -- streams arrive whole -------------------------------------------------- */
 
-EACH_SCHEME(delivers_the_last_messages_to_a_slow_reader)
+EACH_SCHEME(goaway, delivers_the_last_messages_to_a_slow_reader)
 {
     static const char *const lines[] = {"", "latency-ms=5,slice-bytes=700"};
     const struct rpcrt_channel_options options = {.stream_window = 1000};

@@ -1,18 +1,19 @@
 #!/bin/sh
-# Check that keys with several values reach grpcio apart, and af71b57d joined. That release
-# closes its connection if a native frame repeats a key.
-#   sh tests/released/metadata.sh OUTPUT
+# Compile ../setup/NAME_peer.c against today's library and a released one, and let NAME.py test
+# the two programs together.
+#   sh tests/released/peers.sh OUTPUT NAME COMMIT
 # OUTPUT is build/release, with the libraries.
 # build.sh builds that release from git.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
 
-commit=af71b57d
+name=$2
+commit=$3
 top=$(cd "$(dirname "$0")/../.." && pwd)
 old=${BUILD:-build}/released/$commit
 if ! git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "metadata: skipped: this clone does not have commit $commit"
+    echo "$name: skipped: this clone does not have commit $commit"
     exit 77
 fi
 dir=$(mktemp -d)
@@ -27,7 +28,8 @@ trap 'exit 130' INT TERM
 
 # Build the peer: compile NAME SOURCES OUTPUT
 compile() {
-    "${CC:-gcc}" -std=c11 -D"$1" -I"$2/rpcrt/include" -o "$dir/$1" "$top/tests/setup/metadata_peer.c" \
+    "${CC:-gcc}" -std=c11 -D"$1" -I"$2/rpcrt/include" -I"$3/../gen" -o "$dir/$1" \
+        "$top/tests/setup/${name}_peer.c" \
         "$3/lib/librpcrt-http.a" "$3/lib/librpcrt-admin.a" "$3/lib/librpcrt.a" "$3/lib/librpcrt-wkt.a" \
         -lprotobuf-c -lnghttp2 -lssl -lcrypto -lz -lmbedtls -lmbedx509 -lmbedcrypto -pthread
 }
@@ -36,4 +38,4 @@ sh "$top/tests/released/build.sh" "$commit" lib/librpcrt.a lib/librpcrt-http.a l
     lib/librpcrt-wkt.a
 compile TODAY "$top" "$1"
 compile RELEASED "$old" "$old/build/release"
-/usr/bin/python3 -B "$top/tests/released/metadata.py" "$dir/TODAY" "$dir/RELEASED"
+/usr/bin/python3 -B "$top/tests/released/$name.py" "$dir/TODAY" "$dir/RELEASED"
