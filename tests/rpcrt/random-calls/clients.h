@@ -1,0 +1,27 @@
+/*
+ * Make the calls of a round from several threads, each in one of the library's three styles.
+ */
+#ifndef TESTS_RANDOM_CALLS_CLIENTS_H
+#define TESTS_RANDOM_CALLS_CLIENTS_H
+
+#include "rpcrt/random-calls/slot.h"
+
+struct client {
+    const char *addresses;
+    const struct rpcrt_tls *tls;
+    struct rpcrt_channel *channel; /* shared by all clients */
+    uint64_t random;
+};
+
+/* Make all calls, and return when they have ended. `tls` may be NULL. */
+void clients_run(const char *addresses, const struct rpcrt_tls *tls);
+
+/* Create a channel with the round's settings. */
+struct rpcrt_channel *client_new_channel(const struct client *client);
+
+/* Run a client's thread. `arg` is its struct client. */
+void *client_run_blocking(void *arg);
+void *client_run_callbacks(void *arg);
+void *client_run_queue(void *arg);
+
+#endif

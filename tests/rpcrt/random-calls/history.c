@@ -1,0 +1,211 @@
+#include "rpcrt/random-calls/history.h"
+
+#include "support/probe.h"
+
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define HANG_MS (3 * BED_TIMEOUT_MS)
+#define TICK_MS 10u
+
+struct history history;
+
+static pthread_t watchdog;
+static atomic_bool watching;
+
+/* -- reports --------------------------------------------------------------- */
+
+static void
+print_call(unsigned id)
+{
+    static const char *const interruptions[] = {"none", "deadline", "cancel",
+                                                "free", "reuse"};
+    struct plan plan = plan_call(id);
+
+    (void)fprintf(
+        stderr,
+        "call %u: %s, requests=%u replies=%u aborted=%u interruption=%s "
+        "ends_early=%d uses_events=%d runs=%u\n",
+        id, planned_rpc.methods[plan.kind].path, plan.n_requests,
+        plan.n_replies, plan.n_aborted, interruptions[plan.interruption],
+        plan.ends_early, plan.uses_events, LOAD(history.calls[id].n_runs));
+}
+
+void
+history_fail(unsigned id, const char *format, ...)
+{
+    static pthread_mutex_t first = PTHREAD_MUTEX_INITIALIZER;
+    const char *variant = getenv("VARIANT");
+    char reason[512];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(reason, sizeof reason, format, args);
+    va_end(args);
+    pthread_mutex_lock(&first);
+    if (id != 0) {
+        print_call(id);
+    }
+    (void)fprintf(stderr,
+                  "error: %s\nerror: repeat with: make test ONLY=random-calls "
+                  "VARIANT=%s TEST=random_calls/%s SEED=%u REPEAT=20\n",
+                  reason, variant != NULL ? variant : "release",
+                  criterion_current_test->name, setup.seed);
+    /* Save the stacks while the threads exist. */
+    (void)!system("tests/runner/evidence.py");
+    abort();
+}
+
+/* Print the seed first, because a crash or a sanitizer's report doesn't name it. */
+static void
+print_setup(void)
+{
+    static const char *const policies[] = {"none", "retry", "hedge"};
+    static const char *const restarts[] = {"none", "graceful", "any"};
+
+    (void)fprintf(
+        stderr,
+        "%s SEED=%u: clients=%ux%u servers=%u loop=%d relays=%d large=%u%% "
+        "interrupted=%u%% policy=%s restarts=%s age=%u\n",
+        criterion_current_test->name, setup.seed, setup.n_clients,
+        setup.n_slots, setup.n_servers, setup.event_loop, setup.relays,
+        setup.large_percent, setup.interrupted_percent, policies[setup.policy],
+        restarts[setup.restarts], setup.connection_age_ms);
+}
+
+/* -- checks ---------------------------------------------------------------- */
+
+static bool
+same_bytes(const void *left, const void *right, size_t size)
+{
+    return size == 0 || memcmp(left, right, size) == 0;
+}
+
+void
+history_check_message(const ProtobufCMessage *message, enum purpose direction,
+                      unsigned id, unsigned index)
+{
+    const Planned__Part *got = (const Planned__Part *)message;
+    Planned__Part sent = plan_message(direction, id, index);
+
+    ADD(history.n_messages, 1);
+    if (got->id != id || got->index != index || got->trailer != sent.trailer ||
+        got->data.len != sent.data.len || got->n_floats != sent.n_floats ||
+        !same_bytes(got->data.data, sent.data.data, sent.data.len) ||
+        !same_bytes(got->floats, sent.floats, sent.n_floats * sizeof(float))) {
+        history_fail(id, "%s %u differs: it has id %u, index %u and %zu bytes",
+                     direction == FOR_REPLY ? "reply" : "request", index,
+                     got->id, got->index, got->data.len);
+    }
+}
+
+/* Return true if something that the round did explains an unplanned result. No rule depends on
+ * elapsed time, so all hold on a busy machine. */
+static bool
+is_explained(const struct plan *plan, const struct record *record)
+{
+    bool has_deadline = plan->interruption == DEADLINE;
+    bool connections_close =
+        record->after_restart || setup.connection_age_ms > 0;
+    /* A graceful close may reject an attempt, but must not lose one that started. */
+    bool may_be_lost = record->n_runs <= plan->n_aborted
+                           ? connections_close
+                           : record->after_restart && record->n_doomed_runs > 0;
+
+    switch (record->code) {
+    case RPCRT_CANCELLED:
+        /* A relay's onward call is cancelled when its parent expires. */
+        return record->cancelled || (has_deadline && setup.relays);
+    case RPCRT_DEADLINE_EXCEEDED:
+        return has_deadline;
+    case RPCRT_ABORTED:
+        /* The policy ran out of time or attempts. */
+        return plan->n_aborted > 0 && (has_deadline || connections_close);
+    case RPCRT_UNAVAILABLE:
+        return may_be_lost;
+    case RPCRT_FAILED_PRECONDITION:
+        /* A retry asked the next server for the result of a lost attempt. */
+        return may_be_lost && plan->kind == ONCE && setup.policy == RETRIES &&
+               record->may_have_run;
+    default:
+        return false;
+    }
+}
+
+/* Check a finished call, and return true if it has its planned result. */
+static bool
+check_call(unsigned id)
+{
+    const struct record *record = &history.calls[id];
+    struct plan plan = plan_call(id);
+    bool as_planned =
+        record->code == plan.code && record->n_runs > plan.n_aborted;
+
+    if (record->n_ends != 1) {
+        history_fail(id, "the call ended %u times", LOAD(record->n_ends));
+    }
+    if (record->n_runs > 1 && plan.kind != IDEMPOTENT) {
+        history_fail(id, "the handler ran more than once");
+    }
+    if (record->n_runs > 0 && !record->may_have_run) {
+        history_fail(id, "the handler ran, but may_have_run is false: %s",
+                     record->message);
+    }
+    if (!as_planned && !is_explained(&plan, record)) {
+        history_fail(id, "unexpected %s: %s", rpcrt_code_name(record->code),
+                     record->message);
+    }
+    return as_planned;
+}
+
+/* Fail if nothing moves. Most calls have no deadline, because one would hide a lost wake-up. */
+static void *
+watch(void *arg)
+{
+    unsigned seen = 0;
+
+    for (unsigned idle_ms = 0; idle_ms < HANG_MS; idle_ms += TICK_MS) {
+        unsigned progress = LOAD(history.last_id) + LOAD(history.n_messages);
+
+        if (!watching) {
+            return arg;
+        }
+        if (progress != seen) {
+            seen = progress;
+            idle_ms = 0;
+        }
+        bed_sleep_ms(TICK_MS);
+    }
+    for (unsigned id = 1; id <= setup.n_calls; id++) {
+        if (history.calls[id].n_starts > history.calls[id].n_ends) {
+            print_call(id);
+        }
+    }
+    history_fail(0, "the round hangs; any unfinished calls are listed above");
+}
+
+void
+history_open(void)
+{
+    memset(&history, 0, sizeof history);
+    print_setup();
+    watching = true;
+    REQUIRE(pthread_create(&watchdog, NULL, watch, NULL) == 0);
+}
+
+unsigned
+history_close(void)
+{
+    unsigned n_as_planned = 0;
+
+    watching = false;
+    (void)pthread_join(watchdog, NULL);
+    for (unsigned id = 1; id <= setup.n_calls; id++) {
+        n_as_planned += history.calls[id].n_starts > 0 && check_call(id);
+    }
+    REQUIRE(history.n_intercepted == 0);
+    return n_as_planned;
+}

@@ -1,0 +1,40 @@
+/*
+ * Serve the calls of a round: with handlers that follow the plan, or with relays in front of them.
+ */
+#ifndef TESTS_RANDOM_CALLS_SERVERS_H
+#define TESTS_RANDOM_CALLS_SERVERS_H
+
+#include "rpcrt/random-calls/history.h"
+
+/* The `self` of a server's handlers. */
+struct service {
+    bool doomed; /* the server will stop without a full drain */
+    struct rpcrt_channel *backend; /* for relays */
+    struct rpcrt_queue *queue;     /* has the calls to the backend */
+};
+
+/* -- servers.c ------------------------------------------------------------- */
+
+/* Start the round's servers, and return their list of addresses. `tls` may be NULL. */
+const char *servers_start(const struct rpcrt_tls *tls);
+void servers_stop(void);
+
+/* -- handler.c ------------------------------------------------------------- */
+
+rpcrt_glue_fn handler_serve;
+
+/* Return the plan of an incoming call, and record whether its server is doomed. */
+struct plan handler_identify(const struct service *service,
+                             struct rpcrt_ctx *ctx);
+
+/* Finish the deferred unary calls whose delay has passed. */
+void handler_finish_due(void);
+
+/* -- relay.c --------------------------------------------------------------- */
+
+rpcrt_glue_fn relay_serve;
+
+/* Advance up to `limit` relays whose calls are ready in `queue`. */
+void relay_dispatch(struct rpcrt_queue *queue, unsigned limit);
+
+#endif
