@@ -12,6 +12,7 @@ flock 8
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" \
     "$here/../../evolution" "$here/../../rpcrt/routes" "$here/../../codegen/routes" \
+    "$here/../../rpcrt/random-codec" \
     "$here/../../../rpcrt/packaging/man" "$here/../../../rpcrt/packaging/site"; do
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
