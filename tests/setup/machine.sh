@@ -1,5 +1,5 @@
 #!/bin/sh
-# Build the library for another machine, and make one call there, by qemu-user.
+# Build the library for another machine, and check calls and mutual TLS there, under qemu-user.
 #   sh tests/setup/machine.sh BUILD armhf|i386
 # BUILD/armhf keeps the libraries of that machine, which apt gets with a state of its own:
 # this machine gets no other architecture. And it keeps what was built.
@@ -69,18 +69,52 @@ fi
     mkdir -p "$build/nng-src"
     cp -R "$1/nng-src/download" "$build/nng-src/"
 }
-program=$build/release/tests/small/call
+programs=$build/release/tests/small
 # For one of them as distributions build what they package.
 lto=
 [ "$arch" != armhf ] || lto=-flto
 make PACKAGES=own WERROR=1 BUILD="$build" VARIANT=release CC="$cross-gcc" HOSTCC=gcc \
-    CFLAGS="$lto -g0 -isystem $root/usr/include" LDFLAGS="-L$root/usr/lib/$libraries" "$program"
+    CFLAGS="$lto -g0 -isystem $root/usr/include" LDFLAGS="-L$root/usr/lib/$libraries" \
+    "$programs/call" "$programs/mutual"
 
 # The loader is told where its C library is: this machine may have one of another version,
 # with which threads turn in a circle.
+run() {
+    timeout -k 5 300 "$qemu" "/usr/$cross/lib/$loader" --library-path "/usr/$cross/lib" "$@"
+}
 for address in "ipc://$build/socket" tcp://127.0.0.1:0; do
-    answer=$(timeout -k 5 100 "$qemu" "/usr/$cross/lib/$loader" \
-        --library-path "/usr/$cross/lib" "$program" "$address")
+    answer=$(run "$programs/call" "$address")
     [ "$answer" = hello ]
 done
 echo "machine-$arch: the library builds, and answers"
+
+# Run openssl, and show its messages only if it fails.
+ssl() {
+    openssl "$@" 2>openssl.log || { cat openssl.log >&2 && return 1; }
+}
+
+# Write NAME.pem and NAME.key: certificate NAME DAYS [FLAG...]
+certificate() {
+    name=$1 days=$2
+    shift 2
+    [ "$name" = ca ] || set -- "$@" -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE
+    ssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$name" -days "$days" \
+        -keyout "$name.key" -out "$name.pem" "$@"
+}
+
+rm -rf "$build/mutual"
+mkdir "$build/mutual"
+cd "$build/mutual"
+certificate ca 30
+certificate server 30 -addext subjectAltName=IP:127.0.0.1
+certificate camera 1
+printf '%s\n' '[ca]' default_ca=ca certificate=ca.pem private_key=ca.key database=index default_md=sha256 >ca.conf
+: >index
+ssl ca -config ca.conf -gencrl -crldays 30 -out crl.pem
+ssl ca -config ca.conf -revoke camera.pem
+ssl ca -config ca.conf -gencrl -crldays 30 -out revoked.pem
+# Check revocation last, because it replaces crl.pem.
+for check in expiry name hidden-peer revocation; do
+    run "$programs/mutual" "$check"
+    echo "machine-$arch: mutual TLS: $check"
+done

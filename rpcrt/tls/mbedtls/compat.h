@@ -88,6 +88,25 @@ bool rpcrt__mbedtls_is_too_large(int error);
 bool rpcrt__mbedtls_is_suite_mismatch(int error);
 bool rpcrt__mbedtls_is_version_mismatch(int error);
 
+/* -- session_fields.c ------------------------------------------------------ */
+
+/* Storage for a session, with room for a wider time_t than ours. Never use a member of a
+ * mbedtls_ssl_session: its offset may differ in the library. */
+union rpcrt__mbedtls_session {
+    mbedtls_ssl_session session;
+    int64_t room[sizeof(mbedtls_ssl_session) / sizeof(int64_t) + 4];
+};
+
+/* Return the peer's certificate, or NULL if the session has no verified one. */
+const mbedtls_x509_crt *
+rpcrt__mbedtls_verified_peer(const mbedtls_ssl_session *session);
+
+/* Return true if rpcrt__mbedtls_verified_peer() works with the running library. */
+bool rpcrt__mbedtls_can_read_peer(void);
+
+/* Return the name of a session's cipher suite. */
+const char *rpcrt__mbedtls_suite_name(const mbedtls_ssl_session *session);
+
 /* -- compat_steps.c -------------------------------------------------------- */
 
 /* The progress of one handshake. Zero it before the first step. */
@@ -96,6 +115,7 @@ struct rpcrt__mbedtls_steps {
     bool is_full; /* a full handshake: the server sends its certificate, and no
                      session is resumed */
     bool cert_asked;  /* client: the server asked for a certificate */
+    bool got_ticket;  /* client: a TLS 1.2 server sent a ticket */
     bool has_retried; /* server: it asked for a second ClientHello */
 };
 

@@ -22,9 +22,8 @@ rpcrt__mbedtls_has_rejected_pss(const mbedtls_ssl_context *ssl, int rc)
     return MBEDTLS_VERSION_NUMBER >= 0x03060600 &&
            rc == MBEDTLS_ERR_SSL_ILLEGAL_PARAMETER &&
            ssl->state == MBEDTLS_SSL_SERVER_KEY_EXCHANGE &&
-           strstr(mbedtls_ssl_get_ciphersuite_name(
-                      ssl->session_negotiate->ciphersuite),
-                  "-RSA-") != NULL;
+           strstr(rpcrt__mbedtls_suite_name(ssl->session_negotiate), "-RSA-") !=
+               NULL;
 }
 
 void
@@ -136,6 +135,18 @@ rpcrt__mbedtls_before_step(const mbedtls_ssl_context *ssl,
     steps->is_full |= ssl->state == MBEDTLS_SSL_SERVER_CERTIFICATE;
 }
 
+/* Return true if a client has just read a TLS 1.2 ticket. An empty one means that the server
+ * issues none (RFC 5077, 3.3). */
+static bool
+has_read_ticket(const mbedtls_ssl_context *ssl)
+{
+    enum { EMPTY_SIZE = 4 + 4 + 2 }; /* header, lifetime and length */
+
+    return ssl->state == MBEDTLS_SSL_SERVER_CHANGE_CIPHER_SPEC &&
+           ssl->in_msg[0] == MBEDTLS_SSL_HS_NEW_SESSION_TICKET &&
+           ssl->in_hslen > EMPTY_SIZE;
+}
+
 int
 rpcrt__mbedtls_after_step(mbedtls_ssl_context *ssl,
                           struct rpcrt__mbedtls_steps *steps, int rc)
@@ -148,6 +159,7 @@ rpcrt__mbedtls_after_step(mbedtls_ssl_context *ssl,
         steps->cert_asked =
             ssl->in_msg[0] == MBEDTLS_SSL_HS_CERTIFICATE_REQUEST;
     }
+    steps->got_ticket |= !server && rc == 0 && has_read_ticket(ssl);
 #if RPCRT__TLS_1_3
     rc = server ? after_server_step(ssl, steps, rc) : rc;
 #endif

@@ -81,6 +81,25 @@ check_files(const struct rpcrt_tls *tls, bool server,
     return RPCRT_OK;
 }
 
+/* Reject the settings that need the peer's certificate after the handshake, if mbedTLS doesn't
+ * supply it. Otherwise clients would have no name, and revoked peers would stay connected. */
+static enum rpcrt_code
+check_library(const struct rpcrt_tls *tls, bool server,
+              struct rpcrt__error *error)
+{
+    const char *file = server ? tls->ca_file : tls->crl_file;
+
+    if (file == NULL || rpcrt__mbedtls_can_read_peer()) {
+        return RPCRT_OK;
+    }
+    return rpcrt__error_set(
+        error, RPCRT_FAILED_PRECONDITION,
+        "TLS: %s needs an mbedTLS that has MBEDTLS_SSL_KEEP_PEER_CERTIFICATE "
+        "and matches the headers of rpcrt's build; or call "
+        "rpcrt_tls_use_openssl()",
+        server ? "ca_file" : "crl_file");
+}
+
 static enum rpcrt_code
 read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
          struct rpcrt__error *error)
@@ -129,9 +148,12 @@ static enum rpcrt_code
 certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
            struct rpcrt__error *error)
 {
-    enum rpcrt_code code;
+    enum rpcrt_code code = check_library(tls, certs->server, error);
     int rc;
 
+    if (code != RPCRT_OK) {
+        return code;
+    }
     rpcrt__tls_lock();
     rc = rpcrt__mbedtls_init();
     rpcrt__tls_unlock();

@@ -109,9 +109,9 @@ describe_peer(const struct rpcrt__tls_verify *verify,
               const mbedtls_ssl_session *state, char name[RPCRT__TLS_NAME_SIZE],
               struct rpcrt__tls_session *session)
 {
-    const mbedtls_x509_crt *crt = state->peer_cert;
+    const mbedtls_x509_crt *crt = rpcrt__mbedtls_verified_peer(state);
 
-    if (crt == NULL || state->verify_result != 0) {
+    if (crt == NULL) {
         return;
     }
     session->not_before_s = verify->not_before_s;
@@ -289,7 +289,7 @@ rpcrt__tls_resumption_offer(struct rpcrt__tls_resumption *resumption,
                             const char *name, const char *address)
 {
     struct rpcrt__tls_session *session;
-    mbedtls_ssl_session state;
+    union rpcrt__mbedtls_session state;
 
     resumption->expires_ns = rpcrt__now_ns() + LIFETIME_NS;
     resumption->has_key = make_key(name, address, resumption->key);
@@ -298,14 +298,14 @@ rpcrt__tls_resumption_offer(struct rpcrt__tls_resumption *resumption,
         return;
     }
     rpcrt__tls_cache_remove(&resumption->certs->sessions, resumption->key);
-    mbedtls_ssl_session_init(&state);
-    if (load(session, &state) == 0 &&
-        mbedtls_ssl_set_session(resumption->ssl, &state) == 0) {
+    mbedtls_ssl_session_init(&state.session);
+    if (load(session, &state.session) == 0 &&
+        mbedtls_ssl_set_session(resumption->ssl, &state.session) == 0) {
         resumption->offered = session;
     } else {
         rpcrt__tls_session_free(session);
     }
-    mbedtls_ssl_session_free(&state);
+    mbedtls_ssl_session_free(&state.session);
 }
 
 /* With a TLS 1.2 session, mbedTLS offers only TLS 1.2. So even a full handshake
@@ -318,8 +318,12 @@ rpcrt__tls_resumption_keep(struct rpcrt__tls_resumption *resumption)
     const mbedtls_ssl_session *state = resumption->ssl->session;
     bool inherits = offered != NULL && (!resumption->steps->is_full ||
                                         (RPCRT__TLS_1_3 && !offered->is_1_3));
+    /* A resumed session keeps its ticket, and in TLS 1.3 only a ticket leads here. */
+    bool has_ticket = resumption->steps->got_ticket ||
+                      !resumption->steps->is_full ||
+                      rpcrt__mbedtls_is_1_3(resumption->ssl);
 
-    if (resumption->has_key && state->ticket_len > 0) {
+    if (resumption->has_key && has_ticket) {
         (void)save(resumption, state, resumption->key,
                    inherits ? offered->expires_ns : resumption->expires_ns);
     }
