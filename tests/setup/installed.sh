@@ -220,16 +220,21 @@ echo 'syntax = "proto3"; package google.api; message HttpBody { string theirs = 
     >api/theirs/google/api/httpbody.proto
 try_api theirs -Itheirs google/api/httpbody.proto >"$log" 2>&1 || fail 'a program with its own HttpBody fails'
 
-# Each program prints the library's version, and a project that asks for 0.1 finds that library.
-version=$(pkg-config --modversion 'rpcrt >= 0.1')
+# Each program prints the library's version.
+version=$(pkg-config --modversion rpcrt)
 for program in "$prefix"/bin/*; do
     "$program" --version | grep -qF " $version" || fail "$program doesn't have version $version"
 done
 readelf -d "$lib/librpcrt.so" | grep -qF 'soname: [librpcrt.so.0]' || fail 'the soname has changed'
+
+# A project that asks for an earlier version finds this one.
 mkdir older
-printf '%s\n' 'cmake_minimum_required(VERSION 3.16)' 'project(older C)' 'find_package(rpcrt 0.1 REQUIRED)' \
-    >older/CMakeLists.txt
-cmake -S older -B older/build -Drpcrt_DIR="$lib/cmake/rpcrt" >"$log" 2>&1 || fail "CMake doesn't find version 0.1"
+printf '%s\n' 'cmake_minimum_required(VERSION 3.16)' 'project(older C)' >older/CMakeLists.txt
+for older in 0.1 0.2 0.2.0 0.3; do
+    pkg-config --exists "rpcrt >= $older" || fail "pkg-config doesn't find version $older"
+    echo "find_package(rpcrt $older REQUIRED PATHS \"$lib/cmake/rpcrt\" NO_DEFAULT_PATH)" >>older/CMakeLists.txt
+done
+cmake -S older -B older/build >"$log" 2>&1 || fail "CMake doesn't find an earlier version"
 
 # A program that knows nothing of rpcrt loads a plugin that makes a call, closes it,
 # and loads it again. The library has threads that stay, and so must their code.
