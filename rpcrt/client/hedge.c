@@ -50,6 +50,10 @@ schedule_next(struct rpcrt_call *call, const struct rpcrt_call *failed)
     if (pushback == RPCRT__PUSHBACK_NEVER) {
         call->attempts.stopped = true;
     }
+    if (call->attempts.next == RPCRT__NEXT_AGAIN &&
+        !rpcrt__list_empty(&call->attempts.due)) {
+        return true; /* keep the timer for the call's own transparent retry */
+    }
     rpcrt__list_remove(&call->attempts.due);
     if (!may_start(call) || due_ns >= call->deadline_ns) {
         return false;
@@ -149,6 +153,18 @@ is_alive(const struct rpcrt_call *call)
            !rpcrt__list_empty(&call->attempts.due);
 }
 
+/* End an idle call with the error of its own last attempt. [locked] */
+static void
+end_with_saved_error(struct rpcrt_call *call, struct rpcrt__delivery *delivery)
+{
+    const struct rpcrt__attempts *attempts = &call->attempts;
+
+    (void)rpcrt__error_set(&call->result, attempts->code, "%s",
+                           attempts->text != NULL ? attempts->text : "");
+    call->refused = !attempts->may_have_run;
+    rpcrt__call_end_now(call, attempts->code, attempts->origin, delivery);
+}
+
 /* Handle the end of a hedge, as its completion callback. Passes a decisive
  * result to the primary call, and frees the hedge. */
 static void
@@ -225,6 +241,9 @@ rpcrt__hedge_start(struct rpcrt_call *call, uint64_t now_ns,
 
     RPCRT__HOLDS(&call->channel->lock);
     if (!may_start(call)) {
+        if (!is_alive(call)) { /* throttling began while the call waited */
+            end_with_saved_error(call, delivery);
+        }
         return;
     }
     attempts->n++;

@@ -415,8 +415,8 @@ rpcrt__attempts_fail_bound(struct rpcrt_call *call,
     call->attempts.policy = NULL;
     (void)rpcrt__error_set(
         &call->result, call->attempts.code,
-        "%s; the server process that may have executed the call is gone, and "
-        "no other process knows the result",
+        "%s; the server process that may have executed the call is gone, or at "
+        "least its HTTP connection, and no other process knows the result",
         why);
     rpcrt__call_end(call, call->attempts.code, call->attempts.origin, delivery);
 }

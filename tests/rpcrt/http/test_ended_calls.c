@@ -153,7 +153,8 @@ call_and_unload(struct rpcrt_channel *channel, uint32_t delay_ms)
     request.base.descriptor = &plugin->request;
     request.payload = (ProtobufCBinaryData){1000000, probe_pattern(0)};
     rpcrt_call_start(call, &plugin->method, &request.base, NULL, NULL);
-    (void)rpcrt_call_wait(call, (int)delay_ms);
+    cr_assert_neq(rpcrt_call_wait(call, (int)delay_ms),
+                  RPCRT_FAILED_PRECONDITION);
     rpcrt_call_free(call);
     cr_assert_eq(mprotect(plugin, sizeof *plugin, PROT_NONE), 0);
 }

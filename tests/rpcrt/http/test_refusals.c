@@ -4,6 +4,8 @@
  */
 #include "rpcrt/http/host.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <rpcrt/retry.h>
 #include <stdio.h>
 #include <string.h>
@@ -258,6 +260,75 @@ Test(http_refusals, a_refused_call_may_have_run_while_its_hedge_runs,
     cr_assert_eq(host_request(&client), 3);
     host_say(&client, H2_END_STREAM, 1, refusal);
     expect_end(call, RPCRT_RESOURCE_EXHAUSTED);
+}
+
+/* Hold frames back, or send them, so that the channel reads them as one batch. */
+static void
+cork(const struct visitor *client, int on)
+{
+    cr_assert_eq(setsockopt(client->fd, IPPROTO_TCP, TCP_CORK, &on, sizeof on),
+                 0);
+}
+
+static const char *const unavailable[] = {
+    ":status",     "200", "content-type",           "application/grpc",
+    "grpc-status", "14",  "grpc-retry-pushback-ms", "1",
+    NULL};
+
+/* The hedge's failure races with the timer of the resend, so try often. */
+Test(http_refusals, resends_a_refused_call_although_its_hedge_fails,
+     .timeout = 60)
+{
+    static const struct rpcrt_retry_policy hedged = {
+        .attempts_max = 2, .hedging_ms = 1, .codes = 1u << RPCRT_UNAVAILABLE};
+    const struct rpcrt_method method =
+        echo_with(RPCRT_METHOD_IDEMPOTENT, &hedged);
+
+    for (unsigned i = 0; i < 20; i++) {
+        HOST(host, NULL);
+        CALL(call, host.channel);
+        start(call, &method, 0);
+        GREETED_CLIENT(client, &host);
+        limit_streams(&client, 2);
+        while (host_request(&client) != 3) {
+        }
+        cork(&client, 1);
+        refuse(&client, 1);
+        host_say(&client, H2_END_STREAM, 3, unavailable);
+        cork(&client, 0);
+        host_answer(&client, host_request(&client), "0");
+        expect_end(call, RPCRT_OK);
+    }
+}
+
+/* The second failure starts the throttling while the first call awaits its hedge. */
+Test(http_refusals, ends_a_call_whose_next_hedge_is_throttled, .timeout = 60)
+{
+    static const struct rpcrt_retry_policy hedged = {
+        .attempts_max = 2,
+        .hedging_ms = 600000,
+        .codes = 1u << RPCRT_UNAVAILABLE};
+    const struct rpcrt_channel_options options = {
+        .service_config =
+            "{\"retryThrottling\": {\"maxTokens\": 3, \"tokenRatio\": 1}}"};
+    const struct rpcrt_method method =
+        echo_with(RPCRT_METHOD_IDEMPOTENT, &hedged);
+
+    HOST(host, &options);
+    CALL(first, host.channel);
+    CALL(second, host.channel);
+    start(first, &method, 0);
+    start(second, &method, 0);
+    GREETED_CLIENT(client, &host);
+    limit_streams(&client, 2);
+    while (host_request(&client) != 3) {
+    }
+    cork(&client, 1);
+    host_say(&client, H2_END_STREAM, 1, unavailable);
+    host_say(&client, H2_END_STREAM, 3, unavailable);
+    cork(&client, 0);
+    expect_end(first, RPCRT_UNAVAILABLE);
+    expect_end(second, RPCRT_UNAVAILABLE);
 }
 
 /* The visitor is a proxy whose request crosses the server's GOAWAY. */
