@@ -13,6 +13,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 
 /* Wait until a condition on the channel's internals is true. */
 #define AWAIT(channel, condition)                                              \
@@ -440,4 +441,51 @@ EACH_SCHEME(goaway, delivers_the_last_messages_to_a_slow_reader)
         }
         expect_replies(rollout.call, 20);
     }
+}
+
+/* -- a slow network -------------------------------------------------------- */
+
+static atomic_bool has_exited;
+
+static void *
+drain_and_exit(void *arg)
+{
+    struct ground *ground = arg;
+
+    (void)rpcrt_server_drain(ground->server, BED_TIMEOUT_MS);
+    rpcrt_server_free(ground->server);
+    ground->server = NULL;
+    atomic_store(&has_exited, true);
+    return NULL;
+}
+
+/* The call has ended for the server, but most of its reply is still in the socket. */
+Test(goaway, a_drain_waits_for_a_reply_in_the_socket, .timeout = 60)
+{
+    const int small = 2048;
+    struct visitor visitor;
+    struct answer answer;
+    pthread_t thread;
+    struct frame frame;
+
+    GROUND(ground, NULL);
+    visitor_prepare(&visitor);
+    cr_assert_eq(
+        setsockopt(visitor.fd, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
+    visitor_connect(&visitor, &ground);
+    h2_greet(&visitor);
+    h2_call(&visitor, 1, "Echo", "{\"replySize\": 30000}");
+    do {
+        cr_assert(h2_next(&visitor, &frame));
+    } while (frame.type != H2_HEADERS);
+    cr_assert_eq(pthread_create(&thread, NULL, drain_and_exit, &ground), 0);
+    /* Give the server the time to exit too early. */
+    for (unsigned i = 0; i < 200 && !atomic_load(&has_exited); i++) {
+        bed_sleep_ms(10);
+    }
+    cr_assert(h2_send(&visitor, H2_WINDOW_UPDATE, 0, 0, "\0\0\0\1", 4));
+    cr_assert(h2_answer(&visitor, 1, &answer));
+    cr_assert_gt(answer.size, 40000);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
+    visitor_leave(&visitor);
 }
