@@ -123,6 +123,9 @@ struct rpcrt_channel {
     bool needs_assign; /* connections changed, so `waiting` must be checked
                           again */
     struct rpcrt__delivery later; /* ended calls for the timer to deliver */
+    /* The program's call whose method a link is using on `pin_thread`, or NULL. */
+    const struct rpcrt_call *pinned;
+    pthread_t pin_thread;
     struct rpcrt__list deliveries;
     struct rpcrt__list events;   /* streaming calls with an event to report */
     struct rpcrt__list rejected; /* pending completions of starts rejected as

@@ -269,12 +269,6 @@ forget(struct rpcrt__connection *connection, struct rpcrt_call *call)
 {
     struct rpcrt__endpoint *endpoint = connection->endpoint;
 
-    if (connection->pinned == call) {
-        /* Wait until the link has finished with the call's method. */
-        pthread_mutex_lock(&connection->pin_lock);
-        connection->pinned = NULL;
-        pthread_mutex_unlock(&connection->pin_lock);
-    }
     connection->n_calls--;
     connection->n_reply_streams -= rpcrt__receives_stream(call);
     connection->n_bidi_streams -= is_bidi(call);
@@ -578,27 +572,30 @@ connection_on_response(void *arg, const struct rpcrt__response *response)
     }
 }
 
-/* Use a lock of its own, so that converting a large message to JSON doesn't
- * block the channel's other callers. */
 static const struct rpcrt_method *
 pin_method(void *arg, uint64_t id)
 {
     struct rpcrt__connection *connection = arg;
+    struct rpcrt_channel *channel = connection->channel;
     const struct rpcrt_method *method = NULL;
     bool locked = is_in_batch(connection);
     struct rpcrt__idnode *node;
 
     if (!locked) {
-        pthread_mutex_lock(&connection->channel->lock);
+        pthread_mutex_lock(&channel->lock);
     }
     node = rpcrt__idmap_find(&connection->calls, id);
     if (node != NULL) {
-        pthread_mutex_lock(&connection->pin_lock);
-        connection->pinned = RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
-        method = connection->pinned->method;
+        const struct rpcrt_call *call =
+            RPCRT__ELEMENT(node, struct rpcrt_call, by_id);
+
+        method = call->method;
+        channel->pinned =
+            call->attempts.primary != NULL ? call->attempts.primary : call;
+        channel->pin_thread = pthread_self();
     }
     if (!locked) {
-        pthread_mutex_unlock(&connection->channel->lock);
+        pthread_mutex_unlock(&channel->lock);
     }
     return method;
 }
@@ -607,8 +604,16 @@ static void
 unpin_method(void *arg)
 {
     struct rpcrt__connection *connection = arg;
+    struct rpcrt_channel *channel = connection->channel;
 
-    pthread_mutex_unlock(&connection->pin_lock);
+    if (is_in_batch(connection)) {
+        channel->pinned = NULL; /* no other thread has seen the pin */
+        return;
+    }
+    pthread_mutex_lock(&channel->lock);
+    channel->pinned = NULL;
+    pthread_cond_broadcast(&channel->delivered);
+    pthread_mutex_unlock(&channel->lock);
 }
 
 const struct rpcrt__client_link_events rpcrt__connection_events = {

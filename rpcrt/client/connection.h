@@ -68,10 +68,6 @@ struct rpcrt__connection {
     size_t n_bidi_streams; /* attached calls that stream in both directions */
     unsigned n_large;      /* extra transport messages that recent large replies
                          needed */
-    /* The link holds `pin_lock` while it uses the method of `pinned`. Take it
-     * after the channel's lock. */
-    pthread_mutex_t pin_lock;
-    const struct rpcrt_call *pinned; /* the last pinned call, or NULL */
     uint64_t next_call;
     struct rpcrt__list sending;
     uint64_t *cancels; /* ids of calls to cancel; has capacity for every

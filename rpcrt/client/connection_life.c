@@ -206,7 +206,6 @@ rpcrt__connection_new(struct rpcrt__endpoint *endpoint,
                     : rpcrt__dial,
         .keepalive_ms = channel->options.keepalive_ms,
         .keepalive_timeout_ms = channel->options.keepalive_timeout_ms};
-    (void)pthread_mutex_init(&connection->pin_lock, NULL);
     connection->channel = channel;
     connection->endpoint = endpoint;
     rpcrt__list_init(&connection->node);
@@ -245,7 +244,6 @@ rpcrt__connection_free(struct rpcrt__connection *connection)
     rpcrt__idmap_fini(&connection->calls);
     rpcrt__free(connection->cancels);
     rpcrt__free(connection->methods);
-    (void)pthread_mutex_destroy(&connection->pin_lock);
     (void)pthread_cond_destroy(&connection->settled);
     rpcrt__free(connection);
 }

@@ -150,8 +150,8 @@ struct rpcrt__client_link_events {
      * batch. Completion callbacks run after `run` has returned. */
     void (*on_responses)(void *arg, void (*run)(void *run_arg), void *run_arg);
     /* Return the method of a direct transport's call, or NULL if the call has
-     * ended. Otherwise the call can't end, and so the program can't free the
-     * method, until unpin_method(). Deliver no event in between. */
+     * ended. Otherwise the method stays valid until unpin_method(), for which
+     * rpcrt_call_free() waits. All links together may pin one at a time. */
     const struct rpcrt_method *(*pin_method)(void *arg, uint64_t call);
     void (*unpin_method)(void *arg);
 };

@@ -142,7 +142,7 @@ struct rpcrt_json_hooks;
 /**
  * Set JSON hooks (json.h), so that an Any may hold a type that the method's .proto
  * doesn't import. Only connect:// addresses without +proto need them. The hooks
- * run on any thread and must not block, because their call can't end meanwhile;
+ * run on any thread and must not block, because rpcrt_call_free() waits for them;
  * warn applies to replies.
  *
  * hooks    must outlive the channel

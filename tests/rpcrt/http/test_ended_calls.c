@@ -5,6 +5,8 @@
 #include "rpcrt/http/host.h"
 #include "support/faulty_alloc.h"
 
+#include <google/protobuf/any.pb-c.h>
+#include <rpcrt/json.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -172,4 +174,47 @@ Test(ended_calls, leave_their_method_alone, .timeout = 120)
             bed_echo(call, 1);
         }
     }
+}
+
+struct hook {
+    struct rpcrt_call *call;
+    atomic_uint n_cancelled;
+    atomic_bool returned;
+};
+
+static const struct rpcrt_file *
+cancel_and_dawdle(void *arg, const char *name)
+{
+    struct hook *hook = arg;
+
+    (void)name;
+    rpcrt_call_cancel(hook->call);
+    atomic_store(&hook->n_cancelled, 1);
+    bed_sleep_ms(100);
+    atomic_store(&hook->returned, true);
+    return NULL;
+}
+
+/* A cancel doesn't wait, so even the conversion's own hook may cancel. */
+Test(ended_calls, are_freed_only_after_a_running_conversion, .timeout = 60)
+{
+    static const struct rpcrt_method method = {
+        .path = "/probe.v1.Probe/Echo",
+        .request = &google__protobuf__any__descriptor,
+        .reply = &google__protobuf__any__descriptor};
+    Google__Protobuf__Any request = GOOGLE__PROTOBUF__ANY__INIT;
+    struct hook hook = {.call = NULL};
+    const struct rpcrt_json_hooks hooks = {.find_type = cancel_and_dawdle,
+                                           .arg = &hook};
+    char url[] = "x/no.Such";
+
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "connect", NULL);
+    cr_assert_eq(rpcrt_channel_set_json_hooks(channel, &hooks), RPCRT_OK);
+    hook.call = bed_call(channel, BED_TIMEOUT_MS);
+    request.type_url = url;
+    rpcrt_call_start(hook.call, &method, &request.base, NULL, NULL);
+    bed_await(&hook.n_cancelled, 1);
+    rpcrt_call_free(hook.call);
+    cr_assert(atomic_load(&hook.returned));
 }
