@@ -18,13 +18,16 @@ rpcrt__stream_bytes_error(const struct rpcrt_ctx *ctx,
                             ctx->server->options.session_bytes_max);
 }
 
-/* Return the bytes of the messages that wait in a call's stream, if it has one. */
+/* Return the bytes that a stream holds, with its request, or 0 unless messages
+ * wait in it. */
 static size_t
 waiting_bytes(const struct rpcrt_ctx *ctx)
 {
-    return ctx == NULL || ctx->stream == NULL
-               ? 0
-               : ctx->stream->in.buffered + ctx->stream->out.queued;
+    size_t size = ctx != NULL && ctx->stream != NULL
+                      ? ctx->stream->in.buffered + ctx->stream->out.queued
+                      : 0;
+
+    return size > 0 ? size + ctx->charged : 0;
 }
 
 /* Return when the stream's fuller direction last moved. */

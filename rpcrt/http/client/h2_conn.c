@@ -228,7 +228,7 @@ awaits_reader(const struct http_request *request)
     return request->response_complete && !request->done;
 }
 
-/* RFC 9113, 8.7 says that it always does. But HAProxy also sends REFUSED_STREAM
+/* RFC 9113, 8.7 allows REFUSED_STREAM only before processing. HAProxy also sends it
  * when its server dies in the handler, so ask foreign peers for more evidence. */
 bool
 http_h2_trusts_refusal(const struct http_request *request)

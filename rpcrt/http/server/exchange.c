@@ -132,6 +132,18 @@ excess_output(const struct http_inbound *conn)
     return size > ordinary && conn->version->number == 2 ? size - ordinary : 0;
 }
 
+/* Return the response bytes that count against `held_bytes_max`. Leave out a
+ * stream's ordinary buffer: `streams_max` bounds those, and failing a call frees
+ * none of them. */
+static size_t
+counted_output(const struct http_exchange *exchange)
+{
+    size_t size = http_buffer_size(&exchange->out);
+    size_t ordinary = http_exchange_is_streaming(exchange) ? HTTP_WINDOW : 0;
+
+    return size > ordinary ? size - ordinary : 0;
+}
+
 bool
 http_exchange_count_held(struct http_exchange *exchange)
 {
@@ -139,7 +151,7 @@ http_exchange_count_held(struct http_exchange *exchange)
     size_t counted_bytes = http_buffer_size(&exchange->body.whole) +
                            http_buffer_size(&exchange->in) +
                            http_buffer_size(&exchange->held) +
-                           http_buffer_size(&exchange->out);
+                           counted_output(exchange);
 
     conn->held = conn->held - exchange->counted_bytes + counted_bytes;
     exchange->counted_bytes = counted_bytes;

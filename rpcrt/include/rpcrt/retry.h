@@ -106,7 +106,7 @@ RPCRT_BEGIN_DECLS
 /** Request metadata on a retry of a call with an idempotency key: milliseconds
  * since the first attempt. */
 #define RPCRT_FIRST_ATTEMPT "first-attempt-ms"
-/** Request metadata beside an idempotency key, with the value "1": ask for the
+/** Request metadata of a `once` method, with the value "1": ask for the
  * result of an earlier attempt, and never run the handler. */
 #define RPCRT_REPLAY_ONLY "idempotency-replay-only"
 

@@ -43,13 +43,14 @@ stall_upload(struct rpcrt_channel *channel, unsigned n)
 }
 
 static struct rpcrt_call *
-open_download(struct rpcrt_channel *channel, unsigned n)
+open_download(struct rpcrt_channel *channel, unsigned n, size_t request_size)
 {
     struct rpcrt_call *call = bed_call(channel, 0);
     Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
     Probe__V1__Step step = PROBE__V1__STEP__INIT;
     Probe__V1__Step *steps[] = {&step};
 
+    step.payload = (ProtobufCBinaryData){request_size, probe_pattern(0)};
     step.n_replies = n;
     step.reply_size = MESSAGE_SIZE;
     script.n_steps = 1;
@@ -84,7 +85,7 @@ expect_service(struct rpcrt_channel *channel)
     for (unsigned i = 0; i < 3 && probe_sum_send(call, &step); i++) {
     }
     expect_ok(call, probe_sum_finish(call, &sum));
-    CALL_OF(download, open_download(channel, 20));
+    CALL_OF(download, open_download(channel, 20, 0));
     expect_ok(download, finish_download(download));
     bed_echo(call, LIMIT / 3);
 }
@@ -139,12 +140,50 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_at_session_bytes_max)
     CHANNEL_OF(channel, dial(&ground, scheme));
     CALL_ARRAY(unread, N_STALLED);
     for (unsigned i = 0; i < N_STALLED; i++) {
-        unread[i] = open_download(channel, 200);
+        unread[i] = open_download(channel, 200, 0);
         expect_service(channel);
     }
     expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
                 finish_download(unread[0]));
     expect_ok(unread[N_STALLED - 1], finish_download(unread[N_STALLED - 1]));
+}
+
+/* Here the downloads' requests, not their replies, are most of the bytes. */
+EACH_SCHEME(neighbours, outlive_unread_downloads_with_large_requests)
+{
+    const struct ground_options options = {
+        .server = {.session_bytes_max = (size_t)8 * LIMIT}};
+
+    GROUND(ground, &options);
+    CHANNEL_OF(channel, dial(&ground, scheme));
+    CALL_ARRAY(unread, N_STALLED);
+    for (unsigned i = 0; i < N_STALLED; i++) {
+        unread[i] = open_download(channel, 200, LIMIT / 2);
+        expect_service(channel);
+    }
+    expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
+                finish_download(unread[0]));
+}
+
+/* The visitor opens no window, so each stream's replies fill its buffer. */
+Test(neighbours, outlive_unread_chats_at_held_bytes_max, .timeout = 60)
+{
+    /* A step that asks for one reply of 65,536 bytes. */
+    static const uint8_t step[] = {0, 0, 0, 0, 6, 0x28, 1, 0x30, 0x80, 0x80, 4};
+    const struct ground_options options = {.http = {.held_bytes_max = WINDOW}};
+    struct frame frame;
+
+    GROUND(ground, &options);
+    H2_VISITOR(visitor, &ground);
+    for (uint32_t stream = 1; stream < 2 * N_STALLED; stream += 2) {
+        h2_open(&visitor, stream, 0, "Chat", "application/grpc");
+        cr_assert(h2_send(&visitor, H2_DATA, 0, stream, step, sizeof step));
+        do {
+            cr_assert(h2_next(&visitor, &frame));
+        } while (frame.type != H2_HEADERS || frame.stream != stream);
+        cr_assert_null(strstr(frame.fields, "grpc-status"), "%s", frame.fields);
+        cr_assert(h2_send(&visitor, H2_DATA, 0, stream, step, sizeof step));
+    }
 }
 
 /* Unary calls that fill the limit are refused, because that loses nothing. */
