@@ -280,7 +280,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * Content-Range gets 400. Only the handler limits the total size, and it may
  * return before the body ends. x_receive() gives NULL only after a complete body.
  * It fails if the body breaks off, or if the client pauses for stall_timeout_ms,
- * which gets status 408.
+ * which gets status 408. A unary method with an HttpBody rejects
+ * Content-Range too.
  *
  * "POST /v1/logs" with the body "*" receives OpenTelemetry's http/protobuf
  * exporters. Don't use their http/json: it writes trace and span ids in hex,

@@ -124,6 +124,7 @@ CASES: list[Case] = [
     ("POST /v1/pets/7/tags", PROTO, b"x", 415, "must be JSON"),
     ("GET /v1/pets/7", {**FOREIGN, "accept": "application/x-protobuf"}, None, 403, "another site"),
     ("POST /v1/photos/7", {"content-type": "text/csv"}, "a,b", "Upload", {"id": "7", "file": {"contentType": "text/csv", "data": "YSxi"}}),
+    ("POST /v1/photos/7", {"content-type": "text/csv", "content-range": "bytes 6-8/9"}, "a,b", 400, "Content-Range"),
     ("POST /v1/photos/7", {"content-type": "text/plain", "origin": "https://other.example"}, "a", 403, "CORS"),
     ("GET /v1/photos/7", PNG, None, 200, "content-type: image/png"),
     ("GET /v1/photos/7", PNG, None, 200, "content-length: 3"),
