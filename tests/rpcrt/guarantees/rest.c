@@ -1,0 +1,79 @@
+/*
+ * Delivery and ordering at REST routes. The client is curl, which has only HTTP's own framing to
+ * tell a whole body from a part.
+ */
+#include "table.h"
+
+#include "support/program.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define CURL_PARTIAL_FILE 18
+#define CURL_RESET 56
+
+/* Start curl in the stage's folder, with one more flag. It writes the body to `out`. */
+static pid_t
+start_curl(const struct stage *stage, const char *flag, const char *path,
+           FILE *out)
+{
+    const char *place = strstr(stage->address, "://");
+    char url[512];
+
+    cr_assert_not_null(out);
+    (void)snprintf(url, sizeof url, "http%.*s%s", (int)strcspn(place, ","),
+                   place, path);
+    cr_assert_eq(setenv("CURL", "/usr/bin/curl", 0), 0);
+    return program_start(
+        "CURL",
+        (const char *[]){"-q", "-fs", "-m60", "--noproxy", "*", flag, url,
+                         NULL},
+        &(struct program_options){.folder = stage->folder, .out = fileno(out)});
+}
+
+void
+rest_cut_download_fails(struct stage *stage)
+{
+    FILE *out = tmpfile();
+    pid_t curl =
+        start_curl(stage, "-XGET",
+                   "/files/0?action=FAIL&n_pieces=40&piece_size=32768", out);
+    int code = program_wait(curl);
+
+    cr_assert(code == CURL_PARTIAL_FILE || code == CURL_RESET,
+              "curl exits with %d", code);
+    (void)fclose(out);
+}
+
+void
+rest_large_upload_arrives(struct stage *stage)
+{
+    FILE *out = tmpfile();
+    char text[128];
+
+    (void)snprintf(text, sizeof text, "%s/large", stage->folder);
+    daemon_file_write(text, "");
+    cr_assert_eq(truncate(text, 20000000), 0);
+    cr_assert_eq(program_wait(start_curl(stage, "-Tlarge", "/file", out)), 0);
+    rewind(out);
+    cr_assert_not_null(fgets(text, sizeof text, out));
+    cr_assert_str_eq(text, "{\"count\":20000000}");
+    (void)fclose(out);
+}
+
+/* Use PUT, which a proxy may take for idempotent whatever the .proto says. */
+void
+rest_crash_repeats_no_put(struct stage *stage)
+{
+    FILE *out = tmpfile();
+    pid_t curl = start_curl(stage, "-XPUT", "/tasks/0?action=HOLD", out);
+    int code;
+
+    stage_kill_holder(stage);
+    code = program_wait(curl);
+    cr_assert_eq(stage->record->n_runs[0], 1);
+    cr_assert_neq(code, 0);
+    (void)fclose(out);
+}
