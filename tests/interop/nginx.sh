@@ -35,6 +35,8 @@ cd "$dir"
 daemon_name=interop-server
 daemon_start 1 "$server" "$BUILD/certs" http://127.0.0.1:0
 upstream=${addresses#*://}
+# Take the manual's settings, so that other clients test them too.
+directives=$(grep '^ *proxy_' "$here/../../rpcrt/docs/http.md" | grep -v proxy_pass)
 
 # Two ports that were free a moment ago; nginx takes no port 0.
 configure() {
@@ -68,8 +70,7 @@ http {
         listen $h1;
         location / {
             proxy_pass http://$upstream;
-            proxy_http_version 1.1;
-            proxy_set_header connection "";
+            $directives
         }
     }
 }
