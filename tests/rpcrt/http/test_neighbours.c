@@ -168,8 +168,8 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_with_large_requests)
 /* The visitor opens no window, so each stream's replies fill its buffer. */
 Test(neighbours, outlive_unread_chats_at_held_bytes_max, .timeout = 60)
 {
-    /* A step that asks for one reply of 65,536 bytes. */
-    static const uint8_t step[] = {0, 0, 0, 0, 6, 0x28, 1, 0x30, 0x80, 0x80, 4};
+    /* A step that asks for two replies of 60,000 bytes. */
+    static const uint8_t step[] = {0, 0, 0, 0, 6, 0x28, 2, 0x30, 0xe0, 0xd4, 3};
     const struct ground_options options = {.http = {.held_bytes_max = WINDOW}};
     struct frame frame;
 
