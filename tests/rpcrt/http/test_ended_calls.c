@@ -10,6 +10,10 @@
 #include <string.h>
 #include <sys/mman.h>
 
+/* The timeout is also how long the kernel bears a full socket. */
+static const struct rpcrt_channel_options patient = {
+    .keepalive_ms = 600000, .keepalive_timeout_ms = 600000};
+
 /* Wait until the loop that all channels share has run their earlier commands. */
 static void
 await_loop(struct rpcrt_channel *healthy)
@@ -59,7 +63,6 @@ abandon_calls(const struct host *host, struct rpcrt_channel *healthy,
 static void
 check_frozen(const char *scheme)
 {
-    const struct rpcrt_channel_options patient = {.keepalive_ms = 600000};
     struct rpcrt_call *call;
     struct frame frame;
     size_t before;
@@ -99,7 +102,6 @@ Test(ended_calls, keep_no_memory_while_the_server_is_frozen, .timeout = 120)
 Test(ended_calls, drop_a_partly_sent_request, .timeout = 120)
 {
     enum { N = 100, SIZE = 1 << 20 };
-    const struct rpcrt_channel_options patient = {.keepalive_ms = 600000};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     struct rpcrt_call *calls[N];
     struct frame frame;
