@@ -157,7 +157,11 @@ begin_served(void *arg, struct rpcrt_ctx *ctx)
     struct rpcrt_metrics *metrics = arg;
     struct rpcrt__series *series =
         find_cached(&metrics->server, rpcrt_ctx_method(ctx));
+    uint64_t queued_us = rpcrt_ctx_queued_us(ctx);
 
+    if (queued_us > 0) {
+        rpcrt__histogram_add(&series->waits, queued_us);
+    }
     if (atomic_load_explicit(&series->kind, memory_order_relaxed) == NULL) {
         atomic_store(&series->kind, rpcrt_ctx_kind(ctx));
     }

@@ -70,6 +70,7 @@ struct rpcrt__series {
     char method[RPCRT_METHOD_PATH_MAX + 1];
     _Atomic(const char *) kind;
     struct rpcrt__histogram times;
+    struct rpcrt__histogram waits; /* for a worker */
     /* A client's calls are all counted in the last element. */
     struct rpcrt__call_counts by_transport[RPCRT__METRICS_TRANSPORTS];
 };

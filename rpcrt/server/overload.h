@@ -74,13 +74,21 @@ bool rpcrt__overload_is_full(const struct rpcrt_server *server,
                              const struct rpcrt__served *served);
 
 /* Queue calls, linked by ctx->task, and pass those that may run now to the
- * executor. Empties `tasks`. [no lock] */
+ * executor: all of them, without overload control. Empties `tasks`. [no lock] */
 void rpcrt__overload_submit(struct rpcrt_server *server,
                             struct rpcrt__list *tasks);
 
 /* Return the permit (the slot among the running calls) of a call whose reply is
- * serialized, and start the next queued calls. [no lock] */
+ * serialized, and its place within its method's limit. Start the next queued
+ * calls. [no lock] */
 void rpcrt__overload_done(struct rpcrt_ctx *ctx);
+
+/* Have workers reject calls, so that the timer thread runs no interceptor. */
+void rpcrt__overload_shed_later(struct rpcrt_server *server,
+                                struct rpcrt__list *shed);
+
+/* Give the spare permit to a stuck method, and report a full pool. [no lock] */
+void rpcrt__overload_tick(struct rpcrt_server *server);
 
 /* Store the number of queued calls and the concurrency limit in `stats`. */
 void rpcrt__overload_get_stats(struct rpcrt_server *server,

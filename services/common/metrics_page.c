@@ -12,13 +12,11 @@
 #include <rpcrt/http.h>
 #include <stdlib.h>
 
-/* Add the server-wide metrics: reload status, shed and queued calls, readiness
- * and build. */
+/* Add the server-wide metrics: reload status, workers, readiness and build. */
 static void
 print_server(const struct common_daemon *daemon, struct common_metrics *page)
 {
     char failure[COMMON_ERROR_SIZE];
-    struct rpcrt_server_stats stats;
     char build[RPCRT__BUILD_SIZE];
 
     common_reload_failure(failure);
@@ -26,12 +24,7 @@ print_server(const struct common_daemon *daemon, struct common_metrics *page)
         page, "rpcrt_reload_failed",
         "1 if the last SIGHUP has changed nothing, as a file is wrong.",
         failure[0] != '\0');
-    rpcrt_server_get_stats(daemon->server, &stats);
-    common_counter(page, "rpcrt_server_calls_shed_total",
-                   "Calls refused because too many came.",
-                   (double)stats.calls_shed);
-    common_gauge(page, "rpcrt_server_calls_queued",
-                 "Calls that wait for a thread.", (double)stats.calls_queued);
+    rpcrt_metrics_print_workers(daemon->server, common_metrics_add, page);
     common_gauge(page, "rpcrt_server_ready",
                  "1 while the server wants clients, as /readyz tells.",
                  atomic_load(&daemon->unready) ? 0 : 1);

@@ -36,11 +36,19 @@ typedef void rpcrt_text_fn(void *arg, const char *text, size_t size);
  *   rpcrt_server_calls_running{method="/kv.v1.Kv/Put"} 1
  *   rpcrt_server_calls_total{method="/kv.v1.Kv/Put",code="OK"} 12
  *   rpcrt_server_call_seconds_bucket{method="/kv.v1.Kv/Put",le="0.000512"} 9
+ *   rpcrt_server_queue_seconds_sum{method="/kv.v1.Kv/Put"} 0.000420
+ *
+ * The last is a histogram of rpcrt_ctx_queued_us().
  *
  * Any thread may call this, even while calls are running.
  */
 RPCRT_API void rpcrt_metrics_print(struct rpcrt_metrics *metrics,
                                    rpcrt_text_fn *fn, void *arg);
+
+/** Print the load on a server's workers, from rpcrt_server_get_stats():
+ * rpcrt_server_workers_busy, _workers_max, _calls_queued and _calls_shed_total. */
+RPCRT_API void rpcrt_metrics_print_workers(struct rpcrt_server *server,
+                                           rpcrt_text_fn *fn, void *arg);
 
 /**
  * Print a server's metrics under the names that gRPC servers commonly use.

@@ -49,7 +49,10 @@ struct rpcrt__framer {
     uint8_t head[RPCRT__FRAMER_HEAD_MAX];
     size_t ahead_at;
     size_t ahead_end;
-    uint8_t *ahead; /* read-ahead buffer; NULL while no bytes are buffered */
+    uint8_t *ahead;  /* read-ahead buffer; NULL while no bytes are buffered */
+    nng_msg *peeked; /* a complete message from rpcrt__framer_peek(), or NULL */
+    int peek_error;  /* the nng error that it met instead, or 0 */
+    uint64_t n_messages; /* received so far, including `peeked` */
 
     bool write_blocked; /* wait until the socket is writable */
     bool more; /* the TLS record being written isn't the last of its message */
@@ -78,6 +81,9 @@ void rpcrt__framer_readable(struct rpcrt__framer *framer, bool hung_up);
 /* Receive the next message, which the caller then owns. Returns NNG_EAGAIN if
  * it is still incomplete. */
 int rpcrt__framer_receive(struct rpcrt__framer *framer, nng_msg **ret_msg);
+
+/* After receiving a message, return true if the next one came with it. */
+bool rpcrt__framer_peek(struct rpcrt__framer *framer);
 
 /* Set the message to send. rpcrt__framer_flush() writes it, and `msg` must stay
  * valid until that returns 0. */
