@@ -100,6 +100,13 @@ chain_add(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
     return true;
 }
 
+/* Leave workers for other methods, even if this one hangs. */
+static enum rpcrt_code
+limit_greetings(struct rpcrt_server *server)
+{
+    return rpcrt_server_set_running_calls_max(server, "/hello.Hello/Greet", 8);
+}
+
 int
 main(void)
 {
@@ -117,6 +124,7 @@ main(void)
         rpcrt_server_new(&options, &server) != RPCRT_OK ||
         !chain_add(server, metrics) ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
+        limit_greetings(server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_server_listen(server, "ipc://door.socket", NULL) != RPCRT_OK) {
         fprintf(stderr, "interceptors: %s\n", rpcrt_last_error());

@@ -43,7 +43,6 @@ venue_open(struct venue *venue, const struct venue_plan *plan)
 {
     static const char *const streams[] = {
         "/probe.v1.Probe/Pour", "/probe.v1.Probe/Sum", "/probe.v1.Probe/Chat"};
-    char address[RPCRT_ADDRESS_SIZE];
     int fd;
 
     *venue = (struct venue){.plan = *plan};
@@ -57,6 +56,9 @@ venue_open(struct venue *venue, const struct venue_plan *plan)
     if (plan->mode == VENUE_LOOP) {
         cr_assert_eq(rpcrt_server_fd(venue->server, &fd), RPCRT_OK);
     }
+    if (plan->before_listening != NULL) {
+        plan->before_listening(venue->server);
+    }
     if (plan->http) {
         cr_assert_eq(rpcrt_http_enable(venue->server, NULL), RPCRT_OK);
         cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
@@ -66,9 +68,10 @@ venue_open(struct venue *venue, const struct venue_plan *plan)
                                                 : "tcp://127.0.0.1:0",
                                      NULL),
                  RPCRT_OK, "%s", rpcrt_last_error());
-    (void)snprintf(address, sizeof address, "%s%s", plan->http ? "grpc" : "tcp",
+    (void)snprintf(venue->address, sizeof venue->address, "%s%s",
+                   plan->http ? "grpc" : "tcp",
                    strstr(rpcrt_server_address(venue->server, 0), "://"));
-    venue->channel = bed_channel(address, NULL);
+    venue->channel = bed_channel(venue->address, NULL);
     if (plan->mode == VENUE_LOOP && !plan->loop_waits) {
         venue_loop_start(venue);
     }

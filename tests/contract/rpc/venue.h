@@ -18,12 +18,14 @@ struct venue_plan {
     struct rpcrt_server_options options;
     size_t stack_size; /* of the loop's thread; 0: the usual */
     bool loop_waits;   /* for venue_loop_start() */
+    void (*before_listening)(struct rpcrt_server *server); /* or NULL */
 };
 
 struct venue {
     struct venue_plan plan;
     struct rpcrt_server *server;
     struct rpcrt_channel *channel;
+    char address[RPCRT_ADDRESS_SIZE]; /* for channels */
     pthread_t loop;
     void *stack;
     atomic_bool closing;

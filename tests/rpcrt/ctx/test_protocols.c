@@ -171,6 +171,16 @@ read_call(struct fixture *fixture, struct rpcrt_ctx *ctx)
 }
 
 static enum rpcrt_code
+read_wait(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    uint64_t us = rpcrt_ctx_queued_us(ctx);
+
+    append(fixture->reply, "<%s>",
+           us > 0 && us / 1000 < BED_TIMEOUT_MS ? "queued" : "none");
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
 read_caller(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
     const char *token;
@@ -373,6 +383,7 @@ static const struct row {
                                       "<*://127.0.0.1:*><c7,77,deadline>"},
                   {OTHERS, .sees = "</scripted.Scripted/Stream,server_stream>"
                                    "<*://127.0.0.1:*><c7,77,deadline>"}}},
+    {"ctx_queued_us", read_wait, .outcomes = {{OTHERS, .sees = "<queued>"}}},
     {"ctx_caller ctx_set_caller", read_caller,
      .sends = "authorization: Bearer t\n",
      .outcomes = {{OTHERS, .sees = "<none,Bearer t,Ada>"}}},

@@ -87,6 +87,9 @@ plan_round(const struct transport *transport, unsigned seed)
     setup.gzip_requests = setup.gzip_replies && draw(&random, 2) == 0;
     setup.intercepts = draw(&random, 4) == 0;
     setup.counts_memory = draw(&random, 4) == 0;
+    /* Small limits make calls wait behind the handlers that block. */
+    setup.workers_max = PICK(&random, 0, 1, 2, 4);
+    setup.running_calls_max = PICK(&random, 0, 0, 1, 3);
     setup.n_calls = count_calls();
 #if defined(__SANITIZE_THREAD__)
     /* Move fewer bytes, because TSan is slow at that and looks only for races. */

@@ -36,6 +36,7 @@ struct setup {
     unsigned large_percent; /* of the messages */
     unsigned interrupted_percent; /* of the calls */
     unsigned socket_buffer, stream_window, streams_max, connection_age_ms;
+    unsigned workers_max, running_calls_max; /* the latter per unary method */
     enum restarts restarts;
     enum policy policy;
     bool event_loop; /* the servers' handlers run in the test's own loop */

@@ -79,6 +79,7 @@ start_server(struct supervisor *self)
         .message_size_max = MESSAGE_SIZE_MAX,
         .session_bytes_max = HELD_BYTES_MAX,
         .stream_window = setup.stream_window,
+        .workers_max = setup.workers_max,
         .connection_age_ms = setup.connection_age_ms,
         .connection_age_grace_ms = FULL_DRAIN_MS,
         .log = drop_line,
@@ -91,6 +92,11 @@ start_server(struct supervisor *self)
                    setup.transport.server_scheme, self->listener);
     REQUIRE_OK(rpcrt_server_new(&options, &self->server));
     add_service(self->server, &self->service);
+    for (enum kind kind = PLAIN; kind <= ONCE; kind++) {
+        REQUIRE_OK(rpcrt_server_set_running_calls_max(
+            self->server, planned_rpc.methods[kind].path,
+            kind != NONBLOCKING ? setup.running_calls_max : 0));
+    }
     REQUIRE_OK(rpcrt_http_enable(self->server, &http));
     if (setup.event_loop) {
         REQUIRE_OK(rpcrt_server_fd(self->server, &self->server_fd));
