@@ -18,6 +18,8 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
+static struct rpcrt_metrics *metrics;
+
 static void
 text_write(void *file, const char *text, size_t size)
 {
@@ -25,7 +27,7 @@ text_write(void *file, const char *text, size_t size)
 }
 
 static void
-metrics_page(void *metrics, struct rpcrt_http_request *request)
+metrics_page(void *server, struct rpcrt_http_request *request)
 {
     char *text = NULL;
     size_t size = 0;
@@ -33,6 +35,7 @@ metrics_page(void *metrics, struct rpcrt_http_request *request)
 
     if (file != NULL) {
         rpcrt_metrics_print(metrics, text_write, file);
+        rpcrt_metrics_print_workers(server, text_write, file);
         if (fclose(file) == 0) {
             rpcrt_http_answer(request, 200, "text/plain; version=0.0.4", text,
                               size);
@@ -42,7 +45,7 @@ metrics_page(void *metrics, struct rpcrt_http_request *request)
 }
 
 static enum rpcrt_code
-add_metrics(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
+add_metrics(struct rpcrt_server *server)
 {
     struct rpcrt_server_interceptor counter = rpcrt_metrics_server(metrics);
     enum rpcrt_code code = rpcrt_server_add_interceptor(server, &counter);
@@ -51,14 +54,13 @@ add_metrics(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
         return code;
     }
     return rpcrt_http_add_page(server, "/metrics", RPCRT_HTTP_LOCAL,
-                               metrics_page, metrics);
+                               metrics_page, server);
 }
 
 int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_metrics *metrics = NULL;
     struct rpcrt_server *server = NULL;
     int failed = 1;
 
@@ -70,7 +72,7 @@ main(void)
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_http_enable(server, NULL) != RPCRT_OK ||
-        add_metrics(server, metrics) != RPCRT_OK ||
+        add_metrics(server) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
         fprintf(stderr, "metrics: %s\n", rpcrt_last_error());
     } else {

@@ -92,6 +92,7 @@ drop(struct rpcrt_ctx *ctx, struct rpcrt__list *tasks)
 {
     RPCRT__HOLDS(&ctx->server->method_limits.lock);
     ctx->limit_state = RPCRT__LIMIT_NONE;
+    ctx->task.lane = &ctx->server->ending_lane;
     rpcrt__lanes_remove(&ctx->task.place);
     rpcrt__list_remove(&ctx->task.node);
     rpcrt__list_append(tasks, &ctx->task.node);

@@ -69,7 +69,7 @@ rpcrt__overload_new(struct rpcrt_server *server);
 void rpcrt__overload_free(struct rpcrt__overload *overload);
 
 /* Return true if a call of this method would have to be queued, and the queue
- * has reached queue_calls_max. The caller may hold any lock. */
+ * has reached queue_calls_max. [session's lock] */
 bool rpcrt__overload_is_full(const struct rpcrt_server *server,
                              const struct rpcrt__served *served);
 

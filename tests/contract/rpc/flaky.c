@@ -158,6 +158,9 @@ flaky_serve(struct flaky *flaky, const char *address,
                  RPCRT_OK);
     cr_assert_eq(rpcrt_server_add_interceptor(server, &door), RPCRT_OK);
     cr_assert_eq(rpcrt_server_add_interceptor(server, &namer), RPCRT_OK);
+    if (bed_before_listening != NULL) {
+        bed_before_listening(server);
+    }
     cr_assert_eq(rpcrt_server_listen(server, address, tls), RPCRT_OK, "%s",
                  rpcrt_last_error());
     return server;

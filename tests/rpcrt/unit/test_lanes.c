@@ -33,7 +33,7 @@ expect_order(bool only_idle, uint64_t now_ns, const char *expected)
     for (size_t n = 0;
          (place = rpcrt__lanes_next(&queue, only_idle, now_ns)) != NULL; n++) {
         rpcrt__lanes_take(&queue, place);
-        rpcrt__lanes_count(place->lane, 1, now_ns);
+        (void)rpcrt__lanes_start(place->lane, only_idle, now_ns);
         order[n] = (char)('0' + (place - places));
     }
     cr_assert_str_eq(order, expected);
@@ -42,7 +42,7 @@ expect_order(bool only_idle, uint64_t now_ns, const char *expected)
 Test(lanes, the_method_with_the_fewest_running_goes_next)
 {
     add("Ax Ax Bx Bx Bx Bx");
-    rpcrt__lanes_count(&methods[0], 2, 0);
+    methods[0].n_running = 2;
     expect_order(false, 0, "230415");
 }
 
@@ -65,7 +65,7 @@ Test(lanes, a_removed_call_costs_its_client_no_turn)
 Test(lanes, a_stuck_method_counts_as_idle)
 {
     add("Ax Ax Bx");
-    rpcrt__lanes_count(&methods[0], 31, 0);
+    methods[0].n_running = 31;
     expect_order(true, RPCRT__STUCK_NS - 1, "2");
-    expect_order(true, RPCRT__STUCK_NS, "0");
+    expect_order(true, RPCRT__STUCK_NS, "01");
 }
