@@ -73,4 +73,10 @@ void silence_close(struct silence *silence);
 
 int64_t now_ms(void);
 
+/* Wait until a condition holds, or fail the test. */
+#define AWAIT(condition)                                                       \
+    for (int64_t end_ms = now_ms() + BED_TIMEOUT_MS; !(condition);             \
+         bed_sleep_ms(1))                                                      \
+    cr_assert_lt(now_ms(), end_ms, "never true: %s", #condition)
+
 #endif

@@ -11,6 +11,9 @@
  * each. */
 extern atomic_uint names_shop;
 
+/* Look-ups of "shop.test" so far. */
+extern atomic_uint names_shop_lookups;
+
 /* "slow.test" is looked up until this is not 0. */
 extern atomic_uint names_answered;
 
