@@ -6,6 +6,7 @@
 #include "core/lock.h"
 
 #include "client/connection.h"
+#include "client/eject.h"
 #include "client/transport.h"
 #include <string.h>
 
@@ -28,7 +29,7 @@ choose(struct rpcrt_channel *channel, const struct rpcrt_call *call, bool any)
         endpoint = channel->endpoints[at];
         if (endpoint->current == NULL ||
             !rpcrt__attempts_fit(call, endpoint->current) ||
-            (!any && !rpcrt__endpoint_is_healthy(endpoint, now_ns))) {
+            (!any && !rpcrt__eject_admits(endpoint, now_ns))) {
             continue;
         }
         if (best == NULL || best->number == call->avoid ||
@@ -110,7 +111,10 @@ attach(struct rpcrt__connection *connection, struct rpcrt_call *call)
     endpoint->calls++;
     endpoint->n_calls++;
     if (endpoint->ejected_ns != 0) {
-        endpoint->probe = call;
+        rpcrt__eject_begin_trial(endpoint, call);
+    }
+    if (connection->channel->options.eject_timeout_ms != 0) {
+        call->attached_ns = rpcrt__now_ns();
     }
     return true;
 }

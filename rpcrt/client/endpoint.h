@@ -13,7 +13,7 @@
  *   ready       `current` is set
  *   backoff     `retry_ns` is in the future
  *
- * In any state, an endpoint may also be ejected because its calls fail.
+ * In any state, an endpoint may also be ejected because its calls fail (eject.h).
  *
  * The channel owns its endpoints. Each endpoint owns its connections, which its
  * thread creates and frees. Hold the channel's lock for every function but join
@@ -58,13 +58,14 @@ struct rpcrt__endpoint {
     struct rpcrt__error last_error;
 
     uint64_t n_calls;     /* calls in flight */
-    unsigned n_errors;    /* consecutive UNAVAILABLE results that count towards
-                             ejection */
+    unsigned n_errors;    /* consecutive errors that count towards ejection */
     unsigned n_ejections; /* consecutive ejections */
     uint64_t ejected_ns;  /* when the ejection allows a probe; 0 if not
                                  ejected */
     struct rpcrt_call *probe; /* the trial call that may end an ejection, or
                                  NULL */
+    uint64_t probe_end_ns;    /* when `probe` stops holding up the next trial */
+    uint64_t answered_ns;     /* the latest start of a call that didn't fail */
 
     uint64_t calls; /* the counters for struct rpcrt_endpoint_stats, from here
                        to the end */
@@ -101,14 +102,5 @@ void rpcrt__endpoint_remove(struct rpcrt__endpoint *endpoint);
 
 /* Abort the dial in progress, if any, and wake the endpoint's thread. */
 void rpcrt__endpoint_interrupt(struct rpcrt__endpoint *endpoint);
-
-/* Update an endpoint's health from a call's result, which may eject or readmit
- * the endpoint. The call must still be attached to its connection. */
-void rpcrt__endpoint_update_health(struct rpcrt__endpoint *endpoint,
-                                   const struct rpcrt_call *call);
-
-/* Return true if the endpoint isn't ejected, or is due for a probe call. */
-bool rpcrt__endpoint_is_healthy(const struct rpcrt__endpoint *endpoint,
-                                uint64_t now_ns);
 
 #endif

@@ -23,6 +23,12 @@ count(void *self, struct rpcrt_ctx *ctx, const Probe__V1__EchoRequest *request,
 
     (void)request;
     reply->count = atomic_fetch_add(&ship->n_calls, 1) + 1;
+    if (atomic_load(&ship->stuck)) {
+        while (!rpcrt_ctx_cancelled(ctx)) {
+            bed_sleep_ms(1);
+        }
+        return RPCRT_CANCELLED;
+    }
     return atomic_load(&ship->failing)
                ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "out of order")
                : RPCRT_OK;

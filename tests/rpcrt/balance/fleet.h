@@ -16,6 +16,7 @@ struct ship {
     atomic_uint n_calls;   /* of Count */
     atomic_uint n_hanging; /* of Hang and the streams, now */
     atomic_bool failing;   /* Count ends UNAVAILABLE */
+    atomic_bool stuck;     /* Count never replies */
 };
 
 struct fleet {

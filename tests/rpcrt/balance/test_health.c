@@ -123,7 +123,7 @@ Test(balance, never_are_all_ejected, .timeout = 60)
     atomic_store(&fleet.ships[0].failing, true);
     atomic_store(&fleet.ships[1].failing, true);
     cr_assert_eq(fleet_count(&fleet, 30), 0u);
-    cr_assert_neq(fleet_stats(&fleet, fleet.ships[0].address).ejected,
+    cr_assert_not(fleet_stats(&fleet, fleet.ships[0].address).ejected &&
                   fleet_stats(&fleet, fleet.ships[1].address).ejected);
     cr_assert_eq(fleet_calls(&fleet, 0) + fleet_calls(&fleet, 1), 30u);
 }
@@ -158,6 +158,132 @@ Test(balance, other_errors_eject_nobody, .timeout = 60)
                 probe_hang(fleet.call, &request, &reply));
     cr_assert_not(fleet_stats(&fleet, fleet.ships[0].address).ejected);
     cr_assert_not(fleet_stats(&fleet, fleet.ships[1].address).ejected);
+}
+
+/* -- outages, long trials and timeouts ------------------------------------- */
+
+/* No ejection ends by itself during a test. */
+static const struct rpcrt_channel_options for_good = {.balancing =
+                                                          RPCRT_ROUND_ROBIN,
+                                                      .eject_errors = 3,
+                                                      .eject_ms_min = 36000000,
+                                                      .eject_ms_max = 36000000};
+
+/* Return a bit for each ejected server. */
+static unsigned
+ejected_set(struct fleet *fleet)
+{
+    unsigned set = 0;
+
+    for (unsigned i = 0; i < fleet->n; i++) {
+        set |= (unsigned)fleet_stats(fleet, fleet->ships[i].address).ejected
+               << i;
+    }
+    return set;
+}
+
+static void
+set_failing(struct fleet *fleet, unsigned set)
+{
+    for (unsigned i = 0; i < fleet->n; i++) {
+        atomic_store(&fleet->ships[i].failing, (set >> i & 1) != 0);
+    }
+}
+
+Test(balance, an_outage_of_any_length_leaves_nobody_ejected, .timeout = 60)
+{
+    READY_FLEET(fleet, 4, &for_good);
+    for (unsigned n = 1; n < 30; n++) {
+        set_failing(&fleet, 0xf);
+        cr_assert_eq(fleet_count(&fleet, n), 0u);
+        set_failing(&fleet, 0);
+        cr_assert_eq(fleet_count(&fleet, 4), 4u);
+        cr_assert_eq(ejected_set(&fleet), 0u, "after %u errors", n);
+    }
+}
+
+Test(balance, a_server_that_recovers_late_from_an_outage_is_soon_back,
+     .timeout = 60)
+{
+    struct rpcrt_channel_options options = for_good;
+
+    options.eject_ms_min = BED_TIMEOUT_MS + 5000;
+    READY_FLEET(fleet, 2, &options);
+    set_failing(&fleet, 3);
+    cr_assert_eq(fleet_count(&fleet, 6), 0u);
+    set_failing(&fleet, 1);
+    await_ejected(&fleet, 0, true);
+    set_failing(&fleet, 0);
+    await_ejected(&fleet, 0, false);
+}
+
+Test(balance, two_sick_servers_of_three_are_both_avoided, .timeout = 60)
+{
+    READY_FLEET(fleet, 3, &for_good);
+    set_failing(&fleet, 3);
+    cr_assert_eq(fleet_count(&fleet, 30), 24u);
+    /* One error of the third is no outage. */
+    set_failing(&fleet, 7);
+    cr_assert_eq(fleet_count(&fleet, 1), 0u);
+    set_failing(&fleet, 3);
+    cr_assert_eq(fleet_count(&fleet, 30), 30u);
+}
+
+static bool
+opens_stream_at(struct rpcrt_call *call, const struct ship *ship)
+{
+    probe_chat_open(call);
+    return strcmp(rpcrt_call_peer(call), ship->address) == 0;
+}
+
+Test(balance, a_long_stream_as_trial_keeps_no_server_out, .timeout = 60)
+{
+    for (unsigned silent = 0; silent < 2; silent++) {
+        READY_FLEET(fleet, 2, &in_turns);
+        CALL(stream, fleet.channel);
+        rpcrt_call_set_timeout(stream, 0);
+        set_failing(&fleet, 1);
+        await_ejected(&fleet, 0, true);
+        set_failing(&fleet, 0);
+        AWAIT(opens_stream_at(stream, &fleet.ships[0]));
+        if (silent) {
+            await_ejected(&fleet, 0, false);
+        }
+        cr_assert(fleet_chat(stream));
+        cr_assert_eq(ejected_set(&fleet), 0u);
+    }
+}
+
+Test(balance, timeouts_eject_a_stuck_server, .timeout = 60)
+{
+    struct rpcrt_channel_options options = for_good;
+
+    options.eject_timeout_ms = 20;
+    READY_FLEET(fleet, 2, &options);
+    atomic_store(&fleet.ships[0].stuck, true);
+    rpcrt_call_set_timeout(fleet.call, 100);
+    await_ejected(&fleet, 0, true);
+}
+
+Test(balance, short_deadlines_and_silent_streams_eject_nobody, .timeout = 60)
+{
+    struct rpcrt_channel_options options = for_good;
+    Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const Probe__V1__EchoReply *reply;
+
+    options.eject_errors = 1;
+    for (unsigned streams = 0; streams < 2; streams++) {
+        options.eject_timeout_ms = streams ? 1 : BED_TIMEOUT_MS;
+        READY_FLEET(fleet, 2, &options);
+        rpcrt_call_set_timeout(fleet.call, 20);
+        if (streams) {
+            probe_chat_open(fleet.call);
+            cr_assert_not(probe_chat_next(fleet.call, &reply));
+        } else {
+            cr_assert_neq(probe_hang(fleet.call, &request, &reply), RPCRT_OK);
+        }
+        cr_assert_eq(ejected_set(&fleet), 0u);
+    }
 }
 
 /* -- silence --------------------------------------------------------------- */
