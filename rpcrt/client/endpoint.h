@@ -30,6 +30,7 @@ struct rpcrt__endpoint {
     struct rpcrt__list node; /* in channel->removed */
     struct rpcrt_channel *channel;
     uint64_t number; /* unique within the channel; never reused */
+    uint64_t rank;   /* random; orders a shuffled list */
     char *address;
     char *server_name; /* for TLS; NULL to use the address's host */
     bool removed; /* no longer in the channel's list; ends after its calls */

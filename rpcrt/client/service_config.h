@@ -3,7 +3,7 @@
  * (grpc/doc/service_config.md, gRFC A2 and A6). It is parsed when the channel
  * is created, and never changes.
  *
- * Unknown fields are ignored, as in gRPC. Known fields must be valid.
+ * Unknown fields are ignored, as in gRPC, but with a warning.
  */
 #ifndef RPCRT_CLIENT_SERVICE_CONFIG_H
 #define RPCRT_CLIENT_SERVICE_CONFIG_H
@@ -53,6 +53,7 @@ struct rpcrt__config {
     enum rpcrt__config_balancing balancing;
     /* "loadBalancingPolicy", the fallback for `balancing` */
     enum rpcrt__config_balancing balancing_name;
+    bool shuffle; /* pick-first's "shuffleAddressList" */
 };
 
 /* Parse a service config. Returns OK, INVALID_ARGUMENT with the line, column
