@@ -1,6 +1,6 @@
 /*
  * Endpoints are chosen by the channel's balancing option. Except for probe
- * calls, ejected endpoints are skipped as long as there are others.
+ * calls, ejected and unhealthy endpoints are skipped while there are others.
  */
 #include "client/balance.h"
 #include "core/lock.h"
@@ -12,10 +12,26 @@
 
 /* -- choosing an endpoint -------------------------------------------------- */
 
+/* Which connected endpoints qualify for a call. */
+enum tier { HEALTHY, NOT_EJECTED, ANY };
+
+static bool
+qualifies(const struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call,
+          enum tier tier, uint64_t now_ns)
+{
+    /* A bound retry has only one server to go to, whatever its status. */
+    return endpoint->current != NULL &&
+           rpcrt__attempts_fit(call, endpoint->current) &&
+           (tier != HEALTHY || call->attempts.bound ||
+            endpoint->current->health.state == RPCRT__HEALTHY) &&
+           (tier == ANY || rpcrt__eject_admits(endpoint, now_ns));
+}
+
 /* Apply the balancing policy; this is the slow path of pick(). Returns NULL if
  * no connected endpoint is suitable. */
 static struct rpcrt__endpoint *
-choose(struct rpcrt_channel *channel, const struct rpcrt_call *call, bool any)
+choose(struct rpcrt_channel *channel, const struct rpcrt_call *call,
+       enum tier tier)
 {
     enum rpcrt_balancing how = channel->options.balancing;
     uint64_t now_ns = channel->n_ejected > 0 ? rpcrt__now_ns() : 0;
@@ -27,9 +43,7 @@ choose(struct rpcrt_channel *channel, const struct rpcrt_call *call, bool any)
 
         at = at < channel->n_endpoints ? at : 0;
         endpoint = channel->endpoints[at];
-        if (endpoint->current == NULL ||
-            !rpcrt__attempts_fit(call, endpoint->current) ||
-            (!any && !rpcrt__eject_admits(endpoint, now_ns))) {
+        if (!qualifies(endpoint, call, tier, now_ns)) {
             continue;
         }
         if (best == NULL || best->number == call->avoid ||
@@ -47,16 +61,15 @@ choose(struct rpcrt_channel *channel, const struct rpcrt_call *call, bool any)
     return best;
 }
 
-/* Return the endpoint for a call, or NULL if no connected endpoint is suitable.
- * If `any` is set, ejected endpoints qualify too. */
+/* Return the endpoint for a call, or NULL if no connected endpoint is suitable. */
 static inline struct rpcrt__endpoint *
-pick(struct rpcrt_channel *channel, const struct rpcrt_call *call, bool any)
+pick(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 {
     struct rpcrt__endpoint *endpoint;
 
     if (channel->n_endpoints != 1 || channel->n_ejected != 0 ||
         call->attempts.bound) {
-        return choose(channel, call, any);
+        return choose(channel, call, HEALTHY);
     }
     endpoint = channel->endpoints[0];
     return endpoint->current != NULL ? endpoint : NULL;
@@ -146,11 +159,19 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
 
 /* -- dialing --------------------------------------------------------------- */
 
-uint64_t
-rpcrt__channel_dial(struct rpcrt_channel *channel, uint64_t now_ns)
+/* A connection that awaits its first health status counts as connecting. */
+static bool
+is_connecting(const struct rpcrt__endpoint *endpoint)
+{
+    return endpoint->wanted || endpoint->dialing != NULL ||
+           rpcrt__endpoint_health(endpoint) == RPCRT__HEALTH_PENDING;
+}
+
+/* `awaited` means that a call lacks a good connection. */
+static uint64_t
+dial(struct rpcrt_channel *channel, bool awaited, uint64_t now_ns)
 {
     bool first_only = channel->options.balancing == RPCRT_PICK_FIRST;
-    bool awaited = !rpcrt__list_empty(&channel->waiting);
     uint64_t next_ns = RPCRT__NEVER;
 
     if (channel->closing || (!awaited && first_only)) {
@@ -160,7 +181,7 @@ rpcrt__channel_dial(struct rpcrt_channel *channel, uint64_t now_ns)
         struct rpcrt__endpoint *endpoint = channel->endpoints[i];
         uint64_t next_turn_ns;
 
-        if (endpoint->current != NULL) {
+        if (endpoint->current != NULL && !is_connecting(endpoint)) {
             continue;
         }
         if (endpoint->retry_ns > now_ns) {
@@ -168,7 +189,7 @@ rpcrt__channel_dial(struct rpcrt_channel *channel, uint64_t now_ns)
                 endpoint->retry_ns < next_ns ? endpoint->retry_ns : next_ns;
             continue;
         }
-        if (!endpoint->wanted && endpoint->dialing == NULL) {
+        if (!is_connecting(endpoint)) {
             rpcrt__endpoint_dial(endpoint, now_ns);
         }
         next_turn_ns =
@@ -180,6 +201,12 @@ rpcrt__channel_dial(struct rpcrt_channel *channel, uint64_t now_ns)
         }
     }
     return awaited ? next_ns : RPCRT__NEVER;
+}
+
+uint64_t
+rpcrt__channel_dial(struct rpcrt_channel *channel, uint64_t now_ns)
+{
+    return dial(channel, !rpcrt__list_empty(&channel->waiting), now_ns);
 }
 
 static void
@@ -202,13 +229,51 @@ may_connect_soon(const struct rpcrt_channel *channel)
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         const struct rpcrt__endpoint *endpoint = channel->endpoints[i];
 
-        if (endpoint->current == NULL &&
-            (endpoint->wanted || endpoint->dialing != NULL ||
-             endpoint->retry_ns <= now_ns)) {
+        if (is_connecting(endpoint) ||
+            (endpoint->current == NULL && endpoint->retry_ns <= now_ns)) {
             return true;
         }
     }
     return channel->n_endpoints == 0 && channel->resolve_error.code == RPCRT_OK;
+}
+
+/* Return true if a call should wait for an endpoint that is connecting, rather
+ * than take an unhealthy or ejected one. The timer ends that wait. */
+static bool
+expects_better(struct rpcrt_channel *channel, uint64_t now_ns)
+{
+    for (size_t i = 0; i < channel->n_endpoints; i++) {
+        const struct rpcrt__endpoint *endpoint = channel->endpoints[i];
+        uint64_t end_ns =
+            (is_connecting(endpoint) ? endpoint->dial_began_ns : now_ns) +
+            RPCRT__HEALTH_WAIT_NS;
+
+        if (rpcrt__endpoint_health(endpoint) == RPCRT__HEALTH_PENDING) {
+            return true;
+        }
+        if (endpoint->current == NULL && !endpoint->silent &&
+            endpoint->retry_ns <= now_ns && end_ns > now_ns) {
+            rpcrt__channel_wake(channel, end_ns);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Return the endpoint for a call that has found no healthy one, or NULL if it
+ * must wait. An unhealthy server may still work, so it beats an ejected one. */
+static struct rpcrt__endpoint *
+fall_back(struct rpcrt_channel *channel, const struct rpcrt_call *call)
+{
+    uint64_t now_ns = rpcrt__now_ns();
+    struct rpcrt__endpoint *endpoint;
+
+    (void)dial(channel, true, now_ns);
+    if (expects_better(channel, now_ns)) {
+        return NULL;
+    }
+    endpoint = choose(channel, call, NOT_EJECTED);
+    return endpoint != NULL ? endpoint : choose(channel, call, ANY);
 }
 
 /* -- assigning calls ------------------------------------------------------- */
@@ -240,15 +305,13 @@ static bool
 try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
            struct rpcrt__delivery *delivery)
 {
-    struct rpcrt__endpoint *endpoint = pick(channel, call, false);
+    struct rpcrt__endpoint *endpoint = pick(channel, call);
 
-    if (endpoint == NULL && channel->n_ejected > 0 &&
-        !may_connect_soon(channel)) {
-        /* An ejected endpoint is better than none. */
-        endpoint = pick(channel, call, true);
+    if (endpoint == NULL && channel->n_unconnected < channel->n_endpoints) {
+        endpoint = fall_back(channel, call);
     }
     if (endpoint == NULL && call->attempts.bound &&
-        channel->n_unconnected == 0) {
+        channel->n_unconnected == 0 && !may_connect_soon(channel)) {
         rpcrt__attempts_fail_bound(call, delivery);
         return true;
     }

@@ -103,7 +103,9 @@ has_substitute(const struct rpcrt__endpoint *endpoint, bool untried)
     for (size_t i = 0; i < channel->n_endpoints; i++) {
         const struct rpcrt__endpoint *other = channel->endpoints[i];
 
-        if (other == endpoint || other->ejected_ns != 0) {
+        if (other == endpoint || other->ejected_ns != 0 ||
+            (rpcrt__endpoint_health(other) == RPCRT__UNHEALTHY &&
+             rpcrt__endpoint_health(endpoint) != RPCRT__UNHEALTHY)) {
             continue;
         }
         if (untried ? other->retry_ns <= now_ns

@@ -52,6 +52,7 @@ struct rpcrt__endpoint {
     struct rpcrt__list dead; /* connections for the thread to free */
     unsigned n_connections;  /* connections not yet freed */
 
+    bool silent;         /* the last dial took long, and failed */
     unsigned n_failures; /* consecutive connection failures, for the backoff */
     uint64_t retry_ns;   /* earliest time for the next dial; 0 for at once */
     unsigned n_ping_backoffs; /* times that the server complained of too many

@@ -53,7 +53,9 @@ struct rpcrt__config {
     enum rpcrt__config_balancing balancing;
     /* "loadBalancingPolicy", the fallback for `balancing` */
     enum rpcrt__config_balancing balancing_name;
-    bool shuffle; /* pick-first's "shuffleAddressList" */
+    char *
+        health_service; /* the name to watch; NULL without "healthCheckConfig" */
+    bool shuffle;       /* pick-first's "shuffleAddressList" */
 };
 
 /* Parse a service config. Returns OK, INVALID_ARGUMENT with the line, column

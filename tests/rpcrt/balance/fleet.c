@@ -98,6 +98,9 @@ fleet_raise(struct fleet *fleet, unsigned number)
     cr_assert_eq(rpcrt_server_new(&fleet->server_options, &ship->server),
                  RPCRT_OK);
     cr_assert_eq(probe_serve(ship->server, &service, ship), RPCRT_OK);
+    if (fleet->equip != NULL) {
+        fleet->equip(ship);
+    }
     cr_assert_eq(rpcrt_server_listen(ship->server, ship->address, NULL),
                  RPCRT_OK, "%s", rpcrt_last_error());
     (void)snprintf(ship->address, sizeof ship->address, "%s",
@@ -109,6 +112,8 @@ fleet_sink(struct fleet *fleet, unsigned number)
 {
     rpcrt_server_free(fleet->ships[number].server);
     fleet->ships[number].server = NULL;
+    rpcrt_health_free(fleet->ships[number].health);
+    fleet->ships[number].health = NULL;
 }
 
 void
@@ -146,7 +151,7 @@ fleet_close(struct fleet *fleet)
     rpcrt_call_free(fleet->call);
     rpcrt_channel_free(fleet->channel);
     for (unsigned i = 0; i < fleet->n; i++) {
-        rpcrt_server_free(fleet->ships[i].server);
+        fleet_sink(fleet, i);
     }
 }
 

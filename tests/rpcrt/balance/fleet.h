@@ -6,12 +6,14 @@
 #define TESTS_BALANCE_FLEET_H
 
 #include "support/probe.h"
+#include <rpcrt/health.h>
 #include <stdbool.h>
 
 #define FLEET_MAX 4u
 
 struct ship {
     struct rpcrt_server *server; /* NULL: it is down */
+    struct rpcrt_health *health; /* freed with the server; may be NULL */
     char address[RPCRT_ADDRESS_SIZE];
     atomic_uint n_calls;   /* of Count */
     atomic_uint n_hanging; /* of Hang and the streams, now */
@@ -22,6 +24,8 @@ struct ship {
 struct fleet {
     struct ship ships[FLEET_MAX];
     unsigned n;
+    void (*equip)(
+        struct ship *ship); /* runs before a server listens; may be NULL */
     struct rpcrt_server_options server_options;
     char list[FLEET_MAX * RPCRT_ADDRESS_SIZE]; /* of all addresses */
     struct rpcrt_channel *channel;             /* NULL: none */
