@@ -81,12 +81,29 @@ is_trial(const struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
             call->started_ns >= endpoint->ejected_ns);
 }
 
+/* Readmit an endpoint after its trial. Under pick-first, those behind it would
+ * never get theirs, so readmit them too. They keep `n_errors`, so their next error
+ * ejects them again. */
+static void
+pass_trial(struct rpcrt__endpoint *endpoint)
+{
+    const struct rpcrt_channel *channel = endpoint->channel;
+
+    readmit(endpoint);
+    if (channel->options.balancing == RPCRT_PICK_FIRST) {
+        for (size_t i = channel->n_endpoints - 1;
+             i > 0 && channel->endpoints[i] != endpoint; i--) {
+            readmit(channel->endpoints[i]);
+        }
+    }
+}
+
 void
 rpcrt__eject_on_message(struct rpcrt__endpoint *endpoint,
                         const struct rpcrt_call *call)
 {
     if (!endpoint->removed && is_trial(endpoint, call)) {
-        readmit(endpoint); /* `n_errors` stays until a call ends well */
+        pass_trial(endpoint); /* `n_errors` stays until a call ends well */
     }
 }
 
@@ -158,7 +175,7 @@ on_answer(struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
             /* An outage ended before the last server reached `eject_errors`. */
             readmit_all(channel);
         } else if (is_trial(endpoint, call)) {
-            readmit(endpoint);
+            pass_trial(endpoint);
         }
     }
     endpoint->n_errors = 0;

@@ -217,6 +217,22 @@ Test(balance, a_server_that_recovers_late_from_an_outage_is_soon_back,
     await_ejected(&fleet, 0, false);
 }
 
+Test(balance, pick_first_leaves_nobody_ejected_behind_a_recovered_server,
+     .timeout = 60)
+{
+    struct rpcrt_channel_options options = in_turns;
+
+    options.balancing = RPCRT_PICK_FIRST;
+    FLEET(fleet, 3, NULL);
+    fleet_dial(&fleet, fleet.list, &options);
+    set_failing(&fleet, 3);
+    await_ejected(&fleet, 0, true);
+    await_ejected(&fleet, 1, true);
+    set_failing(&fleet, 2);
+    await_ejected(&fleet, 0, false);
+    cr_assert_eq(ejected_set(&fleet), 0u);
+}
+
 Test(balance, two_sick_servers_of_three_are_both_avoided, .timeout = 60)
 {
     READY_FLEET(fleet, 3, &for_good);
