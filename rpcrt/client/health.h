@@ -26,9 +26,11 @@ struct rpcrt__health {
     unsigned n_failures;      /* Watch calls that ended since the last status */
     struct rpcrt_call *watch; /* NULL until needed; reused for each attempt */
     uint64_t started_ns;      /* when the last Watch began */
-    uint64_t
-        due_ns; /* when the next may begin; RPCRT__NEVER while one runs, or if
-                        the server can't be checked */
+    /* When the next may begin; RPCRT__NEVER while one runs, or if the server
+     * can't be checked. */
+    uint64_t due_ns;
+    bool reported_ill; /* the last status wasn't SERVING */
+    bool crowded;      /* a call waits for the running Watch's stream */
 };
 
 static inline bool
@@ -51,6 +53,13 @@ void rpcrt__health_read(struct rpcrt__connection *connection);
 /* Handle the end of a Watch, in place of rpcrt__call_end(). */
 void rpcrt__health_ended(struct rpcrt__connection *connection,
                          enum rpcrt_code code, enum rpcrt_origin origin);
+
+/* Pause the Watch soon, because a call waits for an HTTP/2 stream. */
+void rpcrt__health_on_queued(struct rpcrt__connection *connection);
+
+/* Pause the Watch if it may be why a server refused `call` with
+ * RESOURCE_EXHAUSTED. Returns true if it did. */
+bool rpcrt__health_make_room(const struct rpcrt_call *call);
 
 /* Cancel the Watch, if any, of a connection that is draining or dead. */
 void rpcrt__health_stop(struct rpcrt__connection *connection);

@@ -53,9 +53,8 @@ struct rpcrt__config {
     enum rpcrt__config_balancing balancing;
     /* "loadBalancingPolicy", the fallback for `balancing` */
     enum rpcrt__config_balancing balancing_name;
-    char *
-        health_service; /* the name to watch; NULL without "healthCheckConfig" */
-    bool shuffle;       /* pick-first's "shuffleAddressList" */
+    char *health_service; /* the name to watch; NULL for no health checks */
+    bool shuffle;         /* pick-first's "shuffleAddressList" */
 };
 
 /* Parse a service config. Returns OK, INVALID_ARGUMENT with the line, column
