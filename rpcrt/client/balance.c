@@ -266,10 +266,15 @@ static struct rpcrt__endpoint *
 fall_back(struct rpcrt_channel *channel, const struct rpcrt_call *call)
 {
     uint64_t now_ns = rpcrt__now_ns();
+    /* Keep half of the call's time for the server that is there. */
+    uint64_t latest_ns = call->started_ns / 2 + call->deadline_ns / 2;
     struct rpcrt__endpoint *endpoint;
 
     (void)dial(channel, true, now_ns);
-    if (expects_better(channel, now_ns)) {
+    if (now_ns < latest_ns && expects_better(channel, now_ns)) {
+        if (call->deadline_ns != RPCRT__NEVER) {
+            rpcrt__channel_wake(channel, latest_ns);
+        }
         return NULL;
     }
     endpoint = choose(channel, call, NOT_EJECTED);
