@@ -28,6 +28,9 @@ struct rpcrt__metadata {
 
 /* Return true if the option metadata_size_max may have this value. */
 #define RPCRT__METADATA_RANGE "metadata_size_max must be 8 KiB to 48 KiB"
+
+/* The key that marks a channel's own health check. */
+#define RPCRT__CHANNEL_WATCH "channel-health-watch"
 static inline bool
 rpcrt__metadata_is_valid_max(size_t size)
 {
