@@ -1,5 +1,5 @@
 /*
- * Keepalive over HTTP: TCP's probes follow the options, and a slow line is not taken
+ * Keepalive: pings and TCP's probes follow the options, and a slow line is not taken
  * for a dead peer.
  */
 #include "rpcrt/http/host.h"
@@ -9,6 +9,67 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+
+/* -- pings ----------------------------------------------------------------- */
+
+#define LONG_MS 600000u
+
+static void
+answer_pings(struct visitor *peer)
+{
+    struct frame frame;
+
+    for (unsigned n = 0; n < 5;) {
+        cr_assert(h2_next(peer, &frame), "only %u pings came", n);
+        if (frame.type == H2_PING) {
+            cr_assert(h2_send(peer, H2_PING, H2_ACK, 0, frame.payload, 8));
+            n++;
+        }
+    }
+}
+
+Test(http_keepalive, a_long_timeout_delays_no_ping_of_a_channel, .timeout = 60)
+{
+    const struct rpcrt_channel_options options = {
+        .keepalive_ms = 20, .keepalive_timeout_ms = LONG_MS};
+
+    HOST(host, &options);
+    CALL_OF(call, host_ask(&host));
+    GREETED_CLIENT(client, &host);
+    answer_pings(&client);
+}
+
+Test(http_keepalive, a_long_timeout_delays_no_ping_of_a_server, .timeout = 60)
+{
+    const struct ground_options options = {
+        .server = {.keepalive_ms = 20, .keepalive_timeout_ms = LONG_MS}};
+
+    GROUND(ground, &options);
+    H2_VISITOR(client, &ground);
+    answer_pings(&client);
+}
+
+Test(http_keepalive, a_long_timeout_delays_no_native_ping, .timeout = 60)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        const struct rpcrt_server_options server = {
+            .keepalive_ms = i == 0 ? 10 : LONG_MS,
+            .keepalive_timeout_ms = LONG_MS};
+        const struct rpcrt_channel_options client = {
+            .keepalive_ms = i == 1 ? 10 : LONG_MS,
+            .keepalive_timeout_ms = LONG_MS};
+        struct rpcrt_server_stats stats = {.messages_received = 0};
+
+        BED(bed, "tcp", &server, &client);
+        CALL(call, bed.channel);
+        bed_echo(call, 1);
+        for (unsigned ms = 0; stats.messages_received < 20; ms += 10) {
+            cr_assert_lt(ms, BED_TIMEOUT_MS, "the pings have stopped");
+            bed_sleep_ms(10);
+            rpcrt_server_get_stats(bed.server, &stats);
+        }
+    }
+}
 
 /* -- TCP's probes ---------------------------------------------------------- */
 
