@@ -112,16 +112,6 @@ RPCRT_MUST_CHECK bool otlp_encode_prefix(const struct otlp_pairs *resource,
 size_t otlp_encode_span(const struct rpcrt_span *span, const char *peer,
                         uint8_t ret_bytes[OTLP_ENCODED_SIZE]);
 
-/* -- Retry-After: retry_after.c -------------------------------------------- */
-
-/* Return the delay that a Retry-After header requests, up to
- * RPCRT_OTLP_RETRY_AFTER_MS_MAX, or 0 if the value can't be parsed or is in the
- * past. A date is measured from `date`, the response's Date header, because the
- * collector's clock may differ from ours. If `date` is empty or malformed,
- * `now_s` (seconds since 1970) is used. */
-uint32_t otlp_retry_after_ms(const char *value, const char *date,
-                             int64_t now_s);
-
 /* -- responses: response.c ------------------------------------------------- */
 
 #define OTLP_BODY_SIZE_MAX (4u << 20)

@@ -7,6 +7,7 @@
 #include "core/utf8.h"
 #include "text/control.h"
 #include "otlp/exporter.h"
+#include "http/retry_after.h"
 #include "wire/protobuf/fields.h"
 
 #include <stdio.h>
@@ -99,7 +100,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint8_t bytes[OTLP_ENCODED_SIZE];
 
     expect(config != NULL);
-    expect(otlp_retry_after_ms(text, "", 1700000000) <=
+    expect(http_retry_after_ms(text, "", 1700000000,
+                               RPCRT_OTLP_RETRY_AFTER_MS_MAX) <=
            RPCRT_OTLP_RETRY_AFTER_MS_MAX);
     expect(otlp_encode_span(&span, text, bytes) <= sizeof bytes);
     check_config(config, text);

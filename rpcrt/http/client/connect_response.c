@@ -18,16 +18,24 @@
 
 /* -- ending a call --------------------------------------------------------- */
 
+static void
+deliver_status(const struct http_connect *connect, struct rpcrt__status *status)
+{
+    status->call = connect->call;
+    status->retry_after_ms =
+        http_response_retry_after_ms(connect->status, &connect->fields);
+    http_link_status(connect->link, status);
+}
+
 void
 http_connect_abort(struct http_connect *connect, enum rpcrt_code code,
                    bool refused, const char *text)
 {
     struct rpcrt__status status = http_own_status(code, text);
 
-    status.call = connect->call;
     status.refused = refused;
     connect->aborted = true;
-    http_link_status(connect->link, &status);
+    deliver_status(connect, &status);
 }
 
 /* rpcrt servers add trailers that mark runtime errors and calls that weren't
@@ -44,9 +52,8 @@ http_connect_end(struct http_connect *connect, struct rpcrt__status *status,
     if (http_fields_get(trailers, HTTP_BY_RUNTIME) != NULL) {
         status->origin = RPCRT_ORIGIN_RUNTIME;
     }
-    status->call = connect->call;
     status->refused = http_fields_get(trailers, HTTP_NOT_EXECUTED) != NULL;
-    http_link_status(connect->link, status);
+    deliver_status(connect, status);
     http_buffer_free(&metadata);
 }
 

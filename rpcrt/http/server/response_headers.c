@@ -9,6 +9,9 @@
 #include "core/hash.h"
 #include "core/metadata.h"
 #include "http/text.h"
+#include "wire/protobuf/details.h"
+#include <rpcrt/retry.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* -- warnings -------------------------------------------------------------- */
@@ -141,6 +144,29 @@ http_trailers_add(const struct http_exchange *exchange,
 
     return http_metadata_write(status->metadata, status->metadata_size, prefix,
                                keeps_trailer, exchange, fields);
+}
+
+bool
+http_headers_add_retry_after(struct http_exchange *exchange,
+                             const struct rpcrt__status *status)
+{
+    const char *pushback =
+        http_fields_get(&exchange->head, "trailer-grpc-" RPCRT_RETRY_PUSHBACK);
+    char scratch[HTTP_DIGITS_SIZE];
+    uint64_t ms = 0;
+
+    if (pushback != NULL && *pushback != '-') {
+        ms = strtoull(pushback, NULL, 10);
+    } else if (pushback != NULL || status->details_size == 0 ||
+               !rpcrt__retry_info_decode(status->details, status->details_size,
+                                         &ms)) {
+        return true;
+    }
+    /* A channel reads the exact delay, and would take the header for metadata. */
+    return ms == 0 || http_exchange_is_from_channel(exchange) ||
+           http_fields_get(&exchange->head, "retry-after") != NULL ||
+           http_fields_set(&exchange->head, "retry-after",
+                           http_digits((ms - 1) / 1000 + 1, 0, scratch));
 }
 
 /* -- the headers that describe a body -------------------------------------- */

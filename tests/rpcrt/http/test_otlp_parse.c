@@ -3,6 +3,7 @@
  * opens a connection.
  */
 #include "otlp/exporter.h"
+#include "http/retry_after.h"
 
 #include <criterion/criterion.h>
 #include <criterion/redirect.h>
@@ -322,7 +323,8 @@ Test(otlp_response, reads_retry_after_in_every_form)
         {"", "", 0}};
 
     for (size_t i = 0; i < COUNT(cases); i++) {
-        cr_assert_eq(otlp_retry_after_ms(cases[i].value, cases[i].date, now_s),
+        cr_assert_eq(http_retry_after_ms(cases[i].value, cases[i].date, now_s,
+                                         RPCRT_OTLP_RETRY_AFTER_MS_MAX),
                      cases[i].seconds * 1000, "%s", cases[i].value);
     }
 }
