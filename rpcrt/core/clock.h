@@ -27,4 +27,24 @@ rpcrt__earlier(uint64_t a_ns, uint64_t b_ns)
     return a_ns < b_ns ? a_ns : b_ns;
 }
 
+/* Return the milliseconds until a deadline, at least 1, to send to the server.
+ * Returns 0 if there is no deadline. `*now_ns` caches the clock: pass 0, and it
+ * is read on first need. */
+static inline uint32_t
+rpcrt__milliseconds_left(uint64_t deadline_ns, uint64_t *now_ns)
+{
+    uint64_t left;
+
+    if (deadline_ns == RPCRT__NEVER) {
+        return 0;
+    }
+    if (*now_ns == 0) {
+        *now_ns = rpcrt__now_ns();
+    }
+    left = deadline_ns > *now_ns
+               ? (deadline_ns - *now_ns + RPCRT__MS - 1) / RPCRT__MS
+               : 1;
+    return left < UINT32_MAX ? (uint32_t)left : UINT32_MAX;
+}
+
 #endif

@@ -236,6 +236,24 @@ http_fields_join(struct http_fields *fields, const char *name)
     return joined;
 }
 
+void
+http_fields_shorten(struct http_fields *fields, const char *name,
+                    const char *value)
+{
+    size_t name_size = strlen(name);
+    size_t size = strlen(value);
+
+    for (size_t i = 0; i < fields->n; i++) {
+        struct http_field *field = &fields->list[i];
+
+        if (field->name_size == name_size && field->value_size >= size &&
+            memcmp(http_field_name(fields, i), name, name_size) == 0) {
+            memcpy(fields->text.bytes + field->value, value, size + 1);
+            field->value_size = (uint32_t)size;
+        }
+    }
+}
+
 bool
 http_fields_hide(struct http_fields *fields, const char *name)
 {

@@ -90,6 +90,10 @@ bool http_fields_has_token(const struct http_fields *fields, const char *name,
 RPCRT_MUST_CHECK bool http_fields_join(struct http_fields *fields,
                                        const char *name);
 
+/* Overwrite the value of the fields called `name`, unless `value` is longer. */
+void http_fields_shorten(struct http_fields *fields, const char *name,
+                         const char *value);
+
 /* Hide all fields called `name` from lookups and from output, by setting their
  * `name_size` to 0. Returns false if there were none. */
 bool http_fields_hide(struct http_fields *fields, const char *name);

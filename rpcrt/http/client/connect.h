@@ -53,6 +53,8 @@ http_connect_is_stream(const struct http_connect *connect)
 /* Return the request's content type, such as "application/connect+json". */
 const char *http_connect_type(const struct http_connect *connect);
 
+#define HTTP_CONNECT_TIMEOUT "connect-timeout-ms"
+
 /* Add Connect's protocol headers, the user agent and the call's metadata.
  * Returns false if out of memory or `fields` is full. */
 RPCRT_MUST_CHECK bool http_connect_headers(const struct http_connect *connect,

@@ -48,7 +48,7 @@ http_connect_headers(const struct http_connect *connect,
 
     return http_fields_set(fields, "connect-protocol-version", "1") &&
            (open->timeout_ms == 0 ||
-            http_fields_set(fields, "connect-timeout-ms",
+            http_fields_set(fields, HTTP_CONNECT_TIMEOUT,
                             http_digits(open->timeout_ms, 0, scratch))) &&
            (!connect->compresses ||
             (http_fields_set(fields,

@@ -2,6 +2,7 @@
  * A Connect call over HTTP/1.1: building its request, and assigning it a
  * connection.
  */
+#define _GNU_SOURCE /* memmem() */
 #include "http/client/h1_call.h"
 
 #include "core/alloc.h"
@@ -103,6 +104,34 @@ find_conn(struct http_link *link)
     return http_h1_dial(link);
 }
 
+/* Copy a waiting call's request to `out`, with the time that is left as its
+ * timeout. Returns false, and adds nothing, if out of memory. */
+static bool
+copy_request(const struct http_h1_call *call, struct http_buffer *out)
+{
+    static const char name[] = "\n" HTTP_CONNECT_TIMEOUT ": ";
+    const char *start = (const char *)http_buffer_at(&call->request);
+    size_t size = http_buffer_size(&call->request);
+    const char *value = call->due_ns == RPCRT__NEVER
+                            ? NULL
+                            : memmem(start, size, name, sizeof name - 1);
+    char scratch[HTTP_DIGITS_SIZE];
+    const char *rest;
+    uint64_t now_ns = 0;
+    uint32_t ms;
+
+    if (value == NULL) {
+        return http_buffer_add(out, start, size);
+    }
+    value += sizeof name - 1;
+    rest = memchr(value, '\r', size - (size_t)(value - start));
+    ms = rpcrt__milliseconds_left(call->due_ns, &now_ns);
+    return http_buffer_reserve(out, size) != NULL &&
+           http_buffer_add(out, start, (size_t)(value - start)) &&
+           http_add_text(out, http_digits(ms, 0, scratch)) &&
+           http_buffer_add(out, rest, size - (size_t)(rest - start));
+}
+
 /* Assign connections to the waiting streams, or else unary calls, for as long as
  * connections are available. */
 static void
@@ -125,9 +154,7 @@ assign_kind(struct http_link *link, bool streams)
             }
             http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
             fail_call(call, rpcrt__errno_text(error, scratch), false);
-        } else if (!http_buffer_add(&h1->base.out,
-                                    http_buffer_at(&call->request),
-                                    http_buffer_size(&call->request))) {
+        } else if (!copy_request(call, &h1->base.out)) {
             fail_call(call, "no memory", false);
         } else if (!http_h1_send(h1, call)) {
             http_conn_close(&h1->base); /* already dead: try another */
@@ -239,6 +266,7 @@ http_h1_call_open(struct http_link *link, struct http_command *command)
         return false;
     }
     call->link = link;
+    call->due_ns = command->due_ns;
     rpcrt__list_init(&call->node);
     rpcrt__list_append(&link->h1_calls.running, &call->node);
     rpcrt__idmap_add(&link->calls, &call->by_call, command->call);

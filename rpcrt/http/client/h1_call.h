@@ -43,6 +43,7 @@ struct http_h1_call {
     struct http_connect connect;
     struct http_buffer request; /* request bytes, until the call gets a
                                    connection */
+    uint64_t due_ns;            /* the call's deadline */
     size_t credit_due;     /* message bytes taken from the channel, and not yet
                           returned to its window */
     bool request_complete; /* the last request bytes have been queued */

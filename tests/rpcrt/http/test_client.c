@@ -319,3 +319,60 @@ Test(http_client, a_server_that_closes_may_speak_no_http2, .timeout = 60)
     host_expect(call, RPCRT_UNAVAILABLE,
                 "closed the connection: it may not speak HTTP/2");
 }
+
+Test(http_client, reads_a_reply_with_deflate, .timeout = 60)
+{
+    static const char *const headers[] = {
+        ":status", "200", "content-type", "application/grpc", "grpc-encoding",
+        "deflate", NULL};
+    static const char *const trailers[] = {"grpc-status", "0", NULL};
+    static const uint8_t message[] = {
+        1,   0,   0, 0, 12, 120, 156, 227, 98,
+        202, 200, 4, 0, 1,  107, 0,   222}; /* the payload "hi" */
+    const Probe__V1__EchoReply *reply;
+
+    HOST(host, NULL);
+    CALL_OF(call, host_ask(&host));
+    GREETED_CLIENT(client, &host);
+    host_say(&client, 0, host_request(&client), headers);
+    cr_assert(h2_send(&client, H2_DATA, 0, 1, message, sizeof message));
+    host_say(&client, H2_END_STREAM, 1, trailers);
+    cr_assert_eq(rpcrt_call_wait(call, -1), RPCRT_OK);
+    expect_ok(call, probe_echo_take(call, &reply));
+    cr_assert_eq(reply->payload.len, 2);
+    cr_expect_arr_eq(reply->payload.data, "hi", 2);
+}
+
+/* Make a call wait behind `n` others, which take all streams or connections. */
+static void
+check_deadline_after_wait(const char *scheme, unsigned n)
+{
+    static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const struct ground_options options = {.http.streams_max = 1,
+                                           .server.workers_max = n + 1};
+    const Probe__V1__DescribeReply *reply;
+
+    GROUND(ground, &options);
+    GROUND_CHANNEL(channel, &ground, scheme, NULL);
+    CALL_ARRAY(others, 100);
+    for (unsigned i = 0; i < n; i++) {
+        others[i] = bed_call(channel, 0);
+        probe_hang_start(others[i], &request, NULL, NULL);
+    }
+    bed_await(&ground.probe.n_hanging, n);
+    CALL_OF(call, bed_call(channel, 100100));
+    probe_describe_start(call, &request, NULL, NULL);
+    bed_sleep_ms(200);
+    rpcrt_call_cancel(others[0]);
+    cr_assert_eq(rpcrt_call_wait(call, -1), RPCRT_OK);
+    expect_ok(call, probe_describe_take(call, &reply));
+    cr_expect_lt(reply->time_left_ms, 100000, "%s", scheme);
+    cr_expect_gt(reply->time_left_ms, 40000, "%s", scheme);
+}
+
+Test(http_client, sends_the_time_that_is_left_after_waiting, .timeout = 60)
+{
+    check_deadline_after_wait("grpc", 1);
+    check_deadline_after_wait("connect+h2", 1);
+    check_deadline_after_wait("connect", 100);
+}
