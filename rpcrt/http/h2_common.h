@@ -16,9 +16,10 @@ struct http_h2_side {
     nghttp2_on_frame_recv_callback on_frame_recv;
     nghttp2_on_data_chunk_recv_callback on_data;
     nghttp2_on_stream_close_callback on_stream_close;
-    nghttp2_before_frame_send_callback before_frame_send; /* or NULL */
-    nghttp2_on_frame_send_callback on_frame_send;         /* or NULL */
-    nghttp2_error_callback2 on_error;                     /* or NULL */
+    nghttp2_before_frame_send_callback before_frame_send;    /* or NULL */
+    nghttp2_on_frame_send_callback on_frame_send;            /* or NULL */
+    nghttp2_error_callback2 on_error;                        /* or NULL */
+    nghttp2_on_invalid_frame_recv_callback on_invalid_frame; /* or NULL */
     nghttp2_send_data_callback send_data; /* calls http_h2_send_data() */
     uint32_t stream_window;
     int32_t conn_window;

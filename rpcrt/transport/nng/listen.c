@@ -153,7 +153,9 @@ accept_failed(void *arg, int rv)
     struct rpcrt__server_link *link = listener->link;
     char address[RPCRT_ADDRESS_SIZE];
     struct rpcrt__error error;
-    if ((rv != NNG_EPROTO && rv != NNG_ENOFILES && rv != NNG_ENOMEM) ||
+    bool bad_greeting = rv == NNG_EPROTO || rv == RPCRT__NNG_EPROXY;
+
+    if ((!bad_greeting && rv != NNG_ENOFILES && rv != NNG_ENOMEM) ||
         rpcrt__in_use_closed(&link->in_use)) {
         return;
     }
@@ -163,7 +165,7 @@ accept_failed(void *arg, int rv)
     }
     address_copy(listener, address);
     (void)rpcrt__nng_error(&error, rv, "accept", address);
-    link->events.on_warning(link->arg, error.text, rv == NNG_EPROTO);
+    link->events.on_warning(link->arg, error.text, bad_greeting);
 }
 
 /* -- listeners ------------------------------------------------------------- */
