@@ -32,7 +32,8 @@ main(int argc, char **argv)
 {
     static const struct hello_service service = {.greet = greet};
     const struct rpcrt_server_options options = {
-        .drain_timeout_ms = 8000, /* Docker kills after 10 s */
+        .drain_delay_ms = 3000,   /* for load balancers to notice */
+        .drain_timeout_ms = 6000, /* 9 s in all: Docker kills after 10 s */
         .log = log_line,          /* to stderr */
     };
     struct rpcrt_health *health = NULL;

@@ -175,7 +175,7 @@ common_daemon_run(struct common_daemon *daemon, struct rpcrt_server *server)
 {
     int exit_code;
 
-    if (rpcrt_server_on_drain(server, notify_stopping, NULL) != RPCRT_OK) {
+    if (rpcrt_server_on_shutdown(server, notify_stopping, NULL) != RPCRT_OK) {
         return common_daemon_fail(daemon, rpcrt_last_error());
     }
     if (!serve_admin(daemon, server) || !serve_http(daemon, server) ||

@@ -8,7 +8,7 @@
  *   rpcrt_server_free(server);
  *   rpcrt_health_free(health);
  *
- * While the server drains, every status is NOT_SERVING.
+ * From the start of a graceful shutdown, every status is NOT_SERVING.
  */
 #ifndef RPCRT_HEALTH_H
 #define RPCRT_HEALTH_H
@@ -69,8 +69,8 @@ rpcrt_health_set(struct rpcrt_health *health, const char *service,
                  enum rpcrt_health_status status);
 
 /** Set every status to NOT_SERVING, permanently. rpcrt_server_drain() does this
- * automatically. Call it yourself to turn load balancers away some time before
- * you drain. */
+ * automatically. To give load balancers time to notice, set the server's
+ * drain_delay_ms. */
 RPCRT_API void rpcrt_health_shutdown(struct rpcrt_health *health);
 
 /**

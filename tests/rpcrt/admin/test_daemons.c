@@ -100,6 +100,29 @@ Test(daemons, tell_health_and_interface_without_a_token)
     daemon_folder_remove(folder);
 }
 
+Test(daemons, report_a_shutdown_but_serve_during_its_delay)
+{
+    const Grpc__Health__V1__HealthCheckRequest request =
+        GRPC__HEALTH__V1__HEALTH_CHECK_REQUEST__INIT;
+    const Grpc__Health__V1__HealthCheckResponse *message;
+    enum rpcrt_health_status status;
+    struct daemon daemon;
+
+    DAEMON_FOLDER(folder);
+    CHANNEL_OF(channel, start(&daemon, folder, "--drain-delay-ms=600000"));
+    CALL(watch, channel);
+    CALL(call, channel);
+    grpc_health_v1_health_watch_open(watch, &request);
+    cr_assert(grpc_health_v1_health_watch_next(watch, &message));
+    cr_assert_eq(kill(daemon.pid, SIGTERM), 0);
+    cr_assert(grpc_health_v1_health_watch_next(watch, &message));
+    cr_expect_eq((int)message->status, RPCRT_HEALTH_NOT_SERVING);
+    bed_sleep_ms(50);
+    expect_ok(call, rpcrt_health_check(call, "", &status));
+    cr_expect_eq(status, RPCRT_HEALTH_NOT_SERVING);
+    (void)daemon_end(&daemon, SIGKILL);
+}
+
 /* A supervisor may start them from a thread that blocks signals. */
 Test(daemons, unblock_the_signals_that_end_them)
 {
