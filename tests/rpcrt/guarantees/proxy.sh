@@ -1,28 +1,40 @@
 #!/bin/sh
-# Configure a proxy in FOLDER, and become it. nginx gets the block of rpcrt/docs/http.md.
-#   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS SERVER...
+# Configure a proxy in FOLDER, and become it. Each gets its block of rpcrt/docs/http.md.
+#   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS CHECK_MS SERVER...
 # SCHEME is the client's. TIMEOUT_MS limits the wait for a reply. nginx ends a connection after
-# REQUESTS. Each SERVER is HOST:PORT. gRPC is forwarded over HTTP/2, and the rest over HTTP/1.1.
+# REQUESTS. The others check /readyz every CHECK_MS, or never if it is 0. Each SERVER is HOST:PORT.
 set -eu
 PATH=$PATH:/usr/sbin
-kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6
-shift 6
+kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6 check=${7}ms
+shift 7
 page=$PWD/rpcrt/docs/http.md
 certs=$(realpath -m "${BUILD:-build}/certs")
 cd "$folder"
 case $scheme in grpcs* | connects*) tls=yes ;; *) tls= ;; esac
-case $scheme in grpc*) grpc=yes h2=yes ;; *+h2*) grpc='' h2=yes ;; *) grpc='' h2= ;; esac
+case $scheme in grpc* | *+h2*) h2=yes ;; *) h2= ;; esac
 [ -z "$tls" ] || cat "$certs/server.pem" "$certs/server.key" >both.pem
 
-# Print the page's block, with the test's addresses, certificate and service.
+# Print the page's block in the language $1.
+block() {
+    sed -n "/^\`\`\`$1/,/^\`\`\`/{/^\`\`\`/!p}" "$page"
+}
+
+# Fail unless the file $1 has the test's port, and none of the page's addresses.
+check_addresses() {
+    if ! grep -q ":$port" "$1" || grep -E 'shop\.example|:(443|80..)\b' "$1"; then
+        echo "proxy.sh: $page has an address that this script doesn't replace" >&2
+        exit 2
+    fi
+}
+
+# Print nginx's block, with the test's addresses, certificate and service.
 nginx_block() {
     if [ -n "$tls" ]; then
         listen='s/listen 443/listen PORT/; s|/etc/ssl/[a-z.]*|both.pem|'
     else
         listen="s/listen 443.*/listen PORT ${h2:+http2};/; /ssl_certificate/d"
     fi
-    # shellcheck disable=SC2016 # the backticks are Markdown's
-    sed -n '/^```nginx/,/^```/{/^```/!p}' "$page" |
+    block nginx |
         sed "$listen; s/127.0.0.1:8080/servers/; s/PORT/127.0.0.1:$port/; s/petstore.v1.Petstore/notary.Notary/"
 }
 
@@ -54,27 +66,32 @@ END
 run_haproxy() {
     bind=${h2:+proto h2}
     [ -z "$tls" ] || bind='ssl crt both.pem alpn h2,http/1.1'
+    edits="s|bind .*|bind 127.0.0.1:$port $bind|; s/timeout server .*/timeout server $timeout/"
+    [ "$check" != 0ms ] || edits="$edits; /default-server/d; s/ track .*//"
+    # Allow for a very busy machine.
+    edits="$edits; s/inter 1s/inter $check/; s/timeout connect .*/timeout connect 60s\n    timeout check 60s/"
+    i=0
+    for server; do
+        i=$((i + 1))
+        edits="$edits; s/127.0.0.1:808$i\b/$server/"
+    done
     cat >haproxy.cfg <<END
 global
     nbthread 1
     maxconn 400
     tune.h2.max-concurrent-streams 128
-listen rpc
-    mode http
-    bind 127.0.0.1:$port $bind
-    balance roundrobin
-    option redispatch 1
-    timeout connect 60s
-    timeout client 60s
-    timeout server $timeout
-    $(for server; do echo "server s${server#*:} $server ${grpc:+proto h2}"; done)
+$(block haproxy | sed "$edits; /:808.\b/d")
 END
+    check_addresses haproxy.cfg
     exec haproxy -db -f haproxy.cfg
 }
 
-# Forward everything over HTTP/2: with HTTP/1.1 on both sides, Caddy cuts some streams that answer
-# at once. Caddy 2.6 then has no timeout for a reply.
+# Over HTTP/2, Caddy 2.6 has no timeout for a reply.
 run_caddy() {
+    edits="s|^shop.example {|http${tls:+s}://:$port {\n    bind 127.0.0.1|; s/tls .*/${tls:+tls both.pem both.pem}/"
+    [ "$check" != 0ms ] || edits="$edits; /health_/d"
+    edits="$edits; s/health_interval .*/health_interval $check\n        health_timeout 60s/"
+    edits="$edits; s|h2c://.* |$(printf 'h2c://%s ' "$@")|"
     cat >Caddyfile <<END
 {
     admin off
@@ -84,14 +101,9 @@ run_caddy() {
         protocols h1 h2 h2c
     }
 }
-http${tls:+s}://:$port {
-    bind 127.0.0.1
-    ${tls:+tls both.pem both.pem}
-    reverse_proxy $(printf 'h2c://%s ' "$@") {
-        lb_policy round_robin
-    }
-}
+$(block caddyfile | sed "$edits")
 END
+    check_addresses Caddyfile
     # Clear the environment, so that Caddy follows no HTTP_PROXY and writes only to the folder.
     exec env -i PATH="$PATH" HOME="$folder" caddy run --config Caddyfile --adapter caddyfile
 }

@@ -59,8 +59,8 @@ keep_socket(struct stage *stage)
     stage->kept_socket = fd;
 }
 
-static void
-start_server(struct stage *stage, unsigned i)
+void
+stage_start_server(struct stage *stage, unsigned i)
 {
     const char *scheme = stage->route->listens;
     char address[256];
@@ -131,8 +131,10 @@ start_proxy(struct stage *stage)
                                strchr(place, ':') + 1,
                                stage->setup & HASTY_PROXY ? "300" : "120000",
                                stage->setup & AGEING_PROXY ? "50" : "100000",
+                               stage->setup & ROLLING ? "50" : "0",
                                stage->places[0],
-                               stage->n_servers == 2 ? stage->places[1] : NULL,
+                               stage->n_servers > 1 ? stage->places[1] : NULL,
+                               stage->n_servers > 2 ? stage->places[2] : NULL,
                                NULL};
     char log[PATH_MAX];
     int fd;
@@ -208,6 +210,8 @@ stage_dial(const struct stage *stage)
         stage->address,
         &(struct rpcrt_channel_options){
             .tls = has_tls(stage->route->dials) ? &tls : NULL,
+            .balancing =
+                stage->setup & ROLLING ? RPCRT_ROUND_ROBIN : RPCRT_PICK_FIRST,
             .stream_window = stage->setup & SMALL_WINDOWS ? 65536 : 0});
 }
 
@@ -216,7 +220,9 @@ stage_open(struct stage *stage, const struct route *route, unsigned setup)
 {
     *stage = (struct stage){.route = route,
                             .setup = setup,
-                            .n_servers = setup & TWO_SERVERS ? 2 : 1,
+                            .n_servers = setup & ROLLING       ? 3
+                                         : setup & TWO_SERVERS ? 2
+                                                               : 1,
                             .kept_socket = -1};
     (void)bed_cert("server.pem"); /* Create the certificates for proxy.sh. */
     daemon_folder_make(stage->folder);
@@ -224,6 +230,8 @@ stage_open(struct stage *stage, const struct route *route, unsigned setup)
     cr_assert_not_null(stage->record);
     cr_assert_eq(sem_init(&stage->record->gate, 1, 0), 0);
     cr_assert_eq(sem_init(&stage->record->side_gate, 1, 0), 0);
+    cr_assert_eq(sem_init(&stage->record->drain_gate, 1, 0), 0);
+    stage->record->drain_delay_ms = setup & ROLLING ? STAGE_DELAY_MS : 0;
     for (unsigned i = 0; i < stage->n_servers; i++) {
         size_t used = strlen(stage->address);
 
@@ -231,7 +239,7 @@ stage_open(struct stage *stage, const struct route *route, unsigned setup)
         if (setup & KEPT_SOCKET) {
             keep_socket(stage);
         }
-        start_server(stage, i);
+        stage_start_server(stage, i);
         (void)snprintf(stage->address + used, sizeof stage->address - used,
                        "%s%s%s", i > 0 ? "," : "", route->dials,
                        stage->places[i]);
@@ -258,8 +266,9 @@ stage_close(struct stage *stage)
     rpcrt_channel_free(stage->channel);
     rpcrt_server_free(stage->inproc);
     end_process(&stage->proxy, is_nginx(stage) ? SIGTERM : SIGKILL);
-    end_process(&stage->servers[0], SIGKILL);
-    end_process(&stage->servers[1], SIGKILL);
+    for (unsigned i = 0; i < stage->n_servers; i++) {
+        end_process(&stage->servers[i], SIGKILL);
+    }
     port_release(stage->kept_socket);
     daemon_folder_remove(stage->folder);
 }
@@ -299,7 +308,7 @@ stage_kill_holder(struct stage *stage)
         &stage->servers[stage->servers[0].pid == stage->record->holder ? 0 : 1],
         SIGKILL);
     if (stage->setup & KEPT_SOCKET) {
-        start_server(stage, 0);
+        stage_start_server(stage, 0);
     }
 }
 

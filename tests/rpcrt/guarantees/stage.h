@@ -10,6 +10,7 @@
 #include "support/notary.client.h"
 #include "support/notary/notary.h"
 
+#define STAGE_DELAY_MS 100u /* drain_delay_ms, with ROLLING */
 #define STAGE_CROWD 100u
 #define STAGE_TIMEOUT_MS 60000u /* only a hung call reaches it */
 
@@ -29,7 +30,8 @@ enum stage_setup {
     AGEING_PROXY = 1 << 3,  /* the proxy ends a connection after a few calls */
     SMALL_WINDOWS = 1 << 4, /* the channel's streams buffer 64 KiB each */
     MANY_USERS = 1 << 5,    /* each stalled upload has a channel of its own */
-    CROWDED = 1 << 6
+    ROLLING = 1 << 6, /* three servers take turns, and a proxy checks /readyz */
+    CROWDED = 1 << 7
 };
 
 struct stage {
@@ -38,13 +40,13 @@ struct stage {
     char folder[64];
     struct notary_record *record;
     unsigned n_servers;
-    char places[2][96];       /* the servers' addresses, without the scheme */
-    struct daemon servers[2]; /* a pid is 0 after its server has ended */
+    char places[3][96];       /* the servers' addresses, without the scheme */
+    struct daemon servers[3]; /* a pid is 0 after its server has ended */
     struct rpcrt_server *inproc;
     int kept_socket;
     struct daemon proxy;
     char proxy_log[96];
-    char address[256]; /* what a client dials */
+    char address[384]; /* what a client dials */
     struct rpcrt_channel *channel;
     struct rpcrt_call *crowd[STAGE_CROWD];
     bool may_lose_crowd; /* the claim breaks connections on purpose */
@@ -53,6 +55,9 @@ struct stage {
 
 void stage_open(struct stage *stage, const struct route *route, unsigned setup);
 void stage_close(struct stage *stage);
+
+/* Start server `i` at its address. */
+void stage_start_server(struct stage *stage, unsigned i);
 
 /* Open another user's channel. */
 struct rpcrt_channel *stage_dial(const struct stage *stage);

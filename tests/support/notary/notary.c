@@ -133,6 +133,11 @@ static enum rpcrt_code
 unary(void *self, struct rpcrt_ctx *ctx, const Notary__Task *task,
       Notary__Receipt *receipt)
 {
+    struct notary_record *record = self;
+
+    if (record->watched == getpid()) {
+        record->n_watched++;
+    }
     receipt->id = task->id;
     receipt->time_left_ms = rpcrt_ctx_time_left_ms(ctx);
     return run(self, ctx, task);
@@ -213,6 +218,8 @@ on_drain(void *arg)
 {
     struct notary_record *record = arg;
 
+    while (record->drain_delay_ms > 0 && sem_wait(&record->drain_gate) != 0) {
+    }
     record->n_draining++;
 }
 
@@ -230,9 +237,11 @@ notary_listen(struct notary_record *record, const char *address,
     /* Turn gzip off, because compressing noise would take most of the tests' time. */
     static const struct rpcrt_http_options http = {
         .routes = true, .routes_uploads = true, .gzip_size_min = UINT32_MAX};
+    const struct rpcrt_server_options options = {.drain_delay_ms =
+                                                     record->drain_delay_ms};
     struct rpcrt_server *server = NULL;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         notary_serve(server, &service, record) != RPCRT_OK ||
         rpcrt_server_on_drain(server, on_drain, record) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||

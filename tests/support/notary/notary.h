@@ -17,10 +17,14 @@ struct notary_record {
     atomic_uint n_held; /* handlers that have reached `gate` */
     atomic_int holder;  /* the process of the last of them */
     atomic_uint n_lost; /* handlers that have noticed the loss of their call */
-    atomic_uint n_draining; /* servers that have begun to shut down */
-    atomic_ullong n_sent;   /* pieces of all downloads */
-    sem_t gate;             /* one sem_post() ends every HOLD */
-    sem_t side_gate;        /* likewise for STAND_BY */
+    atomic_uint n_draining;  /* servers that have begun to shut down */
+    atomic_ullong n_sent;    /* pieces of all downloads */
+    sem_t gate;              /* one sem_post() ends every HOLD */
+    sem_t side_gate;         /* likewise for STAND_BY */
+    atomic_int watched;      /* a process */
+    atomic_uint n_watched;   /* unary calls that it has run */
+    uint32_t drain_delay_ms; /* for servers that start */
+    sem_t drain_gate; /* with a delay, each drain also waits for a sem_post() */
 };
 
 /* Map the record in `folder`, and create it if it is missing. Return NULL on failure. */
