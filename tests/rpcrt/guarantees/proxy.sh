@@ -89,7 +89,8 @@ END
 # Over HTTP/2, Caddy 2.6 has no timeout for a reply.
 run_caddy() {
     edits="s|^shop.example {|http${tls:+s}://:$port {\n    bind 127.0.0.1|; s/tls .*/${tls:+tls both.pem both.pem}/"
-    [ "$check" != 0ms ] || edits="$edits; /health_/d"
+    # Without checks, only round robin is sure to send a retry to another server.
+    [ "$check" != 0ms ] || edits="$edits; /health_/d; s/lb_policy .*/lb_policy round_robin/"
     edits="$edits; s/health_interval .*/health_interval $check\n        health_timeout 60s/"
     edits="$edits; s|h2c://.* |$(printf 'h2c://%s ' "$@")|"
     cat >Caddyfile <<END
