@@ -9,7 +9,6 @@
 #include "core/hash.h"
 #include "core/metadata.h"
 #include "http/text.h"
-#include "wire/protobuf/details.h"
 #include <rpcrt/retry.h>
 #include <stdlib.h>
 #include <string.h>
@@ -158,8 +157,8 @@ http_headers_add_retry_after(struct http_exchange *exchange,
     if (pushback != NULL && *pushback != '-') {
         ms = strtoull(pushback, NULL, 10);
     } else if (pushback != NULL || status->details_size == 0 ||
-               !rpcrt__retry_info_decode(status->details, status->details_size,
-                                         &ms)) {
+               !http_host->retry_info_decode(status->details,
+                                             status->details_size, &ms)) {
         return true;
     }
     /* A channel reads the exact delay, and would take the header for metadata. */
