@@ -269,6 +269,13 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
     fake_move(slot, FAKE_HELD, FAKE_SENDING);
 }
 
+uint64_t
+rpcrt__msg_n_read(struct rpcrt__msg *msg)
+{
+    (void)msg;
+    return 0;
+}
+
 void
 rpcrt__server_link_forget(struct rpcrt__server_link *link, unsigned slot)
 {
