@@ -67,8 +67,10 @@ check_frozen(const char *scheme)
     struct frame frame;
     size_t before;
 
+    /* Use HTTP/1.1: HTTP/2's header tables would grow with each new date and
+     * timeout, and so with the time that the test takes. */
     GROUND(ground, NULL);
-    GROUND_CHANNEL(healthy, &ground, "grpc", NULL);
+    GROUND_CHANNEL(healthy, &ground, "connect", NULL);
     HOST_AS(host, scheme, &patient);
     call = host_ask(&host);
     GREETED_CLIENT(client, &host);
