@@ -1,6 +1,6 @@
 /*
  * kvctl's connection and calls. Given several servers, kvctl chooses one by
- * probing them with a readiness check and, for most commands, a read.
+ * probing them with health checks and, for most commands, a read.
  */
 #include "kvctl/kvctl.h"
 #include "text/scheme.h"
@@ -36,16 +36,17 @@ kvctl_list_rotate(const char *list, char ret_list[KVCTL_LIST_SIZE])
                     rest, (int)first, list) < (int)KVCTL_LIST_SIZE;
 }
 
-/* Return true if the server's readiness check reports NOT_SERVING. */
+/* Return true if the server reports NOT_SERVING for the health service
+ * `name`. */
 static bool
-is_not_ready(const struct cli *cli)
+is_not_serving(const struct cli *cli, const char *name)
 {
     enum rpcrt_health_status status = RPCRT_HEALTH_UNKNOWN;
     struct rpcrt_call *call = NULL;
     bool out = false;
 
     if (rpcrt_call_new(cli->channel, PROBE_TIMEOUT_MS, &call) == RPCRT_OK) {
-        out = rpcrt_health_check(call, "readiness", &status) == RPCRT_OK &&
+        out = rpcrt_health_check(call, name, &status) == RPCRT_OK &&
               status == RPCRT_HEALTH_NOT_SERVING;
     }
     rpcrt_call_free(call);
@@ -72,22 +73,45 @@ is_behind(const struct cli *cli, const struct kvctl_state *state)
     return behind;
 }
 
-/* If no server is suitable, the list ends up in its original order, and the
- * first server's error is what the user sees. */
+enum rank { UNUSABLE, USABLE, FIT };
+
+/* Probe the first server. Its fitness counts only for the latest state, because
+ * a replica is never fit. */
+static enum rank
+server_rank(const struct cli *cli, const struct kvctl_state *state)
+{
+    bool latest =
+        state != NULL && state->revision == 0 && state->max_age_ms == 0;
+
+    if (is_not_serving(cli, "readiness") ||
+        (state != NULL && is_behind(cli, state))) {
+        return UNUSABLE;
+    }
+    return latest && is_not_serving(cli, "fitness") ? USABLE : FIT;
+}
+
+/* Choose the first fit server, or else the first usable one. If there is none,
+ * the list ends up in its original order, and the first server's error is what
+ * the user sees. */
 bool
 kvctl_connect_state(struct cli *cli, const struct kvctl_state *state,
                     int *ret_exit)
 {
     static char lists[2][KVCTL_LIST_SIZE];
-    unsigned n_others = kvctl_list_count(cli->address) - 1;
+    unsigned n = kvctl_list_count(cli->address);
+    enum rank best = UNUSABLE;
+    unsigned last = n == 1 ? 0 : n; /* the rotation at which to stop */
     unsigned i;
 
     for (i = 0; cli_connect(cli, ret_exit); i++) {
         char *list = lists[i % 2];
+        enum rank rank = i < n && n > 1 ? server_rank(cli, state) : UNUSABLE;
 
-        if (n_others == 0 || i > n_others ||
-            (!is_not_ready(cli) && (state == NULL || !is_behind(cli, state))) ||
-            !kvctl_list_rotate(cli->address, list)) {
+        if (rank > best) {
+            best = rank;
+            last = rank == FIT ? i : n + i;
+        }
+        if (i == last || !kvctl_list_rotate(cli->address, list)) {
             return true;
         }
         cli_disconnect(cli);

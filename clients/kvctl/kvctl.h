@@ -29,8 +29,8 @@ struct kvctl_state {
 };
 
 /* Connect like cli_connect(), for reading and writing keys. Given several
- * servers, choose the first that serves the latest state, which a replica may
- * not. The others stay in the list for failover. */
+ * servers, choose the first fit one that serves the latest state, which a
+ * replica may not. The others stay in the list for failover. */
 bool kvctl_connect(struct cli *cli, int *ret_exit);
 
 /* Connect like kvctl_connect(), but to the first server that can read `state`,

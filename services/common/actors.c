@@ -157,9 +157,10 @@ start(struct common_actors *actors, const struct common_actors_options *options,
     static const char *const open[] = {"/rpcrt.actor.v1.Node/", NULL};
     const struct rpcrt_server_options server = {.log = options->log,
                                                 .log_arg = options->log_arg};
-    enum rpcrt_code code =
-        common_peer_open(options->kv->address, &options->kv->tls,
-                         options->kv->token_file, NULL, ret_error, &actors->kv);
+    const struct rpcrt_channel_options channel = {COMMON_STORE_CHANNEL};
+    enum rpcrt_code code = common_peer_open(
+        options->kv->address, &options->kv->tls, options->kv->token_file,
+        &channel, ret_error, &actors->kv);
 
     if (code == RPCRT_OK && options->watch != NULL &&
         !options->watch(options->arg, actors->kv.channel)) {

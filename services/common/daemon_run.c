@@ -78,6 +78,9 @@ serve_admin(struct common_daemon *daemon, struct rpcrt_server *server)
     }
     atomic_store(&daemon->reports_health, true);
     common_daemon_ready(daemon, !atomic_load(&daemon->unready), NULL);
+    if (daemon->health_name != NULL) {
+        common_daemon_health(daemon, daemon->health_name, false);
+    }
     return true;
 }
 

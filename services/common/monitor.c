@@ -46,19 +46,40 @@ common_monitor_unlock(struct common_monitor *monitor)
     (void)pthread_mutex_unlock(&monitor->lock);
 }
 
-bool
-common_monitor_wait(struct common_monitor *monitor, uint32_t wait_ms)
+/* Return the time on `clock` that is `wait_ms` from now. */
+static struct timespec
+time_after(clockid_t clock, uint32_t wait_ms)
 {
     struct timespec until = {0, 0};
 
-    RPCRT__HOLDS(&monitor->lock);
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
+    (void)clock_gettime(clock, &until);
     until.tv_sec += (time_t)(wait_ms / 1000u);
     until.tv_nsec += (long)(wait_ms % 1000u) * NS_IN_MS;
     if (until.tv_nsec >= NS_IN_S) {
         until.tv_sec++;
         until.tv_nsec -= NS_IN_S;
     }
+    return until;
+}
+
+bool
+common_monitor_try_lock(struct common_monitor *monitor, uint32_t wait_ms)
+{
+    struct timespec until;
+
+    if (pthread_mutex_trylock(&monitor->lock) == 0) {
+        return true;
+    }
+    until = time_after(CLOCK_REALTIME, wait_ms);
+    return pthread_mutex_timedlock(&monitor->lock, &until) == 0;
+}
+
+bool
+common_monitor_wait(struct common_monitor *monitor, uint32_t wait_ms)
+{
+    const struct timespec until = time_after(CLOCK_MONOTONIC, wait_ms);
+
+    RPCRT__HOLDS(&monitor->lock);
     return pthread_cond_timedwait(&monitor->changed, &monitor->lock, &until) ==
            0;
 }

@@ -20,6 +20,10 @@ void common_monitor_fini(struct common_monitor *monitor);
 void common_monitor_lock(struct common_monitor *monitor);
 void common_monitor_unlock(struct common_monitor *monitor);
 
+/* Lock the monitor, unless that takes longer than `wait_ms`. Returns true if it
+ * is locked. */
+bool common_monitor_try_lock(struct common_monitor *monitor, uint32_t wait_ms);
+
 /* Wait up to `wait_ms` for a signal. Returns false on timeout. The caller holds
  * the monitor's lock, which is released during the wait. */
 bool common_monitor_wait(struct common_monitor *monitor, uint32_t wait_ms);

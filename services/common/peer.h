@@ -35,6 +35,17 @@ void common_stream_begin(struct common_credentials *credentials,
 bool common_stream_end(struct common_credentials *credentials,
                        struct common_stream *stream);
 
+/* The health service name that a kv server reports as NOT_SERVING while other
+ * servers of its store would serve clients better. */
+#define COMMON_FITNESS "fitness"
+
+/* Channel options for a store with several addresses. Calls avoid a server that
+ * is unfit, and the short keepalive soon gives up on one that is silent. */
+#define COMMON_STORE_CHANNEL                                                   \
+    .keepalive_ms = 1000, .keepalive_timeout_ms = 2000,                        \
+    .service_config =                                                          \
+        "{\"healthCheckConfig\":{\"serviceName\":\"" COMMON_FITNESS "\"}}"
+
 struct common_peer {
     struct rpcrt_channel *channel; /* adds the token to every call */
     struct common_credentials *credentials;

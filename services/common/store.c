@@ -75,9 +75,6 @@ common_store_update(struct common_store *store, const char *call_id,
  * quickly. */
 #define BACKOFF_MS_MIN 10u
 #define BACKOFF_MS_MAX 200u
-/* The keepalive is short, so that the channel soon fails over from a silent
- * store to another address. */
-#define KEEPALIVE_MS 1000u
 /* How often common_store_stop() repeats its cancellation, since a call may not
  * have started yet. */
 #define STOP_AGAIN_MS 5u
@@ -92,8 +89,7 @@ common_store_open(const struct common_store_options *options,
     const struct rpcrt_channel_options channel = {
         .backoff_ms_min = BACKOFF_MS_MIN,
         .backoff_ms_max = BACKOFF_MS_MAX,
-        .keepalive_ms = KEEPALIVE_MS,
-        .keepalive_timeout_ms = 2 * KEEPALIVE_MS,
+        COMMON_STORE_CHANNEL,
     };
     struct common_store *store = calloc(1, sizeof(*store));
 

@@ -33,6 +33,7 @@ struct message_parts {
     Kv__V1__ClusterMemberState *pointers[KVS_MEMBERS_MAX];
     char twins[KVS_MEMBERS_MAX][KVS_ADDRESS_SIZE];
     char refused[RPCRT_TEXT_SIZE];
+    struct kvs_copy_state copy;
 };
 
 static void
@@ -84,6 +85,10 @@ state_fill(struct kvs_cluster *cluster, struct message_parts *parts,
     ret_message->full = state->full;
     ret_message->address = cluster->address;
     ret_message->stopped = state->stopped;
+    kvs_copy_get_state(cluster, &parts->copy);
+    ret_message->copied_bytes = parts->copy.bytes;
+    ret_message->failed_copies = parts->copy.n_failures;
+    ret_message->copy_error = parts->copy.error;
     if (state->core.leader == 0) { /* with a leader, an earlier rejection is
                                       obsolete */
         kvs_duplicate_get_rejection(cluster, parts->refused,

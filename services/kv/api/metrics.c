@@ -179,7 +179,7 @@ add_cluster(struct common_metrics *page, struct kvs_cluster *cluster)
     struct kvs_node_state state;
     bool leads;
 
-    kvs_node_get_state(cluster->node, &state);
+    kvs_cluster_last_state(cluster, &state);
     leads = state.role == KV__V1__CLUSTER_ROLE__LEADER;
     common_gauge(page, "kvd_cluster_has_leader",
                  "1 while this member knows who leads.",

@@ -1,4 +1,5 @@
 #include "kv/api/readiness.h"
+#include "common/peer.h"
 
 /* The time without progress after which a member isn't ready. */
 #define STUCK_MS 30000u
@@ -23,6 +24,31 @@ void
 kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy)
 {
     (void)flag_set(readiness, &readiness->healthy, healthy);
+}
+
+/* Set `fit` or `hangs`, and publish the fitness if that changes it. */
+static void
+fitness_set(struct kvs_readiness *readiness, bool *flag, bool value)
+{
+    (void)pthread_mutex_lock(&readiness->lock);
+    if (*flag != value) {
+        *flag = value;
+        common_daemon_health(readiness->daemon, COMMON_FITNESS,
+                             readiness->fit && !readiness->hangs);
+    }
+    (void)pthread_mutex_unlock(&readiness->lock);
+}
+
+void
+kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit)
+{
+    fitness_set(readiness, &readiness->fit, fit);
+}
+
+void
+kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs)
+{
+    fitness_set(readiness, &readiness->hangs, hangs);
 }
 
 /* Add a tick to the time without progress, or reset that time. Returns true if

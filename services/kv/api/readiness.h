@@ -1,9 +1,9 @@
 /*
- * Decides whether a cluster member is ready. The node reports its own health,
+ * Decides whether a cluster member is ready, and fit. The node reports its own health,
  * but a node that hangs reports nothing. So a ticker also looks for progress,
  * without taking the node's lock or occupying a worker.
  *
- * Only the readiness changes. /healthz and systemd's watchdog don't depend on
+ * Only those two change. /healthz and systemd's watchdog don't depend on
  * it, so no supervisor ends the process because of this check.
  */
 #ifndef KV_API_READINESS_H
@@ -26,6 +26,8 @@ struct kvs_readiness {
     pthread_mutex_t lock; /* guards the fields below */
     bool healthy;
     bool stuck;
+    bool fit;
+    bool hangs;
 };
 
 #define KVS_READINESS_INIT(daemon_)                                            \
@@ -35,6 +37,11 @@ struct kvs_readiness {
 
 /* Record whether the node calls itself ready. Any thread may call this. */
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);
+
+/* Record whether the node calls itself fit, or whether it hangs. The health
+ * status COMMON_FITNESS follows both. Any thread may call these. */
+void kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit);
+void kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs);
 
 /* Record whether the node and the server's workers have made progress since the
  * previous tick. If either makes none for 30 s, the member isn't ready until it

@@ -120,6 +120,9 @@ kvs_raft_message_to_proto(const struct kvs_raft_message *message,
     ret_proto->granted = core->granted;
     ret_proto->number = message->number;
     ret_proto->full = message->full;
+    ret_proto->lagging = message->lagging;
+    ret_proto->others_fit = message->others_fit;
+    ret_proto->unheard = message->unheard;
     ret_proto->pre_vote = core->pre_vote;
     ret_proto->quiet = core->quiet;
     ret_proto->regain = core->regain;
@@ -243,6 +246,9 @@ kvs_raft_message_from_proto(const Kv__V1__ClusterMessage *proto)
     message->to = proto->to;
     message->number = proto->number;
     message->full = proto->full;
+    message->lagging = proto->lagging;
+    message->others_fit = proto->others_fit;
+    message->unheard = proto->unheard;
     message->pre_votes = proto->pre_votes;
     message->quotas = proto->quotas;
     message->data_checksum =

@@ -31,6 +31,10 @@ struct kvs_raft_message {
     struct kvs_core_message core;
     uint64_t number;
     bool full;
+    bool lagging; /* this field and the next two are as in
+                     kv.v1.ClusterMessage */
+    bool others_fit;
+    bool unheard;
     bool pre_votes;  /* the sender supports pre-votes; from a leader: all voters
                         do */
     uint64_t quotas; /* quota support, encoded as in

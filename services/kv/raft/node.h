@@ -14,8 +14,11 @@
  *
  *    node.c                 locking and the main loop; opening and closing
  *    node_state.c           role, health, and the progress of other members
+ *    node_fitness.c         sending clients away, and handing over the lead
+ *    node_inbox.c           requests that arrive while the lock is held long
  *    node_write.c           client writes, until they are in the log
  *    node_core.c            the core's events and actions
+ *    node_vote.c            pausing the core while its vote is being saved
  *    node_apply.c           applying committed entries to the store
  *    node_read.c            linearizable reads
  *    node_snapshot.c        snapshots and log compaction
@@ -69,6 +72,9 @@ struct kvs_node_options {
                              members */
 };
 
+/* The time without progress after which a member counts as stalled. */
+#define KVS_STALLED_MS 5000
+
 struct kvs_node;
 
 /*
@@ -110,6 +116,16 @@ void kvs_node_doubt(struct kvs_node *node);
  * the world's clock. */
 int64_t kvs_node_work(struct kvs_node *node);
 
+/* Fail the waiting reads and unproposed writes whose clients have left, so that
+ * their calls end. Call this regularly. */
+void kvs_node_drop_abandoned(struct kvs_node *node);
+
+/* Do the same for the requests that wait for the node's lock, without taking
+ * that lock. If `stuck` is set, fail all of them, and until the next call all
+ * others that would have to wait. Call this regularly, on a thread that no disk
+ * can block. */
+void kvs_node_inbox_clean(struct kvs_node *node, bool stuck);
+
 /* -- state ----------------------------------------------------------------- */
 
 struct kvs_node_peer_state {
@@ -130,6 +146,13 @@ struct kvs_node_peer_state {
     struct kvs_raft_stats stats;
 };
 
+/* Whether clients are better served by other members. */
+enum kvs_node_fitness {
+    KVS_NODE_FIT,   /* no: it works, or too many others are as badly off */
+    KVS_NODE_UNFIT, /* yes, but it serves what it can */
+    KVS_NODE_UNABLE /* yes, and it rejects all but stale reads */
+};
+
 struct kvs_node_state {
     uint64_t id;
     Kv__V1__ClusterRole role;
@@ -140,8 +163,9 @@ struct kvs_node_state {
     /* The state of each member, in the order of `configuration`. A non-leader
      * fills in only its own slot. */
     struct kvs_node_peer_state peers[KVS_MEMBERS_MAX];
-    bool full;         /* the cluster is low on space, and rejects puts */
-    uint32_t slowdown; /* factor set with kvs_node_slow_down() */
+    bool full; /* the cluster is low on space, and rejects puts */
+    enum kvs_node_fitness fitness;
+    uint32_t slowdown;               /* factor set with kvs_node_slow_down() */
     char stopped[COMMON_ERROR_SIZE]; /* the reason why the node has stopped;
                                         empty while it runs */
     int64_t now_ms;

@@ -176,6 +176,17 @@ job_end(struct kvs_node *node)
 }
 
 void
+kvs_node_fail_applying(struct kvs_node *node, const char *why)
+{
+    struct kvs_apply_job *job = &node->applier.now;
+
+    if (job->entry != NULL && job->command != NULL) {
+        kvs_node_command_lost(node, job->command, why);
+        job->command = NULL;
+    }
+}
+
+void
 kvs_node_finish_applied(struct kvs_node *node)
 {
     const struct kvs_apply_job *job = &node->applier.now;

@@ -39,6 +39,7 @@ entries_write(struct kvs_node *node, const struct kvs_core_actions *actions)
     }
     node->log->ops->append(node->log, actions->entries, actions->n_entries,
                            node->state.commit);
+    kvs_node_time_disk(node);
 }
 
 struct kvs_raft_message *
@@ -55,11 +56,16 @@ kvs_node_message(struct kvs_node *node, Kv__V1__ClusterMessage__Type type,
         message->to = to;
         message->core.term = node->state.term;
         message->full = leads ? node->full : node->store_full;
+        message->lagging = kvs_node_is_lagging(node);
         message->pre_votes =
             leads ? node->pre_votes : node->options.core->pre_votes;
         message->quotas = lacks_quotas == 0 ? node->id : lacks_quotas;
         message->stats = node->stats;
         message->stats.applied = node->applier.applied;
+    }
+    if (message != NULL && leads &&
+        type == KV__V1__CLUSTER_MESSAGE__TYPE__APPEND) {
+        kvs_node_add_fitness(node, message);
     }
     return message;
 }
@@ -69,7 +75,8 @@ kvs_node_send(struct kvs_node *node, struct kvs_raft_message *message)
 {
     const struct kvs_peer *member;
 
-    if (message != NULL) {
+    if (message != NULL &&
+        !kvs_node_vote_holds(node, &node->vote.outgoing, message)) {
         if (kvs_node_watched(node)) {
             kvs_node_observe_message(node, message);
         }
@@ -227,6 +234,7 @@ state_update(struct kvs_node *node)
         node->reader.term_index = state->last;
         node->leads_ms = kvs_node_now(node);
         kvs_node_peers_forget(node);
+        kvs_node_fitness_lead(node);
         kvs_node_report(node, RPCRT_LOG_INFO, "leads in term %llu",
                         (unsigned long long)state->term);
     }
@@ -249,20 +257,17 @@ state_update(struct kvs_node *node)
 }
 
 /* Perform the core's actions in the order that core.h requires: save the vote,
- * write the entries, send the messages. The state is refreshed first, because
- * messages may go to members that were just added. */
+ * write the entries, send the messages. The log keeps the order of the first
+ * two, and messages wait for the vote in node_vote.c. The state is refreshed
+ * first, because messages may go to members that were just added. */
 static void
 actions_carry_out(struct kvs_node *node, const struct kvs_core_actions *actions)
 {
-    struct common_error error;
     size_t i;
 
     state_update(node);
-    if (actions->save_vote &&
-        node->log->ops->vote(node->log, node->state.term, node->state.vote,
-                             &error) != RPCRT_OK) {
-        kvs_node_stop(node, "keep the vote", &error);
-        return;
+    if (actions->save_vote) {
+        kvs_node_vote_start(node);
     }
     if (actions->n_entries > 0) {
         entries_write(node, actions);
@@ -270,7 +275,9 @@ actions_carry_out(struct kvs_node *node, const struct kvs_core_actions *actions)
     for (i = 0; i < actions->n_messages && node->stopped[0] == '\0'; i++) {
         message_send(node, &actions->messages[i]);
     }
-    if (actions->install) {
+    if (actions->install && node->vote.saving) {
+        node->vote.install = true;
+    } else if (actions->install) {
         kvs_node_snapshot_fetch(node);
     }
 }
@@ -312,6 +319,10 @@ kvs_node_step(struct kvs_node *node, struct kvs_core_event *event,
     if (node->core == NULL || node->stopped[0] != '\0') {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
                                 "this member has stopped");
+    }
+    if (node->vote.saving) {
+        return common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                "this member is saving its vote");
     }
     if (!event_reserve(node, event)) {
         return common_error_no_memory(ret_error);
@@ -458,6 +469,7 @@ core_start(struct kvs_node *node, const struct kvs_log_saved *log,
         return ret_error->code;
     }
     actions_carry_out(node, &actions);
+    kvs_node_vote_wait(node); /* A disk that fails must fail the start. */
     return RPCRT_OK;
 }
 
@@ -485,6 +497,7 @@ kvs_node_core_open(struct kvs_node *node, struct common_error *ret_error)
     size_t n;
     size_t i;
 
+    kvs_node_vote_wait(node); /* The new core begins with the saved vote. */
     if (node->core != NULL) {
         node->options.core->close(node->core);
         node->core = NULL;

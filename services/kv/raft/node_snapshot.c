@@ -200,6 +200,7 @@ fetch_end(struct kvs_node *node, struct common_error *ret_error)
     node->applier.state = *applied;
     node->applier.applied = applied->index;
     node->applier.resume = false;
+    kvs_node_vote_wait(node); /* The core must not miss the event below. */
     if (node->log->ops->reset(node->log, applied->index + 1, ret_error) !=
         RPCRT_OK) {
         kvs_node_stop(node, "begin the log anew", ret_error);

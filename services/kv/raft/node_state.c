@@ -4,12 +4,6 @@
  */
 #include "kv/raft/node_inner.h"
 
-/* The time without messages after which a silent member is logged. `kvctl
- * doctor` uses the same limit, in its own SILENT_MS_MAX. */
-#define SILENT_MS 3000
-/* The time without progress after which a member that lacks committed entries
- * is reported as stalled. */
-#define STALLED_MS 5000
 /* How long a member's loss of acknowledged entries stays visible to
  * operators. */
 #define DATA_LOSS_REPORT_MS 3600000
@@ -39,6 +33,20 @@ kvs_node_peer_info(struct kvs_node *node, uint64_t id)
     kvs_snapshot_offer_end(&slot->offer);
     *slot = (struct kvs_peer_info){.id = id};
     return slot;
+}
+
+const struct kvs_peer_info *
+kvs_node_peer_find(const struct kvs_node *node, uint64_t id)
+{
+    static const struct kvs_peer_info unknown;
+    size_t i;
+
+    for (i = 0; i < KVS_MEMBERS_MAX; i++) {
+        if (node->peers[i].id == id) {
+            return &node->peers[i];
+        }
+    }
+    return &unknown;
 }
 
 void
@@ -128,7 +136,7 @@ peer_stalled_ms(struct kvs_node *node, uint64_t id)
     int64_t store_ms;
     int64_t since_ms;
 
-    if (info->heard_ms < now_ms - SILENT_MS) {
+    if (info->heard_ms < now_ms - KVS_SILENT_MS) {
         info->log.since_ms = now_ms;
         info->store.since_ms = now_ms;
         return 0;
@@ -197,26 +205,26 @@ current_ms(const struct kvs_node *node)
 }
 
 /* Return how long this member's store has lacked committed entries without
- * applying any. Linearizable reads wait for those entries. Returns 0 without a
- * leader, or while a snapshot is being fetched. */
+ * applying any. Linearizable reads wait for those entries. Returns 0 while a
+ * snapshot is being fetched, and without a leader unless the disk is why. */
 static int64_t
 own_stalled_ms(struct kvs_node *node)
 {
     int64_t now_ms = kvs_node_now(node);
 
-    if (node->state.leader == 0 || node->fetch.number != 0) {
+    if ((node->state.leader == 0 && !node->vote.saving) ||
+        node->fetch.number != 0) {
         node->tracker.since_ms = now_ms;
     }
     return now_ms - stalled_since(&node->tracker, node->applier.applied,
                                   known_commit(node), now_ms);
 }
 
-/* Log when this member's store stalls, and when it makes progress again. */
-static void
-own_progress_check(struct kvs_node *node)
+void
+kvs_node_check_progress(struct kvs_node *node)
 {
     bool stalled =
-        own_stalled_ms(node) >= (int64_t)STALLED_MS * node->pace.slowdown;
+        own_stalled_ms(node) >= (int64_t)KVS_STALLED_MS * node->pace.slowdown;
 
     if (stalled && !node->stalled) {
         kvs_node_report(node, RPCRT_LOG_ERROR,
@@ -240,9 +248,8 @@ kvs_node_check_leader(struct kvs_node *node)
     bool leaderless = node->state.leader == 0 && configuration != NULL &&
                       configuration->n > 0 && !kvs_node_is_removed(node) &&
                       kvs_node_now(node) - node->led_ms >
-                          (int64_t)SILENT_MS * node->pace.slowdown;
+                          (int64_t)KVS_SILENT_MS * node->pace.slowdown;
 
-    own_progress_check(node);
     freshness_update(node);
     if (leaderless != node->leaderless) {
         node->leaderless = leaderless;
@@ -259,7 +266,7 @@ kvs_node_check_peers(struct kvs_node *node)
 {
     const struct kvs_configuration *configuration = node->state.configuration;
     int64_t since_ms =
-        kvs_node_now(node) - (int64_t)SILENT_MS * node->pace.slowdown;
+        kvs_node_now(node) - (int64_t)KVS_SILENT_MS * node->pace.slowdown;
     size_t i;
 
     for (i = 0; i < configuration->n; i++) {
@@ -269,7 +276,7 @@ kvs_node_check_peers(struct kvs_node *node)
                       node->leads_ms < since_ms;
         bool stalled = peer->id != node->id &&
                        peer_stalled_ms(node, peer->id) >=
-                           (int64_t)STALLED_MS * node->pace.slowdown;
+                           (int64_t)KVS_STALLED_MS * node->pace.slowdown;
 
         if (stalled != info->stalled) {
             info->stalled = stalled;
@@ -376,7 +383,7 @@ kvs_node_health(struct kvs_node *node)
     } else if (kvs_node_check(node, &error) != RPCRT_OK ||
                kvs_node_is_removed(node)) {
         health = KVS_NODE_OUT;
-    } else if (kvs_node_check_led(node, &error) != RPCRT_OK) {
+    } else if (kvs_node_check_leaderless(node, &error) != RPCRT_OK) {
         health = KVS_NODE_CUT_OFF;
     } else if (node->state.leader == 0) {
         health = KVS_NODE_LEADERLESS;
@@ -453,6 +460,7 @@ kvs_node_get_state(struct kvs_node *node, struct kvs_node_state *ret_state)
                                          .core = node->state,
                                          .first = node->first,
                                          .full = node->full,
+                                         .fitness = kvs_node_fitness(node),
                                          .slowdown = node->pace.slowdown,
                                          .now_ms = kvs_node_now(node),
                                          .leads_ms = node->leads_ms,

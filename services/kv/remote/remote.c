@@ -13,9 +13,6 @@
 
 /* The timeout for the engine's own calls to the remote server. */
 #define TIMEOUT_MS 10000u
-/* Short keepalive times, so that the watches on a dead connection fail soon. */
-#define KEEPALIVE_MS 1000u
-#define KEEPALIVE_TIMEOUT_MS 2000u
 
 /* The state of a read or write in progress. */
 struct job {
@@ -655,9 +652,7 @@ kvs_remote_open(const struct common_link *link, struct common_error *ret_error,
                                               .scan = remote_scan,
                                               .log = remote_log,
                                               .audit = remote_audit};
-    const struct rpcrt_channel_options options = {.keepalive_ms = KEEPALIVE_MS,
-                                                  .keepalive_timeout_ms =
-                                                      KEEPALIVE_TIMEOUT_MS};
+    const struct rpcrt_channel_options options = {COMMON_STORE_CHANNEL};
     struct kvs_remote *remote = calloc(1, sizeof(*remote));
 
     if (remote == NULL) {

@@ -166,6 +166,19 @@ disk_vote(struct kvs_raft_log *log, uint64_t term, uint64_t vote,
     return RPCRT_OK;
 }
 
+static void
+disk_vote_start(struct kvs_raft_log *log, uint64_t term, uint64_t vote)
+{
+    (void)disk_vote(log, term, vote, NULL);
+}
+
+static bool
+disk_vote_pending(struct kvs_raft_log *log)
+{
+    (void)log;
+    return false;
+}
+
 static enum rpcrt_code
 disk_read(struct kvs_raft_log *log, uint64_t index,
           struct common_error *ret_error, struct kvs_log_entry **ret_entry)
@@ -216,6 +229,8 @@ static const struct kvs_raft_log_ops disk_ops = {
     .close = disk_close,
     .load = disk_load,
     .vote = disk_vote,
+    .vote_start = disk_vote_start,
+    .vote_pending = disk_vote_pending,
     .append = disk_append,
     .written = disk_written,
     .read = disk_read,

@@ -182,6 +182,9 @@ message_part(const struct kvs_raft_message *message, size_t first, size_t n)
     part->to = message->to;
     part->number = message->number;
     part->full = message->full;
+    part->lagging = message->lagging;
+    part->others_fit = message->others_fit;
+    part->unheard = message->unheard;
     part->stats = message->stats;
     part->core = *core;
     part->core.entries = entries;

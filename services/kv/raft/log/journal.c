@@ -117,8 +117,10 @@ log_member_write(struct log_journal *journal)
 int
 log_journal_vote(struct log_journal *journal, uint64_t term, uint64_t vote)
 {
+    (void)pthread_mutex_lock(&journal->lock);
     journal->saved.term = term;
     journal->saved.vote = vote;
+    (void)pthread_mutex_unlock(&journal->lock);
     return log_member_write(journal);
 }
 

@@ -35,10 +35,10 @@ struct kvs_log_status {
 struct kvs_raft_log {
     const struct kvs_raft_log_ops *ops;
     /* The callback that the log calls when a background write has ended, so
-     * that its user can query `written` again. The user sets it. It may run on
-     * any thread. Only `close` waits for the callback to return. So it may call
-     * any other function, but must not wait for a thread that closes the log.
-     * Background writes pause while it runs. */
+     * that its user can query `written` and `vote_pending` again. The user sets
+     * it. It may run on any thread. Only `close` waits for the callback to
+     * return. So it may call any other function, but must not wait for a thread
+     * that closes the log. Background writes pause while it runs. */
     void (*notify)(void *arg);
     void *arg;
 };
@@ -53,6 +53,11 @@ struct kvs_raft_log_ops {
      * the log writes nothing more. */
     enum rpcrt_code (*vote)(struct kvs_raft_log *log, uint64_t term,
                             uint64_t vote, struct common_error *ret_error);
+    /* Start saving the term and vote, without blocking. They reach the disk
+     * before any entry that is appended later. `written` reports a failure. */
+    void (*vote_start)(struct kvs_raft_log *log, uint64_t term, uint64_t vote);
+    /* Return true until the term and vote of `vote_start` are on disk. */
+    bool (*vote_pending)(struct kvs_raft_log *log);
     /* Replace the log from entries[0]->index on with `entries`, and record that
      * it is committed up to `commit`. The first index must not leave a gap. The
      * call doesn't block, and takes references to the entries. Entries that

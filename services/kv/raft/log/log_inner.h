@@ -57,8 +57,8 @@ struct log_journal {
     struct lmdb_syncs syncs;
 
     pthread_mutex_t
-        lock; /* held to change the fields below, except the term and vote or
-                 while opening, and to read them on other threads */
+        lock; /* held to change the fields below, except while opening,
+                 and to read them on other threads */
     uint64_t seed;
     struct kvs_log_saved saved;
     struct log_segment *segments; /* oldest first; writes go to the last

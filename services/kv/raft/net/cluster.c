@@ -1,7 +1,6 @@
 #include "kv/raft/net/cluster.h"
 #include "common/certificates.h"
 #include "common/ids.h"
-#include "kv/v1/cluster.client.h"
 
 #include <sodium.h>
 #include <stdarg.h>
@@ -81,10 +80,11 @@ world_log(void *arg, enum rpcrt_log_level level, const char *line)
 /* -- threads --------------------------------------------------------------- */
 
 static void
-health_report(const struct kvs_cluster *cluster, enum kvs_node_health health)
+health_report(const struct kvs_cluster *cluster, enum kvs_node_health health,
+              enum kvs_node_fitness fitness)
 {
     if (cluster->options.on_health != NULL) {
-        cluster->options.on_health(cluster->options.arg, health);
+        cluster->options.on_health(cluster->options.arg, health, fitness);
     }
 }
 
@@ -93,6 +93,8 @@ worker_main(void *arg)
 {
     struct kvs_cluster *cluster = arg;
     enum kvs_node_health reported = KVS_NODE_NEW;
+    enum kvs_node_fitness fitness = KVS_NODE_UNFIT;
+    struct kvs_node_state state;
     bool ending = false;
 
     while (!ending) {
@@ -100,9 +102,12 @@ worker_main(void *arg)
         enum kvs_node_health health = kvs_node_health(cluster->node);
         uint64_t leader_term = kvs_node_leads(cluster->node);
 
-        if (health != reported) {
-            health_report(cluster, health);
+        kvs_node_drop_abandoned(cluster->node);
+        kvs_node_get_state(cluster->node, &state);
+        if (health != reported || state.fitness != fitness) {
             reported = health;
+            fitness = state.fitness;
+            health_report(cluster, health, fitness);
         }
         if (kvs_node_probe_reads(cluster->node)) {
             atomic_store(&cluster->progress, true);
@@ -110,6 +115,8 @@ worker_main(void *arg)
         wait_ms = wait_ms < SLEEP_MS_MAX ? wait_ms : SLEEP_MS_MAX;
 
         common_monitor_lock(&cluster->work);
+        cluster->state = state;
+        cluster->still_ms = 0;
         if (cluster->leader_term != leader_term) {
             cluster->leader_term = leader_term;
             common_monitor_signal(&cluster->work);
@@ -122,89 +129,6 @@ worker_main(void *arg)
         common_monitor_unlock(&cluster->work);
     }
     return NULL;
-}
-
-/* Publish the snapshot call, so that threads_end() can cancel it; NULL clears
- * it. Returns false if the threads are stopping, and the call must not be
- * used. */
-static bool
-fetching_set(struct kvs_cluster *cluster, struct rpcrt_call *call)
-{
-    bool good;
-
-    common_monitor_lock(&cluster->work);
-    good = !cluster->ending;
-    cluster->fetching = good ? call : NULL;
-    common_monitor_unlock(&cluster->work);
-    return good;
-}
-
-/* Verify a snapshot part's checksum. Returns false, with DATA_LOSS, on a
- * mismatch. Earlier versions send no checksums, so they are required only once
- * a part has had one. */
-static bool
-part_check(const Kv__V1__SnapshotPart *part, bool *has_checksums,
-           struct common_error *ret_error)
-{
-    *has_checksums |= part->checksum != 0;
-    return !*has_checksums || part->checksum == kvs_raft_part_checksum(part) ||
-           common_error_set(ret_error, RPCRT_DATA_LOSS,
-                            "a part of it came damaged") == RPCRT_OK;
-}
-
-/* Fetch snapshot `number`, and pass each part to the node. Returns false and
- * sets `ret_error` if the snapshot wasn't installed completely. */
-static bool
-parts_take(struct kvs_cluster *cluster, uint64_t number,
-           struct rpcrt_call *call, struct common_error *ret_error)
-{
-    Kv__V1__FetchStateRequest request = KV__V1__FETCH_STATE_REQUEST__INIT;
-    const Kv__V1__SnapshotPart *part = NULL;
-    bool has_checksums = false;
-
-    request.number = number;
-    kv_peers_fetch_state_open(call, &request);
-    while (kv_peers_fetch_state_next(call, &part)) {
-        if (!part_check(part, &has_checksums, ret_error) ||
-            kvs_node_receive_part(cluster->node, number, part, ret_error) !=
-                RPCRT_OK) {
-            return false;
-        }
-        /* Count each part, because on a slow disk the worker may seldom get the
-         * node's lock. */
-        atomic_store(&cluster->progress, true);
-        if (part->last) {
-            return true;
-        }
-    }
-    (void)common_error_set(ret_error, RPCRT_UNAVAILABLE, "%s",
-                           rpcrt_call_message(call));
-    return false;
-}
-
-static void
-snapshot_fetch(struct kvs_cluster *cluster, uint64_t id, uint64_t number)
-{
-    const struct kvs_stream *stream = kvs_cluster_stream(cluster, id);
-    struct common_error error = {.text = "nobody knows where it is"};
-    struct rpcrt_call *call = NULL;
-    bool done = false;
-
-    if (stream != NULL &&
-        common_peer_call(&stream->peer, 0, &call) == RPCRT_OK &&
-        fetching_set(cluster, call)) {
-        done = parts_take(cluster, number, call, &error);
-        (void)fetching_set(cluster, NULL);
-        rpcrt_call_cancel(call);
-    }
-    rpcrt_call_free(call);
-    if (!done) {
-        kvs_cluster_log(cluster, RPCRT_LOG_WARNING,
-                        "can't get the store of %016llx at %s: %s",
-                        (unsigned long long)id,
-                        stream == NULL ? "?" : stream->address, error.text);
-        kvs_node_receive_failed(cluster->node, number);
-    }
 }
 
 /* Stop the lease timers of term `lease_term`, and start them for `leader_term`;
@@ -257,7 +181,7 @@ helper_main(void *arg)
             lease_term = leader_term;
         }
         if (number != 0) {
-            snapshot_fetch(cluster, peer, number);
+            kvs_copy_fetch(cluster, peer, number);
         }
         if (!ending &&
             common_monotonic_ms() - moves_checked_ms > KVS_MOVE_CHECK_MS) {
@@ -297,7 +221,6 @@ node_open(struct kvs_cluster *cluster, struct common_error *ret_error)
         .give_up_ms = or_default(options->give_up_ms, GIVE_UP_MS),
         .log_entries =
             options->log_entries == 0 ? LOG_ENTRIES : options->log_entries};
-    struct kvs_node_state state;
 
     if (node.core == NULL) {
         return common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
@@ -310,8 +233,8 @@ node_open(struct kvs_cluster *cluster, struct common_error *ret_error)
     if (kvs_node_open(&node, &world, ret_error, &cluster->node) != RPCRT_OK) {
         return ret_error->code;
     }
-    kvs_node_get_state(cluster->node, &state);
-    cluster->id = state.id;
+    kvs_node_get_state(cluster->node, &cluster->state);
+    cluster->id = cluster->state.id;
     return RPCRT_OK;
 }
 
@@ -454,9 +377,8 @@ kvs_cluster_start(struct kvs_cluster *cluster, struct common_error *ret_error)
         return ret_error->code;
     }
     common_peer_close(&self);
-    health_report(cluster,
-                  KVS_NODE_NEW); /* The health must be set before kvd reports
-                                    that it is listening. */
+    /* The health must be set before kvd reports that it is listening. */
+    health_report(cluster, KVS_NODE_NEW, KVS_NODE_UNFIT);
     for (i = 0; i < KVS_CLUSTER_THREADS; i++) {
         if (pthread_create(&cluster->threads[i], NULL, mains[i], cluster) !=
             0) {
@@ -472,6 +394,31 @@ bool
 kvs_cluster_take_progress(struct kvs_cluster *cluster)
 {
     return atomic_exchange(&cluster->progress, false);
+}
+
+void
+kvs_cluster_last_state(struct kvs_cluster *cluster,
+                       struct kvs_node_state *ret_state)
+{
+    common_monitor_lock(&cluster->work);
+    *ret_state = cluster->state;
+    common_monitor_unlock(&cluster->work);
+}
+
+bool
+kvs_cluster_watch(struct kvs_cluster *cluster, unsigned tick_ms)
+{
+    bool hangs;
+    bool alone;
+
+    /* Count ticks, so that a pause of the process is no hang. */
+    common_monitor_lock(&cluster->work);
+    hangs = cluster->still_ms >= KVS_STALLED_MS;
+    cluster->still_ms += hangs ? 0 : tick_ms;
+    alone = cluster->state.configuration.n < 2;
+    common_monitor_unlock(&cluster->work);
+    kvs_node_inbox_clean(cluster->node, hangs && !alone);
+    return hangs;
 }
 
 void
