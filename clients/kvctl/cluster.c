@@ -4,6 +4,7 @@
  */
 #include "kv/v1/cluster.client.h"
 #include "kvctl/findings.h"
+#include "kvctl/join.h"
 #include "kvctl/kvctl.h"
 
 #include <inttypes.h>
@@ -167,80 +168,17 @@ found(struct cli *cli, const char *argument)
     return invoke_and_show(cli, METHOD(FOUND), &request.base);
 }
 
-/* Return true if the joining server's store may be replaced: it is empty, it
- * has the cluster's store id, or --replace was given. Servers are easily
- * confused, especially during a restore. Otherwise print the error and set
- * `*ret_exit`. */
-static bool
-may_replace(struct cli *cli, struct cli *other, int *ret_exit)
-{
-    const Kv__V1__StatusRequest request = KV__V1__STATUS_REQUEST__INIT;
-    const Kv__V1__StatusReply *theirs =
-        kvctl_invoke(other, KVCTL_METHOD(STATUS), &request.base, ret_exit);
-    const Kv__V1__StatusReply *ours;
-
-    if (theirs == NULL || replace || theirs->header->revision == 0) {
-        return theirs != NULL;
-    }
-    ours = kvctl_invoke(cli, KVCTL_METHOD(STATUS), &request.base, ret_exit);
-    if (ours == NULL) {
-        return false;
-    }
-    if (strcmp(theirs->header->store_id, ours->header->store_id) == 0) {
-        return true;
-    }
-    *ret_exit = cli_fail(
-        cli,
-        "%s has a store of its own, with %" PRIu64 " revisions, which would be "
-        "lost. If that is the one to keep, found the cluster there, and add "
-        "this server to it; else say --replace",
-        other->address, theirs->header->revision);
-    return false;
-}
-
-/* Check that the server at the client address `address` may join, and copy its
- * peer address to `ret_address`. Returns false if it may not join or the check
- * fails. */
-static bool
-joiner_check(struct cli *cli, const char *address, char *ret_address,
-             size_t size, int *ret_exit)
-{
-    Kv__V1__GetClusterRequest request = KV__V1__GET_CLUSTER_REQUEST__INIT;
-    const Kv__V1__ClusterState *state = NULL;
-    struct cli other = cli_for(cli, address);
-    bool good = false;
-
-    request.alone = true;
-    if (!cli_connect(&other, ret_exit)) {
-        return false;
-    }
-    if (kv_cluster_get_cluster(other.call, &request, &state) != RPCRT_OK) {
-        *ret_exit = cli_call_failed(&other);
-    } else if (!kvctl_cluster_is_valid(state)) {
-        *ret_exit = state_show(&other, state);
-    } else {
-        good = snprintf(ret_address, size, "%s", state->address) < (int)size &&
-               may_replace(cli, &other, ret_exit);
-    }
-    cli_disconnect(&other);
-    return good;
-}
-
 static int
 add(struct cli *cli, const char *argument)
 {
-    Kv__V1__AddMemberRequest request = KV__V1__ADD_MEMBER_REQUEST__INIT;
-    char address[512];
-    int exit_code = CLI_EXIT_FAILED;
+    const Kv__V1__ClusterState *state = NULL;
+    int exit_code;
 
     if (argument == NULL) {
         return cli_usage(cli, "add ADDRESS: who is to join?");
     }
-    if (!joiner_check(cli, argument, address, sizeof(address), &exit_code)) {
-        return exit_code;
-    }
-    request.address = address;
-    return invoke_and_show(cli, METHOD(ADD_MEMBER), &request.base);
+    exit_code = kvctl_join(cli, argument, replace, &state);
+    return exit_code == 0 ? state_show(cli, state) : exit_code;
 }
 
 /* Parse a member id of 16 hexadecimal digits, as `status` prints it. Returns 0
@@ -381,7 +319,11 @@ static const char help[] =
     "changes\n"
     "                          of its own. Also updates the address of a "
     "member\n"
-    "                          that has moved, if the others can't find it\n"
+    "                          that has moved, if the others can't find it. "
+    "Waits\n"
+    "                          while the server makes progress, up to a "
+    "--timeout\n"
+    "                          that you give\n"
     "       remove ID          remove a member, even one that is down\n"
     "       transfer [ID]      make another member the leader\n"
     "       status             show all members, as the leader sees them\n"
