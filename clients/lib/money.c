@@ -112,21 +112,30 @@ struct groups {
     size_t n;
 };
 
-/* Strip the currency's code or symbol and the surrounding blanks, in place.
- * Returns the remaining text. */
-static char *
-currency_strip(char *text, const char *currency)
+const char *
+money_sign(const char *currency)
 {
     static const char *const signs[][2] = {{"EUR", "\xe2\x82\xac"},
                                            {"GBP", "\xc2\xa3"},
                                            {"USD", "$"},
                                            {"JPY", "\xc2\xa5"}};
-    const char *names[] = {currency, NULL};
+
+    for (size_t i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
+        if (strcmp(signs[i][0], currency) == 0) {
+            return signs[i][1];
+        }
+    }
+    return NULL;
+}
+
+/* Strip the currency's code or symbol and the surrounding blanks, in place.
+ * Returns the remaining text. */
+static char *
+currency_strip(char *text, const char *currency)
+{
+    const char *names[] = {currency, money_sign(currency)};
     size_t i;
 
-    for (i = 0; i < sizeof(signs) / sizeof(signs[0]); i++) {
-        names[1] = strcmp(signs[i][0], currency) == 0 ? signs[i][1] : names[1];
-    }
     text = rpcrt__text_trim(text);
     for (i = 0; i < 2 && names[i] != NULL; i++) {
         size_t size = strlen(names[i]);

@@ -22,6 +22,9 @@ bool money_read(const char *text, const char *currency, int64_t *ret_minor);
  * Returns `text` unchanged if it isn't three characters long. */
 const char *money_currency(const char *text, char ret_code[4]);
 
+/* Return the symbol of EUR, GBP, USD or JPY, and NULL for other currencies. */
+const char *money_sign(const char *currency);
+
 /* The result of money_plain(). */
 enum money_form {
     MONEY_FORM_KNOWN,

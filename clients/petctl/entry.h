@@ -12,7 +12,8 @@
 struct entry_reading {
     const char *currency; /* the default for prices without a currency */
     bool is_sheet;
-    json_t *seen; /* maps each id so far to its entry's number; see also
+    bool is_in_heading; /* the price's heading names `currency` */
+    json_t *seen;       /* maps each id so far to its entry's number; see also
                      id_make() */
 };
 

@@ -264,6 +264,45 @@ Test(petctl, updates_only_the_pet_that_a_row_means, .timeout = 60)
                        "are new\n0 have another price now\n");
 }
 
+/* A sheet that was exported before a pet was removed puts it back on sale. */
+Test(petctl, names_each_pet_that_an_update_puts_on_sale, .timeout = 60)
+{
+    static const char sheet[] =
+        "id,species,name,price\na,cat,Ida,10\nb,cat,Zoe,12\n";
+    const char *const update[] = {"import", "-", "--update", "--json", NULL};
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, update));
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "remove", "b"));
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, update));
+    EXPECT_IN(front.result.err, "row 3: the cat 'Zoe' (b) wasn't in the shop, "
+                                "and is now on sale for 12.00 EUR\n");
+    EXPECT_NOT_IN(front.result.err, "Ida");
+    EXPECT_OUT(
+        &front,
+        "{\"entries\":2,\"taken\":2,\"wrong\":0,\"new\":1,\"updated\":0}\n");
+}
+
+/* The shop sells in EUR, so it rejects the row once the heading is accepted. */
+Test(petctl, reads_a_heading_in_the_currency_of_its_flag, .timeout = 60)
+{
+    const char *const import[] = {"import", "-", "--currency", "inr", NULL};
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 1,
+                front_run(&front, "PETCTL",
+                          "species,name,Price INR\ncat,Ida,9\n", import));
+    EXPECT_IN(front.result.err, "row 2: PET_INVALID");
+    EXPECT_IN(front.result.err, "is not in the currency of the shop");
+    EXPECT_EXIT(&front, 1,
+                front_run(&front, "PETCTL",
+                          "species,name,Price (EUR)\ncat,Ida,9\n", import));
+    EXPECT_IN(front.result.err,
+              "'Price (EUR)' is no heading for prices in INR");
+}
+
 Test(petctl, has_no_use_for_a_file_that_is_no_catalogue, .timeout = 60)
 {
     const char *const words[] = {"import", "-", NULL};
