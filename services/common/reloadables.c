@@ -74,7 +74,8 @@ common_reloadables_apply(struct common_error *ret_error)
     (void)pthread_mutex_lock(&all.lock);
     for (reloadable = all.first; reloadable != NULL;
          reloadable = reloadable->next) {
-        if (reloadable->use(reloadable->arg, &error) != RPCRT_OK) {
+        if (reloadable->use != NULL &&
+            reloadable->use(reloadable->arg, &error) != RPCRT_OK) {
             *ret_error = error;
         }
     }

@@ -24,7 +24,7 @@ struct common_reloadable {
      * entry's check may still fail. */
     enum rpcrt_code (*check)(void *arg, struct common_error *ret_error);
     /* Use the files for new calls and connections. This can fail if they have
-     * changed since `check`. */
+     * changed since `check`. NULL if the files are only checked. */
     enum rpcrt_code (*use)(void *arg, struct common_error *ret_error);
     void *arg;
     struct common_reloadable *next;

@@ -56,6 +56,7 @@ staff_lines_read(struct rpcrt__lines *lines, struct shop_staff *staff)
         if (line_is_empty(user->line)) {
             continue;
         }
+        user->number = lines->number;
         why = staff_parse(user++);
         staff->n_users++;
         if (staff->n_users == SHOP_STAFF_MAX) {
@@ -111,6 +112,36 @@ shop_staff_open(const char *path, struct common_error *ret_error,
     staff->path = path;
     *ret_staff = staff;
     return RPCRT_OK;
+}
+
+static bool
+has_comment(const char *password)
+{
+    for (const char *at = password; *at != '\0'; at++) {
+        size_t blank = rpcrt__blank_size(at);
+
+        if (blank > 0 ? at[blank] == '#'
+                      : *at == '#' && rpcrt__blank_size(at + 1) > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void
+shop_staff_warn(const struct shop_staff *staff, const struct common_log *log)
+{
+    for (size_t i = 0; i < staff->n_users; i++) {
+        const struct shop_staff_line *user = &staff->users[i];
+
+        if (has_comment(user->password)) {
+            common_log_format(log, RPCRT_LOG_WARNING,
+                              "%s:%u: what looks like a comment is part of the "
+                              "password of '%s'; put a comment on a line of "
+                              "its own, and restart",
+                              staff->path, user->number, user->name);
+        }
+    }
 }
 
 void

@@ -5,6 +5,7 @@
 #define PETSTORE_STAFF_FILE_H
 
 #include "common/error.h"
+#include "common/log.h"
 
 #include <stddef.h>
 
@@ -17,6 +18,7 @@ struct shop_staff_line {
     char line[SHOP_STAFF_LINE_SIZE];
     const char *name; /* points into `line`, as does `password` */
     const char *password;
+    unsigned number; /* of the line, from 1 */
 };
 
 struct shop_staff {
@@ -32,6 +34,11 @@ struct shop_staff {
 RPCRT_MUST_CHECK enum rpcrt_code shop_staff_open(const char *path,
                                                  struct common_error *ret_error,
                                                  struct shop_staff **ret_staff);
+/* Warn about each password that seems to include a comment: it has a # with a
+ * blank before or after it. The password stays as it is, because it may be in
+ * use, and isn't logged. */
+void shop_staff_warn(const struct shop_staff *staff,
+                     const struct common_log *log);
 /* Wipe and free `staff`, which may be NULL. */
 void shop_staff_close(struct shop_staff *staff);
 

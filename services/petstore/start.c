@@ -59,6 +59,9 @@ shop_start(const struct shop_service *service, const char *staff_file,
     if (code != RPCRT_OK) {
         return code; /* a bad staff file mustn't fix the currency */
     }
+    if (staff != NULL) {
+        shop_staff_warn(staff, service->log);
+    }
     code = common_store_update(service->store, "start", currency_fix,
                                (void *)(uintptr_t)service, ret_error);
     if (code == RPCRT_OK && staff != NULL) {

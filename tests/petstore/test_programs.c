@@ -178,6 +178,59 @@ login(struct rpcrt_channel *channel)
     return strdup(bearer);
 }
 
+/* Read the log until it has `text`. */
+static void
+await_logged(const char *path, const char *text, char *ret_log, size_t size)
+{
+    do {
+        FILE *file = fopen(path, "r");
+
+        cr_assert_not_null(file);
+        ret_log[fread(ret_log, 1, size - 1, file)] = '\0';
+        (void)fclose(file);
+    } while (strstr(ret_log, text) == NULL && poll(NULL, 0, 10) <= 0);
+}
+
+/* A # beside a blank looks like a comment, but may be part of a password that
+ * is in use. */
+Test(petstored, warns_of_a_comment_after_a_password, .timeout = 60)
+{
+    Petstore__V1__LoginRequest request = PETSTORE__V1__LOGIN_REQUEST__INIT;
+    const Petstore__V1__LoginReply *reply;
+    struct rpcrt_channel *channel;
+    struct daemon shop;
+    char path[80];
+    char log[8192];
+    const struct daemon_options options = {.log = path};
+
+    BENCH(bench);
+    (void)snprintf(path, sizeof(path), "%s/log", bench.folder);
+    daemon_file_write(bench.staff,
+                      "# staff\nann #hush#hush#\nsam hush-hush\t#boss\n");
+    cr_assert(daemon_start(
+        &shop, "PETSTORED",
+        (const char *[])ARGUMENTS(&bench, "--staff", bench.staff), &options));
+    daemon_file_write(bench.staff, "\n\n\nsam hush-hush# boss\n");
+    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    await_logged(path, "SIGHUP: read anew", log, sizeof(log));
+    cr_expect_not_null(strstr(log, "/staff:3: what looks like a comment"), "%s",
+                       log);
+    cr_expect_not_null(strstr(log, "/staff:4: what looks like a comment"), "%s",
+                       log);
+    cr_expect(strstr(log, "/staff:2") == NULL && strstr(log, "hush") == NULL &&
+                  strstr(log, "boss") == NULL,
+              "%s", log);
+    cr_assert_eq(rpcrt_channel_new(shop.address, NULL, &channel), RPCRT_OK);
+    {
+        CALL(call, channel);
+        request.user = "sam";
+        request.password = "hush-hush\t#boss";
+        expect_ok(call, petstore_login(call, &request, &reply));
+    }
+    rpcrt_channel_free(channel);
+    cr_assert_eq(daemon_end(&shop, SIGTERM), 0);
+}
+
 /* A session of one process is good in the other, before and after SIGKILL: they
  * keep nothing. */
 Test(petstored, keeps_nothing_of_its_own, .timeout = 60)
