@@ -142,6 +142,12 @@ export async function checkoutScreen(query) {
     return root;
   }
 
+  /** Show an error below the button, where a small window may end. @param {string} text */
+  function fail(text) {
+    complain(fault, text);
+    fault.scrollIntoView({ block: "nearest" });
+  }
+
   /**
    * Show that the card was declined. The order stays open for another card.
    * @param {string} reason @param {string} id
@@ -154,7 +160,7 @@ export async function checkoutScreen(query) {
       card.focus(field);
       button.scrollIntoView({ block: "nearest" }); // the error has pushed it down
     } else {
-      complain(fault, "Your card was declined, and you weren’t charged. Please use another card.");
+      fail("Your card was declined, and you weren’t charged. Please use another card.");
     }
   }
 
@@ -171,10 +177,10 @@ export async function checkoutScreen(query) {
     } else if (wish.order && (reason === "ORDER_NOT_DECLINED" || reason === "ORDER_CANCELLED")) {
       await refresh(wish.order.id, reason === "ORDER_CANCELLED" ? "The order was cancelled. You weren’t charged." : "This order has expired. You weren’t charged.");
     } else if (isFull(error)) {
-      complain(fault, "We can’t take new orders right now. You weren’t charged.");
+      fail("We can’t take new orders right now. You weren’t charged.");
     } else if (reason === "PAYMENT_NOT_POSSIBLE" || !metadata.order_id) {
       if (!wish.order) await cartPutBack(wish.pets); // the order had removed them from the cart
-      complain(fault, "We can’t take card payments right now. You weren’t charged.");
+      fail("We can’t take card payments right now. You weren’t charged.");
     } else {
       await declined(reason, metadata.order_id);
     }

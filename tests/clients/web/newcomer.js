@@ -82,10 +82,11 @@ for (const [pet, width, height] of /** @type {const} */ ([["Tartufo", 1366, 700]
       assert.deepEqual(broken, []);
     });
 
-    test("the calls of the purchase are in sight", async () => {
+    test("the verdict and the calls of the purchase are in sight", async () => {
       await rows(/Checkout.*OK/).waitFor();
       await page.locator("#calls").getByText(/Also read: GetCart/).waitFor();
       assert.equal(await page.evaluate(() => scrollY), 0);
+      await assertInSight(page.locator(".says", { hasText: `${pet} has been sold.` }));
       await assertInSight(page.locator("#calls h2"));
       await assertInSight(page.locator(".lines"));
       assert.ok(Number((await page.locator(".lines").boundingBox())?.height) > 100, "there is no room for five calls");
@@ -112,6 +113,25 @@ for (const [pet, width, height] of /** @type {const} */ ([["Tartufo", 1366, 700]
       await headline(explorer, "Register");
       assert.deepEqual(await brokenLabels(explorer), []);
       await explorer.close();
+    });
+
+    test("a refusal below the Pay button is in sight", async () => {
+      const { name } = await addPet({ name: `Little ${pet}` });
+      await choose(shop, name);
+      await openCart(shop);
+      await page.route("**/Checkout", (route) => route.fulfill({ status: 400, json: { code: "failed_precondition" } }), { times: 1 });
+      await pay(shop, "Accepted");
+      await assertInSight(shop.locator("#pay-error", { hasText: "You weren’t charged." }));
+    });
+
+    test("the verdict is in sight after a kill and after the fix, and the members stay in one row", async () => {
+      await page.getByRole("switch", { name: "Kill the leader" }).check();
+      await assertInSight(page.locator(".says", { hasText: /is down, and kvd-\d is the leader/ }));
+      const boxes = await page.locator(".store .picture").evaluate((row) => [...row.children].map((part) => part.getBoundingClientRect()));
+      assert.ok(boxes.every((box, i) => !i || box.left >= boxes[i - 1].right - 1), "a member has wrapped");
+      assert.deepEqual(await brokenLabels(page), []);
+      await page.getByRole("button", { name: "Fix everything" }).click();
+      await assertInSight(page.locator(".says", { hasText: "All is well." }));
     });
 
     test("the cluster's page opens in a new tab, and the secret goes only to the launcher", async () => {
