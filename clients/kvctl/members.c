@@ -198,6 +198,7 @@ members_free(struct members *members)
     size_t i;
 
     for (i = 0; i < members->n_members; i++) {
+        rpcrt_call_free(members->members[i].discovery);
         cli_disconnect(&members->members[i].cli);
     }
     free(members);

@@ -20,6 +20,10 @@ struct member {
                                                reports as its own */
     const Kv__V1__Member *state;            /* the member's last reply; NULL if
                                                it gave no usable reply */
+    /* During a promotion: `state` as it was before sealing, and the call that
+     * owns it. It doesn't show that the member is sealed or has stood still. */
+    const Kv__V1__Member *discovered;
+    struct rpcrt_call *discovery;
     bool sealed;
     bool loses; /* its log forked from the one that the operator chose */
     char trouble[CLI_FAILURE_SIZE]; /* why `state` is NULL */
