@@ -138,6 +138,52 @@ await_seen(const struct kvs_service *service, struct rpcrt_ctx *ctx,
                             : rpcrt_ctx_fail(ctx, code, "%s", error.text);
 }
 
+/* A read that precedes a watch on etcd. The hub's thread starts one watch at a
+ * time, and would wait for a silent etcd long after the callers have left. This
+ * read ends with its caller, and occupies no thread. */
+struct etcd_probe {
+    struct kvs_read read;
+    struct kvs_watcher *watcher;
+};
+
+static void
+probe_done(void *arg)
+{
+    struct etcd_probe *probe = arg;
+
+    if (probe->read.error.code == RPCRT_OK) {
+        kvs_watch_begin(probe->watcher);
+    } else {
+        end(probe->watcher, &probe->read.error);
+    }
+}
+
+/* Start a watch once etcd has replied. Returns the handler's result. */
+static enum rpcrt_code
+begin_on_etcd(const struct kvs_service *service, struct watch_call *watch_call,
+              struct kvs_slice space)
+{
+    struct rpcrt_ctx *ctx = watch_call->ctx;
+    struct etcd_probe *probe = rpcrt_ctx_alloc(ctx, sizeof(*probe));
+
+    if (probe == NULL) {
+        return rpcrt_ctx_no_memory(ctx);
+    }
+    *probe = (struct etcd_probe){
+        .read = {.space = space,
+                 .range = {.span.first = kvs_slice_text("0"),
+                           .keys_only = true},
+                 .memory = kvs_message_memory(ctx),
+                 .caller = ctx,
+                 .done = probe_done,
+                 .arg = probe},
+        .watcher = &watch_call->watcher};
+    if (kvs_engine_read(service->engine, &probe->read)) {
+        probe_done(probe);
+    }
+    return RPCRT_LATER;
+}
+
 enum rpcrt_code
 kvs_watch_service_watch(void *self, struct rpcrt_ctx *ctx,
                         const Kv__V1__WatchRequest *request)
@@ -174,6 +220,9 @@ kvs_watch_service_watch(void *self, struct rpcrt_ctx *ctx,
     rpcrt_ctx_on_writable(ctx, kvs_watch_ready, &watch_call->watcher);
     rpcrt_ctx_on_cancel(ctx, kvs_watch_leave, &watch_call->watcher);
     common_on_revoked(ctx, kvs_watch_leave, &watch_call->watcher);
+    if (kvs_etcd_of(service->engine) != NULL) {
+        return begin_on_etcd(service, watch_call, space);
+    }
     /* From here on the hub may end the call at any time. */
     kvs_watch_begin(&watch_call->watcher);
     return RPCRT_LATER;

@@ -1,6 +1,7 @@
 #include "kv/replica/acks.h"
 #include "core/lock.h"
 
+#include <rpcrt/ctx.h>
 #include <string.h>
 
 /* How long writes are still accepted while too few replicas are connected. */
@@ -225,7 +226,9 @@ kvs_acks_expire(struct kvs_acks *acks, int64_t now_ms)
     while (*link != NULL) {
         struct kvs_pending *pending = *link;
 
-        if (pending->until_ms > now_ms) {
+        if (pending->until_ms > now_ms &&
+            (pending->caller == NULL ||
+             !rpcrt_ctx_cancelled(pending->caller))) {
             link = &pending->next;
             continue;
         }

@@ -50,10 +50,11 @@ bool kvs_ack_policy_add(struct kvs_ack_policy *policy, const char *address);
 /* A reply that waits for confirmation. The caller owns the memory. */
 struct kvs_pending {
     /* The completion callback, called once and without the lock. `confirmed` is
-     * false if the wait timed out or the epoch ended. */
+     * false if the wait timed out, the caller left or the epoch ended. */
     void (*done)(struct kvs_pending *pending, bool confirmed);
     uint64_t epoch;    /* the primary's epoch when the request started */
     uint64_t revision; /* the revision that the reply reflects */
+    const struct rpcrt_ctx *caller; /* the call that waits; may be NULL */
     /* The remaining fields are private to acks.c. */
     uint64_t probe;
     int64_t until_ms;
@@ -117,7 +118,8 @@ RPCRT_MUST_CHECK bool kvs_acks_hold(struct kvs_acks *acks,
                                     struct kvs_pending *pending,
                                     int64_t until_ms);
 
-/* Complete the replies whose deadline has passed as unconfirmed. */
+/* Complete as unconfirmed the replies whose `until_ms` has passed, or whose
+ * caller has cancelled or passed its own deadline. */
 void kvs_acks_expire(struct kvs_acks *acks, int64_t now_ms);
 
 /* Record that the replica at `address` has `revision` on disk and has seen

@@ -60,7 +60,7 @@ reject_not_primary(struct kvs_member *member, struct common_error *error)
 /* -- replies of a primary -------------------------------------------------- */
 
 /* Complete a held request. It fails with UNAVAILABLE if the replicas didn't
- * confirm it. */
+ * confirm it, even if its caller has left: the store has the change. */
 static void
 pending_done(struct kvs_pending *pending, bool confirmed)
 {
@@ -203,6 +203,7 @@ is_ready(struct reply *reply)
     }
     reply->pending.done = pending_done;
     reply->pending.revision = request->header.revision;
+    reply->pending.caller = request->caller;
     return request->error.code != RPCRT_OK ||
            kvs_acks_hold(&member->acks, &reply->pending,
                          common_monotonic_ms() +
