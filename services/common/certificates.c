@@ -51,21 +51,25 @@ note_expiry(void *arg, const struct rpcrt_http_certificate *certificate)
     }
 }
 
-/* [locked] */
+/* Read a file's expiry. The lock is released meanwhile, because /metrics takes
+ * it and must not wait for a disk. [locked] */
 static void
 watched_read(struct watched *watched)
 {
-    struct reading reading = {&watched->certificate, 0};
+    struct common_certificate first = watched->certificate;
+    struct reading reading = {&first, 0};
 
     RPCRT__HOLDS(&all.lock);
-    watched->logged_s = 0;
-    watched->certificate.ends_s = 0;
+    first.ends_s = 0;
+    (void)pthread_mutex_unlock(&all.lock);
     if (rpcrt_http_read_certificates(watched->file, note_expiry, &reading) !=
             RPCRT_OK ||
-        (watched->certificate.authority &&
-         reading.n > COMMON_AUTHORITIES_MAX)) {
-        watched->certificate.ends_s = 0;
+        (first.authority && reading.n > COMMON_AUTHORITIES_MAX)) {
+        first.ends_s = 0;
     }
+    (void)pthread_mutex_lock(&all.lock);
+    watched->certificate = first;
+    watched->logged_s = 0;
 }
 
 static void
@@ -87,8 +91,8 @@ file_track(const char *file, bool authority)
         memcpy(watched->file, file, size);
         watched->certificate.file = watched->file;
         watched->certificate.authority = authority;
-        watched_read(watched);
         *link = watched;
+        watched_read(watched);
     }
     (void)pthread_mutex_unlock(&all.lock);
 }

@@ -4,11 +4,15 @@
  */
 #include "common/certificates.h"
 
+#include "support/daemon.h"
 #include "support/probe.h"
 
 #include <criterion/criterion.h>
+#include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DAY_S INT64_C(86400)
@@ -74,4 +78,29 @@ Test(certificates, are_told_of_once_a_day_until_they_are_renewed)
     common_certificates_log_due(&log, one.ends_s);
     cr_expect_eq(count(file, "server.pem has ended on 20"), 2);
     (void)fclose(file);
+}
+
+static void *
+track(void *file)
+{
+    common_certificates_track(&(struct rpcrt_tls){.cert_file = file});
+    return NULL;
+}
+
+/* A pipe without data stands in for a disk that hangs. */
+Test(certificates, are_reported_while_a_file_is_read, .timeout = 20)
+{
+    char path[128];
+    pthread_t thread;
+    int fd;
+
+    DAEMON_FOLDER(folder);
+    (void)snprintf(path, sizeof(path), "%s/server.pem", folder);
+    cr_assert_eq(mkfifo(path, 0600), 0);
+    cr_assert_eq(pthread_create(&thread, NULL, track, path), 0);
+    fd = open(path, O_WRONLY | O_CLOEXEC);
+    cr_assert_geq(fd, 0);
+    cr_expect_eq(common_certificates_first_due(0), 0);
+    (void)close(fd);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
 }

@@ -3,6 +3,7 @@
  * servers.
  */
 #include "kv/api/kv.h"
+#include "kv/api/sampler.h"
 
 #include <rpcrt/dynamic.h>
 #include <rpcrt/message.h>
@@ -51,6 +52,8 @@ kvs_service_serve(struct rpcrt_server *server, struct kvs_service *service)
 void
 kvs_service_fini(struct kvs_service *service)
 {
+    kvs_sampler_stop(service->sampler);
+    service->sampler = NULL;
     kvs_leases_free(service->leases);
     service->leases = NULL;
     if (service->cached != NULL) {

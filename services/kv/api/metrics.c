@@ -3,11 +3,46 @@
  * limited to the metrics that alerts use, and those that help to diagnose an
  * alert; `kvctl status` shows more.
  *
+ * The page is made on an I/O thread, so nothing here may wait for a disk, or
+ * take a lock whose holder does.
+ *
  * [monitor] means that the caller holds `member->monitor`.
  */
 #include "kv/api/kv.h"
+#include "kv/api/sampler.h"
 
 /* -- the store and its disk ------------------------------------------------ */
+
+/* Return true unless the store is in another server or etcd, which publish
+ * their own metrics. */
+static bool
+has_own_store(const struct kvs_service *service)
+{
+    return service->remote == NULL && kvs_etcd_of(service->engine) == NULL;
+}
+
+enum rpcrt_code
+kvs_metrics_start(struct kvs_service *service, struct common_error *ret_error)
+{
+    return has_own_store(service) && !service->engine->ops->immediate
+               ? kvs_sampler_start(service->engine, ret_error,
+                                   &service->sampler)
+               : RPCRT_OK;
+}
+
+/* Get the status of a local store. Returns false if there is none, or if it
+ * can't be read. */
+static bool
+status_get(const struct kvs_service *service, struct kvs_status *ret_status)
+{
+    struct common_error error;
+
+    if (service->sampler != NULL) {
+        return kvs_sampler_get(service->sampler, ret_status);
+    }
+    return has_own_store(service) &&
+           kvs_engine_status(service->engine, &error, ret_status) == RPCRT_OK;
+}
 
 static void
 add_commits(struct common_metrics *page, const struct kvs_sync *sync)
@@ -41,30 +76,22 @@ add_store(struct common_metrics *page, const struct kvs_status *status)
                  status->stopped[0] != '\0');
 }
 
-/* Add the metrics of a local store and its disk. A remote server or etcd
- * publishes its own metrics. */
+/* Add the metrics of a local store and its disk. */
 static void
-add_own_store(struct common_metrics *page, const struct kvs_service *service)
+add_own_store(struct common_metrics *page, const struct kvs_status *status)
 {
-    struct kvs_status status;
-    struct common_error error;
-
-    if (service->remote != NULL || kvs_etcd_of(service->engine) != NULL ||
-        kvs_engine_status(service->engine, &error, &status) != RPCRT_OK) {
-        return;
-    }
-    add_store(page, &status);
-    if (strcmp(status.engine, "memory") != 0) {
+    add_store(page, status);
+    if (strcmp(status->engine, "memory") != 0) {
         common_gauge(page, "kvd_disk_free_bytes",
                      "Free bytes on the disk under the store.",
-                     (double)status.disk_free);
+                     (double)status->disk_free);
         common_gauge(page, "kvd_store_gone",
                      "1 if its files were deleted or moved while it runs.",
-                     status.gone);
+                     status->gone);
         common_gauge(page, "kvd_store_still_seconds",
                      "How long the store has waited for one write to its disk.",
-                     (double)status.still_ms / 1000);
-        add_commits(page, &status.sync);
+                     (double)status->still_ms / 1000);
+        add_commits(page, &status->sync);
     }
 }
 
@@ -256,17 +283,13 @@ add_followers(struct common_metrics *page, const struct kvs_member *member,
 }
 
 static void
-add_member(struct common_metrics *page, struct kvs_member *member)
+add_member(struct common_metrics *page, struct kvs_member *member,
+           struct kvs_header header)
 {
     bool confirms = kvs_member_confirms(member);
-    struct kvs_status status;
-    struct common_error error;
     bool primary;
     bool lost;
 
-    if (kvs_engine_status(member->store, &error, &status) != RPCRT_OK) {
-        return;
-    }
     common_monitor_lock(&member->monitor);
     primary = member->epoch != 0;
     lost = member->trouble[0] != '\0';
@@ -276,16 +299,16 @@ add_member(struct common_metrics *page, struct kvs_member *member)
                  "1 while it is, and enough replicas are there to confirm.",
                  primary && confirms);
     if (primary) {
-        add_followers(page, member, status.header.revision);
+        add_followers(page, member, header.revision);
     }
     common_monitor_unlock(&member->monitor);
     if (!primary) {
-        kvs_member_mark(member, &status.header);
+        kvs_member_mark(member, &header);
         common_gauge(page, "kvd_replication_has_primary",
                      "1 while this replica follows a primary.", !lost);
         common_gauge(page, "kvd_replication_age_seconds",
                      "How old an answer of this replica can be.",
-                     (double)status.header.age_ms / 1000);
+                     (double)header.age_ms / 1000);
     }
 }
 
@@ -293,8 +316,12 @@ void
 kvs_metrics_add(void *arg, struct common_metrics *page)
 {
     const struct kvs_service *service = arg;
+    struct kvs_status status;
+    bool has_status = status_get(service, &status);
 
-    add_own_store(page, service);
+    if (has_status) {
+        add_own_store(page, &status);
+    }
     add_clients(page, service);
     if (service->cached != NULL) {
         add_cache(page, service->cached);
@@ -302,7 +329,7 @@ kvs_metrics_add(void *arg, struct common_metrics *page)
     if (service->cluster != NULL) {
         add_cluster(page, service->cluster);
     }
-    if (service->member != NULL) {
-        add_member(page, service->member);
+    if (service->member != NULL && has_status) {
+        add_member(page, service->member, status.header);
     }
 }

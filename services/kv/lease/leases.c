@@ -431,7 +431,8 @@ grant_settle(struct kvs_lease_request *request)
     request->header = request->write.header;
     common_monitor_lock(&leases->monitor);
     if (leases->phase == KVS_LEASES_STOPPED ||
-        (code != RPCRT_OK && !is_store_failure(code))) {
+        (code != RPCRT_OK && code != RPCRT_CANCELLED &&
+         code != RPCRT_DEADLINE_EXCEEDED && !is_store_failure(code))) {
         kvs_lease_table_remove(&leases->table, lease);
     } else {
         bool made = code == RPCRT_OK;
@@ -475,6 +476,7 @@ kvs_leases_grant(struct kvs_leases *leases, struct kvs_lease_request *request)
                        &(struct kvs_lease_record){request->id, request->ttl_ms,
                                                   request->space});
     write->memory = request->memory;
+    write->caller = request->caller;
     write->done = grant_written;
     write->arg = request;
     if (!kvs_engine_write(leases->engine, &request->txn.txn, write)) {
@@ -603,12 +605,8 @@ kvs_leases_revoke(struct kvs_leases *leases, struct kvs_lease_request *request)
 uint64_t
 kvs_leases_count(struct kvs_leases *leases)
 {
-    uint64_t n;
-
-    common_monitor_lock(&leases->monitor);
-    n = leases->table.n_queued;
-    common_monitor_unlock(&leases->monitor);
-    return n;
+    /* Take no lock, because read_all() holds it while it waits for the disk. */
+    return atomic_load(&leases->table.n_queued);
 }
 
 /* -- the thread ------------------------------------------------------------ */

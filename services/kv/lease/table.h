@@ -8,6 +8,8 @@
 
 #include "kv/store/skiplist.h"
 
+#include <stdatomic.h>
+
 enum kvs_lease_phase { KVS_LEASE_CREATING, KVS_LEASE_ALIVE, KVS_LEASE_ENDING };
 
 struct kvs_lease {
@@ -29,7 +31,7 @@ struct kvs_lease_table {
     struct kvs_skiplist by_id;
     struct kvs_lease **queue; /* A min-heap on `due_ms`, with capacity for every
                                  lease. */
-    size_t n_queued;
+    _Atomic size_t n_queued;  /* any thread may read this */
     size_t queue_max;
 };
 
