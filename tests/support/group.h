@@ -113,6 +113,15 @@ void group_link(struct group *group, unsigned from, unsigned to, const char *up,
 void group_isolate(struct group *group, unsigned member);
 void group_rejoin(struct group *group, unsigned member);
 
+/* -- disks and clocks ------------------------------------------------------ */
+
+/* Before members are started that may get a slow disk or a wrong clock. */
+void faults_prepare(void);
+
+/* Begin or end one of the faults in support/preload/trouble.h. */
+void faults_trouble(const struct group *group, unsigned member,
+                    const char *name, bool begins);
+
 /* -- operators ------------------------------------------------------------- */
 
 struct group_promotion {

@@ -7,7 +7,6 @@
 #include "support/preload/trouble.h"
 
 #include <criterion/criterion.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -141,35 +140,6 @@ slow_begin(struct group *group, unsigned member)
 }
 
 /* -- disks and clocks ------------------------------------------------------ */
-
-void
-faults_prepare(void)
-{
-    const char *library = getenv("DISK_LIBRARY");
-    char path[PATH_MAX];
-
-    cr_assert(library != NULL && realpath(library, path) != NULL,
-              "DISK_LIBRARY names no library");
-    cr_assert_eq(setenv("LD_PRELOAD", path, 1), 0);
-    cr_assert_eq(setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1), 0);
-    cr_assert_eq(setenv(TROUBLE, "1", 1), 0);
-}
-
-void
-faults_trouble(const struct group *group, unsigned member, const char *name,
-               bool begins)
-{
-    char file[32];
-    char path[128];
-
-    (void)snprintf(file, sizeof(file), "../%s", name);
-    group_path(group, member, file, path, sizeof(path));
-    if (begins) {
-        daemon_file_write(path, "");
-    } else {
-        (void)remove(path);
-    }
-}
 
 static void
 trouble_end(struct group *group, unsigned member)

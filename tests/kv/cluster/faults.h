@@ -15,11 +15,4 @@ struct fault {
 /* Ends with one without a name. */
 extern const struct fault faults[];
 
-/* Before members are started that may get a slow disk or a wrong clock. */
-void faults_prepare(void);
-
-/* Begin or end one of the faults in support/preload/trouble.h. */
-void faults_trouble(const struct group *group, unsigned member,
-                    const char *name, bool begins);
-
 #endif

@@ -72,6 +72,11 @@ trouble_sync(void)
 __attribute__((visibility("default"))) int
 mdb_txn_begin(MDB_env *env, MDB_txn *parent, unsigned flags, MDB_txn **txn)
 {
+    const struct timespec pause = {0, SYNC_NS};
+
+    while (trouble_has(TROUBLE_STILL_READS)) {
+        (void)syscall(SYS_nanosleep, &pause, NULL);
+    }
     return trouble_has(TROUBLE_NO_TXN)
                ? ENOMEM
                : NEXT(mdb_txn_begin)(env, parent, flags, txn);

@@ -7,8 +7,9 @@
 #define TESTS_SUPPORT_PRELOAD_TROUBLE_H
 
 #define TROUBLE "TROUBLE"
-#define TROUBLE_SLOW_DISK "slow-disk"   /* 50 ms more for each sync */
-#define TROUBLE_STILL_DISK "still-disk" /* it writes nothing meanwhile */
+#define TROUBLE_SLOW_DISK "slow-disk"     /* 50 ms more for each sync */
+#define TROUBLE_STILL_DISK "still-disk"   /* it writes nothing meanwhile */
+#define TROUBLE_STILL_READS "still-reads" /* LMDB begins no transaction */
 #define TROUBLE_STILL_LOG                                                      \
     "still-log" /* the same, only for the Raft log's entries */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */

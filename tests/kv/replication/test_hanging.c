@@ -1,0 +1,248 @@
+/*
+ * A member whose disk hangs: promotions get past it, its pages answer, and
+ * replies that wait for it end with their callers.
+ */
+#include "common/ids.h"
+#include "kv/v1/lease.client.h"
+#include "support/preload/trouble.h"
+#include "support/reader.h"
+#include "support/stores.h"
+#include "support/writers.h"
+
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define WRITERS 4u
+#define AWAIT_MS 20000
+#define RUNNING(method)                                                        \
+    "rpcrt_server_calls_running{method=\"/kv.v1." method "\"}"
+
+TestSuite(hanging, .init = faults_prepare, .timeout = 120);
+
+/* Start an idle group. Its members serve pages, and wait an hour for
+ * confirmations. */
+static void
+members_start(struct group *group)
+{
+    for (unsigned i = 0; i < group->n_members; i++) {
+        group->members[i].flags[0] = "--admin-listen=unix:admin.socket";
+        group->members[i].flags[1] = "--confirm-ms=3600000";
+        group_start(group, i);
+    }
+    group_await(group, 0);
+}
+
+/* Get a member's page, which is valid until the next call. */
+static const char *
+page_get(const struct group *group, unsigned member, const char *path)
+{
+    static char page[1u << 20];
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    struct pollfd peer = {socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0),
+                          POLLIN, 0};
+    size_t size = 0;
+    ssize_t n;
+
+    group_path(group, member, "../admin.socket", to.sun_path,
+               sizeof(to.sun_path));
+    cr_assert_eq(connect(peer.fd, (struct sockaddr *)&to, sizeof(to)), 0);
+    cr_assert_gt(
+        dprintf(
+            peer.fd,
+            "GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
+            path),
+        0);
+    do {
+        cr_assert_eq(poll(&peer, 1, AWAIT_MS), 1, "%s is silent", path);
+        n = read(peer.fd, page + size, sizeof(page) - 1 - size);
+        size += n > 0 ? (size_t)n : 0;
+    } while (n > 0);
+    page[size] = '\0';
+    (void)close(peer.fd);
+    return page;
+}
+
+/* Return a metric's value, or -1 if the page lacks it. */
+static double
+metric_get(const struct group *group, unsigned member, const char *name)
+{
+    char line[128];
+    const char *at;
+
+    (void)snprintf(line, sizeof(line), "\n%s ", name);
+    at = strstr(page_get(group, member, "/metrics"), line);
+    return at == NULL ? -1 : strtod(at + strlen(line), NULL);
+}
+
+static void
+metric_await(const struct group *group, unsigned member, const char *name,
+             double least, double most)
+{
+    int64_t until_ms = common_monotonic_ms() + AWAIT_MS;
+    double value;
+
+    while ((value = metric_get(group, member, name)) < least || value > most) {
+        cr_assert_lt(common_monotonic_ms(), until_ms, "%s stays %g", name,
+                     value);
+        (void)poll(NULL, 0, 20);
+    }
+}
+
+/* Check that all pages answer, and that the time of the hang grows. */
+static void
+pages_expect(const struct group *group, unsigned member)
+{
+    static const char still[] = "kvd_store_still_seconds";
+
+    metric_await(group, member, still, metric_get(group, member, still) + 0.3,
+                 1e9);
+    cr_expect_not_null(
+        strstr(page_get(group, member, "/healthz"), "HTTP/1.1 200"));
+    cr_expect_not_null(strstr(page_get(group, member, "/readyz"), "HTTP/1.1 "));
+}
+
+/* -- promotions ------------------------------------------------------------ */
+
+/* Promote member 1 while `sick` has `trouble`. It then recovers, which completes
+ * any late seal, and must follow without the loss of a write. */
+static void
+promote_past(unsigned sick, const char *trouble)
+{
+    struct group_promotion promotion = {.member = 1};
+
+    IDLE_GROUP(group, 3, "semi-sync");
+    members_start(&group);
+    WRITERS_ON(before, &group, WRITERS, 0);
+    writers_await(before, 50);
+    faults_trouble(&group, sick, trouble, true);
+    cr_assert(group_promote(&group, &promotion), "%s", promotion.why);
+    cr_assert_neq(promotion.winner, sick);
+    WRITERS_ON(after, &group, WRITERS, promotion.winner);
+    writers_await(after, 50);
+    pages_expect(&group, sick);
+    faults_trouble(&group, sick, trouble, false);
+    writers_await(after, 50);
+    writers_stop(before);
+    writers_stop(after);
+    group_await(&group, promotion.winner);
+    stores_expect_equal(&group);
+    cr_assert_eq(writers_count(before, &group, sick).lost, 0);
+    cr_assert_eq(writers_count(after, &group, sick).lost, 0);
+}
+
+Test(hanging, replica_does_not_stop_a_promotion)
+{
+    promote_past(2, TROUBLE_STILL_DISK);
+}
+
+Test(hanging, primary_does_not_stop_a_promotion)
+{
+    promote_past(0, TROUBLE_STILL_DISK);
+}
+
+Test(hanging, reads_stop_neither_discovery_nor_pages)
+{
+    promote_past(2, TROUBLE_STILL_READS);
+}
+
+/* Both replied during discovery, but may have gone on together since. */
+Test(hanging, primary_and_replica_stop_a_promotion)
+{
+    struct group_promotion promotion = {.member = 1, .acknowledge = "async"};
+
+    GROUP(group, 3, "semi-sync");
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, true);
+    faults_trouble(&group, 2, TROUBLE_STILL_DISK, true);
+    cr_expect(!group_promote(&group, &promotion));
+    cr_expect_not_null(strstr(promotion.why, "m2.socket does not answer"), "%s",
+                       promotion.why);
+    cr_expect_not_null(strstr(promotion.why, "may be that nobody serves"), "%s",
+                       promotion.why);
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
+    faults_trouble(&group, 2, TROUBLE_STILL_DISK, false);
+    for (unsigned i = 0; i < 10 && !group_promote(&group, &promotion); i++) {
+    }
+    cr_assert(promotion.done, "%s", promotion.why);
+}
+
+/* The members that can be sealed agree with each other, but lack its epoch. */
+Test(hanging, successor_is_not_forgotten)
+{
+    struct group_promotion promotion = {.member = 1, .acknowledge = "async"};
+
+    GROUP(group, 3, "all");
+    group_end(&group, 0, SIGKILL);
+    group_end(&group, 2, SIGKILL);
+    cr_assert(group_promote(&group, &promotion), "%s", promotion.why);
+    group_isolate(&group, 1);
+    group_link(&group, GROUP_OPERATOR(0), 1, NULL, NULL);
+    group_start(&group, 0);
+    group_start(&group, 2);
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, true);
+    cr_expect(!group_promote(&group, &promotion));
+    cr_expect_not_null(strstr(promotion.why, "--accept-loss"), "%s",
+                       promotion.why);
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, false);
+}
+
+/* An async primary needs no replica to reply, so it must stop by itself. */
+Test(hanging, primary_turns_clients_away_while_it_is_sealed)
+{
+    const Kv__V1__RangeReply *reply;
+
+    IDLE_GROUP(group, 2, "async");
+    members_start(&group);
+    READER(reader, &group, 0);
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, true);
+    rpcrt_call_set_timeout(reader.call, 500);
+    cr_assert_eq(reader_put(&reader, "early", ""), RPCRT_DEADLINE_EXCEEDED);
+    cr_assert(!group_seal(&group, 0, 5));
+    metric_await(&group, 0, "kvd_replication_is_primary", 0, 0);
+    rpcrt_call_set_timeout(reader.call, AWAIT_MS);
+    cr_expect_eq(reader_put(&reader, "late", ""), RPCRT_UNAVAILABLE);
+    cr_expect_eq(reader_get(&reader, "early", 0, &reply), RPCRT_UNAVAILABLE);
+    pages_expect(&group, 0);
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
+}
+
+/* -- confirmations --------------------------------------------------------- */
+
+/* Wait until a call to the primary has reached its handler and has ended. */
+static void
+slot_await(const struct group *group, enum rpcrt_code code, const char *running)
+{
+    cr_assert_eq(code, RPCRT_DEADLINE_EXCEEDED);
+    metric_await(group, 0, running, 0, 0);
+}
+
+Test(hanging, replica_holds_no_reply_beyond_its_deadline)
+{
+    Kv__V1__LeaseGrantRequest grant = KV__V1__LEASE_GRANT_REQUEST__INIT;
+    const Kv__V1__LeaseGrantReply *granted;
+    const Kv__V1__RangeReply *reply;
+
+    IDLE_GROUP(group, 2, "semi-sync");
+    members_start(&group);
+    READER(reader, &group, 0);
+    reader_fill(&reader, "before", 1);
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, true);
+    rpcrt_call_set_timeout(reader.call, 500);
+    slot_await(&group, reader_put(&reader, "unconfirmed", ""),
+               RUNNING("Kv/Put"));
+    /* The write stays hidden, because the read isn't confirmed either. */
+    slot_await(&group, reader_get(&reader, "unconfirmed", 0, &reply),
+               RUNNING("Kv/Range"));
+    grant.ttl_ms = 600000;
+    slot_await(&group, kv_lease_grant(reader.call, &grant, &granted),
+               RUNNING("Lease/Grant"));
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, false);
+    rpcrt_call_set_timeout(reader.call, AWAIT_MS);
+    cr_assert_eq(reader_get(&reader, "unconfirmed", 0, &reply), RPCRT_OK);
+    cr_expect_eq(reply->n_entries, 1);
+}
