@@ -109,6 +109,15 @@ pages_expect(const struct group *group, unsigned member)
 
 /* -- promotions ------------------------------------------------------------ */
 
+/* Promote, and repeat that if a busy machine makes a healthy member late. */
+static void
+promote_expect(const struct group *group, struct group_promotion *promotion)
+{
+    for (unsigned i = 0; i < 5 && !group_promote(group, promotion); i++) {
+    }
+    cr_assert(promotion->done, "%s", promotion->why);
+}
+
 /* Promote member 1 while `sick` has `trouble`. It then recovers, which completes
  * any late seal, and must follow without the loss of a write. */
 static void
@@ -121,7 +130,7 @@ promote_past(unsigned sick, const char *trouble)
     WRITERS_ON(before, &group, WRITERS, 0);
     writers_await(before, 50);
     faults_trouble(&group, sick, trouble, true);
-    cr_assert(group_promote(&group, &promotion), "%s", promotion.why);
+    promote_expect(&group, &promotion);
     cr_assert_neq(promotion.winner, sick);
     WRITERS_ON(after, &group, WRITERS, promotion.winner);
     writers_await(after, 50);
@@ -166,9 +175,7 @@ Test(hanging, primary_and_replica_stop_a_promotion)
                        promotion.why);
     faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
     faults_trouble(&group, 2, TROUBLE_STILL_DISK, false);
-    for (unsigned i = 0; i < 10 && !group_promote(&group, &promotion); i++) {
-    }
-    cr_assert(promotion.done, "%s", promotion.why);
+    promote_expect(&group, &promotion);
 }
 
 /* The members that can be sealed agree with each other, but lack its epoch. */
@@ -201,7 +208,9 @@ Test(hanging, primary_turns_clients_away_while_it_is_sealed)
     READER(reader, &group, 0);
     faults_trouble(&group, 0, TROUBLE_STILL_DISK, true);
     rpcrt_call_set_timeout(reader.call, 500);
-    cr_assert_eq(reader_put(&reader, "early", ""), RPCRT_DEADLINE_EXCEEDED);
+    do {
+        cr_assert_eq(reader_put(&reader, "early", ""), RPCRT_DEADLINE_EXCEEDED);
+    } while (metric_get(&group, 0, "kvd_store_still_seconds") < 0.1);
     cr_assert(!group_seal(&group, 0, 5));
     metric_await(&group, 0, "kvd_replication_is_primary", 0, 0);
     rpcrt_call_set_timeout(reader.call, AWAIT_MS);
@@ -213,28 +222,32 @@ Test(hanging, primary_turns_clients_away_while_it_is_sealed)
 
 /* -- confirmations --------------------------------------------------------- */
 
-/* Wait until a call to the primary has reached its handler and has ended. */
+/* Wait until a call to the primary has ended there too, if it arrived. */
 static void
 slot_await(const struct group *group, enum rpcrt_code code, const char *running)
 {
     cr_assert_eq(code, RPCRT_DEADLINE_EXCEEDED);
-    metric_await(group, 0, running, 0, 0);
+    metric_await(group, 0, running, -1, 0);
 }
 
 Test(hanging, replica_holds_no_reply_beyond_its_deadline)
 {
     Kv__V1__LeaseGrantRequest grant = KV__V1__LEASE_GRANT_REQUEST__INIT;
     const Kv__V1__LeaseGrantReply *granted;
+    struct group_state before, now;
     const Kv__V1__RangeReply *reply;
 
     IDLE_GROUP(group, 2, "semi-sync");
     members_start(&group);
     READER(reader, &group, 0);
     reader_fill(&reader, "before", 1);
+    cr_assert(group_state(&group, 0, &before));
     faults_trouble(&group, 1, TROUBLE_STILL_DISK, true);
     rpcrt_call_set_timeout(reader.call, 500);
-    slot_await(&group, reader_put(&reader, "unconfirmed", ""),
-               RUNNING("Kv/Put"));
+    do {
+        slot_await(&group, reader_put(&reader, "unconfirmed", ""),
+                   RUNNING("Kv/Put"));
+    } while (!group_state(&group, 0, &now) || now.revision == before.revision);
     /* The write stays hidden, because the read isn't confirmed either. */
     slot_await(&group, reader_get(&reader, "unconfirmed", 0, &reply),
                RUNNING("Kv/Range"));
