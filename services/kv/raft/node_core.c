@@ -39,7 +39,6 @@ entries_write(struct kvs_node *node, const struct kvs_core_actions *actions)
     }
     node->log->ops->append(node->log, actions->entries, actions->n_entries,
                            node->state.commit);
-    kvs_node_time_disk(node);
 }
 
 struct kvs_raft_message *
@@ -272,6 +271,7 @@ actions_carry_out(struct kvs_node *node, const struct kvs_core_actions *actions)
     if (actions->n_entries > 0) {
         entries_write(node, actions);
     }
+    kvs_node_time_entries(node, actions->n_entries > 0);
     for (i = 0; i < actions->n_messages && node->stopped[0] == '\0'; i++) {
         message_send(node, &actions->messages[i]);
     }
