@@ -67,7 +67,8 @@ sim_check_append(struct sim_disk *disk, uint64_t first)
     /* It is told of before the core's new state is known: so this is what it
      * was when the log was last written to. */
     if (member->node != NULL && member->leads_term != 0 &&
-        member->leads_term == disk->term && first <= member->leads_last) {
+        !disk->vote_pending && member->leads_term == disk->term &&
+        first <= member->leads_last) {
         SIM_UNSAFE(
             disk->sim,
             "Leader Append-Only: m%u replaces its entry %llu in term %llu",

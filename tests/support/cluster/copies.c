@@ -88,6 +88,7 @@ all_are_well(struct sim *sim, const struct sim_member *leader)
         if (!member->up || sim->now_us < member->paused_us || peer == NULL ||
             !peer->voter || member->disk->vote == KVS_CORE_NO_VOTE ||
             member->disk->full ||
+            (sim->options.sick && member->disk->busy_us > sim->now_us) ||
             member->node->state.leader != leader->disk->id) {
             return false;
         }

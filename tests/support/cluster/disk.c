@@ -61,6 +61,14 @@ writing_do(struct sim_disk *disk, const struct writing *writing)
 }
 
 static void
+notify(struct sim *sim, struct sim_event *event)
+{
+    struct kvs_raft_log *log = &sim->members[event->member].disk->base;
+
+    log->notify(log->arg);
+}
+
+static void
 writing_end(struct sim *sim, struct sim_event *event)
 {
     struct sim_disk *disk = sim->members[event->member].disk;
@@ -73,7 +81,35 @@ writing_end(struct sim *sim, struct sim_event *event)
         disk->written = last_of(disk);
     }
     writing_drop(writing);
-    disk->base.notify(disk->base.arg);
+    if (disk->slow_us == 0) {
+        notify(sim, event);
+    } else { /* Let the rest of the batch end first. */
+        sim_at(sim, 0,
+               &(struct sim_event){.run = notify,
+                                   .member = event->member,
+                                   .life = event->life});
+    }
+}
+
+/* Advance `busy_us` to the end of one more write. A slow disk writes all that
+ * has gathered at once. */
+static void
+disk_occupy(struct sim_disk *disk)
+{
+    struct sim *sim = disk->sim;
+    int64_t takes_us = 50 + (int64_t)sim_random(sim, 3000);
+
+    if (!sim_is_calm(sim) && sim_chance(sim, 10)) {
+        takes_us += (int64_t)sim_random(sim, 100000);
+    }
+    if (disk->busy_us < sim->now_us) {
+        disk->busy_us = sim->now_us;
+    }
+    if (disk->slow_us == 0) {
+        disk->busy_us += takes_us;
+    } else if (disk->busy_us < sim->now_us + disk->slow_us) {
+        disk->busy_us += disk->slow_us;
+    }
 }
 
 static void
@@ -84,16 +120,9 @@ disk_append(struct kvs_raft_log *log, struct kvs_log_entry *const *entries,
     struct sim *sim = disk->sim;
     struct writing *writing =
         sim_alloc(sizeof(*writing) + n_entries * sizeof(*entries));
-    int64_t takes_us = 50 + (int64_t)sim_random(sim, 3000);
     size_t i;
 
-    if (!sim_is_calm(sim) && sim_chance(sim, 10)) {
-        takes_us += (int64_t)sim_random(sim, 100000);
-    }
-    if (disk->busy_us < sim->now_us) {
-        disk->busy_us = sim->now_us;
-    }
-    disk->busy_us += takes_us;
+    disk_occupy(disk);
     if (entries[0]->index < disk->appended.first + disk->appended.n) {
         disk->turn++;
     }
@@ -131,6 +160,69 @@ disk_written(struct kvs_raft_log *log, struct common_error *ret_error)
     return disk_of(log)->written;
 }
 
+/* -- votes ----------------------------------------------------------------- */
+
+static enum rpcrt_code
+disk_vote(struct kvs_raft_log *log, uint64_t term, uint64_t vote,
+          struct common_error *ret_error)
+{
+    struct sim_disk *disk = disk_of(log);
+
+    (void)ret_error;
+    disk->term = term;
+    disk->vote = disk->sim->options.what == SIM_BREAK_VOTE ? 0 : vote;
+    disk->vote_pending = false;
+    return RPCRT_OK;
+}
+
+static void
+vote_finish(struct sim_disk *disk)
+{
+    if (disk->vote_pending) {
+        (void)disk_vote(&disk->base, disk->pending_term, disk->pending_vote,
+                        NULL);
+    }
+}
+
+static void
+vote_end(struct sim *sim, struct sim_event *event)
+{
+    struct sim_disk *disk = sim->members[event->member].disk;
+
+    if (event->number == disk->n_votes) {
+        vote_finish(disk);
+        notify(sim, event);
+    }
+}
+
+/* Only on days with sick disks does a vote take time. */
+static void
+disk_vote_start(struct kvs_raft_log *log, uint64_t term, uint64_t vote)
+{
+    struct sim_disk *disk = disk_of(log);
+    struct sim *sim = disk->sim;
+
+    disk->vote_pending = true;
+    disk->pending_term = term;
+    disk->pending_vote = vote;
+    if (!sim->options.sick) {
+        vote_finish(disk);
+        return;
+    }
+    disk_occupy(disk);
+    sim_at(sim, disk->busy_us - sim->now_us,
+           &(struct sim_event){.run = vote_end,
+                               .member = disk->member,
+                               .life = sim->members[disk->member].life,
+                               .number = ++disk->n_votes});
+}
+
+static bool
+disk_vote_pending(struct kvs_raft_log *log)
+{
+    return disk_of(log)->vote_pending;
+}
+
 /* -- the rest of the table ------------------------------------------------- */
 
 static void
@@ -152,31 +244,6 @@ disk_load(struct kvs_raft_log *log, struct kvs_log_saved *ret_saved)
         .first = disk->log.first,
         .last = last,
         .commit = disk->commit < last ? disk->commit : last};
-}
-
-static enum rpcrt_code
-disk_vote(struct kvs_raft_log *log, uint64_t term, uint64_t vote,
-          struct common_error *ret_error)
-{
-    struct sim_disk *disk = disk_of(log);
-
-    (void)ret_error;
-    disk->term = term;
-    disk->vote = disk->sim->options.what == SIM_BREAK_VOTE ? 0 : vote;
-    return RPCRT_OK;
-}
-
-static void
-disk_vote_start(struct kvs_raft_log *log, uint64_t term, uint64_t vote)
-{
-    (void)disk_vote(log, term, vote, NULL);
-}
-
-static bool
-disk_vote_pending(struct kvs_raft_log *log)
-{
-    (void)log;
-    return false;
 }
 
 static enum rpcrt_code
@@ -210,6 +277,7 @@ disk_reset(struct kvs_raft_log *log, uint64_t first,
     struct sim_disk *disk = disk_of(log);
 
     (void)ret_error;
+    vote_finish(disk);
     disk->reset = disk->sim->queue.order;
     disk->commit = 0;
     kvs_tail_reset(&disk->log, first);
@@ -313,12 +381,14 @@ sim_disk_crash(struct sim_disk *disk)
             }
         }
         if (next != NULL && sim_chance(sim, 500)) {
+            vote_finish(disk);
             writing_do(disk, next->what);
             after = next->number + 1;
         } else {
             next = NULL;
         }
     } while (next != NULL);
+    disk->vote_pending = false;
     disk->turn++;
     disk->written = last_of(disk);
     kvs_tail_reset(&disk->appended, disk->written + 1);

@@ -250,7 +250,7 @@ sim_send(void *arg, struct kvs_raft_message *message, const char *address)
     struct sim_member *to = sim_member_find(sim, message->to);
     char told[KVS_ADDRESS_SIZE];
 
-    if (from->up && sim_is_lesson(sim)) {
+    if (from->up && (sim_is_lesson(sim) || sim->options.sick)) {
         sim_steps_check_message(sim, from, &message->core);
     }
     if (sim_address(from, message->to, told)) {
