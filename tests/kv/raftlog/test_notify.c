@@ -154,3 +154,24 @@ Test(notify, saves_no_vote_after_a_failed_write)
 {
     expect_done(fail_and_vote, 0, 1, 1);
 }
+
+/* The writer is held in `notify`, so the vote has to wait. */
+Test(notify, a_started_vote_is_pending_until_it_is_saved)
+{
+    OWNER(owner);
+    owner_hold(&owner, true);
+    cr_assert_eq(owner_wait(&owner, owner_append(&owner, 1, 1, 1, 10)),
+                 RPCRT_OK);
+    owner.log->ops->vote_start(owner.log, 2, 7);
+    cr_expect(owner.log->ops->vote_pending(owner.log));
+    cr_expect_eq(owner_saved(&owner).term, 0);
+    (void)owner_append(&owner, 2, 2, 1, 10);
+    owner_hold(&owner, false);
+    cr_assert_eq(owner_wait(&owner, 2), RPCRT_OK);
+    cr_expect_not(owner.log->ops->vote_pending(owner.log),
+                  "an entry has overtaken the vote");
+    owner.log->ops->vote_start(owner.log, 3, 8);
+    owner_reopen(&owner);
+    cr_expect_eq(owner_saved(&owner).term, 3);
+    cr_expect_eq(owner_saved(&owner).vote, 8);
+}

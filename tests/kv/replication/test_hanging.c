@@ -2,8 +2,8 @@
  * A member whose disk hangs: promotions get past it, its pages answer, and
  * replies that wait for it end with their callers.
  */
-#include "common/ids.h"
 #include "kv/v1/lease.client.h"
+#include "support/pages.h"
 #include "support/preload/trouble.h"
 #include "support/reader.h"
 #include "support/stores.h"
@@ -14,14 +14,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #define WRITERS 4u
 #define AWAIT_MS 20000
-#define RUNNING(method)                                                        \
-    "rpcrt_server_calls_running{method=\"/kv.v1." method "\"}"
 
 TestSuite(hanging, .init = faults_prepare, .timeout = 120);
 
@@ -31,67 +27,11 @@ static void
 members_start(struct group *group)
 {
     for (unsigned i = 0; i < group->n_members; i++) {
-        group->members[i].flags[0] = "--admin-listen=unix:admin.socket";
+        group->members[i].flags[0] = PAGES_FLAG;
         group->members[i].flags[1] = "--confirm-ms=3600000";
         group_start(group, i);
     }
     group_await(group, 0);
-}
-
-/* Get a member's page, which is valid until the next call. */
-static const char *
-page_get(const struct group *group, unsigned member, const char *path)
-{
-    static char page[1u << 20];
-    struct sockaddr_un to = {.sun_family = AF_UNIX};
-    struct pollfd peer = {socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0),
-                          POLLIN, 0};
-    size_t size = 0;
-    ssize_t n;
-
-    group_path(group, member, "../admin.socket", to.sun_path,
-               sizeof(to.sun_path));
-    cr_assert_eq(connect(peer.fd, (struct sockaddr *)&to, sizeof(to)), 0);
-    cr_assert_gt(
-        dprintf(
-            peer.fd,
-            "GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
-            path),
-        0);
-    do {
-        cr_assert_eq(poll(&peer, 1, AWAIT_MS), 1, "%s is silent", path);
-        n = read(peer.fd, page + size, sizeof(page) - 1 - size);
-        size += n > 0 ? (size_t)n : 0;
-    } while (n > 0);
-    page[size] = '\0';
-    (void)close(peer.fd);
-    return page;
-}
-
-/* Return a metric's value, or -1 if the page lacks it. */
-static double
-metric_get(const struct group *group, unsigned member, const char *name)
-{
-    char line[128];
-    const char *at;
-
-    (void)snprintf(line, sizeof(line), "\n%s ", name);
-    at = strstr(page_get(group, member, "/metrics"), line);
-    return at == NULL ? -1 : strtod(at + strlen(line), NULL);
-}
-
-static void
-metric_await(const struct group *group, unsigned member, const char *name,
-             double least, double most)
-{
-    int64_t until_ms = common_monotonic_ms() + AWAIT_MS;
-    double value;
-
-    while ((value = metric_get(group, member, name)) < least || value > most) {
-        cr_assert_lt(common_monotonic_ms(), until_ms, "%s stays %g", name,
-                     value);
-        (void)poll(NULL, 0, 20);
-    }
 }
 
 /* Check that all pages answer, and that the time of the hang grows. */
