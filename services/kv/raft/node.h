@@ -195,8 +195,9 @@ enum kvs_node_health kvs_node_health(struct kvs_node *node);
 
 /* Check that a read would make progress, even if no client reads. Call this
  * regularly: a follower asks for a read index every few seconds. Returns false
- * while the reply is overdue, or the store stands still below the read index. A
- * member that has no leader or is catching up always passes. */
+ * while the reply is overdue, or the store stands still below the read index,
+ * or a vote is being saved. Otherwise a member that has no leader or is catching
+ * up always passes. */
 bool kvs_node_probe_reads(struct kvs_node *node);
 
 /* Return the current term if this member is a running leader and has applied

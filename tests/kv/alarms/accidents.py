@@ -793,7 +793,7 @@ def await_stuck(member: Program) -> None:
 
 
 def member_hangs(ground: Ground) -> Iterator[Told]:
-    """It holds the node's lock while it saves a new term, on a disk that hangs."""
+    """It saves a new term on a disk that hangs."""
     cluster, leader, one, two = cluster_of(ground)
     with ground.still_disks(cluster.members[one]):
         transfer = ("cluster", "transfer", f"ipc://{ground.folder}/{two}.inside")

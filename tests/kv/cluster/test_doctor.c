@@ -150,12 +150,12 @@ Test(doctor, knows_a_member_that_does_not_get_on, .timeout = 120)
     cr_expect_eq(health(AT(&group, 1), COMMON_READINESS), RPCRT_HEALTH_SERVING);
 
     faults_trouble(&group, 2, TROUBLE_STILL_DISK, false);
-    cr_expect_eq(RUN(AT(&group, 2), &result, "get", "key"), 0, "%s",
-                 result.err);
     while (RUN(AT(&group, 0), &result, "doctor") != 0 ||
            health(AT(&group, 2), COMMON_READINESS) != RPCRT_HEALTH_SERVING) {
         (void)poll(NULL, 0, LOOK_MS);
     }
+    cr_expect_eq(RUN(AT(&group, 2), &result, "get", "key"), 0, "%s",
+                 result.err);
 }
 
 /* The others send it nothing any more, not even that. */
