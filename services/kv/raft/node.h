@@ -116,7 +116,7 @@ void kvs_node_doubt(struct kvs_node *node);
  * the world's clock. */
 int64_t kvs_node_work(struct kvs_node *node);
 
-/* Fail the waiting reads and unproposed writes whose clients have left, so that
+/* Fail the waiting reads and writes whose clients have left, so that
  * their calls end. Call this regularly. */
 void kvs_node_drop_abandoned(struct kvs_node *node);
 

@@ -17,7 +17,7 @@
 
 #define AWAIT_MS 60000
 #define HASTY_MS 100u
-/* How long a member lets reads wait for a majority. */
+/* How long a member lets calls wait for a majority. */
 #define GIVE_UP_MS 10000
 
 TestSuite(sick, .init = faults_prepare, .timeout = 180);
@@ -121,6 +121,26 @@ Test(sick, reads_end_with_their_callers)
     group_expect_in_time("ending the reads", common_monotonic_ms() - started_ms,
                          GIVE_UP_MS / 2);
     group_resume(&group, 1);
+}
+
+/* Nobody commits, so the write stays in flight. */
+Test(sick, writes_end_with_their_callers)
+{
+    int64_t started_ms;
+
+    CLUSTER(group, 2, pages);
+    READER(reader, &group, 0);
+    cr_assert_eq(reader_put(&reader, "key", "1"), RPCRT_OK);
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, true);
+    started_ms = common_monotonic_ms();
+    rpcrt_call_set_timeout(reader.call, 5 * HASTY_MS);
+    cr_expect_eq(reader_put(&reader, "key", "2"), RPCRT_DEADLINE_EXCEEDED);
+    metric_await(&group, 0, RUNNING("Kv/Put"), 0, 0);
+    group_expect_in_time("ending the write", common_monotonic_ms() - started_ms,
+                         GIVE_UP_MS / 2);
+    faults_trouble(&group, 1, TROUBLE_STILL_DISK, false);
+    rpcrt_call_set_timeout(reader.call, AWAIT_MS);
+    cr_expect_eq(reader_put(&reader, "key", "3"), RPCRT_OK);
 }
 
 /* -- joiners --------------------------------------------------------------- */
