@@ -93,7 +93,7 @@ class Program:
         with self.log_file().open("a") as log:
             self.process = subprocess.Popen(
                 command,
-                cwd=self.ground.folder,
+                cwd=self.ground.homes.get(self.name, self.ground.folder),
                 env={**os.environ, **self.environment},
                 stdout=subprocess.PIPE,
                 stderr=log,
@@ -251,6 +251,7 @@ class Ground:
         self.folder = folder
         self.programs = programs.resolve()
         self.running: list[Program] = []
+        self.homes: dict[str, Path] = {}  # the programs that run outside `folder`
         self.disks: list[Path] = []
         self.ports = contextlib.ExitStack()  # closes the sockets of hold_port()
         self.token = ""  # an operator's, for calls; see use_token()
@@ -428,6 +429,7 @@ class Cluster:
     tcp     by TCP, where a link can lose single messages
     clocks  the file NAME.clock sets the clock of a member, as "+2h"
     tls     they know each other by the certificate "member"
+    flags   returns more flags for the member of that name
     """
 
     def __init__(
@@ -437,6 +439,8 @@ class Cluster:
         clocks: bool = False,
         tls: bool = False,
         tcp: bool = False,
+        map_size: str = "16M",
+        flags: Callable[[str], Sequence[str]] = lambda name: (),
     ) -> None:
         self.ground = ground
         self.names = ["kv1", "kv2", "kv3"]
@@ -448,7 +452,7 @@ class Cluster:
             if tls:
                 inside = f"tls+tcp://127.0.0.1:{ground.hold_port()}"
             own = ["--engine", "raft", "--data", f"{name}.data", "--log-size", "16M"]
-            own += ["--map-size", "16M", "--peer-listen", inside]
+            own += ["--map-size", map_size, "--peer-listen", inside, *flags(name)]
             if ground.token:
                 own += ["--peer-token-file", "peer.token"]
             if tls:

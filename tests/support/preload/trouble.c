@@ -47,14 +47,20 @@ is_log(int fd)
     return size > 4 && memcmp(path + size - 4, ".log", 4) == 0;
 }
 
+/* `fd` is -1 for a sync. */
 void
 trouble_write(int fd)
 {
     const struct timespec pause = {0, SYNC_NS};
+    const struct timespec crawl = {1, 500000000L};
 
     while (trouble_has(TROUBLE_STILL_DISK) ||
            (trouble_has(TROUBLE_STILL_LOG) && is_log(fd))) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
+    }
+    if (trouble_has(TROUBLE_CRAWLING_DISK) &&
+        (fd < 0 || (fcntl(fd, F_GETFL) & O_DSYNC) != 0)) {
+        (void)syscall(SYS_nanosleep, &crawl, NULL);
     }
 }
 

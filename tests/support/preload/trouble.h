@@ -14,6 +14,8 @@
     "still-log" /* the same, only for the Raft log's entries */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
+/* 1.5 s more for each sync, and for each write to a file with O_DSYNC. */
+#define TROUBLE_CRAWLING_DISK "crawling-disk"
 /* LMDB can't allocate a transaction, or a cursor. */
 #define TROUBLE_NO_TXN "no-txn"
 #define TROUBLE_NO_CURSOR "no-cursor"
