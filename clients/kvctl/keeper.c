@@ -2,8 +2,10 @@
 #include "kv/v1/lease.client.h"
 
 /* Divisors of the lease's TTL: for the interval between renewals, and for the
- * wait for a reply before the next server is tried too. */
-#define RENEW_DIVISOR 3u
+ * wait for a reply before the next server is tried too. A lock of 15 s must
+ * outlast one interval and the 5 s after which a hanging leader hands over, and
+ * then have a quarter left. */
+#define RENEW_DIVISOR 4u
 #define FAILOVER_DIVISOR 6u
 /* The interval between polls for a reply, and the delay before a new stream is
  * opened. */
@@ -107,20 +109,13 @@ kvctl_keeper_fini(struct kvctl_keeper *keeper)
 }
 
 /* Send a renewal to the next server too, because the current one doesn't reply.
- * Switch to that server if it replies, and move on through the list if it
- * doesn't. */
+ * Move on through the list if that one doesn't reply either. */
 static void
 try_next_server(struct kvctl_keeper *keeper, uint64_t now_ms)
 {
     struct kvctl_keeper_link *other = &keeper->other;
     struct cli next;
 
-    if (link_receive(other, keeper)) {
-        link_close(&keeper->link);
-        keeper->link = *other;
-        *other = (struct kvctl_keeper_link){.stream = NULL};
-        return;
-    }
     if (other->stream != NULL &&
         now_ms - other->sent_ms <
             (other->awaits_reply ? keeper->ttl_ms / RENEW_DIVISOR : RETRY_MS)) {
@@ -139,6 +134,13 @@ kvctl_keeper_step(struct kvctl_keeper *keeper)
     struct kvctl_keeper_link *link = &keeper->link;
     uint64_t now_ms = cli_now_ms();
 
+    /* Take the next server's reply first, whatever the current one is doing. */
+    if (link_receive(&keeper->other, keeper)) {
+        link_close(link);
+        *link = keeper->other;
+        keeper->other = (struct kvctl_keeper_link){.stream = NULL};
+        return keeper->next_ms;
+    }
     if (!link->awaits_reply && now_ms >= keeper->next_ms) {
         link_send(link, keeper->id, now_ms);
     }
