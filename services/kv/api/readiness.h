@@ -38,8 +38,9 @@ struct kvs_readiness {
 /* Record whether the node calls itself ready. Any thread may call this. */
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);
 
-/* Record whether the node calls itself fit, or whether it hangs. The health
- * status COMMON_FITNESS follows both. Any thread may call these. */
+/* Record whether the node calls itself fit, or whether it hangs, as a cache
+ * does without its store. The health status COMMON_FITNESS follows both. Any
+ * thread may call these. */
 void kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit);
 void kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs);
 

@@ -8,11 +8,13 @@
 #include "kv/convert/replies.h"
 #include "kv/store/plan.h"
 
+#include <rpcrt/health.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 /* The timeout for the engine's own calls to the remote server. */
 #define TIMEOUT_MS 10000u
+#define PROBE_TIMEOUT_MS 2000u
 
 /* The state of a read or write in progress. */
 struct job {
@@ -64,6 +66,21 @@ const struct common_peer *
 kvs_remote_peer(const struct kvs_remote *remote)
 {
     return &remote->peer;
+}
+
+bool
+kvs_remote_is_reachable(const struct kvs_remote *remote)
+{
+    enum rpcrt_health_status status;
+    struct rpcrt_call *call = NULL;
+    enum rpcrt_code code =
+        common_peer_call(&remote->peer, PROBE_TIMEOUT_MS, &call);
+
+    if (code == RPCRT_OK) {
+        code = rpcrt_health_check(call, "", &status);
+    }
+    rpcrt_call_free(call);
+    return code != RPCRT_UNAVAILABLE && code != RPCRT_DEADLINE_EXCEEDED;
 }
 
 enum rpcrt_code
