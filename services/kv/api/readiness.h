@@ -39,8 +39,8 @@ struct kvs_readiness {
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);
 
 /* Record whether the node calls itself fit, or whether it hangs, as a cache
- * does without its store. The health status COMMON_FITNESS follows both. Any
- * thread may call these. */
+ * does without its store, or a primary without its replicas. The health status
+ * COMMON_FITNESS follows both. Any thread may call these. */
 void kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit);
 void kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs);
 
