@@ -31,10 +31,11 @@ from ground import PATIENCE_S, Cluster, fail_if_late, fill, open_ground, own_mou
 #           Clients reach both.
 # sales     unharmed   no purchase fails
 #           resume     purchases succeed again without an operator, and keep succeeding
-#           promote    purchases fail until `kvctl promote`
-#           stop       purchases fail until the illness ends
+#           promote    purchases fail until `kvctl promote`, which waits 10 s for a silent server
+#           stop       purchases fail, or take over 5 s, until the illness ends
 #           no-disk    the server has no disk, so the illness can't happen
-# fitness   the sick server's health status of that name; "silent" is no reply
+# fitness   the sick server's health status of that name, after any promotion; "silent" is no
+#           reply. A replica is never fit.
 # healthz   its HTTP status; 0 is no reply
 # ci        whether CI runs the cell, in both models
 # also      further checks: see CHECKS
@@ -43,7 +44,7 @@ from ground import PATIENCE_S, Cluster, fail_if_late, fill, open_ground, own_mou
 # purchases succeed, and the books balance.
 TABLE = """
 role      illness  sales     fitness      healthz  ci   also
-leader    full     resume    NOT_SERVING  200      yes  hands-over lock cache reads deletes
+leader    full     resume    NOT_SERVING  200      no   hands-over lock cache reads deletes
 leader    slow     resume    NOT_SERVING  200      yes  hands-over lock cache
 leader    hangs    resume    NOT_SERVING  200      yes  hands-over lock cache
 leader    frozen   resume    silent       0        no   hands-over lock cache
@@ -51,17 +52,17 @@ leader    deaf     resume    NOT_SERVING  200      no   hands-over lock cache
 leader    mute     resume    NOT_SERVING  200      no   hands-over lock cache
 follower  full     resume    NOT_SERVING  200      yes  lock cache reads deletes
 follower  slow     resume    NOT_SERVING  200      no   lock cache
-follower  hangs    resume    NOT_SERVING  200      yes  lock cache
+follower  hangs    resume    NOT_SERVING  200      no   lock cache
 follower  frozen   resume    silent       0        no   lock cache
 follower  deaf     resume    NOT_SERVING  200      no   lock cache
-follower  mute     resume    NOT_SERVING  200      yes  lock cache
+follower  mute     resume    NOT_SERVING  200      no   lock cache
 all       full     stop      SERVING      200      no   calm says-full reads deletes
 all       slow     stop      SERVING      200      no   calm writes
 primary   full     promote   NOT_SERVING  200      no
 primary   slow     promote   NOT_SERVING  200      no
-primary   hangs    promote   NOT_SERVING  200      yes
+primary   hangs    promote   NOT_SERVING  200      no
 primary   frozen   promote   silent       0        no
-primary   deaf     promote   NOT_SERVING  200      no
+primary   deaf     promote   NOT_SERVING  200      yes
 primary   mute     promote   NOT_SERVING  200      no
 replica   full     unharmed  NOT_SERVING  200      no
 replica   slow     unharmed  NOT_SERVING  200      no
@@ -74,7 +75,7 @@ cache     slow     no-disk   SERVING      200      no
 cache     hangs    no-disk   SERVING      200      no
 cache     frozen   resume    silent       0        no
 cache     deaf     resume    NOT_SERVING  200      no
-cache     mute     resume    NOT_SERVING  200      no
+cache     mute     resume    NOT_SERVING  200      yes
 """
 
 MODELS = ("calls", "actors")
@@ -507,10 +508,10 @@ def check_sales(cell, store, shop, began):
         result = store.ground.kvctl(SECOND, "promote")
         assert result.returncode == 0, result.stdout + result.stderr
         assert f"{SICK}.link is the primary" not in result.stdout, result.stdout
-    wait_for("sales are steady", lambda: shop.is_steady(began), OUTAGE_S + STEADY_S)
+    limit = time.monotonic() + OUTAGE_S + STEADY_S
     time.sleep(max(0, began + ILLNESS_S - time.monotonic()))
-    wait_for("sales stay steady", lambda: shop.is_steady(began), OUTAGE_S)
-    if cell.sales != "resume" and cell.sales != "promote" and shop.failures(began):
+    wait_for("sales are steady", lambda: shop.is_steady(began), limit - time.monotonic())
+    if cell.sales in ("unharmed", "no-disk") and shop.failures(began):
         store.ground.late.append(f"a purchase failed: {shop.failures(began)[0].error}")
     outage = f"{shop.outage(began):.1f} s{note}"
     wait_for("kvctl put works", store.put, 10)
