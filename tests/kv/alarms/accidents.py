@@ -21,6 +21,7 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import Any
 
 from ground import Cluster, Ground, Program, certificate, fail_if_late, fill, open_ground
 from ground import own_mounts, say, wait_for
@@ -29,7 +30,7 @@ from sentences import AWAY, DEAD, NEW, REFUSED, SENTENCES, WARNED, WELL, Told
 Accident = Callable[[Ground], Iterator[Told]]
 
 
-def cluster_of(ground: Ground, **options: bool) -> tuple[Cluster, str, str, str]:
+def cluster_of(ground: Ground, **options: Any) -> tuple[Cluster, str, str, str]:
     """A cluster, its leader, and the two others."""
     cluster = Cluster(ground, **options)
     leader = cluster.leader()

@@ -32,7 +32,7 @@ from ground import PATIENCE_S, Cluster, fail_if_late, fill, open_ground, own_mou
 # sales     unharmed   no purchase fails
 #           resume     purchases succeed again without an operator, and keep succeeding
 #           promote    purchases fail until `kvctl promote`, which waits 10 s for a silent server
-#           stop       purchases fail, or take over 5 s, until the illness ends
+#           stop       purchases fail until the illness ends
 #           no-disk    the server has no disk, so the illness can't happen
 # fitness   the sick server's health status of that name, after any promotion; "silent" is no
 #           reply. A replica is never fit.
@@ -82,6 +82,7 @@ MODELS = ("calls", "actors")
 OUTAGE_S = 30  # The aim is 10 s, and the rest is for a busy machine.
 STEADY_S = 6  # Sales are steady after this long without a failure.
 ILLNESS_S = 22  # The least duration, which outlasts the lock's lease and the servers' timeouts.
+PURCHASE_S = 5  # A purchase that takes longer has failed, even if it is paid.
 DELAYED_S = 1.5  # A purchase that takes longer counts towards the printed outage.
 PAUSE_S = 0.5  # between purchases
 PETS = 300  # enough for a cell that is late
@@ -91,7 +92,7 @@ CARD = "4111111111111111"
 SICK, SECOND, THIRD = NAMES = ("kv1", "kv2", "kv3")
 
 Cell = namedtuple("Cell", "role illness sales fitness healthz ci also")
-Purchase = namedtuple("Purchase", "began ended pet error")
+Purchase = namedtuple("Purchase", "began ended pet paid error")
 
 
 def read_table():
@@ -312,12 +313,12 @@ class Shop:
         self.ask("sam", "import", "stock.csv")
         self.payctl("issue", CARD, "--expiry=12/99", "--balance=100000.00", "--currency=EUR")
 
-    def petctl(self, user, timeout, *words):
-        flags = ["--address=ipc://shop", f"--session-file={user}.session", f"--timeout={timeout}"]
+    def petctl(self, user, seconds, *words):
+        flags = ["--address=ipc://shop", f"--session-file={user}.session", f"--timeout={seconds}s"]
         return self.ground.do("petctl", *flags, "--json", *words)
 
     def ask(self, user, *words):
-        return self.petctl(user, "60s", *words)
+        return self.petctl(user, 60, *words)
 
     def payctl(self, *words):
         flags = ["--address=ipc://pay", "--token-file=operator", "--timeout=60s"]
@@ -326,10 +327,10 @@ class Shop:
     def buy(self, pet):
         """Return the error, or "". The cart may still hold pets from failed purchases."""
         try:
-            cart = json.loads(self.petctl("ann", "5s", "cart", "add", pet))
+            cart = json.loads(self.petctl("ann", PURCHASE_S, "cart", "add", pet))
             if others := [one["id"] for one in cart["pets"] if one["id"] != pet]:
-                self.petctl("ann", "5s", "cart", "remove", *others)
-            order = self.petctl("ann", "5s", "checkout", "--card", CARD, "--expiry", "12/99")
+                self.petctl("ann", PURCHASE_S, "cart", "remove", *others)
+            order = self.petctl("ann", PURCHASE_S, "checkout", "--card", CARD, "--expiry", "12/99")
         except AssertionError as error:
             return str(error).strip()
         return "" if json.loads(order)["state"] == "PAID" else order
@@ -338,7 +339,10 @@ class Shop:
         for i in range(PETS):
             began, pet = time.monotonic(), f"cat-{i}"
             error = self.buy(pet)
-            self.purchases.append(Purchase(began, time.monotonic(), pet, error))
+            ended, paid = time.monotonic(), not error
+            if paid and ended - began > PURCHASE_S:
+                error = f"it took {ended - began:.1f} s"
+            self.purchases.append(Purchase(began, ended, pet, paid, error))
             if self.closing.wait(PAUSE_S):
                 return
         raise AssertionError("the shop is sold out")
@@ -394,7 +398,7 @@ class Shop:
         paid = [order for order in orders() if order["state"] == "PAID"]
         sold = pets("SOLD")
         assert sold == sorted(item["pet_id"] for order in paid for item in order["items"]), sold
-        lost = {one.pet for one in self.sales(0)} - set(sold)
+        lost = {one.pet for one in self.purchases if one.paid} - set(sold)
         assert not lost, f"confirmed purchases are lost: {lost}"
         payments = rows(self.payctl("--json", "list", "--merchant", "petshop"))
         captured = sorted(one["id"] for one in payments if one["state"] == "CAPTURED")
@@ -511,8 +515,8 @@ def check_sales(cell, store, shop, began):
     limit = time.monotonic() + OUTAGE_S + STEADY_S
     time.sleep(max(0, began + ILLNESS_S - time.monotonic()))
     wait_for("sales are steady", lambda: shop.is_steady(began), limit - time.monotonic())
-    if cell.sales in ("unharmed", "no-disk") and shop.failures(began):
-        store.ground.late.append(f"a purchase failed: {shop.failures(began)[0].error}")
+    if cell.sales in ("unharmed", "no-disk") and shop.failures(0):
+        store.ground.late.append(f"a purchase failed: {shop.failures(0)[0].error}")
     outage = f"{shop.outage(began):.1f} s{note}"
     wait_for("kvctl put works", store.put, 10)
     return outage
@@ -538,9 +542,8 @@ def run_cell(name, cell, model, programs):
             next(check)
         with shop.customer():
             wait_for("sales begin", lambda: len(shop.sales(0)) >= 2)
-            began = time.monotonic()
             with store.illness():
-                outage = check_sales(cell, store, shop, began)
+                outage = check_sales(cell, store, shop, time.monotonic())
                 checked = time.monotonic()
                 check_health(cell, store)
                 for check in checks:
