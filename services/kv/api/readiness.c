@@ -26,7 +26,7 @@ kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy)
     (void)flag_set(readiness, &readiness->healthy, healthy);
 }
 
-/* Set `fit` or `hangs`, and publish the fitness if that changes it. */
+/* Set `fit` or `blocked`, and publish the fitness if that changes it. */
 static void
 fitness_set(struct kvs_readiness *readiness, bool *flag, bool value)
 {
@@ -34,7 +34,7 @@ fitness_set(struct kvs_readiness *readiness, bool *flag, bool value)
     if (*flag != value) {
         *flag = value;
         common_daemon_health(readiness->daemon, COMMON_FITNESS,
-                             readiness->fit && !readiness->hangs);
+                             readiness->fit && !readiness->blocked);
     }
     (void)pthread_mutex_unlock(&readiness->lock);
 }
@@ -46,9 +46,9 @@ kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit)
 }
 
 void
-kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs)
+kvs_readiness_set_blocked(struct kvs_readiness *readiness, bool blocked)
 {
-    fitness_set(readiness, &readiness->hangs, hangs);
+    fitness_set(readiness, &readiness->blocked, blocked);
 }
 
 /* Add a tick to the time without progress, or reset that time. Returns true if

@@ -27,7 +27,7 @@ struct kvs_readiness {
     bool healthy;
     bool stuck;
     bool fit;
-    bool hangs;
+    bool blocked;
 };
 
 #define KVS_READINESS_INIT(daemon_)                                            \
@@ -38,11 +38,11 @@ struct kvs_readiness {
 /* Record whether the node calls itself ready. Any thread may call this. */
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);
 
-/* Record whether the node calls itself fit, or whether it hangs, as a cache
- * does without its store, or a primary without its replicas. The health status
- * COMMON_FITNESS follows both. Any thread may call these. */
+/* Record whether the server calls itself fit, and whether a ticker finds it
+ * blocked: a member hangs, a cache lacks its store, or a primary its replicas.
+ * The health status COMMON_FITNESS follows both. Any thread may call these. */
 void kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit);
-void kvs_readiness_set_hangs(struct kvs_readiness *readiness, bool hangs);
+void kvs_readiness_set_blocked(struct kvs_readiness *readiness, bool blocked);
 
 /* Record whether the node and the server's workers have made progress since the
  * previous tick. If either makes none for 30 s, the member isn't ready until it
