@@ -7,7 +7,7 @@ cd "$(dirname "$0")/../.."
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 unset MAKEFLAGS MFLAGS MAKELEVEL BUILD VARIANT NNG_SOURCE LLHTTP_SOURCE PACKAGES CC CPPFLAGS CFLAGS \
-    LDFLAGS SOURCE_DATE_EPOCH
+    LDFLAGS SOURCE_DATE_EPOCH CC_LAUNCHER
 out=$dir/out
 
 fail() {
