@@ -79,6 +79,7 @@ Test(link_threads, spare_threads_take_over_under_load, .timeout = 120)
 
 static atomic_int all_written;
 static atomic_int n_of_peer[N_FLOODS];
+static atomic_int n_dropped;
 static atomic_int n_begun;
 static atomic_int n_begun_at_first_end;
 
@@ -99,6 +100,7 @@ count_and_drop(struct link_server *server, uint64_t peer)
         (void)atomic_compare_exchange_strong(&n_begun_at_first_end, &none,
                                              atomic_load(&n_begun));
     }
+    atomic_fetch_add(&n_dropped, 1);
     return false;
 }
 
@@ -124,7 +126,11 @@ Test(link_threads, connections_take_turns, .timeout = 120)
         raw_write(fds[i], flood, sizeof flood);
     }
     atomic_store(&all_written, 1);
-    cr_assert(raw_await(&n_begun_at_first_end, 1));
+    /* The turns are fair, so nearly all requests come before the first end. Wait
+     * for progress, because that can take long under TSan. */
+    for (int n = 1; atomic_load(&n_begun_at_first_end) == 0; n++) {
+        cr_assert(raw_await(&n_dropped, n), "only %d requests came", n - 1);
+    }
     /* Not all: a thread that is held up keeps its connection waiting. */
     cr_assert_gt(atomic_load(&n_begun_at_first_end), THREADS_MAX);
     link_server_stop(&server);
