@@ -73,7 +73,8 @@ programs=$build/release/tests/small
 # For one of them as distributions build what they package.
 lto=
 [ "$arch" != armhf ] || lto=-flto
-make PACKAGES=own WERROR=1 BUILD="$build" VARIANT=release CC="$cross-gcc" HOSTCC=gcc \
+# The paths are absolute, so tell ccache which part to ignore.
+CCACHE_BASEDIR=$PWD make PACKAGES=own WERROR=1 BUILD="$build" VARIANT=release CC="$cross-gcc" HOSTCC=gcc \
     CFLAGS="$lto -g0 -isystem $root/usr/include" LDFLAGS="-L$root/usr/lib/$libraries" \
     "$programs/call" "$programs/mutual"
 
