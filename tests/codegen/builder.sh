@@ -45,6 +45,17 @@ cat >right.c <<'END'
 static int n;
 static int count(void) { return n++; }
 #define ONCE(x) (count(), x)
+static int reads(const M *m) {
+    const M *none = NULL;
+    Size size = RPCRT_GET(ONCE(m), one->size);
+    const char *text = RPCRT_GET(none, onetext);
+    return size == SIZE__L && *text == 0 && RPCRT_HAS(ONCE(m), class_) && !RPCRT_HAS(m, onetext) &&
+           strcmp(RPCRT_GET(RPCRT_GET(m, one), onetext), TEXT) == 0 &&
+           RPCRT_HAS(RPCRT_GET(m, one), o_case) && !RPCRT_HAS(m, one->one->items) &&
+           RPCRT_GET(m, data).len == 1 && RPCRT_GET(m, one->one->tags) == NULL &&
+           RPCRT_HAS(m->small, n) && RPCRT_GET(m->small, has_n) && /* these need no names */
+           !RPCRT_HAS(m, small->n);
+}
 int main(void) {
     struct rpcrt_builder *b = rpcrt_builder_new();
     RPCRT_AUTO m = RPCRT_NEW(ONCE(b), m);
@@ -64,6 +75,12 @@ int main(void) {
          strcmp(m->counts[0]->key, TEXT) == 0 && m->counts[0]->has_value &&
          m->named[0]->value->named[0]->key == 2 && m->one->o_case == M__O_ONE_TEXT &&
          strcmp(m->one->onetext, TEXT) == 0;
+    ok = ok && reads(m) && n == 15;
+    rpcrt_builder_reset(b);
+    m = RPCRT_NEW(b, m);
+    RPCRT_SET(b, m, one->size, RPCRT_GET(m, size));
+    RPCRT_SET(b, m, one, NULL);
+    ok = ok && rpcrt_builder_check(b) == RPCRT_OK && m->o_case == M__O__NOT_SET;
     rpcrt_builder_free(b);
     return !ok;
 }
@@ -87,6 +104,16 @@ TRY(append_single) { RPCRT_APPEND(b, m, onetext, 'a'); }
 TRY(add_string) { RPCRT_ADD(b, m, tags); }
 TRY(mutable_list) { RPCRT_MUTABLE(b, m, items); }
 TRY(wrong_key) { RPCRT_PUT(b, m, counts, i, 1); }
+TRY(null_string) { RPCRT_SET(b, m, onetext, (void *)b); }
+TRY(any_pointer) { RPCRT_SET(b, m, one, (void *)b); }
+TRY(get_no_field) { (void)RPCRT_GET(fixed, one->nothing); }
+TRY(get_index) { (void)RPCRT_GET(fixed, items[i]->size); }
+TRY(get_dot) { (void)RPCRT_GET(fixed, one->data.len); }
+TRY(get_sum) { (void)RPCRT_GET(fixed, class_ + 1); }
+TRY(get_through_list) { (void)RPCRT_GET(fixed, items->size); }
+TRY(get_assigned) { RPCRT_GET(m, class_) = 1; }
+TRY(has_no_field) { (void)RPCRT_HAS(fixed, one->nothing); }
+TRY(has_index) { (void)RPCRT_HAS(fixed, items[0]); }
 TRY(constant) { RPCRT_SET(b, fixed, class_, 1); }
 END
 failed=0
@@ -94,7 +121,9 @@ for cc in 'gcc -std=c11' 'clang -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++
     'clang++ -std=c++17 -x c++ -ferror-limit=0'; do
     $cc -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -o right right.c \
         -x none ./*.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
-    LD_LIBRARY_PATH=$lib ./right || { echo "$cc: wrong result"; failed=1; }
+    LD_LIBRARY_PATH=$lib ./right 2>said || { echo "$cc: wrong result"; failed=1; }
+    grep -qx "rpcrt: can't read small->n: its .proto has CODE_SIZE" said ||
+        { echo "$cc: doesn't report a path without names"; failed=1; }
     # An installed header is a system header, whose warnings compilers hide.
     case $cc in 'clang '*) how=-I ;; *) how=-isystem ;; esac # see RPCRT__STRICT_ENUMS
     LC_ALL=C $cc "$how" "$include" -fsyntax-only wrong.c 2>errors || true

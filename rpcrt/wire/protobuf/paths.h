@@ -1,0 +1,36 @@
+/*
+ * Parses the paths of <rpcrt/build.h>, such as to->address->city.
+ */
+#ifndef RPCRT_WIRE_PROTOBUF_PATHS_H
+#define RPCRT_WIRE_PROTOBUF_PATHS_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <rpcrt/pack.h>
+#include <stdbool.h>
+
+struct rpcrt__path_step {
+    size_t length;     /* of the member's name */
+    const char *next;  /* the rest of the path; NULL after the last step */
+    bool is_malformed; /* something other than -> follows the name */
+};
+
+/* Parse the first step of a path. */
+struct rpcrt__path_step rpcrt__path_step(const char *path);
+
+/* Find the field for the C member called `name`, or return NULL. C names are in
+ * lower case, and get a trailing underscore if they are reserved. A non-zero
+ * `offset` identifies the field by itself, except within a oneof. */
+const ProtobufCFieldDescriptor *
+rpcrt__path_field(const ProtobufCMessageDescriptor *type, const char *name,
+                  size_t length, size_t offset);
+
+/* Return true if a field is set only while its oneof's case names it. */
+static inline bool
+rpcrt__needs_case(const ProtobufCFieldDescriptor *field)
+{
+    return (field->flags &
+            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
+           PROTOBUF_C_FIELD_FLAG_ONEOF;
+}
+
+#endif
