@@ -4,6 +4,7 @@
  */
 #include "jobs.client.h"
 #include <rpcrt/auth.h>
+#include <rpcrt/build.h>
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -48,7 +49,7 @@ work(struct rpcrt_call *call, int n)
     while (jobs_work_send(call, &result) && result.ready &&
            jobs_work_next(call, &job)) {
         snprintf(text, sizeof text, "%s!",
-                 job->spec->n_args > 0 ? job->spec->args[0] : "");
+                 RPCRT_HAS(job, spec->args) ? job->spec->args[0] : "");
         result.output = text;
         result.ready = --n > 0;
     }

@@ -16,15 +16,13 @@ take(void *self, struct rpcrt_ctx *ctx, const Post__Parcel *parcel,
 {
     struct rpcrt_builder *b = rpcrt_ctx_builder(ctx);
     struct timespec now;
-    const Post__Parcel__StampsEntry *blue =
-        post__parcel__find_stamps(parcel, "blue");
-    const char *from =
-        parcel->from_case == POST__PARCEL__FROM_COMPANY  ? parcel->company
-        : parcel->from_case == POST__PARCEL__FROM_PERSON ? parcel->person->name
-                                                         : "somebody";
+    RPCRT_AUTO blue = post__parcel__find_stamps(parcel, "blue");
+    const char *from = RPCRT_HAS(parcel, company)
+                           ? RPCRT_GET(parcel, company)
+                           : RPCRT_GET(parcel, person->name);
 
     (void)self;
-    if (parcel->to == NULL) { /* a message that is not set */
+    if (!RPCRT_HAS(parcel, to)) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "to: is missing");
     }
     timespec_get(&now, TIME_UTC);
@@ -32,13 +30,13 @@ take(void *self, struct rpcrt_ctx *ctx, const Post__Parcel *parcel,
     RPCRT_APPEND(b, receipt, lines,
                  rpcrt_builder_format(b, "%s for %s in %s, from %s",
                                       post__size__name(parcel->size),
-                                      parcel->to->name, parcel->to->city,
-                                      from));
-    RPCRT_APPEND(b, receipt, lines,
-                 rpcrt_builder_format(
-                     b, "%u g, %u blue stamps, %zu bytes of photo",
-                     post__parcel__has_grams(parcel) ? parcel->grams : 0,
-                     blue != NULL ? blue->value : 0, parcel->photo.len));
+                                      RPCRT_GET(parcel, to->name),
+                                      RPCRT_GET(parcel, to->city), from));
+    RPCRT_APPEND(
+        b, receipt, lines,
+        rpcrt_builder_format(b, "%u g, %u blue stamps, %zu bytes of photo",
+                             RPCRT_GET(parcel, grams), RPCRT_GET(blue, value),
+                             parcel->photo.len));
     for (size_t i = 0; i < parcel->n_contents; i++) {
         RPCRT_APPEND(b, receipt, lines, parcel->contents[i]);
     }
