@@ -38,15 +38,23 @@ upstream=${addresses#*://}
 # Take the manual's settings, so that other clients test them too.
 directives=$(grep '^ *proxy_' "$here/../../rpcrt/docs/http.md" | grep -v proxy_pass)
 
-# Two ports that were free a moment ago; nginx takes no port 0.
+# If our server answers before a request has ended, nginx promises to keep the client's connection,
+# and then closes it. That can cost the next request. The foreign clients provoke such answers, so
+# their port has no keep-alive.
+# Three ports that were free a moment ago; nginx takes no port 0.
 configure() {
-    # shellcheck disable=SC2046 # two words
+    # shellcheck disable=SC2046 # three words
     set -- $(/usr/bin/python3 -c '
 import socket
-both = [socket.create_server(("127.0.0.1", 0)) for _ in "12"]
-print(*(one.getsockname()[1] for one in both))')
+sockets = [socket.create_server(("127.0.0.1", 0)) for _ in "123"]
+print(*(one.getsockname()[1] for one in sockets))')
     h2=127.0.0.1:$1
     h1=127.0.0.1:$2
+    h1_closing=127.0.0.1:$3
+    location="location / {
+        proxy_pass http://$upstream;
+        $directives
+    }"
     cat >nginx.conf <<CONF
 daemon off;
 master_process off;
@@ -68,10 +76,12 @@ http {
     }
     server {
         listen $h1;
-        location / {
-            proxy_pass http://$upstream;
-            $directives
-        }
+        $location
+    }
+    server {
+        listen $h1_closing;
+        keepalive_timeout 0;
+        $location
     }
 }
 CONF
@@ -87,7 +97,7 @@ until [ -s nginx.run ]; do
 done
 
 sh "$here/clients/run.sh" "http://$h2" grpc
-sh "$here/clients/run.sh" "http://$h1" 1.1
+sh "$here/clients/run.sh" "http://$h1_closing" 1.1
 export MATRIX=all CRITERION_JOBS=1 # as in client.sh
 INTEROP_TARGET=grpc://$h2 "$suite" --filter 'interop/*_tcp'
 INTEROP_TARGET=connect://$h1 "$suite" \
