@@ -29,6 +29,7 @@ BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 CTRL_C = '\x03'
 MISSING = 'no-such-package'
 CLONE_NEWNS = 0x20000
+SUITES_AS_USER = 'installed codegen demo released-data transport'
 
 
 def plain(line):
@@ -77,8 +78,12 @@ def make_demo(typist):
 
 
 def make_test(typist):
-    """No suite needs root."""
-    typist.begin('make test')
+    """No suite needs root.
+
+    `make check` runs all of them anyway. Without ALL=1, repeat only those that install files, run
+    compilers, start daemons or set up sockets.
+    """
+    typist.begin('make test' if os.environ.get('ALL') else f"make test ONLY='{SUITES_AS_USER}'")
     typist.wait(PROMPT, limit_s=1700)
     typist.end()
 
