@@ -5,6 +5,7 @@
 #include "wire/json/buffer.h"
 
 #include "core/bulk.h"
+#include "core/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -100,5 +101,17 @@ rpcrt__json_buffer_add(struct rpcrt__json_buffer *buffer, const void *data,
 
     if (at != NULL) {
         rpcrt__bulk_copy(at, data, size);
+    }
+}
+
+void
+rpcrt__json_buffer_add_repaired(struct rpcrt__json_buffer *buffer,
+                                const void *data, size_t size, bool keep_zeros)
+{
+    size_t n = rpcrt__utf8_repair(data, size, keep_zeros, NULL);
+    uint8_t *at = n > 0 ? rpcrt__json_buffer_extend(buffer, n) : NULL;
+
+    if (at != NULL) {
+        (void)rpcrt__utf8_repair(data, size, keep_zeros, at);
     }
 }

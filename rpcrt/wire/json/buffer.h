@@ -56,4 +56,9 @@ uint8_t *rpcrt__json_buffer_extend(struct rpcrt__json_buffer *buffer, size_t n);
 void rpcrt__json_buffer_add(struct rpcrt__json_buffer *buffer, const void *data,
                             size_t size);
 
+/* Append text, as rpcrt__utf8_repair() copies it. */
+void rpcrt__json_buffer_add_repaired(struct rpcrt__json_buffer *buffer,
+                                     const void *data, size_t size,
+                                     bool keep_zeros);
+
 #endif

@@ -61,22 +61,10 @@ rpcrt__json_warn_string(struct rpcrt__json_printer *printer,
                         struct rpcrt__json_slice string)
 {
     struct rpcrt__json_buffer *repaired = &printer->scratch;
-    const uint8_t *data = (const uint8_t *)string.data;
-    size_t at = 0;
 
     warn(printer);
     repaired->size = 0;
-    while (at < string.size) {
-        size_t n = rpcrt__utf8_character_size(data + at, string.size - at);
-
-        if (n > 0) {
-            rpcrt__json_buffer_add(repaired, data + at, n);
-            at += n;
-        } else {
-            rpcrt__json_buffer_add(repaired, "\xef\xbf\xbd", 3);
-            at++;
-        }
-    }
+    rpcrt__json_buffer_add_repaired(repaired, string.data, string.size, true);
     (void)rpcrt__json_put_string(&printer->writer, (const char *)repaired->data,
                                  repaired->size);
 }

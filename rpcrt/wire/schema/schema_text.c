@@ -3,8 +3,6 @@
  */
 #include "wire/schema/schema_parts.h"
 
-#include "core/utf8.h"
-
 #include <string.h>
 
 void
@@ -44,20 +42,9 @@ rpcrt__schema_put_string(struct rpcrt__schema_text *text,
                          struct rpcrt__json_slice string)
 {
     struct rpcrt__json_buffer *clean = &text->clean;
-    const uint8_t *data = (const uint8_t *)string.data;
-    size_t at = 0;
 
     clean->size = 0;
-    while (at < string.size) {
-        size_t valid = rpcrt__utf8_valid_size(data + at, string.size - at);
-
-        rpcrt__json_buffer_add(clean, data + at, valid);
-        at += valid;
-        if (at < string.size) { /* replace an invalid byte with U+FFFD */
-            rpcrt__json_buffer_add(clean, "\xef\xbf\xbd", 3);
-            at++;
-        }
-    }
+    rpcrt__json_buffer_add_repaired(clean, string.data, string.size, false);
     (void)rpcrt__json_put_string(&text->writer, (const char *)clean->data,
                                  clean->size);
 }

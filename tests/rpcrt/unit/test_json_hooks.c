@@ -131,3 +131,22 @@ Test(json_hooks, the_text_of_an_unknown_any_is_kept_only_if_it_is_json)
     any.value = (ProtobufCBinaryData){sizeof forged - 1, forged};
     cr_assert_null(strstr(print(&any.base, options), "admin"), "%s", shown);
 }
+
+Test(json_hooks, invalid_text_is_repaired_with_a_warning)
+{
+    unsigned n_warnings = 0;
+    const struct rpcrt_json_hooks hooks = {.warn = count_warning,
+                                           .arg = &n_warnings};
+    const struct rpcrt_json_options options = {.hooks = &hooks};
+    Probe__V1__EchoReply reply = PROBE__V1__ECHO_REPLY__INIT;
+    struct rpcrt_json_error error;
+    char *text;
+
+    reply.nick = "\xff \xe2\x82";
+    cr_assert_eq(rpcrt_json_print(&reply.base, probe_rpc.file, &options, &text,
+                                  NULL, &error),
+                 RPCRT_OK, "%s", error.text);
+    cr_assert_str_eq(text, "{\"called\":\"\xef\xbf\xbd \xef\xbf\xbd\"}");
+    cr_assert_eq(n_warnings, 1);
+    free(text);
+}

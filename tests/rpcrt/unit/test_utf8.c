@@ -146,3 +146,44 @@ Test(utf8, agrees_at_every_size_and_offset)
         free(text);
     }
 }
+
+/* -- repair ---------------------------------------------------------------- */
+
+#define BAD "\xef\xbf\xbd"
+
+static void
+expect_repair(const char *text, size_t size, bool keep_zeros,
+              const char *expected, size_t expected_size)
+{
+    uint8_t repaired[64];
+
+    cr_assert_eq(rpcrt__utf8_repair((const void *)text, size, keep_zeros, NULL),
+                 expected_size, "%s", expected);
+    cr_assert_eq(
+        rpcrt__utf8_repair((const void *)text, size, keep_zeros, repaired),
+        expected_size);
+    cr_assert_arr_eq(repaired, expected, expected_size, "%s", expected);
+}
+
+#define REPAIR(text, keep_zeros, expected)                                     \
+    expect_repair(text, sizeof(text) - 1, keep_zeros, expected,                \
+                  sizeof(expected) - 1)
+
+/* Overlong forms, surrogates, other wrong bytes, and characters that are cut off. */
+Test(utf8, repair_replaces_each_maximal_subpart)
+{
+    REPAIR("\xc0\xaf\xe0\x80\xbf\xf0\x81\x82Z", false,
+           BAD BAD BAD BAD BAD BAD BAD BAD "Z");
+    REPAIR("\xed\xa0\x80\xed\xbf\xbf\xed\xafZ", false,
+           BAD BAD BAD BAD BAD BAD BAD BAD "Z");
+    REPAIR("\xf4\x91\x92\x93\xffY\x80\xbfZ", false,
+           BAD BAD BAD BAD BAD "Y" BAD BAD "Z");
+    REPAIR("\xe1\x80\xe2\xf0\x91\x92\xf1\xbfZ", false, BAD BAD BAD BAD "Z");
+    REPAIR("\xe2\x82\xac\xf0\x9f\x98", false, "\xe2\x82\xac" BAD);
+}
+
+Test(utf8, repair_keeps_zero_bytes_only_if_asked)
+{
+    REPAIR("\0x\xe2\x82\0", false, BAD "x" BAD BAD);
+    REPAIR("\0x\xe2\x82\0", true, "\0x" BAD "\0");
+}
