@@ -30,7 +30,7 @@ skip="$skip|by_its_deadline_is_told_to_both|comes_when_draining_has_taken_too_lo
 skip="$skip|is_waited_for_by_a_server_that_drains|of_a_handler_stream_after_it_has_returned"
 skip="$skip|one_sends_while_another_receives|of_a_handler_need_not_wait"
 skip="$skip|converses_in_both_directions"
-suites='async|call|hedge|once|process|queue|queue_held|queue_stream|retry|server'
+suites='async|call|hedge|once|process|queue|queue_dispatch|queue_held|queue_stream|retry|server'
 suites="$suites|stream|stream_call|stream_end|stream_threads|tls|trace|wait"
 BED_HTTP=connect "$1" --filter "@($suites)/!($skip)_tcp" || failed=1
 exit "$failed"

@@ -30,9 +30,6 @@ struct motd {
  * before the loop. On failure, print the reason and return false. */
 bool motd_open(struct motd *motd, int argc, char **argv);
 
-/* Call this when queue_fd is readable. */
-void motd_take_calls(struct motd *motd);
-
 /* Call this once a second. It restarts a watch that has ended. */
 void motd_tick(struct motd *motd);
 

@@ -30,9 +30,11 @@ on_server(uv_poll_t *handle, int status, int events)
 static void
 on_queue(uv_poll_t *handle, int status, int events)
 {
+    struct motd *motd = handle->loop->data;
+
     (void)status;
     (void)events;
-    motd_take_calls(handle->loop->data);
+    rpcrt_queue_dispatch_for(motd->queue, DISPATCH_MS);
 }
 
 static void

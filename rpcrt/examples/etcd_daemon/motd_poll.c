@@ -62,7 +62,7 @@ run(struct motd *motd)
             rpcrt_server_dispatch_for(motd->server, DISPATCH_MS);
         }
         if (fds[QUEUE].revents != 0) {
-            motd_take_calls(motd);
+            rpcrt_queue_dispatch_for(motd->queue, DISPATCH_MS);
         }
         if (has_fired(&fds[TIMER])) {
             motd_tick(motd);

@@ -142,6 +142,25 @@ Test(queue_held, a_batch_ends_even_if_the_queue_never_runs_empty)
     await_sent(&holder);
 }
 
+static void
+start_count(struct rpcrt_call *call, void *arg)
+{
+    struct holder *holder = arg;
+
+    (void)call;
+    probe_count_start(holder->call, &request, rpcrt_queue_done, holder->queue);
+}
+
+Test(queue_held, a_batch_ends_with_the_budget_of_a_dispatch)
+{
+    HOLDER(holder, "inproc");
+    begin_batch(&holder);
+    rpcrt_call_on_ready(holder.batch[1], start_count, &holder);
+    cr_assert_null(rpcrt_queue_dispatch_for(holder.queue, 0));
+    atomic_store(&holder.n_held, 1);
+    await_sent(&holder);
+}
+
 static void *
 start_call(void *arg)
 {
