@@ -149,15 +149,21 @@ start_count(struct rpcrt_call *call, void *arg)
 
     (void)call;
     probe_count_start(holder->call, &request, rpcrt_queue_done, holder->queue);
+    atomic_store(&holder->n_held, !is_sent(holder->call));
 }
 
+/* This repeats until the call is held, as hold() does. */
 Test(queue_held, a_batch_ends_with_the_budget_of_a_dispatch)
 {
+    uint32_t pause_ms = 5;
+
     HOLDER(holder, "inproc");
-    begin_batch(&holder);
     rpcrt_call_on_ready(holder.batch[1], start_count, &holder);
-    cr_assert_null(rpcrt_queue_dispatch_for(holder.queue, 0));
-    atomic_store(&holder.n_held, 1);
+    while (atomic_load(&holder.n_held) == 0) {
+        begin_batch(&holder);
+        bed_sleep_ms(pause_ms *= 2);
+        cr_assert_null(rpcrt_queue_dispatch_for(holder.queue, 0));
+    }
     await_sent(&holder);
 }
 
