@@ -24,6 +24,7 @@ all_pages() {
 
 dir=$(mktemp -d)
 servers=
+addresses=
 stop_servers() {
     code=$?
     keep_evidence "$code" "$dir"
@@ -95,6 +96,16 @@ server_up() {
     done
 }
 
+# Remember the address of an example that server_up has waited for, unless it needs certificates.
+note_example() {
+    address=ipc://$socket
+    [ -z "$file" ] || address=$(head -n 1 "$file")
+    case $1 in
+    kvd\ * | rpcproxy\ * | ./mutual_tls\ *) ;;
+    *) addresses="$addresses $address" ;;
+    esac
+}
+
 # The sessions: blocks that begin with a command.
 run_commands() {
     awk '
@@ -123,6 +134,7 @@ run_commands() {
             eval "$command"
             servers="$! $servers"
             server_up "$command"
+            note_example "$command"
             ;;
         *)
             eval "$command" 2>&1 || true
@@ -191,6 +203,11 @@ try_page() {
         python3 "$top/tests/setup/wire_example.py" "$top/$page" hello.socket
     fi
     check_all_ran
+    # Only the suites that run the tutorial are sure to have criterion.
+    if [ "$page" != README.md ] && pkg-config --exists criterion; then
+        # shellcheck disable=SC2086 # several words
+        sh "$top/tests/setup/awkward.sh" "$prefix" "$dir" $addresses || fail 'an example fails awkward.sh'
+    fi
     # The last one first: a client whose server leaves would end with its error.
     for server in $servers; do
         kill "$server"

@@ -21,4 +21,5 @@ Test(notes, gets_a_note_by_title)
     request.title = "plan";
     RPCRT_ASSERT_OK(call, notes_get(call, &request, &reply));
     RPCRT_EXPECT_JSON(reply, {"title": "plan"});
+    RPCRT_ASSERT_SURVIVES(call, &notes_rpc);
 }
