@@ -157,6 +157,9 @@ Test(survive, handlers)
     if (!planted("none") && getenv("LISTEN") != NULL) {
         start_remote_server();
     }
+    if (planted("no server")) {
+        cr_assert_eq(setenv("RPCRT_TEST_ADDRESS", "inproc://nobody", 1), 0);
+    }
     RPCRT_ASSERT_OK(NULL, rpcrt_http_enable_clients());
     call = RPCRT_TEST_SERVE(awkward_device_serve, &device, NULL);
     if (strstr(mistake, "hang") != NULL) {
@@ -255,6 +258,11 @@ Test(survive, names_the_request_that_kills_another_process)
 
     expect_report("gNMI", "tcp", "tcp://127.0.0.1:0", report);
     expect_report("gNMI", "grpc", "http://127.0.0.1:0", report);
+}
+
+Test(survive, blames_no_handler_for_a_missing_server)
+{
+    expect_report("no server", "inproc", NULL, " be sent (");
 }
 
 Test(survive, names_the_request_that_hangs)
