@@ -155,6 +155,22 @@ expect_output() {
 make server >"$log" 2>&1 || fail 'a program with a Timestamp does not build'
 expect_output ./server
 
+# The Makefile that users have copied from earlier tutorials.
+mkdir ../copied
+cp todo.proto server.c ../copied
+sed '/^SHARED/d' "$OLDPWD/tests/released/tutorial.mk" >../copied/Makefile
+make -C ../copied server >"$log" 2>&1 || fail "an earlier tutorial's Makefile does not build"
+expect_output ../copied/server
+
+# The installation moves, and its .pc files still name the old place.
+mkdir ../moved
+cp todo.proto server.c Makefile ../moved
+mv "$prefix" "$prefix.moved"
+PKG_CONFIG_PATH=$prefix.moved/lib/here/pkgconfig make -C ../moved server >"$log" 2>&1 ||
+    fail 'a program does not build with a moved installation'
+expect_output ../moved/server
+mv "$prefix.moved" "$prefix"
+
 # A program with files of its own for these types keeps them, whatever is linked.
 protoc --plugin="$prefix/bin/protoc-gen-rpcrt" --rpcrt_out=gen google/protobuf/timestamp.proto
 # shellcheck disable=SC2046 # several words

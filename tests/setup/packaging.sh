@@ -137,6 +137,20 @@ lacks .
 cat "$dir"/stage/usr/lib/board/pkgconfig/rpcrt.pc "$dir"/stage/usr/lib/board/cmake/rpcrt/* >"$out"
 says '^Libs: .*-lrpcrt .*-pthread'
 lacks "-lmbed|$dir|@[A-Z_]*@"
+claim='rpcrt.mk, while it is in DESTDIR'
+mkdir "$dir/user"
+touch "$dir/user/a.proto" "$dir/user/main.c"
+# shellcheck disable=SC2016 # make expands it
+echo 'include $(shell pkg-config --variable=makefile rpcrt)' >"$dir/user/Makefile"
+staged=$(realpath "$dir/stage/usr")
+for sysroot in '' "$dir/stage"; do
+    env ${sysroot:+"PKG_CONFIG_SYSROOT_DIR=$sysroot"} PKG_CONFIG_PATH="$staged/lib/board/pkgconfig" \
+        make -n -C "$dir/user" PROTOS=a.proto main >"$out" 2>&1 || fail 'it fails'
+    says "=$staged/bin/protoc-gen-rpcrt" "-I$staged/include "
+    says "-I$staged/include " "-I$staged/include/rpcrt-wkt " ' -o main.o'
+    says "-L$staged/lib/board " '-lrpcrt-admin '
+    lacks 'rpcrt-http|-isystem /usr'
+done
 claim='make uninstall, without the switches'
 make BUILD="$dir/build" PREFIX=/usr LIBDIR=/usr/lib/board DESTDIR="$dir/stage" uninstall >"$out" 2>&1 || fail 'it fails'
 find "$dir/stage" -mindepth 1 >"$out"

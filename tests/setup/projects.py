@@ -5,6 +5,7 @@
 The checks `make`, `cmake`, `cmake-ninja` and `meson` edit, add and remove imports. After each step,
 the result must be that of a clean build, and only the affected files may have been written.
 `export` installs a client library, and calls through it from a second project.
+`rpcrt.mk` tries that file's variables, goals and errors.
 To try another CMake or Meson, put it first on the PATH.
 """
 
@@ -118,7 +119,7 @@ class Project:
     def prepare(self) -> str:
         """Write the build file for today's .proto files, and return the command that builds."""
         if self.system == 'make':
-            write(self.folder / 'Makefile', block('tutorial.md', 'libshared.a'))
+            write(self.folder / 'Makefile', block('tutorial.md', 'PROTOS'))
             return 'make -j4 SHARED= main'
         if self.system == 'meson':
             rules = block('building.md', 'custom_target').split('\n', 1)[1].split('executable(')[0]
@@ -185,6 +186,23 @@ def check_move(project: Project) -> None:
         expect(f'{project.system}: copies of a moved header', len(list(project.out.rglob('level.pb-c.h'))), 1)
 
 
+def check_names(parent: Path, system: str) -> None:
+    """Options that rename types reach the plugin. It warns only of a file that no run reads."""
+    project = Project(parent / 'names', system)
+    project.edit({'job': 'package long.name; message Job {}', 'other': 'message Other {}'})
+    command = project.prepare()
+    options = 'short_name=long.name:s c_package=other.proto:o c_package=absent.proto:a'
+    if system == 'make':
+        command = f'make RPCRT_OPTIONS="{options}" gen/job.rpc.h gen/other.rpc.h'
+    else:
+        write(project.folder / 'CMakeLists.txt', project.cmake_lists().replace('openapi', options))
+        write(project.folder / 'main.c', 'int main(void) { return 0; }\n')
+    output = run(project.folder, command)
+    expect(f'{system}: warnings', set(re.findall("reads no file '(.*)'", output)), {'absent.proto'})
+    headers = ''.join(path.read_text() for path in project.out.rglob('*.pb-c.h'))
+    expect(f'{system}: the names', set(re.findall(r'typedef struct \w+ (\w+);', headers)), {'S__Job', 'O__Other'})
+
+
 def check_export(parent: Path) -> None:
     """Build the page's library as one C99 unit, with rpcrt_generate() in a subfolder, and use it."""
     library, user = parent / 'library', parent / 'user'
@@ -211,10 +229,112 @@ def check_export(parent: Path) -> None:
     print('projects: a second project calls through an installed library')
 
 
+# Only shop.proto is listed. It reaches two files with one name, and files that need no code.
+SHOP = {
+    'idl/shop.proto': """syntax = "proto3"; package corp.shop; // import "line.proto";
+        /* import "block.proto"; */ import /* ; */ public
+          'v1/item.proto'; import "google/protobuf/empty.proto"; import "rpcrt/v1/options.proto";
+        import "google/api/annotations.proto"; option java_package = "; import \\"text.proto\\" /*";
+        service Till { rpc Ring(Item) returns (google.protobuf.Empty); }""",
+    'idl/v1/item.proto': 'syntax = "proto3"; package corp.shop; import "v2/item.proto"; message Item { Part p = 1; }',
+    'vendor/v2/item.proto': 'syntax = "proto3"; package corp.shop; message Part { int32 n = 1; }',
+    'idl/unused.proto': 'not even valid',
+    'gen/mine.txt': '',
+    'src/answer.h': 'int answer(void);\n',
+    'src/answer.c': '#include "answer.h"\nint answer(void) { return ANSWER; }\n',
+    'src/main.c': r"""#include "shop.client.h"
+        #include "answer.h"
+        #include <math.h>
+        #include <stdio.h>
+        int main(int argc, char **argv) {
+            return printf("%s %d %g\n", part__part__descriptor.name, answer(), cbrt(8 * argc)) < 0; }""",
+    'user.c': '#include "shop.client.h"\n'
+              'int main(int argc, char **argv) { return argc > 1 && sh_till_ring(NULL, NULL, NULL); }\n',
+    'check.c': '#include <criterion/criterion.h>\nint answer(void);\nTest(a, b) { cr_assert(answer() == 2); }\n',
+}
+SHOP_SETTINGS = """PROGRAMS := src/main
+TESTS := check
+SHARED := src/answer.c
+CLIENT_LIBRARY := shop
+PROTOS := idl/shop.proto
+IMPORT_DIRS := idl vendor
+RPCRT_OPTIONS := short_name=corp.shop:sh c_package=v2/item.proto:part,c_package=shop.proto:own
+"""
+
+
+def write_makefile(folder: Path, settings: str) -> None:
+    write(folder / 'Makefile', settings + block('tutorial.md', 'PROTOS').splitlines()[-1] + '\n')
+
+
+def check_make_goals(folder: Path) -> None:
+    def files() -> dict[str, int]:
+        return {str(path.relative_to(folder)): path.stat().st_mtime_ns
+                for path in folder.rglob('*') if path.is_file()}
+
+    def make(arguments: str) -> set[str]:
+        """Return the files that make writes, without its own records. Only unused imports may warn."""
+        before = files()
+        output = run(folder, f'make -j4 LDLIBS=-lm CFLAGS=-DANSWER=1 {arguments}')
+        expect(f'make {arguments}: warnings', re.findall('.*warning(?!: Import).*', output), [])
+        return {name for name, time in files().items() if before.get(name) != time and '.rpcrt' not in name}
+
+    for name, text in SHOP.items():
+        write(folder / name, text)
+    write_makefile(folder, SHOP_SETTINGS)
+    sources = set(files())
+    expect('make -n', (make('-n'), set(files())), (set(), sources))
+    expect('the generated files', {name for name in make('') if name.endswith('.rpc.c')},
+           {'gen/shop.rpc.c', 'gen/v1/item.rpc.c', 'gen/v2/item.rpc.c'})
+    expect('the program', run(folder, 'src/main'), 'corp.shop.Part 1 2\n')
+    expect('a second build', make('-q'), set())
+    for library in 'libshop.a', '-L. -lshop':
+        run(folder, f'cc -Igen -o user user.c {library} $(pkg-config --cflags --libs rpcrt) && '
+                    'LD_LIBRARY_PATH=.:$(pkg-config --variable=libdir rpcrt) ./user && rm user')
+    expect('server code in the client library', '_serve' in run(folder, 'nm libshop.a libshop.so'), False)
+
+    write(folder / 'src/answer.h', 'int answer(void); /* edited */\n')
+    expect('an edited header', make(''), {'src/answer.o', 'src/main.o', 'libshared.a', 'src/main'})
+    expect('other LDFLAGS', make('LDFLAGS=-Wl,-rpath,/marked'), {'src/main', 'libshop.so'})
+    expect('their effect', run(folder, 'readelf -d src/main libshop.so').count('/marked'), 2)
+    output = run(folder, 'make -j4 CFLAGS=-DANSWER=1 test', fails=True)
+    expect('a failing test', 'Failing: 1' in output, True)
+    run(folder, 'make -j4 CC="cc -DANSWER=2" CFLAGS= test')
+    expect('other options', 'gen/shop.actor.c' in make('RPCRT_OPTIONS=actors gen/shop.rpc.h'), True)
+    make('clean')
+    expect('make clean', set(files()), sources)
+    print('projects: rpcrt.mk builds programs, tests and a client library')
+
+
+def check_make_errors(folder: Path) -> None:
+    for name in 'a.proto', 'idl/a.proto':
+        write(folder / name, 'syntax = "proto3";')
+    write(folder / 'spaced.proto', 'import "a b.proto";')
+    write_makefile(folder, 'PROTOS := a.proto\n')
+    for arguments, message in [
+        ('PROTOS=', 'PROTOS is empty'),
+        ('PROTOS=b.proto', 'b.proto is neither here nor in IMPORT_DIRS'),
+        ('PROTOS=idl', "idl doesn't end with .proto"),
+        ('PROTOS=spaced.proto', "can't handle the file name 'a b.proto'"),
+        ('PROTOS=../errors/a.proto', 'add its folder to IMPORT_DIRS'),
+        ('PROTOS=idl/a.proto IMPORT_DIRS="idl/.. idl"', 'idl/../a.proto hides idl/a.proto'),
+        ('IMPORT_DIRS=nowhere', 'nowhere is not a folder'),
+        ('PROGRAMS=absent', "'absent.c'"),
+        ('TESTS=test', 'rename the program test'),
+        ('SHARED=a.o', 'a.o is not a C or C++ source'),
+        ('CLIENT_LIBRARY=shared', 'other than `shared`'),
+        ('RPCRT_PACKAGES=rpcrt-absent', 'Check RPCRT_PACKAGES'),
+        ('RPCRT_STATIC=1', 'write yes or no'),
+        ('RPCRT_OPTIONS=absent', "unknown parameter 'absent'"),
+        ('PROTOC=absent', 'absent was not found'),
+    ]:
+        output = run(folder, f'make {arguments}', fails=True)
+        expect(f'make {arguments}', message if message in output else output, message)
+
+
 def main() -> None:
     prefix = Path(sys.argv[1]).resolve()
-    checks = sys.argv[2:] or SYSTEMS + ['export']
-    expect('unknown checks', set(checks) - {*SYSTEMS, 'export'}, set())
+    checks = sys.argv[2:] or SYSTEMS + ['export', 'rpcrt.mk']
+    expect('unknown checks', set(checks) - {*SYSTEMS, 'export', 'rpcrt.mk'}, set())
     for name in 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL':
         os.environ.pop(name, None)
     os.environ.update(PATH=f"{prefix}/bin:{os.environ['PATH']}", PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig',
@@ -227,8 +347,13 @@ def main() -> None:
         for project in projects:
             if project.system.startswith('cmake'):
                 check_move(project)
+            if project.system in ('make', 'cmake-ninja'):
+                check_names(Path(folder), project.system)
         if 'export' in checks:
             check_export(Path(folder))
+        if 'rpcrt.mk' in checks:
+            check_make_goals(Path(folder) / 'goals')
+            check_make_errors(Path(folder) / 'errors')
 
 
 if __name__ == '__main__':

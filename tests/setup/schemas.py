@@ -22,6 +22,7 @@ from pathlib import Path
 sys.path.append(str(Path(__file__).resolve().parents[1] / 'runner'))
 import evidence
 
+TOP = Path(__file__).resolve().parents[2]
 GRPC_PROTO = Path('/usr/share/grpc-proto')
 PATIENCE_S = 120
 
@@ -89,6 +90,8 @@ class Project:
 
     def __init__(self, prefix: Path, root: Path) -> None:
         include = prefix / 'include'
+        self.root = root
+        self.stems: list[str] = []
         self.shipped = [include / 'rpcrt-wkt', include / 'rpcrt/googleapis']
         self.protoc = ['protoc', f'-I{root}', f'-I{include}', f'-I{self.shipped[1]}']
         self.cc = ['cc', '-I.', *run('pkg-config', '--cflags', 'rpcrt').split()]
@@ -113,10 +116,23 @@ class Project:
 
     def compile(self, stem: str, reflection: bool = True) -> list[str]:
         """Return the objects of a server for a file."""
+        self.stems.append(stem)
         objects = self.objects(stem)
         write_main(stem, reflection)
         run(*self.cc, '-c', 'main.c', f'{stem}.server.c')
         return ['main.o', f'{Path(stem).name}.server.o', *sorted(objects)]
+
+    def make(self, *arguments: str) -> str:
+        """Run the installed rpcrt.mk for the files that have had a server."""
+        return run('make', '-f', run('pkg-config', '--variable=makefile', 'rpcrt').strip(),
+                   f'IMPORT_DIRS={self.root}', 'PROTOS=' + ' '.join(f'{stem}.proto' for stem in self.stems),
+                   *arguments)
+
+    def check_make(self) -> None:
+        """rpcrt.mk reads the imports itself, and must find the files that the generated code includes."""
+        planned = re.findall(r'--rpcrt_out=gen (.*)\.proto', self.make('-n'))
+        needed = [str(path).removesuffix('.rpc.c') for path in Path('.').rglob('*.rpc.c')]
+        expect(sorted(set(planned) ^ set(needed)), [])
 
     @contextlib.contextmanager
     def serve(self, inputs: list[str]) -> Iterator['Server']:
@@ -199,6 +215,17 @@ def try_grpc_proto(prefix: Path) -> None:
                 server.rpcctl(*flags, 'call', method, '{}')
             if reflection:
                 server.check_pages()
+    project.check_make()
+    check_short_names(project)
+
+
+def check_short_names(project: Project) -> None:
+    """The option in messages.md gives the names that the page lists."""
+    page = (TOP / 'rpcrt/docs/messages.md').read_text('utf-8')
+    (options, text), = re.findall(r'^RPCRT_OPTIONS := (.*)\n```\n\n(.*)', page, re.MULTILINE)
+    project.make(f'RPCRT_OPTIONS={options}', 'gen/grpc/testing/test.client.o')
+    headers = ''.join(path.read_text('utf-8') for path in Path('gen').rglob('*.h'))
+    expect([name in headers for name in re.findall(r'`(\w+)', text)], [True] * 3)
 
 
 # -- forms of import --------------------------------------------------------------------
@@ -280,6 +307,7 @@ def try_imports(prefix: Path) -> None:
         for release, running in servers(write_proto(stem, [*imports, 'google/api/annotations'], '', files)):
             with running as server:
                 check_http_body(server, has_any=release == 'today')
+    project.check_make()
 
 
 def main() -> None:
@@ -287,6 +315,8 @@ def main() -> None:
     if len(sys.argv) != 3 or sys.argv[2] not in parts:
         sys.exit(__doc__)
     prefix = Path(sys.argv[1]).resolve()
+    for name in 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL':
+        os.environ.pop(name, None)
     os.environ.update(PATH=f'{prefix}/bin:{os.environ["PATH"]}', LD_LIBRARY_PATH=f'{prefix}/lib',
                       PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig')
     with tempfile.TemporaryDirectory(prefix='schemas.') as folder, contextlib.chdir(folder):
