@@ -167,7 +167,7 @@ paste_quick_start() {
 check_all_ran() {
     ! grep -q '^make .*test' commands || echo ./contract >>commands
     find . \( -name CMakeFiles -o -name meson-private -o -name errors \) -prune -o \
-        -type f -perm -u+x -print | sed 's|^\./\(.*/\)|\1|' >programs
+        -type f -perm -u+x ! -name '*.so' -print | sed 's|^\./\(.*/\)|\1|' >programs
     while read -r program; do
         grep -v '^ldd ' commands | grep -qwF "$program" || fail "no command runs $program"
     done <programs
