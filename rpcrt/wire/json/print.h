@@ -114,7 +114,7 @@ bool rpcrt__json_print_known(struct rpcrt__json_printer *printer,
 void rpcrt__json_warn_member(struct rpcrt__json_printer *printer);
 
 /* Pass the printer's error to the `warn` hook, and write `string` with U+FFFD
- * for each invalid sequence. */
+ * for each invalid byte. */
 void rpcrt__json_warn_string(struct rpcrt__json_printer *printer,
                              struct rpcrt__json_slice string);
 

@@ -146,7 +146,8 @@ Test(json_hooks, invalid_text_is_repaired_with_a_warning)
     cr_assert_eq(rpcrt_json_print(&reply.base, probe_rpc.file, &options, &text,
                                   NULL, &error),
                  RPCRT_OK, "%s", error.text);
-    cr_assert_str_eq(text, "{\"called\":\"\xef\xbf\xbd \xef\xbf\xbd\"}");
+    cr_assert_str_eq(text,
+                     "{\"called\":\"\xef\xbf\xbd \xef\xbf\xbd\xef\xbf\xbd\"}");
     cr_assert_eq(n_warnings, 1);
     free(text);
 }

@@ -169,21 +169,17 @@ expect_repair(const char *text, size_t size, bool keep_zeros,
     expect_repair(text, sizeof(text) - 1, keep_zeros, expected,                \
                   sizeof(expected) - 1)
 
-/* Overlong forms, surrogates, other wrong bytes, and characters that are cut off. */
-Test(utf8, repair_replaces_each_maximal_subpart)
+/* Latin-1, an overlong form, a surrogate, and a character that is cut off. */
+Test(utf8, repair_replaces_each_invalid_byte)
 {
-    REPAIR("\xc0\xaf\xe0\x80\xbf\xf0\x81\x82Z", false,
-           BAD BAD BAD BAD BAD BAD BAD BAD "Z");
-    REPAIR("\xed\xa0\x80\xed\xbf\xbf\xed\xafZ", false,
-           BAD BAD BAD BAD BAD BAD BAD BAD "Z");
-    REPAIR("\xf4\x91\x92\x93\xffY\x80\xbfZ", false,
-           BAD BAD BAD BAD BAD "Y" BAD BAD "Z");
-    REPAIR("\xe1\x80\xe2\xf0\x91\x92\xf1\xbfZ", false, BAD BAD BAD BAD "Z");
-    REPAIR("\xe2\x82\xac\xf0\x9f\x98", false, "\xe2\x82\xac" BAD);
+    REPAIR("gr\xfcn", false, "gr" BAD "n");
+    REPAIR("\xc1\x81x", false, BAD BAD "x");
+    REPAIR("\xed\xb1\x81x", false, BAD BAD BAD "x");
+    REPAIR("\xe2\x82\xac\xf0\x9f\x98", false, "\xe2\x82\xac" BAD BAD BAD);
 }
 
 Test(utf8, repair_keeps_zero_bytes_only_if_asked)
 {
-    REPAIR("\0x\xe2\x82\0", false, BAD "x" BAD BAD);
-    REPAIR("\0x\xe2\x82\0", true, "\0x" BAD "\0");
+    REPAIR("\0x\xe2\x82\0", false, BAD "x" BAD BAD BAD);
+    REPAIR("\0x\xe2\x82\0", true, "\0x" BAD BAD "\0");
 }
