@@ -11,6 +11,7 @@ cd "$work"
 cat >t.proto <<'END'
 syntax = "proto2";
 import "small.proto";
+import "nameless.proto";
 enum Size { S = 0; L = 1; }
 enum Colour { RED = 0; }
 message M {
@@ -22,6 +23,7 @@ message M {
   repeated string tags = 6;
   map<string, int32> counts = 7;
   map<int32, M> named = 8;
+  optional Nameless nameless = 11;
   oneof o { string oneText = 9; M one = 10; }
 }
 END
@@ -30,8 +32,14 @@ syntax = "proto2";
 option optimize_for = CODE_SIZE;
 message Small { optional int32 n = 1; map<int32, int32> pairs = 2; }
 END
-protoc --c_out=. t.proto small.proto
-cc -c t.pb-c.c small.pb-c.c
+cat >nameless.proto <<'END'
+syntax = "proto2";
+import "protobuf-c/protobuf-c.proto";
+option (pb_c_file).use_oneof_field_name = true;
+message Nameless { oneof value { string text = 1; int64 number = 2; } }
+END
+protoc -I. -I/usr/include --c_out=. t.proto small.proto nameless.proto protobuf-c/protobuf-c.proto
+cc -I. -c t.pb-c.c small.pb-c.c nameless.pb-c.c
 cat >right.c <<'END'
 #include "t.pb-c.h"
 #include <rpcrt/build.h>
@@ -81,6 +89,9 @@ int main(void) {
     RPCRT_SET(b, m, one->size, RPCRT_GET(m, size));
     RPCRT_SET(b, m, one, NULL);
     ok = ok && rpcrt_builder_check(b) == RPCRT_OK && m->o_case == M__O__NOT_SET;
+    RPCRT_MUTABLE(b, m, nameless)->value_case = NAMELESS__VALUE_NUMBER;
+    m->nameless->number = 7;
+    ok = ok && *RPCRT_GET(m, nameless->text) == 0;
     rpcrt_builder_free(b);
     return !ok;
 }
@@ -119,14 +130,14 @@ END
 failed=0
 for cc in 'gcc -std=c11' 'clang -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++' \
     'clang++ -std=c++17 -x c++ -ferror-limit=0'; do
-    $cc -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -o right right.c \
+    $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -o right right.c \
         -x none ./*.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
     LD_LIBRARY_PATH=$lib ./right 2>said || { echo "$cc: wrong result"; failed=1; }
     grep -qx "rpcrt: can't read small->n: its .proto has CODE_SIZE" said ||
         { echo "$cc: doesn't report a path without names"; failed=1; }
     # An installed header is a system header, whose warnings compilers hide.
     case $cc in 'clang '*) how=-I ;; *) how=-isystem ;; esac # see RPCRT__STRICT_ENUMS
-    LC_ALL=C $cc "$how" "$include" -fsyntax-only wrong.c 2>errors || true
+    LC_ALL=C $cc -I. "$how" "$include" -fsyntax-only wrong.c 2>errors || true
     grep -v 'warning:' errors | grep -o '^wrong\.c:[0-9]*:[0-9]' | cut -d: -f2 >lines
     for line in $(seq 4 "$(wc -l <wrong.c)"); do
         grep -qx "$line" lines || { echo "$cc accepts $(sed -n "${line}p" wrong.c)"; failed=1; }

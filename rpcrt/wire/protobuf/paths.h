@@ -5,7 +5,6 @@
 #define RPCRT_WIRE_PROTOBUF_PATHS_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <rpcrt/pack.h>
 #include <stdbool.h>
 
 struct rpcrt__path_step {
@@ -23,14 +22,5 @@ struct rpcrt__path_step rpcrt__path_step(const char *path);
 const ProtobufCFieldDescriptor *
 rpcrt__path_field(const ProtobufCMessageDescriptor *type, const char *name,
                   size_t length, size_t offset);
-
-/* Return true if a field is set only while its oneof's case names it. */
-static inline bool
-rpcrt__needs_case(const ProtobufCFieldDescriptor *field)
-{
-    return (field->flags &
-            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
-           PROTOBUF_C_FIELD_FLAG_ONEOF;
-}
 
 #endif

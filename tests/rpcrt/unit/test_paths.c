@@ -167,6 +167,12 @@ Test(paths, null_clears_a_message_but_no_other_member)
     RPCRT_SET(b, to, node_choice->label, "stays");
     RPCRT_SET_REF(b, to, inner_choice, RPCRT_GET(from, inner_choice));
     cr_assert_str_eq(RPCRT_GET(to, node_choice->label), "stays");
+    RPCRT_SET(b, to, inner_choice->secret, NULL);
+    RPCRT_SET(b, to, node->left, NULL);
+    cr_assert(RPCRT_HAS(to, node_choice) && !RPCRT_HAS(to, node));
+    RPCRT_SET(b, to, node_choice->left->leaf, 1);
+    RPCRT_SET(b, to, node_choice->left, NULL);
+    cr_assert_not(RPCRT_HAS(to, node_choice->left));
     RPCRT_SET(b, to, node_choice, NULL);
     cr_assert_eq(to->choice_case, SAMPLE__V1__EVERYTHING__CHOICE__NOT_SET);
     cr_assert_eq(rpcrt_builder_check(b), RPCRT_OK, "%s", rpcrt_last_error());

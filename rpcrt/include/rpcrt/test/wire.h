@@ -187,7 +187,7 @@ rpcrt__test_next(struct rpcrt__test_span *span, struct rpcrt__test_field *field)
         return false;
     }
     field->bytes.at = span->at;
-    field->bytes.size = (size_t)size;
+    field->bytes.size = size & SIZE_MAX;
     span->at += field->bytes.size;
     span->size -= field->bytes.size;
     field->whole.size -= span->size;
