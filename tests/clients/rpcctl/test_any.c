@@ -132,6 +132,19 @@ ops_close(struct ops *ops)
 
 /* -- tests ----------------------------------------------------------------- */
 
+Test(any, may_have_a_bare_type_name, .timeout = 60)
+{
+    OPS(ops, "ipc");
+    struct desk *desk = &ops.desk;
+
+    EXPECT_EXIT(desk, 0,
+                RPCCTL_REFLECTED(desk, "call", "ops.Ops/Make", "--json",
+                                 "result.url=probe.v1.CountReply",
+                                 "result.value=\x08\x07"));
+    EXPECT_OUT(desk, "{\"result\":{\"@type\":\"probe.v1.CountReply\","
+                     "\"count\":\"7\"}}\n");
+}
+
 Test(any, rpcctl_fetches_its_type_by_reflection, .timeout = 60)
 {
     OPS(ops, "ipc");

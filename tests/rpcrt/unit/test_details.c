@@ -138,7 +138,8 @@ Test(details, of_other_types_are_skipped)
 {
     cr_assert(decode_any(URL, "\x0a\x01R", 3));
     cr_assert(decode_any("/google.rpc.ErrorInfo", "\x0a\x01R", 3));
-    cr_assert_not(decode_any("google.rpc.ErrorInfo", "\x0a\x01R", 3));
+    cr_assert(decode_any("google.rpc.ErrorInfo", "\x0a\x01R", 3));
+    cr_assert_not(decode_any("my.google.rpc.ErrorInfo", "\x0a\x01R", 3));
     cr_assert_not(decode_any("x/my.google.rpc.ErrorInfo", "\x0a\x01R", 3));
     cr_assert_not(decode_any("x/google.rpc.ErrorInfos", "\x0a\x01R", 3));
     cr_assert_not(decode_any("", "\x0a\x01R", 3));

@@ -145,8 +145,13 @@ Test(json_known, anys_of_types_that_the_file_knows)
     is_refused("{\"any\":{\"delete\":1}}", "any: an Any without an \"@type\"");
     is_refused("{\"any\":{\"@type\":5}}", "any: an Any without an \"@type\"");
     is_refused("{\"any\":{" URL "no.Such\"}}", "any: an Any of unknown");
-    is_refused("{\"any\":{\"@type\":\"sample.json.Names\"}}",
+    /* containerd sends bare names. */
+    turns_to("{\"any\":{\"@type\":\"sample.v1.Inner\",\"key\":\"k\"}}", NULL);
+    is_refused("{\"any\":{\"@type\":\"Inner\"}}", "any: an Any of unknown");
+    /* The malformed URLs of protobuf's conformance suite. */
+    is_refused("{\"any\":{\"@type\":\"not_a_url\",\"value\":\"\"}}",
                "any: an Any of unknown");
+    is_refused("{\"any\":{\"@type\":\"\",\"value\":\"\"}}", "any: an Any");
     is_refused("{\"any\":{" URL "google.protobuf.Duration\"}}",
                "any: an Any without its \"value\"");
     is_refused("{\"any\":{" URL
