@@ -61,6 +61,10 @@ void rpcrt__timers_hand_off(void);
  * called from the callback, or under a lock that the callback takes. */
 void rpcrt__timer_fini(struct rpcrt__timer *timer);
 
+/* Return true if a timer's callback is running, unless this thread is in one.
+ * Call this after rpcrt__timers_before_fork(). */
+bool rpcrt__timers_are_busy(void);
+
 /* The fork() handlers. A child keeps the timers, and starts a new timer thread
  * when one of them is set. */
 void rpcrt__timers_before_fork(void);

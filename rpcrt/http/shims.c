@@ -51,9 +51,9 @@ rpcrt__free_large(void *block, size_t size)
 
 bool
 rpcrt__thread_start(pthread_t *ret_thread, void *(*run)(void *arg), void *arg,
-                    bool restartable)
+                    enum rpcrt__thread_kind kind)
 {
-    return http_host->thread_start(ret_thread, run, arg, restartable);
+    return http_host->thread_start(ret_thread, run, arg, kind);
 }
 
 enum rpcrt_code

@@ -5,6 +5,14 @@
 #define RPCRT_TRANSPORT_DIAL_H
 
 #include "core/error.h"
+#include <rpcrt/channel.h>
+
+/* What a channel's options say about its sockets. */
+struct rpcrt__dial_options {
+    bool loopback_only;               /* connect only to loopback addresses */
+    rpcrt_prepare_socket_fn *prepare; /* may be NULL */
+    void *prepare_arg;
+};
 
 /*
  * Connect to whichever of a host's addresses responds first. The next address
@@ -16,11 +24,7 @@
  * reason for each address tried, but doesn't name `host` or `port`.
  */
 enum rpcrt_code rpcrt__dial(const char *host, const char *port, int stop,
+                            const struct rpcrt__dial_options *options,
                             struct rpcrt__error *ret_why, int *ret_fd);
-
-/* Connect like rpcrt__dial(), but only to loopback addresses. */
-enum rpcrt_code rpcrt__dial_loopback(const char *host, const char *port,
-                                     int stop, struct rpcrt__error *ret_why,
-                                     int *ret_fd);
 
 #endif

@@ -6,6 +6,7 @@
 #define RPCRT_TRANSPORT_SOCKETS_H
 
 #include "core/error.h"
+#include "transport/dial.h"
 #include <netdb.h>
 #include <stdbool.h>
 #include <sys/stat.h>
@@ -15,6 +16,13 @@
  * another socket. Returns the socket, or -1 with errno. */
 int rpcrt__tcp_listen(const struct addrinfo *info, bool v6_only);
 
+/* Pass a new socket to the program's callback, if `options` isn't NULL and has
+ * one. If that fails, explain it in `ret_why`, set errno to ECANCELED and return
+ * false. */
+bool rpcrt__socket_prepare(const struct rpcrt__dial_options *options, int fd,
+                           const struct sockaddr *peer, size_t peer_size,
+                           struct rpcrt__error *ret_why);
+
 /* -- Unix sockets ---------------------------------------------------------- */
 
 /* Return what is wrong with a socket's path or abstract name, or NULL. */
@@ -23,6 +31,11 @@ const char *rpcrt__unix_check(const char *name, bool abstract);
 /* Connect without blocking. Returns the socket, or -1 with errno; EAGAIN means
  * that the server's backlog is full. */
 int rpcrt__unix_connect(const char *name, bool abstract);
+
+/* Connect likewise, after rpcrt__socket_prepare(). */
+int rpcrt__unix_connect_prepared(const char *name, bool abstract,
+                                 const struct rpcrt__dial_options *options,
+                                 struct rpcrt__error *ret_why);
 
 /* If the socket file `path` doesn't exist, explain that in `ret_why` and return
  * true. Use this after a failed connect. */

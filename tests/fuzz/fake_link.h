@@ -368,18 +368,12 @@ fake_leave(struct rpcrt__client_link *link)
 /* What links over HTTP would connect by: there are none. */
 enum rpcrt_code
 rpcrt__dial(const char *host, const char *port, int stop,
+            const struct rpcrt__dial_options *options,
             struct rpcrt__error *ret_why, int *ret_fd)
 {
-    (void)host, (void)port, (void)stop;
+    (void)host, (void)port, (void)stop, (void)options;
     *ret_fd = -1;
     return rpcrt__error_set(ret_why, RPCRT_UNAVAILABLE, "no network");
-}
-
-enum rpcrt_code
-rpcrt__dial_loopback(const char *host, const char *port, int stop,
-                     struct rpcrt__error *ret_why, int *ret_fd)
-{
-    return rpcrt__dial(host, port, stop, ret_why, ret_fd);
 }
 
 enum rpcrt_code

@@ -84,9 +84,9 @@ is_full(struct http_h1_calls *calls, bool streams)
 }
 
 /* Return a usable idle connection, or dial a new one. Stale connections are
- * closed. Returns NULL and sets errno on failure. */
+ * closed. Fails like http_h1_dial(). */
 static struct http_h1_conn *
-find_conn(struct http_link *link)
+find_conn(struct http_link *link, struct rpcrt__error *ret_why)
 {
     struct http_h1_calls *calls = &link->h1_calls;
     uint64_t now_ns = rpcrt__now_ns();
@@ -101,7 +101,7 @@ find_conn(struct http_link *link)
             http_conn_close(&h1->base);
         }
     }
-    return http_h1_dial(link);
+    return http_h1_dial(link, ret_why);
 }
 
 /* Copy a waiting call's request to `out`, with the time that is left as its
@@ -143,8 +143,11 @@ assign_kind(struct http_link *link, bool streams)
     while (!rpcrt__list_empty(waiting) && !is_full(calls, streams)) {
         struct http_h1_call *call =
             RPCRT__ELEMENT(waiting->next, struct http_h1_call, node);
-        struct http_h1_conn *h1 = find_conn(link);
+        struct rpcrt__error why;
+        struct http_h1_conn *h1;
 
+        why.code = RPCRT_OK;
+        h1 = find_conn(link, &why);
         if (h1 == NULL) {
             char scratch[RPCRT__ERRNO_SIZE];
             int error = errno;
@@ -153,7 +156,10 @@ assign_kind(struct http_link *link, bool streams)
                 return;
             }
             http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
-            fail_call(call, rpcrt__errno_text(error, scratch), false);
+            fail_call(call,
+                      why.code != RPCRT_OK ? why.text
+                                           : rpcrt__errno_text(error, scratch),
+                      false);
         } else if (!copy_request(call, &h1->base.out)) {
             fail_call(call, "no memory", false);
         } else if (!http_h1_send(h1, call)) {

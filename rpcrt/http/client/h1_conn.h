@@ -35,8 +35,9 @@ struct http_h1_conn {
 struct http_h1_conn *http_h1_adopt(struct http_link *link, int fd,
                                    struct http_secure *secure);
 /* Start another connection to the link's server, without blocking. Returns NULL
- * and sets errno on failure. */
-struct http_h1_conn *http_h1_dial(struct http_link *link);
+ * and sets errno on failure, and `ret_why` if the program's callback failed. */
+struct http_h1_conn *http_h1_dial(struct http_link *link,
+                                  struct rpcrt__error *ret_why);
 
 /* Return true if an idle connection is still usable, that is, if the server has
  * neither closed it nor sent unexpected bytes. */

@@ -8,6 +8,7 @@
 #include "tls/mbedtls/internal.h"
 
 #include "core/alloc.h"
+#include "core/fork.h"
 #include "tls/file_watch.h"
 
 #include <errno.h>
@@ -196,7 +197,7 @@ unlock_system_cas(void)
 static void
 watch_forks(void)
 {
-    (void)pthread_atfork(lock_system_cas, unlock_system_cas, unlock_system_cas);
+    rpcrt__fork_guard(&system_mutex);
 }
 
 static void

@@ -71,7 +71,8 @@ Test(repeat, remembers_a_call_that_was_quicker_than_another, .timeout = 60)
         rpcrt__idempotency_init(&server.idempotency);
         ctx_begin(&second, &server, "second");
         pthread_mutex_lock(&server.idempotency.lock);
-        cr_assert(rpcrt__thread_start(&thread, run_first, &server, false));
+        cr_assert(rpcrt__thread_start(&thread, run_first, &server,
+                                      RPCRT__THREAD_LASTING));
         (void)nanosleep(&pause, NULL); /* it waits for the lock */
         pthread_mutex_unlock(&server.idempotency.lock);
         cr_assert_eq(rpcrt__idempotency_begin(&second), RPCRT__IDEMPOTENCY_RUN);

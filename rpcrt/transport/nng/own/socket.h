@@ -13,8 +13,11 @@
 int rpcrt__socket_listen(const nng_url *url, mode_t mode, bool v6_only,
                          int *ret_fd);
 
-/* Connect to a Unix socket. Returns NNG_EAGAIN if its backlog is full. */
-int rpcrt__socket_connect(const nng_url *url, int *ret_fd);
+/* Connect to a Unix socket. Returns NNG_EAGAIN if its backlog is full. If
+ * `options` isn't NULL, see rpcrt__socket_prepare() for it and `ret_why`. */
+int rpcrt__socket_connect(const nng_url *url,
+                          const struct rpcrt__dial_options *options,
+                          struct rpcrt__error *ret_why, int *ret_fd);
 
 /* Make an existing socket non-blocking, and set TCP_NODELAY if it is TCP. */
 void rpcrt__socket_adopt(int fd);
