@@ -4,6 +4,7 @@
  */
 #include "support/probe.h"
 
+#include "core/thread.h"
 #include "support/port.h"
 #include "support/threads.h"
 #include "tls/mbedtls/compat.h"
@@ -249,6 +250,29 @@ Test(forking, a_channel_in_use_spoils_only_the_children_of_its_time,
     cr_assert_eq(result_of(start_child(use, address)), TOLD_OF_FORK);
     cr_assert_eq(call_on(channel), CALLED);
     rpcrt_channel_free(channel);
+    cr_assert_eq(result_of(start_child(use, address)), CALLED);
+}
+
+/* Act like a name lookup that hangs. */
+static void *
+hang(void *semaphore)
+{
+    (void)sem_wait(semaphore);
+    return NULL;
+}
+
+Test(forking, gives_up_on_a_thread_that_hangs, .disabled = !CAN_FORK)
+{
+    const char *address = serve("http", "grpc://127.0.0.1");
+    pthread_t thread;
+    sem_t go_on;
+
+    cr_assert_eq(sem_init(&go_on, 0, 0), 0);
+    cr_assert(
+        rpcrt__thread_start(&thread, hang, &go_on, RPCRT__THREAD_LINGERING));
+    cr_assert_eq(result_of(start_child(use, address)), TOLD_OF_FORK);
+    cr_assert_eq(sem_post(&go_on), 0);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
     cr_assert_eq(result_of(start_child(use, address)), CALLED);
 }
 
