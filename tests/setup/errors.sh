@@ -121,4 +121,28 @@ fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zer
 warns call "$(cat address)" call Greet -H 'priority: high' name=Ada
 fails call ipc://hello.socket call Cheer name=Ada
 
+# A server that forks after it has listened.
+cat >forks.c <<'END'
+#include <rpcrt/rpcrt.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+int main(void) {
+    struct rpcrt_server *server;
+    struct rpcrt_channel *channel;
+    int status = 0;
+    if (rpcrt_server_new(NULL, &server) || rpcrt_server_listen(server, "ipc://forks.socket", NULL))
+        return 0;
+    if (fork() == 0) {
+        status = rpcrt_channel_new("ipc://forks.socket", NULL, &channel);
+        fprintf(stderr, "%s\n", rpcrt_last_error());
+        _exit(status);
+    }
+    return wait(&status) > 0 && status != 0;
+}
+END
+# shellcheck disable=SC2046 # several words
+cc -o forks forks.c -Wl,-rpath,"$libdir" $(pkg-config --cflags --libs rpcrt)
+fails ./forks
+
 [ "$n" -eq "$(grep -c '^### ' "$page")" ] || fail 'nothing provokes the last errors of the page'
