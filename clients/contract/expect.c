@@ -19,7 +19,21 @@ rule_broken(const char *expected, const char *format, ...)
     va_start(args, format);
     (void)vsnprintf(report->actual, sizeof(report->actual), format, args);
     va_end(args);
+    report->unsafe = rule_guards_safety();
     rule_end(RULE_BROKEN);
+}
+
+void
+rule_unserved(const char *expected, const char *format, ...)
+{
+    char actual[RULE_TEXT_SIZE];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(actual, sizeof(actual), format, args);
+    va_end(args);
+    rule_set_harmless(true);
+    rule_broken(expected, "%s", actual);
 }
 
 /* -- calls ----------------------------------------------------------------- */
@@ -70,6 +84,10 @@ rule_expect_call(enum rpcrt_code expected, const char *domain,
     }
     if (code == expected && (reason == NULL || strcmp(actual, reason) == 0)) {
         return;
+    }
+    /* An error does no harm, unless it denies what was acknowledged. */
+    if (code != RPCRT_OK && (code != RPCRT_NOT_FOUND || expected != RPCRT_OK)) {
+        rule_set_harmless(true);
     }
     if (call == NULL) {
         rule_broken(text, "%s", rpcrt_code_name(code));

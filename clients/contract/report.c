@@ -111,6 +111,9 @@ runner_print_details(FILE *out, const struct rule_report *report,
         (void)fprintf(out, "%sin JSON   %s\n", indent, report->json);
     }
     (void)fprintf(out, "%scame      %s\n", indent, report->actual);
+    if (report->unsafe) {
+        (void)fprintf(out, "%sunsafe    this reply violates safety\n", indent);
+    }
 }
 
 /* Print the name of the first .proto file whose comments mention `rule`. Prints
@@ -177,6 +180,7 @@ report_json(const struct rule *rule, const struct rule_report *report)
     } else if (report->result != RULE_KEPT) {
         output_json_text("expected", report->expected);
         output_json_text("came", report->actual);
+        output_json_bool("unsafe", report->unsafe);
     }
     output_json_end_line();
 }
@@ -226,7 +230,7 @@ report_junit(struct runner_summary *sum, const struct rule *rule,
     }
     (void)fputs("><failure message=\"", out);
     put_xml(out, rule->description);
-    (void)fputs("\">\n", out);
+    (void)fputs(report->unsafe ? "\" type=\"unsafe\">\n" : "\">\n", out);
     out = open_memstream(&details, &size);
     if (out != NULL) {
         put_proto_name(out, "", sum->set, rule);

@@ -33,6 +33,8 @@ static struct {
     void (*finally)(void);
     struct held *held;
     int missing; /* the last secret that was needed but not supplied, or -1 */
+    bool safety; /* the rule has the flag SAFETY */
+    bool is_harmless; /* inside harmless() */
 } running;
 
 /* -- beginning and ending -------------------------------------------------- */
@@ -47,6 +49,8 @@ begin(const struct rule_server *server, struct rule_report *report,
     running.end = end;
     running.finally = NULL;
     running.missing = -1;
+    running.safety = false;
+    running.is_harmless = false;
 }
 
 /* Free the rule's calls, channels and memory. All calls are freed first,
@@ -85,6 +89,7 @@ rule_run(const struct rule *rule, const struct rule_server *server,
          struct rule_report *report, void (*end)(void))
 {
     begin(server, report, end);
+    running.safety = (rule->flags & SAFETY) != 0;
     rule->run();
     finish();
     release();
@@ -100,6 +105,18 @@ rule_end(enum rule_result result)
     }
     running.end();
     abort();
+}
+
+void
+rule_set_harmless(bool is_harmless)
+{
+    running.is_harmless = is_harmless;
+}
+
+bool
+rule_guards_safety(void)
+{
+    return running.safety && !running.is_harmless;
 }
 
 struct rule_report *
@@ -377,9 +394,9 @@ rule_restart(void)
         rule_skip("needs --start COMMAND");
     }
     if (!running.server->restart(&why)) {
-        rule_broken("a server that answers when it was killed and started "
-                    "again",
-                    "%s", why);
+        rule_unserved("a server that answers when it was killed and started "
+                      "again",
+                      "%s", why);
     }
 }
 
@@ -389,10 +406,10 @@ rule_fault(enum rule_fault fault, size_t member)
     const char *why = "";
 
     if (!running.server->fault(fault, member, &why)) {
-        rule_broken(fault == RULE_START
-                        ? "a server that answers after its restart"
-                        : "a command that runs one server, in the foreground",
-                    "%s", why);
+        rule_unserved(fault == RULE_START
+                          ? "a server that answers after its restart"
+                          : "a command that runs one server, in the foreground",
+                      "%s", why);
     }
 }
 

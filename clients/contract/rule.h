@@ -28,14 +28,16 @@ enum rule_flags {
     RESTARTS = 1 << 2, /* the rule restarts the server; part of --level basic
                           with --start */
     TOGETHER = 1 << 3, /* the rule needs several servers */
-    FAULTS = 1 << 4    /* the rule kills or pauses servers; runs only with
+    SAFETY = 1 << 4,   /* a wrong reply costs money, a pet or data; see `unsafe`
+                          in struct rule_report */
+    FAULTS = 1 << 5    /* the rule kills or pauses servers; runs only with
                           --level faults */
 };
 
 /* A rule flag for the lowest level, from 1 to 4, that includes the rule. For kv
  * and payment, levels 1 to 3 make up the basic rules. Level 5 includes the
  * rules without this flag too, except FAULTS rules. */
-#define LEVEL(number) ((number)*32u)
+#define LEVEL(number) ((number)*4096u)
 
 struct rule {
     const char *name;
@@ -155,6 +157,8 @@ struct rule_report {
     enum rpcrt_code code; /* the call's status, if the server is unreachable */
     bool excused;         /* the rule was skipped because it doesn't apply, and
                              costs no points */
+    bool unsafe; /* a reply broke a SAFETY rule; never set for silence, slowness
+                    or a refusal */
     char expected[RULE_TEXT_SIZE];
     char actual[RULE_TEXT_SIZE];
     char json[RULE_TEXT_SIZE]; /* the expected error as JSON, for Connect
@@ -284,9 +288,20 @@ enum rpcrt_code rule_set_last_call(const struct rpcrt_call *call,
 /* End the rule as skipped, because it can't run here. `format` gives the
  * reason. */
 _Noreturn void rule_skip(const char *format, ...) RPCRT_PRINTF(1, 2);
-/* End the rule as broken. `format` describes the actual result. */
+/* End the rule as broken by a wrong reply, which is unsafe in a SAFETY rule.
+ * `format` describes the actual result. */
 _Noreturn void rule_broken(const char *expected, const char *format, ...)
     RPCRT_PRINTF(2, 3);
+/* Like rule_broken(), for a server that is silent or slow, or refuses to work.
+ * That is never unsafe. */
+_Noreturn void rule_unserved(const char *expected, const char *format, ...)
+    RPCRT_PRINTF(2, 3);
+
+/* Check an expectation whose failure is not unsafe, even in a SAFETY rule:
+ * harmless(expect_true(reply->succeeded)). */
+#define harmless(expectation)                                                  \
+    (rule_set_harmless(true), (expectation), rule_set_harmless(false))
+void rule_set_harmless(bool is_harmless);
 
 /* Skip a rule that doesn't apply to this server. Unlike rule_skip(), this costs
  * no points. */
@@ -294,7 +309,8 @@ _Noreturn void rule_excuse(const char *why);
 
 /* Expect `expression`, the status of the last recorded call, to equal
  * `expected`. expect_error() also checks the domain and reason of the
- * ErrorInfo, where a `reason` of "" means none. */
+ * ErrorInfo, where a `reason` of "" means none. Only two results are unsafe: OK
+ * instead of an error, and NOT_FOUND instead of OK. */
 #define expect_call(expected, expression)                                      \
     rule_expect_call(expected, NULL, NULL, expression)
 #define expect_error(expected, domain, reason, expression)                     \

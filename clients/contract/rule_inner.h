@@ -14,6 +14,9 @@
  * and actual results to the report. */
 _Noreturn void rule_end(enum rule_result result);
 
+/* Return true if a wrong reply would be unsafe at this point of the rule. */
+bool rule_guards_safety(void);
+
 /* Return the running rule's report. Once the rule has a result, returns a
  * scratch report instead. */
 struct rule_report *rule_report(void);
