@@ -93,6 +93,7 @@ rule_expect_call(enum rpcrt_code expected, const char *domain,
         rule_broken(text, "%s", rpcrt_code_name(code));
     }
     check_access(call, code);
+    rule_report()->code = code;
     if (reason != NULL) {
         text = rule_text("%s, with an ErrorInfo of %s and the reason %s", text,
                          domain, reason);

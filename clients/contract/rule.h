@@ -154,8 +154,9 @@ struct rule_call {
 
 struct rule_report {
     enum rule_result result;
-    enum rpcrt_code code; /* the call's status, if the server is unreachable */
-    bool excused;         /* the rule was skipped because it doesn't apply, and
+    enum rpcrt_code
+        code; /* the call's status, if the server is unreachable or the status was wrong */
+    bool excused; /* the rule was skipped because it doesn't apply, and
                              costs no points */
     bool unsafe; /* a reply broke a SAFETY rule; never set for silence, slowness
                     or a refusal */
