@@ -26,6 +26,10 @@ runner_level_parse(const char *text, struct runner_level *ret_level)
         level = (struct runner_level){RUNNER_NUMBER, (unsigned)(text[0] - '0')};
     } else if (text != NULL && strcmp(text, "basic") == 0) {
         level.kind = RUNNER_BASIC;
+    } else if (text != NULL && strcmp(text, "replica") == 0) {
+        level.kind = RUNNER_REPLICA;
+    } else if (text != NULL && strcmp(text, "cache") == 0) {
+        level.kind = RUNNER_CACHE;
     } else if (text != NULL && strcmp(text, "together") == 0) {
         level.kind = RUNNER_TOGETHER;
     } else if (text != NULL && strcmp(text, "faults") == 0) {
@@ -40,6 +44,12 @@ runner_level_parse(const char *text, struct runner_level *ret_level)
 bool
 runner_level_has(const struct runner_level *level, const struct rule *rule)
 {
+    if (level->kind == RUNNER_REPLICA) {
+        return (rule->flags & (REPLICA | TOGETHER)) != 0;
+    }
+    if (level->kind == RUNNER_CACHE || (rule->flags & (REPLICA | CACHE)) != 0) {
+        return level->kind == RUNNER_CACHE && (rule->flags & CACHE) != 0;
+    }
     /* Fault rules need each server to be started separately, so they never run
      * together with other rules. */
     if ((level->kind == RUNNER_FAULTS) != ((rule->flags & FAULTS) != 0)) {

@@ -30,6 +30,8 @@ enum rule_flags {
     TOGETHER = 1 << 3, /* the rule needs several servers */
     SAFETY = 1 << 4,   /* a wrong reply costs money, a pet or data; see `unsafe`
                           in struct rule_report */
+    REPLICA = 1 << 10, /* the rule runs only with --level replica */
+    CACHE = 1 << 11,   /* the rule runs only with --level cache */
     FAULTS = 1 << 5    /* the rule kills or pauses servers; runs only with
                           --level faults */
 };
@@ -109,6 +111,7 @@ struct rule_server {
                                     first equals `address` */
     size_t n_members;            /* 0 for a single server */
     const char *payment_address; /* the pet shop's payment service, or NULL */
+    const char *store_address;   /* the store behind a cache, or NULL */
     const struct rpcrt_tls *tls; /* TLS settings, or NULL */
     const char *authority;       /* the channels' `authority` option, or NULL */
     uint32_t timeout_ms;         /* the timeout of one call */

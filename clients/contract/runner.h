@@ -81,6 +81,8 @@ struct runner_level {
     enum {
         RUNNER_ALL,
         RUNNER_BASIC,
+        RUNNER_REPLICA,
+        RUNNER_CACHE,
         RUNNER_TOGETHER,
         RUNNER_FAULTS,
         RUNNER_NUMBER

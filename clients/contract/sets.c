@@ -17,6 +17,12 @@
 #define RULE(name, flags, description) void together_rule_##name(void);
 #include "contract/kv/together.def"
 #undef RULE
+#define RULE(name, flags, description) void pair_rule_##name(void);
+#include "contract/kv/replica.def"
+#undef RULE
+#define RULE(name, flags, description) void caching_rule_##name(void);
+#include "contract/kv/cache.def"
+#undef RULE
 #define RULE(name, flags, description) void faults_rule_##name(void);
 #include "contract/kv/faults.def"
 #undef RULE
@@ -37,6 +43,14 @@ static const struct rule of_kv[] = {
 #define RULE(name, flags, description)                                         \
     {#name, description, together_rule_##name, flags},
 #include "contract/kv/together.def"
+#undef RULE
+#define RULE(name, flags, description)                                         \
+    {#name, description, pair_rule_##name, flags},
+#include "contract/kv/replica.def"
+#undef RULE
+#define RULE(name, flags, description)                                         \
+    {#name, description, caching_rule_##name, flags},
+#include "contract/kv/cache.def"
 #undef RULE
 #define RULE(name, flags, description)                                         \
     {#name, description, faults_rule_##name, flags},

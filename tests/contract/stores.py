@@ -67,7 +67,8 @@ class Copy:
         holds = all(int(compare["modRevision"]) == self.entries.get(compare["key"], {}).get(
             "modRevision", 0) for compare in ask.get("compares", []))
         return {"succeeded": holds}, [
-            (op["put"]["key"], op["put"]["value"]) for op in ask["then"] if holds]
+            write for op in ask.get("then" if holds else "otherwise", []) for write in (
+                self.plan("Put", op["put"]) if "put" in op else self.plan("DeleteRange", op["deleteRange"]))[1]]
 
 
 copies = [Copy(number) for number in range(3)]

@@ -64,16 +64,18 @@ found() {
 # Servers that know only the basic calls, in JSON. A read-only replica breaks one rule.
 stores right
 judge 0 $addresses --level together --junit report.xml
-ends '9 kept, 0 broken, 0 left out'
-expect 9 "$(grep -c '<testcase' report.xml)"
+ends '12 kept, 0 broken, 0 left out'
+expect 12 "$(grep -c '<testcase' report.xml)"
 stores read-only
 judge 1 $addresses --level together --timeout 5s
-ends '8 kept, 1 broken, 0 left out'
+ends '11 kept, 1 broken, 0 left out'
 grep -q "^ *came  *$(echo "$addresses" | tail -n 1) keeps refusing Put" out
 
 # Each of the other rules finds a mistake that students make.
 found late 'what_is_written*' 'arrived a moment later'
 found cached 'what_is_written*' 'a=1 at .*cache'
+found cached 'listings_show_each_put*' 'at .*cache'
+found undeleted 'listings_show_each_change*' 'c=old at '
 found undeleted 'what_is_deleted*' 'a=1 at '
 found own-keys 'what_is_stored*' 'under the same key'
 found own-count 'a_key_has*' 'count alike'
@@ -108,7 +110,7 @@ grep -q ipc://absent err
 store primary --data primary.data --role primary --ack async --replica ipc://replica
 store replica --data replica.data --role replica --of ipc://primary
 judge 1 ipc://primary ipc://replica --level together --timeout 5s
-ends '0 kept, 1 broken, 8 left out'
+ends '0 kept, 1 broken, 11 left out'
 
 # A Raft cluster is one store.
 for member in m1 m2 m3; do
@@ -121,7 +123,7 @@ done
     kvctl --address ipc://m1 cluster add ipc://m3
 } >out 2>err
 judge 0 ipc://m1 ipc://m2 ipc://m3 --level together --timeout 30s
-ends '9 kept, 0 broken, 0 left out'
+ends '12 kept, 0 broken, 0 left out'
 
 # With several addresses, level 4 and all have these rules, too.
 for level in 4 all; do
