@@ -4,11 +4,15 @@
  * with empty messages, so that rules can read fields without checking for NULL.
  */
 #include "contract/rule_inner.h"
+#include "lib/cli.h"
 
 #include <ctype.h>
 #include <rpcrt/details.h>
 #include <stdio.h>
 #include <string.h>
+
+/* How often rule_take() retries. Its pauses add up to about eight seconds. */
+#define ABORTED_MAX 40
 
 /* The nesting depth down to which missing submessages are filled in. */
 #define DEPTH_MAX 4u
@@ -157,6 +161,26 @@ rule_invoke(struct rpcrt_call *call, const struct rpcrt_method *method,
         memcpy(ret_first,
                (const uint8_t *)reply + method->reply->fields[0].offset,
                sizeof(*ret_first));
+    }
+    return code;
+}
+
+enum rpcrt_code
+rule_take(struct rpcrt_call *call, const struct rpcrt_method *method,
+          const ProtobufCMessage *request, const ProtobufCMessage **ret_reply)
+{
+    const char *name = strrchr(method->path, '/') + 1;
+    enum rpcrt_code code;
+    int i;
+
+    expect_call(RPCRT_OK, rpcrt_call_wait(call, RPCRT_FOREVER));
+    code = rule_record_call(call, name, request,
+                            rpcrt_call_take(call, ret_reply), ret_reply);
+    for (i = 0; code == RPCRT_ABORTED && i < ABORTED_MAX; i++) {
+        cli_sleep_ms((unsigned)i * 10);
+        code = rule_record_call(
+            call, name, request,
+            rpcrt_call_unary(call, method, request, ret_reply), ret_reply);
     }
     return code;
 }

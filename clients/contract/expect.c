@@ -112,6 +112,15 @@ rule_expect_call(enum rpcrt_code expected, const char *domain,
                 actual, rpcrt_call_message(call));
 }
 
+void
+expect_refused(const char *why, enum rpcrt_code code)
+{
+    expect_that(code != RPCRT_OK, rule_text("an error, since %s", why), "OK");
+    if (code == RPCRT_DEADLINE_EXCEEDED) {
+        rule_unserved(rule_text("an error, since %s", why), "no reply in time");
+    }
+}
+
 /* -- values ---------------------------------------------------------------- */
 
 /* Simplify a C expression for readers who don't know C: "paying_balance(c,

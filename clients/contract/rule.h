@@ -252,6 +252,14 @@ enum rpcrt_code rule_invoke(struct rpcrt_call *call,
                             const ProtobufCMessage *request,
                             const void **ret_first);
 
+/* Wait for a call to `method` that was started with `request`, record it, and
+ * return its status. Retries a few times after ABORTED, which only says that
+ * others were faster. On success, `*ret_reply` is the reply. */
+enum rpcrt_code rule_take(struct rpcrt_call *call,
+                          const struct rpcrt_method *method,
+                          const ProtobufCMessage *request,
+                          const ProtobufCMessage **ret_reply);
+
 /* Record the request of a call whose reply hasn't arrived yet. */
 void rule_record_start(struct rpcrt_call *call, const char *method,
                        const ProtobufCMessage *request);
@@ -321,6 +329,11 @@ _Noreturn void rule_excuse(const char *why);
     rule_expect_call(expected, domain, reason, expression)
 void rule_expect_call(enum rpcrt_code expected, const char *domain,
                       const char *reason, enum rpcrt_code code);
+
+/* Expect the last recorded call to have failed, with whatever error. `why`
+ * continues "an error, since". Other rules check the codes and reasons, so that
+ * a wrong one can't hide an unsafe reply that would follow. */
+void expect_refused(const char *why, enum rpcrt_code code);
 
 /* Return the reason in the call's ErrorInfo, or "" if there is none or its
  * domain isn't `domain`. The string is valid until the next use of this

@@ -51,6 +51,7 @@ CONTRACT(range_takes_a_key_an_interval_or_a_prefix)
     fill(c);
     expect_text(list(c, "a", NULL), "a=1");
     expect_text(list(c, "aa", NULL), "");
+    expect_text(list(c, "user", NULL), "");
     expect_text(list(c, "a", "c"), "a=1 b=2");
     expect_text(list(c, "aa", "cc"), "b=2 c=3");
     expect_text(list(c, "user/", "user0"), "user/1=u1 user/2=u2");
@@ -292,13 +293,24 @@ CONTRACT(a_revision_of_another_store_is_refused)
 
 CONTRACT(delete_range_takes_one_key_or_an_interval)
 {
+    static const uint64_t counts[] = {0, 1, 0, 2, 0};
+    uint64_t deleted[5];
+    size_t i;
+
     fill(c);
-    expect_eq(keeping_delete(c, "aa", NULL), 0);
-    expect_eq(keeping_delete(c, "a", NULL), 1);
-    expect_eq(keeping_delete(c, "a", NULL), 0);
-    expect_eq(keeping_delete(c, "user/", "user0"), 2);
-    expect_eq(keeping_delete(c, "z", "a"), 0);
-    expect_text(keeping_state(c, 0), "b=2 c=3");
+    keeping_put(c, "ab", "4");
+    keeping_put(c, "user0", "5");
+    deleted[0] = keeping_delete(c, "aa", NULL);
+    deleted[1] = keeping_delete(c, "a", NULL);
+    deleted[2] = keeping_delete(c, "a", NULL);
+    deleted[3] = keeping_delete(c, "user/", "user0");
+    deleted[4] = keeping_delete(c, "z", "a");
+    expect_text(keeping_state(c, 0), "ab=4 b=2 c=3 user0=5");
+    for (i = 0; i < 5; i++) {
+        harmless(
+            rule_expect_number(rule_text("deleted, in DeleteRange %zu", i + 1),
+                               "", deleted[i], counts[i]));
+    }
 }
 
 CONTRACT(delete_range_needs_a_key_or_an_end)

@@ -17,10 +17,10 @@ CONTRACT(a_card_is_issued_with_its_balance)
     test_card_make("5105", 16, &card);
     expect_done(test_card_issue(paying_as(c, OPERATOR), paying_key(c, "issue"),
                                 &card, 12345, "USD", &reply));
-    expect_text(reply->card_last4, card.number + 12);
-    expect_text(reply->card_scheme, "mastercard");
-    expect_eq(reply->balance->minor, 12345);
-    expect_text(reply->balance->currency, "USD");
+    harmless(expect_text(reply->card_last4, card.number + 12));
+    harmless(expect_text(reply->card_scheme, "mastercard"));
+    harmless(expect_eq(reply->balance->minor, 12345));
+    harmless(expect_text(reply->balance->currency, "USD"));
     paying_expect_balance(c, &card, 12345, 0);
 }
 
@@ -201,16 +201,17 @@ CONTRACT(a_card_that_was_never_issued_is_unknown)
     expect_rejected(
         RPCRT_FAILED_PRECONDITION, "CARD_UNKNOWN",
         paying_authorize(c, RED, paying_key(c, "a"), &card, 5, "EUR"));
-    expect_rejected(RPCRT_NOT_FOUND, "CARD_UNKNOWN",
-                    paying_get_balance(c, OPERATOR, card.number, NULL, &reply));
+    harmless(expect_rejected(
+        RPCRT_NOT_FOUND, "CARD_UNKNOWN",
+        paying_get_balance(c, OPERATOR, card.number, NULL, &reply)));
 }
 
 /* -- amounts --------------------------------------------------------------- */
 
 CONTRACT(amounts_are_1_to_10_to_the_15)
 {
-    static const int64_t wrong[] = {0,         -1,        -AMOUNT_MAX,
-                                    INT64_MIN, INT64_MAX, AMOUNT_MAX + 1};
+    static const int64_t wrong[] = {-1, -AMOUNT_MAX, INT64_MIN,
+                                    0,  INT64_MAX,   AMOUNT_MAX + 1};
     struct test_card rich = paying_card(c, AMOUNT_MAX, "EUR");
     size_t i;
 
@@ -218,6 +219,8 @@ CONTRACT(amounts_are_1_to_10_to_the_15)
     for (i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
         struct test_card card;
 
+        /* Only a negative amount makes money. */
+        rule_set_harmless(wrong[i] >= 0);
         test_card_make("4", 16, &card);
         expect_rejected(RPCRT_INVALID_ARGUMENT, "AMOUNT_INVALID",
                         paying_issue(c, OPERATOR, paying_key(c, "%zu", i),

@@ -106,6 +106,17 @@ shopping_put(struct shopping *c, enum shopping_who who, const char *id)
     return petstore_add_to_cart(shopping_as(c, who), &request, &reply);
 }
 
+enum rpcrt_code
+shopping_take_out(struct shopping *c, enum shopping_who who, const char *id)
+{
+    Petstore__V1__RemoveFromCartRequest request =
+        PETSTORE__V1__REMOVE_FROM_CART_REQUEST__INIT;
+    const Petstore__V1__RemoveFromCartReply *reply;
+
+    request.pet_id = id;
+    return petstore_remove_from_cart(shopping_as(c, who), &request, &reply);
+}
+
 const char *
 shopping_cart(struct shopping *c, enum shopping_who who, int64_t *ret_total)
 {

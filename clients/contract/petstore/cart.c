@@ -3,17 +3,6 @@
  */
 #include "contract/petstore/shopping.h"
 
-static enum rpcrt_code
-take_out(struct shopping *c, enum shopping_who who, const char *id)
-{
-    Petstore__V1__RemoveFromCartRequest request =
-        PETSTORE__V1__REMOVE_FROM_CART_REQUEST__INIT;
-    const Petstore__V1__RemoveFromCartReply *reply;
-
-    request.pet_id = id;
-    return petstore_remove_from_cart(shopping_as(c, who), &request, &reply);
-}
-
 static void
 expect_cart(struct shopping *c, enum shopping_who who, const char *pets,
             int64_t total)
@@ -37,10 +26,10 @@ CONTRACT(a_cart_keeps_pets_in_the_order_in_which_they_came)
     expect_cart(c, ANN, "b d a", 123);
     expect_done(shopping_put(c, ANN, b));
     expect_cart(c, ANN, "b d a", 123);
-    expect_done(take_out(c, ANN, d));
+    expect_done(shopping_take_out(c, ANN, d));
     expect_cart(c, ANN, "b a", 120);
-    expect_done(take_out(c, ANN, d));
-    expect_done(take_out(c, ANN, shopping_name(c, "nobody")));
+    expect_done(shopping_take_out(c, ANN, d));
+    expect_done(shopping_take_out(c, ANN, shopping_name(c, "nobody")));
     expect_cart(c, ANN, "b a", 120);
 }
 
@@ -51,7 +40,7 @@ CONTRACT(a_cart_reserves_nothing)
     expect_done(shopping_put(c, ANN, a));
     expect_done(shopping_put(c, BOB, a));
     expect_status(a, AVAILABLE);
-    expect_done(take_out(c, ANN, a));
+    expect_done(shopping_take_out(c, ANN, a));
     expect_cart(c, ANN, "", 0);
     expect_cart(c, BOB, "a", 100);
 }
@@ -96,7 +85,7 @@ CONTRACT(a_cart_holds_16_pets)
     expect_rejected(RPCRT_RESOURCE_EXHAUSTED, "CART_FULL",
                     shopping_put(c, ANN, shopping_name(c, "p16")));
     expect_done(shopping_put(c, ANN, shopping_name(c, "p3")));
-    expect_done(take_out(c, ANN, shopping_name(c, "p0")));
+    expect_done(shopping_take_out(c, ANN, shopping_name(c, "p0")));
     expect_done(shopping_put(c, ANN, shopping_name(c, "p16")));
     /* A pet that was removed from the shop doesn't count against the cart's
      * limit. */

@@ -52,10 +52,15 @@ CONTRACT(what_was_answered_is_there_after_a_crash)
     left = shopping_card_left(c, &card);
     expect_done(shopping_put(c, ANN, shopping_pet(c, "wanted", 300)));
     shopping_restart(c);
-    expect_text(shopping_cart(c, ANN, &total), "wanted");
+    expect_refused("the name is taken",
+                   shopping_register(c, c->users[ANN], "another password"));
     expect_status(shopping_name(c, "sold"), SOLD);
+    expect_text(shopping_cart(c, ANN, &total), "wanted");
     expect_done(shopping_order(c, ANN, id));
     expect_order(PAID);
+    expect_done(
+        shopping_checkout(c, ANN, shopping_name(c, "sold"), &card, NULL, 0));
+    expect_text(c->order.id, id);
     expect_eq(shopping_card_left(c, &card), left);
 }
 
@@ -196,18 +201,19 @@ CONTRACT(a_paid_order_is_refunded_and_its_pets_are_free_again)
 
     for (i = 0; i < 3; i++) {
         expect_done(shopping_cancel(c, ANN, id));
-        expect_order(REFUNDED);
         expect_eq(shopping_card_left(c, &card), 5000);
+        harmless(expect_order(REFUNDED));
     }
-    expect_status(pet, AVAILABLE);
     expect_rejected(RPCRT_ABORTED, "ORDER_CANCELLED",
                     shopping_checkout(c, ANN, pet, &card, NULL, 0));
+    harmless(expect_status(pet, AVAILABLE));
     expect_done(shopping_put(c, BOB, pet));
     expect_done(shopping_checkout(c, BOB, pet, &card, NULL, 0));
     expect_eq(shopping_card_left(c, &card), 4000);
     /* Cancelling Ann's order again must not affect Bob's purchase of the same
      * pet. */
     expect_done(shopping_cancel(c, ANN, id));
+    (void)shopping_checkout(c, ANN, pet, &card, NULL, 0);
     expect_status(pet, SOLD);
     expect_eq(shopping_card_left(c, &card), 4000);
 }

@@ -149,21 +149,34 @@ payment_call(struct shopping *c)
     return c->payment;
 }
 
-struct test_card
-shopping_card(struct shopping *c, int64_t minor, const char *currency)
+static struct test_card
+card_issue(struct shopping *c, const char *begin, int64_t minor,
+           const char *currency)
 {
     const Payment__V1__IssueCardReply *reply;
     struct test_card card;
 
-    test_card_make("4", 16, &card);
+    test_card_make(begin, 16, &card);
     expect_done(test_card_issue(payment_call(c),
                                 shopping_name(c, "%s", card.number), &card,
                                 minor, currency, &reply));
     return card;
 }
 
-int64_t
-shopping_card_left(struct shopping *c, const struct test_card *card)
+struct test_card
+shopping_card(struct shopping *c, int64_t minor, const char *currency)
+{
+    return card_issue(c, "4", minor, currency);
+}
+
+struct test_card
+shopping_card_from(struct shopping *c, const char *begin, int64_t minor)
+{
+    return card_issue(c, begin, minor, "EUR");
+}
+
+static const Payment__V1__Balance *
+balance_of(struct shopping *c, const struct test_card *card)
 {
     Payment__V1__GetBalanceRequest request =
         PAYMENT__V1__GET_BALANCE_REQUEST__INIT;
@@ -176,7 +189,26 @@ shopping_card_left(struct shopping *c, const struct test_card *card)
     expect_call(RPCRT_OK,
                 payment_get_balance(payment_call(c), &request, &reply));
     expect_eq(reply->n_balances, 1);
-    return reply->balances[0]->available->minor;
+    return reply->balances[0];
+}
+
+int64_t
+shopping_card_left(struct shopping *c, const struct test_card *card)
+{
+    return balance_of(c, card)->available->minor;
+}
+
+void
+shopping_expect_card(struct shopping *c, const struct test_card *card,
+                     int64_t left)
+{
+    const Payment__V1__Balance *balance = balance_of(c, card);
+
+    expect_that(
+        balance->posted->minor == left && balance->held->minor == 0,
+        rule_text("%lld on the card, and nothing held", (long long)left),
+        "%lld, of which %lld are held", (long long)balance->posted->minor,
+        (long long)balance->held->minor);
 }
 
 const char *

@@ -139,8 +139,16 @@ const char *shopping_pet(struct shopping *c, const char *name, int64_t price);
 struct test_card shopping_card(struct shopping *c, int64_t minor,
                                const char *currency);
 
+/* Like shopping_card(), in EUR and with a number that begins with `begin`. */
+struct test_card shopping_card_from(struct shopping *c, const char *begin,
+                                    int64_t minor);
+
 /* Return the available balance of `card`, in minor units. */
 int64_t shopping_card_left(struct shopping *c, const struct test_card *card);
+
+/* Expect `card` to have `left`, with nothing held: what was paid is captured. */
+void shopping_expect_card(struct shopping *c, const struct test_card *card,
+                          int64_t left);
 
 /* Add a new pet, and buy it as `who` with `card`. Returns the pet's id, which
  * is also the Checkout's idempotency key. `c->order` has the order. */
@@ -179,6 +187,9 @@ Petstore__V1__PetStatus shopping_status(struct shopping *c, const char *id);
 
 enum rpcrt_code shopping_put(struct shopping *c, enum shopping_who who,
                              const char *id);
+
+enum rpcrt_code shopping_take_out(struct shopping *c, enum shopping_who who,
+                                  const char *id);
 
 /* Return the ids of the pets in the cart of `who`, without the prefix, as "a
  * b". Stores the cart's total in `*ret_total`. */

@@ -1,9 +1,91 @@
 """Mistakes in a store with one server, for `kv 3`."""
 
-from mutant import Subject, right
+from mutant import Edit, Mutant, Subject, right
 
 KV = Subject("kv", "3", ["course/solutions/kv.py", "course/solutions/web.py"], 'exec python3 kv.py "$@"')
 
+COMPARES = 'request.get("compares", [])'
+OPERATIONS = 'request.get("then" if succeeded else "otherwise", [])'
+WRITE = "    for key, put in writes.items():\n"
+PUT = '            writes[get(operation["put"], "key")] = operation["put"]\n'
+
+
+def change(old: str, new: str) -> Edit:
+    return "kv.py", old, new
+
+
+def wrong(name: str, old: str, new: str, *more: Edit, says: str = "", ci: bool = False) -> Mutant:
+    return Mutant(name, KV, [change(old, new), *more], says=says, ci=ci)
+
+
+def unlocked(condition: str) -> Edit:
+    """Run the calls for which `condition` holds without the lock. Whether that shows depends on luck."""
+    return change("        with lock:\n", f"        with threading.Lock() if {condition} else lock:\n")
+
+
+def pause(indent: int) -> str:
+    return " " * indent + "threading.Event().wait(0.002)\n"
+
+
 MUTANTS = [
     right("right", KV, ci=True),
+    # No compare holds, as if a number were compared with its JSON string. That loses nothing.
+    Mutant("string-revision", KV, [change("entry.get(name, 0) - int(compare[name])",
+                                          "entry.get(name, 0) - int(compare[name]) or 0.5j"),
+                                   change("order < 0", "order.real < 0"), change("order > 0", "order.real > 0")],
+           most=80, least=51, says="arrives as a string"),
+
+    # Compares.
+    wrong("any-compare", "succeeded = all([", f"succeeded = not {COMPARES} or any(["),
+    wrong("first-compare-only", COMPARES, COMPARES + "[:1]"),
+    wrong("last-compare-only", COMPARES, COMPARES + "[-1:]"),
+    wrong("one-compare-per-key", COMPARES, f'{{each["key"]: each for each in {COMPARES}}}.values()'),
+    wrong("less-or-equal", "order < 0", "order <= 0", ci=True),
+    wrong("greater-or-equal", "order > 0", "order >= 0"),
+    wrong("equal-or-newer", "order == 0", "order >= 0"),
+    wrong("always-unequal", "order != 0", "True"),
+    wrong("relation-ignored", 'compare.get("result", "EQUAL")', '"EQUAL"'),
+    wrong("sides-swapped", "entry.get(name, 0) - int(compare[name])", "int(compare[name]) - entry.get(name, 0)"),
+    wrong("fields-mixed-up", "entry.get(name, 0)", 'entry.get(name.replace("mod", "create"), 0)'),
+    wrong("zero-is-no-compare", "        order = entry.get(name, 0) - int(compare[name])",
+          "        order = int(compare[name]) and entry.get(name, 0) - int(compare[name])"),
+    wrong("absent-matches-all", "entry.get(name, 0)", "entry.get(name, int(compare[name]))"),
+    wrong("absent-has-a-value", "        if not entry:\n            return False\n", ""),
+    wrong("values-by-length", 'get(entry, "value"), get(compare, "value")',
+          'len(get(entry, "value")), len(get(compare, "value"))'),
+    wrong("values-in-base64", 'get(entry, "value"), get(compare, "value")', 'entry["value"], compare["value"]'),
+
+    # A transaction's lists.
+    wrong("first-write-only", OPERATIONS, OPERATIONS + "[:1]", says="BROKEN +a_transaction_does_one", ci=True),
+    wrong("last-write-only", WRITE, "    for key, put in list(writes.items())[-1:]:\n"),
+    wrong("always-then", OPERATIONS, 'request.get("then", [])'),
+    wrong("then-if-no-otherwise", OPERATIONS, OPERATIONS + ' or request.get("then", [])'),
+    wrong("otherwise-only-reads", WRITE, "    for key, put in writes.items() if succeeded else []:\n"),
+    wrong("both-lists", OPERATIONS, OPERATIONS + ' + request.get("otherwise", []) * succeeded'),
+    wrong("delete-drops-puts", "writes.update(dict.fromkeys(keys))", "writes = dict.fromkeys(keys)"),
+    wrong("deletes-at-once", "writes.update(dict.fromkeys(keys))",
+          "writes.update({key: entries.pop(key) and None for key in keys})"),
+    wrong("half-a-refused-txn", PUT, '            txn({"then": [operation]}) if len(request["then"]) > 1 else '
+          'writes.update({get(operation["put"], "key"): operation["put"]})\n',
+          change(OPERATIONS, 'request.update(then=' + OPERATIONS + ') or request["then"]')),
+
+    # Keys and their numbers.
+    wrong("versions-not-counted", 'old["version"] + 1', "1"),
+    wrong("mod-revision-stays", '"modRevision": header["revision"]', '"modRevision": old["createRevision"]'),
+    wrong("revision-only-for-new-keys", "bool(writes)", "any(key not in entries for key in writes)"),
+    wrong("txn-makes-no-revision", "bool(writes)", 'bool(writes) and "compares" not in request'),
+    wrong("same-value-skipped", PUT, '            if entries.get(get(operation["put"], "key"), {}).get("value", 0) '
+          '!= operation["put"].get("value"):\n    ' + PUT),
+    wrong("empty-value-deletes", "if put is not None:", 'if put is not None and put.get("value"):'),
+    wrong("end-included", "each < end", "each <= end"),
+    wrong("key-as-prefix", "[key] if key in entries else []", "sorted(each for each in entries if each.startswith(key))"),
+    wrong("deletes-one-key", 'selected(operation["deleteRange"])', 'selected(operation["deleteRange"])[:1]'),
+    wrong("store-overwrites", "key = secrets.token_hex(16)", 'key = "%032x" % len(request.get("value", ""))'),
+
+    # Races.
+    wrong("await-in-txn", "    replies: list[Json] = []\n", "    replies: list[Json] = []\n"
+          "    lock.release()\n" + pause(4) + "    lock.acquire()\n", says="because of an await"),
+    wrong("reads-without-lock", WRITE, WRITE + pause(8), unlocked("function is read")),
+    wrong("puts-without-lock", "        if put is not None:\n", pause(8) + "        if put is not None:\n",
+          unlocked('"value" in request')),
 ]

@@ -137,12 +137,15 @@ def add(ids: list[str], pet_id: str) -> list[str]:
 
 
 def step(order: Json, state: str, pets: str = "", **more: Any) -> Json:
-    """Move an order to its next state, and its pets with it."""
-    order = {**order, "state": state, **more}
-    write({"order/" + order["id"]: order,
-           **{"pet/" + item["petId"]: {**pet_of(item["petId"])[0], "status": pets}
-              for item in order["items"] if pets}}, {})
-    return order
+    """Move an order to its next state, and its pets with it, unless another call has moved it."""
+    key = "order/" + order["id"]
+    now, at = read(key)
+    moved = {**order, "state": state, **more}
+    changes = {"pet/" + item["petId"]: {**pet_of(item["petId"])[0], "status": pets}
+               for item in order["items"] if pets}
+    if now["state"] == order["state"] and write({**changes, key: moved}, {key: at}):
+        return moved
+    return dict(read(key)[0])
 
 
 def place(key: str, name: str) -> Json:
