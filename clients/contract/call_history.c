@@ -165,6 +165,17 @@ rule_invoke(struct rpcrt_call *call, const struct rpcrt_method *method,
     return code;
 }
 
+/* Return true if the error of `call` has a reason of the service's own, which
+ * makes it final. The domain of those is the package in the method's path. */
+static bool
+has_reason(const struct rpcrt_call *call, const struct rpcrt_method *method)
+{
+    const char *package = method->path + 1;
+    int length = (int)(strrchr(package, '.') - package);
+
+    return rule_reason(call, rule_text("%.*s", length, package))[0] != '\0';
+}
+
 enum rpcrt_code
 rule_take(struct rpcrt_call *call, const struct rpcrt_method *method,
           const ProtobufCMessage *request, const ProtobufCMessage **ret_reply)
@@ -176,7 +187,9 @@ rule_take(struct rpcrt_call *call, const struct rpcrt_method *method,
     expect_call(RPCRT_OK, rpcrt_call_wait(call, RPCRT_FOREVER));
     code = rule_record_call(call, name, request,
                             rpcrt_call_take(call, ret_reply), ret_reply);
-    for (i = 0; code == RPCRT_ABORTED && i < ABORTED_MAX; i++) {
+    for (i = 0;
+         code == RPCRT_ABORTED && !has_reason(call, method) && i < ABORTED_MAX;
+         i++) {
         cli_sleep_ms((unsigned)i * 10);
         code = rule_record_call(
             call, name, request,

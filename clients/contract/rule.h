@@ -253,7 +253,7 @@ enum rpcrt_code rule_invoke(struct rpcrt_call *call,
                             const void **ret_first);
 
 /* Wait for a call to `method` that was started with `request`, record it, and
- * return its status. Retries a few times after ABORTED, which only says that
+ * return its status. Retries a few times after ABORTED without a reason, which only says that
  * others were faster. On success, `*ret_reply` is the reply. */
 enum rpcrt_code rule_take(struct rpcrt_call *call,
                           const struct rpcrt_method *method,

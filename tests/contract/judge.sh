@@ -50,7 +50,7 @@ grep -q 'without an answer. The call was GetBalance {}, an empty request' err
 
 # What it sends is shown, and controls nothing. The texts are cut off.
 judge lying 1 --junit report.xml
-tail -n 1 out | grep -q ': 0 kept, 13 broken, 0 left out$'
+tail -n 1 out | grep -q ': 0 kept, 21 broken, 0 left out$'
 grep -qF '\x1b[2J' out
 expect 0 "$(LC_ALL=C grep -c '[[:cntrl:]]' out || true)"
 [ "$(wc -c <out)" -lt 200000 ]
@@ -59,10 +59,16 @@ import xml.etree.ElementTree
 
 suite = xml.etree.ElementTree.parse("report.xml").getroot()
 cases = suite.findall("testcase")
-assert len(cases) == 13 and suite.get("failures") == "13", suite.attrib
+assert len(cases) == 21 and suite.get("failures") == "21", suite.attrib
 assert all("expected" in case.find("failure").text for case in cases)
 assert "</failure>]]>&" in suite.find("testcase/failure").text
 END
+
+# A wrong reply is unsafe, and a refusal is not.
+unsafe() {
+    rpcrt-contract --json payment "$addresses" --rule "$1" | sed -n 's/.*"unsafe": *\([a-z]*\).*/\1/p'
+}
+expect 'true false' "$(unsafe a_number_is_issued_once) $(unsafe a_payment_is_captured_once_whoever_else_asks)"
 
 # The error that a server of JSON has to write.
 rpcrt-contract payment "$addresses" --rule a_number_is_issued_once >out || true
@@ -122,8 +128,8 @@ for service in kv payment; do
     expect "$(rules "$service" basic)" "$(rules "$service" 3)"
     expect "$(rules "$service" all)" "$(rules "$service" 5)"
 done
-expect '5 8 10 11' "$(for n in 1 2 3 4; do rules kv "$n" | wc -l; done | xargs)"
-expect '4 10 13 19' "$(for n in 1 2 3 4; do rules payment "$n" | wc -l; done | xargs)"
+expect '5 14 18 19' "$(for n in 1 2 3 4; do rules kv "$n" | wc -l; done | xargs)"
+expect '4 14 21 27' "$(for n in 1 2 3 4; do rules payment "$n" | wc -l; done | xargs)"
 for wrong in 'kv 0' 'kv 6' 'kv 12' 'payment together' 'petstore 1'; do
     code=0
     rpcrt-contract "${wrong% *}" --list --level "${wrong#* }" >out 2>err || code=$?

@@ -127,9 +127,9 @@ CONTRACT(rivals_at_once_do_not_both_get_a_pet)
         own[winner] = NULL;
         left[winner] -= 1010;
         expect_status(pet, SOLD);
-        expect_status(own[who], AVAILABLE);
         shopping_expect_card(c, &cards[ANN], left[ANN]);
         shopping_expect_card(c, &cards[BOB], left[BOB]);
+        shopping_expect_free(c, own[who]);
         expect_done(shopping_take_out(c, who, pet));
         expect_done(shopping_take_out(c, who, own[who]));
     }

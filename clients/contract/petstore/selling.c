@@ -32,9 +32,9 @@ CONTRACT(a_pet_is_sold_once)
     expect_refused("a pet in the cart is sold",
                    shopping_checkout(c, BOB, first, &card, NULL, 0));
     expect_status(pet, SOLD);
-    expect_status(first, AVAILABLE);
-    expect_status(last, AVAILABLE);
     shopping_expect_card(c, &card, 4000);
+    shopping_expect_free(c, first);
+    shopping_expect_free(c, last);
     /* Neither the buyer nor staff can bring it back. */
     (void)shopping_put(c, ANN, pet);
     expect_refused("the pet is sold",

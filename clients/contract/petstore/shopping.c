@@ -3,6 +3,7 @@
  * customer registers and logs in on first use.
  */
 #include "contract/petstore/shopping.h"
+#include "lib/cli.h"
 
 #include <rpcrt/details.h>
 #include <stdarg.h>
@@ -209,6 +210,23 @@ shopping_expect_card(struct shopping *c, const struct test_card *card,
         rule_text("%lld on the card, and nothing held", (long long)left),
         "%lld, of which %lld are held", (long long)balance->posted->minor,
         (long long)balance->held->minor);
+}
+
+void
+shopping_expect_free(struct shopping *c, const char *pet)
+{
+    Petstore__V1__PetStatus status = shopping_status(c, pet);
+    int i;
+
+    for (i = 0; i < 500 && status != PETSTORE__V1__PET_STATUS__AVAILABLE; i++) {
+        expect_that(status != PETSTORE__V1__PET_STATUS__SOLD,
+                    "a pet that is not SOLD, since nobody has paid for it",
+                    "SOLD");
+        cli_sleep_ms(20);
+        status = shopping_status(c, pet);
+    }
+    harmless(expect_enum(petstore__v1__pet_status, status,
+                         PETSTORE__V1__PET_STATUS__AVAILABLE));
 }
 
 const char *

@@ -150,6 +150,10 @@ int64_t shopping_card_left(struct shopping *c, const struct test_card *card);
 void shopping_expect_card(struct shopping *c, const struct test_card *card,
                           int64_t left);
 
+/* Wait up to about 10 seconds for `pet` to become available, since an order may
+ * release its pets after a delay. Break the rule if it doesn't. */
+void shopping_expect_free(struct shopping *c, const char *pet);
+
 /* Add a new pet, and buy it as `who` with `card`. Returns the pet's id, which
  * is also the Checkout's idempotency key. `c->order` has the order. */
 const char *shopping_bought(struct shopping *c, enum shopping_who who,
