@@ -50,7 +50,7 @@ grep -q 'without an answer. The call was GetBalance {}, an empty request' err
 
 # What it sends is shown, and controls nothing. The texts are cut off.
 judge lying 1 --junit report.xml
-tail -n 1 out | grep -q ': 0 kept, 21 broken, 0 left out$'
+tail -n 1 out | grep -q ': 0 kept, 20 broken, 1 left out$'
 grep -qF '\x1b[2J' out
 expect 0 "$(LC_ALL=C grep -c '[[:cntrl:]]' out || true)"
 [ "$(wc -c <out)" -lt 200000 ]
@@ -59,8 +59,9 @@ import xml.etree.ElementTree
 
 suite = xml.etree.ElementTree.parse("report.xml").getroot()
 cases = suite.findall("testcase")
-assert len(cases) == 21 and suite.get("failures") == "21", suite.attrib
-assert all("expected" in case.find("failure").text for case in cases)
+assert len(cases) == 21 and suite.get("failures") == "20", suite.attrib
+assert all("expected" in failure.text for failure in suite.iter("failure"))
+assert {failure.get("type") for failure in suite.iter("failure")} == {"unsafe", None}
 assert "</failure>]]>&" in suite.find("testcase/failure").text
 END
 

@@ -50,7 +50,7 @@ END
     change green/raft.py 's/Member/Node/g; s/self\.outbox/self.mail/g; s/\bevent\b\([^"]\)/e\1/g
 s/\bmessage\b\([^"]\)/m\1/g; s/  # .*//; s/"save": self.save/"save": False/'
     # Its store doesn't count versions, and its payment service doesn't remember a Capture.
-    change green/payment.py 's/if key not in self.done:/if key not in self.done or method == "Capture":/'
+    change green/payment.py 's/if key not in self.done:/if key not in self.done or method == "Capture" and self.done[key][0] == asked:/'
     change green/kv.py 's/old\["version"\] + 1/1/'
     # Under faults, green's servers read their own copies, and blue's keep everything at server 1.
     change green/member.py 's/^        call, seen = .*/&\n        if method is kv.METHODS["Range"]:\

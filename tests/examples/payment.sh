@@ -47,6 +47,9 @@ if judge; then
 fi
 cat >expected <<'END'
 a_number_is_issued_once
+a_payment_ends_once
+a_refused_call_moves_no_money
+a_repeat_moves_no_money
 another_month_than_the_cards_is_wrong
 capturing_a_part_lets_the_rest_go
 many_at_once_take_no_more_than_there_is
@@ -54,15 +57,15 @@ more_than_is_there_is_not_authorized
 void_lets_go_what_is_held
 END
 sed -n 's/^BROKEN *//p' report | sort | diff expected - || {
-    echo 'payment.sh: other rules are broken than those that payment_wrong.py names' >&2
+    echo 'payment.sh: other rules are broken than the faults of payment_wrong.py explain' >&2
     cat report >&2
     exit 1
 }
 
-# Points are given for the rules that are kept: 3 of 4, 2 of 6, and 2 of 3.
+# Points are given for the rules that are kept: 3 of 4, 4 of 10, and 5 of 7.
 judge --level 3 --junit report.xml || true
-expect '34 of 60 points: no level is complete; level 1 has 1 broken, 0 not tried' "$(tail -n 1 report)"
-expect 'level 0 points 34 points-max 60 points-1 15 points-2 6 points-3 13' \
+expect '37 of 60 points: no level is complete; level 1 has 1 broken, 0 not tried' "$(tail -n 1 report)"
+expect 'level 0 points 37 points-max 60 points-1 15 points-2 8 points-3 14' \
     "$(grep -o 'property name="[lp][^/]*' report.xml | cut -d '"' -f 2,4 | tr '"' ' ' | xargs)"
 
 serve hasty payment_hasty.py

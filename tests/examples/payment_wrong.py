@@ -28,7 +28,7 @@ class Careless(Bank):
         answer = super().Void(who, ask)
         card: Any = self.card_of.get(answer["payment"]["id"])
         if card is not None:  # void_lets_go_what_is_held
-            card["held"] += 1
+            card["held"] += int(answer["payment"]["amount"]["minor"]) // 200
         return answer
 
     def IssueCard(self, who: str, ask: Json) -> Json:

@@ -51,12 +51,12 @@ has out "no part 'shop'. It has: payment 3, "
 if has_sandbox; then
     cp -R groups/green "Zoé & Léa"
     checked 0 GROUP='Zoé & Léa' PART=petstore
-    has out '^petstore basic: 10 of 10 points \(8 of 8 rules'
+    has out '^petstore lossy: 10 of 10 points \(18 of 18 rules'
     checked 2 GROUP='Zoé & Léa' PART='kv 3'
-    has out '^kv 3: 14 of 15 points' '^BROKEN'
+    has out '^kv 3: 7 of 15 points .*safety was violated' '^BROKEN'
 fi
 rpcrt-course/bin/rpcrt-contract petstore --list --level basic >out
-[ "$(grep -c '	basic	' out)" -eq 8 ] || fail 'the list lacks a rule that is marked'
+[ "$(grep -c '	basic	' out)" -eq 18 ] || fail 'the list lacks a rule that is marked'
 
 if [ "$(id -u)" -ne 0 ] || ! command -v mmdebstrap >/dev/null || ! unshare --mount --pid --fork true; then
     echo 'course: skipped the bare trees: they need root, mmdebstrap and namespaces'

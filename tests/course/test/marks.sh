@@ -12,7 +12,7 @@ marks_of_samples() {
     mark 0 plan groups
     sed '/^$/,$d' out >table
     as_on marking.md table
-    has groups-marks/groups/blue.txt '^payment 3: 17 of 20 points' '^BROKEN +capturing'
+    has groups-marks/groups/blue.txt '^payment 3: 10 of 20 points' '^BROKEN +capturing'
     has groups-marks/groups/green.txt 'a vote is lost in a crash'
     has groups-marks/groups/red.txt '^BROKEN +what_is_deleted'
     grep -v '(rpcrt)' groups-marks/copies.txt >copies
@@ -119,7 +119,7 @@ marks_of_the_unruly() {
     has class-marks/marks.csv '^language,20,20,' '^hangs,0,0,.*as before'
 }
 
-# A part that can't start gets ? and its output. A shop that keeps its data in a file loses a rule.
+# A part that can't start gets ? and its output. A shop that keeps its data in a file gets half.
 marks_of_the_unstarted() {
     mkdir -p "l'an 2/broken" "l'an 2/chatty" "l'an 2/local"
     printf '#!/bin/sh\necho "Raft.java:1: error"\nexit 1\n' | tee "l'an 2/broken/run" >"l'an 2/broken/build"
@@ -146,7 +146,7 @@ END
     printf '%s\n' 'petstore basic 8' 'raft election 8 1' 'limit runs 1' >short
     mark 2 short "l'an 2"
     has "l'an 2-marks/marks.csv" '^broken,\?,\?,\?,.*build has ended with exit code 1' '^chatty,\?,\?,\?,' \
-        '^local,7,\?,\?,.*written nothing to the store.*printed ""starting""'
+        '^local,4,\?,\?,.*written nothing to the store.*printed ""starting""'
     has "l'an 2-marks/groups/broken.txt" "because it can't start" '^Raft.java:1: error'
     [ "$(grep -c 'no such part' "l'an 2-marks/groups/chatty.txt")" -eq 2 ] || fail 'output is missing'
     has "l'an 2-marks/groups/local.txt" '^BROKEN +what_was_answered_is_there_after_a_crash'
