@@ -162,13 +162,33 @@ RULE_OF(pair, the_replica_has_everything_when_the_primary_is_killed)
     end_with_one_server();
 }
 
+/* Kill and restart a server twice. The first call afterwards is once a read and
+ * once a change, since either could find the server still empty. */
+static void
+restart_twice(struct pair *c, enum role role)
+{
+    static const char hint[] =
+        "Does a restarted server answer before it has caught up?";
+    unsigned round;
+
+    for (round = 0; round < 2; round++) {
+        changes_make(c, PRIMARY);
+        server_change(c, role, RULE_KILL);
+        server_change(c, role, RULE_START);
+        if (round == 0) {
+            changes_await_writes(c->calls[PRIMARY], c->keys);
+        }
+        change_expect(c->calls[role], c->made[0], 0, hint);
+        if (round == 0 || role == PRIMARY) {
+            expect_everything(c, role, 0, hint);
+            both_await(c);
+        }
+    }
+}
+
 RULE_OF(pair, a_restarted_replica_has_everything)
 {
-    changes_make(c, PRIMARY);
-    server_change(c, BACKUP, RULE_KILL);
-    server_change(c, BACKUP, RULE_START);
-    change_expect(c->calls[BACKUP], c->made[0], 0,
-                  "Does it answer before it has caught up?");
+    restart_twice(c, BACKUP);
     server_change(c, PRIMARY, RULE_KILL);
     expect_everything(c, BACKUP, MAX_AGE_MS,
                       "Does a restarted replica get all data back before it "
@@ -178,13 +198,7 @@ RULE_OF(pair, a_restarted_replica_has_everything)
 
 RULE_OF(pair, a_restarted_primary_has_everything)
 {
-    changes_make(c, PRIMARY);
-    server_change(c, PRIMARY, RULE_KILL);
-    server_change(c, PRIMARY, RULE_START);
-    expect_everything(c, PRIMARY, 0,
-                      "Does a restarted primary get all data back before it "
-                      "answers?");
-    both_await(c);
+    restart_twice(c, PRIMARY);
     changes_make(c, PRIMARY);
     expect_everything(c, BACKUP, 0,
                       "Does a restarted primary go on counting where it "
@@ -197,7 +211,6 @@ RULE_OF(pair, a_restarted_primary_has_everything)
 struct attempt {
     struct change *change;
     struct rpcrt_call *call;
-    bool shown; /* a read has shown the change, so it must stay */
 };
 
 /* Pause the replica, and wait until it is silent, since a signal takes a while
@@ -214,24 +227,6 @@ replica_pause(struct pair *c)
     rpcrt_call_set_timeout(call, SILENT_MS);
     while ((kv_range)(call, request, &page) == RPCRT_OK) {
     }
-}
-
-static void
-attempt_start(struct pair *c, struct attempt *attempt, enum role survivor)
-{
-    const struct change *change = attempt->change;
-    const Kv__V1__RangeRequest *request = change_listing(change);
-    struct rpcrt_call *reader = call_at(c, survivor);
-    const Kv__V1__RangeReply *page;
-
-    attempt->call = call_at(c, survivor);
-    change_start(attempt->call, change);
-    (void)changes_ends_meanwhile(attempt->call);
-    kv_range_start(reader, request, NULL, NULL);
-    attempt->shown =
-        changes_ends_meanwhile(reader) &&
-        kv_range_take(reader, &page) == RPCRT_OK &&
-        strcmp(change_text(change, page), change_after(change, request)) == 0;
 }
 
 /* Break the rule if the attempt has ended with OK. */
@@ -251,6 +246,36 @@ attempt_check(struct attempt *attempt, enum role victim)
     attempt->call = NULL;
 }
 
+/* Send the change, and expect that it is neither acknowledged nor shown. */
+static void
+attempt_start(struct pair *c, struct attempt *attempt, enum role victim)
+{
+    enum role survivor = victim == PRIMARY ? BACKUP : PRIMARY;
+    const struct change *change = attempt->change;
+    const Kv__V1__RangeRequest *request = change_listing(change);
+    struct rpcrt_call *reader = call_at(c, survivor);
+    const Kv__V1__RangeReply *page;
+
+    attempt->call = call_at(c, survivor);
+    change_start(attempt->call, change);
+    rule_record_start(attempt->call, change_name(change), change->request);
+    (void)changes_ends_meanwhile(attempt->call);
+    attempt_check(attempt, victim);
+    kv_range_start(reader, request, NULL, NULL);
+    if (changes_ends_meanwhile(reader) &&
+        rule_record_call(reader, "Range", &request->base,
+                         kv_range_take(reader, &page), &page) == RPCRT_OK) {
+        const char *expected = change_before(change, request);
+        const char *actual = change_text(change, page);
+
+        expect_that(strcmp(actual, expected) == 0,
+                    rule_text("%s, an error or no answer", expected),
+                    "%s. Only one server has this change, so a crash would "
+                    "undo what a client has seen",
+                    actual);
+    }
+}
+
 /* A change without an OK may take effect at any time, so read the replica
  * before and after the primary. */
 static void
@@ -266,10 +291,6 @@ attempt_finish(struct pair *c, const struct attempt *attempt)
                 "%s at the primary. Does one server keep a change that has "
                 "failed, without ever sending it again?",
                 actual);
-    if (attempt->shown) {
-        change_expect(c->calls[PRIMARY], change, 0,
-                      "A read has shown it while the other server was down");
-    }
 }
 
 /* Send changes of `n_kinds` kinds to one server while `victim` is down. */
@@ -291,8 +312,7 @@ attempts_run(struct pair *c, enum role victim, enum rule_fault fault,
         server_change(c, victim, fault);
     }
     for (i = 0; i < n_kinds; i++) {
-        attempt_start(c, &attempts[i], victim == PRIMARY ? BACKUP : PRIMARY);
-        attempt_check(&attempts[i], victim);
+        attempt_start(c, &attempts[i], victim);
     }
     for (i = 0; i < n_kinds; i++) {
         attempt_check(&attempts[i], victim);

@@ -96,6 +96,11 @@ def resend(""")),
                 raise
             return reply
 """), says="a change that has failed"),
+    Mutant("shows-unconfirmed-changes", REPLICA, edits(BEGIN, BEGIN.replace("settle()", "log or settle()")),
+           says="what a client has seen"),
+    Mutant("appends-behind-a-gap", REPLICA, edits(
+        'if request["from"] <= len(log):', "if True:", '[len(log) - request["from"]:]', "",
+        '{"length": len(log)}', '{"length": request["from"] + len(request["changes"])}')),
     Mutant("replica-restarts-empty", REPLICA, edits(CATCH_UP, "            pass\n"), says="before it has caught up"),
     Mutant("primary-restarts-empty", REPLICA, edits('{"life": life})["log"] or', '{"life": life})["log"][:1] or')),
     Mutant("own-stored-keys", REPLICA, edits('change["method"] == "Store"', "False")),
