@@ -131,7 +131,7 @@ for service in kv payment; do
 done
 expect '5 14 18 19' "$(for n in 1 2 3 4; do rules kv "$n" | wc -l; done | xargs)"
 expect '4 14 21 27' "$(for n in 1 2 3 4; do rules payment "$n" | wc -l; done | xargs)"
-for wrong in 'kv 0' 'kv 6' 'kv 12' 'payment together' 'petstore 1'; do
+for wrong in 'kv 0' 'kv 6' 'kv 12' 'payment together' 'payment cache' 'petstore 1'; do
     code=0
     rpcrt-contract "${wrong% *}" --list --level "${wrong#* }" >out 2>err || code=$?
     expect '2 1' "$code $(grep -c -e '--level: expected' err)"

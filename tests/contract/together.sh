@@ -132,3 +132,12 @@ for level in 4 all; do
     judge 0 --list --level "$level"
     expect 0 "$(grep -c ^reads_never_go_back out || true)"
 done
+
+# The rules for a replica and a cache run only when they are asked for, with all that they need.
+judge 0 ipc://a ipc://b --list --level all
+expect 0 "$(cut -f 2 out | grep -c 'replica\|cache' || true)"
+judge 2 ipc://a ipc://b --level replica
+judge 2 ipc://a --level replica --start true
+judge 2 ipc://a --level cache --start true
+judge 1 ipc://absent --level cache --start true --store-target ipc://a
+grep -q 'store-target ipc://a: expected connect://HOST:PORT' err

@@ -56,6 +56,8 @@ s/\bmessage\b\([^"]\)/m\1/g; s/  # .*//; s/"save": self.save/"save": False/'
     change green/member.py 's/^        call, seen = .*/&\n        if method is kv.METHODS["Range"]:\
             with proposer:\n                return run(saved["state"], method, request, headers)[1]/'
     change blue/member.py 's/in PORTS:$/in PORTS[:1]:/; s/^MAJORITY = .*/MAJORITY = 1/'
+    # Red's cache forgets that a DeleteRange is a change.
+    change red/cache.py 's/if method == "Load"/if method in ("Load", "DeleteRange")/'
     # Blue's payment service takes a cent too much, and its Raft is in Java. The JVMs skip their
     # optimizing compiler, which would double the time of these short runs.
     change blue/payment.py 's/card\["posted"\] -= minor/& + 1/'
