@@ -1,7 +1,8 @@
-"""A link between a shop and its payment service that loses chosen replies, for `petstore lossy`.
+"""A link between a shop and its payment service that loses chosen messages, for `petstore lossy`.
 
 The rule a_lost_reply_charges_nothing_twice chooses them with its cards' numbers: 40001313, the first
-reply about that card to lose, and how many. The link reads no protocol, so a shop may speak any.
+call about that card to disturb, how many, and 1 to lose the requests instead of the replies. The link
+reads no protocol, so a shop may speak any.
 """
 
 import contextlib
@@ -33,30 +34,33 @@ def is_lost(card: bytes) -> bool:
 
 
 def relay(shop: socket.socket, port: int) -> None:
-    """Pass bytes both ways. Lose a reply by closing the connection when it begins to arrive."""
+    """Pass bytes both ways. Lose a message by closing the connection."""
     with contextlib.suppress(OSError), shop, socket.create_connection(("127.0.0.1", port)) as service:
         for end in shop, service:
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         request = card = b""
-        ends = [shop, service]
+        ends, lost, answered = [shop, service], False, False
         while True:
             source = select.select(ends, [], [])[0][0]
             chunk = source.recv(1 << 16)
-            if source is shop and not chunk:  # it may still wait for the reply
-                ends.remove(shop)
-                service.shutdown(socket.SHUT_WR)
-            elif source is shop:
-                request = (request + chunk)[-(1 << 16):]
-                service.sendall(chunk)
-            else:
-                if request:
-                    request, card = b"", card_in(request)
-                    if card and is_lost(card):
-                        return
-                if not chunk:
+            if source is service:
+                if lost or not chunk:
                     return
                 cards.update(dict.fromkeys(ID.findall(chunk) if card else [], card))
                 shop.sendall(chunk)
+                answered = True
+            elif chunk:
+                if answered:
+                    request, card, answered = b"", b"", False
+                request = (request + chunk)[-(1 << 16):]
+                if not card and (card := card_in(request)):
+                    lost = is_lost(card)
+                    if lost and card[10:11] == b"1":
+                        return
+                service.sendall(chunk)
+            else:  # the shop has sent all, but may still wait for the reply
+                ends.remove(shop)
+                service.shutdown(socket.SHUT_WR)
 
 
 def start(port: int, service_port: int) -> None:

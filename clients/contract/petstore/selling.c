@@ -28,6 +28,9 @@ CONTRACT(a_pet_is_sold_once)
     expect_done(shopping_put(c, BOB, pet));
     expect_done(shopping_put(c, BOB, last));
     expect_done(shopping_put(c, ANN, pet));
+    expect_refused(
+        "the cart costs 1000",
+        shopping_checkout(c, ANN, shopping_name(c, "cheap"), &card, NULL, 1));
     expect_done(shopping_checkout(c, ANN, pet, &card, NULL, 0));
     expect_refused("a pet in the cart is sold",
                    shopping_checkout(c, BOB, first, &card, NULL, 0));
@@ -144,21 +147,23 @@ expect_settled(struct shopping *c, const struct test_card *card, int64_t left)
     shopping_expect_card(c, card, left);
 }
 
-/* Buy a pet and give it back, with a card whose number tells a faulty link
- * to lose `n` replies about it, from the `first` on. Without such a link, it is a card
- * like any other. */
+enum loss { REPLY, REQUEST };
+
+/* Buy a pet and give it back. The card's number tells a lossy link to lose
+ * `n` replies or requests about it, from the `first` on. Without such a link,
+ * it is a card like any other. */
 static void
-lossy_try(struct shopping *c, int first, int n)
+lossy_try(struct shopping *c, enum loss loss, int first, int n)
 {
-    struct test_card card =
-        shopping_card_from(c, rule_text("40001313%d%d", first, n), 5000);
+    struct test_card card = shopping_card_from(
+        c, rule_text("40001313%d%d%d", first, n, (int)loss), 5000);
     const char *pet = shopping_pet(c, card.number, 1000);
 
     expect_done(shopping_put(c, ANN, pet));
     rule_clear_history();
     rule_note(rule_text("a lossy link to the payment service loses %d of the "
-                        "replies about this card, from number %d on",
-                        n, first));
+                        "%s about this card, from number %d on",
+                        n, loss == REPLY ? "replies" : "requests", first));
     if (insist(c, pet, &card, NULL) != RPCRT_OK) {
         expect_unsold(c, pet);
         expect_settled(c, &card, 5000);
@@ -175,11 +180,13 @@ CONTRACT(a_lost_reply_charges_nothing_twice)
 {
     /* Most shops call Authorize, Capture and Refund. Several losses in a row
      * outlast a shop's own retries. */
-    lossy_try(c, 2, 1);
-    lossy_try(c, 1, 1);
-    lossy_try(c, 3, 1);
-    lossy_try(c, 1, 3);
-    lossy_try(c, 2, 3);
+    lossy_try(c, REPLY, 2, 1);
+    lossy_try(c, REPLY, 1, 1);
+    lossy_try(c, REPLY, 3, 1);
+    lossy_try(c, REPLY, 1, 3);
+    lossy_try(c, REPLY, 2, 3);
+    lossy_try(c, REQUEST, 2, 3);
+    lossy_try(c, REQUEST, 3, 3);
 }
 
 /* -- users ----------------------------------------------------------------- */

@@ -81,6 +81,7 @@ MUTANTS = [
     wrong("key-as-prefix", "[key] if key in entries else []", "sorted(each for each in entries if each.startswith(key))"),
     wrong("deletes-one-key", 'selected(operation["deleteRange"])', 'selected(operation["deleteRange"])[:1]'),
     wrong("store-overwrites", "key = secrets.token_hex(16)", 'key = "%032x" % len(request.get("value", ""))'),
+    wrong("store-counts", "key = secrets.token_hex(16)", 'key = "%032x" % len(stored)'),
 
     # Races.
     wrong("await-in-txn", "    replies: list[Json] = []\n", "    replies: list[Json] = []\n"

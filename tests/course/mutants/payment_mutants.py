@@ -63,7 +63,7 @@ MUTANTS = [
     wrong("merchant-issues", '        if who != "operator":\n            raise Refusal("permission_denied")\n        if number',
           "        if number"),
     wrong("any-merchants-payment", 'payment["merchant"] == who and ', ""),
-    wrong("one-id-a-second", "time.time_ns():032x", "now // 1000:032x"),
+    wrong("one-id-a-second", "time.time_ns():032x", "int(time.time()):032x"),
     wrong("keys-of-all-merchants", '(who, str(ask["idempotencyKey"]))', '("shop", str(ask["idempotencyKey"]))'),
 
     # Repeats.

@@ -10,6 +10,7 @@ AVAILABLE = 'if any(pet["status"] != "AVAILABLE" for pet, _ in pets):'
 SEEN = 'for pet, revision in pets}'
 OPEN = 'if refusal.code != "unavailable":  # then'
 CAPTURE = 'pay("Capture", key + ".take", paymentId=order["paymentId"])'
+REFUND = 'pay("Refund", order["id"] + ".back", paymentId=order["paymentId"])'
 KEY = """f"{name} {request['idempotencyKey']}\""""
 
 
@@ -17,9 +18,13 @@ def wrong(name: str, old: str, new: str, *more: Edit, subject: Subject = SHOP, c
     return Mutant(name, subject, [("shop.py", old, new), *more], ci=ci)
 
 
+def attempt(call: str) -> str:
+    return f"try:\n            {call}\n        except Refusal:\n            pass"
+
+
 MUTANTS = [
-    right("right", LOSSY, ci=True),
-    right("right-without-retries", LOSSY, [("shop.py", "0.05, 0.2, 1:", "[0]:")]),
+    right("right", LOSSY),
+    right("right-without-retries", LOSSY, [("shop.py", "0, 0.05, 0.2:", "[0]:")]),
 
     wrong("sold-twice", AVAILABLE, "if False:", ci=True),
     wrong("one-free-pet-is-enough", AVAILABLE, AVAILABLE.replace("any", "all")),
@@ -30,13 +35,14 @@ MUTANTS = [
 
     # Money.
     wrong("declined-is-paid", '                step(order, "CANCELLED", "AVAILABLE")\n',
-          '                return {"order": step(order, "PAID", "SOLD")}\n'),
+          '                return {"order": step(order, "PAID", "SOLD")}\n', ci=True),
     wrong("only-poor-cards-fail", OPEN, 'if refusal.reason == "CARD_UNKNOWN":\n'
           '                return {"order": step(order, "PAID", "SOLD")}\n            ' + OPEN),
     wrong("cancelled-is-ok", 'if order["state"] != "PAID":', "if False:"),
     wrong("never-captures", CAPTURE, "pass"),
     wrong("first-price-only", 'amount=order["total"]', 'amount=order["items"][0]["price"]'),
-    wrong("never-refunds", 'pay("Refund", order["id"] + ".back", paymentId=order["paymentId"])', "pass"),
+    wrong("total-ignored", "if agreed and", "if False and"),
+    wrong("never-refunds", REFUND, "pass"),
     wrong("cancel-frees-again", 'if order["state"] == "PAID":', 'if order["state"] in ("PAID", "REFUNDED"):'),
 
     # Keys and users.
@@ -52,8 +58,10 @@ MUTANTS = [
 
     # Lost replies.
     wrong("retries-with-new-key", '["idempotencyKey"] = key', '["idempotencyKey"] = key + str(pause)',
-          subject=LOSSY, ci=True),
+          subject=LOSSY),
     wrong("silence-is-a-no", OPEN, "if True:  # then", subject=LOSSY),
+    wrong("silent-capture-is-paid", CAPTURE, attempt(CAPTURE), subject=LOSSY),
+    wrong("silent-refund-is-done", REFUND, attempt(REFUND), subject=LOSSY),
 
     # Races: whether one shows depends on luck.
     wrong("no-compares", '{**seen, "order/" + key: 0, "cart/" + name: at}', "{}"),

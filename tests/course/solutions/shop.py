@@ -38,14 +38,14 @@ def call(server: str, method: str, request: Json) -> Json:
 
 def pay(method: str, key: str, **request: Any) -> Json:
     """Without a reply, ask again with the same key."""
-    for pause in 0.05, 0.2, 1:
+    for pause in 0, 0.05, 0.2:
+        time.sleep(pause)
         try:
             request["idempotencyKey"] = key
             return dict(call(PAYMENT, "payment.v1.Payment/" + method, request)["payment"])
         except Refusal as refusal:
             if refusal.code != "unavailable":
                 raise
-        time.sleep(pause)
     raise Refusal("unavailable", "the payment service gives no answer")
 
 
@@ -148,7 +148,7 @@ def step(order: Json, state: str, pets: str = "", **more: Any) -> Json:
     return dict(read(key)[0])
 
 
-def place(key: str, name: str) -> Json:
+def place(key: str, name: str, agreed: Json | None) -> Json:
     """Turn the cart into an order, and reserve its pets."""
     ids, at = read("cart/" + name, [])
     if not ids:
@@ -160,6 +160,8 @@ def place(key: str, name: str) -> Json:
              "total": total([pet for pet, _ in pets]), "createdAtMs": str(int(time.time() * 1000)),
              "items": [{"petId": pet["id"], "species": pet["species"], "name": pet["name"],
                         "price": pet["price"]} for pet, _ in pets]}
+    if agreed and {**agreed, "minor": str(agreed.get("minor", 0))} != order["total"]:
+        raise Refusal("failed_precondition", "the cart has another total", "TOTAL_CHANGED")
     changes = {"pet/" + pet["id"]: {**pet, "status": "RESERVED"} for pet, _ in pets}
     seen = {"pet/" + pet["id"]: revision for pet, revision in pets}
     if not write({**changes, "order/" + key: order, "cart/" + name: []},
@@ -171,7 +173,7 @@ def place(key: str, name: str) -> Json:
 def checkout(request: Json, headers: Message) -> Json:
     name = who(headers)
     key = hashlib.sha256(f"{name} {request['idempotencyKey']}".encode()).hexdigest()[:32]
-    order = read("order/" + key)[0] or place(key, name)
+    order = read("order/" + key)[0] or place(key, name, request.get("total"))
     if order["state"] == "AUTHORIZING":
         try:
             paid = pay("Authorize", key, amount=order["total"], card=request["card"])
