@@ -23,7 +23,8 @@ runner_level_parse(const char *text, struct runner_level *ret_level)
 
     if (text != NULL && text[0] >= '1' && text[0] <= '0' + RUNNER_LEVELS &&
         text[1] == '\0') {
-        level = (struct runner_level){RUNNER_NUMBER, (unsigned)(text[0] - '0')};
+        level.kind = RUNNER_NUMBER;
+        level.number = (unsigned)(text[0] - '0');
     } else if (text != NULL && strcmp(text, "basic") == 0) {
         level.kind = RUNNER_BASIC;
     } else if (text != NULL && strcmp(text, "replica") == 0) {
@@ -34,6 +35,9 @@ runner_level_parse(const char *text, struct runner_level *ret_level)
         level.kind = RUNNER_TOGETHER;
     } else if (text != NULL && strcmp(text, "faults") == 0) {
         level.kind = RUNNER_FAULTS;
+    } else if (text != NULL && strcmp(text, "outage") == 0) {
+        level.kind = RUNNER_FAULTS;
+        level.outage = true;
     } else if (text != NULL && strcmp(text, "all") != 0) {
         return false;
     }
@@ -60,6 +64,8 @@ runner_level_has(const struct runner_level *level, const struct rule *rule)
         return (rule->flags & BASIC) != 0;
     case RUNNER_TOGETHER:
         return (rule->flags & TOGETHER) != 0;
+    case RUNNER_FAULTS:
+        return level->outage || (rule->flags & OUTAGE) == 0;
     case RUNNER_NUMBER:
         return runner_level_of(rule) <= level->number;
     default:

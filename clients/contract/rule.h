@@ -32,8 +32,10 @@ enum rule_flags {
                           in struct rule_report */
     REPLICA = 1 << 10, /* the rule runs only with --level replica */
     CACHE = 1 << 11,   /* the rule runs only with --level cache */
-    FAULTS = 1 << 5    /* the rule kills or pauses servers; runs only with
-                          --level faults */
+    FAULTS = 1 << 5,   /* the rule kills or pauses servers; runs only with
+                          --level faults or outage */
+    OUTAGE = 1 << 6    /* with FAULTS: it fails a majority, so only --level
+                          outage has it */
 };
 
 /* A rule flag for the lowest level, from 1 to 4, that includes the rule. For kv
@@ -101,7 +103,14 @@ extern const char *const rule_secret_flags[RULE_SECRETS];
 typedef bool rule_restart_fn(const char **ret_why);
 
 /* The actions that a rule can take on one of several servers. */
-enum rule_fault { RULE_KILL, RULE_START, RULE_PAUSE, RULE_RESUME };
+enum rule_fault {
+    RULE_KILL,
+    RULE_LAUNCH, /* start it, but leave the wait to RULE_START */
+    RULE_START,
+    RULE_PAUSE,
+    RULE_RESUME,
+    RULE_NOTHING /* only reset the rule's time limit */
+};
 typedef bool rule_fault_fn(enum rule_fault fault, size_t member,
                            const char **ret_why);
 

@@ -88,6 +88,7 @@ struct runner_level {
         RUNNER_NUMBER
     } kind;
     unsigned number; /* 1 to 5 with RUNNER_NUMBER; otherwise 0 */
+    bool outage;     /* with RUNNER_FAULTS: a majority may fail too */
 };
 
 /* Parse the value of --level. A NULL `text` means "all". Returns false if there

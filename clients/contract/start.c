@@ -321,8 +321,14 @@ fault_apply(const struct fault_request *fault_request)
 {
     size_t i = fault_request->group;
 
+    if (fault_request->fault == RULE_NOTHING) {
+        return true;
+    }
+    if (fault_request->fault == RULE_LAUNCH) {
+        return group_launch(i);
+    }
     if (fault_request->fault == RULE_START) {
-        return group_launch(i) && group_await(i);
+        return (own.groups[i] != 0 || group_launch(i)) && group_await(i);
     }
     if (fault_request->fault != RULE_KILL) {
         group_signal(i, fault_request->fault == RULE_PAUSE ? SIGSTOP : SIGCONT);

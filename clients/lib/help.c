@@ -23,7 +23,7 @@ print_flags(const struct cli *cli, const struct rpcrt__flag *flags,
             size_t n_flags, bool variables)
 {
     char name[RPCRT__FLAG_VARIABLE_SIZE];
-    char flag[64];
+    char flag[80];
     size_t i;
 
     for (i = 0; i < n_flags; i++) {

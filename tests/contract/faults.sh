@@ -1,7 +1,7 @@
 #!/bin/sh
 # Have rpcrt-contract tell stores that survive the loss of a server from stores that don't.
 #   sh tests/contract/faults.sh PROGRAMS [all]
-# With "all", also try a larger cluster and the mistakes that take long to show.
+# With "all", also try a larger cluster, and the rules and mistakes that take long.
 # shellcheck disable=SC2016,SC2086 # the tool sets $SERVER; $servers are words
 set -eu
 # shellcheck source=tests/runner/evidence.sh
@@ -58,7 +58,8 @@ print(*(each.getsockname()[1] for each in held))')
 # shellcheck disable=SC2046
 servers=$(printf 'connect://127.0.0.1:%s ' $ports)
 
-# cluster N: found a kvd cluster of N members, and stop it. The tool starts it again, and it passes.
+# cluster N KEPT FLAG...: found a kvd cluster of N members, and stop it. The tool starts it again, and
+# it keeps KEPT rules.
 cluster() {
     mkdir "$1"
     member='exec kvd --no-auth --engine raft --map-size 32M --log-size 16M --data $at$SERVER.data \
@@ -72,12 +73,17 @@ cluster() {
         kvctl --address "ipc://${at}1" cluster add "ipc://$at$n" >out
     done
     members_stop
-    # shellcheck disable=SC2046
-    judge 0 $(seq -f "ipc://$at%g" "$1") --level faults --timeout 30s --start "$member"
-    says ': 6 kept, 0 broken, 0 left out$'
+    members=$(seq -f "ipc://$at%g" "$1") kept=$2
+    shift 2
+    judge 0 $members --level outage --timeout 30s --start "$member" "$@"
+    says ": $kept kept, 0 broken, 0 left out\$"
 }
-cluster 3
-[ -z "$all" ] || cluster 5
+if [ -n "$all" ]; then
+    cluster 3 14
+    cluster 5 14
+else
+    cluster 3 6 --rule 'the_others*' --rule '*it_missed' --rule 'one_txn*' --rule '*all_servers*'
+fi
 
 # Servers 2 and 3 forward everything to server 1, which has a disk. They are one store, but keep
 # none of these rules. The timeout is short, since each rule waits in vain.
@@ -90,8 +96,10 @@ exec rpcproxy --listen "tcp://127.0.0.1:\$1" --target "tcp://127.0.0.1:\$target"
 END
 judge 0 $servers --level together --rule 'what_is_deleted*' \
     --start 'for n in 1 2 3; do SERVER=$n sh forwards & done; wait'
-judge 1 $servers --level faults --timeout 1s --start 'exec sh forwards'
-says ': 0 kept, 6 broken, 0 left out$'
+judge 1 $servers --level faults --timeout 1s --start 'exec sh forwards' --rule 'the_others*' \
+    --rule '*it_missed'
+says ': 0 kept, 4 broken, 0 left out$'
+! grep -q 'violates safety' out || { echo 'faults.sh: errors count as unsafe' && exit 1; }
 says '^ *then +server 1 is killed$'
 says '^ *came +only errors at server 2.*one particular server'
 
@@ -113,7 +121,7 @@ if [ -n "$all" ]; then
     found '*is_killed' 'wait for all' 's/^MAJORITY = .*/MAJORITY = len(PORTS)/'
     found '*is_paused' 'wait for all' 's/args=\[port\]).start()/args=[port]).run()/; s/timeout=5/timeout=60/'
     rm -f member-*.json
-    judge 0 $servers --level faults --start "exec python3 $solutions/member.py \$SERVER $ports"
+    judge 0 $servers --level outage --start "exec python3 $solutions/member.py \$SERVER $ports"
 fi
 
 # One process with all three ports: killing "server 1" must not leave its port open.
@@ -132,3 +140,5 @@ for level in together 5 all; do
     judge 0 ipc://a ipc://b ipc://c --list --level "$level"
     ! grep -q is_killed out || { echo "faults.sh: level $level kills servers" && exit 1; }
 done
+judge 0 ipc://a ipc://b ipc://c --list --level faults
+! grep -q '	outage	' out || { echo 'faults.sh: level faults kills a majority' && exit 1; }

@@ -10,7 +10,8 @@ from typing import NamedTuple
 from sandbox import Limits
 
 NUMBERS = ["1", "2", "3", "4", "5"]
-LEVELS = {"payment": NUMBERS, "kv": [*NUMBERS, "replica", "cache", "together", "faults"], "petstore": ["basic", "lossy", "all"],
+LEVELS = {"payment": NUMBERS, "kv": [*NUMBERS, "replica", "cache", "together", "faults", "outage"],
+          "petstore": ["basic", "lossy", "all"],
           "actors": ["deliver", "reorder", "lose", "crash"],
           "raft": ["election", "log", "restart", "snapshot", "all"]}
 SIMULATED = {"actors", "raft"}  # these parts take DAYS and FIRST, and are deterministic

@@ -7,7 +7,7 @@ mark() {
 
 marks_of_samples() {
     # The plan of the page, but shorter.
-    sed '/^actors/d; /^kv *\(replica\|cache\|faults\)/d; /^raft *\(log\|snapshot\)/d; s/ 50 / 1 /' "$top/tests/course/plan" >plan
+    sed '/^actors/d; /^kv *\(replica\|cache\|outage\)/d; /^raft *\(log\|snapshot\)/d; s/ 50 / 1 /' "$top/tests/course/plan" >plan
     echo 'limit runs 1' >>plan
     mark 0 plan groups
     sed '/^$/,$d' out >table
