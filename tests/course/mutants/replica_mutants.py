@@ -60,12 +60,12 @@ elif NUMBER == 2:
     threading.Event().wait()
 elif False:
 """), most=70),
-    Mutant("missing-await", REPLICA, MISSING_AWAIT, says="Only one server has this change", ci=True),
+    Mutant("missing-await", REPLICA, MISSING_AWAIT, says="Only one server has this change"),
     # These three need a race to go wrong.
     Mutant("missing-await-together", TOGETHER, MISSING_AWAIT),
     Mutant("compare-at-replica", REPLICA, COMPARE_AT_REPLICA, says="on its own copy"),
     Mutant("compare-at-replica-together", TOGETHER, COMPARE_AT_REPLICA, says="on its own copy"),
-    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"')),
+    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"'), ci=True),
     Mutant("store-without-await", REPLICA, unconfirmed('method == "Store"')),
     Mutant("gives-up-after-a-second", REPLICA, edits(CONFIRM, """\
             sender = threading.Thread(target=lambda: [None for _ in iter(tries, True)])
