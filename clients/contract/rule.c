@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 const char *const rule_secret_flags[RULE_SECRETS] = {
     "token-file",          "other-token-file",
@@ -405,6 +406,10 @@ rule_fault(enum rule_fault fault, size_t member)
 {
     const char *why = "";
 
+    if (fault == RULE_NOTHING) {
+        (void)alarm(RULE_CALLS * running.server->timeout_ms / 1000 + 1);
+        return;
+    }
     if (!running.server->fault(fault, member, &why)) {
         rule_unserved(fault == RULE_START
                           ? "a server that answers after its restart"

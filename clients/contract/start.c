@@ -321,9 +321,6 @@ fault_apply(const struct fault_request *fault_request)
 {
     size_t i = fault_request->group;
 
-    if (fault_request->fault == RULE_NOTHING) {
-        return true;
-    }
     if (fault_request->fault == RULE_LAUNCH) {
         return group_launch(i);
     }

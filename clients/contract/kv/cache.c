@@ -405,6 +405,7 @@ overtake(struct caching *c, struct change *change, bool listing, bool again)
     const Kv__V1__RangeRequest *request = read_of(change, listing);
     bool ended;
 
+    rule_fault(RULE_NOTHING, 0);
     rule_clear_history();
     read_hold(c, request);
     if (!is_held(c->reader, RELAY_REPLY)) {

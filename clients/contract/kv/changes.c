@@ -105,6 +105,7 @@ change_new(struct keeping *keys, unsigned kind)
     struct change *change = rule_alloc(sizeof(*change));
     Kv__V1__StoreRequest *store = rule_alloc(sizeof(*store));
 
+    rule_fault(RULE_NOTHING, 0);
     *change = (struct change){.keys = keys,
                               .folder = rule_text("%u/", ++n_folders),
                               .method = of->method,

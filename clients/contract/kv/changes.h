@@ -26,7 +26,8 @@ struct change {
     const char *stored; /* the key that an acknowledged Store has returned */
 };
 
-/* Return a change of the given kind, in a folder that is still empty. */
+/* Return a change of the given kind, in a folder that is still empty. Resets the
+ * rule's time limit, since the tasks limit only each call. */
 struct change *change_new(struct keeping *keys, unsigned kind);
 
 /* Return the name of the change's method, such as "Put". */

@@ -4,6 +4,8 @@ from mutant import Edit, Mutant, Subject, right
 
 FILES = [f"course/solutions/{name}.py" for name in ("replica", "kv", "web")]
 REPLICA = Subject("kv", "replica", FILES, 'exec python3 replica.py "$@"')
+# Only the rule that needs no luck, to keep CI short.
+KILLED = REPLICA._replace(level="replica no_change_is_acknowledged_without_the_replica")
 TOGETHER = Subject("kv", "together", FILES, 'python3 replica.py 1 "$@" &\nexec python3 replica.py 2 "$@"')
 
 
@@ -61,11 +63,12 @@ elif NUMBER == 2:
 elif False:
 """), most=70),
     Mutant("missing-await", REPLICA, MISSING_AWAIT, says="Only one server has this change"),
+    Mutant("missing-await-killed", KILLED, MISSING_AWAIT, says="Only one server has this change", ci=True),
     # These three need a race to go wrong.
     Mutant("missing-await-together", TOGETHER, MISSING_AWAIT),
     Mutant("compare-at-replica", REPLICA, COMPARE_AT_REPLICA, says="on its own copy"),
     Mutant("compare-at-replica-together", TOGETHER, COMPARE_AT_REPLICA, says="on its own copy"),
-    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"'), ci=True),
+    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"')),
     Mutant("store-without-await", REPLICA, unconfirmed('method == "Store"')),
     Mutant("gives-up-after-a-second", REPLICA, edits(CONFIRM, """\
             sender = threading.Thread(target=lambda: [None for _ in iter(tries, True)])
