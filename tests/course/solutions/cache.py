@@ -50,7 +50,8 @@ def passed_on(method: str) -> Method:
     return lambda request, _: (ask_store if method == "Load" else change)(method, request)
 
 
-METHODS = {"Range": read, **{name: passed_on(name) for name in ("Put", "DeleteRange", "Txn", "Store", "Load")}}
+METHODS = {name: passed_on(name) for name in ("Put", "DeleteRange", "Txn", "Store", "Load")}
+METHODS["Range"] = read
 for port in PORTS[1:]:
     threading.Thread(target=serve, args=[int(port), "kv.v1.Kv", METHODS]).start()
 serve(int(PORTS[0]), "kv.v1.Kv", METHODS)

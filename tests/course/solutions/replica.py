@@ -109,7 +109,8 @@ def at_replica(method: str) -> Method:
 if NUMBER == 1:
     serve(PORTS[0], "kv.v1.Kv", {"Resend": resend, **{name: at_primary(name) for name in kv.METHODS}})
 else:
-    methods = {"Fetch": fetch, "Append": append, **{name: at_replica(name) for name in kv.METHODS}}
+    methods = {name: at_replica(name) for name in kv.METHODS}
+    methods.update(Fetch=fetch, Append=append)
     for port in PORTS[2:]:
         threading.Thread(target=serve, args=[port, "kv.v1.Kv", methods]).start()
     serve(PORTS[1], "kv.v1.Kv", methods)
