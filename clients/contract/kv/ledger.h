@@ -22,7 +22,7 @@ void ledger_delete(struct faults *c, const struct member *at, const char *name);
 void ledger_add(struct faults *c, const struct member *at, const char *name,
                 const char *value);
 
-/* Start a Put with each spare call of a server that can't reach a majority. The
+/* Start a Put with each spare call of a server that is being cut off. The
  * keys' names begin with `name`. Such a key counts once it is acknowledged or
  * read. */
 void ledger_send(struct faults *c, struct member *at, const char *name);

@@ -101,7 +101,7 @@ MUTANTS = [
     Mutant("paxos-runs-again", only(PAXOS, "*servers_fail"), paxos("if last != call:", "if True:")),
     Mutant("paxos-shares-ballots", only(PAXOS, "*servers_fail"), paxos("[seen, NUMBER]", "[seen, 0]")
            + paxos('request["ballot"] <= saved', 'request["ballot"] < saved')),
-    Mutant("paxos-reads-in-one-phase", only(PAXOS, "*servers_fail"), paxos(
+    Mutant("paxos-reads-in-one-phase", only(PAXOS_OUTAGE, "any_majority*"), paxos(
         '    ask_majority("Accept"', '    method is kv.METHODS["Range"] or ask_majority("Accept"')),
     Mutant("paxos-counts-silence", only(PAXOS_OUTAGE, "a_minority*"),
            paxos('    raise Outvoted(request["ballot"][0])', "    return agreed")),
