@@ -258,8 +258,9 @@ attempt_start(struct pair *c, struct attempt *attempt, enum role victim)
 
     attempt->call = call_at(c, survivor);
     change_start(attempt->call, change);
-    rule_record_start(attempt->call, change_name(change), change->request);
-    (void)changes_ends_meanwhile(attempt->call);
+    if (!changes_ends_meanwhile(attempt->call)) {
+        rule_record_start(attempt->call, change_name(change), change->request);
+    }
     attempt_check(attempt, victim);
     kv_range_start(reader, request, NULL, NULL);
     if (changes_ends_meanwhile(reader) &&

@@ -98,7 +98,7 @@ def resend(""")),
                 log.pop()
                 raise
             return reply
-"""), says="a change that has failed"),
+""", BEGIN, BEGIN + '\n                ask_other("Fetch", {"life": life})'), says="a change that has failed"),
     Mutant("shows-unconfirmed-changes", REPLICA, edits(BEGIN, BEGIN.replace("settle()", "log or settle()")),
            says="what a client has seen"),
     Mutant("appends-behind-a-gap", REPLICA, edits(
