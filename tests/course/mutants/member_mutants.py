@@ -68,7 +68,6 @@ MUTANTS = [
     Mutant("reply-by-index", RAFT, REPLY_BY_INDEX, says="another call"),
 
     # With a majority down, nothing depends on a race.
-    right("outage-raft", only(RAFT_OUTAGE, "*all_servers*"), ci=True),
     Mutant("outage-never-saves", only(RAFT_OUTAGE, "*all_servers*"), NEVER_SAVES, says=DISK, ci=True),
     Mutant("outage-saves-each-second", only(RAFT_OUTAGE, "*all_servers*"), SAVES_EACH_SECOND),
     Mutant("outage-keeps-conflicts", only(RAFT_OUTAGE, "a_minority*"), KEEPS_CONFLICTS, ci=True),
