@@ -41,12 +41,14 @@ failing_member(struct faults *c, size_t i)
 struct member *
 failing_survivor(struct faults *c)
 {
-    size_t i = 0;
+    size_t i;
 
-    while (i < c->n && failing_member(c, c->victim + i)->state != MEMBER_UP) {
-        i++;
+    for (i = 0; i < c->n; i++) {
+        if (failing_member(c, c->victim + i)->state == MEMBER_UP) {
+            return failing_member(c, c->victim + i);
+        }
     }
-    return failing_member(c, c->victim + i);
+    return c->all; /* all are down */
 }
 
 uint64_t
