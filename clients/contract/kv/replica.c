@@ -299,7 +299,7 @@ static void
 attempts_run(struct pair *c, enum role victim, enum rule_fault fault,
              unsigned n_kinds)
 {
-    struct attempt attempts[CHANGES_KINDS] = {{NULL}};
+    struct attempt attempts[CHANGES_KINDS] = {{NULL, NULL}};
     unsigned i;
 
     for (i = 0; i < n_kinds; i++) {
