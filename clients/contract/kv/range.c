@@ -295,17 +295,21 @@ CONTRACT(delete_range_takes_one_key_or_an_interval)
 {
     static const uint64_t counts[] = {0, 1, 0, 2, 0};
     uint64_t deleted[5];
+    uint64_t before;
     size_t i;
 
     fill(c);
     keeping_put(c, "ab", "4");
-    keeping_put(c, "user0", "5");
+    before = keeping_put(c, "user0", "5");
     deleted[0] = keeping_delete(c, "aa", NULL);
     deleted[1] = keeping_delete(c, "a", NULL);
     deleted[2] = keeping_delete(c, "a", NULL);
     deleted[3] = keeping_delete(c, "user/", "user0");
     deleted[4] = keeping_delete(c, "z", "a");
     expect_text(keeping_state(c, 0), "ab=4 b=2 c=3 user0=5");
+    expect_that(keeping_put(c, "user0", "5") >= before + 3,
+                "Two DeleteRanges and a Put changed keys, but the revision "
+                "grew by less than three.");
     for (i = 0; i < 5; i++) {
         harmless(
             rule_expect_number(rule_text("deleted, in DeleteRange %zu", i + 1),

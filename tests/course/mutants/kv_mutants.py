@@ -36,6 +36,8 @@ MUTANTS = [
            most=80, least=51, says="arrives as a string"),
 
     # Compares.
+    wrong("delete-keeps-revision", 'header["revision"] += bool(writes)',
+          'header["revision"] += any(put is not None for put in writes.values())', says="grew by less"),
     wrong("any-compare", "succeeded = all([", f"succeeded = not {COMPARES} or any(["),
     wrong("first-compare-only", COMPARES, COMPARES + "[:1]"),
     wrong("last-compare-only", COMPARES, COMPARES + "[-1:]"),
