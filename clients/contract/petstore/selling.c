@@ -159,6 +159,7 @@ lossy_try(struct shopping *c, enum loss loss, int first, int n)
         c, rule_text("40001313%d%d%d", first, n, (int)loss), 5000);
     const char *pet = shopping_pet(c, card.number, 1000);
 
+    rule_fault(RULE_NOTHING, 0); /* each purchase has its own time */
     expect_done(shopping_put(c, ANN, pet));
     rule_clear_history();
     rule_note(rule_text("a lossy link to the payment service loses %d of the "
@@ -172,6 +173,7 @@ lossy_try(struct shopping *c, enum loss loss, int first, int n)
     }
     expect_status(pet, SOLD);
     expect_settled(c, &card, 4000);
+    rule_fault(RULE_NOTHING, 0);
     expect_done(insist(c, pet, &card, c->order.id));
     expect_settled(c, &card, 5000);
 }
