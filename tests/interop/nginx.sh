@@ -97,7 +97,8 @@ until [ -s nginx.run ]; do
 done
 
 sh "$here/clients/run.sh" "http://$h2" grpc
-sh "$here/clients/run.sh" "http://$h1_closing" 1.1
+sh "$here/clients/run.sh" "http://$h1_closing" 1.1 -five
+sh "$here/clients/run.sh" --no-node "http://$h1" 1.1 five calls on one connection
 export MATRIX=all CRITERION_JOBS=1 # as in client.sh
 INTEROP_TARGET=grpc://$h2 "$suite" --filter 'interop/*_tcp'
 INTEROP_TARGET=connect://$h1 "$suite" \
