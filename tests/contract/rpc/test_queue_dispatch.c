@@ -21,6 +21,7 @@ struct loop {
     pthread_t thread;
     int epoll;      /* polls the queue, edge-triggered */
     unsigned n_run; /* callbacks so far */
+    unsigned n_restarts;
     unsigned n_messages;
 };
 
@@ -105,7 +106,7 @@ restart(struct rpcrt_call *call, void *arg)
 
     count(call, loop);
     expect_ok(call, probe_echo_take(call, &reply));
-    if (loop->n_run <= 20) {
+    if (loop->n_restarts++ < 20) {
         probe_echo_start(call, &request, rpcrt_queue_done, loop->queue);
     }
 }
