@@ -174,7 +174,8 @@ dial(struct rpcrt_channel *channel, bool awaited, uint64_t now_ns)
     bool first_only = channel->options.balancing == RPCRT_PICK_FIRST;
     uint64_t next_ns = RPCRT__NEVER;
 
-    if (channel->closing || (!awaited && first_only)) {
+    if (channel->closing || channel->idle.awaits_lookup ||
+        (!awaited && first_only)) {
         return next_ns;
     }
     for (size_t i = 0; i < channel->n_endpoints; i++) {
@@ -220,7 +221,8 @@ dial_now(struct rpcrt_channel *channel)
 }
 
 /* Return true if a new connection can be expected: an endpoint is dialing or
- * free to dial, or the first resolution is still running. */
+ * free to dial, or the first resolution, or the first after an idle time, is
+ * still running. */
 static bool
 may_connect_soon(const struct rpcrt_channel *channel)
 {
@@ -234,7 +236,9 @@ may_connect_soon(const struct rpcrt_channel *channel)
             return true;
         }
     }
-    return channel->n_endpoints == 0 && channel->resolve_error.code == RPCRT_OK;
+    return channel->idle.awaits_lookup ||
+           (channel->n_endpoints == 0 &&
+            channel->resolve_error.code == RPCRT_OK);
 }
 
 /* Return true if a call should wait for an endpoint that is connecting, rather
@@ -453,7 +457,8 @@ rpcrt__channel_connect_error(const struct rpcrt_channel *channel,
     }
     if (ret_why->text[0] == '\0') {
         (void)rpcrt__error_set(ret_why, RPCRT_UNAVAILABLE, "%s",
-                               channel->n_endpoints == 0
+                               channel->n_endpoints == 0 ||
+                                       channel->idle.awaits_lookup
                                    ? "the name is still being looked up"
                                    : "still connecting");
     }
