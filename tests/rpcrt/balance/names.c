@@ -11,6 +11,7 @@
 #include <string.h>
 
 atomic_uint names_shop;
+atomic_bool names_shop_held;
 atomic_uint names_shop_lookups;
 atomic_uint names_answered;
 atomic_uint names_running;
@@ -40,6 +41,9 @@ look_up_shop(const char *service, const struct addrinfo *hints,
     unsigned shop = atomic_load(&names_shop);
 
     atomic_fetch_add(&names_shop_lookups, 1);
+    while (atomic_load(&names_shop_held)) {
+        (void)poll(NULL, 0, 1);
+    }
     *found = NULL;
     for (unsigned n = 31; n > 0; n--) {
         struct addrinfo *rest = *found;

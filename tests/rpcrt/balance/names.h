@@ -11,6 +11,9 @@
  * each. */
 extern atomic_uint names_shop;
 
+/* Look-ups of "shop.test" wait while this is set. */
+extern atomic_bool names_shop_held;
+
 /* Look-ups of "shop.test" so far. */
 extern atomic_uint names_shop_lookups;
 

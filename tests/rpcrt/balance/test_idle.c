@@ -154,8 +154,15 @@ Test(idle, lookups_stop_and_the_next_call_finds_a_server_that_has_moved)
     cr_assert_leq(atomic_load(&names_shop_lookups), n_lookups + 1);
 
     atomic_store(&names_shop, 1u << 2);
-    call_once(&fleet);
-    cr_assert_eq(fleet_calls(&fleet, 1), 1u);
+    atomic_store(&names_shop_held, true);
+    probe_chat_open(fleet.call);
+    cr_assert_eq(first_endpoint(&fleet).state, RPCRT_ENDPOINT_IDLE);
+    cr_assert_eq(first_endpoint(&fleet).connects, 1u);
+    atomic_store(&names_shop_held, false);
+    cr_assert(fleet_chat(fleet.call));
+    cr_assert_str_eq(rpcrt_call_peer(fleet.call), fleet.ships[1].address);
+    probe_chat_close_send(fleet.call);
+    expect_ok(fleet.call, probe_chat_finish(fleet.call));
 
     /* A call doesn't outwait a lookup that finds no live server. */
     AWAIT(server_stats(&fleet, 1).sessions == 0);
