@@ -1,10 +1,30 @@
 /*
  * What the plugin writes for a runtime: which turn calls which function.
  */
-#include "rpcrt/actors-model/model_inside.h"
-#include "rpcrt/actors-model/shop.h"
+#include "actor/payment.actor.h"
+#include "actor/shop.actor.h"
+#include "actor/turn.h"
 
 #include <criterion/criterion.h>
+#include <rpcrt/actor_gen.h>
+
+static const struct rpcrt_actor_type *hosted;
+
+/* Keep the type that x_host() passes to the runtime, because generated code
+ * doesn't export it. The linker's --wrap puts this in the runtime's place. */
+__typeof__(rpcrt_actor_host_sized) __wrap_rpcrt_actor_host_sized;
+enum rpcrt_code
+__wrap_rpcrt_actor_host_sized(struct rpcrt_actors *actors,
+                              const struct rpcrt_actor_type *type,
+                              const void *functions,
+                              const struct rpcrt_actor_options *options,
+                              size_t options_size, void *self)
+{
+    (void)actors, (void)functions, (void)options, (void)options_size;
+    (void)self;
+    hosted = type;
+    return RPCRT_OK;
+}
 
 static enum rpcrt_code
 place(struct rpcrt_actor *actor, Shop__OrderState *state,
@@ -34,13 +54,9 @@ type_of_orders(void)
 {
     static const struct order_actor none = {.place = NULL};
     const struct rpcrt_actor_options options = {.durable = true};
-    struct rpcrt_actors *actors = model_new(1, MODEL_IS_RIGHT);
-    const struct rpcrt_actor_type *type;
 
-    cr_assert_eq(order_host(actors, &none, &options, NULL), RPCRT_OK);
-    type = actors->types[0].type;
-    rpcrt_actors_free(actors);
-    return type;
+    cr_assert_eq(order_host(NULL, &none, &options, NULL), RPCRT_OK);
+    return hosted;
 }
 
 /* The turn of the answer of Pet.Release. */

@@ -1,14 +1,16 @@
 /*
- * The shop that is sound on the model (tests/rpcrt/actors-model) on the real runtime: two systems,
- * shop and bank, whose processes are killed while customers buy.
+ * The shop of shop.c on the runtime: two systems, shop and bank, whose processes are killed while
+ * customers buy. Planted bugs show that the check of the books can fail.
  */
 #include "tests/rpcrt/actors/system.h"
 
-#include "rpcrt/actors-model/books.h"
+#include "tests/rpcrt/actors/books.h"
 #include "actor/payment.client.h"
 #include "actor/shop.client.h"
 
 #include <pthread.h>
+#include <rpcrt/actor_gen.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -158,19 +160,12 @@ ask(void *arg, const struct rpcrt_service *service, uint32_t method,
 }
 
 static void
-open_shop(const char *store)
+offer_pets(void)
 {
     Shop__OfferRequest offer = SHOP__OFFER_REQUEST__INIT;
     const ProtobufCMessage *reply;
     unsigned i;
 
-    child_start(&banks[0], store);
-    child_start(&shops[0], store);
-    child_start(&shops[1], store);
-    cr_assert_eq(rpcrt_channel_new(shop_addresses, NULL, &shop_channel),
-                 RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(bank_addresses, NULL, &bank_channel),
-                 RPCRT_OK);
     offer.price = PRICE;
     for (i = 0; i < PETS; i++) {
         (void)snprintf(pets[i], sizeof pets[i], "pet-%u", i);
@@ -178,6 +173,19 @@ open_shop(const char *store)
         rpcrt_call_free(call_surely(shop_channel, &pet_rpc, PET_METHOD_OFFER,
                                     pets[i], &offer.base, &reply));
     }
+}
+
+static void
+open_shop(const char *store)
+{
+    child_start(&banks[0], store);
+    child_start(&shops[0], store);
+    child_start(&shops[1], store);
+    cr_assert_eq(rpcrt_channel_new(shop_addresses, NULL, &shop_channel),
+                 RPCRT_OK);
+    cr_assert_eq(rpcrt_channel_new(bank_addresses, NULL, &bank_channel),
+                 RPCRT_OK);
+    offer_pets();
 }
 
 static void
@@ -259,4 +267,113 @@ Test(shop, has_right_books_after_its_processes_were_killed, .timeout = 180)
         child_kill(&banks[i]);
         rpcrt_channel_free(banks[i].channel);
     }
+}
+
+/* -- planted bugs ---------------------------------------------------------- */
+
+static struct shop planted;
+static atomic_bool loses_messages;
+
+/* Make the runtime lose one-way messages, with the linker's --wrap. */
+__typeof__(rpcrt_actor_tell) __real_rpcrt_actor_tell, __wrap_rpcrt_actor_tell;
+void
+__wrap_rpcrt_actor_tell(struct rpcrt_actor *actor,
+                        const struct rpcrt_service *service, uint32_t method,
+                        const char *key, const ProtobufCMessage *request)
+{
+    if (!atomic_load(&loses_messages)) {
+        __real_rpcrt_actor_tell(actor, service, method, key, request);
+    }
+}
+
+static enum rpcrt_code
+reserve_even_if_sold(struct rpcrt_actor *actor, Shop__PetState *pet,
+                     const Shop__ReserveRequest *request, Shop__Done *reply)
+{
+    pet->order = "";
+    return shop_functions.pets.reserve(actor, pet, request, reply);
+}
+
+static enum rpcrt_code
+capture_twice(struct rpcrt_actor *actor, Bank__PaymentState *payment,
+              const Bank__CaptureRequest *request, Bank__PaymentState *reply)
+{
+    payment->captured += payment->amount;
+    return shop_functions.payments.capture(actor, payment, request, reply);
+}
+
+static enum rpcrt_code
+host_planted(struct rpcrt_actors *actors, const struct plan *plan)
+{
+    enum rpcrt_code code = shop_host_shop(actors, &planted);
+
+    (void)plan;
+    return code == RPCRT_OK ? shop_host_payments(actors, &planted) : code;
+}
+
+/* Let two customers order the same pets, one after the other, and return what
+ * books_check() finds. `until_right` repeats the check until it finds nothing,
+ * because the second order's payment is voided after its reply. */
+static const char *
+check_two_orders(bool until_right)
+{
+    const struct plan plan = {
+        .name = "shop", .host = host_planted, .lease_ms = 60000};
+    const struct books books = {.ask = ask,
+                                .pets = pet_names,
+                                .n_pets = PETS,
+                                .purchases = purchases,
+                                .n_purchases = 2};
+    const char *wrong;
+
+    MEMORY_STORE(stack, "inproc");
+    NODE_WITH(node, stack_address(stack, STACK_KV), &plan);
+    shop_channel = bank_channel = node.channel;
+    offer_pets();
+    buy(&purchases[0], names[0], 0, 0);
+    buy(&purchases[1], names[1], 1, 1);
+    do {
+        wrong = books_check(&books);
+        while (n_asked > 0) {
+            rpcrt_call_free(asked[--n_asked]);
+        }
+    } while (wrong != NULL && until_right);
+    return wrong == NULL ? "" : wrong;
+}
+
+static void
+plant_nothing(void)
+{
+    planted = shop_functions;
+}
+
+TestSuite(books_check, .init = plant_nothing, .timeout = 60);
+
+Test(books_check, passes_without_a_bug)
+{
+    cr_expect_str_empty(check_two_orders(true));
+    cr_expect_eq(purchases[0].told, TOLD_PAID);
+    cr_expect_eq(purchases[1].told, TOLD_CANCELLED);
+}
+
+Test(books_check, finds_a_pet_that_is_sold_twice)
+{
+    planted.pets.reserve = reserve_even_if_sold;
+    cr_expect_str_eq(check_two_orders(false),
+                     "an order is paid, and its pet is not its own");
+}
+
+Test(books_check, finds_a_payment_that_is_captured_twice)
+{
+    planted.payments.capture = capture_twice;
+    cr_expect_str_eq(
+        check_two_orders(false),
+        "an order is paid, and the money was not taken, or not once");
+}
+
+Test(books_check, finds_a_message_that_the_runtime_loses)
+{
+    atomic_store(&loses_messages, true);
+    cr_expect_str_eq(check_two_orders(false),
+                     "money is held or taken for an order that is not paid");
 }

@@ -1,12 +1,12 @@
 /*
  * The books of the shop once all is quiet: each paid order has its money and its
  * pets, no other has any, and each customer was told the truth. They are read by
- * asking the actors, so any runtime will do.
+ * asking the actors.
  */
 #ifndef TESTS_ACTOR_BOOKS_H
 #define TESTS_ACTOR_BOOKS_H
 
-#include "rpcrt/actors-model/shop.h"
+#include "tests/rpcrt/actors/shop.h"
 
 /* What a customer was told of a purchase. */
 enum told { TOLD_NOTHING, TOLD_PAID, TOLD_CANCELLED, TOLD_REFUSED };

@@ -1,6 +1,5 @@
 /*
- * The shop of shop.proto: what its actors do, on whatever runtime the program is
- * linked with.
+ * The shop of shop.proto: what its actors do.
  */
 #ifndef TESTS_ACTOR_SHOP_H
 #define TESTS_ACTOR_SHOP_H

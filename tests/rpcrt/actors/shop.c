@@ -2,7 +2,7 @@
  * Four types of actors. Each function is a turn: nothing here saves, repeats or
  * locks, and nothing but the order undoes.
  */
-#include "rpcrt/actors-model/shop.h"
+#include "tests/rpcrt/actors/shop.h"
 
 #include <stdlib.h>
 #include <string.h>

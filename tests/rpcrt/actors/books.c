@@ -1,7 +1,7 @@
 /*
  * Twice the same: from each order to what it has, and from each pet to its order.
  */
-#include "rpcrt/actors-model/books.h"
+#include "tests/rpcrt/actors/books.h"
 
 #include <string.h>
 
