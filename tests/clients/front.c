@@ -3,6 +3,8 @@
  */
 #include "clients/front.h"
 
+#include "support/daemon_fixture.h"
+
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,11 +38,8 @@ void
 front_write(const struct front *front, const char *name, const char *text)
 {
     char path[FRONT_PATH_SIZE];
-    FILE *file = fopen(front_path(front, name, path), "w");
 
-    cr_assert_not_null(file);
-    cr_assert_geq(fputs(text, file), 0);
-    cr_assert_eq(fclose(file), 0);
+    daemon_file_write(front_path(front, name, path), text);
 }
 
 int
@@ -138,36 +137,6 @@ files_make(struct front *front)
     front_write(front, "unknown.card", "5555555555554444\n");
 }
 
-static void
-shop_start(struct front *front)
-{
-    char listen[FRONT_PATH_SIZE];
-    char staff[FRONT_PATH_SIZE];
-    char token[FRONT_PATH_SIZE];
-    char kv_token[FRONT_PATH_SIZE];
-    const char *const arguments[] = {"--listen",
-                                     listen,
-                                     "--kv",
-                                     front->kvd.address,
-                                     "--kv-token-file",
-                                     front_path(front, "kv-petstore", kv_token),
-                                     "--payment",
-                                     front->paymentd.address,
-                                     "--payment-token-file",
-                                     front_path(front, "merchant", token),
-                                     "--staff",
-                                     front_path(front, "staff", staff),
-                                     "--hash-memory",
-                                     "8192",
-                                     "--hash-passes",
-                                     "1",
-                                     NULL};
-
-    (void)path_write("ipc://", front, "shop.socket", listen);
-    cr_assert(daemon_start(&front->petstored, "PETSTORED", arguments, NULL));
-    (void)setenv("PETCTL_ADDRESS", front->petstored.address, 1);
-}
-
 bool
 front_store(struct front *front, const char *const *flags)
 {
@@ -194,43 +163,30 @@ front_store(struct front *front, const char *const *flags)
 void
 front_open(struct front *front, bool with_shop)
 {
-    char kv_listen[FRONT_PATH_SIZE];
-    char kv_tokens[FRONT_PATH_SIZE];
-    char kv_token[FRONT_PATH_SIZE];
-    char pay_listen[FRONT_PATH_SIZE];
-    char tokens[FRONT_PATH_SIZE];
-    char secrets[FRONT_PATH_SIZE];
+    const char *folder = front->folder;
+    struct daemon_fixture kv = {.folder = folder};
+    struct daemon_fixture payment = {.folder = folder,
+                                     .kv = front->kvd.address};
+    struct daemon_fixture shop = {.folder = folder,
+                                  .kv = front->kvd.address,
+                                  .payment = front->paymentd.address};
     char token[FRONT_PATH_SIZE];
-    const char *const kv[] = {"--engine", "memory",  "--tokens", kv_tokens,
-                              "--listen", kv_listen, NULL};
-    const char *const pay[] = {"--listen",
-                               pay_listen,
-                               "--insecure-plaintext",
-                               "--kv",
-                               front->kvd.address,
-                               "--kv-token-file",
-                               kv_token,
-                               "--tokens",
-                               tokens,
-                               "--secrets",
-                               secrets,
-                               NULL};
 
     front_folder(front);
     files_make(front);
-    (void)path_write("ipc://", front, "kv.socket", kv_listen);
-    (void)path_write("ipc://", front, "pay.socket", pay_listen);
-    (void)front_path(front, "kv-tokens", kv_tokens);
-    (void)front_path(front, "kv-payment", kv_token);
-    (void)front_path(front, "tokens", tokens);
-    (void)front_path(front, "secrets", secrets);
-    cr_assert(daemon_start(&front->kvd, "KVD", kv, NULL));
-    cr_assert(daemon_start(&front->paymentd, "PAYMENTD", pay, NULL));
+    daemon_fixture_flag(&kv, "--listen", "ipc://%s/kv.socket", folder);
+    daemon_fixture_flag(&kv, "--engine", "memory");
+    daemon_fixture_kv(&kv, &front->kvd);
+    daemon_fixture_flag(&payment, "--listen", "ipc://%s/pay.socket", folder);
+    daemon_fixture_switch(&payment, "--insecure-plaintext");
+    daemon_fixture_payment(&payment, &front->paymentd);
     (void)setenv("PAYCTL_ADDRESS", front->paymentd.address, 1);
     (void)setenv("PAYCTL_TOKEN_FILE", front_path(front, "operator", token), 1);
     front->has_shop = with_shop;
     if (with_shop) {
-        shop_start(front);
+        daemon_fixture_flag(&shop, "--listen", "ipc://%s/shop.socket", folder);
+        daemon_fixture_shop(&shop, &front->petstored);
+        (void)setenv("PETCTL_ADDRESS", front->petstored.address, 1);
     }
 }
 

@@ -4,9 +4,8 @@
 #include "tests/common/store_ground.h"
 
 #include "common/monitor.h"
-#include "common/ids.h"
-#include "kv/api/kv.h"
 #include "kv/v1/kv.server.h"
+#include "support/service_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,9 +14,7 @@
 #define CALL_TIMEOUT_MS 20000u
 
 struct ground_server {
-    struct kvs_service service;
-    struct kvs_engine *engine;
-    struct rpcrt_server *server;
+    struct kv_fixture kv;
     struct rpcrt_channel *channel; /* to it */
 };
 
@@ -44,22 +41,10 @@ static struct ground_server *
 server_start(void)
 {
     struct ground_server *server = calloc(1, sizeof(*server));
-    struct kvs_engine_options options = {.history = 3};
-    struct common_error error;
-    char id[COMMON_ID_SIZE];
-    char address[64];
 
     cr_assert_not_null(server);
-    cr_assert_eq(
-        kvs_engine_open(&kvs_memory_engine, &options, &error, &server->engine),
-        RPCRT_OK, "%s", error.text);
-    server->service.engine = server->engine;
-    common_id_make(id);
-    (void)snprintf(address, sizeof(address), "inproc://%s", id);
-    cr_assert_eq(rpcrt_server_new(NULL, &server->server), RPCRT_OK);
-    cr_assert_eq(kvs_service_serve(server->server, &server->service), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(server->server, address, NULL), RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &server->channel), RPCRT_OK);
+    kv_fixture_start(&server->kv, 3, NULL);
+    server->channel = fixture_channel(server->kv.server);
     return server;
 }
 
@@ -67,9 +52,7 @@ static void
 server_stop(struct ground_server *server)
 {
     rpcrt_channel_free(server->channel);
-    rpcrt_server_free(server->server);
-    kvs_service_fini(&server->service);
-    kvs_engine_close(server->engine);
+    kv_fixture_stop(&server->kv);
     free(server);
 }
 
@@ -304,22 +287,16 @@ ground_open(struct ground *ground, uint32_t try_ms, uint32_t patience_ms)
     struct ground_proxy *proxy = calloc(1, sizeof(*proxy));
     struct common_store_options options = {
         .try_ms = try_ms == 0 ? 1000 : try_ms, .patience_ms = patience_ms};
-    struct common_error error = {.text = ""};
-    char id[COMMON_ID_SIZE];
-    char address[64];
 
     cr_assert_not_null(proxy);
-    common_id_make(id);
-    (void)snprintf(address, sizeof(address), "inproc://%s", id);
     cr_assert(common_monitor_init(&proxy->monitor));
     ground->server = server_start();
     proxy->behind = ground->server;
-    cr_assert_eq(rpcrt_server_new(NULL, &proxy->server), RPCRT_OK);
+    proxy->server = fixture_server_new(NULL);
     cr_assert_eq(kv_serve(proxy->server, &proxy_handlers, proxy), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(proxy->server, address, NULL), RPCRT_OK);
-    options.address = address;
-    cr_assert_eq(common_store_open(&options, &error, &ground->store), RPCRT_OK,
-                 "%s", error.text);
+    fixture_server_listen(proxy->server, NULL);
+    options.address = rpcrt_server_address(proxy->server, 0);
+    ground->store = kv_fixture_client(&options);
     ground->proxy = proxy;
 }
 

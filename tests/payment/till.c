@@ -1,21 +1,16 @@
 /*
  * Store, servers and short names: see till.h.
  */
-#include "tests/payment/till_inner.h"
+#include "tests/payment/till.h"
 #include "payment/v1/charge.client.h"
 
-#include "common/ids.h"
 #include "payment/record.pb-c.h"
 #include "tests/support/daemon.h"
 #include "tests/support/model.h"
-#include "tests/support/tokens.h"
 #include "tests/support/work.h"
 
-#include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define CALL_TIMEOUT_MS 60000u
 #define NOW_MS INT64_C(1800000000000)
@@ -23,67 +18,13 @@
 #define EXPIRY_YEAR 2050u
 #define ACCOUNTS_MAX 500u
 
-static void
-address_make(char ret_address[64])
-{
-    char id[COMMON_ID_SIZE];
-
-    common_id_make(id);
-    (void)snprintf(ret_address, 64, "inproc://%s", id);
-}
-
-/* -- files ----------------------------------------------------------------- */
-
-static const char *
-path_of(const struct till *till, const char *name)
-{
-    static char path[128];
-
-    (void)snprintf(path, sizeof(path), "%s/%s", till->folder, name);
-    return path;
-}
-
-static void
-tokens_write(const struct till *till)
-{
-    static const char *const lines[][2] = {{"operator somebody", "operator"},
-                                           {"merchant red", "red"},
-                                           {"merchant blue", "blue"}};
-    char text[1024] = "";
-    size_t i;
-
-    for (i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        token_line(lines[i][0], lines[i][1], "", text, sizeof(text));
-    }
-    daemon_file_write(path_of(till, "tokens"), text);
-}
-
 void
 till_secrets_write(struct till *till, const char *text)
 {
-    daemon_file_write(path_of(till, "secrets"), text);
+    (void)fixture_file(till->folder, "secrets", text);
 }
 
 /* -- servers --------------------------------------------------------------- */
-
-static struct till_kv *
-kv_start(void)
-{
-    static const struct kvs_engine_options options = {.history = TILL_HISTORY};
-    struct till_kv *kv = calloc(1, sizeof(*kv));
-    struct common_error error = {.text = ""};
-
-    cr_assert_not_null(kv);
-    cr_assert_eq(
-        kvs_engine_open(&kvs_memory_engine, &options, &error, &kv->engine),
-        RPCRT_OK, "%s", error.text);
-    kv->service.engine = kv->engine;
-    address_make(kv->address);
-    cr_assert_eq(rpcrt_server_new(NULL, &kv->server), RPCRT_OK);
-    cr_assert_eq(kvs_service_serve(kv->server, &kv->service), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(kv->server, kv->address, NULL), RPCRT_OK);
-    return kv;
-}
 
 static int64_t
 clock_now_ms(void *arg)
@@ -93,26 +34,23 @@ clock_now_ms(void *arg)
     return atomic_load(&till->now_ms);
 }
 
-static struct common_store *
-store_open(const struct till *till)
+static struct common_store_options
+store_options(const struct till *till)
 {
-    struct common_store_options options = {
-        .address = till->kv->address, .try_ms = 20000, .patience_ms = 60000};
-    struct common_error error = {.text = ""};
-    struct common_store *store = NULL;
-
-    cr_assert_eq(common_store_open(&options, &error, &store), RPCRT_OK, "%s",
-                 error.text);
-    return store;
+    return (struct common_store_options){
+        .address = rpcrt_server_address(till->kv.server, 0),
+        .try_ms = 20000,
+        .patience_ms = 60000};
 }
 
 enum rpcrt_code
 till_secrets_enter(struct till *till, struct common_error *ret_error)
 {
-    struct common_store *store = store_open(till);
+    const struct common_store_options kv = store_options(till);
+    struct common_store *store = kv_fixture_client(&kv);
     struct pay_secrets *secrets = NULL;
-    enum rpcrt_code code =
-        pay_secrets_load(path_of(till, "secrets"), ret_error, &secrets);
+    enum rpcrt_code code = pay_secrets_load(
+        fixture_path(till->folder, "secrets"), ret_error, &secrets);
 
     cr_assert_eq(code, RPCRT_OK, "%s", ret_error->text);
     code = pay_secrets_register(secrets, store, ret_error);
@@ -124,53 +62,22 @@ till_secrets_enter(struct till *till, struct common_error *ret_error)
 void
 till_server_start(struct till *till, unsigned i)
 {
-    static const struct rpcrt_server_options options = {.workers_max = 64};
-    struct till_server *self = &till->servers[i];
-    struct common_error error = {.text = ""};
-    char address[64];
+    static const struct server_setup setup = {.options.workers_max = 64};
+    const struct common_store_options kv = store_options(till);
+    struct payment_fixture *self = &till->servers[i];
 
-    cr_assert_eq(
-        pay_secrets_load(path_of(till, "secrets"), &error, &self->secrets),
-        RPCRT_OK, "%s", error.text);
-    cr_assert_eq(
-        pay_access_load(path_of(till, "tokens"), &error, &self->access),
-        RPCRT_OK, "%s", error.text);
-    self->service = (struct pay_service){.store = store_open(till),
-                                         .secrets = self->secrets,
-                                         .access = self->access,
-                                         .hold_for_ms = 1000,
-                                         .clock = clock_now_ms,
-                                         .clock_arg = till};
-    cr_assert_eq(
-        pay_secrets_register(self->secrets, self->service.store, &error),
-        RPCRT_OK, "%s", error.text);
-    if (till->by_actors) {
-        const struct common_link kv = {.address = till->kv->address};
-
-        model_start_payment(&self->service, &kv);
-    }
-    address_make(address);
-    cr_assert_eq(rpcrt_server_new(&options, &self->server), RPCRT_OK);
-    cr_assert_eq(pay_service_serve(self->server, &self->service), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(self->server, address, NULL), RPCRT_OK);
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &self->channel), RPCRT_OK);
+    self->service = (struct pay_service){
+        .hold_for_ms = 1000, .clock = clock_now_ms, .clock_arg = till};
+    payment_fixture_start(self, till->folder, &kv, till->by_actors, &setup);
+    till->channels[i] = fixture_channel(self->server);
 }
 
 void
 till_server_stop(struct till *till, unsigned i)
 {
-    struct till_server *self = &till->servers[i];
-
-    if (self->server == NULL) {
-        return;
-    }
-    rpcrt_channel_free(self->channel);
-    rpcrt_server_free(self->server);
-    common_actors_stop(self->service.actors);
-    common_store_close(self->service.store);
-    common_tokens_free(self->access);
-    pay_secrets_free(self->secrets);
-    memset(self, 0, sizeof(*self));
+    rpcrt_channel_free(till->channels[i]);
+    till->channels[i] = NULL;
+    payment_fixture_stop(&till->servers[i]);
 }
 
 void
@@ -182,19 +89,19 @@ till_open(struct till *till, const char *secrets)
 void
 till_open_model(struct till *till, const char *secrets, bool by_actors)
 {
-    static const char one[] = "one 000102030405060708090a0b0c0d0e0f"
-                              "101112131415161718191a1b1c1d1e1f\n";
+    static const struct token_entry lines[] = {
+        {"operator somebody", "operator", ""},
+        {"merchant red", "red", ""},
+        {"merchant blue", "blue", ""},
+        {.words = NULL}};
 
     memset(till, 0, sizeof(*till));
-    cr_assert_geq(sodium_init(), 0);
     till->by_actors = by_actors;
     atomic_init(&till->now_ms, NOW_MS);
-    (void)snprintf(till->folder, sizeof(till->folder),
-                   "/tmp/rpcrt-till-XXXXXX");
-    cr_assert_not_null(mkdtemp(till->folder));
-    tokens_write(till);
-    till_secrets_write(till, secrets == NULL ? one : secrets);
-    till->kv = kv_start();
+    daemon_folder_make(till->folder);
+    token_file_write(fixture_path(till->folder, "tokens"), lines);
+    till_secrets_write(till, secrets == NULL ? FIXTURE_SECRETS : secrets);
+    kv_fixture_start(&till->kv, TILL_HISTORY, NULL);
     till_server_start(till, 0);
 }
 
@@ -203,13 +110,8 @@ till_close(struct till *till)
 {
     till_server_stop(till, 0);
     till_server_stop(till, 1);
-    rpcrt_server_free(till->kv->server);
-    kvs_service_fini(&till->kv->service);
-    kvs_engine_close(till->kv->engine);
-    free(till->kv);
-    (void)unlink(path_of(till, "tokens"));
-    (void)unlink(path_of(till, "secrets"));
-    cr_assert_eq(rmdir(till->folder), 0);
+    kv_fixture_stop(&till->kv);
+    daemon_folder_remove(till->folder);
 }
 
 struct rpcrt_call *
@@ -219,9 +121,8 @@ till_call(struct till *till, unsigned i, const char *token)
     char bearer[64];
 
     (void)snprintf(bearer, sizeof(bearer), "Bearer %s", token);
-    cr_assert_eq(
-        rpcrt_call_new(till->servers[i].channel, CALL_TIMEOUT_MS, &call),
-        RPCRT_OK);
+    cr_assert_eq(rpcrt_call_new(till->channels[i], CALL_TIMEOUT_MS, &call),
+                 RPCRT_OK);
     cr_assert_eq(rpcrt_call_set_metadata_text(call, "authorization", bearer),
                  RPCRT_OK);
     return call;

@@ -9,6 +9,7 @@
 #include "payment/handlers.h"
 #include "payment/v1/payment.client.h"
 #include "support/scope.h"
+#include "support/service_fixture.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -20,18 +21,10 @@
 /* Revisions that the store keeps readable. */
 #define TILL_HISTORY 200u
 
-/* One server of the service; several may stand on the same store. */
-struct till_server {
-    struct pay_service service;
-    struct pay_secrets *secrets;
-    struct common_tokens *access;
-    struct rpcrt_server *server;
-    struct rpcrt_channel *channel;
-};
-
 struct till {
-    struct till_kv *kv;
-    struct till_server servers[2];
+    struct kv_fixture kv;
+    struct payment_fixture servers[2]; /* on the same store */
+    struct rpcrt_channel *channels[2];
     bool by_actors; /* the model */
     atomic_llong now_ms;
     char folder[64];

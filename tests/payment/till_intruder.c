@@ -2,7 +2,7 @@
  * Somebody else who writes in the worst moment: see till.h. It stands between
  * the key-value service and its engine.
  */
-#include "tests/payment/till_inner.h"
+#include "tests/payment/till.h"
 
 static struct {
     atomic_bool armed;
@@ -36,6 +36,6 @@ till_intrude(struct till *till, const char *key, const uint8_t *value,
     ops.write = write_intruded;
     intruder.key = key;
     intruder.value = (struct kvs_slice){value, size};
-    till->kv->engine->ops = &ops;
+    till->kv.service.engine->ops = &ops;
     atomic_store(&intruder.armed, true);
 }

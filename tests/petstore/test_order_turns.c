@@ -29,7 +29,7 @@ start(void)
     world_start_direct(&w);
     w.shop.options.rescue_after_ms = 5000;
     w.shop.options.pay_within_ms = 3600000;
-    kv.address = rpcrt_server_address(w.kv_server, 0);
+    kv.address = rpcrt_server_address(w.kv.server, 0);
     payment.address = rpcrt_server_address(w.pay_server, 0);
     cr_assert_eq(shop_actors_start(&options, &error), RPCRT_OK, "%s",
                  error.text);

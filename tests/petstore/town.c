@@ -3,95 +3,40 @@
  */
 #include "tests/petstore/town.h"
 
-#include "common/ids.h"
 #include "petstore/pet_index.h"
-#include "petstore/passwords.h"
-#include "petstore/payment_link.h"
 #include "petstore/pet_record.h"
 #include "tests/support/daemon.h"
-#include "tests/support/tokens.h"
 #include "tests/support/work.h"
 
-#include <sodium.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-static atomic_int_least64_t ahead_ms;
-
-static int64_t
-clock_now_ms(void)
-{
-    return common_now_ms() + atomic_load(&ahead_ms);
-}
-
-void
-shop_pass(int64_t ms)
-{
-    atomic_fetch_add(&ahead_ms, ms);
-}
 
 /* -- the town -------------------------------------------------------------- */
 
 const char *
 town_file(const struct town *town, const char *name, const char *text)
 {
-    static char path[128];
-    FILE *file;
-
-    (void)snprintf(path, sizeof(path), "%s/%s", town->folder, name);
-    file = fopen(path, "w");
-    cr_assert_not_null(file);
-    cr_assert_geq(fputs(text, file), 0);
-    cr_assert_eq(fclose(file), 0);
-    return path;
-}
-
-static const char *
-tokens_write(const struct town *town)
-{
-    static const char *const spaces[] = {"red", "blue"};
-    char text[512] = "";
-    size_t i;
-
-    for (i = 0; i < sizeof(spaces) / sizeof(spaces[0]); i++) {
-        token_line(spaces[i], spaces[i], "", text, sizeof(text));
-    }
-    return town_file(town, "tokens", text);
+    return fixture_file(town->folder, name, text);
 }
 
 void
 town_open(struct town *town)
 {
-    const struct kvs_engine_options options = {.history = 100};
-    struct common_error error = {.text = ""};
-    char address[RPCRT_ADDRESS_SIZE];
+    static const struct token_entry lines[] = {
+        {"red", "red", ""}, {"blue", "blue", ""}, {.words = NULL}};
 
-    *town = (struct town){.engine = NULL};
-    cr_assert_geq(sodium_init(), 0);
+    *town = (struct town){.folder = ""};
     daemon_folder_make(town->folder);
-    cr_assert_eq(kvs_tokens_load(tokens_write(town), &error, &town->tokens),
-                 RPCRT_OK, "%s", error.text);
-    cr_assert_eq(
-        kvs_engine_open(&kvs_memory_engine, &options, &error, &town->engine),
-        RPCRT_OK, "%s", error.text);
-    town->kv =
-        (struct kvs_service){.engine = town->engine, .tokens = town->tokens};
-    cr_assert_eq(rpcrt_server_new(NULL, &town->server), RPCRT_OK);
-    cr_assert_eq(kvs_service_serve(town->server, &town->kv), RPCRT_OK);
-    (void)snprintf(address, sizeof(address), "inproc://%s", town->folder);
-    cr_assert_eq(rpcrt_server_listen(town->server, address, NULL), RPCRT_OK,
-                 "%s", rpcrt_last_error());
+    town->kv.service.tokens = kv_fixture_tokens(town->folder, lines);
+    kv_fixture_start(&town->kv, 100, NULL);
 }
 
 void
 town_close(struct town *town)
 {
-    rpcrt_server_free(town->server);
-    kvs_service_fini(&town->kv);
-    kvs_engine_close(town->engine);
-    common_tokens_free(town->tokens);
+    kv_fixture_stop(&town->kv);
+    common_tokens_free(town->kv.service.tokens);
     daemon_folder_remove(town->folder);
 }
 
@@ -100,45 +45,25 @@ town_close(struct town *town)
 void
 shop_prepare(struct shop *shop, struct town *town, const char *space)
 {
-    struct common_store_options store = {
-        .address = rpcrt_server_address(town->server, 0),
+    const struct common_store_options kv = {
+        .address = rpcrt_server_address(town->kv.server, 0),
         .token_file = town_file(town, space, space)};
-    struct shop_payment_options payment = {.address = "inproc://nobody"};
-    struct common_error error = {.text = ""};
+    const struct shop_payment_options payment = {.address = "inproc://nobody"};
 
-    *shop = (struct shop){
-        .service = {
-            .options = {.currency = "EUR",
-                        .session_ms = 3600000,
-                        .pay_within_ms = 60000,
-                        .rescue_after_ms = 1000,
-                        .hash_jobs = 2,
-                        .hash_memory = crypto_pwhash_argon2id_MEMLIMIT_MIN,
-                        .hash_passes = crypto_pwhash_argon2id_OPSLIMIT_MIN},
-            .now_ms = clock_now_ms}};
-    cr_assert_eq(common_store_open(&store, &error, &shop->service.store),
-                 RPCRT_OK, "%s", error.text);
-    cr_assert_eq(shop_payment_open(&payment, &error, &shop->service.payment),
-                 RPCRT_OK, "%s", error.text);
-    cr_assert_eq(shop_passwords_open(&shop->service.options, &error,
-                                     &shop->service.passwords),
-                 RPCRT_OK, "%s", error.text);
+    *shop = (struct shop){.server = NULL};
+    shop_fixture_open(&shop->service, &kv, &payment);
 }
 
 void
 shop_give_up(struct shop *shop)
 {
-    shop_passwords_close(shop->service.passwords);
-    shop_payment_close(shop->service.payment);
-    common_store_close(shop->service.store);
+    shop_fixture_close(&shop->service);
 }
 
 void
 shop_open(struct shop *shop, struct town *town, const char *space)
 {
-    static unsigned n_shops;
     struct common_error error = {.text = ""};
-    char address[RPCRT_ADDRESS_SIZE];
 
     shop_prepare(shop, town, space);
     cr_assert_eq(
@@ -146,13 +71,8 @@ shop_open(struct shop *shop, struct town *town, const char *space)
                    town_file(town, "staff", TOWN_STAFF " " TOWN_PASSWORD "\n"),
                    &error),
         RPCRT_OK, "%s", error.text);
-    cr_assert_eq(rpcrt_server_new(NULL, &shop->server), RPCRT_OK);
-    cr_assert_eq(shop_service_serve(shop->server, &shop->service), RPCRT_OK);
-    (void)snprintf(address, sizeof(address), "inproc://%s/shop%u", town->folder,
-                   n_shops++);
-    cr_assert_eq(rpcrt_server_listen(shop->server, address, NULL), RPCRT_OK,
-                 "%s", rpcrt_last_error());
-    cr_assert_eq(rpcrt_channel_new(address, NULL, &shop->channel), RPCRT_OK);
+    shop->server = shop_fixture_serve(&shop->service, NULL);
+    shop->channel = fixture_channel(shop->server);
 }
 
 void

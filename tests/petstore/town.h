@@ -6,22 +6,19 @@
 #ifndef TESTS_PETSTORE_TOWN_H
 #define TESTS_PETSTORE_TOWN_H
 
-#include "kv/api/kv.h"
 #include "petstore/record.pb-c.h"
 #include "petstore/handlers.h"
 #include "petstore/start.h"
 #include "petstore/v1/petstore.client.h"
 #include "tests/support/probe.h"
+#include "tests/support/service_fixture.h"
 
 #define TOWN_STAFF "keeper"
 #define TOWN_CUSTOMER "anna"
 #define TOWN_PASSWORD "correct horse"
 
 struct town {
-    struct kvs_engine *engine;
-    struct common_tokens *tokens;
-    struct kvs_service kv;
-    struct rpcrt_server *server;
+    struct kv_fixture kv;
     char folder[64];
 };
 
@@ -38,7 +35,6 @@ struct shop {
     struct shop_service service;
     struct rpcrt_server *server;
     struct rpcrt_channel *channel;
-    char token_file[128];
 };
 
 /* A shop in a namespace, with the staff user; it hashes cheaply. */
@@ -63,7 +59,7 @@ struct rpcrt_call *shop_call_with(struct shop *shop, const char *token);
 char *shop_token(struct shop *shop, const char *user);
 
 /* The clock of all shops of the process goes forward. */
-void shop_pass(int64_t ms);
+#define shop_pass fixture_clock_advance
 
 /* The reason of the refusal that ended a call's last use; "" without. */
 const char *shop_reason(const struct rpcrt_call *call);

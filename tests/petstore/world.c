@@ -4,43 +4,13 @@
 #include "tests/petstore/world.h"
 
 #include "common/ids.h"
-#include "kv/api/kv.h"
 #include "petstore/order_record.h"
 #include "petstore/pet_record.h"
 #include "tests/support/work.h"
 
-#include <sodium.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
-
-static struct kvs_service kv_service;
-static atomic_int_least64_t ahead_ms;
-static atomic_int_least64_t wrong_ms;
-
-static int64_t
-now_ms(void)
-{
-    return common_now_ms() + atomic_load(&ahead_ms) + atomic_load(&wrong_ms);
-}
-
-static int64_t
-steady_ms(void)
-{
-    return common_monotonic_ms() + atomic_load(&ahead_ms);
-}
-
-void
-world_set_clock(int64_t by_ms)
-{
-    atomic_store(&wrong_ms, by_ms);
-}
-
-void
-world_pass(int64_t ms)
-{
-    (void)atomic_fetch_add(&ahead_ms, ms);
-}
 
 /* -- the world ------------------------------------------------------------- */
 
@@ -57,90 +27,48 @@ on_log(void *arg, enum rpcrt_log_level level, const char *line)
     }
 }
 
-static struct rpcrt_server *
-server_new(struct world *w)
-{
-    struct rpcrt_server_options options = {
-        .workers_max = 32, .log = on_log, .log_arg = w};
-    struct rpcrt_server *server = NULL;
-
-    cr_assert_eq(rpcrt_server_new(&options, &server), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    return server;
-}
-
-static void
-server_listen(struct rpcrt_server *server, const char *address)
-{
-    cr_assert_eq(rpcrt_server_listen(server, address, NULL), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-}
-
 struct common_store *
 world_store(const struct world *w)
 {
-    struct common_store_options options = {
-        .address = rpcrt_server_address(w->kv_server, 0)};
-    struct common_store *store = NULL;
-    struct common_error error = {.text = ""};
-
-    cr_assert_eq(common_store_open(&options, &error, &store), RPCRT_OK, "%s",
-                 error.text);
-    return store;
+    return kv_fixture_client(&(struct common_store_options){
+        .address = rpcrt_server_address(w->kv.server, 0)});
 }
 
 static void
-shop_open(struct world *w)
+shop_open(struct world *w, const struct server_setup *setup)
 {
-    struct shop_payment_options options = {
+    const struct common_store_options kv = {
+        .address = rpcrt_server_address(w->kv.server, 0)};
+    const struct shop_payment_options payment = {
         .address = rpcrt_server_address(w->pay_server, 0),
         .try_ms = 1000,
         .patience_ms = 2500};
-    struct common_error error = {.text = ""};
 
-    w->shop = (struct shop_service){.store = world_store(w),
-                                    .now_ms = now_ms,
-                                    .steady_ms = steady_ms,
-                                    .clock = shop_clock_new()};
+    shop_fixture_open(&w->shop, &kv, &payment);
+    w->shop.options.rescue_after_ms = 0;
+    w->shop.clock = shop_clock_new();
     cr_assert_not_null(w->shop.clock);
     shop_clock_poll(&w->shop);
-    w->shop.options = (struct shop_options){.currency = "EUR",
-                                            .session_ms = 3600000,
-                                            .pay_within_ms = 60000,
-                                            .rescue_after_ms = 0};
-    cr_assert_eq(shop_payment_open(&options, &error, &w->shop.payment),
-                 RPCRT_OK, "%s", error.text);
-    w->shop_server = server_new(w);
-    cr_assert_eq(shop_service_serve(w->shop_server, &w->shop), RPCRT_OK);
-    server_listen(w->shop_server, "inproc://orders/shop");
-    cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(w->shop_server, 0),
-                                   NULL, &w->channel),
-                 RPCRT_OK);
+    w->shop_server = shop_fixture_serve(&w->shop, setup);
+    w->channel = fixture_channel(w->shop_server);
 }
 
 static void
 start(struct world *w, bool direct)
 {
-    struct kvs_engine_options options = {.history = 1000};
-    struct common_error error = {.text = ""};
+    const struct server_setup setup = {
+        .options = {.workers_max = 32, .log = on_log, .log_arg = w}};
 
     memset(w, 0, sizeof(*w));
-    cr_assert_geq(sodium_init(), 0);
-    cr_assert_eq(
-        kvs_engine_open(&kvs_memory_engine, &options, &error, &w->engine),
-        RPCRT_OK, "%s", error.text);
-    kv_service = (struct kvs_service){.engine = w->engine};
-    w->kv_server = server_new(w);
-    cr_assert_eq(kvs_service_serve(w->kv_server, &kv_service), RPCRT_OK);
-    server_listen(w->kv_server, "inproc://orders/kv");
+    kv_fixture_start(&w->kv, 1000, &setup);
     fake_init(&w->fake);
-    w->pay_server = server_new(w);
+    w->pay_server = fixture_server_new(&setup);
     cr_assert_eq(fake_serve(w->pay_server, &w->fake), RPCRT_OK);
     if (direct) {
         cr_assert_eq(fake_serve_direct(w->pay_server, &w->fake), RPCRT_OK);
     }
-    server_listen(w->pay_server, "inproc://orders/payment");
-    shop_open(w);
+    fixture_server_listen(w->pay_server, &setup);
+    shop_open(w, &setup);
 }
 
 void
@@ -161,13 +89,9 @@ world_stop(struct world *w)
     cr_assert_eq(fake_mistakes(&w->fake), 0);
     rpcrt_channel_free(w->channel);
     rpcrt_server_free(w->shop_server);
-    shop_payment_close(w->shop.payment);
-    common_store_close(w->shop.store);
-    shop_clock_free(w->shop.clock);
+    shop_fixture_close(&w->shop);
     rpcrt_server_free(w->pay_server);
-    rpcrt_server_free(w->kv_server);
-    kvs_service_fini(&kv_service);
-    kvs_engine_close(w->engine);
+    kv_fixture_stop(&w->kv);
 }
 
 /* -- the shop's data ------------------------------------------------------- */
@@ -201,7 +125,7 @@ world_pets(struct world *w, unsigned first, unsigned n)
         pet.name = "Tom";
         pet.price = WORLD_PRICE;
         pet.status = PETSTORE__V1__PET_STATUS__AVAILABLE;
-        pet.added_at_ms = now_ms();
+        pet.added_at_ms = fixture_now_ms();
         shop_pet_read(work, pet.id, &record);
         expect_work(work, common_read_now(work));
         common_expect(work, &record);
@@ -332,7 +256,7 @@ world_order_make(struct shop_saga *saga, unsigned first, unsigned n)
     order->state = ORDER_STATE(AUTHORIZING);
     order->currency = "EUR";
     order->attempt = 1;
-    order->created_at_ms = now_ms();
+    order->created_at_ms = fixture_now_ms();
     order->n_items = n;
     order->items = common_work_alloc(work, n * sizeof(order->items[0]));
     for (i = 0; i < n; i++) {

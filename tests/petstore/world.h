@@ -13,6 +13,7 @@
 #include "petstore/v1/petstore.client.h"
 #include "tests/petstore/fake_payment.h"
 #include "tests/support/scope.h"
+#include "tests/support/service_fixture.h"
 
 #include <criterion/criterion.h>
 #include <rpcrt/rpcrt.h>
@@ -22,11 +23,8 @@
 
 #define ORDER_STATE(name) PETSTORE__V1__ORDER_STATE__##name
 
-struct kvs_engine;
-
 struct world {
-    struct kvs_engine *engine;
-    struct rpcrt_server *kv_server;
+    struct kv_fixture kv;
     struct fake_payment fake;
     struct rpcrt_server *pay_server;
     struct shop_service shop;
@@ -48,10 +46,10 @@ void world_stop(struct world *w);
 struct common_store *world_store(const struct world *w);
 
 /* Let time pass for the shop. */
-void world_pass(int64_t ms);
+#define world_pass fixture_clock_advance
 
 /* Make its wall clock wrong by so much; no time passes. */
-void world_set_clock(int64_t by_ms);
+#define world_set_clock fixture_clock_skew
 
 /* -- the shop's data ------------------------------------------------------- */
 

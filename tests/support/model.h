@@ -5,14 +5,16 @@
 #ifndef TESTS_SUPPORT_MODEL_H
 #define TESTS_SUPPORT_MODEL_H
 
-#include "common/actors.h"
-#include "payment/service.h"
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
 
-bool model_is_actors(void);
+static inline bool
+model_is_actors(void)
+{
+    const char *model = getenv("CONTRACT_MODEL");
 
-/* Give a payment service actors, in the store of this link; ended by
- * common_actors_stop(). A failure fails the test. */
-void model_start_payment(struct pay_service *service,
-                         const struct common_link *kv);
+    return model != NULL && strcmp(model, "actors") == 0;
+}
 
 #endif

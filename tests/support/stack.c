@@ -3,26 +3,18 @@
  */
 #include "tests/support/stack.h"
 
-#include "common/ids.h"
 #include "common/ticker.h"
-#include "kv/api/kv.h"
-#include "payment/handlers.h"
 #include "petstore/actors/host.h"
 #include "petstore/clock.h"
-#include "petstore/passwords.h"
-#include "petstore/payment_link.h"
 #include "petstore/rescuer.h"
-#include "petstore/handlers.h"
 #include "petstore/start.h"
 #include "tests/support/daemon.h"
 #include "tests/support/model.h"
 #include "tests/support/probe.h"
-#include "tests/support/tokens.h"
+#include "tests/support/service_fixture.h"
 #include "tests/support/trio.h"
 
-#include <rpcrt/http.h>
 #include <sodium.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,43 +33,27 @@ struct stack {
     struct rpcrt_tls server_tls;
     struct rpcrt_tls client_tls;
     struct rpcrt_server *servers[STACK_MEMBERS_MAX];
-    struct kvs_engine *engine;
     struct common_tokens *kv_tokens;
-    struct kvs_service kv;
-    /* What `engine` has behind it if that is another server. */
-    struct rpcrt_server *origin_server;
-    struct kvs_engine *origin_engine;
-    struct kvs_service origin;
+    struct kv_fixture kv;
+    struct kv_fixture origin; /* behind `kv`, if that caches another server */
     struct trio *trio;
-    struct pay_secrets *secrets;
-    struct common_tokens *access;
-    struct pay_service payment;
+    struct payment_fixture payment;
     struct shop shops[2];
     char connects[STACK_MEMBERS_MAX][64]; /* addresses for Connect */
 };
 
-/* -- files ----------------------------------------------------------------- */
-
-/* The path of a file in the stack's folder; good until the next but three. */
-static const char *
-path_of(const struct stack *stack, const char *name)
+void
+stack_pass(struct stack *stack, int64_t ms)
 {
-    static char paths[4][128];
-    static unsigned n;
-    char *path = paths[n++ % 4];
-
-    (void)snprintf(path, sizeof(paths[0]), "%s/%s", stack->folder, name);
-    return path;
+    (void)stack;
+    fixture_clock_advance(ms);
 }
 
-static void
-file_write(const char *path, const char *text)
+void
+stack_set_time(struct stack *stack, int64_t now_ms)
 {
-    FILE *file = fopen(path, "w");
-
-    cr_assert_not_null(file, "%s", path);
-    cr_assert_geq(fputs(text, file), 0);
-    cr_assert_eq(fclose(file), 0);
+    (void)stack;
+    fixture_clock_set(now_ms);
 }
 
 /* A file with a token in it, for who shows it. */
@@ -85,107 +61,45 @@ static const char *
 secret_write(const struct stack *stack, const char *token)
 {
     char name[32];
-    const char *path;
 
     (void)snprintf(name, sizeof(name), "token-%s", token);
-    path = path_of(stack, name);
-    file_write(path, token);
-    return path;
-}
-
-/* A line of a token file. */
-struct line {
-    const char *words; /* what the token opens */
-    const char *token;
-    const char *options;
-};
-
-/* Writes lines of words, hash of the token, options. */
-static const char *
-tokens_write(const struct stack *stack, const char *name,
-             const struct line *lines, size_t n_lines)
-{
-    const char *path = path_of(stack, name);
-    char text[4096] = "";
-    size_t i;
-
-    for (i = 0; i < n_lines; i++) {
-        token_line(lines[i].words, lines[i].token, lines[i].options, text,
-                   sizeof(text));
-    }
-    file_write(path, text);
-    return path;
-}
-
-/* -- time ------------------------------------------------------------------ */
-
-/* What the clock of services shows too much; there is one for a process. */
-static atomic_int_least64_t ahead_ms;
-
-static int64_t
-clock_now_ms(void)
-{
-    return common_now_ms() + atomic_load(&ahead_ms);
-}
-
-static int64_t
-clock_steady_ms(void)
-{
-    return common_monotonic_ms() + atomic_load(&ahead_ms);
-}
-
-void
-stack_pass(struct stack *stack, int64_t ms)
-{
-    (void)stack;
-    atomic_fetch_add(&ahead_ms, ms);
-}
-
-void
-stack_set_time(struct stack *stack, int64_t now_ms)
-{
-    (void)stack;
-    atomic_store(&ahead_ms, now_ms - common_now_ms());
+    return fixture_file(stack->folder, name, token);
 }
 
 /* -- servers --------------------------------------------------------------- */
 
-/* A server for one member, before it listens. */
-static struct rpcrt_server *
-server_new(struct stack *stack, enum stack_member member)
-{
-    cr_assert_eq(rpcrt_server_new(NULL, &stack->servers[member]), RPCRT_OK,
-                 "%s", rpcrt_last_error());
-    return stack->servers[member];
-}
-
-static void
-server_listen(struct stack *stack, struct rpcrt_server *server, int number)
+/* Choose an address on the stack's transport. `name` names a socket file. */
+static struct server_setup
+setup_choose(const struct stack *stack, const char *name)
 {
     const char *transport = stack->options.transport;
-    char address[RPCRT_ADDRESS_SIZE];
+    struct server_setup setup = {.tls =
+                                     stack->secure ? &stack->server_tls : NULL};
 
-    if (strcmp(transport, "inproc") == 0) {
-        (void)snprintf(address, sizeof(address), "inproc://%s/%d",
-                       stack->folder, number);
-    } else if (strcmp(transport, "ipc") == 0) {
-        (void)snprintf(address, sizeof(address), "ipc://%s/socket%d",
-                       stack->folder, number);
+    if (strcmp(transport, "ipc") == 0) {
+        (void)snprintf(setup.address, sizeof(setup.address), "ipc://%s/%s",
+                       stack->folder, name);
     } else if (strcmp(transport, "grpc") == 0 ||
                strncmp(transport, "connect", 7) == 0) {
-        (void)snprintf(address, sizeof(address), "http://127.0.0.1:0");
-        cr_assert_eq(rpcrt_http_enable(server, NULL), RPCRT_OK);
-        cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
-    } else {
-        (void)snprintf(address, sizeof(address), "%s://127.0.0.1:0",
+        (void)snprintf(setup.address, sizeof(setup.address),
+                       "http://127.0.0.1:0");
+    } else if (strcmp(transport, "inproc") != 0) {
+        (void)snprintf(setup.address, sizeof(setup.address), "%s://127.0.0.1:0",
                        stack->secure ? "tls+tcp" : "tcp");
     }
-    cr_assert_eq(rpcrt_server_listen(server, address,
-                                     stack->secure ? &stack->server_tls : NULL),
-                 RPCRT_OK, "%s", rpcrt_last_error());
-    if (strncmp(transport, "connect", 7) == 0 &&
-        number < (int)STACK_MEMBERS_MAX) {
-        (void)snprintf(stack->connects[number], sizeof stack->connects[number],
+    return setup;
+}
+
+/* Keep a member's listening server, for stack_address(). */
+static void
+server_keep(struct stack *stack, enum stack_member member,
+            struct rpcrt_server *server)
+{
+    const char *transport = stack->options.transport;
+
+    stack->servers[member] = server;
+    if (strncmp(transport, "connect", 7) == 0) {
+        (void)snprintf(stack->connects[member], sizeof stack->connects[member],
                        "%s%s", transport,
                        rpcrt_server_address(server, 0) + strlen("http"));
     }
@@ -194,22 +108,6 @@ server_listen(struct stack *stack, struct rpcrt_server *server, int number)
 /* -- members --------------------------------------------------------------- */
 
 #define CACHE_SIZE (UINT64_C(1) << 20)
-
-static void
-tokens_load(struct stack *stack)
-{
-    static const struct line lines[] = {
-        {"red", "owner", ""},     {"red", "reader", "read-only"},
-        {"blue", "other", ""},    {"payment", "payment", ""},
-        {"petstore", "shop", ""}, {"red", "keeper", "operator"},
-    };
-    struct common_error error = {.text = ""};
-
-    cr_assert_eq(kvs_tokens_load(tokens_write(stack, "kv-tokens", lines,
-                                              sizeof(lines) / sizeof(lines[0])),
-                                 &error, &stack->kv_tokens),
-                 RPCRT_OK, "%s", error.text);
-}
 
 /* A store of its own in the cluster that is shared. */
 static struct kvs_engine *
@@ -230,11 +128,9 @@ etcd_open(void)
 static struct kvs_engine *
 engine_open(const struct stack *stack, const char *name)
 {
-    struct kvs_engine_options options = {
-        .directory = stack->folder,
-        .size_max = stack->options.size_max,
-        .history = stack->options.history == 0 ? KVS_HISTORY_DEFAULT
-                                               : stack->options.history};
+    struct kvs_engine_options options = {.directory = stack->folder,
+                                         .size_max = stack->options.size_max,
+                                         .history = stack->options.history};
     const struct kvs_engine_ops *ops =
         strcmp(name, "memory") == 0 ? &kvs_memory_engine : &kvs_lmdb_engine;
     struct common_error error = {.text = ""};
@@ -249,191 +145,128 @@ engine_open(const struct stack *stack, const char *name)
 static void
 origin_start(struct stack *stack)
 {
+    const struct server_setup setup = setup_choose(stack, "origin.socket");
     struct common_link link = {.token_file = secret_write(stack, "keeper"),
                                .tls = stack->client_tls};
+    struct kvs_service *service = &stack->kv.service;
     struct common_error error = {.text = ""};
 
-    stack->origin_engine = engine_open(stack, "memory");
-    stack->origin = (struct kvs_service){.engine = stack->origin_engine,
-                                         .tokens = stack->kv_tokens};
-    cr_assert_eq(rpcrt_server_new(NULL, &stack->origin_server), RPCRT_OK, "%s",
-                 rpcrt_last_error());
-    cr_assert_eq(kvs_service_serve(stack->origin_server, &stack->origin),
-                 RPCRT_OK);
-    server_listen(stack, stack->origin_server, STACK_MEMBERS_MAX);
-    link.address = rpcrt_server_address(stack->origin_server, 0);
-    cr_assert_eq(kvs_remote_open(&link, &error, &stack->kv.remote), RPCRT_OK,
+    stack->origin.service = (struct kvs_service){
+        .engine = engine_open(stack, "memory"), .tokens = stack->kv_tokens};
+    kv_fixture_start(&stack->origin, 0, &setup);
+    link.address = rpcrt_server_address(stack->origin.server, 0);
+    cr_assert_eq(kvs_remote_open(&link, &error, &service->remote), RPCRT_OK,
                  "%s", error.text);
-    stack->engine = kvs_remote_engine(stack->kv.remote);
+    service->engine = kvs_remote_engine(service->remote);
+    service->cache.origin = link.address;
 }
 
 /* Start a cluster, and serve what one of its members has. */
 static void
-trio_start(struct stack *stack)
+trio_start(struct stack *stack, const struct server_setup *setup)
 {
-    const struct trio_options options = {
-        .folder = stack->folder,
-        .history = stack->options.history == 0 ? KVS_HISTORY_DEFAULT
-                                               : stack->options.history,
-        .size_max = stack->options.size_max,
-        .tokens = stack->kv_tokens,
-        .token_file = secret_write(stack, "keeper")};
+    const struct trio_options options = {.folder = stack->folder,
+                                         .history = stack->options.history,
+                                         .size_max = stack->options.size_max,
+                                         .tokens = stack->kv_tokens,
+                                         .token_file =
+                                             secret_write(stack, "keeper")};
 
-    stack->kv.delete_stored = true;
-    stack->trio = trio_open(&options, server_new(stack, STACK_KV), &stack->kv);
-    server_listen(stack, stack->servers[STACK_KV], STACK_KV);
+    stack->kv.server = fixture_server_new(setup);
+    stack->trio = trio_open(&options, stack->kv.server, &stack->kv.service);
+    fixture_server_listen(stack->kv.server, setup);
+}
+
+static void
+single_start(struct stack *stack, const struct server_setup *setup)
+{
+    const char *engine = stack->options.engine;
+    bool is_origin = strcmp(engine, "origin") == 0;
+    bool is_cached = strcmp(engine, "cached") == 0;
+    struct kvs_service *service = &stack->kv.service;
+
+    service->tokens = stack->kv_tokens;
+    service->cache = (struct kvs_cache_options){
+        .size_max = is_cached || is_origin ? CACHE_SIZE : 0, .origin = ""};
+    if (is_origin) {
+        origin_start(stack);
+    } else if (strcmp(engine, "etcd") == 0) {
+        service->engine = etcd_open();
+    } else {
+        service->engine = engine_open(stack, is_cached ? "memory" : engine);
+    }
+    kv_fixture_start(&stack->kv, 0, setup);
 }
 
 static void
 kv_start(struct stack *stack)
 {
-    const char *engine = stack->options.engine;
-    bool is_origin = strcmp(engine, "origin") == 0;
-    bool is_cached = strcmp(engine, "cached") == 0;
+    static const struct token_entry lines[] = {
+        {"red", "owner", ""},     {"red", "reader", "read-only"},
+        {"blue", "other", ""},    {"payment", "payment", ""},
+        {"petstore", "shop", ""}, {"red", "keeper", "operator"},
+        {.words = NULL}};
+    const struct server_setup setup = setup_choose(stack, "kv.socket");
 
-    tokens_load(stack);
-    if (strcmp(engine, "raft") == 0) {
-        trio_start(stack);
-        return;
-    }
-    if (is_origin) {
-        origin_start(stack);
+    stack->kv_tokens = kv_fixture_tokens(stack->folder, lines);
+    stack->kv.service.delete_stored = true;
+    if (strcmp(stack->options.engine, "raft") == 0) {
+        trio_start(stack, &setup);
     } else {
-        stack->engine = strcmp(engine, "etcd") == 0
-                            ? etcd_open()
-                            : engine_open(stack, is_cached ? "memory" : engine);
+        single_start(stack, &setup);
     }
-    stack->kv.engine = stack->engine;
-    stack->kv.tokens = stack->kv_tokens;
-    stack->kv.delete_stored = true;
-    stack->kv.cache = (struct kvs_cache_options){
-        .size_max = is_cached || is_origin ? CACHE_SIZE : 0,
-        .origin =
-            is_origin ? rpcrt_server_address(stack->origin_server, 0) : ""};
-    cr_assert_eq(kvs_service_serve(server_new(stack, STACK_KV), &stack->kv),
-                 RPCRT_OK);
-    server_listen(stack, stack->servers[STACK_KV], STACK_KV);
+    server_keep(stack, STACK_KV, stack->kv.server);
 }
 
 static void
 kv_stop(struct stack *stack)
 {
-    rpcrt_server_free(stack->servers[STACK_KV]);
     if (stack->trio == NULL) {
-        kvs_service_fini(&stack->kv);
+        kv_fixture_stop(&stack->kv);
+    } else {
+        rpcrt_server_free(stack->kv.server);
+        trio_close(stack->trio);
     }
-    trio_close(stack->trio);
-    kvs_engine_close(stack->engine);
-    rpcrt_server_free(stack->origin_server);
-    kvs_service_fini(&stack->origin);
-    kvs_engine_close(stack->origin_engine);
+    kv_fixture_stop(&stack->origin);
     common_tokens_free(stack->kv_tokens);
 }
 
 /* The way of a service to the store. */
-static struct common_store *
-store_open(struct stack *stack, const char *token)
+static struct common_store_options
+store_options(const struct stack *stack, const char *token)
 {
-    const struct common_store_options options = {
+    return (struct common_store_options){
         .address = stack_address(stack, STACK_KV),
         .tls = stack_tls(stack),
         .token_file = secret_write(stack, token)};
-    struct common_error error = {.text = ""};
-    struct common_store *store = NULL;
-
-    cr_assert_eq(common_store_open(&options, &error, &store), RPCRT_OK, "%s",
-                 error.text);
-    return store;
-}
-
-static int64_t
-payment_now_ms(void *arg)
-{
-    (void)arg;
-    return clock_now_ms();
-}
-
-static void
-payment_actors_start(struct stack *stack)
-{
-    const struct common_link kv = {.address = stack_address(stack, STACK_KV),
-                                   .token_file = secret_write(stack, "payment"),
-                                   .tls = stack->client_tls};
-
-    model_start_payment(&stack->payment, &kv);
 }
 
 static void
 payment_start(struct stack *stack)
 {
-    static const struct line lines[] = {
+    static const struct token_entry lines[] = {
         {"operator somebody", "operator", ""},
         {"merchant red", "red", ""},
         {"merchant blue", "blue", ""},
         {"merchant petshop", "shop", ""},
         {"merchant red", "expired", "until=2020-01-31"},
         {"operator somebody", "expired-operator", "until=2020-01-31"},
-    };
-    const char *secrets = path_of(stack, "secrets");
-    struct common_error error = {.text = ""};
-    struct pay_service *payment = &stack->payment;
+        {.words = NULL}};
+    const struct server_setup setup = setup_choose(stack, "payment.socket");
+    const struct common_store_options kv = store_options(stack, "payment");
 
-    file_write(secrets, "one 000102030405060708090a0b0c0d0e0f"
-                        "101112131415161718191a1b1c1d1e1f\n");
-    cr_assert_eq(pay_secrets_load(secrets, &error, &stack->secrets), RPCRT_OK,
-                 "%s", error.text);
-    cr_assert_eq(pay_access_load(tokens_write(stack, "payment-tokens", lines,
-                                              sizeof(lines) / sizeof(lines[0])),
-                                 &error, &stack->access),
-                 RPCRT_OK, "%s", error.text);
-    *payment = (struct pay_service){.store = store_open(stack, "payment"),
-                                    .secrets = stack->secrets,
-                                    .access = stack->access,
-                                    .hold_for_ms = stack->options.hold_for_ms,
-                                    .clock = payment_now_ms};
-    cr_assert_eq(pay_secrets_register(stack->secrets, payment->store, &error),
-                 RPCRT_OK, "%s", error.text);
-    if (model_is_actors()) {
-        payment_actors_start(stack);
-    }
-    cr_assert_eq(pay_service_serve(server_new(stack, STACK_PAYMENT), payment),
-                 RPCRT_OK);
-    server_listen(stack, stack->servers[STACK_PAYMENT], STACK_PAYMENT);
-}
-
-static void
-payment_stop(struct stack *stack)
-{
-    rpcrt_server_free(stack->servers[STACK_PAYMENT]);
-    common_actors_stop(stack->payment.actors);
-    common_store_close(stack->payment.store);
-    common_tokens_free(stack->access);
-    pay_secrets_free(stack->secrets);
-}
-
-/* Hashes passwords as badly as it can: it has no time. */
-static struct shop_options
-shop_options(const struct stack *stack)
-{
-    const struct stack_options *asked = &stack->options;
-
-    return (struct shop_options){
-        .currency = "EUR",
-        .session_ms = asked->session_ms == 0 ? 3600000 : asked->session_ms,
-        .pay_within_ms =
-            asked->pay_within_ms == 0 ? 120000 : asked->pay_within_ms,
-        .rescue_after_ms =
-            asked->rescue_after_ms == 0 ? 5000 : asked->rescue_after_ms,
-        .hash_jobs = 2,
-        .hash_memory = crypto_pwhash_argon2id_MEMLIMIT_MIN,
-        .hash_passes = crypto_pwhash_argon2id_OPSLIMIT_MIN};
+    (void)fixture_file(stack->folder, "secrets", FIXTURE_SECRETS);
+    token_file_write(fixture_path(stack->folder, "tokens"), lines);
+    stack->payment.service.hold_for_ms = stack->options.hold_for_ms;
+    payment_fixture_start(&stack->payment, stack->folder, &kv,
+                          model_is_actors(), &setup);
+    server_keep(stack, STACK_PAYMENT, stack->payment.server);
 }
 
 /* Pets, carts and orders by messages, with CONTRACT_MODEL=actors. */
-static bool
+static void
 shop_actors(struct stack *stack, struct shop_service *service)
 {
-    const char *model = getenv("CONTRACT_MODEL");
     const struct common_link kv = {.address = stack_address(stack, STACK_KV),
                                    .token_file = secret_write(stack, "shop"),
                                    .tls = stack->client_tls};
@@ -447,45 +280,42 @@ shop_actors(struct stack *stack, struct shop_service *service)
                                                 .listen = "tcp://127.0.0.1:0"};
     struct common_error error = {.text = ""};
 
-    if (model == NULL || strcmp(model, "actors") != 0) {
-        return false;
-    }
     cr_assert_eq(shop_actors_start(&options, &error), RPCRT_OK, "%s",
                  error.text);
-    return true;
 }
 
 static void
 shop_open(struct stack *stack, enum stack_member member)
 {
     struct shop *shop = &stack->shops[member - STACK_SHOP];
+    struct shop_options *options = &shop->service.options;
+    const struct stack_options *asked = &stack->options;
+    const struct server_setup setup = setup_choose(
+        stack, member == STACK_SHOP ? "shop.socket" : "shop-2.socket");
+    const struct common_store_options kv = store_options(stack, "shop");
     const struct shop_payment_options payment = {
         .address = stack_address(stack, STACK_PAYMENT),
-        .tls = stack_tls(stack),
-        .token_file = secret_write(stack, "shop")};
-    const char *staff = path_of(stack, "staff");
+        .tls = kv.tls,
+        .token_file = kv.token_file};
+    const char *staff = fixture_file(stack->folder, "staff",
+                                     STACK_STAFF " " STACK_PASSWORD "\n");
     struct common_error error = {.text = ""};
-    bool by_actors;
 
-    file_write(staff, STACK_STAFF " " STACK_PASSWORD "\n");
-    shop->service = (struct shop_service){.store = store_open(stack, "shop"),
-                                          .options = shop_options(stack),
-                                          .now_ms = clock_now_ms,
-                                          .steady_ms = clock_steady_ms,
-                                          .clock = shop_clock_new()};
+    shop_fixture_open(&shop->service, &kv, &payment);
+    options->session_ms = asked->session_ms == 0 ? 3600000 : asked->session_ms;
+    options->pay_within_ms =
+        asked->pay_within_ms == 0 ? 120000 : asked->pay_within_ms;
+    options->rescue_after_ms =
+        asked->rescue_after_ms == 0 ? 5000 : asked->rescue_after_ms;
+    shop->service.clock = shop_clock_new();
     cr_assert_not_null(shop->service.clock);
-    cr_assert_eq(shop_passwords_open(&shop->service.options, &error,
-                                     &shop->service.passwords),
-                 RPCRT_OK, "%s", error.text);
-    cr_assert_eq(shop_payment_open(&payment, &error, &shop->service.payment),
-                 RPCRT_OK, "%s", error.text);
     cr_assert_eq(shop_start(&shop->service, staff, &error), RPCRT_OK, "%s",
                  error.text);
-    by_actors = shop_actors(stack, &shop->service);
-    cr_assert_eq(shop_service_serve(server_new(stack, member), &shop->service),
-                 RPCRT_OK);
-    server_listen(stack, stack->servers[member], (int)member);
-    if (by_actors) {
+    if (model_is_actors()) {
+        shop_actors(stack, &shop->service);
+    }
+    server_keep(stack, member, shop_fixture_serve(&shop->service, &setup));
+    if (model_is_actors()) {
         return;
     }
     shop->rescuer = shop_rescuer_new(&shop->service);
@@ -507,10 +337,7 @@ shop_close(struct stack *stack, enum stack_member member)
     common_store_stop(shop->service.store);
     common_ticker_stop(shop->ticker);
     shop_rescuer_free(shop->rescuer);
-    shop_payment_close(shop->service.payment);
-    shop_passwords_close(shop->service.passwords);
-    common_store_close(shop->service.store);
-    shop_clock_free(shop->service.clock);
+    shop_fixture_close(&shop->service);
 }
 
 /* -- the stack ------------------------------------------------------------- */
@@ -529,6 +356,9 @@ stack_start(const struct stack_options *options)
     }
     if (options->transport == NULL) {
         stack->options.transport = "inproc";
+    }
+    if (options->history == 0) {
+        stack->options.history = KVS_HISTORY_DEFAULT;
     }
     stack->secure = strcmp(stack->options.transport, "tls") == 0;
     if (stack->secure) {
@@ -553,9 +383,7 @@ stack_stop(struct stack *stack)
     for (member = stack->options.top; member >= STACK_SHOP; member--) {
         shop_close(stack, member);
     }
-    if (stack->options.top >= STACK_PAYMENT) {
-        payment_stop(stack);
-    }
+    payment_fixture_stop(&stack->payment);
     kv_stop(stack);
     daemon_folder_remove(stack->folder);
     free(stack);

@@ -3,6 +3,8 @@
  */
 #include "tests/support/tokens.h"
 
+#include "tests/support/daemon.h"
+
 #include <criterion/criterion.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -22,4 +24,16 @@ token_line(const char *words, const char *token, const char *options,
     n = snprintf(text + used, size - used, "%s %s %s\n", words, digits,
                  options);
     cr_assert(n > 0 && (size_t)n < size - used);
+}
+
+void
+token_file_write(const char *path, const struct token_entry *lines)
+{
+    char text[4096] = "";
+
+    for (; lines->words != NULL; lines++) {
+        token_line(lines->words, lines->token, lines->options, text,
+                   sizeof(text));
+    }
+    daemon_file_write(path, text);
 }

@@ -11,4 +11,14 @@
 void token_line(const char *words, const char *token, const char *options,
                 char *text, size_t size);
 
+/* The arguments of token_line(). */
+struct token_entry {
+    const char *words;
+    const char *token;
+    const char *options;
+};
+
+/* Write a token file. `lines` ends with an entry whose `words` are NULL. */
+void token_file_write(const char *path, const struct token_entry *lines);
+
 #endif

@@ -6,11 +6,12 @@
 #include "common/ids.h"
 #include "kv/v1/cluster.client.h"
 #include "payment/v1/payment.client.h"
+#include "support/daemon_fixture.h"
 #include "support/dial.h"
 #include "support/model.h"
 #include "support/port.h"
 #include "support/probe.h"
-#include "support/tokens.h"
+#include "support/service_fixture.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -20,7 +21,6 @@
 #include <time.h>
 
 #define PATH_SIZE 192u
-#define ARGUMENTS_MAX 48u
 
 static const char *const names[WORLD_PARTS] = {
     "kvd-2", "kvd-1", "kvd", "paymentd", "petstored-0", "petstored-1"};
@@ -56,60 +56,20 @@ files_write(const struct world *world)
     token_line("payment", "kv of payment", "", text, sizeof(text));
     token_line("shop", "kv of shop", "", text, sizeof(text));
     token_line("keeper", "kv of keeper", "operator", text, sizeof(text));
-    file_write(world, "in/kv.tokens", text);
-    file_write(world, "in/kv-payment.token", "kv of payment\n");
-    file_write(world, "in/kv-shop.token", "kv of shop\n");
-    file_write(world, "in/kv-keeper.token", "kv of keeper\n");
+    file_write(world, "in/kv-tokens", text);
+    file_write(world, "in/kv-payment", "kv of payment\n");
+    file_write(world, "in/kv-petstore", "kv of shop\n");
+    file_write(world, "in/kv-keeper", "kv of keeper\n");
     text[0] = '\0';
     token_line("operator bank", "the operator", "", text, sizeof(text));
     token_line("merchant shop", "the merchant", "", text, sizeof(text));
-    file_write(world, "in/payment.tokens", text);
-    file_write(world, "in/payment-shop.token", "the merchant\n");
-    file_write(world, "in/secrets",
-               "one 000102030405060708090a0b0c0d0e0f"
-               "101112131415161718191a1b1c1d1e1f\n");
+    file_write(world, "in/tokens", text);
+    file_write(world, "in/merchant", "the merchant\n");
+    file_write(world, "in/secrets", FIXTURE_SECRETS);
     file_write(world, "in/staff", "boss " WORLD_STAFF_PASSWORD "\n");
 }
 
 /* -- starting -------------------------------------------------------------- */
-
-/* Arguments, with room for those that are made here. */
-struct arguments {
-    const char *items[ARGUMENTS_MAX];
-    char texts[ARGUMENTS_MAX][PATH_SIZE];
-    size_t n;
-};
-
-static void
-argue(struct arguments *arguments, const char *flag, const char *value)
-{
-    cr_assert_lt(arguments->n + 2, ARGUMENTS_MAX);
-    arguments->items[arguments->n++] = flag;
-    if (value != NULL) {
-        char *text = arguments->texts[arguments->n];
-
-        (void)snprintf(text, PATH_SIZE, "%s", value);
-        arguments->items[arguments->n++] = text;
-    }
-}
-
-static void
-argue_path(struct arguments *arguments, const struct world *world,
-           const char *flag, const char *name)
-{
-    char path[PATH_SIZE];
-
-    argue(arguments, flag, path_in(world, name, path));
-}
-
-static void
-argue_number(struct arguments *arguments, const char *flag, uint32_t number)
-{
-    char text[16];
-
-    (void)snprintf(text, sizeof(text), "%u", number);
-    argue(arguments, flag, text);
-}
 
 static bool
 is_cluster(const struct world *world)
@@ -117,37 +77,25 @@ is_cluster(const struct world *world)
     return strcmp(world->options.engine, "raft") == 0;
 }
 
-/* A socket file with the name of a part. */
 static void
-argue_socket(struct arguments *arguments, const struct world *world,
-             const char *flag, enum world_part part, const char *ending)
+kvd_start(struct world *world, enum world_part part, struct daemon_fixture *kv)
 {
-    char address[PATH_SIZE];
+    const char *folder = world->folder;
 
-    (void)snprintf(address, sizeof(address), "ipc://%s/%s%s", world->folder,
-                   names[part], ending);
-    argue(arguments, flag, address);
-}
-
-static void
-argue_kvd(struct arguments *arguments, const struct world *world,
-          enum world_part part)
-{
-    char data[32];
-
-    (void)snprintf(data, sizeof(data), "data-%s", names[part]);
-    argue_socket(arguments, world, "--listen", part, ".socket");
-    argue(arguments, "--engine", world->options.engine);
-    argue_path(arguments, world, "--data", data);
-    argue_path(arguments, world, "--tokens", "in/kv.tokens");
+    daemon_fixture_flag(kv, "--listen", "ipc://%s/%s.socket", folder,
+                        names[part]);
+    daemon_fixture_flag(kv, "--engine", "%s", world->options.engine);
+    daemon_fixture_flag(kv, "--data", "%s/data-%s", folder, names[part]);
     if (is_cluster(world)) {
-        argue_socket(arguments, world, "--peer-listen", part, ".peers");
-        argue_path(arguments, world, "--peer-token-file", "in/kv-keeper.token");
+        daemon_fixture_flag(kv, "--peer-listen", "ipc://%s/%s.peers", folder,
+                            names[part]);
+        daemon_fixture_flag(kv, "--peer-token-file", "%s/in/kv-keeper", folder);
     }
+    daemon_fixture_kv(kv, &world->parts[part]);
 }
 
 static void
-argue_paymentd(struct arguments *arguments, const struct world *world)
+paymentd_start(struct world *world, struct daemon_fixture *payment)
 {
     const char *before = world->parts[WORLD_PAYMENTD].address;
     char first[64] = "tls+tcp://127.0.0.1:0";
@@ -156,76 +104,71 @@ argue_paymentd(struct arguments *arguments, const struct world *world)
         /* Hold the port until the test ends: paymentd restarts on it. */
         (void)port_hold(first, sizeof(first));
     }
-    argue(arguments, "--listen", before[0] == '\0' ? first : before);
-    argue(arguments, "--tls-ca", bed_cert("ca.pem"));
-    argue(arguments, "--tls-cert", bed_cert("server.pem"));
-    argue(arguments, "--tls-key", bed_cert("server.key"));
-    argue(arguments, "--kv", world->kv);
-    argue_path(arguments, world, "--kv-token-file", "in/kv-payment.token");
-    argue_path(arguments, world, "--tokens", "in/payment.tokens");
-    argue_path(arguments, world, "--secrets", "in/secrets");
+    daemon_fixture_flag(payment, "--listen", "%s",
+                        before[0] == '\0' ? first : before);
+    daemon_fixture_flag(payment, "--tls-ca", "%s", bed_cert("ca.pem"));
+    daemon_fixture_flag(payment, "--tls-cert", "%s", bed_cert("server.pem"));
+    daemon_fixture_flag(payment, "--tls-key", "%s", bed_cert("server.key"));
     if (model_is_actors()) {
-        argue(arguments, "--model", "actors");
-        argue(arguments, "--peer-listen", port_keep("tcp://127.0.0.1:0"));
+        daemon_fixture_flag(payment, "--model", "actors");
+        daemon_fixture_flag(payment, "--peer-listen", "%s",
+                            port_keep("tcp://127.0.0.1:0"));
         /* A cluster may need longer than that to find a leader. */
-        argue_number(arguments, "--peer-lease-ms",
-                     is_cluster(world) ? 4000 : 1000);
+        daemon_fixture_flag(payment, "--peer-lease-ms", "%d",
+                            is_cluster(world) ? 4000 : 1000);
     }
+    daemon_fixture_payment(payment, &world->parts[WORLD_PAYMENTD]);
 }
 
 static void
-argue_petstored(struct arguments *arguments, const struct world *world,
-                enum world_part part)
+petstored_start(struct world *world, enum world_part part,
+                struct daemon_fixture *shop)
 {
-    argue_socket(arguments, world, "--listen", part, ".socket");
-    argue(arguments, "--kv", world->kv);
-    argue_path(arguments, world, "--kv-token-file", "in/kv-shop.token");
-    argue(arguments, "--payment", world->parts[WORLD_PAYMENTD].address);
-    argue(arguments, "--payment-tls-ca", bed_cert("ca.pem"));
-    argue(arguments, "--payment-tls-cert", bed_cert("client.pem"));
-    argue(arguments, "--payment-tls-key", bed_cert("client.key"));
-    argue_path(arguments, world, "--payment-token-file",
-               "in/payment-shop.token");
-    argue_path(arguments, world, "--staff", "in/staff");
-    argue_number(arguments, "--rescue-after-ms",
-                 world->options.rescue_after_ms);
-    argue_number(arguments, "--pay-within-ms", world->options.pay_within_ms);
-    argue(arguments, "--model",
-          world->options.model == NULL ? "calls" : world->options.model);
-    if (world->options.model != NULL &&
-        strcmp(world->options.model, "actors") == 0) {
-        argue(arguments, "--peer-listen", port_keep("tcp://127.0.0.1:0"));
+    const struct world_options *options = &world->options;
+    const char *model = options->model == NULL ? "calls" : options->model;
+
+    daemon_fixture_flag(shop, "--listen", "ipc://%s/%s.socket", world->folder,
+                        names[part]);
+    daemon_fixture_flag(shop, "--payment-tls-ca", "%s", bed_cert("ca.pem"));
+    daemon_fixture_flag(shop, "--payment-tls-cert", "%s",
+                        bed_cert("client.pem"));
+    daemon_fixture_flag(shop, "--payment-tls-key", "%s",
+                        bed_cert("client.key"));
+    daemon_fixture_flag(shop, "--rescue-after-ms", "%u",
+                        options->rescue_after_ms);
+    daemon_fixture_flag(shop, "--pay-within-ms", "%u", options->pay_within_ms);
+    daemon_fixture_flag(shop, "--model", "%s", model);
+    if (strcmp(model, "actors") == 0) {
+        daemon_fixture_flag(shop, "--peer-listen", "%s",
+                            port_keep("tcp://127.0.0.1:0"));
     }
-    argue(arguments, "--hash-memory", "8K");
-    argue(arguments, "--hash-passes", "1");
+    daemon_fixture_shop(shop, &world->parts[part]);
 }
 
 void
 world_start(struct world *world, enum world_part part)
 {
-    static const char *const variables[WORLD_PARTS] = {
-        "KVD", "KVD", "KVD", "PAYMENTD", "PETSTORED", "PETSTORED"};
-    struct arguments arguments = {.n = 0};
+    char inputs[PATH_SIZE];
     char log[PATH_SIZE];
-    char name[32];
-    const struct daemon_options options = {.log = log};
+    struct daemon_fixture fixture = {.folder = path_in(world, "in", inputs),
+                                     .kv = world->kv,
+                                     .payment =
+                                         world->parts[WORLD_PAYMENTD].address,
+                                     .log = log};
 
-    (void)snprintf(name, sizeof(name), "log/%s.log", names[part]);
-    (void)path_in(world, name, log);
-    if (part <= WORLD_KVD) {
-        argue_kvd(&arguments, world, part);
-    } else if (part == WORLD_PAYMENTD) {
-        argue_paymentd(&arguments, world);
-    } else {
-        argue_petstored(&arguments, world, part);
-    }
-    argue(&arguments, "--log-level", "debug");
+    (void)snprintf(log, sizeof(log), "%s/log/%s.log", world->folder,
+                   names[part]);
+    daemon_fixture_flag(&fixture, "--log-level", "debug");
     if (world->options.log_calls) {
-        argue(&arguments, "--log-calls", NULL);
+        daemon_fixture_switch(&fixture, "--log-calls");
     }
-    cr_assert(daemon_start(&world->parts[part], variables[part],
-                           arguments.items, &options),
-              "%s did not start, see %s", names[part], log);
+    if (part <= WORLD_KVD) {
+        kvd_start(world, part, &fixture);
+    } else if (part == WORLD_PAYMENTD) {
+        paymentd_start(world, &fixture);
+    } else {
+        petstored_start(world, part, &fixture);
+    }
     world->alive[part] = true;
 }
 
@@ -251,7 +194,7 @@ kv_start(struct world *world)
                                "cluster",   "found", NULL,           NULL};
     struct daemon_result result;
 
-    (void)path_in(world, "in/kv-keeper.token", keeper);
+    (void)path_in(world, "in/kv-keeper", keeper);
     for (unsigned part = world->first; part <= WORLD_KVD; part++) {
         size_t n = strlen(world->kv);
 
@@ -304,14 +247,9 @@ static struct common_store *
 store_open(const struct world *world, const char *token)
 {
     char path[PATH_SIZE];
-    const struct common_store_options options = {
-        .address = world->kv, .token_file = path_in(world, token, path)};
-    struct common_store *store = NULL;
-    struct common_error error = {.text = ""};
 
-    cr_assert_eq(common_store_open(&options, &error, &store), RPCRT_OK, "%s",
-                 error.text);
-    return store;
+    return kv_fixture_client(&(struct common_store_options){
+        .address = world->kv, .token_file = path_in(world, token, path)});
 }
 
 void
@@ -329,8 +267,8 @@ world_open(struct world *world, const struct world_options *options)
     for (part = WORLD_PAYMENTD; part < WORLD_PARTS; part++) {
         world_start(world, part);
     }
-    world->payments = store_open(world, "in/kv-payment.token");
-    world->shops = store_open(world, "in/kv-shop.token");
+    world->payments = store_open(world, "in/kv-payment");
+    world->shops = store_open(world, "in/kv-petstore");
 }
 
 void
