@@ -5,6 +5,7 @@
 
 #include "wire.h"
 #include "wire/protobuf/descriptor.h"
+#include "wire/schema/http_routes.h"
 
 #include <string.h>
 
@@ -121,6 +122,14 @@ options_actor(struct pool *pool,
     return read_message(pool, options, ACTOR, &message)
                ? actor_read(pool, message)
                : NULL;
+}
+
+uint64_t
+options_http_status(struct pool *pool,
+                    const Google__Protobuf__MethodOptions *options)
+{
+    return rpcrt__fields_number_or(read_options(pool, options),
+                                   OPTION_HTTP_STATUS, 200);
 }
 
 struct retry *

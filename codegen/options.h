@@ -66,6 +66,10 @@ const char *options_c_prefix(struct pool *pool,
 struct actor *options_actor(struct pool *pool,
                             const Google__Protobuf__ServiceOptions *options);
 
+/* Return the method's (rpcrt.v1.http_status), or 200 if it has none. */
+uint64_t options_http_status(struct pool *pool,
+                             const Google__Protobuf__MethodOptions *options);
+
 /* Return the method's (rpcrt.v1.retry), or NULL if it has none. */
 struct retry *options_retry(struct pool *pool,
                             const Google__Protobuf__MethodOptions *options);

@@ -35,6 +35,19 @@ Test(routes, bad_rules_are_warnings_unless_routes_are_asked_for)
                        result.text);
 }
 
+Test(routes, a_bad_http_status_is_an_error_at_its_option)
+{
+    generate_with("comments", "-Itests/rpcrt/routes bad_status.proto");
+    cr_expect_eq(result.status, 1);
+    cr_expect_str_eq(result.text,
+                     "--rpcrt_out: bad_status.proto:9:5: Bad.Move: "
+                     "(rpcrt.v1.http_status) must be from 200 to 299\n"
+                     "bad_status.proto:12:5: Bad.Zero: (rpcrt.v1.http_status) "
+                     "must be from 200 to 299\n"
+                     "bad_status.proto:15:5: Bad.Watch: a stream needs a body, "
+                     "so (rpcrt.v1.http_status) can't be 204 or 205\n");
+}
+
 #define IMPORT_WARNING                                                         \
     "library.proto:41:5: library.Library.Import: warning: route 'POST "        \
     "/v1/books:import': a client stream's body must be a "                     \

@@ -107,6 +107,7 @@ http_parse_route(const struct http_fields *request,
     ret_parsed->get = !target->has_body;
     ret_parsed->head = strcmp(http_fields_get(request, ":method"), "HEAD") == 0;
     ret_parsed->reply_field = target->reply_field;
+    ret_parsed->success_status = target->success_status;
     if (target->has_body &&
         !read_body_type(request, target, ret_parsed, ret_why)) {
         return false;

@@ -146,6 +146,25 @@ rpcrt__route_why_unserved(const struct rpcrt__schema *schema,
     return uploads ? NULL : "an upload needs the option routes_uploads";
 }
 
+uint64_t
+rpcrt__route_status(struct rpcrt__fields method)
+{
+    return rpcrt__fields_number_or(rpcrt__fields_last(method, METHOD_OPTIONS),
+                                   OPTION_HTTP_STATUS, 200);
+}
+
+const char *
+rpcrt__route_check_status(uint64_t status, bool server_streams)
+{
+    if (status < 200 || status > 299) {
+        return "(rpcrt.v1.http_status) must be from 200 to 299";
+    }
+    return server_streams && !rpcrt__route_status_has_body(status)
+               ? "a stream needs a body, so (rpcrt.v1.http_status) can't be "
+                 "204 or 205"
+               : NULL;
+}
+
 static const char *
 check_method(const struct rpcrt__route *route)
 {
@@ -166,7 +185,9 @@ check_method(const struct rpcrt__route *route)
         rpcrt__fields_number(options, OPTION_ONCE) != 0) {
         return "a GET must not change anything, so it can't be (rpcrt.v1.once)";
     }
-    return NULL;
+    return rpcrt__route_check_status(
+        rpcrt__route_status(route->method),
+        rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0);
 }
 
 const char *

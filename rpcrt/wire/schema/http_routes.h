@@ -10,6 +10,9 @@
 
 #define RPCRT__HTTP_BODY "google.api.HttpBody"
 
+/* The number of (rpcrt.v1.http_status) in MethodOptions. */
+enum { OPTION_HTTP_STATUS = 58104 };
+
 struct rpcrt__route {
     const char *service; /* the service's full name, such as "shop.Shop" */
     size_t index;        /* the method's index in its service */
@@ -28,6 +31,19 @@ struct rpcrt__fields rpcrt__route_field(const struct rpcrt__schema *schema,
 /* Return true if a FieldDescriptorProto is sensitive or has debug_redact, and
  * so must stay out of URLs. */
 bool rpcrt__route_is_sensitive(struct rpcrt__fields field);
+
+/* Return the HTTP status of success for the routes of a MethodDescriptorProto.
+ * rpcrt__route_check() checks it. */
+uint64_t rpcrt__route_status(struct rpcrt__fields method);
+
+static inline bool
+rpcrt__route_status_has_body(uint64_t status)
+{
+    return status != 204 && status != 205;
+}
+
+/* Return NULL if a method may declare this status, or a static error message. */
+const char *rpcrt__route_check_status(uint64_t status, bool server_streams);
 
 /* Return why a client stream's rule isn't served, as a static message. Returns
  * NULL for other methods, and for an upload if `uploads` is set. Call

@@ -4,6 +4,7 @@
  */
 #include "wire/schema/openapi_parts.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /* The HTTP methods that OpenAPI 3.1 supports, in the order in which they are
@@ -218,9 +219,9 @@ is_raw(const struct body *body)
 }
 
 static void
-put_raw_content(struct rpcrt__schema_text *text)
+put_raw_content(struct rpcrt__schema_text *text, const char *media_type)
 {
-    open_content(text, "*/*");
+    open_content(text, media_type);
     rpcrt__schema_put_text(text, "type", "string");
     rpcrt__schema_put_text(text, "format", "binary");
     close_all(text, 3);
@@ -284,7 +285,8 @@ put_request_body(struct rpcrt__schema_text *text,
     rpcrt__schema_put_object(text, "requestBody");
     put_true(text, "required");
     if (is_raw(&body)) {
-        put_raw_content(text);
+        /* Name no wildcard, because generated clients send it as their type. */
+        put_raw_content(text, "application/octet-stream");
     } else {
         open_content(text, "application/json");
         if (n_filled > 0 && !rpcrt__schema_is_well_known(body.message)) {
@@ -311,13 +313,19 @@ put_reply(struct rpcrt__schema_text *text, const struct rpcrt__route *route)
     bool is_array =
         rpcrt__fields_number(route->method, METHOD_SERVER_STREAMS) != 0 &&
         !is_raw(&body);
+    uint64_t status = rpcrt__route_status(route->method);
+    bool has_body = rpcrt__route_status_has_body(status);
+    char digits[12];
 
-    rpcrt__schema_put_object(text, "200");
+    (void)snprintf(digits, sizeof digits, "%u", (unsigned)status);
+    rpcrt__schema_put_object(text, digits);
     rpcrt__schema_put_text(text, "description",
-                           is_array ? about_streams : "The reply");
-    if (is_raw(&body)) {
-        put_raw_content(text);
-    } else {
+                           is_array   ? about_streams
+                           : has_body ? "The reply"
+                                      : "Success");
+    if (has_body && is_raw(&body)) {
+        put_raw_content(text, "*/*");
+    } else if (has_body) {
         open_content(text, "application/json");
         if (is_array) {
             rpcrt__schema_put_text(text, "type", "array");

@@ -68,6 +68,12 @@ CASES: list[Case] = [
     ("POST /v1/pets/7/tags", JSON, '["a", "b"]', "Tag", {"id": "7", "tags": ["a", "b"]}),
     ("POST /v1/pets/7/tags", CAT, None, 200, '"Tom"'),
     ("GET /v1/pets/search", {}, None, 200, "[]"),
+    ("POST /v1/pets/7:order", {"x-count": "1"}, None, 202, "[{}\n]\n"),
+    ("POST /v1/pets/7:order", {}, None, 202, "[]"),
+    ("POST /v1/pets/7:release", CAT, None, 204, Absent("content-")),
+    ("POST /v1/pets/7:release", {"x-fail": "5"}, None, 404, "as asked"),
+    ("POST /v1/pets/7:release", {**CAT, "x-status": "200"}, None, 200, '"Tom"'),
+    ("POST /shop.Shop/Release", {**CAT, **JSON}, "{}", 200, '"Tom"'),
     ("GET /v1/pets/7", CAT, None, 200, '"kind":"CAT"'),
     ("GET /v1/pets/7?$alt=json%3Benum-encoding=int", CAT, None, 200, '"kind":1'),
     ("GET /v1/pets:watch", {"x-count": "2"}, None, 200, "[{}\n,{}\n]\n"),
@@ -231,6 +237,13 @@ def check_warnings(program: str, schema: str) -> None:
     assert {method: route for route, method in warned} == hidden, warned
 
 
+def check_bad_status(program: str, folder: str) -> None:
+    """Check that a server rejects a status that the plugin hasn't seen."""
+    done = subprocess.run([program, compile_schema(folder, "bad_status")], capture_output=True,
+                          text=True, timeout=60, check=False)
+    assert done.returncode == 1 and "/Bad/Move: (rpcrt.v1.http_status) must be" in done.stdout, done
+
+
 def main() -> None:
     results = []
     with tempfile.TemporaryDirectory() as folder:
@@ -246,6 +259,7 @@ def main() -> None:
                 # curl fails when a response comes before it has sent a large body.
                 results += [check(port, case, pool, True) for case in cases if case[3] != 429]
         check_warnings(sys.argv[1], schema)
+        check_bad_status(sys.argv[1], folder)
         for route, body, text in MISTAKES:
             done = subprocess.run([sys.argv[1], schema, "Watch", route, body], capture_output=True,
                                   text=True, timeout=60, check=False)

@@ -73,9 +73,15 @@ def check_failed_uploads(port: int) -> None:
 
 
 def check_openapi(port: int) -> None:
-    upload = json.loads(ask(port, "GET /openapi.json", 200)[1])["paths"]["/v1/docs/{name}/content"]["put"]
+    paths = json.loads(ask(port, "GET /openapi.json", 200)[1])["paths"]
+    created, deleted = paths["/v1/docs"]["post"]["responses"], paths["/v1/docs/{name}"]["delete"]["responses"]
+    assert list(created) == ["201", "400", "default"] and "application/json" in created["201"]["content"]
+    assert list(deleted) == ["204", "400", "default"] and "content" not in deleted["204"]
+    assert list(paths["/v1/docs/{name}/content"]["get"]["responses"]["200"]["content"]) == ["*/*"]
+    upload = paths["/v1/docs/{name}/content"]["put"]
     assert [parameter["name"] for parameter in upload["parameters"]] == ["name"]
-    assert upload["requestBody"]["content"] == {"*/*": {"schema": {"type": "string", "format": "binary"}}}
+    assert upload["requestBody"]["content"] == {
+        "application/octet-stream": {"schema": {"type": "string", "format": "binary"}}}
     assert upload["responses"]["200"]["content"]["application/json"]["schema"] == {
         "$ref": "#/components/schemas/docs.Document"}
 

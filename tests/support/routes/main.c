@@ -9,7 +9,8 @@
  * routes. Request headers direct a handler: x-reply-bin is its reply, x-count the length
  * of a stream, x-fail its status code, and x-details-bin the error's details. Cookies
  * come back in x-cookie, and the metadata that x-echo names in x-echo. DERIVE_MASKS in the
- * environment sets routes_derive_masks. Warnings go to stderr.
+ * environment sets routes_derive_masks. Warnings go to stderr. x-status is the HTTP status
+ * that a handler chooses.
  */
 #include <rpcrt/details.h>
 #include <rpcrt/dynamic.h>
@@ -103,6 +104,10 @@ mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
     }
     if (code == RPCRT_OK && echo != NULL) {
         code = rpcrt_ctx_set_header(ctx, "x-echo", echo, strlen(echo));
+    }
+    if (code == RPCRT_OK && number(ctx, "x-status") != 0) {
+        code =
+            rpcrt_ctx_set_http_status(ctx, (unsigned)number(ctx, "x-status"));
     }
     if (reply != NULL) {
         memcpy(reply, given, method->reply->sizeof_message);
