@@ -133,6 +133,45 @@ check_patch(const uint8_t *data, size_t size)
     free(text);
 }
 
+/* Check that a merge patch gives an error with a message, or a mask of the
+ * resource's fields. */
+static void
+check_merge_patch(const uint8_t *data, size_t size)
+{
+    static const char items[] = "eall\0\0mupdate_mask\0all\0";
+    static const char wrapper[] = "{\"all\":";
+    char *text = malloc(sizeof items + size);
+    struct rpcrt__arena arena;
+    struct rpcrt_json_options options = {.ignore_unknown = size % 2 == 1,
+                                         .allocator = &arena.allocator};
+    struct rpcrt_json_error error;
+    ProtobufCMessage *message;
+
+    if (text == NULL) {
+        return;
+    }
+    /* Unwrap the inputs of check_patch(), so that both use one corpus. */
+    if (size >= sizeof wrapper &&
+        memcmp(data, wrapper, sizeof wrapper - 1) == 0) {
+        data += sizeof wrapper - 1;
+        size -= sizeof wrapper;
+    }
+    memcpy(text, items, sizeof items);
+    memcpy(text + sizeof items, data, size);
+    rpcrt__arena_init(&arena, 1 << 16);
+    if (rpcrt__json_parse_with(http_transcoder.parse, text, sizeof items + size,
+                               &update__request__descriptor, &http_update_proto,
+                               &options, &message, NULL, &error) != RPCRT_OK
+            ? error.text[0] == '\0'
+            : rpcrt_mask_check(((Update__Request *)message)->update_mask,
+                               &sample__json__all__descriptor) != RPCRT_OK &&
+                  strstr(rpcrt_last_error(), "has no field \"") != NULL) {
+        abort();
+    }
+    rpcrt__arena_fini(&arena);
+    free(text);
+}
+
 /* Check that a PATCH whose mask isn't derived is reported if it has none. */
 static void
 check_warning(const uint8_t *data, size_t size, char kind)
@@ -191,6 +230,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                   shelf_rpc.file);
     check_request(data, size, &update__request__descriptor, &http_update_proto);
     check_patch(data, size);
+    check_merge_patch(data, size);
     check_warning(data, size, HTTP_ITEM_JSON);
     check_warning(data, size, HTTP_ITEM_PROTOBUF);
     check_accept(data, size);

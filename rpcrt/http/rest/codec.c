@@ -93,12 +93,16 @@ add_body(struct reader *reader, const struct item *item)
     }
     node->is_body = true;
     reader->body_field = field;
-    if (item->kind != HTTP_ITEM_JSON) {
+    reader->is_merge_patch = item->kind == HTTP_ITEM_MERGE_PATCH;
+    if (item->kind != HTTP_ITEM_JSON && !reader->is_merge_patch) {
         return add_binary_body(parse, field, item, reader->body);
     }
     parse->scan = scan_of(reader->body);
     if (parse->scan.at == parse->scan.end) {
         return true;
+    }
+    if (reader->is_merge_patch && !http_rest_drop_nulls(parse)) {
+        return false;
     }
     if (field == NULL) {
         return http_host->json->message(parse, descriptor, 0) &&
@@ -114,6 +118,21 @@ add_body(struct reader *reader, const struct item *item)
     return true;
 }
 
+/* Handle an HTTP_ITEM_MASK, which is the last item. */
+static bool
+add_mask(struct reader *reader, const struct item *item)
+{
+    const char *problem = http_rest_derive_mask(reader, item);
+    struct rpcrt__json_buffer *path = &reader->text.out;
+
+    if (problem == NULL) {
+        return true;
+    }
+    rpcrt__json_buffer_add(path, "", 1);
+    return reject(reader->parse, "merge patch",
+                  path->failed ? "" : (const char *)path->data, problem);
+}
+
 /* Append the items from `at` on, which follow the body's. */
 static bool
 add_items(struct reader *reader, const char *at)
@@ -123,8 +142,7 @@ add_items(struct reader *reader, const char *at)
         const char *problem;
 
         if (item.kind == HTTP_ITEM_MASK) {
-            http_rest_derive_mask(reader, &item);
-            continue;
+            return add_mask(reader, &item);
         }
         problem = http_rest_add_url_item(reader, &item);
         if (problem != NULL &&

@@ -8,11 +8,12 @@
 #ifndef RPCRT_HTTP_REST_CODEC_H
 #define RPCRT_HTTP_REST_CODEC_H
 
-/* The kind of an item. The first four describe the body: a request has one of
+/* The kind of an item. The first five describe the body: a request has one of
  * them, as its first item. Its path is a field's name, "*", or "" if the route
  * has no body. */
 enum http_item {
     HTTP_ITEM_JSON = 'j',
+    HTTP_ITEM_MERGE_PATCH = 'e', /* only with an HTTP_ITEM_MASK to derive */
     HTTP_ITEM_PROTOBUF = 'x',
     HTTP_ITEM_RAW =
         'r', /* a google.api.HttpBody; the value is its content type */

@@ -68,12 +68,16 @@ find_resource(const struct rpcrt_method *method, struct rpcrt__json_slice body,
 void
 http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
                 const struct rpcrt_method *method,
-                const struct rpcrt__schema *schema)
+                const struct rpcrt__schema *schema, bool derives_masks)
 {
     patch->mask = route->rule.body.size > 0 ? find_mask(method->request) : NULL;
     if (patch->mask != NULL) {
         patch->resource = find_resource(method, route->rule.body, schema);
     }
+    /* A merge patch has the form of the resource, which the body "*" only
+     * contains. */
+    patch->merges = derives_masks && patch->resource != NULL &&
+                    !rpcrt__slice_is(route->rule.body, "*");
 }
 
 /* -- requests -------------------------------------------------------------- */
@@ -82,7 +86,8 @@ static bool
 can_derive(const struct http_exchange *exchange, const struct http_patch *patch)
 {
     return patch->resource != NULL &&
-           exchange->parsed.body_item == HTTP_ITEM_JSON;
+           (exchange->parsed.body_item == HTTP_ITEM_JSON ||
+            exchange->parsed.body_item == HTTP_ITEM_MERGE_PATCH);
 }
 
 bool

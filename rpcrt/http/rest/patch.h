@@ -16,12 +16,13 @@ struct http_patch {
     const ProtobufCFieldDescriptor *mask; /* NULL: the route has no updates */
     /* The message that the mask's paths start from; NULL if that is unclear. */
     const ProtobufCFieldDescriptor *resource;
+    bool merges; /* a PATCH may be a JSON merge patch (RFC 7396) */
 };
 
 /* Find a route's mask and resource. `patch` must be zeroed. */
 void http_patch_init(struct http_patch *patch, const struct rpcrt__route *route,
                      const struct rpcrt_method *method,
-                     const struct rpcrt__schema *schema);
+                     const struct rpcrt__schema *schema, bool derives_masks);
 
 /* Append an HTTP_ITEM_MASK to a PATCH's items, if the route has a mask. Returns
  * false if out of memory. */

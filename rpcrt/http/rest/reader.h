@@ -37,6 +37,7 @@ struct reader {
     struct rpcrt__json_writer text; /* the current value as JSON, or the current
                                        path of a mask */
     struct node root;
+    bool is_merge_patch;
 };
 
 /* Error messages that callers recognise by their address. */
@@ -113,6 +114,13 @@ const char *http_rest_descend(struct reader *reader, struct node **node,
 const char *http_rest_add_url_item(struct reader *reader,
                                    const struct item *item);
 
+/* -- merge_patch.c --------------------------------------------------------- */
+
+/* Point the scanner to a copy of its text, a JSON merge patch, without the
+ * members that are null. Returns false if the JSON is malformed, or if out of
+ * memory. */
+bool http_rest_drop_nulls(struct rpcrt__json_parse *parse);
+
 /* -- stray_body.c ---------------------------------------------------------- */
 
 /* Check the body of a route that has none, after the URL's values have been
@@ -124,7 +132,10 @@ const char *http_rest_find_lost(struct reader *reader, char kind);
 /* -- update_mask.c --------------------------------------------------------- */
 
 /* Unless the output has the mask of an HTTP_ITEM_MASK, append it or set
- * `parse->is_lossy`. The body must have been parsed without an error. */
-void http_rest_derive_mask(struct reader *reader, const struct item *item);
+ * `parse->is_lossy`. The body must have been parsed without an error.
+ * Returns NULL, or why a merge patch is rejected. `text.out` then has the path
+ * of the member, which may be empty. */
+const char *http_rest_derive_mask(struct reader *reader,
+                                  const struct item *item);
 
 #endif

@@ -32,6 +32,9 @@ read_body_type(const struct http_fields *request,
         parsed->body_item = HTTP_ITEM_JSON;
     } else if (target->body_type != NULL && is_type(type, PROTOBUF_TYPE)) {
         parsed->body_item = HTTP_ITEM_PROTOBUF;
+    } else if (target->patch.merges && is_type(type, RPCRT__MERGE_PATCH_TYPE) &&
+               strcmp(http_fields_get(request, ":method"), "PATCH") == 0) {
+        parsed->body_item = HTTP_ITEM_MERGE_PATCH;
     } else {
         why->status = 415;
         (void)rpcrt__error_set(

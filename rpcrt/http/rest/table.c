@@ -275,7 +275,7 @@ set_target(struct http_target *target, const struct rpcrt__route *route,
 }
 
 static enum rpcrt_code
-add_targets(struct http_routes *routes, const struct rpcrt_server *server,
+add_targets(struct http_routes *routes, const struct http_settings *settings,
             const struct rpcrt__schema *schema, struct rpcrt__error *ret_error)
 {
     enum rpcrt_code code = RPCRT_OK;
@@ -285,10 +285,14 @@ add_targets(struct http_routes *routes, const struct rpcrt_server *server,
         return no_memory(ret_error);
     }
     for (size_t i = 0; code == RPCRT_OK && i < routes->n; i++) {
-        code = set_target(&routes->targets[i], &routes->list[i], server,
-                          ret_error);
-        http_patch_init(&routes->targets[i].patch, &routes->list[i],
-                        routes->targets[i].method, schema);
+        struct http_target *target = &routes->targets[i];
+        struct rpcrt__route *route = &routes->list[i];
+
+        code = set_target(target, route, settings->server, ret_error);
+        http_patch_init(&target->patch, route, target->method, schema,
+                        settings->options.routes_derive_masks);
+        route->takes_merge_patch = target->patch.merges &&
+                                   rpcrt__slice_is(route->rule.method, "PATCH");
     }
     return code;
 }
@@ -331,9 +335,8 @@ http_routes_build(struct http_routes *routes,
         return code;
     }
     code = builder.list.failed ? no_memory(ret_error) : sort(routes, ret_error);
-    return code == RPCRT_OK
-               ? add_targets(routes, settings->server, schema, ret_error)
-               : code;
+    return code == RPCRT_OK ? add_targets(routes, settings, schema, ret_error)
+                            : code;
 }
 
 void

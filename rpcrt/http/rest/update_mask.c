@@ -1,11 +1,15 @@
 /*
  * Derives the update mask of a PATCH, in a second pass over its JSON body. The
  * mask has a path for each leaf: a member that isn't a message or a map with
- * members of its own.
+ * members of its own. In a JSON merge patch (RFC 7396), an empty object has no
+ * path, and paths also go into a Struct.
  */
 #include "http/rest/reader.h"
 
 enum { MASK_PATHS = 1 }; /* the field of google.protobuf.FieldMask */
+
+/* The indexes of the fields that hold the JSON object of a Struct and a Value. */
+enum { STRUCT_FIELDS = 0, VALUE_STRUCT = 4 };
 
 static bool
 is_lower(char c)
@@ -29,11 +33,16 @@ is_plain_key(struct rpcrt__json_slice key)
     return key.size > 0;
 }
 
+/* Append a map's key. rpcrt_mask_apply() removes "a_b" beside "aB" only if it is
+ * in backticks. */
 static void
-add_key(struct rpcrt__json_buffer *path, struct rpcrt__json_slice key)
+add_key(struct rpcrt__json_buffer *path, struct rpcrt__json_slice key,
+        bool removes)
 {
-    bool quoted = !is_plain_key(key);
+    bool quoted = !is_plain_key(key) ||
+                  (removes && memchr(key.data, '_', key.size) != NULL);
 
+    rpcrt__json_buffer_add(path, ".", 1);
     rpcrt__json_buffer_add(path, "`", quoted);
     for (size_t i = 0; i < key.size; i++) {
         rpcrt__json_buffer_add(path, &key.data[i], 1);
@@ -74,46 +83,124 @@ skip_leaf(struct rpcrt__json_parse *parse,
     return is_known;
 }
 
-/* Append the paths for the next value, a message or map with members. The first
- * pass has limited the depth. */
+/* Skip the next value, and append the current path for it. */
 static void
+add_leaf(struct reader *reader, const ProtobufCFieldDescriptor *field)
+{
+    const struct rpcrt__json_buffer *path = &reader->text.out;
+
+    if (skip_leaf(reader->parse, field)) {
+        rpcrt__json_add_bytes(
+            MASK_PATHS,
+            (struct rpcrt__json_slice){(const char *)path->data, path->size},
+            &reader->parse->out);
+    }
+}
+
+static void
+add_name(struct rpcrt__json_buffer *path, struct rpcrt__json_slice name)
+{
+    rpcrt__json_buffer_add(path, ".", path->size > 0);
+    rpcrt__json_buffer_add(path, name.data, name.size);
+}
+
+static const char *add_paths(struct reader *reader,
+                             const struct rpcrt__json_type *type);
+
+/* Append the paths for the next value of a merge patch, in which every object is
+ * merged. Returns the same as add_paths(). */
+static const char *
+add_merged(struct reader *reader, const ProtobufCFieldDescriptor *field,
+           bool in_map)
+{
+    const struct rpcrt__json_type *type = type_of(reader, message_of(field));
+    struct rpcrt__json_buffer *path = &reader->text.out;
+    size_t path_size = path->size, mask_size = reader->parse->out.size;
+    const char *problem;
+
+    if (type == NULL || type->descriptor->n_fields == 0 ||
+        rpcrt__json_peek(&reader->parse->scan) != '{') {
+        add_leaf(reader, field);
+        return NULL;
+    }
+    if (type->kind <= RPCRT__JSON_MAP_ENTRY) {
+        problem = add_paths(reader, type);
+    } else if (type->kind == RPCRT__JSON_STRUCT ||
+               type->kind == RPCRT__JSON_VALUE) {
+        const ProtobufCFieldDescriptor *inner =
+            &type->descriptor
+                 ->fields[type->kind == RPCRT__JSON_VALUE ? VALUE_STRUCT
+                                                          : STRUCT_FIELDS];
+
+        add_name(path, rpcrt__slice_of(inner->name));
+        problem = add_merged(reader, inner, false);
+    } else {
+        return "an Any can't be merged; replace it with application/json";
+    }
+    /* A mask can't say "create this unless it exists". That matters where the key
+     * or the choice is data in itself. */
+    if (problem == NULL && reader->parse->out.size == mask_size &&
+        (in_map || (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)) {
+        path->size = path_size;
+        return "an empty object can't be merged into a map, a oneof or a "
+               "Value; give it a member, or replace it with application/json";
+    }
+    return problem;
+}
+
+/* Append the paths for the next value of plain JSON. */
+static void
+add_plain(struct reader *reader, const ProtobufCFieldDescriptor *field)
+{
+    const struct rpcrt__json_type *type = type_of(reader, message_of(field));
+
+    if (type != NULL && type->kind <= RPCRT__JSON_MAP_ENTRY &&
+        has_members(reader->parse->scan)) {
+        (void)add_paths(reader, type);
+    } else {
+        add_leaf(reader, field);
+    }
+}
+
+/* Append the paths for the next value, a message or a map. The first pass has
+ * limited the depth. Returns NULL, or why a merge patch is rejected at the
+ * current path. */
+static const char *
 add_paths(struct reader *reader, const struct rpcrt__json_type *type)
 {
     struct rpcrt__json_parse *parse = reader->parse;
     struct rpcrt__json_buffer *path = &reader->text.out;
     bool first = true, is_map = type->kind == RPCRT__JSON_MAP_ENTRY;
     struct rpcrt__json_slice name, raw;
+    const char *problem = NULL;
     size_t prefix = path->size;
 
     (void)rpcrt__json_parse_bracket(parse, '{');
-    while (rpcrt__json_next(&parse->scan, '}', &first) &&
+    while (problem == NULL && rpcrt__json_next(&parse->scan, '}', &first) &&
            rpcrt__json_name(&parse->scan, &parse->decoded, &name, &raw)) {
         const ProtobufCFieldDescriptor *field =
             is_map ? &type->descriptor->fields[1] : field_of(type, name);
-        const struct rpcrt__json_type *inner;
+        bool removes =
+            reader->is_merge_patch && rpcrt__json_peek(&parse->scan) == 'n';
 
-        if (field == NULL) {
-            (void)rpcrt__json_skip(&parse->scan);
-            continue;
-        }
         path->size = prefix;
-        rpcrt__json_buffer_add(path, ".", prefix > 0);
         if (is_map) {
-            add_key(path, name);
+            add_key(path, name, removes);
         } else {
-            rpcrt__json_buffer_add(path, field->name, strlen(field->name));
+            add_name(path, field != NULL ? rpcrt__slice_of(field->name) : name);
         }
-        inner = type_of(reader, message_of(field));
-        if (inner != NULL && inner->kind <= RPCRT__JSON_MAP_ENTRY &&
-            has_members(parse->scan)) {
-            add_paths(reader, inner);
-        } else if (skip_leaf(parse, field)) {
-            rpcrt__json_add_bytes(MASK_PATHS,
-                                  (struct rpcrt__json_slice){
-                                      (const char *)path->data, path->size},
-                                  &parse->out);
+        if (field == NULL) {
+            /* The first pass hasn't seen a merge patch's nulls. */
+            problem =
+                removes && !parse->ignore_unknown ? http_rest_unknown : NULL;
+            (void)rpcrt__json_skip(&parse->scan);
+        } else if (reader->is_merge_patch) {
+            problem = add_merged(reader, field, is_map);
+        } else {
+            add_plain(reader, field);
         }
     }
+    return problem;
 }
 
 /* Move the scanner to the resource's object. Returns false if the body has no
@@ -179,7 +266,7 @@ add_nested_variables(struct reader *reader, struct rpcrt__json_slice resource)
     }
 }
 
-static void
+static const char *
 add_mask(struct reader *reader, const ProtobufCFieldDescriptor *mask,
          const struct item *item)
 {
@@ -188,17 +275,17 @@ add_mask(struct reader *reader, const ProtobufCFieldDescriptor *mask,
                                                         item->value.data);
     const struct rpcrt__json_type *type = type_of(reader, message_of(resource));
     struct rpcrt__json_buffer *out = &reader->parse->out;
+    const char *problem = NULL;
     bool found, is_empty;
     size_t mark;
 
     if (type == NULL) {
-        return;
+        return NULL;
     }
     mark = rpcrt__json_begin(mask->id, out);
     found = find_resource(reader, resource);
     if (found) {
-        reader->text.out.size = 0;
-        add_paths(reader, type);
+        problem = add_paths(reader, type);
         out->failed |= reader->text.out.failed;
     }
     /* An empty mask replaces each top-level field that the resource has. Keep it
@@ -211,9 +298,10 @@ add_mask(struct reader *reader, const ProtobufCFieldDescriptor *mask,
     if (is_empty && found) {
         empty_resource(reader, resource);
     }
+    return problem;
 }
 
-void
+const char *
 http_rest_derive_mask(struct reader *reader, const struct item *item)
 {
     const ProtobufCFieldDescriptor *mask =
@@ -222,12 +310,15 @@ http_rest_derive_mask(struct reader *reader, const struct item *item)
     struct rpcrt__fields given =
         rpcrt__fields_last(output_of(reader), mask->id);
 
+    reader->text.out.size = 0;
     if (given.at != given.end) {
-        return;
+        return reader->is_merge_patch ? "the URL has an update mask too; "
+                                        "remove it, or send application/json"
+                                      : NULL;
     }
     if (item->value.size > 0) {
-        add_mask(reader, mask, item);
-    } else {
-        reader->parse->is_lossy = true;
+        return add_mask(reader, mask, item);
     }
+    reader->parse->is_lossy = true;
+    return NULL;
 }

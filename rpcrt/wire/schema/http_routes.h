@@ -9,6 +9,7 @@
 #include "wire/schema/schema.h"
 
 #define RPCRT__HTTP_BODY "google.api.HttpBody"
+#define RPCRT__MERGE_PATCH_TYPE "application/merge-patch+json"
 
 /* The number of (rpcrt.v1.http_status) in MethodOptions. */
 enum { OPTION_HTTP_STATUS = 58104 };
@@ -19,6 +20,7 @@ struct rpcrt__route {
     struct rpcrt__fields method; /* the MethodDescriptorProto */
     size_t binding;              /* 0 for the method's first route, and so on */
     struct rpcrt__rule rule;
+    bool takes_merge_patch; /* only a server knows, from its options */
 };
 
 /* Find the FieldDescriptorProto at a path such as "book.name" in the message

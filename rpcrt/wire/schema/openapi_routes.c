@@ -268,6 +268,22 @@ find_filled(const struct rpcrt__schema *schema, const struct rpcrt__rule *rule,
     return n;
 }
 
+/* Write a member of a request's "content", without the fields in `filled`. */
+static void
+put_json_request(struct rpcrt__schema_text *text, const char *media_type,
+                 const struct body *body, const struct rpcrt__fields *filled,
+                 size_t n_filled)
+{
+    rpcrt__schema_put_object(text, media_type);
+    rpcrt__schema_put_object(text, "schema");
+    if (n_filled > 0 && !rpcrt__schema_is_well_known(body->message)) {
+        rpcrt__schema_put_message(text, body->message, filled, n_filled);
+    } else {
+        put_body_schema(text, body);
+    }
+    close_all(text, 2);
+}
+
 static void
 put_request_body(struct rpcrt__schema_text *text,
                  const struct rpcrt__route *route)
@@ -288,13 +304,13 @@ put_request_body(struct rpcrt__schema_text *text,
         /* Name no wildcard, because generated clients send it as their type. */
         put_raw_content(text, "application/octet-stream");
     } else {
-        open_content(text, "application/json");
-        if (n_filled > 0 && !rpcrt__schema_is_well_known(body.message)) {
-            rpcrt__schema_put_message(text, body.message, filled, n_filled);
-        } else {
-            put_body_schema(text, &body);
+        rpcrt__schema_put_object(text, "content");
+        put_json_request(text, "application/json", &body, filled, n_filled);
+        if (route->takes_merge_patch) {
+            put_json_request(text, RPCRT__MERGE_PATCH_TYPE, &body, filled,
+                             n_filled);
         }
-        close_all(text, 3);
+        close_all(text, 1);
     }
     close_all(text, 1);
 }

@@ -8,7 +8,7 @@ import tempfile
 from typing import Any, NamedTuple
 
 from cases import JSON, PROTO, ask_http1, ask_http2
-from google.protobuf import descriptor_pb2, descriptor_pool, message_factory, text_format
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, text_format
 from harness import compile_schema, serve
 
 
@@ -28,6 +28,7 @@ def lost(field: str) -> Rejected:
 
 
 FORM = {"content-type": "application/x-www-form-urlencoded"}
+MERGE = {"content-type": "application/merge-patch+json; charset=utf-8"}
 GZIP = {**JSON, "content-encoding": "gzip"}
 HUGE = b"x" * (5 << 20)
 PIECES = " " * (1 << 20)  # more than the port reads at once
@@ -109,6 +110,7 @@ LAX = [
     Case("PATCH /tasks", '{"readMask": "a", "task": {"owner": {"x": 1}}}', 'task {} read_mask {paths: "a"} update_mask {}'),
     Case("PATCH /tasks/1", b"\x20\x01", 'task {id: "1" done: true}', PROTO),
     Case("PATCH /flat", '{"owner": {"name": "a"}}', 'owner {name: "a"}'),
+    Case("PATCH /tasks/1", '{"x": null, "kind": "cat", "done": null}', 'task {id: "1"} update_mask {paths: "done"}', MERGE),
 ]
 # A PATCH's URL and body, and the paths of the handler's mask.
 MASKS = [
@@ -129,6 +131,37 @@ MASKS = [
     ("/tasks", '{"task": {"done": false}, "updateMask": "code"}', "code"),
     ("/tasks", "", ""),
 ]
+STORED = {"id": "1", "longTitle": "t", "done": True, "owner": {"name": "n", "email": "e"},
+          "labels": {"env": "x", "a_b": "y", "aB": "z", "": "w"}, "helpers": {"7": {"name": "n", "email": "e"}},
+          "kinds": {"a": "CAT"}, "parts": [{"id": "2"}, {"id": "3"}], "note": {"a": 1},
+          "extra": {"a": {"b": "c", "d": [1]}, "e": "f", "g": None}, "person": {"name": "p"}}
+# Each must change STORED as RFC 7396 says.
+MERGE_PATCHES: list[dict[str, Any]] = [
+    {}, {"owner": {}}, {"labels": {}}, {"extra": {}}, {"owner": {}, "helpers": {}, "code": "c"}, {"plain": {}},
+    {"done": None, "owner": None, "code": "c", "parts": None, "note": None, "extra": None, "attachment": None},
+    {"owner": {"name": None}}, {"owner": {"email": "f"}}, {"labels": None},
+    {"labels": {"env": None, "new": "v", "absent": None, "": None, "a_b": None}}, {"labels": {"aB": None}},
+    {"kinds": {"a": None, "b": "CAT"}}, {"helpers": {"7": None, "8": {"name": None}}},
+    {"helpers": {"7": {"name": None}, "-8": {"email": "f"}}},
+    {"parts": [{"code": "c", "extra": {"a": None}}]}, {"person": {"email": "f"}}, {"person": None, "team": "t"},
+    {"extra": {"a": {"b": None, "x.y": {"z": None}}, "g": None}}, {"extra": {"a": [None], "e": {"h": 1}}},
+    {"extra": {"a": "b", "e": None}}, {"note": {"b": 2}}, {"note": "text"}, {"note": {"a": None}},
+]
+BAD_MERGE_PATCHES = [Case("PATCH /tasks/1" + query, body, Rejected(text), MERGE) for query, body, text in [
+    ("", '{"helpers": {"8": {}}}', "in the merge patch: helpers.8: an empty object can't be merged"),
+    ("", '{"person": {}}', "person: an empty object"),
+    ("", '{"extra": {"a": {}}}', "extra.fields.a.struct_value: an empty object"),
+    ("", '{"attachment": {}}', "attachment: an Any can't be merged"),
+    ("", '{"owner": {"nmae": null}}', "owner.nmae: unknown field"),
+    ("", '{"parts": [{"labels": {"a": null}}]}', "null is not allowed"),
+    ("", '{"labels": {"a\\u0000b": null}}', "paths"),
+    ("", '{"code":\nnull,\n"done": 1}', "line 3, column 9"),
+    ("", '{"labels": {"a": null,}}', "line 1, column 23"),
+    ("", '{"done": null} x', "something follows"),
+    ("", '{"extra":' + '{"a":' * 100000, "nested deeper"),
+    *(("", body, "not an object") for body in ("null", "[]")),
+    ("?updateMask=done", '{"done": true}', "has an update mask too"),
+]]
 
 
 def received(port: int, pool: Any, case: Case, http2: bool = False) -> Any:
@@ -158,6 +191,43 @@ def check_masks(port: int, pool: Any) -> None:
     for path, body, paths in MASKS:
         got = received(port, pool, Case("PATCH " + path, body, ""))
         assert list(got.update_mask.paths) == paths.split(), (path, body, got)
+
+
+def merged(target: Any, patch: Any) -> Any:
+    """Return the result of RFC 7396's function MergePatch."""
+    if not isinstance(patch, dict):
+        return patch
+    result = dict(target) if isinstance(target, dict) else {}
+    for name, value in patch.items():
+        if value is None:
+            result.pop(name, None)
+        else:
+            result[name] = merged(result.get(name), value)
+    return result
+
+
+def check_merge_patches(port: int, pool: Any) -> None:
+    task = message_factory.MessageFactory(pool).GetPrototype(pool.FindMessageTypeByName("tasks.Task"))
+    stored = base64.b64encode(json_format.ParseDict(STORED, task()).SerializeToString()).decode()
+    for patch in MERGE_PATCHES:
+        for text in (json.dumps(patch, separators=",:"), json.dumps(patch, indent=1, separators=(" , ", " : "))):
+            status, _, body = ask_http1(port, "PATCH /tasks/1", {**MERGE, "x-reply-bin": stored, "x-apply": "task"}, text)
+            assert status == 200 and json.loads(body) == merged(STORED, patch), (patch, body)
+    check_cases(port, pool, [
+        *BAD_MERGE_PATCHES, Case("PATCH /tasks/1", '{"labels": {"a": null}}', Rejected("null is not allowed"))])
+
+
+def check_merge_routes(port: int, wanted: list[str]) -> None:
+    """Check that only these routes take a merge patch, and that OpenAPI says so."""
+    paths = json.loads(ask_http1(port, "GET /openapi.json", {}, None)[2])["paths"]
+    for path, operations in paths.items():
+        for method, operation in operations.items():
+            if "requestBody" in operation:
+                line = f"{method.upper()} {path}"
+                status = ask_http1(port, re.sub("{.*}", "1", line), MERGE, "{}")[0]
+                assert status == (200 if line in wanted else 415), (line, status)
+                assert list(operation["requestBody"]["content"]) == [
+                    "application/json", *["application/merge-patch+json"] * (line in wanted)], line
 
 
 def check_conditions(port: int) -> None:
@@ -239,6 +309,10 @@ def main() -> None:
             check_conditions(port)
             check_accept(port)
             check_openapi(port)
+            check_merge_routes(port, [])
+        with serve("env", "DERIVE_MASKS=1", *plain) as port:
+            check_merge_patches(port, pool)
+            check_merge_routes(port, ["PATCH /tasks/{task.id}", "PATCH /owners/{task.owner.name}"])
         with serve(*deriving) as port:
             check_cases(port, pool, URLS + LAX)
             check_masks(port, pool)

@@ -10,13 +10,14 @@
  * of a stream, x-fail its status code, and x-details-bin the error's details. Cookies
  * come back in x-cookie, and the metadata that x-echo names in x-echo. DERIVE_MASKS in the
  * environment sets routes_derive_masks. Warnings go to stderr. x-status is the HTTP status
- * that a handler chooses.
+ * that a handler chooses. With x-apply, it applies the request's mask to its reply.
  */
 #include <rpcrt/details.h>
 #include <rpcrt/dynamic.h>
 #include <rpcrt/http.h>
 #include <rpcrt/rpcrt.h>
 #include <rpcrt/types.h>
+#include <rpcrt/well_known.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -71,6 +72,29 @@ fail_as_asked(struct rpcrt_ctx *ctx)
     return code;
 }
 
+static const void *
+get_message(const ProtobufCMessage *message, const char *name)
+{
+    const ProtobufCFieldDescriptor *field =
+        protobuf_c_message_descriptor_get_field_by_name(message->descriptor,
+                                                        name);
+
+    return *(const void *const *)((const char *)message + field->offset);
+}
+
+/* Update the reply from the request's field that x-apply names, if any. */
+static enum rpcrt_code
+apply_as_asked(struct rpcrt_ctx *ctx, const ProtobufCMessage *request,
+               ProtobufCMessage *reply)
+{
+    const char *name = rpcrt_ctx_metadata(ctx, "x-apply", NULL);
+
+    return name == NULL ? RPCRT_OK
+                        : rpcrt_mask_apply(rpcrt_ctx_builder(ctx),
+                                           get_message(request, "update_mask"),
+                                           get_message(request, name), reply);
+}
+
 static enum rpcrt_code
 mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
        const ProtobufCMessage *request, ProtobufCMessage *reply)
@@ -111,6 +135,7 @@ mirror(const void *table, void *self, struct rpcrt_ctx *ctx,
     }
     if (reply != NULL) {
         memcpy(reply, given, method->reply->sizeof_message);
+        code = code == RPCRT_OK ? apply_as_asked(ctx, request, reply) : code;
     }
     for (long n = number(ctx, "x-count"); code == RPCRT_OK && n > 0; n--) {
         code = rpcrt_ctx_reply(ctx, given);
