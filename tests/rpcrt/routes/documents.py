@@ -67,6 +67,7 @@ def check_failed_uploads(port: int) -> None:
     ask(port, f"PUT {CONTENT}", 412, b"new", if_match='"0"')
     ask(port, f"PUT {CONTENT}", 412, b"new", if_none_match="*")
     ask(port, f"PUT {CONTENT}", 400, b"new", content_range="bytes 6-8/9")
+    ask(port, f"PUT {CONTENT}", 415, b"--x\r\n\r\nnew\r\n--x--\r\n", content_type="Multipart/Form-Data; boundary=x")
     for bad_type in ("text/ä".encode().decode("latin-1"), "text/" + "x" * 251):
         ask(port, f"PUT {CONTENT}", 400, b"new", content_type=bad_type)
     assert ask(port, f"GET {CONTENT}", 200)[1] == DATA
