@@ -1,10 +1,11 @@
-"""Call the daemons of event-loop.md with grpcio, through etcd's restart and their shutdown.
+"""Call the daemons of event-loop.md with grpcio, through etcd's restart and restore, and their shutdown.
 
 event_loop.sh runs this in a folder that has the daemons and etcd-1.sh. The argument is etcd's address.
 """
 
 import atexit
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -65,6 +66,7 @@ def check_restart(etcd, daemons):
     expect_change(Daemon("motd_poll"), daemons, "before")
     etcd.kill()
     etcd.wait()
+    shutil.copytree("etcd-1", "backup")
     for daemon in daemons:
         expect_unavailable(daemon.set.future(SetRequest(text="lost"), timeout=TIMEOUT))
         assert daemon.get(GetRequest(), timeout=TIMEOUT).text == "before"
@@ -74,6 +76,20 @@ def check_restart(etcd, daemons):
     expect_change(writer, daemons, "after")
     expect_change(writer, daemons, "watched")
     print("the watches survive etcd's restart")
+    return etcd
+
+
+def check_restore(etcd, daemons):
+    """Go back to check_restart()'s backup, which has a lower revision. Return the new etcd."""
+    etcd.kill()
+    etcd.wait()
+    shutil.rmtree("etcd-1")
+    os.rename("backup", "etcd-1")
+    etcd = start_etcd()
+    for daemon in daemons:
+        assert next(daemon.changes).text == "before", daemon.name
+    expect_change(Daemon("motd_poll"), daemons, "restored")
+    print("the daemons start over after etcd is restored")
     return etcd
 
 
@@ -100,6 +116,7 @@ def main():
     etcd = start_etcd()
     daemons = [Daemon("motd_libuv"), Daemon("motd_poll")]
     etcd = check_restart(etcd, daemons)
+    etcd = check_restore(etcd, daemons)
     for daemon in daemons:
         check_shutdown(etcd, daemon)
 

@@ -23,6 +23,7 @@ struct motd {
     bool syncing; /* `read` or `watch` is running */
     char *text;
     int64_t revision;
+    int64_t read_after; /* `revision` when `read` was started */
     LIST_HEAD(, follower) followers;
 };
 
