@@ -210,7 +210,7 @@ def check_merge_patches(port: int, pool: Any) -> None:
     task = message_factory.MessageFactory(pool).GetPrototype(pool.FindMessageTypeByName("tasks.Task"))
     stored = base64.b64encode(json_format.ParseDict(STORED, task()).SerializeToString()).decode()
     for patch in MERGE_PATCHES:
-        for text in (json.dumps(patch, separators=",:"), json.dumps(patch, indent=1, separators=(" , ", " : "))):
+        for text in (json.dumps(patch, separators=(",", ":")), json.dumps(patch, indent=1, separators=(" , ", " : "))):
             status, _, body = ask_http1(port, "PATCH /tasks/1", {**MERGE, "x-reply-bin": stored, "x-apply": "task"}, text)
             assert status == 200 and json.loads(body) == merged(STORED, patch), (patch, body)
     check_cases(port, pool, [
