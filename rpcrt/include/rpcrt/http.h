@@ -273,6 +273,13 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * Members that routes_ignore_unknown ignores get no path, and the body {} leaves
  * the mask empty. A protobuf body gets no mask, only the warning.
  *
+ * If the mask is derived and the body is a field, not "*", a PATCH also takes
+ * application/merge-patch+json (RFC 7396). In that, null also removes a map's
+ * key, and a Struct or Value is merged, with paths such as "extra.fields.a". {}
+ * changes nothing, so unlike in the RFC it doesn't create a missing message that
+ * has fields. What no mask can express gets 400: an object for an Any, and {} for
+ * a map's value, a oneof's member or a Value. So does a mask in the URL.
+ *
  * An upload is a client stream with one reply, whose rule's body is an HttpBody.
  * Its first message has the URL's fields and the content type, and no data. Each
  * later one has only data, at most 64 KiB, so the request can't have other proto2
@@ -393,10 +400,14 @@ rpcrt_http_omit_routes(struct rpcrt_server *server,
  *   - In a PATCH, no field is required. A message that has required fields gets
  *     a second schema, such as shop.Pet-partial.
  *   - The operationId of a method's second route ends in _2.
- *   - A server stream is an array, and an HttpBody is binary content of any
- *     type.
- *   - The reply is under 200, even if the handler chooses another status.
- *     Errors have the schema rest.Error.
+ *   - A server stream is an array. An HttpBody is binary content, of any type in
+ *     a reply. In a request it is application/octet-stream, though the server
+ *     takes any type.
+ *   - The reply is under the method's (rpcrt.v1.http_status), or else 200, even
+ *     if the handler chooses another status. Errors have the schema rest.Error.
+ *   - A PATCH lists application/merge-patch+json if it takes that, with the
+ *     schema of application/json, which has no null. The plugin leaves the type
+ *     out, because it doesn't know routes_derive_masks.
  *   - An HTTP method that OpenAPI lacks, such as PURGE, is left out. A method
  *     with no other route keeps its Connect path.
  */
