@@ -387,6 +387,8 @@ census_take(void)
     struct census census = {.n_descriptors = entries_of("/proc/self/fd"),
                             .n_threads = count_threads(false)};
 
+    /* The second poller stays once it has been needed. */
+    census.n_threads -= threads_named("nng:poll") > 1;
     return census;
 }
 
