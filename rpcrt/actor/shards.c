@@ -8,6 +8,7 @@
 #include "actor/outbox.h"
 #include "core/clock.h"
 #include "core/lock.h"
+#include "core/random.h"
 #include "core/wait.h"
 #include "wire/protobuf/decode.h"
 #include <stdio.h>

@@ -47,14 +47,67 @@ rpcrt__channel_load_certificates(struct rpcrt_channel *channel,
         identity->transport = transports[i];
         code = transports[i]->identity_new(&channel->tls, ret_error,
                                            &identity->identity);
+        code = code == RPCRT_UNAVAILABLE ? RPCRT_OK : code; /* no seed yet */
     }
+    return code;
+}
+
+static bool
+is_missing(const struct rpcrt__identity *identity)
+{
+    return identity->transport != NULL && identity->identity == NULL;
+}
+
+bool
+rpcrt__channel_lacks_identity(const struct rpcrt_channel *channel)
+{
+    bool lacks = false;
+
+    for (unsigned i = 0; i < RPCRT__TRANSPORTS; i++) {
+        lacks = lacks || is_missing(&channel->identities[i]);
+    }
+    return lacks;
+}
+
+/* Create the identities that had to wait for the seed. The caller holds
+ * `channel->reloading`. We take the channel's lock too, so that either is enough
+ * for reading them. */
+static enum rpcrt_code
+load_missing(struct rpcrt_channel *channel, struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code = RPCRT_OK;
+
+    for (unsigned i = 0; code == RPCRT_OK && i < RPCRT__TRANSPORTS; i++) {
+        struct rpcrt__identity *identity = &channel->identities[i];
+        void *made = NULL;
+
+        if (is_missing(identity)) {
+            code = identity->transport->identity_new(&channel->tls, ret_error,
+                                                     &made);
+            pthread_mutex_lock(&channel->lock);
+            identity->identity = made;
+            pthread_mutex_unlock(&channel->lock);
+        }
+    }
+    return code;
+}
+
+enum rpcrt_code
+rpcrt__channel_load_identities(struct rpcrt_channel *channel,
+                               struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code;
+
+    pthread_mutex_lock(&channel->reloading);
+    code = load_missing(channel, ret_error);
+    pthread_mutex_unlock(&channel->reloading);
     return code;
 }
 
 bool
 rpcrt__channel_has_certificates(const struct rpcrt_channel *channel)
 {
-    return channel->identities[0].identity != NULL;
+    return channel->identities[0].transport != NULL;
 }
 
 void *
@@ -110,13 +163,13 @@ reread(const struct rpcrt_channel *channel,
 
 /* Read the TLS files again for every transport. If `use` is set and all
  * succeed, switch to the new certificates. Returns OK, or the first error,
- * which also becomes rpcrt_last_error(). */
+ * which also becomes rpcrt_last_error(). The caller holds `channel->reloading`. */
 static enum rpcrt_code
 reread_all(struct rpcrt_channel *channel, bool use)
 {
     void *fresh[RPCRT__TRANSPORTS] = {NULL};
-    enum rpcrt_code code = RPCRT_OK;
     struct rpcrt__error error;
+    enum rpcrt_code code = load_missing(channel, &error);
 
     for (unsigned i = 0; i < RPCRT__TRANSPORTS && code == RPCRT_OK; i++) {
         const struct rpcrt__identity *identity = &channel->identities[i];
@@ -204,8 +257,15 @@ rpcrt_channel_reload_tls(struct rpcrt_channel *channel)
 enum rpcrt_code
 rpcrt_channel_check_tls(struct rpcrt_channel *channel)
 {
-    return rpcrt__fork_check() == RPCRT_OK ? reread_all(channel, false)
-                                           : RPCRT_FAILED_PRECONDITION;
+    enum rpcrt_code code;
+
+    if (rpcrt__fork_check() != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    pthread_mutex_lock(&channel->reloading);
+    code = reread_all(channel, false);
+    pthread_mutex_unlock(&channel->reloading);
+    return code;
 }
 
 /* Other endpoints wait on `reloading` until the reload is done, because they

@@ -46,6 +46,7 @@ struct rpcrt_channel;
 /* The next step for a call in channel->attempts_due. */
 enum rpcrt__next {
     RPCRT__NEXT_NONE,
+    RPCRT__NEXT_KEY,   /* try again to generate the idempotency key */
     RPCRT__NEXT_RETRY, /* start a new attempt after a backoff */
     RPCRT__NEXT_AGAIN, /* resend an attempt that the server refused */
     RPCRT__NEXT_HEDGE  /* start an attempt alongside the running ones */
@@ -106,6 +107,9 @@ void rpcrt__attempts_reset(struct rpcrt__attempts *attempts);
  * service config, choose the retry policy, and generate an idempotency key if
  * needed. An error is stored as the call's result. */
 void rpcrt__attempts_begin(struct rpcrt_call *call);
+
+/* Hold back a launched call with `lacks_key` until it has its key. [locked] */
+void rpcrt__attempts_await_key(struct rpcrt_call *call);
 
 /* Schedule the first hedge, if the policy has hedging. Called when the first
  * attempt is launched. [locked] */

@@ -1,6 +1,5 @@
 #include "core/clock.h"
 
-#include <sys/random.h>
 #include <time.h>
 
 uint64_t
@@ -19,17 +18,4 @@ rpcrt__deadline_ns(uint64_t now_ns, uint64_t timeout_ms)
         return RPCRT__NEVER;
     }
     return now_ns + timeout_ms * RPCRT__MS;
-}
-
-uint64_t
-rpcrt__random(void)
-{
-    uint64_t bits = 0;
-
-    /* getrandom() blocks until the kernel's pool is seeded, and then always
-     * returns all eight bytes. The clock is only a last resort. */
-    if (getrandom(&bits, sizeof bits, 0) != (ssize_t)sizeof bits) {
-        bits = rpcrt__now_ns() * UINT64_C(0x9e3779b97f4a7c15);
-    }
-    return bits;
 }

@@ -6,6 +6,7 @@
 #include "core/trace.h"
 
 #include "core/clock.h"
+#include "core/random.h"
 #include "text/hex.h"
 
 #include <rpcrt/trace.h>

@@ -35,7 +35,14 @@ struct rpcrt_server;
 struct rpcrt__idempotency {
     pthread_mutex_t lock; /* guards the cache; take it before a session's
                              lock */
+    /* The hash keys. Before the kernel's seed, entries get `early_keys`, which a
+     * client might guess. `keys` replace them as soon as possible. */
     struct rpcrt__hash_key keys[2];
+    struct rpcrt__hash_key early_keys[2];
+    bool has_keys;
+    atomic_bool
+        settled;    /* only `keys` matter, and reading them needs no lock */
+    size_t n_early; /* entries with `early_keys` */
     struct rpcrt__idmap entries;
     struct rpcrt__list running;
     struct rpcrt__list done; /* entries of finished calls, in the order of

@@ -6,6 +6,7 @@
 #include "core/alloc.h"
 #include "core/held.h"
 #include "core/lock.h"
+#include "core/random.h"
 #include "core/thread.h"
 #include "server/localhost.h"
 #include "server/session.h"
@@ -42,6 +43,10 @@ load_identity(struct rpcrt__listener *listener, const struct rpcrt_tls *tls,
         !copy_text(tls->key_file, &listener->tls.key_file)) {
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "listen: no memory");
+    }
+    /* Wait here, or each handshake would hold up a thread. */
+    if (rpcrt__random_wait("TLS", ret_error) != RPCRT_OK) {
+        return ret_error->code;
     }
     return listener->port->transport->identity_new(&listener->tls, ret_error,
                                                    &listener->identity);

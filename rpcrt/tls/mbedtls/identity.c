@@ -5,6 +5,7 @@
 #include "tls/mbedtls/internal.h"
 
 #include "core/alloc.h"
+#include "core/random.h"
 
 #include <errno.h>
 #include <mbedtls/pk.h>
@@ -151,6 +152,10 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     enum rpcrt_code code = check_library(tls, certs->server, error);
     int rc;
 
+    /* These versions need random numbers to start, or to read a key. */
+    if (code == RPCRT_OK && (RPCRT__TLS_PSA || MBEDTLS_VERSION_MAJOR >= 3)) {
+        code = rpcrt__random_check("TLS", error);
+    }
     if (code != RPCRT_OK) {
         return code;
     }

@@ -5,6 +5,7 @@
 #include "tls/openssl/context.h"
 
 #include "core/alloc.h"
+#include "core/random.h"
 #include "tls/openssl/cert_file.h"
 #include "tls/openssl/openssl.h"
 #include "tls/openssl/resume.h"
@@ -275,9 +276,15 @@ static enum rpcrt_code
 make(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *ret_error,
      void **ret_identity)
 {
-    struct http_tls *made = rpcrt__calloc(1, sizeof *made);
-    enum rpcrt_code code;
+    /* SSL_CTX_new() draws keys. It would block until the seed, or report a lack
+     * of memory. */
+    enum rpcrt_code code = rpcrt__random_check("TLS", ret_error);
+    struct http_tls *made;
 
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    made = rpcrt__calloc(1, sizeof *made);
     if (made == NULL) {
         return no_memory(ret_error);
     }

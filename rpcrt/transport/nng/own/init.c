@@ -3,6 +3,7 @@
  * some of nng's own calls.
  */
 #include "core/blocks.h"
+#include "core/random.h"
 #include "transport/nng/link_nng.h"
 #include "transport/nng/own/endpoint.h"
 #include "transport/nng/own/poller.h"
@@ -26,6 +27,14 @@ int
 rpcrt__nng_skip(void)
 {
     return 0;
+}
+
+/* Choose nng's first ids. They need no secrecy, since a reply counts only on the
+ * connection of its request. */
+uint32_t
+nni_random(void)
+{
+    return (uint32_t)rpcrt__random();
 }
 
 /* Allocate memory for nng's messages. Large blocks, which are bodies, aren't
