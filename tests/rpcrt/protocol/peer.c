@@ -386,9 +386,10 @@ census_take(void)
 {
     struct census census = {.n_descriptors = entries_of("/proc/self/fd"),
                             .n_threads = count_threads(false)};
+    unsigned n_pollers = threads_named("nng:poll");
 
-    /* The second poller stays once it has been needed. */
-    census.n_threads -= threads_named("nng:poll") > 1;
+    /* The second and third poller stay once they have been needed. */
+    census.n_threads -= (unsigned)(n_pollers > 1) + (n_pollers > 2);
     return census;
 }
 
