@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #define UNSEEDED "the kernel's random generator isn't seeded yet"
 #define NO_GETRANDOM "the kernel lacks the system call getrandom()"
@@ -165,6 +167,42 @@ Test(boot, an_idempotency_key_waits_for_the_seed_until_the_deadline)
     cr_assert_eq(strlen(device.flaky.key), 32);
     cr_assert_eq(kernel_n_blocked, 1);
 }
+
+/* TSan doesn't support fork() among threads. */
+#if !defined(__SANITIZE_THREAD__)
+static enum rpcrt_code
+create_channel_in_child(void)
+{
+    struct rpcrt_channel *channel;
+    pid_t child = fork();
+    int status;
+
+    if (child == 0) {
+        _exit((int)rpcrt_channel_new("inproc://nobody", NULL, &channel));
+    }
+    cr_assert_eq(waitpid(child, &status, 0), child);
+    cr_assert(WIFEXITED(status));
+    return (enum rpcrt_code)WEXITSTATUS(status);
+}
+
+/* Otherwise parent and child would both send the call, with different keys. */
+Test(boot, a_child_does_not_inherit_a_call_that_waits_for_its_key)
+{
+    const struct rpcrt_method once = flaky_method(FLAKY_ONCE, NULL);
+    struct rpcrt_channel *channel;
+    struct rpcrt_call *call;
+
+    kernel_boot();
+    channel = bed_channel("inproc://nobody", NULL);
+    call = bed_call(channel, BED_TIMEOUT_MS);
+    rpcrt_call_start(call, &once, &request.base, NULL, NULL);
+    bed_await(&kernel_n_blocked, 1);
+    cr_assert_eq(create_channel_in_child(), RPCRT_FAILED_PRECONDITION);
+    rpcrt_call_free(call);
+    rpcrt_channel_free(channel);
+    cr_assert_eq(create_channel_in_child(), RPCRT_OK);
+}
+#endif
 
 /* Return which execution answers a call with that key. */
 static uint64_t
