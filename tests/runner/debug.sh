@@ -31,9 +31,9 @@ tests=$("$program" --list --color=never |
 $tests"
 
 # Follow criterion into the test's process, but not the test into the programs that it starts.
-# SIGPROF is criterion's time limit. LeakSanitizer doesn't work under a debugger.
-export ASAN_OPTIONS="${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0"
+# TEST_DEBUG lifts the test's time limit. LeakSanitizer doesn't work under a debugger.
+export TEST_DEBUG=1 ASAN_OPTIONS="${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0"
 exec gdb -q -iex 'set debuginfod enabled off' -ex 'set print thread-events off' \
-    -ex 'handle SIGSTOP SIGCONT SIGPIPE nostop noprint' -ex 'handle SIGPROF nostop noprint nopass' \
+    -ex 'handle SIGSTOP SIGCONT SIGPIPE nostop noprint' \
     -ex 'set follow-fork-mode child' -ex "tbreak ${tests%/*}_${tests#*/}_impl" -ex run \
     -ex 'set follow-fork-mode parent' --args "$program" --jobs 1 --filter "$tests"

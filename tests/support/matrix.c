@@ -106,16 +106,19 @@ suite_thin(struct criterion_ordered_set *tests)
     }
 }
 
-/* Timeouts are for tests that hang, and sanitizers make the others several times slower. */
+/* Timeouts are for tests that hang, and sanitizers make the others several times slower. Under
+ * `make debug`, a test may sit at a breakpoint, so it gets 0, which is no limit. */
 static void
 suite_allow_time(struct criterion_suite_set *suite)
 {
+    double factor = getenv("TEST_DEBUG") != NULL ? 0 : SLOWER;
+
     if (suite->suite.data != NULL) {
-        suite->suite.data->timeout *= SLOWER;
+        suite->suite.data->timeout *= factor;
     }
     FOREACH_SET(struct criterion_test * test, suite->tests)
     {
-        test->data->timeout *= SLOWER;
+        test->data->timeout *= factor;
     }
 }
 
