@@ -5,7 +5,6 @@
  */
 #include "rpcctl/rpcctl.h"
 #include "lib/output.h"
-#include "text/control.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -93,25 +92,6 @@ rpcctl_print(const struct cli *cli, const ProtobufCMessage *message,
         return false;
     }
     return true;
-}
-
-/* -- warnings -------------------------------------------------------------- */
-
-void
-rpcctl_warn(const struct cli *cli, const char *text)
-{
-    flockfile(stderr);
-    (void)fprintf(stderr, "%s: %s: warning: ", cli->program,
-                  cli->command->name);
-    for (size_t size; *text != '\0'; text += size) {
-        if (rpcrt__text_control(text, &size) != 0) {
-            (void)fputc('?', stderr);
-        } else {
-            (void)fwrite(text, 1, size, stderr);
-        }
-    }
-    (void)fputc('\n', stderr);
-    funlockfile(stderr);
 }
 
 /* -- verbose output (-v) --------------------------------------------------- */

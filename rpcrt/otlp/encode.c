@@ -4,7 +4,6 @@
  */
 #include "otlp/exporter.h"
 
-#include "core/utf8.h"
 #include "wire/protobuf/fields.h"
 #include <string.h>
 
@@ -36,16 +35,6 @@ enum { STATUS_CODE = 3 };
 #define STATUS_ERROR 2u
 #define FLAG_KNOWS_REMOTE 0x100u
 #define FLAG_PARENT_REMOTE 0x200u
-
-void
-otlp_name_copy(const char *name, char ret_name[OTLP_NAME_SIZE])
-{
-    size_t length = rpcrt__utf8_valid_size((const uint8_t *)name,
-                                           strnlen(name, OTLP_NAME_SIZE - 1));
-
-    memcpy(ret_name, name, length);
-    ret_name[length] = '\0';
-}
 
 static uint8_t *
 put_bytes(uint8_t *at, unsigned number, const uint8_t *bytes, size_t size)

@@ -18,6 +18,9 @@
 
 /* -- URLs: url.c ----------------------------------------------------------- */
 
+/* Copy the longest prefix of `name` that is valid UTF-8 and fits. */
+void otlp_name_copy(const char *name, char ret_name[OTLP_NAME_SIZE]);
+
 #define OTLP_TRACES_PATH "/v1/traces"
 
 struct otlp_url {
@@ -98,9 +101,6 @@ void otlp_config_warn(const struct otlp_config *config, const char *name,
                       const char *why);
 
 /* -- messages: encode.c ---------------------------------------------------- */
-
-/* Copy the longest prefix of `name` that is valid UTF-8 and fits. */
-void otlp_name_copy(const char *name, char ret_name[OTLP_NAME_SIZE]);
 
 /* Encode the start of an ExportTraceServiceRequest, which `spans_size` bytes of
  * encoded spans must follow. Returns false if out of memory. */

@@ -4,9 +4,20 @@
 #include "otlp/exporter.h"
 
 #include "core/ascii.h"
+#include "core/utf8.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+void
+otlp_name_copy(const char *name, char ret_name[OTLP_NAME_SIZE])
+{
+    size_t length = rpcrt__utf8_valid_size((const uint8_t *)name,
+                                           strnlen(name, OTLP_NAME_SIZE - 1));
+
+    memcpy(ret_name, name, length);
+    ret_name[length] = '\0';
+}
 
 /* Advance `*text` past `prefix`. Returns false if the text doesn't start with
  * it. */
