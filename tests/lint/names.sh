@@ -43,4 +43,12 @@ for entry in $pages; do
             complain "$page: there is no function $name()"
     done
 done
+
+# Each name in the tables of tests/README.md is a folder, a fixture, a suite or a group of tests.
+groups=$(grep -rhoE '^[A-Za-z_]*(Test|TEST)[A-Za-z_]*\([a-z_0-9]+,' tests --include='*.c' | sed 's/.*(//; s/,//' | sort -u)
+for name in $(grep '^|' tests/README.md | quoted /dev/stdin '[a-z][a-z0-9_/*.-]*'); do
+    [ -e "tests/$name" ] || [ -e "$name" ] || [ -e "tests/support/$name" ] ||
+        grep -q "^${name%\*}" tests/suites.txt || echo "$groups" | grep -qx "$name" ||
+        case $name in kvd | paymentd | petstored) ;; *) complain "tests/README.md: there is no $name" ;; esac
+done
 [ "$bad" -eq 0 ]
