@@ -10,6 +10,8 @@
 /* The table of librpcrt's functions for this library. It is set before a
  * server, channel or exporter first uses it. */
 extern const struct rpcrt__host *_Atomic http_host;
+/* The functions for servers. rpcrt_http_enable() sets it, after `http_host`. */
+extern const struct rpcrt__server_host *_Atomic http_server_host;
 
 /* Build the status for a call that this library ends itself. The status points
  * to `text`, without copying it. */

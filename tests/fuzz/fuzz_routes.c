@@ -216,7 +216,7 @@ check_accept(const uint8_t *data, size_t size)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct rpcrt__host host = {.json = &rpcrt__json_steps};
+    static const struct rpcrt__server_host host = {.json = &rpcrt__json_steps};
     struct rpcrt__rules rules =
         rpcrt__rules_of((struct rpcrt__fields){data, data + size});
     struct rpcrt__rule rule = {.method = {"GET", 3},
@@ -225,7 +225,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     do {
         check_rule(&rule);
     } while (rpcrt__rules_next(&rules, &rule));
-    http_host = &host;
+    http_server_host = &host;
     check_request(data, size, &shelf__v1__put_request__descriptor,
                   shelf_rpc.file);
     check_request(data, size, &update__request__descriptor, &http_update_proto);

@@ -105,12 +105,12 @@ add_body(struct reader *reader, const struct item *item)
         return false;
     }
     if (field == NULL) {
-        return http_host->json->message(parse, descriptor, 0) &&
+        return http_server_host->json->message(parse, descriptor, 0) &&
                rpcrt__json_end(&parse->scan);
     }
     parse->owner = descriptor;
     rpcrt__json_parse_enter(parse)->field = field->name;
-    if (!http_host->json->content(parse, field, 0) ||
+    if (!http_server_host->json->content(parse, field, 0) ||
         !rpcrt__json_end(&parse->scan)) {
         return false;
     }

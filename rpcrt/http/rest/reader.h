@@ -59,7 +59,7 @@ static inline const struct rpcrt__json_type *
 type_of(struct reader *reader, const ProtobufCMessageDescriptor *descriptor)
 {
     return descriptor == NULL ? NULL
-                              : http_host->json->type_get(
+                              : http_server_host->json->type_get(
                                     &reader->parse->resolver, descriptor);
 }
 
@@ -74,7 +74,7 @@ static inline const ProtobufCFieldDescriptor *
 field_of(const struct rpcrt__json_type *type, struct rpcrt__json_slice name)
 {
     const struct rpcrt__json_member *member =
-        type != NULL ? http_host->json->member_find(type, name) : NULL;
+        type != NULL ? http_server_host->json->member_find(type, name) : NULL;
 
     return member != NULL && member->index != RPCRT__JSON_NO_FIELD
                ? &type->descriptor->fields[member->index]

@@ -40,7 +40,7 @@ add_members(struct reader *reader, const struct rpcrt__json_type *type)
         /* Skip unknown members at every depth. */
         parse->ignore_unknown = message_of(field) != NULL;
         parse->owner = reader->request;
-        if (!http_host->json->content(parse, field, 0)) {
+        if (!http_server_host->json->content(parse, field, 0)) {
             return field->name;
         }
     }
@@ -59,7 +59,7 @@ add_well_known(struct reader *reader, const struct rpcrt__json_type *type)
 
     if (type != NULL && type->kind != RPCRT__JSON_ORDINARY &&
         (scan.end - scan.at < 2 || memcmp(scan.at, "\"\"", 2) != 0) &&
-        http_host->json->message(parse, reader->request, 0)) {
+        http_server_host->json->message(parse, reader->request, 0)) {
         return true;
     }
     parse->scan = scan;

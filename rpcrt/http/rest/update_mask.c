@@ -77,8 +77,8 @@ skip_leaf(struct rpcrt__json_parse *parse,
         rpcrt__json_peek(&parse->scan) != '"') {
         return rpcrt__json_skip(&parse->scan);
     }
-    is_known =
-        http_host->json->content(parse, field, 0) && parse->out.size > size;
+    is_known = http_server_host->json->content(parse, field, 0) &&
+               parse->out.size > size;
     parse->out.size = size;
     return is_known;
 }

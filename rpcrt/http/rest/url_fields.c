@@ -173,7 +173,7 @@ add_value(struct reader *reader, const ProtobufCFieldDescriptor *field,
         (struct rpcrt__json_scan){.start = text->out.data,
                                   .at = text->out.data,
                                   .end = text->out.data + text->out.size};
-    if (http_host->json->content(parse, field, depth)) {
+    if (http_server_host->json->content(parse, field, depth)) {
         return NULL;
     }
     return parse->scan.problem != NULL ? parse->scan.problem

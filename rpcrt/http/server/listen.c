@@ -189,7 +189,7 @@ http_port_admit(struct http_port *port, const char *address)
 static bool
 free_fd(struct http_port *port)
 {
-    enum rpcrt__shed shed = http_host->handshakes_shed(port->handshakes);
+    enum rpcrt__shed shed = http_server_host->handshakes_shed(port->handshakes);
 
     return shed == RPCRT__SHED_SOON || evict_conn(port, true) ||
            (shed == RPCRT__SHED_NONE && port->events.on_out_of_fds(port->arg));
@@ -233,8 +233,8 @@ on_connection(struct http_source *source, unsigned events)
         if (!ensure_capacity(port)) {
             reject_conn(port, fd, address, listener->tls == NULL);
         } else if (listener->tls != NULL) {
-            http_host->handshakes_add(port->handshakes, &listener->handshaker,
-                                      fd);
+            http_server_host->handshakes_add(port->handshakes,
+                                             &listener->handshaker, fd);
         } else {
             http_inbound_accept(listener, fd, address, NULL);
         }

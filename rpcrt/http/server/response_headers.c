@@ -157,8 +157,8 @@ http_headers_add_retry_after(struct http_exchange *exchange,
     if (pushback != NULL && *pushback != '-') {
         ms = strtoull(pushback, NULL, 10);
     } else if (pushback != NULL || status->details_size == 0 ||
-               !http_host->retry_info_decode(status->details,
-                                             status->details_size, &ms)) {
+               !http_server_host->retry_info_decode(
+                   status->details, status->details_size, &ms)) {
         return true;
     }
     /* A channel reads the exact delay, and would take the header for metadata. */

@@ -23,6 +23,7 @@ rpcrt_http_enable_sized(struct rpcrt_server *server,
     if (http_host == NULL) {
         return RPCRT_FAILED_PRECONDITION;
     }
+    http_server_host = rpcrt_transport_server_host(RPCRT__HOST_VERSION);
     rpcrt__sized_copy(&whole, sizeof whole, options, options_size);
     return http_server_enable(server, &whole, extensions,
                               sizeof extensions / sizeof extensions[0]);

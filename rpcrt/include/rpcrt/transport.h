@@ -15,6 +15,10 @@ RPCRT_BEGIN_DECLS
  * differ. */
 RPCRT_API const void *rpcrt_transport_host(unsigned version);
 
+/** Return the part of that interface that only servers need. NULL if the
+ * versions differ. */
+RPCRT_API const void *rpcrt_transport_server_host(unsigned version);
+
 /** Register a transport for channels, permanently. False if the versions
  * differ. */
 RPCRT_API bool rpcrt_transport_add_client(const void *transport,
