@@ -245,7 +245,10 @@ listener_start(struct rpcrt__server_link *link,
                struct rpcrt__server_listener *listener)
 {
     nng_listener made;
-    int rv = nng_listener_create(&made, link->socket, listener->address);
+    int rv;
+
+    rpcrt__nng_listeners_enable();
+    rv = nng_listener_create(&made, link->socket, listener->address);
     if (rv != 0) {
         return rv;
     }

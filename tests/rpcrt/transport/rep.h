@@ -40,6 +40,7 @@ rep_open(struct rep *rep, bool ipc)
         nng_pipe_notify(rep->socket, NNG_PIPE_EV_ADD_POST, rep_count, rep), 0);
     cr_assert_eq(
         nng_pipe_notify(rep->socket, NNG_PIPE_EV_REM_POST, rep_count, rep), 0);
+    rpcrt__nng_listeners_enable();
     if (ipc) {
         raw_ipc_address(rep->address);
         cr_assert_eq(nng_listen(rep->socket, rep->address, NULL, 0), 0);

@@ -31,6 +31,7 @@ Test(nng_waking, a_large_message_wakes_its_receiver_seldom, .timeout = 60)
     int port;
     int fd;
     cr_assert_eq(rpcrt__nng_open(nng_rep0_open, &socket), 0);
+    rpcrt__nng_listeners_enable();
     cr_assert_eq(nng_listen(socket, "tcp://127.0.0.1:0", &listener, 0), 0);
     cr_assert_eq(nng_listener_get_int(listener, NNG_OPT_TCP_BOUND_PORT, &port),
                  0);
