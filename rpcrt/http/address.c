@@ -2,6 +2,7 @@
 #include "http/address.h"
 
 #include "text/scheme.h"
+#include "tls/openssl/context.h"
 #include "transport/descriptor.h"
 #include "transport/sockets.h"
 #include <stdlib.h>
@@ -178,6 +179,9 @@ http_check(const char *address, bool tls, struct rpcrt__error *ret_error)
                                 RPCRT_ADDRESS_SIZE - 1);
     }
     why = http_address_split(address, &parts);
+    if (why == NULL && parts.secure) {
+        why = http_tls_missing;
+    }
     if (why == NULL && parts.secure && !tls) {
         why = "needs certificates: a client those of authorities to trust, a "
               "server its own";

@@ -30,7 +30,7 @@ endif
 ifdef WITH_HTTP
 PKG_nghttp2  := $(call package,libnghttp2,-lnghttp2)
 PKG_llhttp   := $(call package,libllhttp,-lllhttp)
-PKG_openssl  := $(call package,libssl libcrypto,-lssl -lcrypto)
+PKG_openssl  := $(if $(WITH_HTTPS),$(call package,libssl libcrypto,-lssl -lcrypto))
 PKG_zlib     := $(call package,zlib,-lz)
 PKG_jansson  := $(call package,jansson,-ljansson)
 PKG_lmdb     := $(call package,lmdb,-llmdb)
@@ -138,7 +138,7 @@ endif
 SCOPE := $(if $(filter check-dependencies build-all run-install,$(MAKECMDGOALS)),all, \
            $(if $(filter check-dependencies-lib build-lib run-install-lib run-tests subproject%,$(MAKECMDGOALS)),lib))
 LLHTTP_FILE := $(firstword $(LLHTTPSRC))
-CHECK_ENV = $(foreach v,SCOPE MAKE_VERSION VERSION BUILD PACKAGES WITH_TLS WITH_HTTP WITH_DOCS CC \
+CHECK_ENV = $(foreach v,SCOPE MAKE_VERSION VERSION BUILD PACKAGES WITH_TLS WITH_HTTP WITH_HTTPS WITH_DOCS CC \
               USER_CPPFLAGS USER_CFLAGS LDFLAGS AR NM OBJCOPY CROSS HOSTCC HOST_FLAGS HOST_LIBS \
               HOSTPLUGIN PROTOC PROTO PYTHON PKG_CONFIG NNG NNG_SOURCE LLHTTP_SOURCE LLHTTP_FILE \
               $(addsuffix _LIBS,PROTOBUF CORE TLS NGHTTP2 LLHTTP OPENSSL ZLIB JANSSON LMDB SODIUM UTF8PROC), \

@@ -173,8 +173,9 @@ each_library() {
     no_http='To build without it: HTTP=no'
     $1 'nghttp2 1.50 or later' nghttp2/nghttp2.h nghttp2_version 'NGHTTP2_VERSION_NUM >= 0x013200' \
         NGHTTP2_VERSION "$NGHTTP2_LIBS" libnghttp2-dev libnghttp2-devel nghttp2-dev "$no_http"
-    $1 'OpenSSL 3 or later' openssl/ssl.h SSL_new 'OPENSSL_VERSION_MAJOR >= 3' OPENSSL_VERSION_TEXT \
-        "$OPENSSL_LIBS" libssl-dev openssl-devel openssl-dev "$no_http"
+    [ -z "$WITH_HTTPS" ] ||
+        $1 'OpenSSL 3 or later' openssl/ssl.h SSL_new 'OPENSSL_VERSION_MAJOR >= 3' OPENSSL_VERSION_TEXT \
+            "$OPENSSL_LIBS" libssl-dev openssl-devel openssl-dev 'To build without it: HTTPS=no'
     $1 zlib zlib.h deflate 1 '' "$ZLIB_LIBS" zlib1g-dev zlib-devel zlib-dev "$no_http"
     [ -z "$LLHTTP_LIBS" ] ||
         $1 llhttp llhttp.h llhttp_init 1 '' "$LLHTTP_LIBS" libllhttp-dev llhttp-devel llhttp-dev "$no_http"

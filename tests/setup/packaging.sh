@@ -157,6 +157,13 @@ find "$dir/stage" -mindepth 1 >"$out"
 lacks .
 rm -r "$dir/build"
 
+claim='HTTPS=no'
+dry_run HTTPS=no run-install-lib
+says 'no_openssl\.c'
+says "HTTP_LIBS='-lnghttp2"
+lacks 'openssl/context|-lssl|-lcrypto'
+rm -rf "$dir/build"
+
 claim='a misspelt switch'
 refused make HTTP=off help
 says 'HTTP=off: write HTTP=yes or HTTP=no'

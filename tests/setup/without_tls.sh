@@ -1,8 +1,8 @@
 #!/bin/sh
 # A library without TLS: it needs no mbedTLS, serves and calls by ipc://, and refuses
-# addresses with TLS by a text that names the reason.
+# addresses with TLS by a text that names the reason. The same for HTTPS=no, OpenSSL and grpc://.
 #   sh tests/setup/without_tls.sh BUILD
-# BUILD has the release build. The program goes to BUILD/no-tls.
+# BUILD has the release build. The programs go to BUILD/no-tls.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -12,9 +12,12 @@ program=$out/tests/small/call
 # The paths in their .d files have to follow.
 rm -rf "$out"
 mkdir -p "$out/obj/gen"
-cp -a "$1"/release/flags "$1"/release/nng* "$out"
+cp -a "$1"/release/flags "$1"/release/nng* "$1"/release/llhttp-kind "$out"
 cp -a "$1/release/obj/rpcrt" "$out/obj"
-cp -a "$1/release/obj/gen/google" "$out/obj/gen"
+[ ! -d "$1/release/obj/llhttp" ] || cp -a "$1/release/obj/llhttp" "$out/obj"
+for name in explorer google http; do
+    cp -a "$1/release/obj/gen/$name" "$out/obj/gen"
+done
 find "$out/obj" -name '*.d' -exec sed -i "s|$1/release/|$out/|g" {} +
 make PACKAGES=own BUILD="$1" O="$out" VARIANT=release TLS=no "$program"
 
@@ -31,3 +34,14 @@ if "$program" tls+tcp://127.0.0.1:0 2>"$folder/why" || ! grep 'TLS=no' "$folder/
     exit 1
 fi
 echo 'without-tls: calls by ipc://, and says what it has not'
+
+program=$out/tests/small/without-openssl
+make PACKAGES=own BUILD="$1" O="$out" VARIANT=release HTTPS=no "$program"
+if ldd "$program" | grep -E 'lib(ssl|crypto)'; then
+    echo 'without-tls: with HTTPS=no, it needs OpenSSL' >&2
+    exit 1
+fi
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=ca \
+    -keyout "$folder/ca.key" -out "$folder/ca.pem" 2>/dev/null
+"$program" "$folder" "$folder/ca.pem"
+echo 'without-tls: with HTTPS=no, gRPC and Connect work, and errors name the setting'

@@ -15,9 +15,8 @@
 
 #include "core/alloc.h"
 #include "core/utf8.h"
+#include "http/explorer/sha1.h"
 #include "http/text.h"
-#include "tls/openssl/openssl.h"
-#include <openssl/sha.h>
 #include <string.h>
 
 #define PROTOCOL "rpcrt.connect"
@@ -241,18 +240,12 @@ static bool
 write_handshake(struct http_buffer *out, const struct http_fields *request)
 {
     uint8_t text[KEY_SIZE + sizeof KEY_SUFFIX];
-    uint8_t sum[SHA_DIGEST_LENGTH];
-    bool summed;
+    uint8_t sum[HTTP_SHA1_SIZE];
 
     memcpy(text, http_fields_get(request, "sec-websocket-key"), KEY_SIZE);
     memcpy(text + KEY_SIZE, KEY_SUFFIX, sizeof KEY_SUFFIX);
-    if (!http_openssl_enter()) {
-        return false;
-    }
-    summed = SHA1(text, sizeof text - 1, sum) != NULL;
-    http_openssl_leave();
-    return summed &&
-           http_add_text(out, "HTTP/1.1 101 Switching Protocols\r\n"
+    http_sha1(text, sizeof text - 1, sum);
+    return http_add_text(out, "HTTP/1.1 101 Switching Protocols\r\n"
                               "connection: upgrade\r\nupgrade: websocket\r\n"
                               "sec-websocket-protocol: " PROTOCOL "\r\n"
                               "sec-websocket-accept: ") &&

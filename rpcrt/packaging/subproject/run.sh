@@ -55,7 +55,7 @@ run_make() {
         ;;
     esac
     "$(command -v gmake || echo make)" -s -C "$top" -j"${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" \
-        VARIANT=release TLS=yes HTTP=yes NNG=source NNG_SOURCE= LLHTTP_SOURCE= CPPFLAGS= "$@" \
+        VARIANT=release TLS=yes HTTP=yes HTTPS=yes NNG=source NNG_SOURCE= LLHTTP_SOURCE= CPPFLAGS= "$@" \
         PACKAGES=no DOCS=no BUILD="$build/make" SUBPROJECT="$build" "$goal"
 }
 

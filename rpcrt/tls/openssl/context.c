@@ -21,6 +21,8 @@
  * allows 64 KiB for these names and the other extensions together. */
 #define CA_NAMES_SIZE_MAX 65000
 
+const char *const http_tls_missing = NULL;
+
 struct http_tls {
     pthread_mutex_t lock;
     SSL_CTX *context; /* used for future connections; each connection holds a

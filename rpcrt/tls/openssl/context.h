@@ -14,6 +14,9 @@ struct rpcrt__serials;
 struct ssl_ctx_st; /* OpenSSL's SSL_CTX */
 struct ssl_st;     /* OpenSSL's SSL */
 
+/* The error message of a build without OpenSSL, and otherwise NULL. */
+extern const char *const http_tls_missing;
+
 /* Create a server's TLS identity from its files. Fails with INVALID_ARGUMENT if
  * a required file isn't specified, or with FAILED_PRECONDITION or
  * RESOURCE_EXHAUSTED. The message names the file at fault. */
