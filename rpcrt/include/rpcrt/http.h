@@ -716,8 +716,9 @@ rpcrt_http_call(struct rpcrt_http_request *request,
  * that the process creates from now on. Existing ones keep their engine, also
  * when they reload their certificates. The other end may use either engine.
  *
- * Returns  OK; FAILED_PRECONDITION if librpcrt was built with TLS=no, or is of
- *          another version than this library. rpcrt_last_error() says which.
+ * Returns  OK; FAILED_PRECONDITION if rpcrt was built with TLS=no or HTTPS=no,
+ *          or librpcrt is of another version than this library.
+ *          rpcrt_last_error() says which.
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_tls_use_openssl(void);
 
@@ -740,7 +741,8 @@ rpcrt_http_certificate_fn(void *arg,
  * any kind of address.
  *
  * Returns  OK; FAILED_PRECONDITION if the file can't be read or has no
- *          certificate; UNAVAILABLE while the process is exiting.
+ *          certificate, or if rpcrt was built with HTTPS=no; UNAVAILABLE while
+ *          the process is exiting.
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_http_read_certificates(const char *file, rpcrt_http_certificate_fn *fn,
