@@ -52,7 +52,7 @@ respond_file(struct http_exchange *exchange,
     struct http_gzip *gzip;
     bool made;
 
-    if (!http_fields_set(&exchange->head, "vary", "accept-encoding")) {
+    if (!http_headers_add_vary(exchange, "accept-encoding")) {
         return false;
     }
     if (http_fields_has_token(&exchange->request, "accept-encoding", "gzip")) {

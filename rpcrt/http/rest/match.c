@@ -383,16 +383,6 @@ is_grpc(const struct http_exchange *exchange)
     return type != NULL && rpcrt__ascii_same_n(type, "application/grpc", 16);
 }
 
-/* Add "vary: accept" for GET and HEAD, so that caches keep the response formats
- * apart. Raw responses don't need it. */
-static bool
-add_vary(struct http_exchange *exchange, const char *method)
-{
-    return (exchange->parsed.route & RPCRT__JSON_RAW) != 0 ||
-           (!exchange->parsed.head && strcmp(method, "GET") != 0) ||
-           http_fields_set(&exchange->head, "vary", "accept");
-}
-
 bool
 http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
                struct http_rejection *why)
@@ -435,9 +425,8 @@ http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
     if (!add_items(exchange, rule, patch, &url, why)) {
         return false;
     }
-    if (!add_vary(exchange, method)) {
-        return no_memory(why);
-    }
+    exchange->parsed.cacheable =
+        exchange->parsed.head || strcmp(method, "GET") == 0;
     exchange->served =
         http_port_find(port, target->method->path, strlen(target->method->path),
                        &exchange->method);

@@ -59,6 +59,15 @@ RPCRT_MUST_CHECK bool http_rest_add_error(struct http_buffer *out,
                                           const struct rpcrt__status *status,
                                           unsigned http_status);
 
+/* -- etag.c ---------------------------------------------------------------- */
+
+/* Mark the handler's etag in `exchange->head` if the reply is protobuf. Returns
+ * false if out of memory. */
+RPCRT_MUST_CHECK bool http_etag_add_suffix(struct http_exchange *exchange);
+
+/* Turn the tags in a request's conditions back into the handler's own. */
+void http_etag_strip_conditions(struct http_exchange *exchange);
+
 /* -- upload.c -------------------------------------------------------------- */
 
 /* Open the call of a client stream's route, and send it the URL's items as its

@@ -73,6 +73,8 @@ struct http_call_hooks {
     const struct rpcrt__transcoder *transcoder;
     /* Handle the transcoder's report that the request may have lost data. */
     void (*on_lossy)(const struct http_exchange *exchange);
+    /* Adjust the handler's headers in `exchange->head`. */
+    bool (*on_headers)(struct http_exchange *exchange);
     /* Append the body of an error response. */
     bool (*add_error)(struct http_buffer *out,
                       const struct http_exchange *exchange,

@@ -288,16 +288,12 @@ http_origin_add_headers(struct http_exchange *exchange)
 {
     const char *origin = http_fields_get(&exchange->request, "origin");
 
-    if (exchange->conn->port->settings->n_origins == 0) {
+    if (exchange->conn->port->settings->n_origins == 0 || origin == NULL) {
         return true;
     }
-    if (origin == NULL) {
-        /* A route's handler can make its reply cacheable. Keep a cache from
-         * giving it to a script, which needs the CORS headers. */
-        return exchange->parsed.route == 0 || !exchange->has_headers ||
-               http_fields_set(&exchange->head, "vary", "origin");
-    }
-    return http_fields_set(&exchange->head, "vary", "origin") &&
+    /* A route has it from http_headers_add_route_vary(). */
+    return (exchange->parsed.route != 0 ||
+            http_headers_add_vary(exchange, "origin")) &&
            (!is_named(exchange, origin) ||
             (http_fields_set(&exchange->head, "access-control-allow-origin",
                              origin) &&

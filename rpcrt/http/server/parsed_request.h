@@ -41,6 +41,7 @@ struct http_parsed_request {
     char body_item; /* for the extension: the body's format */
     bool array;     /* the response's lines form one JSON array */
     bool head;      /* a HEAD request: send no body */
+    bool cacheable; /* a GET or HEAD request */
     /* the route's response_body, or NULL */
     const ProtobufCFieldDescriptor *reply_field;
     void *target; /* for the extension: the route */

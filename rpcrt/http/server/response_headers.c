@@ -218,10 +218,7 @@ http_headers_for_raw(struct http_exchange *exchange, const char *type)
     }
     overrule(exchange, "x-content-type-options", "nosniff",
              "a google.api.HttpBody always gets nosniff");
-    /* Without "vary", a cache could answer another site's link with a reply that
-     * was made with cookies, or without the sandbox. */
     return http_fields_set(head, "x-content-type-options", "nosniff") &&
-           http_fields_set(head, "vary", "sec-fetch-site") &&
            (!http_origin_may_link(exchange, exchange->method) ||
             http_fields_get(head, policy) != NULL ||
             http_fields_set(head, policy, "sandbox"));
@@ -249,6 +246,52 @@ http_headers_can_flush(const struct http_exchange *exchange)
 }
 
 /* -- caches ---------------------------------------------------------------- */
+
+/* Send one line, because nginx before 1.23 reads only the last. It also knows "*"
+ * only alone. */
+bool
+http_headers_add_vary(struct http_exchange *exchange, const char *names)
+{
+    struct http_fields *head = &exchange->head;
+
+    if (http_fields_get(head, "vary") == NULL) {
+        return *names == '\0' || http_fields_set(head, "vary", names);
+    }
+    if (http_fields_has_token(head, "vary", "*")) {
+        (void)http_fields_hide(head, "vary");
+        return http_fields_set(head, "vary", "*");
+    }
+    return (*names == '\0' || http_fields_set(head, "vary", names)) &&
+           http_fields_join(head, "vary");
+}
+
+/* For a GET, the list depends only on the route, because a 304 replaces the list
+ * that a cache has stored (RFC 9110, 15.4.5). */
+bool
+http_headers_add_route_vary(struct http_exchange *exchange)
+{
+    const struct http_parsed_request *parsed = &exchange->parsed;
+    char names[sizeof ", sec-fetch-site, accept-encoding, origin"] = "";
+    char *end = names;
+
+    if (is_raw(exchange)) {
+        /* Keep a cache from answering another site's link with a reply that was
+         * made with cookies, or without the sandbox. */
+        end = stpcpy(end, ", sec-fetch-site");
+    } else if (parsed->cacheable) {
+        end = stpcpy(end, ", accept");
+    }
+    if (parsed->cacheable && !parsed->lines) {
+        end = stpcpy(end, ", accept-encoding");
+    }
+    /* Keep a cache from giving a script a reply without the CORS headers. */
+    if (exchange->conn->port->settings->n_origins > 0 &&
+        (parsed->cacheable || exchange->has_headers ||
+         http_fields_get(&exchange->request, "origin") != NULL)) {
+        end = stpcpy(end, ", origin");
+    }
+    return http_headers_add_vary(exchange, end > names ? names + 2 : "");
+}
 
 static bool
 has_credentials(const struct http_exchange *exchange)

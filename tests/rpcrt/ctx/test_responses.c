@@ -169,7 +169,44 @@ Test(response, keeps_its_etag_and_is_not_compressed_if_it_offers_ranges)
         {UNARY | RAW, .sets = "etag: \"1\"\naccept-ranges: bytes\n",
          .sends = GZIP, .sees = "etag: \"1\"\n*hello|!gzip"},
         {UNARY | RAW, .sets = "etag: \"1\"\naccept-ranges: none\n",
-         .sends = GZIP, .sees = "etag: \"1\"\n*gzip|vary: accept-encoding"},
+         .sends = GZIP, .sees = "etag: \"1\"\n*gzip|vary: *accept-encoding"},
+    };
+
+    check(examples, COUNT(examples));
+}
+
+/* nginx before 1.23 reads only the last line, and a 304 replaces the stored one. */
+Test(response, has_one_vary_line_whatever_its_status)
+{
+    static const char app[] = "https://app.example";
+    static const char file[] =
+        "\nvary: sec-fetch-site, accept-encoding, origin\n|!vary*vary";
+    static const struct example examples[] = {
+        {RAW, .origin = app, .sends = GZIP "origin: https://app.example\n",
+         .sees = file},
+        {RAW, 304, .origin = app, .sends = GZIP, .sees = file},
+        {RAW, .origin = "*", .sends = LINK, .sees = file},
+        {STREAM, .sets = "vary: accept-language\n", .origin = app,
+         .sees = "\nvary: accept-language, accept, origin\n|!vary*vary"},
+        {UNARY, .sets = "vary: cookie\n", .sends = GZIP,
+         .sees = "\nvary: cookie, accept-encoding\n|!vary*vary"},
+        {RAW, .sets = "vary: *\n", .sees = "\nvary: \\*\n|!vary*vary"},
+    };
+
+    check(examples, COUNT(examples));
+}
+
+Test(response, in_protobuf_has_its_own_etag)
+{
+    static const char protobuf[] = "accept: application/x-protobuf\n";
+    static const struct example examples[] = {
+        {UNARY | RAW, .sets = "etag: \"1\"\n", .sees = "etag: \"1\"\n"},
+        {RAW, .sets = "etag: \"1\"\n", .sends = protobuf,
+         .sees = "etag: \"1\"\n"},
+        {UNARY, 304, "etag: W/\"1\"\n", .sends = protobuf,
+         .sees = "etag: W/\"1+protobuf\"\n|!etag*etag"},
+        {UNARY, .sets = "etag: v1\n", .sends = protobuf,
+         .sees = "etag: v1+protobuf\n"},
     };
 
     check(examples, COUNT(examples));

@@ -144,7 +144,7 @@ CASES: list[Case] = [
     ("GET /v1/pets/7", {"cookie": "a=b"}, None, 200, "x-cookie: a=b"),
     ("GET /v1/pets/7", {"cookie": "a=b"}, None, 200, "cache-control: private"),
     ("GET /v1/pets/7", {**FOREIGN, "cookie": "a=b", "origin": "https://app.example"}, None, 200, Absent("x-cookie")),
-    ("GET /v1/pets/7", {}, None, 200, "vary: accept\n"),
+    ("GET /v1/pets/7", {}, None, 200, "vary: accept, accept-encoding, origin\n"),
     ("POST /v1/pets/7:feed", {**JSON, "content-encoding": "gzip"}, gzip.compress(b'""'), "Feed", {"id": "7"}),
     ("PUT /v1/pets/7", PROTO, b"\x12\x01\xff", 400, "UTF-8"),
     detail_case("LocalizedMessage", pack("de", 'a"b'), '"locale":"de","message":"a\\"b",'),

@@ -11,6 +11,7 @@ from harness import TOP, serve
 
 DOC = "/v1/docs/a.bin"
 CONTENT = DOC + "/content"
+PROTOBUF = "application/x-protobuf"
 # More than message_size_max.
 DATA = random.Random(1).randbytes(5_000_000)
 
@@ -34,6 +35,10 @@ def check_fields(port: int) -> None:
     ask(port, "POST /v1/docs", 409, {"name": "a.bin"})
     ask(port, "POST /v1/docs", 400, {"name": 'a"b'})
     ask(port, f"GET {DOC}", 304, if_none_match=head["etag"])
+    binary, _ = ask(port, f"GET {DOC}", 200, if_none_match=head["etag"], accept=PROTOBUF)
+    assert ask(port, f"GET {DOC}", 304, if_none_match=binary["etag"], accept=PROTOBUF)[0]["vary"] == binary["vary"]
+    ask(port, f"GET {DOC}", 200, if_none_match=binary["etag"], if_match=binary["etag"])
+    ask(port, f"GET {DOC}", 200, if_match=head["etag"], accept=PROTOBUF)
     ask(port, f"PATCH {DOC}", 200, {"labels": {"b": "2"}, "size": 7}, if_match=head["etag"])
     ask(port, f"PATCH {DOC}", 412, {"draft": True}, if_match=head["etag"])
     ask(port, f"PATCH {DOC}?updateMask=colour", 400, {})

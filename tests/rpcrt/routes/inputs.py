@@ -244,6 +244,24 @@ def check_conditions(port: int) -> None:
         assert ask_http1(port, "GET /find", {"if-match": "*", **full}, None)[0] == status
 
 
+def check_etags(port: int) -> None:
+    """Check that a handler gets its own tags, and for a 304 only those of the reply's format."""
+    tags = 'W/"a,b+protobuf", "c",d+protobuf, "e+protobuf'
+    own = 'W/"a,b", "c",d, "e'
+    for line, accept, name, sent, wanted in (
+            ("DELETE /ids/7", "json", "if-match", tags, own),
+            ("DELETE /ids/7", "x-protobuf", "if-match", tags, own),
+            ("DELETE /ids/7", "x-protobuf", "if-none-match", tags, own),
+            ("GET /find", "json", "if-none-match", tags, tags),
+            ("GET /find", "x-protobuf", "if-none-match", '"z", ' + tags, 'W/"a,b",d, "e'),
+            ("GET /find", "x-protobuf", "if-none-match", "*", "*"),
+            ("GET /find", "x-protobuf", "if-none-match", '"c"', None),
+            ("GET /find", "x-protobuf", "if-modified-since", "today", None)):
+        headers = {"accept": "application/" + accept, "x-echo": name, "if-none-match": '"c"', name: sent}
+        head = ask_http1(port, line, headers, None)[1]
+        assert f"x-echo: {wanted}\n" in head if wanted else "x-echo" not in head, (line, headers, head)
+
+
 def check_accept(port: int) -> None:
     """Check the reply's type. J stands for JSON, and O for the route's other type."""
     for line, other in (("GET /find", "application/x-protobuf"), ("GET /watch", "application/x-ndjson")):
@@ -307,6 +325,7 @@ def main() -> None:
             check_cases(port, pool, STRAY_BODIES + URLS + STRICT)
             check_cases(port, pool, STRAY_BODIES, http2=True)
             check_conditions(port)
+            check_etags(port)
             check_accept(port)
             check_openapi(port)
             check_merge_routes(port, [])
