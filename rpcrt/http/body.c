@@ -70,12 +70,16 @@ buffer_bytes(struct http_body *body, bool compressed, const uint8_t *bytes,
     if (compressed) {
         enum rpcrt_code code = start_gzip(body, ret_error);
 
-        return code != RPCRT_OK ? code
-                                : http_gzip_decompress(body->gzip, bytes, size,
-                                                       body->size_max,
-                                                       &body->whole, ret_error);
+        if (code == RPCRT_OK) {
+            code = http_gzip_decompress(body->gzip, bytes, size, body->size_max,
+                                        &body->whole, ret_error);
+        }
+        body->too_large =
+            !body->truncates && http_buffer_size(&body->whole) > body->size_max;
+        return code;
     }
     if (size > body->size_max - http_buffer_size(&body->whole)) {
+        body->too_large = true;
         return too_large(body, ret_error);
     }
     return http_buffer_add(&body->whole, bytes, size)

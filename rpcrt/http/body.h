@@ -80,6 +80,7 @@ struct http_body {
     bool compressed; /* the bare body is gzip, or enveloped messages may be */
     bool deflate;   /* deflate replaces gzip; set this after http_body_init() */
     bool truncates; /* see http_body_truncate() */
+    bool too_large; /* a message has exceeded `size_max` */
     size_t size_max; /* size limit for a buffered message */
     /* The state of the current message. */
     uint8_t head[HTTP_ENVELOPE_SIZE];

@@ -126,15 +126,16 @@ check_size(const struct http_exchange *exchange, uint32_t size,
            struct http_rejection *why)
 {
     size_t size_max = exchange->conn->port->request_size_max;
+    bool is_route = exchange->parsed.route != 0;
 
     if (exchange->parsed.dialect != DIALECT_CONNECT || size <= size_max) {
         return true;
     }
-    why->status = http_code_status(RPCRT_RESOURCE_EXHAUSTED);
+    why->status = is_route ? 413 : http_code_status(RPCRT_RESOURCE_EXHAUSTED);
     (void)rpcrt__error_set(
         &why->error, RPCRT_RESOURCE_EXHAUSTED,
         "a request of %u bytes%s, the server takes %zu (message_size_max)",
-        size, exchange->parsed.json ? " of JSON" : "", size_max);
+        size, exchange->parsed.json && !is_route ? " of JSON" : "", size_max);
     return false;
 }
 

@@ -301,6 +301,37 @@ http_origin_add_headers(struct http_exchange *exchange)
                              "*")));
 }
 
+/* List the HTTP methods that a preflight allows: the usual ones, and the requested
+ * one if a route has it. */
+static bool
+allow_methods(struct http_exchange *exchange)
+{
+    static const char name[] = "access-control-allow-methods";
+    const struct http_port *port = exchange->conn->port;
+    const char *wanted =
+        http_fields_get(&exchange->request, "access-control-request-method");
+    struct http_fields *head = &exchange->head;
+
+    if (!http_fields_set(head, name,
+                         port->texts.n_routes > 0
+                             ? "GET, POST, PUT, PATCH, DELETE"
+                             : "GET, POST")) {
+        return false;
+    }
+    if (wanted == NULL || http_fields_has_token(head, name, wanted)) {
+        return true;
+    }
+    for (size_t i = 0; i < port->texts.n_routes; i++) {
+        struct rpcrt__json_slice method = port->texts.routes[i].rule.method;
+
+        if (rpcrt__slice_is(method, wanted) || rpcrt__slice_is(method, "*")) {
+            return http_fields_set(head, name, wanted) &&
+                   http_fields_join(head, name);
+        }
+    }
+    return true;
+}
+
 bool
 http_origin_respond(struct http_exchange *exchange)
 {
@@ -317,10 +348,7 @@ http_origin_respond(struct http_exchange *exchange)
                                origin);
         return http_respond_rejection(exchange, &why);
     }
-    return http_fields_set(&exchange->head, "access-control-allow-methods",
-                           exchange->conn->port->texts.n_routes > 0
-                               ? "GET, POST, PUT, PATCH, DELETE"
-                               : "GET, POST") &&
+    return allow_methods(exchange) &&
            http_fields_set(&exchange->head, "access-control-allow-headers",
                            wanted != NULL ? wanted : "*") &&
            http_fields_set(&exchange->head, "access-control-max-age",
