@@ -257,6 +257,9 @@ http_exchange_due_ns(const struct http_exchange *exchange)
     if (http_exchange_is_upload(exchange) && !exchange->finished) {
         return upload_due_ns(exchange);
     }
+    if (exchange->finished && exchange->conn->version == &http_version_1) {
+        return RPCRT__NEVER; /* only the socket can block, and has a timeout */
+    }
     if (is_ending(exchange)) {
         return since_ns + stall_ns;
     }
