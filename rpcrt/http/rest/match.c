@@ -100,15 +100,21 @@ matches(const struct rpcrt__rule *rule, const struct url *url)
     return true;
 }
 
+static bool
+streams(const struct http_target *target)
+{
+    return (target->method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
+}
+
 /* Return true if a route accepts the HTTP method. HEAD counts as GET, except
- * for streaming methods. */
+ * for a stream of JSON. */
 static bool
 accepts(const struct rpcrt__rule *rule, const struct http_target *target,
         const char *method)
 {
     bool head = strcmp(method, "HEAD") == 0;
 
-    if (head && (target->method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0) {
+    if (head && streams(target) && !target->raw_response) {
         return false;
     }
     return rpcrt__slice_is(rule->method, method) || *rule->method.data == '*' ||
@@ -118,11 +124,13 @@ accepts(const struct rpcrt__rule *rule, const struct http_target *target,
 /* Return the index of the best route for a URL and HTTP method, or `routes->n`.
  * Sets `*ret_first` to the first route that matches the path, whatever its HTTP
  * method. A ":" in the path starts a custom verb only if a route has that
- * verb. */
+ * verb. A download gets HEAD only if no route is declared for HEAD. */
 static size_t
 choose(const struct http_routes *routes, const struct url *url,
        const char *method, size_t *ret_first)
 {
+    size_t download = routes->n;
+
     *ret_first = routes->n;
     for (size_t i = 0; i < routes->n; i++) {
         const struct rpcrt__rule *rule = &routes->list[i].rule;
@@ -134,11 +142,16 @@ choose(const struct http_routes *routes, const struct url *url,
         if (routes->list[*ret_first].rule.verb.size != rule->verb.size) {
             break;
         }
-        if (accepts(rule, &routes->targets[i], method)) {
+        if (!accepts(rule, &routes->targets[i], method) ||
+            (download < i && !rpcrt__slice_is(rule->method, "HEAD"))) {
+            continue;
+        }
+        if (!streams(&routes->targets[i]) || strcmp(method, "HEAD") != 0) {
             return i;
         }
+        download = i;
     }
-    return routes->n;
+    return download;
 }
 
 /* -- items ----------------------------------------------------------------- */

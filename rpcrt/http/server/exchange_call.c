@@ -587,7 +587,9 @@ http_exchange_end_call(struct http_exchange *exchange,
         http_exchange_unsent(exchange) > 0) {
         return exchange->conn->version->reset(exchange, false);
     }
-    return http_respond_status(exchange, status);
+    return status->code == RPCRT_OK && exchange->download.length > 0
+               ? http_download_complete(exchange, status)
+               : http_respond_status(exchange, status);
 }
 
 void

@@ -50,6 +50,15 @@ is_new_warning(const struct http_exchange *exchange, const char *kind,
     return false;
 }
 
+void
+http_headers_warn_once(const struct http_exchange *exchange, const char *text)
+{
+    if (is_new_warning(exchange, text, "")) {
+        http_port_warn(exchange->conn->port, false, "%s: %s",
+                       exchange->method->path, text);
+    }
+}
+
 /* Log that a header or trailer is dropped. Always returns false. */
 static bool
 drop(const struct http_exchange *exchange, const char *kind, const char *name,
@@ -94,7 +103,9 @@ keeps_header(const void *arg, const char *name, bool reserved)
     const struct http_exchange *exchange = arg;
 
     if (reserved && transport_owns(name)) {
-        return drop(exchange, "header", name, "the transport owns it");
+        return (http_exchange_is_download(exchange) &&
+                strcmp(name, "content-length") == 0) ||
+               drop(exchange, "header", name, "the transport owns it");
     }
     if (exchange->parsed.route == 0) {
         return !reserved || drop(exchange, "header", name,
@@ -191,6 +202,45 @@ overrule(struct http_exchange *exchange, const char *name, const char *value,
         }
         (void)http_fields_hide(&exchange->head, name);
     }
+}
+
+/* Return false if the handler's content-range has another size than `length`. */
+static bool
+fits_range(const struct http_exchange *exchange, uint64_t length)
+{
+    const char *range = http_fields_get(&exchange->head, "content-range");
+    char *dash;
+    uint64_t first;
+
+    if (range == NULL || !starts_with(range, "bytes ")) {
+        return true;
+    }
+    first = strtoull(range + 6, &dash, 10);
+    return *dash != '-' || strtoull(dash + 1, NULL, 10) - first + 1 == length;
+}
+
+uint64_t
+http_headers_take_length(struct http_exchange *exchange)
+{
+    static const char name[] = "content-length";
+    const char *text = http_fields_get(&exchange->head, name);
+    size_t n_digits;
+    uint64_t length;
+
+    if (text == NULL) {
+        return 0;
+    }
+    n_digits = strspn(text, "0123456789");
+    length = strtoull(text, NULL, 10);
+    if (n_digits > 18 || text[n_digits] != '\0' ||
+        !fits_range(exchange, length)) {
+        (void)drop(exchange, "header", name,
+                   "it is no number, or contradicts content-range");
+        length = 0;
+    }
+    (void)http_fields_hide(&exchange->head, name);
+    /* The body of a redirect or an error isn't the file that was measured. */
+    return exchange->chosen_status < 300 ? length : 0;
 }
 
 void

@@ -271,6 +271,47 @@ Test(response, begins_when_the_handler_sends_its_headers)
     check(examples, COUNT(examples));
 }
 
+Test(response, of_a_download_has_its_stated_length_or_breaks_off)
+{
+    static const char five[] = "content-length: 5\n";
+    static const char wrong[] = "differs from its content-length";
+    static const struct example examples[] = {
+        {RAW_STREAM, .sets = five, .sends = GZIP,
+         .sees = "content-length: 5\n*\nhello<end>|!chunked"},
+        {RAW_STREAM, 206, "content-length: 5\ncontent-range: bytes 2-6/9\n",
+         .sees = "content-length: 5\n*\nhello<end>"},
+        {RAW_STREAM, .sets = "content-length: 5\ncontent-type: text/csv\n",
+         .flush = AT_ONCE, .sees = "content-length: 5\n*\nhello<end>"},
+        {RAW_STREAM, .sets = "content-length: 4\n", .sees = "<broken>",
+         .logs = wrong},
+        {RAW_STREAM, .sets = "content-length: 5000000000\n", .sees = "<broken>",
+         .logs = wrong},
+        {RAW_STREAM, .sets = five, .empty = true, .sees = " 500 *<end>",
+         .logs = wrong},
+    };
+
+    check(examples, COUNT(examples));
+}
+
+Test(response, ignores_a_length_that_cannot_be_its_own)
+{
+    static const char nine[] = "content-length: 9\n";
+    static const char hello[] = "hello*<end>|!length: 9\n";
+    static const struct example examples[] = {
+        {STREAM, .sets = nine, .sees = hello, .n_dropped = 1},
+        {RAW_STREAM, .sets = "content-length: 9 bytes\n", .sees = hello,
+         .n_dropped = 1},
+        {RAW_STREAM, 206, "content-length: 9\ncontent-range: bytes 2-6/9\n",
+         .sees = hello, .n_dropped = 1},
+        {RAW_STREAM, 404, nine, .sees = hello},
+        {RAW_STREAM, 204, nine, .sees = " 204 *<end>|!length"},
+        {RAW_STREAM, .sets = nine, .code = RPCRT_ABORTED,
+         .sees = " 409 *ABORTED*<end>|!length: 9\n"},
+    };
+
+    check(examples, COUNT(examples));
+}
+
 Test(response, to_credentials_is_private_unless_it_says_public)
 {
     static const char minute[] = "cache-control: max-age=60\n";
