@@ -285,14 +285,46 @@ is_route_metadata(const char *name, size_t size)
             memcmp(name, language, sizeof language - 1) == 0);
 }
 
+/* Append field `i` to the `n` entries in `out`. Returns their new number, or -1
+ * if out of memory. An `optional` entry is left out if it exceeds a limit. */
+static int
+add_route_entry(const struct http_fields *fields, size_t i, bool optional,
+                struct http_buffer *out, struct http_parts *parts, int n,
+                size_t size_max)
+{
+    size_t begin = http_buffer_size(out);
+
+    if (!add_entry(fields, i, false, out, parts)) {
+        return -1;
+    }
+    if (optional && (n >= (int)RPCRT_METADATA_ENTRIES_MAX ||
+                     http_buffer_size(out) > size_max)) {
+        out->to = out->from + begin;
+        return n;
+    }
+    return n + 1;
+}
+
+int
+http_metadata_read_header(const struct http_fields *fields, const char *name,
+                          struct http_buffer *out, struct http_parts *parts,
+                          int n, size_t size_max)
+{
+    for (size_t i = 0; n >= 0 && i < fields->n; i++) {
+        if (strcmp(http_field_name(fields, i), name) == 0) {
+            return add_route_entry(fields, i, true, out, parts, n, size_max);
+        }
+    }
+    return n;
+}
+
 int
 http_metadata_read_route(const struct http_fields *fields,
                          struct http_buffer *out, struct http_parts *parts,
                          int n, size_t size_max)
 {
-    for (size_t i = 0; i < fields->n; i++) {
+    for (size_t i = 0; n >= 0 && i < fields->n; i++) {
         const char *name = http_field_name(fields, i);
-        size_t begin;
 
         if (!is_route_metadata(name, fields->list[i].name_size) ||
             !rpcrt__metadata_is_valid_key(name, fields->list[i].name_size) ||
@@ -300,17 +332,8 @@ http_metadata_read_route(const struct http_fields *fields,
             is_repeated_key(fields, i)) {
             continue;
         }
-        begin = http_buffer_size(out);
-        if (!add_entry(fields, i, false, out, parts)) {
-            return -1;
-        }
-        if ((n >= (int)RPCRT_METADATA_ENTRIES_MAX ||
-             http_buffer_size(out) > size_max) &&
-            strcmp(name, "accept-language") == 0) {
-            out->to = out->from + begin;
-        } else {
-            n++;
-        }
+        n = add_route_entry(fields, i, strcmp(name, "accept-language") == 0,
+                            out, parts, n, size_max);
     }
     return n;
 }

@@ -56,6 +56,12 @@ int http_metadata_read_route(const struct http_fields *fields,
                              struct http_buffer *out, struct http_parts *parts,
                              int n, size_t size_max);
 
+/* Append the reserved header `name` in the same way, if it is there and fits. Does
+ * nothing if `n` is -1. */
+int http_metadata_read_header(const struct http_fields *fields,
+                              const char *name, struct http_buffer *out,
+                              struct http_parts *parts, int n, size_t size_max);
+
 /* Append `parts` to the `n` entries in `out` if a key was repeated, and free it.
  * Returns the new number of entries, or -1 if `n` is -1 or memory ran out. */
 int http_metadata_finish(struct http_buffer *out, struct http_parts *parts,

@@ -82,6 +82,9 @@ keeps_key(const void *arg, const char *name, bool reserved)
     if (strcmp(name, "user-agent") == 0 || strcmp(name, COMPRESS_MARK) == 0) {
         return false; /* these take effect elsewhere */
     }
+    if (strcmp(name, "content-length") == 0) {
+        return false; /* an upload's handler may forward all its metadata */
+    }
     rule = http_reserving_rule(name);
     if ((atomic_fetch_or(&warned, rule) & rule) == 0) {
         (void)snprintf(text, sizeof text,

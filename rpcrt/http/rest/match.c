@@ -438,6 +438,7 @@ http_rest_find(const struct http_routes *routes, struct http_exchange *exchange,
     if (!add_items(exchange, rule, patch, &url, why)) {
         return false;
     }
+    exchange->parsed.raw_body = target->raw_body;
     exchange->parsed.cacheable =
         exchange->parsed.head || strcmp(method, "GET") == 0;
     exchange->served =

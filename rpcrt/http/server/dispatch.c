@@ -60,6 +60,29 @@ take_query(struct http_exchange *exchange)
     return ok;
 }
 
+/* Add the headers that describe a route's HttpBody to the `n` entries of the
+ * metadata. Returns their new number, or -1 if out of memory. */
+static int
+describe_raw_body(struct http_exchange *exchange, struct http_parts *parts,
+                  int n)
+{
+    const struct http_fields *request = &exchange->request;
+    struct http_buffer *out = &exchange->metadata;
+    size_t size_max = exchange->conn->port->settings->options.metadata_size_max;
+
+    /* With gzip, these two describe other bytes than the handler gets. */
+    if (!exchange->parsed.compressed) {
+        if (http_exchange_client_streams(exchange)) {
+            n = http_metadata_read_header(request, "content-length", out, parts,
+                                          n, size_max);
+        }
+        n = http_metadata_read_header(request, "content-digest", out, parts, n,
+                                      size_max);
+    }
+    return http_metadata_read_header(request, "content-disposition", out, parts,
+                                     n, size_max);
+}
+
 bool
 http_exchange_metadata(struct http_exchange *exchange,
                        struct http_rejection *why)
@@ -82,6 +105,9 @@ http_exchange_metadata(struct http_exchange *exchange,
     if (n >= 0 && exchange->parsed.route != 0) {
         n = http_metadata_read_route(&exchange->request, out, &parts, n,
                                      options->metadata_size_max);
+    }
+    if (exchange->parsed.raw_body) {
+        n = describe_raw_body(exchange, &parts, n);
     }
     fits = http_buffer_size(out) <= options->metadata_size_max;
     exchange->n_metadata = http_metadata_finish(out, &parts, n);

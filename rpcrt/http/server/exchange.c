@@ -13,6 +13,9 @@
  * its request. The stream isn't reset at once, because some clients would lose
  * the response. */
 #define PAUSE_MS 1000u
+/* An upload's handler can delay 100 Continue by this fraction of
+ * `stall_timeout_ms`. By default that is a second, as long as curl waits. */
+#define CONTINUE_SHARE 30u
 
 /* -- lifecycle ------------------------------------------------------------- */
 
@@ -206,9 +209,9 @@ http_exchange_responded(struct http_exchange *exchange)
     return size == 0 || exchange->conn->version->on_consumed(exchange, size);
 }
 
-/* Return the time by which more of an upload must arrive. Returns RPCRT__NEVER
- * if the body has ended, the handler has replied, or flow control holds the
- * client back. */
+/* Return the time by which more of an upload must arrive, or 100 Continue must be
+ * sent. Returns RPCRT__NEVER if the body has ended, the handler has replied, or
+ * flow control holds the client back. */
 static uint64_t
 upload_due_ns(const struct http_exchange *exchange)
 {
@@ -220,7 +223,9 @@ upload_due_ns(const struct http_exchange *exchange)
         http_buffer_size(&exchange->in) > 0) {
         return RPCRT__NEVER;
     }
-    return exchange->moved_ns + stall_ms * RPCRT__MS;
+    return exchange->moved_ns +
+           stall_ms * RPCRT__MS /
+               (exchange->owes_continue ? CONTINUE_SHARE : 1);
 }
 
 void
@@ -297,10 +302,41 @@ http_exchange_time_out(struct http_exchange *exchange)
     if (exchange->finished || is_ending(exchange)) {
         return exchange->conn->version->reset(exchange, false);
     }
+    if (exchange->owes_continue) {
+        return http_exchange_continue(exchange);
+    }
     /* HTTP/2 can't respond to a request before its headers are complete. */
     if (exchange->method == NULL && exchange->conn->version->number == 2) {
         return false;
     }
     http_exchange_close_call(exchange, true);
     return http_exchange_reject(exchange, &why);
+}
+
+/* -- 100 Continue ---------------------------------------------------------- */
+
+bool
+http_exchange_check_expect(struct http_exchange *exchange)
+{
+    exchange->owes_continue =
+        http_fields_has_token(&exchange->request, "expect", "100-continue");
+    if (!http_exchange_is_upload(exchange)) {
+        return http_exchange_continue(exchange);
+    }
+    http_exchange_restart_upload_timeout(exchange);
+    return true;
+}
+
+bool
+http_exchange_continue(struct http_exchange *exchange)
+{
+    if (!exchange->owes_continue) {
+        return true;
+    }
+    exchange->owes_continue = false;
+    if (http_exchange_is_upload(exchange)) {
+        http_exchange_restart_upload_timeout(exchange);
+    }
+    return exchange->ended || exchange->ignored || exchange->head_ready ||
+           exchange->conn->version->send_continue(exchange);
 }

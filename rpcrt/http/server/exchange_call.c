@@ -542,7 +542,7 @@ http_exchange_take_output(struct http_exchange *exchange,
     }
     if (output->window > 0) {
         exchange->window += output->window;
-        if (!resume(exchange)) {
+        if (!http_exchange_continue(exchange) || !resume(exchange)) {
             return false;
         }
     }

@@ -38,6 +38,7 @@ struct http_parsed_request {
     /* A route, which is a method's additional path, is handled as a
      * DIALECT_CONNECT call with these differences. */
     uint8_t route;  /* enum rpcrt__json; 0 unless the request is for a route */
+    bool raw_body;  /* the request's body is an HttpBody's data */
     char body_item; /* for the extension: the body's format */
     bool array;     /* the response's lines form one JSON array */
     bool head;      /* a HEAD request: send no body */

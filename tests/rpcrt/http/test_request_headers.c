@@ -57,6 +57,8 @@ Test(http_user_agent, names_the_program_and_the_library, .timeout = 60)
 Test(http_reserved_metadata, is_dropped_with_a_warning, .timeout = 60,
      .init = cr_redirect_stderr)
 {
+    /* An upload's handler gets this key unasked, and may forward it. */
+    cr_expect_not(sends("grpc", "content-length", "marker", "marker"));
     cr_expect(sends("grpc", "colour", "marker", "marker"));
     cr_expect(sends("grpc", "user-agent", "marker", "marker"));
     cr_expect_not(sends("grpc", "cookie", "marker", "marker"));

@@ -29,8 +29,10 @@ static uint8_t pattern[PERIOD * 300];
 
 static struct {
     atomic_bool paused; /* the handler doesn't read the body yet */
+    atomic_bool takes;  /* it reads the body in an event callback */
     atomic_uint started;
-    atomic_uint size; /* correct bytes received */
+    atomic_long length; /* its metadata content-length, or -1 */
+    atomic_uint size;   /* correct bytes received */
     atomic_uint ended;
     enum rpcrt_code code; /* how the stream ended */
 } handler;
@@ -77,13 +79,34 @@ read_file(struct rpcrt_ctx *ctx, const Files__Piece *piece,
     return code;
 }
 
+static void
+take_file(struct rpcrt_ctx *ctx, void *arg)
+{
+    const Files__Piece *piece = NULL;
+    enum rpcrt_code code;
+
+    (void)arg;
+    while ((code = files_put_take(ctx, &piece)) == RPCRT_OK && piece != NULL) {
+        handler.size += (unsigned)piece->file->data.len;
+    }
+    if (code != RPCRT_LATER) {
+        rpcrt_ctx_finish(ctx, code);
+    }
+}
+
 static enum rpcrt_code
 put(void *self, struct rpcrt_ctx *ctx, Files__Receipt *reply)
 {
     const Files__Piece *first;
-    enum rpcrt_code code = files_put_receive(ctx, &first);
+    const char *length = rpcrt_ctx_metadata(ctx, "content-length", NULL);
+    enum rpcrt_code code;
 
     (void)self;
+    if (handler.takes) {
+        return rpcrt_ctx_on_event(ctx, take_file, NULL);
+    }
+    code = files_put_receive(ctx, &first);
+    handler.length = length != NULL ? atol(length) : -1;
     handler.started++;
     code = code != RPCRT_OK ? code : read_file(ctx, first, reply);
     handler.code = code;
@@ -141,6 +164,8 @@ enum framing { SIZED, CHUNKED, HTTP2, N_FRAMINGS };
 
 /* How far away an HTTP/2 client seems: it acknowledges SETTINGS this late. */
 static uint32_t round_trip_ms;
+/* Requests have "expect: 100-continue". */
+static bool expects_continue;
 
 struct upload {
     struct visitor client;
@@ -157,9 +182,14 @@ upload_open(struct upload *upload, const struct ground *ground,
             const char *encoding)
 {
     char length[24];
-    const char *const fields[] = {
-        H2_POST(path, "image/png"), "content-length", length,
-        "content-encoding",         encoding,         NULL};
+    const char *const fields[] = {H2_POST(path, "image/png"),
+                                  "content-length",
+                                  length,
+                                  "content-encoding",
+                                  encoding,
+                                  expects_continue ? "expect" : NULL,
+                                  "100-continue",
+                                  NULL};
     uint8_t block[512];
     struct frame settings;
 
@@ -178,8 +208,9 @@ upload_open(struct upload *upload, const struct ground *ground,
     visitor_say(&upload->client,
                 "POST %s HTTP/1.1\r\nHost: test\r\n"
                 "Content-Type: image/png\r\nContent-Encoding: %s\r\n"
-                "%s: %s\r\n\r\n",
+                "%s%s: %s\r\n\r\n",
                 path, encoding,
+                expects_continue ? "Expect: 100-continue\r\n" : "",
                 framing == SIZED ? "Content-Length" : "Transfer-Encoding",
                 framing == SIZED ? length : "chunked");
 }
@@ -633,6 +664,106 @@ Test(http_uploads, the_body_goes_on_after_early_headers)
     send_end(&upload);
     expect_response(&upload, 202, RECEIPT);
     cr_assert_eq(handler.size, LARGE);
+}
+
+/* -- the length, and 100 Continue ------------------------------------------ */
+
+Test(http_uploads, the_handler_sees_the_length_unless_it_counts_gzip)
+{
+    GROUND(ground, &uploads);
+    EACH_FRAMING(framing)
+    {
+        UPLOAD(plain, &ground, framing, "/files/a?code=7", LARGE);
+        bed_await(&handler.ended, 1);
+        cr_assert_eq(handler.length, framing == CHUNKED ? -1 : (long)LARGE);
+        GZIP_UPLOAD(gzip, &ground, framing, "/files/a?code=7", LARGE);
+        bed_await(&handler.ended, 1);
+        cr_assert_eq(handler.length, -1);
+    }
+}
+
+/* The server's own timer for 100 Continue never runs out here. */
+static const struct ground_options patient = {
+    .http = {.routes = true,
+             .routes_uploads = true,
+             .stall_timeout_ms = 36000000},
+    .before = serve};
+
+static void
+expect_continue(struct upload *upload)
+{
+    struct frame frame;
+
+    if (upload->framing != HTTP2) {
+        expect_response(upload, 100, "");
+        return;
+    }
+    do {
+        cr_assert(h2_next(&upload->client, &frame));
+    } while (frame.type != H2_HEADERS);
+    cr_assert_str_eq(frame.fields, ":status: 100\n");
+}
+
+Test(http_uploads, a_handler_can_respond_before_100_continue)
+{
+    expects_continue = true;
+    GROUND(ground, &patient);
+    EACH_FRAMING(framing)
+    {
+        UPLOAD(denied, &ground, framing, "/files/a?code=7", LARGE);
+        expect_response(&denied, 403, "PERMISSION_DENIED");
+        UPLOAD(accepted, &ground, framing, "/files/a?code=0", LARGE);
+        expect_response(&accepted, 200, RECEIPT);
+    }
+}
+
+Test(http_uploads, a_handler_that_wants_the_body_causes_100_continue)
+{
+    expects_continue = true;
+    GROUND(ground, &patient);
+    EACH_FRAMING(framing)
+    {
+        for (int takes = 0; takes < 2; takes++) {
+            handler.takes = takes;
+            UPLOAD(upload, &ground, framing, "/files/a", 1000);
+            expect_continue(&upload);
+            send_up_to(&upload, 1000);
+            send_end(&upload);
+            expect_response(&upload, 200, "");
+            cr_assert_eq(handler.size, 1000);
+        }
+    }
+}
+
+Test(http_uploads, early_headers_follow_100_continue)
+{
+    expects_continue = true;
+    GROUND(ground, &patient);
+    EACH_FRAMING(framing)
+    {
+        handler.paused = true;
+        UPLOAD(upload, &ground, framing, "/files/a?announce=true", 1000);
+        expect_continue(&upload);
+        handler.paused = false;
+        send_up_to(&upload, 1000);
+        send_end(&upload);
+        expect_response(&upload, 202, RECEIPT);
+    }
+}
+
+Test(http_uploads,
+     a_handler_that_waits_for_something_else_only_delays_100_continue)
+{
+    expects_continue = true;
+    GROUND(ground, &uploads);
+    EACH_FRAMING(framing)
+    {
+        handler.paused = true;
+        UPLOAD(upload, &ground, framing, "/files/a", 1000);
+        expect_continue(&upload);
+        handler.paused = false;
+        complete(&upload, 1000);
+    }
 }
 
 /* -- shutdown -------------------------------------------------------------- */

@@ -42,6 +42,10 @@ FOREIGN = {"sec-fetch-site": "cross-site"}
 CAT = {"x-reply-bin": base64.b64encode(b"\x12\x03Tom\x20\x01").decode()}
 PNG = {"x-reply-bin": base64.b64encode(b"\x0a\x09image/png\x12\x03a\0b").decode()}
 BIG = "x" * 300000
+def preflight(method: str) -> dict[str, str]:
+    return {"origin": "https://app.example", "access-control-request-method": method}
+
+
 CASES: list[Case] = [
     ("GET /v1/pets/7", {}, None, "GetPet", {"id": "7"}),
     ("HEAD /v1/pets/7", {}, None, "GetPet", {"id": "7"}),
@@ -104,7 +108,12 @@ CASES: list[Case] = [
     ("PATCH /v1/pets/7", JSON, '{\n "nmae": 1}', 400, "line 2, column 2: pet: unknown field"),
     ("PATCH /v1/pets/7", JSON, '{}, "updateMask": "name"', 400, "line 1, column 3"),
     ("PUT /v1/pets/7", {"content-type": "application/x-www-form-urlencoded"}, "name=x", 415, "must be JSON"),
-    ("PUT /v1/pets/7", JSON, json.dumps({"name": BIG * 15}), 429, "message_size_max"),
+    ("PUT /v1/pets/7", JSON, json.dumps({"name": BIG * 15}), 413, "RESOURCE_EXHAUSTED"),
+    ("POST /v1/photos/7", {}, [BIG.encode()] * 15, 413, "message_size_max"),
+    ("POST /v1/photos/7", {"content-encoding": "gzip"}, gzip.compress(BIG.encode() * 15), 413, "message_size_max"),
+    # Only the URL takes this request beyond the limit.
+    ("POST /v1/photos/7", {}, bytes(4 << 20), 413, "message_size_max"),
+    ("GET /v1/pets/7", {"x-fail": "8"}, None, 429, "RESOURCE_EXHAUSTED"),
     ("GET /v1/pets/search", {"sec-fetch-site": "cross-site"}, None, 403, "side effects"),
     ("GET /v1/pets/7", {"sec-fetch-site": "cross-site"}, None, "GetPet", {"id": "7"}),
     ("GET /v1/pets/search", {"sec-fetch-site": "cross-site", "origin": "https://app.example"}, None, "Search", {}),
@@ -137,6 +146,10 @@ CASES: list[Case] = [
     ("GET /v1/photos/7", PNG, None, 200, "nosniff"),
     ("GET /v1/photos/7", {"x-reply-bin": base64.b64encode(b"\x0a\x03a\r\n").decode()}, None, 500, "content_type"),
     ("GET /v1/photos/7", FOREIGN, None, 403, "another site"),
+    ("POST /v1/photos/7", {"content-digest": "a", "x-echo": "content-digest"}, "a", 200, "x-echo: a"),
+    ("POST /v1/photos/7", {"content-disposition": "a", "x-echo": "content-disposition"}, "a", 200, "x-echo: a"),
+    ("POST /v1/photos/7", {"content-digest": "a", **{f"x-{i}": "a" for i in range(64)}}, "a", 200, "x-method"),
+    ("HEAD /v1/films/7", {**PNG, "x-count": "2"}, None, 200, "content-type: image/png"),
     ("GET /v1/films/7", {**PNG, "x-count": "2"}, None, 200, "a\0ba\0b"),
     ("GET /v1/films/7", {**PNG, "x-count": "1", "x-fail": "5"}, None, BROKEN, "a\0b"),
     # A page at http://HOST is another site for https://HOST, although its Origin matches Host.
@@ -160,6 +173,7 @@ OTHERS: list[tuple[list[str], list[Case]]] = [
     (["off", "Put", "* /any/{id}", "*", "Files", "GET /", "", "Watch", "* /watch", "", "File", "GET /{name}/Gone", ""], [
         ("GET /v1/pets/7", {}, None, 404, "no such method"),
         ("DELETE /any/7", JSON, '{"name": "Tom"}', "Put", {"id": "7", "name": "Tom"}),
+        ("OPTIONS /any/7", preflight("PURGE"), None, 204, "DELETE, PURGE\n"),
         ("GET /any/7", {"authorization": "Bearer a"}, None, 200, "cache-control: private"),
         ("HEAD /watch", {"x-count": "1"}, None, 405, "allow"),
         ("POST /shop.Shop/Gone", {"content-type": "application/grpc-web"}, b"", 200, "grpc-status: 12"),
@@ -168,7 +182,9 @@ OTHERS: list[tuple[list[str], list[Case]]] = [
         ("GET /0123456789abcdef/v1/pets/7", {}, None, "GetPet", {"id": "7"}),
         ("GET /0123456789abcdef/metrics", {}, None, 200, "a page"),
         ("GET /v1/pets/7", {}, None, 403, "secret")]),
-    (["lax", "Put", "POST /v1/logs", "*"], [
+    (["lax", "Put", "POST /v1/logs", "*", "Feed", "PURGE /v1/logs", ""], [
+        ("OPTIONS /v1/logs", preflight("PURGE"), None, 204, "DELETE, PURGE\n"),
+        ("OPTIONS /v1/logs", preflight("LOCK"), None, 204, Absent("LOCK")),
         ("GET /v1/pets/7?nmae=x&like.x=1", {}, None, "GetPet", {"id": "7"}),
         ("GET /v1/pets/7", {}, None, 200, '"tags":[]'),
         ("POST /v1/logs", JSON, '{"new": 1, "id": 2}', "Put", {"id": "2"}),
@@ -257,7 +273,7 @@ def main() -> None:
             with serve(sys.argv[1], schema, *words) as port:
                 results += [check(port, case, pool, False) for case in cases]
                 # curl fails when a response comes before it has sent a large body.
-                results += [check(port, case, pool, True) for case in cases if case[3] != 429]
+                results += [check(port, case, pool, True) for case in cases if case[3] != 413]
         check_warnings(sys.argv[1], schema)
         check_bad_status(sys.argv[1], folder)
         for route, body, text in MISTAKES:

@@ -52,6 +52,7 @@ def check_content(port: int) -> None:
         ask(port, f"PUT {CONTENT}", 200, data, content_type="image/png")
         head, body = ask(port, f"GET {CONTENT}", 200)
         assert body == data and head["content-type"] == "image/png"
+    assert head["content-length"] == ask(port, f"HEAD {CONTENT}", 200)[0]["content-length"] == str(len(DATA))
     assert head["content-security-policy"] == "sandbox"
     ask(port, f"GET {CONTENT}", 304, if_none_match=head["etag"])
     head, body = ask(port, f"GET {CONTENT}", 206, range="bytes=4900000-", if_range=head["etag"])
@@ -68,6 +69,7 @@ def check_failed_uploads(port: int) -> None:
         client.sendall(f"PUT {CONTENT} HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\nhalf".encode())
         client.shutdown(socket.SHUT_WR)
         assert client.recv(100) == b""
+    ask(port, f"PUT {CONTENT}", 413, content_length="2000000001", expect="100-continue")
     ask(port, "PUT /v1/docs/missing/content", 404, DATA)
     ask(port, f"PUT {CONTENT}", 412, b"new", if_match='"0"')
     ask(port, f"PUT {CONTENT}", 412, b"new", if_none_match="*")
