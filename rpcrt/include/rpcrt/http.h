@@ -214,8 +214,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * Request headers become the call's metadata, and the handler's metadata
  * becomes response headers. Headers that HTTP and browsers use themselves are
  * left out, and so are names that metadata can't have. Cookies are left out
- * unless you set pass_cookies. A REST route also gets accept-language and
- * conditions such as if-match.
+ * unless you set pass_cookies. A REST route also gets accept-language,
+ * conditions such as if-match, and an upload's content-length.
  *
  * The log names each header or trailer of a handler that is left out, once per
  * method. A REST route sends every header that the transport and CORS don't
@@ -240,8 +240,12 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * Google's AIP-193. Methods' own paths come before routes, and so do pages for
  * a GET.
  *
- * A server stream has no content-length, and answers HEAD with 405. If it fails
- * midway, the response breaks off; a JSON stream sends the error first.
+ * A body beyond message_size_max gets 413, with the code RESOURCE_EXHAUSTED.
+ *
+ * If a server stream fails midway, the response breaks off; a JSON stream sends
+ * the error first. A stream of HttpBody may set content-length (ctx.h). For HEAD,
+ * its call is cancelled once the headers are sent, unless the path has a HEAD
+ * route. A JSON stream answers HEAD with 405.
  *
  * Another site's link or image gets 403, unless the method has NO_SIDE_EFFECTS,
  * and either replies with JSON or origins has "*". It then gets no cookies, and
@@ -257,8 +261,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * that a page hides.
  *
  * An empty body is an empty message. If the reply is application/x-protobuf, an
- * error is a binary google.rpc.Status. A GET route also answers HEAD, unless it
- * streams. An HttpBody reply gets 500 unless its type is at most 255 printable
+ * error is a binary google.rpc.Status. A GET route also answers HEAD. An
+ * HttpBody reply gets 500 unless its type is at most 255 printable
  * ASCII characters; a request's type can be longer, or not ASCII.
  *
  * A route without a body answers 400 if a JSON, protobuf or URL-encoded body
@@ -289,6 +293,10 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_http_enable_clients(void);
  * It fails if the body breaks off, or if the client pauses for stall_timeout_ms,
  * which gets status 408. A unary method with an HttpBody rejects
  * Content-Range too.
+ *
+ * An upload's client that expects 100 Continue gets it when the handler asks for
+ * the second message, or sends its headers. So a handler that returns earlier
+ * spares it the body. The client waits at most 1/30 of stall_timeout_ms.
  *
  * "POST /v1/logs" with the body "*" receives OpenTelemetry's http/protobuf
  * exporters. Don't use their http/json: it writes trace and span ids in hex,
