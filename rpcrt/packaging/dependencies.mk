@@ -97,8 +97,15 @@ LLHTTP_LIBS := $(if $(LLHTTPSRC),,$(call libs_of,$(PKG_llhttp)))
 DL_LIBS   := $(if $(call has,has_libdl),-ldl)
 RT_LIBS   := $(if $(call has,has_libdl),-lrt)
 
+# 32-bit MIPS and PowerPC, and ARMv5, have no 64-bit atomic instructions. Only a link shows whether
+# libatomic must be named there. It is skipped where possible, because every make would pay for it.
+ifneq ($(if $(call has,has_inline_atomics),,$(PROBED)),)
+ATOMIC_LIBS := $(shell work=$$(mktemp -d) && { $(CC) -pthread $(filter-out -latomic,$(USER_CFLAGS) $(LDFLAGS)) -w \
+                 -o "$$work/atomics" -x c rpcrt/packaging/atomics.in >/dev/null 2>&1 || echo -latomic; rm -rf "$$work"; })
+endif
+
 # The libraries that librpcrt and librpcrt-http need besides protobuf-c.
-CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(DL_LIBS))
+CORE_LIBS := $(strip $(call libs_of,$(PKG_nng)) $(TLS_LIBS) $(DL_LIBS) $(ATOMIC_LIBS))
 HTTP_LIBS := $(strip $(NGHTTP2_LIBS) $(LLHTTP_LIBS) $(OPENSSL_LIBS) $(ZLIB_LIBS))
 LIBS      := $(CORE_LIBS) $(PROTOBUF_LIBS)
 LIBS_http := $(HTTP_LIBS) $(PROTOBUF_LIBS)
@@ -141,7 +148,7 @@ LLHTTP_FILE := $(firstword $(LLHTTPSRC))
 CHECK_ENV = $(foreach v,SCOPE MAKE_VERSION VERSION BUILD PACKAGES WITH_TLS WITH_HTTP WITH_HTTPS WITH_DOCS CC \
               USER_CPPFLAGS USER_CFLAGS LDFLAGS AR NM OBJCOPY CROSS HOSTCC HOST_FLAGS HOST_LIBS \
               HOSTPLUGIN PROTOC PROTO PYTHON PKG_CONFIG NNG NNG_SOURCE LLHTTP_SOURCE LLHTTP_FILE \
-              $(addsuffix _LIBS,PROTOBUF CORE TLS NGHTTP2 LLHTTP OPENSSL ZLIB JANSSON LMDB SODIUM UTF8PROC), \
+              $(addsuffix _LIBS,PROTOBUF CORE ATOMIC TLS NGHTTP2 LLHTTP OPENSSL ZLIB JANSSON LMDB SODIUM UTF8PROC), \
               $(v)=$(call quote,$(strip $($(v)))))
 CHECK = $(if $(shell $(CHECK_ENV) sh rpcrt/packaging/dependencies.sh && echo passed),, \
           $(error something that rpcrt needs is missing; see the list above))

@@ -162,6 +162,8 @@ each_library() {
     $1 'protobuf-c 1.3 or later' protobuf-c/protobuf-c.h protobuf_c_version \
         'PROTOBUF_C_VERSION_NUMBER >= 1003000' PROTOBUF_C_VERSION "$PROTOBUF_LIBS" \
         libprotobuf-c-dev protobuf-c-devel protobuf-c-dev
+    [ -z "$ATOMIC_LIBS" ] ||
+        $1 'libatomic, for this processor' stdlib.h abort 1 '' "$ATOMIC_LIBS" libatomic1 libatomic libatomic
     [ "$NNG" != system ] ||
         $1 'nng 1, for NNG=system' nng/nng.h nng_version 'NNG_MAJOR_VERSION == 1' NNG_MAJOR_VERSION \
             "$CORE_LIBS" libnng-dev nng-devel nng-dev
@@ -230,7 +232,7 @@ find_header() {
 # One program tests everything at once. Only if it fails do we look for the causes.
 check_compiler_and_libraries() {
     if { print_basics && each_library print_use; } |
-        compile "$LDFLAGS" "$(each_library print_libs)" -pthread; then
+        compile "$LDFLAGS" "$(each_library print_libs)" "$ATOMIC_LIBS" -pthread; then
         check_binutils
     elif check_compiler; then
         check_binutils
