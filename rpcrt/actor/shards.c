@@ -97,7 +97,7 @@ decode_message(struct rpcrt_actors *actors, const Kv__V1__KeyValue *entry,
                                        NULL, &decoded, &error) != RPCRT_OK;
 
     if (decoded != NULL) {
-        rpcrt__envelope *envelope = (rpcrt__envelope *)decoded;
+        rpcrt__envelope *envelope = (void *)decoded;
 
         malformed = envelope->to == NULL || envelope->from == NULL;
         envelope->suspect = envelope->due_ms <= rpcrt__wall_ms();
