@@ -3,7 +3,6 @@
  */
 #include "support/random_message.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define DEPTH_MAX 4
@@ -21,6 +20,14 @@ random_number(struct random_message *message)
     x ^= x << 17;
     message->state = x;
     return x;
+}
+
+/* Decide whether to write a rich value instead of a plain one. */
+static bool
+chooses_rich(struct random_message *out)
+{
+    return out->is_rich && out->size < RANDOM_MESSAGE_SIZE / 16 &&
+           random_number(out) % 2 == 0;
 }
 
 static void
@@ -58,6 +65,9 @@ put_fixed(struct random_message *out, size_t size)
         memset(out->bytes + out->size, 0, size - 1);
         out->bytes[out->size + size - 1] = 0x80;
     }
+    for (size_t i = chooses_rich(out) ? 0 : size; i < size; i++) {
+        out->bytes[out->size + i] = (uint8_t)(random_number(out) >> 32);
+    }
     out->size += size;
 }
 
@@ -75,6 +85,15 @@ put_text(struct random_message *out)
 
     memcpy(out->bytes + out->size, text, strlen(text));
     out->size += strlen(text);
+    while (chooses_rich(out)) {
+        static const char escaped[] = "\"\\\n\x01\xe2\x82\xac\xf0\x9f\x98\x80";
+
+        for (uint64_t n = random_number(out) % 100; n > 0; n--) {
+            out->bytes[out->size++] = (uint8_t)('0' + random_number(out) % 75);
+        }
+        memcpy(out->bytes + out->size, escaped, sizeof escaped - 1);
+        out->size += sizeof escaped - 1;
+    }
 }
 
 static void
@@ -84,7 +103,13 @@ put_number(struct random_message *out)
                                        128,  300,        0x7fffffff, 0x80000000,
                                        1e12, UINT64_MAX, INT64_MAX,  16384};
 
-    put_varint(out, numbers[random_number(out) % 12]);
+    if (chooses_rich(out)) {
+        uint64_t number = random_number(out);
+
+        put_varint(out, number >> random_number(out) % 64);
+    } else {
+        put_varint(out, numbers[random_number(out) % 12]);
+    }
 }
 
 static unsigned
@@ -142,11 +167,22 @@ static void
 put_packed(struct random_message *out, const ProtobufCFieldDescriptor *field,
            uint64_t n)
 {
+    static const uint64_t limits[] = {0, 1u << 7, 1u << 14, 1u << 28};
+    unsigned wire_type = wire_type_of(field->type);
+    uint64_t limit = 0; /* if not 0, all numbers are below it */
     size_t start;
 
+    if (chooses_rich(out)) {
+        n += random_number(out) % 150;
+        limit = limits[random_number(out) % 4];
+    }
     put_varint(out, (uint64_t)field->id << 3 | 2);
     for (start = out->size; n > 0; n--) {
-        put_scalar(out, wire_type_of(field->type));
+        if (limit != 0 && wire_type == PROTOBUF_C_WIRE_TYPE_VARINT) {
+            put_varint(out, random_number(out) % limit);
+        } else {
+            put_scalar(out, wire_type);
+        }
     }
     put_length(out, start);
 }
@@ -197,6 +233,16 @@ void
 random_message_next(struct random_message *message,
                     const ProtobufCMessageDescriptor *type)
 {
+    message->is_rich = false;
+    message->size = 0;
+    put_message(message, type, 0);
+}
+
+void
+random_message_next_rich(struct random_message *message,
+                         const ProtobufCMessageDescriptor *type)
+{
+    message->is_rich = true;
     message->size = 0;
     put_message(message, type, 0);
 }

@@ -6,6 +6,7 @@
 #define TESTS_SUPPORT_RANDOM_MESSAGE_H
 
 #include <protobuf-c/protobuf-c.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -13,6 +14,7 @@
 
 struct random_message {
     uint64_t state; /* the seed at first; not 0 */
+    bool is_rich;
     size_t size;
     uint8_t bytes[RANDOM_MESSAGE_SIZE];
 };
@@ -24,5 +26,10 @@ uint64_t random_number(struct random_message *message);
  * twice that may come once. */
 void random_message_next(struct random_message *message,
                          const ProtobufCMessageDescriptor *type);
+
+/* Like random_message_next(), but with numbers of every width, any bits in
+ * floats, and long lists and texts. The codec reads those a word at a time. */
+void random_message_next_rich(struct random_message *message,
+                              const ProtobufCMessageDescriptor *type);
 
 #endif
