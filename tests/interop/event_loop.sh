@@ -24,7 +24,7 @@ trap 'exit 130' HUP INT TERM
 
 cd "$dir"
 etcd_cluster 1
-ETCD=$etcd sh "$top/tests/setup/readme.sh" "$prefix" rpcrt/docs/event-loop.md
+ETCD=$etcd sh "$top/tests/pages/readme.sh" "$prefix" rpcrt/docs/event-loop.md
 daemon_stop etcd-1 KILL
 
 unset MAKEFLAGS MFLAGS MAKELEVEL

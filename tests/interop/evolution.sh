@@ -24,4 +24,4 @@ exit code 100
 ```
 END
 BUF_CACHE_DIR=$BUILD/interop/buf-cache PATH=$BUILD/interop/node_modules/.bin:$PATH \
-    sh tests/setup/readme.sh "$1" "$(realpath --relative-to=. "$page")"
+    sh tests/pages/readme.sh "$1" "$(realpath --relative-to=. "$page")"

@@ -53,7 +53,7 @@ try pkg-config shared "$work/shared" "$@"
 $CC $LDFLAGS -static -o "$work/static" "$work"/*.o $(pkg-config --static --libs $packages) 2>"$work/log" ||
     fail "$(cat "$work/log")"
 try pkg-config static "$work/static" "$1"
-$CC $CFLAGS $LDFLAGS -o "$work/addons" tests/setup/addons.c $(pkg-config --cflags --libs rpcrt-actor) \
+$CC $CFLAGS $LDFLAGS -o "$work/addons" tests/packaging/addons.c $(pkg-config --cflags --libs rpcrt-actor) \
     -Wl,-rpath,"$prefix/lib"
 timeout -k 5 300 "$@" "$work/addons"
 

@@ -49,7 +49,7 @@ check() {
     sources=$3/rpcrt
     shift 3
     "${CC:-gcc}" -std=c11 -D_GNU_SOURCE -I"$sources" -I"$sources/include" -I"$code" -o "$dir/cases" \
-        "$top/tests/setup/codec_cases.c" "$code/all.c" "$@" -lprotobuf-c -pthread
+        "$top/tests/released/codec_cases.c" "$code/all.c" "$@" -lprotobuf-c -pthread
     "$dir/cases" "${SEED:-1}" "${SEEDS:-3000}" >"$dir/results" ||
         fail "$name: crashed after $(tail -n 1 "$dir/results")"
     [ -e "$dir/expected" ] || cp "$dir/results" "$dir/expected"

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compile ../setup/NAME_peer.c against today's library and a released one, and let NAME.py test
+# Compile NAME_peer.c against today's library and a released one, and let NAME.py test
 # the two programs together.
 #   sh tests/released/peers.sh OUTPUT NAME COMMIT
 # OUTPUT is build/release, with the libraries.
@@ -29,7 +29,7 @@ trap 'exit 130' INT TERM
 # Build the peer: compile NAME SOURCES OUTPUT
 compile() {
     "${CC:-gcc}" -std=c11 -D"$1" -I"$2/rpcrt/include" -I"$3/../gen" -o "$dir/$1" \
-        "$top/tests/setup/${name}_peer.c" \
+        "$top/tests/released/${name}_peer.c" \
         "$3/lib/librpcrt-http.a" "$3/lib/librpcrt-admin.a" "$3/lib/librpcrt.a" "$3/lib/librpcrt-wkt.a" \
         -lprotobuf-c -lnghttp2 -lssl -lcrypto -lz -lmbedtls -lmbedx509 -lmbedcrypto -pthread
 }

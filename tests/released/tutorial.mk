@@ -1,4 +1,4 @@
-# The tutorial's Makefile up to version 0.3.1, which users have copied. tests/setup/installed.sh
+# The tutorial's Makefile up to version 0.3.1, which users have copied. tests/packaging/installed.sh
 # builds with it. Never edit it.
 PROGRAMS := server client
 TESTS    := contract

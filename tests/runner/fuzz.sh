@@ -11,7 +11,7 @@ for program in "$@"; do
     name=${program##*/}
     work=${program%/*}/found-$name
     mkdir -p "$work"
-    sh tests/setup/corpus.sh open "$name" "$work.seeds" || exit 1
+    sh tests/fuzz/corpus.sh open "$name" "$work.seeds" || exit 1
     echo "fuzz $name for $seconds s"
     if ! "$program" -max_total_time="$seconds" -print_final_stats=1 \
         -rss_limit_mb=2048 -timeout=10 -artifact_prefix="$work/" "$work" \

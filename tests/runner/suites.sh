@@ -15,7 +15,7 @@ cd "$(dirname "$0")/../.."
 fuzzers=$(basename -s .c tests/fuzz/fuzz_*.c | sed 's/^fuzz_//')
 # The folders that rules.mk makes criterion programs of.
 folders=$(dirname tests/*/*.c tests/*/*/*.c | sort -u |
-    grep -vE '^tests/(support|fuzz|bench|setup|lessons|platforms)(/|$)' |
+    grep -vE '^tests/(support|fuzz|bench|lessons|packaging|pages|platforms|released)(/|$)' |
     sed 's|^tests/contract/|contract-|; s|.*/||')
 
 FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-release}" '

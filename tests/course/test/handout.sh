@@ -62,7 +62,7 @@ if [ "$(id -u)" -ne 0 ] || ! command -v mmdebstrap >/dev/null || ! unshare --mou
     echo 'course: skipped the bare trees: they need root, mmdebstrap and namespaces'
 else
     for release in bookworm trixie; do
-        [ "$release" = bookworm ] || sh "$top/tests/setup/debian13.sh" || continue
+        [ "$release" = bookworm ] || sh "$top/tests/packaging/debian13.sh" || continue
         sh "$here/bare.sh" rpcrt-course "$release" >out 2>&1 || fail "the archive fails on $release"
         echo "course: the archive works on $release"
     done

@@ -26,7 +26,7 @@ if ldd "$runner" 2>&1 | grep -q 'not found'; then
     tree=$BUILD/interop/protobuf/debian-13
     libraries=$tree/usr/lib/x86_64-linux-gnu
     if [ ! -d "$tree" ]; then
-        sh tests/setup/debian13.sh
+        sh tests/packaging/debian13.sh
         echo "protobuf: unpacking Debian 13's C library for the runner"
         proxy=$(apt-config dump | grep -i '^Acquire::[a-z]*::Proxy' || true)
         rm -rf "$tree.new"

@@ -1,7 +1,7 @@
 /*
  * Two servers before one etcd cluster, and clients that meet on a few keys by
  * both of them: together they are what one register a key would be, also while
- * tests/setup/in_etcd.sh kills the members one by one.
+ * tests/kv/in_etcd.sh kills the members one by one.
  */
 #include "kv/api/kv.h"
 #include "tests/support/clients.h"

@@ -1,0 +1,60 @@
+#!/bin/sh
+# In a Debian 13 that has nothing but git and make, type what README.md tells: install the
+# library, make the first service, look at the shop, and make packages. Then judge calls,
+# streams, TLS and the table of certificates, and compile generated code as C23 and C++26.
+# Needs root and mmdebstrap.
+#   sh tests/packaging/debian13.sh BUILD
+# BUILD/tree-13 keeps the tree, with its packages and what was built, for the next time.
+#   sh tests/packaging/debian13.sh
+# Whether this machine's mirror has that release: if not, says so, and ends with 77.
+set -eu
+cd "$(dirname "$0")/../.."
+
+if [ $# -eq 0 ]; then
+    mirror=$(sh tests/runner/sources.sh trixie | awk '{ print $2; exit }')
+    file=$(mktemp -d)
+    trap 'rm -rf "$file"' EXIT
+    chmod 755 "$file"
+    /usr/lib/apt/apt-helper download-file "${mirror}dists/trixie/Release" "$file/it" \
+        >/dev/null 2>&1 || {
+        echo "debian-13: left out: nothing of it at ${mirror:-the mirror of this machine}" >&2
+        exit 77
+    }
+    exit
+fi
+
+mkdir -p "$1"
+tree=$(cd "$1" && pwd)/tree-13
+log=$tree.log
+trap '[ $? -eq 0 ] || tail -n 40 "$log" >&2' EXIT
+sh tests/runner/tree.sh "$tree" ca-certificates,git,make trixie
+project=$tree/srv/rpcrt
+mkdir -p "$project"
+find "$project" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
+tar -c --exclude=./build --exclude=./.git . | tar -x -C "$project"
+# Packages are named after the commit.
+git clone -q --bare --depth 1 "file://$PWD" "$project/.git"
+
+# At a terminal of its own, as people type it. Compiling is most of what this takes: less so
+# without optimizing, and all of it has the same flags, so that nothing is compiled twice. Packages
+# are not compressed.
+typed() {
+    echo "debian-13: $1"
+    # Its /proc goes with the command, and so does what that has started.
+    script -qec "unshare --mount --pid --fork --kill-child --mount-proc='$tree/proc' \
+        chroot '$tree' /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root TERM=xterm \
+        LANG=C.UTF-8 GCC_COLORS= WERROR=1 MATRIX=once PACE=0 CFLAGS='-O0 -g0' DPKG_DEB_COMPRESSOR_TYPE=none \
+        sh -euc 'cd /srv/rpcrt; $1'" "$log" >/dev/null
+}
+typed 'make install-lib'
+typed 'sh .ci/install curl'
+typed 'sh tests/pages/readme.sh /usr/local README.md'
+# In one go, which saves time: the rest of what `make demo` and `make deb` would install.
+typed 'sh .ci/install build deb unit'
+typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
+typed 'make demo'
+typed 'make deb'
+typed "make -j$(nproc) build/release/tests/small/contract-rpc build/release/tests/small/certificates"
+typed 'build/release/tests/small/contract-rpc'
+typed 'MATRIX=all build/release/tests/small/certificates'
+echo 'debian-13: all of it works'

@@ -1,0 +1,148 @@
+#!/bin/sh
+# Provoke each error that rpcrt/docs/troubleshooting.md has as a heading, and check that a
+# program prints that text.
+#   sh tests/pages/errors.sh
+# readme.sh runs this in its copy of the examples, while the page's HTTP server runs.
+set -eu
+
+page=$(cd "$(dirname "$0")/../.." && pwd)/rpcrt/docs/troubleshooting.md
+mkdir errors
+cd errors
+cp ../hello.proto ../Makefile ../address .
+# shellcheck disable=SC2016 # the backticks are Markdown
+sed -n 's/^### `\(.*\)`$/\1/p' "$page" >headings
+
+fail() {
+    echo "errors: $*" >&2
+    exit 1
+}
+
+[ -s address ] || fail "the page's server has written no address"
+
+# next_heading: set $heading to the next one of the page
+n=0
+next_heading() {
+    n=$((n + 1))
+    heading=$(sed -n "${n}p" headings)
+    [ -n "$heading" ] || fail "troubleshooting.md has no error number $n"
+}
+
+# printed COMMAND...: check that the command, which has run, printed the next heading
+printed() {
+    next_heading
+    grep -qF -e "$heading" printed ||
+        fail "troubleshooting.md has '$heading', but '$*' prints: $(cat printed)"
+}
+
+# fails COMMAND...: it must fail, and print the next heading
+fails() {
+    ! "$@" >printed 2>&1 || fail "'$*' succeeds, but should fail"
+    printed "$@"
+}
+
+# warns COMMAND...: it must succeed, and print the next heading
+warns() {
+    "$@" >printed 2>&1 || fail "'$*' fails: $(cat printed)"
+    printed "$@"
+}
+
+libdir=$(pkg-config --variable=libdir rpcrt)
+protodir=$(pkg-config --variable=protodir rpcrt)
+protoc -I. -I"$protodir" --include_imports --descriptor_set_out=hello.pb hello.proto
+call() {
+    rpcctl --descriptors hello.pb --timeout 1m "$@"
+}
+
+fails env PATH=/nowhere "$(command -v protoc)" -I. -I"$protodir" --rpcrt_out=. hello.proto
+# protoc also searches the include folder next to its own, where packages put rpcrt's.
+cp "$(command -v protoc)" protoc
+fails ./protoc --rpcrt_out=. hello.proto
+echo 'syntax = "proto3"; import "google/api/annotations.proto";' >routes.proto
+fails ./protoc -I. -I"$protodir" --rpcrt_out=. routes.proto
+fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
+
+# The tutorial's server without rpcrt_http_enable(), linked without a search path.
+sed '/_enable(/d; /reflection/d; /ipc:/d' ../server.c >plain.c
+# shellcheck disable=SC2046 # several words
+cc -I../gen -o plain plain.c ../libshared.a $(pkg-config --cflags --libs rpcrt)
+if env -u LD_LIBRARY_PATH ldd plain | grep -q 'librpcrt.so.* => /'; then
+    next_heading
+    echo "errors: left out, as this machine has rpcrt installed: $heading" >&2
+else
+    fails env -u LD_LIBRARY_PATH ./plain
+fi
+fails env LD_LIBRARY_PATH="$libdir" ./plain
+
+for program in client server tls mutual_tls; do
+    # shellcheck disable=SC2046 # several words
+    cc -I../gen -o $program ../$program.c ../libshared.a -Wl,-rpath,"$libdir" \
+        $(pkg-config --cflags --libs rpcrt-admin rpcrt-http)
+done
+fails ./client Ada
+fails call "$(sed 's/^http/tcp/' address)" call Greet name=Ada
+
+# certify NAME ALT-NAME [COMMON-NAME]: create a self-signed NAME.pem, and NAME.key
+certify() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${3:-$1}" \
+        -addext basicConstraints=CA:FALSE -addext "subjectAltName=$2" \
+        -keyout "$1.key" -out "$1.pem" 2>openssl.log
+}
+
+# start PROGRAM: run a server until this script ends, and set $listening to its first line
+servers=
+start() {
+    mkfifo "$1.output"
+    "./$1" >"$1.output" &
+    servers="$servers $!"
+    trap 'kill $servers' EXIT
+    read -r listening <"$1.output" || fail "the example $1 does not start"
+}
+
+certify own DNS:other hello
+fails ./tls
+
+for name in greeter other ca; do
+    certify $name IP:127.0.0.1
+done
+start mutual_tls
+fails call "${listening:?}" --tls-ca other.pem call Greet
+fails call "$listening" --tls-ca greeter.pem call Greet
+fails call "$listening" --tls-ca greeter.pem --tls-cert other.pem --tls-key other.key call Greet
+
+start server
+{
+    printf '{"name": "'
+    head -c 5000000 /dev/zero | tr '\0' a
+    printf '"}'
+} >large.json
+fails call ipc://hello.socket call Greet @large.json
+fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
+    --json '{}' "$(cat address)/hello.Hello/Greet"
+warns call "$(cat address)" call Greet -H 'priority: high' name=Ada
+fails call ipc://hello.socket call Cheer name=Ada
+
+# A server that forks after it has listened.
+cat >forks.c <<'END'
+#include <rpcrt/rpcrt.h>
+#include <stdio.h>
+#include <sys/wait.h>
+#include <unistd.h>
+int main(void) {
+    struct rpcrt_server *server;
+    struct rpcrt_channel *channel;
+    int status = 0;
+    if (rpcrt_server_new(NULL, &server) || rpcrt_server_listen(server, "ipc://forks.socket", NULL))
+        return 0;
+    if (fork() == 0) {
+        status = rpcrt_channel_new("ipc://forks.socket", NULL, &channel);
+        fprintf(stderr, "%s\n", rpcrt_last_error());
+        _exit(status);
+    }
+    return wait(&status) > 0 && status != 0;
+}
+END
+# shellcheck disable=SC2046 # several words
+cc -o forks forks.c -Wl,-rpath,"$libdir" $(pkg-config --cflags --libs rpcrt)
+fails ./forks
+
+[ "$n" -eq "$(grep -c '^### ' "$page")" ] || fail 'nothing provokes the last errors of the page'

@@ -1,0 +1,154 @@
+#!/bin/sh
+# Test suites.sh and run.py with made-up suites: a failure must never pass for a success.
+#   sh tests/runner/runner.sh
+# shellcheck disable=SC2016 # the suites' shell expands these
+set -eu
+cd "$(dirname "$0")/../.."
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+unset CI ONLY WHEN ALL TEST TEST_JOBS TEST_SEED COSTS VARIANT MATRIX SETTINGS_release SETTINGS_asan SETTINGS_tsan
+export SUITES="$dir/suites.txt" O="$dir" BUILD="$dir"
+
+fail() {
+    cat "$dir/out"
+    echo "FAIL  $*"
+    exit 1
+}
+
+# expect CODE PATTERN VARIABLE=VALUE...: a run exits with this code, and prints such a line.
+expect() {
+    wanted=$1 pattern=$2 code=0
+    shift 2
+    env "$@" sh -c 'sh tests/runner/suites.sh commands >"$O/rows" &&
+        /usr/bin/python3 -B tests/runner/run.py <"$O/rows"' >"$dir/out" 2>&1 || code=$?
+    [ "$code" -eq "$wanted" ] || fail "$*: exit code $code"
+    grep -qE -e "$pattern" "$dir/out" || fail "$*: no line is like '$pattern'"
+}
+
+mkdir "$dir/tests"
+printf '#!/bin/sh\necho "$SAY"\n' >"$dir/tests/fake"
+chmod +x "$dir/tests/fake"
+cat >"$dir/fails-once" <<'END'
+mkdir "$O/tried" || exit 0
+[ -z "$LATE" ] || echo "$LATE" >"$TEST_EVIDENCE/late"
+eval "$THEN"
+exit 1
+END
+cat tests/suites.txt - >"$SUITES" <<'END'
+x-good     -            kvd  curl  true
+x-bad      -            -    -     echo 'FAIL  the reason'; seq 9; false
+x-skipped  -            -    -     echo left out: no mirror; exit 77
+x-internal -            -    -     echo kvctl: INTERNAL; exit 77
+x-leaks    -            -    -     echo 'ERROR: LeakSanitizer: detected memory leaks'
+x-stuck    -            -    -     echo waiting; (trap '' TERM; exec sleep 600) & echo $! >$O/pid; wait
+x-slow     -            -    -     for i in $(seq 60); do echo $i; sleep 0.1; done; touch $O/done
+x-starved  check,background - -    until test -e $O/done; do sleep 0.1; done
+x-late     check,retry  -    -     sh $O/fails-once
+x-punctual -            -    -     sh $O/fails-once
+x-two      check,retry  -    -     $O/tests/fake; sh $O/fails-once
+x-rare     -            -    -     test $TEST_SEED -ne 3
+x-fake     -            -    -     $O/tests/fake
+END
+
+expect 0 '^1 passed, 0 failed$' ONLY=x-good
+expect 1 '^failure: x-bad: FAIL  the reason$' ONLY='x-good x-b*'
+expect 0 '^skipped: x-skipped: left out: no mirror$' ONLY=x-skipped
+expect 1 '^failure: x-internal: kvctl: INTERNAL$' ONLY='x-good x-internal'
+expect 1 '^failure: x-leaks: ' ONLY=x-leaks
+expect 1 'criterion printed no summary' ONLY=x-fake SAY=
+expect 1 '^3 passed, 2 failed$' ONLY=x-fake SAY='[====] Synthesis: Tested: 5 | Passing: 3 |'
+expect 1 'no test matches TEST=none' ONLY=x-fake TEST=none SAY='Synthesis: Tested: 0 | Passing: 0'
+expect 2 'no suite is called x-typo; there are: .* x-good' ONLY='x-good x-typo'
+
+# Only silence stops a suite, however long it runs. A background job may be silent beside it.
+expect 0 '^2 passed' ONLY='x-slow x-starved' TEST_TIMEOUT=4
+expect 1 '^failure: x-stuck: .*without output; the last line was: waiting$' ONLY=x-stuck TEST_TIMEOUT=4
+tries=0
+while grep -qs 'State:.*sleeping' "/proc/$(cat "$dir/pid")/status"; do
+    [ "$((tries += 1))" -lt 600 ] || fail 'a process of the stopped suite is left'
+    sleep 0.1
+done
+
+# A failure leaves its output and its seed, and a success leaves nothing.
+rm -r "$dir/failures"
+expect 1 "^failure: x-bad: logs and stacks: $dir/failures/x-bad" ONLY='x-good x-bad' TEST_SEED=7
+set -- "$dir"/failures/*
+[ $# -eq 1 ] || fail "left: $*"
+grep -q 'the reason' "$1/output" || fail 'the output is not kept'
+grep -qx 'make test ONLY=x-bad VARIANT=release TEST_SEED=7' "$1/again" || fail 'the seed is not kept'
+
+# REPEAT counts the seed up, and stops at the first failure.
+expect 0 '^2 passed, 0 failed$' ONLY=x-rare REPEAT=2
+expect 1 '^2 passed, 1 failed$' ONLY=x-rare REPEAT=9
+expect 1 'REPEAT=many: expected a whole number' ONLY=x-rare REPEAT=many
+
+# Only CI gives a second try, only after a missed time limit, and says so.
+expect 0 '^second try: x-late: no leader in 5 s$' ONLY=x-late CI=true LATE='no leader in 5 s'
+tried_once() {
+    rmdir "$dir/tried"
+    expect 1 '^failure: ' ONLY=x-late CI=true LATE=slow "$@"
+    ! grep -q 'once more' "$dir/out" || fail "$*: a second try"
+}
+tried_once CI=
+tried_once LATE=
+tried_once ONLY=x-punctual
+tried_once REPEAT=2
+tried_once THEN='echo ERROR: AddressSanitizer: heap-use-after-free'
+tried_once THEN='echo Segmentation fault'
+tried_once THEN='kill -KILL $$'
+tried_once THEN='sleep 600' TEST_TIMEOUT=2
+tried_once ONLY=x-two SAY='Synthesis: Tested: 2 | Passing: 0'
+
+# One queue has all variants. A sanitizer's suites wait for its build, while the others run.
+sed -E 's/^([^# ]+) +[^ ]+/\1 -/' tests/suites.txt >"$dir/queue.txt"
+cat >>"$dir/queue.txt" <<'END'
+x-all   test,check,asan,tsan  -  -  test -e $O/built-$VARIANT && touch $O/ran-$VARIANT
+x-more  check,more            -  -  true
+x-lint  check,background      -  -  test $(nice) = 19
+END
+cat >"$dir/tests/make" <<'END'
+#!/bin/sh
+until [ -e "$O/ran-release" ]; do sleep 0.1; done
+[ "$VARIANT" != "$BROKEN" ] && touch "$O/built-$VARIANT"
+END
+chmod +x "$dir/tests/make"
+touch "$dir/built-release"
+queued() {
+    expect "$@" SUITES="$dir/queue.txt" PATH="$dir/tests:$PATH" WHEN='test check asan tsan' \
+        SETTINGS_release=VARIANT=release SETTINGS_asan=VARIANT=asan SETTINGS_tsan=VARIANT=tsan
+}
+queued 0 '^6 passed, 0 failed$'
+queued 0 '^7 passed, 0 failed$' ALL=1
+queued 1 '^failure: build \(asan\): no suite has run under asan$' BROKEN=asan
+expect 2 'WHEN=chek: expected' WHEN=chek
+
+# The summary begins with the suite that took the most CPU time.
+seq -f 'x-cheap-%g - - - true' 10 >>"$SUITES"
+echo 'x-dear - - - seq 30000000 | cksum' >>"$SUITES"
+expect 0 '^the 10 most expensive:$' ONLY='x-cheap-* x-dear'
+grep -A 1 '^the 10' "$dir/out" | grep -q '^  x-dear ' || fail 'another suite comes first'
+
+# These never wait for ALL=1.
+WHEN='check asan' sh tests/runner/suites.sh commands >"$dir/out"
+for name in cluster replication disk fault cache linear purchase; do
+    grep -q "^$name asan " "$dir/out" || fail "$name does not run under ASan"
+done
+for name in accidents-1 accidents-2 accidents-3 released-members; do
+    grep -q "^$name release " "$dir/out" || fail "$name does not run"
+done
+
+# A suite asks for its own packages and programs alone.
+[ "$(ONLY=x-good sh tests/runner/suites.sh packages | xargs)" = 'lib curl' ] || fail 'other packages'
+[ "$(ONLY='x-good x-fake' sh tests/runner/suites.sh programs | xargs)" = 'kvd tests/fake' ] ||
+    fail 'other programs'
+! sh tests/runner/suites.sh packages | grep -E 'browser|shells' || fail 'make test needs these packages'
+# shellcheck disable=SC2046 # several words
+for group in $(ONLY='*' sh tests/runner/suites.sh packages); do
+    grep '^#:' .ci/packages | tr ' ' '\n' | grep -qxF "$group" || fail ".ci/packages has no group $group"
+done
+
+# No test program is forgotten, and no misspelt row drops out.
+sed -i '/^credits /d' "$SUITES"
+expect 2 'add a row for the test program credits' ONLY=x-good
+echo 'credits tset - - true' >>"$SUITES"
+expect 2 'line [0-9]+: expected' ONLY=x-good
