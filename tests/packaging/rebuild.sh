@@ -68,7 +68,7 @@ did_not 'GET|GEN'
 build -n HOSTCC=cc build-all
 did 'CC host/codegen/' 'LINK host/protoc-gen-rpcrt'
 build -n TLS=no build-all
-did 'CC release/obj/rpcrt/tls/mbedtls/no_tls.o' 'LINK release/lib/librpcrt.so'
+did 'CC release/obj/rpcrt/tls/no_tls.o' 'LINK release/lib/librpcrt.so'
 build -n NNG=system build-all
 did 'CC release/obj/rpcrt/transport/nng/listen.o' 'LINK release/lib/librpcrt.so'
 did_not 'CC release/obj/rpcrt/core/'

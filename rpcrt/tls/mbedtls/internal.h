@@ -1,16 +1,15 @@
 /*
- * Internals shared by this folder's files: an identity's certificates, the ends,
+ * Internals shared by this folder's files: an identity's certificates,
  * and each file's functions. Only these files include mbedTLS. In them,
  * "[locked]" means that the caller holds the lock in lock.h.
  */
 #ifndef RPCRT_TLS_MBEDTLS_INTERNAL_H
 #define RPCRT_TLS_MBEDTLS_INTERNAL_H
 
-#include "tls/engine.h"
+#include "tls/end.h"
 #include "tls/mbedtls/cache.h"
 #include "tls/mbedtls/compat.h"
 #include "tls/mbedtls/lock.h"
-#include "tls/mbedtls/tls.h"
 #include "tls/x509/constraints.h"
 #include "tls/x509/name_text.h"
 #include "tls/x509/pem.h"
@@ -78,17 +77,6 @@ struct rpcrt__tls_certs {
     mbedtls_pk_context key;
     mbedtls_ssl_config config;
     struct rpcrt__tls_cache sessions;
-};
-
-struct rpcrt__tls_identity {
-    bool server;       /* false: a client's identity */
-    char *server_name; /* client: the configured server name, or NULL */
-    /* An external engine and its certificates; both NULL with mbedTLS. */
-    const struct rpcrt__tls_engine *engine;
-    void *context;
-    /* Guards `certs`, which only mbedTLS identities have. */
-    pthread_mutex_t lock;
-    struct rpcrt__tls_certs *certs; /* used for new connections */
 };
 
 /* Return the identity's current certificates with a new reference.
@@ -336,33 +324,5 @@ struct rpcrt__tls_failure {
  * alert, `why`, or the error code. */
 void rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
                              char text[RPCRT_TEXT_SIZE]);
-
-/* Return true if a peer's first bytes are the start of nng's plaintext
- * greeting. */
-bool rpcrt__tls_is_plain(const uint8_t *first, size_t n_first);
-
-/* -- end.c ----------------------------------------------------------------- */
-
-struct rpcrt__tls_end {
-    struct rpcrt__tls_identity *identity;
-    const struct rpcrt__tls_calls *calls;
-    bool server;
-    char *server_name;
-    atomic_bool only_1_2; /* client: offer only TLS 1.2; see
-                             rpcrt__mbedtls_has_rejected_pss() */
-    pthread_mutex_t lock; /* guards all fields below */
-    pthread_cond_t released;
-    unsigned n_holders;
-    rpcrt__tls_report_fn *report;
-    void *arg;
-};
-
-/* Report a failed handshake to the link that created the end (a dialer's or
- * listener's TLS settings). */
-void rpcrt__tls_end_report(struct rpcrt__tls_end *end, const char *peer,
-                           const char *reason);
-
-void rpcrt__tls_end_hold(struct rpcrt__tls_end *end);
-void rpcrt__tls_end_release(struct rpcrt__tls_end *end);
 
 #endif

@@ -4,6 +4,7 @@
  * only sign of why the peer rejected a certificate.
  */
 #include "tls/mbedtls/internal.h"
+#include "tls/tap.h"
 #include "transport/link.h"
 
 #include <mbedtls/net_sockets.h>
@@ -96,15 +97,6 @@ append_alert(char text[RPCRT_TEXT_SIZE], const struct rpcrt__tls_failure *f)
 }
 
 /* -- a peer without TLS ---------------------------------------------------- */
-
-bool
-rpcrt__tls_is_plain(const uint8_t *first, size_t n_first)
-{
-    static const uint8_t greeting[] = {0, 'S', 'P', 0};
-
-    return n_first >= sizeof greeting &&
-           memcmp(first, greeting, sizeof greeting) == 0;
-}
 
 /* Return true if the first bytes could start a TLS record: a type from 20 to
  * 23, and a version 3.x. */
@@ -213,4 +205,20 @@ rpcrt__tls_failure_text(const struct rpcrt__tls_failure *failure,
         rpcrt__mbedtls_error_text(failure->error, reason, sizeof reason);
         rpcrt__tls_append(text, "TLS handshake failed: %s", reason);
     }
+}
+
+void
+rpcrt__tls_external_failure_text(bool server, const char *why,
+                                 const uint8_t *first, size_t n_first,
+                                 char text[RPCRT_TEXT_SIZE])
+{
+    const struct rpcrt__tls_failure failure = {
+        .error = MBEDTLS_ERR_SSL_CONN_EOF,
+        .server = server,
+        .why = why,
+        .first = first,
+        .n_first = n_first,
+    };
+
+    rpcrt__tls_failure_text(&failure, text);
 }

@@ -3,7 +3,7 @@
  * syntax is stricter than nng's, which has more schemes and extras such as a
  * source address before a semicolon.
  */
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 #include "transport/descriptor.h"
 #include "transport/nng/link_nng.h"
 #include "transport/sockets.h"

@@ -5,7 +5,7 @@
 #ifndef RPCRT_TRANSPORT_NNG_SERVER_LINK_H
 #define RPCRT_TRANSPORT_NNG_SERVER_LINK_H
 
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 #include "transport/nng/link_nng.h"
 
 #include <stdbool.h>

@@ -3,7 +3,7 @@
  * name, before anybody connects.
  */
 #include "support/faulty_alloc.h"
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 #include "rpcrt/transport/tls_pair.h"
 
 #include <criterion/criterion.h>

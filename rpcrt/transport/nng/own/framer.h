@@ -13,7 +13,7 @@
 #ifndef RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
 #define RPCRT_TRANSPORT_NNG_OWN_FRAMER_H
 
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 #include "transport/nng/link_nng.h"
 
 /* The size of a read-ahead buffer. Reading ahead lets one system call fetch a

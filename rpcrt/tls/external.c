@@ -1,12 +1,12 @@
 /*
  * One TLS connection on an external engine (tls/engine.h). This file gives the engine the
  * wire as its stream, turns its results into nng's errors, and reports a failed handshake as
- * conn.c does for mbedTLS.
+ * mbedtls/conn.c does for mbedTLS.
  */
 #include "core/alloc.h"
 #include "core/list.h"
-#include "tls/mbedtls/internal.h"
-#include "tls/mbedtls/tap.h"
+#include "tls/end.h"
+#include "tls/tap.h"
 
 #include <nng/nng.h>
 #include <stdio.h>
@@ -97,16 +97,10 @@ fail(struct conn *conn, int error)
 static void
 report(const struct conn *conn, const char *why)
 {
-    const struct rpcrt__tls_failure failure = {
-        .error = MBEDTLS_ERR_SSL_CONN_EOF,
-        .server = conn->end->server,
-        .why = why,
-        .first = conn->tap.first,
-        .n_first = conn->tap.n_first,
-    };
     char text[RPCRT_TEXT_SIZE];
 
-    rpcrt__tls_failure_text(&failure, text);
+    rpcrt__tls_external_failure_text(conn->end->server, why, conn->tap.first,
+                                     conn->tap.n_first, text);
     rpcrt__tls_end_report(conn->end, conn->peer[0] != '\0' ? conn->peer : NULL,
                           text);
 }

@@ -1,9 +1,9 @@
 /*
- * Stubs that replace this folder's files in a build without TLS.
+ * Stubs that replace mbedtls/, end.c, external.c and tap.c in a build without TLS.
  * rpcrt__address_check() rejects every address that needs TLS, so most of them
  * are never called.
  */
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 
 const char *const rpcrt__tls_missing =
     "this librpcrt has no TLS: it was built with TLS=no";

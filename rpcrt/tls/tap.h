@@ -6,10 +6,10 @@
  * the reason. So an end that has rejected its peer reads and drops until the peer closes, which the
  * peer does when it has the alert. The time limit of the handshake bounds that.
  */
-#ifndef RPCRT_TLS_MBEDTLS_TAP_H
-#define RPCRT_TLS_MBEDTLS_TAP_H
+#ifndef RPCRT_TLS_TAP_H
+#define RPCRT_TLS_TAP_H
 
-#include "tls/mbedtls/tls.h"
+#include "tls/tls.h"
 
 struct rpcrt__tls_tap {
     struct rpcrt__tls_wire wire;
@@ -38,5 +38,9 @@ bool rpcrt__tls_tap_linger(struct rpcrt__tls_tap *tap);
  * client reports only if the server has disconnected; otherwise the socket's
  * error is more exact. */
 bool rpcrt__tls_tap_should_report(struct rpcrt__tls_tap *tap, bool server);
+
+/* Return true if a peer's first bytes are the start of nng's plaintext
+ * greeting. */
+bool rpcrt__tls_is_plain(const uint8_t *first, size_t n_first);
 
 #endif

@@ -1,10 +1,10 @@
 /*
  * TLS for the links: one side's settings for a dialer or a listener, reports of
- * failed handshakes, and connections. This folder's files implement it on mbedTLS,
+ * failed handshakes, and connections. mbedtls/ implements it on mbedTLS,
  * and external.c on the engine that a program has chosen instead.
  */
-#ifndef RPCRT_TLS_MBEDTLS_TLS_H
-#define RPCRT_TLS_MBEDTLS_TLS_H
+#ifndef RPCRT_TLS_TLS_H
+#define RPCRT_TLS_TLS_H
 
 #include "transport/link.h"
 

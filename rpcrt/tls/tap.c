@@ -1,6 +1,4 @@
-#include "tls/mbedtls/tap.h"
-
-#include "tls/mbedtls/internal.h"
+#include "tls/tap.h"
 
 #include <nng/nng.h>
 #include <string.h>
@@ -22,6 +20,15 @@ rpcrt__tls_tap_read(struct rpcrt__tls_tap *tap, uint8_t *bytes, size_t *size)
         tap->n_first += n;
     }
     return rv;
+}
+
+bool
+rpcrt__tls_is_plain(const uint8_t *first, size_t n_first)
+{
+    static const uint8_t greeting[] = {0, 'S', 'P', 0};
+
+    return n_first >= sizeof greeting &&
+           memcmp(first, greeting, sizeof greeting) == 0;
 }
 
 bool

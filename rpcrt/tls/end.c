@@ -2,7 +2,7 @@
  * The TLS settings of a dialer or a listener: its identity, the server name
  * that it expects, and the callback for failed handshakes.
  */
-#include "tls/mbedtls/internal.h"
+#include "tls/end.h"
 
 #include "core/alloc.h"
 
