@@ -87,7 +87,12 @@ rpcrt__idle_begin(struct rpcrt_channel *channel)
 {
     RPCRT__HOLDS(&channel->lock);
     channel->idle.suspended_ns = INT64_MIN; /* the first check sets it */
-    start_timeout(channel);
+    if (channel->resolver != NULL) {
+        start_timeout(channel);
+    } else {
+        /* Leave the timer to the first call, which may come after a fork(). */
+        channel->idle.is_idle = true;
+    }
 }
 
 void
