@@ -107,11 +107,29 @@ add_name(struct rpcrt__json_buffer *path, struct rpcrt__json_slice name)
 static const char *add_paths(struct reader *reader,
                              const struct rpcrt__json_type *type);
 
+/* Return true if a field shares a oneof with another. A proto3 `optional` field
+ * is alone in its own. */
+static bool
+has_alternative(const ProtobufCMessageDescriptor *message,
+                const ProtobufCFieldDescriptor *field)
+{
+    for (unsigned i = 0; (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+                         i < message->n_fields;
+         i++) {
+        if (&message->fields[i] != field &&
+            message->fields[i].quantifier_offset == field->quantifier_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Append the paths for the next value of a merge patch, in which every object is
- * merged. Returns the same as add_paths(). */
+ * merged. `is_choice` means that it is a map's value, or a member of a oneof.
+ * Returns the same as add_paths(). */
 static const char *
 add_merged(struct reader *reader, const ProtobufCFieldDescriptor *field,
-           bool in_map)
+           bool is_choice)
 {
     const struct rpcrt__json_type *type = type_of(reader, message_of(field));
     struct rpcrt__json_buffer *path = &reader->text.out;
@@ -133,14 +151,13 @@ add_merged(struct reader *reader, const ProtobufCFieldDescriptor *field,
                                                           : STRUCT_FIELDS];
 
         add_name(path, rpcrt__slice_of(inner->name));
-        problem = add_merged(reader, inner, false);
+        problem = add_merged(reader, inner, type->kind == RPCRT__JSON_VALUE);
     } else {
         return "an Any can't be merged; replace it with application/json";
     }
     /* A mask can't say "create this unless it exists". That matters where the key
      * or the choice is data in itself. */
-    if (problem == NULL && reader->parse->out.size == mask_size &&
-        (in_map || (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0)) {
+    if (problem == NULL && reader->parse->out.size == mask_size && is_choice) {
         path->size = path_size;
         return "an empty object can't be merged into a map, a oneof or a "
                "Value; give it a member, or replace it with application/json";
@@ -195,7 +212,9 @@ add_paths(struct reader *reader, const struct rpcrt__json_type *type)
                 removes && !parse->ignore_unknown ? http_rest_unknown : NULL;
             (void)rpcrt__json_skip(&parse->scan);
         } else if (reader->is_merge_patch) {
-            problem = add_merged(reader, field, is_map);
+            problem =
+                add_merged(reader, field,
+                           is_map || has_alternative(type->descriptor, field));
         } else {
             add_plain(reader, field);
         }

@@ -134,7 +134,8 @@ MASKS = [
 STORED = {"id": "1", "longTitle": "t", "done": True, "owner": {"name": "n", "email": "e"},
           "labels": {"env": "x", "a_b": "y", "aB": "z", "": "w"}, "helpers": {"7": {"name": "n", "email": "e"}},
           "kinds": {"a": "CAT"}, "parts": [{"id": "2"}, {"id": "3"}], "note": {"a": 1},
-          "extra": {"a": {"b": "c", "d": [1]}, "e": "f", "g": None}, "person": {"name": "p"}}
+          "extra": {"a": {"b": "c", "d": [1]}, "e": "f", "g": None}, "person": {"name": "p"},
+          "deputy": {"name": "d"}}
 # Each must change STORED as RFC 7396 says.
 MERGE_PATCHES: list[dict[str, Any]] = [
     {}, {"owner": {}}, {"labels": {}}, {"extra": {}}, {"owner": {}, "helpers": {}, "code": "c"}, {"plain": {}},
@@ -146,6 +147,7 @@ MERGE_PATCHES: list[dict[str, Any]] = [
     {"parts": [{"code": "c", "extra": {"a": None}}]}, {"person": {"email": "f"}}, {"person": None, "team": "t"},
     {"extra": {"a": {"b": None, "x.y": {"z": None}}, "g": None}}, {"extra": {"a": [None], "e": {"h": 1}}},
     {"extra": {"a": "b", "e": None}}, {"note": {"b": 2}}, {"note": "text"}, {"note": {"a": None}},
+    {"deputy": {}, "code": "c"},
 ]
 BAD_MERGE_PATCHES = [Case("PATCH /tasks/1" + query, body, Rejected(text), MERGE) for query, body, text in [
     ("", '{"helpers": {"8": {}}}', "in the merge patch: helpers.8: an empty object can't be merged"),
