@@ -46,6 +46,10 @@ def check_contents(pages: dict[str, str], man: Path) -> None:
         assert page in pages or file.parent.name == "reference", f"{file} is missing"
     for page in ("rpcrt/docs/tutorial", "services/README", "tests/course/README", "api"):
         assert re.search(f'toctree-l.*href="{page}.html"', pages["index.html"]), f"the navigation lacks {page}"
+    public, internal = (re.findall(r'<li><p><a [^>]*href="man/(\w+)\.html', part)
+                        for part in pages["api.html"].split("<h2>For generated code"))
+    assert "rpcrt_server" in public and "rpcrt_gen" not in public, f"the C API lists {public}"
+    assert internal == ["rpcrt_actor_gen", "rpcrt_gen", "rpcrt_transport"], f"internal headers: {internal}"
     guide = "".join(text for page, text in pages.items() if page.startswith("rpcrt/docs/"))
     for code in (r"rpcrt_\w+\(\)", r"RPCRT_\w+", "man", r"\w+\.c"):
         link = rf'href="../../(man|examples)/[^>]*><code[^>]*><span class="pre">{code}<'

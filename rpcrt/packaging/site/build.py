@@ -22,7 +22,10 @@ LANGUAGES = {
     ".c": "c", ".h": "c", ".cc": "cpp", ".cpp": "cpp", ".proto": "proto", ".py": "python",
     ".sh": "sh", ".yml": "yaml", ".mk": "make", "Makefile": "make", "CMakeLists.txt": "cmake",
 }  # fmt: skip
+# The manual pages of the headers that programs don't use themselves.
+INTERNAL = ("rpcrt_actor_gen", "rpcrt_gen", "rpcrt_transport")
 Pages = dict[Path, str]
+Rows = list[tuple[str, str, str]]
 
 
 def page_for(file: Path) -> Path:
@@ -45,9 +48,9 @@ def first_sentence(text: str) -> str:
     return re.split(r"\.(?: |$)|: see ", " ".join(words))[0]
 
 
-def index_page(title: str, about: str, rows: list[tuple[str, str, str]]) -> str:
-    """Return an index page. Each row has a link's text, its target and a description."""
-    lines = [f"# {title}", "", about, ""]
+def index_page(title: str, about: str, rows: Rows, level: int = 1) -> str:
+    """Return an index page, or a section of one. A row has a link's text, target and description."""
+    lines = [f"{'#' * level} {title}", "", about, ""]
     for name, target, text in rows:
         escaped = re.sub(r"[*<\[]", r"\\\g<0>", text)
         lines.append(f"- [{name}]({target}): {escaped}".rstrip(": "))
@@ -71,6 +74,17 @@ def source_pages(sources: Pages) -> Pages:
     return pages
 
 
+def manual_index(title: str, about: str, rows: Rows) -> str:
+    """Return an index of manual pages. Internal headers come last, under their own heading."""
+    public = [row for row in rows if row[0] not in INTERNAL]
+    internal = [row for row in rows if row[0] in INTERNAL]
+    page = index_page(title, about, public)
+    if internal:
+        heading = "For generated code and rpcrt's libraries"
+        page += "\n" + index_page(heading, "Don't use these headers in programs.", internal, level=2)
+    return page + toctree([f"{name} <man/{name}>" for name, _, _ in public + internal])
+
+
 def manual_pages(man: Path) -> Pages:
     """Return the manual pages, which manual.py parses, and their indexes."""
     pages = {}
@@ -84,8 +98,7 @@ def manual_pages(man: Path) -> Pages:
             if not text.startswith(".so "):
                 pages[Path(f"man/{file.stem}.man")] = text
                 rows.append((file.stem, f"man/{file.stem}.man", summary_of(text)))
-        entries = [f"{name} <man/{name}>" for name, _, _ in rows]
-        pages[Path(f"{index}.md")] = index_page(title, about, rows) + toctree(entries)
+        pages[Path(f"{index}.md")] = manual_index(title, about, rows)
     return pages
 
 
