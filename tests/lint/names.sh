@@ -39,7 +39,7 @@ for entry in $pages; do
         has_file "$name" || complain "$page: there is no file $name"
     done
     for name in $(quoted "$page" '[A-Za-z_][A-Za-z0-9_]*\(\)' | tr -d '()'); do
-        grep -rqE --exclude='*.md' "\<$name\(" "$part" rpcrt clients codegen ||
+        grep -rqE --exclude='*.md' "\<$name\(" rpcrt clients codegen services ||
             complain "$page: there is no function $name()"
     done
 done
