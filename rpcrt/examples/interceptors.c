@@ -84,10 +84,10 @@ chain_add(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
     static struct rpcrt_tracer tracer = {.fn = span_done, .sample_one_in = 100};
     static struct rpcrt_auth auth = {.fn = check, .open = all};
     const struct rpcrt_server_interceptor chain[] = {
-        rpcrt_logger_server(&logger),  /* first: it sees what others refuse */
+        rpcrt_logger_server(&logger),  /* first, to log rejected calls too */
         rpcrt_metrics_server(metrics), /* printed when the server ends */
-        rpcrt_tracer_server(&tracer),  /* tells one of a hundred traces */
-        rpcrt_auth_server(&auth),      /* all may ask for the interface */
+        rpcrt_tracer_server(&tracer),  /* samples one trace in 100 */
+        rpcrt_auth_server(&auth),      /* reflection needs no token */
         {.begin = not_in_a_hurry},
     };
     size_t i, n = sizeof(chain) / sizeof(chain[0]);

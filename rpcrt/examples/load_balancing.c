@@ -1,6 +1,6 @@
 /*
- * A channel with several addresses, one of which nobody listens at; `server`
- * has the other. See rpcrt/docs/addresses.md.
+ * A channel with several addresses, of which only one has a server: start
+ * `server` first. See rpcrt/docs/addresses.md.
  */
 #include "hello.client.h"
 #include <rpcrt/rpcrt.h>
@@ -11,7 +11,7 @@ open_channel(struct rpcrt_channel **ret_channel)
 {
     struct rpcrt_channel_options options = {.balancing = RPCRT_PICK_FIRST};
 
-    return rpcrt_channel_new("ipc://nobody.socket,hello.socket", &options,
+    return rpcrt_channel_new("ipc://nobody.socket,ipc://hello.socket", &options,
                              ret_channel);
 }
 
@@ -34,12 +34,14 @@ main(void)
         return 1;
     }
     failed = hello_greet(call, &request, &reply) != RPCRT_OK;
-    printf("%s\n", failed ? rpcrt_call_message(call) : rpcrt_call_peer(call));
+    printf("%s: %s\n", failed ? "failed" : "served by",
+           failed ? rpcrt_call_message(call) : rpcrt_call_peer(call));
     n = rpcrt_channel_get_stats(channel, &stats, servers, 2);
     for (i = 0; i < n; i++) {
-        printf("%s: %d calls %s\n", servers[i].address, (int)servers[i].calls,
-               servers[i].state == RPCRT_ENDPOINT_READY ? "on a connection"
-                                                        : servers[i].error);
+        bool ready = servers[i].state == RPCRT_ENDPOINT_READY;
+
+        printf("%s: calls=%d (%s)\n", servers[i].address, (int)servers[i].calls,
+               ready ? "connected" : servers[i].error);
     }
     rpcrt_call_free(call);
     rpcrt_channel_free(channel);
