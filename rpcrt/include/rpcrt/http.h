@@ -430,6 +430,10 @@ rpcrt_http_omit_routes(struct rpcrt_server *server,
  * the metadata and the deadline go with every call. If a reply has a field
  * "token", the page offers to log in with it.
  *
+ * Empty fields aren't sent: use JSON for an empty optional string, or one with
+ * line breaks. The history has the last 50 calls. Opening a link to a request
+ * fills in the form, and never makes a call.
+ *
  * The page keeps the last 200 messages of each call. A message with a misspelt
  * field isn't sent, so its stream stays open. The history stores neither
  * replies nor requests of more than 20,000 characters, and a long request gets

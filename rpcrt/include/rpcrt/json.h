@@ -16,6 +16,8 @@
  * --rpcrt_opt=bytes=MESSAGE.FIELD. A duplicate field or map key is rejected,
  * where others use the last value.
  *
+ * The type URL of an Any may be a bare name, as containerd sends it.
+ *
  * With `redact`, sensitive fields inside an Any are redacted like all others.
  * rpcrt_print() doesn't unpack an Any, so it redacts the whole content.
  *
