@@ -82,7 +82,9 @@ keeps_key(const void *arg, const char *name, bool reserved)
     if (strcmp(name, "user-agent") == 0 || strcmp(name, COMPRESS_MARK) == 0) {
         return false; /* these take effect elsewhere */
     }
-    if (strcmp(name, "content-length") == 0) {
+    if (strcmp(name, "content-length") == 0 ||
+        strcmp(name, "content-digest") == 0 ||
+        strcmp(name, "content-disposition") == 0) {
         return false; /* an upload's handler may forward all its metadata */
     }
     rule = http_reserving_rule(name);
