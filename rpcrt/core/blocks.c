@@ -14,6 +14,7 @@
 #include "core/lock.h"
 #include "core/timer.h"
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -24,6 +25,8 @@
 #define SIZE_MAX_BITS 24
 #define N_CLASSES ((SIZE_MAX_BITS - SIZE_MIN_BITS) * 4)
 #define TRIM_INTERVAL_NS (500 * RPCRT__MS)
+/* The smallest block that is worth a system call when it is freed. */
+#define DISCARD_SIZE_MIN ((size_t)64 << 10)
 
 /* The size of a block that is allocated and freed once, to raise glibc's trim
  * threshold. By default glibc returns the end of its heap to the kernel once
@@ -34,6 +37,7 @@
 
 struct block {
     struct block *next;
+    size_t capacity; /* set only in the list from evict() */
 };
 
 struct size_class {
@@ -44,6 +48,10 @@ struct size_class {
 };
 
 static uint64_t trim_cache(void *unused, uint64_t now_ns);
+static void free_all(struct block *block, size_t capacity);
+
+/* The sum of all allowances; 0: there is none. */
+static atomic_size_t allowed;
 
 static struct {
     pthread_mutex_t lock;
@@ -55,6 +63,21 @@ static struct {
     struct size_class classes[N_CLASSES];
 } blocks = {.lock = PTHREAD_MUTEX_INITIALIZER,
             .timer = RPCRT__TIMER_STATIC(trim_cache)};
+
+void
+rpcrt__blocks_allow(size_t before, size_t after)
+{
+    atomic_fetch_add(&allowed, after - before);
+}
+
+static size_t
+kept_max(void)
+{
+    size_t max = atomic_load_explicit(&allowed, memory_order_relaxed);
+
+    return max > 0 && max < RPCRT__BLOCKS_KEPT_MAX ? max
+                                                   : RPCRT__BLOCKS_KEPT_MAX;
+}
 
 /* Return the size class for `size`, and set `*ret_capacity` to the size of its
  * blocks. If such sizes aren't cached, return NULL and set `*ret_capacity` to
@@ -141,8 +164,7 @@ static bool
 keep(struct size_class *size_class, size_t capacity, struct block *block)
 {
     RPCRT__HOLDS(&blocks.lock);
-    if (blocks.kept + capacity > RPCRT__BLOCKS_KEPT_MAX ||
-        rpcrt__asan_is_active()) {
+    if (blocks.kept + capacity > kept_max() || rpcrt__asan_is_active()) {
         return false;
     }
     blocks.timer_armed =
@@ -168,9 +190,10 @@ evict(const struct size_class *size_class, size_t capacity)
     struct block *evicted = NULL;
 
     RPCRT__HOLDS(&blocks.lock);
-    while (blocks.kept + capacity > RPCRT__BLOCKS_KEPT_MAX) {
+    while (blocks.kept + capacity > kept_max()) {
         struct size_class *oldest = NULL;
         struct block *block;
+        size_t size;
 
         for (unsigned i = 0; i < N_CLASSES; i++) {
             struct size_class *other = &blocks.classes[i];
@@ -183,11 +206,27 @@ evict(const struct size_class *size_class, size_t capacity)
         if (oldest == NULL) {
             break;
         }
-        block = take(oldest, capacity_of((unsigned)(oldest - blocks.classes)));
+        size = capacity_of((unsigned)(oldest - blocks.classes));
+        block = take(oldest, size);
+        block->capacity = size;
         block->next = evicted;
         evicted = block;
     }
     return evicted;
+}
+
+/* Free a block that the cache doesn't keep. Under an allowance, return a large
+ * one's pages too, or each of malloc()'s arenas would keep its own peak. */
+static void
+discard(struct block *block, size_t capacity)
+{
+    if (block != NULL && capacity >= DISCARD_SIZE_MIN &&
+        kept_max() < RPCRT__BLOCKS_KEPT_MAX) {
+        block->next = NULL;
+        free_all(block, capacity);
+    } else {
+        free(block);
+    }
 }
 
 void
@@ -205,12 +244,12 @@ rpcrt__block_free(void *block, size_t size)
         pthread_mutex_unlock(&blocks.lock);
     }
     if (!kept) {
-        free(block);
+        discard(block, capacity);
     }
     while (evicted != NULL) {
         struct block *next = evicted->next;
 
-        free(evicted);
+        discard(evicted, evicted->capacity);
         evicted = next;
     }
 }

@@ -21,6 +21,10 @@ void *rpcrt__block_alloc(size_t size);
  * Does nothing for NULL. */
 void rpcrt__block_free(void *block, size_t size);
 
+/* Change an allowance from `before` to `after` bytes; 0 means none. While there
+ * are allowances, the cache keeps no more than their sum. */
+void rpcrt__blocks_allow(size_t before, size_t after);
+
 /* Return the total size in bytes of the cached blocks. */
 size_t rpcrt__blocks_kept(void);
 

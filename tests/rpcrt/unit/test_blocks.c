@@ -91,6 +91,23 @@ Test(blocks, few_are_kept)
     cr_expect_gt(rpcrt__blocks_kept(), RPCRT__BLOCKS_KEPT_MAX / 2);
 }
 
+Test(blocks, no_more_are_kept_than_allowed)
+{
+    void *blocks[4];
+
+    rpcrt__blocks_allow(0, (size_t)3 * SIZE);
+    for (size_t i = 0; i < 4; i++) {
+        blocks[i] = rpcrt__block_alloc(SIZE);
+    }
+    for (size_t i = 0; i < 4; i++) {
+        rpcrt__block_free(blocks[i], SIZE);
+    }
+    cr_expect_gt(rpcrt__blocks_kept(), 0);
+    cr_expect_leq(rpcrt__blocks_kept(), (size_t)3 * SIZE);
+    (void)use((size_t)2 * SIZE);
+    cr_expect_leq(rpcrt__blocks_kept(), (size_t)3 * SIZE);
+}
+
 Test(blocks, a_new_size_displaces_an_old_one)
 {
     enum { OLD = 1 << 20, NEW = 3 * OLD / 2 };
