@@ -1,8 +1,10 @@
 /*
- * Derives a server's memory limits from message_size_max, and logs them.
+ * Derives a server's memory limits from message_size_max and memory_bytes_max,
+ * and logs them.
  */
 #include "server/server.h"
 
+#include "core/blocks.h"
 #include "core/defaults.h"
 
 #include <inttypes.h>
@@ -10,6 +12,30 @@
 /* Unfinished requests may hold session_bytes_max in total. Those that haven't
  * stalled, or are authenticated, may hold this many times as much. */
 #define UNFINISHED_FACTOR 16u
+
+/* Return the default of stream_window. Under a budget, many uploads must be able
+ * to fill their windows. */
+static uint32_t
+default_window(size_t budget)
+{
+    size_t share = budget / 32;
+
+    if (budget == 0 || share >= RPCRT_DEFAULT_STREAM_WINDOW) {
+        return RPCRT_DEFAULT_STREAM_WINDOW;
+    }
+    return share > RPCRT_CROWD_STREAM_WINDOW ? (uint32_t)share
+                                             : RPCRT_CROWD_STREAM_WINDOW;
+}
+
+/* Return how much the block cache may keep for this server, or 0 for the usual
+ * amount. Cached blocks are resident, though no call holds them. */
+static size_t
+cache_allowance(const struct rpcrt_server *server)
+{
+    size_t share = server->options.memory_bytes_max / 8;
+
+    return share < RPCRT__BLOCKS_KEPT_MAX ? share : RPCRT__BLOCKS_KEPT_MAX;
+}
 
 void
 rpcrt__byte_limits_init(struct rpcrt_server *server)
@@ -22,6 +48,9 @@ rpcrt__byte_limits_init(struct rpcrt_server *server)
     size_t extra = session > RPCRT_DEFAULT_SESSION_BYTES_MAX ? message : 0;
     size_t base = options->session_bytes_max;
 
+    if (options->stream_window == 0) {
+        options->stream_window = default_window(options->memory_bytes_max);
+    }
     if (options->arena_size_max == 0) {
         options->arena_size_max = rpcrt__default_arena_size(message);
     }
@@ -38,6 +67,13 @@ rpcrt__byte_limits_init(struct rpcrt_server *server)
     server->admission.unfinished_bytes_max =
         base <= SIZE_MAX / UNFINISHED_FACTOR ? UNFINISHED_FACTOR * base + extra
                                              : SIZE_MAX;
+    rpcrt__blocks_allow(0, cache_allowance(server));
+}
+
+void
+rpcrt__byte_limits_fini(struct rpcrt_server *server)
+{
+    rpcrt__blocks_allow(cache_allowance(server), 0);
 }
 
 void
