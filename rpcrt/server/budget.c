@@ -188,26 +188,6 @@ rpcrt__budget_check_start(struct rpcrt_ctx *ctx, struct rpcrt__error *ret_why)
     return reject(ctx, ctx->arena_budgeted, ret_why);
 }
 
-/* Spare the streams while they hold less than half of the budget: rejecting new
- * calls then makes room, and loses no work. */
-enum rpcrt_code
-rpcrt__budget_check_stream(struct rpcrt_ctx *ctx, struct rpcrt__error *ret_why)
-{
-    struct rpcrt_server *server = ctx->server;
-    size_t max = server->options.memory_bytes_max;
-    size_t own = atomic_load(&ctx->budgeted) + ctx->stream->charged;
-
-    if (rpcrt__budget_used(server) <= max ||
-        atomic_load(&server->budget.streaming_bytes) +
-                atomic_load(&server->stream_bytes) <=
-            max / 2 ||
-        own <= max / (atomic_load(&server->n_calls) + 1) ||
-        is_exempt(ctx, own)) {
-        return RPCRT_OK;
-    }
-    return reject(ctx, own, ret_why);
-}
-
 void
 rpcrt__budget_held(struct rpcrt__session *session, size_t before)
 {

@@ -86,11 +86,6 @@ enum rpcrt_code rpcrt__budget_open(struct rpcrt_ctx *ctx,
 enum rpcrt_code rpcrt__budget_check_start(struct rpcrt_ctx *ctx,
                                           struct rpcrt__error *ret_why);
 
-/* Check that a stream may keep a message that has just been counted. [session's
- * lock] */
-enum rpcrt_code rpcrt__budget_check_stream(struct rpcrt_ctx *ctx,
-                                           struct rpcrt__error *ret_why);
-
 /* Set the error for a message of `size` bytes that can never fit. */
 enum rpcrt_code rpcrt__budget_too_large(const struct rpcrt_ctx *ctx,
                                         size_t size,

@@ -366,17 +366,29 @@ BOTH_SCHEMES(lets_streams_carry_more_than_it_holds)
     await_bytes(&fixture, 0, 0);
 }
 
-BOTH_SCHEMES(ends_a_stream_that_outgrows_it)
+BOTH_SCHEMES(finishes_accepted_streams_that_outgrow_it)
 {
+    Probe__V1__Step step = PROBE__V1__STEP__INIT;
     const Probe__V1__SumReply *sum;
 
     FIXTURE(fixture, scheme);
-    CALL_OF(first, start_upload(fixture.slow, BUDGET / 2));
-    bed_await(&fixture.probe.n_standing, 1);
-    CALL_OF(second, start_upload(fixture.other, BUDGET / 2));
-    expect_exhausted(second, probe_sum_finish(second, &sum), "calls fill");
+    CALL_ARRAY(uploads, 3);
+    step.stand = true;
+    step.payload = (ProtobufCBinaryData){BUDGET / 2, probe_pattern(0)};
+    for (unsigned i = 0; i < 3; i++) {
+        uploads[i] = bed_call(fixture.other, 0);
+        probe_sum_open(uploads[i]);
+    }
+    bed_await(&fixture.probe.n_streaming, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        cr_assert(probe_sum_send(uploads[i], &step));
+    }
+    bed_await(&fixture.probe.n_standing, 3);
+    await_bytes(&fixture, BUDGET + 1, SIZE_MAX);
     fixture.probe.go_on = true;
-    expect_ok(first, probe_sum_finish(first, &sum));
+    for (unsigned i = 0; i < 3; i++) {
+        expect_ok(uploads[i], probe_sum_finish(uploads[i], &sum));
+    }
 }
 
 /* -- slow clients ---------------------------------------------------------- */
