@@ -9,7 +9,7 @@ shift 3
 
 work=$(mktemp -d)
 server=
-trap '[ -z "$server" ] || kill "$server"; rm -rf "$work"' EXIT
+trap '[ -z "$server" ] || kill "$server" || :; rm -rf "$work"' EXIT
 mkfifo "$work/address"
 
 # Start a server for $scheme, and set $address for its clients: serve COMMAND...
