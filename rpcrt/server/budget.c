@@ -96,7 +96,9 @@ note_rejection(const struct rpcrt__session *session, size_t wanted)
         rejections->other_ns = rejections->last_ns;
     }
     rejections->last_ns = now_ns;
-    rejections->wanted = wanted;
+    /* Evict nobody for a message that can never fit. */
+    rejections->wanted =
+        wanted <= server->options.memory_bytes_max ? wanted : 0;
     rejections->n_unlogged++;
     pthread_mutex_unlock(&server->pool_lock);
     rpcrt__server_wake(server, now_ns + NOTICE_MS * RPCRT__MS);
@@ -117,12 +119,12 @@ enum rpcrt_code
 rpcrt__budget_too_large(const struct rpcrt_ctx *ctx, size_t size,
                         struct rpcrt__error *ret_why)
 {
-    return rpcrt__error_set(ret_why, RPCRT_RESOURCE_EXHAUSTED,
-                            "%s: a request of %zu bytes can never fit into the "
-                            "%zu bytes that the server keeps for all calls "
-                            "(memory_bytes_max)",
-                            ctx->served->method->path, size,
-                            ctx->server->options.memory_bytes_max);
+    return rpcrt__error_set(
+        ret_why, RPCRT_RESOURCE_EXHAUSTED,
+        "%s: a request of %zu bytes, with its unpacked form, "
+        "can never fit into the %zu bytes that the server "
+        "keeps for all calls (memory_bytes_max)",
+        ctx->served->method->path, size, ctx->server->options.memory_bytes_max);
 }
 
 /* Return true for a health check of an ordinary size. A supervisor would restart

@@ -457,10 +457,10 @@ BOTH_SCHEMES(is_free_again_after_cancels_errors_and_disconnects)
     failing.code = RPCRT_ABORTED;
     expect_code(failed, RPCRT_ABORTED, probe_fail(failed, &failing, &reply));
     CALL_OF(upload, start_upload(fixture.other, PICTURE));
-    CALL_OF(download, start_download(fixture.other, 1, 1000));
     CALL_OF(waiting, start_waiting(fixture.other));
     bed_await(&fixture.probe.n_standing, 1);
     bed_await(&fixture.probe.n_waiting, 1);
+    CALL_OF(download, start_download(fixture.other, 1, 1000));
     cr_assert(probe_pour_next(download, &reply));
     rpcrt_call_cancel(waiting);
     rpcrt_call_cancel(upload);
