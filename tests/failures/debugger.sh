@@ -26,7 +26,7 @@ fi
 printf '%s\n' 'break kvctl' continue backtrace delete continue |
     make debug ONLY=example TEST='failing/assert*' >"$out" 2>&1 || fail 'make debug failed'
 grep -q 'breakpoint 1, failing_assertion_impl' "$out" || fail 'gdb did not stop at the start of the test'
-grep -q 'Breakpoint 2.*kvctl (.*127\.0\.0\.1:' "$out" || fail 'gdb did not stop after the start of kvd'
+grep -q 'hit Breakpoint 2.*kvctl (' "$out" || fail 'gdb did not stop after the start of kvd'
 
 make debug ONLY=example TEST='failing/late*' >"$out" 2>&1 </dev/null && fail 'several tests ran'
 grep -qx 'failing/late_frozen' "$out" || fail 'the matching tests are not listed'
