@@ -8,15 +8,16 @@ here=$1 rounds=$2 schemes=$3
 shift 3
 
 work=$(mktemp -d)
-server=
-trap '[ -z "$server" ] || kill "$server" || :; rm -rf "$work"' EXIT
-mkfifo "$work/address"
+trap 'exec 3>&-; wait; rm -rf "$work"' EXIT
+mkfifo "$work/input" "$work/address"
 
-# Start a server for $scheme, and set $address for its clients: serve COMMAND...
+# Start a server for $scheme, and set $address for its clients. It ends when we close fd 3.
+#   serve COMMAND...
 serve() {
     case $scheme in grpc | connect) listen=http ;; *) listen=$scheme ;; esac
-    timeout --foreground -k 5 600 "$@" serve "$listen://127.0.0.1:0" >"$work/address" &
+    timeout --foreground -k 5 600 "$@" serve "$listen://127.0.0.1:0" <"$work/input" >"$work/address" &
     server=$!
+    exec 3>"$work/input"
     read -r address <"$work/address"
     address=$scheme://${address#*://}
 }
@@ -27,10 +28,8 @@ ask() {
     shift
     printf '%s as the %s: ' "$scheme" "$role"
     timeout --foreground -k 5 600 "$@" ask "$address" "$rounds"
-    kill "$server"
-    # 143 is SIGTERM, which may come before the server has a handler for it.
-    wait "$server" || [ $? -eq 143 ]
-    server=
+    exec 3>&-
+    wait "$server"
 }
 
 for scheme in $schemes; do

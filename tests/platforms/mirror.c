@@ -2,7 +2,7 @@
  * Exchanges seeded messages with the same program on another machine, and
  * checks that both codecs agree, in binary and in JSON.
  *
- *   mirror serve ADDRESS       prints its address, and serves until SIGTERM
+ *   mirror serve ADDRESS       prints its address, and serves until stdin ends
  *   mirror ask ADDRESS ROUNDS  sends that many messages of each type
  *
  * For TLS, the current folder must have ca.pem, server.pem and server.key.
@@ -133,7 +133,10 @@ serve(const char *address)
         rpcrt_server_listen(server, address, has_tls(address) ? &tls : NULL));
     require(puts(rpcrt_server_address(server, 0)) >= 0 && fflush(stdout) == 0,
             "can't print the address");
-    require_ok(rpcrt_server_run(server));
+    /* Don't wait for a signal: after a handler has run, qemu-i386 gives a
+     * thread the thread-local variables of another. */
+    while (getchar() != EOF) {
+    }
     rpcrt_server_free(server);
 }
 
