@@ -30,10 +30,23 @@ tests=$("$program" --list --color=never |
 [ "$(echo "$tests" | wc -l)" -eq 1 ] || fail "TEST=$TEST matches several tests; choose one:
 $tests"
 
-# Follow criterion into the test's process, but not the test into the programs that it starts.
-# TEST_DEBUG lifts the test's time limit. LeakSanitizer doesn't work under a debugger.
-export TEST_DEBUG=1 ASAN_OPTIONS="${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0"
-exec gdb -q -iex 'set debuginfod enabled off' -ex 'set print thread-events off' \
-    -ex 'handle SIGSTOP SIGCONT SIGPIPE nostop noprint' \
-    -ex 'set follow-fork-mode child' -ex "tbreak ${tests%/*}_${tests#*/}_impl" -ex run \
-    -ex 'set follow-fork-mode parent' --args "$program" --jobs 1 --filter "$tests"
+# The test waits for gdb (support/debugger.c), and has no time limit. LeakSanitizer doesn't work
+# under a debugger.
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+TEST_DEBUG=$dir ASAN_OPTIONS="${ASAN_OPTIONS:+$ASAN_OPTIONS:}detect_leaks=0" \
+    "$program" --jobs 1 --filter "$tests" &
+runner=$!
+until [ -s "$dir/pid" ]; do
+    kill -0 "$runner" 2>/dev/null || fail "$tests did not start"
+    sleep 0.1
+done
+# Leave Ctrl-C to gdb. After `quit`, the test runs on to its end, and stops its servers.
+trap : INT
+code=0
+gdb -q -iex 'set debuginfod enabled off' -iex 'set print thread-events off' -iex 'set confirm off' \
+    -p "$(cat "$dir/pid")" -ex 'handle SIGPIPE nostop noprint' \
+    -ex "tbreak ${tests%/*}_${tests#*/}_impl" -ex "shell touch '$dir/go'" -ex continue || code=$?
+touch "$dir/go"
+wait "$runner" || true
+exit "$code"

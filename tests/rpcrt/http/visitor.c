@@ -137,6 +137,9 @@ visitor_hear(struct visitor *visitor, size_t size)
         }
         n = recv(visitor->fd, visitor->bytes + visitor->to,
                  visitor->room - visitor->to, 0);
+        if (n < 0 && errno == EINTR) {
+            continue; /* a debugger has stopped the process */
+        }
         if (n <= 0) {
             return false;
         }
