@@ -5,6 +5,7 @@ group, and tells the market where to pass a call on. See README.md.
 """
 
 import argparse
+import math
 import os
 import re
 import select
@@ -133,8 +134,11 @@ def read_groups(path: Path) -> list[Group]:
 def wait(prompt: str, seconds: float | None) -> bool:
     """For Enter, or until the time is over. False: there is no input to wait for."""
     print(prompt, flush=True)
-    if not select.select([0], [], [], seconds)[0]:
-        return True
+    # Wake up now and then: a Ctrl-C that comes just before select() doesn't interrupt it.
+    end = math.inf if seconds is None else time.monotonic() + seconds
+    while not select.select([0], [], [], max(0, min(0.2, end - time.monotonic())))[0]:
+        if time.monotonic() >= end:
+            return True
     while (key := os.read(0, 1)) not in (b"\n", b""):
         pass
     if not key:
