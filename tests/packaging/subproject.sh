@@ -158,8 +158,8 @@ esac
 add_programs() {
     as_user mkdir bench
     as_user cp "$dir/rpcrt/tests/bench/echo.proto" bench
-    for program in greet call handshakes; do
-        as_user cp "$dir/rpcrt/tests/packaging/$program.c" .
+    for program in packaging/greet platforms/call packaging/handshakes; do
+        as_user cp "$dir/rpcrt/tests/$program.c" .
     done
     case $system in
     cmake) cat >>CMakeLists.txt <<'END' ;;
