@@ -128,7 +128,10 @@ Test(messages, that_came_damaged_are_ignored, .timeout = 60)
     vote_ask(call, &message, 6, 0);
     cr_expect_eq(kv_peers_exchange_finish(call, &reply), RPCRT_OK, "%s",
                  rpcrt_call_message(call));
-    cr_assert(member_state(&group, 0, &state));
+    /* The last message waits while the member saves its vote for term 5. */
+    do {
+        cr_assert(member_state(&group, 0, &state));
+    } while (state.term < 6);
     cr_expect_eq(state.term, 6);
 }
 
