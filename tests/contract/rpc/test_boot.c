@@ -364,6 +364,9 @@ Test(boot, an_idempotency_key_names_a_missing_getrandom)
 {
     uint64_t count;
 
+    if (IS_STOCK) {
+        cr_skip_test("the distribution's nng aborts without getrandom()");
+    }
     kernel_remove(SYS_getrandom);
     DEVICE(device, "tcp", "tcp");
     CHANNEL(channel, device.address, NULL);
