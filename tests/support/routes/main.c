@@ -79,7 +79,8 @@ get_message(const ProtobufCMessage *message, const char *name)
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor,
                                                         name);
 
-    return *(const void *const *)((const char *)message + field->offset);
+    return *(const void *const *)(const void *)((const char *)message +
+                                                field->offset);
 }
 
 /* Update the reply from the request's field that x-apply names, if any. */
