@@ -48,7 +48,7 @@ struct rpcrt__budget {
 /* Embedded in struct rpcrt__session, and initialised to zero. */
 struct rpcrt__budget_user {
     atomic_size_t sending; /* the session's messages in `transport_bytes` */
-    /* What the timer's scans have seen. [session's lock] */
+    /* The client's progress at the last scan for slow clients. [session's lock] */
     uint64_t progress;
     uint64_t stalled_ns; /* since when `progress` is unchanged */
     uint64_t greedy_ns;  /* since when it holds over half the budget, or 0 */
