@@ -47,15 +47,10 @@ rpcrt__channel_load_certificates(struct rpcrt_channel *channel,
         identity->transport = transports[i];
         code = transports[i]->identity_new(&channel->tls, ret_error,
                                            &identity->identity);
-        code = code == RPCRT_UNAVAILABLE ? RPCRT_OK : code; /* no seed yet */
+        identity->deferred = code == RPCRT_UNAVAILABLE;
+        code = identity->deferred ? RPCRT_OK : code;
     }
     return code;
-}
-
-static bool
-is_missing(const struct rpcrt__identity *identity)
-{
-    return identity->transport != NULL && identity->identity == NULL;
 }
 
 bool
@@ -64,7 +59,7 @@ rpcrt__channel_lacks_identity(const struct rpcrt_channel *channel)
     bool lacks = false;
 
     for (unsigned i = 0; i < RPCRT__TRANSPORTS; i++) {
-        lacks = lacks || is_missing(&channel->identities[i]);
+        lacks = lacks || channel->identities[i].deferred;
     }
     return lacks;
 }
@@ -81,11 +76,12 @@ load_missing(struct rpcrt_channel *channel, struct rpcrt__error *ret_error)
         struct rpcrt__identity *identity = &channel->identities[i];
         void *made = NULL;
 
-        if (is_missing(identity)) {
+        if (identity->deferred) {
             code = identity->transport->identity_new(&channel->tls, ret_error,
                                                      &made);
             pthread_mutex_lock(&channel->lock);
             identity->identity = made;
+            identity->deferred = code != RPCRT_OK;
             pthread_mutex_unlock(&channel->lock);
         }
     }

@@ -46,7 +46,8 @@ names_the_setting(const char *what, enum rpcrt_code code)
 }
 
 static void
-is_answered(const char *address, const struct rpcrt_channel_options *options)
+ends_with(enum rpcrt_code code, const char *address,
+          const struct rpcrt_channel_options *options)
 {
     const Bench__EchoRequest request = BENCH__ECHO_REQUEST__INIT;
     const Bench__EchoReply *reply;
@@ -55,7 +56,7 @@ is_answered(const char *address, const struct rpcrt_channel_options *options)
 
     succeeds(rpcrt_channel_new(address, options, &channel));
     succeeds(rpcrt_call_new(channel, TIMEOUT_MS, &call));
-    if (echo_worker(call, &request, &reply) != RPCRT_OK) {
+    if (echo_worker(call, &request, &reply) != code) {
         errx(1, "%s: %s", address, rpcrt_call_message(call));
     }
     rpcrt_call_free(call);
@@ -71,27 +72,36 @@ check_scheme(const char *scheme, const char *host,
     struct rpcrt_channel *channel;
 
     (void)snprintf(address, sizeof address, "%s%s", scheme, host);
-    is_answered(address, NULL);
+    ends_with(RPCRT_OK, address, NULL);
     (void)snprintf(address, sizeof address, "%ss%s", scheme, host);
     names_the_setting(address, rpcrt_channel_new(address, NULL, &channel));
     names_the_setting(address, rpcrt_channel_new(address, with_tls, &channel));
 }
 
-/* A list of servers may have certificates for its tls+tcp:// lines. */
+static void
+write_list(const char *address, const char *scheme, const char *host)
+{
+    FILE *list = fopen(address + strlen("file://"), "we");
+
+    if (list == NULL || fprintf(list, "%s%s\n", scheme, host) < 0 ||
+        fclose(list) != 0) {
+        err(1, "%s", address);
+    }
+}
+
+/* A list of servers may have certificates for its tls+tcp:// lines, and those are dialled. The
+ * server at `host` speaks no TLS, so that handshake fails. */
 static void
 check_list(const char *folder, const char *host,
            const struct rpcrt_channel_options *with_tls)
 {
     char address[RPCRT_ADDRESS_SIZE];
-    FILE *list;
 
     (void)snprintf(address, sizeof address, "file://%s/servers", folder);
-    list = fopen(address + strlen("file://"), "we");
-    if (list == NULL || fprintf(list, "grpc%s\n", host) < 0 ||
-        fclose(list) != 0) {
-        err(1, "%s", address);
-    }
-    is_answered(address, with_tls);
+    write_list(address, "grpc", host);
+    ends_with(RPCRT_OK, address, with_tls);
+    write_list(address, "tls+tcp", host);
+    ends_with(RPCRT_UNAVAILABLE, address, with_tls);
 }
 
 int
