@@ -1,5 +1,5 @@
 /*
- * `make compare`: the pet shop by calls beside the one by messages, each with a payment
+ * `make compare`: the pet shop by calls beside the one by actors, each with a payment
  * service and a store of its own. Both do the same, in turns; then both lose their
  * payment service for thirty seconds, at the same time. Ends with 0 if what the services'
  * README says of them holds.
@@ -261,7 +261,7 @@ main(int argc, char **argv)
     static char path[SHOP_PATH_SIZE];
     struct shop shops[2] = {
         {.words = "by calls", .options.model = "calls"},
-        {.words = "by messages", .options.model = "actors"},
+        {.words = "by actors", .options.model = "actors"},
     };
 
     if (argc != 5) {
