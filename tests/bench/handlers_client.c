@@ -69,13 +69,16 @@ now_ns(void)
     return clock_ns(CLOCK_MONOTONIC);
 }
 
-/* Select samples by their start, so that a call counts however late it ends. */
+/* Select samples by their start, so that a call counts however late it ends.
+ * Also count one that outlasts the whole round, because it may be the only one. */
 static void
 sample(struct load *load, uint64_t start_ns)
 {
-    if (start_ns >= begin_ns && start_ns < end_ns) {
+    uint64_t done_ns = now_ns();
+
+    if (start_ns < end_ns && (start_ns >= begin_ns || done_ns >= end_ns)) {
         load->samples_us[load->n_samples++ % SAMPLES_MAX] =
-            (float)(now_ns() - start_ns) / 1000;
+            (float)(done_ns - start_ns) / 1000;
     }
 }
 
