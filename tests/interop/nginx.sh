@@ -36,7 +36,7 @@ daemon_name=interop-server
 daemon_start 1 "$server" "$BUILD/certs" http://127.0.0.1:0
 upstream=${addresses#*://}
 # Take the manual's settings, so that other clients test them too.
-directives=$(grep '^ *proxy_' "$here/../../rpcrt/docs/http.md" | grep -v proxy_pass)
+directives=$(grep '^ *proxy_' "$here/../../rpcrt/docs/proxies.md" | grep -v proxy_pass)
 
 # If our server answers before a request has ended, nginx promises to keep the client's connection,
 # and then closes it. That can cost the next request. The foreign clients provoke such answers, so

@@ -1,4 +1,4 @@
-// The shop behind nginx, as rpcrt/docs/http.md has it.
+// The shop behind nginx, as rpcrt/docs/proxies.md has it.
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
@@ -20,7 +20,7 @@ const freePort = () => new Promise((resolve) => {
 
 /** Start nginx by the example; returns its port. @param {string} dir */
 async function start(dir) {
-  const example = /```nginx\n(.*?)```/s.exec(await readFile(new URL("../docs/http.md", import.meta.url), "utf8"))?.[1] ?? "";
+  const example = /```nginx\n(.*?)```/s.exec(await readFile(new URL("../docs/proxies.md", import.meta.url), "utf8"))?.[1] ?? "";
   spawnSync("openssl", ["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=shop.example", "-addext", "basicConstraints=CA:FALSE", "-keyout", `${dir}/key`, "-out", `${dir}/pem`]);
   for (;;) {
     const port = await freePort(), places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name) => `${name}_temp_path ${name};`).join(" ");

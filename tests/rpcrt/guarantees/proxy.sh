@@ -1,5 +1,5 @@
 #!/bin/sh
-# Configure a proxy in FOLDER, and become it. Each gets its block of rpcrt/docs/http.md.
+# Configure a proxy in FOLDER, and become it. Each gets its block of rpcrt/docs/proxies.md.
 #   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS CHECK_MS SERVER...
 # SCHEME is the client's. TIMEOUT_MS limits the wait for a reply. nginx ends a connection after
 # REQUESTS. The others check /readyz every CHECK_MS, or never if it is 0. Each SERVER is HOST:PORT.
@@ -7,7 +7,7 @@ set -eu
 PATH=$PATH:/usr/sbin
 kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6 check=${7}ms
 shift 7
-page=$PWD/rpcrt/docs/http.md
+page=$PWD/rpcrt/docs/proxies.md
 certs=$(realpath -m "${BUILD:-build}/certs")
 cd "$folder"
 case $scheme in grpcs* | connects*) tls=yes ;; *) tls= ;; esac
