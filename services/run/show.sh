@@ -2,7 +2,7 @@
 # Helpers for the demo scripts, which source this file: print headings, show commands as a
 # user would type them, and start and stop daemons.
 
-case ${PACE:=8} in
+case ${PACE:=4} in
 *[!0-9.]*)
     echo "PACE=$PACE: expected a number of seconds" >&2
     exit 2
