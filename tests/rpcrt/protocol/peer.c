@@ -6,6 +6,7 @@
 #include "rpcrt/protocol/peer.h"
 
 #include "core/executor.h"
+#include "support/descriptors.h"
 #include "support/threads.h"
 #include "rpcrt/transport/raw.h"
 #include <fcntl.h>
@@ -349,20 +350,6 @@ host_mute(struct host *host, int fd)
 
 /* -- what is used ---------------------------------------------------------- */
 
-static unsigned
-entries_of(const char *path)
-{
-    DIR *dir = opendir(path);
-    unsigned n = 0;
-
-    cr_assert_not_null(dir);
-    while (readdir(dir) != NULL) {
-        n++;
-    }
-    (void)closedir(dir);
-    return n;
-}
-
 /* Without workers: how many of those there are depends on how busy the machine
  * is. */
 static unsigned
@@ -384,7 +371,7 @@ count_threads(bool workers)
 struct census
 census_take(void)
 {
-    struct census census = {.n_descriptors = entries_of("/proc/self/fd"),
+    struct census census = {.n_descriptors = count_descriptors(),
                             .n_threads = count_threads(false)};
     unsigned n_pollers = threads_named("nng:poll");
 

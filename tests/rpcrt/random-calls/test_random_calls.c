@@ -13,7 +13,6 @@
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
 
-#include <dirent.h>
 #include <rpcrt/http.h>
 #include <stdlib.h>
 
@@ -37,20 +36,6 @@ setting(const char *name, unsigned fallback)
                                          : fallback;
 }
 
-static unsigned
-count_files(void)
-{
-    DIR *folder = opendir("/proc/self/fd");
-    unsigned n = 0;
-
-    REQUIRE(folder != NULL);
-    while (readdir(folder) != NULL) {
-        n++;
-    }
-    (void)closedir(folder);
-    return n;
-}
-
 /* Wait until the round's memory is freed, and no more files are open than after the first round. */
 static void
 await_cleanup(void)
@@ -58,13 +43,13 @@ await_cleanup(void)
     static unsigned files_max;
 
     if (files_max == 0) {
-        files_max = count_files() + LASTING_FILES;
+        files_max = count_descriptors() + LASTING_FILES;
     }
-    for (unsigned ms = 0; faulty_alloc_live() > 0 || count_files() > files_max;
-         ms++) {
+    for (unsigned ms = 0;
+         faulty_alloc_live() > 0 || count_descriptors() > files_max; ms++) {
         if (ms == BED_TIMEOUT_MS) {
             history_fail(0, "a leak: %zu blocks, and %u files of at most %u",
-                         faulty_alloc_live(), count_files(), files_max);
+                         faulty_alloc_live(), count_descriptors(), files_max);
         }
         bed_sleep_ms(1);
     }
