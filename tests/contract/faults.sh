@@ -96,9 +96,10 @@ exec rpcproxy --listen "tcp://127.0.0.1:\$1" --target "tcp://127.0.0.1:\$target"
 END
 judge 0 $servers --level together --rule 'what_is_deleted*' \
     --start 'for n in 1 2 3; do SERVER=$n sh forwards & done; wait'
-judge 1 $servers --level faults --timeout 1s --start 'exec sh forwards' --rule 'the_others*' \
-    --rule '*it_missed'
-says ': 0 kept, 4 broken, 0 left out$'
+set -- --rule 'the_others*' --rule '*it_missed'
+[ -z "$all" ] || set -- "$@" --rule 'changes_survive_a*' --rule 'one_txn*'
+judge 1 $servers --level faults --timeout 1s --start 'exec sh forwards' "$@"
+says ": 0 kept, $(($# / 2 + 2)) broken, 0 left out\$"
 ! grep -q 'violates safety' out || { echo 'faults.sh: errors count as unsafe' && exit 1; }
 says '^ *then +server 1 is killed$'
 says '^ *came +only errors at server 2.*one particular server'

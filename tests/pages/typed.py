@@ -29,7 +29,7 @@ BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 CTRL_C = '\x03'
 MISSING = 'no-such-package'
 CLONE_NEWNS = 0x20000
-SUITES_AS_USER = 'installed codegen demo released-data transport'
+SUITES_THAT_INSTALL = 'installed imports manuals readme released-programs'
 
 
 def plain(line):
@@ -78,14 +78,11 @@ def make_demo(typist):
 
 
 def make_test(typist):
-    """No suite needs root.
-
-    `make check` runs all of them anyway. Without ALL=1, repeat only those that install files, run
-    compilers, start daemons or set up sockets.
-    """
-    typist.begin('make test' if os.environ.get('ALL') else f"make test ONLY='{SUITES_AS_USER}'")
-    typist.wait(PROMPT, limit_s=1700)
-    typist.end()
+    """No suite needs root, nor do those of `make check` that install the library."""
+    for line in 'make test', f"make test ONLY='{SUITES_THAT_INSTALL}'":
+        typist.begin(line)
+        typist.wait(PROMPT, limit_s=1700)
+        typist.end()
 
 
 def make_deb(typist):
@@ -308,11 +305,9 @@ def reuse_objects(folder):
     built, copy = os.path.join(TOP, 'build'), os.path.join(folder, 'build')
     if os.environ.get('BUILD', 'build') != 'build':
         return  # the dependency files name another folder
-    for part in 'gen', 'host', *(f'release/obj/{name}' for name in ('clients', 'codegen', 'gen', 'rpcrt', 'services')):
+    folders = 'clients', 'codegen', 'gen', 'rpcrt', 'services', 'tests'
+    for part in 'gen', 'host', *(f'release/obj/{name}' for name in folders):
         shutil.copytree(os.path.join(built, part), os.path.join(copy, part))
-    # The tests' objects are sure to be current only in CI, which has just built them.
-    if os.environ.get('CI') and os.path.isdir(tests := os.path.join(built, 'release/obj/tests')):
-        shutil.copytree(tests, os.path.join(copy, 'release/obj/tests'))
     for stamp in 'flags', 'llhttp-kind':
         shutil.copy(os.path.join(built, 'release', stamp), os.path.join(copy, 'release'))
     now = time.time_ns()

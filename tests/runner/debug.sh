@@ -15,7 +15,7 @@ row=$(sh "$(dirname "$0")/suites.sh" commands)
 for word in $row; do
     case $word in
     "\$O"/tests/*) program=$O${word#"\$O"} && break ;;
-    *=*) export "${word?}" ;;
+    *=*) eval "export $word" ;;
     esac
 done
 

@@ -8,7 +8,8 @@
 #   ALL      if set, also the rows marked "more"
 #   TEST     if set, only criterion's programs
 #   VARIANT  the build that make has at hand. "programs" are those of this build; "commands" begin
-#            with a job that builds each other variant in WHEN
+#            with a job that builds each other variant in WHEN. If WHEN has "check", a job builds
+#            this one too, so that the linters needn't wait for it
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -25,6 +26,10 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
     }
     function has(when, word) {
         return index("," when ",", "," word ",")
+    }
+    function joined(list) {
+        gsub(/,/, " ", list)
+        return substr(list, 2)
     }
     function variant_of(word) {
         return word ~ /san$/ ? word : built
@@ -60,7 +65,7 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
             fail("line " FNR ": there is a suite " name " already")
         names = names " " name
         kind = command ~ /^([A-Z_]+=[^ ]* )*\$O\/tests\// ? "criterion" : "script"
-        mode = has(when, "retry") ? "retry" : has(when, "background") ? "background" : "once"
+        mode = match(when, /retry|background|first/) ? substr(when, RSTART, RLENGTH) : "once"
         if (match(command, /\$O\/(tests|bin)\/[a-z0-9_-]+/))
             programs = programs "," substr(command, RSTART + 3, RLENGTH - 3)
         for (v = 1; v <= n_variants; v++) {
@@ -75,8 +80,9 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
         }
     }
     function print_commands(    v) {
-        for (v = 2; v <= n_variants; v++)
-            print "build", variants[v], "script background make -j$(nproc) WHEN=$VARIANT test-programs"
+        for (v = has(whens_of[built], "check") ? 1 : 2; v <= n_variants; v++)
+            print "build", variants[v], "script background make -j$(nproc) WHEN=\"" \
+                joined(whens_of[variants[v]]) "\" test-programs"
         for (v = 1; v <= n_variants; v++)
             printf "%s", commands[v]
     }
@@ -84,14 +90,16 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
         n_patterns = split(ENVIRON["ONLY"], patterns)
         n_whens = n_patterns ? 0 : split(ENVIRON["WHEN"] != "" ? ENVIRON["WHEN"] : "test", whens)
         variants[n_variants = 1] = built
-        for (w = 1; w <= n_whens; w++)
-            if (whens[w] !~ /^(test|check|asan|tsan)$/)
-                fail("WHEN=" whens[w] ": expected test, check, asan or tsan")
+        for (w = 1; w <= n_whens; w++) {
+            if (whens[w] !~ /^(test|check|wide|asan|tsan)$/)
+                fail("WHEN=" whens[w] ": expected test, check, wide, asan or tsan")
             else if (variant_of(whens[w]) != built)
                 variants[++n_variants] = whens[w]
+            whens_of[variant_of(whens[w])] = whens_of[variant_of(whens[w])] "," whens[w]
+        }
     }
     /^#/ || !NF { next }
-    NF < 5 || $2 !~ /^(-|((test|check|asan|tsan)(,|$))+(retry|background|more)?)$/ {
+    NF < 5 || $2 !~ /^(-|((test|check|wide|asan|tsan)(,|$))+(retry|background|first|more)?)$/ {
         fail("line " FNR ": expected name, when, programs, packages and command")
         next
     }

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Play a term, as tests/course/README.md describes it.
-#   sh tests/course/test/all.sh BUILT [handout|marks|market]...
-# BUILT has the programs of `make handout-programs`.
+#   sh tests/course/test/all.sh BUILT [samples|handout|marks|market]...
+# BUILT has the programs of `make handout-programs`. The default is all parts but the first.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../../runner/evidence.sh"
@@ -31,6 +31,11 @@ typed() {
     shift
     make -s -C "$top" O="$built" SUBMAKE=@: "$@" >out 2>&1 </dev/null || code=$?
     [ "$code" -eq "$wanted" ] || fail "make $* ends with $code"
+}
+
+# mark CODE PLAN GROUPS
+mark() {
+    typed "$1" mark PLAN="$dir/$2" GROUPS="$dir/$3"
 }
 
 # has FILE REGEXP...

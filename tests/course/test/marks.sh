@@ -1,33 +1,5 @@
 # shellcheck shell=sh disable=SC2154
-# For all.sh: groups get their marks, twice the same; no group harms another; a copy is found.
-
-mark() {
-    typed "$1" mark PLAN="$dir/$2" GROUPS="$dir/$3"
-}
-
-marks_of_samples() {
-    # The plan of the page, but shorter.
-    sed '/^actors/d; /^kv *\(replica\|cache\|outage\)/d; /^raft *\(log\|snapshot\)/d; s/ 50 / 1 /' "$top/tests/course/plan" >plan
-    echo 'limit runs 1' >>plan
-    mark 0 plan groups
-    sed '/^$/,$d' out >table
-    as_on marking.md table
-    has groups-marks/groups/blue.txt '^payment 3: 10 of 20 points' '^BROKEN +capturing'
-    has groups-marks/groups/green.txt 'a vote is lost in a crash'
-    has groups-marks/groups/red.txt '^BROKEN +what_is_deleted'
-    grep -v '(rpcrt)' groups-marks/copies.txt >copies
-    as_on README.md copies
-    has groups-marks/copies.txt 'green/raft.py +.rpcrt. tests/examples/raft.py'
-
-    # From scratch, and not from the results that are kept.
-    mv groups-marks first
-    sed -i '/^raft *restart/d' plan # it takes longest, and so do blue's JVMs
-    mkdir again
-    cp -R groups/green groups/red again
-    mark 0 plan again
-    [ "$(grep -v ^blue first/marks.csv | cut -d , -f -6)" = "$(cut -d , -f -6 again-marks/marks.csv)" ] ||
-        fail 'the second marks differ'
-}
+# For all.sh: wrong groups get partial marks, and no group harms another.
 
 marks_of_actors() {
     mkdir cast
@@ -172,7 +144,6 @@ has out 'no sandbox can be made here, so nothing was marked: bwrap: No permissio
 [ ! -e groups-marks ] || fail 'there are marks without a sandbox'
 
 if has_sandbox; then
-    marks_of_samples
     marks_of_actors
     marks_of_rafts
     marks_of_faults
@@ -181,6 +152,4 @@ if has_sandbox; then
     echo 'course: the groups have their marks'
 else
     echo "course: skipped marking: $(cat out)"
-    python3 -B "$top/tests/course/alike.py" groups/* | grep -v '(rpcrt)' >copies
-    as_on README.md copies
 fi
