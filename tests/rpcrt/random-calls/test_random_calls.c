@@ -10,6 +10,7 @@
  */
 #include "rpcrt/random-calls/clients.h"
 #include "rpcrt/random-calls/servers.h"
+#include "support/descriptors.h"
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
 
