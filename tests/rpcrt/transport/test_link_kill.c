@@ -182,7 +182,7 @@ kill_clients(const char *transport, int rounds)
     if (!CAN_FORK) {
         cr_skip_test("not under TSan");
     }
-    (void)bed_cert("ca.pem"); /* made once, before the children want it */
+    (void)tls_cert("ca.pem"); /* made once, before the children want it */
     server = spawn(serve, transport);
     hear(&server, address, sizeof(address), "no server");
     before = state_of(&server).descriptors;
@@ -225,7 +225,7 @@ kill_servers(const char *transport, int rounds)
     if (!CAN_FORK) {
         cr_skip_test("not under TSan");
     }
-    (void)bed_cert("ca.pem");
+    (void)tls_cert("ca.pem");
     client = spawn(load_many, NULL);
     for (int i = 0; i < rounds; i++) {
         char address[RPCRT_ADDRESS_SIZE];

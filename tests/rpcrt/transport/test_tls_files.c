@@ -38,7 +38,7 @@ TestSuite(tls_files, .init = create_file, .fini = remove_file, .timeout = 60);
 static void
 write_file(const char *text, const char *certificate, unsigned n)
 {
-    FILE *from = fopen(bed_cert(certificate), "r");
+    FILE *from = fopen(tls_cert(certificate), "r");
     FILE *to = fopen(path, "w");
     char pem[4096];
     size_t size;

@@ -33,7 +33,7 @@ key_refused(const char *key, const char *words)
 {
     struct rpcrt_tls tls = tls_files("ca", "server");
 
-    tls.key_file = bed_cert(key);
+    tls.key_file = tls_cert(key);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, words);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, key);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, "key file ");
@@ -44,7 +44,7 @@ cert_refused(const char *cert, const char *words)
 {
     struct rpcrt_tls tls = tls_files("ca", "server");
 
-    tls.cert_file = bed_cert(cert);
+    tls.cert_file = tls_cert(cert);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, words);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, cert);
     refused(&tls, true, RPCRT_FAILED_PRECONDITION, "certificate file ");
@@ -55,7 +55,7 @@ ca_refused(const char *ca, const char *words)
 {
     struct rpcrt_tls tls = tls_files("ca", NULL);
 
-    tls.ca_file = bed_cert(ca);
+    tls.ca_file = tls_cert(ca);
     refused(&tls, false, RPCRT_FAILED_PRECONDITION, words);
     refused(&tls, false, RPCRT_FAILED_PRECONDITION, ca);
     refused(&tls, false, RPCRT_FAILED_PRECONDITION, "CA file ");
@@ -93,17 +93,17 @@ Test(tls_identity, file_that_may_not_be_read, .timeout = 60)
 {
     bool root = geteuid() == 0;
 
-    (void)bed_cert("ca.pem"); /* makes it while we may */
+    (void)tls_cert("ca.pem"); /* makes it while we may */
     if (root) {
         cr_assert_eq(seteuid(65534), 0);
     } else {
-        cr_assert_eq(chmod(bed_cert("test/dns-server.pem"), 0), 0);
+        cr_assert_eq(chmod(tls_cert("test/dns-server.pem"), 0), 0);
     }
     ca_refused("test/dns-server.pem", ": permission denied");
     if (root) {
         cr_assert_eq(seteuid(0), 0);
     } else {
-        cr_assert_eq(chmod(bed_cert("test/dns-server.pem"), 0600), 0);
+        cr_assert_eq(chmod(tls_cert("test/dns-server.pem"), 0600), 0);
     }
 }
 

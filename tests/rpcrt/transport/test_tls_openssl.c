@@ -100,7 +100,7 @@ expect_s_client(const struct tls_pair *pair, const char *arguments,
         command, sizeof command,
         "echo | timeout 20 openssl s_client -connect %s -CAfile '%s' "
         "-no-CApath -no-CAstore %s 2>&1",
-        strstr(pair->address, "://") + 3, bed_cert("ca.pem"), arguments);
+        strstr(pair->address, "://") + 3, tls_cert("ca.pem"), arguments);
     pipe = popen(command, "r");
     cr_assert_not_null(pipe);
     output[fread(output, 1, sizeof output - 1, pipe)] = '\0';
@@ -153,7 +153,7 @@ Test(tls_openssl, knows_when_its_crl_expires)
 {
     struct rpcrt_tls tls = tls_files("ca", "server");
 
-    tls.crl_file = bed_cert("test/crl-expired.pem");
+    tls.crl_file = tls_cert("test/crl-expired.pem");
     TLS_PAIR(pair, &tls);
     cr_expect_eq(rpcrt__tls_identity_crl_ends_s(pair.server_tls), 1609459200);
 }

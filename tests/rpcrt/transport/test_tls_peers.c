@@ -27,7 +27,7 @@ openssl_client(const struct tls_pair *pair, const char *arguments, char *output,
     (void)snprintf(command, sizeof command,
                    "echo | timeout 20 openssl s_client -connect %s -CAfile '%s'"
                    " -verify_hostname localhost -brief %s 2>&1",
-                   strstr(pair->address, "://") + 3, bed_cert("ca.pem"),
+                   strstr(pair->address, "://") + 3, tls_cert("ca.pem"),
                    arguments);
     pipe = popen(command, "r");
     cr_assert_not_null(pipe);
@@ -110,7 +110,7 @@ Test(tls_peers, certificate_for_the_other_role_is_refused, .timeout = 60)
     char arguments[1400];
 
     (void)snprintf(arguments, sizeof arguments, "-ign_eof -cert '%s' -key '%s'",
-                   bed_cert("server.pem"), bed_cert("server.key"));
+                   tls_cert("server.pem"), tls_cert("server.key"));
     openssl_client_refused(
         arguments, "alert unsupported certificate",
         "the client's certificate (kvd) is not made for a client");

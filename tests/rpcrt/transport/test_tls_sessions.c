@@ -43,7 +43,7 @@ go_before_the_ca(void)
     (void)snprintf(command, sizeof command,
                    "date +%%s -d \"$(openssl x509 -noout -startdate -in '%s' | "
                    "cut -d= -f2)\"",
-                   bed_cert("ca.pem"));
+                   tls_cert("ca.pem"));
     output = popen(command, "r");
     cr_assert_not_null(output);
     cr_assert_not_null(fgets(line, sizeof line, output));
@@ -137,7 +137,7 @@ reload(struct rpcrt__tls_identity *identity, bool server, const char *own,
     struct rpcrt__tls_identity *fresh;
     struct rpcrt__error error;
 
-    tls.crl_file = bed_cert(crl);
+    tls.crl_file = tls_cert(crl);
     cr_assert_eq(rpcrt__tls_identity_new(&tls, server, &error, &fresh),
                  RPCRT_OK, "%s", error.text);
     rpcrt__tls_identity_renew(identity, fresh);

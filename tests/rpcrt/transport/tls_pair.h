@@ -6,12 +6,15 @@
 #define TESTS_TRANSPORT_TLS_PAIR_H
 
 #include "rpcrt/transport/listen.h"
-#include "support/probe.h"
 #include "support/scope.h"
 #include "transport/link.h"
 #include <pthread.h>
 
 #define TLS_PAIR_PATIENCE_MS 20000
+
+/* The path of a file that certs.sh makes; the folder is made if need be. In
+ * memory that is used again after 16 calls. */
+const char *tls_cert(const char *name);
 
 /* "test/other" means test/other.pem and test/other.key; NULL: none. */
 struct rpcrt_tls tls_files(const char *ca, const char *own);
