@@ -5,13 +5,22 @@
 #define RPCRT_CORE_CLOCK_H
 
 #include <stdint.h>
+#include <time.h>
 
 #define RPCRT__MS UINT64_C(1000000)
 /* A time later than any other, meaning "no deadline". */
 #define RPCRT__NEVER UINT64_MAX
 
-/* Return the time of the monotonic clock. */
+/* Return the time of the monotonic clock, which stands still while this machine
+ * is suspended. */
 uint64_t rpcrt__now_ns(void);
+
+/* Return the time of a clock that counts suspensions too. Use it for a time that
+ * another machine also measures, such as a lease or the age of a key. */
+uint64_t rpcrt__boot_ns(void);
+
+/* Return the time of any clock of clock_gettime(). */
+uint64_t rpcrt__clock_ns(clockid_t clock);
 
 /* Return the time `timeout_ms` after `now_ns`. Returns RPCRT__NEVER if the
  * timeout is 0 or the sum overflows. */

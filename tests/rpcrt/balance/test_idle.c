@@ -6,6 +6,7 @@
 
 #include "rpcrt/balance/names.h"
 #include "support/port.h"
+#include "support/suspension.h"
 #include <rpcrt/http.h>
 #include <stdio.h>
 #include <string.h>
@@ -173,26 +174,6 @@ Test(idle, lookups_stop_and_the_next_call_finds_a_server_that_has_moved)
 
 /* -- suspension ------------------------------------------------------------ */
 
-static atomic_int slept_s;
-
-int real_clock(clockid_t clock,
-               struct timespec *ret_time) __asm__("__real_clock_gettime");
-int fake_clock(clockid_t clock,
-               struct timespec *ret_time) __asm__("__wrap_clock_gettime");
-
-/* Simulate a suspension: every clock but the monotonic one has jumped. */
-int
-fake_clock(clockid_t clock, struct timespec *ret_time)
-{
-    int result = real_clock(clock, ret_time);
-
-    if (clock == CLOCK_BOOTTIME || clock == CLOCK_REALTIME ||
-        clock == CLOCK_REALTIME_COARSE) {
-        ret_time->tv_sec += atomic_load(&slept_s);
-    }
-    return result;
-}
-
 Test(suspend, first_call_after_a_long_sleep_uses_a_new_connection)
 {
     const struct rpcrt_channel_options options = {
@@ -210,7 +191,7 @@ Test(suspend, first_call_after_a_long_sleep_uses_a_new_connection)
         probe_chat_open(stream);
         cr_assert(fleet_chat(stream));
 
-        atomic_fetch_add(&slept_s, 900);
+        suspend_for_s(900);
         call_once(&fleet);
         cr_assert_eq(first_endpoint(&fleet).connects, 2u);
         call_once(&fleet);
@@ -231,7 +212,7 @@ Test(suspend, short_sleeps_between_calls_keep_the_connection)
     fleet_dial(&fleet, fleet.list, NULL);
     for (unsigned i = 0; i < 10; i++) {
         call_once(&fleet);
-        atomic_fetch_add(&slept_s, 3);
+        suspend_for_s(3);
     }
     cr_assert_eq(first_endpoint(&fleet).connects, 1u);
 }
