@@ -320,7 +320,7 @@ try_assign(struct rpcrt_channel *channel, struct rpcrt_call *call,
         endpoint = fall_back(channel, call);
     }
     if (endpoint == NULL && call->attempts.bound &&
-        channel->n_unconnected == 0 && !may_connect_soon(channel)) {
+        !rpcrt__attempts_may_fit_later(call, may_connect_soon(channel))) {
         rpcrt__attempts_fail_bound(call, delivery);
         return true;
     }

@@ -55,17 +55,21 @@ read_metadata(const uint8_t *bytes, size_t size, uint16_t n_entries)
 static void
 read_call(const struct rpcrt__frame *frame)
 {
-    uint8_t again[RPCRT__CALL_SIZE];
+    uint8_t again[RPCRT__CALL_SIZE + RPCRT__STAMP_SIZE];
+    uint32_t stamp_size = rpcrt__stamp_size(frame->flags);
     struct rpcrt__call_open open;
 
     rpcrt__get_call_open(frame, &open);
-    need(open.metadata_size + open.data_size + RPCRT__CALL_SIZE == frame->size);
+    need(open.metadata_size + open.data_size + RPCRT__CALL_SIZE + stamp_size ==
+         frame->size);
     need(open.data_size <= open.message_size);
     need((frame->flags & RPCRT__END) != 0 || open.message_size == 0);
     touch(open.data, open.data_size);
     read_metadata(open.metadata, open.metadata_size, open.n_metadata);
     (void)rpcrt__put_call_open(again, &open);
     need(memcmp(again, frame->payload, 14) == 0);
+    need(memcmp(again + RPCRT__CALL_SIZE, frame->payload + RPCRT__CALL_SIZE,
+                stamp_size) == 0);
 }
 
 static void

@@ -317,6 +317,55 @@ Test(forking, closes_no_descriptor_that_the_program_has_reused,
 
 /* -- random numbers -------------------------------------------------------- */
 
+#define N_SHUFFLED 16
+
+/* Let a child use the channel, and read the order of its addresses. */
+static void
+read_order(struct rpcrt_channel *channel, char ret_order[N_SHUFFLED])
+{
+    int ends[2];
+    pid_t pid;
+
+    cr_assert_eq(pipe(ends), 0);
+    pid = fork();
+    if (pid == 0) {
+        struct rpcrt_endpoint_stats endpoints[N_SHUFFLED];
+        struct rpcrt_channel_stats stats;
+        enum result result = call_on(channel);
+        size_t n =
+            rpcrt_channel_get_stats(channel, &stats, endpoints, N_SHUFFLED);
+
+        for (size_t i = 0; i < n; i++) {
+            (void)!write(ends[1], strchr(endpoints[i].address, '\0') - 1, 1);
+        }
+        _exit((int)result);
+    }
+    cr_assert_eq(result_of(pid), UNREACHABLE);
+    cr_assert_eq(read(ends[0], ret_order, N_SHUFFLED), N_SHUFFLED);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+}
+
+Test(forking, siblings_shuffle_an_inherited_channel_anew, .disabled = !CAN_FORK)
+{
+    const struct rpcrt_channel_options options = {
+        .service_config = "{\"loadBalancingConfig\": [{\"pick_first\": "
+                          "{\"shuffleAddressList\": true}}]}",
+        .backoff_ms_min = BED_TIMEOUT_MS,
+        .backoff_ms_max = BED_TIMEOUT_MS};
+    char list[N_SHUFFLED * 32] = "";
+    char orders[2][N_SHUFFLED];
+
+    for (int i = 0; i < N_SHUFFLED; i++) {
+        (void)snprintf(strchr(list, '\0'), 32, "%sinproc://nobody-%c",
+                       i > 0 ? "," : "", 'a' + i);
+    }
+    CHANNEL(channel, list, &options);
+    read_order(channel, orders[0]);
+    read_order(channel, orders[1]);
+    cr_assert_arr_neq(orders[0], orders[1], N_SHUFFLED);
+}
+
 /* The bytes of a ClientHello up to the end of its random number. */
 #define HELLO_SIZE 43
 

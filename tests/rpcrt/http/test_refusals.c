@@ -147,10 +147,26 @@ Test(http_refusals, lets_a_once_retry_run_after_the_servers_own_refusals,
     GREETED_CLIENT(client, &host);
     host_say(&client, H2_END_STREAM, host_request(&client), refusal);
     retry = next_headers(&client);
-    cr_assert_not_null(strstr(retry.fields, RPCRT_FIRST_ATTEMPT));
+    cr_assert_null(strstr(retry.fields, RPCRT_FIRST_ATTEMPT));
     cr_assert_null(strstr(retry.fields, RPCRT_REPLAY_ONLY));
     host_answer(&client, retry.stream, "0");
     expect_end(call, RPCRT_OK);
+}
+
+/* The retry could use only the lost connection, so it needs no new one. */
+Test(http_refusals, fails_a_once_retry_when_its_connection_ends, .timeout = 60)
+{
+    const struct rpcrt_method method = echo_with(RPCRT_METHOD_ONCE, &thrice);
+
+    HOST(host, NULL);
+    CALL(call, host.channel);
+    rpcrt_call_set_wait_for_ready(call, true);
+    start(call, &method, 0);
+    {
+        GREETED_CLIENT(client, &host);
+        (void)host_request(&client);
+    }
+    expect_end(call, RPCRT_UNAVAILABLE);
 }
 
 /* The key and its age take the last two entries. */
@@ -237,6 +253,79 @@ Test(http_refusals, distrusts_a_refusal_of_a_stream_that_goaway_accepts,
     go_away(&client, (uint8_t)host_request(&client));
     refuse(&client, 1);
     expect_unavailable(call, true);
+}
+
+/* Each connection serves one call, as nginx serves a thousand. */
+Test(http_refusals, keeps_waiting_calls_through_any_number_of_goaways,
+     .timeout = 60)
+{
+    struct rpcrt_call *calls[6];
+
+    HOST(host, NULL);
+    for (unsigned i = 0; i < 6; i++) {
+        calls[i] = host_ask(&host);
+    }
+    for (unsigned i = 0; i < 6; i++) {
+        GREETED_CLIENT(client, &host);
+        go_away(&client, (uint8_t)host_request(&client));
+        host_answer(&client, 1, "0");
+        host_expect(calls[i], RPCRT_OK, NULL);
+    }
+}
+
+/* At the end of the queue, it could meet the next GOAWAY too. */
+Test(http_refusals, resends_a_refused_call_before_those_that_waited,
+     .timeout = 60)
+{
+    struct rpcrt_call *calls[4];
+
+    HOST(host, NULL);
+    for (unsigned i = 0; i < 4; i++) {
+        calls[i] = host_ask(&host);
+    }
+    GREETED_CLIENT(first, &host);
+    limit_streams(&first, 2);
+    while (host_request(&first) != 3) {
+    }
+    go_away(&first, 1);
+    host_answer(&first, 1, "0");
+    host_expect(calls[0], RPCRT_OK, NULL);
+    GREETED_CLIENT(second, &host);
+    for (unsigned i = 1; i < 4; i++) {
+        host_answer(&second, host_request(&second), "0");
+        host_expect(calls[i], RPCRT_OK, NULL);
+    }
+}
+
+Test(http_refusals, moves_waiting_calls_on_when_the_connection_breaks,
+     .timeout = 60)
+{
+    struct rpcrt_call *sent, *waiting;
+
+    HOST(host, NULL);
+    sent = host_ask(&host);
+    waiting = host_ask(&host);
+    {
+        GREETED_CLIENT(first, &host);
+        host_answer(&first, host_request(&first), "0");
+        host_expect(sent, RPCRT_OK, NULL);
+        (void)host_request(&first);
+        sent = waiting;
+        waiting = host_ask(&host);
+        /* The client answers a ping only after it has queued the call. */
+        for (unsigned i = 0; i < 2; i++) {
+            struct frame frame;
+
+            cr_assert(h2_send(&first, H2_PING, 0, 0, "12345678", 8));
+            do {
+                cr_assert(h2_next(&first, &frame));
+            } while (frame.type != H2_PING);
+        }
+    }
+    expect_unavailable(sent, true);
+    GREETED_CLIENT(second, &host);
+    host_answer(&second, host_request(&second), "0");
+    host_expect(waiting, RPCRT_OK, NULL);
 }
 
 Test(http_refusals, a_refused_call_may_have_run_while_its_hedge_runs,

@@ -90,6 +90,20 @@ put_hello(struct bytes *bytes, uint32_t contexts, uint32_t message_size_max)
 }
 
 void
+put_hello_with(struct bytes *bytes, uint32_t contexts, uint32_t features)
+{
+    BYTES(payload);
+
+    bytes_put_number(&payload, contexts, 4);
+    bytes_put_number(&payload, 4u << 20, 4);
+    bytes_put_number(&payload, 0, 8);
+    bytes_put_number(&payload, STREAM_WINDOW, 4);
+    bytes_put_number(&payload, 0, 4);
+    bytes_put_number(&payload, features, 4);
+    put_frame(bytes, HELLO, 0, 0, 0, payload.data, payload.size);
+}
+
+void
 put_method(struct bytes *bytes, uint16_t number, const char *path)
 {
     put_frame(bytes, METHOD, 0, number, 0, path, strlen(path));

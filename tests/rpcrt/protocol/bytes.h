@@ -41,10 +41,12 @@ enum {
     PONG,
     WINDOW,
     HEADERS,
+    STAMP,
     HEADER_SIZE = 24,
     FRAME_SIZE = 16
 };
-enum { START = 1, END = 2, REFUSED = 4, MORE = 1 };
+enum { START = 1, END = 2, REFUSED = 4, STAMPED = 8, RETRY = 16, MORE = 1 };
+enum { HAS_STAMPS = 1 };
 
 void put_header(struct bytes *bytes, uint16_t keep, uint64_t session,
                 uint64_t seq);
@@ -55,6 +57,8 @@ void put_frame(struct bytes *bytes, uint8_t type, uint8_t flags, uint16_t aux,
 
 void put_hello(struct bytes *bytes, uint32_t contexts,
                uint32_t message_size_max);
+/* A HELLO that also has the fields of later versions. */
+void put_hello_with(struct bytes *bytes, uint32_t contexts, uint32_t features);
 void put_method(struct bytes *bytes, uint16_t number, const char *path);
 /* A call with the whole of its request, `size` bytes. */
 void put_call(struct bytes *bytes, uint64_t call, uint16_t method,

@@ -24,6 +24,7 @@ ctx_begin(struct rpcrt_ctx *ctx, struct rpcrt_server *server, const char *key)
     ctx->server = server;
     ctx->served = &served;
     ctx->session = &session;
+    ctx->parent.deadline_ns = RPCRT__NEVER;
     rpcrt__arena_init(&ctx->arena, 100000);
     rpcrt__metadata_init(&ctx->metadata, &ctx->arena);
     rpcrt__metadata_init(&ctx->headers, &ctx->arena);
