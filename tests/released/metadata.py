@@ -86,4 +86,4 @@ def main(today: str, released: str) -> None:
 
 
 if __name__ == "__main__":
-    main(*sys.argv[1:])
+    main(*sys.argv[1:3])

@@ -28,7 +28,7 @@ trap 'exit 130' INT TERM
 
 # Build the peer: compile NAME SOURCES OUTPUT
 compile() {
-    "${CC:-gcc}" -std=c11 -D"$1" -I"$2/rpcrt/include" -I"$3/../gen" -o "$dir/$1" \
+    "${CC:-gcc}" -std=c11 -D_DEFAULT_SOURCE -D"$1" -I"$2/rpcrt/include" -I"$3/../gen" -o "$dir/$1" \
         "$top/tests/released/${name}_peer.c" \
         "$3/lib/librpcrt-http.a" "$3/lib/librpcrt-admin.a" "$3/lib/librpcrt.a" "$3/lib/librpcrt-wkt.a" \
         -lprotobuf-c -lnghttp2 -lssl -lcrypto -lz -lmbedtls -lmbedx509 -lmbedcrypto -pthread
@@ -38,4 +38,4 @@ sh "$top/tests/released/build.sh" "$commit" lib/librpcrt.a lib/librpcrt-http.a l
     lib/librpcrt-wkt.a
 compile TODAY "$top" "$1"
 compile RELEASED "$old" "$old/build/release"
-/usr/bin/python3 -B "$top/tests/released/$name.py" "$dir/TODAY" "$dir/RELEASED"
+/usr/bin/python3 -B "$top/tests/released/$name.py" "$dir/TODAY" "$dir/RELEASED" "$commit"
