@@ -11,22 +11,13 @@
 #include <sanitizer/common_interface_defs.h>
 #endif
 
-/* Return a number that grows by one with each open descriptor. */
+/* Return the number of entries in a folder, with "." and "..". */
 static inline unsigned
-count_descriptors(void)
+count_entries(const char *path)
 {
-    DIR *folder;
+    DIR *folder = opendir(path);
     unsigned n = 0;
 
-#if defined(__SANITIZE_THREAD__)
-    char name[8];
-
-    /* Start TSan's symbolizer now. If a suppression started it later, its pipes
-     * would look like a leak. */
-    __sanitizer_symbolize_pc(__builtin_return_address(0), "%f", name,
-                             sizeof name);
-#endif
-    folder = opendir("/proc/self/fd");
     if (folder == NULL) {
         abort();
     }
@@ -35,6 +26,21 @@ count_descriptors(void)
     }
     (void)closedir(folder);
     return n;
+}
+
+/* Return a number that grows by one with each open descriptor. */
+static inline unsigned
+count_descriptors(void)
+{
+#if defined(__SANITIZE_THREAD__)
+    char name[8];
+
+    /* Start TSan's symbolizer now. If a suppression started it later, its pipes
+     * would look like a leak. */
+    __sanitizer_symbolize_pc(__builtin_return_address(0), "%f", name,
+                             sizeof name);
+#endif
+    return count_entries("/proc/self/fd");
 }
 
 #endif

@@ -19,8 +19,8 @@ cancel_later(void *arg)
     return NULL;
 }
 
-static void
-make_call(struct slot *slot)
+void
+client_call_blocking(struct slot *slot)
 {
     if (slot->plan.unary) {
         const ProtobufCMessage *reply = NULL;
@@ -55,10 +55,10 @@ client_run_blocking(void *arg)
 
         slot_prepare(&slot, client->channel, id);
         if (slot.interrupt_at_ns == RPCRT__NEVER) {
-            make_call(&slot);
+            client_call_blocking(&slot);
         } else {
             REQUIRE(pthread_create(&thread, NULL, cancel_later, &slot) == 0);
-            make_call(&slot);
+            client_call_blocking(&slot);
             (void)pthread_join(thread, NULL);
         }
     }

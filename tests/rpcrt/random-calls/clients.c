@@ -1,19 +1,8 @@
 #include "rpcrt/random-calls/clients.h"
 
-#include <pthread.h>
-#include <rpcrt/http.h>
+#include "support/probe.h"
 
-static const char *const service_configs[N_POLICIES] = {
-    [RETRIES] = "{\"methodConfig\":[{"
-                "\"name\":[{\"service\":\"planned.Planned\"}],"
-                "\"retryPolicy\":{\"maxAttempts\":5,\"backoffMultiplier\":2,"
-                "\"initialBackoff\":\"0.001s\",\"maxBackoff\":\"0.01s\","
-                "\"retryableStatusCodes\":[\"ABORTED\",\"UNAVAILABLE\"]}}]}",
-    [HEDGES] =
-        "{\"methodConfig\":[{\"name\":["
-        "{\"service\":\"planned.Planned\",\"method\":\"Idempotent\"}],"
-        "\"hedgingPolicy\":{\"maxAttempts\":4,\"hedgingDelay\":\"0.002s\","
-        "\"nonFatalStatusCodes\":[\"ABORTED\",\"UNAVAILABLE\"]}}]}"};
+#include <pthread.h>
 
 static enum rpcrt_code
 count_begin(void *arg, struct rpcrt_call *call, const char *method)
@@ -39,17 +28,9 @@ client_new_channel(const struct client *client)
 {
     static const struct rpcrt_client_interceptor counter = {
         .begin = count_begin, .end = count_end};
-    const struct rpcrt_channel_options options = {
-        .message_size_max = MESSAGE_SIZE_MAX,
-        .stream_window = setup.stream_window,
-        .service_config = service_configs[setup.policy],
-        .balancing = RPCRT_ROUND_ROBIN,
-        .backoff_ms_min = 5,
-        .backoff_ms_max = 50,
-        .tls = client->tls};
     struct rpcrt_channel *channel;
 
-    REQUIRE_OK(rpcrt_channel_new(client->addresses, &options, &channel));
+    REQUIRE_OK(rpcrt_channel_new(client->target, &setup.channel, &channel));
     if (setup.intercepts) {
         REQUIRE_OK(rpcrt_channel_add_interceptor(channel, &counter));
     }
@@ -59,13 +40,54 @@ client_new_channel(const struct client *client)
     return channel;
 }
 
-void
-clients_run(const char *addresses, const struct rpcrt_tls *tls)
+/* Check that a small call of each kind succeeds. Allow several tries, because a connection can
+ * age or be replaced at any moment. */
+static void
+probe(struct rpcrt_channel *channel)
+{
+    enum kind end = setup.transport.http1 ? DUPLEX : N_KINDS;
+    struct slot slot = {0};
+
+    for (enum kind kind = PLAIN; kind < end; kind++) {
+        for (unsigned n_tries = 0;; bed_sleep_ms(20 * n_tries)) {
+            unsigned id = plan_probe_id(kind, n_tries++);
+
+            slot_prepare(&slot, channel, id);
+            client_call_blocking(&slot);
+            if (history.calls[id].code == RPCRT_OK) {
+                break;
+            }
+            if (n_tries == PROBE_TRIES_MAX) {
+                history_fail(id, "after the load, a small call still fails: %s",
+                             history.calls[id].message);
+            }
+        }
+    }
+    slot_free_call(&slot);
+}
+
+static uint64_t
+count_calls(struct rpcrt_channel *channel)
+{
+    struct rpcrt_endpoint_stats endpoints[SERVERS_MAX] = {0};
+    struct rpcrt_channel_stats stats;
+    uint64_t n_calls;
+
+    (void)rpcrt_channel_get_stats(channel, &stats, endpoints, SERVERS_MAX);
+    n_calls = stats.calls_waiting;
+    for (unsigned i = 0; i < SERVERS_MAX; i++) {
+        n_calls += endpoints[i].calls_in_flight;
+    }
+    return n_calls;
+}
+
+struct rpcrt_channel *
+clients_run(const char *target)
 {
     static void *(*const styles[])(void *) = {
         client_run_blocking, client_run_callbacks, client_run_queue,
         client_run_queue};
-    struct client common = {.addresses = addresses, .tls = tls};
+    struct client common = {.target = target};
     struct client clients[CLIENTS_MAX];
     pthread_t threads[CLIENTS_MAX];
 
@@ -82,5 +104,10 @@ clients_run(const char *addresses, const struct rpcrt_tls *tls)
     for (unsigned i = 0; i < setup.n_clients; i++) {
         (void)pthread_join(threads[i], NULL);
     }
-    rpcrt_channel_free(common.channel);
+    probe(common.channel);
+    for (unsigned ms = 0; count_calls(common.channel) > 0; ms++) {
+        REQUIRE(ms < BED_TIMEOUT_MS);
+        bed_sleep_ms(1);
+    }
+    return common.channel;
 }

@@ -7,12 +7,12 @@
 #include "support/probe.h"
 
 #include <pthread.h>
-#include <rpcrt/http.h>
 #include <stdlib.h>
 #include <string.h>
 
 /* One run of the handler. It lives in the call's arena. */
 struct run {
+    struct service *service;
     struct rpcrt_ctx *ctx;
     struct plan plan;
     Planned__Part *reply;
@@ -25,6 +25,34 @@ struct run {
 
 static pthread_mutex_t deferred_lock = PTHREAD_MUTEX_INITIALIZER;
 static struct run *deferred;
+
+/* -- limits ---------------------------------------------------------------- */
+
+/* Add `change` to a number of handlers, and check it against a limit unless that is 0. */
+static void
+count(const struct run *run, atomic_uint *counter, int change, unsigned limit,
+      const char *limit_name)
+{
+    unsigned n = ADD(*counter, (unsigned)change) + (unsigned)change;
+
+    /* A backend has no limits. */
+    if (limit != 0 && n > limit && !setup.relays) {
+        history_fail(run->plan.id, "%u handlers run, above %s", n, limit_name);
+    }
+}
+
+static void
+count_running(const struct run *run, int change)
+{
+    enum kind kind = run->plan.kind;
+
+    count(run, &run->service->n_running[kind], change,
+          setup.running_calls_max[kind], "the method's limit");
+    if (kind != NONBLOCKING || setup.running_calls_max[kind] != 0) {
+        count(run, &run->service->n_pooled, change,
+              setup.server.running_calls_max, "running_calls_max");
+    }
+}
 
 /* -- unary calls ----------------------------------------------------------- */
 
@@ -49,6 +77,7 @@ handler_finish_due(void)
     for (; run != NULL; run = next) {
         next = run->next;
         if (run->due_ns <= rpcrt__now_ns()) {
+            count_running(run, -1);
             rpcrt_ctx_finish(run->ctx, run->code);
         } else {
             defer(run);
@@ -60,7 +89,15 @@ static enum rpcrt_code
 serve_unary(struct run *run)
 {
     *run->reply = plan_message(FOR_REPLY, run->plan.id, 0);
+    count_running(run, 1);
+    if (!run->plan.uses_events && run->plan.delay_ms > 0) {
+        count(run, &run->service->n_blocking, 1, setup.server.workers_max,
+              "workers_max");
+        bed_sleep_ms(run->plan.delay_ms);
+        ADD(run->service->n_blocking, -1u);
+    }
     if (!run->plan.uses_events || run->plan.delay_ms == 0) {
+        count_running(run, -1);
         return run->code;
     }
     run->due_ns = rpcrt__deadline_ns(rpcrt__now_ns(), run->plan.delay_ms);
@@ -142,10 +179,15 @@ on_event(struct rpcrt_ctx *ctx, void *run)
 static enum rpcrt_code
 serve_stream(struct run *run)
 {
-    if (run->plan.sets_header) {
-        REQUIRE_OK(rpcrt_ctx_send_headers(run->ctx));
+    enum rpcrt_code code =
+        run->plan.sets_header ? rpcrt_ctx_send_headers(run->ctx) : RPCRT_OK;
+
+    if (code != RPCRT_OK) {
+        REQUIRE(setup.harsh);
+        return code;
     }
     if (!run->plan.uses_events) {
+        bed_sleep_ms(run->plan.delay_ms);
         return advance_stream(run);
     }
     if (run->plan.delay_ms > 0) {
@@ -163,7 +205,7 @@ handler_identify(const struct service *service, struct rpcrt_ctx *ctx)
     unsigned id = text != NULL ? (unsigned)strtoul(text, NULL, 10) : 0;
     struct plan plan = plan_call(id);
 
-    REQUIRE(id > 0 && id <= setup.n_calls);
+    REQUIRE(id > 0 && id <= CALLS_MAX);
     REQUIRE(strcmp(rpcrt_ctx_method(ctx),
                    planned_rpc.methods[plan.kind].path) == 0);
     ADD(history.calls[id].n_doomed_runs, service->doomed);
@@ -179,8 +221,11 @@ handler_serve(const void *table, void *self, struct rpcrt_ctx *ctx,
     struct run *run = rpcrt_ctx_alloc(ctx, sizeof *run);
 
     (void)table;
-    REQUIRE(run != NULL);
-    *run = (struct run){.ctx = ctx,
+    if (run == NULL) {
+        return rpcrt_ctx_no_memory(ctx);
+    }
+    *run = (struct run){.service = self,
+                        .ctx = ctx,
                         .plan = plan,
                         .reply = (Planned__Part *)reply,
                         .requests_ended = !plan.request_stream,
@@ -195,10 +240,9 @@ handler_serve(const void *table, void *self, struct rpcrt_ctx *ctx,
     if (plan.sets_header) {
         const char *id = rpcrt_ctx_metadata(ctx, "id", NULL);
 
-        REQUIRE_OK(rpcrt_ctx_set_header(ctx, "id", id, strlen(id)));
-    }
-    if (!plan.uses_events && plan.delay_ms > 0) {
-        bed_sleep_ms(plan.delay_ms);
+        if (rpcrt_ctx_set_header(ctx, "id", id, strlen(id)) != RPCRT_OK) {
+            return rpcrt_ctx_no_memory(ctx);
+        }
     }
     return plan.unary ? serve_unary(run) : serve_stream(run);
 }

@@ -59,23 +59,6 @@ history_fail(unsigned id, const char *format, ...)
     abort();
 }
 
-/* Print the seed first, because a crash or a sanitizer's report doesn't name it. */
-static void
-print_setup(void)
-{
-    static const char *const policies[] = {"none", "retry", "hedge"};
-    static const char *const restarts[] = {"none", "graceful", "any"};
-
-    (void)fprintf(
-        stderr,
-        "%s SEED=%u: clients=%ux%u servers=%u loop=%d relays=%d large=%u%% "
-        "interrupted=%u%% policy=%s restarts=%s age=%u\n",
-        criterion_current_test->name, setup.seed, setup.n_clients,
-        setup.n_slots, setup.n_servers, setup.event_loop, setup.relays,
-        setup.large_percent, setup.interrupted_percent, policies[setup.policy],
-        restarts[setup.restarts], setup.connection_age_ms);
-}
-
 /* -- checks ---------------------------------------------------------------- */
 
 static bool
@@ -102,14 +85,25 @@ history_check_message(const ProtobufCMessage *message, enum purpose direction,
     }
 }
 
-/* Return true if something that the round did explains an unplanned result. No rule depends on
+/* Return true if a harsh round's limits, timeouts or broken connections can cause this result. */
+static bool
+is_harsh_result(const struct plan *plan, enum rpcrt_code code)
+{
+    return code == RPCRT_UNAVAILABLE || code == RPCRT_RESOURCE_EXHAUSTED ||
+           code == RPCRT_CANCELLED || code == RPCRT_DEADLINE_EXCEEDED ||
+           (code == RPCRT_ABORTED && plan->n_aborted > 0) ||
+           (code == RPCRT_FAILED_PRECONDITION && plan->kind == ONCE);
+}
+
+/* Return true if something that a gentle round did explains an unplanned result. No rule depends on
  * elapsed time, so all hold on a busy machine. */
 static bool
 is_explained(const struct plan *plan, const struct record *record)
 {
     bool has_deadline = plan->interruption == DEADLINE;
-    bool connections_close =
-        record->after_restart || setup.connection_age_ms > 0;
+    bool connections_close = record->after_restart ||
+                             setup.server.connection_age_ms > 0 ||
+                             setup.http.idle_timeout_ms > 0;
     /* A graceful close may reject an attempt, but must not lose one that started. */
     bool may_be_lost = record->n_runs <= plan->n_aborted
                            ? connections_close
@@ -124,11 +118,15 @@ is_explained(const struct plan *plan, const struct record *record)
     case RPCRT_ABORTED:
         /* The policy ran out of time or attempts. */
         return plan->n_aborted > 0 && (has_deadline || connections_close);
+    case RPCRT_RESOURCE_EXHAUSTED:
+        /* Overload control sheds a call whose turn comes too late. */
+        return has_deadline && (setup.server.running_calls_max > 0 ||
+                                setup.server.running_calls_adapt);
     case RPCRT_UNAVAILABLE:
         return may_be_lost;
     case RPCRT_FAILED_PRECONDITION:
         /* A retry asked the next server for the result of a lost attempt. */
-        return may_be_lost && plan->kind == ONCE && setup.policy == RETRIES &&
+        return may_be_lost && plan->kind == ONCE && setup.policy != NO_POLICY &&
                record->may_have_run;
     default:
         return false;
@@ -147,14 +145,15 @@ check_call(unsigned id)
     if (record->n_ends != 1) {
         history_fail(id, "the call ended %u times", LOAD(record->n_ends));
     }
-    if (record->n_runs > 1 && plan.kind != IDEMPOTENT) {
+    if (record->n_runs > 1 && !plan.repeatable) {
         history_fail(id, "the handler ran more than once");
     }
     if (record->n_runs > 0 && !record->may_have_run) {
         history_fail(id, "the handler ran, but may_have_run is false: %s",
                      record->message);
     }
-    if (!as_planned && !is_explained(&plan, record)) {
+    if (!as_planned && !(setup.harsh ? is_harsh_result(&plan, record->code)
+                                     : is_explained(&plan, record))) {
         history_fail(id, "unexpected %s: %s", rpcrt_code_name(record->code),
                      record->message);
     }
@@ -179,7 +178,7 @@ watch(void *arg)
         }
         bed_sleep_ms(TICK_MS);
     }
-    for (unsigned id = 1; id <= setup.n_calls; id++) {
+    for (unsigned id = 1; id <= CALLS_MAX; id++) {
         if (history.calls[id].n_starts > history.calls[id].n_ends) {
             print_call(id);
         }
@@ -191,9 +190,18 @@ void
 history_open(void)
 {
     memset(&history, 0, sizeof history);
-    print_setup();
+    /* Print the seed first, because a crash or a sanitizer's report doesn't name it. */
+    (void)fprintf(stderr, "%s SEED=%u (%s) SET=%s\n",
+                  criterion_current_test->name, setup.seed,
+                  setup.harsh ? "harsh" : "gentle", setup_describe());
     watching = true;
     REQUIRE(pthread_create(&watchdog, NULL, watch, NULL) == 0);
+}
+
+bool
+history_is_loading(void)
+{
+    return LOAD(history.last_id) < setup.n_calls;
 }
 
 unsigned
@@ -203,7 +211,7 @@ history_close(void)
 
     watching = false;
     (void)pthread_join(watchdog, NULL);
-    for (unsigned id = 1; id <= setup.n_calls; id++) {
+    for (unsigned id = 1; id <= CALLS_MAX; id++) {
         n_as_planned += history.calls[id].n_starts > 0 && check_call(id);
     }
     REQUIRE(history.n_intercepted == 0);

@@ -46,6 +46,9 @@ extern struct history history;
 /* Clear the history, print the round's settings, and begin to watch for a hang. */
 void history_open(void);
 
+/* Return true while calls of the load are left to start. */
+bool history_is_loading(void);
+
 /* Check every call. Return how many ended with the handler's planned result. */
 unsigned history_close(void);
 

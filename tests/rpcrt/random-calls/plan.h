@@ -1,69 +1,28 @@
 /*
- * Derive everything that a round does from its seed. A call's number decides what both ends do,
+ * Derive each call of a round from its seed. A call's number decides what both ends do,
  * so each can check every byte from the other.
  */
 #ifndef TESTS_RANDOM_CALLS_PLAN_H
 #define TESTS_RANDOM_CALLS_PLAN_H
 
+#include "rpcrt/random-calls/setup.h"
 #include "support/planned.rpc.h"
 
 #include <rpcrt/dynamic.h>
-#include <rpcrt/rpcrt.h>
 
-#define SERVERS_MAX 2u
-#define CLIENTS_MAX 4u
-#define SLOTS_MAX 24u
-#define CALLS_MAX 1000u
-#define MESSAGE_SIZE_MAX (8u << 20)
-
-/* A kind of address. */
-struct transport {
-    const char *client_scheme;
-    const char *server_scheme;
-    bool tls;
-    bool http1; /* has no bidirectional streams */
-};
-
-enum restarts { NO_RESTARTS, GRACEFUL_RESTARTS, ANY_RESTARTS };
-enum policy { NO_POLICY, RETRIES, HEDGES, N_POLICIES };
-
-/* The settings of a round. A size or limit of 0 selects the default. */
-struct setup {
-    struct transport transport;
-    unsigned seed;
-    unsigned n_calls, n_servers, n_clients;
-    unsigned n_slots;       /* concurrent calls of an asynchronous client */
-    unsigned large_percent; /* of the messages */
-    unsigned interrupted_percent; /* of the calls */
-    unsigned socket_buffer, stream_window, streams_max, connection_age_ms;
-    unsigned workers_max, running_calls_max; /* the latter per unary method */
-    enum restarts restarts;
-    enum policy policy;
-    bool event_loop; /* the servers' handlers run in the test's own loop */
-    bool relays;     /* those handlers pass each call on to a backend */
-    bool grpc_backend, gzip_replies, gzip_requests, intercepts, counts_memory;
-};
-
-/* The methods of planned.proto. */
-enum kind {
-    PLAIN,
-    NONBLOCKING,
-    IDEMPOTENT,
-    ONCE,
-    UPLOAD,
-    DOWNLOAD,
-    DUPLEX,
-    N_KINDS
-};
+/* After the load, a small call of each kind gets this many tries. */
+#define PROBE_TRIES_MAX 60u
+#define CALLS_MAX (LOAD_CALLS_MAX + N_KINDS * PROBE_TRIES_MAX)
 
 /* A client that can't free or reuse a running call cancels it instead. */
 enum interruption { UNINTERRUPTED, DEADLINE, CANCEL, FREE, REUSE };
 
 /* What both ends do in one call. */
 struct plan {
-    unsigned id; /* from 1 to setup.n_calls */
+    unsigned id; /* from 1 to setup.n_calls; higher ones are probes */
     enum kind kind;
     bool unary, request_stream, reply_stream;
+    bool repeatable; /* the method has an idempotency_level */
     unsigned n_requests, n_replies;
     unsigned delay_ms;    /* in the handler */
     unsigned n_aborted;   /* attempts that the handler fails with ABORTED */
@@ -73,6 +32,7 @@ struct plan {
     bool uses_events;         /* the handler never blocks */
     bool ends_early;          /* the handler reads only one request */
     bool sets_header;
+    bool waits_for_ready;
 };
 
 /* Each purpose has its own random numbers, so that timing doesn't change a choice. */
@@ -80,22 +40,27 @@ enum purpose {
     FOR_SETUP,
     FOR_SERVER,
     FOR_CLIENT,
+    FOR_UPSET,
     FOR_CALL,
     FOR_REQUEST,
     FOR_REPLY
 };
 
-/* The current round. Only plan_round() writes it. */
-extern struct setup setup;
+/* Fill the payloads. Call this once, before any round. */
+void plan_init(void);
 
-void plan_round(const struct transport *transport, unsigned seed);
 struct plan plan_call(unsigned id);
+
+/* Return the id of a probe: a small, undisturbed call after the load. */
+unsigned plan_probe_id(enum kind kind, unsigned n_tries);
 
 /* Return message `index` of call `id`. `direction` is FOR_REQUEST or FOR_REPLY. Its payload is static. */
 Planned__Part plan_message(enum purpose direction, unsigned id, unsigned index);
 
 /* Return the generator for the server, client or call with this number. */
 uint64_t plan_random(enum purpose purpose, unsigned number);
+
+unsigned plan_hash(const char *text);
 
 /* Return a random number below `limit`. */
 unsigned draw(uint64_t *random, unsigned limit);

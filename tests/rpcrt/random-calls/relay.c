@@ -123,7 +123,9 @@ relay_serve(const void *table, void *self, struct rpcrt_ctx *ctx,
     struct rpcrt_call *call;
 
     (void)table;
-    REQUIRE(relay != NULL);
+    if (relay == NULL) {
+        return rpcrt_ctx_no_memory(ctx);
+    }
     REQUIRE_OK(rpcrt_call_new(service->backend, RPCRT_NO_DEADLINE, &call));
     *relay = (struct relay){.ctx = ctx,
                             .call = call,

@@ -4,30 +4,28 @@
  */
 #include "rpcrt/random-calls/servers.h"
 
+#include "core/clock.h"
 #include "support/probe.h"
 
 #include <netinet/in.h>
 #include <poll.h>
 #include <pthread.h>
-#include <rpcrt/http.h>
+#include <rpcrt/health.h>
 #include <rpcrt/queue.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
-/* Keep memory limits out of reach, so that RESOURCE_EXHAUSTED is always a fault. */
-#define HELD_BYTES_MAX (1u << 30)
-/* Outlast the watchdog, so that it reports a stuck drain. */
-#define FULL_DRAIN_MS 3600000u
-
 struct supervisor {
     pthread_t thread;
-    const struct rpcrt_tls *tls;
     uint64_t random;      /* for restarts */
     uint64_t loop_random; /* for the loop, whose number of turns varies */
-    int listener;
+    char own_address[128], address[128];
+    int listener;            /* -1 at a path */
     int server_fd, queue_fd; /* -1 if unused */
     struct rpcrt_server *server;
+    struct rpcrt_health *health;
+    bool is_healthy;
     struct service service;
 };
 
@@ -40,22 +38,40 @@ static _Thread_local bool is_test_thread;
 
 /* -- one server ------------------------------------------------------------ */
 
-/* Drop the log, because cancels and restarts cause warnings. */
-static void
-drop_line(void *arg, enum rpcrt_log_level level, const char *line)
+void
+servers_check_line(void *arg, enum rpcrt_log_level level, const char *line)
 {
-    (void)arg;
     (void)level;
-    (void)line;
+    REQUIRE(arg == setup.server.log_arg && strlen(line) > 0);
 }
 
-/* Check that a server in an event loop logs no call on one of the library's threads. */
-static void
-check_thread(void *arg, const struct rpcrt_call_record *record)
+void
+servers_check_record(void *arg, const struct rpcrt_call_record *record)
+{
+    REQUIRE(arg == setup.server.call_log_arg && record->method[0] == '/');
+    /* A server in an event loop logs no call on one of the library's threads. */
+    REQUIRE(is_test_thread || !setup.event_loop);
+}
+
+static enum rpcrt_code
+count_begin(void *arg, struct rpcrt_ctx *ctx)
 {
     (void)arg;
+    if (setup.keeps_places && strlen(rpcrt_ctx_method(ctx)) % 2 == 0) {
+        rpcrt_ctx_keep_place(ctx);
+    }
+    ADD(history.n_intercepted, 1);
+    return RPCRT_OK;
+}
+
+static void
+count_end(void *arg, struct rpcrt_ctx *ctx,
+          const struct rpcrt_call_record *record)
+{
+    (void)arg;
+    (void)ctx;
     (void)record;
-    REQUIRE(is_test_thread || !setup.event_loop);
+    ADD(history.n_intercepted, -1);
 }
 
 static void
@@ -63,10 +79,10 @@ add_service(struct rpcrt_server *server, struct service *service)
 {
     static rpcrt_glue_fn *const handlers[N_KINDS] = {
         handler_serve, handler_serve, handler_serve, handler_serve,
-        handler_serve, handler_serve, handler_serve};
+        handler_serve, handler_serve, handler_serve, handler_serve};
     static rpcrt_glue_fn *const relays[N_KINDS] = {
         relay_serve, relay_serve, relay_serve, relay_serve,
-        relay_serve, relay_serve, relay_serve};
+        relay_serve, relay_serve, relay_serve, relay_serve};
     rpcrt_glue_fn *const *glue = service->backend != NULL ? relays : handlers;
 
     REQUIRE_OK(rpcrt_server_add(server, &planned_rpc, glue, glue, service));
@@ -75,33 +91,29 @@ add_service(struct rpcrt_server *server, struct service *service)
 static void
 start_server(struct supervisor *self)
 {
-    const struct rpcrt_server_options options = {
-        .message_size_max = MESSAGE_SIZE_MAX,
-        .session_bytes_max = HELD_BYTES_MAX,
-        .stream_window = setup.stream_window,
-        .workers_max = setup.workers_max,
-        .connection_age_ms = setup.connection_age_ms,
-        .connection_age_grace_ms = FULL_DRAIN_MS,
-        .log = drop_line,
-        .call_log = check_thread};
-    const struct rpcrt_http_options http = {.held_bytes_max = HELD_BYTES_MAX,
-                                            .streams_max = setup.streams_max};
-    char address[32];
+    static const struct rpcrt_server_interceptor counter = {
+        .begin = count_begin, .end = count_end};
 
-    (void)snprintf(address, sizeof address, "%s://%d",
-                   setup.transport.server_scheme, self->listener);
-    REQUIRE_OK(rpcrt_server_new(&options, &self->server));
+    REQUIRE_OK(rpcrt_server_new(&setup.server, &self->server));
     add_service(self->server, &self->service);
-    for (enum kind kind = PLAIN; kind <= ONCE; kind++) {
+    for (enum kind kind = PLAIN; kind < UPLOAD; kind++) {
         REQUIRE_OK(rpcrt_server_set_running_calls_max(
             self->server, planned_rpc.methods[kind].path,
-            kind != NONBLOCKING ? setup.running_calls_max : 0));
+            setup.running_calls_max[kind]));
     }
-    REQUIRE_OK(rpcrt_http_enable(self->server, &http));
+    REQUIRE_OK(rpcrt_health_new(&self->health));
+    REQUIRE_OK(rpcrt_health_serve(self->server, self->health));
+    self->is_healthy = true;
+    REQUIRE_OK(rpcrt_http_enable(self->server, &setup.http));
+    if (setup.intercepts) {
+        REQUIRE_OK(rpcrt_server_add_interceptor(self->server, &counter));
+    }
     if (setup.event_loop) {
         REQUIRE_OK(rpcrt_server_fd(self->server, &self->server_fd));
     }
-    REQUIRE_OK(rpcrt_server_listen(self->server, address, self->tls));
+    REQUIRE_OK(
+        rpcrt_server_listen(self->server, self->own_address,
+                            setup.transport.tls ? &setup.server_tls : NULL));
 }
 
 /* Run one turn of the event loop. A server with threads has no descriptor, so this only waits. */
@@ -141,6 +153,47 @@ stop_server(struct supervisor *self)
     }
     REQUIRE(code == RPCRT_OK || doomed);
     rpcrt_server_free(self->server);
+    rpcrt_health_free(self->health);
+}
+
+/* Be unhealthy now and then during the load, for a few turns of the loop. */
+static void
+change_health(struct supervisor *self)
+{
+    unsigned odds = self->is_healthy ? 40 : 8;
+    bool is_healthy = !history_is_loading() ||
+                      self->is_healthy != (draw(&self->loop_random, odds) == 0);
+
+    if (is_healthy != self->is_healthy) {
+        self->is_healthy = is_healthy;
+        REQUIRE_OK(rpcrt_health_set(self->health, "",
+                                    is_healthy ? RPCRT_HEALTH_SERVING
+                                               : RPCRT_HEALTH_NOT_SERVING));
+    }
+}
+
+/* Wait until a server without clients counts no call, connection or byte. */
+static void
+await_empty_gauges(struct supervisor *self)
+{
+    uint64_t end_ns = rpcrt__deadline_ns(rpcrt__now_ns(), BED_TIMEOUT_MS);
+    struct rpcrt_server_stats stats;
+
+    do {
+        turn_loop(self, 1);
+        rpcrt_server_get_stats(self->server, &stats);
+        if (stats.calls_running == 0 && stats.calls_queued == 0 &&
+            stats.workers_busy == 0 && stats.workers_stalled_ms == 0 &&
+            stats.sessions == 0 && stats.memory_bytes == 0 &&
+            stats.sessions_opened == stats.sessions_closed) {
+            return;
+        }
+    } while (rpcrt__now_ns() < end_ns);
+    history_fail(0,
+                 "without clients, a server has %u running calls, %u queued "
+                 "ones, %u busy workers, %u sessions and %llu bytes",
+                 stats.calls_running, stats.calls_queued, stats.workers_busy,
+                 stats.sessions, (unsigned long long)stats.memory_bytes);
 }
 
 /* Restart after a number of calls, not after a time, so that a slow machine does the same work. */
@@ -160,7 +213,13 @@ supervise(void *arg)
                                draw(&self->random, 5) > 0;
         start_server(self);
         while (serving && !(restarts && LOAD(history.last_id) >= last_id)) {
+            if (setup.changes_health) {
+                change_health(self);
+            }
             turn_loop(self, 2);
+        }
+        if (!serving && setup.clients_leave) {
+            await_empty_gauges(self);
         }
         ADD(history.n_restarts, 1);
         stop_server(self);
@@ -195,7 +254,9 @@ start_backend(void)
 {
     static struct service service;
     const struct rpcrt_server_options options = {
-        .session_bytes_max = HELD_BYTES_MAX, .log = drop_line};
+        .session_bytes_max = HELD_BYTES_MAX,
+        .log = servers_check_line,
+        .log_arg = setup.server.log_arg};
     const struct rpcrt_http_options http = {.held_bytes_max = HELD_BYTES_MAX};
     const char *address =
         setup.grpc_backend ? "http://127.0.0.1:0" : "tcp://127.0.0.1:0";
@@ -209,23 +270,42 @@ start_backend(void)
                    strstr(rpcrt_server_address(backend, 0), "://"));
 }
 
-/* Start a supervisor, and return its port. */
-static unsigned
-start_supervisor(unsigned number, const struct rpcrt_tls *tls)
+static void
+choose_addresses(struct supervisor *self, unsigned number)
 {
-    struct supervisor *self = &supervisors[number];
+    char own_place[100], place[100];
     unsigned port;
 
-    *self = (struct supervisor){.tls = tls, .server_fd = -1, .queue_fd = -1};
+    if (setup.transport.by_path) {
+        (void)snprintf(place, sizeof place, "%s/server-%u", setup.folder,
+                       number);
+        memcpy(own_place, place, sizeof place);
+    } else {
+        self->listener = open_listener(&port);
+        (void)snprintf(own_place, sizeof own_place, "%d", self->listener);
+        (void)snprintf(place, sizeof place, "127.0.0.1:%u", port);
+    }
+    (void)snprintf(self->own_address, sizeof self->own_address, "%s%s",
+                   setup.transport.server_prefix, own_place);
+    (void)snprintf(self->address, sizeof self->address, "%s%s",
+                   setup.transport.client_prefix, place);
+}
+
+static void
+start_supervisor(unsigned number)
+{
+    struct supervisor *self = &supervisors[number];
+
+    *self =
+        (struct supervisor){.listener = -1, .server_fd = -1, .queue_fd = -1};
     self->random = self->loop_random = plan_random(FOR_SERVER, number);
-    self->listener = open_listener(&port);
+    choose_addresses(self, number);
     if (setup.relays) {
         self->service.backend = bed_channel(backend_address, NULL);
         self->service.queue = bed_queue();
         REQUIRE_OK(rpcrt_queue_fd(self->service.queue, &self->queue_fd));
     }
     REQUIRE(pthread_create(&self->thread, NULL, supervise, self) == 0);
-    return port;
 }
 
 static void *
@@ -239,12 +319,9 @@ finish_deferred(void *arg)
     return arg;
 }
 
-const char *
-servers_start(const struct rpcrt_tls *tls)
+void
+servers_start(void)
 {
-    static char addresses[SERVERS_MAX * 64];
-    size_t used = 0;
-
     serving = true;
     finishing = true;
     REQUIRE(pthread_create(&finisher, NULL, finish_deferred, NULL) == 0);
@@ -252,12 +329,14 @@ servers_start(const struct rpcrt_tls *tls)
         start_backend();
     }
     for (unsigned i = 0; i < setup.n_servers; i++) {
-        used += (size_t)snprintf(addresses + used, sizeof addresses - used,
-                                 "%s%s://127.0.0.1:%u", i > 0 ? "," : "",
-                                 setup.transport.client_scheme,
-                                 start_supervisor(i, tls));
+        start_supervisor(i);
     }
-    return addresses;
+}
+
+const char *
+servers_address(unsigned number)
+{
+    return supervisors[number].address;
 }
 
 void
@@ -268,7 +347,9 @@ servers_stop(void)
         (void)pthread_join(supervisors[i].thread, NULL);
         rpcrt_queue_free(supervisors[i].service.queue);
         rpcrt_channel_free(supervisors[i].service.backend);
-        (void)close(supervisors[i].listener);
+        if (supervisors[i].listener >= 0) {
+            (void)close(supervisors[i].listener);
+        }
     }
     rpcrt_server_free(backend);
     backend = NULL;

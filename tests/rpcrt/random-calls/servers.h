@@ -11,13 +11,22 @@ struct service {
     bool doomed; /* the server will stop without a full drain */
     struct rpcrt_channel *backend; /* for relays */
     struct rpcrt_queue *queue;     /* has the calls to the backend */
+    /* Unary handlers that run: of each method, on workers, and those that block. */
+    atomic_uint n_running[N_KINDS], n_pooled, n_blocking;
 };
 
 /* -- servers.c ------------------------------------------------------------- */
 
-/* Start the round's servers, and return their list of addresses. `tls` may be NULL. */
-const char *servers_start(const struct rpcrt_tls *tls);
+void servers_start(void);
+
+/* Return the address that clients use for a server. */
+const char *servers_address(unsigned number);
+
+/* Drain and free the servers. If the clients have left, check first that all gauges return to 0. */
 void servers_stop(void);
+
+rpcrt_log_fn servers_check_line;
+rpcrt_call_log_fn servers_check_record;
 
 /* -- handler.c ------------------------------------------------------------- */
 

@@ -1,6 +1,7 @@
 #include "rpcrt/random-calls/slot.h"
 
 #include "core/clock.h"
+#include "rpcrt/random-calls/upsets.h"
 #include "support/sim/engine.h"
 
 #include <stdio.h>
@@ -11,10 +12,14 @@ unsigned
 slot_next_id(bool only_unary)
 {
     /* Stop counting at the end, because the watchdog takes a new id as progress. */
-    while (LOAD(history.last_id) < setup.n_calls) {
+    while (history_is_loading()) {
         unsigned id = ADD(history.last_id, 1) + 1;
 
-        if (id <= setup.n_calls && (!only_unary || plan_call(id).unary)) {
+        if (id > setup.n_calls) {
+            break;
+        }
+        upsets_before_call(id);
+        if (!only_unary || plan_call(id).unary) {
             return id;
         }
     }
@@ -29,7 +34,6 @@ create_call(struct slot *slot, struct rpcrt_channel *channel)
 
     slot->methods = memcpy(sim_alloc(size), planned_rpc.methods, size);
     REQUIRE_OK(rpcrt_call_new(channel, RPCRT_NO_DEADLINE, &slot->call));
-    rpcrt_call_set_wait_for_ready(slot->call, true);
     rpcrt_call_set_tag(slot->call, slot);
 }
 
@@ -64,6 +68,7 @@ slot_prepare(struct slot *slot, struct rpcrt_channel *channel, unsigned id)
         slot->interrupt_at_ns = rpcrt__now_ns() + 1000 * plan.interruption_us;
     }
     rpcrt_call_set_timeout(slot->call, timeout_ms);
+    rpcrt_call_set_wait_for_ready(slot->call, plan.waits_for_ready);
     (void)snprintf(text, sizeof text, "%u", id);
     REQUIRE_OK(rpcrt_call_set_metadata_text(slot->call, "id", text));
     ADD(history.calls[id].n_starts, 1);
@@ -128,8 +133,9 @@ slot_record(struct slot *slot, enum rpcrt_code code,
     if (code == RPCRT_OK && !plan->reply_stream) {
         history_check_message(reply, FOR_REPLY, plan->id, 0);
     }
-    if (code == plan->code && plan->reply_stream &&
-        slot->n_received != plan->n_replies) {
+    /* A handler's error hides that a reply exceeded a harsh limit of the client. */
+    if (code == plan->code && (code == RPCRT_OK || !setup.harsh) &&
+        plan->reply_stream && slot->n_received != plan->n_replies) {
         history_fail(plan->id, "%s after only %u replies",
                      rpcrt_code_name(code), slot->n_received);
     }

@@ -1,32 +1,48 @@
 /*
- * Make random calls with cancels, deadlines, retries, hedges and server restarts. Each call must
- * end once, with the right bytes or with an error that has a cause. Only an idempotent handler may
- * run twice, rpcrt_call_may_have_run() is true if one ran, and nothing hangs or leaks.
+ * Make random calls under random configurations, with cancels, deadlines, retries, hedges,
+ * restarts and the disturbances of upsets.h. Under every configuration:
  *
- * Each seed is one round. It fixes the settings and each call's plan, but not the timing.
+ *   1. Each call ends, once. Nothing hangs.
+ *   2. Only a method with an idempotency_level runs twice, and rpcrt_call_may_have_run() is true if
+ *      a handler ran.
+ *   3. OK means that the handler returned OK, and that every byte arrived in order.
+ *   4. No code appears that stands for a bug, such as INTERNAL.
+ *   5. No more handlers run than the limits allow.
+ *   6. After the load, a small call of each kind succeeds, and every gauge returns to 0.
+ *   7. A drain ends without its timeout. No memory, descriptor or thread leaks.
+ *   8. In a gentle round, each failed call has a cause.
  *
- *   SEEDS=N   run N rounds at each kind of address; TEST_SEED chooses which
- *   SEED=N    run only that round
+ * Each seed is one round, and every third is harsh: see setup.h. A seed fixes the configuration
+ * and each call's plan, but not the timing.
+ *
+ *   SEEDS=N       run N rounds at each kind of address; TEST_SEED chooses which
+ *   SEED=N        run only that round
+ *   SET=a=1,b=0   fix these draws, and leave the others; 0 is an option's default
+ *   KEEP=a,b      leave all other options at their defaults
  */
 #include "rpcrt/random-calls/clients.h"
 #include "rpcrt/random-calls/servers.h"
+#include "rpcrt/random-calls/upsets.h"
+#include "support/daemon.h"
 #include "support/descriptors.h"
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
 
-#include <rpcrt/http.h>
 #include <stdlib.h>
 
 #if defined(__SANITIZE_THREAD__)
-#define N_ROUNDS 2u
+#define N_ROUNDS 3u
 #elif defined(__SANITIZE_ADDRESS__)
-#define N_ROUNDS 4u
+#define N_ROUNDS 6u
 #else
-#define N_ROUNDS 8u
+#define N_ROUNDS 12u
 #endif
 
-/* Allow for the descriptors that the library's threads open at their first use. */
+/* Allow for the descriptors and threads that the native transport keeps after its first use. */
 #define LASTING_FILES 3u
+#define LASTING_THREADS 11u
+
+static unsigned threads_max;
 
 static unsigned
 setting(const char *name, unsigned fallback)
@@ -37,7 +53,14 @@ setting(const char *name, unsigned fallback)
                                          : fallback;
 }
 
-/* Wait until the round's memory is freed, and no more files are open than after the first round. */
+static unsigned
+count_threads(void)
+{
+    return count_entries("/proc/self/task");
+}
+
+/* Wait until the round's memory is freed, its threads have ended, and no more files are open than
+ * after the first round. */
 static void
 await_cleanup(void)
 {
@@ -47,10 +70,14 @@ await_cleanup(void)
         files_max = count_descriptors() + LASTING_FILES;
     }
     for (unsigned ms = 0;
-         faulty_alloc_live() > 0 || count_descriptors() > files_max; ms++) {
+         faulty_alloc_live() > 0 || count_descriptors() > files_max ||
+         count_threads() > threads_max;
+         ms++) {
         if (ms == BED_TIMEOUT_MS) {
-            history_fail(0, "a leak: %zu blocks, and %u files of at most %u",
-                         faulty_alloc_live(), count_descriptors(), files_max);
+            history_fail(0,
+                         "a leak: %zu blocks, %u of %u files, %u of %u threads",
+                         faulty_alloc_live(), count_descriptors(), files_max,
+                         count_threads(), threads_max);
         }
         bed_sleep_ms(1);
     }
@@ -60,20 +87,23 @@ await_cleanup(void)
 static unsigned
 run_round(const struct transport *transport, unsigned seed)
 {
-    struct rpcrt_tls server_tls, client_tls;
-    const char *addresses;
+    struct rpcrt_channel *channel;
 
-    plan_round(transport, seed);
-    if (transport->tls) {
-        bed_tls(&server_tls, &client_tls);
-    }
+    DAEMON_FOLDER(folder);
+    setup_draw(transport, seed, folder);
     history_open();
+    upsets_begin();
     if (setup.counts_memory) {
         faulty_alloc_install();
     }
-    addresses = servers_start(transport->tls ? &server_tls : NULL);
-    clients_run(addresses, transport->tls ? &client_tls : NULL);
+    servers_start();
+    channel = clients_run(upsets_target());
+    if (setup.clients_leave) {
+        rpcrt_channel_free(channel);
+        channel = NULL;
+    }
     servers_stop();
+    rpcrt_channel_free(channel);
     await_cleanup();
     if (setup.counts_memory) {
         faulty_alloc_remove();
@@ -84,11 +114,15 @@ run_round(const struct transport *transport, unsigned seed)
 static void
 run_rounds(const struct transport *transport)
 {
-    unsigned n = setting("SEEDS", setting("ALL", 0) ? 10 * N_ROUNDS : N_ROUNDS);
+    unsigned n =
+        setting("SEEDS", setting("WIDE", 0) ? 10 * N_ROUNDS : N_ROUNDS);
     unsigned first = (setting("TEST_SEED", 1) - 1) * n + 1;
     unsigned n_as_planned = 0;
 
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
+    plan_init();
+    /* The watchdog runs beside them. */
+    threads_max = count_threads() + LASTING_THREADS + 1;
     if (getenv("SEED") != NULL) {
         first = setting("SEED", first);
         n = 1;
@@ -106,10 +140,13 @@ run_rounds(const struct transport *transport)
         run_rounds(&(struct transport){client, server, __VA_ARGS__});          \
     }
 
-TEST_AT(tcp, "tcp", "fd", .tls = false)
-TEST_AT(tls, "tls+tcp", "tls+fd", .tls = true)
-TEST_AT(grpc, "grpc", "http+fd", .tls = false)
-TEST_AT(grpcs, "grpcs", "https+fd", .tls = true)
-TEST_AT(connect_json, "connect", "http+fd", .http1 = true)
-TEST_AT(connect_proto, "connect+proto", "http+fd", .http1 = true)
-TEST_AT(connect_h2, "connect+proto+h2", "http+fd", .http1 = false)
+TEST_AT(tcp, "tcp://", "fd://", .tls = false)
+TEST_AT(tls, "tls+tcp://", "tls+fd://", .tls = true)
+TEST_AT(ipc, "ipc://", "ipc://", .by_path = true)
+TEST_AT(grpc, "grpc://", "http+fd://", .tls = false)
+TEST_AT(grpcs, "grpcs://", "https+fd://", .tls = true)
+TEST_AT(grpc_unix, "unix:", "unix:", .by_path = true)
+TEST_AT(connect_json, "connect://", "http+fd://", .http1 = true)
+TEST_AT(connect_proto, "connect+proto://", "http+fd://", .http1 = true)
+TEST_AT(connect_h2, "connect+proto+h2://", "http+fd://", .http1 = false)
+TEST_AT(connect_unix, "connect+unix:", "unix:", .by_path = true, .http1 = true)
