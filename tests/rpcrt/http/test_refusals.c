@@ -255,7 +255,19 @@ Test(http_refusals, distrusts_a_refusal_of_a_stream_that_goaway_accepts,
     expect_unavailable(call, true);
 }
 
-/* Each connection serves one call, as nginx serves a thousand. */
+static unsigned
+count_ended(struct rpcrt_call *const *calls, unsigned n)
+{
+    unsigned n_ended = 0;
+
+    for (unsigned i = 0; i < n; i++) {
+        n_ended += rpcrt_call_wait(calls[i], RPCRT_NO_WAIT) == RPCRT_OK;
+    }
+    return n_ended;
+}
+
+/* Each connection serves one call, as nginx serves a thousand. Their order can change
+ * if a GOAWAY comes while calls still move over from the last connection. */
 Test(http_refusals, keeps_waiting_calls_through_any_number_of_goaways,
      .timeout = 60)
 {
@@ -269,6 +281,11 @@ Test(http_refusals, keeps_waiting_calls_through_any_number_of_goaways,
         GREETED_CLIENT(client, &host);
         go_away(&client, (uint8_t)host_request(&client));
         host_answer(&client, 1, "0");
+        while (count_ended(calls, 6) <= i) {
+            bed_sleep_ms(1);
+        }
+    }
+    for (unsigned i = 0; i < 6; i++) {
         host_expect(calls[i], RPCRT_OK, NULL);
     }
 }
