@@ -11,27 +11,13 @@
 #include <sanitizer/common_interface_defs.h>
 #endif
 
-/* Return the number of entries in a folder, with "." and "..". */
-static inline unsigned
-count_entries(const char *path)
-{
-    DIR *folder = opendir(path);
-    unsigned n = 0;
-
-    if (folder == NULL) {
-        abort();
-    }
-    while (readdir(folder) != NULL) {
-        n++;
-    }
-    (void)closedir(folder);
-    return n;
-}
-
 /* Return a number that grows by one with each open descriptor. */
 static inline unsigned
 count_descriptors(void)
 {
+    DIR *folder;
+    unsigned n = 0;
+
 #if defined(__SANITIZE_THREAD__)
     char name[8];
 
@@ -40,7 +26,15 @@ count_descriptors(void)
     __sanitizer_symbolize_pc(__builtin_return_address(0), "%f", name,
                              sizeof name);
 #endif
-    return count_entries("/proc/self/fd");
+    folder = opendir("/proc/self/fd");
+    if (folder == NULL) {
+        abort();
+    }
+    while (readdir(folder) != NULL) {
+        n++;
+    }
+    (void)closedir(folder);
+    return n;
 }
 
 #endif

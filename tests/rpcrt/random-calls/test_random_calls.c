@@ -27,6 +27,7 @@
 #include "support/descriptors.h"
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
+#include "support/threads.h"
 
 #include <stdlib.h>
 
@@ -53,12 +54,6 @@ setting(const char *name, unsigned fallback)
                                          : fallback;
 }
 
-static unsigned
-count_threads(void)
-{
-    return count_entries("/proc/self/task");
-}
-
 /* Wait until the round's memory is freed, its threads have ended, and no more files are open than
  * after the first round. */
 static void
@@ -71,13 +66,13 @@ await_cleanup(void)
     }
     for (unsigned ms = 0;
          faulty_alloc_live() > 0 || count_descriptors() > files_max ||
-         count_threads() > threads_max;
+         threads_named("") > threads_max;
          ms++) {
         if (ms == BED_TIMEOUT_MS) {
             history_fail(0,
                          "a leak: %zu blocks, %u of %u files, %u of %u threads",
                          faulty_alloc_live(), count_descriptors(), files_max,
-                         count_threads(), threads_max);
+                         threads_named(""), threads_max);
         }
         bed_sleep_ms(1);
     }
@@ -122,7 +117,7 @@ run_rounds(const struct transport *transport)
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     plan_init();
     /* The watchdog runs beside them. */
-    threads_max = count_threads() + LASTING_THREADS + 1;
+    threads_max = threads_named("") + LASTING_THREADS + 1;
     if (getenv("SEED") != NULL) {
         first = setting("SEED", first);
         n = 1;

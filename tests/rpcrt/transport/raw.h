@@ -5,6 +5,8 @@
 #ifndef TESTS_TRANSPORT_RAW_H
 #define TESTS_TRANSPORT_RAW_H
 
+#include "support/descriptors.h"
+
 #include <arpa/inet.h>
 #include <criterion/criterion.h>
 #include <dirent.h>
@@ -86,14 +88,7 @@ raw_await(atomic_int *counter, int value)
 static inline int
 raw_descriptors(void)
 {
-    DIR *dir = opendir("/proc/self/fd");
-    int count = 0;
-    cr_assert_not_null(dir);
-    while (readdir(dir) != NULL) {
-        count++;
-    }
-    (void)closedir(dir);
-    return count;
+    return (int)count_descriptors();
 }
 
 /* Wait until no more descriptors are open than that. */
