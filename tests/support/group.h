@@ -67,7 +67,7 @@ void group_expect_in_time(const char *what, int64_t took_ms, int64_t limit_ms);
 void group_start(struct group *group, unsigned member);
 void group_end(struct group *group, unsigned member, int signal_number);
 
-/* SIGSTOP and SIGCONT. */
+/* SIGSTOP and SIGCONT. The first waits until all threads have stopped. */
 void group_pause(const struct group *group, unsigned member);
 void group_resume(const struct group *group, unsigned member);
 

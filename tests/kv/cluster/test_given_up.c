@@ -69,9 +69,7 @@ give_up(struct group *group, unsigned offset, const char *protocol)
     cr_assert_eq(rpcrt_call_new(hasty.channel, PATIENCE_MS, &hasty.call),
                  RPCRT_OK);
     group_pause(group, paused);
-    while (reader_put(&hasty, "key", "old") == RPCRT_OK) {
-        /* it does not stand still yet */
-    }
+    cr_assert_eq(reader_put(&hasty, "key", "old"), RPCRT_DEADLINE_EXCEEDED);
     expect_put(&other, "key", "new");
     group_resume(group, paused);
     expect_put(&client, "another key", "behind the old one");
