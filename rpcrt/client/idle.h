@@ -12,8 +12,12 @@
 void rpcrt__idle_begin(struct rpcrt_channel *channel);
 
 /* Prepare for a new call: leave the idle state, and give up connections that have
- * been through a suspension. */
-void rpcrt__idle_on_call(struct rpcrt_channel *channel);
+ * been through a suspension or a freeze. */
+void rpcrt__idle_on_call(struct rpcrt_channel *channel, uint64_t now_ns);
+
+/* Give up the connections if the process has been frozen. The timer must call this
+ * before it resets channel->wake_ns. */
+void rpcrt__idle_check_freeze(struct rpcrt_channel *channel, uint64_t now_ns);
 
 /* Close the connections if the channel is idle or was suspended. Returns when to
  * check again. */

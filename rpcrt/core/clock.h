@@ -32,6 +32,12 @@ rpcrt__earlier(uint64_t a_ns, uint64_t b_ns)
     return a_ns < b_ns ? a_ns : b_ns;
 }
 
+static inline uint64_t
+rpcrt__later(uint64_t a_ns, uint64_t b_ns)
+{
+    return a_ns > b_ns ? a_ns : b_ns;
+}
+
 /* Return the milliseconds until a deadline, at least 1, to send to the server.
  * Returns 0 if there is no deadline. `*now_ns` caches the clock: pass 0, and it
  * is read on first need. */

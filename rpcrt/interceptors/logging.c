@@ -3,6 +3,7 @@
  */
 #include <rpcrt/logging.h>
 
+#include "core/observer.h"
 #include "text/logfmt.h"
 #include <inttypes.h>
 #include <string.h>
@@ -58,7 +59,7 @@ line_end(struct rpcrt__logfmt *line, const struct rpcrt_logger *logger,
 }
 
 /* Add the caller's name if the program has set it with rpcrt_ctx_set_caller().
- * `ctx` is NULL if a program logs a record without a call. */
+ * `ctx` is NULL for a refusal, or if a program logs a record without a call. */
 static void
 line_add_caller(struct rpcrt__logfmt *line, const struct rpcrt_ctx *ctx)
 {
@@ -96,7 +97,7 @@ end_served(void *arg, struct rpcrt_ctx *ctx,
         record->request_size, record->reply_size, record->peer,
         call_id_of(ctx, record));
     line_add_caller(&line, ctx);
-    if (rpcrt_ctx_trace(ctx, &trace)) {
+    if (ctx != NULL && rpcrt_ctx_trace(ctx, &trace)) {
         line_add_trace(&line, &trace);
     }
     line_end(&line, logger, record->code, record->message);
@@ -128,7 +129,10 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
 struct rpcrt_server_interceptor
 rpcrt_logger_server(struct rpcrt_logger *logger)
 {
-    return (struct rpcrt_server_interceptor){.end = end_served, .arg = logger};
+    static const struct rpcrt__observer plain = {.end = end_served,
+                                                 .logs = true};
+
+    return rpcrt__observer_declare(&plain, logger);
 }
 
 /* -- logfmt ---------------------------------------------------------------- */
@@ -166,8 +170,12 @@ end_failed(void *arg, struct rpcrt_ctx *ctx,
 struct rpcrt_server_interceptor
 rpcrt_logger_server_logfmt(struct rpcrt_logger *logger, bool failures_only)
 {
-    return (struct rpcrt_server_interceptor){
-        .end = failures_only ? end_failed : end_in_logfmt, .arg = logger};
+    static const struct rpcrt__observer all = {.end = end_in_logfmt,
+                                               .logs = true};
+    static const struct rpcrt__observer failed = {.end = end_failed,
+                                                  .logs = true};
+
+    return rpcrt__observer_declare(failures_only ? &failed : &all, logger);
 }
 
 /* -- clients --------------------------------------------------------------- */

@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/hash.h"
+#include "core/observer.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -15,7 +16,9 @@ static void
 side_init(struct rpcrt__metrics_side *side, const char *name)
 {
     side->name = name;
-    (void)snprintf(side->other.method, sizeof side->other.method, "other");
+    (void)snprintf(side->other.method, sizeof side->other.method,
+                   RPCRT__OTHER_METHOD);
+    atomic_init(&side->other.kind, "unary");
 }
 
 static void
@@ -140,49 +143,91 @@ add(atomic_ullong *counter)
     atomic_fetch_add_explicit(counter, 1, memory_order_relaxed);
 }
 
-/* Add the difference between `n` and `usual` messages to a counter. Most calls
- * have the usual number, and so need no atomic operation. */
-static void
-add_more(atomic_llong *counter, uint64_t n, unsigned usual)
+/* Return the series of a served method, which then knows its kind. */
+static struct rpcrt__series *
+find_served(struct rpcrt_metrics *metrics, const char *method, const char *kind)
 {
-    if (n != usual) {
-        atomic_fetch_add_explicit(counter, (long long)n - (long long)usual,
-                                  memory_order_relaxed);
+    struct rpcrt__series *series = method[0] == '/'
+                                       ? find_cached(&metrics->server, method)
+                                       : &metrics->server.other;
+
+    if (atomic_load_explicit(&series->kind, memory_order_relaxed) == NULL) {
+        atomic_store(&series->kind, kind);
     }
+    return series;
+}
+
+static struct rpcrt__series *
+series_of(struct rpcrt_metrics *metrics, const struct rpcrt_ctx *ctx)
+{
+    return find_served(metrics, rpcrt_ctx_method(ctx), rpcrt_ctx_kind(ctx));
 }
 
 static enum rpcrt_code
 begin_served(void *arg, struct rpcrt_ctx *ctx)
 {
-    struct rpcrt_metrics *metrics = arg;
-    struct rpcrt__series *series =
-        find_cached(&metrics->server, rpcrt_ctx_method(ctx));
+    struct rpcrt__series *series = series_of(arg, ctx);
     uint64_t queued_us = rpcrt_ctx_queued_us(ctx);
 
     if (queued_us > 0) {
         rpcrt__histogram_add(&series->waits, queued_us);
-    }
-    if (atomic_load_explicit(&series->kind, memory_order_relaxed) == NULL) {
-        atomic_store(&series->kind, rpcrt_ctx_kind(ctx));
     }
     add(&counts_of(series, rpcrt_ctx_peer(ctx))->n_started);
     return RPCRT_OK;
 }
 
 static void
+count_served(void *arg, const struct rpcrt__outcome *outcome)
+{
+    const struct rpcrt_call_record *record = &outcome->record;
+    struct rpcrt__series *series =
+        find_served(arg, record->method, outcome->kind);
+    struct rpcrt__call_counts *counts = counts_of(series, record->peer);
+
+    if (!outcome->has_begun) {
+        add(&counts->n_started);
+    } else if (outcome->outlives_client) {
+        atomic_fetch_add_explicit(&series->n_outliving, 1,
+                                  memory_order_relaxed);
+    }
+    add(&counts->n_codes[record->code]);
+    rpcrt__histogram_add(&series->times, record->duration_us);
+}
+
+static void
+count_returned(void *arg, struct rpcrt_ctx *ctx)
+{
+    atomic_fetch_sub_explicit(&series_of(arg, ctx)->n_outliving, 1,
+                              memory_order_relaxed);
+}
+
+static void
+count_message(void *arg, struct rpcrt_ctx *ctx, bool is_reply)
+{
+    struct rpcrt__call_counts *counts =
+        counts_of(series_of(arg, ctx), rpcrt_ctx_peer(ctx));
+
+    add(is_reply ? &counts->n_streamed_out : &counts->n_streamed_in);
+}
+
+/* Only a program that wraps the interceptor calls this. */
+static void
 end_served(void *arg, struct rpcrt_ctx *ctx,
            const struct rpcrt_call_record *record)
 {
-    struct rpcrt_metrics *metrics = arg;
+    const struct rpcrt__outcome outcome = {
+        .record = *record, .kind = rpcrt_ctx_kind(ctx), .has_begun = true};
     struct rpcrt__series *series =
-        find_cached(&metrics->server, record->method);
+        find_served(arg, record->method, outcome.kind);
     struct rpcrt__call_counts *counts = counts_of(series, record->peer);
 
-    (void)ctx;
-    add(&counts->n_codes[record->code]);
-    add_more(&counts->n_received_more, record->n_requests, 1);
-    add_more(&counts->n_sent_more, record->n_replies, record->code == RPCRT_OK);
-    rpcrt__histogram_add(&series->times, record->duration_us);
+    count_served(arg, &outcome);
+    if (rpcrt__series_streams(series, "client_stream")) {
+        atomic_fetch_add(&counts->n_streamed_in, record->n_requests);
+    }
+    if (rpcrt__series_streams(series, "server_stream")) {
+        atomic_fetch_add(&counts->n_streamed_out, record->n_replies);
+    }
 }
 
 /* Return the counters for a client's calls, which aren't split by transport. */
@@ -215,8 +260,14 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
 struct rpcrt_server_interceptor
 rpcrt_metrics_server(struct rpcrt_metrics *metrics)
 {
-    return (struct rpcrt_server_interceptor){
-        .begin = begin_served, .end = end_served, .arg = metrics};
+    static const struct rpcrt__observer observer = {.begin = begin_served,
+                                                    .end = end_served,
+                                                    .count = count_served,
+                                                    .count_message =
+                                                        count_message,
+                                                    .returned = count_returned};
+
+    return rpcrt__observer_declare(&observer, metrics);
 }
 
 struct rpcrt_client_interceptor

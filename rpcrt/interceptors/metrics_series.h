@@ -10,6 +10,7 @@
 #include <rpcrt/metrics.h>
 #include <stdatomic.h>
 #include <stdint.h>
+#include <string.h>
 
 /* -- histograms ------------------------------------------------------------ */
 
@@ -60,20 +61,32 @@ struct rpcrt__call_counts {
     atomic_ullong n_started;
     /* ended calls, by status code */
     atomic_ullong n_codes[RPCRT__METRICS_CODES];
-    /* Messages beyond the usual number: one request for each ended call, and
-     * one reply for each call that ended with OK. Both may be negative. */
-    atomic_llong n_received_more;
-    atomic_llong n_sent_more;
+    /* Messages of streams. A single request counts with its call's end, and so does
+     * the single reply of a call that ends with OK. */
+    atomic_ullong n_streamed_in;
+    atomic_ullong n_streamed_out;
 };
 
 struct rpcrt__series {
     char method[RPCRT_METHOD_PATH_MAX + 1];
     _Atomic(const char *) kind;
+    atomic_llong
+        n_outliving; /* handlers whose call has ended; may dip below 0 */
     struct rpcrt__histogram times;
     struct rpcrt__histogram waits; /* for a worker */
     /* A client's calls are all counted in the last element. */
     struct rpcrt__call_counts by_transport[RPCRT__METRICS_TRANSPORTS];
 };
+
+/* Return true if a method is of `kind`, or streams in both directions. */
+static inline bool
+rpcrt__series_streams(struct rpcrt__series *series, const char *kind)
+{
+    const char *own = atomic_load(&series->kind);
+
+    return own != NULL &&
+           (strcmp(own, kind) == 0 || strcmp(own, "bidi_stream") == 0);
+}
 
 /* The size of the cache of series. It is indexed by the address of a method's
  * name, which is normally the same for all of the method's calls. */

@@ -5,6 +5,7 @@
  */
 #include <rpcrt/trace.h>
 
+#include "core/observer.h"
 #include "core/span_peer.h"
 #include <string.h>
 #include <time.h>
@@ -55,27 +56,59 @@ begin_served(void *arg, struct rpcrt_ctx *ctx)
 }
 
 static void
+report_served(const struct rpcrt_tracer *tracer,
+              const struct rpcrt_trace *trace,
+              const struct rpcrt_call_record *record)
+{
+    if (is_reported(tracer, trace)) {
+        const struct rpcrt_span span = {
+            .method = record->method,
+            .server = true,
+            .trace = *trace,
+            .start_us = now_us() - (int64_t)record->duration_us,
+            .duration_us = record->duration_us,
+            .code = record->code,
+            .message = record->message};
+
+        tracer->fn(tracer->arg, &span);
+    }
+}
+
+/* Only a program that wraps the interceptor calls this. */
+static void
 end_served(void *arg, struct rpcrt_ctx *ctx,
            const struct rpcrt_call_record *record)
 {
-    const struct rpcrt_tracer *tracer = arg;
-    struct rpcrt_span span = {.method = record->method,
-                              .server = true,
-                              .duration_us = record->duration_us,
-                              .code = record->code,
-                              .message = record->message};
+    struct rpcrt_trace trace;
 
-    if (rpcrt_ctx_trace(ctx, &span.trace) && is_reported(tracer, &span.trace)) {
-        span.start_us = now_us() - (int64_t)record->duration_us;
-        tracer->fn(tracer->arg, &span);
+    if (rpcrt_ctx_trace(ctx, &trace)) {
+        report_served(arg, &trace, record);
     }
+}
+
+/* Report a call's span, after starting one if the call never got that far. */
+static void
+trace_served(void *arg, const struct rpcrt__outcome *outcome)
+{
+    const struct rpcrt_trace *known = outcome->client_trace;
+    struct rpcrt_trace trace;
+
+    if (outcome->ctx != NULL && rpcrt_ctx_trace(outcome->ctx, &trace)) {
+        known = &trace;
+    }
+    if (!outcome->has_begun || known == NULL) {
+        trace = span_begin(arg, known);
+    }
+    report_served(arg, &trace, &outcome->record);
 }
 
 struct rpcrt_server_interceptor
 rpcrt_tracer_server(struct rpcrt_tracer *tracer)
 {
-    return (struct rpcrt_server_interceptor){
-        .begin = begin_served, .end = end_served, .arg = tracer};
+    static const struct rpcrt__observer observer = {
+        .begin = begin_served, .end = end_served, .trace = trace_served};
+
+    return rpcrt__observer_declare(&observer, tracer);
 }
 
 /* -- clients --------------------------------------------------------------- */

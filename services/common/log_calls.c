@@ -36,7 +36,10 @@ call_end(void *arg, struct rpcrt_ctx *ctx,
     struct common_log *log = arg;
 
     if (!log->failures_only || record->code != RPCRT_OK) {
-        common_client_forwarded(ctx, client);
+        client[0] = '\0';
+        if (ctx != NULL) {
+            common_client_forwarded(ctx, client);
+        }
         log->call_end(&log->calls, ctx, record);
     }
 }
@@ -67,7 +70,5 @@ common_log_calls(struct common_log *log, struct rpcrt_server *server,
     log->failures_only = failures_only;
     logger = rpcrt_logger_server_logfmt(&log->calls, failures_only);
     log->call_end = logger.end;
-    logger.end = call_end;
-    logger.arg = log;
-    return rpcrt_server_add_interceptor(server, &logger);
+    return rpcrt_server_add_logger(server, call_end, log);
 }

@@ -36,6 +36,19 @@ groups:
           description: >-
             It has lost its store, or the leader of its cluster. 'kvctl doctor' says more.
 
+      - alert: CallsFailing
+        expr: >-
+          sum by (job, instance) (rate(rpcrt_server_calls_total{code=~
+          "DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL|UNKNOWN|DATA_LOSS"}[5m]))
+          / sum by (job, instance) (rate(rpcrt_server_calls_total[5m])) > 0.1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "More than a tenth of the calls to {{ $labels.instance }} fail"
+          description: >-
+            They time out or are rejected. Its log names their methods and the reasons.
+
       - alert: ReloadFailed
         expr: rpcrt_reload_failed == 1
         labels:

@@ -14,7 +14,7 @@ end_early(struct http_exchange *exchange, enum rpcrt_code code,
 {
     const struct rpcrt__status status = http_own_status(code, text);
 
-    http_exchange_close_call(exchange, true);
+    http_exchange_cancel_call(exchange, code, text);
     return http_respond_status(exchange, &status);
 }
 

@@ -16,6 +16,21 @@
  *   code = rpcrt_server_add_interceptor(server, &night);
  *
  * logging.h, auth.h, metrics.h and trace.h have ready-made interceptors.
+ *
+ * On a server, those for logs, metrics and traces report each call once, with the
+ * status that its client saw. That includes calls that time out, are shed or cut,
+ * or are refused for their size or method. Unknown methods share the name
+ * "other". Only a call that an earlier interceptor rejects is left out.
+ *
+ *   - A timeout is reported when it happens, even if the handler hangs. A client
+ *     that leaves in the last quarter of its timeout, or its last 500 ms if that
+ *     is shorter, counts as timed out: gRPC's cancellation carries no reason.
+ *   - A reply of up to 64 KiB counts as delivered when it is ready. A larger one
+ *     is reported when it has been sent.
+ *   - A lost connection gives CANCELLED, or UNAVAILABLE if the server closed it.
+ *
+ * If you call their functions from an interceptor of your own, they see only what
+ * that sees.
  */
 #ifndef RPCRT_INTERCEPTOR_H
 #define RPCRT_INTERCEPTOR_H
@@ -41,7 +56,9 @@ struct rpcrt_server_interceptor {
     enum rpcrt_code (*begin)(void *arg, struct rpcrt_ctx *ctx);
     /**
      * Called when the reply is ready, on the thread that replied, but only if
-     * begin returned OK or is NULL. The record is invalid afterwards.
+     * begin returned OK or is NULL. The record has the handler's result, even if
+     * the client has left, and is invalid afterwards. It is too late to change
+     * the status or the trailers: see rpcrt_server_on_status().
      *
      * Interceptors at the front of the chain that have no begin also see the
      * end of calls that never reach a begin: calls that overload control shed,
@@ -62,6 +79,31 @@ struct rpcrt_server_interceptor {
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_server_add_interceptor(
     struct rpcrt_server *server,
     const struct rpcrt_server_interceptor *interceptor);
+
+/**
+ * A status hook: runs after the handler, on the thread that replied, and before
+ * the status is sent. It may add trailers, and replace the status with
+ * rpcrt_ctx_fail(). Logs keep the message of an error that it hides.
+ *
+ * message  the error's, or ""; valid until the hook returns
+ * Returns  code, or the result of rpcrt_ctx_fail(). A call that has failed can't
+ *          become OK.
+ */
+typedef enum rpcrt_code rpcrt_status_fn(void *arg, struct rpcrt_ctx *ctx,
+                                        enum rpcrt_code code,
+                                        const char *message);
+
+/**
+ * Add a status hook to a server. It takes a place in the chain, like an
+ * interceptor without begin, so add it first to see the errors of all others.
+ * Hooks run in reverse order, and before any end. A repeat with an idempotency
+ * key gets the status that they gave the first call.
+ *
+ * Returns  the same as rpcrt_server_add_interceptor().
+ */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_server_on_status(struct rpcrt_server *server, rpcrt_status_fn *fn,
+                       void *arg);
 
 /**
  * Get per-call storage for an interceptor. Use it to pass data from begin to
@@ -85,6 +127,9 @@ struct rpcrt_client_interceptor {
      * Called when a call starts, on the thread that starts it. It may set
      * metadata and the timeout, which stay on the call object. It may also end
      * the call with rpcrt_call_refuse(). `method` lives as long as the program.
+     *
+     * The timeout starts when the last begin has returned, and so does the call's
+     * duration. Retries don't run begin again, and carry the same metadata.
      */
     enum rpcrt_code (*begin)(void *arg, struct rpcrt_call *call,
                              const char *method);

@@ -7,6 +7,10 @@
  * Untrusted text is quoted and escaped as in JSON, so a peer can't forge a log
  * line.
  *
+ * A server logs up to 10 refused or shed calls a second for each code. The next
+ * line says how many it has left out. If a handler fails after its call has ended,
+ * the server's own log gets a warning with the message.
+ *
  * If a JSON request with a sensitive or debug_redact field can't be parsed, the
  * error names the offending field only to the client. The log shows its line
  * and column, because the name may be part of a password.
@@ -49,6 +53,22 @@ rpcrt_logger_client(struct rpcrt_logger *logger);
  */
 RPCRT_API struct rpcrt_server_interceptor
 rpcrt_logger_server_logfmt(struct rpcrt_logger *logger, bool failures_only);
+
+/**
+ * A logger of your own. It gets the records that rpcrt_logger_server() gets, and
+ * may pass them to that interceptor's end. It may run on any thread.
+ *
+ * ctx  NULL for a refused call. The handler may still be running, so only read the
+ *      call's method, kind, peer, metadata, caller, id and trace.
+ */
+typedef void rpcrt_call_logger_fn(void *arg, struct rpcrt_ctx *ctx,
+                                  const struct rpcrt_call_record *record);
+
+/** Add a logger of your own to a server's chain of interceptors. Returns the same
+ * as rpcrt_server_add_interceptor(). */
+RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt_server_add_logger(struct rpcrt_server *server, rpcrt_call_logger_fn *fn,
+                        void *arg);
 
 /**
  * Log a span as one line of logfmt, at level info. Use this as the fn of a

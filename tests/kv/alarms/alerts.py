@@ -3,8 +3,9 @@
 usage: alerts.py PROGRAMS     (the folder of the programs)
 
 promtool checks the rules of services/prometheus. Then Prometheus reads them beside servers on
-this machine, with each `for:` set to a second. Each alert is silent while all is well, fires once
-what it is for has happened, and ends when that is mended. Each query of the dashboard has a value.
+this machine, with each `for:` set to a second and each rate to four. Each alert is silent while all
+is well, fires once what it is for has happened, and ends when that is mended. Each query of the
+dashboard has a value.
 """
 
 import errno
@@ -30,6 +31,7 @@ class Prometheus:
 
     def __init__(self, ground: Ground, jobs: dict[str, list[Program]]) -> None:
         rules = (SERVICES / "alerts.yml").read_text()
+        rules = rules.replace("[5m]", "[4s]")
         (ground.folder / "alerts.yml").write_text(re.sub(r"for: \w+", "for: 1s", rules))
         config = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
@@ -170,6 +172,13 @@ def run(ground: Ground) -> None:
         assert cluster.members[cluster.leader()].put()
         assert not primary.put()
         await_fire(prometheus, {"MemberStill", "StoreStill", "ReplicaStill"})
+
+        def time_out() -> bool:
+            ground.kvctl("primary", "--timeout", "200ms", "put", "a", "b")
+            return "CallsFailing" in firing(prometheus)
+
+        wait_for("timeouts raise the error rate", time_out)
+        await_fire(prometheus, {"CallsFailing"})
     await_silence(prometheus)
 
     follower = cluster.followers()[0]

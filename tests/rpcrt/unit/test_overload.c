@@ -185,6 +185,66 @@ Test(limiter, stays_where_it_is_while_nobody_needs_it)
     expect_limit(&limiter, 4, 4);
 }
 
+/* Offer 100 calls a second for a time, of which one in `slow_one_in` takes 300 ms.
+ * Returns how many had to wait for the limit. */
+static unsigned
+offer_lightly(struct rpcrt__limiter *limiter, uint64_t from_ms, uint64_t to_ms,
+              unsigned slow_one_in)
+{
+    uint64_t ends_ms[32] = {0};
+    uint32_t dice = 1;
+    unsigned n_waited = 0;
+
+    for (uint64_t ms = from_ms; ms < to_ms; ms += 10) {
+        unsigned n_running = 0;
+        unsigned free_at = 0;
+
+        for (unsigned i = 0; i < 32; i++) {
+            if (ends_ms[i] == ms) {
+                rpcrt__limiter_add(limiter, ms * RPCRT__MS, 300 * RPCRT__MS,
+                                   false);
+            }
+            n_running += ends_ms[i] > ms;
+            free_at = ends_ms[i] > ms ? free_at : i;
+        }
+        if (n_running >= limiter->limit) {
+            rpcrt__limiter_grow(limiter);
+        }
+        dice = dice * 1664525u + 1013904223u;
+        if (n_running >= limiter->limit) {
+            n_waited++;
+        } else if ((dice >> 16) % slow_one_in == 0) {
+            ends_ms[free_at] = ms + 300;
+        } else {
+            rpcrt__limiter_add(limiter, ms * RPCRT__MS, 50000, false);
+        }
+    }
+    return n_waited;
+}
+
+Test(limiter, holds_back_no_call_of_a_light_mixed_load)
+{
+    struct rpcrt__limiter limiter;
+
+    rpcrt__limiter_init(&limiter, 32);
+    cr_assert_eq(offer_lightly(&limiter, 10, 2000, UINT16_MAX), 0);
+    cr_assert_eq(offer_lightly(&limiter, 2000, 60000, 10), 0);
+    expect_limit(&limiter, 5, 16);
+}
+
+Test(limiter, recovers_at_once_if_its_limit_halves_the_throughput)
+{
+    static const struct machine fast = {0.5, 0, 2};
+    static const struct machine slow = {0.5, 30, 2};
+    struct rpcrt__limiter limiter;
+    uint64_t now_ns = RPCRT__MS;
+
+    rpcrt__limiter_init(&limiter, 32);
+    (void)serve(&limiter, &fast, &now_ns, 1000, 1000);
+    (void)serve(&limiter, &slow, &now_ns, 1000, 1000);
+    expect_limit(&limiter, 32, 32);
+}
+
 Test(limiter, keeps_to_its_highest)
 {
     static const struct machine machine = {0, 20, 2};

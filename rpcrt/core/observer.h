@@ -1,0 +1,52 @@
+/*
+ * Observers: the library's own server interceptors for metrics, logs and spans.
+ * A program's interceptor sees what the handler returned. An observer sees each
+ * call's outcome as the client saw it, also if no handler ran.
+ *
+ * struct rpcrt_server_interceptor can't grow, so a server recognizes an observer
+ * by its functions. Each is declared at run time, so that a static program
+ * links only those that it uses.
+ */
+#ifndef RPCRT_CORE_OBSERVER_H
+#define RPCRT_CORE_OBSERVER_H
+
+#include <rpcrt/interceptor.h>
+#include <rpcrt/trace.h>
+
+/* The method's name in the record of a call to an unknown method. */
+#define RPCRT__OTHER_METHOD "other"
+
+struct rpcrt__outcome {
+    struct rpcrt_call_record record;
+    const char *kind; /* as from rpcrt_ctx_kind() */
+    /* NULL for a refusal. The handler may still be running. */
+    struct rpcrt_ctx *ctx;
+    const struct rpcrt_trace *client_trace; /* of a refusal; may be NULL */
+    bool has_begun;       /* this observer's begin() has seen the call */
+    bool outlives_client; /* `returned` is still to come, if `has_begun` */
+};
+
+/* Any function but `end` may be NULL. */
+struct rpcrt__observer {
+    /* These two identify the observer. A server calls `end` only with `logs`. */
+    enum rpcrt_code (*begin)(void *arg, struct rpcrt_ctx *ctx);
+    void (*end)(void *arg, struct rpcrt_ctx *ctx,
+                const struct rpcrt_call_record *record);
+    bool logs;
+    /* These three may run under a session's lock. */
+    void (*count)(void *arg, const struct rpcrt__outcome *outcome);
+    void (*count_message)(void *arg, struct rpcrt_ctx *ctx, bool is_reply);
+    void (*returned)(void *arg, struct rpcrt_ctx *ctx);
+    /* This one runs the program's code, and so under no lock. */
+    void (*trace)(void *arg, const struct rpcrt__outcome *outcome);
+};
+
+/* Make a static observer known to servers, and return it as an interceptor. */
+struct rpcrt_server_interceptor
+rpcrt__observer_declare(const struct rpcrt__observer *observer, void *arg);
+
+/* Return the observer that has the functions of `interceptor`, or NULL. */
+const struct rpcrt__observer *
+rpcrt__observer_find(const struct rpcrt_server_interceptor *interceptor);
+
+#endif
