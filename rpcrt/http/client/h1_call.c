@@ -248,12 +248,14 @@ add_message(struct http_h1_call *call, struct http_buffer *message,
 static bool
 send_message(struct http_h1_call *call, struct http_buffer *message)
 {
+    struct http_link *link = call->link;
     struct rpcrt__error why;
 
     if (add_message(call, message, &why) != RPCRT_OK) {
         http_connect_abort(&call->connect, why.code, call->h1 == NULL,
                            why.text);
         close_call(call);
+        assign(link); /* others may have been waiting for its connection */
         return false;
     }
     if (!call->connect.client_streams) {

@@ -1,6 +1,7 @@
 /*
  * The channel option prepare_socket.
  */
+#include "google/protobuf/any.pb-c.h"
 #include "support/probe.h"
 
 #include "support/port.h"
@@ -164,4 +165,33 @@ Test(prepare, gets_further_connections_of_http_1, .timeout = 60)
 {
     check_second("http://", "connect://");
     check_second("unix-abstract:", "connect+unix-abstract:");
+}
+
+/* A call that got no connection waits for that of a stream, which then goes away. */
+Test(prepare, fails_a_waiting_call_when_the_last_connection_closes,
+     .timeout = 60)
+{
+    static char unknown[] = "type.example/Unknown";
+    Google__Protobuf__Any message = GOOGLE__PROTOBUF__ANY__INIT;
+    Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const struct rpcrt_method sum = {.path = "/probe.v1.Probe/Sum",
+                                     .request =
+                                         &google__protobuf__any__descriptor,
+                                     .reply = &probe__v1__sum_reply__descriptor,
+                                     .flags = RPCRT_METHOD_CLIENT_STREAMING};
+    atomic_uint n_done = 0;
+
+    OPEN(site, site, "http://", "connect://");
+    CHANNEL(channel, site.address, &site.options);
+    CALL(stream, channel);
+    CALL(waiting, channel);
+    rpcrt_call_open(stream, &sum, NULL);
+    bed_await(&site.probe.n_streaming, 1);
+    atomic_store(&site.preparing.fails, true);
+    probe_echo_start(waiting, &request, bed_done, &n_done);
+    bed_await(&site.preparing.n_sockets, 2);
+    message.type_url = unknown; /* JSON can't express it */
+    (void)!rpcrt_call_send(stream, &message.base);
+    bed_await(&n_done, 1);
+    cr_assert_eq(rpcrt_call_code(waiting), RPCRT_UNAVAILABLE);
 }
