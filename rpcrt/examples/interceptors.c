@@ -74,6 +74,15 @@ text_print(void *arg, const char *text, size_t size)
     fwrite(text, 1, size, stderr);
 }
 
+static enum rpcrt_code
+hide_internals(void *arg, struct rpcrt_ctx *ctx, enum rpcrt_code code,
+               const char *message)
+{
+    (void)arg, (void)message;
+    return code == RPCRT_INTERNAL ? rpcrt_ctx_fail(ctx, code, "try again later")
+                                  : code;
+}
+
 static bool
 chain_add(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
 {
@@ -122,6 +131,7 @@ main(void)
 
     if (rpcrt_metrics_new(&metrics) != RPCRT_OK ||
         rpcrt_server_new(&options, &server) != RPCRT_OK ||
+        rpcrt_server_on_status(server, hide_internals, NULL) != RPCRT_OK ||
         !chain_add(server, metrics) ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         limit_greetings(server) != RPCRT_OK ||
