@@ -44,4 +44,33 @@ threads_named(const char *name)
     return n;
 }
 
+/* Return how many threads are not asleep, including the caller. */
+static inline unsigned
+threads_awake(void)
+{
+    DIR *tasks = opendir("/proc/self/task");
+    const struct dirent *entry;
+    unsigned n = 0;
+
+    if (tasks == NULL) {
+        return 0;
+    }
+    while ((entry = readdir(tasks)) != NULL) {
+        char path[300];
+        char state = 'S';
+        FILE *file;
+
+        (void)snprintf(path, sizeof path, "/proc/self/task/%s/stat",
+                       entry->d_name);
+        file = entry->d_name[0] != '.' ? fopen(path, "r") : NULL;
+        if (file != NULL) {
+            (void)!fscanf(file, "%*s (%*[^)]) %c", &state);
+            (void)fclose(file);
+        }
+        n += state != 'S';
+    }
+    (void)closedir(tasks);
+    return n;
+}
+
 #endif
