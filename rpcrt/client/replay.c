@@ -95,6 +95,7 @@ rpcrt__replay_rewind(struct rpcrt_call *call)
     out->high_rtt = false;
     out->window = 0; /* until the call has its next connection */
     out->end_sent = false;
+    call->stream->allowance.has_asked = false;
     return true;
 }
 

@@ -172,8 +172,7 @@ is_quick(struct rpcrt_ctx *ctx)
     return size == 0 ||
            (size <= QUICK_SIZE_MAX &&
             size <= ctx->server->options.session_bytes_max / QUICK_SHARE &&
-            !atomic_load_explicit(&ctx->session->is_crowded,
-                                  memory_order_relaxed));
+            !rpcrt__session_is_crowded(ctx->session));
 }
 
 /* Log a handler's own error that the call's line doesn't have, because the client

@@ -83,6 +83,10 @@ bool rpcrt__turns_are_full(struct rpcrt_server *server,
 /* Queue calls, linked by ctx->task.node, and pass those that may run now to the
  * executor. Empties `tasks`. */
 void rpcrt__turns_enter(struct rpcrt_server *server, struct rpcrt__list *tasks);
+void rpcrt__turns_enter_one(struct rpcrt_ctx *ctx);
+
+/* Return the place and the permit of a call that will enter again later. */
+void rpcrt__turns_step_back(struct rpcrt_ctx *ctx);
 
 /* Return the place and the permit of a call whose reply is ready, if it has
  * them. */

@@ -53,10 +53,10 @@ struct world {
     unsigned n_to_server;
     unsigned n_to_client;
     unsigned calls_waiting;    /* at the client, to be sent */
-    unsigned cancels_waiting;  /* as well */
+    unsigned cancels_waiting;  /* as well, like an ASK */
     unsigned calls_open;       /* at the server, not answered */
     unsigned calls_done;       /* answered, the answers wait for credits */
-    unsigned controls_waiting; /* at the server: a ping, a goaway */
+    unsigned controls_waiting; /* at the server: a ping, a goaway, a grant */
     unsigned calls_sent;       /* far: whose answers the client has not taken */
     bool client_gathers;       /* until its timer rings */
     bool server_gathers;

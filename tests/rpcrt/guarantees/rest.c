@@ -63,6 +63,26 @@ rest_large_upload_arrives(struct stage *stage)
     (void)fclose(out);
 }
 
+/* A proxy that speaks HTTP/2 to the server puts them all on one connection. */
+void
+rest_many_busy_uploads_arrive(struct stage *stage)
+{
+    FILE *out = tmpfile();
+    char path[128];
+    pid_t curls[32];
+
+    (void)snprintf(path, sizeof path, "%s/large", stage->folder);
+    daemon_file_write(path, "");
+    cr_assert_eq(truncate(path, 6000000), 0);
+    for (unsigned i = 0; i < 32; i++) {
+        curls[i] = start_curl(stage, "-Tlarge", "/file", out);
+    }
+    for (unsigned i = 0; i < 32; i++) {
+        cr_assert_eq(program_wait(curls[i]), 0);
+    }
+    (void)fclose(out);
+}
+
 /* Use PUT, which a proxy may take for idempotent whatever the .proto says. */
 void
 rest_crash_repeats_no_put(struct stage *stage)

@@ -4,6 +4,7 @@
 #include "stage.h"
 #include "transfer.h"
 
+#include "rpcproxy/proxy.h"
 #include "support/evidence.h"
 #include "support/port.h"
 #include "support/program.h"
@@ -215,6 +216,25 @@ stage_dial(const struct stage *stage)
             .stream_window = stage->setup & SMALL_WINDOWS ? 65536 : 0});
 }
 
+static void
+start_slow_link(struct stage *stage)
+{
+    char target[sizeof stage->address];
+    const struct proxy_options options = {
+        .listen = "tcp://127.0.0.1:0",
+        .target = target,
+        .plan.faults = {{.bytes_per_s = 12500000}, {.bytes_per_s = 12500000}}};
+    struct proxy_error error;
+
+    (void)snprintf(target, sizeof target, "tcp%s",
+                   strstr(stage->address, "://"));
+    cr_assert_eq(proxy_start(&options, &error, &stage->slow_link), RPCRT_OK,
+                 "%s", error.text);
+    (void)snprintf(stage->address, sizeof stage->address, "%s%s",
+                   stage->route->dials,
+                   proxy_address(stage->slow_link) + strlen("tcp://"));
+}
+
 void
 stage_open(struct stage *stage, const struct route *route, unsigned setup)
 {
@@ -247,6 +267,9 @@ stage_open(struct stage *stage, const struct route *route, unsigned setup)
     if (route->proxy != NULL) {
         start_proxy(stage);
     }
+    if (setup & SLOW_LINK) {
+        start_slow_link(stage);
+    }
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     stage->channel = stage_dial(stage);
     if (setup & CROWDED) {
@@ -264,6 +287,7 @@ stage_close(struct stage *stage)
                       "a call of the crowd ran twice");
     }
     rpcrt_channel_free(stage->channel);
+    proxy_stop(stage->slow_link);
     rpcrt_server_free(stage->inproc);
     end_process(&stage->proxy, is_nginx(stage) ? SIGTERM : SIGKILL);
     for (unsigned i = 0; i < stage->n_servers; i++) {

@@ -29,9 +29,10 @@ enum stage_setup {
     HASTY_PROXY = 1 << 2,   /* the proxy waits only briefly for a reply */
     AGEING_PROXY = 1 << 3,  /* the proxy ends a connection after a few calls */
     SMALL_WINDOWS = 1 << 4, /* the channel's streams buffer 64 KiB each */
-    MANY_USERS = 1 << 5,    /* each stalled upload has a channel of its own */
+    MANY_USERS = 1 << 5,    /* each upload or peer has a channel of its own */
     ROLLING = 1 << 6, /* three servers take turns, and a proxy checks /readyz */
-    CROWDED = 1 << 7
+    CROWDED = 1 << 7,
+    SLOW_LINK = 1 << 8 /* the client has 100 Mbit/s */
 };
 
 struct stage {
@@ -46,6 +47,7 @@ struct stage {
     int kept_socket;
     struct daemon proxy;
     char proxy_log[96];
+    struct proxy *slow_link;
     char address[384]; /* what a client dials */
     struct rpcrt_channel *channel;
     struct rpcrt_call *crowd[STAGE_CROWD];

@@ -82,6 +82,10 @@ offers(const struct route *route)
                : 0;
     met |= has(route->dials, "connect://") ? REST : 0;
     met |= !direct && !has(route->proxy, "caddy") ? TIMEOUT : 0;
+    met |= direct && (strcmp(route->dials, "tcp://") == 0 ||
+                      strcmp(route->dials, "grpc://") == 0)
+               ? PLAIN
+               : 0;
     return met;
 }
 

@@ -8,6 +8,8 @@
 #include <string.h>
 
 #define N_STALLED 24u
+/* At session_bytes_max, a call waits 5 s for the streams that have just stalled. */
+#define N_ROUNDS 2u
 #define LIMIT (2u << 20)
 #define WINDOW (128u << 10)
 /* A reply of this size is partly sent when HTTP's buffers fill. */
@@ -102,7 +104,9 @@ check_uploads(const char *scheme, const struct ground_options *options,
     CALL_ARRAY(stalled, N_STALLED);
     for (unsigned i = 0; i < N_STALLED; i++) {
         stalled[i] = stall_upload(channel, 4);
-        expect_service(channel);
+        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
+            expect_service(channel);
+        }
     }
     atomic_store(&ground.probe.go_on, true);
     expect_code(stalled[0], RPCRT_RESOURCE_EXHAUSTED,
@@ -141,7 +145,9 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_at_session_bytes_max)
     CALL_ARRAY(unread, N_STALLED);
     for (unsigned i = 0; i < N_STALLED; i++) {
         unread[i] = open_download(channel, 200, 0);
-        expect_service(channel);
+        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
+            expect_service(channel);
+        }
     }
     expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
                 finish_download(unread[0]));
@@ -159,7 +165,9 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_with_large_requests)
     CALL_ARRAY(unread, N_STALLED);
     for (unsigned i = 0; i < N_STALLED; i++) {
         unread[i] = open_download(channel, 200, LIMIT / 2);
-        expect_service(channel);
+        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
+            expect_service(channel);
+        }
     }
     expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
                 finish_download(unread[0]));

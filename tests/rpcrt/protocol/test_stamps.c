@@ -64,7 +64,7 @@ customer_open(struct customer *customer, uint32_t features)
     put_method(&message, SAVE, methods[SAVE].path);
     cr_assert(peer_send(&customer->peer, &message));
     cr_assert(peer_await(&customer->peer, HELLO, 0, &message, &frame));
-    cr_assert_eq(bytes_number(frame.payload + 24, 4), HAS_STAMPS);
+    cr_assert_eq(bytes_number(frame.payload + 24, 4) & HAS_STAMPS, HAS_STAMPS);
 }
 
 static void

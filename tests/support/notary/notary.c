@@ -16,7 +16,9 @@
 
 #define DESCRIPTORS_MAX 1024
 
-static uint8_t noise[2 * NOTARY_PIECE_MAX];
+#define OFFSETS 65536u
+
+static uint8_t noise[NOTARY_PIECE_MAX + OFFSETS];
 
 struct notary_record *
 notary_map(const char *folder)
@@ -55,7 +57,7 @@ notary_piece(uint32_t i, size_t size)
     static pthread_once_t once = PTHREAD_ONCE_INIT;
 
     (void)pthread_once(&once, fill_noise);
-    return (ProtobufCBinaryData){size, &noise[i % NOTARY_PIECE_MAX]};
+    return (ProtobufCBinaryData){size, &noise[i % OFFSETS]};
 }
 
 bool
@@ -137,6 +139,9 @@ unary(void *self, struct rpcrt_ctx *ctx, const Notary__Task *task,
 
     if (record->watched == getpid()) {
         record->n_watched++;
+    }
+    if (task->piece_size > 0 && task->piece_size <= NOTARY_PIECE_MAX) {
+        receipt->piece = notary_piece(0, task->piece_size);
     }
     receipt->id = task->id;
     receipt->time_left_ms = rpcrt_ctx_time_left_ms(ctx);

@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 
 #define NOTARY_TASKS_MAX 1000000u
-#define NOTARY_PIECE_MAX 65536u
+#define NOTARY_PIECE_MAX 3000000u /* in JSON, just below 4 MiB */
 
 struct notary_record {
     atomic_uint n_runs[NOTARY_TASKS_MAX]; /* by the task's id */

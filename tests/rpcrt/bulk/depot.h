@@ -1,0 +1,71 @@
+/*
+ * A server with handlers of every style that move large messages, and peers that use
+ * them, each on a thread of its own.
+ */
+#ifndef TESTS_BULK_DEPOT_H
+#define TESTS_BULK_DEPOT_H
+
+#include "support/probe.h"
+
+#include <pthread.h>
+
+#define DEPOT_PEERS_MAX 64u
+
+struct depot {
+    const char *scheme; /* the client's, such as "grpc" */
+    struct rpcrt_server_options options;
+    bool has_event_loop;
+    bool has_gzip;
+    /* The fields below are the depot's own. */
+    struct rpcrt_server *server;
+    struct rpcrt_channel *channel;
+    int server_fd;
+    pthread_t loop;
+    atomic_bool is_closing;
+    atomic_uint n_held; /* handlers of FETCH_TOGETHER */
+    atomic_bool goes_on;
+};
+
+/* Open a depot, and close it at the end of the block: DEPOT(depot, .scheme = "tcp"). */
+#define DEPOT(name, ...) OPEN(depot, name, &(struct depot){__VA_ARGS__})
+void depot_open(struct depot *depot, const struct depot *plan);
+void depot_close(struct depot *depot);
+
+/* Open a channel to `address`, which is the depot's or a proxy's. */
+struct rpcrt_channel *depot_dial(const struct depot *depot,
+                                 const char *address);
+
+enum job {
+    FETCH,          /* a unary call with a large reply */
+    FETCH_TOGETHER, /* its handler waits for `goes_on` */
+    STORE,          /* a unary call with a large request */
+    DOWNLOAD,
+    UPLOAD,
+    DOWNLOAD_BY_EVENTS, /* the server uses rpcrt_ctx_on_event() */
+    UPLOAD_BY_EVENTS,
+    WRITE_FIRST /* the handler sends all its replies before it reads on */
+};
+
+struct crowd {
+    struct rpcrt_channel *channel;
+    enum job job;
+    unsigned n_peers;
+    uint32_t size;
+    uint32_t n_messages; /* of each stream */
+    uint32_t pause_ms;   /* that a download's reader takes for each */
+    /* The fields below are the crowd's own. */
+    pthread_t threads[DEPOT_PEERS_MAX];
+    atomic_bool is_leaving; /* downloads end early */
+    atomic_uint n_read;
+    atomic_uint n_exhausted; /* any other failure fails the test */
+};
+
+void crowd_start(struct crowd *crowd);
+
+/* Wait for the peers, and return how many got RESOURCE_EXHAUSTED. */
+unsigned crowd_finish(struct crowd *crowd);
+
+#define RUN_CROWD(...) crowd_run(&(struct crowd){__VA_ARGS__})
+unsigned crowd_run(struct crowd *crowd);
+
+#endif
