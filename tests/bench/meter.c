@@ -6,7 +6,9 @@
 #include "bench/allocs.h"
 
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 #define LOOK_EVERY 16u
@@ -31,8 +33,8 @@ meter_start(struct meter *meter, double seconds)
     meter->end_ns = meter->warm_ns + (uint64_t)(seconds * 1e9);
 }
 
-bool
-meter_count(struct meter *meter)
+static bool
+count(struct meter *meter)
 {
     uint64_t now;
 
@@ -52,6 +54,41 @@ meter_count(struct meter *meter)
     meter->ended_ns = now;
     meter->allocs = allocs_count() - meter->began_allocs;
     return false;
+}
+
+bool
+meter_count(struct meter *meter)
+{
+    static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+    bool goes_on;
+
+    if (!meter->is_shared) {
+        return count(meter);
+    }
+    pthread_mutex_lock(&lock);
+    goes_on = meter->ended_ns == 0 && count(meter);
+    pthread_mutex_unlock(&lock);
+    return goes_on;
+}
+
+void
+meter_share(struct meter *meter, unsigned n_threads, void *(*run)(void *),
+            void *arg)
+{
+    pthread_t *threads = calloc(n_threads, sizeof *threads);
+
+    meter->is_shared = true;
+    for (unsigned i = 0; i < n_threads; i++) {
+        if (threads == NULL ||
+            pthread_create(&threads[i], NULL, run, arg) != 0) {
+            perror("meter: starting a thread");
+            exit(1);
+        }
+    }
+    for (unsigned i = 0; i < n_threads; i++) {
+        (void)pthread_join(threads[i], NULL);
+    }
+    free(threads);
 }
 
 void

@@ -1,6 +1,6 @@
 /*
- * How fast messages pass at one end of a stream: counted by one thread, after a
- * warm-up, together with the allocations meanwhile.
+ * How fast messages pass at one end of a stream: counted after a warm-up, together
+ * with the allocations meanwhile.
  */
 #ifndef BENCH_METER_H
 #define BENCH_METER_H
@@ -21,6 +21,7 @@ struct meter {
     uint64_t began_allocs;
     uint64_t ended_ns;
     uint64_t allocs; /* while it measured */
+    bool is_shared;  /* several threads count */
 };
 
 /** Begin now and measure for so long, the warm-up aside. */
@@ -28,6 +29,10 @@ void meter_start(struct meter *meter, double seconds);
 
 /** One more message passed; false: that was the last. */
 bool meter_count(struct meter *meter);
+
+/** Run `run(arg)` on `n_threads` threads that share the meter, and wait for them. */
+void meter_share(struct meter *meter, unsigned n_threads, void *(*run)(void *),
+                 void *arg);
 
 /** Write "messages_per_s", "allocs_per_message" and "messages" to stdout. */
 void meter_print(const struct meter *meter);

@@ -26,6 +26,37 @@ static const struct subject subjects[] = {
 static const unsigned sizes[] = {64, 4096, 1u << 20};
 #define N_SIZES (sizeof(sizes) / sizeof(sizes[0]))
 
+/* These run 32 streams of BULK_SIZE on one connection. Any failed call ends the bench. */
+static const struct subject crowds[] = {{"rpcrt-pour-32", "stream_rpcrt"},
+                                        {"rpcrt-http-pour-32", "stream_rpcrt"},
+                                        {"grpc-pour-32", "stream_grpc"},
+                                        {"rpcrt-sink-32", "stream_rpcrt"},
+                                        {"rpcrt-http-sink-32", "stream_rpcrt"},
+                                        {"grpc-sink-32", "stream_grpc"}};
+#define N_CROWDS (sizeof(crowds) / sizeof(crowds[0]))
+#define BULK_SIZE (3u << 20)
+
+static double
+peak_mib(const struct process *process)
+{
+    char line[128];
+    double kib = 0;
+    FILE *status;
+
+    snprintf(line, sizeof(line), "/proc/%d/status", (int)process->pid);
+    status = fopen(line, "r");
+    if (status == NULL) {
+        bench_fail("can't read %s", line);
+    }
+    while (fgets(line, sizeof(line), status) != NULL) {
+        if (strncmp(line, "VmHWM:", 6) == 0) {
+            kib = strtod(line + 6, NULL);
+        }
+    }
+    fclose(status);
+    return kib / 1024;
+}
+
 static double
 server_allocs(struct process *server)
 {
@@ -80,6 +111,8 @@ run(const struct subject *subject, const char *programs, unsigned size,
                      sizeof(output));
     process_end(&client, 0);
     allocs = server_allocs(&server) - allocs;
+    results_add("stream", "server_peak_mib", size, subject->name,
+                peak_mib(&server));
     process_end(&server, 0);
     keep(subject, size, output, allocs);
 }
@@ -95,7 +128,29 @@ stream_bench(const char *programs, double seconds, unsigned rounds)
                 run(&subjects[at], programs, sizes[s], seconds);
             }
         }
+        for (size_t i = 0; i < N_CROWDS; i++) {
+            run(&crowds[round % 2 == 0 ? i : N_CROWDS - 1 - i], programs,
+                BULK_SIZE, seconds);
+        }
         fprintf(stderr, "stream: round %u of %u\n", round + 1, rounds);
+    }
+}
+
+static void
+table_crowds(void)
+{
+    printf("\n32 streams of 3 MiB messages on one connection; no call has "
+           "failed.\n\n%-20s %8s %8s %16s\n",
+           "subject", "GB/s", "x gRPC", "server peak MiB");
+    for (size_t i = 0; i < N_CROWDS; i++) {
+        const char *name = crowds[i].name;
+
+        printf("%-20s", name);
+        table_value("stream", "gb_per_s", BULK_SIZE, name, 8, 3);
+        table_ratio("stream", "gb_per_s", BULK_SIZE, name,
+                    strstr(name, "pour") ? "grpc-pour-32" : "grpc-sink-32");
+        table_value("stream", "server_peak_mib", BULK_SIZE, name, 16, 0);
+        printf("\n");
     }
 }
 
@@ -123,4 +178,5 @@ table_stream(unsigned rounds, double seconds)
             printf("\n");
         }
     }
+    table_crowds();
 }

@@ -1,6 +1,6 @@
 /*
  * Subjects "rpcrt-pour", a stream of the server, and "rpcrt-sink", one of the
- * client: one stream at a time, through the stubs that wait.
+ * client: one stream through the stubs that wait, or 32 if the name ends with "-32".
  */
 #include "bench/meter.h"
 #include "bench/service.h"
@@ -31,6 +31,7 @@ send_all(struct rpcrt_call *call, struct meter *meter, unsigned size)
 {
     Bench__EchoRequest message = BENCH__ECHO_REQUEST__INIT;
     const Bench__SinkReply *reply;
+    uint64_t n_sent = 0;
 
     message.payload.data = service_payload;
     message.payload.len = size;
@@ -39,31 +40,50 @@ send_all(struct rpcrt_call *call, struct meter *meter, unsigned size)
         if (!echo_sink_send(call, &message)) {
             subject_fail("rpcrt: %s", rpcrt_call_message(call));
         }
+        n_sent++;
     } while (meter_count(meter));
     if (echo_sink_finish(call, &reply) != RPCRT_OK ||
-        reply->messages != meter->n_messages) {
+        reply->messages != n_sent) {
         subject_fail("rpcrt: messages are missing: %s",
                      rpcrt_call_message(call));
     }
 }
 
+struct run {
+    const struct subject_args *args;
+    struct rpcrt_channel *channel;
+    struct meter meter;
+};
+
+static void *
+run_stream(void *arg)
+{
+    struct run *run = arg;
+    struct rpcrt_call *call;
+
+    service_must(rpcrt_call_new(run->channel, 0, &call));
+    if (strstr(run->args->name, "pour") != NULL) {
+        take_all(call, &run->meter, run->args->depth);
+    } else {
+        send_all(call, &run->meter, run->args->depth);
+    }
+    rpcrt_call_free(call);
+    return NULL;
+}
+
 static void
 measure(const struct subject_args *args)
 {
-    struct rpcrt_channel *channel = service_channel(args);
-    struct rpcrt_call *call;
-    struct meter meter;
+    struct run run = {.args = args, .channel = service_channel(args)};
 
-    service_must(rpcrt_call_new(channel, 0, &call));
-    meter_start(&meter, args->seconds);
-    if (strcmp(args->name, "rpcrt-pour") == 0) {
-        take_all(call, &meter, args->depth);
+    meter_start(&run.meter, args->seconds);
+    if (strstr(args->name, "-32") != NULL) {
+        meter_share(&run.meter, 32, run_stream, &run);
     } else {
-        send_all(call, &meter, args->depth);
+        (void)run_stream(&run);
     }
-    meter_print(&meter);
-    rpcrt_call_free(call);
-    rpcrt_channel_free(channel);
+    meter_print(&run.meter);
+    rpcrt_channel_free(run.channel);
 }
 
 int

@@ -20,7 +20,7 @@ extern "C" {
 
 /* Bytes of each request's and each reply's payload. */
 #define SUBJECT_PAYLOAD_SIZE 64u
-#define SUBJECT_DEPTH_MAX (1u << 20)
+#define SUBJECT_DEPTH_MAX (3u << 20)
 /* Budget of each call, where the subject has deadlines. */
 #define SUBJECT_TIMEOUT_MS 5000u
 
