@@ -42,11 +42,14 @@ enum {
     WINDOW,
     HEADERS,
     STAMP,
+    ASK,
+    GRANT,
+    ALLOW,
     HEADER_SIZE = 24,
     FRAME_SIZE = 16
 };
 enum { START = 1, END = 2, REFUSED = 4, STAMPED = 8, RETRY = 16, MORE = 1 };
-enum { HAS_STAMPS = 1 };
+enum { HAS_STAMPS = 1, HAS_ASKS = 2 };
 
 void put_header(struct bytes *bytes, uint16_t keep, uint64_t session,
                 uint64_t seq);
