@@ -86,10 +86,11 @@ obey(void)
         refuses = true;
     } else if (strcmp(line, "hold") == 0) {
         holds = true;
-    } else if (strcmp(line, "go") == 0) {
+    }
+    (void)puts(line); /* before anything that the held call prints */
+    if (strcmp(line, "go") == 0) {
         (void)sem_post(&go);
     }
-    (void)puts(line);
     return line;
 }
 
@@ -169,8 +170,12 @@ on_paid(struct rpcrt_call *call, void *arg)
 static int
 call_at(const char *address, const char *amount)
 {
-    const struct rpcrt_channel_options options = {.keepalive_ms = TIMEOUT_MS,
-                                                  .backoff_ms_min = 1};
+    /* Keep every timer beyond the clock's jump, which would look like a freeze. */
+    const struct rpcrt_channel_options options = {
+        .keepalive_ms = TIMEOUT_MS,
+        .keepalive_timeout_ms = TIMEOUT_MS,
+        .connect_timeout_ms = TIMEOUT_MS,
+        .backoff_ms_min = 1};
     Google__Protobuf__UInt32Value request =
         GOOGLE__PROTOBUF__UINT32_VALUE__INIT;
     struct rpcrt_channel *channel;
