@@ -45,7 +45,7 @@ for entry in $pages; do
 done
 
 # Each name in the tables of tests/README.md is a folder, a fixture, a suite or a group of tests.
-groups=$(grep -rhoE '^[A-Za-z_]*(Test|TEST)[A-Za-z_]*\([a-z_0-9]+,' tests --include='*.c' | sed 's/.*(//; s/,//' | sort -u)
+groups=$(grep -rhoE '^[A-Za-z_]*(Test|TEST|EACH_)[A-Za-z_]*\([a-z_0-9]+,' tests --include='*.c' | sed 's/.*(//; s/,//' | sort -u)
 for name in $(grep '^|' tests/README.md | quoted /dev/stdin '[a-z][a-z0-9_/*.-]*'); do
     [ -e "tests/$name" ] || [ -e "$name" ] || [ -n "$(find tests -name "${name##*/}" -type f)" ] ||
         grep -q "^${name%\*}" tests/suites.txt || echo "$groups" | grep -qx "$name" ||
