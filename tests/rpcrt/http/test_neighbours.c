@@ -4,12 +4,11 @@
  */
 #include "http/client/h1_call.h"
 #include "rpcrt/http/ground.h"
+#include "support/stream.h"
 
 #include <string.h>
 
 #define N_STALLED 24u
-/* At session_bytes_max, a call waits 5 s for the streams that have just stalled. */
-#define N_ROUNDS 2u
 #define LIMIT (2u << 20)
 #define WINDOW (128u << 10)
 /* A reply of this size is partly sent when HTTP's buffers fill. */
@@ -81,7 +80,7 @@ expect_service(struct rpcrt_channel *channel)
     Probe__V1__Step step = PROBE__V1__STEP__INIT;
     const Probe__V1__SumReply *sum;
 
-    CALL(call, channel);
+    CALL_OF(call, bed_call(channel, 4 * BED_TIMEOUT_MS));
     probe_sum_open(call);
     step.payload = (ProtobufCBinaryData){LIMIT / 5, probe_pattern(0)};
     for (unsigned i = 0; i < 3 && probe_sum_send(call, &step); i++) {
@@ -90,6 +89,31 @@ expect_service(struct rpcrt_channel *channel)
     CALL_OF(download, open_download(channel, 20, 0));
     expect_ok(download, finish_download(download));
     bed_echo(call, LIMIT / 3);
+}
+
+/* At session_bytes_max, a call waits 5 s for streams that have just stalled. So call
+ * only where that makes the first stream the oldest, and the last the youngest. */
+static bool
+is_service_due(unsigned i)
+{
+    return i == 0 || i >= N_STALLED - 2;
+}
+
+/* Open downloads that nobody reads, and make other calls until one has ended. */
+static void
+open_unread(struct ground *ground, struct rpcrt_channel *channel,
+            struct rpcrt_call **unread, size_t request_size)
+{
+    for (unsigned i = 0; i < N_STALLED; i++) {
+        unread[i] = open_download(channel, 200, request_size);
+        if (i == 0) {
+            (void)await_standstill(&ground->probe.n_poured);
+        }
+        while (i == N_STALLED - 2 && ground->probe.n_lost == 0) {
+            expect_service(channel);
+        }
+    }
+    expect_service(channel);
 }
 
 static void
@@ -104,7 +128,7 @@ check_uploads(const char *scheme, const struct ground_options *options,
     CALL_ARRAY(stalled, N_STALLED);
     for (unsigned i = 0; i < N_STALLED; i++) {
         stalled[i] = stall_upload(channel, 4);
-        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
+        if (is_service_due(i) || options->http.held_bytes_max != 0) {
             expect_service(channel);
         }
     }
@@ -143,12 +167,7 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_at_session_bytes_max)
     GROUND(ground, &options);
     CHANNEL_OF(channel, dial(&ground, scheme));
     CALL_ARRAY(unread, N_STALLED);
-    for (unsigned i = 0; i < N_STALLED; i++) {
-        unread[i] = open_download(channel, 200, 0);
-        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
-            expect_service(channel);
-        }
-    }
+    open_unread(&ground, channel, unread, 0);
     expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
                 finish_download(unread[0]));
     expect_ok(unread[N_STALLED - 1], finish_download(unread[N_STALLED - 1]));
@@ -163,12 +182,7 @@ EACH_SCHEME(neighbours, outlive_unread_downloads_with_large_requests)
     GROUND(ground, &options);
     CHANNEL_OF(channel, dial(&ground, scheme));
     CALL_ARRAY(unread, N_STALLED);
-    for (unsigned i = 0; i < N_STALLED; i++) {
-        unread[i] = open_download(channel, 200, LIMIT / 2);
-        if ((i + 1) % (N_STALLED / N_ROUNDS) == 0) {
-            expect_service(channel);
-        }
-    }
+    open_unread(&ground, channel, unread, LIMIT / 2);
     expect_code(unread[0], RPCRT_RESOURCE_EXHAUSTED,
                 finish_download(unread[0]));
 }
@@ -207,7 +221,7 @@ EACH_SCHEME(neighbours, a_stream_outlives_a_flood_of_unary_calls)
     CHANNEL_OF(channel, dial(&ground, scheme));
     CALL_OF(upload, stall_upload(channel, 3));
     CALL_ARRAY(calls, 3);
-    CALL(surplus, channel);
+    CALL_OF(surplus, bed_call(channel, 4 * BED_TIMEOUT_MS));
     request.payload = (ProtobufCBinaryData){LIMIT / 4 - 1000, probe_pattern(0)};
     for (unsigned i = 0; i < 3; i++) {
         calls[i] = bed_call(channel, 0);
