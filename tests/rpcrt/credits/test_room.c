@@ -100,6 +100,14 @@ Test(room, admits_any_message_that_is_alone_in_its_way)
     cr_assert(rpcrt__held_admits(&held, LIMIT, RPCRT__OUT, LIMIT, false));
 }
 
+Test(room, admits_a_huge_message_beside_small_calls)
+{
+    const struct rpcrt__held held = {.bytes[RPCRT__IN][RPCRT__QUIET] = 1};
+
+    cr_assert(rpcrt__held_admits(&held, LIMIT, RPCRT__IN, LIMIT - 1, false));
+    cr_assert_not(rpcrt__held_admits(&held, LIMIT, RPCRT__IN, LIMIT, false));
+}
+
 static bool
 admits_by_total(const struct rpcrt__held *held, size_t max, enum rpcrt__way way,
                 size_t size, bool has_backlog)
