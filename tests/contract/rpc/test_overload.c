@@ -273,6 +273,8 @@ Test(overload, ends_with_the_server, .timeout = 60)
     rpcrt_server_free(bed.server);
     bed.server = NULL;
     bed_await(&crowd.n_done, 50);
-    cr_assert_eq(atomic_load(&bed.probe.n_cancelled), 1);
+    /* The next call may get the freed turn just before it is cancelled too. */
+    cr_assert_geq(atomic_load(&bed.probe.n_cancelled), 1);
+    cr_assert_eq(atomic_load(&bed.probe.n_hanging), 0);
     close_bed();
 }
