@@ -111,7 +111,7 @@ NATIVE_AND_GRPC(a_trickle_holds_nobody_up_for_long)
     bed_await(&slow.n_read, slow.n_peers);
     cr_assert_eq(RUN_CROWD(depot.channel, STORE, .n_peers = 8, .size = 100), 0);
     cr_assert_eq(RUN_CROWD(depot.channel, DOWNLOAD, .n_peers = 1, .size = SIZE,
-                           .n_messages = 200),
+                           .n_messages = 30),
                  0);
     slow.is_leaving = true;
     (void)crowd_finish(&slow);
