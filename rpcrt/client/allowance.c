@@ -28,7 +28,7 @@ rpcrt__allowance_on_grant(struct rpcrt__connection *connection,
         node != NULL ? RPCRT__ELEMENT(node, struct rpcrt_call, by_id) : NULL;
 
     if (id == 0) {
-        /* Those that still aren't covered ask again. */
+        /* A request that the grant doesn't cover asks again. */
         connection->allowance.singles = own;
         rpcrt__list_move(&connection->allowance.waiting, &connection->sending);
     } else if (call != NULL && call->streaming) {
