@@ -231,6 +231,17 @@ rpcrt__mbedtls_parse_key(mbedtls_pk_context *key, const unsigned char *text,
 }
 
 bool
+rpcrt__mbedtls_has_mutex(const mbedtls_pk_context *key)
+{
+#if MBEDTLS_VERSION_MAJOR >= 4
+    (void)key;
+    return false; /* PSA makes a context for each signature */
+#else
+    return mbedtls_pk_get_type(key) == MBEDTLS_PK_RSA;
+#endif
+}
+
+bool
 rpcrt__mbedtls_is_key_of(mbedtls_pk_context *key, mbedtls_x509_crt *crt)
 {
 #if MBEDTLS_VERSION_MAJOR >= 4

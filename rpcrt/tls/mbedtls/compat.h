@@ -63,6 +63,9 @@ uint64_t rpcrt__mbedtls_time_cipher(enum rpcrt__mbedtls_cipher cipher);
 int rpcrt__mbedtls_parse_key(mbedtls_pk_context *key, const unsigned char *text,
                              size_t size);
 
+/* Return true if threads that sign with this key wait for each other. */
+bool rpcrt__mbedtls_has_mutex(const mbedtls_pk_context *key);
+
 /* Return true if the private key belongs to the certificate. [locked] */
 bool rpcrt__mbedtls_is_key_of(mbedtls_pk_context *key, mbedtls_x509_crt *crt);
 

@@ -49,7 +49,7 @@ choose_suites(void)
 }
 
 static int
-auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
+auth_mode(const struct rpcrt__tls_certs *certs)
 {
     if (!certs->server) {
         return MBEDTLS_SSL_VERIFY_REQUIRED;
@@ -57,8 +57,8 @@ auth_mode(const struct rpcrt__tls_certs *certs, bool client_cert_optional)
     if (!certs->has_ca) {
         return MBEDTLS_SSL_VERIFY_NONE; /* don't request a client certificate */
     }
-    return client_cert_optional ? MBEDTLS_SSL_VERIFY_OPTIONAL
-                                : MBEDTLS_SSL_VERIFY_REQUIRED;
+    return certs->client_cert_optional ? MBEDTLS_SSL_VERIFY_OPTIONAL
+                                       : MBEDTLS_SSL_VERIFY_REQUIRED;
 }
 
 /* Return true if the names of all CAs fit into a request for a client
@@ -77,10 +77,10 @@ can_name_all(const mbedtls_x509_crt *ca)
 
 int
 rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
-                       bool client_cert_optional)
+                       struct rpcrt__tls_signer *signer)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    mbedtls_ssl_config *config = &certs->config;
+    mbedtls_ssl_config *config = &signer->config;
     int rc;
 
     rc = mbedtls_ssl_config_defaults(
@@ -93,7 +93,7 @@ rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
     (void)pthread_once(&once, choose_suites);
     mbedtls_ssl_conf_ciphersuites(config, suites);
     mbedtls_ssl_conf_cert_profile(config, &mbedtls_x509_crt_profile_next);
-    mbedtls_ssl_conf_authmode(config, auth_mode(certs, client_cert_optional));
+    mbedtls_ssl_conf_authmode(config, auth_mode(certs));
     mbedtls_ssl_conf_renegotiation(config, MBEDTLS_SSL_RENEGOTIATION_DISABLED);
     mbedtls_ssl_conf_legacy_renegotiation(config,
                                           MBEDTLS_SSL_LEGACY_NO_RENEGOTIATION);
@@ -108,7 +108,7 @@ rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
                                           can_name_all(&certs->cas->list));
     }
     if (certs->has_cert) {
-        return mbedtls_ssl_conf_own_cert(config, &certs->cert, &certs->key);
+        return mbedtls_ssl_conf_own_cert(config, &certs->cert, &signer->key);
     }
     return 0;
 }

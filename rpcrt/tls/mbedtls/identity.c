@@ -38,7 +38,8 @@ no_memory(struct rpcrt__error *error)
 }
 
 static enum rpcrt_code
-read_key(const char *path, mbedtls_pk_context *key, struct rpcrt__error *error)
+read_key(const char *path, struct rpcrt__tls_signers *signers,
+         struct rpcrt__error *error)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code;
@@ -51,13 +52,15 @@ read_key(const char *path, mbedtls_pk_context *key, struct rpcrt__error *error)
     rpcrt__tls_lock();
     /* Check errno, because mbedTLS takes a lack of memory for a bad key. */
     errno = 0;
-    rc = rpcrt__mbedtls_parse_key(key, pem.text, pem.size);
+    rc = rpcrt__mbedtls_parse_key(&signers->first.key, pem.text, pem.size);
     rpcrt__tls_unlock();
     if (rc != 0) {
         code = errno == ENOMEM ? no_memory(error)
                                : reject(error, RPCRT__PEM_KEY, path, rc);
+        rpcrt__pem_wipe(&pem);
+    } else {
+        rpcrt__tls_signers_adopt(signers, &pem);
     }
-    rpcrt__pem_wipe(&pem);
     return code;
 }
 
@@ -124,13 +127,13 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
                                 tls->cert_file,
                                 certs->server ? "server" : "client");
     }
-    code = read_key(tls->key_file, &certs->key, error);
+    code = read_key(tls->key_file, &certs->signers, error);
     if (code != RPCRT_OK) {
         return code;
     }
     rpcrt__tls_lock();
     errno = 0;
-    is_pair = rpcrt__mbedtls_is_key_of(&certs->key, &certs->cert);
+    is_pair = rpcrt__mbedtls_is_key_of(&certs->signers.first.key, &certs->cert);
     rpcrt__tls_unlock();
     if (!is_pair && errno == ENOMEM) {
         return no_memory(error);
@@ -192,21 +195,19 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
         }
     }
     rpcrt__tls_lock();
-    rc = rpcrt__tls_config_init(certs, tls->client_cert_optional);
+    rc = rpcrt__tls_config_init(certs, &certs->signers.first);
     rpcrt__tls_unlock();
     return rc == 0 ? RPCRT_OK : no_memory(error);
 }
 
-/* mbedtls_pk_free() wipes the private key. */
 void
 rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs)
 {
     if (certs == NULL || atomic_fetch_sub(&certs->refs, 1) > 1) {
         return;
     }
+    rpcrt__tls_signers_fini(&certs->signers);
     rpcrt__tls_lock();
-    mbedtls_ssl_config_free(&certs->config);
-    mbedtls_pk_free(&certs->key);
     mbedtls_x509_crt_free(&certs->cert);
     mbedtls_x509_crl_free(&certs->crl);
     rpcrt__tls_unlock();
@@ -231,10 +232,10 @@ certs_new(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *error,
     }
     atomic_init(&certs->refs, 1);
     certs->server = server;
+    certs->client_cert_optional = tls->client_cert_optional;
     mbedtls_x509_crl_init(&certs->crl);
     mbedtls_x509_crt_init(&certs->cert);
-    mbedtls_pk_init(&certs->key);
-    mbedtls_ssl_config_init(&certs->config);
+    rpcrt__tls_signers_init(&certs->signers);
     rpcrt__tls_cache_init(&certs->sessions);
     code = certs_fill(certs, tls, error);
     if (code != RPCRT_OK) {

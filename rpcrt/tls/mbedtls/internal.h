@@ -6,6 +6,7 @@
 #ifndef RPCRT_TLS_MBEDTLS_INTERNAL_H
 #define RPCRT_TLS_MBEDTLS_INTERNAL_H
 
+#include "core/list.h"
 #include "tls/end.h"
 #include "tls/mbedtls/cache.h"
 #include "tls/mbedtls/compat.h"
@@ -56,17 +57,53 @@ int rpcrt__tls_decode_block(char **block, const char *begin, const char *end,
                             mbedtls_pem_context *pem, uint8_t **ret_der,
                             size_t *ret_size);
 
+/* -- signers.c ------------------------------------------------------------- */
+
+struct rpcrt__tls_certs;
+
+/* A configuration, with its own copy of the identity's key if that has one. */
+struct rpcrt__tls_signer {
+    struct rpcrt__list node;
+    unsigned n_handshakes; /* those that may still sign with `key` */
+    mbedtls_pk_context key;
+    mbedtls_ssl_config config;
+};
+
+struct rpcrt__tls_signers {
+    struct rpcrt__tls_signer first;
+    struct rpcrt__pem pem; /* the key's text; empty if it needs no copies */
+    unsigned n_max;
+    pthread_mutex_t lock;   /* guards the fields below, and `n_handshakes` */
+    struct rpcrt__list all; /* the least recently taken first */
+    unsigned n;
+};
+
+void rpcrt__tls_signers_init(struct rpcrt__tls_signers *signers);
+void rpcrt__tls_signers_fini(struct rpcrt__tls_signers *signers);
+
+/* Take ownership of the text from which the first signer's key was parsed. */
+void rpcrt__tls_signers_adopt(struct rpcrt__tls_signers *signers,
+                              struct rpcrt__pem *pem);
+
+/* Choose the signer for a handshake, and release it when that is over. Its
+ * configuration stays valid as long as `certs`. Releasing NULL does nothing. */
+struct rpcrt__tls_signer *
+rpcrt__tls_signer_take(struct rpcrt__tls_certs *certs);
+void rpcrt__tls_signer_release(struct rpcrt__tls_certs *certs,
+                               struct rpcrt__tls_signer *signer);
+
 /* -- identity.c ------------------------------------------------------------ */
 
 /* The contents of an identity's files. Connections on many threads share the
  * struct. After loading, only mbedTLS writes to it (lock.h), except for
- * `refs` and for `sessions`, which has its own lock. The last reference frees
+ * `refs`, and for `signers` and `sessions`, which have locks. The last reference frees
  * it. */
 struct rpcrt__tls_certs {
     atomic_uint refs;
     bool server;
     bool has_ca;
     bool has_cert;
+    bool client_cert_optional;
     char *ca_file;                         /* NULL without CAs */
     char *cert_file;                       /* NULL without a certificate */
     struct rpcrt__tls_cas *cas;            /* NULL without CAs */
@@ -74,8 +111,7 @@ struct rpcrt__tls_certs {
     struct rpcrt__tls_revocation *revoked; /* sorted by serial number */
     size_t n_revoked;
     mbedtls_x509_crt cert;
-    mbedtls_pk_context key;
-    mbedtls_ssl_config config;
+    struct rpcrt__tls_signers signers;
     struct rpcrt__tls_cache sessions;
 };
 
@@ -87,10 +123,10 @@ void rpcrt__tls_certs_unref(struct rpcrt__tls_certs *certs);
 
 /* -- config.c -------------------------------------------------------------- */
 
-/* Set the protocol versions, the algorithms and the check of client certificates for every
- * connection with these certificates. Returns an mbedTLS error code. [locked] */
+/* Set the protocol versions, the algorithms and the check of client certificates in a signer's
+ * configuration. Returns an mbedTLS error code. [locked] */
 int rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
-                           bool client_cert_optional);
+                           struct rpcrt__tls_signer *signer);
 
 /* -- crl.c ----------------------------------------------------------------- */
 
