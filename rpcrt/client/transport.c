@@ -233,15 +233,6 @@ rpcrt__address_names_http(const char *address)
 }
 
 bool
-rpcrt__transport_is_http_thread(void)
-{
-    const struct rpcrt__client_transport *transport =
-        atomic_load(&http_transport);
-
-    return transport != NULL && transport->is_own_thread();
-}
-
-bool
 rpcrt__address_is_tls(const char *address)
 {
     return begins(address, native_secure_schemes) ||

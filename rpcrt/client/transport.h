@@ -26,10 +26,6 @@ rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
  * transport. */
 bool rpcrt__address_names_http(const char *address);
 
-/* Return true if the calling thread is the one that serves the HTTP connections
- * of all channels. */
-bool rpcrt__transport_is_http_thread(void);
-
 /* Return true if a server's address has a TLS scheme. */
 bool rpcrt__address_is_tls(const char *address);
 

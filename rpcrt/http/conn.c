@@ -1,23 +1,39 @@
 #include "http/conn.h"
 
 #include "core/alloc.h"
+#include "core/clock.h"
 #include "http/socket.h"
 
 /* -- lifecycle ------------------------------------------------------------- */
+
+static void
+run(struct http_conn *conn, unsigned events)
+{
+    http_conn_count_run(conn->lead);
+    if (!conn->ops->ready(conn, events)) {
+        http_conn_close(conn);
+    }
+}
 
 static void
 on_ready(struct http_source *source, unsigned events)
 {
     struct http_conn *conn = RPCRT__ELEMENT(source, struct http_conn, source);
 
-    if (!conn->dead && !conn->ops->ready(conn, events)) {
-        http_conn_close(conn);
+    if (conn->dead) {
+        return;
+    }
+    if (http_conn_is_astray(conn->lead)) {
+        /* The first loop gets the event again, as it is level-triggered. */
+        http_loop_requeue(conn->lead);
+    } else {
+        run(conn, events);
     }
 }
 
 void *
-http_conn_new(size_t size, const struct http_conn_ops *ops,
-              struct http_loop *loop, int fd, struct http_secure *secure)
+http_conn_new(size_t size, const struct http_conn_ops *ops, int fd,
+              struct http_secure *secure)
 {
     struct http_conn *conn = rpcrt__calloc(1, size);
 
@@ -27,7 +43,7 @@ http_conn_new(size_t size, const struct http_conn_ops *ops,
     }
     conn->source.ready = on_ready;
     conn->ops = ops;
-    conn->loop = loop;
+    conn->lead = conn;
     conn->fd = fd;
     conn->events = EPOLLIN;
     conn->secure = secure;
@@ -36,21 +52,55 @@ http_conn_new(size_t size, const struct http_conn_ops *ops,
     return conn;
 }
 
+bool
+http_conn_watch(struct http_conn *conn)
+{
+    return conn->fd < 0 ||
+           http_loop_watch(conn->loop, &conn->source, conn->fd, conn->events);
+}
+
+void
+http_conn_unwatch(const struct http_conn *conn)
+{
+    if (conn->fd >= 0) {
+        (void)epoll_ctl(conn->loop->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
+    }
+}
+
+/* Add a connection that has arrived to its loop, with its members and its
+ * timeouts. Returns false if it must close. */
+static bool
+arrive(struct http_conn *conn)
+{
+    struct http_loop *loop = conn->loop;
+    bool ok = http_conn_watch(conn);
+
+    rpcrt__list_append(&loop->conns, &conn->node);
+    if (conn->members != NULL) {
+        RPCRT__EACH(struct http_conn, member, node, conn->members)
+        {
+            ok = ok && http_conn_watch(member);
+        }
+    }
+    return ok && (!conn->started || conn->ops->tick == NULL ||
+                  conn->ops->tick(conn, rpcrt__now_ns(), &loop->tick_ns));
+}
+
 void
 http_conn_run(struct http_conn *conn)
 {
     bool reads = conn->read_pending && !conn->read_paused;
 
-    if (!rpcrt__list_empty(&conn->node)) {
-        conn->read_pending = conn->read_pending && !reads;
-        on_ready(&conn->source, reads ? EPOLLIN : 0);
-        return;
-    }
-    rpcrt__list_append(&conn->loop->conns, &conn->node);
-    if ((conn->fd >= 0 &&
-         !http_loop_watch(conn->loop, &conn->source, conn->fd, conn->events)) ||
-        !conn->ops->start(conn)) {
+    if (rpcrt__list_empty(&conn->node) && !arrive(conn)) {
         http_conn_close(conn);
+    } else if (conn->started) {
+        conn->read_pending = conn->read_pending && !reads;
+        run(conn, reads ? EPOLLIN : 0);
+    } else {
+        conn->started = true;
+        if (!conn->ops->start(conn)) {
+            http_conn_close(conn);
+        }
     }
 }
 
@@ -60,9 +110,7 @@ http_conn_close_socket(struct http_conn *conn)
     http_buffer_free(&conn->out);
     /* Unregister explicitly: if a child process has a copy of the socket, epoll
      * would keep reporting events after close(). */
-    if (conn->fd >= 0) {
-        (void)epoll_ctl(conn->loop->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
-    }
+    http_conn_unwatch(conn);
     http_socket_close(conn->fd, conn->secure);
     conn->fd = -1;
     conn->secure = NULL;

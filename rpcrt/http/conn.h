@@ -4,7 +4,7 @@
  * The protocol lives behind struct http_conn_ops. The server has one such
  * table, and the client has one for each kind of connection. Only the holder of
  * the loop's `run` lock may touch a connection, except for its atomic fields
- * and those marked [loop's lock], which loop->lock guards.
+ * and those marked with another lock of loop.h.
  */
 #ifndef RPCRT_HTTP_CONN_H
 #define RPCRT_HTTP_CONN_H
@@ -62,13 +62,23 @@ struct http_conn_ops {
 struct http_conn {
     struct http_source source;
     const struct http_conn_ops *ops;
-    void *owner; /* context for the callbacks in `ops` */
-    struct http_loop *loop;
-    struct rpcrt__list node;      /* in loop->conns, the owner's list, or
-                                     loop->dead */
-    struct rpcrt__idnode by_peer; /* keyed by the peer id; id 0: has none */
-    int fd;                       /* -1: no socket, only receives commands */
-    unsigned events;              /* epoll events being watched */
+    void *owner;            /* context for the callbacks in `ops` */
+    struct http_loop *loop; /* written with `run` and [shard] */
+    /* In loop->conns, its lead's `members`, or loop->dead. It is in no list while
+     * it is on its way to a loop. */
+    struct rpcrt__list node;
+    struct http_shard *shard;     /* NULL if it has no peer id */
+    struct rpcrt__idnode by_peer; /* keyed by the peer id [shard] */
+    /* Connections that share state must share a loop. Only their lead has a peer
+     * id, and the others are its members. Most connections lead only themselves. */
+    struct http_conn *lead;
+    struct rpcrt__list *members; /* may be NULL */
+    /* Once `*tied` is true, the connection runs on the first loop only. NULL if
+     * that never happens. */
+    const atomic_bool *tied;
+    unsigned period; /* the loop's period in which it or a member last ran */
+    int fd;          /* -1: no socket, only receives commands */
+    unsigned events; /* epoll events being watched */
     struct http_secure *secure;
     struct http_buffer out;
     uint64_t sent;          /* total bytes written to the socket */
@@ -79,6 +89,7 @@ struct http_conn {
     bool read_paused;       /* too much input or output is queued */
     bool read_pending; /* read again without waiting for an event: OpenSSL may
                           hold buffered bytes */
+    bool started;      /* `ops->start` has run */
     bool dead;
 
     void *http;             /* the HTTP version's private state */
@@ -88,16 +99,41 @@ struct http_conn {
     uint32_t grown;         /* bytes added to the windows of all open streams */
     uint32_t most_grown;    /* the peak of `grown` */
 
-    /* The node in loop->ready, and a request to close. [loop's lock] */
-    struct rpcrt__list ready;
-    bool must_close;
+    struct rpcrt__list ready; /* in loop->ready [queue] */
+    atomic_bool must_close;
 };
+
+static inline bool
+http_conn_is_tied(const struct http_conn *conn)
+{
+    return conn->tied != NULL && atomic_load(conn->tied);
+}
+
+/* Return true if a lead must move to the first loop before it runs again. */
+static inline bool
+http_conn_is_astray(const struct http_conn *conn)
+{
+    return conn->loop->number != 0 && http_conn_is_tied(conn);
+}
+
+/* Record that a lead adds to its loop's load in this period. */
+static inline void
+http_conn_count_run(struct http_conn *conn)
+{
+    conn->period = conn->loop->load.period;
+    conn->loop->load.has_run = true;
+}
 
 /* Allocate a zeroed struct of `size` bytes that begins with a connection, which
  * takes ownership of `fd` and `secure`. If out of memory, releases both and
  * returns NULL. Any thread may call this. */
-void *http_conn_new(size_t size, const struct http_conn_ops *ops,
-                    struct http_loop *loop, int fd, struct http_secure *secure);
+void *http_conn_new(size_t size, const struct http_conn_ops *ops, int fd,
+                    struct http_secure *secure);
+
+/* Make the connection's loop watch its socket, if it has one. Returns false if
+ * that fails. */
+RPCRT_MUST_CHECK bool http_conn_watch(struct http_conn *conn);
+void http_conn_unwatch(const struct http_conn *conn);
 
 /* Close a connection immediately. The loop frees its memory later. */
 void http_conn_close(struct http_conn *conn);
@@ -106,8 +142,8 @@ void http_conn_close(struct http_conn *conn);
  * receive commands. */
 void http_conn_close_socket(struct http_conn *conn);
 
-/* Run a connection from the loop's ready list: start it if it is new, and
- * otherwise call `ops->ready`. */
+/* Run a connection from the loop's ready list: watch it if it has just arrived,
+ * and call `ops->start` if it is new, or else `ops->ready`. */
 void http_conn_run(struct http_conn *conn);
 
 /* Watch the socket for exactly these epoll events. */

@@ -5,6 +5,7 @@
  */
 #include "server/server.h"
 
+#include "core/cgroup.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -82,27 +83,6 @@ raise_fd_limit(struct rpcrt_server *server)
     }
 }
 
-/* Read the first line of a file that begins with `prefix` into `line`. Returns
- * the text after the prefix, without the newline, or NULL if there is no such
- * line. */
-static const char *
-find_line(const char *path, const char *prefix, char *line, int size)
-{
-    FILE *file = fopen(path, "re");
-    const char *found = NULL;
-
-    while (file != NULL && found == NULL && fgets(line, size, file) != NULL) {
-        if (strncmp(line, prefix, strlen(prefix)) == 0) {
-            line[strcspn(line, "\n")] = '\0';
-            found = line + strlen(prefix);
-        }
-    }
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    return found;
-}
-
 /* Return the memory that the process may use: the smallest of the physical
  * memory, ulimit -d and its own cgroup's memory.max (cgroup v2). */
 static uint64_t
@@ -110,16 +90,9 @@ memory_bytes(void)
 {
     uint64_t bytes =
         (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    char line[256];
-    char path[300];
-    const char *text = find_line("/proc/self/cgroup", "0::", line, sizeof line);
+    uint64_t limit = rpcrt__cgroup_memory_max();
     struct rlimit data;
-    uint64_t limit;
 
-    (void)snprintf(path, sizeof path, "/sys/fs/cgroup%s/memory.max",
-                   text != NULL ? text : "");
-    text = find_line(path, "", line, sizeof line);
-    limit = text != NULL ? strtoull(text, NULL, 10) : 0; /* "max" gives 0 */
     if (limit > 0 && limit < bytes) {
         bytes = limit;
     }

@@ -3,7 +3,9 @@
  */
 #include "server/server.h"
 
+#include "core/cgroup.h"
 #include <stdarg.h>
+#include <stdio.h>
 
 void
 rpcrt__server_log(struct rpcrt_server *server, enum rpcrt_log_level level,
@@ -30,14 +32,23 @@ rpcrt__server_log_full_pool(struct rpcrt_server *server,
                             const struct rpcrt__served *served,
                             unsigned n_running)
 {
-    if (atomic_fetch_add(&server->n_full_pools, 1) == 0) {
-        rpcrt__server_log(
-            server,
-            server->options.log != NULL ? RPCRT_LOG_WARNING : RPCRT_LOG_ERROR,
-            "calls keep waiting for a worker, and %s has %u of %u: raise "
-            "workers_max if its handlers block, or limit it with "
-            "rpcrt_server_set_running_calls_max()",
-            served->method->path, n_running,
-            (unsigned)server->options.workers_max);
+    unsigned n_workers = server->options.workers_max;
+    char computing[64] = "";
+    unsigned n_cores;
+
+    if (atomic_fetch_add(&server->n_full_pools, 1) > 0) {
+        return;
     }
+    n_cores = rpcrt__count_cores();
+    if (n_cores > n_workers) {
+        (void)snprintf(computing, sizeof computing,
+                       " (if they compute, to the %u cores)", n_cores);
+    }
+    rpcrt__server_log(
+        server,
+        server->options.log != NULL ? RPCRT_LOG_WARNING : RPCRT_LOG_ERROR,
+        "calls keep waiting for a worker, and %s has %u of %u: raise "
+        "workers_max if its handlers block%s, or limit it with "
+        "rpcrt_server_set_running_calls_max()",
+        served->method->path, n_running, n_workers, computing);
 }

@@ -3,7 +3,7 @@
  * transports.
  *
  * If thousands of handshakes ran side by side, all would time out together. So
- * a few threads take them in order of arrival, and give priority to those
+ * at most one thread per core takes them in order of arrival, and give priority to those
  * already started. A waiting client costs a file descriptor and one small
  * allocation. No thread waits for one client, so a stalled client delays no
  * other.
@@ -21,8 +21,6 @@
 #include "core/list.h"
 #include "transport/link.h"
 #include <pthread.h>
-
-#define RPCRT__HANDSHAKE_THREADS_MAX 8u
 
 /* A listener's callbacks for its TLS handshakes. They run without a lock, on
  * the queue's threads; drop() also runs in rpcrt__handshakes_stop(). */
@@ -69,9 +67,13 @@ struct rpcrt__handshakes {
                          program's reserve (FDS_RESERVED) */
     uint64_t due_ns;  /* when to check for timeouts next */
     bool stopping;
-    unsigned n_idle;
     unsigned n_threads;
-    pthread_t threads[RPCRT__HANDSHAKE_THREADS_MAX];
+    unsigned n_polling; /* idle threads that wait for the file descriptors */
+    unsigned n_spare;   /* further idle threads, which wait for `needed` */
+    pthread_cond_t needed;
+    pthread_cond_t ended; /* signalled when the last thread ends */
+    bool has_ended;
+    pthread_t last_ended; /* not joined yet, if `has_ended` */
 };
 
 /* Initialise a queue for up to `max` handshakes. It uses only `on_warning` and

@@ -436,6 +436,7 @@ start(struct http_conn *conn)
     if (!http_link_adopted(link)) {
         return false;
     }
+    conn->members = &calls->conns;
     calls->fd = -1;
     calls->secure = NULL;
     h1 = http_h1_adopt(link, fd, secure);

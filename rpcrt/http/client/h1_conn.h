@@ -1,6 +1,6 @@
 /*
  * One of a link's HTTP/1.1 connections, which carries one request at a time. It
- * has no peer id on the loop: the link keeps it in a list, and closes it.
+ * is a member of the link's `conn` (conn.h), so the link closes it.
  *
  *   connecting --> TLS handshake --> busy <--> idle
  *

@@ -89,11 +89,12 @@ static bool
 evict_conn(struct http_port *port, bool include_evicted)
 {
     /* Start with the loop that will get the next connection. */
-    unsigned first = atomic_load(&port->next_loop);
+    unsigned first = atomic_load(&port->loops.next);
+    unsigned n = atomic_load(&port->loops.n);
     uint64_t peer = 0;
 
-    for (unsigned i = 0; i < port->loops.n && peer == 0; i++) {
-        struct http_loop *loop = &port->loops.each[(first + i) % port->loops.n];
+    for (unsigned i = 0; i < n && peer == 0; i++) {
+        struct http_loop *loop = port->loops.each[(first + i) % n];
 
         if (http_loop_is_current(loop)) {
             peer = evict_one(loop, include_evicted);
@@ -415,7 +416,7 @@ http_listen(void *link, const struct rpcrt__listen_options *options,
             listener->admin || strcmp(admin->address, address) == 0;
     }
     if (code == RPCRT_OK &&
-        !http_loop_watch(port->loops.each, &listener->source, listener->fd,
+        !http_loop_watch(port->loops.each[0], &listener->source, listener->fd,
                          EPOLLIN)) {
         code = fail(ret_error, address, "no memory");
     }
@@ -434,7 +435,7 @@ http_listen(void *link, const struct rpcrt__listen_options *options,
 void
 http_unlisten(void *link, void *handle)
 {
-    struct http_loop *loop = ((struct http_port *)link)->loops.each;
+    struct http_loop *loop = ((struct http_port *)link)->loops.each[0];
     struct http_listener *listener = handle;
     bool locks = !http_loop_is_current(loop);
 

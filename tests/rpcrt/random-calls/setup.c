@@ -257,6 +257,7 @@ draw_channel(void)
     GENTLE(channel.idle_timeout_ms, 1, 10, 100);
     POINTER(channel.prepare_socket, upsets_prepare_socket);
     POINTER(channel.prepare_socket_arg, &setup);
+    GENTLE(channel.parallel_callbacks, true);
 }
 
 /* Keep limits out of a gentle round's reach, so that RESOURCE_EXHAUSTED is always a fault. */
