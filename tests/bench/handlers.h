@@ -1,5 +1,5 @@
 /*
- * The work of a call, shared by the servers that handlers.py compares. A server
+ * The work of a call, shared by the servers that handlers.py and cores.py compare. A server
  * prints its address, and exits at the end of its input.
  */
 #ifndef BENCH_HANDLERS_H

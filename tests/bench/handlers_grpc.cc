@@ -1,5 +1,6 @@
 /*
- * gRPC's synchronous server for handlers.py. It has no limit on threads.
+ * gRPC's synchronous server for handlers.py and cores.py. It has no limit on
+ * threads. It takes the arguments of handlers_rpcrt.c.
  */
 #include "bench/handlers.h"
 
@@ -7,7 +8,9 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <fstream>
 #include <grpcpp/grpcpp.h>
+#include <sstream>
 
 using bench::Job;
 using grpc::ServerContext;
@@ -21,6 +24,9 @@ struct Service : bench::Work::Service {
     {
         do_job(job->compute_us(), job->block_us());
         if (!job->nested()) {
+            /* rpcrt's handler copies nothing either. */
+            reply->mutable_text()->swap(*const_cast<Job *>(job)->mutable_text());
+            reply->mutable_page()->Swap(const_cast<Job *>(job)->mutable_page());
             return Status::OK;
         }
         return to_self->Other(
@@ -41,9 +47,29 @@ struct Service : bench::Work::Service {
     }
 };
 
-int
-main()
+static std::string
+read_file(const char *path)
 {
+    std::stringstream text;
+
+    text << std::ifstream(path).rdbuf();
+    return text.str();
+}
+
+static std::shared_ptr<grpc::ServerCredentials>
+tls_credentials(const char *cert_file, const char *key_file)
+{
+    grpc::SslServerCredentialsOptions options;
+
+    options.pem_key_cert_pairs.push_back(
+        {read_file(key_file), read_file(cert_file)});
+    return grpc::SslServerCredentials(options);
+}
+
+int
+main(int argc, char **argv)
+{
+    bool tls = argc == 5;
     Service service;
     grpc::ServerBuilder builder;
     grpc::ChannelArguments arguments;
@@ -53,7 +79,9 @@ main()
     builder.AddChannelArgument(GRPC_ARG_ENABLE_CHANNELZ, 0);
     /* Keep idle threads, which is faster than the default. */
     builder.SetSyncServerOption(grpc::ServerBuilder::MAX_POLLERS, 64);
-    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(),
+    builder.AddListeningPort("127.0.0.1:0",
+                             tls ? tls_credentials(argv[3], argv[4])
+                                 : grpc::InsecureServerCredentials(),
                              &port);
     builder.RegisterService(&service);
     auto server = builder.BuildAndStart();
@@ -65,7 +93,7 @@ main()
     service.to_self = bench::Work::NewStub(grpc::CreateCustomChannel(
         "ipv4:127.0.0.1:" + std::to_string(port),
         grpc::InsecureChannelCredentials(), arguments));
-    printf("grpc://127.0.0.1:%d\n", port);
+    printf("%s://127.0.0.1:%d\n", tls ? "grpcs" : "grpc", port);
     fflush(stdout);
     while (getchar() != EOF) {
     }

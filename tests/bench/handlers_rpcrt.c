@@ -1,5 +1,8 @@
 /*
- * rpcrt's server for handlers.py:  handlers_rpcrt tcp|grpc WORKERS_MAX
+ * rpcrt's server for handlers.py and cores.py:
+ *
+ *   handlers_rpcrt tcp|grpc WORKERS_MAX
+ *   handlers_rpcrt grpcs WORKERS_MAX CERT KEY
  */
 #include "bench/handlers.h"
 
@@ -36,7 +39,9 @@ work(void *self, struct rpcrt_ctx *ctx, const Bench__Job *job,
      Bench__Job *reply)
 {
     (void)self;
-    (void)reply;
+    reply->text = job->text;
+    reply->page = job->page;
+    reply->n_page = job->n_page;
     do_job(job->compute_us, job->block_us);
     return job->nested ? call_self(ctx) : RPCRT_OK;
 }
@@ -65,11 +70,15 @@ main(int argc, char **argv)
     static const struct bench_work_service service = {
         .run = work, .other = work, .here = work};
     struct rpcrt_server_options options = {.log = log_errors};
+    struct rpcrt_tls tls = {.cert_file = NULL};
     struct rpcrt_server *server;
     char address[RPCRT_ADDRESS_SIZE];
 
-    if (argc != 3) {
-        errx(2, "usage: handlers_rpcrt tcp|grpc WORKERS_MAX");
+    if (argc != 3 && argc != 5) {
+        errx(2, "usage: handlers_rpcrt tcp|grpc|grpcs WORKERS_MAX [CERT KEY]");
+    }
+    if (argc == 5) {
+        tls = (struct rpcrt_tls){.cert_file = argv[3], .key_file = argv[4]};
     }
     options.workers_max = (uint32_t)strtoul(argv[2], NULL, 10);
     check(rpcrt_server_new(&options, &server));
@@ -77,14 +86,17 @@ main(int argc, char **argv)
     check(rpcrt_server_set_blocking(server, "/bench.Work/Here", false));
     check(rpcrt_http_enable(server, NULL));
     check(rpcrt_server_listen(server,
-                              strcmp(argv[1], "tcp") == 0
+                              argc == 5 ? "https://127.0.0.1:0"
+                              : strcmp(argv[1], "tcp") == 0
                                   ? "tcp://127.0.0.1:0"
                                   : "http://127.0.0.1:0",
-                              NULL));
+                              argc == 5 ? &tls : NULL));
     (void)snprintf(address, sizeof address, "%s%s", argv[1],
                    strchr(rpcrt_server_address(server, 0), ':'));
     check(rpcrt_http_enable_clients());
-    check(rpcrt_channel_new(address, NULL, &to_self));
+    if (argc == 3) { /* no load with TLS has nested calls */
+        check(rpcrt_channel_new(address, NULL, &to_self));
+    }
     (void)puts(address);
     (void)fflush(stdout);
     while (getchar() != EOF) {
