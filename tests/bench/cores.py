@@ -29,6 +29,7 @@ POOLS = {"rpcrt:worker": 31, "nng:poll": max(CORES, 8)}
 FETCH_US = 0.1
 # Nobody waits for the block cache, and only spare threads wait to stand by.
 HARMLESS = re.compile("rpcrt__block_|stand_by")
+MAPPED_FILE = re.compile(r"^(\w+)-(\w+) [^/\n]*(/.*)$", re.MULTILINE)
 SPREAD_MS = 1500
 PASS_MS_MAX = 2000
 # The layout of struct table in cores/locks.c.
@@ -98,13 +99,13 @@ class Subject(Program):
 
     def name_of(self, frames: list[int]) -> str:
         """Name a mutex by the function that takes it, or else by its library."""
-        files = [line.split() for line in (self.proc / "maps").read_text().splitlines()]
-        spans = [(*(int(x, 16) for x in m[0].split("-")), m[5]) for m in files if len(m) > 5]
+        maps = (self.proc / "maps").read_text()
+        spans = [(int(m[1], 16), int(m[2], 16), m[3]) for m in MAPPED_FILE.finditer(maps)]
         for address in frames:
-            for path in (str(s[2]) for s in spans if int(s[0]) <= address < int(s[1])):
+            for path in (path for start, end, path in spans if start <= address < end):
                 if ".so" in path:
                     return Path(path).name.split(".")[0]
-                offset = address - 1 - min(int(s[0]) for s in spans if s[2] == path)
+                offset = address - 1 - min(start for start, _, other in spans if other == path)
                 command = ["addr2line", "-f", "-e", path, hex(offset)]
                 function = subprocess.check_output(command, text=True).split()[0]
                 if not re.search("mtx_lock|mutex_lock", function):

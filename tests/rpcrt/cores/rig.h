@@ -65,7 +65,7 @@ void rig_start(struct rig *rig, void *(*fn)(void *caller));
 /* Join those threads, and check that no call has failed. */
 void rig_stop(struct rig *rig);
 
-/* Make blocking calls to Echo. */
-void *call_blocking(void *caller);
+/* Make blocking calls to Echo. `arg` is a caller. */
+void *call_blocking(void *arg);
 
 #endif
