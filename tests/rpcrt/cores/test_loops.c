@@ -3,6 +3,7 @@
  */
 #include "rpcrt/cores/rig.h"
 
+#include "support/descriptors.h"
 #include <rpcrt/http.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -26,25 +27,11 @@
 
 TestSuite(loops, .timeout = 180);
 
-static unsigned
-count_files(void)
-{
-    DIR *files = opendir("/proc/self/fd");
-    unsigned n = 0;
-
-    cr_assert_not_null(files);
-    while (readdir(files) != NULL) {
-        n++;
-    }
-    (void)closedir(files);
-    return n;
-}
-
 /* Load a rig twice, so that ended loops start again. */
 static void
 expect_loops_to_come_and_go(struct rig *rig, void *(*call)(void *caller))
 {
-    unsigned n_files = count_files();
+    unsigned n_files = count_descriptors();
 
     for (unsigned i = 0; i < 2; i++) {
         rig->work.peak = 0;
@@ -52,7 +39,7 @@ expect_loops_to_come_and_go(struct rig *rig, void *(*call)(void *caller))
         AWAIT(rig->work.peak >= 8);
         rig_stop(rig);
         AWAIT(threads_named("rpcrt:http") == LOOPS_KEPT);
-        AWAIT(count_files() <= n_files);
+        AWAIT(count_descriptors() <= n_files);
     }
     cr_assert_eq(rig->work.peak, 8, "%u loops on 8 cores", rig->work.peak);
 }
@@ -183,7 +170,7 @@ Test(loops, leave_the_last_descriptors_to_the_program)
     RIG(rig, "grpc", 16, .server_works = true);
     AWAIT(threads_named("rpcrt:http") == LOOPS_KEPT);
     cr_assert_eq(getrlimit(RLIMIT_NOFILE, &files), 0);
-    files.rlim_cur = count_files() + 32;
+    files.rlim_cur = count_descriptors() + 32;
     cr_assert_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
     rig.work.peak = 0;
     expect_server_loops(&rig, RPCRT_HTTP_THREADS);
