@@ -3,8 +3,8 @@
  * transports.
  *
  * If thousands of handshakes ran side by side, all would time out together. So
- * at most one thread per core takes them in order of arrival, and give priority to those
- * already started. A waiting client costs a file descriptor and one small
+ * threads, at most one per core, take them in order of arrival, and give priority to
+ * those already started. A waiting client costs a file descriptor and one small
  * allocation. No thread waits for one client, so a stalled client delays no
  * other.
  *
