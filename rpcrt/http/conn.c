@@ -9,7 +9,6 @@
 static void
 run(struct http_conn *conn, unsigned events)
 {
-    http_conn_count_run(conn->lead);
     if (!conn->ops->ready(conn, events)) {
         http_conn_close(conn);
     }
@@ -27,6 +26,7 @@ on_ready(struct http_source *source, unsigned events)
         /* The first loop gets the event again, as it is level-triggered. */
         http_loop_requeue(conn->lead);
     } else {
+        http_conn_count_run(conn->lead);
         run(conn, events);
     }
 }
@@ -91,9 +91,14 @@ http_conn_run(struct http_conn *conn)
 {
     bool reads = conn->read_pending && !conn->read_paused;
 
-    if (rpcrt__list_empty(&conn->node) && !arrive(conn)) {
+    /* An arrival doesn't count as a run, or idle connections would be passed on. */
+    if (!rpcrt__list_empty(&conn->node)) {
+        http_conn_count_run(conn);
+    } else if (!arrive(conn)) {
         http_conn_close(conn);
-    } else if (conn->started) {
+        return;
+    }
+    if (conn->started) {
         conn->read_pending = conn->read_pending && !reads;
         run(conn, reads ? EPOLLIN : 0);
     } else {
