@@ -10,6 +10,51 @@
 #include "kv/store/plan.h"
 #include "kv/v1/kv.server.h"
 
+/* The largest limit with which a range counts as a quick request. */
+#define QUICK_KEYS_MAX 100u
+
+/* -- fitness --------------------------------------------------------------- */
+
+/* Record the end of a request, if the engine has answered it. */
+static void
+answer_note(struct kvs_unanswered *requests, enum rpcrt_code code)
+{
+    if (requests != NULL && code != RPCRT_UNAVAILABLE &&
+        code != RPCRT_CANCELLED && code != RPCRT_DEADLINE_EXCEEDED) {
+        kvs_unanswered_answer(requests);
+    }
+}
+
+/* Return true if a range has one key, or few. A large one may take its time. */
+static bool
+range_is_quick(const struct kvs_range *range)
+{
+    return range->span.end.size == 0 ||
+           (range->limit > 0 && range->limit <= QUICK_KEYS_MAX);
+}
+
+static bool
+ops_are_quick(const struct kvs_ops *ops)
+{
+    size_t n = ops->n_items;
+
+    while (n > 0 && (ops->items[n - 1].kind == KVS_OP_PUT ||
+                     range_is_quick(&ops->items[n - 1].range))) {
+        n--;
+    }
+    return n == 0;
+}
+
+/* Count a job as waiting until its reply. */
+static void
+job_time(struct kvs_job *job)
+{
+    job->timed = job->requests != NULL;
+    if (job->timed) {
+        kvs_unanswered_enter(job->requests);
+    }
+}
+
 /* -- jobs ------------------------------------------------------------------ */
 
 /* Return the call's status, given a write's `error` and the `code` of making
@@ -35,6 +80,10 @@ job_reply(struct kvs_job *job)
     enum rpcrt_code code = kvs_message_header_or_error(
         job->ctx, &job->request.error, &job->request.header, job->header);
 
+    answer_note(job->requests, job->request.error.code);
+    if (job->timed) {
+        kvs_unanswered_leave(job->requests);
+    }
     if (code == RPCRT_OK && job->make_reply != NULL) {
         code = job->make_reply(job);
     }
@@ -80,6 +129,7 @@ kvs_job_begin(const struct kvs_service *service, struct rpcrt_ctx *ctx,
     job->make_reply = make_reply;
     job->space = space;
     job->right = right;
+    job->requests = service->requests;
     job->request.memory = kvs_message_memory(ctx);
     job->request.caller = ctx;
     job->request.done = job_done;
@@ -91,6 +141,9 @@ kvs_job_begin(const struct kvs_service *service, struct rpcrt_ctx *ctx,
 static enum rpcrt_code
 read_do(const struct kvs_service *service, struct kvs_job *job)
 {
+    if (range_is_quick(&job->read.range)) {
+        job_time(job);
+    }
     return kvs_job_code(job, kvs_engine_read(service->engine, &job->read));
 }
 
@@ -155,6 +208,9 @@ write_do(const struct kvs_service *service, struct kvs_job *job,
 {
     if (kvs_pause_is_recent(service->pause) && !kvs_plan_only_reads(txn)) {
         return write_hold(service, job, txn);
+    }
+    if (ops_are_quick(&txn->then) && ops_are_quick(&txn->otherwise)) {
+        job_time(job);
     }
     return kvs_job_code(job,
                         kvs_engine_write(service->engine, txn, &job->write));
@@ -300,6 +356,7 @@ put(void *self, struct rpcrt_ctx *ctx, const Kv__V1__PutRequest *request,
     /* Try the engine's fast path, which needs no job. */
     if (op.lease == 0 && kvs_engine_put(service->engine, space, op.key,
                                         op.value, &error, &header)) {
+        answer_note(service->requests, error.code);
         code =
             kvs_message_header_or_error(ctx, &error, &header, &reply->header);
         return write_status(ctx, &error, code);
@@ -369,6 +426,7 @@ range(void *self, struct rpcrt_ctx *ctx, const Kv__V1__RangeRequest *request,
     /* Try the engine's fast path, which needs no job. */
     if (is_get(request) && kvs_engine_get(service->engine, space, key, &memory,
                                           &error, &entry, &header)) {
+        answer_note(service->requests, error.code);
         code =
             kvs_message_header_or_error(ctx, &error, &header, &reply->header);
         return code == RPCRT_OK && entry.version > 0

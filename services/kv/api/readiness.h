@@ -38,9 +38,9 @@ struct kvs_readiness {
 /* Record whether the node calls itself ready. Any thread may call this. */
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);
 
-/* Record whether the server calls itself fit, and whether a ticker finds it
- * blocked: a member hangs, a cache lacks its store, or a primary its replicas.
- * The health status COMMON_FITNESS follows both. Any thread may call these. */
+/* Record whether the server's role makes it fit, and whether probe.h finds it
+ * blocked. The health status COMMON_FITNESS follows both. Any thread may call
+ * these. */
 void kvs_readiness_set_fit(struct kvs_readiness *readiness, bool fit);
 void kvs_readiness_set_blocked(struct kvs_readiness *readiness, bool blocked);
 

@@ -253,7 +253,7 @@ batch_step(struct lmdb *lmdb, struct lmdb_batch *batch,
     struct kvs_plan plan = {.changes = step->entries};
 
     kvs_plan_sum(&plan);
-    plan.grows = true;
+    plan.grows = !batch->urgent;
     if (plan.has_quotas) {
         atomic_store(&lmdb->base.has_quotas, true);
     }

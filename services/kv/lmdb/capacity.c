@@ -369,6 +369,28 @@ lmdb_capacity_exceed(struct lmdb *lmdb, int cause)
     return rc == 0;
 }
 
+bool
+lmdb_capacity_overdraw(struct lmdb *lmdb)
+{
+    struct lmdb_capacity *capacity = &lmdb->capacity;
+    uint64_t n = capacity->wanted + pages_of(&lmdb->file, EXCEED_BYTES);
+
+    if (capacity->wanted == 0 || capacity->page_end < capacity->page_end_max) {
+        return false;
+    }
+    if (capacity->overdraft == 0) {
+        lmdb_warn(lmdb, "the store exceeds its --map-size, to keep up with its "
+                        "cluster: delete something, or restart it with more");
+    }
+    if (capacity->page_next > capacity->page_end_max) {
+        n += capacity->page_next - capacity->page_end_max;
+    }
+    capacity->overdraft += n;
+    capacity->reserve_pages += n;
+    capacity->page_end_max += n;
+    return true;
+}
+
 int
 lmdb_capacity_update(struct lmdb *lmdb)
 {
@@ -473,7 +495,8 @@ lmdb_capacity_has_recovered(const struct lmdb *lmdb)
     const struct lmdb_capacity *capacity = &lmdb->capacity;
 
     return pages_left(lmdb, &capacity->usage) >
-           capacity->reserve_pages + capacity->reserve_pages / 4;
+           capacity->reserve_pages +
+               (capacity->reserve_pages - capacity->overdraft) / 4;
 }
 
 /* Return the pages for those of a plan's records that span several pages, which

@@ -91,6 +91,8 @@ struct lmdb_capacity {
     uint64_t pending_pages; /* freed pages that the next transaction can't
                                reuse, as last counted */
     uint64_t reserve_pages; /* pages reserved for deletions */
+    uint64_t overdraft;     /* pages that lmdb_capacity_overdraw() has added to
+                               both the size limit and the reserve */
     uint64_t n_branches;    /* branch pages in the index */
     uint64_t n_leaves;
     struct lmdb_usage usage; /* claimed by the current batch */
@@ -474,6 +476,11 @@ bool lmdb_capacity_has_contiguous(const struct lmdb *lmdb);
  * `cause`. A full map grows by one step, even beyond the size limit. Returns false
  * if another try is pointless, as on a full disk. */
 bool lmdb_capacity_exceed(struct lmdb *lmdb, int cause);
+
+/* Enlarge the reserve beyond the size limit, for a plan that didn't fit and
+ * that a member can't skip. Other writes get no more room, so the store stays
+ * full. Returns false if it is the disk that lacks the space. */
+bool lmdb_capacity_overdraw(struct lmdb *lmdb);
 
 /* Return how many log records this batch may prune, at most `n`. */
 uint64_t lmdb_capacity_prune_limit(struct lmdb *lmdb, uint64_t n);

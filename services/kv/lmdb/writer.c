@@ -7,7 +7,8 @@
  * A write that doesn't fit first waits for the next batch. Then the history is
  * dropped. Then the write is rejected, unless other servers have already
  * applied it, in which case it uses the reserve: a replica that rejected it
- * could never reach the deletions that follow.
+ * could never reach the deletions that follow. For the same reason a cluster
+ * member then exceeds its size limit, or waits until its disk has room.
  *
  * A step that runs out of memory applies none of its writes (lmdb.h). A member
  * repeats it, because it can't skip a committed write. Any other store rejects
@@ -37,6 +38,8 @@
 #define NO_TASK_MS 3600000
 /* The pause before a step that lacked memory or a thread is retried. */
 #define RETRY_MS 50
+/* The pause before a write that lacked disk space is retried. */
+#define SPACE_RETRY_MS 250
 /* The pauses for memory after which a write fails during a shutdown. */
 #define ENDING_WAITS (1000 / RETRY_MS)
 /* The number of pages freed by the last commit that justifies another commit to
@@ -58,6 +61,7 @@ struct work {
     int64_t wait_ms;   /* time until the next background task */
     bool prune_failed; /* the last background task made no progress */
     bool no_memory;    /* the last step ran out of memory */
+    bool no_space;     /* the last step must wait for disk space */
 };
 
 void
@@ -202,18 +206,25 @@ drop_abandoned(struct work *work)
 
 /* -- a lack of memory ------------------------------------------------------ */
 
+static bool
+is_closing(struct lmdb *lmdb)
+{
+    bool closing;
+
+    common_monitor_lock(&lmdb->monitor);
+    closing = lmdb->closing;
+    common_monitor_unlock(&lmdb->monitor);
+    return closing;
+}
+
 bool
 lmdb_wait_for_memory(struct lmdb *lmdb)
 {
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
     unsigned n_waits = atomic_fetch_add(&lmdb->base.n_memory_waits, 1) + 1;
-    bool closing;
 
     (void)nanosleep(&pause, NULL);
-    common_monitor_lock(&lmdb->monitor);
-    closing = lmdb->closing;
-    common_monitor_unlock(&lmdb->monitor);
-    return !closing &&
+    return !is_closing(lmdb) &&
            (n_waits < ENDING_WAITS || !atomic_load(&lmdb->base.ending));
 }
 
@@ -328,15 +339,91 @@ reject_first(const struct lmdb *lmdb, struct work *work)
     work->first = rest;
 }
 
+/* Return true for a write from a member's log. */
+static bool
+is_committed(const struct kvs_write *write)
+{
+    return write->mark.size > 0 && write->kind == KVS_WRITE_TXN;
+}
+
+/* Handle a single write that doesn't fit, though the history is gone. If other
+ * servers have applied it, use the reserve and then grow the map. Otherwise
+ * reject it. Takes and returns codes as work_no_space() does. */
+static int
+work_full(struct lmdb *lmdb, struct work *work, int cause)
+{
+    const struct kvs_write *write = work->first;
+    /* A member can't do without its leader's snapshot, but a joiner can. */
+    bool needed = is_committed(write) ||
+                  (write->kind == KVS_WRITE_SNAPSHOT && lmdb->mark.size > 0);
+    bool applied = write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS;
+
+    lmdb_set_full(lmdb, true);
+    if (!work->urgent && (needed || applied)) {
+        work->urgent = true;
+        return 0;
+    }
+    /* There are enough pages, but they aren't contiguous. */
+    if ((needed || applied) && lmdb->capacity.wanted == 0 &&
+        lmdb_capacity_exceed(lmdb, cause)) {
+        return 0;
+    }
+    if (lmdb->capacity.stale) {
+        return ENOMEM;
+    }
+    if (needed && lmdb_capacity_overdraw(lmdb)) {
+        return pages_recount(lmdb);
+    }
+    if (is_committed(write)) {
+        work->no_space = !is_closing(lmdb) && !atomic_load(&lmdb->base.ending);
+        return work->no_space ? 0 : ENOSPC;
+    }
+    work->urgent = false;
+    reject_first(lmdb, work);
+    return 0;
+}
+
+/* Complete the flushes in a list of writes. Returns the list's new tail. */
+static struct kvs_write **
+flushes_complete(struct work *work, struct kvs_write **link)
+{
+    while (*link != NULL) {
+        struct kvs_write *write = *link;
+
+        if (write->kind == KVS_WRITE_FLUSH) {
+            *link = write->next;
+            write->next = NULL;
+            write->error.code = RPCRT_OK;
+            work_complete(work, write);
+        } else {
+            link = &write->next;
+        }
+    }
+    return link;
+}
+
+/* Pause before the first write is tried again on a full disk. */
+static void
+work_wait_for_space(struct lmdb *lmdb, struct work *work)
+{
+    if (!atomic_exchange(&lmdb->base.lacks_space, true)) {
+        lmdb_warn(lmdb, "the disk is full: the cluster's changes wait until it "
+                        "has room");
+    }
+    (void)flushes_complete(work, &work->first);
+    common_monitor_lock(&lmdb->monitor);
+    (void)common_monitor_wait(&lmdb->monitor, SPACE_RETRY_MS);
+    lmdb->queue_tail = flushes_complete(work, &lmdb->queue);
+    common_monitor_unlock(&lmdb->monitor);
+}
+
 /* Handle a batch that didn't fit. Each call tries the next remedy: commit the
- * memtables separately, halve the batch, drop the history, use the reserve or
- * grow the map if other servers have applied the first write, and finally
- * reject that write, or stop a cluster member. `cause` is the batch's LMDB code.
- * Returns 0, ENOMEM, or an LMDB code that must stop the store. */
+ * memtables separately, halve the batch, drop the history, and finally call
+ * work_full(). `cause` is the batch's LMDB code. Returns 0, ENOMEM, or an LMDB
+ * code that must stop the store. */
 static int
 work_no_space(struct lmdb *lmdb, struct work *work, int cause)
 {
-    struct kvs_write *write = work->first;
     int rc;
 
     if (lmdb->capacity.stale) {
@@ -361,28 +448,7 @@ work_no_space(struct lmdb *lmdb, struct work *work, int cause)
         return drop_history(lmdb);
     }
     work->history_dropped = false;
-    lmdb_set_full(lmdb, true);
-    if ((write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS) &&
-        !work->urgent) {
-        work->urgent = true; /* other servers have applied this write */
-        return 0;
-    }
-    work->urgent = false;
-    /* There are enough pages, but they aren't contiguous. Other servers have
-     * applied this write, so grow the map. */
-    if ((write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS) &&
-        lmdb->capacity.wanted == 0 && lmdb_capacity_exceed(lmdb, cause)) {
-        work->urgent = true;
-        return 0;
-    }
-    if (lmdb->capacity.stale) {
-        return ENOMEM;
-    }
-    if (write->mark.size > 0 && write->kind == KVS_WRITE_TXN) {
-        return MDB_MAP_FULL; /* stop: a member can't skip a committed write */
-    }
-    reject_first(lmdb, work);
-    return 0;
+    return work_full(lmdb, work, cause);
 }
 
 /* Clear `full` if deletions have made enough space, and return an LMDB code. A
@@ -481,7 +547,8 @@ work_some(struct lmdb *lmdb, struct work *work)
     if (rc != 0) {
         return lmdb_is_full_error(rc) ? work_no_space(lmdb, work, rc) : rc;
     }
-    batch.urgent = work->urgent;
+    /* A full member spares itself the remedies for each entry. */
+    batch.urgent = work->urgent || (lmdb->full && is_committed(work->first));
     lmdb_batch_fill(lmdb, &batch, &work->first, work->n_max);
     if (batch.rc != 0 || batch.n_changes == 0) {
         mdb_txn_abort(batch.txn);
@@ -502,6 +569,7 @@ work_some(struct lmdb *lmdb, struct work *work)
     }
     work_complete(work, batch.first);
     work_reset(work);
+    atomic_store(&lmdb->base.lacks_space, false);
     return lmdb->full && lmdb->options.externally_logged ? space_regain(lmdb)
                                                          : 0;
 }
@@ -603,6 +671,19 @@ work_plan(struct lmdb *lmdb, struct work *work)
     }
 }
 
+/* Stop the store after the error `rc`, and fail the writes. */
+static void
+work_stop(struct lmdb *lmdb, struct work *work, int rc)
+{
+    writer_stop(lmdb, rc);
+    atomic_store(&lmdb->base.lacks_space, false);
+    /* A member's log still has the writes, so their fate isn't in doubt. */
+    fail_all(work, RPCRT_INTERNAL,
+             lmdb->options.externally_logged ? lmdb->stopped
+             : rc == ENOMEM ? "out of memory: this may be kept or not"
+                            : "the disk failed: this may be kept or not");
+}
+
 /* Apply and complete all writes in `work`, or do one background task if there
  * are none. */
 static void
@@ -612,8 +693,9 @@ work_all(struct lmdb *lmdb, struct work *work)
     int rc;
 
     while (go_on) {
-        /* Count the retries after a lack of memory as one step. */
-        if (!kvs_engine_lacks_memory(&lmdb->base)) {
+        /* Count the retries after a lack of memory or space as one step. */
+        if (!kvs_engine_lacks_memory(&lmdb->base) &&
+            !kvs_engine_lacks_space(&lmdb->base)) {
             atomic_store(&lmdb->step_ms, common_monotonic_ms());
         }
         (void)pthread_mutex_lock(&lmdb->write_lock);
@@ -626,10 +708,7 @@ work_all(struct lmdb *lmdb, struct work *work)
         work->no_memory =
             rc == ENOMEM && !lmdb->unmapped && work_no_memory(lmdb, work);
         if (rc != 0 && !work->no_memory) {
-            writer_stop(lmdb, rc);
-            fail_all(work, RPCRT_INTERNAL,
-                     rc == ENOMEM ? "out of memory: this may be kept or not"
-                                  : "the disk failed: this may be kept or not");
+            work_stop(lmdb, work, rc);
         } else if (lmdb->stopped[0] != '\0') {
             fail_all(work, RPCRT_UNAVAILABLE, "the store has stopped");
         }
@@ -639,6 +718,10 @@ work_all(struct lmdb *lmdb, struct work *work)
         if (!go_on || work->done != NULL) {
             atomic_store(&lmdb->step_ms, 0);
             atomic_store(&lmdb->base.n_memory_waits, 0);
+        }
+        if (work->no_space) {
+            work->no_space = false;
+            work_wait_for_space(lmdb, work);
         }
         complete_all(work);
     }

@@ -15,6 +15,7 @@
  *    node.c                 locking and the main loop; opening and closing
  *    node_state.c           role, health, and the progress of other members
  *    node_fitness.c         sending clients away, and handing over the lead
+ *    node_disk.c            noticing a slow disk
  *    node_inbox.c           requests that arrive while the lock is held long
  *    node_write.c           client writes, until they are in the log
  *    node_core.c            the core's events and actions
@@ -165,7 +166,8 @@ struct kvs_node_state {
     struct kvs_node_peer_state peers[KVS_MEMBERS_MAX];
     bool full; /* the cluster is low on space, and rejects puts */
     enum kvs_node_fitness fitness;
-    uint32_t slowdown;               /* factor set with kvs_node_slow_down() */
+    bool others_fit;   /* the cluster works, and another voter is fit */
+    uint32_t slowdown; /* factor set with kvs_node_slow_down() */
     char stopped[COMMON_ERROR_SIZE]; /* the reason why the node has stopped;
                                         empty while it runs */
     int64_t now_ms;
@@ -193,11 +195,11 @@ enum kvs_node_health {
 };
 enum kvs_node_health kvs_node_health(struct kvs_node *node);
 
-/* Check that a read would make progress, even if no client reads. Call this
- * regularly: a follower asks for a read index every few seconds. Returns false
- * while the reply is overdue, or the store stands still below the read index,
- * or a vote is being saved. Otherwise a member that has no leader or is catching
- * up always passes. */
+/* Probe this member with a read, once a second. Call this after each
+ * kvs_node_work(): the member's fitness depends on it. Returns false if reads
+ * make no progress at all: no read index arrives, the store stands still below
+ * it, or a vote is being saved. Otherwise a member that has no leader or is
+ * catching up always passes. */
 bool kvs_node_probe_reads(struct kvs_node *node);
 
 /* Return the current term if this member is a running leader and has applied

@@ -5,8 +5,8 @@
  * until they are done.
  *
  * All members apply the same entries. So an error that follows from the store's
- * contents is a reply, which is the same on every member. A lack of memory only
- * delays an entry. Any other error stops this member.
+ * contents is a reply, which is the same on every member. A lack of memory or
+ * disk space only delays an entry. Any other error stops this member.
  */
 #include "kv/raft/node_inner.h"
 

@@ -160,12 +160,17 @@ message_send(struct kvs_node *node, const struct kvs_core_message *core)
 /* -- the core's clock ------------------------------------------------------ */
 
 static int64_t
+core_time(const struct kvs_pace *pace, int64_t world_ms)
+{
+    int64_t elapsed_ms = world_ms - pace->since_ms;
+
+    return pace->core_ms + (elapsed_ms > 0 ? elapsed_ms / pace->slowdown : 0);
+}
+
+static int64_t
 core_now(const struct kvs_node *node)
 {
-    const struct kvs_pace *pace = &node->pace;
-
-    return pace->core_ms +
-           (kvs_node_now(node) - pace->since_ms) / pace->slowdown;
+    return core_time(&node->pace, kvs_node_now(node));
 }
 
 /* Get the core's state, with `due_ms` converted to the world's clock. */
@@ -177,6 +182,16 @@ core_get_state(const struct kvs_node *node, struct kvs_core_state *ret_state)
     node->options.core->get_state(node->core, ret_state);
     ret_state->due_ms =
         pace->since_ms + (ret_state->due_ms - pace->core_ms) * pace->slowdown;
+}
+
+void
+kvs_node_pause_clock(struct kvs_node *node, int64_t from_ms, int64_t until_ms)
+{
+    node->pace.core_ms = core_time(&node->pace, from_ms);
+    node->pace.since_ms = until_ms;
+    if (node->core != NULL) {
+        core_get_state(node, &node->state);
+    }
 }
 
 void
@@ -226,6 +241,12 @@ state_update(struct kvs_node *node)
     struct kvs_core_state *state = &node->state;
 
     core_get_state(node, state);
+    if (before.role == KVS_CORE_CANDIDATE && state->role != before.role) {
+        int64_t now_ms = kvs_node_now(node);
+
+        /* End any pause that vote_end() has allowed for this election. */
+        kvs_node_pause_clock(node, now_ms, now_ms);
+    }
     if (state->role == KVS_CORE_LEADER &&
         (before.role != KVS_CORE_LEADER || before.term != state->term)) {
         /* The last entry is the new leader's EMPTY entry, which follows
@@ -474,13 +495,14 @@ core_start(struct kvs_node *node, const struct kvs_log_saved *log,
 }
 
 /* Apply the entries known to be committed before the first read, because the
- * store may have lost its latest changes in a crash. Returns false if an entry
- * couldn't be read. */
+ * store may have lost its latest changes in a crash. Don't wait for a full disk.
+ * Returns false if an entry couldn't be read. */
 static bool
 committed_reapply(struct kvs_node *node)
 {
     while (kvs_node_apply_committed(node)) {
-        if (!kvs_node_runs(node) || node->applier.now.entry == NULL) {
+        if (!kvs_node_runs(node) || node->applier.now.entry == NULL ||
+            kvs_engine_lacks_space(node->store)) {
             return true;
         }
         kvs_engine_flush(node->store);

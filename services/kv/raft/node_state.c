@@ -125,10 +125,18 @@ stalled_since(struct kvs_progress_tracker *tracker, uint64_t reached,
     return tracker->since_ms;
 }
 
-/* Return how long a peer's log or store has been stalled, as the leader sees
- * it. Returns 0 for a silent peer, and restarts its timers. */
-static int64_t
-peer_stalled_ms(struct kvs_node *node, uint64_t id)
+bool
+kvs_node_is_silent(const struct kvs_node *node, uint64_t id)
+{
+    int64_t since_ms =
+        kvs_node_now(node) - kvs_node_slowed(node, KVS_SILENT_MS);
+
+    return id != node->id && node->leads_ms < since_ms &&
+           kvs_node_peer_find(node, id)->heard_ms < since_ms;
+}
+
+int64_t
+kvs_node_peer_stalled_ms(struct kvs_node *node, uint64_t id)
 {
     struct kvs_peer_info *info = kvs_node_peer_info(node, id);
     int64_t now_ms = kvs_node_now(node);
@@ -224,17 +232,18 @@ void
 kvs_node_check_progress(struct kvs_node *node)
 {
     bool stalled =
-        own_stalled_ms(node) >= (int64_t)KVS_STALLED_MS * node->pace.slowdown;
+        own_stalled_ms(node) >= kvs_node_slowed(node, KVS_STALLED_MS);
 
     if (stalled && !node->stalled) {
-        kvs_node_report(node, RPCRT_LOG_ERROR,
-                        "does not get on: its store lacks entries that the "
-                        "others have, and the latest state can't be read "
-                        "here. %s",
-                        node->applier.no_memory ||
-                                kvs_engine_lacks_memory(node->store)
-                            ? "It is out of memory"
-                            : "See to its disk");
+        kvs_node_report(
+            node, RPCRT_LOG_ERROR,
+            "does not get on: its store lacks entries that the "
+            "others have, and the latest state can't be read "
+            "here. %s",
+            node->applier.no_memory || kvs_engine_lacks_memory(node->store)
+                ? "It is out of memory"
+            : kvs_engine_lacks_space(node->store) ? "Its disk is full"
+                                                  : "See to its disk");
     } else if (!stalled && node->stalled) {
         kvs_node_report(node, RPCRT_LOG_INFO, "gets on again");
     }
@@ -248,7 +257,7 @@ kvs_node_check_leader(struct kvs_node *node)
     bool leaderless = node->state.leader == 0 && configuration != NULL &&
                       configuration->n > 0 && !kvs_node_is_removed(node) &&
                       kvs_node_now(node) - node->led_ms >
-                          (int64_t)KVS_SILENT_MS * node->pace.slowdown;
+                          kvs_node_slowed(node, KVS_SILENT_MS);
 
     freshness_update(node);
     if (leaderless != node->leaderless) {
@@ -265,18 +274,15 @@ void
 kvs_node_check_peers(struct kvs_node *node)
 {
     const struct kvs_configuration *configuration = node->state.configuration;
-    int64_t since_ms =
-        kvs_node_now(node) - (int64_t)KVS_SILENT_MS * node->pace.slowdown;
     size_t i;
 
     for (i = 0; i < configuration->n; i++) {
         const struct kvs_peer *peer = &configuration->members[i];
         struct kvs_peer_info *info = kvs_node_peer_info(node, peer->id);
-        bool silent = peer->id != node->id && info->heard_ms < since_ms &&
-                      node->leads_ms < since_ms;
-        bool stalled = peer->id != node->id &&
-                       peer_stalled_ms(node, peer->id) >=
-                           (int64_t)KVS_STALLED_MS * node->pace.slowdown;
+        bool silent = kvs_node_is_silent(node, peer->id);
+        bool stalled =
+            peer->id != node->id && kvs_node_peer_stalled_ms(node, peer->id) >=
+                                        kvs_node_slowed(node, KVS_STALLED_MS);
 
         if (stalled != info->stalled) {
             info->stalled = stalled;
@@ -444,7 +450,7 @@ peer_state_get(struct kvs_node *node, uint64_t id,
                     ? info->forgot_ms
                     : 0,
             .regain = info->regain,
-            .still_ms = peer_stalled_ms(node, id),
+            .still_ms = kvs_node_peer_stalled_ms(node, id),
             .stats = info->stats};
     }
 }
@@ -461,6 +467,7 @@ kvs_node_get_state(struct kvs_node *node, struct kvs_node_state *ret_state)
                                          .first = node->first,
                                          .full = node->full,
                                          .fitness = kvs_node_fitness(node),
+                                         .others_fit = node->fitness.others_fit,
                                          .slowdown = node->pace.slowdown,
                                          .now_ms = kvs_node_now(node),
                                          .leads_ms = node->leads_ms,

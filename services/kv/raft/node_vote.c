@@ -2,12 +2,16 @@
  * Pauses the core while the log saves its term and vote. The core gets no event
  * meanwhile, and its messages wait, as core.h requires. The node's lock stays
  * free, so a member whose disk hangs can still answer clients and probes.
+ *
+ * The core's clock pauses too, or slow disks would use up each election timeout.
  */
 #include "kv/raft/node_inner.h"
 
 /* The maximum number of messages that wait for the core. Further ones are
  * dropped, as the network might drop them. */
 #define INCOMING_MAX 64u
+/* The most time that a candidate allows the voters for saving their votes. */
+#define VOTERS_MS_MAX 5000
 
 /* Remove the oldest message, and return it. Returns NULL if there is none. */
 static struct kvs_raft_message *
@@ -46,6 +50,7 @@ kvs_node_vote_start(struct kvs_node *node)
 {
     node->log->ops->vote_start(node->log, node->state.term, node->state.vote);
     node->vote.saving = node->log->ops->vote_pending(node->log);
+    node->vote.started_ms = kvs_node_now(node);
 }
 
 /* Finish the core's actions, now that its vote is on disk. */
@@ -53,7 +58,14 @@ static void
 vote_end(struct kvs_node *node)
 {
     struct kvs_vote_wait *vote = &node->vote;
+    int64_t now_ms = kvs_node_now(node);
+    /* The voters' disks probably take as long as the candidate's. */
+    int64_t voters_ms =
+        node->state.role == KVS_CORE_CANDIDATE ? now_ms - vote->started_ms : 0;
 
+    kvs_node_pause_clock(
+        node, vote->started_ms,
+        now_ms + (voters_ms < VOTERS_MS_MAX ? voters_ms : VOTERS_MS_MAX));
     vote->saving = false;
     while (vote->outgoing.n > 0) {
         kvs_node_send(node, queue_take(&vote->outgoing));

@@ -3,6 +3,7 @@
  * completion callback.
  */
 #include "kv/remote/remote.h"
+#include "common/daemon.h"
 #include "common/ids.h"
 #include "kv/access/access.h"
 #include "kv/convert/replies.h"
@@ -69,7 +70,7 @@ kvs_remote_peer(const struct kvs_remote *remote)
 }
 
 bool
-kvs_remote_is_reachable(const struct kvs_remote *remote)
+kvs_remote_is_ready(const struct kvs_remote *remote)
 {
     enum rpcrt_health_status status;
     struct rpcrt_call *call = NULL;
@@ -77,10 +78,13 @@ kvs_remote_is_reachable(const struct kvs_remote *remote)
         common_peer_call(&remote->peer, PROBE_TIMEOUT_MS, &call);
 
     if (code == RPCRT_OK) {
-        code = rpcrt_health_check(call, "", &status);
+        code = rpcrt_health_check(call, COMMON_READINESS, &status);
     }
     rpcrt_call_free(call);
-    return code != RPCRT_UNAVAILABLE && code != RPCRT_DEADLINE_EXCEEDED;
+    /* Another error is an answer, as from a server without a health service. */
+    return code == RPCRT_OK
+               ? status != RPCRT_HEALTH_NOT_SERVING
+               : code != RPCRT_UNAVAILABLE && code != RPCRT_DEADLINE_EXCEEDED;
 }
 
 enum rpcrt_code

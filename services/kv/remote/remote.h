@@ -55,9 +55,9 @@ kvs_remote_call(const struct kvs_remote *remote, struct kvs_slice space,
  * the first call, or to get the credentials for long-lived streams. */
 const struct common_peer *kvs_remote_peer(const struct kvs_remote *remote);
 
-/* Probe the remote server, and return false if it can't be reached or doesn't
- * reply within 2 s. */
-bool kvs_remote_is_reachable(const struct kvs_remote *remote);
+/* Probe the remote server. Returns false if it says that it isn't ready, can't
+ * be reached, or doesn't reply within 2 s. */
+bool kvs_remote_is_ready(const struct kvs_remote *remote);
 
 /* Translate a failed call to another server into an error for the local caller,
  * and return its code. Authentication and permission errors become UNAVAILABLE.

@@ -207,6 +207,15 @@ kvs_engine_lacks_memory(const struct kvs_engine *engine)
     return atomic_load(&engine->n_memory_waits) > 0;
 }
 
+bool
+kvs_engine_lacks_space(const struct kvs_engine *engine)
+{
+    while (engine->inner != NULL) {
+        engine = engine->inner;
+    }
+    return atomic_load(&engine->lacks_space);
+}
+
 enum rpcrt_code
 kvs_reply_lost(struct common_error *ret_error)
 {

@@ -95,6 +95,7 @@ struct kvs_engine {
     _Atomic bool ending;   /* set by kvs_engine_drain() */
     _Atomic unsigned n_memory_waits; /* pauses for memory since the store last
                                         made progress */
+    atomic_bool lacks_space;         /* see kvs_engine_lacks_space() */
 };
 
 /* A key that is about to be read or put. */
@@ -346,11 +347,17 @@ struct kvs_write *kvs_engine_apply(struct kvs_engine *engine,
                                    struct kvs_write *writes);
 
 /* Announce a shutdown, without blocking. Writes continue, but the store stops
- * once a write has waited a second for memory. NULL does nothing. */
+ * once a write has waited a second for memory, or waits for disk space. NULL
+ * does nothing. */
 void kvs_engine_drain(struct kvs_engine *engine);
 
 /* Return true if the store's current write has had to wait for memory. */
 bool kvs_engine_lacks_memory(const struct kvs_engine *engine);
+
+/* Return true while a member's store waits for disk space, because it can't
+ * reject a committed write. That may take days, so kvs_engine_flush() doesn't
+ * wait for such a write. */
+bool kvs_engine_lacks_space(const struct kvs_engine *engine);
 
 /* Set the error of a write whose reply was lost for lack of memory. Returns
  * INTERNAL, because RESOURCE_EXHAUSTED promises that nothing was changed. */
