@@ -13,6 +13,8 @@ import { answer } from "./waiting.js";
 const PAGE_SIZE = 30;
 /** The shop's limit on the page size. */
 const PAGE_MAX = 100;
+/** The calls that a search, and a click for more, may spend on sold pets. Each call examines up to 1,000. */
+const SOLD_CALLS = { search: 3, more: 30 };
 /** The highest price that a shop accepts, in minor units. */
 const PRICE_MAX = 10 ** 12;
 /** The pause in typing after which a search starts. */
@@ -173,12 +175,15 @@ const START = { pageToken: "", taken: false, end: false };
  * @param {ReturnType<typeof asked>} what
  * @param {typeof START} from
  * @param {number} wanted
+ * @param {number} soldCalls  the limit on calls for sold pets, whose number only ever grows
+ * @param {() => boolean} over  returns true once the result is outdated
  */
-async function follow({ request, free }, from, wanted) {
+async function follow({ request, free }, from, wanted, soldCalls, over) {
   const next = { ...from };
   /** @type {Pet[]} */
   const pets = [];
   while (!next.end && (pets.length < wanted - PAGE_SIZE / 2 || !next.pageToken)) { // an empty page need not be the last
+    if (over() || (next.taken && soldCalls-- === 0)) break;
     const pageSize = next.taken ? PAGE_MAX : Math.min(wanted - pets.length, PAGE_MAX);
     const reply = await call("ListPets", { ...request, withUnavailable: next.taken, pageSize, pageToken: next.pageToken });
     pets.push(...(reply.pets ?? []).filter((/** @type {Pet} */ pet) => (pet.status !== "AVAILABLE") === next.taken));
@@ -208,7 +213,8 @@ export async function catalogueScreen(query) {
       at = START;
       shown = new Set();
     }
-    const { pets, next, text, sought } = await answer(() => follow(asked(form), at, wanted), (box) => place.replaceChildren(box), over, "h2");
+    const soldCalls = anew && wanted === PAGE_SIZE ? SOLD_CALLS.search : SOLD_CALLS.more;
+    const { pets, next, text, sought } = await answer(() => follow(asked(form), at, wanted, soldCalls, over), (box) => place.replaceChildren(box), over, "h2");
     if (over()) return;
     const theirs = pets[0]?.price.currency ?? currency;
     write(form, "#price", `Price in ${sign(theirs)}`);
@@ -224,10 +230,11 @@ export async function catalogueScreen(query) {
     else list.append(...cards);
     if (!anew) cards[0]?.querySelector("a")?.focus(); // the "more" button may get hidden
     more.hidden = at.end;
+    write(more, "button", shown.size ? "More pets" : "Search more sold pets");
     list.hidden = !shown.size;
     nothing.hidden = !list.hidden;
     write(root, "[data-at=sought]", sought ? `No results for “${isolated(sought)}”` : "No pets match these filters");
-    write(root, "[data-at=found]", !shown.size ? "No pets found" : at.end ? `${shown.size} pet${shown.size > 1 ? "s" : ""}` : `First ${shown.size} pets`);
+    write(root, "[data-at=found]", !shown.size ? "No pets found" : `${at.end ? "" : "First "}${shown.size} pet${shown.size > 1 ? "s" : ""}`);
     history.replaceState({ ...history.state, pets: shown.size }, "");
     if (!shown.size) suggest(one(nothing, "[data-at=meant]", HTMLElement), text, over).catch(() => {});
   }

@@ -7,7 +7,7 @@ import { endedUnseen, findingOut } from "./finding.js";
 import { againButton, keptFor, petsOf } from "./orders.js";
 import { amount, complain, copy, element, icon, names, one, put, say, sum, write } from "./page.js";
 import { pay } from "./purchase.js";
-import { recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead } from "./recent.js";
+import { MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead } from "./recent.js";
 import { address, go, leaving } from "./routes.js";
 import { trouble } from "./waiting.js";
 
@@ -134,7 +134,7 @@ export async function checkoutScreen(query) {
   recentFollow(side, () => { // the order may have expired, or been paid or cancelled elsewhere
     const { order } = wish;
     if (order?.state !== "DECLINED" || busy || (recentOrder(order.id) ?? order).state === "DECLINED") return;
-    void refresh(order.id, "This order is no longer open. You weren’t charged.").catch(() => {});
+    void refresh(order.id, `This order is no longer open. ${MONEY_BACK}`).catch(() => {});
   });
   draw();
   if (!userName()) {
@@ -160,7 +160,8 @@ export async function checkoutScreen(query) {
       card.focus(field);
       button.scrollIntoView({ block: "nearest" }); // the error has pushed it down
     } else {
-      fail("Your card was declined, and you weren’t charged. Please use another card.");
+      fail(wish.order?.state === "CANCELLING" ? `The order was cancelled. ${MONEY_BACK}`
+        : "Your card was declined, and you weren’t charged. Please use another card.");
     }
   }
 
@@ -175,7 +176,7 @@ export async function checkoutScreen(query) {
       const changed = reason === "CART_CHANGED" ? "Your cart has changed. Please check it. You weren’t charged." : "";
       await refresh("", reason === "TOTAL_CHANGED" ? `A price has changed. You weren’t charged. The total was ${amount(wish.total)}.` : changed);
     } else if (wish.order && (reason === "ORDER_NOT_DECLINED" || reason === "ORDER_CANCELLED")) {
-      await refresh(wish.order.id, reason === "ORDER_CANCELLED" ? "The order was cancelled. You weren’t charged." : "This order has expired. You weren’t charged.");
+      await refresh(wish.order.id, reason === "ORDER_CANCELLED" ? `The order was cancelled. ${MONEY_BACK}` : "This order has expired. You weren’t charged.");
     } else if (isFull(error)) {
       fail("We can’t take new orders right now. You weren’t charged.");
     } else if (reason === "PAYMENT_NOT_POSSIBLE" || !metadata.order_id) {

@@ -1,7 +1,7 @@
 // The screen "We’re confirming your payment", for a payment whose result is unknown. It polls for the result.
 import { call, CallError, sessionOf } from "./api.js";
 import { amount, copy, element, names, one, sum, write } from "./page.js";
-import { recentAttempt, recentSeen } from "./recent.js";
+import { MONEY_BACK, recentAttempt, recentSeen } from "./recent.js";
 import { address, go, leaving } from "./routes.js";
 
 /** @typedef {import("./api.js").Money} Money */
@@ -80,7 +80,8 @@ export function findingOut(again, pets, total, paying) {
     }
     if (end.order) recentSeen(end.order);
     root.classList.replace("asking", paid ? "took" : "left");
-    heading.textContent = paid ? `Payment confirmed. ${names(pets)} ${pets.length > 1 ? "are" : "is"} yours.` : "The payment didn’t go through. You weren’t charged.";
+    heading.textContent = paid ? `Payment confirmed. ${names(pets)} ${pets.length > 1 ? "are" : "is"} yours.`
+      : `The payment didn’t go through. ${end.refusal?.reason === "ORDER_CANCELLED" ? MONEY_BACK : "You weren’t charged."}`;
     const again = end.refusal && id && !["ORDER_CANCELLED", "PAYMENT_NOT_POSSIBLE"].includes(end.refusal.reason);
     const to = again ? address("checkout", { order: id }) : id ? address("order", { id }) : address("orders");
     const text = again ? "Pay with another card" : paid ? "View receipt" : "View order";

@@ -3,7 +3,7 @@ import { call, CallError, failureText } from "./api.js";
 import { cartPutBack } from "./cart.js";
 import { findingOutOrder } from "./finding.js";
 import { amount, copy, element, names, one, row, say, sum, time, twice, write } from "./page.js";
-import { countdown, isBeingPaid, recentFollow, recentOrder, recentSeen, recentSent } from "./recent.js";
+import { MONEY_BACK, countdown, isBeingPaid, recentFollow, recentOrder, recentSeen, recentSent } from "./recent.js";
 import { address, go, leaving } from "./routes.js";
 import { answer, trouble } from "./waiting.js";
 
@@ -107,7 +107,7 @@ function words(order) {
     case "DECLINED":
       return [`Your payment for ${who} was declined.`, "You weren’t charged."];
     case "CANCELLING":
-      return [`We’re cancelling your order for ${who}.`, "Any hold on your card will be released."];
+      return [`We’re cancelling your order for ${who}.`, MONEY_BACK];
     case "REFUNDING":
       return [`You’ve returned ${who}.`, `Your refund of ${amount(order.total)} is on its way.`];
     case "REFUNDED":

@@ -12,6 +12,9 @@ import { address } from "./routes.js";
 
 /** @typedef {import("./api.js").Order} Order */
 
+/** What to say of the money until a cancellation has ended, because the card may have been charged. */
+export const MONEY_BACK = "Any hold or charge on your card will be undone.";
+
 /** How long after its creation a finished order may appear in the banner. */
 const NEWS_MS = 10 * 60000;
 /** The polling interval while an order is open. */
@@ -108,7 +111,9 @@ function line(order) {
     text.append(`Your card was declined. ${who} reserved for you`, countdown(order), ".");
     return element("p", {}, text, element("a", { className: "button tiny main", href: address("checkout", { order: order.id }) }, "Pay now"));
   }
-  text.append(order.state === "PAID" ? `${who} yours.` : `Your order for ${names(order.items)} was cancelled. You weren’t charged.`);
+  text.append(order.state === "PAID" ? `${who} yours.`
+    : order.state === "CANCELLING" ? `We’re cancelling your order for ${names(order.items)}. ${MONEY_BACK}`
+      : `Your order for ${names(order.items)} was cancelled. You weren’t charged.`);
   if (order.state === "PAID") link.textContent = "View receipt";
   return element("p", { className: order.state.toLowerCase() }, text, link, hideButton(() => recentSeen(order)));
 }

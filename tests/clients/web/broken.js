@@ -154,7 +154,7 @@ describe("the control panel", () => {
     // that delay is also the lease, and a long one holds up the takeover of the order.
     if (!byActors) await shell("sed -i '1i export PETSTORED_RESCUE_AFTER_MS=600000' petstored.sh");
     await flip(page, "Kill the shop", false);
-    await headline(shop, /^(Payment confirmed\. Semifreddo is yours|The payment didn’t go through\. You weren’t charged)\.$/);
+    await headline(shop, /^(Payment confirmed\. Semifreddo is yours|The payment didn’t go through\. .*)\.$/);
     const paid = await shop.getByRole("link", { name: "View receipt" }).isVisible();
     assert.ok(paid || byActors, "the sale is lost");
     await late.frameLocator("iframe").locator(".card").first().waitFor();

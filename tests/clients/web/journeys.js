@@ -217,6 +217,24 @@ describe("the shop", { concurrency: 3 }, () => {
     await page.context().close();
   });
 
+  test("a search shows the pets on sale without reading every sold one", async () => {
+    const page = await visitor();
+    let calls = 0;
+    await addPet({ name: "Bellatrix" });
+    await page.route("**/ListPets", (route) => { // sold pets without end, none of which matches
+      const { withUnavailable, text } = route.request().postDataJSON();
+      return withUnavailable && text ? route.fulfill({ json: { nextPageToken: `page-${++calls}` } }) : route.continue();
+    });
+    await page.getByLabel("Search").fill("bellatrix");
+    await page.getByText("First 1 pet").waitFor({ state: "attached" });
+    await page.getByRole("link", { name: "Bellatrix" }).waitFor();
+    assert.equal(calls, 3);
+    await page.getByLabel("Search").fill("nobody at all");
+    await page.getByRole("button", { name: "Search more sold pets" }).waitFor();
+    assert.equal(calls, 6);
+    await page.context().close();
+  });
+
   test("staff takes in a pet with its photo, changes it, sells it, gives the money back, and takes it out", async () => {
     const staff = await visitor(), price = staff.getByLabel("Price"), customer = `toffee-${process.pid}`;
     await enterStaff(staff);

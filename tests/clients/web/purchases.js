@@ -142,6 +142,23 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await page.context().close();
   });
 
+  test("the banner denies no charge while an order is being cancelled", async () => {
+    const { page } = await atTheTill("Torrone");
+    let state = "CANCELLING";
+    await pay(page, "Accepted");
+    await headline(page, "Torrone is yours.");
+    await page.context().route("**/ListOrders", async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, body: (await response.text()).replace('"PAID"', `"${state}"`) });
+    });
+    await page.goto(`${SHOP}?species=dog`);
+    await banner(page).getByText("We’re cancelling your order for Torrone. Any hold or charge on your card will be undone.").waitFor();
+    state = "CANCELLED";
+    await banner(page).getByText("Your order for Torrone was cancelled. You weren’t charged.").waitFor();
+    await page.context().unrouteAll({ behavior: "ignoreErrors" });
+    await page.context().close();
+  });
+
   test("an older shop, which rejects petIds, still takes the payment", async () => {
     const { page } = await atTheTill("Pandoro");
     const json = { code: "invalid_argument", message: 'line 1, column 24: petstore.v1.CheckoutRequest: unknown field "petIds"' };
