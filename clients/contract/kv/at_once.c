@@ -11,30 +11,6 @@
 /* The maximum number of reads while one change is running. */
 #define READS_MAX 20u
 
-/* Return a Txn that writes `value` to the first `n_keys` of "a", "b" and so on. */
-static Kv__V1__TxnRequest *
-txn_of(struct keeping *c, unsigned n_keys, const char *value)
-{
-    Kv__V1__TxnRequest *txn = rule_alloc(sizeof(*txn));
-    unsigned i;
-
-    kv__v1__txn_request__init(txn);
-    txn->then = rule_alloc(n_keys * sizeof(Kv__V1__Operation *));
-    txn->n_then = n_keys;
-    for (i = 0; i < n_keys; i++) {
-        Kv__V1__Operation *op = rule_alloc(sizeof(*op));
-
-        kv__v1__operation__init(op);
-        op->kind_case = KV__V1__OPERATION__KIND_PUT;
-        op->put = rule_alloc(sizeof(*op->put));
-        kv__v1__put_request__init(op->put);
-        op->put->key = keeping_key(c, rule_text("%c", 'a' + (int)i));
-        op->put->value = keeping_bytes(value);
-        txn->then[i] = op;
-    }
-    return txn;
-}
-
 /* Expect all KEYS keys with one value, or none of them. */
 static void
 expect_whole(struct keeping *c)
@@ -73,8 +49,9 @@ CONTRACT(no_client_sees_half_a_transaction)
         const struct rpcrt_method *method =
             &kv_rpc.methods[deletes ? KV_METHOD_DELETE_RANGE : KV_METHOD_TXN];
         const ProtobufCMessage *request =
-            deletes ? &all.base
-                    : &txn_of(c, KEYS, rule_text("%u", round % 3))->base;
+            deletes
+                ? &all.base
+                : &keeping_txn_of(c, KEYS, rule_text("%u", round % 3))->base;
         const ProtobufCMessage *reply;
         unsigned n = 0;
 
@@ -101,7 +78,8 @@ write_at_once(struct keeping *c, struct rpcrt_call *const calls[CLIENTS],
     unsigned i;
 
     for (i = 0; i < CLIENTS; i++) {
-        const Kv__V1__TxnRequest *txn = txn_of(c, 1, rule_text("%u", i));
+        const Kv__V1__TxnRequest *txn =
+            keeping_txn_of(c, 1, rule_text("%u", i));
         bool is_txn = mixed && i % 2 == 1;
 
         methods[i] = &kv_rpc.methods[is_txn ? KV_METHOD_TXN : KV_METHOD_PUT];

@@ -152,6 +152,29 @@ keeping_put_all(struct keeping *c, const ProtobufCBinaryData *keys,
     return reply->header->revision;
 }
 
+Kv__V1__TxnRequest *
+keeping_txn_of(struct keeping *c, unsigned n_keys, const char *value)
+{
+    Kv__V1__TxnRequest *txn = rule_alloc(sizeof(*txn));
+    unsigned i;
+
+    kv__v1__txn_request__init(txn);
+    txn->then = rule_alloc(n_keys * sizeof(Kv__V1__Operation *));
+    txn->n_then = n_keys;
+    for (i = 0; i < n_keys; i++) {
+        Kv__V1__Operation *op = rule_alloc(sizeof(*op));
+
+        kv__v1__operation__init(op);
+        op->kind_case = KV__V1__OPERATION__KIND_PUT;
+        op->put = rule_alloc(sizeof(*op->put));
+        kv__v1__put_request__init(op->put);
+        op->put->key = keeping_key(c, rule_text("%c", 'a' + (int)i));
+        op->put->value = keeping_bytes(value);
+        txn->then[i] = op;
+    }
+    return txn;
+}
+
 void
 keeping_fill(struct keeping *c, unsigned n_keys, size_t value_size,
              uint64_t lease)

@@ -83,6 +83,11 @@ uint64_t keeping_put_all(struct keeping *c, const ProtobufCBinaryData *keys,
                          size_t n_keys, ProtobufCBinaryData value,
                          uint64_t lease);
 
+/* Return a Txn that writes `value` to the first `n_keys` of the rule's keys "a",
+ * "b" and so on. It is valid until the rule ends. */
+Kv__V1__TxnRequest *keeping_txn_of(struct keeping *c, unsigned n_keys,
+                                   const char *value);
+
 /* Write `n_keys` keys named "00000", "00001" and so on, each with `value_size`
  * zero bytes. Values of up to 10000 bytes are written in batches. */
 void keeping_fill(struct keeping *c, unsigned n_keys, size_t value_size,
