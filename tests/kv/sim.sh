@@ -4,7 +4,7 @@
 set -eu
 jobs=$(nproc)
 "$1" --jobs "$jobs" "$2"
-echo 'with sick disks:'
+echo 'with sick members:'
 "$1" --jobs "$jobs" --days --sick $(($2 / 4))
 for what in reads sync vote sessions; do
     echo "members that are wrong on purpose: $what"

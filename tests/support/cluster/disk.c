@@ -210,6 +210,7 @@ disk_vote_start(struct kvs_raft_log *log, uint64_t term, uint64_t vote)
         return;
     }
     disk_occupy(disk);
+    disk->busy_us += disk->slow_us; /* A real log writes two copies. */
     sim_at(sim, disk->busy_us - sim->now_us,
            &(struct sim_event){.run = vote_end,
                                .member = disk->member,

@@ -1,7 +1,8 @@
 /*
- * Days with sick disks: see sim.h. During the usual faults, disks also hang,
- * and votes take time to be saved. Then all else works, and some disks are
- * full, slow or hang for long. The cluster must go on serving.
+ * Days with sick members: see sim.h. During the usual faults, disks also hang,
+ * and votes take time to be saved. Then all else works, and some members have a
+ * long illness. On most days a second trouble joins it: another illness, or a
+ * restart. When both end, all members must become fit without any help.
  */
 #include "tests/support/cluster/inner.h"
 
@@ -9,15 +10,25 @@
 
 /* How long an illness lasts, and how much of that the cluster has to adapt. A
  * slow disk is noticed only while clients write, which may take a while. */
-#define ILLNESS_US 30000000
-#define ADAPT_US 20000000
-#define HANG_ADAPT_US 10000000
+#define ILLNESS_US 45000000
+#define ADAPT_US 25000000
+/* The most time between the two troubles, and between members that fall ill or
+ * recover together. */
+#define APART_US 10000000
+#define TOGETHER_US 1500000
+/* The time for a write to a disk that isn't called slow, although saving a vote
+ * takes longer than an election timeout. */
+#define SLUGGISH_US 200000
 #define STEP_US 100000
 
-enum illness { FULL, SLOW, HANGS };
-
-static const char *const names[] = {
-    [FULL] = "is full", [SLOW] = "is slow", [HANGS] = "hangs"};
+static const char *const names[] = {[SIM_FULL] = "is full",
+                                    [SIM_SLOW] = "has a slow disk",
+                                    [SIM_HANGS] = "has a hanging disk",
+                                    [SIM_STALLS] = "has a stalled store",
+                                    [SIM_THIN] = "has a thin line",
+                                    [SIM_DEAF] = "is deaf",
+                                    [SIM_MUTE] = "is mute",
+                                    [SIM_DOWN] = "is down"};
 
 /* -- during the other faults ----------------------------------------------- */
 
@@ -55,17 +66,153 @@ sim_illness_start(struct sim *sim)
            &(struct sim_event){.run = hang, .member = SIM_MEMBERS_MAX});
 }
 
-/* -- one long illness ------------------------------------------------------ */
+/* -- long troubles --------------------------------------------------------- */
 
 static void
-infect(struct sim *sim, struct sim_member *member, enum illness illness)
+run_for(struct sim *sim, uint64_t most_us)
 {
-    sim_trace(sim, "the disk of m%u %s", member->number, names[illness]);
-    member->sick = true;
-    member->disk->full = illness == FULL;
-    member->disk->slow_us =
-        illness == SLOW ? 550000 + (int64_t)sim_random(sim, 300000) : 0;
-    disk_hang(sim, member->disk, illness == HANGS ? ILLNESS_US : 0);
+    sim_run_until(sim, sim->now_us + (int64_t)sim_random(sim, most_us));
+}
+
+/* Give a member an illness. A hang or a stall ends by itself, after `until_us`. */
+static void
+infect(struct sim *sim, struct sim_member *member, enum sim_illness illness,
+       int64_t until_us)
+{
+    unsigned i;
+
+    sim_trace(sim, "m%u %s", member->number, names[illness]);
+    member->illnesses |= 1u << illness;
+    for (i = 0; i < sim->n_members; i++) {
+        sim->cut[i][member->number] |= illness == SIM_DEAF;
+        sim->cut[member->number][i] |= illness == SIM_MUTE;
+    }
+    if (illness == SIM_FULL) {
+        member->disk->full = true;
+    } else if (illness == SIM_SLOW) {
+        member->disk->slow_us = 550000 + (int64_t)sim_random(sim, 300000);
+    } else if (illness == SIM_HANGS) {
+        disk_hang(sim, member->disk, until_us - sim->now_us);
+    } else if (illness == SIM_STALLS) {
+        member->store->stalled_us =
+            until_us + (int64_t)sim_random(sim, TOGETHER_US);
+    } else if (illness == SIM_THIN && member->thin_us == 0) {
+        member->thin_us = sim->now_us;
+    } else if (illness == SIM_DOWN) {
+        sim_member_crash(sim, member->number);
+    }
+}
+
+static void
+cure(struct sim *sim)
+{
+    unsigned i;
+
+    sim->old_leaders = false;
+    sim->no_transfers = false;
+    for (i = 0; i < sim->n_members; i++) {
+        sim->members[i].illnesses = 0;
+        sim->members[i].thin_us = 0;
+        sim->members[i].disk->slow_us = 0;
+        (void)sim_steps_core(&sim->members[i]);
+    }
+    sim_faults_end(sim);
+}
+
+/* Return the leader in half of the cases, and otherwise any member. */
+static struct sim_member *
+victim_draw(struct sim *sim)
+{
+    struct sim_member *leader = sim_leader(sim);
+
+    return leader != NULL && sim_chance(sim, 500)
+               ? leader
+               : &sim->members[sim_random(sim, sim->n_members)];
+}
+
+static void
+restart(struct sim *sim, struct sim_member *member)
+{
+    if (member->up) {
+        sim_member_crash(sim, member->number);
+        run_for(sim, 3000000);
+        sim_member_start(sim, member->number);
+    }
+}
+
+/* Make a minority sick, and on most days add a second trouble. */
+static void
+pair_begin(struct sim *sim, int64_t until_us)
+{
+    enum sim_illness illness = (enum sim_illness)sim_random(sim, SIM_ILLNESSES);
+    unsigned first = victim_draw(sim)->number;
+    unsigned n = 1 + (unsigned)sim_random(sim, sim->n_members / 2);
+    uint64_t second = sim_random(sim, 4);
+    unsigned i;
+
+    for (i = 0; i < n; i++) {
+        infect(sim, &sim->members[(first + i) % sim->n_members], illness,
+               until_us);
+    }
+    run_for(sim, APART_US);
+    if (second == 1) {
+        restart(sim, victim_draw(sim));
+    } else if (second > 1) {
+        illness = (enum sim_illness)sim_random(sim, SIM_ILLNESSES);
+        infect(sim, victim_draw(sim), illness, until_us);
+    }
+}
+
+/* Give all members one illness of their disks or stores, a moment apart. */
+static void
+alike_begin(struct sim *sim, int64_t until_us)
+{
+    enum sim_illness illness =
+        (enum sim_illness)sim_random(sim, SIM_STALLS + 1);
+    struct kvs_node *leader = sim_leader(sim)->node;
+    unsigned first = victim_draw(sim)->number;
+    uint8_t bytes[KVS_COMMAND_HEAD_SIZE];
+    struct common_error error;
+    unsigned i;
+
+    for (i = 0; i < sim->n_members; i++) {
+        infect(sim, &sim->members[(first + i) % sim->n_members], illness,
+               until_us);
+        run_for(sim, illness == SIM_FULL ? 1 : TOGETHER_US / sim->n_members);
+    }
+    /* Without one more entry, the last to fall ill may have nothing to suffer. */
+    kvs_command_head_encode(&(struct kvs_command_head){.sequence = 1}, bytes);
+    common_monitor_lock(&leader->monitor);
+    (void)kvs_node_submit(leader, KVS_LOG_COMMAND,
+                          (struct kvs_slice){bytes, sizeof(bytes)}, 0, &error);
+    kvs_node_run_and_unlock(leader);
+}
+
+/* Begin one of three troubles that need a particular setting. */
+static void
+special_begin(struct sim *sim, int64_t until_us)
+{
+    struct sim_member *leader = sim_leader(sim);
+    uint64_t which = sim_random(sim, 3);
+    unsigned i;
+
+    if (which == 0) {
+        sim_trace(sim, "leaders are of an earlier version");
+        sim->old_leaders = true;
+        infect(sim, &sim->members[(leader->number + 1) % sim->n_members],
+               SIM_FULL, until_us);
+    } else if (which == 1) {
+        sim_trace(sim, "the cores refuse transfers");
+        sim->no_transfers = true;
+        (void)sim_steps_core(leader);
+        infect(sim, leader, SIM_FULL, until_us);
+    } else {
+        sim_trace(sim, "all disks are sluggish");
+        for (i = 0; i < sim->n_members; i++) {
+            sim->members[i].disk->slow_us = SLUGGISH_US;
+        }
+        infect(sim, leader, SIM_DOWN, until_us);
+    }
 }
 
 /* Run until the cluster has a leader, all its voters and no busy disk. */
@@ -97,82 +244,31 @@ recover(struct sim *sim)
     return sim->result->fault[0] == '\0';
 }
 
-/* Check that the healthy members serve, and that only they attract clients. */
+/* Cure all members, and run until they are fit. */
 static void
-check_minority(struct sim *sim, enum illness illness)
+heal(struct sim *sim)
 {
-    const struct sim_member *leader = sim_leader(sim);
-    unsigned i;
+    int64_t until_us = sim->now_us + ADAPT_US;
 
-    if (leader == NULL || leader->sick) {
-        sim_fault(sim, "no healthy member leads, though most are healthy");
-    }
-    for (i = 0; i < sim->n_members; i++) {
-        const struct sim_member *member = &sim->members[i];
-        enum kvs_node_fitness expected = !member->sick      ? KVS_NODE_FIT
-                                         : illness == HANGS ? KVS_NODE_UNABLE
-                                                            : KVS_NODE_UNFIT;
-
-        if (kvs_node_fitness(member->node) != expected) {
-            sim_fault(sim, "the fitness of m%u is %d and not %d", i,
-                      (int)kvs_node_fitness(member->node), (int)expected);
-        } else if (!member->sick && member->n_failed > 0) {
-            sim_fault(sim, "%u calls have failed at m%u, which is healthy",
-                      member->n_failed, i);
+    sim->only_reads = sim_chance(sim, 500);
+    cure(sim);
+    sim_run_until(sim, sim->now_us + SIM_THIN_LAG_US_MAX);
+    while (!sim_all_are_fit(sim) && sim->result->fault[0] == '\0') {
+        sim_run_until(sim, sim->now_us + STEP_US);
+        if (sim->now_us > until_us) {
+            sim_fault(sim, "a member stays unfit, though its illness is over");
         }
     }
-}
-
-/* Check that nobody sends clients away, since they would find nothing better. */
-static void
-check_all(struct sim *sim, enum illness illness, uint64_t term)
-{
-    const struct sim_member *leader = sim_leader(sim);
-    unsigned i;
-
-    if (leader == NULL || leader->node->state.term != term) {
-        sim_fault(sim, "the lead was handed over, though each disk %s",
-                  names[illness]);
-    }
-    for (i = 0; i < sim->n_members; i++) {
-        const struct kvs_node *node = sim->members[i].node;
-
-        /* The others may have committed an entry just before all disks hung. */
-        if (kvs_node_fitness(node) != KVS_NODE_FIT &&
-            (illness != HANGS || !node->stalled)) {
-            sim_fault(sim, "m%u sends clients away, though each disk %s", i,
-                      names[illness]);
-        }
-    }
-}
-
-/* Make a minority or all of the members sick, starting with the leader or with
- * any other. Returns how many that are. */
-static unsigned
-victims_infect(struct sim *sim, enum illness illness)
-{
-    unsigned first = sim_chance(sim, 500)
-                         ? sim_leader(sim)->number
-                         : (unsigned)sim_random(sim, sim->n_members);
-    unsigned n = sim_chance(sim, 250)
-                     ? sim->n_members
-                     : 1 + (unsigned)sim_random(sim, sim->n_members / 2);
-    unsigned i;
-
-    for (i = 0; i < n; i++) {
-        infect(sim, &sim->members[(first + i) % sim->n_members], illness);
-    }
-    return n;
+    sim->only_reads = false;
 }
 
 void
 sim_illness_run(struct sim *sim)
 {
-    enum illness illness = (enum illness)sim_random(sim, HANGS + 1);
+    uint64_t kind = sim_random(sim, 10);
     uint64_t acknowledged;
     int64_t until_us;
     uint64_t term;
-    bool all;
     unsigned i;
 
     sim_faults_end(sim);
@@ -181,26 +277,26 @@ sim_illness_run(struct sim *sim)
         return;
     }
     term = sim_leader(sim)->node->state.term;
-    until_us = sim->now_us + ILLNESS_US - STEP_US;
-    all = victims_infect(sim, illness) == sim->n_members;
-    sim_run_until(sim,
-                  sim->now_us + (illness == SLOW ? ADAPT_US : HANG_ADAPT_US));
+    until_us = sim->now_us + ILLNESS_US;
+    (kind < 2    ? alike_begin
+     : kind == 2 ? special_begin
+                 : pair_begin)(sim, until_us);
+    sim_run_until(sim, sim->now_us + ADAPT_US);
     acknowledged = sim->result->acknowledged;
     for (i = 0; i < sim->n_members; i++) {
         sim->members[i].n_failed = 0;
+        sim->members[i].n_unavailable = 0;
     }
-    sim_run_until(sim, until_us);
-    if (all) {
-        check_all(sim, illness, term);
+    sim_run_until(sim, until_us - STEP_US);
+    if (kind < 2) {
+        sim_illness_check_alike(sim, term);
     } else {
-        check_minority(sim, illness);
+        sim_illness_check(sim, sim->result->acknowledged > acknowledged);
     }
-    if (sim->result->acknowledged == acknowledged && !all) {
-        sim_fault(sim, "no change is made while a minority's disk %s",
-                  names[illness]);
+    /* Members whose stores stall together also recover a moment apart. */
+    if (kind < 2 && sim->members[0].illnesses == 1u << SIM_STALLS) {
+        sim_run_until(sim, until_us + 3 * TOGETHER_US);
+        sim_illness_check_alike(sim, term);
     }
-    for (i = 0; i < sim->n_members; i++) {
-        sim->members[i].sick = false;
-        sim->members[i].disk->slow_us = 0;
-    }
+    heal(sim);
 }

@@ -115,6 +115,11 @@ way_us(struct sim *sim, unsigned from, const struct sim_member *to)
     if (!sim_is_calm(sim) && sim_chance(sim, 5)) {
         at_us += (int64_t)sim_random(sim, 200000);
     }
+    if (to->thin_us != 0) {
+        int64_t lag_us = sim->now_us - to->thin_us;
+
+        at_us += lag_us < SIM_THIN_LAG_US_MAX ? lag_us : SIM_THIN_LAG_US_MAX;
+    }
     if (at_us <= *last_us) {
         at_us = *last_us + 1;
     }
@@ -252,6 +257,10 @@ sim_send(void *arg, struct kvs_raft_message *message, const char *address)
 
     if (from->up && (sim_is_lesson(sim) || sim->options.sick)) {
         sim_steps_check_message(sim, from, &message->core);
+    }
+    if (sim->old_leaders) {
+        message->others_fit = false;
+        message->unheard = false;
     }
     if (sim_address(from, message->to, told)) {
         address = told;

@@ -64,10 +64,25 @@ step_without_entries(struct kvs_core *core, const struct kvs_core_event *event,
                : core->ops->step(core, event, ret_error, ret_actions);
 }
 
+static enum rpcrt_code
+step_without_transfers(struct kvs_core *core,
+                       const struct kvs_core_event *event,
+                       struct common_error *ret_error,
+                       struct kvs_core_actions *ret_actions)
+{
+    return event->type == KVS_CORE_TRANSFER
+               ? common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                  "this core transfers nothing")
+               : core->ops->step(core, event, ret_error, ret_actions);
+}
+
 const struct kvs_core_ops *
 sim_steps_core(struct sim_member *member)
 {
     member->table = *member->core;
+    if (member->sim->no_transfers) {
+        member->table.step = step_without_transfers;
+    }
     /* Members have entries of their own to submit, even without clients. */
     if (!sim_has(member->sim, SIM_STEP_LOG)) {
         member->table.step = step_without_entries;

@@ -107,6 +107,10 @@ writes_make(struct sim *sim, struct sim_event *event)
     struct sim_store *store = sim->members[event->member].store;
     uint64_t n = 1 + sim_random(sim, 8);
 
+    if (sim->now_us < store->stalled_us) {
+        sim_at(sim, 50000, event);
+        return;
+    }
     store->waiting = false;
     while (store->first != NULL && n-- > 0) {
         write_make(store);
@@ -156,6 +160,7 @@ store_make(struct kvs_engine *engine, struct kvs_write *writes)
     struct sim_store *store = store_of(engine);
 
     while (writes != NULL && store->first == NULL &&
+           store->sim->now_us >= store->stalled_us &&
            !sim_chance(store->sim, REST_OF_1000)) {
         if (!kvs_engine_forward(store->memory, writes)) {
             abort();
