@@ -102,7 +102,9 @@ serve(const char *address, int fd)
     (void)prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         probe_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
+        /* Loops that start later would be charged to the streams. */
+        rpcrt_http_enable(server, &(struct rpcrt_http_options){.threads = 2}) !=
+            RPCRT_OK ||
         rpcrt_server_listen(server, address, NULL) != RPCRT_OK) {
         _exit(1);
     }
