@@ -106,7 +106,8 @@ replica_check(struct kvs_member *member, const struct rpcrt_ctx *ctx,
 
 /* Wait while a write is stalled, and fail `ctx` if that lasts too
  * long. A snapshot queues behind the current write, so on a hung disk it would
- * never finish, and the missing backup would go unreported. */
+ * never finish, and the missing backup would go unreported. It passes a write
+ * that waits for disk space. */
 static enum rpcrt_code
 disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
 {
@@ -114,7 +115,7 @@ disk_await(struct kvs_engine *engine, struct rpcrt_ctx *ctx)
     struct kvs_status status;
 
     while (kvs_engine_status_for(engine, ctx, &error, &status) == RPCRT_OK) {
-        if (status.still_ms < STALL_MS) {
+        if (status.still_ms < STALL_MS || kvs_engine_lacks_space(engine)) {
             return RPCRT_OK;
         }
         if (status.still_ms >= OUTDATED_MS || rpcrt_ctx_cancelled(ctx)) {
