@@ -126,12 +126,14 @@ Test(marks, name_the_last_change_that_is_there, .timeout = 60)
     free(value);
 }
 
-/* A change that finds no room here was made by others. What comes behind it
- * would fit, but must wait until there is more room for both. */
-Test(marks, end_before_a_change_that_found_no_room, .timeout = 60)
+/* A change that finds no room here was made by others. The store makes it all the
+ * same, stays full, and opens again with its limit. */
+Test(marks, go_on_beyond_the_size_limit, .timeout = 60)
 {
     uint8_t *value = calloc(1, VALUE_SIZE);
     atomic_uint n_done = 0;
+    struct common_error error;
+    struct kvs_status status;
     struct marked *all;
 
     cr_assert(value);
@@ -142,9 +144,11 @@ Test(marks, end_before_a_change_that_found_no_room, .timeout = 60)
     while (atomic_load(&n_done) < WRITES) {
         (void)expect_marked(&store);
     }
-    store.options.size_max = UINT64_C(1) << 30;
+    cr_assert_eq(kvs_engine_status(store.engine, &error, &status), RPCRT_OK);
+    cr_expect(status.full);
+    cr_expect_str_empty(status.stopped);
     store_reopen(&store);
-    cr_expect_lt(expect_marked(&store), WRITES);
+    cr_expect_eq(expect_marked(&store), WRITES);
     writes_free(all);
     free(value);
 }

@@ -56,6 +56,31 @@ group_path(const struct group *group, unsigned member, const char *file,
     place_path(group, member, data, ret_path, size);
 }
 
+unsigned
+group_times_logged(const struct group *group, unsigned member, const char *text)
+{
+    char line[1024];
+    unsigned n = 0;
+    FILE *log;
+
+    place_path(group, member, "log", line, sizeof(line));
+    log = fopen(line, "re");
+    cr_assert_not_null(log, "%s", line);
+    while (fgets(line, sizeof(line), log) != NULL) {
+        n += strstr(line, text) != NULL;
+    }
+    (void)fclose(log);
+    return n;
+}
+
+void
+group_log_await(const struct group *group, unsigned member, const char *text)
+{
+    while (group_times_logged(group, member, text) == 0) {
+        (void)poll(NULL, 0, 20);
+    }
+}
+
 /* Let a place reach a member. */
 static void
 link_make(struct group *group, unsigned from, unsigned to)

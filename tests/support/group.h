@@ -99,6 +99,14 @@ void group_await(const struct group *group, unsigned primary);
 void group_path(const struct group *group, unsigned member, const char *file,
                 char *ret_path, size_t size);
 
+/* Return how many lines of a member's log contain `text`. */
+unsigned group_times_logged(const struct group *group, unsigned member,
+                            const char *text);
+
+/* Wait until a member has logged `text`, or until the test's time is over. */
+void group_log_await(const struct group *group, unsigned member,
+                     const char *text);
+
 /* -- links ----------------------------------------------------------------- */
 
 #define GROUP_OPERATOR(n) (GROUP_MEMBERS_MAX + (n))

@@ -2,8 +2,10 @@
  * Single keys of one member: see reader.h.
  */
 #include "support/reader.h"
+#include "common/ids.h"
 
 #include <criterion/criterion.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -71,5 +73,21 @@ reader_fill(struct reader *reader, const char *name, unsigned n)
         (void)snprintf(key, sizeof(key), "%s/%u", name, i);
         cr_assert_eq(reader_put(reader, key, name), RPCRT_OK, "%s",
                      rpcrt_call_message(reader->call));
+    }
+}
+
+void
+reader_await_fitness(struct reader *reader, enum rpcrt_health_status expected)
+{
+    const uint32_t limit_ms = 60000;
+    int64_t until_ms = common_monotonic_ms() + limit_ms;
+    enum rpcrt_health_status status = RPCRT_HEALTH_UNKNOWN;
+
+    rpcrt_call_set_timeout(reader->call, limit_ms);
+    while (rpcrt_health_check(reader->call, "fitness", &status) != RPCRT_OK ||
+           status != expected) {
+        cr_assert_lt(common_monotonic_ms(), until_ms, "the status stays %d",
+                     (int)status);
+        (void)poll(NULL, 0, 20);
     }
 }

@@ -8,6 +8,8 @@
 
 #include "kv/v1/kv.client.h"
 
+#include <rpcrt/health.h>
+
 struct reader {
     struct rpcrt_channel *channel;
     struct rpcrt_call *call;
@@ -25,6 +27,10 @@ enum rpcrt_code reader_put(struct reader *reader, const char *key,
 enum rpcrt_code reader_get(struct reader *reader, const char *key,
                            uint32_t max_age_ms,
                            const Kv__V1__RangeReply **ret_reply);
+
+/* Wait until the member reports this fitness; the test fails after a minute. */
+void reader_await_fitness(struct reader *reader,
+                          enum rpcrt_health_status expected);
 
 /* Write so many keys, "NAME/0" and so on; all must be acknowledged. */
 void reader_fill(struct reader *reader, const char *name, unsigned n);

@@ -659,6 +659,21 @@ def old_primary_ahead(ground: Ground) -> Iterator[Told]:
     yield from old_primary_forked(ground, ["paid"], ["new", "newer"], "second")
 
 
+def chosen_winner_hangs(ground: Ground) -> Iterator[Told]:
+    """The operator's choice can't be sealed. The other's changes must not win instead."""
+    pair = primary_set_back(ground, ["paid"], ["new"])
+    yield from both_tell_divergence(ground)
+    with ground.still_disks(pair[1]):
+        refused = ground.kvctl("second", "--timeout", "5s", "promote", "--accept-loss")
+        assert refused.returncode == 1 and "were chosen to win" in refused.stderr, refused
+    promote = ("promote", "--accept-loss")
+    wait_for("it wins", lambda: "second is the primary" in ground.kvctl("second", *promote).stdout)
+    wait_for("both agree", lambda: all(keys_of(server) == {"a", "paid"} for server in pair))
+    yield Told("first", "orphans", {})
+    for orphans in (ground.folder / "first.data").glob("orphans-*"):
+        orphans.unlink()
+
+
 def old_primary_before_promotion(ground: Ground) -> Iterator[Told]:
     """The copy is of an earlier epoch than the replica's log."""
     primary, replica = pair_of(ground, "async")
@@ -868,7 +883,8 @@ def members_not_stuck(ground: Ground) -> Iterator[Told]:
 # These mostly wait, so they happen beside the others.
 WAITING = (cut_off_for_a_minute, disk_still_for_a_minute, lone_disk_still_for_a_minute,
            replica_disk_still, lone_disk_still, moved_after_power_cut, member_cloned,
-           leader_cloned, member_hangs, first_entry_hangs, follower_mute, members_not_stuck)
+           leader_cloned, member_hangs, first_entry_hangs, follower_mute, members_not_stuck,
+           chosen_winner_hangs)
 
 PARTS: list[list[Accident]] = [
     [follower_killed, leader_deaf, disks_full, clocks_set, replica_killed, follower_frozen,
@@ -883,7 +899,7 @@ PARTS: list[list[Accident]] = [
      restarted_one_by_one, removed_member_runs, etcd_killed, member_certificates_ended,
      cache_without_store, members_moved, leader_wakes_late, followers_moved_at_once,
      lone_disk_still_for_a_minute, replica_disk_still, old_replica_then_both,
-     old_store_under_readers, members_not_stuck],
+     old_store_under_readers, members_not_stuck, chosen_winner_hangs],
 ]
 
 

@@ -252,29 +252,6 @@ write_until_refused(void *arg)
     return NULL;
 }
 
-/* Wait until a member has logged something; else the time of the test ends. */
-static void
-log_await(const struct group *group, unsigned member, const char *text)
-{
-    char path[256];
-    char line[1024];
-    bool found = false;
-    FILE *log;
-
-    group_path(group, member, "../log", path, sizeof(path));
-    log = fopen(path, "r");
-    cr_assert_not_null(log, "%s", path);
-    while (!found) {
-        if (fgets(line, sizeof(line), log) != NULL) {
-            found = strstr(line, text) != NULL;
-        } else {
-            clearerr(log);
-            (void)poll(NULL, 0, 50);
-        }
-    }
-    (void)fclose(log);
-}
-
 /* It would wait for a leader for 10 s, and never see what becomes of the change. */
 Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
 {
@@ -297,6 +274,6 @@ Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
     reader_close(&refused.reader);
     (void)snprintf(line, sizeof(line), "%016llx at ipc://m2.socket removed",
                    (unsigned long long)state.id);
-    log_await(&group, 0, line);
-    log_await(&group, 1, line);
+    group_log_await(&group, 0, line);
+    group_log_await(&group, 1, line);
 }

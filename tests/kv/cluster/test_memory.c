@@ -29,27 +29,6 @@ client_run(void *arg)
     return NULL;
 }
 
-/* Wait until a member has logged `text`. */
-static void
-log_await(const struct group *group, unsigned member, const char *text)
-{
-    char path[128];
-    char log[16384];
-    size_t size = 0;
-    FILE *file;
-
-    group_path(group, member, "../log", path, sizeof(path));
-    file = fopen(path, "r");
-    cr_assert(file);
-    do {
-        (void)poll(NULL, 0, 20);
-        clearerr(file);
-        size += fread(log + size, 1, sizeof(log) - 1 - size, file);
-        log[size] = '\0';
-    } while (strstr(log, text) == NULL);
-    (void)fclose(file);
-}
-
 /* Run a client while a member is out of memory. Once the member has logged
  * `text`, shut it down and restart it with memory. */
 static void
@@ -60,7 +39,7 @@ starve_and_restart(struct group *group, unsigned member, const char *trouble,
 
     faults_trouble(group, member, trouble, true);
     cr_assert_eq(pthread_create(&thread, NULL, client_run, client), 0);
-    log_await(group, member, text);
+    group_log_await(group, member, text);
     group_end(group, member, SIGTERM);
     faults_trouble(group, member, trouble, false);
     group_start(group, member);

@@ -141,11 +141,7 @@ Test(messages, from_ever_new_addresses_are_reported, .timeout = 60)
     Kv__V1__ClusterMessage message = KV__V1__CLUSTER_MESSAGE__INIT;
     char address[32];
     char why[256];
-    char path[128];
-    char line[1024];
-    unsigned n = 0;
     unsigned i;
-    FILE *log;
 
     CLUSTER(group, 1, NULL);
     message.from = 1;
@@ -155,12 +151,5 @@ Test(messages, from_ever_new_addresses_are_reported, .timeout = 60)
         (void)snprintf(address, sizeof(address), "ipc://nobody%u", i);
         (void)message_send(&group, 0, &message, why);
     }
-    group_path(&group, 0, "../log", path, sizeof(path));
-    log = fopen(path, "r");
-    cr_assert_not_null(log);
-    while (fgets(line, sizeof(line), log) != NULL) {
-        n += strstr(line, "a copy of its data?") != NULL;
-    }
-    (void)fclose(log);
-    cr_expect_eq(n, 1);
+    cr_expect_eq(group_times_logged(&group, 0, "a copy of its data?"), 1);
 }

@@ -66,25 +66,6 @@ Test(operators, are_shown_the_new_leader, .timeout = 120)
     }
 }
 
-/* Whether a member has logged a line with a text. */
-static bool
-has_logged(const struct group *group, unsigned member, const char *text)
-{
-    char path[128];
-    char line[1024];
-    bool found = false;
-    FILE *file;
-
-    group_path(group, member, "../log", path, sizeof(path));
-    file = fopen(path, "re");
-    cr_assert_not_null(file, "%s", path);
-    while (!found && fgets(line, sizeof(line), file) != NULL) {
-        found = strstr(line, text) != NULL;
-    }
-    (void)fclose(file);
-    return found;
-}
-
 /* The leader is asked first. If it does not answer, the member that was asked does. */
 Test(operators, see_a_cluster_whose_leader_stands_still, .timeout = 60)
 {
@@ -98,7 +79,7 @@ Test(operators, see_a_cluster_whose_leader_stands_still, .timeout = 60)
     group_pause(&group, leader);
     members_run(&group, other, "status", NULL, &result);
     cr_expect_eq(result.exit_code, 0, "%s", result.err);
-    cr_expect_not(has_logged(&group, other, "rpcrt_ctx_fail()"));
+    cr_expect_not(group_times_logged(&group, other, "rpcrt_ctx_fail()"));
     group_resume(&group, leader);
 }
 

@@ -10,7 +10,6 @@
 
 #include <criterion/criterion.h>
 #include <poll.h>
-#include <rpcrt/health.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,21 +22,6 @@
 TestSuite(sick, .init = faults_prepare, .timeout = 180);
 
 static const char *const pages[] = {PAGES_FLAG, NULL};
-
-static void
-fitness_await(struct reader *reader, enum rpcrt_health_status expected)
-{
-    int64_t until_ms = common_monotonic_ms() + AWAIT_MS;
-    enum rpcrt_health_status status = RPCRT_HEALTH_UNKNOWN;
-
-    rpcrt_call_set_timeout(reader->call, AWAIT_MS);
-    while (rpcrt_health_check(reader->call, "fitness", &status) != RPCRT_OK ||
-           status != expected) {
-        cr_assert_lt(common_monotonic_ms(), until_ms, "the status stays %d",
-                     (int)status);
-        (void)poll(NULL, 0, 20);
-    }
-}
 
 static void
 expect_error(const struct reader *reader, enum rpcrt_code code,
@@ -56,7 +40,7 @@ expect_rejection(struct group *group, unsigned sick, const char *trouble)
     const Kv__V1__RangeReply *reply = NULL;
 
     READER(reader, group, sick);
-    fitness_await(&reader, RPCRT_HEALTH_NOT_SERVING);
+    reader_await_fitness(&reader, RPCRT_HEALTH_NOT_SERVING);
     expect_error(&reader, reader_put(&reader, "rejected", "1"),
                  "so ask another: nothing was changed");
     expect_error(&reader, reader_get(&reader, "rejected", 0, &reply),
@@ -65,7 +49,7 @@ expect_rejection(struct group *group, unsigned sick, const char *trouble)
     cr_expect_not_null(strstr(page_get(group, sick, "/healthz"), " 200 "));
     faults_trouble(group, sick, trouble, false);
     members_await(group);
-    fitness_await(&reader, RPCRT_HEALTH_SERVING);
+    reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
     cr_assert_eq(reader_get(&reader, "rejected", 0, &reply), RPCRT_OK);
     cr_expect_eq(reply->n_entries, 0);
 }
@@ -143,6 +127,122 @@ Test(sick, writes_end_with_their_callers)
     cr_expect_eq(reader_put(&reader, "key", "3"), RPCRT_OK);
 }
 
+/* -- full members ---------------------------------------------------------- */
+
+/* Put `n` values of a megabyte at a member, under the keys "A", "B" and so on. */
+static void
+megabytes_put(const struct group *group, unsigned member, unsigned n)
+{
+    static char value[1u << 20];
+    char key[] = "A";
+
+    READER(reader, group, member);
+    rpcrt_call_set_timeout(reader.call, AWAIT_MS);
+    memset(value, 'x', sizeof(value) - 1);
+    for (; n > 0; n--, key[0]++) {
+        enum rpcrt_code code;
+
+        /* The cluster is full for a moment, while a full leader hands over. */
+        while ((code = reader_put(&reader, key, value)) != RPCRT_OK) {
+            cr_assert(code == RPCRT_RESOURCE_EXHAUSTED ||
+                          code == RPCRT_UNAVAILABLE,
+                      "%s", rpcrt_call_message(reader.call));
+            (void)poll(NULL, 0, 100);
+        }
+    }
+}
+
+static void
+kvctl_do(const struct group *group, unsigned member, const char *command,
+         const char *first, const char *second)
+{
+    struct daemon_result result;
+
+    daemon_run("KVCTL",
+               (const char *const[]){
+                   "--address", group->members[member].client_address,
+                   "--timeout", "60s", command, first, second, NULL},
+               NULL, &result);
+    cr_assert_eq(result.exit_code, 0, "%s", result.err);
+}
+
+/* Start three members, of which the first leads and has a small map. The others
+ * get `flag`, which may be NULL. */
+static void
+small_leader_start(struct group *group, const char *flag)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        group->members[i].flags[0] = i == 0 ? "--map-size=16M" : flag;
+        group_start(group, i);
+    }
+    members_do(group, 0, "found", NULL);
+    members_do(group, 0, "add", group->members[1].client_address);
+    members_do(group, 0, "add", group->members[2].client_address);
+}
+
+/* Delete all keys, and check that the small member then takes puts again. */
+static void
+expect_return_after_deleting(const struct group *group)
+{
+    char key[] = "A";
+
+    READER(reader, group, 0);
+    reader_await_fitness(&reader, RPCRT_HEALTH_NOT_SERVING);
+    for (; key[0] <= 'Z'; key[0]++) {
+        kvctl_do(group, 1, "del", key, NULL);
+    }
+    reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
+    kvctl_do(group, 0, "put", "small", "1");
+    cr_expect_gt(group_times_logged(group, 0, "exceeds its --map-size"), 0);
+    cr_expect_eq(group_times_logged(group, 0, "has stopped"), 0);
+}
+
+Test(sick, full_leader_keeps_up_and_returns_after_deleting)
+{
+    IDLE_GROUP(group, 3, NULL);
+    small_leader_start(&group, NULL);
+    megabytes_put(&group, 1, 26);
+    members_await(&group);
+    expect_return_after_deleting(&group);
+}
+
+Test(sick, full_member_takes_a_copy_that_exceeds_its_map_size)
+{
+    IDLE_GROUP(group, 3, NULL);
+    small_leader_start(&group, "--log-size=16M");
+    megabytes_put(&group, 0, 8);
+    group_end(&group, 0, SIGTERM);
+    megabytes_put(&group, 1, 26);
+    group_start(&group, 0);
+    members_await(&group);
+    cr_expect_gt(group_times_logged(&group, 0, "is far behind"), 0);
+    kvctl_do(&group, 1, "put", "A", "too much"); /* It notices with a write. */
+    expect_return_after_deleting(&group);
+}
+
+Test(sick, member_waits_for_a_full_disk_through_a_restart)
+{
+    char path[128];
+    unsigned sick;
+
+    CLUSTER(group, 3, NULL);
+    sick = (members_leader(&group, 0) + 1) % 3;
+    faults_trouble(&group, sick, TROUBLE_FULL_STORE, true);
+    megabytes_put(&group, (sick + 1) % 3, 60);
+    group_log_await(&group, sick, "the disk is full");
+    group_end(&group, sick, SIGTERM);
+    group_start(&group, sick);
+    READER(reader, &group, sick);
+    reader_await_fitness(&reader, RPCRT_HEALTH_NOT_SERVING);
+    group_log_await(&group, sick, "Its disk is full");
+    group_path(&group, sick, "../rescue", path, sizeof(path));
+    kvctl_do(&group, sick, "snapshot", "--stale", path);
+    faults_trouble(&group, sick, TROUBLE_FULL_STORE, false);
+    members_await(&group);
+    reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
+    kvctl_do(&group, sick, "put", "back", "1");
+}
+
 /* -- joiners --------------------------------------------------------------- */
 
 static void
@@ -171,44 +271,20 @@ Test(sick, add_keeps_to_the_timeout_and_can_be_continued)
     members_do(&group, 0, "add", group.members[1].client_address);
 }
 
-/* Return how many lines of a member's log contain `text`. */
-static unsigned
-times_logged(const struct group *group, unsigned member, const char *text)
-{
-    char line[1024];
-    unsigned n = 0;
-    FILE *log;
-
-    group_path(group, member, "../log", line, sizeof(line));
-    log = fopen(line, "r");
-    cr_assert_not_null(log);
-    while (fgets(line, sizeof(line), log) != NULL) {
-        n += strstr(line, text) != NULL;
-    }
-    (void)fclose(log);
-    return n;
-}
-
 Test(sick, add_prints_the_error_of_a_joiner_that_backs_off)
 {
-    static char value[1u << 20];
     struct daemon_result result;
-    char key[] = "a";
 
     IDLE_GROUP(group, 2, NULL);
     group.members[1].flags[0] = "--map-size=16M";
     group_start(&group, 0);
     group_start(&group, 1);
     members_do(&group, 0, "found", NULL);
-    READER(reader, &group, 0);
-    memset(value, 'x', sizeof(value) - 1);
-    for (; key[0] <= 't'; key[0]++) {
-        cr_assert_eq(reader_put(&reader, key, value), RPCRT_OK);
-    }
+    megabytes_put(&group, 0, 20);
     members_run(&group, 0, "add", group.members[1].client_address, &result);
     expect_gave_up(&result, "it can't copy the store: ");
     cr_expect_not_null(strstr(result.err, " MB of the store\n"), "%s",
                        result.err);
     /* Six copies take over 15 s of backoff. */
-    cr_expect_leq(times_logged(&group, 1, "can't get the store"), 5);
+    cr_expect_leq(group_times_logged(&group, 1, "can't get the store"), 5);
 }

@@ -160,6 +160,25 @@ Test(hanging, primary_turns_clients_away_while_it_is_sealed)
     faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
 }
 
+/* -- fitness --------------------------------------------------------------- */
+
+/* Its probe only reads, and is answered all the time. */
+Test(hanging, primary_is_unfit_while_all_requests_wait)
+{
+    GROUP(group, 2, "async");
+    READER(reader, &group, 0);
+    reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, true);
+    rpcrt_call_set_timeout(reader.call, 1000);
+    while (group_times_logged(&group, 0, "requests have gone unanswered") ==
+           0) {
+        cr_assert_eq(reader_put(&reader, "key", ""), RPCRT_DEADLINE_EXCEEDED);
+    }
+    reader_await_fitness(&reader, RPCRT_HEALTH_NOT_SERVING);
+    faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
+    reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
+}
+
 /* -- confirmations --------------------------------------------------------- */
 
 /* Wait until a call to the primary has ended there too, if it arrived. */

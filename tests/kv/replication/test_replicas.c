@@ -15,25 +15,6 @@
 #define ANY_AGE (UINT32_MAX - 1)
 #define WAIT_MS 20000
 
-/* How often a line with this text is in the log of a member. */
-static unsigned
-log_count(const struct group *group, unsigned member, const char *text)
-{
-    char path[128];
-    char line[1024];
-    unsigned n = 0;
-    FILE *file;
-
-    group_path(group, member, "../log", path, sizeof(path));
-    file = fopen(path, "r");
-    cr_assert_not_null(file);
-    while (fgets(line, sizeof(line), file) != NULL) {
-        n += strstr(line, text) != NULL;
-    }
-    (void)fclose(file);
-    return n;
-}
-
 Test(replicas, answer_only_who_takes_an_age, .timeout = 60)
 {
     const Kv__V1__RangeReply *reply;
@@ -222,9 +203,9 @@ Test(replicas, that_are_too_far_behind_get_the_whole_store, .timeout = 120)
     writers_await(writers, 3000);
     writers_stop(writers);
     group_await(&group, 0);
-    cr_assert_eq(log_count(&group, 2, "has the whole store"), 2,
+    cr_assert_eq(group_times_logged(&group, 2, "has the whole store"), 2,
                  "%u times: at first, and when it came back",
-                 log_count(&group, 2, "has the whole store"));
+                 group_times_logged(&group, 2, "has the whole store"));
     stores_expect_equal(&group);
 }
 
@@ -252,7 +233,7 @@ Test(replicas, keep_their_store_until_the_next_is_whole, .timeout = 120)
     reader_close(&reader);
     group_link(&group, 2, 0, NULL, "bytes-per-s=10000");
     group_start(&group, 2);
-    while (log_count(&group, 2, "receiving the whole store") < 2) {
+    while (group_times_logged(&group, 2, "receiving the whole store") < 2) {
         (void)poll(NULL, 0, 10);
     }
     group_end(&group, 0, SIGKILL);

@@ -109,6 +109,28 @@ Test(state, that_cannot_be_written_is_none)
     cr_assert_eq(load(folder).epoch, 4);
 }
 
+Test(state, is_overwritten_by_a_shorter_and_a_longer_one)
+{
+    static const struct kvs_member_state states[] = {
+        {.role = KVS_ROLE_REPLICA, .epoch = 5},
+        {.role = KVS_ROLE_REPLICA,
+         .epoch = 1000005,
+         .primary = "tcp://a-longer-name.example:7000"}};
+
+    DAEMON_FOLDER(folder);
+    cr_assert(!kvs_member_state_overwrite(folder, &states[0]));
+    keep(folder, KVS_ROLE_PRIMARY, 4, "tcp://old.example:7000");
+    for (size_t i = 0; i < 2; i++) {
+        struct kvs_member_state state;
+
+        cr_assert(kvs_member_state_overwrite(folder, &states[i]));
+        state = load(folder);
+        cr_expect_eq(state.role, KVS_ROLE_REPLICA);
+        cr_expect_eq(state.epoch, states[i].epoch);
+        cr_expect_str_eq(state.primary, states[i].primary);
+    }
+}
+
 /* Promise one epoch after the other, and note each that is kept. */
 static void
 state_on(const char *folder, atomic_uint_least64_t *kept)

@@ -4,6 +4,7 @@
  */
 #include "tests/rpcrt/actors/system.h"
 
+#include "common/ids.h"
 #include "kv/v1/kv.rpc.h"
 #include "kv/v1/lease.rpc.h"
 #include "support/hollow.h"
@@ -106,6 +107,59 @@ Test(hollow_store, makes_no_actor_forget, .timeout = 60)
     node_start_at(&node, "inproc://front", &durable, 20000);
     hollows[0].n_hollow = 1;
     cr_expect_eq(account_balance(node.channel, "ada"), 10);
+}
+
+/* -- a store that lets a renewal wait -------------------------------------- */
+
+#define PATIENT_LEASE_MS 9000
+
+/* The times at which the first two renewals arrived. */
+static _Atomic int64_t renewed_ms[2];
+
+/* Hold the first renewal until its caller gives up. */
+static enum rpcrt_code
+renewal_hold(void *arg, struct rpcrt_ctx *ctx)
+{
+    (void)arg;
+    if (strstr(rpcrt_ctx_method(ctx), "KeepAlive") == NULL) {
+        return RPCRT_OK;
+    }
+    if (renewed_ms[0] == 0) {
+        renewed_ms[0] = common_monotonic_ms();
+        while (!rpcrt_ctx_cancelled(ctx)) {
+            (void)usleep(10000);
+        }
+    } else if (renewed_ms[1] == 0) {
+        renewed_ms[1] = common_monotonic_ms();
+    }
+    return RPCRT_UNAVAILABLE;
+}
+
+/* A renewal is due after a third of the lease, and times out after another. A
+ * pause of the last third would let the lease expire. */
+Test(hollow_store, is_asked_again_at_once_after_a_renewal_timed_out,
+     .timeout = 60)
+{
+    static const struct rpcrt_server_interceptor holder = {.begin =
+                                                               renewal_hold};
+    static struct hollow hollows[2] = {{.service = &kv_rpc},
+                                       {.service = &kv_lease_rpc}};
+    MEMORY_STORE(stack, "inproc");
+    struct rpcrt_server *server;
+
+    CHANNEL(behind, stack_address(stack, STACK_KV), NULL);
+    hollows[0].behind = hollows[1].behind = behind;
+    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER_OF(store, server);
+    hollow_serve(store, &hollows[0]);
+    hollow_serve(store, &hollows[1]);
+    cr_assert_eq(rpcrt_server_add_interceptor(store, &holder), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(store, "inproc://front", NULL), RPCRT_OK);
+    NODE_AT(node, "inproc://front", &durable, PATIENT_LEASE_MS);
+    while (renewed_ms[1] == 0) {
+        (void)usleep(10000);
+    }
+    cr_expect_lt(renewed_ms[1] - renewed_ms[0], 2 * PATIENT_LEASE_MS / 3 - 200);
 }
 
 /* -- a store that answers some requests, and does not do others ------------ */

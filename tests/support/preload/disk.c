@@ -349,9 +349,13 @@ ftruncate(int fd, off_t size)
 OURS int
 posix_fallocate(int fd, off_t offset, off_t size)
 {
-    const struct watched *file = file_begin(fd);
-    int rc;
+    const struct watched *file;
+    int rc = trouble_allocate(fd);
 
+    if (rc != 0) {
+        return rc;
+    }
+    file = file_begin(fd);
     if (file == NULL) {
         return syscall(SYS_fallocate, fd, 0, offset, size) == 0 ? 0 : errno;
     }

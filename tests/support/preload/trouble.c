@@ -37,14 +37,14 @@ trouble_has(const char *name)
 }
 
 static bool
-is_log(int fd)
+has_extension(int fd, const char extension[static 4])
 {
     char link[32], path[PATH_MAX];
     ssize_t size;
 
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
     size = readlink(link, path, sizeof path);
-    return size > 4 && memcmp(path + size - 4, ".log", 4) == 0;
+    return size > 4 && memcmp(path + size - 4, extension, 4) == 0;
 }
 
 /* `fd` is -1 for a sync. */
@@ -55,13 +55,20 @@ trouble_write(int fd)
     const struct timespec crawl = {1, 500000000L};
 
     while (trouble_has(TROUBLE_STILL_DISK) ||
-           (trouble_has(TROUBLE_STILL_LOG) && is_log(fd))) {
+           (trouble_has(TROUBLE_STILL_LOG) && has_extension(fd, ".log"))) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
     }
     if (trouble_has(TROUBLE_CRAWLING_DISK) &&
         (fd < 0 || (fcntl(fd, F_GETFL) & O_DSYNC) != 0)) {
         (void)syscall(SYS_nanosleep, &crawl, NULL);
     }
+}
+
+int
+trouble_allocate(int fd)
+{
+    return trouble_has(TROUBLE_FULL_STORE) && has_extension(fd, ".mdb") ? ENOSPC
+                                                                        : 0;
 }
 
 void

@@ -16,6 +16,8 @@
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
 /* 1.5 s more for each sync, and for each write to a file with O_DSYNC. */
 #define TROUBLE_CRAWLING_DISK "crawling-disk"
+/* The store's file can't grow, as on a full disk. The Raft log still can. */
+#define TROUBLE_FULL_STORE "full-store"
 /* LMDB can't allocate a transaction, or a cursor. */
 #define TROUBLE_NO_TXN "no-txn"
 #define TROUBLE_NO_CURSOR "no-cursor"
@@ -25,6 +27,8 @@
 
 /* Before each write at a place of a file, which the log's syncs are, too. */
 void trouble_write(int fd);
+/* Before a file gets more space. Returns 0 or an errno. */
+int trouble_allocate(int fd);
 /* Before each sync. */
 void trouble_sync(void);
 
