@@ -67,7 +67,7 @@ class Store:
             if self.has_proxies and self.role != "etcd":
                 proxied = folder / f"{name}.proxied"
                 self.start_proxy(name, f"ipc://{proxied}", f"ipc://{target}")
-            (folder / f"{name}.link").symlink_to(target)
+            (folder / f"{name}.link").symlink_to(proxied if name == SICK else target)  # kvctl's
             for home in NAMES:
                 is_proxied = (home == SICK) != (name == SICK)
                 link = self.ground.homes[home] / f"{name}.link"
