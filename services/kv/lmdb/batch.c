@@ -272,7 +272,9 @@ batch_step(struct lmdb *lmdb, struct lmdb_batch *batch,
         batch->rc = lmdb_journal_put(&lmdb->file, batch->txn, batch->seed);
     }
     batch->n_changes++;
-    if (batch->rc == 0 && step->kind == KVS_SNAPSHOT_END && lmdb->full) {
+    /* A member may have used its reserve, so its writer counts the pages. */
+    if (batch->rc == 0 && step->kind == KVS_SNAPSHOT_END && lmdb->full &&
+        !lmdb->options.externally_logged) {
         lmdb_set_full(lmdb, false); /* The whole snapshot did fit, in smaller
                                        steps. */
     }

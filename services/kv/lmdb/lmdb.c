@@ -163,6 +163,10 @@ lmdb_audit(struct kvs_engine *engine, struct kvs_audit *audit,
     struct lmdb_view view;
 
     if (audit->key_size == 0 && !audit->in_index) {
+        if (kvs_engine_lacks_space(engine)) {
+            return common_error_set(ret_error, RPCRT_UNAVAILABLE,
+                                    "the store waits for room on its disk");
+        }
         kvs_engine_checkpoint(engine);
     }
     if (view_begin(lmdb, ret_error, NULL, &view)) {

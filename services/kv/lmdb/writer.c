@@ -40,6 +40,8 @@
 #define RETRY_MS 50
 /* The pause before a write that lacked disk space is retried. */
 #define SPACE_RETRY_MS 250
+/* The interval at which a full member looks whether its disk has room again. */
+#define FULL_CHECK_MS 1000
 /* The pauses for memory after which a write fails during a shutdown. */
 #define ENDING_WAITS (1000 / RETRY_MS)
 /* The number of pages freed by the last commit that justifies another commit to
@@ -343,7 +345,8 @@ reject_first(const struct lmdb *lmdb, struct work *work)
 static bool
 is_committed(const struct kvs_write *write)
 {
-    return write->mark.size > 0 && write->kind == KVS_WRITE_TXN;
+    return write->mark.size > 0 && (write->kind == KVS_WRITE_TXN ||
+                                    write->kind == KVS_WRITE_COMPACTION);
 }
 
 /* Handle a single write that doesn't fit, though the history is gone. If other
@@ -451,9 +454,9 @@ work_no_space(struct lmdb *lmdb, struct work *work, int cause)
     return work_full(lmdb, work, cause);
 }
 
-/* Clear `full` if deletions have made enough space, and return an LMDB code. A
- * member must check this itself, because a cluster proposes no growing writes
- * while a store is full. */
+/* Clear `full` if there is enough space again, and return an LMDB code. A member
+ * must check this itself, because a cluster proposes no growing writes while a
+ * store is full. */
 static int
 space_regain(struct lmdb *lmdb)
 {
@@ -613,6 +616,13 @@ work_idle(struct lmdb *lmdb, struct work *work)
     if (work->no_memory && lmdb->full && lmdb->options.externally_logged) {
         return space_regain(lmdb);
     }
+    if (lmdb->full && lmdb->options.externally_logged) {
+        rc = pages_recount(lmdb); /* The disk may have more room now. */
+        if (rc != 0) {
+            return rc;
+        }
+        lmdb_set_full(lmdb, !lmdb_capacity_has_recovered(lmdb));
+    }
     if (lmdb->memtables.older == NULL &&
         (lmdb_checkpoint_pending(lmdb) ? lmdb->options.externally_logged
                                        : !lmdb_prune_pending(&lmdb->state))) {
@@ -664,6 +674,8 @@ work_plan(struct lmdb *lmdb, struct work *work)
         work->wait_ms = lmdb->checkpoint.running ? NO_TASK_MS : CHECKPOINT_MS;
     } else if (work->no_memory) {
         work->wait_ms = CHECKPOINT_MS;
+    } else if (lmdb->options.externally_logged && lmdb->full && !stopped) {
+        work->wait_ms = FULL_CHECK_MS;
     } else if (lmdb->options.externally_logged &&
                lmdb->memtables.newer != NULL && lmdb->memtables.newer->used) {
         work->wait_ms = lmdb->memtables.newer->due_ms - common_monotonic_ms();

@@ -662,10 +662,12 @@ def old_primary_ahead(ground: Ground) -> Iterator[Told]:
 def chosen_winner_hangs(ground: Ground) -> Iterator[Told]:
     """The operator's choice can't be sealed. The other's changes must not win instead."""
     pair = primary_set_back(ground, ["paid"], ["new"])
+    ground.preload(pair[1], readable=False)
     yield from both_tell_divergence(ground)
-    with ground.still_disks(pair[1]):
-        refused = ground.kvctl("second", "--timeout", "5s", "promote", "--accept-loss")
-        assert refused.returncode == 1 and "were chosen to win" in refused.stderr, refused
+    (ground.folder / "still-disk").touch()
+    refused = ground.kvctl("second", "--timeout", "5s", "promote", "--accept-loss")
+    (ground.folder / "still-disk").unlink()
+    assert refused.returncode == 1 and "were chosen to win" in refused.stderr, refused
     promote = ("promote", "--accept-loss")
     wait_for("it wins", lambda: "second is the primary" in ground.kvctl("second", *promote).stdout)
     wait_for("both agree", lambda: all(keys_of(server) == {"a", "paid"} for server in pair))

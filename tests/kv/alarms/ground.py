@@ -309,14 +309,15 @@ class Ground:
         self.disks.append(folder)
         return folder
 
-    def preload(self, *servers: Program) -> None:
+    def preload(self, *servers: Program, readable: bool = True) -> None:
         """Restart them with the library that controls their disks and clocks."""
         library = self.programs.parent / "tests" / "preload" / "disk.so"
         for server in servers:
             server.end()
             server.environment = {"LD_PRELOAD": str(library), "TROUBLE": "1"}
             server.start()
-            wait_for(f"{server.name} can be read", server.get)
+            if readable:
+                wait_for(f"{server.name} can be read", server.get)
 
     def skip_minute(self) -> None:
         """Advance the clocks of the servers from preload() or still_disks(), once."""

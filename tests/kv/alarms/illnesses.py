@@ -140,8 +140,10 @@ def can_follow(cell, name, trouble):
     if name == SECOND:
         return True
     # The same server must still run, and a start needs a disk, and etcd.
+    if cell.role == "etcd":
+        return trouble == "frozen" and cell.illness in LINES
     if trouble == "restart":
-        return cell.illness in ("full", "slow", *LINES) and cell.role != "etcd"
+        return cell.illness in ("full", "slow", *LINES)
     return trouble != cell.illness and cell.illness in ("slow", *LINES)
 
 

@@ -216,7 +216,6 @@ Test(sick, full_member_takes_a_copy_that_exceeds_its_map_size)
     group_start(&group, 0);
     members_await(&group);
     cr_expect_gt(group_times_logged(&group, 0, "is far behind"), 0);
-    kvctl_do(&group, 1, "put", "A", "too much"); /* It notices with a write. */
     expect_return_after_deleting(&group);
 }
 
@@ -241,6 +240,24 @@ Test(sick, member_waits_for_a_full_disk_through_a_restart)
     members_await(&group);
     reader_await_fitness(&reader, RPCRT_HEALTH_SERVING);
     kvctl_do(&group, sick, "put", "back", "1");
+}
+
+/* A full cluster proposes no put, so no write shows that there is room again. */
+Test(sick, lone_member_takes_puts_again_once_its_disk_has_room)
+{
+    static char value[1u << 20];
+    char key[] = "A";
+
+    CLUSTER(group, 1, NULL);
+    READER(reader, &group, 0);
+    faults_trouble(&group, 0, TROUBLE_FULL_STORE, true);
+    memset(value, 'x', sizeof(value) - 1);
+    for (; reader_put(&reader, key, value) == RPCRT_OK; key[0]++) {
+        cr_assert_neq(key[0], '~');
+    }
+    cr_assert_eq(rpcrt_call_code(reader.call), RPCRT_RESOURCE_EXHAUSTED);
+    faults_trouble(&group, 0, TROUBLE_FULL_STORE, false);
+    megabytes_put(&group, 0, 1);
 }
 
 /* -- joiners --------------------------------------------------------------- */

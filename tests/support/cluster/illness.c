@@ -188,24 +188,29 @@ alike_begin(struct sim *sim, int64_t until_us)
     kvs_node_run_and_unlock(leader);
 }
 
-/* Begin one of three troubles that need a particular setting. */
+/* Begin one of four troubles that need a particular setting. */
 static void
 special_begin(struct sim *sim, int64_t until_us)
 {
     struct sim_member *leader = sim_leader(sim);
-    uint64_t which = sim_random(sim, 3);
+    uint64_t which = sim_random(sim, 4);
     unsigned i;
 
     if (which == 0) {
         sim_trace(sim, "leaders are of an earlier version");
         sim->old_leaders = true;
         infect(sim, &sim->members[(leader->number + 1) % sim->n_members],
-               SIM_FULL, until_us);
+               sim_chance(sim, 500) ? SIM_FULL : SIM_STALLS, until_us);
     } else if (which == 1) {
         sim_trace(sim, "the cores refuse transfers");
         sim->no_transfers = true;
         (void)sim_steps_core(leader);
         infect(sim, leader, SIM_FULL, until_us);
+    } else if (which == 2) { /* as when its store waits for a full disk */
+        infect(sim, leader, SIM_FULL, until_us);
+        infect(sim, leader, SIM_STALLS, until_us);
+        infect(sim, &sim->members[(leader->number + 1) % sim->n_members],
+               SIM_DOWN, until_us);
     } else {
         sim_trace(sim, "all disks are sluggish");
         for (i = 0; i < sim->n_members; i++) {

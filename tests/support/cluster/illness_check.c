@@ -55,7 +55,8 @@ check_serves(struct sim *sim, bool changed)
         } else if (member->illnesses == 0 && member->n_failed > 0) {
             sim_fault(sim, "%u calls have failed at m%u, which is well",
                       member->n_failed, i);
-        } else if (member->up && (member->illnesses & stuck) != 0 &&
+        } else if (member->up && !sim->old_leaders &&
+                   (member->illnesses & stuck) != 0 &&
                    kvs_node_check_led(member->node, &error) == RPCRT_OK) {
             sim_fault(sim, "m%u lets clients wait, though it is stuck", i);
         }
@@ -77,6 +78,10 @@ check_is_full(struct sim *sim)
 
         if (member->illnesses == 0 && member->n_unavailable > 0) {
             sim_fault(sim, "m%u fails reads or deletes, which need no room", i);
+        } else if (member->up && (member->illnesses & STALLS) != 0 &&
+                   (member == leader ||
+                    kvs_node_fitness(member->node) == KVS_NODE_FIT)) {
+            sim_fault(sim, "m%u keeps its clients, though it serves none", i);
         }
     }
 }
@@ -92,7 +97,7 @@ sim_illness_check(struct sim *sim, bool changed)
     }
     if (majority_has_only(sim, STALLS) && !sim->no_transfers) {
         check_serves(sim, changed);
-    } else if (majority_has_only(sim, FULL) &&
+    } else if (majority_has_only(sim, FULL | STALLS) &&
                (sim->no_transfers ||
                 !majority_has_only(sim, SLOW | STALLS | THIN))) {
         check_is_full(sim);
