@@ -85,6 +85,12 @@ kvs_node_disk_busy_ms(const struct kvs_node *node)
     return timer_read(&node->disk.write, kvs_node_now(node));
 }
 
+int64_t
+kvs_node_commit_wait_ms(const struct kvs_node *node)
+{
+    return timer_read(&node->disk.commit, kvs_node_now(node));
+}
+
 void
 kvs_node_disk_work(struct kvs_node *node, int64_t now_ms)
 {
@@ -125,5 +131,5 @@ bool
 kvs_node_is_slow_alone(const struct kvs_node *node)
 {
     return node->disk.slow && node->disk.commits_quickly &&
-           timer_read(&node->disk.commit, kvs_node_now(node)) < QUICK_MS;
+           kvs_node_commit_wait_ms(node) < QUICK_MS;
 }

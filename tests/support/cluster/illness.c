@@ -188,6 +188,22 @@ alike_begin(struct sim *sim, int64_t until_us)
     kvs_node_run_and_unlock(leader);
 }
 
+/* Fill the disks of the leader and of half of the others, so that their logs take
+ * no more entries. A new leader couldn't even serve reads. */
+static void
+logs_fill(struct sim *sim, int64_t until_us)
+{
+    unsigned first = sim_leader(sim)->number;
+    unsigned i;
+
+    for (i = 0; i <= sim->n_members / 2; i++) {
+        struct sim_member *member = &sim->members[(first + i) % sim->n_members];
+
+        infect(sim, member, SIM_FULL, until_us);
+        infect(sim, member, SIM_HANGS, until_us);
+    }
+}
+
 /* Begin one of four troubles that need a particular setting. */
 static void
 special_begin(struct sim *sim, int64_t until_us)
@@ -270,7 +286,7 @@ heal(struct sim *sim)
 void
 sim_illness_run(struct sim *sim)
 {
-    uint64_t kind = sim_random(sim, 10);
+    uint64_t kind = sim_random(sim, 14);
     uint64_t acknowledged;
     int64_t until_us;
     uint64_t term;
@@ -283,9 +299,15 @@ sim_illness_run(struct sim *sim)
     }
     term = sim_leader(sim)->node->state.term;
     until_us = sim->now_us + ILLNESS_US;
-    (kind < 2    ? alike_begin
-     : kind == 2 ? special_begin
-                 : pair_begin)(sim, until_us);
+    if (kind < 2) {
+        alike_begin(sim, until_us);
+    } else if (kind == 2) {
+        logs_fill(sim, until_us);
+    } else if (kind < 5) {
+        special_begin(sim, until_us);
+    } else {
+        pair_begin(sim, until_us);
+    }
     sim_run_until(sim, sim->now_us + ADAPT_US);
     acknowledged = sim->result->acknowledged;
     for (i = 0; i < sim->n_members; i++) {
@@ -295,6 +317,8 @@ sim_illness_run(struct sim *sim)
     sim_run_until(sim, until_us - STEP_US);
     if (kind < 2) {
         sim_illness_check_alike(sim, term);
+    } else if (kind == 2) {
+        sim_illness_check_term(sim, term);
     } else {
         sim_illness_check(sim, sim->result->acknowledged > acknowledged);
     }

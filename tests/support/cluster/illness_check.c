@@ -79,8 +79,7 @@ check_is_full(struct sim *sim)
         if (member->illnesses == 0 && member->n_unavailable > 0) {
             sim_fault(sim, "m%u fails reads or deletes, which need no room", i);
         } else if (member->up && (member->illnesses & STALLS) != 0 &&
-                   (member == leader ||
-                    kvs_node_fitness(member->node) == KVS_NODE_FIT)) {
+                   kvs_node_fitness(member->node) == KVS_NODE_FIT) {
             sim_fault(sim, "m%u keeps its clients, though it serves none", i);
         }
     }
@@ -105,14 +104,21 @@ sim_illness_check(struct sim *sim, bool changed)
 }
 
 void
-sim_illness_check_alike(struct sim *sim, uint64_t term)
+sim_illness_check_term(struct sim *sim, uint64_t term)
 {
     const struct sim_member *leader = sim_leader(sim);
-    unsigned i;
 
     if (leader == NULL || leader->node->state.term != term) {
-        sim_fault(sim, "the lead has moved, though all are equally ill");
+        sim_fault(sim, "the lead has moved, though nobody could do better");
     }
+}
+
+void
+sim_illness_check_alike(struct sim *sim, uint64_t term)
+{
+    unsigned i;
+
+    sim_illness_check_term(sim, term);
     for (i = 0; i < sim->n_members; i++) {
         if (kvs_node_fitness(sim->members[i].node) != KVS_NODE_FIT) {
             sim_fault(sim, "m%u sends clients away, though all are equally ill",
