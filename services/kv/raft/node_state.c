@@ -212,11 +212,8 @@ current_ms(const struct kvs_node *node)
     return ms > node->reader.fresh_ms ? ms : node->reader.fresh_ms;
 }
 
-/* Return how long this member's store has lacked committed entries without
- * applying any. Linearizable reads wait for those entries. Returns 0 while a
- * snapshot is being fetched, and without a leader unless the disk is why. */
-static int64_t
-own_stalled_ms(struct kvs_node *node)
+int64_t
+kvs_node_own_stalled_ms(struct kvs_node *node)
 {
     int64_t now_ms = kvs_node_now(node);
 
@@ -232,7 +229,7 @@ void
 kvs_node_check_progress(struct kvs_node *node)
 {
     bool stalled =
-        own_stalled_ms(node) >= kvs_node_slowed(node, KVS_STALLED_MS);
+        kvs_node_own_stalled_ms(node) >= kvs_node_slowed(node, KVS_STALLED_MS);
 
     if (stalled && !node->stalled) {
         kvs_node_report(
@@ -431,13 +428,13 @@ peer_state_get(struct kvs_node *node, uint64_t id,
     const struct kvs_peer_info *info;
 
     if (id == node->id) {
-        *ret_state =
-            (struct kvs_node_peer_state){.match = node->written,
-                                         .heard_ms = kvs_node_now(node),
-                                         .full = node->store_full,
-                                         .regain = node->state.regain,
-                                         .still_ms = own_stalled_ms(node),
-                                         .stats = node->stats};
+        *ret_state = (struct kvs_node_peer_state){
+            .match = node->written,
+            .heard_ms = kvs_node_now(node),
+            .full = node->store_full,
+            .regain = node->state.regain,
+            .still_ms = kvs_node_own_stalled_ms(node),
+            .stats = node->stats};
         ret_state->stats.applied = node->applier.applied;
     } else if (node->core != NULL && node->state.role == KVS_CORE_LEADER) {
         info = kvs_node_peer_info(node, id);
