@@ -11,6 +11,7 @@ further help, and values that were acknowledged before can be read.
 """
 
 import itertools
+import json
 import re
 import shutil
 import signal
@@ -599,6 +600,10 @@ def keys_of(server: Program) -> set[str]:
     return {line.split()[0] for line in listed.splitlines()}
 
 
+def revision_of(server: Program) -> int:
+    return int(json.loads(server.ground.kvctl(server.name, "--json", "status").stdout)["revision"])
+
+
 def put_all(server: Program, *keys: str) -> None:
     for key in keys:
         wait_for(f"{server.name} takes {key}", lambda: server.put(key))
@@ -610,7 +615,7 @@ def primary_set_back(ground: Ground, paid: list[str], new: list[str]) -> tuple[P
     put_all(primary, "a")
     copy_of(primary, "old")
     put_all(primary, *paid)
-    wait_for("the replica has all", lambda: keys_of(replica) == {"a", *paid})
+    wait_for("the replica has all", lambda: revision_of(replica) == revision_of(primary))
     replica.end()
     set_back(primary, "old")
     put_all(primary, *new)
