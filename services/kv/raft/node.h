@@ -166,7 +166,7 @@ struct kvs_node_state {
     struct kvs_node_peer_state peers[KVS_MEMBERS_MAX];
     bool full; /* the cluster is low on space, and rejects puts */
     enum kvs_node_fitness fitness;
-    bool others_fit;   /* the cluster works, and another voter is fit */
+    bool others_fit;   /* the cluster works, and another voter is better off */
     uint32_t slowdown; /* factor set with kvs_node_slow_down() */
     char stopped[COMMON_ERROR_SIZE]; /* the reason why the node has stopped;
                                         empty while it runs */
