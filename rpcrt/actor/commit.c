@@ -171,7 +171,7 @@ try_later(struct rpcrt__commit *commit)
     ending = actors->ending ||
              (cancelled && (!commit->uncertain || actors->membership == NULL));
     if (!ending) {
-        rpcrt__deadline_set(&actors->wheel, &commit->deadline,
+        rpcrt__deadline_set(&actors->deadlines, &commit->deadline,
                             rpcrt__now_ns() + commit->backoff_ms * RPCRT__MS);
     }
     pthread_mutex_unlock(&actors->lock);

@@ -13,6 +13,7 @@
 #include "core/arena.h"
 
 struct rpcrt_actors;
+struct rpcrt__gate;
 struct rpcrt__live;
 
 enum rpcrt__commit_result {
@@ -99,8 +100,10 @@ struct rpcrt__removal {
     struct rpcrt__arena arena;
     struct rpcrt__commit commit;
     const char *proof;        /* the message's key in the store */
-    struct rpcrt__live *live; /* the receiving actor; set only by
-                                 quarantine.c */
+    struct rpcrt__gate *gate; /* where it holds its lane's slot, or NULL */
+    /* These two are set only by quarantine.c. */
+    struct rpcrt__live *live; /* the receiving actor */
+    bool counts;              /* it counts an attempt, instead of marking */
 };
 
 /* Create a transaction that expects the key `proof` to exist. Returns NULL if

@@ -207,21 +207,21 @@ forward(struct rpcrt_actors *actors, struct rpcrt__actor_call *client,
         unsigned shard)
 {
     struct rpcrt_ctx *ctx = client->ctx;
-    struct rpcrt_channel *channel = NULL;
+    const struct rpcrt__peer *owner = NULL;
     struct forwarded forwarded = {.ctx = ctx};
     char caller[RPCRT__CALLER_SIZE];
 
     if (rpcrt_ctx_metadata(ctx, RPCRT__FORWARDED, NULL) == NULL) {
         pthread_mutex_lock(&actors->lock);
-        channel = rpcrt__node_channel(actors, actors->shards[shard].owner);
+        owner = rpcrt__node_get(actors, actors->shards[shard].owner);
         pthread_mutex_unlock(&actors->lock);
     }
-    if (channel == NULL) {
+    if (owner == NULL) {
         return rpcrt_ctx_refuse_retry_after(
             ctx, RPCRT_UNAVAILABLE, RETRY_MS,
             "no process has this actor now: call again");
     }
-    if (rpcrt_call_new(channel, 0, &forwarded.call) != RPCRT_OK) {
+    if (rpcrt_call_new(owner->channel, 0, &forwarded.call) != RPCRT_OK) {
         return rpcrt_ctx_no_memory(ctx);
     }
     rpcrt_call_set_parent(forwarded.call, ctx);

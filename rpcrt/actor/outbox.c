@@ -20,10 +20,13 @@ static void
 on_removed(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 {
     struct rpcrt_actors *actors = commit->actors;
+    struct rpcrt__removal *removal =
+        RPCRT__ELEMENT(commit, struct rpcrt__removal, commit);
 
     (void)result;
-    rpcrt__removal_free(RPCRT__ELEMENT(commit, struct rpcrt__removal, commit));
     pthread_mutex_lock(&actors->lock);
+    rpcrt__gate_leave(removal->gate);
+    rpcrt__removal_free(removal);
     rpcrt__actors_unlock_idle(actors);
 }
 
@@ -45,13 +48,15 @@ rpcrt__dead_letter_add(struct rpcrt__commit *commit,
         commit, rpcrt__arena_copy(commit->arena, key, strlen(key)), &kept);
 }
 
-/* [locked] Start deleting a durable message from the store. Unless `code` is
- * OK, the message is kept as a dead letter with that error. Returns false if
- * out of memory. */
+/* [locked] Start deleting a lane's in-flight message from the store, if it is
+ * durable. Unless `code` is OK, the message is kept as a dead letter with that
+ * error. The removal keeps the lane's slot, so that a fast server can't outrun
+ * the store. Returns false if out of memory. */
 static bool
-remove_message(struct rpcrt_actors *actors, const rpcrt__envelope *envelope,
-               enum rpcrt_code code, const char *text)
+remove_message(struct rpcrt__lane *lane, enum rpcrt_code code, const char *text)
 {
+    struct rpcrt_actors *actors = lane->actors;
+    const rpcrt__envelope *envelope = lane->in_flight->envelope;
     struct rpcrt__removal *removal;
 
     RPCRT__HOLDS(&actors->lock);
@@ -71,6 +76,7 @@ remove_message(struct rpcrt_actors *actors, const rpcrt__envelope *envelope,
         rpcrt__removal_free(removal);
         return false;
     }
+    removal->gate = rpcrt__ticket_detach(&lane->ticket);
     actors->n_busy++;
     return true;
 }
@@ -85,16 +91,26 @@ same(const Rpcrt__Actor__V1__Address *one,
            strcmp(one->service, other->service) == 0;
 }
 
-static struct rpcrt__list *
-bucket(struct rpcrt_actors *actors, const rpcrt__envelope *envelope)
+static uint64_t
+hash_of(const struct rpcrt_actors *actors, const rpcrt__envelope *envelope)
 {
     struct rpcrt__hash_key salted = actors->hash_key;
 
     salted.words[1] ^= rpcrt__hash(&actors->hash_key, envelope->from->key,
                                    strlen(envelope->from->key));
-    return &actors->lanes[rpcrt__hash(&salted, envelope->to->key,
-                                      strlen(envelope->to->key)) %
-                          RPCRT__BUCKETS];
+    return rpcrt__hash(&salted, envelope->to->key, strlen(envelope->to->key));
+}
+
+static unsigned
+senders_shard(const rpcrt__envelope *envelope)
+{
+    return rpcrt__shard_of(envelope->from->service, envelope->from->key);
+}
+
+static void
+on_admitted(struct rpcrt__ticket *ticket)
+{
+    send_next(RPCRT__ELEMENT(ticket, struct rpcrt__lane, ticket));
 }
 
 static void
@@ -118,13 +134,15 @@ first(const struct rpcrt__lane *lane)
 static struct rpcrt__lane *
 lane_get(struct rpcrt_actors *actors, const rpcrt__envelope *envelope)
 {
-    struct rpcrt__list *all = bucket(actors, envelope), *node, *following;
+    struct rpcrt__shard *shard = &actors->shards[senders_shard(envelope)];
+    uint64_t hash = hash_of(actors, envelope);
     struct rpcrt__lane *lane;
 
-    RPCRT__LIST_EACH(node, following, all)
-    {
-        lane = RPCRT__ELEMENT(node, struct rpcrt__lane, node);
-        if (!lane->moved && same(first(lane)->to, envelope->to) &&
+    for (struct rpcrt__idnode *node =
+             rpcrt__idmap_find(&shard->lanes_by_hash, hash);
+         node != NULL; node = rpcrt__idmap_find_next(node)) {
+        lane = RPCRT__ELEMENT(node, struct rpcrt__lane, by_hash);
+        if (same(first(lane)->to, envelope->to) &&
             same(first(lane)->from, envelope->from)) {
             return lane;
         }
@@ -132,11 +150,12 @@ lane_get(struct rpcrt_actors *actors, const rpcrt__envelope *envelope)
     lane = rpcrt__calloc(1, sizeof *lane);
     if (lane != NULL) {
         lane->actors = actors;
-        lane->shard =
-            rpcrt__shard_of(envelope->from->service, envelope->from->key);
+        lane->shard = shard;
         rpcrt__list_init(&lane->messages);
         rpcrt__deadline_init(&lane->deadline, on_deadline);
-        rpcrt__list_append(all, &lane->node);
+        rpcrt__ticket_init(&lane->ticket, on_admitted);
+        rpcrt__list_append(&shard->lanes, &lane->node);
+        rpcrt__idmap_add(&shard->lanes_by_hash, &lane->by_hash, hash);
     }
     return lane;
 }
@@ -144,8 +163,12 @@ lane_get(struct rpcrt_actors *actors, const rpcrt__envelope *envelope)
 static void
 lane_end(struct rpcrt__lane *lane)
 {
-    rpcrt__deadline_stop(&lane->actors->wheel, &lane->deadline);
-    rpcrt__list_remove(&lane->node);
+    rpcrt__deadline_stop(&lane->actors->deadlines, &lane->deadline);
+    rpcrt__ticket_drop(&lane->ticket);
+    if (!lane->moved) {
+        rpcrt__list_remove(&lane->node);
+        rpcrt__idmap_unlink(&lane->shard->lanes_by_hash, &lane->by_hash);
+    }
     rpcrt__free(lane);
 }
 
@@ -153,7 +176,7 @@ static void
 lane_back_off(struct rpcrt__lane *lane)
 {
     lane->backoff_ms = rpcrt__next_backoff_ms(lane->backoff_ms, BACKOFF_MS_MAX);
-    rpcrt__deadline_set(&lane->actors->wheel, &lane->deadline,
+    rpcrt__deadline_set(&lane->actors->deadlines, &lane->deadline,
                         rpcrt__now_ns() + lane->backoff_ms * RPCRT__MS);
 }
 
@@ -162,9 +185,10 @@ lane_back_off(struct rpcrt__lane *lane)
 static void
 message_end(struct rpcrt_actors *actors, struct rpcrt__message *message)
 {
-    rpcrt__deadline_stop(&actors->wheel, &message->deadline);
-    actors->n_unsent -= message->lane != NULL;
-    rpcrt__message_free(message);
+    rpcrt__deadline_stop(&actors->deadlines, &message->deadline);
+    actors->n_unsent -=
+        message->lane != NULL && message->cause == RPCRT__FOR_CALL;
+    rpcrt__list_append(&actors->dropped, &message->node);
 }
 
 /* Deliver the result of an ask to the asker, an actor of this process. The
@@ -190,6 +214,7 @@ reply_to_asker(struct rpcrt_actors *actors, const rpcrt__envelope *request,
     envelope.text = result->text == NULL ? "" : result->text;
     envelope.may_have_run = result->may_have_run;
     envelope.suspect = request->suspect;
+    envelope.background = request->background;
     envelope.call_id = request->call_id;
     envelope.traceparent = request->traceparent;
     message = rpcrt__message_new(&envelope);
@@ -216,7 +241,7 @@ rpcrt__lane_complete(struct rpcrt__lane *lane,
     if (envelope->kind == KIND(ASK)) {
         done = reply_to_asker(actors, envelope, result);
     } else {
-        done = remove_message(actors, envelope, result->code, result->text);
+        done = remove_message(lane, result->code, result->text);
         if (done && result->code != RPCRT_OK) {
             rpcrt__actors_log(actors, RPCRT_LOG_ERROR,
                               "%s of %s '%s' is lost to %s '%s': %s: %s",
@@ -254,6 +279,7 @@ rpcrt__lane_done(struct rpcrt_actors *actors, struct rpcrt__message *message)
 
     RPCRT__HOLDS(&actors->lock);
     lane->in_flight = NULL;
+    rpcrt__ticket_drop(&lane->ticket);
     if (message->delivery != RPCRT__CONSUMED && !lane->moved &&
         !message->withdrawn) {
         if (durable || message->delivery == RPCRT__MOVED) {
@@ -294,45 +320,92 @@ is_lost(rpcrt__envelope *envelope)
     return lost && envelope->kind != KIND(ANSWER);
 }
 
+/* Return the gate for a lane's next call to `peer`, or NULL without a peer. The
+ * last message counts too, because it waits for the first. */
+static struct rpcrt__gate *
+gate_of(const struct rpcrt__lane *lane, struct rpcrt__peer *peer)
+{
+    const struct rpcrt__message *oldest =
+        RPCRT__ELEMENT(lane->messages.next, struct rpcrt__message, node);
+    const struct rpcrt__message *newest =
+        RPCRT__ELEMENT(lane->messages.prev, struct rpcrt__message, node);
+
+    if (peer == NULL) {
+        return NULL;
+    }
+    return oldest->cause == RPCRT__FOR_CALL || newest->cause == RPCRT__FOR_CALL
+               ? &peer->for_calls
+               : &peer->for_timers;
+}
+
+/* Put a lane's first message in flight, unless it must wait at `gate`. */
+static bool
+departs(struct rpcrt__lane *lane, struct rpcrt__gate *gate)
+{
+    if (!rpcrt__gate_pass(gate, &lane->ticket)) {
+        return false;
+    }
+    lane->in_flight = RPCRT__TAKE(struct rpcrt__message, node, &lane->messages);
+    return true;
+}
+
+static void
+send_to_actor(struct rpcrt__lane *lane, const Rpcrt__Actor__V1__Address *to)
+{
+    struct rpcrt_actors *actors = lane->actors;
+    const struct rpcrt__shard *shard =
+        &actors->shards[rpcrt__shard_of(to->service, to->key)];
+    struct rpcrt__peer *owner =
+        shard->fence != 0 ? NULL : rpcrt__node_get(actors, shard->owner);
+
+    if (!departs(lane, gate_of(lane, owner))) {
+        return;
+    }
+    if (shard->fence != 0) {
+        rpcrt__mailbox_put(actors, lane->in_flight);
+    } else {
+        rpcrt__remote_deliver(lane, owner);
+    }
+}
+
 static void
 send_next(struct rpcrt__lane *lane)
 {
     struct rpcrt_actors *actors = lane->actors;
     rpcrt__envelope *envelope;
-    struct rpcrt__peer *peer;
-    unsigned shard;
+    struct rpcrt__peer *server;
 
     if (lane->in_flight != NULL || actors->ending ||
         rpcrt__list_empty(&lane->messages)) {
         return;
     }
-    lane->in_flight =
-        RPCRT__ELEMENT(lane->messages.next, struct rpcrt__message, node);
-    rpcrt__list_remove(&lane->in_flight->node);
-    envelope = lane->in_flight->envelope;
-    peer = rpcrt__peer_find(&actors->servers, envelope->to->service);
-    shard = rpcrt__shard_of(envelope->to->service, envelope->to->key);
+    envelope = RPCRT__ELEMENT(lane->messages.next, struct rpcrt__message, node)
+                   ->envelope;
+    server = rpcrt__peer_find(&actors->servers, envelope->to->service);
     if (is_lost(envelope)) {
-        reject(lane, RPCRT_DATA_LOSS,
-               "it had a secret, and its process has ended");
-    } else if (peer != NULL) {
-        rpcrt__remote_call(lane, peer);
-    } else if (rpcrt__actors_host(actors, envelope->to->service) == NULL) {
+        if (departs(lane, &actors->undeliverable)) {
+            reject(lane, RPCRT_DATA_LOSS,
+                   "it had a secret, and its process has ended");
+        }
+    } else if (server != NULL) {
+        if (departs(lane, gate_of(lane, server))) {
+            rpcrt__remote_call(lane, server);
+        }
+    } else if (rpcrt__actors_host(actors, envelope->to->service) != NULL) {
+        send_to_actor(lane, envelope->to);
+    } else if (departs(lane, &actors->undeliverable)) {
         reject(lane, RPCRT_UNIMPLEMENTED, "nobody has such actors");
-    } else if (actors->shards[shard].fence != 0) {
-        rpcrt__mailbox_put(actors, lane->in_flight);
-    } else {
-        rpcrt__remote_deliver(lane, actors->shards[shard].owner);
     }
 }
 
+/* Convert a time to the monotonic clock. Reading the wall clock in milliseconds
+ * would let two timers for one moment swap places. */
 static uint64_t
 at_ns(uint64_t wall_ms)
 {
-    uint64_t now_ms = rpcrt__wall_ms();
+    uint64_t wall_ns = wall_ms * RPCRT__MS, now_ns = rpcrt__wall_ns();
 
-    return rpcrt__now_ns() +
-           (wall_ms > now_ms ? (wall_ms - now_ms) * RPCRT__MS : 0);
+    return rpcrt__now_ns() + (wall_ns > now_ns ? wall_ns - now_ns : 0);
 }
 
 /* Reply DEADLINE_EXCEEDED to an ask that wasn't consumed in time. An external
@@ -372,10 +445,10 @@ enter_lane(struct rpcrt_actors *actors, struct rpcrt__message *message)
         return false;
     }
     message->lane = lane;
-    actors->n_unsent++;
+    actors->n_unsent += message->cause == RPCRT__FOR_CALL;
     rpcrt__list_append(&lane->messages, &message->node);
     if (message->envelope->withdraw_ms != 0) {
-        rpcrt__deadline_set(&actors->wheel, &message->deadline,
+        rpcrt__deadline_set(&actors->deadlines, &message->deadline,
                             at_ns(message->envelope->withdraw_ms));
     }
     if (lane->backoff_ms == 0) {
@@ -420,7 +493,7 @@ on_withdraw(struct rpcrt_actors *actors, struct rpcrt__message *message)
         return;
     }
     if (!withdraw(actors, message)) {
-        rpcrt__deadline_set(&actors->wheel, &message->deadline,
+        rpcrt__deadline_set(&actors->deadlines, &message->deadline,
                             rpcrt__now_ns() + RPCRT__NO_MEMORY_MS * RPCRT__MS);
         return;
     }
@@ -465,59 +538,47 @@ rpcrt__outbox_put(struct rpcrt_actors *actors, struct rpcrt__message *message)
         if (envelope->delay_ms != 0 && due_ns > latest_ns) {
             due_ns = latest_ns;
         }
-        rpcrt__list_append(&actors->timers, &message->node);
-        rpcrt__deadline_set(&actors->wheel, &message->deadline, due_ns);
+        rpcrt__list_append(&actors->shards[senders_shard(envelope)].timers,
+                           &message->node);
+        rpcrt__deadline_set(&actors->deadlines, &message->deadline, due_ns);
         return;
     }
     start(actors, message);
 }
 
-/* Drop a shard's messages from a list of those that have no lane yet. */
 static void
-forget_waiting(struct rpcrt_actors *actors, struct rpcrt__list *messages,
-               unsigned shard)
+drop_all(struct rpcrt_actors *actors, struct rpcrt__list *messages)
 {
-    struct rpcrt__list *node, *following;
+    struct rpcrt__message *message;
 
-    RPCRT__LIST_EACH(node, following, messages)
-    {
-        struct rpcrt__message *waiting =
-            RPCRT__ELEMENT(node, struct rpcrt__message, node);
-        const Rpcrt__Actor__V1__Address *from = waiting->envelope->from;
-
-        if (rpcrt__shard_of(from->service, from->key) == shard) {
-            rpcrt__list_remove(node);
-            message_end(actors, waiting);
-        }
+    while ((message = RPCRT__TAKE(struct rpcrt__message, node, messages)) !=
+           NULL) {
+        message_end(actors, message);
     }
 }
 
 void
-rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned shard)
+rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned number)
 {
-    struct rpcrt__list *node, *following, *message;
-    size_t i;
+    struct rpcrt__shard *shard = &actors->shards[number];
+    struct rpcrt__lane *lane;
 
     RPCRT__HOLDS(&actors->lock);
-    for (i = 0; i < RPCRT__BUCKETS; i++) {
-        RPCRT__LIST_EACH(node, following, &actors->lanes[i])
-        {
-            struct rpcrt__lane *lane =
-                RPCRT__ELEMENT(node, struct rpcrt__lane, node);
-
-            if (lane->shard != shard) {
-                continue;
-            }
-            while ((message = rpcrt__list_take(&lane->messages)) != NULL) {
-                message_end(actors, RPCRT__ELEMENT(
-                                        message, struct rpcrt__message, node));
-            }
-            lane->moved = true;
-            if (lane->in_flight == NULL) {
-                lane_end(lane);
-            }
+    while ((lane = RPCRT__TAKE(struct rpcrt__lane, node, &shard->lanes)) !=
+           NULL) {
+        drop_all(actors, &lane->messages);
+        lane->moved = true;
+        if (lane->in_flight == NULL) {
+            lane_end(lane);
         }
     }
-    forget_waiting(actors, &actors->timers, shard);
-    forget_waiting(actors, &actors->due, shard);
+    rpcrt__idmap_fini(&shard->lanes_by_hash);
+    drop_all(actors, &shard->timers);
+    RPCRT__EACH(struct rpcrt__message, message, node, &actors->due)
+    {
+        if (senders_shard(message->envelope) == number) {
+            rpcrt__list_remove(&message->node);
+            message_end(actors, message);
+        }
+    }
 }

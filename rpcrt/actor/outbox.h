@@ -7,10 +7,12 @@
  *   rpcrt__outbox_put()
  *      |
  *      v               due                   sent
- *   actors->timers --------> lane->messages -----> lane->in_flight
+ *   shard->timers ---------> lane->messages -----> lane->in_flight
  *   (only if delayed)              ^                 |        |
  *                                  +---- backoff ----+        v
  *                                                           freed
+ *
+ * A lane passes a gate before it calls a peer, or removes a dead letter.
  *
  * The outbox owns a message throughout, even while it is in a local mailbox. A
  * lane is freed with its last message.
@@ -22,12 +24,14 @@
 #include "actor/system.h"
 
 struct rpcrt__lane {
-    struct rpcrt__list node; /* in a bucket of `actors->lanes` */
+    struct rpcrt__list node; /* in its shard, unless it has moved */
+    struct rpcrt__idnode by_hash;
     struct rpcrt_actors *actors;
-    unsigned shard; /* the sender's shard */
+    struct rpcrt__shard *shard; /* the sender's */
     struct rpcrt__list messages;
     struct rpcrt__message *in_flight; /* the message being delivered, or NULL */
     struct rpcrt__deadline deadline;  /* time of the next attempt */
+    struct rpcrt__ticket ticket;
     uint32_t backoff_ms;
     bool moved; /* this process has lost the sender's shard */
 };
@@ -63,7 +67,7 @@ void rpcrt__lane_complete(struct rpcrt__lane *lane,
 
 /* Drop the unsent messages of a shard's actors. The shard's next owner sends
  * the durable ones. */
-void rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned shard);
+void rpcrt__outbox_forget(struct rpcrt_actors *actors, unsigned number);
 
 /* Add a write to `commit` that stores an undeliverable message and its error
  * under "aside/", for operators. Doesn't need the lock. */

@@ -1,123 +1,216 @@
 /*
- * Quarantine for suspect messages: those that may have been in flight when a
- * process ended, and so may have crashed it. Each attempt is counted in the
- * store before the message runs again, and suspect messages run one at a time,
- * for up to QUARANTINE_NS. So a message that crashes every process is
- * identified, and other messages aren't blamed. Ordinary messages pay nothing
- * for this.
+ * Finds a message that crashes its process, without blaming its neighbours.
  *
- * A process counts an attempt by creating a key that is named after its fence
- * (the revision at which it took the shard), and reads all such keys in the
- * same transaction. So the attempt counts once, even if the transaction is
- * retried.
+ * A message is suspect if it may have been running when a process ended. Most
+ * suspects never ran, so they run together, but each is marked in the store
+ * first. One that is marked already has been running at the end of a process. It
+ * runs alone among the suspects, and each such attempt is counted. Ordinary
+ * messages pay nothing for this.
+ *
+ *   UNMARKED --it gets the mark--> TOGETHER
+ *   UNMARKED --it has a mark-----> MARKED --counted--> ALONE
+ *
+ * The mark and the counts name the fence (the revision at which the process took
+ * the shard). So an attempt counts once, even if its transaction is retried.
  */
-#include "actor/commit.h"
-#include "actor/mailbox.h"
+#include "actor/quarantine.h"
+
+#include "actor/membership.h"
 #include "core/clock.h"
 #include "core/lock.h"
 #include <stdio.h>
 #include <string.h>
 
-/* How long a suspect message runs without other suspects. A crash is expected
- * at once, so a longer turn isn't waited for. */
+/* How long a suspect's turn keeps other suspects out. A crash is expected at
+ * once, so a longer turn isn't waited for. */
 #define QUARANTINE_NS (1000 * RPCRT__MS)
-#define PAUSE_NS (10 * RPCRT__MS)
+#define FENCE_SIZE 17u
 
-static struct rpcrt__message *
-first(const struct rpcrt__live *live)
+/* -- running together or alone --------------------------------------------- */
+
+void
+rpcrt__quarantine_init(struct rpcrt_actors *actors)
 {
-    return rpcrt__list_empty(&live->mailbox)
-               ? NULL
-               : RPCRT__ELEMENT(live->mailbox.next, struct rpcrt__message,
-                                node);
+    rpcrt__gate_init(&actors->quarantine.together, UINT32_MAX,
+                     &actors->admitted);
+    rpcrt__gate_init(&actors->quarantine.alone, 1, &actors->admitted);
 }
 
-/* Record a message's attempt count from the store, and resume its actor. If the
- * message is no longer in the store, it was consumed or withdrawn, and won't
- * run again. */
+/* Make the two gates exclude each other. A suspect that must run alone goes
+ * first. */
 static void
-on_counted(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
+balance(struct rpcrt__quarantine *quarantine)
+{
+    struct rpcrt__gate *alone = &quarantine->alone;
+    bool is_free = alone->n_taken == 0 && rpcrt__list_empty(&alone->waiting);
+
+    rpcrt__gate_resize(&quarantine->together, is_free ? UINT32_MAX : 0);
+    rpcrt__gate_resize(alone, quarantine->together.n_taken == 0);
+}
+
+static bool
+pass(struct rpcrt__live *live, struct rpcrt__gate *gate)
+{
+    if (live->trial.gate != gate) {
+        rpcrt__quarantine_leave(live);
+        (void)rpcrt__gate_pass(gate, &live->trial);
+        balance(&live->host->actors->quarantine);
+    }
+    return gate == NULL || live->trial.has_slot;
+}
+
+void
+rpcrt__quarantine_leave(struct rpcrt__live *live)
+{
+    RPCRT__HOLDS(&live->host->actors->lock);
+    if (live->trial.gate != NULL) {
+        rpcrt__ticket_drop(&live->trial);
+        balance(&live->host->actors->quarantine);
+    }
+}
+
+void
+rpcrt__quarantine_begin_turn(struct rpcrt__live *live,
+                             struct rpcrt__message *message)
+{
+    RPCRT__HOLDS(&live->host->actors->lock);
+    if (live->trial.has_slot) {
+        message->trial = RPCRT__TOGETHER; /* if the turn returns and fails */
+        rpcrt__deadline_set(&live->host->actors->deadlines, &live->deadline,
+                            rpcrt__now_ns() + QUARANTINE_NS);
+    }
+}
+
+/* -- marks and counts ------------------------------------------------------ */
+
+static void
+fence_format(const struct rpcrt__live *live, char ret_fence[FENCE_SIZE])
+{
+    (void)snprintf(ret_fence, FENCE_SIZE, "%016llx",
+                   (unsigned long long)live->fence);
+}
+
+/* Return true if the mark, which the transaction found, is from this process. */
+static bool
+is_own_mark(const struct rpcrt__removal *removal)
+{
+    const Kv__V1__KeyValue *mark = rpcrt__commit_found(&removal->commit, 1);
+    char fence[FENCE_SIZE];
+
+    fence_format(removal->live, fence);
+    return mark != NULL && mark->value.len == FENCE_SIZE - 1 &&
+           memcmp(mark->value.data, fence, FENCE_SIZE - 1) == 0;
+}
+
+/* Advance a message's trial by the store's reply. If the message is no longer
+ * in the store, it was consumed or withdrawn, and won't run again. */
+static void
+judge(struct rpcrt__message *message, const struct rpcrt__removal *removal)
+{
+    const Kv__V1__TxnReply *reply = removal->commit.reply;
+
+    if (!reply->succeeded && rpcrt__commit_found(&removal->commit, 0) == NULL) {
+        message->withdrawn = true;
+    } else if (!removal->counts) {
+        message->trial = reply->succeeded || is_own_mark(removal)
+                             ? RPCRT__TOGETHER
+                             : RPCRT__MARKED;
+    } else {
+        /* This attempt's key stands for the first death, which left none. */
+        message->trial = RPCRT__ALONE;
+        message->deaths =
+            (uint32_t)reply->replies[reply->n_replies - 1]->range->n_entries +
+            (reply->succeeded != 0);
+    }
+}
+
+static void
+on_recorded(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 {
     struct rpcrt__removal *removal =
         RPCRT__ELEMENT(commit, struct rpcrt__removal, commit);
-    const Kv__V1__TxnReply *reply = commit->reply;
     struct rpcrt__live *live = removal->live;
     struct rpcrt_actors *actors = commit->actors;
     struct rpcrt__message *message;
 
     pthread_mutex_lock(&actors->lock);
-    message = first(live);
-    if (result != RPCRT__COMMIT_FAILED && message != NULL &&
-        strcmp(message->envelope->proof, removal->proof) == 0) {
-        message->counted = true;
-        message->withdrawn |=
-            result == RPCRT__CONFLICT && rpcrt__commit_found(commit, 0) == NULL;
-        message->deaths =
-            (uint32_t)reply->replies[reply->n_replies - 1]->range->n_entries +
-            (result == RPCRT__COMMITTED);
+    message = rpcrt__mailbox_first(live);
+    if (result == RPCRT__COMMIT_FAILED) {
+        rpcrt__mailbox_pause(live);
     } else {
-        actors->quarantine_end_ns = 0;
+        if (message != NULL &&
+            strcmp(message->envelope->proof, removal->proof) == 0) {
+            judge(message, removal);
+        }
+        rpcrt__mailbox_resume(live);
     }
-    rpcrt__mailbox_resume(live);
     rpcrt__actors_unlock_idle(actors);
     rpcrt__removal_free(removal);
 }
 
-/* Build the key "deaths/ID/PROCESS" in the transaction's arena. Returns NULL if
+/* Build the key "deaths/ID/NAME" in the transaction's arena. Returns NULL if
  * out of memory. */
 static const char *
-key_of(struct rpcrt__removal *removal, const char *id, const char *process)
+key_of(struct rpcrt__removal *removal, const char *id, const char *name)
 {
     char key[RPCRT__STORE_KEY_SIZE];
 
     (void)rpcrt__actors_key(removal->commit.actors, key, "deaths/%s/%s", id,
-                            process);
+                            name);
     return rpcrt__arena_copy(&removal->arena, key, strlen(key));
 }
 
-/* Add a read of all of a message's attempt keys. `end` is their common prefix
- * followed by "~", which ends the range. */
+/* Add a read of a message's mark and counts to both branches. */
 static void
-read_all(struct rpcrt__txn *txn, const char *end, bool otherwise)
+read_all(struct rpcrt__removal *removal, const char *id)
 {
-    ProtobufCBinaryData key = rpcrt__key_bytes(end);
-    Kv__V1__RangeRequest *range;
+    const char *end = key_of(removal, id, "~");
 
-    key.len--;
-    range = rpcrt__txn_read(txn, key, otherwise);
-    if (range != NULL) {
-        range->end = rpcrt__key_bytes(end);
-        range->keys_only = true;
+    removal->commit.txn.failed |= end == NULL;
+    for (int otherwise = 0; end != NULL && otherwise <= 1; otherwise++) {
+        ProtobufCBinaryData prefix = rpcrt__key_bytes(end);
+        Kv__V1__RangeRequest *range;
+
+        prefix.len--;
+        range = rpcrt__txn_read(&removal->commit.txn, prefix, otherwise);
+        if (range != NULL) {
+            range->end = rpcrt__key_bytes(end);
+            range->keys_only = true;
+        }
     }
 }
 
-/* Start the transaction that counts an attempt of `message`. Returns false if
- * out of memory. */
+/* Start the transaction that marks `message`, or counts an attempt of a marked
+ * one. Returns false if there is no memory or no lease for it. */
 static bool
-count_start(struct rpcrt__live *live, const struct rpcrt__message *message)
+record_start(struct rpcrt__live *live, const struct rpcrt__message *message)
 {
     struct rpcrt_actors *actors = live->host->actors;
-    const char *id = message->envelope->id;
+    const char *id = message->envelope->id, *key;
+    uint64_t lease = rpcrt__day_lease(actors);
     struct rpcrt__removal *removal =
-        rpcrt__removal_new(actors, message->envelope->proof);
-    const char *own, *end;
-    char fence[20];
+        lease == 0 ? NULL
+                   : rpcrt__removal_new(actors, message->envelope->proof);
+    char *fence;
 
     if (removal == NULL) {
         return false;
     }
     removal->live = live;
-    (void)snprintf(fence, sizeof fence, "%016llx",
-                   (unsigned long long)live->fence);
-    own = key_of(removal, id, fence);
-    end = key_of(removal, id, "~");
-    if (own != NULL && end != NULL) {
-        rpcrt__commit_expect(&removal->commit, own, RPCRT__CREATE_REVISION, 0);
-        rpcrt__commit_put(&removal->commit, own, "", 0,
-                          atomic_load(&actors->day_lease));
-        read_all(&removal->commit.txn, end, false);
-        read_all(&removal->commit.txn, end, true);
-        if (rpcrt__commit_start(&removal->commit, on_counted)) {
+    removal->counts = message->trial == RPCRT__MARKED;
+    fence = rpcrt__arena_alloc(&removal->arena, FENCE_SIZE);
+    if (fence != NULL) {
+        fence_format(live, fence);
+    }
+    key = fence == NULL ? NULL
+                        : key_of(removal, id, removal->counts ? fence : "mark");
+    if (key != NULL) {
+        rpcrt__commit_expect(&removal->commit, key, RPCRT__CREATE_REVISION, 0);
+        rpcrt__commit_put(&removal->commit, key, fence, FENCE_SIZE - 1, lease);
+        if (removal->counts) {
+            read_all(removal, id);
+        }
+        if (rpcrt__commit_start(&removal->commit, on_recorded)) {
             return true;
         }
     }
@@ -129,30 +222,23 @@ bool
 rpcrt__quarantine_passes(struct rpcrt__live *live,
                          const struct rpcrt__message *message)
 {
-    struct rpcrt_actors *actors = live->host->actors;
-    uint64_t now_ns = rpcrt__now_ns();
+    struct rpcrt__quarantine *quarantine = &live->host->actors->quarantine;
 
-    RPCRT__HOLDS(&actors->lock);
-    if (!message->envelope->suspect || message->counted ||
-        message->envelope->proof[0] == '\0') {
-        return true;
+    RPCRT__HOLDS(&live->host->actors->lock);
+    if (!message->envelope->suspect || message->envelope->proof[0] == '\0') {
+        return pass(live, NULL);
     }
-    if (now_ns < actors->quarantine_end_ns || !count_start(live, message)) {
-        rpcrt__deadline_set(&actors->wheel, &live->deadline, now_ns + PAUSE_NS);
+    if (!pass(live, message->trial <= RPCRT__TOGETHER ? &quarantine->together
+                                                      : &quarantine->alone)) {
         return false;
     }
-    actors->quarantine_end_ns = now_ns + QUARANTINE_NS;
-    live->busy = true;
-    actors->n_busy++;
-    return false;
-}
-
-void
-rpcrt__quarantine_leave(struct rpcrt_actors *actors,
-                        const struct rpcrt__message *message)
-{
-    RPCRT__HOLDS(&actors->lock);
-    if (message->counted) {
-        actors->quarantine_end_ns = 0;
+    if (message->trial == RPCRT__TOGETHER || message->trial == RPCRT__ALONE) {
+        return true;
     }
+    if (record_start(live, message)) {
+        rpcrt__mailbox_set_busy(live);
+    } else {
+        rpcrt__mailbox_pause(live);
+    }
+    return false;
 }

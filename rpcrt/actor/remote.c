@@ -10,6 +10,10 @@
 #include <string.h>
 
 #define CALL_MS 10000u
+/* The most calls to one peer for each cause. It exceeds a mailbox's default size,
+ * so that one slow actor can't hold them all. Twice as many leave room for
+ * forwarded calls among the 4096 that a connection takes by default. */
+#define CALLS_MAX 1536u
 
 /* One call that delivers a message to another process or server. */
 struct attempt {
@@ -89,16 +93,29 @@ rpcrt__remote_stop(struct rpcrt_actors *actors)
     pthread_mutex_unlock(&actors->lock);
 }
 
+struct rpcrt__peer *
+rpcrt__peer_new(struct rpcrt_actors *actors, const char *name)
+{
+    size_t size = strlen(name) + 1;
+    struct rpcrt__peer *peer = rpcrt__calloc(1, sizeof *peer + size);
+
+    if (peer != NULL) {
+        rpcrt__gate_init(&peer->for_calls, CALLS_MAX, &actors->admitted);
+        rpcrt__gate_init(&peer->for_timers, CALLS_MAX, &actors->admitted);
+        memcpy(peer->name, name, size);
+    }
+    return peer;
+}
+
 /* -- delivery within the system -------------------------------------------- */
 
-struct rpcrt_channel *
-rpcrt__node_channel(struct rpcrt_actors *actors, const char *address)
+struct rpcrt__peer *
+rpcrt__node_get(struct rpcrt_actors *actors, const char *address)
 {
     struct rpcrt__peer *peer = rpcrt__peer_find(&actors->nodes, address);
-    size_t size = strlen(address) + 1;
 
-    if (peer != NULL || size == 1) {
-        return peer == NULL ? NULL : peer->channel;
+    if (peer != NULL || address[0] == '\0') {
+        return peer;
     }
     /* Without `ca_file`, any certificate from a public CA would be accepted as
      * a member of the system. */
@@ -107,7 +124,7 @@ rpcrt__node_channel(struct rpcrt_actors *actors, const char *address)
                           "TLS: calls between processes need ca_file");
         return NULL;
     }
-    peer = rpcrt__calloc(1, sizeof *peer + size);
+    peer = rpcrt__peer_new(actors, address);
     if (peer == NULL) {
         return NULL;
     }
@@ -118,9 +135,8 @@ rpcrt__node_channel(struct rpcrt_actors *actors, const char *address)
         return NULL;
     }
     peer->own = true;
-    memcpy(peer->name, address, size);
     rpcrt__list_append(&actors->nodes, &peer->node);
-    return peer->channel;
+    return peer;
 }
 
 /* Call `act` on each channel to another process, stopping at the first error.
@@ -187,15 +203,14 @@ on_delivered(struct rpcrt_call *call, void *arg)
 }
 
 void
-rpcrt__remote_deliver(struct rpcrt__lane *lane, const char *address)
+rpcrt__remote_deliver(struct rpcrt__lane *lane, const struct rpcrt__peer *peer)
 {
     struct rpcrt_actors *actors = lane->actors;
-    struct rpcrt_channel *channel = rpcrt__node_channel(actors, address);
     struct attempt *attempt = attempt_new(lane->in_flight);
 
     RPCRT__HOLDS(&lane->actors->lock);
-    if (attempt == NULL || channel == NULL ||
-        rpcrt_call_new(channel, 0, &attempt->call) != RPCRT_OK ||
+    if (attempt == NULL || peer == NULL ||
+        rpcrt_call_new(peer->channel, 0, &attempt->call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(attempt->call, RPCRT__NODE_SECRET,
                                      actors->secret) != RPCRT_OK) {
         attempt_free(attempt);

@@ -8,9 +8,10 @@
 
 #include "actor/outbox.h"
 
-/* Send a lane's in-flight message to the process at `address`, which hosts its
- * receiver. The attempt ends with rpcrt__lane_done(). */
-void rpcrt__remote_deliver(struct rpcrt__lane *lane, const char *address);
+/* Send a lane's in-flight message to the process that hosts its receiver, which
+ * is NULL if unknown. The attempt ends with rpcrt__lane_done(). */
+void rpcrt__remote_deliver(struct rpcrt__lane *lane,
+                           const struct rpcrt__peer *peer);
 
 /* Send a lane's in-flight message as a call to an external server. An asker
  * gets the result if the status is final. Otherwise the lane retries, unless
@@ -21,9 +22,9 @@ void rpcrt__remote_call(struct rpcrt__lane *lane, struct rpcrt__peer *peer);
  * the lock. */
 void rpcrt__remote_stop(struct rpcrt_actors *actors);
 
-/* Return the channel to the process at `address`, creating it if necessary.
- * Returns NULL if `address` is empty or the channel can't be created. */
-struct rpcrt_channel *rpcrt__node_channel(struct rpcrt_actors *actors,
-                                          const char *address);
+/* Return the process at `address`, creating its channel if necessary. Returns
+ * NULL if `address` is empty or the channel can't be created. */
+struct rpcrt__peer *rpcrt__node_get(struct rpcrt_actors *actors,
+                                    const char *address);
 
 #endif

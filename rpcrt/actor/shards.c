@@ -21,21 +21,6 @@
 
 /* -- store access ---------------------------------------------------------- */
 
-/* Begin a new transaction in `member->commit`. change_end() sends it, and
- * returns its revision, or 0 on failure. */
-static void
-change_begin(struct rpcrt__membership *member)
-{
-    rpcrt__arena_reset(&member->arena);
-    rpcrt__commit_init(&member->commit, member->actors, &member->arena);
-}
-
-static uint64_t
-change_end(struct rpcrt__membership *member)
-{
-    return rpcrt__commit_sync(&member->commit, member->call);
-}
-
 /* Add a shard's key to the transaction. With `fence` 0, create the key, which
  * must not exist. Otherwise delete it, provided that `fence` created it. */
 static void
@@ -56,28 +41,6 @@ change_add(struct rpcrt__membership *member, const char *key, uint64_t fence)
     } else {
         rpcrt__txn_delete(&member->commit.txn, rpcrt__key_bytes(copy));
     }
-}
-
-/* Read a page of the keys that start with `prefix`, beginning after the key
- * `after` unless that is empty. */
-static enum rpcrt_code
-read_below(struct rpcrt__membership *member, const char *prefix,
-           const char *after, const Kv__V1__RangeReply **ret_reply)
-{
-    Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
-    char end[RPCRT__STORE_KEY_SIZE], from[RPCRT__STORE_KEY_SIZE];
-    enum rpcrt_code code;
-
-    (void)snprintf(from, sizeof from, "%s", after[0] != '\0' ? after : prefix);
-    (void)snprintf(end, sizeof end, "%s", prefix);
-    end[strlen(end) - 1]++;
-    request.key = rpcrt__key_bytes(from);
-    request.key.len += after[0] != '\0'; /* the next possible key has a zero
-                                            byte appended */
-    request.end = rpcrt__key_bytes(end);
-    code = kv_range(member->call, &request, ret_reply);
-    return code == RPCRT_OK && (*ret_reply)->header == NULL ? RPCRT_INTERNAL
-                                                            : code;
 }
 
 /* -- taking shards --------------------------------------------------------- */
@@ -120,56 +83,53 @@ read_messages(struct rpcrt__membership *member, unsigned shard,
               struct rpcrt__list *messages)
 {
     struct rpcrt_actors *actors = member->actors;
-    char prefix[RPCRT__STORE_KEY_SIZE], after[RPCRT__STORE_KEY_SIZE] = "";
+    char kind[sizeof "message/63/"], after[RPCRT__STORE_KEY_SIZE] = "";
     const Kv__V1__RangeReply *reply;
-    size_t i;
 
-    (void)rpcrt__actors_key(actors, prefix, "message/%02u/", shard);
+    (void)snprintf(kind, sizeof kind, "message/%02u/", shard % RPCRT__SHARDS);
     do {
-        if (read_below(member, prefix, after, &reply) != RPCRT_OK) {
+        rpcrt__membership_renew_if_due(member);
+        if (rpcrt__membership_read(member, kind, NULL, after, &reply) !=
+            RPCRT_OK) {
             return rpcrt__membership_fault(member,
                                            "can't read a shard's messages");
         }
-        for (i = 0; i < reply->n_entries; i++) {
+        for (size_t i = 0; i < reply->n_entries; i++) {
             if (!decode_message(actors, reply->entries[i], messages)) {
                 return RPCRT_RESOURCE_EXHAUSTED;
             }
         }
-        if (reply->n_entries > 0) {
-            const ProtobufCBinaryData *last =
-                &reply->entries[reply->n_entries - 1]->key;
-
-            (void)snprintf(after, sizeof after, "%.*s", (int)last->len,
-                           (const char *)last->data);
-        }
-    } while (reply->more && reply->n_entries > 0);
+    } while (after[0] != '\0');
     return RPCRT_OK;
 }
 
-/* Send all of a shard's stored messages or none. After a failure the shard is
- * taken again, and quarantine.c would count that against those that were sent. */
-static enum rpcrt_code
-load(struct rpcrt__membership *member, unsigned shard)
+/* Begin to host a shard, and send its stored messages. They are all read first,
+ * so that no turn sends a newer message ahead of them. After a failure, the next
+ * rebalancing deletes the shard's key. */
+static void
+load(struct rpcrt__membership *member, unsigned number, uint64_t fence)
 {
     struct rpcrt_actors *actors = member->actors;
-    struct rpcrt__list messages, *node;
+    struct rpcrt__shard *shard = &actors->shards[number];
+    struct rpcrt__list messages;
+    struct rpcrt__message *message;
     enum rpcrt_code code;
 
     rpcrt__list_init(&messages);
-    code = read_messages(member, shard, &messages);
+    code = read_messages(member, number, &messages);
     pthread_mutex_lock(&actors->lock);
-    while ((node = rpcrt__list_take(&messages)) != NULL) {
-        struct rpcrt__message *message =
-            RPCRT__ELEMENT(node, struct rpcrt__message, node);
-
-        if (code == RPCRT_OK) {
-            rpcrt__outbox_put(actors, message);
-        } else {
-            rpcrt__message_free(message);
-        }
+    if (code == RPCRT_OK) {
+        shard->fence = fence;
+        (void)snprintf(shard->owner, sizeof shard->owner, "%s",
+                       actors->address);
+    } else {
+        rpcrt__list_move(&messages, &actors->dropped);
+    }
+    while ((message = RPCRT__TAKE(struct rpcrt__message, node, &messages)) !=
+           NULL) {
+        rpcrt__outbox_put(actors, message);
     }
     rpcrt__actors_unlock_and_reply(actors);
-    return code;
 }
 
 /* Take up to `n_wanted` shards that have no owner, and send their stored
@@ -184,7 +144,7 @@ take(struct rpcrt__membership *member, unsigned n_wanted)
     char key[RPCRT__STORE_KEY_SIZE];
     uint64_t fence;
 
-    change_begin(member);
+    rpcrt__membership_begin(member);
     pthread_mutex_lock(&actors->lock);
     for (i = 0; i < RPCRT__SHARDS && n < n_wanted; i++) {
         unsigned shard = (first + i) % RPCRT__SHARDS;
@@ -196,20 +156,9 @@ take(struct rpcrt__membership *member, unsigned n_wanted)
         }
     }
     pthread_mutex_unlock(&actors->lock);
-    fence = change_end(member);
+    fence = rpcrt__membership_commit(member);
     for (i = 0; fence != 0 && i < n; i++) {
-        struct rpcrt__shard *shard = &actors->shards[taken[i]];
-
-        pthread_mutex_lock(&actors->lock);
-        shard->fence = fence;
-        (void)snprintf(shard->owner, sizeof shard->owner, "%s",
-                       actors->address);
-        pthread_mutex_unlock(&actors->lock);
-        if (load(member, taken[i]) != RPCRT_OK) {
-            rpcrt__shard_lost(actors, taken[i],
-                              fence); /* the next rebalancing deletes the
-                                         shard's key */
-        }
+        load(member, taken[i], fence);
     }
 }
 
@@ -251,21 +200,26 @@ rpcrt__shard_lost(struct rpcrt_actors *actors, unsigned shard, uint64_t fence)
     rpcrt__actors_unlock_and_reply(actors);
 }
 
-/* [locked] Wait up to GRACE_MS until no actor in `shards`, a mask with one bit
- * per shard, is busy. */
+/* Wait up to GRACE_MS until no actor in `shards`, a mask with one bit per shard,
+ * is busy. */
 static void
 await(struct rpcrt_actors *actors, uint64_t shards)
 {
     uint64_t end_ns = rpcrt__wait_end_ns(GRACE_MS);
 
-    RPCRT__HOLDS(&actors->lock);
-    while (rpcrt__mailbox_busy(actors, shards) &&
-           rpcrt__cond_wait(&actors->changed, &actors->lock, end_ns)) {
+    pthread_mutex_lock(&actors->lock);
+    actors->n_awaiting++;
+    for (unsigned i = 0; i < RPCRT__SHARDS; i++) {
+        while ((shards >> i & 1) != 0 && actors->shards[i].n_busy > 0 &&
+               rpcrt__cond_wait(&actors->changed, &actors->lock, end_ns)) {
+        }
     }
+    actors->n_awaiting--;
+    pthread_mutex_unlock(&actors->lock);
 }
 
 /* Release `n` of this process's shards, and delete their keys so that other
- * processes can take them at once. */
+ * processes can take them at once. Calls get the lock between two shards. */
 static void
 release_shards(struct rpcrt__membership *member, unsigned n)
 {
@@ -274,22 +228,20 @@ release_shards(struct rpcrt__membership *member, unsigned n)
     uint64_t shards = 0;
     unsigned i;
 
-    change_begin(member);
-    pthread_mutex_lock(&actors->lock);
+    rpcrt__membership_begin(member);
     for (i = 0; i < RPCRT__SHARDS && n > 0; i++) {
-        uint64_t fence = actors->shards[i].fence;
-
-        if (fence != 0) {
+        pthread_mutex_lock(&actors->lock);
+        if (actors->shards[i].fence != 0) {
             (void)rpcrt__actors_key(actors, key, "shard/%02u", i);
             shards |= UINT64_C(1) << i;
             n--;
-            change_add(member, key, fence);
+            change_add(member, key, actors->shards[i].fence);
             forget(actors, i);
         }
+        rpcrt__actors_unlock_and_reply(actors);
     }
     await(actors, shards);
-    rpcrt__actors_unlock_and_reply(actors);
-    (void)change_end(member);
+    (void)rpcrt__membership_commit(member);
 }
 
 /* -- rebalancing ----------------------------------------------------------- */
@@ -344,22 +296,20 @@ enum rpcrt_code
 rpcrt__shards_rebalance(struct rpcrt__membership *member)
 {
     const Kv__V1__RangeReply *reply;
-    char prefix[RPCRT__STORE_KEY_SIZE];
+    char nodes[RPCRT__STORE_KEY_SIZE] = "", shards[RPCRT__STORE_KEY_SIZE] = "";
     unsigned n_nodes, n_mine, share;
     enum rpcrt_code code;
 
-    (void)rpcrt__actors_key(member->actors, prefix, "node/");
-    code = read_below(member, prefix, "", &reply);
+    code = rpcrt__membership_read(member, "node/", NULL, nodes, &reply);
     if (code == RPCRT_OK) {
         n_nodes = reply->n_entries == 0 ? 1 : (unsigned)reply->n_entries;
         share = (RPCRT__SHARDS + n_nodes - 1) / n_nodes;
-        (void)rpcrt__actors_key(member->actors, prefix, "shard/");
-        code = read_below(member, prefix, "", &reply);
+        code = rpcrt__membership_read(member, "shard/", NULL, shards, &reply);
     }
     if (code == RPCRT_OK) {
-        change_begin(member);
+        rpcrt__membership_begin(member);
         n_mine = compare(member, reply);
-        (void)change_end(member);
+        (void)rpcrt__membership_commit(member);
         if (n_mine < share) {
             take(member, share - n_mine);
         } else if (n_mine > share) {
@@ -377,7 +327,5 @@ rpcrt__shards_leave(struct rpcrt_actors *actors)
     pthread_mutex_lock(&actors->lock);
     rpcrt__shards_forget(actors);
     rpcrt__actors_unlock_and_reply(actors);
-    pthread_mutex_lock(&actors->lock);
     await(actors, UINT64_MAX);
-    rpcrt__actors_unlock_and_reply(actors);
 }

@@ -28,7 +28,7 @@ void rpcrt__idmap_init(struct rpcrt__idmap *map);
 /* Free the table, not the elements. */
 void rpcrt__idmap_fini(struct rpcrt__idmap *map);
 
-/* Add a node. `id` must not be in the map yet. */
+/* Add a node. Several may have the same id, as hashes of longer keys do. */
 void rpcrt__idmap_add(struct rpcrt__idmap *map, struct rpcrt__idnode *node,
                       uint64_t id);
 /* Return the node for `id`, or NULL if there is none. */
@@ -37,5 +37,31 @@ struct rpcrt__idnode *rpcrt__idmap_find(const struct rpcrt__idmap *map,
 /* Remove and return the node for `id`. Returns NULL if there is none. */
 struct rpcrt__idnode *rpcrt__idmap_remove(struct rpcrt__idmap *map,
                                           uint64_t id);
+
+/* Return the next node with the same id as `node`, or NULL. */
+static inline struct rpcrt__idnode *
+rpcrt__idmap_find_next(const struct rpcrt__idnode *node)
+{
+    struct rpcrt__idnode *next = node->next;
+
+    while (next != NULL && next->id != node->id) {
+        next = next->next;
+    }
+    return next;
+}
+
+/* Remove a node that is in the map. */
+static inline void
+rpcrt__idmap_unlink(struct rpcrt__idmap *map, struct rpcrt__idnode *node)
+{
+    struct rpcrt__idnode **link =
+        &map->buckets[node->id & (map->n_buckets - 1)];
+
+    while (*link != node) {
+        link = &(*link)->next;
+    }
+    *link = node->next;
+    map->n--;
+}
 
 #endif
