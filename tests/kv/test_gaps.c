@@ -44,7 +44,9 @@ step(struct store *store, uint32_t random)
 {
     unsigned first = random_below(&random, KEYS);
     unsigned end = first + random_below(&random, KEYS);
-    const struct kvs_range range = {.limit = 1 + random_below(&random, 4)};
+    unsigned limit = 1 + random_below(&random, 4);
+    const struct kvs_range range = {.limit = limit,
+                                    .reverse = (random & 64) != 0};
 
     if (random_below(&random, 4) == 0) {
         (void)store_delete(store, name(first), name(end));
@@ -164,7 +166,8 @@ is_passed(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision)
 {
     struct lmdb_bound end;
 
-    return lmdb_gaps_find(gaps, store, revision, kvs_slice_text("b"), &end) &&
+    return lmdb_gaps_find(gaps, store, revision, kvs_slice_text("b"), false,
+                          &end) &&
            kvs_slice_compare(lmdb_bound_slice(&end), kvs_slice_text("m")) == 0;
 }
 
@@ -215,11 +218,11 @@ processor_us(void)
     return (double)now.tv_sec * 1e6 + (double)now.tv_nsec / 1e3;
 }
 
-/* Processor time of reading the first job. */
+/* Processor time of reading the first job, or the last. */
 static double
-first_cost(struct store *store)
+first_cost(struct store *store, bool reverse)
 {
-    const struct kvs_range range = {.limit = 1};
+    const struct kvs_range range = {.limit = 1, .reverse = reverse};
     double started = processor_us();
     unsigned i;
 
@@ -230,13 +233,14 @@ first_cost(struct store *store)
     return (processor_us() - started) / READS;
 }
 
-Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)
+static void
+expect_no_cost(bool reverse)
 {
     double before;
     unsigned i;
 
     STORE(store, &kvs_lmdb_engine, 1000000, SIZE);
-    before = first_cost(&store);
+    before = first_cost(&store, reverse);
     for (i = 0; i < DELETED; i++) {
         (void)store_put(&store, name(i), "job");
         store_pool_reset(&store);
@@ -246,6 +250,16 @@ Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)
                      KVS_DELETES_MAX);
         store_pool_reset(&store);
     }
-    (void)first_cost(&store);
-    cr_expect_lt(first_cost(&store), 10 * before + 10);
+    (void)first_cost(&store, reverse);
+    cr_expect_lt(first_cost(&store, reverse), 10 * before + 10);
+}
+
+Test(gaps, cost_nothing_to_who_reads_again, .timeout = 60)
+{
+    expect_no_cost(false);
+}
+
+Test(gaps, cost_nothing_in_reverse_either, .timeout = 60)
+{
+    expect_no_cost(true);
 }

@@ -227,7 +227,7 @@ file_write(struct store *from, const char *path)
 }
 
 /* With one for every few keys a large store would take hours. */
-Test(lmdb, takes_few_commits_to_restore, .timeout = 60)
+Test(lmdb, takes_few_commits_to_restore_or_copy, .timeout = 60)
 {
     struct common_error error = {.text = ""};
     char path[96];
@@ -248,6 +248,9 @@ Test(lmdb, takes_few_commits_to_restore, .timeout = 60)
     cr_expect_eq(unlink(path), 0);
     cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);
     cr_expect_leq(store_status(&to).sync.commits, 10);
+    copy(&from, &to); /* as a new member or replica does */
+    cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);
+    cr_expect_leq(store_status(&to).sync.commits, 20);
 }
 
 /* A backup needs no larger store than the one that it was made of. */
@@ -541,6 +544,7 @@ offer_make(struct store *store, struct offer *offer)
                  RPCRT_OK);
     cr_assert_eq(kvs_receiver_add(&receiver, &first.part, &error), RPCRT_OK);
     if (kvs_receiver_add(&receiver, &offer->part, &error) == RPCRT_OK) {
+        kvs_receiver_fini(&receiver);
         return kvs_receiver_end(&receiver, &receiver.header, &error) == RPCRT_OK
                    ? "taken"
                    : error.text;

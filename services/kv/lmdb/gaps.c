@@ -102,19 +102,21 @@ may_be_put(const struct lmdb_gaps *gaps, uint64_t revision,
 
 bool
 lmdb_gaps_find(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
-               struct kvs_slice key, struct lmdb_bound *ret_end)
+               struct kvs_slice key, bool reverse, struct lmdb_bound *ret_bound)
 {
     bool found = false;
     size_t i;
 
     (void)pthread_mutex_lock(&gaps->lock);
-    for (i = 0; i < gaps->n && !found && store != 0 && gaps->store == store;
-         i++) {
+    for (i = 0; i < gaps->n && store != 0 && gaps->store == store; i++) {
         struct kvs_span span = span_of(&gaps->gaps[i]);
+        struct kvs_slice bound = reverse ? span.first : span.end;
 
-        found = gaps->gaps[i].since <= revision && kvs_span_has(&span, key);
-        if (found) {
-            lmdb_bound_set(ret_end, span.end);
+        if (gaps->gaps[i].since <= revision && kvs_span_has(&span, key) &&
+            (!found || (kvs_slice_compare(bound, lmdb_bound_slice(ret_bound)) <
+                        0) == reverse)) {
+            lmdb_bound_set(ret_bound, bound);
+            found = true;
         }
     }
     (void)pthread_mutex_unlock(&gaps->lock);
@@ -154,7 +156,8 @@ lmdb_gaps_note(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
     const struct kvs_span span = {first, end, false};
     struct lmdb_gap *gap;
 
-    if (end.size > sizeof(gap->end.bytes)) {
+    if (first.size > sizeof(gap->first.bytes) ||
+        end.size > sizeof(gap->end.bytes)) {
         return;
     }
     (void)pthread_mutex_lock(&gaps->lock);

@@ -68,14 +68,15 @@ void lmdb_gaps_change(struct lmdb_gaps *gaps, const struct kvs_plan *plan);
  * replaced. */
 void lmdb_gaps_open(struct lmdb_gaps *gaps);
 
-/* Find the gap that contains `key`, for a scan of the latest `revision` in
- * generation `store`, and set `ret_end` to its end. Returns false if there is
- * none. */
+/* Find the gaps that contain `key`, for a scan of the latest `revision` in
+ * generation `store`. Sets `ret_bound` to their farthest end, or with `reverse`
+ * to their farthest beginning. Returns false if there is none. */
 bool lmdb_gaps_find(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
-                    struct kvs_slice key, struct lmdb_bound *ret_end);
+                    struct kvs_slice key, bool reverse,
+                    struct lmdb_bound *ret_bound);
 
 /* Record that there was no key from `first` up to `end`, exclusive, at
- * `revision`. Does nothing if `store` is not the current generation, `end` is
+ * `revision`. Does nothing if `store` is not the current generation, a bound is
  * too long, or a later put may have fallen into that range. */
 void lmdb_gaps_note(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
                     struct kvs_slice first, struct kvs_slice end);

@@ -112,25 +112,21 @@ visit_key(struct scan *scan, struct kvs_slice key, bool stored)
 
 /* -- merging LMDB and the memtables ---------------------------------------- */
 
-/* Move to the scan's first key in LMDB. Returns an LMDB code, which is
- * MDB_NOTFOUND if there is none. */
+/* Move to the first key in LMDB from `bound` on, or in a reverse scan to the last
+ * one before it. Returns an LMDB code, which is MDB_NOTFOUND if there is none. */
 static int
-key_first(const struct scan *scan, MDB_val *key)
+key_seek(const struct scan *scan, struct kvs_slice bound, MDB_val *key)
 {
     MDB_val data;
     int rc;
 
-    if (!scan->request->reverse) {
-        *key = lmdb_val(scan->request->span.first);
-        return mdb_cursor_get(scan->keys, key, &data, MDB_SET_RANGE);
-    }
-    *key = lmdb_val(scan->request->span.end);
+    *key = lmdb_val(bound);
     rc = mdb_cursor_get(scan->keys, key, &data, MDB_SET_RANGE);
-    if (rc == MDB_NOTFOUND) {
-        return mdb_cursor_get(scan->keys, key, &data, MDB_LAST);
+    if (!scan->request->reverse || (rc != 0 && rc != MDB_NOTFOUND)) {
+        return rc;
     }
-    return rc == 0 ? mdb_cursor_get(scan->keys, key, &data, MDB_PREV_NODUP)
-                   : rc;
+    return mdb_cursor_get(scan->keys, key, &data,
+                          rc == 0 ? MDB_PREV_NODUP : MDB_LAST);
 }
 
 static bool
@@ -148,6 +144,15 @@ struct pos {
     int rc; /* MDB_NOTFOUND: LMDB has no more keys */
     const struct lmdb_version *memtable;
 };
+
+/* Position a scan as if its span began, or in reverse ended, at `bound`. */
+static void
+pos_seek(const struct scan *scan, struct kvs_slice bound, struct pos *pos)
+{
+    pos->rc = key_seek(scan, bound, &pos->key);
+    pos->memtable = lmdb_memtables_next(scan->view->memtables, bound, true,
+                                        scan->request->reverse);
+}
 
 /* Return which key the scan reaches first: a negative number for LMDB's, a
  * positive number for the memtables', or 0 if they are equal. */
@@ -188,54 +193,72 @@ pos_next(const struct scan *scan, struct pos *pos, int order)
 
 struct streak {
     size_t n;
-    struct lmdb_bound first;
+    struct lmdb_bound
+        start; /* the gap's bound on the side that the scan left */
 };
 
-/* Return true if a scan can use gaps, which apply only to forward scans of the
- * latest state. */
+/* Return true if a scan can use gaps, which apply only to the latest state. */
 static bool
 streak_applies(const struct scan *scan)
 {
-    return scan->view->gaps != NULL && !scan->request->reverse &&
+    return scan->view->gaps != NULL &&
            scan->request->revision == scan->view->base.header.revision;
 }
 
-/* End a streak of deleted keys before `end`, and record it as a gap if it is
- * long enough. */
+/* Set `ret_bound` to the side of `key` at which the scan arrives. */
 static void
-streak_end(const struct scan *scan, struct streak *streak, struct kvs_slice end)
+bound_before(const struct scan *scan, struct kvs_slice key,
+             struct lmdb_bound *ret_bound)
 {
-    const struct lmdb_view *view = scan->view;
+    lmdb_bound_set(ret_bound, key);
+    if (scan->request->reverse) {
+        ret_bound->bytes[ret_bound->size++] = 0;
+    }
+}
+
+/* End a streak of deleted keys before `key`, or with NULL where the span ends.
+ * Record it as a gap if it is long enough. */
+static void
+streak_end(const struct scan *scan, struct streak *streak,
+           const struct kvs_slice *key)
+{
+    const struct kvs_scan *request = scan->request;
 
     if (streak->n >= STREAK_MIN) {
-        lmdb_gaps_note(view->gaps, view->gaps_store, scan->request->revision,
-                       lmdb_bound_slice(&streak->first), end);
+        struct kvs_slice start = lmdb_bound_slice(&streak->start);
+        struct kvs_slice stop =
+            request->reverse ? request->span.first : request->span.end;
+        struct lmdb_bound bound;
+
+        if (key != NULL) {
+            bound_before(scan, *key, &bound);
+            stop = lmdb_bound_slice(&bound);
+        }
+        lmdb_gaps_note(scan->view->gaps, scan->view->gaps_store,
+                       request->revision, request->reverse ? stop : start,
+                       request->reverse ? start : stop);
     }
     streak->n = 0;
 }
 
 /* Add a deleted key to the streak, and search the known gaps once in STREAK_MIN
- * keys. Returns true if `pos` has jumped to a gap's end. */
+ * keys. Returns true if `pos` has jumped over a gap. */
 static bool
 streak_add(const struct scan *scan, struct streak *streak, struct kvs_slice key,
            struct pos *pos)
 {
     const struct lmdb_view *view = scan->view;
-    struct lmdb_bound end;
-    MDB_val data;
+    struct lmdb_bound bound;
 
     if (streak->n == 0) {
-        lmdb_bound_set(&streak->first, key);
+        bound_before(scan, key, &streak->start);
     }
     if (streak->n++ % STREAK_MIN != 0 ||
         !lmdb_gaps_find(view->gaps, view->gaps_store, scan->request->revision,
-                        key, &end)) {
+                        key, scan->request->reverse, &bound)) {
         return false;
     }
-    pos->key = lmdb_val(lmdb_bound_slice(&end));
-    pos->rc = mdb_cursor_get(scan->keys, &pos->key, &data, MDB_SET_RANGE);
-    pos->memtable = lmdb_memtables_next(view->memtables, lmdb_bound_slice(&end),
-                                        true, false);
+    pos_seek(scan, lmdb_bound_slice(&bound), pos);
     return true;
 }
 
@@ -248,10 +271,7 @@ scan_keys(struct scan *scan)
 
     lmdb_memtable_order(scan->view->memtables.newer);
     lmdb_memtable_order(scan->view->memtables.older);
-    pos.memtable = lmdb_memtables_next(
-        scan->view->memtables, scan->request->reverse ? span->end : span->first,
-        true, scan->request->reverse);
-    pos.rc = key_first(scan, &pos.key);
+    pos_seek(scan, scan->request->reverse ? span->end : span->first, &pos);
     while (pos.rc == 0 || (pos.rc == MDB_NOTFOUND && pos.memtable != NULL)) {
         int order = pos_order(scan, &pos);
         struct kvs_slice key =
@@ -264,7 +284,7 @@ scan_keys(struct scan *scan)
             return scan->error->code;
         }
         if (scan->alive) {
-            streak_end(scan, &streak, key);
+            streak_end(scan, &streak, &key);
         } else if (streak_applies(scan) &&
                    streak_add(scan, &streak, key, &pos)) {
             continue;
@@ -277,7 +297,7 @@ scan_keys(struct scan *scan)
     if (pos.rc != 0 && pos.rc != MDB_NOTFOUND) {
         return lmdb_error(scan->error, pos.rc, "read");
     }
-    streak_end(scan, &streak, span->end);
+    streak_end(scan, &streak, NULL);
     return RPCRT_OK;
 }
 

@@ -80,19 +80,24 @@ struct kvs_receiver {
     uint32_t part;
     uint64_t total; /* number of entries so far */
     bool complete;  /* the last part has arrived, and no entry is missing */
+    struct kvs_changes held; /* entries that wait for the next write */
     size_t key_size;
     uint8_t key[KVS_FULL_KEY_SIZE_MAX]; /* The last entry's key, to check the
                                            order. */
 };
 
 /* Begin receiving a snapshot, and drop any earlier incomplete one. Returns as
- * kvs_engine_replace() does. */
+ * kvs_engine_replace() does. Call kvs_receiver_fini() if you stop before the last
+ * part. */
 RPCRT_MUST_CHECK enum rpcrt_code
 kvs_receiver_begin(struct kvs_receiver *receiver, struct kvs_engine *engine,
                    struct common_error *ret_error);
 
-/* Validate and store the next part. Readers of a local store still see the old
- * store. Returns OK; INVALID_ARGUMENT if `part` can't be the next part;
+/* Free the entries that wait. A zeroed receiver is valid, and so is a second call. */
+void kvs_receiver_fini(struct kvs_receiver *receiver);
+
+/* Validate the next part, and store it now or with later ones. Readers of a local
+ * store still see the old store. Returns OK; INVALID_ARGUMENT if `part` can't be the next part;
  * RESOURCE_EXHAUSTED if out of memory; or an error of kvs_engine_replace(). */
 RPCRT_MUST_CHECK enum rpcrt_code
 kvs_receiver_add(struct kvs_receiver *receiver,

@@ -17,17 +17,12 @@
 /* The size limit for one message in the file: a part, plus its encoding
  * overhead. */
 #define MESSAGE_SIZE_MAX (4u << 20)
-/* The most parts to write to the store at once. Merging also stops once the
- * parts reach KVS_PART_BYTES_MAX. At 256 entries a part, the limit is 8192
- * small entries. */
-#define PARTS_JOINED 32u
 
 struct file {
     FILE *stream;
     crypto_hash_sha256_state hash;   /* hash of all messages so far */
     crypto_hash_sha256_state before; /* hash without the last message */
     uint8_t *bytes;                  /* a buffer of MESSAGE_SIZE_MAX bytes */
-    size_t size;                     /* size of the last message */
     struct common_error *error;
 };
 
@@ -61,7 +56,6 @@ message_read(struct file *file, const ProtobufCMessageDescriptor *type)
             (void)common_error_no_memory(file->error);
             return NULL;
         }
-        file->size = size;
     }
     if (message == NULL && ferror(file->stream)) {
         (void)common_error_errno(file->error, RPCRT_FAILED_PRECONDITION, errno,
@@ -118,66 +112,13 @@ end_check(struct file *file)
                                  "the file does not match its checksum");
 }
 
-/* Move the entries of `next` to the end of `part`. Returns false if out of
- * memory. */
-static bool
-part_join(Kv__V1__SnapshotPart *part, Kv__V1__SnapshotPart *next)
-{
-    size_t n = part->n_entries + next->n_entries;
-    Kv__V1__KeyValue **entries =
-        realloc(part->entries, (n + 1) * sizeof(part->entries[0]));
-
-    if (entries == NULL) {
-        return false;
-    }
-    if (next->n_entries > 0) {
-        memcpy(entries + part->n_entries, next->entries,
-               next->n_entries * sizeof(entries[0]));
-    }
-    part->entries = entries;
-    part->n_entries = n;
-    part->last = next->last;
-    part->total = next->total;
-    next->n_entries = 0;
-    return true;
-}
-
-/* Read several parts and merge them, because each part costs the store a
- * commit. Returns NULL, and sets `file->error`, on failure. */
-static Kv__V1__SnapshotPart *
-parts_read(struct file *file)
+/* Read the next part and pass it to the receiver. Returns OK, or the code of
+ * `file->error`. */
+static enum rpcrt_code
+part_store(struct file *file, struct kvs_receiver *receiver, bool *ret_last)
 {
     Kv__V1__SnapshotPart *part =
         message_read(file, &kv__v1__snapshot_part__descriptor);
-    size_t size = file->size;
-    size_t n;
-
-    for (n = 1; part != NULL && !part->last && n < PARTS_JOINED &&
-                size < KVS_PART_BYTES_MAX;
-         n++) {
-        Kv__V1__SnapshotPart *next =
-            message_read(file, &kv__v1__snapshot_part__descriptor);
-        bool joined = next != NULL && part_join(part, next);
-
-        if (next != NULL && !joined) {
-            (void)common_error_no_memory(file->error);
-        }
-        kv__v1__snapshot_part__free_unpacked(next, NULL);
-        if (!joined) {
-            kv__v1__snapshot_part__free_unpacked(part, NULL);
-            return NULL;
-        }
-        size += file->size;
-    }
-    return part;
-}
-
-/* Read the next parts and pass them to the receiver. Returns OK, or the code of
- * `file->error`. */
-static enum rpcrt_code
-parts_store(struct file *file, struct kvs_receiver *receiver, bool *ret_last)
-{
-    Kv__V1__SnapshotPart *part = parts_read(file);
     enum rpcrt_code code;
 
     if (part == NULL) {
@@ -206,7 +147,8 @@ file_restore(struct file *file, struct kvs_engine *engine, uint64_t bump)
         return file->error->code;
     }
     while (!last) {
-        if (parts_store(file, &receiver, &last) != RPCRT_OK) {
+        if (part_store(file, &receiver, &last) != RPCRT_OK) {
+            kvs_receiver_fini(&receiver);
             return file->error->code;
         }
     }

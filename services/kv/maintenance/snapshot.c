@@ -58,6 +58,11 @@ kvs_snapshot_next(struct kvs_snapshot *snapshot, struct common_error *ret_error)
 
 /* -- receiving a snapshot -------------------------------------------------- */
 
+/* Parts are joined up to this many entries, or KVS_PART_BYTES_MAX. Entries come in
+ * the order of their keys, but the log is in the order of revisions, so a small
+ * commit writes several pages for each entry. */
+#define HELD_MAX 8192u
+
 enum rpcrt_code
 kvs_receiver_begin(struct kvs_receiver *receiver, struct kvs_engine *engine,
                    struct common_error *ret_error)
@@ -66,6 +71,12 @@ kvs_receiver_begin(struct kvs_receiver *receiver, struct kvs_engine *engine,
 
     *receiver = (struct kvs_receiver){.engine = engine};
     return kvs_engine_replace(engine, &begin, ret_error);
+}
+
+void
+kvs_receiver_fini(struct kvs_receiver *receiver)
+{
+    kvs_changes_reset(&receiver->held);
 }
 
 static enum rpcrt_code
@@ -120,26 +131,23 @@ entry_error(const struct kvs_receiver *receiver, const struct kvs_entry *entry)
     return NULL;
 }
 
-/* Convert and validate a part's entries, and link them into a list. Returns OK
- * or INVALID_ARGUMENT. */
+/* Validate a part's entries, and copy them to `receiver->held`. */
 static enum rpcrt_code
-entries_read(struct kvs_receiver *receiver, const Kv__V1__SnapshotPart *part,
-             struct kvs_entry *entries, struct common_error *ret_error)
+entries_hold(struct kvs_receiver *receiver, const Kv__V1__SnapshotPart *part,
+             struct common_error *ret_error)
 {
-    size_t i;
+    for (size_t i = 0; i < part->n_entries; i++) {
+        struct kvs_entry entry = kvs_entry_of(part->entries[i]);
+        const char *fault = entry_error(receiver, &entry);
 
-    for (i = 0; i < part->n_entries; i++) {
-        struct kvs_entry *entry = &entries[i];
-        const char *fault;
-
-        *entry = kvs_entry_of(part->entries[i]);
-        entry->next = i + 1 < part->n_entries ? entry + 1 : NULL;
-        fault = entry_error(receiver, entry);
         if (fault != NULL) {
             return reject(ret_error, fault);
         }
-        memcpy(receiver->key, entry->key.data, entry->key.size);
-        receiver->key_size = entry->key.size;
+        if (!kvs_changes_add(&receiver->held, &entry)) {
+            return common_error_no_memory(ret_error);
+        }
+        memcpy(receiver->key, entry.key.data, entry.key.size);
+        receiver->key_size = entry.key.size;
     }
     return RPCRT_OK;
 }
@@ -165,27 +173,50 @@ entries_store(struct kvs_engine *engine, struct kvs_entry *entries, size_t n,
                : code;
 }
 
+static enum rpcrt_code
+held_store(struct kvs_receiver *receiver, struct common_error *ret_error)
+{
+    struct kvs_changes *held = &receiver->held;
+    size_t n = held->n_entries;
+    struct kvs_entry *entries =
+        kvs_changes_finish(held) ? calloc(n, sizeof(*entries)) : NULL;
+    enum rpcrt_code code;
+
+    if (entries == NULL) {
+        return common_error_no_memory(ret_error);
+    }
+    for (size_t i = 0; i < n; i++) {
+        entries[i] = kvs_entry_of(held->messages[i]);
+        entries[i].next = i + 1 < n ? &entries[i + 1] : NULL;
+    }
+    code = entries_store(receiver->engine, entries, n, ret_error);
+    free(entries);
+    return code;
+}
+
 enum rpcrt_code
 kvs_receiver_add(struct kvs_receiver *receiver,
                  const Kv__V1__SnapshotPart *part,
                  struct common_error *ret_error)
 {
+    struct kvs_changes *held = &receiver->held;
     enum rpcrt_code code = header_check(receiver, part->header, ret_error);
-    struct kvs_entry *entries;
+    bool is_due;
 
-    if (code == RPCRT_OK && part->n_entries > 0) {
-        entries = calloc(part->n_entries, sizeof(*entries));
-        code = entries == NULL
-                   ? common_error_no_memory(ret_error)
-                   : entries_read(receiver, part, entries, ret_error);
-        if (code == RPCRT_OK) {
-            code = entries_store(receiver->engine, entries, part->n_entries,
-                                 ret_error);
-        }
-        free(entries);
+    if (code == RPCRT_OK) {
+        code = entries_hold(receiver, part, ret_error);
+    }
+    is_due = part->last || held->n_entries >= HELD_MAX ||
+             held->size >= KVS_PART_BYTES_MAX;
+    if (code == RPCRT_OK && is_due && held->n_entries > 0) {
+        code = held_store(receiver, ret_error);
+    }
+    if (code != RPCRT_OK || is_due) {
+        kvs_changes_reset(held);
     }
     receiver->total += part->n_entries;
-    receiver->complete = part->last && part->total == receiver->total;
+    receiver->complete =
+        code == RPCRT_OK && part->last && part->total == receiver->total;
     return code;
 }
 

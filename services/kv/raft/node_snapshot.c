@@ -233,6 +233,7 @@ kvs_node_receive_part(struct kvs_node *node, uint64_t number,
         code = common_error_set(ret_error, RPCRT_ABORTED,
                                 "this state is not wanted any more");
     } else if (!fetch->started) {
+        kvs_receiver_fini(receiver);
         code = kvs_receiver_begin(receiver, node->store, ret_error);
         fetch->started = code == RPCRT_OK;
     }

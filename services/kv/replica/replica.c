@@ -275,6 +275,7 @@ snapshot_take(struct kvs_pull *pull, const Kv__V1__FollowReply *first,
         }
         reply = reply_next(pull, ret_error);
     }
+    kvs_receiver_fini(&receiver);
     if (reply == NULL) {
         return ret_error->code;
     }
