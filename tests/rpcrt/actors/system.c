@@ -412,6 +412,16 @@ child_start(struct child *child, const char *store)
                  RPCRT_OK);
 }
 
+bool
+child_has_died(const struct child *child)
+{
+    siginfo_t info = {0};
+
+    return waitid(P_PID, (id_t)child->pid, &info,
+                  WEXITED | WNOHANG | WNOWAIT) != 0 ||
+           info.si_pid != 0;
+}
+
 int
 child_wait(struct child *child)
 {

@@ -94,6 +94,9 @@ void child_kill(struct child *child);
 /* The same for one that may die while it starts. */
 void child_tell(const struct child *child, const char *store);
 
+/* Return true if child_wait() would return at once. */
+bool child_has_died(const struct child *child);
+
 /* Wait until it has died; returns by which signal. */
 int child_wait(struct child *child);
 
