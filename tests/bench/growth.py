@@ -29,6 +29,7 @@ from statistics import median
 from typing import Any, Self
 
 import cliffs
+import fleets
 
 RUNS = 9
 RUN_S = 0.05
@@ -44,6 +45,8 @@ MOST_FIELDS = 25.0
 # message outgrows one of the processor's caches, and whole calls are noisy, so these may rise more.
 MOST_CLIFF = 1.5
 MOST_CLIFF_COPYING = 2.5
+# How many times as much overdue timers may cost as punctual ones. Each is marked in the store first.
+MOST_OVERDUE = 2.5
 OPERATIONS = 100  # of a transaction
 
 
@@ -65,6 +68,20 @@ class Row:
     def measure(self) -> Step:
         small, large = (self.cost_us(size) for size in self.sizes)
         return Step(self.sizes, small, large, large / small)
+
+
+@dataclass(frozen=True)
+class Pair:
+    """A row that compares two ways to do the same work."""
+
+    name: str
+    size: int
+    costs_us: Callable[[bool, int], float]
+    most: float
+
+    def measure(self) -> Step:
+        usual, other = (self.costs_us(is_other, self.size) for is_other in (False, True))
+        return Step((self.size, self.size), usual, other, other / usual)
 
 
 @dataclass(frozen=True)
@@ -306,14 +323,15 @@ def read_one_version_of(kvd: Path, n: int) -> float:
         return store.cost_us("Range", {"key": keys(1)[0]})
 
 
-def read_behind_deleted(kvd: Path, n: int) -> float:
+def read_behind_deleted(kvd: Path, n: int, reverse: bool = False) -> float:
     """The first key of a range that had many before it."""
     with Store(kvd) as store:
-        store.put([*keys(n), encoded("b")])
+        store.put([encoded("a" if reverse else "b"), *keys(n)])
         for i in range(0, n, 1000):
             first, end = encoded(f"a{i:08}"), encoded(f"a{i + 1000:08}")
             store.call("DeleteRange", {"key": first, "end": end})
-        return store.cost_us("Range", {"key": encoded("a"), "end": encoded("c"), "limit": 1})
+        request = {"key": encoded("a"), "end": encoded("c"), "limit": 1, "reverse": reverse}
+        return store.cost_us("Range", request)
 
 
 def renew_one_of(kvd: Path, n: int) -> float:
@@ -494,6 +512,17 @@ def sweeps(folder: Path) -> list[Sweep]:
     ]  # fmt: skip
 
 
+def actors(programs: Path) -> list[Row | Pair]:
+    sizes = (10000, 100000)
+    timers_us = partial(fleets.timers_us, programs)
+    return [
+        Row("actors: a call beside live actors", sizes, partial(fleets.call_us, programs), MOST_FLAT),
+        Row("actors: timers for one moment", sizes, partial(timers_us, False)),
+        Row("actors: overdue timers", sizes, partial(timers_us, True)),
+        Pair("actors: punctual, and overdue", sizes[1], timers_us, MOST_OVERDUE),
+    ]
+
+
 def files(plugin: Path) -> list[Row]:
     def cost(text: Callable[[int], str | list[str]]) -> Callable[[int], float]:
         return lambda n: generate(plugin, text(n))
@@ -506,7 +535,7 @@ def files(plugin: Path) -> list[Row]:
 def main() -> None:
     folder, programs = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
     kvd, petctl = programs / "kvd", programs / "petctl"
-    rows: list[Row | Sweep] = [
+    rows: list[Row | Pair | Sweep] = [
         *messages(folder / "growth"),
         *schemas(folder / "shapes"),
         *sweeps(folder / "shapes"),
@@ -524,10 +553,12 @@ def main() -> None:
         Row("kvd: a page of keys", (1000, 10000), lambda n: read_page_of(kvd, n), MOST_FLAT),
         Row("kvd: one of many versions", (300, 3000), lambda n: read_one_version_of(kvd, n), MOST_FLAT),
         Row("kvd: a key behind deleted ones", (5000, 50000), lambda n: read_behind_deleted(kvd, n), MOST_FLAT),
+        Row("kvd: the same in reverse", (5000, 50000), lambda n: read_behind_deleted(kvd, n, True), MOST_FLAT),
         Row("kvd: one lease of many", (500, 5000), lambda n: renew_one_of(kvd, n), MOST_FLAT),
         Row("kvd: a put beside watches", (80, 800), lambda n: put_beside_watches(kvd, n), MOST_FLAT),
         Row("kvd: a put beside silent clients", (80, 800), lambda n: put_beside_silent(kvd, n), MOST_FLAT),
         Row("rpcctl: messages of a stream", (10000, 100000), lambda n: stream_by_rpcctl(programs, n)),
+        *actors(programs),
         Row("shop: a page of pets", (200, 2000), lambda n: list_pets(programs, n), MOST_FLAT),
         Row("shop: a page of orders", (50, 500), lambda n: list_orders(programs, n), MOST_FLAT),
         Row("shop: a purchase after others", (50, 500), lambda n: buy_after(programs, n), MOST_FLAT),

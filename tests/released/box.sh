@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Sourced by the checks that run box. Starts its store in a temporary folder, and goes there.
+# Sourced by the checks that run actors. Starts its store in a temporary folder, and goes there.
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
 
