@@ -7,45 +7,59 @@
 #define BACKGROUND_MAX 256u
 #define YIELDING_TIMERS_MAX 16u
 
+static void
+gates_init(struct rpcrt__work_gates *gates, uint32_t n_threads,
+           struct rpcrt__list *admitted)
+{
+    rpcrt__gate_init(&gates->for_calls, FOR_CALLS_MAX + n_threads, admitted);
+    rpcrt__gate_init(&gates->for_timers, BACKGROUND_MAX + n_threads, admitted);
+    rpcrt__gate_init(&gates->timers, BACKGROUND_MAX + n_threads, admitted);
+}
+
 void
 rpcrt__admission_init(struct rpcrt_actors *actors, uint32_t n_threads)
 {
     struct rpcrt__admission *admission = &actors->admission;
-    struct rpcrt__list *admitted = &actors->admitted;
 
-    rpcrt__gate_init(&admission->for_calls, FOR_CALLS_MAX + n_threads,
-                     admitted);
-    rpcrt__gate_init(&admission->for_timers, BACKGROUND_MAX + n_threads,
-                     admitted);
-    rpcrt__gate_init(&admission->timers, BACKGROUND_MAX + n_threads, admitted);
-    rpcrt__gate_init(&admission->threads, n_threads, admitted);
+    gates_init(&admission->durable, n_threads, &actors->admitted);
+    gates_init(&admission->in_memory, n_threads, &actors->admitted);
+    rpcrt__gate_init(&admission->threads, n_threads, &actors->admitted);
+}
+
+static struct rpcrt__work_gates *
+gates_of(const struct rpcrt__live *live)
+{
+    struct rpcrt__admission *admission = &live->host->actors->admission;
+
+    return live->host->options.durable ? &admission->durable
+                                       : &admission->in_memory;
 }
 
 static void
-balance(struct rpcrt__admission *admission)
+balance(struct rpcrt__work_gates *gates)
 {
-    rpcrt__gate_resize(&admission->timers,
-                       rpcrt__list_empty(&admission->for_timers.waiting)
-                           ? admission->for_timers.n_slots
+    rpcrt__gate_resize(&gates->timers,
+                       rpcrt__list_empty(&gates->for_timers.waiting)
+                           ? gates->for_timers.n_slots
                            : YIELDING_TIMERS_MAX);
 }
 
 bool
 rpcrt__admission_to_work(struct rpcrt__live *live)
 {
-    struct rpcrt__admission *admission = &live->host->actors->admission;
+    struct rpcrt__work_gates *gates = gates_of(live);
     const uint32_t *n = live->n_by_cause;
 
     RPCRT__HOLDS(&live->host->actors->lock);
     if (live->work.has_slot ||
         rpcrt__gate_pass(n[RPCRT__CALL] > 0        ? NULL
-                         : n[RPCRT__FOR_CALL] > 0  ? &admission->for_calls
-                         : n[RPCRT__FOR_TIMER] > 0 ? &admission->for_timers
-                                                   : &admission->timers,
+                         : n[RPCRT__FOR_CALL] > 0  ? &gates->for_calls
+                         : n[RPCRT__FOR_TIMER] > 0 ? &gates->for_timers
+                                                   : &gates->timers,
                          &live->work)) {
         return true;
     }
-    balance(admission);
+    balance(gates);
     return false;
 }
 
@@ -67,5 +81,5 @@ rpcrt__admission_leave(struct rpcrt__live *live)
     RPCRT__HOLDS(&live->host->actors->lock);
     rpcrt__ticket_drop(&live->thread);
     rpcrt__ticket_drop(&live->work);
-    balance(&live->host->actors->admission);
+    balance(gates_of(live));
 }

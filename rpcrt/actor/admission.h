@@ -14,7 +14,8 @@
  * An actor works from reading its state until its turn has committed, and has
  * one call to the store at a time. The sum leaves room for clients and the lease
  * among the 4096 calls that a connection takes by default. It runs while its
- * function does. So a client's turn waits for one running turn at most.
+ * function does. So a client's turn waits for one timer's turn at most.
+ * Actors in memory are counted apart, so that they go on without the store.
  *
  * Timers yield to their own messages, which would otherwise pile up, and time
  * out behind the timers that remain.

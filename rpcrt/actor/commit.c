@@ -124,8 +124,8 @@ rpcrt__removal_free(struct rpcrt__removal *removal)
 
 static void on_reply(struct rpcrt_call *call, void *arg);
 
-static void
-try_now(struct rpcrt__commit *commit)
+void
+rpcrt__commit_send(struct rpcrt__commit *commit)
 {
     kv_txn_start(commit->call, &commit->txn.request, on_reply, commit);
 }
@@ -139,7 +139,7 @@ on_deadline(void *arg, struct rpcrt__deadline *deadline)
 
     (void)arg;
     RPCRT__HOLDS(&commit->actors->lock);
-    try_now(commit);
+    rpcrt__commit_send(commit);
 }
 
 /* Schedule the next attempt with backoff. Returns false instead if the system
@@ -211,7 +211,7 @@ on_reply(struct rpcrt_call *call, void *arg)
 }
 
 bool
-rpcrt__commit_start(struct rpcrt__commit *commit, rpcrt__commit_fn *done)
+rpcrt__commit_prepare(struct rpcrt__commit *commit, rpcrt__commit_fn *done)
 {
     const struct rpcrt_actors *actors = commit->actors;
 
@@ -229,7 +229,16 @@ rpcrt__commit_start(struct rpcrt__commit *commit, rpcrt__commit_fn *done)
         rpcrt_call_free(commit->call);
         return false;
     }
-    try_now(commit);
+    return true;
+}
+
+bool
+rpcrt__commit_start(struct rpcrt__commit *commit, rpcrt__commit_fn *done)
+{
+    if (!rpcrt__commit_prepare(commit, done)) {
+        return false;
+    }
+    rpcrt__commit_send(commit);
     return true;
 }
 

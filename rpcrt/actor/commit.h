@@ -8,12 +8,12 @@
 #define RPCRT_ACTOR_COMMIT_H
 
 #include "actor/deadline.h"
+#include "actor/gate.h"
 #include "actor/node.pb-c.h"
 #include "actor/txn.h"
 #include "core/arena.h"
 
 struct rpcrt_actors;
-struct rpcrt__gate;
 struct rpcrt__live;
 
 enum rpcrt__commit_result {
@@ -88,21 +88,30 @@ uint64_t rpcrt__commit_sync(struct rpcrt__commit *commit,
 RPCRT_MUST_CHECK bool rpcrt__commit_start(struct rpcrt__commit *commit,
                                           rpcrt__commit_fn *done);
 
+/* The two halves of rpcrt__commit_start(), for a transaction that waits between
+ * them. */
+RPCRT_MUST_CHECK bool rpcrt__commit_prepare(struct rpcrt__commit *commit,
+                                            rpcrt__commit_fn *done);
+void rpcrt__commit_send(struct rpcrt__commit *commit);
+
 /* Return the store's entry for the key of expectation `i`, after
  * RPCRT__CONFLICT. Returns NULL if the key doesn't exist. */
 const Kv__V1__KeyValue *rpcrt__commit_found(const struct rpcrt__commit *commit,
                                             size_t i);
 
 /* A transaction with its own arena, which expects that a durable message is
- * still in the store. It is used to delete the message, or to count an attempt
- * in quarantine. */
+ * still in the store. It is used to delete the message, or for its trial in
+ * quarantine. */
 struct rpcrt__removal {
     struct rpcrt__arena arena;
     struct rpcrt__commit commit;
-    const char *proof;        /* the message's key in the store */
+    const char *proof; /* the message's key in the store */
+    /* These two are set only by outbox.c. */
     struct rpcrt__gate *gate; /* where it holds its lane's slot, or NULL */
-    /* These two are set only by quarantine.c. */
+    struct rpcrt__ticket ticket;
+    /* These three are set only by quarantine.c. */
     struct rpcrt__live *live; /* the receiving actor */
+    unsigned shard;           /* that actor's */
     bool counts;              /* it counts an attempt, instead of marking */
 };
 

@@ -115,6 +115,7 @@ strays_collect(struct rpcrt__membership *member, struct strays *strays)
     for (size_t kind = 0; kind < RPCRT__DAY_KINDS; kind++) {
         Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
         const Kv__V1__RangeReply *reply;
+        size_t n_max = strays->n + PAGE / RPCRT__DAY_KINDS;
 
         request.keys_only = true;
         if (rpcrt__membership_read(member, kinds[kind], &request,
@@ -122,7 +123,7 @@ strays_collect(struct rpcrt__membership *member, struct strays *strays)
                                    &reply) != RPCRT_OK) {
             return false;
         }
-        for (size_t i = 0; i < reply->n_entries && strays->n < PAGE; i++) {
+        for (size_t i = 0; i < reply->n_entries && strays->n < n_max; i++) {
             uint64_t lease = reply->entries[i]->lease;
 
             if (lease != 0 && stray_find(strays, lease) == strays->n) {

@@ -79,6 +79,15 @@ rpcrt__ticket_drop(struct rpcrt__ticket *ticket)
     rpcrt__gate_leave(rpcrt__ticket_detach(ticket));
 }
 
+void
+rpcrt__ticket_hurry(struct rpcrt__ticket *ticket)
+{
+    if (ticket->gate != NULL && !ticket->has_slot) {
+        rpcrt__list_remove(&ticket->node);
+        rpcrt__list_prepend(&ticket->gate->waiting, &ticket->node);
+    }
+}
+
 struct rpcrt__gate *
 rpcrt__ticket_detach(struct rpcrt__ticket *ticket)
 {

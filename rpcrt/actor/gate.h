@@ -48,6 +48,9 @@ void rpcrt__ticket_init(struct rpcrt__ticket *ticket,
 /* Give up a ticket's slot or its place in the queue, if it has either. */
 void rpcrt__ticket_drop(struct rpcrt__ticket *ticket);
 
+/* Move a ticket to the front of its queue, if it waits in one. */
+void rpcrt__ticket_hurry(struct rpcrt__ticket *ticket);
+
 /* Take a slot from its ticket, for work that outlasts the ticket's owner.
  * Returns the slot's gate, or NULL if the ticket had no slot. */
 struct rpcrt__gate *rpcrt__ticket_detach(struct rpcrt__ticket *ticket);

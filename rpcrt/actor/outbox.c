@@ -25,9 +25,17 @@ on_removed(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 
     (void)result;
     pthread_mutex_lock(&actors->lock);
+    rpcrt__ticket_drop(&removal->ticket);
     rpcrt__gate_leave(removal->gate);
     rpcrt__removal_free(removal);
     rpcrt__actors_unlock_idle(actors);
+}
+
+static void
+on_may_remove(struct rpcrt__ticket *ticket)
+{
+    rpcrt__commit_send(
+        &RPCRT__ELEMENT(ticket, struct rpcrt__removal, ticket)->commit);
 }
 
 void
@@ -72,12 +80,16 @@ remove_message(struct rpcrt__lane *lane, enum rpcrt_code code, const char *text)
         rpcrt__dead_letter_add(&removal->commit, envelope, (uint32_t)code,
                                text);
     }
-    if (!rpcrt__commit_start(&removal->commit, on_removed)) {
+    if (!rpcrt__commit_prepare(&removal->commit, on_removed)) {
         rpcrt__removal_free(removal);
         return false;
     }
     removal->gate = rpcrt__ticket_detach(&lane->ticket);
     actors->n_busy++;
+    rpcrt__ticket_init(&removal->ticket, on_may_remove);
+    if (rpcrt__gate_pass(&actors->removals, &removal->ticket)) {
+        rpcrt__commit_send(&removal->commit);
+    }
     return true;
 }
 
@@ -320,22 +332,26 @@ is_lost(rpcrt__envelope *envelope)
     return lost && envelope->kind != KIND(ANSWER);
 }
 
-/* Return the gate for a lane's next call to `peer`, or NULL without a peer. The
- * last message counts too, because it waits for the first. */
+bool
+rpcrt__lane_is_urgent(const struct rpcrt__lane *lane)
+{
+    const struct rpcrt__list *messages = &lane->messages;
+
+    return !rpcrt__list_empty(messages) &&
+           (RPCRT__ELEMENT(messages->next, struct rpcrt__message, node)
+                    ->cause == RPCRT__FOR_CALL ||
+            RPCRT__ELEMENT(messages->prev, struct rpcrt__message, node)
+                    ->cause == RPCRT__FOR_CALL);
+}
+
+/* Return the gate for a lane's next call to `peer`, or NULL without a peer. */
 static struct rpcrt__gate *
 gate_of(const struct rpcrt__lane *lane, struct rpcrt__peer *peer)
 {
-    const struct rpcrt__message *oldest =
-        RPCRT__ELEMENT(lane->messages.next, struct rpcrt__message, node);
-    const struct rpcrt__message *newest =
-        RPCRT__ELEMENT(lane->messages.prev, struct rpcrt__message, node);
-
     if (peer == NULL) {
         return NULL;
     }
-    return oldest->cause == RPCRT__FOR_CALL || newest->cause == RPCRT__FOR_CALL
-               ? &peer->for_calls
-               : &peer->for_timers;
+    return rpcrt__lane_is_urgent(lane) ? &peer->for_calls : &peer->for_timers;
 }
 
 /* Put a lane's first message in flight, unless it must wait at `gate`. */
@@ -451,7 +467,12 @@ enter_lane(struct rpcrt_actors *actors, struct rpcrt__message *message)
         rpcrt__deadline_set(&actors->deadlines, &message->deadline,
                             at_ns(message->envelope->withdraw_ms));
     }
-    if (lane->backoff_ms == 0) {
+    if (lane->in_flight != NULL && lane->in_flight->is_backlogged &&
+        message->cause == RPCRT__FOR_CALL) {
+        lane->in_flight->is_backlogged = false;
+        rpcrt__list_remove(&lane->in_flight->node);
+        rpcrt__mailbox_put(actors, lane->in_flight);
+    } else if (lane->backoff_ms == 0) {
         send_next(lane);
     }
     return true;

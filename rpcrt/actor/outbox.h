@@ -12,7 +12,7 @@
  *                                  +---- backoff ----+        v
  *                                                           freed
  *
- * A lane passes a gate before it calls a peer, or removes a dead letter.
+ * A lane passes a gate before it calls a peer, or gives up a message.
  *
  * The outbox owns a message throughout, even while it is in a local mailbox. A
  * lane is freed with its last message.
@@ -42,6 +42,10 @@ void rpcrt__outbox_put(struct rpcrt_actors *actors,
 
 /* Send the due messages in order, until one of them finds no memory. */
 void rpcrt__outbox_resume(struct rpcrt_actors *actors);
+
+/* Return true if a client has caused the first or the last of a lane's queued
+ * messages. The last counts because it waits for all the others. */
+bool rpcrt__lane_is_urgent(const struct rpcrt__lane *lane);
 
 /* Handle the end of a delivery attempt, whose result is in `message->delivery`.
  * The lane retries the message, rejects it, or frees it and sends the next. */

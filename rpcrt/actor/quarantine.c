@@ -3,9 +3,9 @@
  *
  * A message is suspect if it may have been running when a process ended. Most
  * suspects never ran, so they run together, but each is marked in the store
- * first. One that is marked already has been running at the end of a process. It
- * runs alone among the suspects, and each such attempt is counted. Ordinary
- * messages pay nothing for this.
+ * first. One that is marked already was running, or about to, when a process
+ * crashed. It runs alone among the suspects, and each such attempt is counted.
+ * Ordinary messages pay nothing for this.
  *
  *   UNMARKED --it gets the mark--> TOGETHER
  *   UNMARKED --it has a mark-----> MARKED --counted--> ALONE
@@ -112,15 +112,77 @@ judge(struct rpcrt__message *message, const struct rpcrt__removal *removal)
     if (!reply->succeeded && rpcrt__commit_found(&removal->commit, 0) == NULL) {
         message->withdrawn = true;
     } else if (!removal->counts) {
-        message->trial = reply->succeeded || is_own_mark(removal)
-                             ? RPCRT__TOGETHER
-                             : RPCRT__MARKED;
+        message->has_own_mark = reply->succeeded || is_own_mark(removal);
+        message->trial =
+            message->has_own_mark ? RPCRT__TOGETHER : RPCRT__MARKED;
     } else {
         /* This attempt's key stands for the first death, which left none. */
         message->trial = RPCRT__ALONE;
         message->deaths =
             (uint32_t)reply->replies[reply->n_replies - 1]->range->n_entries +
             (reply->succeeded != 0);
+    }
+}
+
+/* Build the key "deaths/ID/NAME" in the transaction's arena. Returns NULL if
+ * out of memory. */
+static const char *
+key_of(struct rpcrt__removal *removal, const char *id, const char *name)
+{
+    char key[RPCRT__STORE_KEY_SIZE];
+
+    (void)rpcrt__actors_key(removal->commit.actors, key, "deaths/%s/%s", id,
+                            name);
+    return rpcrt__arena_copy(&removal->arena, key, strlen(key));
+}
+
+static void
+on_unmarked(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
+{
+    struct rpcrt__removal *removal =
+        RPCRT__ELEMENT(commit, struct rpcrt__removal, commit);
+    struct rpcrt_actors *actors = commit->actors;
+
+    (void)result;
+    pthread_mutex_lock(&actors->lock);
+    actors->shards[removal->shard].n_busy--;
+    rpcrt__actors_unlock_idle(actors);
+    rpcrt__removal_free(removal);
+}
+
+/* Start deleting the mark of the message with the store key `proof`. A release of
+ * the shard waits for that. If it fails, the message merely runs alone. */
+static void
+unmark(const struct rpcrt__live *live, const char *proof)
+{
+    struct rpcrt_actors *actors = live->host->actors;
+    struct rpcrt__removal *removal = rpcrt__removal_new(actors, proof);
+    const char *id = strrchr(proof, '/'), *key;
+
+    if (removal == NULL) {
+        return;
+    }
+    removal->shard = live->shard;
+    key = id == NULL ? NULL : key_of(removal, id + 1, "mark");
+    if (key != NULL) {
+        rpcrt__txn_delete(&removal->commit.txn, rpcrt__key_bytes(key));
+    }
+    if (key != NULL && rpcrt__commit_start(&removal->commit, on_unmarked)) {
+        actors->shards[live->shard].n_busy++;
+        actors->n_busy++;
+    } else {
+        rpcrt__removal_free(removal);
+    }
+}
+
+void
+rpcrt__quarantine_acquit(const struct rpcrt__live *live)
+{
+    const struct rpcrt__message *message = rpcrt__mailbox_first(live);
+
+    RPCRT__HOLDS(&live->host->actors->lock);
+    if (message != NULL && message->has_own_mark) {
+        unmark(live, message->envelope->proof);
     }
 }
 
@@ -135,6 +197,9 @@ on_recorded(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 
     pthread_mutex_lock(&actors->lock);
     message = rpcrt__mailbox_first(live);
+    if (live->moved && result == RPCRT__COMMITTED && !removal->counts) {
+        unmark(live, removal->proof);
+    }
     if (result == RPCRT__COMMIT_FAILED) {
         rpcrt__mailbox_pause(live);
     } else {
@@ -146,18 +211,6 @@ on_recorded(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
     }
     rpcrt__actors_unlock_idle(actors);
     rpcrt__removal_free(removal);
-}
-
-/* Build the key "deaths/ID/NAME" in the transaction's arena. Returns NULL if
- * out of memory. */
-static const char *
-key_of(struct rpcrt__removal *removal, const char *id, const char *name)
-{
-    char key[RPCRT__STORE_KEY_SIZE];
-
-    (void)rpcrt__actors_key(removal->commit.actors, key, "deaths/%s/%s", id,
-                            name);
-    return rpcrt__arena_copy(&removal->arena, key, strlen(key));
 }
 
 /* Add a read of a message's mark and counts to both branches. */
@@ -223,13 +276,21 @@ rpcrt__quarantine_passes(struct rpcrt__live *live,
                          const struct rpcrt__message *message)
 {
     struct rpcrt__quarantine *quarantine = &live->host->actors->quarantine;
+    bool is_called =
+        live->n_by_cause[RPCRT__CALL] + live->n_by_cause[RPCRT__FOR_CALL] > 0;
 
     RPCRT__HOLDS(&live->host->actors->lock);
     if (!message->envelope->suspect || message->envelope->proof[0] == '\0') {
         return pass(live, NULL);
     }
-    if (!pass(live, message->trial <= RPCRT__TOGETHER ? &quarantine->together
-                                                      : &quarantine->alone)) {
+    /* A client waits for one trial at most. */
+    if (!pass(live, message->trial >= RPCRT__MARKED ? &quarantine->alone
+                    : is_called && !live->trial.has_slot
+                        ? NULL
+                        : &quarantine->together)) {
+        if (is_called) {
+            rpcrt__ticket_hurry(&live->trial);
+        }
         return false;
     }
     if (message->trial == RPCRT__TOGETHER || message->trial == RPCRT__ALONE) {

@@ -23,6 +23,10 @@ bool rpcrt__quarantine_passes(struct rpcrt__live *live,
 void rpcrt__quarantine_begin_turn(struct rpcrt__live *live,
                                   struct rpcrt__message *message);
 
+/* Remove the mark that this process gave to the next message of an actor that
+ * moves, so that a handover isn't taken for a crash. */
+void rpcrt__quarantine_acquit(const struct rpcrt__live *live);
+
 /* Stop keeping other suspects out, if the actor does. */
 void rpcrt__quarantine_leave(struct rpcrt__live *live);
 

@@ -2,6 +2,7 @@
 
 #include "actor/node.client.h"
 #include "core/alloc.h"
+#include "core/clock.h"
 #include "core/lock.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/pack.h"
@@ -10,16 +11,20 @@
 #include <string.h>
 
 #define CALL_MS 10000u
-/* The most calls to one peer for each cause. It exceeds a mailbox's default size,
- * so that one slow actor can't hold them all. Twice as many leave room for
- * forwarded calls among the 4096 that a connection takes by default. */
+/* The most calls to one peer for each cause. Twice as many leave room for forwarded
+ * calls among the 4096 that a connection takes by default. */
 #define CALLS_MAX 1536u
+/* After this time, a delivery is no longer counted, so that one stuck actor can't
+ * keep messages from the others in its process. */
+#define STUCK_NS (5000 * RPCRT__MS)
 
 /* One call that delivers a message to another process or server. */
 struct attempt {
     struct rpcrt__list node;
     struct rpcrt__message *message;
     struct rpcrt_call *call;
+    uint64_t
+        stuck_ns;   /* when it loses its slot; 0: never, as it has a timeout */
     bool cancelled; /* rpcrt__remote_stop() has cancelled the attempt, and frees
                        it */
 };
@@ -74,6 +79,20 @@ retry_later(struct rpcrt__lane *lane)
 {
     lane->in_flight->delivery = RPCRT__MOVED;
     rpcrt__lane_done(lane->actors, lane->in_flight);
+}
+
+void
+rpcrt__remote_sweep(struct rpcrt_actors *actors)
+{
+    uint64_t now_ns = rpcrt__now_ns();
+
+    RPCRT__HOLDS(&actors->lock);
+    RPCRT__EACH(struct attempt, attempt, node, &actors->attempts)
+    {
+        if (attempt->stuck_ns != 0 && attempt->stuck_ns <= now_ns) {
+            rpcrt__ticket_drop(&attempt->message->lane->ticket);
+        }
+    }
 }
 
 void
@@ -217,6 +236,7 @@ rpcrt__remote_deliver(struct rpcrt__lane *lane, const struct rpcrt__peer *peer)
         retry_later(lane);
         return;
     }
+    attempt->stuck_ns = rpcrt__now_ns() + STUCK_NS;
     attempt_begin(actors, attempt);
     actor_node_deliver_start(attempt->call, lane->in_flight->envelope,
                              on_delivered, attempt);

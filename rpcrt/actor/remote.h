@@ -18,6 +18,9 @@ void rpcrt__remote_deliver(struct rpcrt__lane *lane,
  * the ask was withdrawn or the sender's shard has moved. */
 void rpcrt__remote_call(struct rpcrt__lane *lane, struct rpcrt__peer *peer);
 
+/* Free the slots of deliveries that take long. */
+void rpcrt__remote_sweep(struct rpcrt_actors *actors);
+
 /* Cancel the calls in flight, and wait for their callbacks. Call this without
  * the lock. */
 void rpcrt__remote_stop(struct rpcrt_actors *actors);

@@ -64,6 +64,7 @@ decode_message(struct rpcrt_actors *actors, const Kv__V1__KeyValue *entry,
 
         malformed = envelope->to == NULL || envelope->from == NULL;
         envelope->suspect = envelope->due_ms <= rpcrt__wall_ms();
+        envelope->background = true;
         message = malformed ? NULL : rpcrt__message_new(envelope);
         protobuf_c_message_free_unpacked(decoded, NULL);
     }

@@ -123,11 +123,29 @@ lmdb_gaps_find(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
     return found;
 }
 
-/* Return the gap that contains `first` or ends there. Otherwise start a new
- * gap, evicting another if necessary. */
+/* Return a slot for a new gap: that of one which `span` covers, a free one, or
+ * else that of the next in turn. */
 static struct lmdb_gap *
-gap_find_or_add(struct lmdb_gaps *gaps, struct kvs_slice first)
+gap_slot(struct lmdb_gaps *gaps, const struct kvs_span *span)
 {
+    for (size_t i = 0; i < gaps->n; i++) {
+        struct kvs_span old = span_of(&gaps->gaps[i]);
+
+        if (kvs_slice_compare(span->first, old.first) <= 0 &&
+            kvs_slice_compare(old.end, span->end) <= 0) {
+            return &gaps->gaps[i];
+        }
+    }
+    return &gaps->gaps[gaps->n < LMDB_GAPS ? gaps->n++
+                                           : gaps->next++ % LMDB_GAPS];
+}
+
+/* Return the gap that contains the beginning of `span`, or ends there. Otherwise
+ * start a new gap. */
+static struct lmdb_gap *
+gap_find_or_add(struct lmdb_gaps *gaps, const struct kvs_span *span)
+{
+    struct kvs_slice first = span->first;
     struct lmdb_gap *gap;
     size_t i;
 
@@ -138,11 +156,7 @@ gap_find_or_add(struct lmdb_gaps *gaps, struct kvs_slice first)
             return gap;
         }
     }
-    if (gaps->n < LMDB_GAPS) {
-        gap = &gaps->gaps[gaps->n++];
-    } else {
-        gap = &gaps->gaps[gaps->next++ % LMDB_GAPS];
-    }
+    gap = gap_slot(gaps, span);
     gap->since = 0;
     lmdb_bound_set(&gap->first, first);
     lmdb_bound_set(&gap->end, first);
@@ -163,7 +177,7 @@ lmdb_gaps_note(struct lmdb_gaps *gaps, uint64_t store, uint64_t revision,
     (void)pthread_mutex_lock(&gaps->lock);
     if (store != 0 && gaps->store == store &&
         !may_be_put(gaps, revision, &span)) {
-        gap = gap_find_or_add(gaps, first);
+        gap = gap_find_or_add(gaps, &span);
         gap->since = revision > gap->since ? revision : gap->since;
         if (kvs_slice_compare(lmdb_bound_slice(&gap->end), end) < 0) {
             lmdb_bound_set(&gap->end, end);

@@ -4,6 +4,7 @@
  */
 #include "tests/rpcrt/actors/system.h"
 
+#include "actor/system.h"
 #include "actors/account.server.h"
 #include "kv/v1/kv.rpc.h"
 #include "kv/v1/lease.rpc.h"
@@ -106,6 +107,42 @@ Test(crowds, run_together_when_overdue_but_not_all_at_once)
     for (unsigned i = 0; i < CROWD; i++) {
         cr_assert_eq(account_balance(node.channel, name_of(i)), 1);
     }
+}
+
+static void *
+permit_all_after_release(void *arg)
+{
+    const struct node *node = arg;
+
+    while (n_marks(node) >= 256) {
+        (void)usleep(1000);
+    }
+    n_permits = UINT32_MAX;
+    return NULL;
+}
+
+/* Only the turns that hold the threads have begun. */
+Test(crowds, are_not_isolated_after_a_handover)
+{
+    MEMORY_STORE(stack, "inproc");
+    struct node node;
+    pthread_t thread;
+
+    oversleep(stack, CROWD);
+    account_on_pay = wait_for_permit;
+    node_start(&node, stack, &strict, LEASE_MS);
+    while (n_marks(&node) < 256) {
+        (void)usleep(10000);
+    }
+    cr_assert_eq(pthread_create(&thread, NULL, permit_all_after_release, &node),
+                 0);
+    (void)rpcrt_server_drain(node.server, 5000);
+    (void)pthread_join(thread, NULL);
+    node_stop(&node);
+    node_start(&node, stack, &strict, LEASE_MS);
+    await_delivery(&node);
+    cr_expect_leq(n_marks(&node), CROWD + 8); /* a count is one more key */
+    node_stop(&node);
 }
 
 static atomic_bool has_moved;
@@ -248,7 +285,7 @@ Test(crowds, flood_no_server_and_let_a_clients_message_pass)
                                      .host = host_with_bank,
                                      .options = &strict,
                                      .lease_ms = LEASE_MS};
-    Test__Actors__SendRequest tell = TEST__ACTORS__SEND_REQUEST__INIT;
+    Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
     struct rpcrt_server *server;
     MEMORY_STORE(stack, "inproc");
 
@@ -260,10 +297,10 @@ Test(crowds, flood_no_server_and_let_a_clients_message_pass)
     CHANNEL(channel, "inproc://bank", NULL);
     to_bank = channel;
     NODE_WITH(node, stack_address(stack, STACK_KV), &plan);
-    tell.to = "ben";
-    tell.count = 1;
-    tell.amount = 2;
-    cr_assert_eq(account_do_send(node.channel, "ada", &tell), RPCRT_OK);
+    request.to = "ben";
+    request.count = 1;
+    request.amount = 2;
+    cr_assert_eq(account_do_send(node.channel, "ada", &request), RPCRT_OK);
     while (!bank_has_tell || n_held < CALLS_MAX) {
         (void)usleep(1000);
     }
@@ -273,6 +310,82 @@ Test(crowds, flood_no_server_and_let_a_clients_message_pass)
         rpcrt_ctx_finish(held[i], RPCRT_OK);
     }
     await_delivery(&node);
+}
+
+/* -- an actor that is stuck in another process ----------------------------- */
+
+static void
+hold_ben(struct rpcrt_actor *actor)
+{
+    if (strcmp(rpcrt_actor_key(actor), "ben") == 0) {
+        wait_for_permit(actor);
+    }
+}
+
+static bool
+shares_a_process(struct rpcrt_actors *actors, const char *one,
+                 const char *other)
+{
+    bool has[2];
+
+    pthread_mutex_lock(&actors->lock);
+    has[0] = actors->shards[rpcrt__shard_of(account_rpc.name, one)].fence != 0;
+    has[1] =
+        actors->shards[rpcrt__shard_of(account_rpc.name, other)].fence != 0;
+    pthread_mutex_unlock(&actors->lock);
+    return has[0] == has[1];
+}
+
+static unsigned
+n_shards(struct rpcrt_actors *actors)
+{
+    unsigned n = 0;
+
+    pthread_mutex_lock(&actors->lock);
+    for (unsigned i = 0; i < RPCRT__SHARDS; i++) {
+        n += actors->shards[i].fence != 0;
+    }
+    pthread_mutex_unlock(&actors->lock);
+    return n;
+}
+
+static void
+tell(const struct node *node, const char *from, const char *to)
+{
+    Test__Actors__SendRequest request = TEST__ACTORS__SEND_REQUEST__INIT;
+
+    request.to = to;
+    request.count = 1;
+    while (account_do_send(node->channel, from, &request) != RPCRT_OK) {
+        (void)usleep(10000);
+    }
+}
+
+Test(crowds, that_wait_for_one_actor_keep_nothing_from_the_others)
+{
+    static const struct rpcrt_actor_options waiting = {.full =
+                                                           RPCRT_ACTOR_WAIT};
+    MEMORY_STORE(stack, "inproc");
+    char neighbour[20] = "";
+    unsigned i = 0;
+
+    account_on_pay = hold_ben;
+    NODE_ON(node, stack, &waiting, 6000);
+    NODE_ON(second, stack, &waiting, 6000);
+    while (n_shards(node.actors) != 32 || n_shards(second.actors) != 32) {
+        (void)usleep(10000);
+    }
+    for (unsigned n_sent = 0; n_sent <= CALLS_MAX + 1; i++) {
+        if (shares_a_process(node.actors, name_of(i), "ben")) {
+            (void)snprintf(neighbour, sizeof neighbour, "%s", name_of(i));
+        } else {
+            tell(&node, name_of(i), n_sent++ <= CALLS_MAX ? "ben" : neighbour);
+        }
+    }
+    while (account_balance(node.channel, neighbour) == 0) {
+        (void)usleep(10000);
+    }
+    n_permits = UINT32_MAX;
 }
 
 /* -- the lease ------------------------------------------------------------- */
