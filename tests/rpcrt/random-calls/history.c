@@ -123,7 +123,12 @@ is_explained(const struct plan *plan, const struct record *record)
         return has_deadline && (setup.server.running_calls_max > 0 ||
                                 setup.server.running_calls_adapt);
     case RPCRT_UNAVAILABLE:
-        return may_be_lost;
+        /* HTTP/1.1 dials for each stream, which may have sent more by then than a
+         * second attempt can repeat. */
+        return may_be_lost ||
+               (setup.dial_interval > 0 && !record->may_have_run &&
+                strstr(record->message, "prepare_socket failed") != NULL &&
+                strstr(record->message, "no longer buffered") != NULL);
     case RPCRT_FAILED_PRECONDITION:
         /* A retry asked the next server for the result of a lost attempt. */
         return may_be_lost && plan->kind == ONCE && setup.policy != NO_POLICY &&
