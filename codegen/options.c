@@ -142,11 +142,10 @@ options_retry(struct pool *pool, const Google__Protobuf__MethodOptions *options)
                : NULL;
 }
 
-/* Append an occurrence of the message option `field`, whose values override
- * earlier ones. `value` includes its length prefix. */
+/* Append an occurrence of the option `field`, which overrides earlier ones. */
 static void
-add_message(struct pool *pool, ProtobufCMessage *options, uint32_t field,
-            struct bytes value)
+add_option(struct pool *pool, ProtobufCMessage *options, uint32_t field,
+           ProtobufCWireType type, struct bytes value)
 {
     ProtobufCMessageUnknownField *fields =
         pool_array(pool, options->n_unknown_fields + 1, sizeof *fields);
@@ -156,10 +155,30 @@ add_message(struct pool *pool, ProtobufCMessage *options, uint32_t field,
                options->n_unknown_fields * sizeof *fields);
     }
     fields[options->n_unknown_fields] = (ProtobufCMessageUnknownField){
-        field, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED, value.size,
+        field, type, value.size,
         memcpy(pool_alloc(pool, value.size), value.data, value.size)};
     options->unknown_fields = fields;
     options->n_unknown_fields++;
+}
+
+/* `value` includes its length prefix. */
+static void
+add_message(struct pool *pool, ProtobufCMessage *options, uint32_t field,
+            struct bytes value)
+{
+    add_option(pool, options, field, PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED,
+               value);
+}
+
+void
+options_set_flag(struct pool *pool, ProtobufCMessage *options, unsigned field)
+{
+    static const uint8_t yes = 1;
+
+    if (!options_is_set(pool, options, field)) {
+        add_option(pool, options, field, PROTOBUF_C_WIRE_TYPE_VARINT,
+                   (struct bytes){&yes, 1});
+    }
 }
 
 /* Append an occurrence of the message option `field` that sets its string field

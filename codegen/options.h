@@ -33,6 +33,10 @@ enum {
 /* Return true if the boolean option with the number `field` is set to true. */
 bool options_is_set(struct pool *pool, const void *options, unsigned field);
 
+/* Set such an option to true. */
+void options_set_flag(struct pool *pool, ProtobufCMessage *options,
+                      unsigned field);
+
 struct file_options
 options_of_file(struct pool *pool,
                 const Google__Protobuf__FileOptions *options);

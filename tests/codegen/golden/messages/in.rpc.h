@@ -278,6 +278,9 @@ a__b__c__everything__find_by_name(const A__B__C__Everything *message,
     return NULL;
 }
 
+/* Nested messages, for RPCRT_NEW(). */
+#define RPCRT__TYPE_OF_a__b__c__everything__inner ~, A__B__C__Everything__Inner *
+
 RPCRT_END_DECLS
 
 #endif

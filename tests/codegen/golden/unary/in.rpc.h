@@ -33,6 +33,9 @@ enum shop_method {
 /** The service shop.v1.Shop. */
 extern RPCRT_STUB const struct rpcrt_service shop_rpc;
 
+/* Nested messages, for RPCRT_NEW(). */
+#define RPCRT__TYPE_OF_shop__v1__buy_request__address ~, Shop__V1__BuyRequest__Address *
+
 RPCRT_END_DECLS
 
 #endif

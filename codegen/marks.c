@@ -1,0 +1,229 @@
+#include "marks.h"
+
+#include "options.h"
+#include "text.h"
+#include "wire/protobuf/descriptor.h"
+
+#include <string.h>
+
+#define LEVEL(name) GOOGLE__PROTOBUF__METHOD_OPTIONS__IDEMPOTENCY_LEVEL__##name
+
+/* The search for the declarations that one parameter names. */
+struct search {
+    struct pool *pool;
+    const char *kind; /* the parameter's name, such as "sensitive" */
+    const char *name;
+    bool is_found;
+    const char
+        *owner; /* the innermost service or message that it begins with */
+    struct text members; /* the owner's methods or fields */
+    const char *longer;  /* a full name that ends with it */
+};
+
+static const char *
+join(struct pool *pool, const char *scope, const char *name)
+{
+    return pool_format(pool, "%s%s%s", scope == NULL ? "" : scope,
+                       scope == NULL || scope[0] == '\0' ? "" : ".",
+                       name == NULL ? "" : name);
+}
+
+/* Return true if `name` is `scope`, or lies inside it. */
+static bool
+is_within(const char *name, const char *scope)
+{
+    size_t size = strlen(scope);
+
+    return strncmp(name, scope, size) == 0 &&
+           (name[size] == '\0' || name[size] == '.');
+}
+
+/* Note a declaration whose full name only lacks a beginning in the parameter. */
+static void
+note_longer(struct search *search, const char *scope, const char *member)
+{
+    const char *last = strrchr(search->name, '.'), *full_name;
+    size_t size = strlen(search->name), full_size;
+
+    if (member == NULL ||
+        strcmp(last == NULL ? search->name : last + 1, member) != 0) {
+        return;
+    }
+    full_name = join(search->pool, scope, member);
+    full_size = strlen(full_name);
+    if (full_size > size && full_name[full_size - size - 1] == '.' &&
+        strcmp(full_name + full_size - size, search->name) == 0) {
+        search->longer = full_name;
+    }
+}
+
+static void
+set_owner(struct search *search, const char *owner)
+{
+    search->owner = owner;
+    text_init(&search->members, search->pool);
+}
+
+/* Return true if the parameter names this member of the owner. */
+static bool
+names_member(struct search *search, const char *member)
+{
+    const char *rest = search->name + strlen(search->owner);
+
+    if (member == NULL) {
+        return false;
+    }
+    text_format(&search->members, "%s%s", search->members.size == 0 ? "" : ", ",
+                member);
+    return rest[0] == '.' && strcmp(rest + 1, member) == 0;
+}
+
+/* -- methods --------------------------------------------------------------- */
+
+/* NO_SIDE_EFFECTS implies IDEMPOTENT, so idempotent= leaves it. */
+static void
+mark_method(const struct search *search,
+            Google__Protobuf__MethodDescriptorProto *method)
+{
+    Google__Protobuf__MethodOptions *options = method->options;
+
+    if (options == NULL) {
+        options = method->options = pool_alloc(search->pool, sizeof *options);
+        google__protobuf__method_options__init(options);
+    }
+    if (strcmp(search->kind, "nonblocking") == 0) {
+        options_set_flag(search->pool, &options->base, OPTION_NONBLOCKING);
+    } else if (options->idempotency_level != LEVEL(NO_SIDE_EFFECTS)) {
+        options->has_idempotency_level = true;
+        options->idempotency_level = strcmp(search->kind, "idempotent") == 0
+                                         ? LEVEL(IDEMPOTENT)
+                                         : LEVEL(NO_SIDE_EFFECTS);
+    }
+}
+
+static void
+search_service(struct search *search, const char *package,
+               Google__Protobuf__ServiceDescriptorProto *service)
+{
+    const char *name = join(search->pool, package, service->name);
+    bool is_owner = is_within(search->name, name);
+    bool is_whole = strcmp(search->name, name) == 0;
+
+    note_longer(search, package, service->name);
+    search->is_found |= is_whole;
+    if (is_owner) {
+        set_owner(search, name);
+    }
+    for (size_t i = 0; i < service->n_method; i++) {
+        note_longer(search, name, service->method[i]->name);
+        if (is_owner &&
+            (names_member(search, service->method[i]->name) || is_whole)) {
+            mark_method(search, service->method[i]);
+            search->is_found = true;
+        }
+    }
+}
+
+/* -- fields ---------------------------------------------------------------- */
+
+static void
+mark_field(struct pool *pool, Google__Protobuf__FieldDescriptorProto *field)
+{
+    if (field->options == NULL) {
+        field->options = pool_alloc(pool, sizeof *field->options);
+        google__protobuf__field_options__init(field->options);
+    }
+    options_set_flag(pool, &field->options->base, OPTION_SENSITIVE);
+}
+
+static void
+search_message(struct search *search, const char *scope,
+               Google__Protobuf__DescriptorProto *message)
+{
+    const char *name = join(search->pool, scope, message->name);
+    bool is_owner = is_within(search->name, name);
+
+    if (is_owner) {
+        set_owner(search, name);
+    }
+    for (size_t i = 0; i < message->n_field; i++) {
+        note_longer(search, name, message->field[i]->name);
+        if (is_owner && names_member(search, message->field[i]->name)) {
+            mark_field(search->pool, message->field[i]);
+            search->is_found = true;
+        }
+    }
+    for (size_t i = 0; i < message->n_nested_type; i++) {
+        search_message(search, name, message->nested_type[i]);
+    }
+}
+
+/* -- parameters ------------------------------------------------------------ */
+
+static void
+report(const struct search *search, const char *what,
+       const struct parameters *parameters, struct problems *problems)
+{
+    if (search->owner != NULL) {
+        problems_add(problems, NULL, "parameter %s: no %s '%s'; %s has %s",
+                     search->kind, what, search->name, search->owner,
+                     search->members.size == 0 ? "none" : search->members.data);
+    } else if (parameters_name(&parameters->elsewhere, search->name) != NULL) {
+        return;
+    } else if (search->longer != NULL) {
+        problems_add(
+            problems, NULL,
+            "parameter %s: no %s '%s'; write the full name, as in %s=%s",
+            search->kind, what, search->name, search->kind, search->longer);
+    } else {
+        /* generate.sh looks for the last words. */
+        problems_add(
+            problems, NULL,
+            "parameter %s: no %s '%s'; if a file that this run doesn't "
+            "read has it, add elsewhere=%s",
+            search->kind, what, search->name, search->name);
+    }
+}
+
+static void
+apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
+      const struct parameters_name *mark, const struct parameters *parameters,
+      struct problems *problems)
+{
+    struct search search = {
+        .pool = problems->pool, .kind = mark->name, .name = mark->of};
+    bool is_for_field = strcmp(search.kind, "sensitive") == 0;
+
+    if (is_for_field && is_within(search.name, "google.protobuf")) {
+        problems_add(
+            problems, NULL,
+            "parameter sensitive: '%s' can't be changed, because rpcrt "
+            "includes protobuf's own types in compiled form; name the "
+            "field that has that type",
+            search.name);
+        return;
+    }
+    for (size_t i = 0; i < request->n_proto_file; i++) {
+        Google__Protobuf__FileDescriptorProto *file = request->proto_file[i];
+
+        for (size_t j = 0; is_for_field && j < file->n_message_type; j++) {
+            search_message(&search, file->package, file->message_type[j]);
+        }
+        for (size_t j = 0; !is_for_field && j < file->n_service; j++) {
+            search_service(&search, file->package, file->service[j]);
+        }
+    }
+    if (!search.is_found) {
+        report(&search, is_for_field ? "field" : "method or service",
+               parameters, problems);
+    }
+}
+
+void
+marks_apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
+            const struct parameters *parameters, struct problems *problems)
+{
+    for (size_t i = 0; i < parameters->marks.n_items; i++) {
+        apply(request, &parameters->marks.items[i], parameters, problems);
+    }
+}

@@ -1,0 +1,97 @@
+/*
+ * The parameters that stand for options in a .proto.
+ */
+#include "codegen/plugin.h"
+
+#include <string.h>
+
+/* Write x.proto into `folder`, with these options on two methods, a field and the file. */
+static void
+write_proto(const char *folder, const char *get, const char *put,
+            const char *field, const char *file)
+{
+    run("mkdir -p '%s/%s' && echo 'syntax = \"proto3\"; package a.b; "
+        "import \"rpcrt/v1/options.proto\"; %s "
+        "message M { message In { string pin = 1 %s; } } "
+        "service S { rpc Get(M) returns (M) { %s } rpc Put(M) returns (M) { %s "
+        "} }' "
+        ">'%s/%s/x.proto'",
+        out, folder, file, field, get, put, out, folder);
+}
+
+static void
+generate(const char *folder, const char *parameters)
+{
+    run("cd '%s/%s' && protoc -I. -I\"$OLDPWD/idl\" -I/usr/include "
+        "--plugin=protoc-gen-rpcrt='%s' --rpcrt_out=. --rpcrt_opt='openapi,%s' "
+        "x.proto 2>&1",
+        out, folder, plugin, parameters);
+}
+
+static void
+set_up(void)
+{
+    plugin_set_up();
+    write_proto("plain", "", "", "", "");
+}
+
+TestSuite(marks, .init = set_up, .fini = plugin_tear_down);
+
+/* Expect the same files from the parameters as from the edited .proto. */
+static void
+expect_as_edited(const char *parameters, const char *excluded)
+{
+    generate("edited", "");
+    cr_assert_eq(result.status, 0, "%s", result.text);
+    generate("plain", parameters);
+    cr_assert_eq(result.status, 0, "%s", result.text);
+    run("cd '%s' && diff -r -x x.proto -x '%s' plain edited 2>&1", out,
+        excluded);
+    cr_expect_eq(result.status, 0, "%s", result.text);
+}
+
+Test(marks, give_the_code_of_an_edited_file)
+{
+    write_proto("edited",
+                "option idempotency_level = NO_SIDE_EFFECTS; "
+                "option (rpcrt.v1.nonblocking) = true;",
+                "option idempotency_level = IDEMPOTENT;",
+                "[(rpcrt.v1.sensitive) = true]", "");
+    expect_as_edited("no_side_effects=a.b.S.Get,idempotent=a.b.S,"
+                     "nonblocking=a.b.S.Get,sensitive=a.b.M.In.pin",
+                     "");
+}
+
+/* The embedded descriptor doesn't need that option. */
+Test(marks, set_the_abi_version)
+{
+    write_proto("edited", "", "", "", "option (rpcrt.v1.abi_version) = 7;");
+    expect_as_edited("abi_version=7", "x.rpc.c");
+}
+
+Test(marks, that_match_nothing_are_errors)
+{
+    static const char *const cases[][2] = {
+        {"idempotent=a.b.S.Got",
+         "no method or service 'a.b.S.Got'; a.b.S has Get, Put"},
+        {"idempotent=a.b.S.Got,elsewhere=a.b.S.Got", "a.b.S has Get, Put"},
+        {"nonblocking=S.Get", "as in nonblocking=a.b.S.Get"},
+        {"no_side_effects=a.b.T", "add elsewhere=a.b.T"},
+        {"idempotent=a.b.M", "no method or service 'a.b.M'"},
+        {"sensitive=a.b.M.In.pen", "no field 'a.b.M.In.pen'; a.b.M.In has pin"},
+        {"sensitive=a.b.M.In", "no field 'a.b.M.In'"},
+        {"sensitive=In.pin", "as in sensitive=a.b.M.In.pin"},
+        {"sensitive=google.protobuf.Any.value", "can't be changed"},
+        {"abi_version=1.2", "write a whole number"},
+        {"once=a.b.S.Put", "would run each retry"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        generate("plain", cases[i][0]);
+        cr_expect(result.status != 0 &&
+                      strstr(result.text, cases[i][1]) != NULL,
+                  "%s: %s", cases[i][0], result.text);
+    }
+    generate("plain", "idempotent=a.b.T.Get,elsewhere=a.b.T.Get");
+    cr_expect_eq(result.status, 0, "%s", result.text);
+}
