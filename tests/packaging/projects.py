@@ -206,13 +206,13 @@ def check_names(parent: Path, system: str) -> None:
 def check_export(parent: Path) -> None:
     """Build the page's library as one C99 unit, with rpcrt_generate() in a subfolder, and use it."""
     library, user = parent / 'library', parent / 'user'
-    lists = block('building.md', 'install(EXPORT')
+    lists = block('foreign.md', 'install(EXPORT')
     generate = next(line for line in lists.splitlines() if line.startswith('rpcrt_generate'))
     write(library / 'CMakeLists.txt',
           CMAKE_HEAD + 'find_package(rpcrt REQUIRED)\nadd_compile_options(-std=c99 -Wall -Werror)\n'
           'set(CMAKE_UNITY_BUILD ON)\nset(CMAKE_UNITY_BUILD_BATCH_SIZE 0)\n' +
           lists.replace(generate, 'add_subdirectory(idl)').replace('(hello)', '(hello "")'))
-    write(library / 'helloConfig.cmake', block('building.md', 'find_dependency'))
+    write(library / 'helloConfig.cmake', block('foreign.md', 'find_dependency'))
     write(library / 'idl/CMakeLists.txt', generate.replace('hello.proto', 'hello.proto bench/echo.proto'))
     write(library / 'idl/hello.proto', block('tutorial.md', 'package hello;'))
     write(library / 'idl/bench/echo.proto', (TOP / 'tests/bench/echo.proto').read_text())

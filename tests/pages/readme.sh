@@ -53,7 +53,7 @@ take_files() {
     rm -f code.*
     awk -f "$top/rpcrt/docs/files.awk" "$top/$page"
     set -- ./*.c
-    [ ! -d etcd_daemon ] || set -- "$@" etcd_daemon/*.c actors/*.c
+    [ ! -d etcd_daemon ] || set -- "$@" etcd_daemon/*.c actors/*.c foreign/*.c foreign/user/*.c
     for part in code.*; do
         [ -e "$part" ] || break
         awk '{ open += gsub(/[({]/, "&") - gsub(/[)}]/, "&"); last = $0 }
@@ -165,9 +165,9 @@ paste_quick_start() {
 # A program that links may still crash at its start, so a command must have run each one. errors.sh
 # runs its own, and the tutorial's `make test` runs ./contract.
 check_all_ran() {
-    ! grep -q '^make .*test' commands || echo ./contract >>commands
+    ! grep -q '^make .*test' commands || echo ./contract foreign/user/contract >>commands
     find . \( -name CMakeFiles -o -name meson-private -o -name errors \) -prune -o \
-        -type f -perm -u+x ! -name '*.so' -print | sed 's|^\./\(.*/\)|\1|' >programs
+        -type f -perm -u+x ! -name '*.so' ! -name '*.so.*' -print | sed 's|^\./\(.*/\)|\1|' >programs
     while read -r program; do
         grep -v '^ldd ' commands | grep -qwF "$program" || fail "no command runs $program"
     done <programs

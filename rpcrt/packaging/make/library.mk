@@ -1,0 +1,83 @@
+# The rules for rpcrt.mk's CLIENT_LIBRARY. Only that file includes this one.
+
+_rpcrt_library_parts   := $(if $(LIBRARY_VERSION),$(_rpcrt_parts),pb-c rpc client)
+_rpcrt_library_headers := $(call _rpcrt_code,$(_rpcrt_names),$(_rpcrt_library_parts),h)
+# Programs get rpcrt-admin and rpcrt-http by default, but a library only if it names them.
+_rpcrt_library_packages := $(filter-out $(filter-out $(_rpcrt_named),rpcrt-admin rpcrt-http),$(_rpcrt_packages))
+_rpcrt_layout = awk -f $(_rpcrt_here)layout.awk $(1) $(filter %.pb-c.h %.rpc.h,$(_rpcrt_library_headers))
+
+$(_rpcrt_archive) $(_rpcrt_dynamic): $(call _rpcrt_code,$(_rpcrt_names),$(_rpcrt_library_parts),o) $(_rpcrt_own)
+$(_rpcrt_dynamic): $(_rpcrt_state)/archive $(_rpcrt_state)/link
+_rpcrt_link_library = $(strip $(_rpcrt_linker)) -shared -Wl,-soname,$(1) $(LDFLAGS) -o $(2) $(filter %.o,$^) \
+                      $(LDLIBS) $(call _rpcrt_libs,$(_rpcrt_library_packages))
+
+ifeq ($(LIBRARY_VERSION),)
+
+# -- without a version ----------------------------------------------------------------
+
+# The name may still be a link to a build with a version.
+$(_rpcrt_dynamic):
+	@rm -f $@
+	$(call _rpcrt_link_library,$@,$@)
+	@changed=$$($(call _rpcrt_layout,-v old=$(_rpcrt_state)/layout)) && { [ -z "$$changed" ] || \
+	    echo "rpcrt.mk: warning: the layout of" $$changed "has changed. A program that was linked with" \
+	        "the old $@ now crashes or sends wrong data: compile it again, or set LIBRARY_VERSION" >&2; }
+	@$(call _rpcrt_layout) >$(_rpcrt_state)/layout
+
+else
+
+# -- with a version -------------------------------------------------------------------
+
+$(call _rpcrt_shell,echo $(call _rpcrt_quote,$(strip $(LIBRARY_VERSION))) | grep -Ex '[0-9]+(\.[0-9]+)?(\.[0-9]+)?' >/dev/null, \
+  LIBRARY_VERSION=$(LIBRARY_VERSION): write up to three numbers with dots between them)
+_rpcrt_version := $(strip $(LIBRARY_VERSION))
+_rpcrt_major   := $(firstword $(subst ., ,$(_rpcrt_version)))
+
+PREFIX     ?= /usr/local
+LIBDIR     ?= $(PREFIX)/lib
+INCLUDEDIR ?= $(PREFIX)/include
+
+# The soname has a checksum of the layout, so a program never loads other structs than it was
+# compiled with. So does the file's name, or a new build would replace what an old soname links to.
+_rpcrt_stem = lib$(_rpcrt_library)-$$(printf %08x $$($(call _rpcrt_layout) | LC_ALL=C sort | cksum | cut -d' ' -f1)).so
+# $(call _rpcrt_add_links,FOLDER) links the soname and libNAME.so to the file $stem.VERSION.
+_rpcrt_add_links = $(if $(filter-out $(_rpcrt_major),$(_rpcrt_version)), \
+                     ln -sf $$stem.$(_rpcrt_version) $(1)/$$stem.$(_rpcrt_major) &&) \
+                   ln -sf $$stem.$(_rpcrt_version) $(1)/$(_rpcrt_dynamic)
+
+$(_rpcrt_dynamic):
+	stem=$(_rpcrt_stem) && \
+	    $(call _rpcrt_link_library,$$stem.$(_rpcrt_major),$$stem.$(_rpcrt_version)) && \
+	    $(strip $(call _rpcrt_add_links,.))
+
+# The lines of NAME.pc. Its protodir is for projects whose own .proto files import the library's.
+_rpcrt_relative = $(subst ^$(PREFIX)/,$${prefix}/,^$(1))
+_rpcrt_pc = $(call _rpcrt_quote,prefix=$(PREFIX)) \
+            $(call _rpcrt_quote,libdir=$(patsubst ^%,%,$(call _rpcrt_relative,$(LIBDIR)))) \
+            $(call _rpcrt_quote,includedir=$(patsubst ^%,%,$(call _rpcrt_relative,$(INCLUDEDIR)))) \
+            'protodir=$${includedir}/$(_rpcrt_library)' '' \
+            'Name: $(_rpcrt_library)' 'Description: Client library for $(strip $(PROTOS))' \
+            'Version: $(_rpcrt_version)' 'Requires: $(sort $(_rpcrt_library_packages))' \
+            'Cflags: -I$${includedir}/$(_rpcrt_library)' 'Libs: -L$${libdir} -l$(_rpcrt_library)' \
+            $(if $(strip $(LDLIBS)),$(call _rpcrt_quote,Libs.private: $(strip $(LDLIBS))))
+
+_rpcrt_to_lib     = $(call _rpcrt_quote,$(DESTDIR)$(LIBDIR))
+_rpcrt_to_include = $(call _rpcrt_quote,$(DESTDIR)$(INCLUDEDIR)/$(_rpcrt_library))
+# The path of each .proto that has code, a comma, and its name.
+_rpcrt_proto_pairs := $(foreach f,$(_rpcrt_files),$(word 2,$(call _rpcrt_split,$(f))),$(firstword $(call _rpcrt_split,$(f))))
+
+# Shared libraries with another soname stay, for the programs that use them.
+install: rpcrt-install
+.PHONY: install rpcrt-install
+rpcrt-install: $(_rpcrt_archive) $(_rpcrt_dynamic) $(LIBRARY_HEADERS)
+	install -d $(_rpcrt_to_lib)/pkgconfig $(_rpcrt_to_include)
+	install -m 644 $(_rpcrt_archive) $(_rpcrt_to_lib)
+	$(if $(_rpcrt_dynamic),stem=$(_rpcrt_stem) && install -m 755 $$stem.$(_rpcrt_version) $(_rpcrt_to_lib) && \
+	    $(strip $(call _rpcrt_add_links,$(_rpcrt_to_lib))))
+	$(if $(LIBRARY_HEADERS),install -m 644 $(LIBRARY_HEADERS) $(_rpcrt_to_include))
+	@for pair in $(foreach h,$(_rpcrt_library_headers),$(h),$(h:gen/%=%)) $(_rpcrt_proto_pairs); do \
+	    install -D -m 644 "$${pair%,*}" $(_rpcrt_to_include)/"$${pair#*,}" || exit; done
+	@printf '%s\n' $(_rpcrt_pc) >$(_rpcrt_to_lib)/pkgconfig/$(_rpcrt_library).pc
+	@chmod 644 $(_rpcrt_to_lib)/pkgconfig/$(_rpcrt_library).pc
+
+endif
