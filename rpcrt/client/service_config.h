@@ -70,4 +70,7 @@ void rpcrt__config_free(struct rpcrt__config *config);
 const struct rpcrt__config_method *
 rpcrt__config_find(const struct rpcrt__config *config, const char *path);
 
+/* Return true if the config names this very method, not only its service. */
+bool rpcrt__config_names(const struct rpcrt__config *config, const char *path);
+
 #endif

@@ -55,8 +55,7 @@ const char *http_connect_type(const struct http_connect *connect);
 
 #define HTTP_CONNECT_TIMEOUT "connect-timeout-ms"
 
-/* Add Connect's protocol headers, the user agent and the call's metadata.
- * Returns false if out of memory or `fields` is full. */
+/* Add Connect's protocol headers. Returns false if out of memory or `fields` is full. */
 RPCRT_MUST_CHECK bool http_connect_headers(const struct http_connect *connect,
                                            const struct rpcrt__call_open *open,
                                            struct http_fields *fields);

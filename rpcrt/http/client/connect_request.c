@@ -58,8 +58,7 @@ http_connect_headers(const struct http_connect *connect,
              http_fields_set(fields,
                              streams ? "connect-accept-encoding"
                                      : "accept-encoding",
-                             "gzip"))) &&
-           http_request_metadata(open, "connect", fields);
+                             "gzip")));
 }
 
 static enum rpcrt_code

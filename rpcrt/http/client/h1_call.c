@@ -201,6 +201,7 @@ add_head(struct http_h1_call *call, const struct http_command *command)
     struct http_fields fields = {.n = 0};
     bool added =
         http_connect_headers(&call->connect, &command->open, &fields) &&
+        http_request_metadata(call->link, &command->open, "connect", &fields) &&
         http_add_text(out, "POST ") &&
         http_buffer_add(out, call->link->prefix, call->link->prefix_size) &&
         http_add_text(out, command->path) &&

@@ -51,7 +51,9 @@ http_request_connect_open(struct http_request *request,
     if (!http_request_start(request, command->path,
                             http_connect_type(request->connect)) ||
         !http_connect_headers(request->connect, &command->open,
-                              &request->fields)) {
+                              &request->fields) ||
+        !http_request_metadata(request->link, &command->open, "connect",
+                               &request->fields)) {
         return false;
     }
     request->request_complete = command->ends;

@@ -66,46 +66,60 @@ add_attempts(const struct rpcrt__call_open *open, struct http_fields *fields)
                                         sizeof HTTP_GRPC_ATTEMPTS - 1, n, size);
 }
 
+bool
+rpcrt_http_drops_metadata(const char *key)
+{
+    /* The first two take effect elsewhere. The others come with an upload, whose
+     * handler may forward all its metadata. */
+    static const char *const quiet[] = {"user-agent", COMPRESS_MARK,
+                                        "content-length", "content-digest",
+                                        "content-disposition"};
+
+    for (size_t i = 0; i < sizeof quiet / sizeof quiet[0]; i++) {
+        if (strcmp(key, quiet[i]) == 0) {
+            return false;
+        }
+    }
+    return http_reserving_rule(key) != 0;
+}
+
 /* Drop a reserved key, and tell the programmer. Warn once per rule, not per key,
  * so that a peer whose metadata is forwarded can't flood stderr. */
 static bool
 keeps_key(const void *arg, const char *name, bool reserved)
 {
     static atomic_uint_least32_t warned;
-    char text[160];
+    const struct http_link *link = arg;
+    bool is_cookie = reserved && strcmp(name, "cookie") == 0;
+    char text[200];
     uint32_t rule;
 
-    (void)arg;
-    if (!reserved) {
+    if (!reserved || (is_cookie && link->pass_cookies)) {
         return true;
     }
-    if (strcmp(name, "user-agent") == 0 || strcmp(name, COMPRESS_MARK) == 0) {
-        return false; /* these take effect elsewhere */
-    }
-    if (strcmp(name, "content-length") == 0 ||
-        strcmp(name, "content-digest") == 0 ||
-        strcmp(name, "content-disposition") == 0) {
-        return false; /* an upload's handler may forward all its metadata */
+    if (!rpcrt_http_drops_metadata(name)) {
+        return false;
     }
     rule = http_reserving_rule(name);
     if ((atomic_fetch_or(&warned, rule) & rule) == 0) {
         (void)snprintf(text, sizeof text,
                        "the metadata %.64s is not sent: HTTP channels reserve "
-                       "this key (man rpcrt_channel)",
-                       name);
+                       "this key%s (man rpcrt_channel)",
+                       name, is_cookie ? " without pass_cookies" : "");
         rpcrt__report_misuse(text);
     }
     return false;
 }
 
 bool
-http_request_metadata(const struct rpcrt__call_open *open, const char *protocol,
+http_request_metadata(const struct http_link *link,
+                      const struct rpcrt__call_open *open, const char *protocol,
                       struct http_fields *fields)
 {
     return add_agent(open, protocol, fields) &&
            (strcmp(protocol, "grpc") != 0 || add_attempts(open, fields)) &&
            http_metadata_write(open->metadata, open->metadata_size, "",
-                               keeps_key, NULL, fields);
+                               keeps_key, link, fields);
 }
 
 /* -- gzip ------------------------------------------------------------------ */

@@ -81,6 +81,26 @@ Test(http_cookies, are_dropped_by_default, .timeout = 60)
     expect(&ground, ECHO, "{}", COOKIE, "[none]");
 }
 
+Test(http_cookies, come_from_a_channel_only_if_it_passes_them, .timeout = 60)
+{
+    static const char *const schemes[] = {"grpc", "connect", "connect+h2"};
+    Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const Probe__V1__EchoReply *reply;
+
+    GROUND(ground, &with_cookies);
+    for (size_t i = 0; i < 2 * sizeof schemes / sizeof schemes[0]; i++) {
+        const struct rpcrt_channel_options options = {.pass_cookies = i % 2};
+
+        GROUND_CHANNEL(channel, &ground, schemes[i / 2], &options);
+        CALL(call, channel);
+        cr_assert_eq(rpcrt_call_set_metadata_text(call, "cookie", "a=1; b=2"),
+                     RPCRT_OK);
+        cr_expect_eq(probe_echo(call, &request, &reply), RPCRT_UNAUTHENTICATED);
+        cr_expect_str_eq(rpcrt_call_message(call),
+                         options.pass_cookies ? "[a=1; b=2]" : "[none]");
+    }
+}
+
 /* Browsers send each cookie in a field of its own over HTTP/2. */
 Test(http_cookies, arrive_as_one_value, .timeout = 60)
 {

@@ -24,7 +24,7 @@ member_dials(const struct rpcrt_tls *tls, bool old_program)
                      : rpcrt_actors_new(&options, &actors),
                  RPCRT_OK, "%s", rpcrt_last_error());
     pthread_mutex_lock(&actors->lock);
-    dials = rpcrt__node_channel(actors, "tls+tcp://127.0.0.1:1") != NULL;
+    dials = rpcrt__node_get(actors, "tls+tcp://127.0.0.1:1") != NULL;
     pthread_mutex_unlock(&actors->lock);
     rpcrt_server_free(options.server);
     rpcrt_actors_free(actors);

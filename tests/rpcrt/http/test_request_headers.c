@@ -49,9 +49,10 @@ Test(http_user_agent, names_the_program_and_the_library, .timeout = 60)
                  "\n");
 }
 
-#define WARNING(key)                                                           \
+#define WARNING(key, unless)                                                   \
     "rpcrt: the metadata " key                                                 \
-    " is not sent: HTTP channels reserve this key (man rpcrt_channel)\n"
+    " is not sent: HTTP channels reserve this key" unless                      \
+    " (man rpcrt_channel)\n"
 
 /* Keys that take effect give no warning, and a reserved name or prefix gives only one. */
 Test(http_reserved_metadata, is_dropped_with_a_warning, .timeout = 60,
@@ -66,6 +67,6 @@ Test(http_reserved_metadata, is_dropped_with_a_warning, .timeout = 60,
     cr_expect_not(sends("connect+h2", "priority", "marker", "marker"));
     cr_expect_not(sends("grpc", "content-id", "marker", "marker"));
     cr_expect_not(sends("grpc", "content-md5", "marker", "marker"));
-    cr_assert_stderr_eq_str(WARNING("cookie") WARNING("priority")
-                                WARNING("content-id"));
+    cr_assert_stderr_eq_str(WARNING("cookie", " without pass_cookies") WARNING(
+        "priority", "") WARNING("content-id", ""));
 }

@@ -142,6 +142,7 @@ draw_server(void)
     HARSH(server.handshakes_max, 1, 2);
     GENTLE(server.drain_delay_ms, 1, 30, 200);
     GENTLE(server.inherit_signal_mask, true);
+    GENTLE(server.leave_sigint, true);
     HARSH(server.memory_bytes_max, 100000, 300000, 1 << 20, 4 << 20, 16 << 20);
     GENTLE(running_calls_max[PLAIN], 1, 3);
     GENTLE(running_calls_max[NONBLOCKING], 1, 3);
@@ -258,6 +259,7 @@ draw_channel(void)
     POINTER(channel.prepare_socket, upsets_prepare_socket);
     POINTER(channel.prepare_socket_arg, &setup);
     GENTLE(channel.parallel_callbacks, true);
+    GENTLE(channel.pass_cookies, true);
 }
 
 /* Keep limits out of a gentle round's reach, so that RESOURCE_EXHAUSTED is always a fault. */

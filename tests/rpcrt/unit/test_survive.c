@@ -97,7 +97,38 @@ peek(void *self, struct rpcrt_ctx *ctx, const Awkward__Path *request,
     return RPCRT_OK;
 }
 
-static struct awkward_device_service device = {.set = set};
+/* Reply once, and then stay silent, as a watch does. */
+static enum rpcrt_code
+subscribe(void *self, struct rpcrt_ctx *ctx, const Awkward__SetRequest *request)
+{
+    Awkward__SetReply reply = AWKWARD__SET_REPLY__INIT;
+
+    (void)self;
+    if (planted("stream") && request->prefix != NULL) {
+        reply.size = strlen(request->prefix->elem[0]);
+    }
+    if (awkward_device_subscribe_reply(ctx, &reply)) {
+        while (!rpcrt_ctx_cancelled(ctx)) {
+            (void)usleep(1000);
+        }
+    }
+    return RPCRT_CANCELLED;
+}
+
+static enum rpcrt_code
+load(void *self, struct rpcrt_ctx *ctx, Awkward__SetReply *reply)
+{
+    const Awkward__Path *path = NULL;
+
+    (void)self;
+    if (awkward_device_load_receive(ctx, &path) || planted("empty upload")) {
+        reply->size = path->n_elem;
+    }
+    return RPCRT_OK;
+}
+
+static struct awkward_device_service device = {
+    .set = set, .subscribe = subscribe, .load = load};
 
 /* Serve from a child process, which ends with the test. */
 static void
@@ -181,7 +212,39 @@ Test(survive, handlers)
     if (planted("foreign sample")) {
         RPCRT_ASSERT_SURVIVES(call, &service, RPCRT_NEW(b, awkward__update));
     }
+    if (planted("none") || planted("stream") || planted("empty upload")) {
+        RPCRT_ASSERT_SURVIVES_ALL(call, "Set, Peek", &service);
+    }
+    if (planted("wrong name")) {
+        RPCRT_ASSERT_SURVIVES_ALL(call, "Set Pek", &service);
+    }
     rpcrt_builder_free(b);
+}
+
+/* Connect looks behind the last method of a table. */
+Test(survive, takes_a_copy_of_a_method)
+{
+    struct rpcrt_method *copy = malloc(sizeof *copy);
+    struct rpcrt_service service = awkward_device_rpc;
+
+    cr_assert_not_null(copy);
+    *copy = service.methods[AWKWARD_DEVICE_METHOD_SET];
+    service.methods = copy;
+    service.n_methods = 1;
+    cr_assert_eq(setenv("RPCRT_TEST_TRANSPORT", "connect", 1), 0);
+    RPCRT_ASSERT_OK(NULL, rpcrt_http_enable_clients());
+    RPCRT_ASSERT_SURVIVES(RPCRT_TEST_SERVE(awkward_device_serve, &device, NULL),
+                          &service);
+    rpcrt_test_end();
+    free(copy);
+}
+
+Test(survive, leaves_out_the_methods_that_it_is_told_to)
+{
+    mistake = "stream";
+    RPCRT_ASSERT_SURVIVES_ALL(
+        RPCRT_TEST_SERVE(awkward_device_serve, &device, NULL), "Subscribe",
+        &awkward_device_rpc);
 }
 
 /* -- the reports ----------------------------------------------------------- */
@@ -244,6 +307,10 @@ Test(survive, names_the_request_that_kills_the_test)
         {"all checks", "'update':[{}],'encoding':'BYTES','aliases':{'a':"},
         {"deep check", SET "{'update':[{'path':{'elem':['x','y','z']},'val':{"
                            "'intVal':'0'}}],'password':'[redacted]'} kills"},
+        {"gNMI", "skips the streams Subscribe, Load;"},
+        {"stream", "Subscribe with {'prefix':{}} kills"},
+        {"empty upload", "Load without a request kills"},
+        {"wrong name", "awkward.Device has no method Pek"},
         {"foreign sample", "no unary method of the service takes a sample"},
     };
 

@@ -2,9 +2,13 @@
  * The reports of rpcrt/test.h. The suite `readme` tries its transports and its cleanup,
  * with testing.md.
  */
+#include "support/awkward.client.h"
+#include "support/awkward.server.h"
 #include "support/json.rpc.h"
 #include "support/sample2.rpc.h"
 #include <rpcrt/test.h>
+
+#include <criterion/redirect.h>
 
 static void
 add_types(const struct rpcrt_file *file)
@@ -107,4 +111,45 @@ Test(test_header, shows_values_only_of_known_types)
     cr_assert_not(
         rpcrt__test_check_code(report, NULL, RPCRT_OK, "f()", RPCRT_NOT_FOUND));
     cr_expect_str_eq(report, "f() is OK, expected NOT_FOUND");
+}
+
+/* Make two calls with a cookie and with other keys. */
+static void
+call_with_keys(const struct rpcrt_channel_options *options)
+{
+    static const struct awkward_device_service none = {0};
+    static const char *const keys[] = {"cookie", "colour", "user-agent", "via"};
+    Awkward__Path request = AWKWARD__PATH__INIT;
+    const Awkward__SetReply *reply;
+    struct rpcrt_call *call;
+
+    RPCRT_ASSERT_OK(NULL,
+                    awkward_device_serve(rpcrt_test_server(NULL), &none, NULL));
+    (void)rpcrt_test_channel(options);
+    call = rpcrt_test_call();
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        RPCRT_ASSERT_OK(call, rpcrt_call_set_metadata_text(call, keys[i], "a"));
+    }
+    for (int i = 0; i < 2; i++) {
+        RPCRT_ASSERT_CODE(call, awkward_device_peek(call, &request, &reply),
+                          RPCRT_UNIMPLEMENTED);
+    }
+}
+
+#define DROPS(key)                                                             \
+    "rpcrt: the test's server gets the metadata " key                          \
+    ", which a gRPC channel drops"
+
+Test(test_header, warns_of_keys_that_grpc_drops, .init = cr_redirect_stderr)
+{
+    call_with_keys(NULL);
+    cr_assert_stderr_eq_str(
+        DROPS("cookie") " without pass_cookies\n" DROPS("via") "\n");
+}
+
+Test(test_header, knows_that_its_channel_passes_cookies,
+     .init = cr_redirect_stderr)
+{
+    call_with_keys(&(struct rpcrt_channel_options){.pass_cookies = true});
+    cr_assert_stderr_eq_str(DROPS("via") "\n");
 }

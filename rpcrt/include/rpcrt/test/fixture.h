@@ -6,6 +6,7 @@
 
 #include <criterion/criterion.h>
 #include <rpcrt/http.h>
+#include <rpcrt/interceptor.h>
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +70,72 @@ rpcrt__test_end_at_exit(void)
     cr_assert(atexit(rpcrt_test_end) == 0, "atexit(): out of memory");
 }
 
+/* Whether the test's channel has the option pass_cookies. */
+extern bool rpcrt__test_passes_cookies;
+__attribute__((weak)) bool rpcrt__test_passes_cookies;
+
+#ifndef RPCRT_TEST_NO_HTTP
+/* Warn of a key that only native addresses carry, once for each of the first 32. */
+RPCRT_INLINE void
+rpcrt__test_check_key(void *arg, const char *key, const char *value,
+                      size_t size)
+{
+    static uint32_t warned[32];
+    bool is_cookie = strcmp(key, "cookie") == 0;
+    uint32_t hash = 1;
+
+    (void)arg, (void)value, (void)size;
+    if (!rpcrt_http_drops_metadata(key) ||
+        (is_cookie &&
+         __atomic_load_n(&rpcrt__test_passes_cookies, __ATOMIC_RELAXED))) {
+        return;
+    }
+    for (const char *at = key; *at != '\0'; at++) {
+        hash = (hash * 33 + (unsigned char)*at) % 100000007 + 1;
+    }
+    for (size_t i = 0; i < 32; i++) {
+        uint32_t found = 0;
+
+        if (__atomic_compare_exchange_n(&warned[i], &found, hash, false,
+                                        __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {
+            (void)fprintf(stderr,
+                          "rpcrt: the test's server gets the metadata %.64s, "
+                          "which a gRPC channel drops%s\n",
+                          key, is_cookie ? " without pass_cookies" : "");
+        }
+        if (found == 0 || found == hash) {
+            return;
+        }
+    }
+}
+
+RPCRT_INLINE enum rpcrt_code
+rpcrt__test_check_keys(void *arg, struct rpcrt_ctx *ctx)
+{
+    const char *peer = rpcrt_ctx_peer(ctx);
+
+    if (strncmp(peer, "inproc:", 7) == 0 || strncmp(peer, "ipc:", 4) == 0 ||
+        strncmp(peer, "tcp:", 4) == 0) {
+        rpcrt_ctx_each_metadata(ctx, rpcrt__test_check_key, arg);
+    }
+    return RPCRT_OK;
+}
+#endif
+
+RPCRT_INLINE void
+rpcrt__test_watch_metadata(struct rpcrt_server *server)
+{
+#ifdef RPCRT_TEST_NO_HTTP
+    (void)server;
+#else
+    static struct rpcrt_server_interceptor checker;
+
+    checker.begin = rpcrt__test_check_keys;
+    rpcrt__test_require(rpcrt_server_add_interceptor(server, &checker),
+                        "rpcrt_test_server()");
+#endif
+}
+
 RPCRT_INLINE struct rpcrt_server *
 rpcrt_test_server(const struct rpcrt_server_options *options)
 {
@@ -81,6 +148,7 @@ rpcrt_test_server(const struct rpcrt_server_options *options)
         rpcrt__test_require(rpcrt_server_new(options, &fixture->server),
                             "rpcrt_test_server()");
         rpcrt__test_end_at_exit();
+        rpcrt__test_watch_metadata(fixture->server);
     }
     return fixture->server;
 }
@@ -141,6 +209,9 @@ rpcrt_test_channel(const struct rpcrt_channel_options *options)
               "rpcrt_test_channel(): the channel exists already; pass options "
               "before the first call is created");
     if (fixture->channel == NULL) {
+        __atomic_store_n(&rpcrt__test_passes_cookies,
+                         options != NULL && options->pass_cookies,
+                         __ATOMIC_RELAXED);
         if (remote == NULL) {
             rpcrt__test_listen(own, sizeof own);
         }
