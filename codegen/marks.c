@@ -15,6 +15,8 @@ struct search {
     const char *name;
     bool is_found;
     const char
+        *import; /* the file that has it, if that gets no code in this run */
+    const char
         *owner; /* the innermost service or message that it begins with */
     struct text members; /* the owner's methods or fields */
     const char *longer;  /* a full name that ends with it */
@@ -160,29 +162,46 @@ search_message(struct search *search, const char *scope,
 
 /* -- parameters ------------------------------------------------------------ */
 
+/* generate.sh looks for ", add elsewhere=" in these messages. */
 static void
 report(const struct search *search, const char *what,
        const struct parameters *parameters, struct problems *problems)
 {
-    if (search->owner != NULL) {
+    if (search->owner != NULL && !search->is_found) {
         problems_add(problems, NULL, "parameter %s: no %s '%s'; %s has %s",
                      search->kind, what, search->name, search->owner,
                      search->members.size == 0 ? "none" : search->members.data);
     } else if (parameters_name(&parameters->elsewhere, search->name) != NULL) {
         return;
+    } else if (search->import != NULL) {
+        problems_add(problems, NULL,
+                     "parameter %s: '%s' is in %s, whose code this run doesn't "
+                     "write, so pass the parameter to the run that does; if "
+                     "you do, add elsewhere=%s",
+                     search->kind, search->name, search->import, search->name);
     } else if (search->longer != NULL) {
         problems_add(
             problems, NULL,
             "parameter %s: no %s '%s'; write the full name, as in %s=%s",
             search->kind, what, search->name, search->kind, search->longer);
     } else {
-        /* generate.sh looks for the last words. */
-        problems_add(
-            problems, NULL,
-            "parameter %s: no %s '%s'; if a file that this run doesn't "
-            "read has it, add elsewhere=%s",
-            search->kind, what, search->name, search->name);
+        problems_add(problems, NULL,
+                     "parameter %s: no %s '%s'; check its spelling, and only "
+                     "if another run of protoc has its file, add elsewhere=%s",
+                     search->kind, what, search->name, search->name);
     }
+}
+
+static bool
+gets_code(const Google__Protobuf__Compiler__CodeGeneratorRequest *request,
+          const char *file)
+{
+    for (size_t i = 0; file != NULL && i < request->n_file_to_generate; i++) {
+        if (strcmp(request->file_to_generate[i], file) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void
@@ -194,17 +213,19 @@ apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
         .pool = problems->pool, .kind = mark->name, .name = mark->of};
     bool is_for_field = strcmp(search.kind, "sensitive") == 0;
 
-    if (is_for_field && is_within(search.name, "google.protobuf")) {
+    if (is_for_field && (is_within(search.name, "google.protobuf") ||
+                         is_within(search.name, "google.api.HttpBody"))) {
         problems_add(
             problems, NULL,
             "parameter sensitive: '%s' can't be changed, because rpcrt "
-            "includes protobuf's own types in compiled form; name the "
+            "includes that type in compiled form; name the "
             "field that has that type",
             search.name);
         return;
     }
     for (size_t i = 0; i < request->n_proto_file; i++) {
         Google__Protobuf__FileDescriptorProto *file = request->proto_file[i];
+        bool was_found = search.is_found;
 
         for (size_t j = 0; is_for_field && j < file->n_message_type; j++) {
             search_message(&search, file->package, file->message_type[j]);
@@ -212,8 +233,11 @@ apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
         for (size_t j = 0; !is_for_field && j < file->n_service; j++) {
             search_service(&search, file->package, file->service[j]);
         }
+        if (search.is_found && !was_found && !gets_code(request, file->name)) {
+            search.import = file->name;
+        }
     }
-    if (!search.is_found) {
+    if (!search.is_found || search.import != NULL) {
         report(&search, is_for_field ? "field" : "method or service",
                parameters, problems);
     }

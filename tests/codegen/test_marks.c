@@ -82,6 +82,7 @@ Test(marks, that_match_nothing_are_errors)
         {"sensitive=a.b.M.In", "no field 'a.b.M.In'"},
         {"sensitive=In.pin", "as in sensitive=a.b.M.In.pin"},
         {"sensitive=google.protobuf.Any.value", "can't be changed"},
+        {"sensitive=google.api.HttpBody.data", "can't be changed"},
         {"abi_version=1.2", "write a whole number"},
         {"once=a.b.S.Put", "would run each retry"},
     };

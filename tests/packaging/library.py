@@ -117,6 +117,8 @@ def check_users(top: Path) -> None:
           'syntax = "proto3"; import "acme/type/money.proto"; message Own { acme.type.Money m = 1; }')
     run(user, 'make PROTOS=own.proto libshared.a')
     expect('the code of an importer', [path.name for path in user.glob('gen/**/*.rpc.c')], ['own.rpc.c'])
+    expect("an option for the library's code", 'whose code this run' in run(
+        user, 'make PROTOS=own.proto RPCRT_OPTIONS=sensitive=acme.type.Money.cents libshared.a', fails=True), True)
     run(user, 'make clean')
 
 
@@ -146,6 +148,28 @@ def check_upgrades(top: Path) -> None:
     expect('libraries after make clean', list(library.glob('lib*')), [])
 
 
+def check_checksum(top: Path) -> None:
+    """Change what an old program would misread, and expect a new soname each time."""
+    def install(name: str, proto: str, packages: str) -> str:
+        write(top / name / f'{name}.proto', f'syntax = "proto2"; {proto}')
+        write(top / name / 'Makefile', f'CLIENT_LIBRARY := {name}\nLIBRARY_VERSION := 1\nPROTOS := {name}.proto\n'
+              f'RPCRT_PACKAGES := {packages}\ninclude $(shell pkg-config --variable=makefile rpcrt)\n')
+        run(top / name, f'make -j2 install PREFIX={top}/installed')
+        return os.readlink(top / f'installed/lib/lib{name}.so')
+
+    text = ('enum E { KEEP = 1; ERASE = 2; } message A { optional int32 n = 1 [default = 3]; } message B {} '
+            'service S { rpc Get(A) returns (B); rpc Put(stream B) returns (A); }')
+    importer = 'import "inner.proto"; message Outer { optional A a = 1; }'
+    seen, outer = {install('inner', text, 'rpcrt')}, install('outer', importer, 'inner')
+    for old, new in [('returns (B)', 'returns (A)'), ('stream B', 'stream A'), ('KEEP = 1', 'KEEP = 3'),
+                     ('default = 3', 'default = 4')]:
+        text = text.replace(old, new)
+        soname = install('inner', text, 'rpcrt')
+        expect(f'a known soname after "{new}"', soname in seen, False)
+        seen.add(soname)
+    expect("an importer's old soname", install('outer', importer, 'inner') == outer, False)
+
+
 def check_without_version(library: Path) -> None:
     def warnings() -> list[str]:
         return re.findall('the layout of (.*) has changed', run(library, 'make -j2 LIBRARY_VERSION='))
@@ -164,6 +188,7 @@ def check_make_errors(library: Path) -> None:
         (f'RPCRT_OPTIONS=idempotent={METHOD}s', 'LedgerService has GetBalance'),
         ('RPCRT_OPTIONS=idempotent=acme.ledger.v1.Ledger.GetBalance', 'no method or service'),
         ('RPCRT_OPTIONS=sensitive=acme.ledger.v1.Request.pin', 'no field'),
+        ('RPCRT_OPTIONS="short_name=acme.ledger.v1:ledger prefix=acme.Ledger:ledger"', 'no file has the service'),
     ]:
         output = run(library, f'make {arguments}', fails=True)
         expect(f'make {arguments}', message if message in output else output, message)
@@ -177,6 +202,7 @@ def check_make(top: Path) -> None:
     os.environ['PKG_CONFIG_PATH'] += f':{top}/installed/lib/pkgconfig'
     check_users(top)
     check_upgrades(top)
+    check_checksum(top)
     check_without_version(top / 'foreign')
     check_make_errors(top / 'foreign')
     print('library: C++, Python and a test use the installed library, and an upgrade is safe')
@@ -212,6 +238,9 @@ def check_cmake(folder: Path) -> None:
 
     configure('idempotent=acme.ledger.v1.Ledger.GetBalance')
     expect('a misspelt name', 'no method or service' in run(folder, build, fails=True), True)
+    write(folder / 'upstream/unused.proto', 'syntax = "proto3"; message Login { string password = 1; }')
+    configure('sensitive=Login.password')
+    expect('a name in a file without code', 'no field' in run(folder, build, fails=True), True)
     print('library: CMake follows imports, and checks the names in options')
 
 

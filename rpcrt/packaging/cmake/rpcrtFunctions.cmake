@@ -301,6 +301,10 @@ function(rpcrt_generate)
     _rpcrt_follow_imports(protos "${arg_TARGET}" "${protos}" "${command}")
   endif()
   set_property(GLOBAL APPEND PROPERTY "_rpcrt_protos_of_${arg_TARGET}" ${protos})
+  # generate.sh checks the names in options against these files.
+  get_property(all GLOBAL PROPERTY "_rpcrt_protos_of_${arg_TARGET}")
+  string(REPLACE ";" "\n" all "${all}")
+  file(WRITE "${out}/.protos" "${all}\n")
   # Imports are unknown before protoc's first run, so wait for every .proto that the build writes.
   _rpcrt_built_files(built ${protos})
   set(sources "")

@@ -1,28 +1,7 @@
 # Describe what a program assumes about a library's generated code, for library.mk.
-#   awk -f layout.awk HEADER...                prints a line "NAME MEMBERS" for each definition
+#   awk -f layout.awk HEADER...                prints a line "NAME MEMBERS" for each struct
 #   awk -f layout.awk -v old=FILE HEADER...    prints the structs that differ from such a listing
-#
-# Structs count, and the enums that select a oneof's member or a method. Comments don't, nor
-# the values of the schema's own enums, which old programs merely don't know.
-
-function begin(name, is_struct) {
-    current = name
-    members = ""
-    structs[name] = is_struct
-}
-
-# A definition ends at the first closing brace in the first column.
-function end() {
-    if (current == "?") {
-        current = $2 ~ /Case;$/ ? substr($2, 1, length($2) - 1) : ""
-    }
-    if (current != "" && old == "") {
-        print current abi, members
-    } else if (structs[current] && (current abi) in before && before[current abi] != members) {
-        print current
-    }
-    current = ""
-}
+#   awk -f layout.awk -v all=1 HEADER...       prints all code, without comments and white space
 
 BEGIN {
     while (old != "" && (getline line <old) > 0) {
@@ -47,28 +26,33 @@ FNR == 1 {
     $0 = code (in_comment ? "" : text)
 }
 
+all {
+    gsub(/[ \t]+/, "")
+    printf "%s", $0
+    next
+}
+
 # With another abi_version, a struct belongs to other symbols.
 /^#pragma redefine_extname / && match($0, /__abi[0-9]+$/) {
     abi = substr($0, RSTART)
 }
 
-current != "" && /^}/ {
-    end()
+# A struct ends at the first closing brace in the first column.
+name != "" && /^}/ {
+    if (old == "") {
+        print name abi, members
+    } else if ((name abi) in before && before[name abi] != members) {
+        print name
+    }
+    name = ""
 }
 
-current != "" {
+name != "" {
     gsub(/[ \t{]+/, "")
     members = members $0
 }
 
 /^struct +[A-Za-z_0-9]+ *$/ {
-    begin($2, 1)
-}
-
-/^enum [a-z_0-9]+_method \{/ {
-    begin($2, 0)
-}
-
-/^typedef enum *\{/ {
-    begin("?", 0)
+    name = $2
+    members = ""
 }

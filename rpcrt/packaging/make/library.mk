@@ -2,9 +2,10 @@
 
 _rpcrt_library_parts   := $(if $(LIBRARY_VERSION),$(_rpcrt_parts),pb-c rpc client)
 _rpcrt_library_headers := $(call _rpcrt_code,$(_rpcrt_names),$(_rpcrt_library_parts),h)
-# Programs get rpcrt-admin and rpcrt-http by default, but a library only if it names them.
-_rpcrt_library_packages := $(filter-out $(filter-out $(_rpcrt_named),rpcrt-admin rpcrt-http),$(_rpcrt_packages))
-_rpcrt_layout = awk -f $(_rpcrt_here)layout.awk $(1) $(filter %.pb-c.h %.rpc.h,$(_rpcrt_library_headers))
+# Programs get rpcrt-admin and rpcrt-http by default, but a library only if it has a version and names them.
+_rpcrt_library_packages := $(filter-out $(filter-out $(if $(LIBRARY_VERSION),$(_rpcrt_named)),rpcrt-admin rpcrt-http), \
+                             $(_rpcrt_packages))
+_rpcrt_layout = awk -f $(_rpcrt_here)layout.awk $(1) $(sort $(_rpcrt_library_headers))
 
 $(_rpcrt_archive) $(_rpcrt_dynamic): $(call _rpcrt_code,$(_rpcrt_names),$(_rpcrt_library_parts),o) $(_rpcrt_own)
 $(_rpcrt_dynamic): $(_rpcrt_state)/archive $(_rpcrt_state)/link
@@ -37,9 +38,15 @@ PREFIX     ?= /usr/local
 LIBDIR     ?= $(PREFIX)/lib
 INCLUDEDIR ?= $(PREFIX)/include
 
-# The soname has a checksum of the layout, so a program never loads other structs than it was
-# compiled with. So does the file's name, or a new build would replace what an old soname links to.
-_rpcrt_stem = lib$(_rpcrt_library)-$$(printf %08x $$($(call _rpcrt_layout) | LC_ALL=C sort | cksum | cut -d' ' -f1)).so
+# The soname has a checksum of the generated headers, so a program never loads other structs, enums
+# or signatures than it was compiled with. So does the file's name, or a new build would replace what
+# an old soname links to. The checksums of the libraries whose types it uses count too.
+_rpcrt_print_stems = $(foreach p,$(sort $(_rpcrt_shipped)), \
+                       readlink $(call _rpcrt_ask,--variable=libdir,$(p))/lib$(p).so | sed 's/\.so\..*//';)
+_rpcrt_stem = lib$(_rpcrt_library)-$$(printf %08x \
+                $$({ $(call _rpcrt_layout,-v all=1);$(_rpcrt_print_stems) } | cksum | cut -d' ' -f1)).so
+# Reject a library that calls a missing function. Clang leaves a sanitizer's functions to the program.
+_rpcrt_strict = $(if $(filter -fsanitize=%,$(CC) $(CFLAGS) $(LDFLAGS)),,-Wl$(_rpcrt_comma)-z$(_rpcrt_comma)defs)
 # $(call _rpcrt_add_links,FOLDER) links the soname and libNAME.so to the file $stem.VERSION.
 _rpcrt_add_links = $(if $(filter-out $(_rpcrt_major),$(_rpcrt_version)), \
                      ln -sf $$stem.$(_rpcrt_version) $(1)/$$stem.$(_rpcrt_major) &&) \
@@ -47,7 +54,7 @@ _rpcrt_add_links = $(if $(filter-out $(_rpcrt_major),$(_rpcrt_version)), \
 
 $(_rpcrt_dynamic):
 	stem=$(_rpcrt_stem) && \
-	    $(call _rpcrt_link_library,$$stem.$(_rpcrt_major),$$stem.$(_rpcrt_version)) && \
+	    $(call _rpcrt_link_library,$$stem.$(_rpcrt_major),$$stem.$(_rpcrt_version)) $(_rpcrt_strict) && \
 	    $(strip $(call _rpcrt_add_links,.))
 
 # The lines of NAME.pc. Its protodir is for projects whose own .proto files import the library's.

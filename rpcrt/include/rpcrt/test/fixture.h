@@ -122,6 +122,8 @@ rpcrt__test_check_keys(void *arg, struct rpcrt_ctx *ctx)
 }
 #endif
 
+/* Add the check after the test's own interceptors, because one with `begin` hides
+ * rejected calls from those after it. A server that is full or listening goes without. */
 RPCRT_INLINE void
 rpcrt__test_watch_metadata(struct rpcrt_server *server)
 {
@@ -131,8 +133,7 @@ rpcrt__test_watch_metadata(struct rpcrt_server *server)
     static struct rpcrt_server_interceptor checker;
 
     checker.begin = rpcrt__test_check_keys;
-    rpcrt__test_require(rpcrt_server_add_interceptor(server, &checker),
-                        "rpcrt_test_server()");
+    (void)rpcrt_server_add_interceptor(server, &checker);
 #endif
 }
 
@@ -148,7 +149,6 @@ rpcrt_test_server(const struct rpcrt_server_options *options)
         rpcrt__test_require(rpcrt_server_new(options, &fixture->server),
                             "rpcrt_test_server()");
         rpcrt__test_end_at_exit();
-        rpcrt__test_watch_metadata(fixture->server);
     }
     return fixture->server;
 }
@@ -193,6 +193,7 @@ rpcrt__test_listen(char *address, size_t size)
     while (rpcrt_server_address(server, n) != NULL) {
         n++;
     }
+    rpcrt__test_watch_metadata(server);
     rpcrt__test_require(rpcrt_server_listen(server, where, NULL), where);
     where = rpcrt_server_address(server, n);
     (void)snprintf(address, size, "%s%s", scheme, where + strcspn(where, ":"));
