@@ -4,6 +4,8 @@
 #include "table.h"
 #include "transfer.h"
 
+#include <poll.h>
+
 void
 messages_precede_the_status(struct stage *stage)
 {
@@ -51,6 +53,25 @@ both_ends_take_turns(struct stage *stage)
         cr_assert(notary_echo_next(call, &echo));
         cr_assert(notary_is_piece(echo->data, i, 100));
     }
+    notary_echo_close_send(call);
+    cr_assert_not(notary_echo_next(call, &echo));
+    expect_ok(call, notary_echo_finish(call));
+}
+
+/* The pause is longer than the timeouts that proxies.md doesn't ask to raise. */
+void
+quiet_stream_stays_open(struct stage *stage)
+{
+    Google__Api__HttpBody body = GOOGLE__API__HTTP_BODY__INIT;
+    const Google__Api__HttpBody *echo;
+    STAGE_CALL(call, stage);
+
+    notary_echo_open(call);
+    cr_assert(notary_echo_send(call, &body));
+    cr_assert(notary_echo_next(call, &echo));
+    (void)poll(NULL, 0, 1500);
+    cr_assert(notary_echo_send(call, &body));
+    cr_assert(notary_echo_next(call, &echo), "%s", rpcrt_call_message(call));
     notary_echo_close_send(call);
     cr_assert_not(notary_echo_next(call, &echo));
     expect_ok(call, notary_echo_finish(call));

@@ -1,12 +1,13 @@
 #!/bin/sh
 # Configure a proxy in FOLDER, and become it. Each gets its block of rpcrt/docs/proxies.md.
-#   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS CHECK_MS SERVER...
+#   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS CHECK_MS DEFAULT_MS SERVER...
 # SCHEME is the client's. TIMEOUT_MS limits the wait for a reply. nginx ends a connection after
-# REQUESTS. The others check /readyz every CHECK_MS, or never if it is 0. Each SERVER is HOST:PORT.
+# REQUESTS. The others check /readyz every CHECK_MS, or never if it is 0. DEFAULT_MS is for those
+# of nginx's timeouts that the page doesn't name. Each SERVER is HOST:PORT.
 set -eu
 PATH=$PATH:/usr/sbin
-kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6 check=${7}ms
-shift 7
+kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6 check=${7}ms default=${8}ms
+shift 8
 page=$PWD/rpcrt/docs/proxies.md
 certs=$(realpath -m "${BUILD:-build}/certs")
 cd "$folder"
@@ -38,6 +39,13 @@ nginx_block() {
         sed "$listen; s/127.0.0.1:8080/servers/; s/PORT/127.0.0.1:$port/; s/petstore.v1.Petstore/notary.Notary/"
 }
 
+nginx_timeouts() {
+    for name in proxy_read grpc_read proxy_send grpc_send client_body send; do
+        grep -qw "${name}_timeout" "$page" && value=$timeout || value=$default
+        echo "${name}_timeout $value;"
+    done
+}
+
 run_nginx() {
     cat >nginx.conf <<END
 daemon off;
@@ -49,8 +57,7 @@ http {
     access_log off;
     $(for name in client_body proxy fastcgi uwsgi scgi; do echo "${name}_temp_path $name;"; done)
     keepalive_requests $requests;
-    proxy_read_timeout $timeout;
-    grpc_read_timeout $timeout;
+    $(nginx_timeouts)
     upstream servers { $(printf 'server %s; ' "$@") }
     $(nginx_block)
 }

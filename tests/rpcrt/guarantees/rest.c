@@ -13,6 +13,7 @@
 
 #define CURL_PARTIAL_FILE 18
 #define CURL_RESET 56
+#define CURL_HTTP2_STREAM 92
 
 /* Start curl in the stage's folder, with one more flag. It writes the body to `out`. */
 static pid_t
@@ -20,6 +21,7 @@ start_curl(const struct stage *stage, const char *flag, const char *path,
            FILE *out)
 {
     const char *place = strstr(stage->address, "://");
+    bool h2 = strstr(stage->address, "+h2") != NULL;
     char url[512];
 
     cr_assert_not_null(out);
@@ -28,8 +30,9 @@ start_curl(const struct stage *stage, const char *flag, const char *path,
     cr_assert_eq(setenv("CURL", "/usr/bin/curl", 0), 0);
     return program_start(
         "CURL",
-        (const char *[]){"-q", "-fs", "-m60", "--noproxy", "*", flag, url,
-                         NULL},
+        (const char *[]){"-q", "-fs", "-m60", "--noproxy", "*",
+                         h2 ? "--http2-prior-knowledge" : "--http1.1", flag,
+                         url, NULL},
         &(struct program_options){.folder = stage->folder, .out = fileno(out)});
 }
 
@@ -42,25 +45,48 @@ rest_cut_download_fails(struct stage *stage)
                    "/files/0?action=FAIL&n_pieces=40&piece_size=32768", out);
     int code = program_wait(curl);
 
-    cr_assert(code == CURL_PARTIAL_FILE || code == CURL_RESET,
+    cr_assert(code == CURL_PARTIAL_FILE || code == CURL_RESET ||
+                  code == CURL_HTTP2_STREAM,
               "curl exits with %d", code);
     (void)fclose(out);
+}
+
+static void
+expect_body(const struct stage *stage, const char *flag, const char *path,
+            const char *wanted)
+{
+    FILE *out = tmpfile();
+    char text[128];
+
+    cr_assert_eq(program_wait(start_curl(stage, flag, path, out)), 0);
+    rewind(out);
+    cr_assert_not_null(fgets(text, sizeof text, out));
+    cr_assert_str_eq(text, wanted);
+    (void)fclose(out);
+}
+
+void
+rest_encoded_path_arrives(struct stage *stage)
+{
+    expect_body(stage, "-XGET", "/names/a%3Ab%3Fc%25d%20e",
+                "{\"name\":\"a:b?c%d e\"}");
+}
+
+void
+rest_encoded_slash_arrives(struct stage *stage)
+{
+    expect_body(stage, "-XGET", "/names/x%2F..%2Fy", "{\"name\":\"x/../y\"}");
 }
 
 void
 rest_large_upload_arrives(struct stage *stage)
 {
-    FILE *out = tmpfile();
-    char text[128];
+    char path[128];
 
-    (void)snprintf(text, sizeof text, "%s/large", stage->folder);
-    daemon_file_write(text, "");
-    cr_assert_eq(truncate(text, 20000000), 0);
-    cr_assert_eq(program_wait(start_curl(stage, "-Tlarge", "/file", out)), 0);
-    rewind(out);
-    cr_assert_not_null(fgets(text, sizeof text, out));
-    cr_assert_str_eq(text, "{\"count\":20000000}");
-    (void)fclose(out);
+    (void)snprintf(path, sizeof path, "%s/large", stage->folder);
+    daemon_file_write(path, "");
+    cr_assert_eq(truncate(path, 20000000), 0);
+    expect_body(stage, "-Tlarge", "/file", "{\"count\":20000000}");
 }
 
 /* A proxy that speaks HTTP/2 to the server puts them all on one connection. */

@@ -133,6 +133,7 @@ start_proxy(struct stage *stage)
                                stage->setup & HASTY_PROXY ? "300" : "120000",
                                stage->setup & AGEING_PROXY ? "50" : "100000",
                                stage->setup & ROLLING ? "50" : "0",
+                               stage->setup & SHORT_DEFAULTS ? "1000" : "60000",
                                stage->places[0],
                                stage->n_servers > 1 ? stage->places[1] : NULL,
                                stage->n_servers > 2 ? stage->places[2] : NULL,

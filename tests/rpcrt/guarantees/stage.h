@@ -32,7 +32,9 @@ enum stage_setup {
     MANY_USERS = 1 << 5,    /* each upload or peer has a channel of its own */
     ROLLING = 1 << 6, /* three servers take turns, and a proxy checks /readyz */
     CROWDED = 1 << 7,
-    SLOW_LINK = 1 << 8 /* the client has 100 Mbit/s */
+    SLOW_LINK = 1 << 8, /* the client has 100 Mbit/s */
+    SHORT_DEFAULTS =
+        1 << 9 /* the timeouts that the manual leaves alone are short */
 };
 
 struct stage {

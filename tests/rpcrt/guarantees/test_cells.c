@@ -80,7 +80,10 @@ offers(const struct route *route)
     met |= !has(route->dials, "connect") || (direct && has(route->dials, "+h2"))
                ? DUPLEX
                : 0;
-    met |= has(route->dials, "connect://") ? REST : 0;
+    met |= has(route->dials, "connect://") ||
+                   has(route->dials, "connect+proto+h2://")
+               ? REST
+               : 0;
     met |= !direct && !has(route->proxy, "caddy") ? TIMEOUT : 0;
     met |= direct && (strcmp(route->dials, "tcp://") == 0 ||
                       strcmp(route->dials, "grpc://") == 0)

@@ -202,6 +202,36 @@ store(void *self, struct rpcrt_ctx *ctx, Notary__Receipt *receipt)
 }
 
 static enum rpcrt_code
+reflect(void *self, struct rpcrt_ctx *ctx, const Notary__Wish *wish,
+        Notary__Wish *reply)
+{
+    const char *value = rpcrt_ctx_metadata(ctx, wish->metadata, NULL);
+    enum rpcrt_code code = RPCRT_OK;
+
+    (void)self;
+    reply->name = wish->name;
+    reply->metadata = rpcrt_ctx_format(ctx, "%s", value != NULL ? value : "");
+    if (reply->metadata == NULL) {
+        return rpcrt_ctx_no_memory(ctx);
+    }
+    if (wish->header_size > 0) {
+        const char *large =
+            rpcrt_ctx_format(ctx, "%0*d", (int)wish->header_size, 0);
+
+        code = large == NULL ? rpcrt_ctx_no_memory(ctx)
+                             : rpcrt_ctx_set_header(ctx, "large", large,
+                                                    wish->header_size);
+    }
+    if (wish->n_violations > 0) {
+        code = rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "the wish says so");
+    }
+    for (uint32_t i = 0; i < wish->n_violations; i++) {
+        rpcrt_ctx_add_violation(ctx, "name", "%0150u", i);
+    }
+    return code;
+}
+
+static enum rpcrt_code
 echo(void *self, struct rpcrt_ctx *ctx)
 {
     const Google__Api__HttpBody *body;
@@ -238,6 +268,7 @@ notary_listen(struct notary_record *record, const char *address,
                                                   .download = download,
                                                   .upload = upload,
                                                   .store = store,
+                                                  .reflect = reflect,
                                                   .echo = echo};
     /* Turn gzip off, because compressing noise would take most of the tests' time. */
     static const struct rpcrt_http_options http = {
