@@ -2,12 +2,13 @@
 
 static _Thread_local struct report {
     const struct rpcrt_span *span;
-    const char *peer;
+    const struct rpcrt__span_peer *peer;
 } current;
 
 void
 rpcrt__span_report(const struct rpcrt_tracer *tracer,
-                   const struct rpcrt_span *span, const char *peer)
+                   const struct rpcrt_span *span,
+                   const struct rpcrt__span_peer *peer)
 {
     /* The callback may start a call that fails at once, and reports a span. */
     struct report outer = current;
@@ -17,7 +18,7 @@ rpcrt__span_report(const struct rpcrt_tracer *tracer,
     current = outer;
 }
 
-const char *
+const struct rpcrt__span_peer *
 rpcrt__span_peer(const struct rpcrt_span *span)
 {
     return span == current.span ? current.peer : NULL;

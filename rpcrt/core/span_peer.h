@@ -8,12 +8,23 @@
 
 #include <rpcrt/trace.h>
 
+struct rpcrt__span_peer {
+    const char *address; /* as rpcrt_call_peer() returns it */
+    /* The DNS name that resolved to `address`, or "". */
+    char name[RPCRT_ADDRESS_SIZE];
+};
+
+/* Get the server of a call that has ended. The client implements this. */
+void rpcrt__span_peer_get(const struct rpcrt_call *call,
+                          struct rpcrt__span_peer *ret_peer);
+
 /* Call the tracer's callback, and remember `peer` until the callback returns. */
 void rpcrt__span_report(const struct rpcrt_tracer *tracer,
-                        const struct rpcrt_span *span, const char *peer);
+                        const struct rpcrt_span *span,
+                        const struct rpcrt__span_peer *peer);
 
 /* Return the peer of the span that this thread is reporting; NULL for any other
  * span, including a copy. */
-const char *rpcrt__span_peer(const struct rpcrt_span *span);
+const struct rpcrt__span_peer *rpcrt__span_peer(const struct rpcrt_span *span);
 
 #endif

@@ -136,8 +136,11 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
 
     if (rpcrt_call_span(call, &span.trace) &&
         is_reported(tracer, &span.trace)) {
+        struct rpcrt__span_peer peer;
+
         span.start_us = now_us() - (int64_t)span.duration_us;
-        rpcrt__span_report(tracer, &span, rpcrt_call_peer(call));
+        rpcrt__span_peer_get(call, &peer);
+        rpcrt__span_report(tracer, &span, &peer);
     }
 }
 

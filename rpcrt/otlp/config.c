@@ -432,7 +432,7 @@ read_queue_size(struct reader *reader)
 {
     uint32_t n = read_number(reader, "OTEL_BSP_MAX_QUEUE_SIZE", 0);
 
-    if (n != 0 && (n < OTLP_ENCODED_SIZE / SPAN_SIZE ||
+    if (n != 0 && (n < OTLP_QUEUE_SIZE_MIN / SPAN_SIZE ||
                    n > OTLP_QUEUE_SIZE_MAX / SPAN_SIZE)) {
         ignore(reader, "expected 4 to 65536 spans");
         return 0;
@@ -482,7 +482,7 @@ arguments_check(struct otlp_config *config, const char *url)
             (void)append_traces_path(&config->url);
         }
     }
-    return queue_size != 0 && (queue_size < OTLP_ENCODED_SIZE ||
+    return queue_size != 0 && (queue_size < OTLP_QUEUE_SIZE_MIN ||
                                queue_size > OTLP_QUEUE_SIZE_MAX)
                ? "queue_size must be 1 KiB to 16 MiB"
                : NULL;

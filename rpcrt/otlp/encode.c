@@ -120,15 +120,19 @@ otlp_encode_prefix(const struct otlp_pairs *resource, size_t spans_size,
 }
 
 static uint8_t *
-put_peer(uint8_t *at, const char *peer)
+put_peer(uint8_t *at, const struct rpcrt__span_peer *peer)
 {
     char host[OTLP_NAME_SIZE];
     uint8_t value[16], pair[32], *end;
     unsigned port;
     size_t size;
 
-    if (peer == NULL || !otlp_peer_split(peer, host, &port)) {
+    if (peer == NULL || !otlp_peer_split(peer->address, host, &port)) {
         return at;
+    }
+    if (peer->name[0] != '\0' && strcmp(peer->name, host) != 0) {
+        at = put_attribute(at, SPAN_ATTRIBUTES, "network.peer.address", host);
+        otlp_name_copy(peer->name, host);
     }
     at = put_attribute(at, SPAN_ATTRIBUTES, "server.address", host);
     if (port == 0) {
@@ -176,7 +180,8 @@ put_status(uint8_t *at, const struct rpcrt_span *span)
 }
 
 size_t
-otlp_encode_span(const struct rpcrt_span *span, const char *peer,
+otlp_encode_span(const struct rpcrt_span *span,
+                 const struct rpcrt__span_peer *peer,
                  uint8_t ret_bytes[OTLP_ENCODED_SIZE])
 {
     static const uint8_t none[sizeof span->trace.parent_id];

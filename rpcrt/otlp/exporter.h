@@ -6,6 +6,7 @@
 #define RPCRT_OTLP_EXPORTER_H
 
 #include "core/error.h"
+#include "core/span_peer.h"
 #include "http/buffer.h"
 #include <rpcrt/otlp.h>
 
@@ -13,7 +14,8 @@
  * but a longer authority is rejected. */
 #define OTLP_NAME_SIZE 256u
 /* The maximum size of an encoded span. */
-#define OTLP_ENCODED_SIZE 1024u
+#define OTLP_ENCODED_SIZE 1344u
+#define OTLP_QUEUE_SIZE_MIN 1024u
 #define OTLP_QUEUE_SIZE_MAX (16u << 20)
 
 /* -- URLs: url.c ----------------------------------------------------------- */
@@ -108,8 +110,9 @@ RPCRT_MUST_CHECK bool otlp_encode_prefix(const struct otlp_pairs *resource,
                                          size_t spans_size,
                                          struct http_buffer *out);
 
-/* Encode a span, and return its size. `peer` is the server's address, or NULL. */
-size_t otlp_encode_span(const struct rpcrt_span *span, const char *peer,
+/* Encode a span, and return its size. `peer` may be NULL. */
+size_t otlp_encode_span(const struct rpcrt_span *span,
+                        const struct rpcrt__span_peer *peer,
                         uint8_t ret_bytes[OTLP_ENCODED_SIZE]);
 
 /* -- responses: response.c ------------------------------------------------- */

@@ -367,16 +367,21 @@ reject_method(const struct http_routes *routes, struct http_exchange *exchange,
               size_t first, const struct url *url, struct http_rejection *why)
 {
     size_t verb_size = routes->list[first].rule.verb.size;
+    size_t head = choose(routes, url, "HEAD", &first);
 
     for (size_t i = first;
          i < routes->n && routes->list[i].rule.verb.size == verb_size; i++) {
         const struct rpcrt__rule *rule = &routes->list[i].rule;
 
-        if (matches(rule, url) &&
+        if (matches(rule, url) && !rpcrt__slice_is(rule->method, "HEAD") &&
             !http_fields_add(&exchange->head, "allow", 5, rule->method.data,
                              rule->method.size)) {
             return no_memory(why);
         }
+    }
+    if (head < routes->n &&
+        !http_fields_add(&exchange->head, "allow", 5, "HEAD", 4)) {
+        return no_memory(why);
     }
     return reject(
         why, 405, RPCRT_UNIMPLEMENTED,

@@ -25,6 +25,7 @@ read_body_type(const struct http_fields *request,
                struct http_parsed_request *parsed, struct http_rejection *why)
 {
     const char *type = http_fields_get(request, "content-type");
+    bool is_patch = strcmp(http_fields_get(request, ":method"), "PATCH") == 0;
 
     if (target->raw_body) {
         parsed->body_item = HTTP_ITEM_RAW;
@@ -32,11 +33,17 @@ read_body_type(const struct http_fields *request,
         parsed->body_item = HTTP_ITEM_JSON;
     } else if (target->body_type != NULL && is_type(type, PROTOBUF_TYPE)) {
         parsed->body_item = HTTP_ITEM_PROTOBUF;
-    } else if (target->patch.merges && is_type(type, RPCRT__MERGE_PATCH_TYPE) &&
-               strcmp(http_fields_get(request, ":method"), "PATCH") == 0) {
+    } else if (is_patch && target->patch.merges &&
+               is_type(type, RPCRT__MERGE_PATCH_TYPE)) {
         parsed->body_item = HTTP_ITEM_MERGE_PATCH;
     } else {
         why->status = 415;
+        if (is_patch) { /* RFC 5789, 2.2 */
+            why->name = "accept-patch";
+            why->value = target->patch.merges
+                             ? "application/json, " RPCRT__MERGE_PATCH_TYPE
+                             : "application/json";
+        }
         (void)rpcrt__error_set(
             &why->error, RPCRT_INVALID_ARGUMENT,
             "the body must be JSON: use -H 'content-type: application/json'%s",

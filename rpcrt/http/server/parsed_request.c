@@ -123,7 +123,9 @@ read_encoding(const struct http_fields *request,
     }
     why->name = names[parsed->dialect].accepts;
     why->value = http_dialect_encodings(parsed->dialect);
-    return reject(why, 501, RPCRT_UNIMPLEMENTED,
+    /* Connect prescribes 501; RFC 9110, 15.5.16, governs routes. */
+    return reject(why, (parsed->route & RPCRT__JSON_ROUTE) != 0 ? 415 : 501,
+                  RPCRT_UNIMPLEMENTED,
                   grpc ? "the server can only decompress gzip and deflate, not "
                        : "the server can only decompress gzip, not ",
                   encoding);

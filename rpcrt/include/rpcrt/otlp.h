@@ -110,6 +110,8 @@ RPCRT_API void rpcrt_otlp_get_stats(struct rpcrt_otlp *otlp,
  *   - server.address, server.port: in a client's span, the server's host and
  *     port, or a socket's path. A copy of a span that you pass to
  *     rpcrt_otlp_span() has neither.
+ *   - network.peer.address: with dns:///, the IP address that the call went to.
+ *     server.address is then the name.
  *   - error.type: the code again, if the span is an error.
  *
  * Every failed call is an error for its client. For its server, only UNKNOWN,

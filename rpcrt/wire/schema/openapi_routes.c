@@ -270,17 +270,31 @@ find_filled(const struct rpcrt__schema *schema, const struct rpcrt__rule *rule,
 
 /* Write a member of a request's "content", without the fields in `filled`. */
 static void
-put_json_request(struct rpcrt__schema_text *text, const char *media_type,
-                 const struct body *body, const struct rpcrt__fields *filled,
-                 size_t n_filled)
+put_json_request(struct rpcrt__schema_text *text, const struct body *body,
+                 const struct rpcrt__fields *filled, size_t n_filled)
 {
-    rpcrt__schema_put_object(text, media_type);
+    rpcrt__schema_put_object(text, "application/json");
     rpcrt__schema_put_object(text, "schema");
     if (n_filled > 0 && !rpcrt__schema_is_well_known(body->message)) {
         rpcrt__schema_put_message(text, body->message, filled, n_filled);
     } else {
         put_body_schema(text, body);
     }
+    close_all(text, 2);
+}
+
+/* Allow any object, because the messages' schemas forbid the null that a merge
+ * patch may have at any depth. */
+static void
+put_merge_patch_request(struct rpcrt__schema_text *text)
+{
+    rpcrt__schema_put_object(text, RPCRT__MERGE_PATCH_TYPE);
+    rpcrt__schema_put_object(text, "schema");
+    rpcrt__schema_put_text(text, "type", "object");
+    put_true(text, "additionalProperties");
+    rpcrt__schema_put_text(text, "description",
+                           "Like the body for `application/json`, but `null` "
+                           "removes a field or a map's key.");
     close_all(text, 2);
 }
 
@@ -305,10 +319,9 @@ put_request_body(struct rpcrt__schema_text *text,
         put_raw_content(text, "application/octet-stream");
     } else {
         rpcrt__schema_put_object(text, "content");
-        put_json_request(text, "application/json", &body, filled, n_filled);
+        put_json_request(text, &body, filled, n_filled);
         if (route->takes_merge_patch) {
-            put_json_request(text, RPCRT__MERGE_PATCH_TYPE, &body, filled,
-                             n_filled);
+            put_merge_patch_request(text);
         }
         close_all(text, 1);
     }

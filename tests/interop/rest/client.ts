@@ -87,7 +87,7 @@ async function update(): Promise<void> {
   const change = { draft: true, owner: { email: "ada@example.com" } };
   expectListed(await api.documentsUpdate(NAME, change, {}, { headers }), 200);
   assert.equal((await api.documentsUpdate(NAME, change, {}, { headers })).status, 412);
-  // The schema has no null, so a typed client needs a cast for it.
+  // oazapfts types the body by the first media type, whose schema has no null.
   const patch = { owner: {}, labels: { env: null as never } };
   const merging = { headers: { "content-type": "application/merge-patch+json" } };
   expectListed(await api.documentsUpdate(NAME, patch, {}, merging), 200);

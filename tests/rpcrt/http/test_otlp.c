@@ -607,7 +607,7 @@ Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
     struct rpcrt_tracer tracer = {.fn = report_copy_and_original};
     struct rpcrt_client_interceptor tracing = rpcrt_tracer_client(&tracer);
     struct collector collector;
-    char port[32];
+    char port[32], named[64];
     unsigned long number;
     pthread_t closer;
 
@@ -620,18 +620,28 @@ Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
         CALL(call, bed.channel);
         bed_echo(call, 1);
         number = strtoul(strrchr(rpcrt_call_peer(call), ':') + 1, NULL, 10);
+        (void)snprintf(named, sizeof named, "dns:///localhost:%lu", number);
+        CHANNEL(channel, named, NULL);
+        cr_assert_eq(rpcrt_channel_add_interceptor(channel, &tracing),
+                     RPCRT_OK);
+        CALL(resolved, channel);
+        bed_echo(resolved, 1);
     }
     cr_assert_eq(pthread_create(&closer, NULL, collector_close, &collector), 0);
     request_take(&collector);
     respond(&collector, ACCEPTED);
     (void)pthread_join(closer, NULL);
-    cr_assert_eq(count(&collector, "rpc.method"), 2);
+    cr_assert_eq(count(&collector, "rpc.method"), 4);
+    cr_assert_eq(count(&collector, "server.address\22\13\n\11localhost"), 1);
+    cr_assert_eq(count(&collector, "network.peer.address\22\13\n\11"
+                                   "127.0.0.1"),
+                 1);
     cr_assert_eq(count(&collector, "server.address\22\13\n\11"
                                    "127.0.0.1"),
                  1);
     (void)snprintf(port, sizeof port, "server.port\22%c\30%c",
                    number < 16384 ? 3 : 4, (int)(number & 0x7f) | 0x80);
-    cr_assert_eq(count(&collector, port), 1);
+    cr_assert_eq(count(&collector, port), 2);
 }
 
 /* Make kvd serve one call with up to two more flags, and check whether it exports. */

@@ -430,15 +430,17 @@ Test(otlp_peer, splits_every_kind_of_address)
 
 Test(otlp_peer, the_largest_span_fits_its_buffer)
 {
-    static char name[600], peer[600];
+    static char name[600], address[600];
     struct rpcrt_span span = {.method = name,
                               .trace.parent_id = {1},
                               .code = RPCRT_FAILED_PRECONDITION};
+    struct rpcrt__span_peer peer = {.address = address};
     uint8_t bytes[OTLP_ENCODED_SIZE];
 
     memset(name, 'x', sizeof name - 1);
-    (void)snprintf(peer, sizeof peer, "tcp://%.249s:65535", name);
-    cr_assert_leq(otlp_encode_span(&span, peer, bytes), sizeof bytes);
-    (void)snprintf(peer, sizeof peer, "ipc://%.500s", name);
-    cr_assert_leq(otlp_encode_span(&span, peer, bytes), sizeof bytes);
+    memset(peer.name, 'y', sizeof peer.name - 1);
+    (void)snprintf(address, sizeof address, "tcp://%.249s:65535", name);
+    cr_assert_leq(otlp_encode_span(&span, &peer, bytes), sizeof bytes);
+    (void)snprintf(address, sizeof address, "ipc://%.500s", name);
+    cr_assert_leq(otlp_encode_span(&span, &peer, bytes), sizeof bytes);
 }

@@ -226,10 +226,15 @@ def check_merge_routes(port: int, wanted: list[str]) -> None:
         for method, operation in operations.items():
             if "requestBody" in operation:
                 line = f"{method.upper()} {path}"
-                status = ask_http1(port, re.sub("{.*}", "1", line), MERGE, "{}")[0]
+                url, content = re.sub("{.*}", "1", line), operation["requestBody"]["content"]
+                status = ask_http1(port, url, MERGE, "{}")[0]
                 assert status == (200 if line in wanted else 415), (line, status)
-                assert list(operation["requestBody"]["content"]) == [
-                    "application/json", *["application/merge-patch+json"] * (line in wanted)], line
+                assert list(content) == ["application/json", *["application/merge-patch+json"] * (line in wanted)], line
+                if line in wanted:  # any rule for a member would forbid its null
+                    schema = content["application/merge-patch+json"]["schema"]
+                    assert schema["additionalProperties"] is True and not {"$ref", "properties"} & set(schema), schema
+                head = ask_http1(port, url, {"content-type": "application/json-patch+json"}, "[]")[1]
+                assert (f"accept-patch: {', '.join(content)}\n" in head) == (method == "patch"), (line, head)
 
 
 def check_conditions(port: int) -> None:
