@@ -1,4 +1,4 @@
-# Builds rpcrt as part of a CMake project: see docs/building.md. It gives the targets and the
+# Builds rpcrt as part of a CMake project: see docs/fetching.md. It gives the targets and the
 # rpcrt_generate() of find_package(rpcrt).
 #
 # The Makefile does the work, with the project's compiler and flags, so no source is listed here.

@@ -1,4 +1,4 @@
-# Builds rpcrt as a Meson subproject: see docs/building.md, which has the wrap. It gives the
+# Builds rpcrt as a Meson subproject: see docs/fetching.md, which has the wrap. It gives the
 # dependencies that pkg-config has for an installed rpcrt, and the generator rpcrt_generate.
 #
 # The Makefile does the work, with the project's compiler and flags, so no source is listed here.

@@ -40,10 +40,10 @@ http_body_at_boundary(const struct http_body *body)
 static enum rpcrt_code
 too_large(const struct http_body *body, struct rpcrt__error *ret_error)
 {
-    return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                            "a message of more than %zu bytes: no more are "
-                            "taken (message_size_max)",
-                            body->size_max);
+    return rpcrt__error_set(
+        ret_error, RPCRT_RESOURCE_EXHAUSTED,
+        "a message exceeds the limit of %zu bytes (message_size_max)",
+        body->size_max);
 }
 
 /* Create the decompressor, unless the body has one already. */

@@ -12,7 +12,7 @@
  * field over HTTP/2. A Connect response can carry a call's headers and
  * trailers, RPCRT_METADATA_ENTRIES_MAX of each, plus a few protocol fields. */
 #define HTTP_FIELDS_MAX 198u
-#define HTTP_TOO_MANY_FIELDS "more headers came than the 198 that are taken"
+#define HTTP_TOO_MANY_FIELDS "the headers exceed the limit of 198"
 _Static_assert(HTTP_FIELDS_MAX == 198, "HTTP_TOO_MANY_FIELDS says it");
 
 struct http_field {

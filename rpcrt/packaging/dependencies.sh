@@ -325,5 +325,5 @@ case $debian in *[a-z]*)
     have $PKG_CONFIG || echo "'$PKG_CONFIG' is not installed, so only the compiler's folders were searched."
     ;;
 esac
-echo 'rpcrt/docs/install.md explains the settings.'
+echo 'rpcrt/docs/packaging.md explains the settings.'
 exit 1

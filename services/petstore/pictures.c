@@ -110,7 +110,7 @@ file_check(struct rpcrt_ctx *ctx, const ProtobufCBinaryData *file)
     }
     if (file->len > SHOP_PICTURE_SIZE_MAX) {
         return shop_reject_for(ctx, RPCRT_INVALID_ARGUMENT, reason,
-                               "the picture has %zu bytes; up to %u are taken",
+                               "the picture has %zu bytes; the limit is %u",
                                file->len, SHOP_PICTURE_SIZE_MAX);
     }
     if (!shop_image_read(file->data, file->len, &image)) {
@@ -120,8 +120,7 @@ file_check(struct rpcrt_ctx *ctx, const ProtobufCBinaryData *file)
     if (image.width > PIXELS_MAX || image.height > PIXELS_MAX) {
         return shop_reject_for(
             ctx, RPCRT_INVALID_ARGUMENT, reason,
-            "the picture has %u x %u pixels; up to %u are taken "
-            "a side",
+            "the picture has %u x %u pixels; the limit is %u a side",
             image.width, image.height, PIXELS_MAX);
     }
     return RPCRT_OK;

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Check the settings of rpcrt/docs/install.md without building rpcrt: by dry runs, with fake
+# Check the settings of rpcrt/docs/packaging.md without building rpcrt: by dry runs, with fake
 # programs and libraries, and by the messages of the dependency check.
 #   sh tests/packaging/packaging.sh
 set -eu

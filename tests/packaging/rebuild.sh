@@ -122,8 +122,8 @@ settles "$lib"
 # Follow the page. Keep the download if there is one, to spare the mirror.
 claim='an nng security update'
 # shellcheck disable=SC2016 # Markdown
-folders=$(tr '\n' ' ' <rpcrt/docs/install.md | sed -n 's/.*security update, remove `\([^`]*\)`.*/\1/p')
-[ "$folders" = build/nng-src ] || fail "install.md says to remove '$folders'"
+folders=$(tr '\n' ' ' <rpcrt/docs/packaging.md | sed -n 's/.*security update, remove `\([^`]*\)`.*/\1/p')
+[ "$folders" = build/nng-src ] || fail "packaging.md says to remove '$folders'"
 [ ! -d build/nng-src/download ] || mv build/nng-src/download .
 rm -r "$folders"
 [ ! -d download ] || { mkdir build/nng-src && mv download build/nng-src; }

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Follow rpcrt/docs/building.md: a project fetches rpcrt and builds the README's service.
+# Follow rpcrt/docs/fetching.md: a project fetches rpcrt and builds the README's service.
 #   sh tests/packaging/subproject.sh BUILD cmake|meson
 # The project's user isn't root, and has only conda-forge's compiler and libraries. BUILD has the
 # release build, whose rpcctl is a peer, and the sources of nng and llhttp.
@@ -76,7 +76,7 @@ copy_inputs() {
     printf '[user]\nname = test\nemail = test@localhost\n[url "file://%s"]\ninsteadOf = %s\n' \
         "$dir/rpcrt" file:///srv/git/rpcrt.git >"$dir/.gitconfig"
     take_files "$top/README.md" 'Quick start'
-    take_files "$top/rpcrt/docs/building.md" "$section"
+    take_files "$top/rpcrt/docs/fetching.md" "$section"
     [ "$system" != cmake ] || use_local_archives
     become=
     if [ "$(id -u)" -eq 0 ]; then

@@ -36,6 +36,16 @@ while read -r name; do
     grep -qE "$name\>" "$MANPATH/$page" || fail "$page doesn't mention $name"
 done <"$dir/macros"
 
+# rpcrt(7) begins with the tutorial's calls, in their order, a line each.
+grep -oE '\<(rpcrt|RPCRT)_\w+\(' rpcrt/docs/tutorial.md | tr -d '(' | awk '!seen[$0]++' >"$dir/tutorial"
+groff -man -Tutf8 -P-cbou "$MANPATH/man7/rpcrt.7" | head -n 40 | awk '/^FIRST CALLS/ { on = 1; next } !NF { on = 0 }
+    on { print $1 }' | diff "$dir/tutorial" - || fail "rpcrt.h must list the tutorial's calls"
+
+# No function follows an alias on a header's page.
+grep -rl 'An alias of' "$MANPATH/man3" | while read -r page; do
+    awk '/^\.SS "Aliases"/ { last = 1 } /^An alias of/ && !last { exit 1 }' "$page" || fail "$page: an alias comes early"
+done
+
 # man -k finds topics. Index a copy, to leave the installation as it is.
 cp -R "$MANPATH" "$dir/index"
 mandb -q "$dir/index"

@@ -9,6 +9,13 @@
  * threads that used it, so the process may stay almost as large as at its peak.
  * Call malloc_trim(0) at a quiet moment to return that too. kvd, paymentd and
  * petstored do so after five quiet seconds, if they have grown by 16 MiB.
+ *
+ * Any allocation may fail: the call then gets an error, and later calls work.
+ * Other libraries cause exceptions. If OpenSSL runs out of memory while it
+ * initialises itself, it stays unusable until the program restarts. OpenSSL and
+ * dlopen() may leak a little when they fail. If only a plugin links librpcrt,
+ * glibc exits when it can't allocate the library's thread-local variables, so
+ * link the host too.
  */
 #ifndef RPCRT_ALLOC_H
 #define RPCRT_ALLOC_H

@@ -8,6 +8,8 @@ import markdown
 from roff import Page, bold, plain, prose
 
 EXAMPLES = Path("rpcrt/examples/reference")
+# The pages of the headers that programs don't use themselves.
+INTERNAL = ("rpcrt_actor_gen", "rpcrt_gen", "rpcrt_transport")
 
 
 def summary(comment: list[str]) -> str:
@@ -15,7 +17,8 @@ def summary(comment: list[str]) -> str:
     sentence = re.split(r"[.;:](?: {2,}|$)|[.;] ", " ".join(comment))[0]
     if len(sentence) > 90:
         sentence = re.split(r"(?<=.{15})(?:[,:] | \()", sentence)[0]
-    return sentence if sentence[1:2].isupper() else sentence[0].lower() + sentence[1:]
+    is_name = re.match(r"\w+?[A-Z]", sentence)  # such as TLS or OpenTelemetry
+    return sentence if is_name else sentence[0].lower() + sentence[1:]
 
 
 def write(folder: Path, version: str) -> None:
@@ -39,22 +42,31 @@ def write(folder: Path, version: str) -> None:
 
 
 def overview_of(header: headers.Header, version: str, pages: dict[str, str]) -> Page:
-    """Return rpcrt(7): parts of README.md, the rules in rpcrt.h, and lists of the other pages."""
+    """Return rpcrt(7): the first calls and the rules in rpcrt.h, parts of README.md, and lists of
+    the other pages."""
     readme = markdown.parts(markdown.section(Path("README.md"), ""))
+    about, calls, rules = (part.split("\n") for part in "\n".join(header.about).split("\n\n", 2))
     page = Page("rpcrt", 7, version)
     page.heading("NAME")
-    page.fill(rf"rpcrt \- {prose(summary(header.about).removeprefix('rpcrt: '))}")
+    page.fill(rf"rpcrt \- {prose(summary(about).removeprefix('rpcrt: '))}")
+    page.heading("FIRST CALLS")
+    page.request(".PD 0")
+    for name, text in (line.split(maxsplit=1) for line in calls[1:]):
+        page.entry(bold(name), prose(text), 23)
+    page.request(".PD")
+    page.paragraph(prose(f"{calls[0]} Each name has a manual page."))
+    page.heading("HEADERS")
+    page.request(".PD 0")
+    for name in sorted(pages, key=lambda name: name in INTERNAL):
+        page.entry(f"{bold(name)}(3)", prose(pages[name]), 22)
+    page.request(".PD")
     page.heading("DESCRIPTION")
     markdown.write(page, readme[""][:1])
     for title in ("Quick start", "Limits"):
         page.heading(title.upper())
         markdown.write(page, readme[title])
-    page.heading("FUNCTIONS")
-    plain(page, header.about[header.about.index("") + 1 :])
-    page.request(".PD 0")
-    for name, text in pages.items():
-        page.entry(f"{bold(name)}(3)", prose(text), 22)
-    page.request(".PD")
+    page.heading("RULES")
+    plain(page, rules)
     page.heading("WHERE TO READ ON")
     page.paragraph(prose("These pages are in share/doc/rpcrt/rpcrt/docs, below rpcrt's prefix."))
     # A manual page has no links, so print each link's file name.
@@ -68,10 +80,15 @@ def overview_of(header: headers.Header, version: str, pages: dict[str, str]) -> 
 
 
 def page_of(header: headers.Header, version: str, homes: dict[str, str]) -> Page:
+    # An alias must precede its inline function in a header, but belongs at the end of a page.
+    aliases = [x for x in header.pieces if x.comment and x.comment[0].startswith("An alias of")]
+    pieces = [x for x in header.pieces if x not in aliases]
+    if aliases:
+        pieces += [headers.Piece(["-- aliases --"], []), *aliases]
     page = Page(f"rpcrt_{header.name}", 3, version)
     page.heading("NAME")
     page.request(rf"{page.name} \- {prose(summary(header.about))}")
-    for piece in header.pieces:
+    for piece in pieces:
         names = [
             name
             for name, kind in piece.names.items()
@@ -94,7 +111,7 @@ def page_of(header: headers.Header, version: str, homes: dict[str, str]) -> Page
     plain(page, header.about)
     write_example(page, header, language)
     page.heading("DECLARATIONS")
-    for piece in header.pieces:
+    for piece in pieces:
         declared(page, piece, language)
     see_also(page, header, homes)
     return page

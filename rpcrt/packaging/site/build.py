@@ -74,6 +74,14 @@ def source_pages(sources: Pages) -> Pages:
     return pages
 
 
+def first_calls(man: Path) -> str:
+    """Return the list that rpcrt(7) begins with. links.py turns its names into links."""
+    section = (man / "man7/rpcrt.7").read_text().split('.SH "FIRST CALLS"')[1].split(".PD\n")[0]
+    rows = re.findall(r"\.TP \d+\n(\w+)\n(.*)", re.sub(r"\\f[BR]", "", section))
+    lines = "".join(f"- `{name}()`: {text}\n" for name, text in rows)
+    return f"These are the [tutorial's](rpcrt/docs/tutorial.md) calls, in its order:\n\n{lines}\n## Headers\n\n"
+
+
 def manual_index(title: str, about: str, rows: Rows) -> str:
     """Return an index of manual pages. Internal headers come last, under their own heading."""
     public = [row for row in rows if row[0] not in INTERNAL]
@@ -89,7 +97,7 @@ def manual_pages(man: Path) -> Pages:
     """Return the manual pages, which manual.py parses, and their indexes."""
     pages = {}
     for index, sections, title, about in (
-        ("api", "73", "C API", "Each header has a page. Search for a function, macro or option."),
+        ("api", "73", "C API", first_calls(man) + "Search for a function, macro or option."),
         ("programs", "18", "Programs", "Each page has all commands and flags of a program."),
     ):
         rows = []

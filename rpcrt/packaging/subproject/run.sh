@@ -1,5 +1,5 @@
 #!/bin/sh
-# Run the Makefile on behalf of a CMake or Meson project (rpcrt/docs/building.md).
+# Run the Makefile on behalf of a CMake or Meson project (rpcrt/docs/fetching.md).
 #   sh run.sh configure OUT [VARIABLE=VALUE...]
 #   sh run.sh build OUT
 # `configure` checks the dependencies, saves make's variables in OUT/settings, and prints what the

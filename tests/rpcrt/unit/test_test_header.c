@@ -147,6 +147,23 @@ Test(test_header, warns_of_keys_that_grpc_drops, .init = cr_redirect_stderr)
         DROPS("cookie") " without pass_cookies\n" DROPS("via") "\n");
 }
 
+static void
+ignore_end(void *arg, struct rpcrt_ctx *ctx, enum rpcrt_code code)
+{
+    (void)arg, (void)ctx, (void)code;
+}
+
+Test(test_header, leaves_the_first_places_to_the_tests_interceptors)
+{
+    const struct rpcrt_server_interceptor own = {.end = ignore_end};
+
+    for (unsigned i = 0; i < RPCRT_INTERCEPTORS_MAX; i++) {
+        RPCRT_ASSERT_OK(
+            NULL, rpcrt_server_add_interceptor(rpcrt_test_server(NULL), &own));
+    }
+    call_with_keys(NULL);
+}
+
 Test(test_header, knows_that_its_channel_passes_cookies,
      .init = cr_redirect_stderr)
 {

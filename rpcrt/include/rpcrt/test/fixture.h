@@ -131,9 +131,11 @@ rpcrt__test_watch_metadata(struct rpcrt_server *server)
     (void)server;
 #else
     static struct rpcrt_server_interceptor checker;
+    enum rpcrt_code ignored;
 
     checker.begin = rpcrt__test_check_keys;
-    (void)rpcrt_server_add_interceptor(server, &checker);
+    ignored = rpcrt_server_add_interceptor(server, &checker);
+    (void)ignored;
 #endif
 }
 
