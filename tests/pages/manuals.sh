@@ -38,8 +38,8 @@ done <"$dir/macros"
 
 # rpcrt(7) begins with the tutorial's calls, in their order, a line each.
 grep -oE '\<(rpcrt|RPCRT)_\w+\(' rpcrt/docs/tutorial.md | tr -d '(' | awk '!seen[$0]++' >"$dir/tutorial"
-groff -man -Tutf8 -P-cbou "$MANPATH/man7/rpcrt.7" | head -n 40 | awk '/^FIRST CALLS/ { on = 1; next } !NF { on = 0 }
-    on { print $1 }' | diff "$dir/tutorial" - || fail "rpcrt.h must list the tutorial's calls"
+groff -man -Tutf8 -P-cbou "$MANPATH/man7/rpcrt.7" | awk 'NR <= 40 && tolower($1) ~ /^rpcrt_/ { print $1 }' |
+    diff "$dir/tutorial" - || fail "rpcrt.h must list the tutorial's calls"
 
 # No function follows an alias on a header's page.
 grep -rl 'An alias of' "$MANPATH/man3" | while read -r page; do

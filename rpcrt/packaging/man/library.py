@@ -50,11 +50,11 @@ def overview_of(header: headers.Header, version: str, pages: dict[str, str]) -> 
     page.heading("NAME")
     page.fill(rf"rpcrt \- {prose(summary(about).removeprefix('rpcrt: '))}")
     page.heading("FIRST CALLS")
-    page.request(".PD 0")
+    page.paragraph(prose(f"{calls[0]} Give any name to man, to open the page of its header."))
     for name, text in (line.split(maxsplit=1) for line in calls[1:]):
         page.entry(bold(name), prose(text), 23)
+        page.request(".PD 0")
     page.request(".PD")
-    page.paragraph(prose(f"{calls[0]} Each name has a manual page."))
     page.heading("HEADERS")
     page.request(".PD 0")
     for name in sorted(pages, key=lambda name: name in INTERNAL):

@@ -76,7 +76,7 @@ def source_pages(sources: Pages) -> Pages:
 
 def first_calls(man: Path) -> str:
     """Return the list that rpcrt(7) begins with. links.py turns its names into links."""
-    section = (man / "man7/rpcrt.7").read_text().split('.SH "FIRST CALLS"')[1].split(".PD\n")[0]
+    section = (man / "man7/rpcrt.7").read_text().split('.SH "FIRST CALLS"')[1].split(".SH")[0]
     rows = re.findall(r"\.TP \d+\n(\w+)\n(.*)", re.sub(r"\\f[BR]", "", section))
     lines = "".join(f"- `{name}()`: {text}\n" for name, text in rows)
     return f"These are the [tutorial's](rpcrt/docs/tutorial.md) calls, in its order:\n\n{lines}\n## Headers\n\n"

@@ -148,9 +148,10 @@ Test(test_header, warns_of_keys_that_grpc_drops, .init = cr_redirect_stderr)
 }
 
 static void
-ignore_end(void *arg, struct rpcrt_ctx *ctx, enum rpcrt_code code)
+ignore_end(void *arg, struct rpcrt_ctx *ctx,
+           const struct rpcrt_call_record *record)
 {
-    (void)arg, (void)ctx, (void)code;
+    (void)arg, (void)ctx, (void)record;
 }
 
 Test(test_header, leaves_the_first_places_to_the_tests_interceptors)
