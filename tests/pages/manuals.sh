@@ -38,7 +38,7 @@ done <"$dir/macros"
 
 # rpcrt(7) begins with the tutorial's calls, in their order, a line each.
 grep -oE '\<(rpcrt|RPCRT)_\w+\(' rpcrt/docs/tutorial.md | tr -d '(' | awk '!seen[$0]++' >"$dir/tutorial"
-groff -man -Tutf8 -P-cbou "$MANPATH/man7/rpcrt.7" | awk 'NR <= 40 && tolower($1) ~ /^rpcrt_/ { print $1 }' |
+groff -man -Tutf8 -P-cbou "$MANPATH/man7/rpcrt.7" | awk 'NR <= 42 && tolower($1) ~ /^rpcrt_/ { print $1 }' |
     diff "$dir/tutorial" - || fail "rpcrt.h must list the tutorial's calls"
 
 # No function follows an alias on a header's page.
