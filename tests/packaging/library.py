@@ -175,6 +175,7 @@ def check_without_version(library: Path) -> None:
         return re.findall('the layout of (.*) has changed', run(library, 'make -j2 LIBRARY_VERSION='))
 
     expect('warnings of the first build', warnings(), [])
+    expect('missing functions', 'undefined' in run(library, 'ldd -r libledger.so 2>&1'), False)
     edit(library / SCHEMA, 'message GetBalance {', 'message Other {}\nmessage GetBalance {')
     expect('warnings for a new message', warnings(), [])
     edit(library / SCHEMA, 'int64 tip = 3;', 'int64 tip = 3; bool more = 4;')
