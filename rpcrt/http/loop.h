@@ -104,6 +104,7 @@ struct http_loop {
      * may be small, nor thread-local, which would cost every thread of the
      * program. */
     uint8_t *bytes;
+    void *bytes_block; /* the allocation that has it */
 
     pthread_mutex_t lock;     /* guards the fields below */
     struct rpcrt__list ready; /* connections queued to run */
