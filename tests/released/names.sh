@@ -36,9 +36,10 @@ list() {
         --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_opt="$2" --rpcrt_out=. zoo.proto pen.proto
     printf '#include "%s"\n' ./*.h >all.inc
     # The candidates are the identifiers in the headers. Keywords don't count, nor do the names that
-    # rpcrt's headers, the C library and the installed version of protoc-gen-c declare.
+    # rpcrt's headers, the C library and the installed version of protoc-gen-c declare. Nor do
+    # macros that begin with RPCRT__, which is reserved for rpcrt.
     cat ./*.h | compile -w -fpreprocessed -dD -E -P -x c - | sed 's/"[^"]*"//g' |
-        grep -o '\<[A-Za-z_][A-Za-z0-9_]*' | sort -u >words
+        grep -o '\<[A-Za-z_][A-Za-z0-9_]*' | grep -v '^RPCRT__' | sort -u >words
     cat ./*.h | grep '^#include <' | sort -u >libraries.inc
     printf '#include "%s"\n' ./*.pb-c.h | cat - libraries.inc >theirs.inc
     taken theirs.inc >theirs

@@ -259,7 +259,8 @@ Test(http_client, too_many_headers_are_told, .timeout = 60)
             host_greet(&host, &client);
         }
         host_say(&client, flags[i], host_request(&client), fields);
-        host_expect(call, RPCRT_RESOURCE_EXHAUSTED, "more headers came");
+        host_expect(call, RPCRT_RESOURCE_EXHAUSTED,
+                    "the headers exceed the limit");
     }
     expect_more(&host, &client);
     visitor_leave(&client);

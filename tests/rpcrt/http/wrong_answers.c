@@ -71,7 +71,7 @@ Test(http_wrong_answers, too_many_headers_are_named, .timeout = 60)
     }
     (void)snprintf(answer + size, sizeof answer - size, "\r\n{}");
     expect_answer("connect", answer, RPCRT_RESOURCE_EXHAUSTED,
-                  "more headers came");
+                  "the headers exceed the limit");
 }
 
 /* Gateways have errors of their own: the HTTP status tells the code, and people
