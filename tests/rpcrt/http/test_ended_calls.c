@@ -2,17 +2,32 @@
  * An HTTP channel keeps nothing of a call that has ended, and uses nothing of its
  * caller's.
  */
+#define _GNU_SOURCE /* sched_setaffinity() */
+
 #include "rpcrt/http/host.h"
 #include "support/faulty_alloc.h"
 
 #include <google/protobuf/any.pb-c.h>
 #include <rpcrt/json.h>
+#include <sched.h>
 #include <string.h>
 #include <sys/mman.h>
 
 /* The timeout is also how long the kernel bears a full socket. */
 static const struct rpcrt_channel_options patient = {
     .keepalive_ms = 600000, .keepalive_timeout_ms = 600000};
+
+/* Leave one core, or busy channels get loops of their own, and await_loop() waits
+ * for only one of them. */
+static void
+share_one_loop(void)
+{
+    cpu_set_t one;
+
+    CPU_ZERO(&one);
+    CPU_SET((size_t)sched_getcpu(), &one);
+    cr_assert_eq(sched_setaffinity(0, sizeof one, &one), 0);
+}
 
 /* Wait until the loop that all channels share has run their earlier commands. */
 static void
@@ -95,6 +110,7 @@ check_frozen(const char *scheme)
 
 Test(ended_calls, keep_no_memory_while_the_server_is_frozen, .timeout = 120)
 {
+    share_one_loop();
     faulty_alloc_install();
     check_frozen("grpc");
     check_frozen("connect+proto+h2");
@@ -108,6 +124,7 @@ Test(ended_calls, drop_a_partly_sent_request, .timeout = 120)
     struct rpcrt_call *calls[N];
     struct frame frame;
 
+    share_one_loop();
     faulty_alloc_install();
     GROUND(ground, NULL);
     GROUND_CHANNEL(healthy, &ground, "grpc", NULL);
