@@ -217,11 +217,12 @@ Test(crowds, leave_clients_room_in_a_mailbox)
     account_on_pay = tell_ben;
     node_limit = 10;
     NODE_ON(node, stack, &small, LEASE_MS);
-    while (n_told < 100) {
+    while (n_told < 100 || n_entered == 0) {
         (void)usleep(1000);
     }
     ACTOR_CALL(call, node.channel, "ben", 300);
-    cr_expect_eq(account_get(call, &request, &reply), RPCRT_DEADLINE_EXCEEDED);
+    expect_code(call, RPCRT_DEADLINE_EXCEEDED,
+                account_get(call, &request, &reply));
     n_permits = UINT32_MAX;
     await_delivery(&node);
     cr_expect_eq(account_balance(node.channel, "ben"), 100);
