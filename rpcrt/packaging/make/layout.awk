@@ -1,6 +1,7 @@
 # Describe what a program assumes about a library's generated code, for library.mk.
 #   awk -f layout.awk HEADER...                prints a line "NAME MEMBERS" for each struct
-#   awk -f layout.awk -v old=FILE HEADER...    prints the structs that differ from such a listing
+#   awk -f layout.awk -v old=FILE -v library=NAME HEADER...
+#                                              warns of the structs that differ from such a listing
 #   awk -f layout.awk -v all=1 HEADER...       prints all code, without comments and white space
 
 BEGIN {
@@ -42,7 +43,7 @@ name != "" && /^}/ {
     if (old == "") {
         print name abi, members
     } else if ((name abi) in before && before[name abi] != members) {
-        print name
+        changed = changed " " name
     }
     name = ""
 }
@@ -55,4 +56,11 @@ name != "" {
 /^struct +[A-Za-z_0-9]+ *$/ {
     name = $2
     members = ""
+}
+
+END {
+    if (changed != "") {
+        print "rpcrt.mk: warning: the layout of" changed " has changed. A program that was linked with",
+            "the old " library " now crashes or sends wrong data: compile it again, or set LIBRARY_VERSION"
+    }
 }

@@ -23,9 +23,7 @@ _rpcrt_if_used := $(filter rpcrt-admin rpcrt-http,$(_rpcrt_named))
 $(_rpcrt_dynamic):
 	@rm -f $@
 	$(call _rpcrt_link_library,$@,$@) $(if $(_rpcrt_if_used),-Wl$(_rpcrt_comma)--as-needed $(call _rpcrt_libs,$(_rpcrt_if_used)))
-	@changed=$$($(call _rpcrt_layout,-v old=$(_rpcrt_state)/layout)) && { [ -z "$$changed" ] || \
-	    echo "rpcrt.mk: warning: the layout of" $$changed "has changed. A program that was linked with" \
-	        "the old $@ now crashes or sends wrong data: compile it again, or set LIBRARY_VERSION" >&2; }
+	@$(call _rpcrt_layout,-v old=$(_rpcrt_state)/layout -v library=$@) >&2
 	@$(call _rpcrt_layout) >$(_rpcrt_state)/layout
 
 else
