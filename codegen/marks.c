@@ -1,5 +1,6 @@
 #include "marks.h"
 
+#include "names.h"
 #include "options.h"
 #include "text.h"
 #include "wire/protobuf/descriptor.h"
@@ -22,24 +23,6 @@ struct search {
     const char *longer;  /* a full name that ends with it */
 };
 
-static const char *
-join(struct pool *pool, const char *scope, const char *name)
-{
-    return pool_format(pool, "%s%s%s", scope == NULL ? "" : scope,
-                       scope == NULL || scope[0] == '\0' ? "" : ".",
-                       name == NULL ? "" : name);
-}
-
-/* Return true if `name` is `scope`, or lies inside it. */
-static bool
-is_within(const char *name, const char *scope)
-{
-    size_t size = strlen(scope);
-
-    return strncmp(name, scope, size) == 0 &&
-           (name[size] == '\0' || name[size] == '.');
-}
-
 /* Note a declaration whose full name only lacks a beginning in the parameter. */
 static void
 note_longer(struct search *search, const char *scope, const char *member)
@@ -51,7 +34,7 @@ note_longer(struct search *search, const char *scope, const char *member)
         strcmp(last == NULL ? search->name : last + 1, member) != 0) {
         return;
     }
-    full_name = join(search->pool, scope, member);
+    full_name = name_join(search->pool, scope, member);
     full_size = strlen(full_name);
     if (full_size > size && full_name[full_size - size - 1] == '.' &&
         strcmp(full_name + full_size - size, search->name) == 0) {
@@ -107,8 +90,8 @@ static void
 search_service(struct search *search, const char *package,
                Google__Protobuf__ServiceDescriptorProto *service)
 {
-    const char *name = join(search->pool, package, service->name);
-    bool is_owner = is_within(search->name, name);
+    const char *name = name_join(search->pool, package, service->name);
+    bool is_owner = name_is_within(search->name, name);
     bool is_whole = strcmp(search->name, name) == 0;
 
     note_longer(search, package, service->name);
@@ -142,8 +125,8 @@ static void
 search_message(struct search *search, const char *scope,
                Google__Protobuf__DescriptorProto *message)
 {
-    const char *name = join(search->pool, scope, message->name);
-    bool is_owner = is_within(search->name, name);
+    const char *name = name_join(search->pool, scope, message->name);
+    bool is_owner = name_is_within(search->name, name);
 
     if (is_owner) {
         set_owner(search, name);
@@ -213,8 +196,8 @@ apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
         .pool = problems->pool, .kind = mark->name, .name = mark->of};
     bool is_for_field = strcmp(search.kind, "sensitive") == 0;
 
-    if (is_for_field && (is_within(search.name, "google.protobuf") ||
-                         is_within(search.name, "google.api.HttpBody"))) {
+    if (is_for_field && (name_is_within(search.name, "google.protobuf") ||
+                         name_is_within(search.name, "google.api.HttpBody"))) {
         problems_add(
             problems, NULL,
             "parameter sensitive: '%s' can't be changed, because rpcrt "

@@ -6,6 +6,24 @@
 
 #include <string.h>
 
+char *
+name_join(struct pool *pool, const char *scope, const char *name)
+{
+    bool has_scope = scope != NULL && scope[0] != '\0';
+
+    return pool_format(pool, "%s%s%s", has_scope ? scope : "",
+                       has_scope ? "." : "", name == NULL ? "" : name);
+}
+
+bool
+name_is_within(const char *name, const char *scope)
+{
+    size_t size = strlen(scope);
+
+    return strncmp(name, scope, size) == 0 &&
+           (name[size] == '\0' || name[size] == '.');
+}
+
 static bool
 is_upper(char c)
 {

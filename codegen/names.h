@@ -10,6 +10,12 @@
 
 #include <stdbool.h>
 
+/* Return the full name of `name` in `scope`. NULL counts as "". */
+char *name_join(struct pool *pool, const char *scope, const char *name);
+
+/* Return true if the full name `name` is `scope`, or lies inside it. */
+bool name_is_within(const char *name, const char *scope);
+
 /* Convert a name to snake_case with single underscores: "kv.v1" gives kv_v1,
  * and "GetHTTPInfo" gives get_http_info. The result may be empty. */
 char *name_snake(struct pool *pool, const char *name);
