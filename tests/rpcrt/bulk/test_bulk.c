@@ -117,6 +117,24 @@ NATIVE_AND_GRPC(a_trickle_holds_nobody_up_for_long)
     (void)crowd_finish(&slow);
 }
 
+/* A wait behind the long poll would take 10 s. */
+EACH_PROTOCOL(a_request_above_the_limit_does_not_wait)
+{
+    DEPOT(depot, scheme, .options.session_bytes_max = SIZE / 2);
+    struct crowd poll = {depot.channel, FETCH_TOGETHER, .n_peers = 1,
+                         .size = 100};
+    Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const Probe__V1__EchoReply *reply;
+
+    crowd_start(&poll);
+    bed_await(&depot.n_held, 1);
+    request.payload = (ProtobufCBinaryData){SIZE, probe_pattern(0)};
+    CALL_OF(call, bed_call(depot.channel, 9000));
+    cr_expect_eq(probe_meet(call, &request, &reply), RPCRT_RESOURCE_EXHAUSTED);
+    depot.goes_on = true;
+    cr_assert_eq(crowd_finish(&poll), 0);
+}
+
 /* -- replies that are ready at the same time -------------------------------- */
 
 #define CONNECTIONS_MAX 2u
