@@ -9,6 +9,10 @@
  *
  *   UNMARKED --it gets the mark--> TOGETHER
  *   UNMARKED --it has a mark-----> MARKED --counted--> ALONE
+ *   ALONE --its turn ends, but the message stays--> MARKED
+ *
+ * Only a crash leaves a count behind. If the process outlives an attempt, it
+ * deletes the count before it lets the next suspect run.
  *
  * The mark and the counts name the fence (the revision at which the process took
  * the shard). So an attempt counts once, even if its transaction is retried.
@@ -21,8 +25,8 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How long a suspect's turn keeps other suspects out. A crash is expected at
- * once, so a longer turn isn't waited for. */
+/* How long a suspect's function keeps other suspects out. A crash is expected at
+ * once, so a slower function isn't waited for. */
 #define QUARANTINE_NS (1000 * RPCRT__MS)
 #define FENCE_SIZE 17u
 
@@ -70,14 +74,25 @@ rpcrt__quarantine_leave(struct rpcrt__live *live)
 }
 
 void
-rpcrt__quarantine_begin_turn(struct rpcrt__live *live,
-                             struct rpcrt__message *message)
+rpcrt__quarantine_begin_turn(struct rpcrt__live *live)
 {
     RPCRT__HOLDS(&live->host->actors->lock);
     if (live->trial.has_slot) {
-        message->trial = RPCRT__TOGETHER; /* if the turn returns and fails */
         rpcrt__deadline_set(&live->host->actors->deadlines, &live->deadline,
                             rpcrt__now_ns() + QUARANTINE_NS);
+    }
+}
+
+void
+rpcrt__quarantine_begin_commit(struct rpcrt__live *live,
+                               const struct rpcrt__message *message)
+{
+    struct rpcrt_actors *actors = live->host->actors;
+
+    if (message->trial == RPCRT__ALONE) {
+        pthread_mutex_lock(&actors->lock);
+        rpcrt__deadline_stop(&actors->deadlines, &live->deadline);
+        pthread_mutex_unlock(&actors->lock);
     }
 }
 
@@ -137,7 +152,7 @@ key_of(struct rpcrt__removal *removal, const char *id, const char *name)
 }
 
 static void
-on_unmarked(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
+on_erased(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 {
     struct rpcrt__removal *removal =
         RPCRT__ELEMENT(commit, struct rpcrt__removal, commit);
@@ -146,44 +161,77 @@ on_unmarked(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
     (void)result;
     pthread_mutex_lock(&actors->lock);
     actors->shards[removal->shard].n_busy--;
+    if (removal->live != NULL) {
+        rpcrt__quarantine_leave(removal->live);
+        rpcrt__mailbox_resume(removal->live);
+    }
     rpcrt__actors_unlock_idle(actors);
     rpcrt__removal_free(removal);
 }
 
-/* Start deleting the mark of the message with the store key `proof`. A release of
- * the shard waits for that. If it fails, the message merely runs alone. */
-static void
-unmark(const struct rpcrt__live *live, const char *proof)
+/* Start deleting this process's count, or else the mark, of the message with the
+ * store key `proof`. A release of the shard waits for that. Returns the
+ * transaction, or NULL if out of memory. */
+static struct rpcrt__removal *
+erase(const struct rpcrt__live *live, const char *proof, bool is_count)
 {
     struct rpcrt_actors *actors = live->host->actors;
     struct rpcrt__removal *removal = rpcrt__removal_new(actors, proof);
     const char *id = strrchr(proof, '/'), *key;
+    char fence[FENCE_SIZE];
 
     if (removal == NULL) {
-        return;
+        return NULL;
     }
     removal->shard = live->shard;
-    key = id == NULL ? NULL : key_of(removal, id + 1, "mark");
+    fence_format(live, fence);
+    key =
+        id == NULL ? NULL : key_of(removal, id + 1, is_count ? fence : "mark");
     if (key != NULL) {
         rpcrt__txn_delete(&removal->commit.txn, rpcrt__key_bytes(key));
     }
-    if (key != NULL && rpcrt__commit_start(&removal->commit, on_unmarked)) {
-        actors->shards[live->shard].n_busy++;
-        actors->n_busy++;
-    } else {
+    if (key == NULL || !rpcrt__commit_start(&removal->commit, on_erased)) {
         rpcrt__removal_free(removal);
+        return NULL;
     }
+    actors->shards[live->shard].n_busy++;
+    actors->n_busy++;
+    return removal;
 }
 
 void
 rpcrt__quarantine_acquit(const struct rpcrt__live *live)
 {
-    const struct rpcrt__message *message = rpcrt__mailbox_first(live);
+    struct rpcrt__message *message = rpcrt__mailbox_first(live);
 
     RPCRT__HOLDS(&live->host->actors->lock);
-    if (message != NULL && message->has_own_mark) {
-        unmark(live, message->envelope->proof);
+    if (message != NULL && message->trial == RPCRT__ALONE) {
+        message->trial = RPCRT__MARKED;
+        (void)erase(live, message->envelope->proof, true);
+    } else if (message != NULL && message->has_own_mark) {
+        (void)erase(live, message->envelope->proof, false);
     }
+}
+
+bool
+rpcrt__quarantine_refund(struct rpcrt__live *live,
+                         struct rpcrt__message *message)
+{
+    struct rpcrt__removal *removal;
+
+    RPCRT__HOLDS(&live->host->actors->lock);
+    if (message->trial != RPCRT__ALONE) {
+        return false;
+    }
+    /* These two can be retried without end, and would keep all others out. */
+    message->trial = message->awaits_repair || message->awaits_memory
+                         ? RPCRT__TOGETHER
+                         : RPCRT__MARKED;
+    removal = erase(live, message->envelope->proof, true);
+    if (removal != NULL) {
+        removal->live = live;
+    }
+    return removal != NULL;
 }
 
 static void
@@ -197,8 +245,8 @@ on_recorded(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 
     pthread_mutex_lock(&actors->lock);
     message = rpcrt__mailbox_first(live);
-    if (live->moved && result == RPCRT__COMMITTED && !removal->counts) {
-        unmark(live, removal->proof);
+    if (live->moved && result == RPCRT__COMMITTED) {
+        (void)erase(live, removal->proof, removal->counts);
     }
     if (result == RPCRT__COMMIT_FAILED) {
         rpcrt__mailbox_pause(live);

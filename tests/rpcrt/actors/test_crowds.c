@@ -4,6 +4,8 @@
  */
 #include "tests/rpcrt/actors/system.h"
 
+#include "actor/commit.h"
+#include "actor/quarantine.h"
 #include "actor/system.h"
 #include "actors/account.server.h"
 #include "kv/v1/kv.rpc.h"
@@ -406,24 +408,35 @@ read_slowly(void *arg, struct rpcrt_ctx *ctx)
     return RPCRT_OK;
 }
 
+#define FRONT "inproc://front"
+
+/* Start a server at FRONT that passes all calls on to `store`. */
+static struct rpcrt_server *
+front_new(struct rpcrt_channel *store,
+          const struct rpcrt_server_interceptor *interceptor)
+{
+    static struct hollow hollows[2] = {{.service = &kv_rpc},
+                                       {.service = &kv_lease_rpc}};
+    struct rpcrt_server *server;
+
+    hollows[0].behind = hollows[1].behind = store;
+    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    hollow_serve(server, &hollows[0]);
+    hollow_serve(server, &hollows[1]);
+    cr_assert_eq(rpcrt_server_add_interceptor(server, interceptor), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(server, FRONT, NULL), RPCRT_OK);
+    return server;
+}
+
 /* Each of the 64 shards takes a read. */
 Test(crowds, that_take_long_to_load_cost_no_lease)
 {
     static const struct rpcrt_server_interceptor slow = {.begin = read_slowly};
-    static struct hollow hollows[2] = {{.service = &kv_rpc},
-                                       {.service = &kv_lease_rpc}};
     MEMORY_STORE(stack, "inproc");
-    struct rpcrt_server *server;
 
-    CHANNEL(behind, stack_address(stack, STACK_KV), NULL);
-    hollows[0].behind = hollows[1].behind = behind;
-    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
-    SERVER_OF(store, server);
-    hollow_serve(store, &hollows[0]);
-    hollow_serve(store, &hollows[1]);
-    cr_assert_eq(rpcrt_server_add_interceptor(store, &slow), RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(store, "inproc://front", NULL), RPCRT_OK);
-    NODE_AT(node, "inproc://front", &strict, 2400);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    SERVER_OF(front, front_new(store, &slow));
+    NODE_AT(node, FRONT, &strict, 2400);
     cr_expect_gt(n_renewals_among_reads, 0);
 }
 
@@ -502,4 +515,151 @@ Test(crowds, lose_their_killers_and_no_neighbour)
     for (i = 0; i < PROCESSES; i++) {
         child_kill(&children[i]);
     }
+}
+
+/* -- suspects that kill nothing -------------------------------------------- */
+
+static void
+put(struct rpcrt_channel *store, const char *key, const char *value)
+{
+    Kv__V1__PutRequest request = KV__V1__PUT_REQUEST__INIT;
+    const Kv__V1__PutReply *reply;
+
+    request.key = rpcrt__key_bytes(key);
+    request.value = rpcrt__key_bytes(value);
+    OWNER_CALL(call, store, 20000);
+    cr_assert_eq(kv_put(call, &request, &reply), RPCRT_OK);
+}
+
+/* Mark every stored message, as a process that then crashed would have. */
+static void
+blame_all(struct rpcrt_channel *store)
+{
+    Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
+    const Kv__V1__RangeReply *reply;
+
+    request.key = rpcrt__key_bytes("test/message/");
+    request.end = rpcrt__key_bytes("test/message0");
+    OWNER_CALL(call, store, 20000);
+    cr_assert_eq(kv_range(call, &request, &reply), RPCRT_OK);
+    for (size_t i = 0; i < reply->n_entries; i++) {
+        ProtobufCBinaryData key = reply->entries[i]->key;
+        char name[100], mark[130];
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)key.len, key.data);
+        (void)snprintf(mark, sizeof mark, "test/deaths%s/mark",
+                       strrchr(name, '/'));
+        put(store, mark, "another");
+    }
+}
+
+Test(crowds, that_wait_for_repair_outlast_restarts)
+{
+    static const char key[] = "test/actor/test.actors.Account/account-0";
+    MEMORY_STORE(stack, "inproc");
+
+    oversleep(stack, 1);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    put(store, key, "\xff");
+    for (unsigned i = 0; i <= RPCRT__DEATHS_MIN; i++) {
+        NODE_ON(earlier, stack, &strict, LEASE_MS);
+        /* The timer is ahead of this call in the mailbox. */
+        cr_assert_eq(account_do_pay(earlier.channel, name_of(0), 1, NULL),
+                     RPCRT_DATA_LOSS);
+    }
+    put(store, key, "");
+    NODE_ON(node, stack, &strict, LEASE_MS);
+    await_delivery(&node);
+    cr_expect_eq(account_balance(node.channel, name_of(0)), 1);
+}
+
+static struct node observer;
+
+/* Fail twice. Each attempt must be counted, or a later one could crash unseen. */
+static void
+fail_twice(struct rpcrt_actor *actor)
+{
+    (void)actor;
+    cr_expect_eq(n_marks(&observer), 2);
+    account_fails_in = ++n_entered <= 2;
+}
+
+Test(crowds, are_counted_in_each_attempt)
+{
+    static const struct rpcrt_actor_options durable = {.durable = true};
+    MEMORY_STORE(stack, "inproc");
+
+    oversleep(stack, 1);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    blame_all(observer.store = store);
+    account_on_pay = fail_twice;
+    NODE_ON(node, stack, &durable, LEASE_MS);
+    await_delivery(&node);
+    cr_expect_geq(n_entered, 3);
+}
+
+static void
+fail_always(struct rpcrt_actor *actor)
+{
+    (void)actor;
+    account_fails_in = 1;
+    n_entered++;
+}
+
+Test(crowds, keep_no_count_of_an_attempt_that_returned)
+{
+    static const struct rpcrt_actor_options patient = {.durable = true,
+                                                       .tries_max = 1000};
+    MEMORY_STORE(stack, "inproc");
+    struct node node;
+
+    oversleep(stack, 1);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    blame_all(observer.store = store);
+    account_on_pay = fail_always;
+    node_start(&node, stack, &patient, LEASE_MS);
+    bed_await(&n_entered, 1);
+    node_stop(&node);
+    cr_expect_eq(n_marks(&observer), 1);
+}
+
+static atomic_bool is_committing;
+
+static void
+expect_no_commit(struct rpcrt_actor *actor)
+{
+    (void)actor;
+    cr_expect_not(is_committing);
+    is_committing = ++n_entered == 1;
+}
+
+/* Hold up the first turn's commit for longer than a function is waited for. */
+static enum rpcrt_code
+commit_slowly(void *arg, struct rpcrt_ctx *ctx)
+{
+    static atomic_flag has_waited = ATOMIC_FLAG_INIT;
+
+    (void)arg;
+    if (is_committing && strstr(rpcrt_ctx_method(ctx), "Txn") != NULL &&
+        !atomic_flag_test_and_set(&has_waited)) {
+        bed_sleep_ms(1500);
+        is_committing = false;
+    }
+    return RPCRT_OK;
+}
+
+Test(crowds, stay_alone_during_a_slow_commit)
+{
+    static const struct rpcrt_server_interceptor slow = {.begin =
+                                                             commit_slowly};
+    MEMORY_STORE(stack, "inproc");
+
+    oversleep(stack, 2);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    blame_all(store);
+    account_on_pay = expect_no_commit;
+    SERVER_OF(front, front_new(store, &slow));
+    NODE_AT(node, FRONT, &strict, LEASE_MS);
+    await_delivery(&node);
+    cr_expect_geq(n_entered, 2);
 }
