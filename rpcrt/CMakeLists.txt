@@ -2,6 +2,13 @@
 # rpcrt_generate() of find_package(rpcrt).
 #
 # The Makefile does the work, with the project's compiler and flags, so no source is listed here.
+# It runs on all cores, or on CMAKE_BUILD_PARALLEL_LEVEL of them, and again only if one of rpcrt's
+# files, nng's source, a system header or a setting has changed.
+#
+# It gets the compiler, its launcher, the sysroot, CMAKE_C_FLAGS, the linker flags and the build
+# type. It also gets what add_compile_options() and add_link_options() have set so far, except for
+# generator expressions and standards before C11. Without a build type, as in a multi-configuration
+# generator, it builds with -O2 -g.
 cmake_minimum_required(VERSION 3.20)
 project(rpcrt C)
 

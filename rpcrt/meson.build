@@ -2,6 +2,8 @@
 # dependencies that pkg-config has for an installed rpcrt, and the generator rpcrt_generate.
 #
 # The Makefile does the work, with the project's compiler and flags, so no source is listed here.
+# It gets c_args, c_link_args, optimization, debug, b_sanitize and pkg_config_path, but not what
+# add_global_arguments() sets.
 
 # -- translate the project's settings into make's -------------------------------------
 
