@@ -105,14 +105,13 @@ const Kv__V1__KeyValue *rpcrt__commit_found(const struct rpcrt__commit *commit,
 struct rpcrt__removal {
     struct rpcrt__arena arena;
     struct rpcrt__commit commit;
-    const char *proof; /* the message's key in the store */
-    /* These two are set only by outbox.c. */
-    struct rpcrt__gate *gate; /* where it holds its lane's slot, or NULL */
-    struct rpcrt__ticket ticket;
+    const char *proof;           /* the message's key in the store */
+    struct rpcrt__gate *gate;    /* where it holds a slot, or NULL */
+    struct rpcrt__ticket ticket; /* only for outbox.c */
     /* These three are set only by quarantine.c. */
-    struct rpcrt__live *live; /* the receiving actor */
-    unsigned shard;           /* that actor's */
-    bool counts;              /* it counts an attempt, instead of marking */
+    struct rpcrt__live *live;      /* the receiving actor */
+    unsigned shard;                /* that actor's */
+    struct rpcrt__removal *refund; /* undoes its count; NULL if it marks */
 };
 
 /* Create a transaction that expects the key `proof` to exist. Returns NULL if

@@ -8,11 +8,11 @@
  * Ordinary messages pay nothing for this.
  *
  *   UNMARKED --it gets the mark--> TOGETHER
- *   UNMARKED --it has a mark-----> MARKED --counted--> ALONE
- *   ALONE --its turn ends, but the message stays--> MARKED
+ *   UNMARKED --it has a mark-----> MARKED
  *
- * Only a crash leaves a count behind. If the process outlives an attempt, it
- * deletes the count before it lets the next suspect run.
+ * An actor has a count only while it holds the gate `alone`. When it leaves without
+ * having consumed the message, the count is deleted before the gate opens. So no
+ * restart, and no other message's crash, is held against a message.
  *
  * The mark and the counts name the fence (the revision at which the process took
  * the shard). So an attempt counts once, even if its transaction is retried.
@@ -29,6 +29,8 @@
  * once, so a slower function isn't waited for. */
 #define QUARANTINE_NS (1000 * RPCRT__MS)
 #define FENCE_SIZE 17u
+
+static void refund(struct rpcrt__live *live, struct rpcrt__gate *gate);
 
 /* -- running together or alone --------------------------------------------- */
 
@@ -64,12 +66,34 @@ pass(struct rpcrt__live *live, struct rpcrt__gate *gate)
 }
 
 void
-rpcrt__quarantine_leave(struct rpcrt__live *live)
+rpcrt__quarantine_let_others_in(struct rpcrt__live *live)
 {
     RPCRT__HOLDS(&live->host->actors->lock);
     if (live->trial.gate != NULL) {
         rpcrt__ticket_drop(&live->trial);
         balance(&live->host->actors->quarantine);
+    }
+}
+
+void
+rpcrt__quarantine_leave(struct rpcrt__live *live)
+{
+    if (live->refund != NULL) {
+        refund(live, rpcrt__ticket_detach(&live->trial));
+    }
+    rpcrt__quarantine_let_others_in(live);
+}
+
+/* Free the slot of a refund, if it has one. The suspects that wait to run together
+ * go first this once, or a message that is retried without end would starve them. */
+static void
+reopen(struct rpcrt__quarantine *quarantine, struct rpcrt__gate *gate)
+{
+    if (gate != NULL) {
+        rpcrt__gate_resize(gate, 0);
+        rpcrt__gate_leave(gate);
+        rpcrt__gate_resize(&quarantine->together, UINT32_MAX);
+        balance(quarantine);
     }
 }
 
@@ -89,7 +113,7 @@ rpcrt__quarantine_begin_commit(struct rpcrt__live *live,
 {
     struct rpcrt_actors *actors = live->host->actors;
 
-    if (message->trial == RPCRT__ALONE) {
+    if (message->trial == RPCRT__MARKED) {
         pthread_mutex_lock(&actors->lock);
         rpcrt__deadline_stop(&actors->deadlines, &live->deadline);
         pthread_mutex_unlock(&actors->lock);
@@ -126,13 +150,12 @@ judge(struct rpcrt__message *message, const struct rpcrt__removal *removal)
 
     if (!reply->succeeded && rpcrt__commit_found(&removal->commit, 0) == NULL) {
         message->withdrawn = true;
-    } else if (!removal->counts) {
+    } else if (removal->refund == NULL) {
         message->has_own_mark = reply->succeeded || is_own_mark(removal);
         message->trial =
             message->has_own_mark ? RPCRT__TOGETHER : RPCRT__MARKED;
     } else {
         /* This attempt's key stands for the first death, which left none. */
-        message->trial = RPCRT__ALONE;
         message->deaths =
             (uint32_t)reply->replies[reply->n_replies - 1]->range->n_entries +
             (reply->succeeded != 0);
@@ -151,6 +174,30 @@ key_of(struct rpcrt__removal *removal, const char *id, const char *name)
     return rpcrt__arena_copy(&removal->arena, key, strlen(key));
 }
 
+/* Create a transaction that deletes the key `name` of the message with the store key
+ * `proof`. Returns NULL if out of memory. */
+static struct rpcrt__removal *
+erasure_new(const struct rpcrt__live *live, const char *proof, const char *name)
+{
+    struct rpcrt__removal *removal =
+        rpcrt__removal_new(live->host->actors, proof);
+    const char *id = strrchr(proof, '/'), *key;
+
+    if (removal == NULL) {
+        return NULL;
+    }
+    removal->shard = live->shard;
+    key = key_of(removal, id == NULL ? proof : id + 1, name);
+    if (key != NULL) {
+        rpcrt__txn_delete(&removal->commit.txn, rpcrt__key_bytes(key));
+    }
+    if (key == NULL || removal->commit.txn.failed) {
+        rpcrt__removal_free(removal);
+        return NULL;
+    }
+    return removal;
+}
+
 static void
 on_erased(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 {
@@ -161,77 +208,70 @@ on_erased(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
     (void)result;
     pthread_mutex_lock(&actors->lock);
     actors->shards[removal->shard].n_busy--;
-    if (removal->live != NULL) {
-        rpcrt__quarantine_leave(removal->live);
-        rpcrt__mailbox_resume(removal->live);
-    }
+    reopen(&actors->quarantine, removal->gate);
     rpcrt__actors_unlock_idle(actors);
     rpcrt__removal_free(removal);
 }
 
-/* Start deleting this process's count, or else the mark, of the message with the
- * store key `proof`. A release of the shard waits for that. Returns the
- * transaction, or NULL if out of memory. */
-static struct rpcrt__removal *
-erase(const struct rpcrt__live *live, const char *proof, bool is_count)
+/* Start an erasure. A release of the shard waits for it. If it fails, a mark merely
+ * makes the message run alone, and the next attempt takes over a count. */
+static void
+erase(struct rpcrt__removal *removal)
 {
-    struct rpcrt_actors *actors = live->host->actors;
-    struct rpcrt__removal *removal = rpcrt__removal_new(actors, proof);
-    const char *id = strrchr(proof, '/'), *key;
-    char fence[FENCE_SIZE];
+    struct rpcrt_actors *actors = removal->commit.actors;
 
-    if (removal == NULL) {
-        return NULL;
-    }
-    removal->shard = live->shard;
-    fence_format(live, fence);
-    key =
-        id == NULL ? NULL : key_of(removal, id + 1, is_count ? fence : "mark");
-    if (key != NULL) {
-        rpcrt__txn_delete(&removal->commit.txn, rpcrt__key_bytes(key));
-    }
-    if (key == NULL || !rpcrt__commit_start(&removal->commit, on_erased)) {
+    if (rpcrt__commit_start(&removal->commit, on_erased)) {
+        actors->shards[removal->shard].n_busy++;
+        actors->n_busy++;
+    } else {
+        reopen(&actors->quarantine, removal->gate);
         rpcrt__removal_free(removal);
-        return NULL;
     }
-    actors->shards[live->shard].n_busy++;
-    actors->n_busy++;
-    return removal;
+}
+
+static void
+unmark(const struct rpcrt__live *live, const char *proof)
+{
+    struct rpcrt__removal *removal = erasure_new(live, proof, "mark");
+
+    if (removal != NULL) {
+        erase(removal);
+    }
+}
+
+/* Start deleting an actor's count, and keep a slot of `gate` until it is gone. */
+static void
+refund(struct rpcrt__live *live, struct rpcrt__gate *gate)
+{
+    struct rpcrt__removal *removal = live->refund;
+
+    live->refund = NULL;
+    removal->gate = gate;
+    erase(removal);
 }
 
 void
-rpcrt__quarantine_acquit(const struct rpcrt__live *live)
+rpcrt__quarantine_keep_count(struct rpcrt__live *live)
 {
-    struct rpcrt__message *message = rpcrt__mailbox_first(live);
-
     RPCRT__HOLDS(&live->host->actors->lock);
-    if (message != NULL && message->trial == RPCRT__ALONE) {
-        message->trial = RPCRT__MARKED;
-        (void)erase(live, message->envelope->proof, true);
-    } else if (message != NULL && message->has_own_mark) {
-        (void)erase(live, message->envelope->proof, false);
+    if (live->refund != NULL) {
+        rpcrt__removal_free(live->refund);
+        live->refund = NULL;
     }
 }
 
-bool
-rpcrt__quarantine_refund(struct rpcrt__live *live,
-                         struct rpcrt__message *message)
+void
+rpcrt__quarantine_acquit(struct rpcrt__live *live)
 {
-    struct rpcrt__removal *removal;
+    const struct rpcrt__message *message = rpcrt__mailbox_first(live);
 
     RPCRT__HOLDS(&live->host->actors->lock);
-    if (message->trial != RPCRT__ALONE) {
-        return false;
+    if (live->busy && live->refund != NULL) {
+        refund(live, NULL); /* the turn may outlast the handover */
     }
-    /* These two can be retried without end, and would keep all others out. */
-    message->trial = message->awaits_repair || message->awaits_memory
-                         ? RPCRT__TOGETHER
-                         : RPCRT__MARKED;
-    removal = erase(live, message->envelope->proof, true);
-    if (removal != NULL) {
-        removal->live = live;
+    if (message != NULL && message->has_own_mark) {
+        unmark(live, message->envelope->proof);
     }
-    return removal != NULL;
 }
 
 static void
@@ -245,10 +285,12 @@ on_recorded(struct rpcrt__commit *commit, enum rpcrt__commit_result result)
 
     pthread_mutex_lock(&actors->lock);
     message = rpcrt__mailbox_first(live);
-    if (live->moved && result == RPCRT__COMMITTED) {
-        (void)erase(live, removal->proof, removal->counts);
+    live->refund = removal->refund;
+    if (live->moved && result == RPCRT__COMMITTED && live->refund == NULL) {
+        unmark(live, removal->proof);
     }
     if (result == RPCRT__COMMIT_FAILED) {
+        rpcrt__quarantine_leave(live); /* the count may exist all the same */
         rpcrt__mailbox_pause(live);
     } else {
         if (message != NULL &&
@@ -292,28 +334,33 @@ record_start(struct rpcrt__live *live, const struct rpcrt__message *message)
     struct rpcrt__removal *removal =
         lease == 0 ? NULL
                    : rpcrt__removal_new(actors, message->envelope->proof);
+    bool counts = message->trial == RPCRT__MARKED;
     char *fence;
 
     if (removal == NULL) {
         return false;
     }
     removal->live = live;
-    removal->counts = message->trial == RPCRT__MARKED;
     fence = rpcrt__arena_alloc(&removal->arena, FENCE_SIZE);
     if (fence != NULL) {
         fence_format(live, fence);
     }
-    key = fence == NULL ? NULL
-                        : key_of(removal, id, removal->counts ? fence : "mark");
-    if (key != NULL) {
+    key = fence == NULL ? NULL : key_of(removal, id, counts ? fence : "mark");
+    if (key != NULL && counts) {
+        removal->refund = erasure_new(live, removal->proof, fence);
+    }
+    if (key != NULL && counts == (removal->refund != NULL)) {
         rpcrt__commit_expect(&removal->commit, key, RPCRT__CREATE_REVISION, 0);
         rpcrt__commit_put(&removal->commit, key, fence, FENCE_SIZE - 1, lease);
-        if (removal->counts) {
+        if (counts) {
             read_all(removal, id);
         }
         if (rpcrt__commit_start(&removal->commit, on_recorded)) {
             return true;
         }
+    }
+    if (removal->refund != NULL) {
+        rpcrt__removal_free(removal->refund);
     }
     rpcrt__removal_free(removal);
     return false;
@@ -321,7 +368,7 @@ record_start(struct rpcrt__live *live, const struct rpcrt__message *message)
 
 bool
 rpcrt__quarantine_passes(struct rpcrt__live *live,
-                         const struct rpcrt__message *message)
+                         struct rpcrt__message *message)
 {
     struct rpcrt__quarantine *quarantine = &live->host->actors->quarantine;
     bool is_called =
@@ -331,8 +378,16 @@ rpcrt__quarantine_passes(struct rpcrt__live *live,
     if (!message->envelope->suspect || message->envelope->proof[0] == '\0') {
         return pass(live, NULL);
     }
+    if (live->refund != NULL &&
+        strcmp(live->refund->proof, message->envelope->proof) != 0) {
+        rpcrt__quarantine_leave(live); /* the counted message has left */
+    }
+    /* No function runs before the repair, and every actor may be waiting for one. */
+    if (message->awaits_repair && message->trial == RPCRT__MARKED) {
+        message->trial = RPCRT__TOGETHER;
+    }
     /* A client waits for one trial at most. */
-    if (!pass(live, message->trial >= RPCRT__MARKED ? &quarantine->alone
+    if (!pass(live, message->trial == RPCRT__MARKED ? &quarantine->alone
                     : is_called && !live->trial.has_slot
                         ? NULL
                         : &quarantine->together)) {
@@ -341,7 +396,7 @@ rpcrt__quarantine_passes(struct rpcrt__live *live,
         }
         return false;
     }
-    if (message->trial == RPCRT__TOGETHER || message->trial == RPCRT__ALONE) {
+    if (message->trial == RPCRT__TOGETHER || live->refund != NULL) {
         return true;
     }
     if (record_start(live, message)) {

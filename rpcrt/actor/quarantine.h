@@ -16,10 +16,10 @@ void rpcrt__quarantine_init(struct rpcrt_actors *actors);
 /* Return true if the first message of a mailbox may run now. Otherwise the actor
  * is resumed later. */
 bool rpcrt__quarantine_passes(struct rpcrt__live *live,
-                              const struct rpcrt__message *message);
+                              struct rpcrt__message *message);
 
 /* Note that the turn of a message that has passed begins. If it takes long, the
- * actor's deadline must call rpcrt__quarantine_leave(). */
+ * actor's deadline must call rpcrt__quarantine_let_others_in(). */
 void rpcrt__quarantine_begin_turn(struct rpcrt__live *live);
 
 /* Note that a turn's function has returned. A message that runs alone now keeps
@@ -27,16 +27,17 @@ void rpcrt__quarantine_begin_turn(struct rpcrt__live *live);
 void rpcrt__quarantine_begin_commit(struct rpcrt__live *live,
                                     const struct rpcrt__message *message);
 
-/* Take back the count of a turn that has ended without consuming `message`. If
- * this returns true, the actor stays busy, and is resumed later. */
-bool rpcrt__quarantine_refund(struct rpcrt__live *live,
-                              struct rpcrt__message *message);
+/* Stop keeping other suspects out, although the actor's turn goes on. */
+void rpcrt__quarantine_let_others_in(struct rpcrt__live *live);
+
+/* Note that a turn has consumed its message, whose count then needs no refund. */
+void rpcrt__quarantine_keep_count(struct rpcrt__live *live);
+
+/* End an actor's trial, if it has one, and delete its count. */
+void rpcrt__quarantine_leave(struct rpcrt__live *live);
 
 /* Remove the mark or count that this process gave to the next message of an actor
  * that moves, so that a handover isn't taken for a crash. */
-void rpcrt__quarantine_acquit(const struct rpcrt__live *live);
-
-/* Stop keeping other suspects out, if the actor does. */
-void rpcrt__quarantine_leave(struct rpcrt__live *live);
+void rpcrt__quarantine_acquit(struct rpcrt__live *live);
 
 #endif

@@ -623,43 +623,111 @@ Test(crowds, keep_no_count_of_an_attempt_that_returned)
     cr_expect_eq(n_marks(&observer), 1);
 }
 
-static atomic_bool is_committing;
+static atomic_bool delays_next_change;
 
-static void
-expect_no_commit(struct rpcrt_actor *actor)
-{
-    (void)actor;
-    cr_expect_not(is_committing);
-    is_committing = ++n_entered == 1;
-}
-
-/* Hold up the first turn's commit for longer than a function is waited for. */
+/* Hold up one transaction for longer than a function is waited for. */
 static enum rpcrt_code
-commit_slowly(void *arg, struct rpcrt_ctx *ctx)
+change_slowly(void *arg, struct rpcrt_ctx *ctx)
 {
-    static atomic_flag has_waited = ATOMIC_FLAG_INIT;
-
     (void)arg;
-    if (is_committing && strstr(rpcrt_ctx_method(ctx), "Txn") != NULL &&
-        !atomic_flag_test_and_set(&has_waited)) {
+    if (strstr(rpcrt_ctx_method(ctx), "Txn") != NULL &&
+        atomic_exchange(&delays_next_change, false)) {
         bed_sleep_ms(1500);
-        is_committing = false;
     }
     return RPCRT_OK;
 }
 
-Test(crowds, stay_alone_during_a_slow_commit)
+/* Each message that remains has a mark, and only the running one has a count. A
+ * consumed one keeps both. */
+static void
+expect_one_count(struct rpcrt_actor *actor)
 {
+    (void)actor;
+    if (++n_entered == 1) {
+        delays_next_change = true;
+    } else {
+        cr_expect_eq(n_marks(&observer) +
+                         node_keys(&observer, "test/message/", "test/message0"),
+                     5);
+    }
+}
+
+static void
+try_two_suspects(bool first_fails)
+{
+    static const struct rpcrt_actor_options durable = {.durable = true};
     static const struct rpcrt_server_interceptor slow = {.begin =
-                                                             commit_slowly};
+                                                             change_slowly};
     MEMORY_STORE(stack, "inproc");
 
     oversleep(stack, 2);
     CHANNEL(store, stack_address(stack, STACK_KV), NULL);
-    blame_all(store);
-    account_on_pay = expect_no_commit;
+    blame_all(observer.store = store);
+    account_on_pay = expect_one_count;
+    account_fails_in = first_fails;
     SERVER_OF(front, front_new(store, &slow));
-    NODE_AT(node, FRONT, &strict, LEASE_MS);
+    NODE_AT(node, FRONT, &durable, LEASE_MS);
     await_delivery(&node);
     cr_expect_geq(n_entered, 2);
+}
+
+Test(crowds, stay_alone_during_a_slow_commit)
+{
+    try_two_suspects(false);
+}
+
+Test(crowds, stay_alone_until_their_count_is_deleted)
+{
+    try_two_suspects(true);
+}
+
+/* The call puts the last account ahead of those that hold all slots for work. */
+Test(crowds, go_on_when_a_client_leaves_a_suspect)
+{
+    Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
+    const Test__Actors__AccountState *reply;
+    MEMORY_STORE(stack, "inproc");
+
+    oversleep(stack, 400);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    blame_all(store);
+    account_on_pay = wait_for_permit;
+    NODE_ON(node, stack, &strict, LEASE_MS);
+    bed_await(&n_entered, 1);
+    ACTOR_CALL(call, node.channel, name_of(399), 100);
+    expect_code(call, RPCRT_DEADLINE_EXCEEDED,
+                account_get(call, &request, &reply));
+    bed_await(&n_entered, 3);
+    n_permits = UINT32_MAX;
+    await_delivery(&node);
+}
+
+static void *
+permit_after_refund(void *arg)
+{
+    while (n_marks(arg) > 1) {
+        (void)usleep(1000);
+    }
+    n_permits = UINT32_MAX;
+    return NULL;
+}
+
+/* The next owner may start its trial while this turn still runs. */
+Test(crowds, lose_their_count_in_a_handover)
+{
+    MEMORY_STORE(stack, "inproc");
+    struct node node;
+    pthread_t thread;
+
+    oversleep(stack, 1);
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    blame_all(observer.store = store);
+    account_on_pay = wait_for_permit;
+    node_start(&node, stack, &strict, LEASE_MS);
+    bed_await(&n_entered, 1);
+    cr_assert_eq(n_marks(&observer), 2);
+    cr_assert_eq(pthread_create(&thread, NULL, permit_after_refund, &observer),
+                 0);
+    node_stop(&node);
+    (void)pthread_join(thread, NULL);
 }
