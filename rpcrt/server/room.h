@@ -61,7 +61,6 @@ struct rpcrt__room {
     uint32_t n_notices;       /* grants that the sender doesn't know of yet */
     size_t overdrawn;         /* replies that count on top of the limit */
     atomic_uint bulky;        /* a bit for each method that has had one */
-    atomic_bool is_crowded;   /* half is taken, or somebody waits */
     atomic_bool is_congested; /* HTTP: output waits for the connection */
     /* A native client may begin messages without asking until their total cost,
      * `begun`, reaches `allowed`. */
