@@ -22,10 +22,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from statistics import median
 
-from pairs import call_turns, codec_turns, order
+from pairs import Filter, call_turns, codec_turns, order
 
 DRAWS = 1000
 DEARER = 1.03
+# A row that seems slower is measured again, with this many times the pairs.
+AGAIN = 5
+NOT_SLOWER = "not slower"
 SHAPED = ("codec", "messages")
 # Messages has many rows, so each of its runs gets only this share of SECONDS.
 MESSAGES_SHARE = 0.15
@@ -125,7 +128,7 @@ def measure(folder: Path, row: Row, seconds: float, bodies: Path) -> Sample:
 
 
 def small_turns(
-    bench: str, folders: list[Path], seconds: float, pairs: int
+    bench: str, folders: list[Path], seconds: float, pairs: int, wants: Filter
 ) -> Iterator[tuple[str, int, Sample]]:
     """Yield a row's name, the index of a build's folder, and a sample."""
     with tempfile.TemporaryDirectory() as scratch:
@@ -134,20 +137,20 @@ def small_turns(
         (bodies / "grpc").write_bytes(b"\0\0\0\0\x42\x0a\x40" + b"x" * 64)
         (bodies / "json").write_text(json.dumps({"payload": "eHh4" * 21 + "eA=="}))
         for pair in range(pairs):
-            for row in ROWS[bench]:
+            for row in (row for row in ROWS[bench] if wants(row.text)):
                 for i in order(pair):
                     yield row.text, i, measure(folders[i], row, seconds, bodies)
 
 
 def shaped_turns(
-    bench: str, folders: list[Path], seconds: float, pairs: int
+    bench: str, folders: list[Path], seconds: float, pairs: int, wants: Filter
 ) -> Iterator[tuple[str, int, Sample]]:
     """Yield the same for the benchmarks with real messages."""
     shapes = [folder / "shapes" for folder in folders]
     if bench == "codec":
-        turns = codec_turns(shapes, pairs)
+        turns = codec_turns(shapes, pairs, wants)
     else:
-        turns = call_turns(shapes, pairs, seconds * MESSAGES_SHARE)
+        turns = call_turns(shapes, pairs, seconds * MESSAGES_SHARE, wants)
     return ((row, i, Sample(sample.per_s, sample.cpu_us)) for row, i, sample in turns)
 
 
@@ -188,28 +191,43 @@ def report(bench: str, old: dict[str, list[Sample]], new: dict[str, list[Sample]
             print(f" {ratio:6.3f} {f'{low:.3f}-{high:.3f}':>12}", end="")
         switches = [median(s.switches for s in side[row]) for side in (old, new)]
         result["switches"] = {"old": switches[0], "new": switches[1]}
-        result["verdict"] = " and ".join(verdicts) or "not slower"
+        result["verdict"] = " and ".join(verdicts) or NOT_SLOWER
         print(f" {switches[1] / switches[0]:8.2f}x" if switches[0] else "", end="")
         print("  " + " and ".join(verdicts) if verdicts else "")
         results.append(result)
     return results
 
 
+def compare(
+    bench: str, folders: list[Path], seconds: float, pairs: int, wants: Filter
+) -> dict[object, dict[str, object]]:
+    """Measure and print a table. Return its results by row."""
+    sides: list[dict[str, list[Sample]]] = [{}, {}]
+    turns = shaped_turns if bench in SHAPED else small_turns
+    began = time.monotonic()
+    for row, i, sample in turns(bench, folders, seconds, pairs, wants):
+        sides[i].setdefault(row, []).append(sample)
+    results = report(bench, *sides)
+    print(f"{pairs} pairs in {time.monotonic() - began:.0f} s", flush=True)
+    return {result["row"]: result for result in results}
+
+
 def main() -> None:
     folders = [Path(sys.argv[1]), Path(sys.argv[2])]
     seconds, pairs = float(sys.argv[3]), int(sys.argv[4])
     known = [*ROWS, *(SHAPED if (folders[0] / "shapes").exists() else ())]
-    results = []
+    results: list[dict[str, object]] = []
     for bench in sys.argv[5:] or known:
         if bench not in known:
             sys.exit(f"against: BENCH={bench}: with that commit, choose from {', '.join(known)}")
-        sides: list[dict[str, list[Sample]]] = [{}, {}]
-        turns = shaped_turns if bench in SHAPED else small_turns
-        began = time.monotonic()
-        for row, i, sample in turns(bench, folders, seconds, pairs):
-            sides[i].setdefault(row, []).append(sample)
-        results += report(bench, *sides)
-        print(f"{pairs} pairs in {time.monotonic() - began:.0f} s", flush=True)
+        table = compare(bench, folders, seconds, pairs, lambda _: True)
+        flagged = {row for row, result in table.items() if result["verdict"] != NOT_SLOWER}
+        if flagged:
+            print("\nMeasuring the flagged rows again.", flush=True)
+            table |= compare(bench, folders, seconds, AGAIN * pairs, flagged.__contains__)
+        results += table.values()
+    slower = [f"{r['bench']}: {r['row']}" for r in results if r["verdict"] != NOT_SLOWER]
+    print(f"\n{len(slower)} of {len(results)} rows were flagged twice.", *slower, sep="\n  ")
     (folders[1] / "against.json").write_text(json.dumps(results, indent=2) + "\n")
 
 

@@ -4,7 +4,7 @@ Each pair of turns has new processes, because a process's addresses change its s
 """
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from itertools import product
 from pathlib import Path
@@ -16,14 +16,20 @@ from inputs import TITLES, scratch_inputs
 
 # A row's name, the index of the build's folder, and what was measured.
 Turn = tuple[str, int, messages.Sample]
+# Says by a row's name whether to measure it.
+Filter = Callable[[str], bool]
 
 
 def order(pair: int) -> tuple[int, int]:
     return (1, 0) if pair % 2 else (0, 1)
 
 
-def codec_turns(folders: Sequence[Path], pairs: int) -> Iterator[Turn]:
-    shapes = report.chosen("BENCH_ROWS", TITLES)
+def codec_turns(folders: Sequence[Path], pairs: int, wants: Filter) -> Iterator[Turn]:
+    shapes = [
+        shape
+        for shape in report.chosen("BENCH_ROWS", TITLES)
+        if any(wants(f"{operation} {shape}") for operation in codec.OPERATIONS)
+    ]
     with scratch_inputs(folders[-1] / "shapes.binpb") as inputs:
         for shape in shapes:
             inputs.write(shape, with_json=True)
@@ -35,23 +41,31 @@ def codec_turns(folders: Sequence[Path], pairs: int) -> Iterator[Turn]:
                     os.sched_setaffinity(side.process.pid, {max(os.sched_getaffinity(0))})
                     side.ask("load", shape)
                 for operation, i in product(codec.OPERATIONS, order(pair)):
-                    if codec.applies(operation, shape):
+                    if codec.applies(operation, shape) and wants(f"{operation} {shape}"):
                         us = float(sides[i].ask("time", operation)) / 1000
                         yield f"{operation} {shape}", i, messages.Sample(us, 1e6 / us)
 
 
-def call_turns(folders: Sequence[Path], pairs: int, seconds: float) -> Iterator[Turn]:
+def call_turns(
+    folders: Sequence[Path], pairs: int, seconds: float, wants: Filter
+) -> Iterator[Turn]:
     shapes = report.chosen("BENCH_ROWS", TITLES)
     sizes: dict[str, int] = {}
     with scratch_inputs(folders[-1] / "shapes.binpb") as inputs:
         for shape in shapes:
             inputs.write(shape, with_json=False)
         for pair, table, scheme in product(range(pairs), messages.COMMANDS, messages.SCHEMES):
+            rows = [
+                shape
+                for shape in shapes
+                if shape in messages.TABLES[table].shapes and wants(f"{table} {scheme}:// {shape}")
+            ]
+            if not rows:
+                continue
             with ExitStack() as stack:
                 sides = [messages.own_column(table, scheme, f"{f}/calls_rpcrt") for f in folders]
                 for side in sides:
                     stack.enter_context(closing(side))
-                rows = [shape for shape in shapes if shape in messages.TABLES[table].shapes]
                 for shape, i in product(rows, order(pair)):
                     row = f"{table} {scheme}:// {shape}"
                     sides[i].client.ask("load", inputs.folder / f"{shape}.bin")
