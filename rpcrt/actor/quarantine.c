@@ -10,9 +10,10 @@
  *   UNMARKED --it gets the mark--> TOGETHER
  *   UNMARKED --it has a mark-----> MARKED
  *
- * An actor has a count only while it holds the gate `alone`. When it leaves without
- * having consumed the message, the count is deleted before the gate opens. So no
- * restart, and no other message's crash, is held against a message.
+ * If an attempt ends and the message stays, its count is deleted before the next
+ * suspect runs. So no restart is held against a message, and no other's crash,
+ * unless its function has outlasted QUARANTINE_NS. A turn that is still running
+ * keeps its count in a handover, because it may hang or crash yet.
  *
  * The mark and the counts name the fence (the revision at which the process took
  * the shard). So an attempt counts once, even if its transaction is retried.
@@ -30,7 +31,7 @@
 #define QUARANTINE_NS (1000 * RPCRT__MS)
 #define FENCE_SIZE 17u
 
-static void refund(struct rpcrt__live *live, struct rpcrt__gate *gate);
+static void refund(struct rpcrt__live *live);
 
 /* -- running together or alone --------------------------------------------- */
 
@@ -79,7 +80,7 @@ void
 rpcrt__quarantine_leave(struct rpcrt__live *live)
 {
     if (live->refund != NULL) {
-        refund(live, rpcrt__ticket_detach(&live->trial));
+        refund(live);
     }
     rpcrt__quarantine_let_others_in(live);
 }
@@ -239,14 +240,14 @@ unmark(const struct rpcrt__live *live, const char *proof)
     }
 }
 
-/* Start deleting an actor's count, and keep a slot of `gate` until it is gone. */
+/* Start deleting an actor's count, and keep its slot until that is done. */
 static void
-refund(struct rpcrt__live *live, struct rpcrt__gate *gate)
+refund(struct rpcrt__live *live)
 {
     struct rpcrt__removal *removal = live->refund;
 
     live->refund = NULL;
-    removal->gate = gate;
+    removal->gate = rpcrt__ticket_detach(&live->trial);
     erase(removal);
 }
 
@@ -261,14 +262,11 @@ rpcrt__quarantine_keep_count(struct rpcrt__live *live)
 }
 
 void
-rpcrt__quarantine_acquit(struct rpcrt__live *live)
+rpcrt__quarantine_acquit(const struct rpcrt__live *live)
 {
     const struct rpcrt__message *message = rpcrt__mailbox_first(live);
 
     RPCRT__HOLDS(&live->host->actors->lock);
-    if (live->busy && live->refund != NULL) {
-        refund(live, NULL); /* the turn may outlast the handover */
-    }
     if (message != NULL && message->has_own_mark) {
         unmark(live, message->envelope->proof);
     }
@@ -386,7 +384,7 @@ rpcrt__quarantine_passes(struct rpcrt__live *live,
     if (message->awaits_repair && message->trial == RPCRT__MARKED) {
         message->trial = RPCRT__TOGETHER;
     }
-    /* A client waits for one trial at most. */
+    /* A client's actor goes first in line. */
     if (!pass(live, message->trial == RPCRT__MARKED ? &quarantine->alone
                     : is_called && !live->trial.has_slot
                         ? NULL

@@ -36,8 +36,8 @@ void rpcrt__quarantine_keep_count(struct rpcrt__live *live);
 /* End an actor's trial, if it has one, and delete its count. */
 void rpcrt__quarantine_leave(struct rpcrt__live *live);
 
-/* Remove the mark or count that this process gave to the next message of an actor
- * that moves, so that a handover isn't taken for a crash. */
-void rpcrt__quarantine_acquit(struct rpcrt__live *live);
+/* Remove the mark that this process gave to the next message of an actor that
+ * moves, so that a handover isn't taken for a crash. */
+void rpcrt__quarantine_acquit(const struct rpcrt__live *live);
 
 #endif

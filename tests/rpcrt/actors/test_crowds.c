@@ -575,6 +575,14 @@ Test(crowds, that_wait_for_repair_outlast_restarts)
 
 static struct node observer;
 
+static void
+await_entries(unsigned n)
+{
+    while (n_entered < n) {
+        (void)usleep(1000);
+    }
+}
+
 /* Fail twice. Each attempt must be counted, or a later one could crash unseen. */
 static void
 fail_twice(struct rpcrt_actor *actor)
@@ -618,7 +626,7 @@ Test(crowds, keep_no_count_of_an_attempt_that_returned)
     blame_all(observer.store = store);
     account_on_pay = fail_always;
     node_start(&node, stack, &patient, LEASE_MS);
-    bed_await(&n_entered, 1);
+    await_entries(1);
     node_stop(&node);
     cr_expect_eq(n_marks(&observer), 1);
 }
@@ -681,7 +689,8 @@ Test(crowds, stay_alone_until_their_count_is_deleted)
     try_two_suspects(true);
 }
 
-/* The call puts the last account ahead of those that hold all slots for work. */
+/* A call puts its account ahead of those that hold all slots for work. A third of
+ * the accounts have no such slot. */
 Test(crowds, go_on_when_a_client_leaves_a_suspect)
 {
     Test__Actors__GetRequest request = TEST__ACTORS__GET_REQUEST__INIT;
@@ -693,41 +702,14 @@ Test(crowds, go_on_when_a_client_leaves_a_suspect)
     blame_all(store);
     account_on_pay = wait_for_permit;
     NODE_ON(node, stack, &strict, LEASE_MS);
-    bed_await(&n_entered, 1);
-    ACTOR_CALL(call, node.channel, name_of(399), 100);
-    expect_code(call, RPCRT_DEADLINE_EXCEEDED,
-                account_get(call, &request, &reply));
-    bed_await(&n_entered, 3);
+    await_entries(1);
+    for (unsigned i = 0; i < 400; i += 25) {
+        ACTOR_CALL(call, node.channel, name_of(i), 30);
+        if (account_get(call, &request, &reply) != RPCRT_OK) {
+            cr_expect_eq(rpcrt_call_code(call), RPCRT_DEADLINE_EXCEEDED);
+        }
+    }
+    await_entries(3);
     n_permits = UINT32_MAX;
     await_delivery(&node);
-}
-
-static void *
-permit_after_refund(void *arg)
-{
-    while (n_marks(arg) > 1) {
-        (void)usleep(1000);
-    }
-    n_permits = UINT32_MAX;
-    return NULL;
-}
-
-/* The next owner may start its trial while this turn still runs. */
-Test(crowds, lose_their_count_in_a_handover)
-{
-    MEMORY_STORE(stack, "inproc");
-    struct node node;
-    pthread_t thread;
-
-    oversleep(stack, 1);
-    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
-    blame_all(observer.store = store);
-    account_on_pay = wait_for_permit;
-    node_start(&node, stack, &strict, LEASE_MS);
-    bed_await(&n_entered, 1);
-    cr_assert_eq(n_marks(&observer), 2);
-    cr_assert_eq(pthread_create(&thread, NULL, permit_after_refund, &observer),
-                 0);
-    node_stop(&node);
-    (void)pthread_join(thread, NULL);
 }
