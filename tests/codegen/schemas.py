@@ -220,8 +220,8 @@ def try_grpc_proto(prefix: Path) -> None:
 
 
 def check_short_names(project: Project) -> None:
-    """The option in messages.md gives the names that the page lists."""
-    page = (TOP / 'rpcrt/docs/messages.md').read_text('utf-8')
+    """The option in the code generator's page gives the names that the page lists."""
+    page = (TOP / 'codegen/README.md').read_text('utf-8')
     (options, text), = re.findall(r'^RPCRT_OPTIONS := (.*)\n```\n\n(.*)', page, re.MULTILINE)
     project.make(f'RPCRT_OPTIONS={options}', 'gen/grpc/testing/test.client.o')
     headers = ''.join(path.read_text('utf-8') for path in Path('gen').rglob('*.h'))
