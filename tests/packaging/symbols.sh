@@ -6,6 +6,7 @@
 # librpcrt's state. A static client contains only the parts that it uses.
 set -u
 lib=${BUILD:-build}/release/lib
+others=$(sh tests/support/libraries.sh "$lib/..")
 failed=0
 
 # only LIBRARY PATTERN: nothing but symbols like that, and some of them.
@@ -53,7 +54,7 @@ fi
 program=$(mktemp)
 trap 'rm -f "$program"' EXIT
 for libraries in "-L$lib -lrpcrt-actor -lrpcrt" \
-    "$lib/librpcrt-actor.a $lib/librpcrt.a $lib/librpcrt-wkt.a -lprotobuf-c -lmbedtls -lmbedx509 -lmbedcrypto"; do
+    "$lib/librpcrt-actor.a $lib/librpcrt.a $lib/librpcrt-wkt.a $others"; do
     # shellcheck disable=SC2086 # several words
     "${CC:-gcc}" -Irpcrt/include -o "$program" tests/packaging/addons.c $libraries -pthread &&
         LD_LIBRARY_PATH=$lib "$program" || failed=1
@@ -79,8 +80,7 @@ link_client() {
     shift
     # shellcheck disable=SC2086 # several words
     echo 'int main(void) { return 0; }' | "${CC:-gcc}" -o "$program" -x c - -x none -Wl,--gc-sections,-S $used \
-        "$lib/librpcrt-kv.a" "$@" "$lib/librpcrt.a" "$lib/librpcrt-wkt.a" -lprotobuf-c -lmbedtls -lmbedx509 \
-        -lmbedcrypto -pthread || failed=1
+        "$lib/librpcrt-kv.a" "$@" "$lib/librpcrt.a" "$lib/librpcrt-wkt.a" $others || failed=1
 }
 
 obj=$lib/../obj/rpcrt
@@ -91,7 +91,7 @@ for client in 'native client' 'gRPC client'; do
         client_lacks JSON 'rpcrt__json_cache_clear' "$obj"/wire/json/parse.o "$obj"/wire/json/print.o \
             "$obj"/wire/json/type.o
     else
-        link_client rpcrt_http_enable_clients "$lib/librpcrt-http.a" -lnghttp2 -lssl -lcrypto -lz
+        link_client rpcrt_http_enable_clients "$lib/librpcrt-http.a"
         client_lacks 'the HTTP server' 'none' "$obj"/http/server/*.o "$obj"/http/rest/*.o
     fi
     # A call can have a handler's context as its parent.
