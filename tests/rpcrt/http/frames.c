@@ -233,3 +233,30 @@ h2_expect_end(struct visitor *visitor)
     cr_assert_neq(errno, EAGAIN, "the server does not close");
     return why;
 }
+
+bool
+h2_closes_if_malformed(void)
+{
+    return nghttp2_version(0x014300) != NULL &&
+           nghttp2_version(0x014500) == NULL;
+}
+
+void
+h2_expect_error(struct visitor *visitor, const struct ground *ground,
+                uint32_t stream, uint32_t why)
+{
+    bool closes = why == NGHTTP2_FLOW_CONTROL_ERROR
+                      ? nghttp2_version(0x014300) != NULL
+                      : h2_closes_if_malformed();
+    struct answer answer;
+
+    if (!closes) {
+        cr_assert(h2_answer(visitor, stream, &answer));
+        cr_assert(answer.reset);
+        cr_assert_eq(answer.why, why);
+        return;
+    }
+    cr_assert_eq(h2_expect_end(visitor), why);
+    visitor_leave(visitor);
+    h2_come(visitor, ground);
+}

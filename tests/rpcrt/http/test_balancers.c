@@ -161,7 +161,8 @@ probe_without_host(const struct ground *ground, bool h2)
 
 Test(http_balancers, a_probe_without_a_host_is_logged_once)
 {
-    for (unsigned i = 0; i < 2; i++) {
+    /* Where nghttp2 closes the connection, it doesn't report the request. */
+    for (unsigned i = 0; i < (h2_closes_if_malformed() ? 1u : 2u); i++) {
         struct warnings warnings = {.text = "without :authority or Host"};
         const struct ground_options options = {
             .server = {.log = count, .log_arg = &warnings}};

@@ -2,8 +2,10 @@
  * What other implementations expect: gRPC's header for retries, and room in newer
  * versions of nghttp2 for answers that come too late.
  */
+#define _GNU_SOURCE /* RTLD_NEXT */
 #include "rpcrt/http/host.h"
 
+#include <dlfcn.h>
 #include <nghttp2/nghttp2.h>
 #include <rpcrt/retry.h>
 #include <string.h>
@@ -87,8 +89,14 @@ void
 nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_t burst,
                                      uint64_t rate)
 {
-    (void)option;
-    (void)burst;
+    void (*real)(nghttp2_option *, uint64_t, uint64_t);
+    void *found = dlsym(RTLD_NEXT, __func__);
+
+    /* The tests may run with a newer library than they were built with. */
+    if (found != NULL) {
+        memcpy(&real, &found, sizeof real);
+        real(option, burst, rate);
+    }
     atomic_store(&glitches_a_second, (unsigned)rate);
 }
 
