@@ -94,6 +94,8 @@ Test(fixes, begin_each_union_with_its_first_member_whoever_wrote_it)
     static const char *const forms[] = {"{0}", "{ {0} }"};
     static const char as[] =
         "struct  Codegen__V1__Fields\n"
+        "  union {\n"
+        "    ProtobufCBinaryData data;\n"
         "    , 0, 0,NULL, N__NOT_SET, {0}, T__NOT_SET, {0}, "
         "D__NOT_SET, %s, I__NOT_SET, {0} }\n";
     char expected_text[256], text[256];
@@ -102,6 +104,36 @@ Test(fixes, begin_each_union_with_its_first_member_whoever_wrote_it)
     (void)snprintf(expected_text, sizeof expected_text, as, "{{0,NULL}}");
     for (i = 0; i < sizeof forms / sizeof forms[0]; i++) {
         (void)snprintf(text, sizeof text, as, forms[i]);
+        cr_expect_str_eq(fixes_apply(&model, name, text), expected_text);
+    }
+}
+
+/* From 1.5.1 on, protoc-gen-c puts the largest member of a union first. It indents
+ * the values in 1.5.1, and not in 1.5.2. */
+Test(fixes, begin_a_sorted_union_with_the_member_that_is_declared_first)
+{
+    static const char as[] = "struct  Codegen__V1__Paint\n"
+                             "  union {\n"
+                             "    /*\n"
+                             "     * A comment.\n"
+                             "     */\n"
+                             "    %s;\n"
+                             "    int32_t other;\n"
+                             "  };\n"
+                             "%s, P__NOT_SET, %s }\n";
+    static const char *const cases[][2] = {
+        {"Codegen__V1__Paint__Colour colour",
+         "{(Codegen__V1__Paint__Colour)0}"},
+        {"char *name", "{0}"},
+        {"ProtobufCBinaryData sample", "{{0,NULL}}"}};
+    char expected_text[256], text[256];
+
+    for (size_t i = 0; i < 2 * (sizeof cases / sizeof cases[0]); i++) {
+        const char *indent = i % 2 == 0 ? "    " : "";
+
+        (void)snprintf(text, sizeof text, as, cases[i / 2][0], indent, "{0}");
+        (void)snprintf(expected_text, sizeof expected_text, as, cases[i / 2][0],
+                       indent, cases[i / 2][1]);
         cr_expect_str_eq(fixes_apply(&model, name, text), expected_text);
     }
 }
