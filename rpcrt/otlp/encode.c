@@ -4,8 +4,11 @@
  */
 #include "otlp/exporter.h"
 
+#include "core/observer.h"
 #include "wire/protobuf/fields.h"
 #include <string.h>
+
+#define SYSTEM "rpcrt"
 
 /* Field numbers, by message. */
 enum { REQUEST_RESOURCE_SPANS = 1 };
@@ -191,6 +194,8 @@ otlp_encode_span(const struct rpcrt_span *span,
     uint8_t fields[OTLP_ENCODED_SIZE];
     char name[OTLP_NAME_SIZE];
     uint8_t *at = fields;
+    /* The conventions have fixed names for a method that the server lacks. */
+    bool is_known = strcmp(span->method, RPCRT__OTHER_METHOD) != 0;
 
     otlp_name_copy(span->method + (span->method[0] == '/'), name);
     at = put_bytes(at, SPAN_TRACE_ID, trace->trace_id, sizeof trace->trace_id);
@@ -199,13 +204,14 @@ otlp_encode_span(const struct rpcrt_span *span,
         at = put_bytes(at, SPAN_PARENT_ID, trace->parent_id, sizeof none);
         flags |= span->server ? FLAG_PARENT_REMOTE : 0;
     }
-    at = rpcrt__put_text_field(at, SPAN_NAME, name);
+    at = rpcrt__put_text_field(at, SPAN_NAME, is_known ? name : SYSTEM);
     at = rpcrt__put_varint_field(at, SPAN_KIND,
                                  span->server ? KIND_SERVER : KIND_CLIENT);
     at = put_fixed(at, SPAN_START, start_us * 1000, 8);
     at = put_fixed(at, SPAN_END, (start_us + span->duration_us) * 1000, 8);
-    at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.system.name", "rpcrt");
-    at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.method", name);
+    at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.system.name", SYSTEM);
+    at = put_attribute(at, SPAN_ATTRIBUTES, "rpc.method",
+                       is_known ? name : "_OTHER");
     at = put_status(at, span);
     at = put_peer(at, peer);
     at = put_fixed(at, SPAN_FLAGS, flags, 4);

@@ -10,7 +10,8 @@
  *
  * A span carries its ids, method, side, times and status code, and a client's
  * span also the server's address. Error messages, metadata (including
- * "tracestate") and message fields are never sent.
+ * "tracestate") and message fields are never sent. The span of a call to an
+ * unknown method is called "rpcrt", and its rpc.method is "_OTHER".
  *
  * An exporter reads OpenTelemetry's environment variables, such as
  * OTEL_SERVICE_NAME and OTEL_SDK_DISABLED, which are listed below. The URL and

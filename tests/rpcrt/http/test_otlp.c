@@ -250,6 +250,22 @@ Test(otlp, marks_only_a_servers_own_faults_as_its_errors, .timeout = 60)
     (void)collector_close(&collector);
 }
 
+/* OpenTelemetry's conventions prescribe both names. */
+Test(otlp, names_an_unknown_method_by_the_conventions, .timeout = 60)
+{
+    const struct rpcrt_span span = {
+        .method = "other", .server = true, .code = RPCRT_UNIMPLEMENTED};
+    struct collector collector;
+
+    collector_open(&collector, "", OPTIONS(0));
+    rpcrt_otlp_span(collector.otlp, &span);
+    request_take(&collector);
+    respond(&collector, ACCEPTED);
+    cr_assert_eq(count(&collector, "rpc.method\x12\x08\n\x06_OTHER"), 1);
+    cr_assert_eq(count(&collector, "\x2a\x05rpcrt"), 1); /* field 5: the name */
+    (void)collector_close(&collector);
+}
+
 Test(otlp, cuts_long_names_and_keeps_a_path, .timeout = 60)
 {
     static char name[2000];
