@@ -36,11 +36,20 @@ groups:
           description: >-
             It has lost its store, or the leader of its cluster. 'kvctl doctor' says more.
 
+      # A code's series appears with its first calls, which increase() misses. So a series that is
+      # new at a server that was already up counts with its whole value.
       - alert: CallsFailing
         expr: >-
-          sum by (job, instance) (rate(rpcrt_server_calls_total{code=~
+          sum by (job, instance) (
+          (rpcrt_server_calls_total{code=~
+          "DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL|UNKNOWN|DATA_LOSS"}
+          unless rpcrt_server_calls_total offset 5m) and on (job, instance) (up offset 5m == 1)
+          or increase(rpcrt_server_calls_total{code=~
           "DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|UNAVAILABLE|INTERNAL|UNKNOWN|DATA_LOSS"}[5m]))
-          / sum by (job, instance) (rate(rpcrt_server_calls_total[5m])) > 0.1
+          / sum by (job, instance) (
+          (rpcrt_server_calls_total unless rpcrt_server_calls_total offset 5m)
+          and on (job, instance) (up offset 5m == 1)
+          or increase(rpcrt_server_calls_total[5m])) > 0.1
         for: 2m
         labels:
           severity: critical

@@ -38,7 +38,9 @@ typedef void rpcrt_text_fn(void *arg, const char *text, size_t size);
  *   rpcrt_server_call_seconds_bucket{method="/kv.v1.Kv/Put",le="0.000512"} 9
  *   rpcrt_server_queue_seconds_sum{method="/kv.v1.Kv/Put"} 0.000420
  *
- * The last is a histogram of rpcrt_ctx_queued_us().
+ * The last is a histogram of rpcrt_ctx_queued_us(). A code's series appears with
+ * its first calls, which Prometheus's rate() therefore misses. The services' alert
+ * CallsFailing shows how to count them too.
  *
  * Any thread may call this, even while calls are running.
  */

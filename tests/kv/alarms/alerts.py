@@ -31,7 +31,7 @@ class Prometheus:
 
     def __init__(self, ground: Ground, jobs: dict[str, list[Program]]) -> None:
         rules = (SERVICES / "alerts.yml").read_text()
-        rules = rules.replace("[5m]", "[4s]")
+        rules = rules.replace("[5m]", "[4s]").replace("offset 5m", "offset 4s")
         (ground.folder / "alerts.yml").write_text(re.sub(r"for: \w+", "for: 1s", rules))
         config = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
@@ -86,6 +86,36 @@ class Prometheus:
 def rules_check(ground: Ground) -> None:
     """As they are shipped, by Prometheus's own tool."""
     ground.do("promtool", "check", "rules", "--lint-fatal", str(SERVICES / "alerts.yml"))
+    first_burst_check(ground)
+
+
+def first_burst_check(ground: Ground) -> None:
+    """A code's first calls count, but not the old calls of a server that Prometheus has just found."""
+
+    def series(instance: str, up: str, good: str, bad: str) -> list[dict[str, str]]:
+        labels = f'job="kvd",instance="{instance}"'
+        return [
+            {"series": f"up{{{labels}}}", "values": up},
+            {"series": f'rpcrt_server_calls_total{{{labels},code="OK"}}', "values": good},
+            {"series": f'rpcrt_server_calls_total{{{labels},code="INTERNAL"}}', "values": bad},
+        ]
+
+    def alerting(minute: int, *instances: str) -> dict[str, object]:
+        return {
+            "expr": 'count by (instance) (ALERTS{alertname="CallsFailing",alertstate="firing"})',
+            "eval_time": f"{minute}m",
+            "exp_samples": [{"labels": f'{{instance="{one}"}}', "value": 1} for one in instances],
+        }
+
+    test = {
+        "interval": "1m",
+        "input_series": series("burst", "1x20", "0+10x20", "_x10 500x10")
+        + series("found", "_x10 1x10", "_x10 900+10x10", "_x10 500x10"),
+        "promql_expr_test": [alerting(9), alerting(13, "burst"), alerting(17)],
+    }
+    file = ground.folder / "first_burst.yml"
+    file.write_text(json.dumps({"rule_files": [str(SERVICES / "alerts.yml")], "tests": [test]}))
+    ground.do("promtool", "test", "rules", str(file))
 
 
 def firing(prometheus: Prometheus) -> set[str]:
