@@ -46,7 +46,9 @@ common_trim_if_idle(void)
         last.size = size;
     }
     if (last.idle_s >= IDLE_S && size - last.size >= GROWN_MIN) {
+#ifdef __GLIBC__ /* musl frees its unused pages by itself */
         (void)malloc_trim(0);
+#endif
         last.size = common_process_memory().own;
     }
 }

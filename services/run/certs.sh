@@ -55,12 +55,12 @@ run() {
     fi
 }
 
-# Print midnight of a day, in the format that `openssl ca` expects.
+# Print midnight of the day that is $1 days from now, in the format that `openssl ca` expects.
 day() {
-    date -u -d "$1" +%Y%m%d000000Z
+    date -u -d "@$(($(date +%s) + $1 * 86400))" +%Y%m%d000000Z
 }
-yesterday=$(day '1 day ago')
-next_year=$(day '365 days')
+yesterday=$(day -1)
+next_year=$(day 365)
 
 # Use this configuration instead of the machine's own.
 cat >db/config <<CONFIG

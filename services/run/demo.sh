@@ -56,8 +56,12 @@ status_of() {
     petctl --json show "$1" | member status
 }
 
+# Print a time in milliseconds. Some versions of date ignore the 3 of %3N, and others have no %N.
 milliseconds() {
-    date +%s%3N
+    case $(date +%N) in
+    [0-9]????????) date +%s%N | sed 's/......$//' ;;
+    *) awk '{ printf "%.0f\n", $1 * 1000 }' /proc/uptime ;;
+    esac
 }
 
 heading 'Secrets: certificates, tokens, and the keys that card numbers go by'

@@ -28,7 +28,10 @@ pause() {
     if [ -t 0 ] && [ "$group" = "$front" ]; then
         printf '\nPress Enter, or wait %s s (PACE=SECONDS sets that, PACE=0: no pauses) ' "$PACE"
         # Read in the background, so that this shell handles signals at once.
-        bound timeout --foreground "$PACE" head -n 1 </dev/tty >/dev/null &
+        # BusyBox's timeout lacks the flag, and always leaves the command in the foreground.
+        flag=--foreground
+        timeout $flag 9 true 2>/dev/null || flag=
+        bound timeout $flag "$PACE" head -n 1 </dev/tty >/dev/null &
         if wait "$!"; then
             printf '\033[A' # Enter has begun a new line
         fi
@@ -92,7 +95,17 @@ expect() {
 # Execute a command that gets SIGTERM when this shell exits, even after `kill -9` or when
 # the terminal is closed.
 bound() {
-    exec setpriv --pdeathsig TERM "$@"
+    ! setpriv --pdeathsig TERM true 2>/dev/null || exec setpriv --pdeathsig TERM "$@"
+    # Without util-linux, watch the command's parent instead. The watcher's folder in /proc
+    # stays with this process, even if its id is used again.
+    # shellcheck disable=SC2016 # the new shell expands it
+    exec sh -c '(
+        trap "" HUP
+        cd /proc/$$ || exit
+        while grep -qs "^PPid:.$PPID\$" status; do sleep 0.5; done
+        ! grep -qs . status || kill $$
+    ) </dev/null >/dev/null 2>&1 &
+    exec "$@"' sh "$@"
 }
 
 # Start a daemon in the background, and wait until it listens on N addresses:

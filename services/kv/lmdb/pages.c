@@ -17,6 +17,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#if MDB_VERSION_MAJOR != 0
+#error                                                                         \
+    "kvd needs LMDB 0.9: it checks that version's pages, and 1.0 has other ones"
+#endif
+
 #define MAGIC 0xbeefc0deu
 #define VERSION 1u
 #define PAGE_SIZE_MIN 4096u
