@@ -9,7 +9,7 @@
 #include <string.h>
 #include <utf8proc.h>
 
-#define PAGE_SIZE 100u
+#define PER_PAGE 100u
 #define KEY_SIZE 1024u
 #define DESCRIPTION_SIZE 4096u
 #define TRIES_MAX 5u
@@ -113,7 +113,7 @@ stock_read(struct cli *cli, struct stock *ret_stock)
     bool ok = stock.ids != NULL && stock.names != NULL;
 
     request.with_unavailable = true;
-    request.page_size = PAGE_SIZE;
+    request.page_size = PER_PAGE;
     request.page_token = token;
     do {
         ok = ok && petstore_list_pets(cli->call, &request, &reply) == RPCRT_OK;

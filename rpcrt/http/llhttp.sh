@@ -2,8 +2,11 @@
 # Put llhttp's source into FOLDER/usr/share, laid out as in Debian's package node-llhttp.
 #   sh rpcrt/http/llhttp.sh FOLDER
 # The source is the folder or archive that LLHTTP_SOURCE names. Otherwise apt downloads that
-# package, without root and without installing it; PACKAGES=no forbids this.
+# package, without root and without installing it. Without apt, or if the package has no C files, the
+# source is the archive of rpcrt/packaging/pins.txt. PACKAGES=no forbids both downloads.
 set -eu
+# shellcheck source=rpcrt/transport/nng/common.sh
+. "$(dirname "$0")/../transport/nng/common.sh"
 
 mkdir -p "$1"
 folder=$(cd "$1" && pwd)
@@ -13,32 +16,46 @@ source=${LLHTTP_SOURCE:-}
 
 fail() {
     tail -n 5 "$log" >&2
-    echo "llhttp: can't get its source: $* (all of it: $log)" >&2
-    echo 'llhttp: install libllhttp-dev, or on Debian 12 node-llhttp, and call make again;' \
+    echo "llhttp: can't get its source: $*" >&2
+    echo "llhttp: install your system's package for it, and run make again;" \
         'or set LLHTTP_SOURCE to a release of llhttp; or build with HTTP=no' >&2
     exit 1
 }
 
 own_apt() {
-    (cd "$new" && apt-get -q -o APT::Sandbox::User="$(id -un)" "$@") >>"$log" 2>&1
+    (cd "$new" && limited apt-get -q -o APT::Sandbox::User="$(id -un)" "$@") >>"$log" 2>&1
 }
 
-download() {
-    [ "${PACKAGES:-}" != no ] || fail 'PACKAGES=no forbids downloading it'
-    command -v apt-get >/dev/null || fail 'there is no apt-get'
+download_package() {
+    command -v apt-get >/dev/null || return 1
     own_apt download node-llhttp && return
     # The machine's package lists are missing or old, so get our own.
     mkdir -p "$new/lists/partial" "$new/cache/archives/partial"
     set -- -o Dir::State::lists="$new/lists" -o Dir::Cache="$new/cache" -o Acquire::Languages=none
     own_apt "$@" update || true
-    own_apt "$@" download node-llhttp || fail 'apt has no package node-llhttp'
+    own_apt "$@" download node-llhttp
+}
+
+# Set $source to a download, and $origin to its description.
+download() {
+    [ "${PACKAGES:-}" != no ] || fail 'PACKAGES=no forbids downloading it'
+    # Where there is a libllhttp-dev, this package has only JavaScript.
+    if download_package && source=$(echo "$new"/node-llhttp_*.deb) &&
+        dpkg-deb -c "$source" | grep '/llhttp\.c$' >>"$log"; then
+        origin='the package node-llhttp'
+    else
+        : >"$log"
+        sh "$(dirname "$0")/../packaging/download.sh" "$new" llhttp.tar.gz publisher ||
+            fail 'the download failed. Behind a proxy, set https_proxy'
+        source=$new/llhttp.tar.gz origin='the pinned archive'
+    fi
 }
 
 # unpack ARCHIVE: extract a .deb or a tar archive into $new/archive.
 unpack() {
     case $1 in
     *.deb) dpkg-deb -x "$1" "$new/archive" ;;
-    *) tar -xof "$1" -C "$new/archive" ;;
+    *) untar "$1" -xo -C "$new/archive" ;;
     esac >>"$log" 2>&1 || fail "can't unpack $1"
 }
 
@@ -74,10 +91,8 @@ copy_from() {
 rm -rf "$new"
 mkdir -p "$new/archive"
 : >"$log"
-if [ -z "$source" ]; then
-    download
-    source=$(echo "$new"/node-llhttp_*.deb)
-fi
+origin=LLHTTP_SOURCE=$source
+[ -n "$source" ] || download
 if [ -d "$source" ]; then
     copy_from "$source"
 else
@@ -92,3 +107,4 @@ fi
 rm -rf "${folder:?}/usr"
 mv "$new/usr" "$folder"
 rm -rf "$new"
+echo "llhttp: took $origin" >&2

@@ -5,13 +5,17 @@
 # If the clone isn't that user's, or BUILD is outside it, do nothing: the caller then builds as root.
 set -eu
 
-build=$(realpath -m "$1")
+build=$1
 shift
-if [ "$(id -u)" -ne 0 ] || [ "$(stat -c %u .)" != "${SUDO_UID:-}" ] || ! command -v setpriv >/dev/null; then
-    exit 0
-fi
-case $build in
-"$(pwd -P)"/*) ;;
+[ "$(id -u)" -eq 0 ] && [ "$(stat -c %u .)" = "${SUDO_UID:-}" ] || exit 0
+# BUILD may not exist yet, so look at the nearest folder that does.
+above=$build
+until [ -d "$above" ]; do
+    above=$(dirname "$above")
+done
+case $(cd "$above" && pwd -P)/ in
+"$(pwd -P)"/?*) ;;
+"$(pwd -P)"/) [ "$above" != "$build" ] || exit 0 ;;
 *) exit 0 ;;
 esac
 # A container may inherit sudo's variables without having the account.
@@ -20,6 +24,10 @@ group=$(echo "$account" | cut -d : -f 4)
 HOME=$(echo "$account" | cut -d : -f 6)
 
 # Give back what an earlier `sudo make` has built.
-[ ! -d "$build" ] || chown -R -h --from=0 "$SUDO_UID:$group" "$build"
+[ ! -d "$build" ] || find "$build/" -user 0 -exec chown -h "$SUDO_UID:$group" {} +
 unset TMPDIR TMP # root's may be private
-exec setpriv --reuid="$SUDO_UID" --regid="$group" --init-groups "$@"
+! setpriv --reuid=0 true 2>/dev/null || exec setpriv --reuid="$SUDO_UID" --regid="$group" --init-groups "$@"
+# BusyBox's setpriv can't change the user, and small images have none.
+command -v su >/dev/null || exit 0
+# shellcheck disable=SC2016 # the user's shell expands it
+exec su -m -s /bin/sh "${account%%:*}" -- -c 'PATH=$0; exec "$@"' "$PATH" "$@"

@@ -13,16 +13,18 @@ here=$(dirname "$0")
 work=$(mktemp -d) || exit 1
 trap 'rm -rf "$work"' EXIT
 flags="$USER_CPPFLAGS $USER_CFLAGS"
-problems='' debian='' fedora='' alpine=''
+problems='' wanted=''
+# Packages that the build can do without. They are added to a command that is printed anyway.
+extras=$TEST_EXTRAS
 
-# report PROBLEM [DEBIAN FEDORA ALPINE [ADVICE...]]: add a problem to the list, with the names of
-# the packages that solve it in each distribution.
+# report PROBLEM [PACKAGES [ADVICE...]]: add a problem to the list, with the Debian packages that
+# solve it. package_names.txt translates them for other systems.
 report() {
     problems="$problems
   * $1"
     [ $# -gt 1 ] || return 0
-    debian="$debian $2" fedora="$fedora $3" alpine="$alpine $4"
-    shift 4
+    wanted="$wanted $2"
+    shift 2
     for advice; do
         problems="$problems
       $advice"
@@ -47,7 +49,7 @@ older() {
         { [ "$old_major" -eq "${2%.*}" ] && [ "${old_minor%%.*}" -lt "${2#*.}" ]; }
 }
 
-# program NAME MINIMUM COMMAND DEBIAN FEDORA ALPINE [ADVICE]: report a program that is missing or
+# program NAME MINIMUM COMMAND PACKAGES [ADVICE]: report a program that is missing or
 # older than MINIMUM. Return 1 if COMMAND prints no version.
 program() {
     name=$1 minimum=$2 command=$3
@@ -62,15 +64,45 @@ program() {
 }
 
 check_protobuf() {
-    if program protoc 3.12 "$PROTOC" protobuf-compiler protobuf-compiler protobuf-dev; then
+    if program protoc 3.12 "$PROTOC" protobuf-compiler; then
         [ -f "$PROTO/google/protobuf/compiler/plugin.proto" ] ||
             report "protobuf's .proto files: google/protobuf/compiler/plugin.proto is not in $PROTO" \
-                libprotoc-dev protobuf-devel protobuf-dev 'If they are elsewhere: PROTO=DIRECTORY'
+                libprotoc-dev 'If they are elsewhere: PROTO=DIRECTORY'
     else
-        debian="$debian libprotoc-dev" fedora="$fedora protobuf-devel"
+        wanted="$wanted libprotoc-dev"
     fi
-    have protoc-gen-c ||
-        report 'protoc-gen-c: not on the PATH' protobuf-c-compiler protobuf-c-compiler protobuf-c-compiler
+    have protoc-gen-c || report 'protoc-gen-c: not on the PATH' protobuf-c-compiler
+    # The services and the tests import this file.
+    [ -z "$WITH_HTTP" ] || [ "$SCOPE$RUNS" = lib ] || [ -f "$PROTO_C/protobuf-c/protobuf-c.proto" ] ||
+        report "protobuf-c's .proto file: protobuf-c/protobuf-c.proto is not in $PROTO_C" \
+            libprotobuf-c-dev 'If it is elsewhere: PROTO_C=DIRECTORY'
+}
+
+# tools PACKAGE PROGRAM...: report the first of these programs that is missing.
+tools() {
+    package=$1
+    shift
+    for tool; do
+        have $tool || { report "$tool: not on the PATH" $package && return; }
+    done
+}
+
+# Small container images lack even these.
+check_tools() {
+    tools gawk awk
+    tools findutils find xargs
+    if [ -n "$RUNS" ]; then
+        tools openssl openssl
+        tools util-linux flock
+    elif [ "$SCOPE" = all ]; then
+        have openssl || extras="$extras openssl"
+        have flock || extras="$extras util-linux"
+    fi
+    [ -n "$TEST_GROUPS" ] || return 0
+    tools diffutils cmp diff
+    tools tar tar
+    tools xz-utils xz
+    tools python3 /usr/bin/python3
 }
 
 # -- the compiler ---------------------------------------------------------------------
@@ -101,28 +133,28 @@ END
 # Report what is wrong with the compiler. Return 1 if it can't be used to check the libraries.
 check_compiler() {
     if ! have $CC; then
-        report "a C compiler: can't run '$CC'" 'gcc libc6-dev' gcc build-base 'For another one: CC=COMMAND'
+        report "a C compiler: can't run '$CC'" 'gcc libc6-dev linux-libc-dev binutils' \
+            'For another one: CC=COMMAND'
         return 1
     fi
     if ! printf '#include <stdio.h>\nint main(void) { return 0; }\n' | compile "$LDFLAGS"; then
         report "a C compiler that works: '$CC' can't build a program with these flags" \
-            'gcc libc6-dev' 'gcc glibc-devel' build-base "$(first_error)"
+            'gcc libc6-dev linux-libc-dev binutils' "$(first_error)"
         return 1
     fi
     print_basics | compile -std=c11 "$LDFLAGS" && return
     if grep -q 'old glibc' "$work/log"; then
         report "glibc 2.26 or later, or musl: '$CC' builds for glibc 2.$(macro limits.h __GLIBC_MINOR__)"
     elif grep -q 'linux/futex.h' "$work/log"; then
-        report "the kernel's headers: no linux/futex.h" linux-libc-dev kernel-headers linux-headers
+        report "the kernel's headers: no linux/futex.h" linux-libc-dev
     else
-        report "a C11 compiler for Linux, such as gcc or clang: '$CC' is none" gcc gcc build-base \
-            "$(first_error)"
+        report "a C11 compiler for Linux, such as gcc or clang: '$CC' is none" gcc "$(first_error)"
     fi
 }
 
 check_binutils() {
     for tool in "$AR" "$NM" "$OBJCOPY"; do
-        have $tool || report "binutils: can't run '$tool'" binutils binutils binutils \
+        have $tool || report "binutils: can't run '$tool'" binutils \
             'For other ones: AR=COMMAND, NM=COMMAND, OBJCOPY=COMMAND'
     done
 }
@@ -146,54 +178,70 @@ check_plugin() {
     # Without CROSS, the other checks report why a program can't be built.
     if ! compile_for_host '#include <protobuf-c/protobuf-c.h>' '!protobuf_c_version()' "$HOST_LIBS"; then
         [ -z "$CROSS" ] || report "a compiler and protobuf-c for this machine: HOSTCC='$HOSTCC' fails" \
-            'gcc libprotobuf-c-dev' 'gcc protobuf-c-devel' 'build-base protobuf-c-dev' "$(first_error)"
+            'gcc libprotobuf-c-dev' "$(first_error)"
         compile_for_host '' 0 '' || return 0
     fi
     "$work/host" >"$work/log" 2>&1 ||
-        report "a compiler for this machine: the programs of '$HOSTCC' don't run here" '' '' '' \
+        report "a compiler for this machine: the programs of '$HOSTCC' don't run here" '' \
             'To cross-compile: HOSTCC=COMPILER, or HOSTPLUGIN=FILE for a ready plugin'
 }
 
 # -- libraries ------------------------------------------------------------------------
 
+advise_on_criterion() {
+    echo 'Debian, Ubuntu and Arch have a package. Elsewhere, build it with Meson, CMake, a C++ compiler,'
+    echo '      and the headers of libffi and libgit2:'
+    echo '        git clone https://github.com/Snaipe/Criterion && cd Criterion'
+    echo '        meson setup build --prefix=/usr && meson compile -C build && sudo meson install -C build'
+}
+
 # each_library ACTION: run, for each library that these settings need,
-#   ACTION NAME HEADER FUNCTION VERSION_TEST VERSION_MACRO LIBS DEBIAN FEDORA ALPINE [ADVICE]
+#   ACTION NAME HEADERS FUNCTIONS VERSION_TEST VERSION_MACRO LIBS PACKAGE [ADVICE...]
 each_library() {
     $1 'protobuf-c 1.3 or later' protobuf-c/protobuf-c.h protobuf_c_version \
-        'PROTOBUF_C_VERSION_NUMBER >= 1003000' PROTOBUF_C_VERSION "$PROTOBUF_LIBS" \
-        libprotobuf-c-dev protobuf-c-devel protobuf-c-dev
+        'PROTOBUF_C_VERSION_NUMBER >= 1003000' PROTOBUF_C_VERSION "$PROTOBUF_LIBS" libprotobuf-c-dev
     [ -z "$ATOMIC_LIBS" ] ||
-        $1 'libatomic, for this processor' stdlib.h abort 1 '' "$ATOMIC_LIBS" libatomic1 libatomic libatomic
+        $1 'libatomic, for this processor' stdlib.h abort 1 '' "$ATOMIC_LIBS" libatomic1
     [ "$NNG" != system ] ||
         $1 'nng 1, for NNG=system' nng/nng.h nng_version 'NNG_MAJOR_VERSION == 1' NNG_MAJOR_VERSION \
-            "$CORE_LIBS" libnng-dev nng-devel nng-dev
+            "$CORE_LIBS" libnng-dev
     [ -z "$WITH_TLS" ] ||
         $1 'mbedTLS 2.28 or later' 'mbedtls/ssl.h mbedtls/version.h' mbedtls_ssl_init \
             'MBEDTLS_VERSION_NUMBER >= 0x021c0000' MBEDTLS_VERSION_STRING "$TLS_LIBS" \
-            libmbedtls-dev mbedtls-devel mbedtls-dev 'To build without it: TLS=no'
+            libmbedtls-dev 'To build without it: TLS=no'
+    [ -z "$CRITERION_LIBS" ] ||
+        $1 'Criterion, for the tests' criterion/criterion.h criterion_initialize 1 '' "$CRITERION_LIBS" \
+            libcriterion-dev "$(advise_on_criterion)"
     [ -n "$WITH_HTTP" ] || return 0
     no_http='To build without it: HTTP=no'
-    $1 'nghttp2 1.50 or later' nghttp2/nghttp2.h nghttp2_version 'NGHTTP2_VERSION_NUM >= 0x013200' \
-        NGHTTP2_VERSION "$NGHTTP2_LIBS" libnghttp2-dev libnghttp2-devel nghttp2-dev "$no_http"
+    # Distributions have backported the first function, which is new in 1.57, so ask for the
+    # functions and not for the version.
+    $1 'nghttp2 1.57 or later, or 1.50 with its security fixes' nghttp2/nghttp2.h \
+        'nghttp2_option_set_stream_reset_rate_limit nghttp2_option_set_no_rfc9113_leading_and_trailing_ws_validation' \
+        1 NGHTTP2_VERSION "$NGHTTP2_LIBS" libnghttp2-dev "$no_http"
     [ -z "$WITH_HTTPS" ] ||
         $1 'OpenSSL 3 or later' openssl/ssl.h SSL_new 'OPENSSL_VERSION_MAJOR >= 3' OPENSSL_VERSION_TEXT \
-            "$OPENSSL_LIBS" libssl-dev openssl-devel openssl-dev 'To build without it: HTTPS=no'
-    $1 zlib zlib.h deflate 1 '' "$ZLIB_LIBS" zlib1g-dev zlib-devel zlib-dev "$no_http"
+            "$OPENSSL_LIBS" libssl-dev 'To build without it: HTTPS=no'
+    $1 zlib zlib.h deflate 1 '' "$ZLIB_LIBS" zlib1g-dev "$no_http"
     [ -z "$LLHTTP_LIBS" ] ||
-        $1 llhttp llhttp.h llhttp_init 1 '' "$LLHTTP_LIBS" libllhttp-dev llhttp-devel llhttp-dev "$no_http"
+        $1 llhttp llhttp.h llhttp_init 1 '' "$LLHTTP_LIBS" libllhttp-dev "$no_http"
     [ "$SCOPE" = all ] || return 0
     only_lib='Only the services need it. To build without them: make install-lib'
-    $1 Jansson jansson.h json_object 1 '' "$JANSSON_LIBS" libjansson-dev jansson-devel jansson-dev "$only_lib"
-    $1 LMDB lmdb.h mdb_env_open 1 '' "$LMDB_LIBS" liblmdb-dev lmdb-devel lmdb-dev "$only_lib"
-    $1 libsodium sodium/core.h sodium_init 1 '' "$SODIUM_LIBS" libsodium-dev libsodium-devel libsodium-dev "$only_lib"
-    $1 utf8proc utf8proc.h utf8proc_map 1 '' "$UTF8PROC_LIBS" libutf8proc-dev utf8proc-devel utf8proc-dev "$only_lib"
+    $1 Jansson jansson.h json_object 1 '' "$JANSSON_LIBS" libjansson-dev "$only_lib"
+    # LMDB 1.0 has another file format, and kvd reads the pages itself.
+    $1 'LMDB 0.9, whose file format kvd reads' lmdb.h mdb_env_open 'MDB_VERSION_MAJOR == 0' \
+        'MDB_VERSION_MAJOR . MDB_VERSION_MINOR' "$LMDB_LIBS" liblmdb-dev "$only_lib"
+    $1 libsodium sodium/core.h sodium_init 1 '' "$SODIUM_LIBS" libsodium-dev "$only_lib"
+    $1 utf8proc utf8proc.h utf8proc_map 1 '' "$UTF8PROC_LIBS" libutf8proc-dev "$only_lib"
 }
 
 # Print C code that compiles and links only if a library is usable.
 print_use() {
     printf '#include <%s>\n' $2
     printf '#if !(%s)\n#error "wrong version"\n#endif\n' "$4"
-    printf 'void (*volatile use_%s)(void) = (void (*)(void))%s;\n' "$3" "$3"
+    for used in $3; do
+        printf 'void (*volatile use_%s)(void) = (void (*)(void))%s;\n' $used $used
+    done
 }
 
 print_libs() {
@@ -203,15 +251,19 @@ print_libs() {
 # macro HEADERS NAME: print the value of a macro.
 macro() {
     { printf '#include <%s>\n' $1 && echo "value $2"; } | compile -E -P &&
-        sed -n '/^value /{s/^value //; s/"//g; p;}' "$work/test"
+        sed -n '/^value /{s/^value //; s/"//g; s/ \. /./; p;}' "$work/test"
 }
 
 check_library() {
     { print_use "$@" && echo 'int main(void) { return 0; }'; } | compile "$LDFLAGS" "$6" -pthread && return
-    if grep -q 'wrong version' "$work/log"; then
-        problem="$1: found $(macro "$2" "$5")"
-    elif grep -qE "${2%% *}.*(No such file|not found)" "$work/log"; then
+    if grep -qE "${2%% *}.*(No such file|not found)" "$work/log"; then
         problem="$1: no ${2%% *}"
+    elif [ -n "$5" ] && grep -qE 'wrong version|undeclared' "$work/log"; then
+        # Installing the same package again wouldn't help.
+        problem="$1: found $(macro "$2" "$5")"
+        shift 7
+        report "$problem" '' "$@"
+        return
     else
         problem="$1: $(first_error)"
     fi
@@ -244,21 +296,22 @@ check_compiler_and_libraries() {
 
 # -- the sources of nng and llhttp ------------------------------------------------------
 
-# Print why the build can't download anything, or nothing if it can.
-why_no_download() {
-    if [ "$PACKAGES" = no ]; then
-        echo 'PACKAGES=no forbids downloading it'
-    elif ! have apt-get; then
-        echo 'there is no apt to download it'
-    fi
+forbidden='PACKAGES=no forbids downloading it'
+
+check_unpacking() {
+    [ -z "${unpacks:-}" ] || return 0
+    unpacks=yes
+    tools coreutils sha256sum
+    [ -n "$TEST_GROUPS" ] || tools tar tar
+    tools gzip gzip
 }
 
 # Print the version of the nng in NNG_SOURCE, or nothing if it has none.
 nng_source_version() {
     if [ -f "$NNG_SOURCE" ]; then
-        header=$(tar -tf "$NNG_SOURCE" | grep -E '^(\./)?([^/]*/)?include/nng/nng\.h$' | head -n 1)
+        header=$(untar "$NNG_SOURCE" -t | grep -E '^(\./)?([^/]*/)?include/nng/nng\.h$' | head -n 1)
         mkdir -p "$work/include/nng"
-        [ -n "$header" ] && tar -xOf "$NNG_SOURCE" "$header" >"$work/include/nng/nng.h" && version_of "$work"
+        [ -n "$header" ] && untar "$NNG_SOURCE" -xO "$header" >"$work/include/nng/nng.h" && version_of "$work"
     else
         version_of "$NNG_SOURCE"
     fi 2>/dev/null
@@ -270,13 +323,22 @@ check_nng_source() {
         found=$(nng_source_version)
         is_accepted "$found" || why="NNG_SOURCE=$NNG_SOURCE is ${found:+nng }${found:-no source of nng}"
     elif [ ! -f "$BUILD/nng-src/tree/.origin" ]; then
-        [ -d "$BUILD/nng-src/download" ] || why=$(why_no_download)
-        [ -n "$why" ] || have dpkg-source || why='there is no dpkg-source (package dpkg-dev) to unpack it'
+        [ -d "$BUILD/nng-src/download" ] || [ "$PACKAGES" != no ] || why=$forbidden
+        [ -n "$why" ] || check_unpacking
     fi
-    [ -z "$why" ] || report "the source of nng $versions: $why" '' '' '' \
+    [ -z "$why" ] || report "the source of nng $versions: $why" '' \
         'Get a release from https://github.com/nanomsg/nng/releases: NNG_SOURCE=FOLDER_OR_ARCHIVE' \
-        "Or link the distribution's library, which is slower and can do less: NNG=system" \
-        '(Debian: libnng-dev, Fedora: nng-devel, Alpine: nng-dev)'
+        "Or link the distribution's library, which is slower and can do less: NNG=system"
+}
+
+# Where apt lacks the library, the package for Node.js has its source.
+llhttp_package() {
+    if have apt-cache && [ -z "$(apt-cache madison libllhttp-dev 2>/dev/null)" ] &&
+        [ -n "$(apt-cache madison node-llhttp 2>/dev/null)" ]; then
+        echo node-llhttp
+    else
+        echo libllhttp-dev
+    fi
 }
 
 check_llhttp_source() {
@@ -285,45 +347,46 @@ check_llhttp_source() {
         sh "$here/../http/llhttp.sh" "$work/llhttp" 2>/dev/null ||
             why="LLHTTP_SOURCE=$LLHTTP_SOURCE has no llhttp.c, api.c, http.c and llhttp.h"
     elif [ -n "$LLHTTP_FILE" ] && [ ! -f "$LLHTTP_FILE" ]; then
-        why=$(why_no_download)
-        why=${why:+no llhttp.h, and $why}
+        if [ "$PACKAGES" = no ]; then
+            why="no llhttp.h, and $forbidden"
+        elif ! have cmake && ! have apt-get; then
+            why='no llhttp.h, and no cmake to download it with'
+        else
+            check_unpacking
+            # If packages must be installed anyway, this one spares the download.
+            have apt-get || extras="$extras libllhttp-dev"
+        fi
     fi
-    package=libllhttp-dev
-    ! grep -qs '^VERSION_CODENAME=bookworm' /etc/os-release || package=node-llhttp
-    [ -z "$why" ] || report "llhttp: $why" $package llhttp-devel llhttp-dev \
+    [ -z "$why" ] || report "llhttp: $why" "$(llhttp_package)" \
         'To compile it from a release: LLHTTP_SOURCE=FOLDER_OR_ARCHIVE' \
         'To build without it: HTTP=no'
 }
 
 # -- the checks and their report --------------------------------------------------------
 
-! older "$MAKE_VERSION" 4.3 || report "GNU make 4.3 or later: this is $MAKE_VERSION" make make make
+! older "$MAKE_VERSION" 4.3 || report "GNU make 4.3 or later: this is $MAKE_VERSION" make
+check_tools
 check_compiler_and_libraries
 check_protobuf
 check_plugin
 if [ "$NNG" != system ]; then
-    program CMake 3.13 cmake cmake cmake cmake 'It builds nng. To build without it: NNG=system'
+    program CMake 3.13 cmake cmake 'It builds nng. To build without it: NNG=system'
     check_nng_source
 fi
 [ -z "$WITH_HTTP" ] || check_llhttp_source
-[ -z "$WITH_DOCS" ] || program Python 3.9 "$PYTHON" python3 python3 python3 \
+[ -z "$WITH_DOCS" ] || program Python 3.9 "$PYTHON" python3 \
     'It writes the manual pages. To build without it: DOCS=no'
 [ -n "$problems" ] || exit 0
 
-print_packages() {
-    printf '  %s%s\n' "$1" "$(printf '%s\n' $2 | sort -u | sed 's/^/ /' | tr -d '\n')"
-}
-
 exec >&2
 printf 'rpcrt needs these, but they are missing or too old:\n%s\n\n' "$problems"
-case $debian in *[a-z]*)
-    echo 'To install them, as root:'
-    print_packages 'Debian:  apt-get install' "$debian"
-    print_packages 'Fedora:  dnf install' "$fedora"
-    print_packages 'Alpine:  apk add' "$alpine"
-    echo 'For libraries in other folders, set PKG_CONFIG_PATH, or CPPFLAGS and LDFLAGS.'
-    have $PKG_CONFIG || echo "'$PKG_CONFIG' is not installed, so only the compiler's folders were searched."
-    ;;
-esac
+have $PKG_CONFIG || extras="$extras pkg-config"
+if [ -n "$(sh "$here/package_command.sh" $wanted $TEST_EXTRAS)" ]; then
+    echo 'To install the packages, type this, and then run make again:'
+    sh "$here/package_command.sh" $wanted $extras
+    echo
+fi
+echo 'For libraries in other folders, set PKG_CONFIG_PATH, or CPPFLAGS and LDFLAGS.'
+have $PKG_CONFIG || echo "'$PKG_CONFIG' is not installed, so only the compiler's folders were searched."
 echo 'rpcrt/docs/packaging.md explains the settings.'
 exit 1

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE_SIZE 1000u
+#define PER_PAGE 1000u
 #define EVERY_MS_MIN 20
 #define EVERY_MS_MAX 1000
 /* The longest time between two checks of an order that waits for another
@@ -151,7 +151,7 @@ static bool
 watch_renew(struct shop_rescuer *rescuer)
 {
     struct common_span span = {
-        .first = SHOP_OPEN_PREFIX, .keys_only = true, .limit = PAGE_SIZE};
+        .first = SHOP_OPEN_PREFIX, .keys_only = true, .limit = PER_PAGE};
     struct common_work *work =
         common_work_new(rescuer->service->store, NULL, "rescuer");
     struct watch next = {NULL, 0, 0};

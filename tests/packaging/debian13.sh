@@ -32,6 +32,8 @@ project=$tree/srv/rpcrt
 mkdir -p "$project"
 find "$project" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
 tar -c --exclude=./build --exclude=./.git . | tar -x -C "$project"
+# A test never asks the publishers.
+sed -i 's| https://.*||' "$project/rpcrt/packaging/pins.txt"
 # Packages are named after the commit.
 git clone -q --bare --depth 1 "file://$PWD" "$project/.git"
 
@@ -47,6 +49,9 @@ typed() {
         sh -euc 'cd /srv/rpcrt; $1'" "$log" >/dev/null
 }
 typed 'make install-lib'
+# Debian 13's own nng is newer than the tested one.
+# shellcheck disable=SC2016 # the tree's shell expands it
+typed '. rpcrt/transport/nng/common.sh; test $(version_of build/nng-src/tree) = $tested'
 typed 'sh .ci/install curl'
 typed 'sh tests/pages/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.

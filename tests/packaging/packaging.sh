@@ -174,7 +174,7 @@ says 'make demo needs the services'
 
 claim='a machine without apt, and with old programs and libraries'
 mkdir "$dir/bare"
-for name in as awk cat cksum dirname env find grep head ld make mkdir mktemp nm objcopy paste rm sed sh sort tr; do
+for name in as awk cat cksum dirname env id find grep head ld make mkdir mktemp nm objcopy paste rm sed sh sort tr; do
     ln -s "$(command -v "$name")" "$dir/bare"
 done
 ln -s /usr/bin/gcc "$dir/sdk/bin/protoc" "$dir/bare"
@@ -192,17 +192,62 @@ says "protoc 3\\.12 or later: 'protoc' is 3\\.6\\.1"
 says "plugin\\.proto is not in $dir/old"
 says 'protoc-gen-c: not on the PATH'
 says "CMake 3\\.13 or later: 'cmake' is 3\\.5\\.1"
-says 'the source of nng 1\..*there is no apt'
+says 'xargs: not on the PATH'
 says "LLHTTP_SOURCE=$dir/old has no llhttp\\.c"
 says "Python .*can't run 'python3'"
-for switch in NNG_SOURCE= NNG=system TLS=no HTTP=no DOCS=no; do
+for switch in NNG=system TLS=no HTTP=no DOCS=no; do
     says ": $switch"
 done
-says 'Debian: +apt-get install' libmbedtls-dev libnghttp2-dev protobuf-c-compiler python3
-says 'Fedora: +dnf install' mbedtls-devel libnghttp2-devel protobuf-devel
-says 'Alpine: +apk add' ' mbedtls-dev' ' nghttp2-dev' protobuf-dev
-lacks 'OpenSSL|zlib|LMDB|^  [A-Z]+  '
+says 'Debian: +apt-get install' libnghttp2-dev protobuf-c-compiler python3
+says 'Fedora: +dnf install' libnghttp2-devel protobuf-devel
+says 'Arch: +pacman -Syu' ' libnghttp2 ' ' protobuf '
+says 'Alpine: +apk add' ' nghttp2-dev' protobuf-dev
+# The installed mbedTLS is too old, and installing it again wouldn't help.
+lacks 'OpenSSL|zlib|LMDB|^  [A-Z]+  |mbedtls-dev|the source of nng'
 [ ! -e "$dir/build" ] || fail 'the build has begun'
+
+claim="one command, for the machine's package manager"
+for manager in dnf pacman apk; do
+    fake_program "bare/$manager" true
+    refused env PATH="$dir/bare" make BUILD="$dir/build" CPPFLAGS="-I$dir/old" lib
+    [ "$(grep -cE 'apt-get|dnf|pacman|apk' "$out")" -eq 1 ] || fail "not one command for $manager"
+    says "^  (sudo )?$manager .*nghttp2"
+    rm "$dir/bare/$manager"
+done
+
+claim='every package that a check names has a row in package_names.txt'
+for name in $(cat rpcrt/packaging/dependencies.sh tests/runner/needs.sh | sed '/^ *#/d' |
+    grep -oE '\b[a-z0-9-]+-dev\b|python3-[a-z]+|protobuf-[a-z-]*compiler' | sort -u) \
+    $(awk '$1 == "tools" || $1 == "needs" { print $($1 == "tools" ? 2 : 3) }' \
+        rpcrt/packaging/dependencies.sh tests/runner/needs.sh); do
+    grep -qE "^$(echo "$name" | sed 's/+/\\+/g')( +[^ ]+){3}\$" rpcrt/packaging/package_names.txt || fail "$name has none"
+done
+
+claim='LMDB 1.0, and an nghttp2 without the fix for stream resets'
+put new/lmdb.h '#include_next <lmdb.h>' '#undef MDB_VERSION_MAJOR' '#undef MDB_VERSION_MINOR' \
+    '#define MDB_VERSION_MAJOR 1' '#define MDB_VERSION_MINOR 0'
+put new/nghttp2/nghttp2.h '#define NGHTTP2_VERSION "1.99.0"' '#define NGHTTP2_VERSION_NUM 0x016300'
+refused make BUILD="$dir/build" CPPFLAGS="-I$dir/new" check-dependencies
+says 'LMDB 0\.9.*: found 1\.0$'
+says 'nghttp2 1\.57 .*: found 1\.99\.0$'
+
+claim='make test without Criterion'
+put no-criterion/criterion/criterion.h '#include <absent/criterion/criterion.h>'
+refused make BUILD="$dir/build" PACKAGES=own CPPFLAGS="-I$dir/no-criterion" test
+says 'Criterion, for the tests: no criterion/criterion\.h'
+says 'meson install'
+lacks '^  (CC|GEN) '
+
+claim='optional packages'
+env PATH="$dir/bare" sh tests/runner/needs.sh lib unit clang iproute >"$out" 2>&1 || fail 'needs.sh fails'
+says 'TEST_EXTRAS=clang,iproute2,elfutils TEST_WITHOUT=clang:clang$'
+says 'skipped for want of iproute2'
+
+claim='a protoc under another prefix than protobuf-c'
+dry_run PROTOC="$dir/sdk/bin/protoc" build-shop
+says "-I$dir/sdk/include -I/usr/include" 'services/common/record\.proto'
+refused make BUILD="$dir/build" PROTO_C="$dir/old" check-dependencies
+says "protobuf-c\.proto is not in $dir/old"
 
 claim="a cross compiler without HOSTCC, and an nng that isn't accepted"
 fake_program sdk/bin/board-gcc 'exec gcc -Wl,--dynamic-linker=/absent "$@"'
@@ -218,7 +263,7 @@ lacks 'mbedTLS|nghttp2|Python|apt-get'
 # -- the sources of nng and llhttp ------------------------------------------------------
 
 claim='PACKAGES=no'
-for name in apt-get sudo dpkg-query; do
+for name in apt-get sudo; do
     fake_program apt/$name "echo \"$name was run\" >>'$dir/ran'; exit 1"
 done
 PATH=$dir/apt:$PATH

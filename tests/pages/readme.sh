@@ -185,7 +185,7 @@ copy_examples() {
 # Do what a page says, in a folder of its own. Three pages begin with an empty one.
 try_page() {
     echo "trying $page"
-    cd "$(mktemp -d "$dir/page.XXXX")"
+    cd "$(mktemp -d "$dir/page.XXXXXX")"
     case $page in
     README.md | rpcrt/docs/tutorial.md | rpcrt/docs/building.md) ;;
     *) copy_examples ;;

@@ -27,7 +27,7 @@ from terminal import PROMPT, Failed, Terminal, adopt_orphans, expect_nothing_lef
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), '../..'))
 BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
 CTRL_C = '\x03'
-MISSING = 'no-such-package'
+MISSING = 'hello-traditional'  # apt has it, and nothing installs it
 CLONE_NEWNS = 0x20000
 SUITES_THAT_INSTALL = 'installed imports manuals readme released-programs'
 

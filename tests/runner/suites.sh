@@ -7,15 +7,23 @@
 #   WHEN     without ONLY: words of the column "when"; the default is "test"
 #   ALL      if set, also the rows marked "more"
 #   TEST     if set, only criterion's programs
+#   WITHOUT  GROUP:PACKAGE,... for missing packages; the suites that need such a group are skipped
 #   VARIANT  the build that make has at hand. "programs" are those of this build; "commands" begin
 #            with a job that builds each other variant in WHEN. If WHEN has "check", a job builds
 #            this one too, so that the linters needn't wait for it
 set -eu
 cd "$(dirname "$0")/../.."
 
-fuzzers=$(basename -s .c tests/fuzz/fuzz_*.c | sed 's/^fuzz_//')
+# Without awk, name the default groups, so that the build's check can list all that is missing.
+if [ "$1" = packages ] && ! command -v awk >/dev/null; then
+    echo lib
+    grep -E '^[^# ]+ +test[, ]' tests/suites.txt | tr -s ' ' | cut -d ' ' -f 4 | tr , '\n' | grep -vx -e - | sort -u
+    exit
+fi
+
+fuzzers=$(printf '%s\n' tests/fuzz/fuzz_*.c | sed 's|.*/fuzz_||; s/\.c$//')
 # The folders that rules.mk makes criterion programs of.
-folders=$(dirname tests/*/*.c tests/*/*/*.c | sort -u |
+folders=$(printf '%s\n' tests/*/*.c tests/*/*/*.c | sed 's|/[^/]*$||' | sort -u |
     grep -vE '^tests/(support|fuzz|bench|lessons|packaging|pages|platforms|released)(/|$)' |
     sed 's|^tests/contract/|contract-|; s|.*/||')
 
@@ -60,6 +68,14 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
             if (words[i] != "-" && !printed[words[i]]++)
                 print words[i]
     }
+    # Return the missing packages of a list of groups.
+    function lacking(groups,    n, entries, i, parts, list) {
+        n = split(ENVIRON["WITHOUT"], entries, ",")
+        for (i = 1; i <= n; i++)
+            if (split(entries[i], parts, ":") == 2 && has(groups, parts[1]))
+                list = list " " parts[2]
+        return list
+    }
     function suite(name, when, programs, packages, command,    kind, mode, v) {
         if (known[name]++)
             fail("line " FNR ": there is a suite " name " already")
@@ -68,6 +84,10 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
         mode = match(when, /retry|background|first/) ? substr(when, RSTART, RLENGTH) : "once"
         if (match(command, /\$O\/(tests|bin)\/[a-z0-9_-]+/))
             programs = programs "," substr(command, RSTART + 3, RLENGTH - 3)
+        if (lacking(packages) != "") {
+            programs = "-"
+            command = "echo skipped: it needs" lacking(packages) "; exit 77"
+        }
         for (v = 1; v <= n_variants; v++) {
             if (!is_due(name, when, variants[v]) || (ENVIRON["TEST"] != "" && kind != "criterion"))
                 continue

@@ -11,13 +11,14 @@ packages=$2
 suite=${3:-bookworm}
 
 sources=$(sh "$(dirname "$0")/sources.sh" "$suite")
-proxy=$(apt-config dump | grep -i '^Acquire::[a-z]*::Proxy' || true)
+# The same mirror needs the same settings: its proxy, and whether its lists may be old.
+settings=$(apt-config dump | grep -iE '^Acquire::([a-z]*::Proxy|Check-Valid-Until)' || true)
 if [ ! -e "$tree/etc/debian_version" ]; then
     echo "tree: making a tree of $suite"
     rm -rf --one-file-system "$tree" "$tree.begun"
     # What a crash of this machine would leave half written is made again.
     echo "$sources" | mmdebstrap --variant=minbase --include="$packages" \
-        --dpkgopt=force-unsafe-io ${proxy:+"--aptopt=$proxy"} "$suite" "$tree.begun" - \
+        --dpkgopt=force-unsafe-io ${settings:+"--aptopt=$settings"} "$suite" "$tree.begun" - \
         >"$tree.log" 2>&1 || {
         tail -n 20 "$tree.log" >&2
         exit 1
@@ -26,5 +27,5 @@ if [ ! -e "$tree/etc/debian_version" ]; then
     rm -f "$tree.log"
 fi
 echo "$sources" >"$tree/etc/apt/sources.list"
-echo "$proxy" >"$tree/etc/apt/apt.conf.d/90proxy"
+echo "$settings" >"$tree/etc/apt/apt.conf.d/90mirror"
 cp -L /etc/resolv.conf /etc/hosts "$tree/etc/"

@@ -128,7 +128,8 @@ save(pid_t test, char *name)
                    self.evidence);
     if (posix_spawn(&child, self.script, NULL, NULL, arguments, environment) ==
         0) {
-        (void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
+        while (waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+        }
     }
 }
 

@@ -96,7 +96,11 @@ void
 kernel_boot(void)
 {
     pthread_t thread;
+    char byte;
 
+    /* From glibc 2.41 on, the first getrandom() seeds the vDSO's generator, with a
+     * system call that the filter would block. */
+    (void)!getrandom(&byte, 1, 0);
     kernel.listener = intercept(SYS_getrandom, SECCOMP_RET_USER_NOTIF,
                                 SECCOMP_FILTER_FLAG_NEW_LISTENER);
     cr_assert_eq(pthread_create(&thread, NULL, supervise, NULL), 0);

@@ -39,6 +39,17 @@ print_settings() {
     echo
 }
 
+# relative_path FROM TO: print the way between two absolute folders. BusyBox's realpath can't.
+relative_path() {
+    common=${1%/}/ to=$2/ up=
+    while [ "${to#"$common"}" = "$to" ]; do
+        common=${common%/*/}/ up=$up../
+    done
+    way=$up${to#"$common"}
+    way=${way%/}
+    echo "${way:-.}"
+}
+
 # Run make with the saved settings. Defaults come first, so that a setting overrides them, and the
 # project's environment doesn't.
 run_make() {
@@ -47,7 +58,7 @@ run_make() {
     . "$out/settings"
     unset MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERMOUT
     # make can't handle spaces in file names. A relative path omits the folders above the project.
-    build=$(realpath --relative-to="$top" "$out")
+    build=$(relative_path "$top" "$out")
     case $build in
     *[\ :%\#\$]*)
         echo "rpcrt: make can't use the build folder '$build': choose a name without spaces or :%#\$" >&2

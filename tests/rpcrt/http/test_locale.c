@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static struct rpcrt_metrics *metrics;
 static char printed[1 << 16];
@@ -31,7 +32,11 @@ speak_turkish(void)
              setlocale(LC_ALL, "tr") != NULL;
     (void)snprintf(command, sizeof command, "rm -r %s", folder);
     cr_assert_eq(system(command), 0);
-    cr_assert(speaks, "this needs Debian's package locales");
+    /* musl has no such locales, and container images often leave them out. */
+    if (!speaks && access("/usr/share/i18n/locales/tr_TR", R_OK) != 0) {
+        cr_skip_test("there is no source of the locale tr_TR");
+    }
+    cr_assert(speaks, "localedef can't compile tr_TR");
     cr_assert_neq(tolower('I'), 'i');
 }
 

@@ -1,0 +1,176 @@
+#!/bin/sh
+# Type the README's commands on other systems, each in a bare tree, as a user who may use sudo.
+#   sh tests/packaging/systems/run.sh BUILD SYSTEM...
+# On debian-12, debian-13 and debian-testing, `make demo` and the whole `make test` run. The others are
+# imitated in a Debian tree, as imitate.sh describes. There the demo runs, the library is installed
+# and the README's first service is built; with ALL=1, `make test` runs too.
+# Needs root and mmdebstrap. BUILD/trees keeps the bare trees, and a log for each system. Each run
+# changes only an overlay, and compiles through one ccache. The pins name a server on loopback.
+set -eu
+cd "$(dirname "$0")/../../.."
+
+mkdir -p "$1/trees"
+build=$(cd "$1" && pwd)
+trees=$build/trees
+shift
+if [ "$(id -u)" -ne 0 ] || ! unshare --mount --pid --fork true 2>/dev/null; then
+    echo 'systems: skipped: a tree needs root and namespaces'
+    exit 77
+fi
+# Give each system its own namespaces, so that its mounts and processes end with it.
+if [ -z "${SYSTEM_INSIDE:-}" ]; then
+    failed=0
+    for system; do
+        SYSTEM_INSIDE=1 unshare --mount --pid --fork --kill-child --mount-proc sh "$0" "$build" "$system" || failed=$?
+        rm -rf --one-file-system "$trees/$system.work"
+    done
+    exit "$failed"
+fi
+
+system=$1
+work=$trees/$system.work root=$trees/$system.work/root log=$trees/$system.log
+case $system in
+debian-13) suite=trixie ;;
+debian-12 | ubuntu-24.04 | mint-22) suite=bookworm ;;
+debian-testing | ubuntu-26.04 | fedora | arch | alpine) suite=testing ;;
+*) echo "systems: there is no system '$system'" >&2 && exit 2 ;;
+esac
+
+fail() {
+    tr -d '\r' <"$log" | grep -av '^\[[0-9]*/[0-9]*\]' | tail -n 60
+    echo "FAIL  $system: $*; see $log"
+    exit 1
+}
+says() {
+    tr -d '\r' <"$log" | grep -aE -e "$1" >/dev/null || fail "no line is like '$1'"
+}
+
+mount_tree() {
+    flock "$trees/$suite.lock" sh tests/runner/tree.sh "$trees/$suite" ca-certificates,ccache,git,make,sudo "$suite"
+    cache=${XDG_CACHE_HOME:-$HOME/.cache}/rpcrt/trees-$suite
+    rm -rf --one-file-system "$work"
+    mkdir -p "$work/upper" "$work/overlay" "$root" "$cache"
+    mkdir -m 1777 "$work/tmp"
+    chown 1000:1000 "$cache"
+    mount -t overlay overlay -o "lowerdir=$trees/$suite,upperdir=$work/upper,workdir=$work/overlay" "$root"
+    mkdir "$root/var/cache/ccache"
+    mount --bind "$cache" "$root/var/cache/ccache"
+    mount --bind "$work/tmp" "$root/tmp"
+    mount -t proc proc "$root/proc"
+    mount --rbind /dev "$root/dev"
+    mount --rbind /sys "$root/sys"
+    chroot "$root" useradd -m -u 1000 user
+    echo 'user ALL=(ALL) NOPASSWD: ALL' >"$root/etc/sudoers.d/user"
+    echo "127.0.0.1 $(uname -n)" >>"$root/etc/hosts" # sudo looks the name up
+}
+
+copy_project() {
+    project=$root/home/user/rpcrt
+    mkdir "$project" "$work/served"
+    tar -c --exclude=./build --exclude=./.git . | tar -x -C "$project"
+    git clone -q --bare --depth 1 "file://$PWD" "$project/.git"
+    cp "$build"/nng-src/download/nng_*.orig.tar.gz "$work/served/nng.tar.gz"
+    mkfifo "$work/url"
+    /usr/bin/python3 -B tests/packaging/mirror.py "$work/served" "$work/requests" >"$work/url" &
+    read -r url <"$work/url"
+    sed -i -E "s#https://.*/(nng|llhttp)/.*#$url/\\1.tar.gz#" "$project/rpcrt/packaging/pins.txt"
+    ! grep https: "$project/rpcrt/packaging/pins.txt" >"$log" || fail 'the build would download this'
+    chown -R 1000:1000 "$project"
+}
+
+# Run a command in the project, on a terminal, with its output in the log. Print a line whenever the
+# log has grown, so that a long command doesn't look stuck.
+typed() {
+    echo "$system: $1"
+    (
+        size=0
+        while sleep 60; do
+            [ "$size" -eq "$((size = $(wc -c <"$log")))" ] || echo "$system: $size bytes of output"
+        done
+    ) &
+    ticker=$! code=0
+    # shellcheck disable=SC2016 # script's shell expands it
+    COMMAND=$1 ROOT=$root WITH_PATH=$path FLAGS=$flags SHELL=/bin/sh script -qefc 'chroot --userspec=1000:1000 "$ROOT" \
+        /usr/bin/env -i PATH="$WITH_PATH" HOME=/home/user USER=user TERM=xterm LANG=C.UTF-8 GCC_COLORS= PACE=0.1 \
+        WERROR=1 CFLAGS="$FLAGS" CC_LAUNCHER=ccache CCACHE_DIR=/var/cache/ccache \
+        /bin/sh -euc "cd; cd rpcrt; $COMMAND"' "$log" </dev/null >/dev/null || code=$?
+    kill "$ticker"
+    return "$code"
+}
+works() {
+    typed "$1" || fail "'$1' ends with $?"
+}
+
+# Without apt, a make command stops with one command to type, which is all that it needs.
+works_after_installing() {
+    ! typed "$1" || fail "'$1' works in a bare tree"
+    command=$(tr -d '\r' <"$log" | grep -aE '^  (sudo|Debian|Fedora)' || true)
+    case $command in
+    *"
+"*) fail 'there are several commands' ;;
+    "  sudo $manager "*) works "$command" ;;
+    *) fail "there is no command for $manager" ;;
+    esac
+    [ $# -gt 1 ] || works "$1"
+}
+
+passes_tests() {
+    says '^[0-9]{4,} passed, 0 failed$'
+    tr -d '\r' <"$log" | grep -aE '^(test: )?skipped|^[0-9]+ passed, ' | sed "s/^/$system: /"
+}
+
+try_debian() {
+    works 'make demo'
+    says "^nng: took 1\\.5\\.2 from Debian 12's source package"
+    says 'All went as it should'
+    works 'make test'
+    passes_tests
+    ! grep -aE '^(test: )?skipped' "$log" || fail 'something is skipped'
+}
+
+try_imitation() {
+    manager=$(cat "$root/imitation/manager")
+    if [ "$manager" = apt-get ]; then
+        works 'make demo'
+    else
+        works_after_installing 'make demo'
+        grep -qx /nng.tar.gz "$work/requests" || fail "nng doesn't come from its publisher's stand-in"
+    fi
+    says '^nng: took 1\.5\.2 from the pinned archive'
+    says 'All went as it should'
+    ! grep -aiE 'unrecognized option|invalid option|not found|^Usage:' "$log" || fail 'a tool complains'
+    # shellcheck disable=SC2016 # the tree's shell expands it
+    works 'sudo make install-lib CFLAGS="$CFLAGS" WERROR=1 CC_LAUNCHER=ccache CCACHE_DIR=$CCACHE_DIR'
+    [ -z "$(find "$project" -user 0)" ] || fail "the clone has files of root's"
+    chroot "$root" /imitation/install curl diffutils >"$log" 2>&1 || fail 'readme.sh lacks its tools'
+    works 'sh tests/pages/readme.sh /usr/local README.md'
+    case $system in
+    fedora | alpine)
+        works_after_installing 'make test' only
+        ! typed 'make test' || fail 'make test passes without Criterion'
+        says 'Criterion, for the tests: no criterion/criterion\.h'
+        says 'meson install'
+        [ -z "${ALL:-}" ] || chroot "$root" /imitation/install libcriterion-dev >"$log" 2>&1
+        ;;
+    arch) [ -z "${ALL:-}" ] || works_after_installing 'make test' only ;;
+    esac
+    [ -n "${ALL:-}" ] || return 0
+    works 'make test'
+    passes_tests
+}
+
+mount_tree
+copy_project
+path=/usr/local/bin:/usr/bin:/bin flags=
+case $system in
+debian-*) try_debian ;;
+*)
+    # Not optimising saves time, and the Debian trees try those compilers with the default flags.
+    path=/usr/local/bin:/imitation/bin flags=${IMITATION_CFLAGS--O0 -g0}
+    mkdir "$root/imitation"
+    cp tests/packaging/systems/imitate.sh rpcrt/packaging/package_names.txt "$root/imitation"
+    chroot "$root" sh /imitation/imitate.sh "$system" >"$log" 2>&1 || fail "it can't be imitated"
+    try_imitation
+    ;;
+esac
+echo "$system: all of it works"

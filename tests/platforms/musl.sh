@@ -1,0 +1,30 @@
+#!/bin/sh
+# Compile the sources of the library, the plugin, the services and the tools against musl's headers,
+# as on Alpine. Nothing is linked, because Debian has no other library for musl.
+#   sh tests/platforms/musl.sh BUILD
+set -eu
+cd "$(dirname "$0")/../.."
+build=$1
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+
+# musl-gcc searches none of this machine's folders, so link the headers that aren't glibc's.
+machine=/usr/include/$(gcc -dumpmachine)
+mkdir "$dir/include" "$dir/machine"
+ln -s "$machine/asm" "$machine/openssl" "$dir/machine"
+for name in linux asm-generic protobuf-c mbedtls psa nghttp2 openssl sodium sodium.h jansson.h jansson_config.h \
+    lmdb.h utf8proc.h zlib.h zconf.h llhttp.h; do
+    ln -s "/usr/include/$name" "$dir/include"
+done
+
+# Take the files that the build has compiled.
+for file in $(cd "$build/release/obj" && find rpcrt codegen services clients -name '*.o' | sed 's/o$/c/'); do
+    [ ! -f "$file" ] || echo "$file"
+done >"$dir/files"
+[ "$(grep -c ^services/ "$dir/files")" -gt 100 ] || { echo 'FAIL  the services are not built' && exit 1; }
+xargs -P "$(nproc)" -n 20 musl-gcc -fsyntax-only -std=c11 -Wall -Wextra -Werror -D_POSIX_C_SOURCE=200809L \
+    -D_DEFAULT_SOURCE -Irpcrt/include -Irpcrt -Iservices -Iclients -isystem "$build/gen" \
+    -isystem "$build/gen/examples" -isystem "$build/release/nng/include" \
+    -isystem "$build/llhttp/usr/share/include/llhttp" -isystem /usr/share/include/llhttp \
+    -idirafter "$dir/include" -idirafter "$dir/machine" <"$dir/files"
+echo "musl: $(wc -l <"$dir/files") files compile"
