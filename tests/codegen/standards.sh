@@ -42,7 +42,10 @@ message P { int32 concept = 1; int32 __cplusplus = 2; }
 service On { rpc Exit(P) returns (P); rpc Complex(P) returns (P); }
 service Sched { rpc Priority(P) returns (P); }
 END
-protoc -I. -I/usr/include --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_out=. names.proto defaults.proto
+protoc -I. -I/usr/include --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_out=. names.proto defaults.proto \
+    2>warnings || { cat warnings && exit 1; }
+# Newer versions of protoc warn that a name and its twin with an underscore are the same in JSON.
+grep -vE 'The default JSON name|absl::InitializeLog' warnings || true
 protoc --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_out=. plain.proto
 
 # The names with an underscore work where the plain ones are taken.
@@ -138,8 +141,8 @@ compile() {
 for standard in "$@"; do
     case $standard in
     *++*)
-        # g++ -Wall warns of a member "requires" before C++20.
-        compile g++ -std="$standard" -fsyntax-only -Wno-c++20-compat -x c++ behind.c
+        # g++ -Wall warns of a member "requires" before C++20, and of "contract_assert" before C++26.
+        compile g++ -std="$standard" -fsyntax-only -Wno-c++20-compat -Wno-c++26-compat -x c++ behind.c
         ;;
     *)
         compile gcc -std="$standard" -fsyntax-only -D_GNU_SOURCE behind.c

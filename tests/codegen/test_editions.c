@@ -110,7 +110,8 @@ Test(editions, output_that_cannot_be_corrected_does_not_compile)
     char parameters[600];
 
     run("cd '%s' && printf '%%s\\n' '#!/bin/sh' \"protoc-gen-c | LC_ALL=C sed "
-        "'s/^    ,/\\t   ,/; s/ flags / FLAGS /'\" >other && chmod +x other",
+        "'s/^    ,/\\t   ,/; s/^, /,\\t/; s/ flags / FLAGS /'\" >other && "
+        "chmod +x other",
         out);
     (void)snprintf(parameters, sizeof parameters, "protoc_gen_c=%s/other", out);
     generate_into("gen", parameters, "editions/optional.proto");

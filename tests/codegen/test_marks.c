@@ -45,8 +45,10 @@ expect_as_edited(const char *parameters, const char *excluded)
     cr_assert_eq(result.status, 0, "%s", result.text);
     generate("plain", parameters);
     cr_assert_eq(result.status, 0, "%s", result.text);
-    run("cd '%s' && diff -r -x x.proto -x '%s' plain edited 2>&1", out,
-        excluded);
+    /* Compare copies, because BusyBox's diff can't exclude files. */
+    run("cd '%s' && rm -rf a b && cp -r plain a && cp -r edited b && "
+        "rm -f [ab]/x.proto [ab]/%s && diff -r a b 2>&1",
+        out, excluded);
     cr_expect_eq(result.status, 0, "%s", result.text);
 }
 
@@ -59,7 +61,7 @@ Test(marks, give_the_code_of_an_edited_file)
                 "[(rpcrt.v1.sensitive) = true]", "");
     expect_as_edited("no_side_effects=a.b.S.Get,idempotent=a.b.S,"
                      "nonblocking=a.b.S.Get,sensitive=a.b.M.In.pin",
-                     "");
+                     "x.proto");
 }
 
 /* The embedded descriptor doesn't need that option. */

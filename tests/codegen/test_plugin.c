@@ -41,8 +41,13 @@ expect_case(const char *name)
     snprintf(folder, sizeof folder, "tests/codegen/golden/%.200s", name);
     protoc(folder, "in.proto");
     cr_assert_eq(result.status, 0, "%s: %s", name, result.text);
-    run("cd '%s' && for f in $(ls | grep '^in[.].*[.]\\(c\\|h\\|json\\)$'); do "
-        "diff -u \"$f\" '%s'/\"$f\"; done",
+    /* After version 3, protoc orders and merges the options in a descriptor, so
+     * its bytes are left out there. */
+    run("cd '%s' && o='%s' && cut='/^    0x..,/d' && "
+        "{ ! protoc --version | grep -q ' 3[.]' || cut=; } && "
+        "for f in $(ls | grep '^in[.].*[.]\\(c\\|h\\|json\\)$'); do "
+        "sed \"$cut\" $f >\"$o/golden\"; "
+        "sed \"$cut\" \"$o/$f\" | diff -u -L $f \"$o/golden\" -; done",
         folder, out);
     cr_expect_str_eq(result.text, "");
 }
@@ -112,12 +117,13 @@ Test(plugin, makes_strings_const_if_the_file_says_so)
 
 /* -- refusals -------------------------------------------------------------- */
 
+/* Newer versions of protoc add warnings of their own. */
 static void
 expect_refusal(const char *name)
 {
     run("protoc -Itests/codegen/golden/bad -Iidl -I/usr/include "
         "--plugin=protoc-gen-rpcrt='%s' --rpcrt_opt=actors --rpcrt_out='%s' "
-        "%s.proto 2>&1 | "
+        "%s.proto 2>&1 | grep -v 'warning: The default JSON name' | "
         "diff -u tests/codegen/golden/bad/%s.txt -",
         plugin, out, name, name);
     cr_expect_eq(result.status, 0, "%s", result.text);
@@ -172,11 +178,10 @@ Test(plugin, writes_what_is_asked_for_beside_the_same_files)
         "--rpcrt_out='%s/without' in.proto",
         out, plugin, out);
     cr_assert_eq(result.status, 0, "%s", result.text);
-    run("cd '%s' && diff -r . without", out);
+    run("cd '%s' && diff -r . without | grep -v ': without$'", out);
     cr_expect_str_eq(result.text, "Only in .: in.actor.c\n"
                                   "Only in .: in.actor.h\n"
-                                  "Only in .: in.openapi.json\n"
-                                  "Only in .: without\n");
+                                  "Only in .: in.openapi.json\n");
 }
 
 /* They are what a model reads of its tools. */

@@ -157,7 +157,8 @@ for data in "$@"; do
     rm -rf "$dir/now"
     mkdir "$dir/now"
     cd "$dir/now"
-    tar xJf "$here/released/$data"
+    # BusyBox's tar can't unpack sparse files.
+    /usr/bin/python3 -W ignore -m tarfile -e "$here/released/$data"
     cp -r "$certs" certs
     MODEL=$(cat model 2>/dev/null || echo calls)
     latest=$(cat found/latest 2>/dev/null || true)

@@ -35,6 +35,7 @@ needs grpcio python3-grpcio /usr/bin/python3 -c 'import grpc'
 needs grpcio python3-protobuf /usr/bin/python3 -c 'import google.protobuf'
 helps 'the test in a Turkish locale' locales locales sh -c 'localedef --version && ls /usr/share/i18n/locales/tr_TR*'
 helps "a network of its own for old clusters' ports" iproute iproute2 command -v ip
+helps "two tests with OpenSSL's server" unit coreutils command -v stdbuf
 helps 'the stacks of failed tests' unit elfutils eu-stack --version
 [ -z "$without" ] || echo "test: skipped for want of$(echo "$without" | sed 's/,[^:]*:/ /g'): their suites" >&2
 

@@ -36,13 +36,17 @@ debian-testing | ubuntu-26.04 | fedora | arch | alpine) suite=testing ;;
 *) echo "systems: there is no system '$system'" >&2 && exit 2 ;;
 esac
 
+# Print the log as a terminal would leave it, without the compiler's progress.
+screen() {
+    sed 's/\r*$//; s/.*\r//; s/\x1b\[[0-9;]*[A-Za-z]//g; \,^\[[0-9]*/[0-9]*\],d' "$log"
+}
 fail() {
-    tr -d '\r' <"$log" | grep -av '^\[[0-9]*/[0-9]*\]' | tail -n 60
+    screen | tail -n 60
     echo "FAIL  $system: $*; see $log"
     exit 1
 }
 says() {
-    tr -d '\r' <"$log" | grep -aE -e "$1" >/dev/null || fail "no line is like '$1'"
+    screen | grep -aE -e "$1" >/dev/null || fail "no line is like '$1'"
 }
 
 mount_tree() {
@@ -104,7 +108,7 @@ works() {
 # Without apt, a make command stops with one command to type, which is all that it needs.
 works_after_installing() {
     ! typed "$1" || fail "'$1' works in a bare tree"
-    command=$(tr -d '\r' <"$log" | grep -aE '^  (sudo|Debian|Fedora)' || true)
+    command=$(screen | grep -aE '^  (sudo|Debian|Fedora)' || true)
     case $command in
     *"
 "*) fail 'there are several commands' ;;
@@ -116,7 +120,7 @@ works_after_installing() {
 
 passes_tests() {
     says '^[0-9]{4,} passed, 0 failed$'
-    tr -d '\r' <"$log" | grep -aE '^(test: )?skipped|^[0-9]+ passed, ' | sed "s/^/$system: /"
+    screen | grep -aE '^(test: )?skipped|^[0-9]+ passed, ' | sed "s/^/$system: /"
 }
 
 try_debian() {
@@ -125,7 +129,7 @@ try_debian() {
     says 'All went as it should'
     works 'make test'
     passes_tests
-    ! grep -aE '^(test: )?skipped' "$log" || fail 'something is skipped'
+    ! screen | grep -aE '^(test: )?skipped' || fail 'something is skipped'
 }
 
 try_imitation() {

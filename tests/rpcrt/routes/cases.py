@@ -21,6 +21,14 @@ class Absent(str):
     """A text that the response must not have."""
 
 
+def message_class(kind: Any) -> Any:
+    """Return the class for a message's descriptor. Protobuf 4.22 added one way, and 6 removed the other."""
+    factory: Any = message_factory
+    if hasattr(factory, "GetMessageClass"):
+        return factory.GetMessageClass(kind)
+    return factory.MessageFactory(kind.file.pool).GetPrototype(kind)
+
+
 def pack(*fields: str | bytes) -> bytes:
     """Serialise short texts or messages as fields 1, 2, and so on."""
     values = [field.encode() if isinstance(field, str) else field for field in fields]
@@ -237,7 +245,7 @@ def check(port: int, case: Case, pool: Any, http2: bool) -> bool:
         kind = pool.FindServiceByName("shop.Shop").FindMethodByName(first).input_type
         packed = base64.b64decode(fields.get("x-seen-bin", "") + "==")
         good = fields.get("x-method") == "/shop.Shop/" + first and second == json_format.MessageToDict(
-            message_factory.MessageFactory(pool).GetPrototype(kind).FromString(packed))
+            message_class(kind).FromString(packed))
     if not good:
         print(f"WRONG over HTTP/{1 + http2}:", line[:100], status, repr(head), content[:300])
     return good

@@ -7,8 +7,8 @@ import sys
 import tempfile
 from typing import Any, NamedTuple
 
-from cases import JSON, PROTO, ask_http1, ask_http2
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory, text_format
+from cases import JSON, PROTO, ask_http1, ask_http2, message_class
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, text_format
 from harness import compile_schema, serve
 
 
@@ -175,7 +175,7 @@ def received(port: int, pool: Any, case: Case, http2: bool = False) -> Any:
         return content.decode("latin-1")
     assert status == 200, (case.line, status, content)
     kind = pool.FindServiceByName("tasks.Tasks").FindMethodByName(fields["x-method"].split("/")[2]).input_type
-    return message_factory.MessageFactory(pool).GetPrototype(kind).FromString(
+    return message_class(kind).FromString(
         base64.b64decode(fields.get("x-seen-bin", "") + "=="))
 
 
@@ -209,7 +209,7 @@ def merged(target: Any, patch: Any) -> Any:
 
 
 def check_merge_patches(port: int, pool: Any) -> None:
-    task = message_factory.MessageFactory(pool).GetPrototype(pool.FindMessageTypeByName("tasks.Task"))
+    task = message_class(pool.FindMessageTypeByName("tasks.Task"))
     stored = base64.b64encode(json_format.ParseDict(STORED, task()).SerializeToString()).decode()
     for patch in MERGE_PATCHES:
         for text in (json.dumps(patch, separators=(",", ":")), json.dumps(patch, indent=1, separators=(" , ", " : "))):

@@ -41,8 +41,8 @@ go_before_the_ca(void)
     FILE *output;
 
     (void)snprintf(command, sizeof command,
-                   "date +%%s -d \"$(openssl x509 -noout -startdate -in '%s' | "
-                   "cut -d= -f2)\"",
+                   "date -u -d \"$(openssl x509 -noout -startdate -dateopt "
+                   "iso_8601 -in '%s' | cut -d= -f2 | tr -d Z)\" +%%s",
                    tls_cert("ca.pem"));
     output = popen(command, "r");
     cr_assert_not_null(output);
@@ -332,6 +332,9 @@ openssl_server(struct tls_client *client, struct tls_pair *pair,
     FILE *output;
     int input[2];
 
+    if (system("command -v stdbuf >/dev/null") != 0) {
+        cr_skip_test("stdbuf is not installed");
+    }
     cr_assert_eq(pipe(input), 0);
     (void)snprintf(command, sizeof command,
                    "exec timeout 20 stdbuf -oL openssl s_server -accept %s "
