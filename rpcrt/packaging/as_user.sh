@@ -27,7 +27,8 @@ HOME=$(echo "$account" | cut -d : -f 6)
 [ ! -d "$build" ] || find "$build/" -user 0 -exec chown -h "$SUDO_UID:$group" {} +
 unset TMPDIR TMP # root's may be private
 ! setpriv --reuid=0 true 2>/dev/null || exec setpriv --reuid="$SUDO_UID" --regid="$group" --init-groups "$@"
-# BusyBox's setpriv can't change the user, and small images have none.
-command -v su >/dev/null || exit 0
+# BusyBox's setpriv can't change the user, and small images have none. sudo resets the environment, so
+# that goes through a pipe.
+sudo -n -u "#$SUDO_UID" true 2>/dev/null || exit 0
 # shellcheck disable=SC2016 # the user's shell expands it
-exec su -m -s /bin/sh "${account%%:*}" -- -c 'PATH=$0; exec "$@"' "$PATH" "$@"
+export -p | sudo -n -u "#$SUDO_UID" sh -c 'eval "$(cat)" && exec "$@"' sh "$@"
