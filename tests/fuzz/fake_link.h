@@ -247,14 +247,40 @@ fake_hold(uint32_t peer, unsigned *ret_slot)
     return found;
 }
 
+/* Return a copy of a slot. The server's timer may answer at any time. */
+static inline struct fake_slot
+fake_peek(unsigned slot)
+{
+    struct fake_slot copy;
+
+    pthread_mutex_lock(&fake_server.lock);
+    copy = fake_server.slots[slot];
+    pthread_mutex_unlock(&fake_server.lock);
+    return copy;
+}
+
+/* Return true if `peer` is the one that the server cut last. */
+static inline bool
+fake_is_cut(uint32_t peer)
+{
+    bool is_cut;
+
+    pthread_mutex_lock(&fake_server.lock);
+    is_cut = fake_server.cut == peer;
+    pthread_mutex_unlock(&fake_server.lock);
+    return is_cut;
+}
+
 static inline void
-fake_move(unsigned slot, enum fake_slot_state from, enum fake_slot_state to)
+fake_move(unsigned slot, enum fake_slot_state from, enum fake_slot_state to,
+          void *sender)
 {
     pthread_mutex_lock(&fake_server.lock);
     if (slot >= FAKE_SLOTS || fake_server.slots[slot].state != from) {
         abort();
     }
     fake_server.slots[slot].state = to;
+    fake_server.slots[slot].sender = sender;
     pthread_mutex_unlock(&fake_server.lock);
 }
 
@@ -265,8 +291,7 @@ rpcrt__server_link_reply(struct rpcrt__server_link *link, unsigned slot,
     (void)link;
     fake_check(msg, RPCRT__SERVER);
     rpcrt__msg_free(msg);
-    fake_server.slots[slot].sender = sender;
-    fake_move(slot, FAKE_HELD, FAKE_SENDING);
+    fake_move(slot, FAKE_HELD, FAKE_SENDING, sender);
 }
 
 uint64_t
@@ -280,7 +305,7 @@ void
 rpcrt__server_link_forget(struct rpcrt__server_link *link, unsigned slot)
 {
     (void)link;
-    fake_move(slot, FAKE_HELD, FAKE_FREE);
+    fake_move(slot, FAKE_HELD, FAKE_FREE, NULL);
 }
 
 uint64_t
