@@ -77,6 +77,38 @@ main(int, char **argv)
 }
 '''
 
+# The string behind the order would be a new field's value.
+PLUGIN = '''#include "order.pb-c.h"
+
+size_t
+order_size(void)
+{
+    struct { Order order; const char *secret; } mine = {ORDER__INIT, "secret"};
+
+    mine.order.item = "cat";
+    return order__get_packed_size(&mine.order);
+}
+'''
+
+# protobuf-c asserts that a Money from one library has the descriptor that the other one knows.
+HOST = '''#include "bill.pb-c.h"
+#include "order.pb-c.h"
+#include <stdio.h>
+
+size_t order_size(void);
+
+int
+main(void)
+{
+    Bill *bill = bill__unpack(NULL, 4, (const uint8_t *)"\\x12\\2\\x08\\1");
+    Order order;
+
+    order__init(&order);
+    printf("%zu %zu\\n", order_size(), money__get_packed_size(bill->price));
+    return 0;
+}
+'''
+
 
 @contextmanager
 def serving(program: Path) -> Iterator[str]:
@@ -170,6 +202,35 @@ def check_checksum(top: Path) -> None:
     expect("an importer's old soname", install('outer', importer, 'inner') == outer, False)
 
 
+def check_two_sonames(top: Path) -> None:
+    """Load an old and a new build in one process, and a second library that has the same import."""
+    def install(name: str, fields: str, flags: str = '') -> None:
+        write(top / name / 'money.proto', 'syntax = "proto3"; message Money { int32 cents = 1; }')
+        write(top / name / f'{name}.proto', 'syntax = "proto3"; import "money.proto";'
+              f'message {name.title()} {{ string item = 1; Money price = 2; {fields} }}')
+        write(top / name / 'Makefile', f'CLIENT_LIBRARY := {name}\nLIBRARY_VERSION := 1\nPROTOS := {name}.proto\n'
+              'include $(shell pkg-config --variable=makefile rpcrt)\n')
+        run(top / name, f'make -j2 install PREFIX={top}/installed {flags}')
+
+    def link(output: str, inputs: str, packages: str) -> None:
+        run(top, f'cc -o {output} {inputs} $(pkg-config --cflags --libs {packages}) -Wl,-rpath,{top} '
+                 f'-Wl,-rpath,{top}/installed/lib -Wl,-rpath,$(pkg-config --variable=libdir rpcrt)')
+
+    write(top / 'plugin.c', PLUGIN)
+    write(top / 'host.c', HOST)
+    write(top / 'plain.map', '{ global: *; };')
+    install('bill', '')
+    install('order', '', f'LDFLAGS=-Wl,--version-script={top}/plain.map')
+    link('libplugin.so', '-shared -fPIC plugin.c', 'order')
+    link('unversioned', 'host.c -L. -lplugin', 'order bill')
+    install('order', '')
+    expect('a program from before the versions', run(top, './unversioned 2>&1'), '5 2\n')
+    link('libplugin.so', '-shared -fPIC plugin.c', 'order')
+    install('order', 'string note = 3;')
+    link('mixed', 'host.c -L. -lplugin', 'order bill')
+    expect('what an old plugin packs in a new program', run(top, './mixed 2>&1'), '5 2\n')
+
+
 def check_without_version(library: Path) -> None:
     def warnings() -> list[str]:
         return re.findall('the layout of (.*) has changed', run(library, 'make -j2 LIBRARY_VERSION='))
@@ -204,16 +265,17 @@ def check_make(top: Path) -> None:
     check_users(top)
     check_upgrades(top)
     check_checksum(top)
+    check_two_sonames(top)
     check_without_version(top / 'foreign')
     check_make_errors(top / 'foreign')
     print('library: C++, Python and a test use the installed library, and an upgrade is safe')
 
 
 def check_cmake(folder: Path) -> None:
-    def configure(option: str, more: str = '') -> None:
+    def configure(option: str, more: str = '', schema: str = SCHEMA) -> None:
         write(folder / 'CMakeLists.txt',
               f'{CMAKE_HEAD}find_package(rpcrt REQUIRED)\nadd_library(ledger SHARED "")\n{more}'
-              f'rpcrt_generate(TARGET ledger PROTOS {SCHEMA} IMPORT_DIRS upstream FOLLOW_IMPORTS '
+              f'rpcrt_generate(TARGET ledger PROTOS {schema} IMPORT_DIRS upstream FOLLOW_IMPORTS '
               f'OPTIONS {option})\n')
 
     def generated() -> set[str]:
@@ -221,7 +283,7 @@ def check_cmake(folder: Path) -> None:
 
     build = 'cmake -G Ninja -B out && ninja -j2 -C out'
     shutil.copytree(EXAMPLE, folder)
-    configure(f'idempotent={METHOD}')
+    configure(f'idempotent={METHOD}', schema=SCHEMA.removeprefix('upstream/'))
     run(folder, build)
     expect('the files with code', generated(), {'ledger', 'money'})
     expect('the mark', 'IDEMPOTENT' in next(folder.glob('out/**/ledger.rpc.c')).read_text(), True)

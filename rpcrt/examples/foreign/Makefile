@@ -9,4 +9,5 @@ RPCRT_OPTIONS   := short_name=acme.ledger.v1:ledger
 RPCRT_OPTIONS   += prefix=acme.ledger.v1.LedgerService:ledger
 RPCRT_OPTIONS   += no_side_effects=acme.ledger.v1.LedgerService.GetBalance
 RPCRT_OPTIONS   += sensitive=acme.ledger.v1.GetBalance.Request.pin
+CFLAGS          ?= -O2 -g
 include $(shell pkg-config --print-errors --variable=makefile rpcrt)

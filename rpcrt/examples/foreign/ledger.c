@@ -3,6 +3,7 @@
 
 #include <rpcrt/build.h>
 #include <rpcrt/http.h>
+#include <stdio.h>
 
 static const char retries[] =
     "{\"methodConfig\": [{\"name\": [{}], \"retryPolicy\": {"
@@ -22,7 +23,7 @@ ledger_connect(const char *address, struct rpcrt_channel **ret_channel)
 
 enum rpcrt_code
 ledger_cents(struct rpcrt_channel *channel, const char *account,
-             int64_t *ret_cents)
+             int64_t *ret_cents, char ret_why[RPCRT_TEXT_SIZE])
 {
     struct rpcrt_builder *b = rpcrt_builder_new();
     RPCRT_AUTO request = RPCRT_NEW(b, ledger__get_balance__request);
@@ -39,6 +40,9 @@ ledger_cents(struct rpcrt_channel *channel, const char *account,
         code = ledger_get_balance(call, request, &reply);
     }
     *ret_cents = code == RPCRT_OK ? reply->cents : 0;
+    /* The message is the call's, so copy it first. */
+    snprintf(ret_why, RPCRT_TEXT_SIZE, "%s",
+             call != NULL ? rpcrt_call_message(call) : rpcrt_last_error());
     rpcrt_call_free(call);
     rpcrt_builder_free(b);
     return code;

@@ -10,9 +10,9 @@ RPCRT_BEGIN_DECLS
 enum rpcrt_code ledger_connect(const char *address,
                                struct rpcrt_channel **ret_channel);
 
-/* Read the balance of an account. */
+/* Read the balance of an account. After a failure, ret_why has the message. */
 enum rpcrt_code ledger_cents(struct rpcrt_channel *channel, const char *account,
-                             int64_t *ret_cents);
+                             int64_t *ret_cents, char ret_why[RPCRT_TEXT_SIZE]);
 
 RPCRT_END_DECLS
 

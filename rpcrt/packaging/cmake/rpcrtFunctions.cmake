@@ -83,6 +83,23 @@ function(_rpcrt_absolute result)
   set(${result} "${paths}" PARENT_SCOPE)
 endfunction()
 
+# Set `result` to the absolute paths of the .proto files in the other arguments. Like protoc, accept
+# a path, or the name that imports the file from one of `folders`.
+function(_rpcrt_find_protos result folders)
+  set(paths "")
+  foreach(proto IN LISTS ARGN)
+    get_filename_component(path "${proto}" ABSOLUTE)
+    get_source_file_property(generated "${path}" GENERATED)
+    foreach(folder IN LISTS folders)
+      if(NOT generated AND NOT EXISTS "${path}" AND EXISTS "${folder}/${proto}")
+        get_filename_component(path "${folder}/${proto}" ABSOLUTE)
+      endif()
+    endforeach()
+    list(APPEND paths "${path}")
+  endforeach()
+  set(${result} "${paths}" PARENT_SCOPE)
+endfunction()
+
 # Set `result` to those of the other arguments that the build itself writes.
 function(_rpcrt_built_files result)
   set(built "")
@@ -264,9 +281,16 @@ function(_rpcrt_add_usage target out destination)
 endfunction()
 
 # Generate the C code of .proto files, and compile it into a target, which other targets can link.
-# IMPORT_DIRS is the import path, by default the current source folder. OPTIONS go to the plugin.
-# INSTALL_HEADERS installs the headers in that folder, where users of the exported target find them.
-# FOLLOW_IMPORTS adds the files that PROTOS import, unless a target that is linked already has them.
+#
+#   find_package(rpcrt REQUIRED)
+#   rpcrt_generate(TARGET hello PROTOS hello.proto)
+#
+# TARGET           the program or library that gets the code
+# PROTOS           the .proto files, as paths or as they are imported
+# IMPORT_DIRS      protoc's import path; by default, the current source folder
+# OPTIONS          the plugin's options
+# INSTALL_HEADERS  a folder to install the headers in, where users of the exported target find them
+# FOLLOW_IMPORTS   adds the files that PROTOS import, unless a target that is linked already has them
 function(rpcrt_generate)
   cmake_parse_arguments(PARSE_ARGV 0 arg "FOLLOW_IMPORTS" "TARGET;INSTALL_HEADERS" "PROTOS;IMPORT_DIRS;OPTIONS")
   if(NOT TARGET "${arg_TARGET}" OR NOT arg_PROTOS OR arg_UNPARSED_ARGUMENTS)
@@ -288,7 +312,7 @@ function(rpcrt_generate)
   set(out "${CMAKE_CURRENT_BINARY_DIR}/rpcrt/${arg_TARGET}")
   file(MAKE_DIRECTORY "${out}")
   _rpcrt_absolute(folders ${arg_IMPORT_DIRS})
-  _rpcrt_absolute(protos ${arg_PROTOS})
+  _rpcrt_find_protos(protos "${folders}" ${arg_PROTOS})
   _rpcrt_protoc_command(command "${out}" "${folders}" "${arg_OPTIONS}")
   if(arg_FOLLOW_IMPORTS)
     # Files such as google/protobuf/api.proto are in protoc's own folder.

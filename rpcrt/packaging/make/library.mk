@@ -53,9 +53,18 @@ _rpcrt_add_links = $(if $(filter-out $(_rpcrt_major),$(_rpcrt_version)), \
                      ln -sf $$stem.$(_rpcrt_version) $(1)/$$stem.$(_rpcrt_major) &&) \
                    ln -sf $$stem.$(_rpcrt_version) $(1)/$(_rpcrt_dynamic)
 
+# Version the symbols, or code that was compiled for one soname would bind to those of another in the
+# same process. A project's own version script wins, because linkers can't combine every two.
+_rpcrt_versioned = $(if $(findstring -version-script,$(LDFLAGS) $(LDLIBS))$(findstring -symver,$(LDFLAGS)),,yes)
+_rpcrt_versions  = awk -f $(_rpcrt_here)versions.awk -v layout='awk -f $(_rpcrt_here)layout.awk -v all=1' \
+                     -v nm="$(or $(NM),$$($(CC) -print-prog-name=nm))" -v others="$$(echo $$(:;$(_rpcrt_print_stems)))" \
+                     -v rest="ABI_$${stem\#\#*-}.$(_rpcrt_major)" $(_rpcrt_library_headers)
+
 $(_rpcrt_dynamic):
+	$(if $(_rpcrt_versioned),@stem=$(_rpcrt_stem) && $(_rpcrt_versions) >$(_rpcrt_state)/versions)
 	stem=$(_rpcrt_stem) && \
-	    $(call _rpcrt_link_library,$$stem.$(_rpcrt_major),$$stem.$(_rpcrt_version)) $(_rpcrt_strict) && \
+	    $(call _rpcrt_link_library,$$stem.$(_rpcrt_major),$$stem.$(_rpcrt_version)) $(_rpcrt_strict) \
+	    $(if $(_rpcrt_versioned),-Wl$(_rpcrt_comma)--version-script=$(_rpcrt_state)/versions) && \
 	    $(strip $(call _rpcrt_add_links,.))
 
 # The lines of NAME.pc. Its protodir is for projects whose own .proto files import the library's.

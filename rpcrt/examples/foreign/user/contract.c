@@ -23,12 +23,14 @@ Test(ledger, is_asked_again)
     static const struct ledger_service fake = {.get_balance = get_balance};
     struct rpcrt_channel *channel;
     const char *address;
+    char why[RPCRT_TEXT_SIZE];
     int64_t cents;
 
     (void)RPCRT_TEST_SERVE(ledger_serve, &fake, NULL);
     address = rpcrt_channel_address(rpcrt_test_channel(NULL));
     RPCRT_ASSERT_OK(NULL, ledger_connect(address, &channel));
-    RPCRT_EXPECT_CODE(NULL, ledger_cents(channel, "ada", &cents), RPCRT_OK);
+    cr_expect_eq(ledger_cents(channel, "ada", &cents, why), RPCRT_OK, "%s",
+                 why);
     cr_expect_eq(cents, 250);
     rpcrt_channel_free(channel);
 }
