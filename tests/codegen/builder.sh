@@ -1,6 +1,7 @@
 #!/bin/sh
 # The macros of <rpcrt/build.h> with gcc and clang, in C and C++, on protoc-gen-c's own output:
 # right uses compile without a warning and work, and wrong ones don't compile.
+# A wrong name gives few errors.
 #   sh tests/codegen/builder.sh LIBRARY_FOLDER
 set -eu
 lib=$(cd "$1" && pwd)
@@ -88,6 +89,8 @@ int main(void) {
     m = RPCRT_NEW(b, m);
     RPCRT_SET(b, m, one->size, RPCRT_GET(m, size));
     RPCRT_SET(b, m, one, NULL);
+    RPCRT_APPEND(b, m, tags, TEXT);
+    RPCRT_APPEND_REF(b, m, items, RPCRT_NEW(b, m));
     ok = ok && rpcrt_builder_check(b) == RPCRT_OK && m->o_case == M__O__NOT_SET;
     RPCRT_MUTABLE(b, m, nameless)->value_case = NAMELESS__VALUE_NUMBER;
     m->nameless->number = 7;
@@ -127,6 +130,9 @@ TRY(has_no_field) { (void)RPCRT_HAS(fixed, one->nothing); }
 TRY(has_index) { (void)RPCRT_HAS(fixed, items[0]); }
 TRY(constant) { RPCRT_SET(b, fixed, class_, 1); }
 END
+# One wrong name in each macro.
+typos='RPCRT_SET(b,m,klass,1) RPCRT_APPEND(b,m,tag,"a") RPCRT_PUT(b,m,count,"a",1) RPCRT_ADD(b,m,item)
+RPCRT_MUTABLE(b,m,two) RPCRT_PUT_NEW(b,m,name,"a") RPCRT_GET(m,one->two) RPCRT_HAS(m,two)'
 failed=0
 for cc in 'gcc -std=c11' 'clang -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++' \
     'clang++ -std=c++17 -x c++ -ferror-limit=0'; do
@@ -141,6 +147,11 @@ for cc in 'gcc -std=c11' 'clang -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++
     grep -v 'warning:' errors | grep -o '^wrong\.c:[0-9]*:[0-9]' | cut -d: -f2 >lines
     for line in $(seq 4 "$(wc -l <wrong.c)"); do
         grep -qx "$line" lines || { echo "$cc accepts $(sed -n "${line}p" wrong.c)"; failed=1; }
+    done
+    for typo in $typos; do
+        { head -n 3 wrong.c && echo "TRY(typo) { $typo; }"; } >typo.c
+        n=$(LC_ALL=C $cc -I. -I"$include" -fsyntax-only typo.c 2>&1 | grep -c 'error:') || true
+        case $n in [123]) ;; *) echo "$cc gives $n errors for $typo" && failed=1 ;; esac
     done
     if grep 'warning:' errors | grep -q enum; then
         echo "$cc only warns about an enum"
