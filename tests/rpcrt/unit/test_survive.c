@@ -74,6 +74,9 @@ set(void *self, struct rpcrt_ctx *ctx, const Awkward__SetRequest *request,
     } else if (planted("all checks") && request->prefix != NULL &&
                request->password[0] != '\0' && request->n_update > 0) {
         reply->size = request->update[0]->val->value_case;
+    } else if ((planted("long string") && strlen(request->password) > 1000) ||
+               (planted("long list") && request->n_update > 100)) {
+        abort(); /* as a sanitizer does at an overflow */
     } else if (planted("exit") && request->n_replace > 0) {
         _exit(1); /* as a sanitizer does */
     } else if (planted("hang")) {
@@ -215,6 +218,9 @@ Test(survive, handlers)
     if (planted("none") || planted("stream") || planted("empty upload")) {
         RPCRT_ASSERT_SURVIVES_ALL(call, "Set, Peek", &service);
     }
+    if (planted("none") || planted("long string") || planted("long list")) {
+        RPCRT_ASSERT_SURVIVES_EXTREMES(call, "Peek Subscribe", &service);
+    }
     if (planted("wrong name")) {
         RPCRT_ASSERT_SURVIVES_ALL(call, "Set Pek", &service);
     }
@@ -310,6 +316,8 @@ Test(survive, names_the_request_that_kills_the_test)
         {"gNMI", "skips the streams Subscribe, Load;"},
         {"stream", "Subscribe with {'prefix':{}} kills"},
         {"empty upload", "Load without a request kills"},
+        {"long string", "aaa... where password has 5000 bytes kills"},
+        {"long list", "... where update has 300 items kills"},
         {"wrong name", "awkward.Device has no method Pek"},
         {"foreign sample", "no unary method of the service takes a sample"},
     };

@@ -11,6 +11,7 @@
 /* The requests as JSON, with ' for ", each between two line feeds. */
 static struct rpcrt__test_buffer seen;
 static size_t n_seen;
+static bool sends_extremes;
 
 static enum rpcrt_code
 note(const void *file, void *self, struct rpcrt_ctx *ctx,
@@ -45,7 +46,9 @@ collect(const struct rpcrt_file *file, const ProtobufCMessageDescriptor *type,
     rpcrt__test_say(&seen, "\n");
     RPCRT_ASSERT_OK(NULL, rpcrt_server_add(rpcrt_test_server(NULL), &service,
                                            glue, file, NULL));
-    if (json == NULL) {
+    if (sends_extremes) {
+        RPCRT_ASSERT_SURVIVES_EXTREMES(rpcrt_test_call(), "", &service);
+    } else if (json == NULL) {
         RPCRT_ASSERT_SURVIVES(rpcrt_test_call(), &service);
     } else {
         RPCRT_ASSERT_OK(NULL, rpcrt_json_parse(json, strlen(json), type, file,
@@ -123,4 +126,36 @@ Test(survive_requests, cover_each_kind_of_field)
     collect(&support_json_proto, &sample__json__known__descriptor, NULL);
     cr_expect(saw("\n{'any':{}}\n"));
     cr_expect(saw("\n{'any':{'@type':'type.googleapis.com/google.protobuf."));
+}
+
+Test(survive_requests, have_extreme_values_only_on_request, .timeout = 300)
+{
+    static const char *const extremes[] = {
+        "{'i32':-1}",
+        "{'i32':-2147483648}",
+        "{'s32':2147483647}",
+        "{'s32':-2147483648}",
+        "{'sf32':-1}",
+        "{'i64':'9223372036854775807'}",
+        "{'s64':'-9223372036854775808'}",
+        "{'sf64':'70000'}",
+        "{'u32':4294967295}",
+        "{'f32':100}",
+        "{'u64':'18446744073709551615'}",
+        "{'real':'NaN'}",
+        "{'precise':'Infinity'}",
+        "{'precise':-1}",
+        "{'name':'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa'}",
+        "{'data':'YWFhYWFhYWFh",
+        "{'numbers':[1,1,1,1,",
+        "{'inner':{'value':'-1'}}"};
+
+    for (int round = 0; round < 2; round++) {
+        sends_extremes = round == 1;
+        collect(&support_sample_proto, &sample__v1__everything__descriptor,
+                NULL);
+        for (size_t i = 0; i < sizeof extremes / sizeof extremes[0]; i++) {
+            cr_expect_eq(saw(extremes[i]), sends_extremes, "%s", extremes[i]);
+        }
+    }
 }
