@@ -76,16 +76,16 @@ rpcrt_call_refuse(struct rpcrt_call *call, enum rpcrt_code code,
     va_list args;
 
     va_start(args, format);
-    (void)rpcrt__text_format(call->result.text, sizeof call->result.text,
-                             format, args);
+    rpcrt__error_format(&call->result, format, args);
     va_end(args);
+    call->is_explained = true;
     return code;
 }
 
 void *
 rpcrt_call_slot(struct rpcrt_call *call, const void *key, size_t size)
 {
-    return rpcrt__slots_get(&call->slots, &call->arena, key, size);
+    return rpcrt__slots_get(&call->slots, call->request_arena, key, size);
 }
 
 void
@@ -97,6 +97,7 @@ rpcrt__call_begin_chain(struct rpcrt_call *call)
         const struct rpcrt_client_interceptor *item =
             &chain->items[call->n_intercepted];
 
+        call->is_explained = false;
         call->result.code =
             item->begin == NULL
                 ? RPCRT_OK
@@ -106,13 +107,14 @@ rpcrt__call_begin_chain(struct rpcrt_call *call)
                 &call->result, RPCRT_INTERNAL,
                 "%s: an interceptor returned %d, which is not a status code",
                 call->method->path, (int)call->result.code);
+        } else if (call->result.code != RPCRT_OK && !call->is_explained) {
+            call->result.text[0] = '\0'; /* it is the previous use's */
         }
         if (call->result.code != RPCRT_OK) {
             return;
         }
         call->n_intercepted++;
     }
-    call->result.text[0] = '\0';
 }
 
 void

@@ -144,7 +144,7 @@ void
 rpcrt__call_note(struct rpcrt_call *call, const char *text)
 {
     if (call->note == NULL) {
-        call->note = rpcrt__arena_copy(&call->arena, text, strlen(text));
+        call->note = rpcrt__arena_copy(call->request_arena, text, strlen(text));
     }
 }
 
@@ -166,18 +166,18 @@ pack_slowly(struct rpcrt_call *call, const ProtobufCMessage *request,
     struct rpcrt__error why = {.code = RPCRT_OK};
 
     if (request == NULL) {
-        call->out = rpcrt__arena_alloc(&call->arena, metadata_size);
+        call->out = rpcrt__arena_alloc(call->request_arena, metadata_size);
     } else if (rpcrt__plain_check(call->method->request, request, "request",
                                   &rpcrt__no_dead_stack, take_note, call,
                                   &why) == RPCRT_OK) {
-        call->out = rpcrt__pack_measured(request, metadata_size, &call->arena,
-                                         ret_size);
+        call->out = rpcrt__pack_measured(request, metadata_size,
+                                         call->request_arena, ret_size);
     }
     if (call->out != NULL) {
         return RPCRT_OK;
     }
     if (why.code == RPCRT_OK) {
-        (void)rpcrt__arena_error(&call->arena, *ret_size, &why);
+        (void)rpcrt__arena_error(call->request_arena, *ret_size, &why);
     }
     return rpcrt__error_set(&call->result, why.code, "%s: %s",
                             call->method->path, why.text);
@@ -196,8 +196,10 @@ rpcrt__call_serialize(struct rpcrt_call *call, const ProtobufCMessage *request)
     }
     metadata_size = call->metadata.encoded_size;
     call->out =
-        rpcrt__pack(call->method->request, request, &rpcrt__no_dead_stack,
-                    metadata_size, &call->arena, &size);
+        rpcrt__asan_rejects(request)
+            ? NULL
+            : rpcrt__pack(call->method->request, request, &rpcrt__no_dead_stack,
+                          metadata_size, call->request_arena, &size);
     if (call->out == NULL && pack_slowly(call, request, &size) != RPCRT_OK) {
         return call->result.code;
     }
@@ -205,9 +207,9 @@ rpcrt__call_serialize(struct rpcrt_call *call, const ProtobufCMessage *request)
         rpcrt__metadata_encode(&call->metadata, call->out);
     }
     if (size >= RPCRT__SHARE_MIN) {
-        rpcrt__arena_share(&call->arena, call->out);
+        rpcrt__arena_share(call->request_arena, call->out);
     }
-    call->out_share = call->arena.share;
+    call->out_share = call->request_arena->share;
     call->out_size = (uint32_t)(metadata_size + size);
     call->out_metadata_size = (uint32_t)metadata_size;
     call->n_out_metadata = rpcrt__metadata_n_encoded(&call->metadata);

@@ -4,8 +4,8 @@
  * that the head's free space isn't lost.
  *
  * In an AddressSanitizer build, unallocated memory is poisoned to catch use
- * after a reset. If only the program was built with AddressSanitizer, a reset
- * frees every block instead.
+ * after a reset. If only the program was built with AddressSanitizer, or it
+ * runs under valgrind, a reset frees every block instead.
  */
 #include "core/arena.h"
 
@@ -21,11 +21,9 @@
 #include <sanitizer/asan_interface.h>
 #define POISON(start, size) ASAN_POISON_MEMORY_REGION(start, size)
 #define UNPOISON(start, size) ASAN_UNPOISON_MEMORY_REGION(start, size)
-#define KEEP_NO_BLOCK false
 #else
 #define POISON(start, size) ((void)(start), (void)(size))
 #define UNPOISON(start, size) ((void)(start), (void)(size))
-#define KEEP_NO_BLOCK rpcrt__asan_is_active()
 #endif
 
 /* Block sizes, with the header: the first block (kept across a reset), the
@@ -177,6 +175,18 @@ rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address)
     return block_of(arena, address) != NULL;
 }
 
+size_t
+rpcrt__arena_footprint(const struct rpcrt__arena *arena)
+{
+    size_t size = 0;
+
+    for (const struct rpcrt__arena_block *block = arena->blocks; block != NULL;
+         block = block->next) {
+        size += HEADER_SIZE + block->capacity;
+    }
+    return size;
+}
+
 _Static_assert(RPCRT__SHARE_MIN > BLOCK_SIZE_MIN,
                "a reset must not reuse a shared block");
 
@@ -193,7 +203,8 @@ rpcrt__arena_share(struct rpcrt__arena *arena, const void *message)
 static bool
 is_reusable(const struct rpcrt__arena_block *block)
 {
-    return HEADER_SIZE + block->capacity == BLOCK_SIZE_MIN && !KEEP_NO_BLOCK;
+    return HEADER_SIZE + block->capacity == BLOCK_SIZE_MIN &&
+           !rpcrt__checker_needs_blocks();
 }
 
 /* Reset an arena in the general case: free all blocks except one reusable
@@ -328,6 +339,35 @@ rpcrt__arena_alloc(struct rpcrt__arena *arena, size_t size)
     block->at += need;
     UNPOISON(start, size);
     return start;
+}
+
+/* Return a block of exactly `size` bytes that the arena frees, or else
+ * `fallback`. */
+__attribute__((noinline)) static void *
+alloc_apart(struct rpcrt__arena *arena, size_t size, void *fallback)
+{
+    struct rpcrt__arena_block *block = rpcrt__alloc_large(HEADER_SIZE + size);
+
+    if (block == NULL) {
+        return fallback;
+    }
+    rpcrt__arena_adopt(arena, block, HEADER_SIZE + size);
+    return block->data;
+}
+
+void *
+rpcrt__arena_zeroed(struct rpcrt__arena *arena, size_t size)
+{
+    /* Allocate in any case, so that the limit is the same under a checker. */
+    void *memory = rpcrt__arena_alloc(arena, size);
+
+    if (memory == NULL) {
+        return NULL;
+    }
+    if (rpcrt__checker_needs_blocks()) {
+        memory = alloc_apart(arena, size, memory);
+    }
+    return memset(memory, 0, size);
 }
 
 bool

@@ -48,6 +48,9 @@ void rpcrt__arena_adopt(struct rpcrt__arena *arena, void *memory, size_t size);
 /* Return true if `address` lies in one of the arena's blocks. */
 bool rpcrt__arena_holds(const struct rpcrt__arena *arena, const void *address);
 
+/* Return the bytes of all blocks, also of those that the limit doesn't count. */
+size_t rpcrt__arena_footprint(const struct rpcrt__arena *arena);
+
 /* Let the block of a packed message, of at least RPCRT__SHARE_MIN bytes, outlive
  * the arena. Sets `arena->share`, unless it is set already or memory runs out. */
 void rpcrt__arena_share(struct rpcrt__arena *arena, const void *message);
@@ -59,6 +62,11 @@ void rpcrt__arena_reset(struct rpcrt__arena *arena);
  * valid pointer. Returns NULL if out of memory, or at the limit, which sets
  * `exhausted`. */
 void *rpcrt__arena_alloc(struct rpcrt__arena *arena, size_t size);
+
+/* Allocate zeroed memory that the program fills itself. Under a memory checker it
+ * is a block of its own, so that an overrun is caught. Fails like
+ * rpcrt__arena_alloc(). */
+void *rpcrt__arena_zeroed(struct rpcrt__arena *arena, size_t size);
 
 /* Reserve all memory up to the limit as one block, so that later allocations
  * waste no space at the ends of blocks, whatever their order. Returns false if

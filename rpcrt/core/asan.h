@@ -1,6 +1,6 @@
 /*
- * AddressSanitizer support. RPCRT__ASAN is defined if this file is compiled
- * with it. The functions detect it at run time.
+ * Support for memory checkers. RPCRT__ASAN is defined if this file is compiled
+ * with AddressSanitizer. The functions detect it at run time.
  */
 #ifndef RPCRT_CORE_ASAN_H
 #define RPCRT_CORE_ASAN_H
@@ -24,9 +24,25 @@ extern void __asan_poison_memory_region(const volatile void *start, size_t size)
 extern int __asan_address_is_poisoned(const volatile void *address)
     __attribute__((weak, visibility("default")));
 
+/* True if AddressSanitizer or valgrind's memcheck watches malloc() and free().
+ * Memory must then be freed instead of reused, so that a use after free is caught.
+ * Constant once the library is loaded. */
+extern bool rpcrt__heap_is_checked;
+
+/* Return true if a checker sees only whole blocks of malloc(). An arena that is
+ * compiled with AddressSanitizer poisons its own free memory instead. */
+static inline bool
+rpcrt__checker_needs_blocks(void)
+{
+#ifdef RPCRT__ASAN
+    return false;
+#else
+    return rpcrt__heap_is_checked;
+#endif
+}
+
 /* Return true if the program runs with AddressSanitizer, even if the library
- * was built without it. Memory must then be freed instead of cached, so that a
- * use after free is caught. */
+ * was built without it. */
 static inline bool
 rpcrt__asan_is_active(void)
 {

@@ -154,17 +154,19 @@ rpcrt__block_alloc(size_t size)
         block = take(size_class, capacity);
         pthread_mutex_unlock(&blocks.lock);
     }
-    return block != NULL ? block : malloc(capacity);
+    /* A checker can see an overrun only if the block has its exact size. */
+    return block != NULL ? block
+                         : malloc(rpcrt__heap_is_checked ? size : capacity);
 }
 
 /* Add a block to the cache. Returns false if the cache is full, if
- * AddressSanitizer is active, or if there is no timer thread to release the
+ * a memory checker is active, or if there is no timer thread to release the
  * block later. [locked] */
 static bool
 keep(struct size_class *size_class, size_t capacity, struct block *block)
 {
     RPCRT__HOLDS(&blocks.lock);
-    if (blocks.kept + capacity > kept_max() || rpcrt__asan_is_active()) {
+    if (blocks.kept + capacity > kept_max() || rpcrt__heap_is_checked) {
         return false;
     }
     blocks.timer_armed =
@@ -221,7 +223,7 @@ static void
 discard(struct block *block, size_t capacity)
 {
     if (block != NULL && capacity >= DISCARD_SIZE_MIN &&
-        kept_max() < RPCRT__BLOCKS_KEPT_MAX) {
+        !rpcrt__heap_is_checked && kept_max() < RPCRT__BLOCKS_KEPT_MAX) {
         block->next = NULL;
         free_all(block, capacity);
     } else {

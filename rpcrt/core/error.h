@@ -21,6 +21,11 @@ enum rpcrt_code rpcrt__error_set(struct rpcrt__error *error,
                                  enum rpcrt_code code, const char *format, ...)
     RPCRT_PRINTF(3, 4);
 
+/* Set an error's message like rpcrt__error_set(), from the program's arguments.
+ * They may point to the old message. */
+void rpcrt__error_format(struct rpcrt__error *error, const char *format,
+                         va_list args) RPCRT_PRINTF(2, 0);
+
 /* Make `error` this thread's last error, for rpcrt_last_error(). Returns its
  * code. */
 enum rpcrt_code rpcrt__last_error_set(const struct rpcrt__error *error);

@@ -36,7 +36,9 @@ rpcrt_ctx_token(const struct rpcrt_ctx *ctx, size_t *ret_size)
         !rpcrt__ascii_same_n(value, SCHEME, before)) {
         return NULL;
     }
-    *ret_size = size - before;
+    if (ret_size != NULL) {
+        *ret_size = size - before;
+    }
     return value + before;
 }
 

@@ -21,13 +21,19 @@ fail_call(struct rpcrt_builder *builder)
     }
 }
 
-static struct rpcrt_builder *
+static struct rpcrt_builder
 builder_in(struct rpcrt_ctx *ctx, struct rpcrt__arena *arena)
 {
-    struct rpcrt_builder initial = {.arena = arena,
-                                    .error = &ctx->result,
-                                    .ctx = ctx,
-                                    .on_failure = fail_call};
+    return (struct rpcrt_builder){.arena = arena,
+                                  .error = &ctx->result,
+                                  .ctx = ctx,
+                                  .on_failure = fail_call};
+}
+
+struct rpcrt_builder *
+rpcrt_ctx_builder(struct rpcrt_ctx *ctx)
+{
+    struct rpcrt_builder initial = builder_in(ctx, &ctx->arena);
     struct rpcrt_builder *builder =
         rpcrt__builder_alloc(&initial, sizeof initial);
 
@@ -38,14 +44,13 @@ builder_in(struct rpcrt_ctx *ctx, struct rpcrt__arena *arena)
 }
 
 struct rpcrt_builder *
-rpcrt_ctx_builder(struct rpcrt_ctx *ctx)
-{
-    return builder_in(ctx, &ctx->arena);
-}
-
-struct rpcrt_builder *
 rpcrt_ctx_reply_builder(struct rpcrt_ctx *ctx)
 {
-    return builder_in(ctx, rpcrt__ctx_server_streams(ctx) ? &ctx->stream->reply
-                                                          : &ctx->arena);
+    if (!rpcrt__ctx_server_streams(ctx)) {
+        return rpcrt_ctx_builder(ctx);
+    }
+    if (ctx->stream->builder.ctx == NULL) {
+        ctx->stream->builder = builder_in(ctx, &ctx->stream->reply);
+    }
+    return &ctx->stream->builder;
 }

@@ -30,13 +30,12 @@ key_text(struct rpcrt_actor *actor, const ProtobufCBinaryData *key)
 static void
 put(struct rpcrt_actor *actor, const Kv__V1__PutRequest *request)
 {
-    size_t size = request->value.len;
-    uint8_t *value = rpcrt_actor_alloc(actor, size + 1);
+    const ProtobufCBinaryData *value = &request->value;
 
-    if (value != NULL && size > 0) {
-        memcpy(value, request->value.data, size);
-    }
-    rpcrt_actor_put(actor, key_text(actor, &request->key), value, size);
+    /* NULL would delete the key. */
+    rpcrt_actor_put(actor, key_text(actor, &request->key),
+                    value->len > 0 ? (const void *)value->data : "",
+                    value->len);
 }
 
 void

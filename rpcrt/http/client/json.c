@@ -110,9 +110,11 @@ http_json_add(const ProtobufCMessageDescriptor *type,
 static ProtobufCMessage *
 parse(struct http_budget *budget, const ProtobufCMessageDescriptor *type,
       const struct rpcrt_file *file, const struct rpcrt_json_hooks *hooks,
-      const uint8_t *text, size_t size, struct rpcrt__error *ret_error)
+      bool replace_zeros, const uint8_t *text, size_t size,
+      struct rpcrt__error *ret_error)
 {
     const struct rpcrt_json_options options = {.ignore_unknown = true,
+                                               .replace_zeros = replace_zeros,
                                                .allocator = &budget->allocator,
                                                .hooks = hooks};
     struct rpcrt_json_error why = {.text = "no JSON"};
@@ -140,15 +142,16 @@ http_json_read(struct http_budget *budget,
                struct rpcrt__error *ret_error)
 {
     budget_init(budget, RPCRT_ARENA_SIZE_MAX);
-    return parse(budget, type, file, NULL, text, size, ret_error);
+    return parse(budget, type, file, NULL, false, text, size, ret_error);
 }
 
 enum rpcrt_code
 http_json_pack(const ProtobufCMessageDescriptor *type,
                const struct rpcrt_file *file,
                const struct rpcrt_json_hooks *hooks, size_t budget_size,
-               const uint8_t *text, size_t size, size_t size_max,
-               struct http_buffer *out, struct rpcrt__error *ret_error)
+               bool replace_zeros, const uint8_t *text, size_t size,
+               size_t size_max, struct http_buffer *out,
+               struct rpcrt__error *ret_error)
 {
     struct http_budget budget;
     const struct rpcrt_json_hooks client_hooks = hooks_for_client(hooks);
@@ -156,7 +159,8 @@ http_json_pack(const ProtobufCMessageDescriptor *type,
     uint8_t *bytes;
 
     budget_init(&budget, budget_size);
-    message = parse(&budget, type, file, &client_hooks, text, size, ret_error);
+    message = parse(&budget, type, file, &client_hooks, replace_zeros, text,
+                    size, ret_error);
     if (message == NULL) {
         return ret_error->code;
     }

@@ -38,12 +38,11 @@ http_json_add(const ProtobufCMessageDescriptor *type,
 /* Convert JSON to a binary protobuf message, and append it to `out`. Fails with
  * RESOURCE_EXHAUSTED if the result exceeds `size_max`, the JSON is nested too
  * deeply or memory runs out, and with INTERNAL for any other parse error. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_json_pack(const ProtobufCMessageDescriptor *type,
-               const struct rpcrt_file *file,
-               const struct rpcrt_json_hooks *hooks, size_t budget_size,
-               const uint8_t *text, size_t size, size_t size_max,
-               struct http_buffer *out, struct rpcrt__error *ret_error);
+RPCRT_MUST_CHECK enum rpcrt_code http_json_pack(
+    const ProtobufCMessageDescriptor *type, const struct rpcrt_file *file,
+    const struct rpcrt_json_hooks *hooks, size_t budget_size,
+    bool replace_zeros, const uint8_t *text, size_t size, size_t size_max,
+    struct http_buffer *out, struct rpcrt__error *ret_error);
 
 /* Parse JSON into a message, which lives until http_budget_free(). Returns NULL on
  * failure; http_budget_free() is then harmless, but not needed. */

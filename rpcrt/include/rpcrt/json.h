@@ -84,7 +84,9 @@ struct rpcrt_json_options {
     /* When printing with redact: ignore debug_redact, as for text that is sent
      * rather than logged. */
     bool sensitive_only;
-    uint8_t reserved[6];                  /* must be 0; for future members */
+    /* When parsing: replace each U+0000 in a string by U+FFFD, instead of failing. */
+    bool replace_zeros;
+    uint8_t reserved[5];                  /* must be 0; for future members */
     const struct rpcrt_json_hooks *hooks; /* NULL: none */
 };
 

@@ -423,6 +423,7 @@ parse_init(struct rpcrt__json_parse *parse, const char *text, size_t size,
     parse->proto_masks = false;
     parse->is_lossy = false;
     parse->quoted_objects = options->quoted_objects;
+    parse->replace_zeros = options->replace_zeros;
     parse->code = RPCRT_INVALID_ARGUMENT;
 }
 

@@ -113,18 +113,37 @@ parse_nested(struct rpcrt__json_parse *parse,
     return true;
 }
 
+/* Append a string token that may have U+0000 or be of another type. Returns NULL,
+ * or an error message. */
+__attribute__((noinline)) static const char *
+add_unusual_text(struct rpcrt__json_parse *parse,
+                 const ProtobufCFieldDescriptor *field,
+                 const struct rpcrt__json_token *token)
+{
+    const char *problem = rpcrt__json_scalar_add(field, token, &parse->out);
+    size_t mark;
+
+    if (problem != rpcrt__json_zero || !parse->replace_zeros) {
+        return problem;
+    }
+    mark = rpcrt__json_begin(field->id, &parse->out);
+    rpcrt__json_buffer_add_repaired(&parse->out, token->text.data,
+                                    token->text.size, false);
+    rpcrt__json_finish(mark, &parse->out);
+    return NULL;
+}
+
 /* Append a string token that had `raw_size` bytes between its quotes. Returns
  * NULL, or an error message. Only an escape can produce U+0000, and escapes
  * shrink, so a string of unchanged size needs no check. */
 static inline const char *
-add_text(const ProtobufCFieldDescriptor *field,
-         const struct rpcrt__json_token *token, size_t raw_size,
-         struct rpcrt__json_buffer *out)
+add_text(struct rpcrt__json_parse *parse, const ProtobufCFieldDescriptor *field,
+         const struct rpcrt__json_token *token, size_t raw_size)
 {
     if (field->type != PROTOBUF_C_TYPE_STRING || token->text.size != raw_size) {
-        return rpcrt__json_scalar_add(field, token, out);
+        return add_unusual_text(parse, field, token);
     }
-    rpcrt__json_add_bytes(field->id, token->text, out);
+    rpcrt__json_add_bytes(field->id, token->text, &parse->out);
     return NULL;
 }
 
@@ -140,8 +159,7 @@ parse_text(struct rpcrt__json_parse *parse,
     if (!rpcrt__json_string(&parse->scan, &parse->decoded, &token.text)) {
         return false;
     }
-    problem =
-        add_text(field, &token, (size_t)(parse->scan.at - at) - 2, &parse->out);
+    problem = add_text(parse, field, &token, (size_t)(parse->scan.at - at) - 2);
     return problem == NULL || reject_scalar(parse, field, at, problem);
 }
 
@@ -296,7 +314,7 @@ parse_entry(struct rpcrt__json_parse *parse,
     at = (const uint8_t *)step->key.data - 1;
     mark = rpcrt__json_begin(field->id, &parse->out);
     parse->owner = entry;
-    problem = add_text(&entry->fields[0], &key, step->key.size, &parse->out);
+    problem = add_text(parse, &entry->fields[0], &key, step->key.size);
     if (problem != NULL) {
         return reject_scalar(parse, &entry->fields[0], at, problem);
     }

@@ -45,6 +45,16 @@ RPCRT_MUST_CHECK enum rpcrt_code rpcrt__decode_message(
     ProtobufCAllocator *allocator, ProtobufCMessage **ret_message,
     struct rpcrt__error *ret_error);
 
+/* The type of rpcrt__decode_message(). */
+typedef enum rpcrt_code rpcrt__decode_fn(const ProtobufCMessageDescriptor *type,
+                                         const uint8_t *bytes, size_t size,
+                                         ProtobufCAllocator *allocator,
+                                         ProtobufCMessage **ret_message,
+                                         struct rpcrt__error *ret_error);
+
+/* Decode like rpcrt__decode_message(), but replace U+0000 in strings by U+FFFD. */
+RPCRT_MUST_CHECK rpcrt__decode_fn rpcrt__decode_replacing;
+
 /* Decode like rpcrt__decode_message(), but into an arena. If the arena holds
  * `bytes` too, large values may point into them (see in_place.h), so the caller
  * must not change `bytes` afterwards. */

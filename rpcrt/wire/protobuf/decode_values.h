@@ -371,12 +371,14 @@ decode_string(struct decoder *decoder, const struct frame *frame,
         if (!copy_bytes(copy, text.at, size) &&
             !check_string(decoder, frame, field, text.at, size)) {
             *decoder->cursor = copy;
-            return false;
+            return rpcrt__decoder_replace_zeros(decoder, frame, field, text.at,
+                                                size, ret_string);
         }
+    } else if (!check_string(decoder, frame, field, text.at, size)) {
+        return rpcrt__decoder_replace_zeros(decoder, frame, field, text.at,
+                                            size, ret_string);
     } else {
-        copy = check_string(decoder, frame, field, text.at, size)
-                   ? rpcrt__decoder_allocate(decoder, size + 1)
-                   : NULL;
+        copy = rpcrt__decoder_allocate(decoder, size + 1);
         if (copy == NULL) {
             return false;
         }

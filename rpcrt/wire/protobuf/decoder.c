@@ -1,6 +1,7 @@
 #include "wire/protobuf/decoder.h"
 
 #include "core/alloc.h"
+#include "core/utf8.h"
 #include "wire/protobuf/decode.h"
 
 #include <stdlib.h>
@@ -131,4 +132,35 @@ rpcrt__reject_string(struct decoder *decoder, const struct frame *frame,
                            "text; to accept it, generate with "
                            "--rpcrt_opt=bytes=%s.%s",
                            type, field->name, valid, type, field->name);
+}
+
+bool
+rpcrt__decoder_replace_zeros(struct decoder *decoder, const struct frame *frame,
+                             const ProtobufCFieldDescriptor *field,
+                             const uint8_t *text, size_t size,
+                             char **ret_string)
+{
+    size_t length;
+    uint8_t *copy;
+
+    if (!decoder->replaces_zeros) {
+        return false;
+    }
+    for (size_t at = 0; at < size; at++) {
+        at += rpcrt__utf8_valid_size(text + at, size - at);
+        if (at < size && text[at] != 0) {
+            rpcrt__reject_string(decoder, frame, field, text, at);
+            return false;
+        }
+    }
+    length = rpcrt__utf8_repair(text, size, false, NULL);
+    copy =
+        length < SIZE_MAX ? rpcrt__decoder_allocate(decoder, length + 1) : NULL;
+    if (copy == NULL) {
+        decoder->out_of_memory = true;
+        return false;
+    }
+    copy[rpcrt__utf8_repair(text, size, false, copy)] = '\0';
+    *ret_string = (char *)copy;
+    return true;
 }

@@ -45,7 +45,8 @@ struct decoder {
                           cached */
     unsigned n_required;
     bool trusted;
-    bool in_place; /* large `bytes` values may point into the input */
+    bool replaces_zeros; /* U+0000 in a string becomes U+FFFD */
+    bool in_place;       /* large `bytes` values may point into the input */
     bool out_of_memory;
     /* Occurrences for the current message and all that enclose it, from index 1 on. The stack
      * moves when it grows, so refer to its entries by index. */
@@ -114,5 +115,14 @@ COLD void rpcrt__reject_string(struct decoder *decoder,
                                const struct frame *frame,
                                const ProtobufCFieldDescriptor *field,
                                const uint8_t *text, size_t valid);
+
+/* Copy a string that was rejected, with U+FFFD for each U+0000, if the decoder
+ * `replaces_zeros`. Returns false otherwise, if the string has another fault, or if
+ * out of memory. */
+COLD bool rpcrt__decoder_replace_zeros(struct decoder *decoder,
+                                       const struct frame *frame,
+                                       const ProtobufCFieldDescriptor *field,
+                                       const uint8_t *text, size_t size,
+                                       char **ret_string);
 
 #endif

@@ -1,7 +1,7 @@
 /*
  * Decides whether a message can be packed, and names the faulty field. A call's
  * binary messages are checked here after the one-pass packer has given up;
- * under ASan, a unary reply is checked first. Copies and the contents of an Any
+ * under ASan, they are checked first. Copies and the contents of an Any
  * are always checked here.
  */
 #include "wire/protobuf/packable.h"
@@ -18,6 +18,7 @@ struct walk {
     const struct rpcrt__dead_stack *dead_stack;
     rpcrt__field_warning_fn *warn; /* may be NULL */
     void *arg;
+    bool is_lenient; /* see rpcrt__lenient_check() */
 };
 
 /* The path to the field being checked, linked from the innermost field
@@ -116,9 +117,8 @@ reject_uninitialised(const struct path *path,
 }
 
 /* Return INVALID_ARGUMENT if `data` points to the stack of a handler that has
- * returned, and otherwise OK. If such a stack range is given, freed memory that
- * ASan detects is rejected too. The error recommends the function
- * `allocator_name`. */
+ * returned, or to freed memory that ASan detects. Otherwise return OK. For a
+ * handler's reply, the error recommends the function `allocator_name`. */
 static enum rpcrt_code
 check_not_dangling(const struct path *path, const void *data,
                    const char *allocator_name, struct rpcrt__error *ret_error)
@@ -127,9 +127,20 @@ check_not_dangling(const struct path *path, const void *data,
     bool on_stack = rpcrt__in_dead_stack(dead_stack, data);
     char why[RPCRT_TEXT_SIZE / 2];
 
-    if (!on_stack &&
-        (dead_stack->size == 0 || !rpcrt__asan_is_poisoned(data))) {
+    if (!on_stack && !rpcrt__asan_is_poisoned(data)) {
         return RPCRT_OK;
+    }
+    if (path->walk->is_lenient && path->walk->warn != NULL) {
+        report(path, NULL,
+               on_stack ? "points to the stack"
+                        : "points to freed memory, or to the stack");
+        return RPCRT_OK;
+    }
+    if (dead_stack->size == 0) {
+        return reject(path, RPCRT_INVALID_ARGUMENT,
+                      "points to freed memory, or to the stack of a function "
+                      "that has returned",
+                      ret_error);
     }
     (void)snprintf(why, sizeof why, "points to %s, which is gone: take %s()",
                    on_stack ? "the handler's stack"
@@ -167,6 +178,9 @@ check_foreign_type(const ProtobufCMessageDescriptor *type,
     if (!is_descriptor(message->descriptor)) {
         return reject_uninitialised(path, type, ret_error);
     }
+    if (path->walk->is_lenient) {
+        return RPCRT_OK;
+    }
     if (type != NULL &&
         (type->name == NULL || message->descriptor->name == NULL)) {
         return reject(path, RPCRT_INVALID_ARGUMENT, "is of another type",
@@ -186,6 +200,13 @@ static enum rpcrt_code check_message(const ProtobufCMessageDescriptor *type,
                                      const ProtobufCMessage *message,
                                      const struct path *path,
                                      struct rpcrt__error *ret_error);
+
+/* Return true if fields that the peer won't get are to be reported. */
+static bool
+reports_omissions(const struct path *path)
+{
+    return path->walk->warn != NULL && !path->walk->is_lenient;
+}
 
 /* Check one string, `bytes` or message value. */
 static enum rpcrt_code
@@ -212,7 +233,7 @@ check_value(const ProtobufCFieldDescriptor *field, const void *value,
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         return check_message(field->descriptor, data, path, ret_error);
     }
-    if (field->type == PROTOBUF_C_TYPE_STRING && path->walk->warn != NULL &&
+    if (field->type == PROTOBUF_C_TYPE_STRING && reports_omissions(path) &&
         !rpcrt__is_utf8(data)) {
         report(path, field, "is no UTF-8, which the other side refuses");
     }
@@ -243,11 +264,12 @@ check_list(const ProtobufCFieldDescriptor *field, const char *list, size_t n,
         const void *value = list + i * size;
 
         path->index = i;
-        if (field->type != PROTOBUF_C_TYPE_BYTES &&
-            *(const void *const *)value == NULL) {
-            return reject(path, RPCRT_INVALID_ARGUMENT, "is NULL", ret_error);
+        if (field->type == PROTOBUF_C_TYPE_BYTES ||
+            *(const void *const *)value != NULL) {
+            code = check_value(field, value, path, ret_error);
+        } else if (!path->walk->is_lenient) {
+            code = reject(path, RPCRT_INVALID_ARGUMENT, "is NULL", ret_error);
         }
-        code = check_value(field, value, path, ret_error);
     }
     return code;
 }
@@ -322,7 +344,7 @@ check_field(const ProtobufCFieldDescriptor *field, const char *message,
     if (has_pointers(field, message)) {
         return check_pointers(field, message, outer, ret_error);
     }
-    if (outer->walk->warn != NULL && is_half_set(field, message)) {
+    if (reports_omissions(outer) && is_half_set(field, message)) {
         struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
                             outer->walk};
 
@@ -370,9 +392,11 @@ check_message(const ProtobufCMessageDescriptor *type,
         type = message->descriptor;
     }
     if (path->depth > RPCRT_MESSAGE_DEPTH_MAX) {
-        return reject(path, RPCRT_RESOURCE_EXHAUSTED,
-                      "is nested deeper than 100 levels, or in itself",
-                      ret_error);
+        return path->walk->is_lenient
+                   ? RPCRT_OK
+                   : reject(path, RPCRT_RESOURCE_EXHAUSTED,
+                            "is nested deeper than 100 levels, or in itself",
+                            ret_error);
     }
     plan = rpcrt__plan_of(type);
     if (plan != NULL) {
@@ -383,6 +407,31 @@ check_message(const ProtobufCMessageDescriptor *type,
                            ret_error);
     }
     return code;
+}
+
+static enum rpcrt_code
+check_root(const ProtobufCMessageDescriptor *type,
+           const ProtobufCMessage *message, const char *name,
+           const struct walk *walk, struct rpcrt__error *ret_error)
+{
+    const struct path path = {NULL, name, NO_INDEX, 0, walk};
+    enum rpcrt_code code;
+
+    if (message == NULL) {
+        return reject(&path, RPCRT_INVALID_ARGUMENT, "is NULL", ret_error);
+    }
+    code =
+        check_not_dangling(&path, message, "rpcrt_ctx_new_message", ret_error);
+    return code == RPCRT_OK ? check_message(type, message, &path, ret_error)
+                            : code;
+}
+
+bool
+rpcrt__is_unpackable(const ProtobufCMessage *message)
+{
+    struct rpcrt__error ignored;
+
+    return rpcrt__packable_check(NULL, message, "", &ignored) != RPCRT_OK;
 }
 
 enum rpcrt_code
@@ -401,10 +450,19 @@ rpcrt__plain_check(const ProtobufCMessageDescriptor *type,
                    rpcrt__field_warning_fn *warn, void *arg,
                    struct rpcrt__error *ret_error)
 {
-    const struct walk walk = {dead_stack, warn, arg};
-    const struct path path = {NULL, name, NO_INDEX, 0, &walk};
+    const struct walk walk = {dead_stack, warn, arg, false};
 
-    return message != NULL
-               ? check_message(type, message, &path, ret_error)
-               : reject(&path, RPCRT_INVALID_ARGUMENT, "is NULL", ret_error);
+    return check_root(type, message, name, &walk, ret_error);
+}
+
+enum rpcrt_code
+rpcrt__lenient_check(const ProtobufCMessageDescriptor *type,
+                     const ProtobufCMessage *message, const char *name,
+                     const struct rpcrt__dead_stack *dead_stack,
+                     rpcrt__field_warning_fn *warn, void *arg,
+                     struct rpcrt__error *ret_error)
+{
+    const struct walk walk = {dead_stack, warn, arg, true};
+
+    return check_root(type, message, name, &walk, ret_error);
 }

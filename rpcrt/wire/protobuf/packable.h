@@ -6,6 +6,7 @@
 #ifndef RPCRT_WIRE_PROTOBUF_PACKABLE_H
 #define RPCRT_WIRE_PROTOBUF_PACKABLE_H
 
+#include "core/asan.h"
 #include "core/error.h"
 #include "core/stack.h"
 
@@ -41,5 +42,25 @@ RPCRT_MUST_CHECK enum rpcrt_code rpcrt__plain_check(
     const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
     const char *name, const struct rpcrt__dead_stack *dead_stack,
     rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
+
+/* Check a message that an actor stores or sends. This rejects only what would
+ * crash the packer, because released programs rely on the rest: any depth, NULL in
+ * a list, and a message of another type. A pointer into `dead_stack` or to freed
+ * memory is reported to `warn`, and the check goes on. */
+RPCRT_MUST_CHECK enum rpcrt_code rpcrt__lenient_check(
+    const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
+    const char *name, const struct rpcrt__dead_stack *dead_stack,
+    rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
+
+/* Return true if a message fails rpcrt__packable_check(). */
+bool rpcrt__is_unpackable(const ProtobufCMessage *message);
+
+/* Return true if that is so, and the program runs with AddressSanitizer. Ask before
+ * the one-pass packer, whose short copies of freed memory it can't see. */
+static inline bool
+rpcrt__asan_rejects(const ProtobufCMessage *message)
+{
+    return rpcrt__asan_is_active() && rpcrt__is_unpackable(message);
+}
 
 #endif

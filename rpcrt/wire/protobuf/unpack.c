@@ -16,7 +16,11 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     enum rpcrt_code code = rpcrt__decode_in_arena(type, bytes, size, arena,
                                                   ret_message, ret_error);
 
-    if (code != RPCRT_OK || *ret_message != NULL || !arena->exhausted) {
+    if (code != RPCRT_OK) {
+        rpcrt__arena_rewind(arena, &mark);
+        return code;
+    }
+    if (*ret_message != NULL || !arena->exhausted) {
         return code;
     }
     /* Near the arena's limit, decoding may have failed only because the ends of
@@ -29,6 +33,27 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
     }
     return rpcrt__decode_in_arena(type, bytes, size, arena, ret_message,
                                   ret_error);
+}
+
+enum rpcrt_code
+rpcrt__unpack_rejected(const ProtobufCMessageDescriptor *type,
+                       const uint8_t *bytes, size_t size,
+                       struct rpcrt__arena *arena, bool may_replace,
+                       ProtobufCMessage **ret_message,
+                       struct rpcrt__error *error)
+{
+    struct rpcrt__error first = *error;
+    ProtobufCMessage *message = NULL;
+    enum rpcrt_code code = rpcrt__decode_replacing(
+        type, bytes, size, &arena->allocator, &message, error);
+
+    if (may_replace) {
+        *ret_message = message;
+        return code;
+    }
+    return rpcrt__error_set(
+        error, first.code, "%s%s", first.text,
+        message != NULL ? "; or set the channel's option replace_zeros" : "");
 }
 
 ProtobufCMessage *

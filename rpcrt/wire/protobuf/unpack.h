@@ -22,6 +22,31 @@ rpcrt__unpack(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
               size_t size, struct rpcrt__arena *arena,
               ProtobufCMessage **ret_message, struct rpcrt__error *ret_error);
 
+/* Unpack a reply again that rpcrt__unpack() has rejected with `error`, and replace
+ * U+0000 in its strings. Unless `may_replace`, only add to `error` that this would
+ * have worked. */
+RPCRT_MUST_CHECK enum rpcrt_code rpcrt__unpack_rejected(
+    const ProtobufCMessageDescriptor *type, const uint8_t *bytes, size_t size,
+    struct rpcrt__arena *arena, bool may_replace,
+    ProtobufCMessage **ret_message, struct rpcrt__error *error);
+
+/* Unpack a reply like rpcrt__unpack(), with the channel's option replace_zeros. */
+RPCRT_MUST_CHECK static inline enum rpcrt_code
+rpcrt__unpack_reply(const ProtobufCMessageDescriptor *type,
+                    const uint8_t *bytes, size_t size,
+                    struct rpcrt__arena *arena, bool replace_zeros,
+                    ProtobufCMessage **ret_message,
+                    struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code =
+        rpcrt__unpack(type, bytes, size, arena, ret_message, ret_error);
+
+    return code != RPCRT_INVALID_ARGUMENT
+               ? code
+               : rpcrt__unpack_rejected(type, bytes, size, arena, replace_zeros,
+                                        ret_message, ret_error);
+}
+
 /* Unpack a message, or return NULL and leave the arena as it was. rpcrt__unpack() gives the
  * reason. */
 ProtobufCMessage *rpcrt__try_unpack(const ProtobufCMessageDescriptor *type,

@@ -13,7 +13,7 @@
 static void
 entry_keep(void *arg, const char *key, bool present)
 {
-    shop_record_put_key(arg, rpcrt_actor_format(arg, "%s", key), present);
+    shop_record_put_key(arg, key, present);
 }
 
 /* Set the pet's state to `after`, and update its record and index entries. NULL

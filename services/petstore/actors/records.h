@@ -10,8 +10,7 @@
 #include <stdbool.h>
 
 /* Write `record` under `key` when the turn commits, or delete the key if
- * `record` is NULL. For both functions here, `key` must come from
- * rpcrt_actor_format(). */
+ * `record` is NULL. */
 void shop_record_put(struct rpcrt_actor *actor, const char *key,
                      const ProtobufCMessage *record);
 
