@@ -1,0 +1,250 @@
+/*
+ * A handler may free the calls and builders that its reply points into, within a
+ * bound.
+ */
+#include "rpcrt/lifetimes/rig.h"
+#include "support/faulty_alloc.h"
+
+/* Return the backend's text from a call that is already freed, or NULL. */
+static const char *
+fetch(struct rpcrt_channel *backend, const char *how, uint32_t size)
+{
+    const lent_item *request = ITEM(.order = "give", .size = size), *reply;
+    struct rpcrt_call *call;
+    const char *text = NULL;
+
+    if (strcmp(how, "builder") == 0) {
+        struct rpcrt_builder *b = rpcrt_builder_new();
+
+        text = rpcrt_builder_text(b, text_of(size), size);
+        rpcrt_builder_free(b);
+        return text;
+    }
+    if (rpcrt_call_new(backend, BED_TIMEOUT_MS, &call) != RPCRT_OK) {
+        return NULL;
+    }
+    if (strcmp(how, "stream") == 0) {
+        lent_watch_open(call, request);
+        text = lent_watch_next(call, &reply) ? reply->text : NULL;
+    } else if (lent_get(call, request, &reply) == RPCRT_OK) {
+        text = reply->text;
+    }
+    rpcrt_call_free(call);
+    return text;
+}
+
+/* Fetch a second text too, which would get the memory of the first. */
+static enum rpcrt_code
+forward(void *backend, struct rpcrt_ctx *ctx, const lent_item *request,
+        lent_item *reply)
+{
+    reply->text = fetch(backend, request->order, request->size);
+    reply->order = fetch(backend, request->order, request->size - 1);
+    return reply->text != NULL && reply->order != NULL
+               ? RPCRT_OK
+               : rpcrt_ctx_fail(ctx, RPCRT_INTERNAL, "the backend has failed");
+}
+
+static enum rpcrt_code
+forward_upload(void *backend, struct rpcrt_ctx *ctx, lent_item *reply)
+{
+    const lent_item *request;
+    enum rpcrt_code code = lent_upload_receive(ctx, &request);
+
+    return code == RPCRT_OK && request != NULL
+               ? forward(backend, ctx, request, reply)
+               : RPCRT_INTERNAL;
+}
+
+static const struct lent_service gateway = {.get = forward,
+                                            .upload = forward_upload};
+
+static void
+expect_both(const lent_item *reply, const char *how, uint32_t size)
+{
+    expect_text(reply->text, text_of(size), how);
+    expect_text(reply->order, text_of(size - 1), how);
+}
+
+BOTH_WAYS(gateway, replies_from_what_it_has_freed)
+{
+    static const char *const ways[] = {"unary", "stream", "builder"};
+    const lent_item *reply;
+
+    RIG(backend, scheme, .self = NULL);
+    RIG(rig, scheme, .service = &gateway, .self = backend.channel);
+    CALL(call, rig.channel);
+    for (unsigned i = 0; i < 3 * N_SIZES; i++) {
+        const lent_item *request =
+            ITEM(.order = ways[i % 3], .size = sizes[i / 3]);
+
+        expect_ok(call, lent_get(call, request, &reply));
+        expect_both(reply, request->order, request->size);
+        if (request->size <= 100000) { /* an upload keeps only 1 MiB more */
+            lent_upload_open(call);
+            cr_assert(lent_upload_send(call, request));
+            expect_ok(call, lent_upload_finish(call, &reply));
+            expect_both(reply, request->order, request->size);
+        }
+    }
+}
+
+/* -- the bound ------------------------------------------------------------- */
+
+struct churn {
+    struct rpcrt_channel *backend;
+    size_t growth; /* of the process's memory in the handler, at most */
+};
+
+/* Free calls and builders of about 50 MB, and reply from the last. */
+static enum rpcrt_code
+churn(void *self, struct rpcrt_ctx *ctx, const lent_item *request,
+      lent_item *reply)
+{
+    struct churn *state = self;
+    size_t before = faulty_alloc_live_bytes();
+
+    (void)ctx;
+    for (size_t i = 0; i < 10000; i++) {
+        struct rpcrt_call *call = NULL;
+        size_t now;
+
+        if (i % 2 == 0 &&
+            rpcrt_call_new(state->backend, 0, &call) != RPCRT_OK) {
+            return RPCRT_INTERNAL;
+        }
+        rpcrt_call_free(call);
+        reply->text = fetch(NULL, "builder", request->size);
+        now = faulty_alloc_live_bytes();
+        if (now > before && now - before > state->growth) {
+            state->growth = now - before;
+        }
+    }
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+churn_upload(void *self, struct rpcrt_ctx *ctx, lent_item *reply)
+{
+    const lent_item *request;
+    enum rpcrt_code code = lent_upload_receive(ctx, &request);
+
+    return code == RPCRT_OK && request != NULL
+               ? churn(self, ctx, request, reply)
+               : RPCRT_INTERNAL;
+}
+
+/* Expect a handler to keep about `bound` bytes, and none afterwards. */
+static void
+expect_bound(size_t budget, bool uploads, size_t bound)
+{
+    static const struct lent_service service = {.get = churn,
+                                                .upload = churn_upload};
+    const lent_item *request = ITEM(.size = 100);
+    struct churn state = {NULL, 0};
+    const lent_item *reply;
+
+    faulty_alloc_install();
+    {
+        RIG(rig, "tcp", .service = &service, .self = &state,
+            .server =
+                &(struct rpcrt_server_options){.memory_bytes_max = budget});
+        CALL(call, rig.channel);
+        state.backend = rig.channel;
+        if (uploads) {
+            lent_upload_open(call);
+            cr_assert(lent_upload_send(call, request));
+            expect_ok(call, lent_upload_finish(call, &reply));
+        } else {
+            expect_ok(call, lent_get(call, request, &reply));
+        }
+        expect_text(reply->text, text_of(100), "the last text");
+    }
+    cr_expect_gt(state.growth, bound / 2);
+    cr_expect_lt(state.growth, bound + (64 << 10));
+    cr_expect_lt(faulty_alloc_live_bytes(), 64 << 10);
+}
+
+Test(gateway, keeps_16_mib, .timeout = 300)
+{
+    expect_bound(0, false, 16 << 20);
+}
+
+Test(gateway, keeps_1_mib_in_an_upload, .timeout = 300)
+{
+    expect_bound(0, true, 1 << 20);
+}
+
+Test(gateway, keeps_a_64th_of_a_memory_budget, .timeout = 300)
+{
+    expect_bound(16 << 20, false, 256 << 10);
+}
+
+static enum rpcrt_code
+forward_once(void *backend, struct rpcrt_ctx *ctx, const lent_item *request,
+             lent_item *reply)
+{
+    size_t before = faulty_alloc_live_bytes();
+
+    (void)ctx;
+    reply->text = fetch(backend, "unary", request->size);
+    reply->order = fetch(NULL, "builder", 10);
+    return faulty_alloc_live_bytes() > before + request->size ? RPCRT_OK
+                                                              : RPCRT_DATA_LOSS;
+}
+
+/* The largest call stays at any size, so that one backend always works. */
+Test(gateway, keeps_one_call_above_the_bound, .timeout = 300)
+{
+    static const struct lent_service service = {.get = forward_once};
+    const lent_item *reply;
+
+    faulty_alloc_install();
+    RIG(backend, "tcp", .self = NULL);
+    RIG(rig, "tcp", .service = &service, .self = backend.channel,
+        .server = &(struct rpcrt_server_options){.memory_bytes_max = 16 << 20});
+    CALL(call, rig.channel);
+    expect_ok(call, lent_get(call, ITEM(.size = 1000000), &reply));
+    expect_text(reply->text, text_of(1000000), "a reply");
+}
+
+/* -- the reply builder ----------------------------------------------------- */
+
+static enum rpcrt_code
+watch_with_one_builder(void *self, struct rpcrt_ctx *ctx,
+                       const lent_item *request)
+{
+    struct rpcrt_builder *b = rpcrt_ctx_reply_builder(ctx);
+    enum rpcrt_code code = RPCRT_OK;
+
+    (void)self, (void)request;
+    for (unsigned i = 0; i < N_SIZES && code == RPCRT_OK; i++) {
+        lent_item *reply = RPCRT_NEW(b, test__lent__item);
+
+        RPCRT_SET(b, reply, text, text_of(sizes[i]));
+        for (unsigned n = 0; n < 100; n++) { /* the builder tracks long lists */
+            RPCRT_APPEND(b, reply, lines, text_of(i));
+        }
+        code = lent_watch_reply(ctx, reply);
+    }
+    return code;
+}
+
+BOTH_WAYS(reply_builder, lasts_for_the_stream)
+{
+    static const struct lent_service service = {.watch =
+                                                    watch_with_one_builder};
+    const lent_item *reply;
+
+    RIG(rig, scheme, .service = &service);
+    CALL(call, rig.channel);
+    lent_watch_open(call, ITEM(.size = 0));
+    for (unsigned i = 0; i < N_SIZES; i++) {
+        cr_assert(lent_watch_next(call, &reply), "%s",
+                  rpcrt_call_message(call));
+        expect_text(reply->text, text_of(sizes[i]), "a reply");
+        cr_assert_eq(reply->n_lines, 100);
+        expect_text(reply->lines[99], text_of(i), "a line");
+    }
+    expect_ok(call, lent_watch_finish(call));
+}
