@@ -22,6 +22,9 @@ nm -D --defined-only "$prefix"/lib/librpcrt.so "$prefix"/lib/librpcrt-a*.so \
 [ "$(wc -l <"$dir/functions")" -gt 200 ] || fail 'the libraries have lost their functions'
 # shellcheck disable=SC2046 # names are words
 man -w $(cat "$dir/functions") >/dev/null || fail 'these functions have no page'
+man rpcrt.mk | grep -q LIBRARY_VERSION || fail 'rpcrt.mk has no page'
+man rpcrt_generate | grep -q FOLLOW_IMPORTS || fail 'rpcrt_generate() has no page'
+man 7 rpcrt | grep -qx LIFETIMES || fail 'rpcrt(7) lacks the lifetimes'
 ! man -w rpcrt_call_old 2>/dev/null || fail 'a function that does not exist has a page'
 
 # So is each macro and enum constant that the compiler sees, and each that a program may define.

@@ -39,6 +39,29 @@ def write(folder: Path, version: str) -> None:
             (folder / "man3" / f"{name}.3").write_text(f".so man3/{home}.3\n")
     overview = overview_of(headers.read(include / "rpcrt.h"), version, pages)
     (folder / "man7" / "rpcrt.7").write_text(overview.text())
+    for page in build_pages(version):
+        (folder / "man7" / f"{page.name}.7").write_text(page.text())
+
+
+def build_pages(version: str) -> list[Page]:
+    """Return the pages of rpcrt.mk and of CMake's rpcrt_generate(), from their comments."""
+    make = Path("rpcrt/packaging/make/rpcrt.mk").read_text().split("\n\n")[0]
+    cmake = Path("rpcrt/packaging/cmake/rpcrtFunctions.cmake").read_text()
+    cmake = cmake.split("\nfunction(rpcrt_generate)")[0].split("\n\n")[-1]
+    pages = []
+    for name, about, comment in (
+        ("rpcrt.mk", "build programs, tests and libraries with GNU make", make),
+        ("rpcrt_generate", "generate and compile the code of .proto files with CMake", cmake),
+    ):
+        page = Page(name, 7, version)
+        page.heading("NAME")
+        page.fill(rf"{name} \- {prose(about)}")
+        page.heading("DESCRIPTION")
+        plain(page, [line[2:] for line in comment.split("\n")])
+        page.heading("SEE ALSO")
+        page.fill(f"{bold('rpcrt')}(7), {bold('protoc-gen-rpcrt')}(1)")
+        pages.append(page)
+    return pages
 
 
 def overview_of(header: headers.Header, version: str, pages: dict[str, str]) -> Page:
@@ -67,6 +90,9 @@ def overview_of(header: headers.Header, version: str, pages: dict[str, str]) -> 
         markdown.write(page, readme[title])
     page.heading("RULES")
     plain(page, rules)
+    page.heading("LIFETIMES")
+    lifetimes = markdown.parts(markdown.section(Path("rpcrt/docs/lifetimes.md"), ""))
+    markdown.write(page, lifetimes[""][1:] + lifetimes["The table"])
     page.heading("WHERE TO READ ON")
     page.paragraph(prose("These pages are in share/doc/rpcrt/rpcrt/docs, below rpcrt's prefix."))
     # A manual page has no links, so print each link's file name.

@@ -128,6 +128,7 @@ def table(page: Page, block: Block) -> None:
         told = [
             inline(f"{name}: {cell}" if len(cells) > 1 and name else cell)
             for name, cell in zip(head[1:], cells)
+            if cell or len(cells) == 1
         ]
         page.entry(inline(tag) or r"\&", told[0])
         for cell in told[1:]:

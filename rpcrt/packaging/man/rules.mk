@@ -19,11 +19,12 @@ $(MAN)/man1/%.1: $(O)/bin/% $(MANMAKER) $(MANTEXTS) $(MANTOOLS)
 	$(PAGE)
 $(MAN)/man8/%.8: $(O)/bin/% $(MANMAKER) $(MANTEXTS)
 	$(PAGE)
-# One page for each header, a link for each name in it, and rpcrt(7).
+# One page for each header, a link for each name in it, rpcrt(7), and the build systems' pages.
 INDEXES  := $(MAN)/man7/rpcrt.7 $(MAN)/man3/rpcrt_call.3
 LIBPAGES := $(if $(WITH_DOCS),$(INDEXES))
 $(INDEXES) &: rpcrt/include/rpcrt $(wildcard rpcrt/include/rpcrt/*.* rpcrt/include/rpcrt/*/*) \
-        $(wildcard rpcrt/examples/reference/*) README.md rpcrt/docs/README.md $(MANMAKER)
+        $(wildcard rpcrt/examples/reference/*) README.md rpcrt/docs/README.md rpcrt/docs/lifetimes.md \
+        rpcrt/packaging/make/rpcrt.mk rpcrt/packaging/cmake/rpcrtFunctions.cmake $(MANMAKER)
 	$(call say,MAN,$(MAN)/man3)
 	$(Q)rm -rf $(MAN)/man3 $(MAN)/man7
 	$(Q)$(PYTHON) -B rpcrt/packaging/man/pages.py library $(MAN) $(VERSION)

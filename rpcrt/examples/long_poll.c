@@ -1,0 +1,72 @@
+/*
+ * Stop a worker that waits in a long poll. See rpcrt/docs/async.md.
+ */
+#include "hello.client.h"
+#include "hello.server.h"
+#include <pthread.h>
+#include <rpcrt/rpcrt.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+static atomic_bool stop;
+
+/* This server has no work, so each poll lasts until its deadline. */
+static enum rpcrt_code
+await_work(void *self, struct rpcrt_ctx *ctx,
+           const Hello__GreetRequest *request, Hello__GreetReply *reply)
+{
+    enum rpcrt_code code = RPCRT_OK;
+    int left_ms = 600000;
+
+    (void)self, (void)request, (void)reply;
+    while (code == RPCRT_OK && left_ms > 0) {
+        code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &left_ms);
+    }
+    return code;
+}
+
+static void *
+work(void *call)
+{
+    Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
+    const Hello__GreetReply *reply;
+
+    while (!stop) {
+        hello_greet_start(call, &request, NULL, NULL);
+        if (stop) { /* the other thread's cancel may have come too early */
+            rpcrt_call_cancel(call);
+        }
+        if (hello_greet_take(call, &reply) == RPCRT_OK) {
+            puts(reply->text);
+        }
+    }
+    return NULL;
+}
+
+int
+main(void)
+{
+    static const struct hello_service service = {.greet = await_work};
+    struct rpcrt_server *server = NULL;
+    struct rpcrt_channel *channel = NULL;
+    struct rpcrt_call *call = NULL;
+    pthread_t worker;
+    int failed = 1;
+
+    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://work", NULL) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://work", NULL, &channel) != RPCRT_OK ||
+        rpcrt_call_new(channel, 600000, &call) != RPCRT_OK) {
+        fprintf(stderr, "long_poll: %s\n", rpcrt_last_error());
+    } else if (pthread_create(&worker, NULL, work, call) == 0) {
+        stop = true;
+        rpcrt_call_cancel(call);
+        pthread_join(worker, NULL);
+        failed = puts("stopped") < 0;
+    }
+    rpcrt_call_free(call);
+    rpcrt_channel_free(channel);
+    rpcrt_server_free(server);
+    return failed;
+}
