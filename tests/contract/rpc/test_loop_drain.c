@@ -215,6 +215,17 @@ Test(loop_drain, times_out_while_a_handler_blocks_in_its_stream, .timeout = 60)
     }
 }
 
+Test(loop_drain, times_out_before_a_handler_blocks_in_its_stream, .timeout = 60)
+{
+    LOGGING_LOOP(loop, false);
+    CALL_OF(call, bed_call(loop.channel, RPCRT_NO_DEADLINE));
+    probe_chat_open(call);
+    loop_await_arrivals(&loop, 1);
+    cr_expect_eq(rpcrt_server_drain_start(loop.server, 1), RPCRT_OK);
+    bed_sleep_ms(100);
+    cr_expect_eq(loop_await_drain(&loop), RPCRT_DEADLINE_EXCEEDED);
+}
+
 Test(loop_drain, that_a_handler_starts_ends_rpcrt_server_run, .timeout = 60)
 {
     const Probe__V1__EchoReply *reply;
