@@ -394,10 +394,15 @@ http_h1_call_lost(struct http_h1_call *call, const char *why, bool sent)
     struct http_link *link = call->link;
 
     call->h1 = NULL;
-    if (http_connect_deliver(&call->connect)) {
-        fail_call(call, why, sent);
-    } else {
+    if (!http_connect_deliver(&call->connect)) {
         call_free(call); /* the response has ended the call */
+    } else if (sent && http_is_timed_out(call->due_ns)) {
+        /* Closing is HTTP/1.1's only way to end a response that has begun. */
+        http_connect_abort(&call->connect, RPCRT_DEADLINE_EXCEEDED, false,
+                           HTTP_TIMED_OUT);
+        close_call(call);
+    } else {
+        fail_call(call, why, sent);
     }
     assign(link);
 }

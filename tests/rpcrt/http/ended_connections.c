@@ -2,6 +2,7 @@
  * What a channel to connect:// makes of connections that end: half a reply is
  * none, and a server that closes when it likes loses as few calls as can be.
  */
+#include "core/timer.h"
 #include "rpcrt/http/hear.h"
 #include "rpcrt/http/host.h"
 #include "support/stream.h"
@@ -171,6 +172,41 @@ lose_one(const struct host *host)
     visitor_leave(&client);
     host_expect(call, RPCRT_UNAVAILABLE, "without an answer");
     return now_us() - since_us;
+}
+
+static uint64_t
+hold_timers(void *n_steps, uint64_t now_ns)
+{
+    (void)now_ns;
+    ++*(atomic_uint *)n_steps;
+    bed_await(n_steps, 2);
+    return RPCRT__NEVER;
+}
+
+/* On a busy machine, the server's deadline may fire before the client's. */
+Test(http_ended_connections, a_reply_that_is_cut_at_its_deadline_has_timed_out,
+     .timeout = 60)
+{
+    static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct rpcrt__timer timer;
+    struct rpcrt_call *call;
+    struct visitor client;
+    atomic_uint n_steps = 0;
+
+    HOST_AS(host, "connect", NULL);
+    call = bed_call(host.channel, 3000);
+    probe_echo_start(call, &request, NULL, NULL);
+    host_accept(&host, &client);
+    cr_assert(hear_request(&client, HEAR_EMPTY));
+    cr_assert_eq(rpcrt__timer_init(&timer, hold_timers, &n_steps), RPCRT_OK);
+    (void)rpcrt__timer_set(&timer, rpcrt__now_ns());
+    bed_await(&n_steps, 1);
+    visitor_say(&client, "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n{");
+    bed_sleep_ms(3000);
+    visitor_leave(&client);
+    host_expect(call, RPCRT_DEADLINE_EXCEEDED, NULL);
+    n_steps++;
+    rpcrt__timer_fini(&timer);
 }
 
 Test(http_ended_connections, a_server_that_keeps_none_loses_one_call,
