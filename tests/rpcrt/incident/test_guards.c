@@ -54,6 +54,51 @@ EACH_PROTOCOL(shedding, goes_on_while_all_workers_hang)
     ward_close();
 }
 
+static atomic_uint n_ending;
+static atomic_bool may_end;
+
+static void
+log_slowly(void *arg, const struct rpcrt_call_record *record)
+{
+    (void)arg;
+    n_ending += record->code == RPCRT_RESOURCE_EXHAUSTED;
+    while (record->code == RPCRT_RESOURCE_EXHAUSTED && !may_end) {
+        bed_sleep_ms(1);
+    }
+}
+
+/* Return how many of 20 shed calls are ended at once, if each takes long. */
+static unsigned
+count_enders(struct ward_plan *plan, unsigned n_workers)
+{
+    unsigned n;
+
+    plan->options.workers_max = n_workers;
+    plan->options.queue_target_ms = 20;
+    plan->options.call_log = log_slowly;
+    ward_open(plan);
+    start_many(HANG, n_workers);
+    AWAIT(ward.n_blocked == n_workers);
+    start_many(HANG, 20);
+    AWAIT(ward_stats().calls_started > n_workers + 20 &&
+          n_ending >= n_workers && ward_stats().calls_queued == 0);
+    n = n_ending;
+    may_end = true;
+    AWAIT(ward.n_done == 21);
+    ward_close();
+    return n;
+}
+
+EACH_PROTOCOL(shedding, shares_a_slow_log_among_workers_max_threads)
+{
+    cr_expect_eq(count_enders(&plan, 4), 4);
+}
+
+Test(shedding, logs_on_one_thread_with_one_worker, .timeout = 120)
+{
+    cr_expect_eq(count_enders(&(struct ward_plan){.scheme = "tcp"}, 1), 1);
+}
+
 EACH_PROTOCOL(long_polls, leave_their_permits_to_others)
 {
     plan.options.workers_max = 4;

@@ -165,7 +165,7 @@ open_server(const struct ward_plan *plan)
 
     options.log = add_line;
     options.log_arg = log;
-    options.call_log = log_call;
+    options.call_log = options.call_log != NULL ? options.call_log : log_call;
     options.call_log_arg = own;
     ward.server = bed_server(&options);
     cr_assert_eq(rpcrt_server_add(ward.server, &service, glue, NULL, NULL),
