@@ -345,8 +345,9 @@ Test(results, do_not_pile_up_in_streams)
     faulty_alloc_install();
     RIG(rig, "tcp", .self = NULL);
     CALL(call, rig.channel);
-    for (int i = 0; i < 1000; i++) {
-        before = i == 10 ? faulty_alloc_live_bytes() : before;
+    /* Under a memory checker, the server first fills its pool of contexts. */
+    for (int i = 0; i < 2100; i++) {
+        before = i == 1100 ? faulty_alloc_live_bytes() : before;
         lent_chat_open(call);
         expect_ok(call, lent_chat_finish(call));
     }
