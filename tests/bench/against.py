@@ -1,11 +1,11 @@
 """Whether a build is slower than another one: both in turns, on the same machine.
 
-usage: against.py OLD NEW SECONDS PAIRS [echo|stream|http|codec|messages]
+usage: against.py OLD NEW SECONDS PAIRS [echo|stream|http|room|codec|messages]
 
 OLD and NEW are folders with the subjects rpcrt and stream_rpcrt, see subject.h. Each row
 is measured PAIRS times with either, for SECONDS each. NEW/against.json has the results.
 h2load calls the HTTP port, beside the client of the build. shapes/pairs.py measures the rows
-of codec and messages, with the programs in OLD/shapes and NEW/shapes.
+of codec and messages, with the programs in OLD/shapes and NEW/shapes. room.py has its own rows.
 """
 
 import json
@@ -23,6 +23,7 @@ from pathlib import Path
 from statistics import median
 
 from pairs import Filter, call_turns, codec_turns, order
+from room import LOADS, run_load
 
 DRAWS = 1000
 DEARER = 1.03
@@ -32,6 +33,8 @@ NOT_SLOWER = "not slower"
 SHAPED = ("codec", "messages")
 # Messages has many rows, so each of its runs gets only this share of SECONDS.
 MESSAGES_SHARE = 0.15
+# A run of room takes a second, or ten if it stalls, so it gets only this share of PAIRS.
+ROOM_SHARE = 0.25
 
 
 @dataclass(frozen=True)
@@ -154,6 +157,16 @@ def shaped_turns(
     return ((row, i, Sample(sample.per_s, sample.cpu_us)) for row, i, sample in turns)
 
 
+def room_turns(
+    _bench: str, folders: list[Path], _seconds: float, pairs: int, wants: Filter
+) -> Iterator[tuple[str, int, Sample]]:
+    """Yield the same for loads of a fixed size near a connection's limit."""
+    for pair in range(math.ceil(pairs * ROOM_SHARE)):
+        for row in filter(wants, LOADS):
+            for i in order(pair):
+                yield row, i, Sample(*run_load(folders[i] / "bulk", LOADS[row]))
+
+
 def spread(samples: list[float]) -> tuple[float, float]:
     """Between which ratios of medians a build is to itself, in 95 of 100 cases.
 
@@ -203,7 +216,7 @@ def compare(
 ) -> dict[object, dict[str, object]]:
     """Measure and print a table. Return its results by row."""
     sides: list[dict[str, list[Sample]]] = [{}, {}]
-    turns = shaped_turns if bench in SHAPED else small_turns
+    turns = shaped_turns if bench in SHAPED else room_turns if bench == "room" else small_turns
     began = time.monotonic()
     for row, i, sample in turns(bench, folders, seconds, pairs, wants):
         sides[i].setdefault(row, []).append(sample)
@@ -215,7 +228,7 @@ def compare(
 def main() -> None:
     folders = [Path(sys.argv[1]), Path(sys.argv[2])]
     seconds, pairs = float(sys.argv[3]), int(sys.argv[4])
-    known = [*ROWS, *(SHAPED if (folders[0] / "shapes").exists() else ())]
+    known = [*ROWS, *(["room"] if (folders[0] / "bulk").exists() else []), *(SHAPED if (folders[0] / "shapes").exists() else ())]
     results: list[dict[str, object]] = []
     for bench in sys.argv[5:] or known:
         if bench not in known:

@@ -23,6 +23,12 @@ if ! cmp -s "$shapes" "$tree/built"; then
         cp "$shapes" "$tree/$shapes"
         programs="$programs build/bench/shapes/codec_rpcrt build/bench/shapes/calls_rpcrt"
     fi
+    # bulk_peer.c needs the well-known types, which came with their header.
+    if [ -e "$tree/rpcrt/include/rpcrt/well_known.h" ]; then
+        for library in '' -http -admin -wkt; do
+            programs="$programs build/release/lib/librpcrt$library.a"
+        done
+    fi
     # nng's source is there already.
     [ ! -e "$build/nng-src/download" ] || cp -R "$build/nng-src/download" "$tree/build/nng-src/"
     # What the make that runs this was told is not for that commit.
@@ -34,5 +40,9 @@ if ! cmp -s "$shapes" "$tree/built"; then
         exit 1
     }
     cp "$shapes" "$tree/built"
+fi
+if [ -e "$tree/build/release/lib/librpcrt-wkt.a" ]; then
+    sh tests/released/compile_peer.sh bulk "$tree" "$tree/build/release" "$build/release" \
+        -O2 -o "$tree/build/bench/bulk" >&2
 fi
 echo "$tree/build/bench"

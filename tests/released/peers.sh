@@ -27,17 +27,9 @@ finish() {
 trap finish EXIT
 trap 'exit 130' INT TERM
 
-# Build the peer: compile NAME SOURCES OUTPUT
-compile() {
-    # shellcheck disable=SC2046 # several words
-    "${CC:-gcc}" -std=c11 -D_DEFAULT_SOURCE -D"$1" -I"$2/rpcrt/include" -I"$3/../gen" -o "$dir/$1" \
-        "$top/tests/released/${name}_peer.c" \
-        "$3/lib/librpcrt-http.a" "$3/lib/librpcrt-admin.a" "$3/lib/librpcrt.a" "$3/lib/librpcrt-wkt.a" \
-        $(sh "$top/tests/support/libraries.sh" "$output")
-}
-
 sh "$top/tests/released/build.sh" "$commit" lib/librpcrt.a lib/librpcrt-http.a lib/librpcrt-admin.a \
     lib/librpcrt-wkt.a
-compile TODAY "$top" "$output"
-compile RELEASED "$old" "$old/build/release"
+sh "$top/tests/released/compile_peer.sh" "$name" "$top" "$output" "$output" -DTODAY -o "$dir/TODAY"
+sh "$top/tests/released/compile_peer.sh" "$name" "$old" "$old/build/release" "$output" \
+    -DRELEASED -o "$dir/RELEASED"
 /usr/bin/python3 -B "$top/tests/released/$name.py" "$dir/TODAY" "$dir/RELEASED" "$commit"
