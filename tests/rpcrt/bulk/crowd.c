@@ -12,13 +12,14 @@ call_once(const struct crowd *crowd, struct rpcrt_call *call)
     const Probe__V1__EchoReply *reply;
     enum rpcrt_code code;
 
-    if (crowd->job == STORE) {
+    if (crowd->job == STORE || crowd->job == STORE_TOGETHER) {
         request.payload = (ProtobufCBinaryData){crowd->size, probe_pattern(0)};
     } else {
         request.reply_size = crowd->size;
     }
-    code = crowd->job == FETCH_TOGETHER ? probe_hang(call, &request, &reply)
-                                        : probe_meet(call, &request, &reply);
+    code = crowd->job == FETCH_TOGETHER || crowd->job == STORE_TOGETHER
+               ? probe_hang(call, &request, &reply)
+               : probe_meet(call, &request, &reply);
     cr_assert(code != RPCRT_OK || (reply->payload.len == request.reply_size &&
                                    probe_is_pattern(reply->payload, 0)));
     return code;
@@ -118,7 +119,7 @@ run_peer(void *arg)
     struct crowd *crowd = arg;
     CALL_OF(call, bed_call(crowd->channel, 5 * BED_TIMEOUT_MS));
     enum rpcrt_code code =
-        crowd->job <= STORE ? call_once(crowd, call)
+        crowd->job <= STORE_TOGETHER ? call_once(crowd, call)
         : crowd->job == DOWNLOAD || crowd->job == DOWNLOAD_BY_EVENTS
             ? download(crowd, call)
             : upload(crowd, call);
@@ -127,7 +128,7 @@ run_peer(void *arg)
         cr_assert_not_null(strstr(rpcrt_call_message(call), "bytes_max"), "%s",
                            rpcrt_call_message(call));
         crowd->n_exhausted++;
-    } else {
+    } else if (code != RPCRT_UNAVAILABLE || !crowd->is_leaving) {
         expect_ok(call, code);
     }
     return NULL;

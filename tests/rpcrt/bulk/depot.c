@@ -174,6 +174,15 @@ depot_dial(const struct depot *depot, const char *address)
     return channel;
 }
 
+struct rpcrt_server_stats
+depot_stats(const struct depot *depot)
+{
+    struct rpcrt_server_stats stats;
+
+    rpcrt_server_get_stats(depot->server, &stats);
+    return stats;
+}
+
 void
 depot_open(struct depot *depot, const struct depot *plan)
 {

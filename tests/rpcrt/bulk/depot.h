@@ -11,6 +11,24 @@
 
 #define DEPOT_PEERS_MAX 64u
 
+#define AWAIT(condition)                                                       \
+    for (unsigned ms = 0; !(condition); ms++, bed_sleep_ms(1))                 \
+    cr_assert(ms < BED_TIMEOUT_MS, "never true: %s", #condition)
+
+/* Define a test for each protocol. Its body gets the client's `scheme`. */
+#define TEST_ON(name, suffix, scheme)                                          \
+    Test(bulk, name##_##suffix, .timeout = 240)                                \
+    {                                                                          \
+        name(scheme);                                                          \
+    }
+#define NATIVE_AND_GRPC(name)                                                  \
+    static void name(const char *scheme);                                      \
+    TEST_ON(name, native, "tcp")                                               \
+    TEST_ON(name, grpc, "grpc") static void name(const char *scheme)
+#define EACH_PROTOCOL(name)                                                    \
+    static void name(const char *scheme);                                      \
+    TEST_ON(name, json, "connect+h2") NATIVE_AND_GRPC(name)
+
 struct depot {
     const char *scheme; /* the client's, such as "grpc" */
     struct rpcrt_server_options options;
@@ -22,7 +40,7 @@ struct depot {
     int server_fd;
     pthread_t loop;
     atomic_bool is_closing;
-    atomic_uint n_held; /* handlers of FETCH_TOGETHER */
+    atomic_uint n_held; /* handlers that have waited for `goes_on` */
     atomic_bool goes_on;
 };
 
@@ -35,10 +53,13 @@ void depot_close(struct depot *depot);
 struct rpcrt_channel *depot_dial(const struct depot *depot,
                                  const char *address);
 
+struct rpcrt_server_stats depot_stats(const struct depot *depot);
+
 enum job {
     FETCH,          /* a unary call with a large reply */
     FETCH_TOGETHER, /* its handler waits for `goes_on` */
     STORE,          /* a unary call with a large request */
+    STORE_TOGETHER, /* its handler waits for `goes_on` */
     DOWNLOAD,
     UPLOAD,
     DOWNLOAD_BY_EVENTS, /* the server uses rpcrt_ctx_on_event() */
@@ -55,7 +76,8 @@ struct crowd {
     uint32_t pause_ms;   /* that a download's reader takes for each */
     /* The fields below are the crowd's own. */
     pthread_t threads[DEPOT_PEERS_MAX];
-    atomic_bool is_leaving; /* downloads end early */
+    atomic_bool
+        is_leaving; /* downloads end early, and connections may be lost */
     atomic_uint n_read;
     atomic_uint n_exhausted; /* any other failure fails the test */
 };

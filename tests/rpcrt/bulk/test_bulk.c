@@ -4,7 +4,6 @@
  */
 #include "rpcrt/bulk/depot.h"
 
-#include "rpcproxy/proxy.h"
 #include "support/stream.h"
 
 /* Each crowd has several times the limit under way. */
@@ -13,19 +12,6 @@
 #define SMALL                                                                  \
     .options = {.session_bytes_max = LIMIT, .message_size_max = 280u << 10}
 #define MANY .n_peers = DEPOT_PEERS_MAX, .size = SIZE
-
-#define TEST_ON(name, suffix, scheme)                                          \
-    Test(bulk, name##_##suffix, .timeout = 240)                                \
-    {                                                                          \
-        name(scheme);                                                          \
-    }
-#define NATIVE_AND_GRPC(name)                                                  \
-    static void name(const char *scheme);                                      \
-    TEST_ON(name, native, "tcp")                                               \
-    TEST_ON(name, grpc, "grpc") static void name(const char *scheme)
-#define EACH_PROTOCOL(name)                                                    \
-    static void name(const char *scheme);                                      \
-    TEST_ON(name, json, "connect+h2") NATIVE_AND_GRPC(name)
 
 static void
 expect_no_failure(const struct depot *depot, enum job job)
@@ -135,68 +121,51 @@ EACH_PROTOCOL(a_request_above_the_limit_does_not_wait)
     cr_assert_eq(crowd_finish(&poll), 0);
 }
 
-/* -- replies that are ready at the same time -------------------------------- */
+/* -- what fits -------------------------------------------------------------- */
 
-#define CONNECTIONS_MAX 2u
-
-/* Let every worker finish a reply of 4 MB while the link is down, for one connection
- * after the other. Returns how many calls of each have failed. */
-static void
-finish_replies(struct depot *depot, unsigned n_connections,
-               unsigned ret_failed[])
+/* Together they have 63 of the 64 MiB, and no handler returns before the last begins. */
+NATIVE_AND_GRPC(requests_that_fit_never_wait)
 {
-    static struct crowd crowds[CONNECTIONS_MAX];
-    unsigned n_workers = depot->options.workers_max;
-    struct proxy_options options = {.listen = "tcp://127.0.0.1:0",
-                                    .target =
-                                        rpcrt_server_address(depot->server, 0)};
-    struct proxy *proxies[CONNECTIONS_MAX];
-    struct rpcrt_server_stats stats;
-    struct proxy_error error;
-    struct proxy_plan down = {.faults[PROXY_DOWN].blackhole = true};
+    DEPOT(depot, scheme, .options.workers_max = 24);
+    struct crowd crowd = {depot.channel, STORE_TOGETHER, .n_peers = 18,
+                          .size = 7u << 19};
 
-    for (unsigned i = 0; i < n_connections; i++) {
-        cr_assert_eq(proxy_start(&options, &error, &proxies[i]), RPCRT_OK);
-        crowds[i] = (struct crowd){depot_dial(depot, proxy_address(proxies[i])),
-                                   FETCH_TOGETHER, n_workers, .size = 4000000};
-        depot->goes_on = false;
-        crowd_start(&crowds[i]);
-        bed_await(&depot->n_held, (i + 1) * n_workers);
-        cr_assert_eq(proxy_set_plan(proxies[i], &down, &error), RPCRT_OK);
-        depot->goes_on = true;
-        do {
-            bed_sleep_ms(1);
-            rpcrt_server_get_stats(depot->server, &stats);
-        } while (stats.workers_busy > 0);
-    }
-    for (unsigned i = 0; i < n_connections; i++) {
-        cr_assert_eq(proxy_set_plan(proxies[i], &options.plan, &error),
-                     RPCRT_OK);
-        ret_failed[i] = crowd_finish(&crowds[i]);
-        rpcrt_channel_free(crowds[i].channel);
-        proxy_stop(proxies[i]);
-    }
+    crowd_start(&crowd);
+    bed_await(&depot.n_held, crowd.n_peers);
+    depot.goes_on = true;
+    cr_assert_eq(crowd_finish(&crowd), 0);
+    cr_assert_eq(depot_stats(&depot).room_waits, 0);
 }
 
-Test(bulk, an_explicit_limit_is_exact, .timeout = 240)
+NATIVE_AND_GRPC(large_replies_hold_up_no_later_call)
 {
-    DEPOT(depot, "tcp",
-          .options = {.workers_max = 24,
-                      .session_bytes_max = RPCRT_DEFAULT_SESSION_BYTES_MAX});
-    unsigned n_failed;
+    DEPOT(depot, scheme, .options.workers_max = 2 * DEPOT_PEERS_MAX,
+          .goes_on = true);
+    struct crowd small = {depot.channel, FETCH_TOGETHER,
+                          .n_peers = DEPOT_PEERS_MAX, .size = 100};
 
-    finish_replies(&depot, 1, &n_failed);
-    /* The limit has room for 16, and the socket buffers for 4 at most. */
-    cr_assert(n_failed >= 4 && n_failed <= 8, "%u failed", n_failed);
+    cr_assert_eq(RUN_CROWD(depot.channel, FETCH_TOGETHER, .n_peers = 16,
+                           .size = 3u << 20),
+                 0);
+    depot.goes_on = false;
+    crowd_start(&small);
+    bed_await(&depot.n_held, 16 + small.n_peers);
+    depot.goes_on = true;
+    cr_assert_eq(crowd_finish(&small), 0);
+    cr_assert_eq(depot_stats(&depot).room_waits, 0);
 }
 
-Test(bulk, all_connections_share_one_overdraft, .timeout = 240,
-     .disabled = BED_LOAD(10) < 10)
+EACH_PROTOCOL(requests_that_wait_count_as_queued)
 {
-    DEPOT(depot, "tcp", .options.workers_max = 40);
-    unsigned n_failed[CONNECTIONS_MAX];
+    DEPOT(depot, scheme, .options.workers_max = 2 * DEPOT_PEERS_MAX,
+          .options.session_bytes_max = LIMIT,
+          .options.message_size_max = 280u << 10);
+    struct crowd crowd = {depot.channel, STORE_TOGETHER, MANY};
 
-    finish_replies(&depot, 2, n_failed);
-    cr_assert_eq(n_failed[0], 0);
-    cr_assert_gt(n_failed[1], 0);
+    crowd_start(&crowd);
+    AWAIT(depot_stats(&depot).room_waits > 0 &&
+          depot_stats(&depot).calls_queued > 0);
+    depot.goes_on = true;
+    cr_assert_eq(crowd_finish(&crowd), 0);
+    AWAIT(depot_stats(&depot).calls_queued == 0);
 }

@@ -1,6 +1,6 @@
 /*
- * Searches every state that the rule of server/room.h can reach, in sixteenths of
- * the limit and without its timeouts.
+ * Searches every state that two sessions with one overdraft can reach under the rule of
+ * server/room.h, in 32nds of the limit and without its timeouts.
  *
  * Bytes of one way may wait for a message of the other: a handler writes before it
  * reads, or a client sends before it reads. That is a deadlock if the message waits
@@ -12,112 +12,192 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#define LIMIT 16u
-#define SIDE (LIMIT + 1)
+#define LIMIT 32u
+#define STEP (LIMIT / 8)
 #define LARGEST 2u /* the default limit has room for 16 of the largest */
+#define N_SESSIONS 2u
+#define N_BITS 6u /* of a way's bytes in a state */
+#define N_STATES (1u << 2 * N_SESSIONS * N_BITS)
 
-typedef bool rule_fn(const struct rpcrt__held *held, size_t max,
-                     enum rpcrt__way way, size_t size, bool has_backlog);
+typedef bool rule_fn(const struct rpcrt__fill *fill, enum rpcrt__way way,
+                     size_t size, bool is_behind);
 
-static bool is_seen[SIDE][SIDE][SIDE][SIDE];
-static struct rpcrt__held todo[SIDE * SIDE * SIDE * SIDE];
+struct search {
+    rule_fn *admits;
+    size_t overdraft;
+    unsigned largest;
+};
+
+/* A state has the bytes of each session and way. */
+static uint8_t seen[N_STATES / 8];
+static uint32_t todo[N_STATES / 8];
 static size_t n_todo;
 
-static size_t
-active(const struct rpcrt__held *held, enum rpcrt__way way)
+static unsigned
+shift_of(unsigned session, unsigned way)
 {
-    return held->bytes[way][RPCRT__MOVING] + held->bytes[way][RPCRT__QUIET];
+    return (2 * session + way) * N_BITS;
 }
 
-/* Queue the state in which a way's moving and quiet bytes differ by so much. */
-static void
-reach(struct rpcrt__held held, enum rpcrt__way way, int moving, int quiet)
+static size_t
+held_in(uint32_t state, unsigned session, unsigned way)
 {
-    bool *seen;
+    return state >> shift_of(session, way) & ((1u << N_BITS) - 1);
+}
 
-    held.bytes[way][RPCRT__MOVING] += (size_t)moving;
-    held.bytes[way][RPCRT__QUIET] += (size_t)quiet;
-    seen = &is_seen[held.bytes[0][0]][held.bytes[0][1]][held.bytes[1][0]]
-                   [held.bytes[1][1]];
-    if (!*seen) {
-        *seen = true;
-        todo[n_todo++] = held;
+static size_t
+used_in(uint32_t state, unsigned session)
+{
+    return held_in(state, session, RPCRT__IN) +
+           held_in(state, session, RPCRT__OUT);
+}
+
+static struct rpcrt__fill
+fill_of(const struct search *search, uint32_t state, unsigned session)
+{
+    size_t other = used_in(state, !session);
+
+    return (struct rpcrt__fill){.limit = LIMIT,
+                                .ceiling = LIMIT + search->overdraft -
+                                           (other > LIMIT ? other - LIMIT : 0),
+                                .held = {held_in(state, session, RPCRT__IN),
+                                         held_in(state, session, RPCRT__OUT)}};
+}
+
+static void
+reach(uint32_t state)
+{
+    if ((seen[state / 8] >> state % 8 & 1) == 0) {
+        seen[state / 8] |= (uint8_t)(1u << state % 8);
+        if (n_todo == sizeof todo / sizeof *todo) {
+            cr_assert_fail("too many states");
+        }
+        todo[n_todo++] = state;
     }
 }
 
-/* Take every step of one way. Returns what is wrong, or NULL. */
+/* Take every step of a session's way. Returns what is wrong, or NULL. */
 static const char *
-step(rule_fn *admits, const struct rpcrt__held *held, enum rpcrt__way way)
+step(const struct search *search, uint32_t state, unsigned session,
+     enum rpcrt__way way)
 {
-    for (unsigned size = 1; size <= LARGEST; size++) {
-        if (admits(held, LIMIT, way, size, false) ||
-            admits(held, LIMIT, way, size, true)) {
-            if (active(held, RPCRT__IN) + active(held, RPCRT__OUT) + size >=
-                LIMIT) {
-                return "no room is left for small calls";
+    const struct rpcrt__fill fill = fill_of(search, state, session);
+    size_t used = used_in(state, session);
+
+    for (unsigned size = 1; size <= search->largest; size++) {
+        if (search->admits(&fill, way, size, false)) {
+            if (used + size > fill.ceiling) {
+                return "the bound is exceeded";
             }
-            reach(*held, way, (int)size, 0);
-        } else if (active(held, way) == 0) {
-            return "a message waits for the other way";
+            reach(state + (size << shift_of(session, way)));
+        } else if (used + size <= LIMIT && fill.ceiling >= LIMIT + STEP) {
+            return "a message that fits waits";
         }
     }
-    if (held->bytes[way][RPCRT__MOVING] > 0) {
-        reach(*held, way, -1, 0);
-        reach(*held, way, -1, 1);
-    }
-    if (held->bytes[way][RPCRT__QUIET] > 0) {
-        reach(*held, way, 1, -1);
+    if (fill.held[way] > 0) {
+        reach(state - (1u << shift_of(session, way)));
     }
     return NULL;
 }
 
+/* Return true if the message of an empty way waits, even behind the other way's. */
+static bool
+is_blocked(const struct search *search, uint32_t state, unsigned session)
+{
+    const struct rpcrt__fill fill = fill_of(search, state, session);
+
+    for (unsigned way = RPCRT__IN; way <= RPCRT__OUT; way++) {
+        if (fill.held[way] == 0 &&
+            !search->admits(&fill, way, search->largest, true)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A blocked session may wait for the other one to repay its overdraft. */
+static bool
+is_deadlock(const struct search *search, uint32_t state, unsigned session)
+{
+    return is_blocked(search, state, session) &&
+           (used_in(state, !session) <= LIMIT ||
+            is_blocked(search, state, !session));
+}
+
 static const char *
-search(rule_fn *admits)
+find_fault(const struct search *search)
 {
     const char *fault = NULL;
 
-    memset(is_seen, 0, sizeof is_seen);
+    memset(seen, 0, sizeof seen);
     n_todo = 0;
-    reach((struct rpcrt__held){{{0}}}, RPCRT__IN, 0, 0);
+    reach(0);
     while (n_todo > 0 && fault == NULL) {
-        struct rpcrt__held held = todo[--n_todo];
+        uint32_t state = todo[--n_todo];
 
-        fault = step(admits, &held, RPCRT__IN);
-        fault = fault != NULL ? fault : step(admits, &held, RPCRT__OUT);
+        for (unsigned i = 0; i < 2 * N_SESSIONS && fault == NULL; i++) {
+            fault = is_deadlock(search, state, i / 2)
+                        ? "a message waits for the other way"
+                        : step(search, state, i / 2, i % 2);
+        }
     }
     return fault != NULL ? fault : "nothing";
 }
+#define FAULT(...) find_fault(&(struct search){__VA_ARGS__})
 
-Test(room, never_deadlocks_and_keeps_the_limit)
+Test(room, never_deadlocks_and_keeps_a_set_limit)
 {
-    cr_assert_str_eq(search(rpcrt__held_admits), "nothing");
+    cr_assert_str_eq(FAULT(rpcrt__fill_admits, 0, STEP), "nothing");
 }
 
-Test(room, admits_any_message_that_is_alone_in_its_way)
+Test(room, never_deadlocks_and_lets_go_what_fits_with_any_overdraft)
 {
-    const struct rpcrt__held held = {.bytes[RPCRT__IN][RPCRT__MOVING] = LIMIT};
-
-    cr_assert(rpcrt__held_admits(&held, LIMIT, RPCRT__OUT, LIMIT, false));
+    for (size_t overdraft = LARGEST; overdraft <= (size_t)5 * STEP;
+         overdraft += LARGEST) {
+        cr_assert_str_eq(FAULT(rpcrt__fill_admits, overdraft, LARGEST),
+                         "nothing", "with an overdraft of %zu", overdraft);
+    }
 }
 
-Test(room, admits_a_huge_message_beside_small_calls)
+Test(room, admits_the_whole_limit_beside_small_calls)
 {
-    const struct rpcrt__held held = {.bytes[RPCRT__IN][RPCRT__QUIET] = 1};
+    const struct rpcrt__fill fill = {LIMIT, LIMIT, .held[RPCRT__IN] = 1};
 
-    cr_assert(rpcrt__held_admits(&held, LIMIT, RPCRT__IN, LIMIT - 1, false));
-    cr_assert_not(rpcrt__held_admits(&held, LIMIT, RPCRT__IN, LIMIT, false));
+    cr_assert(rpcrt__fill_admits(&fill, RPCRT__IN, LIMIT - 1, false));
+    cr_assert_not(rpcrt__fill_admits(&fill, RPCRT__IN, LIMIT, false));
+}
+
+/* -- wrong rules, which the search must notice ------------------------------ */
+
+static bool
+admits_by_total(const struct rpcrt__fill *fill, enum rpcrt__way way,
+                size_t size, bool is_behind)
+{
+    (void)way, (void)is_behind;
+    return size <= rpcrt__fill_left(fill, fill->ceiling);
 }
 
 static bool
-admits_by_total(const struct rpcrt__held *held, size_t max, enum rpcrt__way way,
-                size_t size, bool has_backlog)
+admits_in_one_line(const struct rpcrt__fill *fill, enum rpcrt__way way,
+                   size_t size, bool is_behind)
 {
-    (void)has_backlog;
-    return active(held, way) + active(held, !way) + size < max;
+    return !is_behind && rpcrt__fill_admits(fill, way, size, false);
 }
 
-Test(room, one_limit_for_both_ways_is_noticed)
+static bool
+admits_by_halves(const struct rpcrt__fill *fill, enum rpcrt__way way,
+                 size_t size, bool is_behind)
 {
-    cr_assert_str_eq(search(admits_by_total),
+    (void)is_behind;
+    return fill->held[way] + size <= fill->limit / 2;
+}
+
+Test(room, wrong_rules_are_noticed)
+{
+    cr_assert_str_eq(FAULT(admits_by_total, 0, LARGEST),
                      "a message waits for the other way");
+    cr_assert_str_eq(FAULT(admits_in_one_line, 0, LARGEST),
+                     "a message waits for the other way");
+    cr_assert_str_eq(FAULT(admits_by_halves, STEP, LARGEST),
+                     "a message that fits waits");
 }

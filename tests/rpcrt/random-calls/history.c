@@ -59,6 +59,66 @@ history_fail(unsigned id, const char *format, ...)
     abort();
 }
 
+/* -- bytes ----------------------------------------------------------------- */
+
+/* Streams' windows may grow by a quarter of the limit, and that counts as held. */
+#define ROOM_SIZE (RPCRT_DEFAULT_SESSION_BYTES_MAX / 4 * 3)
+#define FRAMING_SIZE 256u
+#define JSON_FACTOR 4u /* for a float */
+#define HEDGES_MAX 4u
+
+static bool
+is_hedged(const struct plan *plan)
+{
+    return plan->repeatable && setup.policy == HEDGES;
+}
+
+static size_t
+size_of(enum purpose direction, unsigned id, unsigned n_messages)
+{
+    size_t size = 0;
+
+    for (unsigned i = 0; i < n_messages; i++) {
+        Planned__Part part = plan_message(direction, id, i);
+
+        size += FRAMING_SIZE + part.data.len + part.n_floats * sizeof(float);
+    }
+    return size;
+}
+
+/* Return the most that a server can hold for a call. */
+static unsigned long long
+bytes_of(const struct plan *plan)
+{
+    return (size_of(FOR_REQUEST, plan->id, plan->n_requests) +
+            size_of(FOR_REPLY, plan->id, plan->n_replies)) *
+           (setup.transport.http1 ? JSON_FACTOR : 1ull) *
+           (is_hedged(plan) ? HEDGES_MAX : 1);
+}
+
+void
+history_start_call(const struct plan *plan)
+{
+    unsigned long long bytes = bytes_of(plan);
+
+    ADD(history.calls[plan->id].n_starts, 1);
+    if (ADD(history.bytes, bytes) + bytes >
+        (setup.has_default_limit ? ROOM_SIZE : HELD_BYTES_MAX / 2)) {
+        atomic_store_explicit(&history.may_be_full, true, memory_order_relaxed);
+    }
+}
+
+/* Keep the bytes of a call that may outlive its client's end on the server. */
+void
+history_end_call(const struct plan *plan)
+{
+    ADD(history.calls[plan->id].n_ends, 1);
+    if (plan->interruption == UNINTERRUPTED && !is_hedged(plan) &&
+        !history.calls[plan->id].cancelled) {
+        ADD(history.bytes, -bytes_of(plan));
+    }
+}
+
 /* -- checks ---------------------------------------------------------------- */
 
 static bool
@@ -119,6 +179,9 @@ is_explained(const struct plan *plan, const struct record *record)
         /* The policy ran out of time or attempts. */
         return plan->n_aborted > 0 && (has_deadline || connections_close);
     case RPCRT_RESOURCE_EXHAUSTED:
+        if (strstr(record->message, "(session_bytes_max)") != NULL) {
+            return setup.has_default_limit && history.may_be_full;
+        }
         /* Overload control sheds a call whose turn comes too late. */
         return has_deadline && (setup.server.running_calls_max > 0 ||
                                 setup.server.running_calls_adapt);
@@ -220,5 +283,9 @@ history_close(void)
         n_as_planned += history.calls[id].n_starts > 0 && check_call(id);
     }
     REQUIRE(history.n_intercepted == 0);
+    if (!setup.harsh && !history.may_be_full && history.n_room_waits > 0) {
+        history_fail(0, "%llu messages waited although there was room",
+                     LOAD(history.n_room_waits));
+    }
     return n_as_planned;
 }

@@ -36,7 +36,10 @@ struct history {
     struct record calls[CALLS_MAX + 1];
     atomic_uint last_id;
     atomic_uint n_restarts;
-    atomic_uint n_messages; /* that arrived at either end */
+    atomic_ullong n_room_waits; /* of the servers that have stopped */
+    atomic_ullong bytes;        /* the most that the servers can hold now */
+    atomic_bool may_be_full;    /* that was once above their limit */
+    atomic_uint n_messages;     /* that arrived at either end */
     atomic_int
         n_intercepted; /* calls whose interceptor has begun, but not ended */
 };
@@ -48,6 +51,10 @@ void history_open(void);
 
 /* Return true while calls of the load are left to start. */
 bool history_is_loading(void);
+
+/* Count a call and its bytes. */
+void history_start_call(const struct plan *plan);
+void history_end_call(const struct plan *plan);
 
 /* Check every call. Return how many ended with the handler's planned result. */
 unsigned history_close(void);

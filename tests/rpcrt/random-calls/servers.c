@@ -140,6 +140,7 @@ stop_server(struct supervisor *self)
     unsigned timeout_ms =
         doomed ? PICK(&self->random, 0, 1, 20) : FULL_DRAIN_MS;
     enum rpcrt_code code = RPCRT_OK;
+    struct rpcrt_server_stats stats;
 
     /* Keep a relay's loop turning, because only the loop can finish its calls. */
     if (setup.relays || (setup.event_loop && draw(&self->random, 2) == 0)) {
@@ -152,6 +153,8 @@ stop_server(struct supervisor *self)
         code = rpcrt_server_drain(self->server, timeout_ms);
     }
     REQUIRE(code == RPCRT_OK || doomed);
+    rpcrt_server_get_stats(self->server, &stats);
+    ADD(history.n_room_waits, stats.room_waits);
     rpcrt_server_free(self->server);
     rpcrt_health_free(self->health);
 }

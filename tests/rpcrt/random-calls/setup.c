@@ -260,14 +260,19 @@ draw_channel(void)
     POINTER(channel.prepare_socket_arg, &setup);
     GENTLE(channel.parallel_callbacks, true);
     GENTLE(channel.pass_cookies, true);
+    GENTLE(channel.replace_zeros, true);
 }
 
-/* Keep limits out of a gentle round's reach, so that RESOURCE_EXHAUSTED is always a fault. */
+/* Keep limits out of a gentle round's reach, so that RESOURCE_EXHAUSTED is always a fault.
+ * history.c knows whether the load may have reached the default limit. */
 static void
 lift_limits(void)
 {
     setup.server.message_size_max = setup.channel.message_size_max = 8u << 20;
     setup.server.session_bytes_max = setup.http.held_bytes_max = HELD_BYTES_MAX;
+    if (CHOOSE(has_default_limit, false, true)) {
+        setup.server.session_bytes_max = 0;
+    }
     setup.server.connection_age_grace_ms = FULL_DRAIN_MS;
 }
 

@@ -71,7 +71,7 @@ slot_prepare(struct slot *slot, struct rpcrt_channel *channel, unsigned id)
     rpcrt_call_set_wait_for_ready(slot->call, plan.waits_for_ready);
     (void)snprintf(text, sizeof text, "%u", id);
     REQUIRE_OK(rpcrt_call_set_metadata_text(slot->call, "id", text));
-    ADD(history.calls[id].n_starts, 1);
+    history_start_call(&plan);
     slot->busy = true;
 }
 
@@ -144,7 +144,7 @@ slot_record(struct slot *slot, enum rpcrt_code code,
     record->after_restart = LOAD(history.n_restarts) > 0;
     (void)snprintf(record->message, sizeof record->message, "%s",
                    rpcrt_call_message(slot->call));
-    ADD(record->n_ends, 1);
+    history_end_call(plan);
 }
 
 void
@@ -180,7 +180,7 @@ slot_abandon(struct slot *slot)
         record->cancelled = true;
         record->code = RPCRT_CANCELLED;
         record->may_have_run = true;
-        ADD(record->n_ends, 1);
+        history_end_call(&slot->plan);
         slot->busy = false;
     }
 }

@@ -1,0 +1,106 @@
+/*
+ * Holds a stream's replies back while its session has no room for them: x_reply()
+ * waits, and rpcrt_ctx_writable() returns less. room.h has the rule.
+ */
+#include "server/stream.h"
+
+#include "server/codec.h"
+#include "server/session.h"
+#include "wire/protobuf/pack.h"
+
+/* Return true if x_reply() may block for the sake of other calls. Code that relies
+ * on not blocking is held back by rpcrt_ctx_writable() instead. [locked] */
+static bool
+may_await_room(const struct rpcrt__stream *stream)
+{
+    const struct rpcrt_ctx *ctx = stream->ctx;
+
+    return stream->promised == 0 && stream->callback.fn == NULL &&
+           !ctx->server->uses_event_loop &&
+           (ctx->served->may_block || !rpcrt__server_is_entered(ctx->server));
+}
+
+void
+rpcrt__stream_await_room(struct rpcrt__stream *stream, size_t size,
+                         bool reserves)
+{
+    struct rpcrt_ctx *ctx = stream->ctx;
+
+    rpcrt__stream_await_writable(stream);
+    while (stream->failure.code == RPCRT_OK && may_await_room(stream) &&
+           !rpcrt__room_ask(ctx->session, ctx->by_id.id, RPCRT__OUT, size,
+                            reserves)) {
+        rpcrt__stream_wait(stream);
+        rpcrt__stream_await_writable(stream);
+    }
+}
+
+void
+rpcrt__stream_await_unpacked(struct rpcrt_ctx *ctx,
+                             const ProtobufCMessage *message)
+{
+    struct rpcrt__error why;
+    size_t size = 0;
+
+    if (rpcrt__session_is_crowded(ctx->session) &&
+        ctx->build_code == RPCRT_OK &&
+        rpcrt__codec_check(ctx, message, &rpcrt__no_dead_stack, &why) ==
+            RPCRT_OK) {
+        size = rpcrt__packed_size(message);
+        size += ctx->json != 0 ? size / 3 : 0; /* for base64 */
+    }
+    pthread_mutex_lock(&ctx->session->lock);
+    if (size > RPCRT__UNASKED_MAX) {
+        rpcrt__stream_await_room(ctx->stream, size, true);
+    } else {
+        rpcrt__stream_await_writable(ctx->stream);
+    }
+    pthread_mutex_unlock(&ctx->session->lock);
+}
+
+/* Return how much of the `writable` bytes the session has room for. The next
+ * reply's size is unknown, so guess it. [locked] */
+static size_t
+promise(struct rpcrt__stream *stream, size_t writable)
+{
+    struct rpcrt_ctx *ctx = stream->ctx;
+    size_t guess;
+
+    if (writable == 0 || !rpcrt__session_is_crowded(ctx->session)) {
+        return writable;
+    }
+    if (stream->is_promised) {
+        return stream->promised;
+    }
+    guess =
+        stream->n_sent > 0 ? stream->last_size : rpcrt__room_reply_ahead(ctx);
+    if (!rpcrt__room_is_tight(ctx->session, writable + guess)) {
+        return writable;
+    }
+    if (!rpcrt__room_ask(ctx->session, ctx->by_id.id, RPCRT__OUT, guess,
+                         true)) {
+        return 0;
+    }
+    guess = guess > RPCRT__UNASKED_MAX ? guess : RPCRT__UNASKED_MAX;
+    return writable < guess ? writable : guess;
+}
+
+size_t
+rpcrt_ctx_room(struct rpcrt_ctx *ctx)
+{
+    struct rpcrt__stream *stream = ctx->stream;
+    size_t writable = 0;
+
+    if (!rpcrt__ctx_server_streams(ctx)) {
+        return 0;
+    }
+    pthread_mutex_lock(&ctx->session->lock);
+    if (stream->failure.code == RPCRT_OK) {
+        writable = rpcrt__outflow_writable(&stream->out);
+    }
+    writable = promise(stream, writable);
+    stream->promised = (uint32_t)writable;
+    stream->is_promised = writable > 0;
+    pthread_mutex_unlock(&ctx->session->lock);
+    return writable;
+}

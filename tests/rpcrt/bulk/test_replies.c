@@ -1,0 +1,124 @@
+/*
+ * Large unary replies that are ready at the same time, while their link is down.
+ */
+#include "rpcrt/bulk/depot.h"
+
+#include "rpcproxy/proxy.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* A crowd behind a link of its own. */
+struct far_crowd {
+    struct proxy *proxy;
+    struct crowd crowd;
+};
+
+static void
+set_link(const struct far_crowd *far, bool is_down)
+{
+    const struct proxy_plan plan = {.faults[PROXY_DOWN].blackhole = is_down};
+    struct proxy_error error;
+
+    cr_assert_eq(proxy_set_plan(far->proxy, &plan, &error), RPCRT_OK);
+}
+
+/* Let `n` handlers finish a reply at once. Returns when each of these waits for the
+ * link, or for room. */
+static void
+finish_replies(struct depot *depot, struct far_crowd *far, unsigned n,
+               uint32_t size)
+{
+    char target[RPCRT_ADDRESS_SIZE];
+    const struct proxy_options options = {.listen = "tcp://127.0.0.1:0",
+                                          .target = target};
+    unsigned n_held = depot->n_held;
+    struct proxy_error error;
+
+    (void)snprintf(target, sizeof target, "tcp%s",
+                   strstr(rpcrt_server_address(depot->server, 0), "://"));
+    cr_assert_eq(proxy_start(&options, &error, &far->proxy), RPCRT_OK);
+    far->crowd = (struct crowd){depot_dial(depot, proxy_address(far->proxy)),
+                                FETCH_TOGETHER, n, .size = size};
+    depot->goes_on = false;
+    crowd_start(&far->crowd);
+    bed_await(&depot->n_held, n_held + n);
+    set_link(far, true);
+    depot->goes_on = true;
+    AWAIT(depot_stats(depot).workers_busy <= depot_stats(depot).calls_queued);
+}
+
+/* Bring the link back, and return how many calls have failed. */
+static unsigned
+deliver_replies(struct far_crowd *far)
+{
+    unsigned n_failed;
+
+    set_link(far, false);
+    n_failed = crowd_finish(&far->crowd);
+    rpcrt_channel_free(far->crowd.channel);
+    proxy_stop(far->proxy);
+    return n_failed;
+}
+
+NATIVE_AND_GRPC(replies_beyond_a_set_limit_wait_on_their_workers)
+{
+    DEPOT(depot, scheme,
+          .options = {.workers_max = 70, .session_bytes_max = 16u << 20});
+    struct far_crowd far;
+
+    finish_replies(&depot, &far, 64, 512u << 10);
+    /* The limit has room for 32, and the socket buffers for 24 at most. */
+    cr_expect_geq(depot_stats(&depot).room_waits, 8);
+    cr_expect_eq(RUN_CROWD(depot.channel, FETCH, .n_peers = 1, .size = 100), 0);
+    cr_assert_eq(deliver_replies(&far), 0);
+}
+
+/* Waiting for the link would take 60 s. */
+Test(bulk, replies_give_up_their_workers_if_none_is_free, .timeout = 240)
+{
+    DEPOT(depot, "tcp",
+          .options = {.workers_max = 16, .session_bytes_max = 4u << 20});
+    struct crowd near = {depot.channel, FETCH_TOGETHER, .n_peers = 16,
+                         .size = 100};
+    struct far_crowd far;
+
+    finish_replies(&depot, &far, 16, 3u << 20);
+    depot.goes_on = false;
+    crowd_start(&near);
+    bed_await(&depot.n_held, 2 * 16);
+    depot.goes_on = true;
+    cr_expect_eq(crowd_finish(&near), 0);
+    /* The limit has room for one, and the socket buffers for 4 at most. */
+    cr_expect_geq(deliver_replies(&far), 11);
+}
+
+Test(bulk, a_waiting_reply_ends_with_its_connection, .timeout = 240)
+{
+    DEPOT(depot, "tcp", .options.session_bytes_max = 4u << 20);
+    struct far_crowd far;
+
+    finish_replies(&depot, &far, 16, 3u << 20);
+    cr_assert_gt(depot_stats(&depot).workers_busy, 0);
+    far.crowd.is_leaving = true;
+    proxy_stop(far.proxy);
+    AWAIT(depot_stats(&depot).calls_running == 0);
+    cr_expect_eq(depot_stats(&depot).calls_queued, 0);
+    cr_expect_eq(crowd_finish(&far.crowd), 0);
+    rpcrt_channel_free(far.crowd.channel);
+}
+
+Test(bulk, all_connections_share_one_overdraft, .timeout = 240,
+     .disabled = BED_LOAD(10) < 10)
+{
+    DEPOT(depot, "tcp", .options.workers_max = 41);
+    struct far_crowd first;
+    struct far_crowd second;
+
+    finish_replies(&depot, &first, 40, 4000000);
+    cr_expect_eq(depot_stats(&depot).room_waits, 0);
+    finish_replies(&depot, &second, 40, 4000000);
+    cr_expect_gt(depot_stats(&depot).room_waits, 0);
+    cr_expect_eq(deliver_replies(&first), 0);
+    cr_expect_eq(deliver_replies(&second), 0);
+}
