@@ -65,8 +65,10 @@ def run_load(program: Path, load: Load) -> tuple[float, float]:
     with subprocess.Popen([program, "serve", address], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as server:
         assert server.stdout is not None
         with front(load.proxy, int(server.stdout.readline().rsplit(b":", 1)[1])) as port:
-            rates = subprocess.check_output(
-                [program, f"{load.scheme}://127.0.0.1:{port}", *load.steps], timeout=TIMEOUT_S
-            )
+            command = [str(program), f"{load.scheme}://127.0.0.1:{port}", *load.steps]
+            client = subprocess.run(command, stdout=subprocess.PIPE, timeout=TIMEOUT_S, check=False)
     calls = sum(int(step.split(":")[1]) * int(step.split(":")[3]) for step in load.steps)
-    return float(rates.split()[-1]), (children_cpu_s() - began_s) * 1e6 / calls
+    if client.returncode != 0:
+        print(f"against: calls of {program} failed, which counts as a run of {TIMEOUT_S} s", flush=True)
+    rate = float(client.stdout.split()[-1]) if client.returncode == 0 else calls / TIMEOUT_S
+    return rate, (children_cpu_s() - began_s) * 1e6 / calls

@@ -185,7 +185,9 @@ transfer(struct rpcrt_call *call, const struct step *step)
     if (step->kind == UPLOAD) {
         rpcrt_call_open(call, method, NULL);
         for (unsigned i = 0; i < N_MESSAGES; i++) {
-            (void)rpcrt_call_send(call, request);
+            if (!rpcrt_call_send(call, request)) {
+                break;
+            }
         }
         code = rpcrt_call_finish(call, &reply);
     } else if (step->kind == DOWNLOAD) {
