@@ -86,12 +86,16 @@ size_of(enum purpose direction, unsigned id, unsigned n_messages)
     return size;
 }
 
-/* Return the most that a server can hold for a call. */
+/* Return the most that a server can hold for a call. A unary reply replaces its request. */
 static unsigned long long
 bytes_of(const struct plan *plan)
 {
-    return (size_of(FOR_REQUEST, plan->id, plan->n_requests) +
-            size_of(FOR_REPLY, plan->id, plan->n_replies)) *
+    size_t in = size_of(FOR_REQUEST, plan->id, plan->n_requests);
+    size_t out = size_of(FOR_REPLY, plan->id, plan->n_replies);
+
+    return (!plan->unary ? in + out
+            : in > out   ? in
+                         : out) *
            (setup.transport.http1 ? JSON_FACTOR : 1ull) *
            (is_hedged(plan) ? HEDGES_MAX : 1);
 }

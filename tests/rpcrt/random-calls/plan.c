@@ -80,6 +80,9 @@ draw_kind(uint64_t *random)
 {
     enum kind kind = draw(random, setup.transport.http1 ? DUPLEX : N_KINDS);
 
+    if (setup.fills_room) {
+        return kind % UPLOAD;
+    }
     return setup.favourite != N_KINDS && draw(random, 4) > 0 ? setup.favourite
                                                              : kind;
 }
@@ -101,6 +104,7 @@ plan_call(unsigned id)
         plan.n_replies = PICK(&random, 0, 1, 2, 3, 6, 12);
     }
     plan.delay_ms = PICK(&random, 0, 0, 0, 0, 1, 3, 15);
+    plan.delay_ms += setup.fills_room ? 20 : 0;
     plan.code = draw(&random, 8) == 0 ? RPCRT_NOT_FOUND : RPCRT_OK;
     if (plan.repeatable && setup.policy != NO_POLICY) {
         plan.n_aborted = PICK(&random, 0, 0, 1, 2);
@@ -129,6 +133,9 @@ draw_size(uint64_t *random)
 {
     unsigned edge;
 
+    if (setup.fills_room) {
+        return PAYLOAD_SIZE_MAX - draw(random, 100000);
+    }
     if (draw(random, 100) >= setup.large_percent) {
         return draw(random, PICK(random, 1, 100, 3000));
     }

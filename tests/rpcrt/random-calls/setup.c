@@ -325,6 +325,24 @@ fit_payloads_to(uint32_t window)
     }
 }
 
+#if !defined(__SANITIZE_THREAD__)
+/* Keep up to 45 MiB under way on one connection. JSON and gzip would take too long. */
+static void
+draw_full_load(void)
+{
+    CHOOSE(fills_room, false, true);
+    setup.fills_room &= setup.has_default_limit && !setup.transport.http1 &&
+                        !setup.gzip_replies;
+    if (setup.fills_room) {
+        setup.n_servers = 1;
+        setup.n_clients = 3;
+        setup.n_slots = 5;
+        setup.n_calls = 45;
+        setup.interrupted_percent = 0;
+    }
+}
+#endif
+
 static void
 draw_load(void)
 {
@@ -345,6 +363,8 @@ draw_load(void)
     /* Move fewer bytes, because TSan is slow at that and looks only for races. */
     setup.large_percent /= 5;
     setup.n_calls = 10 + setup.n_calls / 3;
+#else
+    draw_full_load();
 #endif
 }
 

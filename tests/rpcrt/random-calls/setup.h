@@ -72,7 +72,8 @@ struct setup {
     unsigned payload_max;   /* bytes */
     unsigned large_percent; /* of the messages */
     unsigned interrupted_percent; /* of the calls */
-    bool clients_leave;           /* before the servers shut down */
+    bool fills_room;    /* large unary calls take most of the default limit */
+    bool clients_leave; /* before the servers shut down */
 
     enum restarts restarts;
     unsigned cut_interval;  /* calls between broken connections; 0: none */
