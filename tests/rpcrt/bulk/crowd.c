@@ -20,8 +20,11 @@ call_once(const struct crowd *crowd, struct rpcrt_call *call)
     code = crowd->job == FETCH_TOGETHER || crowd->job == STORE_TOGETHER
                ? probe_hang(call, &request, &reply)
                : probe_meet(call, &request, &reply);
-    cr_assert(code != RPCRT_OK || (reply->payload.len == request.reply_size &&
-                                   probe_is_pattern(reply->payload, 0)));
+    if (code == RPCRT_OK) {
+        cr_assert_eq(reply->payload.len, request.reply_size);
+        cr_assert(crowd->size == DEPOT_HUGE_SIZE ||
+                  probe_is_pattern(reply->payload, 0));
+    }
     return code;
 }
 

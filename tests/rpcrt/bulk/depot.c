@@ -15,9 +15,12 @@ static enum rpcrt_code
 fetch(void *self, struct rpcrt_ctx *ctx, const Probe__V1__EchoRequest *request,
       Probe__V1__EchoReply *reply)
 {
+    static uint8_t zeros[DEPOT_HUGE_SIZE];
+
     (void)self, (void)ctx;
-    reply->payload =
-        (ProtobufCBinaryData){request->reply_size, probe_pattern(0)};
+    reply->payload = (ProtobufCBinaryData){
+        request->reply_size,
+        request->reply_size == DEPOT_HUGE_SIZE ? zeros : probe_pattern(0)};
     return probe_is_pattern(request->payload, 0) ? RPCRT_OK : RPCRT_DATA_LOSS;
 }
 
@@ -162,12 +165,14 @@ run_loop(void *arg)
 struct rpcrt_channel *
 depot_dial(const struct depot *depot, const char *address)
 {
+    const struct rpcrt_channel_options options = {
+        .message_size_max = depot->takes_huge ? DEPOT_HUGE_SIZE + 100 : 0};
     struct rpcrt_channel *channel;
     char dialed[128];
 
     (void)snprintf(dialed, sizeof dialed, "%s%s", depot->scheme,
                    strstr(address, "://"));
-    channel = bed_channel(dialed, NULL);
+    channel = bed_channel(dialed, &options);
     if (depot->has_gzip) {
         cr_assert_eq(rpcrt_http_compress_requests(channel), RPCRT_OK);
     }

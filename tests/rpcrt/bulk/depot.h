@@ -10,6 +10,8 @@
 #include <pthread.h>
 
 #define DEPOT_PEERS_MAX 64u
+/* A reply of this size has only zeros. */
+#define DEPOT_HUGE_SIZE (34u << 20)
 
 #define AWAIT(condition)                                                       \
     for (unsigned ms = 0; !(condition); ms++, bed_sleep_ms(1))                 \
@@ -34,6 +36,7 @@ struct depot {
     struct rpcrt_server_options options;
     bool has_event_loop;
     bool has_gzip;
+    bool takes_huge; /* its channels accept DEPOT_HUGE_SIZE */
     /* The fields below are the depot's own. */
     struct rpcrt_server *server;
     struct rpcrt_channel *channel;

@@ -75,7 +75,7 @@ NATIVE_AND_GRPC(replies_beyond_a_set_limit_wait_on_their_workers)
 }
 
 /* Waiting for the link would take 60 s. */
-Test(bulk, replies_give_up_their_workers_if_none_is_free, .timeout = 240)
+Test(bulk, replies_give_up_their_workers_to_waiting_calls, .timeout = 240)
 {
     DEPOT(depot, "tcp",
           .options = {.workers_max = 16, .session_bytes_max = 4u << 20});
@@ -106,6 +106,16 @@ Test(bulk, a_waiting_reply_ends_with_its_connection, .timeout = 240)
     cr_expect_eq(depot_stats(&depot).calls_queued, 0);
     cr_expect_eq(crowd_finish(&far.crowd), 0);
     rpcrt_channel_free(far.crowd.channel);
+}
+
+Test(bulk, replies_above_half_the_limit_use_the_overdraft, .timeout = 240,
+     .disabled = BED_LOAD(10) < 10)
+{
+    DEPOT(depot, "grpc", .takes_huge = true);
+    struct far_crowd far;
+
+    finish_replies(&depot, &far, 3, DEPOT_HUGE_SIZE);
+    cr_expect_eq(deliver_replies(&far), 0);
 }
 
 Test(bulk, all_connections_share_one_overdraft, .timeout = 240,
