@@ -17,9 +17,10 @@ Test(messages, of_a_builder_have_copies)
     for (unsigned i = 0; i < N_SIZES; i++) {
         const char *text = text_of(sizes[i]);
         lent_item *item = rpcrt_builder_message(b, TYPE);
+        lent_item *inner = BRIEF(ITEM(.text = brief(text)));
 
         RPCRT_SET(b, item, text, brief(text));
-        RPCRT_SET(b, item, inner, BRIEF(ITEM(.text = brief(text))));
+        RPCRT_SET(b, item, inner, inner);
         RPCRT_PUT(b, item, labels, brief(text), brief(text));
         RPCRT_APPEND_REF(b, item, lines,
                          rpcrt_builder_format(b, "%s", brief(text)));
