@@ -161,7 +161,7 @@ def room_turns(
     _bench: str, folders: list[Path], _seconds: float, pairs: int, wants: Filter
 ) -> Iterator[tuple[str, int, Sample]]:
     """Yield the same for loads of a fixed size near a connection's limit."""
-    for pair in range(math.ceil(pairs * ROOM_SHARE)):
+    for pair in range(pairs):
         for row in filter(wants, LOADS):
             for i in order(pair):
                 yield row, i, Sample(*run_load(folders[i] / "bulk", LOADS[row]))
@@ -217,6 +217,7 @@ def compare(
     """Measure and print a table. Return its results by row."""
     sides: list[dict[str, list[Sample]]] = [{}, {}]
     turns = shaped_turns if bench in SHAPED else room_turns if bench == "room" else small_turns
+    pairs = math.ceil(pairs * ROOM_SHARE) if bench == "room" else pairs
     began = time.monotonic()
     for row, i, sample in turns(bench, folders, seconds, pairs, wants):
         sides[i].setdefault(row, []).append(sample)
