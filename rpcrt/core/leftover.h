@@ -20,7 +20,7 @@ struct rpcrt__leftover {
     void (*release)(struct rpcrt__leftover *leftover);
 };
 
-/* What a thread keeps for its running handler. */
+/* The calls and builders that a thread's running handler has freed so far. */
 struct rpcrt__leftovers {
     struct rpcrt__leftover *oldest;
     struct rpcrt__leftover *newest;
