@@ -828,7 +828,13 @@ def member_hangs(ground: Ground) -> Iterator[Told]:
 def first_entry_hangs(ground: Ground) -> Iterator[Told]:
     """All members reply, but reads wait for the new leader's first entry, which nobody can write."""
     cluster, leader, one, two = cluster_of(ground)
-    with ground.still_disks(*cluster.members.values(), part="log"):
+    ground.preload(*cluster.members.values())
+    # A transfer needs an heir that has every entry, and a restart appends some.
+    for name in (*cluster.followers(), cluster.leader()):
+        wait_for(f"{name} has a session", cluster.members[name].put)
+    for name, member in cluster.members.items():
+        wait_for(f"{name} has every entry", member.get)
+    with ground.still_disks(part="log"):
         heir = cluster.followers()[0]
         transfer = ("cluster", "transfer", f"ipc://{ground.folder}/{heir}.inside")
         wait_for("a transfer blocks reads",
