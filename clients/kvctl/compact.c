@@ -22,16 +22,28 @@ run(struct cli *cli)
     }
     reply = kvctl_invoke(cli, KVCTL_MAINTENANCE(COMPACT), &request.base,
                          &exit_code);
-    return reply == NULL
-               ? exit_code
-               : kvctl_print(cli, reply, "oldest revision %llu",
-                             (unsigned long long)reply->oldest_revision);
+    if (reply == NULL) {
+        return exit_code;
+    }
+    if (reply->oldest_revision < reply->wanted_revision) {
+        (void)cli_fail(
+            cli,
+            "warning: stopped short of revision %llu, because a "
+            "snapshot, a replica or a paged read still needs the "
+            "history. Try again in 10 s, or when the snapshot has ended",
+            (unsigned long long)reply->wanted_revision);
+    }
+    return kvctl_print(cli, reply, "oldest revision %llu",
+                       (unsigned long long)reply->oldest_revision);
 }
 
 static const char help[] =
     "REVISION (by default the latest) becomes the oldest revision that you can "
     "read.\n"
-    "Watches can start from the next one. Requires an operator's token.";
+    "Watches can start from the next one. It warns if a reader holds some of "
+    "the\n"
+    "history back. The store reuses the space, but its file doesn't shrink.\n"
+    "Requires an operator's token.";
 
 const struct cli_command command_compact =
     CLI_COMMAND("compact", "[REVISION]", "discard the history before REVISION",

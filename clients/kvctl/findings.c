@@ -170,18 +170,98 @@ has_disk(const Kv__V1__InspectReply *reply)
 static bool
 disk_is_nearly_full(const Kv__V1__InspectReply *reply)
 {
+    /* A member's store leaves a margin for its log, which may have given back
+     * some more since. */
+    if (reply->store->full && strcmp(reply->store->engine, "raft") == 0 &&
+        reply->disk_free < 2 * DISK_FREE_MIN) {
+        return true;
+    }
     return reply->disk_free < DISK_FREE_MIN ||
            reply->disk_free < reply->store->size / DISK_FREE_PART;
 }
 
-/* Report a store that rejects writes because it has stopped or is full.
- * check_etcd() reports a full etcd. */
+/* Return true if the disk is nearly full, and the store's file has so much unused
+ * space that a new file would end that. */
+static bool
+file_holds_disk(const Kv__V1__InspectReply *reply)
+{
+    return has_disk(reply) && disk_is_nearly_full(reply) &&
+           reply->file_size > reply->store->size + 2 * DISK_FREE_MIN &&
+           reply->file_size - reply->store->size > reply->store->size / 4;
+}
+
 static void
-check_writable(const Kv__V1__InspectReply *reply,
-               struct kvctl_findings *findings)
+report_large_file(const Kv__V1__InspectReply *reply,
+                  struct kvctl_findings *findings)
+{
+    const Kv__V1__StatusReply *store = reply->store;
+    char disk[KVCTL_TEXT_SIZE];
+    char file[KVCTL_TEXT_SIZE];
+    char size[KVCTL_TEXT_SIZE];
+
+    kvctl_findings_add(
+        findings, store->full ? "full" : "disk-nearly-full",
+        "%s has only %s left, because kvd's own file holds %s, of which the "
+        "store uses %s. The store reuses the rest, but deleting keys doesn't "
+        "shrink the file. To get the space back, %s.",
+        store->full ? "Writes fail: the disk" : "The disk",
+        size_text(reply->disk_free, disk), size_text(reply->file_size, file),
+        size_text(store->size, size),
+        strcmp(store->engine, "raft") == 0
+            ? "'kvctl cluster remove' this member, start it with an empty "
+              "directory, and 'kvctl cluster add' it"
+        : reply->member != NULL
+            ? "start this server as a replica, with an empty directory"
+            : "save 'kvctl snapshot FILE' on another disk, and start the "
+              "server "
+              "with an empty directory and --restore FILE");
+}
+
+/* Report a store that is full. check_etcd() reports a full etcd. */
+static void
+check_full(const Kv__V1__InspectReply *reply, struct kvctl_findings *findings)
 {
     const Kv__V1__StatusReply *store = reply->store;
     char size[KVCTL_TEXT_SIZE];
+
+    if (file_holds_disk(reply)) {
+        report_large_file(reply, findings);
+    } else if (!store->full || is_etcd(store)) {
+        return;
+    } else if (has_disk(reply) && disk_is_nearly_full(reply)) {
+        kvctl_findings_add(
+            findings, "full",
+            "The store is full, it takes nothing that makes it grow: its disk "
+            "has only %s left. Make room there%s.",
+            size_text(reply->disk_free, size),
+            store->size < DISK_FREE_MIN / 4 && reply->file_size > 0
+                ? ": other files hold it"
+                : "; or keep all with 'kvctl snapshot FILE' on another disk, "
+                  "then delete keys");
+    } else if (strcmp(store->engine, "raft") == 0 &&
+               store->size < store->size_max / 4) {
+        kvctl_findings_add(
+            findings, "full",
+            "The cluster takes nothing that makes it grow, because too many "
+            "members have little room. 'kvctl cluster status' shows which: ask "
+            "'kvctl doctor' there.");
+    } else {
+        kvctl_findings_add(
+            findings, "full",
+            "The store is full, it takes nothing that makes it grow. Keep all "
+            "with 'kvctl snapshot FILE'. Then delete something in small steps, "
+            "or start the server again with more than --map-size %s%s.",
+            size_text(store->size_max, size),
+            strcmp(store->engine, "memory") == 0 ? ", and --restore FILE"
+                                                 : ", if the disk has it");
+    }
+}
+
+static void
+check_stopped(const Kv__V1__InspectReply *reply,
+              struct kvctl_findings *findings)
+{
+    const Kv__V1__StatusReply *store = reply->store;
 
     if (store->stopped[0] != '\0' && strcmp(store->engine, "raft") == 0) {
         /* If the other members have lost changes, restarting this member won't
@@ -207,23 +287,6 @@ check_writable(const Kv__V1__InspectReply *reply,
             "while it can still be read, look after the disk, then start the "
             "server again.",
             store->stopped);
-    }
-    if (store->full && has_disk(reply) && disk_is_nearly_full(reply)) {
-        kvctl_findings_add(
-            findings, "full",
-            "The store is full, it takes nothing that makes it grow: its disk "
-            "has only %s left. Make room there; or keep all with 'kvctl "
-            "snapshot FILE' on another disk, then delete keys.",
-            size_text(reply->disk_free, size));
-    } else if (store->full && !is_etcd(store)) {
-        kvctl_findings_add(
-            findings, "full",
-            "The store is full, it takes nothing that makes it grow. Keep all "
-            "with 'kvctl snapshot FILE'. Then delete something in small steps, "
-            "or start the server again with more than --map-size %s%s.",
-            size_text(store->size_max, size),
-            strcmp(store->engine, "memory") == 0 ? ", and --restore FILE"
-                                                 : ", if the disk has it");
     }
 }
 
@@ -257,7 +320,8 @@ check_capacity(const Kv__V1__InspectReply *reply,
                 : "Start the server again",
             (unsigned long long)kept);
     }
-    if (!store->full && has_disk(reply) && disk_is_nearly_full(reply)) {
+    if (!store->full && has_disk(reply) && disk_is_nearly_full(reply) &&
+        !file_holds_disk(reply)) {
         kvctl_findings_add(
             findings, "disk-nearly-full",
             "The disk under the store has only %s left, the store has %s. Make "
@@ -568,7 +632,8 @@ kvctl_findings_make(const Kv__V1__InspectReply *reply,
     for (i = 0; i < reply->n_certificates; i++) {
         check_certificate(reply->certificates[i], findings);
     }
-    check_writable(reply, findings);
+    check_stopped(reply, findings);
+    check_full(reply, findings);
     check_restart(reply, findings);
     if (reply->member != NULL) {
         check_member(reply->member, findings);

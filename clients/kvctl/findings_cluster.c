@@ -187,10 +187,11 @@ check_member(const Kv__V1__ClusterState *state,
             "adding it now, 'kvctl cluster add' it again.",
             address);
     } else if (member->full) {
-        kvctl_findings_add(findings, "member-full",
-                           "Member %.200s has little room. Make some on its "
-                           "disk, or start it again with a larger --map-size.",
-                           address);
+        kvctl_findings_add(
+            findings, "member-full",
+            "Member %.200s has little room. Ask 'kvctl doctor' "
+            "there whether its disk or its --map-size is the limit.",
+            address);
     }
 }
 

@@ -37,6 +37,7 @@ json_more(const Kv__V1__InspectReply *reply)
     output_json_number("sync_p99_us", reply->sync_p99_us);
     output_json_number("sync_max_us", reply->sync_max_us);
     output_json_number("disk_free", reply->disk_free);
+    output_json_number("file_size", reply->file_size);
     output_json_number("leases", reply->leases);
     output_json_number("watchers", reply->watchers);
     json_message("member", (const ProtobufCMessage *)reply->member);
@@ -89,6 +90,7 @@ table_more(const Kv__V1__InspectReply *reply)
     output_row_number("median commit, us", reply->sync_p50_us);
     output_row_number("slowest 1 %, us", reply->sync_p99_us);
     output_row_number("slowest, us", reply->sync_max_us);
+    output_row_number("file bytes", reply->file_size);
     output_row_number("disk bytes free", reply->disk_free);
     output_row_number("leases", reply->leases);
     output_row_number("watchers", reply->watchers);

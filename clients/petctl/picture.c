@@ -7,9 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The largest file that is read, in bytes. The shop has a lower limit, which
- * its error message states. */
-#define FILE_SIZE_MAX (3u << 20)
+/* The shop's limit for a picture, in bytes. */
+#define PICTURE_SIZE_MAX (1u << 20)
+/* The largest file that is sent, because another shop may take more. */
+#define SENT_SIZE_MAX (3u << 20)
+/* The largest file that is read, to tell its size. */
+#define FILE_SIZE_MAX (256u << 20)
 
 static bool remove_picture;
 
@@ -63,11 +66,17 @@ file_load(const struct cli *cli, const char *path, struct cli_bytes *ret_file)
         return false;
     }
     if (ret_file->size == 0) {
-        free(ret_file->data);
         (void)cli_fail(cli, "%s: is empty", path);
-        return false;
+    } else if (ret_file->size > SENT_SIZE_MAX) {
+        (void)cli_fail(cli,
+                       "%s: the picture has %zu bytes; the limit is %u. The "
+                       "staff's page scales photos down",
+                       path, ret_file->size, PICTURE_SIZE_MAX);
+    } else {
+        return true;
     }
-    return true;
+    free(ret_file->data);
+    return false;
 }
 
 static int

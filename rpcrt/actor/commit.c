@@ -1,5 +1,6 @@
 #include "actor/commit.h"
 
+#include "actor/membership.h"
 #include "actor/system.h"
 #include "core/alloc.h"
 #include "core/clock.h"
@@ -205,6 +206,10 @@ on_reply(struct rpcrt_call *call, void *arg)
         rpcrt__txn_reply_is_complete(txn, commit->reply)) {
         end(commit,
             commit->reply->succeeded ? RPCRT__COMMITTED : RPCRT__CONFLICT);
+    } else if (rpcrt_call_code(call) == RPCRT_OUT_OF_RANGE) {
+        /* No transaction reads an old revision, so the store's id is wrong. */
+        rpcrt__membership_doubt(commit->actors, txn->request.store_id);
+        end(commit, RPCRT__COMMIT_FAILED);
     } else if (!should_retry(commit) || !try_later(commit)) {
         end(commit, RPCRT__COMMIT_FAILED);
     }

@@ -387,7 +387,7 @@ deliver(void *self, struct rpcrt_ctx *ctx,
 
     (void)reply;
     if (!secret_matches(rpcrt_ctx_metadata(ctx, RPCRT__NODE_SECRET, NULL),
-                        actors->secret)) {
+                        atomic_load(&actors->secret))) {
         return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED,
                               "this is for processes of the system '%s'",
                               actors->name);

@@ -42,7 +42,9 @@ struct rpcrt__membership {
     bool joined; /* this process is registered in the store under `lease` */
     uint64_t renewed_ns; /* when the last renewal of `lease` began */
     struct rpcrt__day day;
-    bool ending; /* the thread must exit; guarded by the system's lock */
+    /* The system's lock guards these two. */
+    bool ending;               /* the thread must exit */
+    bool hurries;              /* the next round must begin now */
     struct rpcrt__error error; /* the last failure */
     bool retries;              /* startup will be retried after `error` */
     uint64_t retry_end_ns; /* deadline for startup retries; 0 after startup */
@@ -59,6 +61,10 @@ rpcrt__membership_start(struct rpcrt_actors *actors);
 /* Stop the membership thread, and release all shards at once by revoking the
  * lease. A second call does nothing. */
 void rpcrt__membership_leave(struct rpcrt_actors *actors);
+
+/* Report that the store has refused a transaction for the store `store_id`, so
+ * that the membership thread joins the new one soon. Takes the system's lock. */
+void rpcrt__membership_doubt(struct rpcrt_actors *actors, const char *store_id);
 
 /* Log and record why the last call to the store failed. Returns the code. */
 enum rpcrt_code rpcrt__membership_fault(struct rpcrt__membership *member,

@@ -31,7 +31,7 @@ hash_key(const struct rpcrt_actors *actors)
 {
     struct rpcrt__hash_key key = {{0, 0}};
 
-    (void)read_pair(actors->secret, key.words);
+    (void)read_pair(atomic_load(&actors->secret), key.words);
     return key;
 }
 

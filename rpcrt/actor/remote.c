@@ -231,7 +231,8 @@ rpcrt__remote_deliver(struct rpcrt__lane *lane, const struct rpcrt__peer *peer)
     if (attempt == NULL || peer == NULL ||
         rpcrt_call_new(peer->channel, 0, &attempt->call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(attempt->call, RPCRT__NODE_SECRET,
-                                     actors->secret) != RPCRT_OK) {
+                                     atomic_load(&actors->secret)) !=
+            RPCRT_OK) {
         attempt_free(attempt);
         retry_later(lane);
         return;
@@ -413,6 +414,18 @@ set_metadata(const struct rpcrt_actors *actors, struct rpcrt_call *call,
                : rpcrt_call_set_metadata_text(call, "idempotency-key", once);
 }
 
+/* Return true if a call must not be repeated until the store has confirmed this
+ * process's lease. The store may come back from a snapshot that lacks the turn
+ * which made the call. */
+static bool
+is_in_doubt(const struct rpcrt__lane *lane)
+{
+    const struct rpcrt_actors *actors = lane->actors;
+
+    return actors->options.store != NULL && lane->backoff_ms > 0 &&
+           rpcrt__boot_ns() >= atomic_load(&actors->lease_end_ns);
+}
+
 void
 rpcrt__remote_call(struct rpcrt__lane *lane, struct rpcrt__peer *peer)
 {
@@ -432,7 +445,7 @@ rpcrt__remote_call(struct rpcrt__lane *lane, struct rpcrt__peer *peer)
                                         envelope->body.len, NULL);
     }
 
-    if (attempt == NULL || request == NULL ||
+    if (attempt == NULL || request == NULL || is_in_doubt(lane) ||
         rpcrt_call_new(peer->channel, CALL_MS, &attempt->call) != RPCRT_OK ||
         set_metadata(actors, attempt->call, envelope) != RPCRT_OK) {
         attempt_free(attempt);

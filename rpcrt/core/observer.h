@@ -12,9 +12,13 @@
 
 #include <rpcrt/interceptor.h>
 #include <rpcrt/trace.h>
+#include <string.h>
 
 /* The method's name in the record of a call to an unknown method. */
 #define RPCRT__OTHER_METHOD "other"
+
+/* The message of a call that a graceful shutdown rejects or ends. */
+#define RPCRT__SHUTTING_DOWN "the server is shutting down"
 
 struct rpcrt__outcome {
     struct rpcrt_call_record record;
@@ -40,6 +44,14 @@ struct rpcrt__observer {
     /* This one runs the program's code, and so under no lock. */
     void (*trace)(void *arg, const struct rpcrt__outcome *outcome);
 };
+
+/* Return true if a graceful shutdown has ended a call, which is no failure. */
+static inline bool
+rpcrt__ended_by_shutdown(const struct rpcrt_call_record *record)
+{
+    return record->code == RPCRT_UNAVAILABLE && record->message != NULL &&
+           strcmp(record->message, RPCRT__SHUTTING_DOWN) == 0;
+}
 
 /* Make a static observer known to servers, and return it as an interceptor. */
 struct rpcrt_server_interceptor

@@ -31,6 +31,13 @@ rpcrt_code_level(enum rpcrt_code code)
     }
 }
 
+static enum rpcrt_log_level
+served_level(const struct rpcrt_call_record *record)
+{
+    return rpcrt__ended_by_shutdown(record) ? RPCRT_LOG_INFO
+                                            : rpcrt_code_level(record->code);
+}
+
 /* Return true if the logger's level excludes `level`. The load is atomic,
  * because a program may change the level while it serves. */
 static bool
@@ -50,12 +57,12 @@ line_add_trace(struct rpcrt__logfmt *line, const struct rpcrt_trace *trace)
 
 static void
 line_end(struct rpcrt__logfmt *line, const struct rpcrt_logger *logger,
-         enum rpcrt_code code, const char *message)
+         enum rpcrt_log_level level, enum rpcrt_code code, const char *message)
 {
     if (code != RPCRT_OK) {
         rpcrt__logfmt_add_text(line, "msg", message);
     }
-    logger->fn(logger->arg, rpcrt_code_level(code), line->text);
+    logger->fn(logger->arg, level, line->text);
 }
 
 /* Add the caller's name if the program has set it with rpcrt_ctx_set_caller().
@@ -87,7 +94,7 @@ end_served(void *arg, struct rpcrt_ctx *ctx,
     struct rpcrt__logfmt line = {.text = text, .size = sizeof text};
     struct rpcrt_trace trace;
 
-    if (is_filtered(logger, rpcrt_code_level(record->code))) {
+    if (is_filtered(logger, served_level(record))) {
         return;
     }
     rpcrt__logfmt_add(
@@ -100,7 +107,8 @@ end_served(void *arg, struct rpcrt_ctx *ctx,
     if (ctx != NULL && rpcrt_ctx_trace(ctx, &trace)) {
         line_add_trace(&line, &trace);
     }
-    line_end(&line, logger, record->code, record->message);
+    line_end(&line, logger, served_level(record), record->code,
+             record->message);
 }
 
 static void
@@ -123,7 +131,7 @@ end_called(void *arg, struct rpcrt_call *call, const char *method)
         strcmp(message, rpcrt_code_text(code)) != 0) {
         rpcrt__logfmt_add_text(&line, "msg", message);
     }
-    line_end(&line, logger, code, message);
+    line_end(&line, logger, rpcrt_code_level(code), code, message);
 }
 
 struct rpcrt_server_interceptor
@@ -145,7 +153,7 @@ end_in_logfmt(void *arg, struct rpcrt_ctx *ctx,
     char text[LOGFMT_SIZE];
     struct rpcrt__logfmt line = {.text = text, .size = sizeof text};
 
-    if (is_filtered(logger, rpcrt_code_level(record->code))) {
+    if (is_filtered(logger, served_level(record))) {
         return;
     }
     rpcrt__logfmt_add_text(&line, "call_id", call_id_of(ctx, record));
@@ -155,7 +163,8 @@ end_in_logfmt(void *arg, struct rpcrt_ctx *ctx,
                       rpcrt_code_name(record->code), record->duration_us,
                       record->request_size, record->reply_size);
     line_add_caller(&line, ctx);
-    line_end(&line, logger, record->code, record->message);
+    line_end(&line, logger, served_level(record), record->code,
+             record->message);
 }
 
 static void

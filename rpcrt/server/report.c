@@ -187,7 +187,7 @@ log_late_error(struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
     if (record->code == RPCRT_OK || record->code == RPCRT_CANCELLED ||
         record->code == RPCRT_DEADLINE_EXCEEDED || ctx->refused ||
         ctx->origin != RPCRT_ORIGIN_HANDLER ||
-        !ctx->server->chain.has_loggers ||
+        rpcrt__ended_by_shutdown(record) || !ctx->server->chain.has_loggers ||
         !take_quota(ctx->server, RPCRT_OK, &n)) {
         return;
     }

@@ -234,6 +234,12 @@ common_actors_stop(struct common_actors *actors)
     free(actors);
 }
 
+bool
+common_actors_store_replaced(const struct common_actors *actors)
+{
+    return actors != NULL && rpcrt_actors_store_replaced(actors->system);
+}
+
 /* -- calls ----------------------------------------------------------------- */
 
 enum rpcrt_code

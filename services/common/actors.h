@@ -79,6 +79,9 @@ common_actors_start(const struct common_actors_options *options,
  * before closing the store. */
 void common_actors_stop(struct common_actors *actors);
 
+/* Return rpcrt_actors_store_replaced(), or false if `actors` is NULL. */
+bool common_actors_store_replaced(const struct common_actors *actors);
+
 /* Create a call to the actor named `key`, as a child of `ctx`, which may be
  * NULL. Returns OK, RESOURCE_EXHAUSTED, or INVALID_ARGUMENT if `key` isn't
  * valid as metadata. */

@@ -1,5 +1,7 @@
 #include "kv/flags.h"
 
+#include "kv/raft/log/margins.h"
+
 #include <errno.h>
 #include <libgen.h>
 #include <stdio.h>
@@ -9,8 +11,7 @@
 
 #define CONFIRM_MS 5000u
 
-/* These sizes mirror constants in raft/log/log.c and lmdb/capacity.c. */
-#define LOG_LOW_SPACE_MAX (UINT64_C(64) << 20)
+/* These sizes mirror constants in lmdb/capacity.c. */
 #define STORE_RESERVE_MAX (UINT64_C(32) << 20)
 #define STORE_STEP (UINT64_C(16) << 20)
 
@@ -217,17 +218,6 @@ smaller(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-/* Return the free space, in bytes, below which the Raft log reports that it is
- * low on space. */
-static uint64_t
-log_low_space(const struct kvs_cluster_options *flags)
-{
-    uint64_t size_max =
-        flags->log_size_max == 0 ? UINT64_MAX : flags->log_size_max;
-
-    return smaller(size_max / 8, LOG_LOW_SPACE_MAX);
-}
-
 /* Return the disk space that a new store needs: its reserve, and one step of
  * growth. */
 static uint64_t
@@ -246,6 +236,7 @@ kvs_cluster_disk_check(const struct kvs_cluster_options *flags,
                        struct common_error *ret_error)
 {
     struct kvs_engine_options *options = &store->options;
+    struct kvs_log_margins margins = kvs_log_margins(flags->log_size_max);
     uint64_t needed;
     uint64_t left;
     struct statvfs disk;
@@ -258,12 +249,8 @@ kvs_cluster_disk_check(const struct kvs_cluster_options *flags,
     /* The log keeps all changes that are only in memtables, so they must not
      * fill it. */
     options->memtable_max = flags->log_size_max / 4;
-    /* The store leaves only half of the log's low-space threshold free, because
-     * the log's own files already hold the other half when the disk gets that
-     * full. */
-    options->disk_keep_free = log_low_space(flags) / 2;
-    needed =
-        log_low_space(flags) + options->disk_keep_free + store_share(store);
+    options->disk_keep_free = margins.store_leaves;
+    needed = margins.store_leaves + margins.log_needs + store_share(store);
     (void)snprintf(path, sizeof(path), "%s/data.mdb", options->directory);
     if (access(path, F_OK) == 0) {
         return RPCRT_OK;

@@ -228,6 +228,7 @@ server_open(struct paymentd *self)
         return fail(self, "can't serve: no memory");
     }
     self->daemon.store = self->store;
+    self->daemon.actors = self->service.actors;
     if (common_ticker_start(EXPIRY_MS, pay_expiry_round, &self->service, &error,
                             &self->expiry_ticker) != RPCRT_OK ||
         common_ticker_start(COMMON_STORE_POLL_MS, common_daemon_poll_store,

@@ -109,9 +109,11 @@ file_check(struct rpcrt_ctx *ctx, const ProtobufCBinaryData *file)
         return RPCRT_OK;
     }
     if (file->len > SHOP_PICTURE_SIZE_MAX) {
-        return shop_reject_for(ctx, RPCRT_INVALID_ARGUMENT, reason,
-                               "the picture has %zu bytes; the limit is %u",
-                               file->len, SHOP_PICTURE_SIZE_MAX);
+        return shop_reject_for(
+            ctx, RPCRT_INVALID_ARGUMENT, reason,
+            "the picture has %zu bytes; the limit is %u. The "
+            "staff's page scales photos down",
+            file->len, SHOP_PICTURE_SIZE_MAX);
     }
     if (!shop_image_read(file->data, file->len, &image)) {
         return shop_reject_for(ctx, RPCRT_INVALID_ARGUMENT, reason,

@@ -64,6 +64,7 @@ inspect(void *self, struct rpcrt_ctx *ctx,
     reply->sync_p99_us = state.sync.p99_us;
     reply->sync_max_us = state.sync.max_us;
     reply->disk_free = state.disk_free;
+    reply->file_size = state.file_size;
     reply->gone = state.gone;
     reply->still_ms = state.still_ms;
     reply->watchers = kvs_hub_watchers(service->hub);
@@ -110,6 +111,7 @@ compact(void *self, struct rpcrt_ctx *ctx,
         return kvs_message_error(ctx, &error);
     }
     reply->oldest_revision = state.oldest_revision;
+    reply->wanted_revision = revision;
     reply->header = kvs_message_header(ctx, &state.header);
     return reply->header == NULL ? rpcrt_ctx_no_memory(ctx) : RPCRT_OK;
 }

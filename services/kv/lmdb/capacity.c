@@ -256,6 +256,14 @@ lmdb_disk_free(const struct lmdb_file *file)
                : 0;
 }
 
+uint64_t
+lmdb_file_size(const struct lmdb_file *file)
+{
+    struct stat stat;
+
+    return fstat(file->fd, &stat) == 0 ? (uint64_t)stat.st_size : 0;
+}
+
 bool
 lmdb_is_unlinked(const struct lmdb_file *file)
 {
@@ -428,11 +436,8 @@ lmdb_capacity_update(struct lmdb *lmdb)
 static uint64_t
 pages_present(const struct lmdb *lmdb)
 {
-    struct stat stat = {.st_size = 0};
-
-    (void)fstat(lmdb->file.fd, &stat);
     return larger(lmdb_page_next(&lmdb->file),
-                  lesser((uint64_t)stat.st_size / lmdb->file.page_size,
+                  lesser(lmdb_file_size(&lmdb->file) / lmdb->file.page_size,
                          lmdb->capacity.page_end_max));
 }
 

@@ -234,6 +234,7 @@ status_fill(struct lmdb *lmdb, uint64_t n_pages, const struct kvs_view *view,
         .size = n_pages * lmdb->file.page_size,
         .size_max = lmdb->file.map_size_max,
         .disk_free = lmdb_disk_free(&lmdb->file),
+        .file_size = lmdb_file_size(&lmdb->file),
         .still_ms =
             step_ms == 0 ? 0 : (uint32_t)(common_monotonic_ms() - step_ms),
         .gone = lmdb_is_unlinked(&lmdb->file),

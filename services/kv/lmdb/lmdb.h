@@ -441,6 +441,8 @@ uint64_t lmdb_page_next(const struct lmdb_file *file);
 
 /* Return the free bytes on the store's disk, or 0 if unknown. */
 uint64_t lmdb_disk_free(const struct lmdb_file *file);
+/* Return the file's size in bytes, or 0 if that is unknown. */
+uint64_t lmdb_file_size(const struct lmdb_file *file);
 
 /* Return true if data.mdb was deleted, moved or replaced, so that the next
  * start wouldn't find this store. */

@@ -613,15 +613,14 @@ work_idle(struct lmdb *lmdb, struct work *work)
         !work->idle || lmdb->checkpoint.running) {
         return rc;
     }
-    if (work->no_memory && lmdb->full && lmdb->options.externally_logged) {
-        return space_regain(lmdb);
-    }
     if (lmdb->full && lmdb->options.externally_logged) {
-        rc = pages_recount(lmdb); /* The disk may have more room now. */
+        /* The disk may have more room now, or a reader may have released the
+         * history. */
+        rc = pages_recount(lmdb);
+        rc = rc == 0 ? space_regain(lmdb) : rc;
         if (rc != 0) {
             return rc;
         }
-        lmdb_set_full(lmdb, !lmdb_capacity_has_recovered(lmdb));
     }
     if (lmdb->memtables.older == NULL &&
         (lmdb_checkpoint_pending(lmdb) ? lmdb->options.externally_logged

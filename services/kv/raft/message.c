@@ -119,7 +119,8 @@ kvs_raft_message_to_proto(const struct kvs_raft_message *message,
     ret_proto->rejected = core->rejected;
     ret_proto->granted = core->granted;
     ret_proto->number = message->number;
-    ret_proto->full = message->full;
+    ret_proto->full = message->full || message->backlog;
+    ret_proto->backlog = message->backlog && !message->full;
     ret_proto->lagging = message->lagging;
     ret_proto->others_fit = message->others_fit;
     ret_proto->unheard = message->unheard;
@@ -245,7 +246,8 @@ kvs_raft_message_from_proto(const Kv__V1__ClusterMessage *proto)
     message->from = proto->from;
     message->to = proto->to;
     message->number = proto->number;
-    message->full = proto->full;
+    message->full = proto->full && !proto->backlog;
+    message->backlog = proto->backlog;
     message->lagging = proto->lagging;
     message->others_fit = proto->others_fit;
     message->unheard = proto->unheard;

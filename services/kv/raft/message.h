@@ -30,9 +30,10 @@ struct kvs_raft_message {
      * message holds a reference to each entry. */
     struct kvs_core_message core;
     uint64_t number;
-    bool full;
-    bool lagging; /* this field and the next two are as in
+    bool full;    /* low on space, and not only because of a backlog */
+    bool backlog; /* this field and the next three are as in
                      kv.v1.ClusterMessage */
+    bool lagging;
     bool others_fit;
     bool unheard;
     bool pre_votes;  /* the sender supports pre-votes; from a leader: all voters

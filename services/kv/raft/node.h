@@ -18,6 +18,7 @@
  *    node_disk.c            noticing a slow disk
  *    node_inbox.c           requests that arrive while the lock is held long
  *    node_write.c           client writes, until they are in the log
+ *    node_space.c           free space, and the writes that wait for it
  *    node_core.c            the core's events and actions
  *    node_vote.c            pausing the core while its vote is being saved
  *    node_apply.c           applying committed entries to the store

@@ -12,6 +12,10 @@
 
 #include <stdlib.h>
 
+/* The bytes of entries that are applied before the lock is released. A member
+ * that applied a whole backlog at once would miss its leader's heartbeats. */
+#define RUN_BYTES_MAX (UINT64_C(4) << 20)
+
 /* -- replies --------------------------------------------------------------- */
 
 static bool
@@ -348,6 +352,7 @@ entry_apply(struct kvs_node *node)
     job->part = applier->resume ? applier->part : 0;
     job->command = NULL;
     job->rejected = false;
+    applier->run_bytes += sizeof(*entry) + entry->size;
     applier->state.index = index;
     applier->state.term = entry->term;
     if (entry->kind == KVS_LOG_CONFIGURATION) {
@@ -372,13 +377,23 @@ bool
 kvs_node_apply_committed(struct kvs_node *node)
 {
     struct kvs_applier *applier = &node->applier;
+    bool had_more = applier->has_more;
 
+    applier->has_more = false;
+    applier->run_bytes = 0;
     while (kvs_node_runs(node) && node->fetch.number == 0 &&
            applier->now.entry == NULL) {
         uint64_t last = node->state.commit < node->written ? node->state.commit
                                                            : node->written;
 
         if (!applier->resume && applier->state.index >= last) {
+            break;
+        }
+        if (applier->run_bytes >= RUN_BYTES_MAX) {
+            applier->has_more = true;
+            if (!had_more) {
+                node->world.wake(node->world.arg);
+            }
             break;
         }
         if (!entry_apply(node)) {

@@ -55,6 +55,7 @@ kvs_node_message(struct kvs_node *node, Kv__V1__ClusterMessage__Type type,
         message->to = to;
         message->core.term = node->state.term;
         message->full = leads ? node->full : node->store_full;
+        message->backlog = leads ? node->backlog : node->own_backlog;
         message->lagging = kvs_node_is_lagging(node);
         message->pre_votes =
             leads ? node->pre_votes : node->options.core->pre_votes;
@@ -501,6 +502,9 @@ static bool
 committed_reapply(struct kvs_node *node)
 {
     while (kvs_node_apply_committed(node)) {
+        if (node->applier.has_more) {
+            continue;
+        }
         if (!kvs_node_runs(node) || node->applier.now.entry == NULL ||
             kvs_engine_lacks_space(node->store)) {
             return true;

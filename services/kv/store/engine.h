@@ -60,6 +60,7 @@ struct kvs_status {
                                         empty while it works. */
     struct kvs_sync sync;            /* zero for engines without a disk */
     uint64_t disk_free; /* free disk space in bytes; 0 without a disk */
+    uint64_t file_size; /* bytes that the store takes on that disk */
     uint32_t still_ms;  /* How long the current write has waited for the disk or
                           for memory; 0 if there is none. */
     bool gone;          /* the store's file was deleted or moved while open */

@@ -14,7 +14,7 @@ await page.waitForLoadState("networkidle"); // pets are pictures of the shop's
 await take("catalogue");
 await page.getByRole("button", { name: /^(Add|Remove) Biscuit / }).click();
 
-await page.setViewportSize({ width: 1280, height: 720 });
+await page.setViewportSize({ width: 1440, height: 900 });
 await page.goto(process.env.PANEL ?? "");
 const shop = page.frameLocator("iframe");
 await choose(shop, "Miso");
@@ -27,6 +27,7 @@ await page.getByText("+240.00").waitFor();
 await page.mouse.move(0, 0);
 await take("panel");
 
+await page.setViewportSize({ width: 1280, height: 720 });
 await page.goto(String(new URL("/cluster/", process.env.PANEL)));
 await page.getByRole("button", { name: /^kvd-\d term \d+, leader$/ }).click();
 await page.getByRole("button", { name: "Kill" }).click();

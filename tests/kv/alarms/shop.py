@@ -20,10 +20,26 @@ CARD = "4111111111111111"
 Purchase = namedtuple("Purchase", "began ended pet paid error")
 
 
-class Shop:
-    """A shop, its payment service, and a customer who buys one pet after another."""
+def make_tokens(ground):
+    """Write the tokens of a store, its operator, a shop and a payment service."""
+    token, line = ground.new_token()
+    lines = [line]
+    for space in ("shop", "payment"):
+        own, line = ground.do("kvctl", "token", "new", space).splitlines()
+        ground.write(f"{space}.token", own)
+        lines.append(line)
+    ground.write("tokens", *lines)
+    ground.write("peer.token", token)
+    ground.use_token(token)
 
-    def __init__(self, store, model):
+
+class Shop:
+    """A shop, its payment service, and a customer who buys one pet after another.
+
+    Both services get `flags`. With `twice`, each has a second process that hosts actors.
+    """
+
+    def __init__(self, store, model, flags=(), twice=False):
         self.ground = ground = store.ground
         self.purchases = []
         self.closing = threading.Event()
@@ -36,13 +52,16 @@ class Shop:
         ground.write("secrets", ground.do("payctl", "secret", "new", "first").strip())
         ground.write("password", "keeper-of-the-keys")
         ground.write("staff", "sam keeper-of-the-keys")
-        both = ["--model", model, "--kv", store.addresses]
-        command = ["paymentd", *both, "--listen", "ipc://pay", "--kv-token-file", "payment.token"]
-        command += ["--tokens", "pay.tokens", "--secrets", "secrets", "--insecure-plaintext"]
-        ground.start("pay", command)
-        command = ["petstored", *both, "--listen", "ipc://shop", "--kv-token-file", "shop.token"]
-        command += ["--payment", "ipc://pay", "--payment-token-file", "merchant"]
-        ground.start("shop", [*command, "--staff", "staff", "--hash-memory", "1M"])
+        both = ["--model", model, "--kv", store.addresses, *flags]
+        pay = ["paymentd", *both, "--kv-token-file", "payment.token", "--tokens", "pay.tokens"]
+        pay += ["--secrets", "secrets", "--insecure-plaintext"]
+        shop = ["petstored", *both, "--kv-token-file", "shop.token", "--payment", "ipc://pay"]
+        shop += ["--payment-token-file", "merchant", "--staff", "staff", "--hash-memory", "1M"]
+        self.services = []
+        for stem, command in (("pay", pay), ("shop", shop)):
+            for name in (stem, f"{stem}2") if twice else (stem,):
+                own = ["--listen", f"ipc://{name}", *["--peer-listen", f"ipc://{name}.peer"] * twice]
+                self.services.append(ground.start(name, [*command, *own]))
         self.ask("ann", "register", "ann", "--password-file", "password")
         for user in ("ann", "sam"):
             self.ask(user, "login", user, "--password-file", "password")
@@ -117,8 +136,11 @@ class Shop:
             failed = bool(one.error)
         return end - since
 
-    def check_books(self):
-        """Wait for interrupted orders to end, then compare pets, orders and payments."""
+    def check_books(self, gap=(0, 0)):
+        """Wait for interrupted orders to end, then compare pets, orders and payments.
+
+        Purchases between the two times of `gap` may be lost, as after a restore.
+        """
 
         def rows(text):
             return [json.loads(line) for line in text.splitlines()]
@@ -136,7 +158,8 @@ class Shop:
         paid = [order for order in orders() if order["state"] == "PAID"]
         sold = pets("SOLD")
         assert sold == sorted(item["pet_id"] for order in paid for item in order["items"]), sold
-        lost = {one.pet for one in self.purchases if one.paid} - set(sold)
+        kept = [one for one in self.purchases if one.ended < gap[0] or one.began > gap[1]]
+        lost = {one.pet for one in kept if one.paid} - set(sold)
         assert not lost, f"confirmed purchases are lost: {lost}"
         payments = rows(self.payctl("--json", "list", "--merchant", "petshop"))
         captured = sorted(one["id"] for one in payments if one["state"] == "CAPTURED")

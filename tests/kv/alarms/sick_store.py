@@ -7,6 +7,7 @@ import shutil
 import signal
 
 from ground import Cluster, fill, wait_for
+from shop import make_tokens
 
 DISK_SIZE = "200M"
 THIN_BYTES_PER_S = 150_000  # Another client writes four times as much meanwhile.
@@ -23,7 +24,7 @@ class Store:
         self.is_cluster = role in ("leader", "follower", "all")
         self.has_proxies = any(illness in LINES for _, illness in troubles)
         self.proxies = {}  # for each proxy's name, whether it leads to SICK
-        self.make_tokens()
+        make_tokens(ground)
         self.make_homes()
         for name in {name for name, illness in troubles if illness == "full"}:
             ground.disk(f"{name}.home/{name}.data", DISK_SIZE)
@@ -38,17 +39,6 @@ class Store:
 
     def address(self, name):
         return f"ipc://{self.ground.folder}/{name}"
-
-    def make_tokens(self):
-        token, line = self.ground.new_token()
-        lines = [line]
-        for space in ("shop", "payment"):
-            own, line = self.ground.do("kvctl", "token", "new", space).splitlines()
-            self.ground.write(f"{space}.token", own)
-            lines.append(line)
-        self.ground.write("tokens", *lines)
-        self.ground.write("peer.token", token)
-        self.ground.use_token(token)
 
     def make_homes(self):
         """Give each server a folder, in which ipc://NAME.link leads to the others.

@@ -55,7 +55,8 @@ trouble_write(int fd)
     const struct timespec crawl = {1, 500000000L};
 
     while (trouble_has(TROUBLE_STILL_DISK) ||
-           (trouble_has(TROUBLE_STILL_LOG) && has_extension(fd, ".log"))) {
+           (trouble_has(TROUBLE_STILL_LOG) && has_extension(fd, ".log")) ||
+           (trouble_has(TROUBLE_STILL_STORE) && has_extension(fd, ".mdb"))) {
         (void)syscall(SYS_nanosleep, &pause, NULL);
     }
     if (trouble_has(TROUBLE_CRAWLING_DISK) &&

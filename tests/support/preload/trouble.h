@@ -12,6 +12,8 @@
 #define TROUBLE_STILL_READS "still-reads" /* LMDB begins no transaction */
 #define TROUBLE_STILL_LOG                                                      \
     "still-log" /* the same, only for the Raft log's entries */
+#define TROUBLE_STILL_STORE                                                    \
+    "still-store" /* the same, only for the store's file */
 #define TROUBLE_CLOCK_AHEAD "clock-ahead"   /* the date is an hour later, */
 #define TROUBLE_CLOCK_BEHIND "clock-behind" /* or earlier */
 /* 1.5 s more for each sync, and for each write to a file with O_DSYNC. */

@@ -157,25 +157,26 @@ log_segment_add(struct log_journal *journal, const struct log_segment *segment)
     return segments != NULL ? 0 : ENOMEM;
 }
 
+/* Delete the files without the lock, because that can take long on a busy disk,
+ * and the member can't answer its leader while it waits to read an entry. */
 void
 log_segments_remove(struct log_journal *journal, size_t from, size_t n)
 {
     char path[4096];
-    size_t i;
 
-    (void)pthread_mutex_lock(&journal->lock);
-    for (i = from; i < from + n; i++) {
-        log_segment_path(journal->directory, journal->segments[i].name, path);
-        (void)close(journal->segments[i].fd);
+    for (; n > 0; n--) {
+        struct log_segment segment = journal->segments[from];
+
+        (void)pthread_mutex_lock(&journal->lock);
+        journal->n_segments--;
+        memmove(journal->segments + from, journal->segments + from + 1,
+                (journal->n_segments - from) * sizeof(segment));
+        (void)pthread_mutex_unlock(&journal->lock);
+        log_segment_path(journal->directory, segment.name, path);
+        (void)close(segment.fd);
         (void)unlink(path);
-        free(journal->segments[i].offsets);
+        free(segment.offsets);
     }
-    journal->n_segments -= n;
-    if (from == 0 && n > 0) {
-        memmove(journal->segments, journal->segments + n,
-                journal->n_segments * sizeof(journal->segments[0]));
-    }
-    (void)pthread_mutex_unlock(&journal->lock);
 }
 
 int

@@ -29,7 +29,9 @@ struct kvs_log_status {
     uint64_t size_max; /* bytes that the log can grow to, given its limit and
                           the free disk space */
     uint64_t disk_free;
-    bool full; /* little or no space is left */
+    bool full;       /* little or no space is left */
+    bool can_drain;  /* it is full, and discarding entries would cure that */
+    bool compacting; /* it is deleting files */
 };
 
 struct kvs_raft_log {

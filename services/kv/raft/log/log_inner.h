@@ -4,6 +4,7 @@
  *    log.c           the function table, and the thread that writes entries
  *    journal.c       writing and reading the files
  *    journal_open.c  opening the files, and crash recovery
+ *    margins.h       the space that the log and the store leave free
  *    record.h        the on-disk format
  *    tail.h          the latest entries, in memory
  *    format1.c       data.mdb, and logs of format 1
