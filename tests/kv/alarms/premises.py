@@ -14,7 +14,7 @@ from shop import make_tokens
 
 DISK_SIZE = "250M"
 NAMES = ("kv1", "kv2", "kv3")
-EXHAUSTED = 64 + 8  # the exit code for RESOURCE_EXHAUSTED
+EXHAUSTED, DATA_LOSS = 64 + 8, 64 + 15  # kvctl's exit codes
 DOWN_S = 12  # The manual asks for a minute. This outlasts the actors' leases and the calls too.
 
 
@@ -149,11 +149,11 @@ class Premises:
     def resize(self, name, size):
         self.ground.do("mount", "-o", f"remount,size={size}", str(self.disks[name]))
 
-    def load(self, n_max=1000):
-        """Put megabytes until the store stays full, or `n_max` of them. Return how many fitted."""
+    def load(self, n_max=1000, value="@megabyte"):
+        """Put values until the store stays full, or `n_max` of them. Return how many fitted."""
         n = n_failed = 0
         while n < n_max and n_failed < 3:
-            result = self.kvctl("put", f"big/{n}", "@megabyte")
+            result = self.kvctl("put", f"big/{len(value)}/{n}", value)
             n += result.returncode == 0
             n_failed = n_failed + (result.returncode == EXHAUSTED) if result.returncode else 0
         return n

@@ -21,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from ground import certificate, fail_if_late, fill, open_ground, own_mounts, say, wait_for
-from premises import DOWN_S, NAMES, Premises
+from premises import DATA_LOSS, DOWN_S, NAMES, Premises
 from shop import Shop
 
 PAGES = Path(__file__).resolve().parents[3] / "services" / "kv"
@@ -62,7 +62,13 @@ def await_sales(shop):
 def free_keys(store):
     store.do("snapshot", "rescue")
     store.do("del", "--prefix", "big/", "--max", "100000")
-    wait_for("compact goes all the way", lambda: not store.kvctl("compact").stderr)
+    deleted = int(json.loads(store.do("--json", "status"))["revision"])
+
+    def is_dropped():
+        store.kvctl("compact")  # It stops short while the shop reads an older revision.
+        return int(json.loads(store.do("--json", "status"))["oldest_revision"]) >= deleted
+
+    wait_for("the history is dropped", is_dropped)
 
 
 # -- chores ------------------------------------------------------------------------
@@ -72,9 +78,10 @@ def free_keys(store):
 def chores(store, shop):
     (store.ground.folder / "backups").mkdir()
     for words in ("doctor", "status", "cluster status", "cluster transfer", "check", "compact",
-                  "snapshot one", "snapshot status one", *["snapshot --keep 2 backups"] * 3):
+                  "snapshot one", "snapshot status one", *["put a 1", "snapshot --keep 2 backups"] * 3):
         store.do(*words.split())
-    assert len(list((store.ground.folder / "backups").iterdir())) == 2
+    backups = os.listdir(store.ground.folder / "backups")
+    assert len(backups) == 2, backups
 
 
 @recipe("single", "Quotas")
@@ -178,7 +185,7 @@ def member_full(store, shop):
     name = store.followers()[0]
     filler = fill(store.disks[name])
     store.await_finding("member-full", at=store.leader())
-    assert "other files hold it" in store.await_finding("full", at=name)
+    assert "Make room" in store.await_finding("disk-nearly-full", at=name)
     await_sales(shop)
     filler.unlink()
 
@@ -201,7 +208,7 @@ def backlog(store, shop):
         store.do("put", "small", "1", at=leader)
         still.unlink()
         assert "full" not in waiting.result().stderr
-    assert not any("little room" in server.log() for server in followers)
+    assert not any("has little room left" in server.log() for server in followers)
     for name in NAMES:
         store.resize(name, "1G")
 
@@ -276,7 +283,7 @@ def damaged_value(store, shop):
     file = store.data("kv1") / "data.mdb"
     file.write_bytes(file.read_bytes().replace(b"is found once", b"is faulty now"))
     store.servers["kv1"].start()
-    assert "DATA_LOSS" in store.kvctl("get", "precious").stderr
+    assert store.kvctl("get", "precious").returncode == DATA_LOSS
     store.do("put", "precious", "again")
     assert store.do("get", "precious") == "again"
 
@@ -310,6 +317,7 @@ def primary_full(store, shop):
     began = time.monotonic()
     filler = fill(store.disks["kv1"])
     store.load()
+    store.load(value="x" * 3000)  # Small values still fit, and so would purchases.
     wait_for("a purchase fails", lambda: shop.failures(began))
     store.do("promote", at="kv2")
     await_sales(shop)
