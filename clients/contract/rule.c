@@ -304,6 +304,7 @@ rule_channel(const char *address)
     struct held *held = hold(0);
 
     address = address == NULL ? running.server->address : address;
+    options.proxy = running.server->proxy;
     if (running.server->tls != NULL && rpcrt_address_uses_tls(address)) {
         options.tls = running.server->tls;
     }

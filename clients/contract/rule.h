@@ -122,6 +122,7 @@ struct rule_server {
     const char *payment_address; /* the pet shop's payment service, or NULL */
     const char *store_address;   /* the store behind a cache, or NULL */
     const struct rpcrt_tls *tls; /* TLS settings, or NULL */
+    const char *proxy;           /* the channels' option, or NULL */
     const char *authority;       /* the channels' `authority` option, or NULL */
     uint32_t timeout_ms;         /* the timeout of one call */
     const char *secrets[RULE_SECRETS]; /* NULL for each secret that wasn't

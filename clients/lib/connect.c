@@ -4,6 +4,7 @@
  */
 #include "lib/cli.h"
 #include "text/lines.h"
+#include "text/secret_path.h"
 
 #include <rpcrt/http.h>
 #include <errno.h>
@@ -25,7 +26,11 @@ cli_secret_read(const struct cli *cli, const char *flag, const char *path,
     const char *secret = "";
 
     if (lines.file == NULL) {
-        (void)cli_fail(cli, "--%s %s: %s%s", flag, path, strerror(errno),
+        const char *why = strerror(errno);
+
+        (void)cli_fail(cli, "--%s %s: %s%s", flag,
+                       rpcrt__path_is_secret(path) ? RPCRT__SECRET_PATH : path,
+                       why,
                        cli->token_missing != NULL ? cli->token_missing : "");
         return false;
     }
@@ -163,7 +168,8 @@ cli_connect(struct cli *cli, int *ret_exit)
     struct rpcrt_channel_options options = {.keepalive_ms =
                                                 RPCRT_KEEPALIVE_SOON,
                                             .keepalive_timeout_ms = 3000,
-                                            .authority = cli->authority};
+                                            .authority = cli->authority,
+                                            .proxy = cli->proxy_option};
 
     if (cli->reply_size_max > 0) {
         options.message_size_max = (size_t)cli->reply_size_max;

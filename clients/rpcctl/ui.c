@@ -56,6 +56,8 @@ flags_put(FILE *out, const struct cli *cli)
         {"--tls-key", cli->tls.key_file},
         {"--tls-engine", cli->tls_engine},
         {"--authority", cli->authority},
+        {"--proxy", cli_proxy_has_password(cli->proxy) ? NULL : cli->proxy},
+        {"--proxy-password-file", cli->proxy_password_file},
         {"--tls-name", cli->tls.server_name}};
     const char *comma = "";
 

@@ -138,7 +138,8 @@ rpcrt__node_get(struct rpcrt_actors *actors, const char *address)
     }
     /* Without `ca_file`, any certificate from a public CA would be accepted as
      * a member of the system. */
-    if (actors->node_options.tls != NULL && actors->node_tls.ca_file == NULL) {
+    if (actors->node_options.tls != NULL && actors->node_tls.ca_file == NULL &&
+        actors->node_tls.ca_pem == NULL) {
         rpcrt__actors_log(actors, RPCRT_LOG_ERROR,
                           "TLS: calls between processes need ca_file");
         return NULL;

@@ -38,6 +38,24 @@ rpcrt_channel_new(const char *address,
         RPCRT__SIZE_UP_TO(struct rpcrt_tls, client_cert_optional), ret_channel);
 }
 
+enum rpcrt_code
+rpcrt_channel_replace_tls_sized(struct rpcrt_channel *channel,
+                                const struct rpcrt_tls *tls, size_t tls_size)
+{
+    struct rpcrt_tls whole;
+
+    rpcrt__sized_copy(&whole, sizeof whole, tls, tls_size);
+    return rpcrt__channel_replace_tls(channel, &whole);
+}
+
+enum rpcrt_code
+rpcrt_channel_replace_tls(struct rpcrt_channel *channel,
+                          const struct rpcrt_tls *tls)
+{
+    return rpcrt_channel_replace_tls_sized(
+        channel, tls, RPCRT__SIZE_UP_TO(struct rpcrt_tls, key_log_file));
+}
+
 size_t
 rpcrt_channel_get_stats_sized(struct rpcrt_channel *channel,
                               struct rpcrt_channel_stats *ret_stats,

@@ -4,16 +4,30 @@
  */
 #include "client/connection.h"
 
-#include "core/alloc.h"
 #include "core/thread.h"
 #include "tls/x509/pem.h"
+#include "tls/x509/settings.h"
+#include <string.h>
 
-/* Copy a name, which may be NULL. Returns false if out of memory. */
-static bool
-keep_name(const char *name, const char **ret_copy)
+/* Check and copy a channel's settings. Without CAs, it trusts the system's, whose
+ * file `ret_system_cas` then watches. */
+static enum rpcrt_code
+settings_copy(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
+              struct rpcrt_tls *ret_copy,
+              struct rpcrt__file_watch *ret_system_cas)
 {
-    *ret_copy = name == NULL ? NULL : rpcrt__strdup(name);
-    return *ret_copy != NULL || name == NULL;
+    bool trusts_system = tls->ca_file == NULL && tls->ca_pem == NULL;
+    struct rpcrt_tls whole = *tls;
+    enum rpcrt_code code;
+
+    whole.ca_file = trusts_system ? rpcrt__system_ca_file() : tls->ca_file;
+    code = rpcrt__tls_settings_copy(&whole, ret_error, ret_copy);
+    rpcrt__tls_settings_label(ret_copy);
+    *ret_system_cas = (struct rpcrt__file_watch){.path = NULL};
+    if (code == RPCRT_OK && trusts_system) {
+        rpcrt__file_watch_init(ret_system_cas, ret_copy->ca_file);
+    }
+    return code;
 }
 
 enum rpcrt_code
@@ -26,18 +40,10 @@ rpcrt__channel_load_certificates(struct rpcrt_channel *channel,
     enum rpcrt_code code =
         rpcrt__transports_secure(channel->address, ret_error, transports);
 
-    if (!keep_name(tls->ca_file != NULL ? tls->ca_file
-                                        : rpcrt__system_ca_file(),
-                   &channel->tls.ca_file) ||
-        !keep_name(tls->crl_file, &channel->tls.crl_file) ||
-        !keep_name(tls->cert_file, &channel->tls.cert_file) ||
-        !keep_name(tls->key_file, &channel->tls.key_file) ||
-        !keep_name(tls->server_name, &channel->tls.server_name)) {
-        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "channel %s: no memory", channel->address);
-    }
-    if (tls->ca_file == NULL) {
-        rpcrt__file_watch_init(&channel->system_cas, channel->tls.ca_file);
+    if (code == RPCRT_OK) {
+        code =
+            settings_copy(tls, ret_error, &channel->tls, &channel->system_cas);
+        channel->server_name = channel->tls.server_name;
     }
     for (unsigned i = 0;
          code == RPCRT_OK && i < RPCRT__TRANSPORTS && transports[i] != NULL;
@@ -135,11 +141,7 @@ rpcrt__channel_free_certificates(struct rpcrt_channel *channel)
             identity->transport->identity_free(identity->identity);
         }
     }
-    rpcrt__free((void *)(uintptr_t)channel->tls.ca_file);
-    rpcrt__free((void *)(uintptr_t)channel->tls.crl_file);
-    rpcrt__free((void *)(uintptr_t)channel->tls.cert_file);
-    rpcrt__free((void *)(uintptr_t)channel->tls.key_file);
-    rpcrt__free((void *)(uintptr_t)channel->tls.server_name);
+    rpcrt__tls_settings_fini(&channel->tls);
 }
 
 /* -- reloading ------------------------------------------------------------- */
@@ -264,16 +266,81 @@ rpcrt_channel_check_tls(struct rpcrt_channel *channel)
     return code;
 }
 
+/* Exchange the channel's settings for `settings`, apart from the server's name,
+ * which links borrow. The caller holds `channel->reloading`. */
+static void
+settings_swap(struct rpcrt_channel *channel, struct rpcrt_tls *settings)
+{
+    struct rpcrt_tls old;
+
+    pthread_mutex_lock(&channel->lock);
+    old = channel->tls;
+    channel->tls = *settings;
+    channel->tls.server_name = old.server_name;
+    old.server_name = settings->server_name;
+    pthread_mutex_unlock(&channel->lock);
+    *settings = old;
+}
+
+/* The caller holds `channel->reloading`. */
+static enum rpcrt_code
+replace(struct rpcrt_channel *channel, const struct rpcrt_tls *tls)
+{
+    const char *name = channel->tls.server_name;
+    struct rpcrt__file_watch system_cas;
+    struct rpcrt_tls settings;
+    struct rpcrt__error error;
+    enum rpcrt_code code;
+
+    if (!rpcrt__channel_has_certificates(channel)) {
+        return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
+                           "channel %s: has no TLS settings to replace",
+                           channel->address);
+    }
+    if (tls->server_name != NULL &&
+        (name == NULL || strcmp(name, tls->server_name) != 0)) {
+        return rpcrt__fail(
+            RPCRT_INVALID_ARGUMENT,
+            "channel %s: another server_name needs a new channel",
+            channel->address);
+    }
+    if (settings_copy(tls, &error, &settings, &system_cas) != RPCRT_OK) {
+        return rpcrt__last_error_set(&error);
+    }
+    settings_swap(channel, &settings);
+    code = reload(channel);
+    if (code == RPCRT_OK) {
+        channel->system_cas = system_cas;
+    } else {
+        settings_swap(channel, &settings);
+    }
+    rpcrt__tls_settings_fini(&settings);
+    return code;
+}
+
+enum rpcrt_code
+rpcrt__channel_replace_tls(struct rpcrt_channel *channel,
+                           const struct rpcrt_tls *tls)
+{
+    enum rpcrt_code code;
+
+    if (rpcrt__fork_check() != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    pthread_mutex_lock(&channel->reloading);
+    code = replace(channel, tls);
+    pthread_mutex_unlock(&channel->reloading);
+    return code;
+}
+
 /* Other endpoints wait on `reloading` until the reload is done, because they
  * would fail with the old CAs. */
 void
 rpcrt__channel_follow_system_cas(struct rpcrt_channel *channel)
 {
-    if (channel->system_cas.path == NULL) {
-        return;
-    }
     pthread_mutex_lock(&channel->reloading);
-    if (rpcrt__file_watch_is_due(&channel->system_cas) &&
+    if (channel->system_cas.path != NULL &&
+        rpcrt__file_watch_is_due(&channel->system_cas) &&
         reload(channel) != RPCRT_OK) {
         rpcrt__file_watch_failed(&channel->system_cas);
     }

@@ -160,6 +160,10 @@ http_address_split(const char *text, struct http_address *ret_address)
                    ? "expected the number of a descriptor, as in http+fd://3"
                    : NULL;
     }
+    if (strncmp(text, "http", 4) == 0 && rpcrt__adopt_name(text) != NULL) {
+        return rpcrt__adopt_name(text)[0] == '\0' ? "the name is missing"
+                                                  : NULL;
+    }
     if (!suffix_is_known(suffix)) {
         return "behind connect there may be +proto, +h2 or +proto+h2, and then "
                "comes :// or, without TLS, +unix:";

@@ -84,7 +84,8 @@ struct otlp_config {
     const char *ca_file; /* points into the environment, so use it at once; may
                             be NULL */
     struct otlp_url url;
-    struct otlp_pairs headers; /* the values are secrets */
+    struct rpcrt__http_proxy *proxy; /* may be NULL */
+    struct otlp_pairs headers;       /* the values are secrets */
     struct otlp_pairs resource;
     char service[OTLP_NAME_SIZE];
     char host[OTLP_NAME_SIZE];

@@ -47,6 +47,25 @@ rpcrt_server_listen(struct rpcrt_server *server, const char *address,
         RPCRT__SIZE_UP_TO(struct rpcrt_tls, client_cert_optional));
 }
 
+enum rpcrt_code
+rpcrt_server_replace_tls_sized(struct rpcrt_server *server, const char *address,
+                               const struct rpcrt_tls *tls, size_t tls_size)
+{
+    struct rpcrt_tls full;
+
+    rpcrt__sized_copy(&full, sizeof full, tls, tls_size);
+    return rpcrt__server_replace_tls(server, address, &full);
+}
+
+enum rpcrt_code
+rpcrt_server_replace_tls(struct rpcrt_server *server, const char *address,
+                         const struct rpcrt_tls *tls)
+{
+    return rpcrt_server_replace_tls_sized(
+        server, address, tls,
+        RPCRT__SIZE_UP_TO(struct rpcrt_tls, key_log_file));
+}
+
 void
 rpcrt_server_get_stats_sized(struct rpcrt_server *server,
                              struct rpcrt_server_stats *ret_stats,

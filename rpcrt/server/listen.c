@@ -11,38 +11,42 @@
 #include "server/localhost.h"
 #include "server/session.h"
 #include "text/scheme.h"
+#include "tls/x509/settings.h"
+#include "transport/descriptor.h"
 #include "transport/sockets.h"
+#include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #define DAY_S 86400
 
 /* -- certificates ---------------------------------------------------------- */
 
-static bool
-copy_text(const char *text, const char **ret_copy)
+/* Check and copy a listener's settings. */
+static enum rpcrt_code
+settings_copy(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
+              struct rpcrt_tls *ret_copy)
 {
-    *ret_copy = text == NULL ? NULL : rpcrt__strdup(text);
-    return *ret_copy != NULL || text == NULL;
+    enum rpcrt_code code = rpcrt__tls_settings_copy(tls, ret_error, ret_copy);
+
+    rpcrt__tls_settings_label(ret_copy);
+    if (ret_copy->crl_file != NULL && ret_copy->ca_file == NULL) {
+        rpcrt__tls_settings_fini(ret_copy);
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "TLS: a server's crl_file needs ca_file");
+    }
+    return code;
 }
 
-/* Load the listener's TLS identity, and keep copies of the file names for
- * reloads. */
+/* Load the listener's TLS identity, and keep its settings for reloads. */
 static enum rpcrt_code
 load_identity(struct rpcrt__listener *listener, const struct rpcrt_tls *tls,
               struct rpcrt__error *ret_error)
 {
-    if (tls->crl_file != NULL && tls->ca_file == NULL) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "TLS: a server's crl_file needs ca_file");
-    }
-    listener->tls.client_cert_optional = tls->client_cert_optional;
-    if (!copy_text(tls->crl_file, &listener->tls.crl_file) ||
-        !copy_text(tls->ca_file, &listener->tls.ca_file) ||
-        !copy_text(tls->cert_file, &listener->tls.cert_file) ||
-        !copy_text(tls->key_file, &listener->tls.key_file)) {
-        return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "listen: no memory");
+    if (settings_copy(tls, ret_error, &listener->tls) != RPCRT_OK) {
+        return ret_error->code;
     }
     /* Wait here, or each handshake would hold up a thread. */
     if (rpcrt__random_wait("TLS", ret_error) != RPCRT_OK) {
@@ -93,53 +97,99 @@ watch_crls(struct rpcrt_server *server)
     pthread_mutex_unlock(&server->lock);
 }
 
-/* Reread the TLS files of `listener` and of all later listeners. The new
- * identities are installed only if `use` is set and all of them have loaded;
- * otherwise they are freed. */
+/* What a reload does. */
+struct reload {
+    bool installs; /* false: only check the files */
+    /* New settings for the listener at `address`, or for all if that is NULL. The
+     * other listeners are skipped. NULL: all read their files again. */
+    const struct rpcrt_tls *tls;
+    const char *address;
+};
+
+static bool
+is_reloaded(const struct rpcrt__listener *listener, const struct reload *reload)
+{
+    return listener->identity != NULL &&
+           (reload->address == NULL ||
+            strcmp(reload->address, listener->address) == 0);
+}
+
+/* Give a listener new settings, and return its old ones in their place. */
+static void
+settings_swap(struct rpcrt__listener *listener, struct rpcrt_tls *settings)
+{
+    struct rpcrt_server *server = listener->port->server;
+    const struct rpcrt_tls old = listener->tls;
+
+    pthread_mutex_lock(&server->lock);
+    server->crl.file = NULL; /* It may point into the old ones. */
+    pthread_mutex_unlock(&server->lock);
+    listener->tls = *settings;
+    *settings = old;
+}
+
+/* Reload `listener` and all later listeners. The new identities are installed
+ * only if all of them have loaded; otherwise they are freed. */
 static enum rpcrt_code
-read_from(struct rpcrt__listener *listener, bool use,
+read_from(struct rpcrt__listener *listener, const struct reload *reload,
           struct rpcrt__error *ret_error)
 {
     const struct rpcrt__server_transport *transport;
+    struct rpcrt_tls settings = {.ca_file = NULL};
+    const struct rpcrt_tls *tls = &settings;
     void *fresh = NULL;
     enum rpcrt_code code;
 
-    while (listener != NULL && listener->identity == NULL) {
+    while (listener != NULL && !is_reloaded(listener, reload)) {
         listener = listener->next;
     }
     if (listener == NULL) {
         return RPCRT_OK;
     }
+    if (reload->tls == NULL) {
+        tls = &listener->tls;
+    } else if (settings_copy(reload->tls, ret_error, &settings) != RPCRT_OK) {
+        return ret_error->code;
+    }
     transport = listener->port->transport;
     code = transport->identity_reread != NULL
-               ? transport->identity_reread(listener->identity, &listener->tls,
-                                            ret_error, &fresh)
-               : transport->identity_new(&listener->tls, ret_error, &fresh);
-    if (code != RPCRT_OK) {
-        return code;
+               ? transport->identity_reread(listener->identity, tls, ret_error,
+                                            &fresh)
+               : transport->identity_new(tls, ret_error, &fresh);
+    if (code == RPCRT_OK) {
+        code = read_from(listener->next, reload, ret_error);
     }
-    code = read_from(listener->next, use, ret_error);
-    if (code == RPCRT_OK && use) {
+    if (code == RPCRT_OK && reload->installs) {
         transport->identity_renew(listener->identity, fresh);
-    } else {
+    } else if (fresh != NULL) {
         transport->identity_free(fresh);
     }
+    if (code == RPCRT_OK && reload->tls != NULL) {
+        settings_swap(listener, &settings);
+    }
+    rpcrt__tls_settings_fini(&settings);
     return code;
 }
 
 static enum rpcrt_code
-reread_tls(struct rpcrt_server *server, bool use)
+reread_tls(struct rpcrt_server *server, const struct reload *reload)
 {
     struct rpcrt__error error;
+    enum rpcrt_code code;
 
     if (rpcrt__fork_check() != RPCRT_OK) {
         return RPCRT_FAILED_PRECONDITION;
     }
-    if (read_from(server->listeners, use, &error) != RPCRT_OK) {
+    pthread_mutex_lock(&server->reloading);
+    code = read_from(server->listeners, reload, &error);
+    if (code == RPCRT_OK && reload->installs) {
+        watch_crls(server);
+    }
+    pthread_mutex_unlock(&server->reloading);
+    if (code != RPCRT_OK) {
         return rpcrt__last_error_set(&error);
     }
-    if (use) {
-        watch_crls(server);
+    if (reload->installs) {
         rpcrt__sessions_check_revoked(server);
     }
     return RPCRT_OK;
@@ -148,13 +198,32 @@ reread_tls(struct rpcrt_server *server, bool use)
 enum rpcrt_code
 rpcrt_server_reload_tls(struct rpcrt_server *server)
 {
-    return reread_tls(server, true);
+    return reread_tls(server, &(struct reload){.installs = true});
 }
 
 enum rpcrt_code
 rpcrt_server_check_tls(struct rpcrt_server *server)
 {
-    return reread_tls(server, false);
+    return reread_tls(server, &(struct reload){.installs = false});
+}
+
+enum rpcrt_code
+rpcrt__server_replace_tls(struct rpcrt_server *server, const char *address,
+                          const struct rpcrt_tls *tls)
+{
+    const struct reload reload = {true, tls, address};
+    const struct rpcrt__listener *listener = server->listeners;
+
+    while (listener != NULL && !is_reloaded(listener, &reload)) {
+        listener = listener->next;
+    }
+    return listener != NULL
+               ? reread_tls(server, &reload)
+               : rpcrt__fail(
+                     RPCRT_INVALID_ARGUMENT,
+                     "replace TLS: the server doesn't listen with TLS%s%s",
+                     address != NULL ? " at " : "",
+                     address != NULL ? address : "");
 }
 
 /* -- listening ------------------------------------------------------------- */
@@ -203,10 +272,7 @@ rpcrt__listener_free(struct rpcrt__listener *listener)
     if (listener->identity != NULL) {
         listener->port->transport->identity_free(listener->identity);
     }
-    rpcrt__free((void *)(uintptr_t)listener->tls.ca_file);
-    rpcrt__free((void *)(uintptr_t)listener->tls.cert_file);
-    rpcrt__free((void *)(uintptr_t)listener->tls.key_file);
-    rpcrt__free((void *)(uintptr_t)listener->tls.crl_file);
+    rpcrt__tls_settings_fini(&listener->tls);
     rpcrt__free(listener);
 }
 
@@ -275,6 +341,49 @@ rpcrt_server_listen_ipc(struct rpcrt_server *server, const char *address,
         return rpcrt__last_error_set(&error);
     }
     return add_listener(server, address, NULL, &access);
+}
+
+enum rpcrt_code
+rpcrt_server_adopt(struct rpcrt_server *server, const char *address, int fd)
+{
+    const struct rpcrt__listener *listener = server->listeners;
+    char scratch[RPCRT__ERRNO_SIZE];
+    const char *why;
+    int own;
+
+    if (rpcrt__fork_check() != RPCRT_OK) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    while (listener != NULL &&
+           (address == NULL || strcmp(listener->address, address) != 0)) {
+        listener = listener->next;
+    }
+    if (listener == NULL || rpcrt__adopt_name(address) == NULL) {
+        return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
+                           "adopt: listen on an address like adopt://NAME "
+                           "first, and pass that");
+    }
+    if (atomic_load(&server->draining)) {
+        return rpcrt__fail(RPCRT_FAILED_PRECONDITION, "adopt at %s: %s",
+                           address, RPCRT__SHUTTING_DOWN);
+    }
+    why = rpcrt__descriptor_check_connected(fd);
+    if (why != NULL) {
+        return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
+                           "adopt at %s: descriptor %d %s", address, fd, why);
+    }
+    own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    if (own >= 0 && fcntl(own, F_SETFL, O_NONBLOCK) == 0 &&
+        listener->port->transport->adopt(listener->port->link, listener->handle,
+                                         own)) {
+        return RPCRT_OK;
+    }
+    why = rpcrt__errno_text(errno, scratch);
+    if (own >= 0) {
+        (void)close(own);
+    }
+    return rpcrt__fail(RPCRT_RESOURCE_EXHAUSTED, "adopt at %s: %s", address,
+                       why);
 }
 
 const char *

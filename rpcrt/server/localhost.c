@@ -144,6 +144,7 @@ open_first(struct rpcrt__listener *listener,
 
     if (code == RPCRT_OK) {
         memcpy(listener->address, ret_first->address, RPCRT_ADDRESS_SIZE);
+        listener->handle = ret_first->handle;
     }
     return code;
 }

@@ -1,5 +1,8 @@
 #include "text/flags.h"
 
+#include "text/pipe_file.h"
+#include "text/secret_path.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
@@ -125,6 +128,39 @@ list_split(struct rpcrt__flag_list *list, const char *text)
     return true;
 }
 
+static bool
+name_ends_with(const struct rpcrt__flag *flag, const char *const *endings)
+{
+    size_t size = strlen(flag->name);
+
+    while (*endings != NULL &&
+           (strlen(*endings) > size ||
+            strcmp(flag->name + size - strlen(*endings), *endings) != 0)) {
+        endings++;
+    }
+    return *endings != NULL;
+}
+
+/* Returns false, with errno set, if `text` names a pipe that can't be read. */
+static bool
+text_set(const struct rpcrt__flag *flag, const char *text)
+{
+    static const char *const pems[] = {"tls-ca", "tls-cert", "tls-crl",
+                                       "tls-key", NULL};
+    static const char *const secrets[] = {"password-file", "secrets", "staff",
+                                          "token-file",    "tokens",  NULL};
+    bool is_pem = name_ends_with(flag, pems);
+
+    if ((is_pem || name_ends_with(flag, secrets)) &&
+        rpcrt__path_is_secret(text)) {
+        text = RPCRT__SECRET_PATH;
+    } else if (is_pem) {
+        text = rpcrt__pipe_file(text);
+    }
+    *(const char **)flag->target = text;
+    return text != NULL;
+}
+
 /* Parse `text` into the flag's target. Returns false if it isn't a valid
  * value. */
 static bool
@@ -134,8 +170,7 @@ value_set(const struct rpcrt__flag *flag, const char *text)
     case RPCRT__FLAG_SWITCH:
         return switch_set(flag->target, text);
     case RPCRT__FLAG_TEXT:
-        *(const char **)flag->target = text;
-        return true;
+        return text_set(flag, text);
     case RPCRT__FLAG_LIST:
         return list_add(flag->target, text);
     case RPCRT__FLAG_NUMBER:
@@ -179,6 +214,12 @@ value_error(const struct rpcrt__flag *flag, const char *where, const char *text,
     char least[32], most[32];
     int n;
 
+    if (flag->kind == RPCRT__FLAG_TEXT) {
+        (void)snprintf(ret_problem, RPCRT__FLAG_PROBLEM_SIZE,
+                       "%s: can't read the pipe %.100s: %s", where, text,
+                       strerror(errno));
+        return false;
+    }
     if (flag->kind == RPCRT__FLAG_LIST) {
         (void)snprintf(ret_problem, RPCRT__FLAG_PROBLEM_SIZE,
                        "%s: more than %u values, or %u bytes", where,

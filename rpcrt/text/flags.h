@@ -1,7 +1,11 @@
 /*
  * Command-line flags for daemons and tools: "--listen ADDRESS" or
  * "--listen=ADDRESS", and the matching environment variables, such as
- * KVD_LISTEN. A flag for a secret should name a file that holds the secret.
+ * KVD_LISTEN.
+ *
+ * A flag for a secret should name a file that holds the secret, and end like
+ * "tls-key" or "token-file": see flags.c. If its value looks like the secret itself,
+ * it is replaced, so that no message shows it. A file for TLS may be a pipe.
  */
 #ifndef RPCRT_TEXT_FLAGS_H
 #define RPCRT_TEXT_FLAGS_H

@@ -61,6 +61,29 @@ rpcrt__socket_file_path(const char *address)
     return abstract ? NULL : name;
 }
 
+/* Return the name in "adopt://NAME", "tls+adopt://NAME" and so on, or NULL for other
+ * addresses. */
+static inline const char *
+rpcrt__adopt_name(const char *address)
+{
+    const char *scheme = address + strcspn(address, "+:");
+    const char *name;
+
+    scheme = scheme[0] == '+' ? scheme + 1 : address;
+    name = rpcrt__skip_prefix(scheme, "adopt://");
+    return name != scheme ? name : NULL;
+}
+
+/* Return true if the program has declared the connections that it adopts at this
+ * address to be local. */
+static inline bool
+rpcrt__adopts_local(const char *address)
+{
+    const char *name = rpcrt__adopt_name(address);
+
+    return name != NULL && strcmp(name, "local") == 0;
+}
+
 /* Return the length of the scheme, such as "grpc://" or "unix:", of the first
  * address in a comma-separated list. Return 0 if that address has none. */
 static inline size_t

@@ -21,6 +21,8 @@
 #include "core/list.h"
 #include "transport/link.h"
 #include <pthread.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 /* A listener's callbacks for its TLS handshakes. They run without a lock, on
  * the queue's threads; drop() also runs in rpcrt__handshakes_stop(). */
@@ -36,7 +38,18 @@ struct rpcrt__handshaker {
     const char *scheme;  /* prefix for client addresses in the log */
     uint32_t timeout_ms; /* limit for the client's first bytes, and again for
                             the handshake from its first step */
+    bool shuts_down;     /* the sockets are adopted, so closing isn't enough */
 };
+
+/* Close a client's socket. */
+static inline void
+rpcrt__handshaker_close(const struct rpcrt__handshaker *handshaker, int fd)
+{
+    if (handshaker->shuts_down) {
+        (void)shutdown(fd, SHUT_RDWR);
+    }
+    (void)close(fd);
+}
 
 enum rpcrt__handshake_stage {
     RPCRT__HANDSHAKE_SILENT,  /* the client has sent nothing */

@@ -72,6 +72,23 @@ rpcrt__descriptor_copy(const char *address, int fd,
     return RPCRT_OK;
 }
 
+const char *
+rpcrt__descriptor_check_connected(int fd)
+{
+    struct sockaddr_storage peer;
+    socklen_t peer_size = sizeof peer;
+    int type = 0;
+    socklen_t size = sizeof type;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &size) != 0 ||
+        type != SOCK_STREAM) {
+        return "is not a stream socket";
+    }
+    return getpeername(fd, (struct sockaddr *)&peer, &peer_size) == 0
+               ? NULL
+               : "is not connected";
+}
+
 bool
 rpcrt__descriptor_tcp(const struct sockaddr_storage *bound, const char *scheme,
                       char ret_address[RPCRT_ADDRESS_SIZE])

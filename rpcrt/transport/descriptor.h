@@ -1,6 +1,6 @@
 /*
- * Listening sockets that the program inherited, for example from systemd. The
- * address "fd://3" names one by its file descriptor.
+ * Sockets that the program has opened or inherited, for example from systemd. The
+ * address "fd://3" names a listening one by its file descriptor.
  */
 #ifndef RPCRT_TRANSPORT_DESCRIPTOR_H
 #define RPCRT_TRANSPORT_DESCRIPTOR_H
@@ -21,6 +21,10 @@ enum rpcrt_code rpcrt__descriptor_copy(const char *address, int fd,
                                        struct rpcrt__error *ret_error,
                                        int *ret_fd,
                                        struct sockaddr_storage *ret_bound);
+
+/* Return NULL if `fd` is a connected stream socket. Otherwise return the rest of a
+ * sentence about it, such as "is not connected". */
+const char *rpcrt__descriptor_check_connected(int fd);
 
 /* Format a TCP socket address with the given scheme, such as
  * "tcp://127.0.0.1:80". Returns false if it is neither IPv4 nor IPv6. */

@@ -1,5 +1,6 @@
 /*
- * Opens TCP connections, for all transports.
+ * Opens connections to a host and port, for all transports: directly (race.h), by
+ * the program's function, or through an HTTP proxy (http_proxy.h).
  */
 #ifndef RPCRT_TRANSPORT_DIAL_H
 #define RPCRT_TRANSPORT_DIAL_H
@@ -7,21 +8,33 @@
 #include "core/error.h"
 #include <rpcrt/channel.h>
 
-/* What a channel's options say about its sockets. */
+struct rpcrt__http_proxy;
+
+/* What a channel's options say about its sockets. The pointers may be NULL. */
 struct rpcrt__dial_options {
-    bool loopback_only;               /* connect only to loopback addresses */
-    rpcrt_prepare_socket_fn *prepare; /* may be NULL */
+    bool loopback_only; /* connect only to loopback addresses */
+    rpcrt_prepare_socket_fn *prepare;
     void *prepare_arg;
+    rpcrt_connect_socket_fn *connect;
+    void *connect_arg;
+    const struct rpcrt__http_proxy *proxy;
 };
 
+#define RPCRT__NOT_PLAINTEXT_HERE                                              \
+    "plaintext_here allows no proxy and no connect_socket without TLS"
+
+/* Return true if a proxy or the program makes the connections to this server, and
+ * so resolves its name. */
+bool rpcrt__dial_is_indirect(const struct rpcrt__dial_options *options,
+                             const char *host, const char *port);
+
 /*
- * Connect to whichever of a host's addresses responds first. The next address
- * is tried when an attempt fails, or after RPCRT_DIAL_STAGGER_MS, while earlier
- * attempts continue. Blocks until there is a result, or the file descriptor
- * `stop` is readable. The caller owns the new socket, which is non-blocking.
+ * Connect to a server. Blocks until there is a result, or the file descriptor
+ * `stop` is readable. The caller owns the new socket, which is non-blocking, and
+ * may be a Unix socket if the program has supplied it.
  *
  * On failure, returns UNAVAILABLE or RESOURCE_EXHAUSTED. `ret_why` then has the
- * reason for each address tried, but doesn't name `host` or `port`.
+ * reason, but doesn't name `host` or `port`.
  */
 enum rpcrt_code rpcrt__dial(const char *host, const char *port, int stop,
                             const struct rpcrt__dial_options *options,

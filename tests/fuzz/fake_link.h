@@ -228,6 +228,13 @@ rpcrt__server_link_unlisten(void *arg, void *handle)
     (void)handle;
 }
 
+bool
+rpcrt__server_link_adopt(void *arg, void *handle, int fd)
+{
+    (void)arg, (void)handle, (void)fd;
+    return false;
+}
+
 /* Take a slot for a request; false if all are taken. */
 static inline bool
 fake_hold(uint32_t peer, unsigned *ret_slot)

@@ -22,7 +22,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     fd = as_file(data + 1, size - 1, path);
-    if (rpcrt__pem_read((enum rpcrt__pem_kind)(data[0] % 3), path, &error,
+    if (rpcrt__pem_read((enum rpcrt__pem_kind)(data[0] % 3), path, NULL, &error,
                         &pem) == RPCRT_OK) {
         if (pem.size == 0 || strlen((const char *)pem.text) + 1 != pem.size) {
             abort();

@@ -96,12 +96,12 @@ server_up() {
     done
 }
 
-# Remember the address of an example that server_up has waited for, unless it needs certificates.
+# Remember the address of an example that server_up has waited for, unless it needs certificates or is no server.
 note_example() {
     address=ipc://$socket
     [ -z "$file" ] || address=$(head -n 1 "$file")
     case $1 in
-    kvd\ * | rpcproxy\ * | ./mutual_tls\ *) ;;
+    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ *) ;;
     *) addresses="$addresses $address" ;;
     esac
 }

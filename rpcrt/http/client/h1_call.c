@@ -152,7 +152,7 @@ assign_kind(struct http_link *link, bool streams)
             char scratch[RPCRT__ERRNO_SIZE];
             int error = errno;
 
-            if (calls->n_conns > 0) {
+            if (calls->n_conns > 0 || error == EINPROGRESS) {
                 return;
             }
             http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
@@ -456,8 +456,17 @@ start(struct http_conn *conn)
 static bool
 on_commands(struct http_conn *conn, unsigned events)
 {
+    struct http_link *link = conn->owner;
+    struct rpcrt__error why;
+
     (void)events;
-    return http_link_run_commands(conn->owner);
+    if (atomic_load(&link->h1_calls.dialer.is_done)) {
+        /* Add the connection to the pool even if no call waits any more. After a
+         * failure, assign() gets the error again. */
+        (void)http_h1_dial(link, &why);
+        assign(link);
+    }
+    return http_link_run_commands(link);
 }
 
 static void

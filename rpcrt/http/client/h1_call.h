@@ -11,6 +11,7 @@
 #define RPCRT_HTTP_CLIENT_H1_CALL_H
 
 #include "http/client/connect.h"
+#include "http/client/h1_dialer.h"
 #include "http/conn.h"
 #include <sys/socket.h>
 
@@ -22,6 +23,9 @@
 struct http_h1_calls {
     struct sockaddr_storage server;
     socklen_t server_size;
+    bool
+        is_indirect; /* `dialer` makes the further connections, not to `server` */
+    struct http_h1_dialer dialer;
     int fd; /* the dialled socket; -1 once the first connection has taken it */
     struct http_secure *secure;
     struct rpcrt__list conns; /* the most recently used connection first */
@@ -29,6 +33,7 @@ struct http_h1_calls {
     struct rpcrt__list
         waiting[2]; /* unary calls and streams that wait for a connection */
     struct rpcrt__list running; /* all other calls */
+    bool has_responded; /* the server has begun a response on some connection */
     bool keep_alive; /* the server has sent two responses on one connection */
     uint64_t closed_ns; /* when the server last closed a connection unannounced
                            after one response; 0: never */

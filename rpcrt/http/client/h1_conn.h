@@ -35,7 +35,8 @@ struct http_h1_conn {
 struct http_h1_conn *http_h1_adopt(struct http_link *link, int fd,
                                    struct http_secure *secure);
 /* Start another connection to the link's server, without blocking. Returns NULL
- * and sets errno on failure, and `ret_why` if the program's callback failed. */
+ * and sets errno on failure, and `ret_why` if it has a better reason. EINPROGRESS
+ * means that the link's dialer is at work. */
 struct http_h1_conn *http_h1_dial(struct http_link *link,
                                   struct rpcrt__error *ret_why);
 

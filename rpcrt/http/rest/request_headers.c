@@ -112,6 +112,8 @@ http_parse_route(const struct http_fields *request,
     ret_parsed->strict = !options->routes_ignore_unknown;
     ret_parsed->route |=
         options->routes_emit_defaults ? RPCRT__JSON_DEFAULTS : 0;
+    ret_parsed->route |=
+        options->routes_proto_names ? RPCRT__JSON_PROTO_NAMES : 0;
     ret_parsed->lines =
         (target->method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0;
     ret_parsed->get = !target->has_body;

@@ -13,6 +13,7 @@
 #include "core/alloc.h"
 #include "core/clock.h"
 #include "text/loopback.h"
+#include "text/scheme.h"
 #include "transport/descriptor.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -129,12 +130,14 @@ reject_without_fd(struct http_listener *listener)
                                        "no file descriptors");
 }
 
-/* Reject a connection because the port is full. A `plain` (non-TLS) client gets
+/* Reject a connection because the port is full. A client without TLS gets
  * a 503. Closing with unread input could discard that response, so up to
  * SURPLUS_MAX such connections linger first. */
 static void
-reject_conn(struct http_port *port, int fd, const char *address, bool plain)
+reject_conn(const struct http_listener *listener, int fd, const char *address)
 {
+    struct http_port *port = listener->port;
+    bool plain = listener->tls == NULL;
     char why[40];
     char response[200];
 
@@ -148,10 +151,10 @@ reject_conn(struct http_port *port, int fd, const char *address, bool plain)
     if (plain) {
         (void)send(fd, response, strlen(response), MSG_DONTWAIT | MSG_NOSIGNAL);
     }
-    if (plain && port->n_surplus < SURPLUS_MAX) {
+    if (plain && port->n_surplus < SURPLUS_MAX && listener->adopted < 0) {
         http_inbound_linger_rejected(port, fd);
     } else {
-        (void)close(fd);
+        rpcrt__handshaker_close(&listener->handshaker, fd);
     }
     port->events.on_rejected(port->arg, address, why);
 }
@@ -196,6 +199,52 @@ free_fd(struct http_port *port)
            (shed == RPCRT__SHED_NONE && port->events.on_out_of_fds(port->arg));
 }
 
+/* Serve a client's socket, unless the port is full. */
+static void
+admit(struct http_listener *listener, int fd, const char *address)
+{
+    struct http_port *port = listener->port;
+
+    if (!listener->is_unix) {
+        /* TCP's probes must detect a dead client, because HTTP/1.1 has no pings. */
+        http_socket_prepare(fd, 0);
+        http_socket_keep_alive(fd, port->keepalive_ms,
+                               port->keepalive_timeout_ms, 0);
+    }
+    if (!ensure_capacity(port)) {
+        reject_conn(listener, fd, address);
+    } else if (listener->tls != NULL) {
+        http_server_host->handshakes_add(port->handshakes,
+                                         &listener->handshaker, fd);
+    } else {
+        http_inbound_accept(listener, fd, address, NULL);
+    }
+}
+
+static void
+on_adopted(struct http_source *source, unsigned events)
+{
+    struct http_listener *listener =
+        RPCRT__ELEMENT(source, struct http_listener, source);
+    int fd;
+
+    (void)events;
+    for (unsigned i = 0;
+         i < ACCEPTS_MAX && read(listener->fd, &fd, sizeof fd) == sizeof fd;
+         i++) {
+        admit(listener, fd, listener->address);
+    }
+}
+
+bool
+http_adopt(void *link, void *handle, int fd)
+{
+    const struct http_listener *listener = handle;
+
+    (void)link;
+    return write(listener->adopted, &fd, sizeof fd) == sizeof fd;
+}
+
 static void
 on_connection(struct http_source *source, unsigned events)
 {
@@ -225,20 +274,8 @@ on_connection(struct http_source *source, unsigned events)
         } else {
             (void)rpcrt__descriptor_tcp(
                 &from, listener->tls != NULL ? "https://" : "http://", address);
-            /* TCP's probes must detect a dead client, because HTTP/1.1 has no
-             * pings. */
-            http_socket_prepare(fd, 0);
-            http_socket_keep_alive(fd, port->keepalive_ms,
-                                   port->keepalive_timeout_ms, 0);
         }
-        if (!ensure_capacity(port)) {
-            reject_conn(port, fd, address, listener->tls == NULL);
-        } else if (listener->tls != NULL) {
-            http_server_host->handshakes_add(port->handshakes,
-                                             &listener->handshaker, fd);
-        } else {
-            http_inbound_accept(listener, fd, address, NULL);
-        }
+        admit(listener, fd, address);
     }
 }
 
@@ -283,6 +320,26 @@ take_descriptor(struct http_listener *listener, const char *address,
     }
     listener->loopback = listener->is_unix ||
                          rpcrt__is_loopback((const struct sockaddr *)&bound);
+    return RPCRT_OK;
+}
+
+/* Open the pipe through which http_adopt() passes sockets to the loop. */
+static enum rpcrt_code
+open_for_adopting(struct http_listener *listener, const char *address,
+                  struct rpcrt__error *ret_error)
+{
+    char reason[RPCRT__ERRNO_SIZE];
+    int ends[2];
+
+    if (pipe2(ends, O_NONBLOCK | O_CLOEXEC) != 0) {
+        return fail(ret_error, address, rpcrt__errno_text(errno, reason));
+    }
+    listener->source.ready = on_adopted;
+    listener->fd = ends[0];
+    listener->adopted = ends[1];
+    listener->handshaker.shuts_down = true;
+    listener->loopback = listener->is_unix = rpcrt__adopts_local(address);
+    (void)snprintf(listener->address, sizeof listener->address, "%s", address);
     return RPCRT_OK;
 }
 
@@ -369,6 +426,14 @@ bind_tcp(struct http_listener *listener,
 static void
 listener_free(struct http_listener *listener)
 {
+    int fd;
+
+    if (listener->adopted >= 0) {
+        (void)close(listener->adopted);
+        while (read(listener->fd, &fd, sizeof fd) == sizeof fd) {
+            rpcrt__handshaker_close(&listener->handshaker, fd);
+        }
+    }
     rpcrt__socket_path_remove(&listener->file);
     if (listener->fd >= 0) {
         (void)close(listener->fd);
@@ -399,7 +464,7 @@ http_listen(void *link, const struct rpcrt__listen_options *options,
     listener->port = port;
     listener->tls = options->identity;
     http_handshaker_init(listener);
-    listener->fd = -1;
+    listener->fd = listener->adopted = -1;
     listener->spare = open("/dev/null", O_RDONLY | O_CLOEXEC);
     *ret_listening = (struct rpcrt__listening){.handle = listener};
     (void)http_address_split(address, &parts);
@@ -407,6 +472,8 @@ http_listen(void *link, const struct rpcrt__listen_options *options,
         code = take_descriptor(listener, address, ret_error);
     } else if (parts.unix_name != NULL) {
         code = bind_unix(listener, options, &parts, ret_error);
+    } else if (rpcrt__adopt_name(address) != NULL) {
+        code = open_for_adopting(listener, address, ret_error);
     } else {
         code = bind_tcp(listener, options, &parts, ret_error,
                         &ret_listening->ipv6);

@@ -37,7 +37,7 @@ struct http_parsed_request {
     uint32_t timeout_ms; /* 0: none */
     /* A route, which is a method's additional path, is handled as a
      * DIALECT_CONNECT call with these differences. */
-    uint8_t route;  /* enum rpcrt__json; 0 unless the request is for a route */
+    uint16_t route; /* enum rpcrt__json; 0 unless the request is for a route */
     bool raw_body;  /* the request's body is an HttpBody's data */
     char body_item; /* for the extension: the body's format */
     bool array;     /* the response's lines form one JSON array */

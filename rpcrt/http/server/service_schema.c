@@ -136,6 +136,8 @@ http_schema_open(struct http_port *port, struct rpcrt__error *ret_error)
     enum rpcrt_code code;
 
     rpcrt__schema_init(&schema, &http_heap);
+    schema.proto_names = port->settings->options.routes &&
+                         port->settings->options.routes_proto_names;
     code = describe(port, &schema, ret_error);
     rpcrt__schema_fini(&schema);
     return code;

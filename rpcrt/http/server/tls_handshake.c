@@ -6,7 +6,7 @@
 #include "core/alloc.h"
 #include "http/server/inbound.h"
 #include "transport/descriptor.h"
-#include <unistd.h>
+#include <string.h>
 
 #define SCHEME "https://"
 
@@ -21,12 +21,11 @@ drop(struct rpcrt__handshaker *handshaker, int fd, void *state)
 {
     struct handshake *handshake = state;
 
-    (void)handshaker;
     if (handshake != NULL) {
         http_secure_free(handshake->secure);
         rpcrt__free(handshake);
     }
-    (void)close(fd);
+    rpcrt__handshaker_close(handshaker, fd);
 }
 
 /* Create the state of a handshake. On failure, returns NULL or a state whose
@@ -41,8 +40,11 @@ begin(const struct http_listener *listener, int fd)
     if (handshake != NULL) {
         *handshake = (struct handshake){
             http_secure_new(listener->tls, fd, NULL, NULL), "a client"};
-        (void)getpeername(fd, (struct sockaddr *)&from, &size);
-        (void)rpcrt__descriptor_tcp(&from, SCHEME, handshake->address);
+        if (listener->adopted >= 0) {
+            memcpy(handshake->address, listener->address, RPCRT_ADDRESS_SIZE);
+        } else if (getpeername(fd, (struct sockaddr *)&from, &size) == 0) {
+            (void)rpcrt__descriptor_tcp(&from, SCHEME, handshake->address);
+        }
     }
     return handshake;
 }
@@ -82,5 +84,5 @@ http_handshaker_init(struct http_listener *listener)
 {
     listener->handshaker = (struct rpcrt__handshaker){
         advance, drop, SCHEME,
-        listener->port->settings->options.headers_timeout_ms};
+        listener->port->settings->options.headers_timeout_ms, false};
 }

@@ -56,6 +56,9 @@ struct rpcrt_otlp_options {
     void *log_arg;
     const char *default_service; /* the service.name if neither service nor the
                                     environment has one; NULL: "unknown_service" */
+    /* An HTTP proxy's URL, or "env", as in the channel's options (channel.h).
+     * NULL: connect directly. */
+    const char *proxy;
 };
 
 /** Numbers of spans. Each span is in exactly one of them. */

@@ -365,11 +365,11 @@ parse_text(struct rpcrt__tls_certs *certs, char *text,
 
 enum rpcrt_code
 rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs, const char *path,
-                    struct rpcrt__error *ret_error)
+                    const char *text, struct rpcrt__error *ret_error)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code =
-        rpcrt__pem_read(RPCRT__PEM_CRL, path, ret_error, &pem);
+        rpcrt__pem_read(RPCRT__PEM_CRL, path, text, ret_error, &pem);
     char why[RPCRT_TEXT_SIZE] = "";
 
     if (code != RPCRT_OK) {

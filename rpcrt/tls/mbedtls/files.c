@@ -129,11 +129,11 @@ parse_text(char *text, enum skip skip, mbedtls_x509_crt *list,
 }
 
 static enum rpcrt_code
-read_file(enum rpcrt__pem_kind kind, const char *path, enum skip skip,
-          mbedtls_x509_crt *list, struct rpcrt__error *error)
+read_file(enum rpcrt__pem_kind kind, const char *path, const char *text,
+          enum skip skip, mbedtls_x509_crt *list, struct rpcrt__error *error)
 {
     struct rpcrt__pem pem = {NULL, 0};
-    enum rpcrt_code code = rpcrt__pem_read(kind, path, error, &pem);
+    enum rpcrt_code code = rpcrt__pem_read(kind, path, text, error, &pem);
     char why[RPCRT_TEXT_SIZE];
     int rc;
 
@@ -155,11 +155,12 @@ read_file(enum rpcrt__pem_kind kind, const char *path, enum skip skip,
 }
 
 enum rpcrt_code
-rpcrt__tls_chain_read(const char *path, mbedtls_x509_crt *chain,
+rpcrt__tls_chain_read(const struct rpcrt_tls *tls, mbedtls_x509_crt *chain,
                       struct rpcrt__error *ret_error)
 {
     enum rpcrt_code code =
-        read_file(RPCRT__PEM_CERT, path, SKIP_NONE, chain, ret_error);
+        read_file(RPCRT__PEM_CERT, tls->cert_file, tls->cert_pem, SKIP_NONE,
+                  chain, ret_error);
 
     if (code != RPCRT_OK) {
         return code;
@@ -227,19 +228,20 @@ has_constraints(const mbedtls_x509_crt *list)
 }
 
 static enum rpcrt_code
-cas_new(const char *path, enum skip skip, struct rpcrt__error *error,
+cas_new(const struct rpcrt_tls *tls, enum skip skip, struct rpcrt__error *error,
         struct rpcrt__tls_cas **ret_cas)
 {
     struct rpcrt__tls_cas *cas = rpcrt__calloc(1, sizeof *cas);
     enum rpcrt_code code;
 
     if (cas == NULL) {
-        return rpcrt__error_set(error, RPCRT_RESOURCE_EXHAUSTED,
-                                "%s %s: out of memory",
-                                rpcrt__pem_kind_text(RPCRT__PEM_CA), path);
+        return rpcrt__error_set(
+            error, RPCRT_RESOURCE_EXHAUSTED, "%s %s: out of memory",
+            rpcrt__pem_kind_text(RPCRT__PEM_CA), tls->ca_file);
     }
     mbedtls_x509_crt_init(&cas->list);
-    code = read_file(RPCRT__PEM_CA, path, skip, &cas->list, error);
+    code = read_file(RPCRT__PEM_CA, tls->ca_file, tls->ca_pem, skip, &cas->list,
+                     error);
     if (code != RPCRT_OK) {
         cas_free(cas);
         return code;
@@ -250,21 +252,22 @@ cas_new(const char *path, enum skip skip, struct rpcrt__error *error,
 }
 
 enum rpcrt_code
-rpcrt__tls_cas_read(const char *path, struct rpcrt__error *ret_error,
+rpcrt__tls_cas_read(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
                     struct rpcrt__tls_cas **ret_cas)
 {
     enum rpcrt_code code = RPCRT_OK;
     struct stat file;
 
     /* If the file changes between stat() and reading, the next caller reads it again. */
-    if (strcmp(path, rpcrt__system_ca_file()) != 0 || stat(path, &file) != 0) {
-        return cas_new(path, SKIP_UNSUPPORTED, ret_error, ret_cas);
+    if (strcmp(tls->ca_file, rpcrt__system_ca_file()) != 0 ||
+        stat(tls->ca_file, &file) != 0) {
+        return cas_new(tls, SKIP_UNSUPPORTED, ret_error, ret_cas);
     }
     (void)pthread_once(&fork_once, watch_forks);
     lock_system_cas();
     if (system_cas == NULL ||
         !rpcrt__file_is_unchanged(&system_cas->file, &file)) {
-        code = cas_new(path, SKIP_ALL, ret_error, &system_cas);
+        code = cas_new(tls, SKIP_ALL, ret_error, &system_cas);
     }
     if (code == RPCRT_OK) {
         if (system_cas->n_users++ == 0) {

@@ -38,14 +38,14 @@ no_memory(struct rpcrt__error *error)
 }
 
 static enum rpcrt_code
-read_key(const char *path, struct rpcrt__tls_signers *signers,
+read_key(const char *path, const char *text, struct rpcrt__tls_signers *signers,
          struct rpcrt__error *error)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code;
     int rc;
 
-    code = rpcrt__pem_read(RPCRT__PEM_KEY, path, error, &pem);
+    code = rpcrt__pem_read(RPCRT__PEM_KEY, path, text, error, &pem);
     if (code != RPCRT_OK) {
         return code;
     }
@@ -115,7 +115,7 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
     if (certs->cert_file == NULL) {
         return no_memory(error);
     }
-    code = rpcrt__tls_chain_read(tls->cert_file, &certs->cert, error);
+    code = rpcrt__tls_chain_read(tls, &certs->cert, error);
     if (code != RPCRT_OK) {
         return code;
     }
@@ -127,7 +127,7 @@ read_own(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
                                 tls->cert_file,
                                 certs->server ? "server" : "client");
     }
-    code = read_key(tls->key_file, &certs->signers, error);
+    code = read_key(tls->key_file, tls->key_pem, &certs->signers, error);
     if (code != RPCRT_OK) {
         return code;
     }
@@ -176,14 +176,14 @@ certs_fill(struct rpcrt__tls_certs *certs, const struct rpcrt_tls *tls,
         if (certs->ca_file == NULL) {
             return no_memory(error);
         }
-        code = rpcrt__tls_cas_read(tls->ca_file, error, &certs->cas);
+        code = rpcrt__tls_cas_read(tls, error, &certs->cas);
         if (code != RPCRT_OK) {
             return code;
         }
         certs->has_ca = true;
     }
     if (tls->crl_file != NULL) {
-        code = rpcrt__tls_crl_read(certs, tls->crl_file, error);
+        code = rpcrt__tls_crl_read(certs, tls->crl_file, tls->crl_pem, error);
         if (code != RPCRT_OK) {
             return code;
         }
@@ -281,6 +281,12 @@ identity_new(const struct rpcrt__tls_engine *engine,
     code = check_files(tls, server, ret_error);
     if (code != RPCRT_OK) {
         return code;
+    }
+    if (engine == NULL && tls->key_log_file != NULL) {
+        return rpcrt__error_set(
+            ret_error, RPCRT_INVALID_ARGUMENT,
+            "TLS: mbedTLS writes no key_log_file. For "
+            "tls+tcp://, call rpcrt_tls_use_openssl() first");
     }
     identity = rpcrt__calloc(1, sizeof *identity);
     if (identity == NULL) {

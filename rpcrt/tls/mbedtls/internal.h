@@ -35,7 +35,7 @@ struct rpcrt__tls_cas {
 /* Read a ca_file. If it is the system's and hasn't changed, share the copy that
  * is in use. Returns OK, or FAILED_PRECONDITION or RESOURCE_EXHAUSTED with a
  * message that names the file. */
-enum rpcrt_code rpcrt__tls_cas_read(const char *path,
+enum rpcrt_code rpcrt__tls_cas_read(const struct rpcrt_tls *tls,
                                     struct rpcrt__error *ret_error,
                                     struct rpcrt__tls_cas **ret_cas);
 
@@ -43,7 +43,8 @@ enum rpcrt_code rpcrt__tls_cas_read(const char *path,
 void rpcrt__tls_cas_release(struct rpcrt__tls_cas *cas);
 
 /* Read a cert_file into an empty chain, and sort it. Fails like rpcrt__tls_cas_read(). */
-enum rpcrt_code rpcrt__tls_chain_read(const char *path, mbedtls_x509_crt *chain,
+enum rpcrt_code rpcrt__tls_chain_read(const struct rpcrt_tls *tls,
+                                      mbedtls_x509_crt *chain,
                                       struct rpcrt__error *ret_error);
 
 /* Append a certificate to a list, even if it has unknown critical extensions. Returns an mbedTLS
@@ -134,7 +135,7 @@ int rpcrt__tls_config_init(struct rpcrt__tls_certs *certs,
  * certs->cas. Returns OK, or FAILED_PRECONDITION or RESOURCE_EXHAUSTED with a
  * message that names the file. */
 enum rpcrt_code rpcrt__tls_crl_read(struct rpcrt__tls_certs *certs,
-                                    const char *path,
+                                    const char *path, const char *text,
                                     struct rpcrt__error *ret_error);
 
 /* Return true if a certificate is in one of the revocation lists, even an

@@ -17,6 +17,7 @@
 struct reader {
     enum rpcrt__pem_kind kind;
     const char *path;
+    const char *text; /* NULL: read the file */
     bool (*use)(const struct reader *reader, X509 *cert);
     void *target;
     bool skip_unreadable;
@@ -94,8 +95,8 @@ static enum rpcrt_code
 read_file(struct reader *reader, struct rpcrt__error *ret_error)
 {
     struct rpcrt__pem pem = {NULL, 0};
-    enum rpcrt_code code =
-        rpcrt__pem_read(reader->kind, reader->path, ret_error, &pem);
+    enum rpcrt_code code = rpcrt__pem_read(reader->kind, reader->path,
+                                           reader->text, ret_error, &pem);
     const char *block = (const char *)pem.text;
 
     while (code == RPCRT_OK && *block != '\0') {
@@ -132,11 +133,12 @@ reject_empty(const struct reader *reader, struct rpcrt__error *ret_error)
 }
 
 enum rpcrt_code
-http_use_cert_file(SSL_CTX *context, const char *path,
+http_use_cert_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                    struct rpcrt__error *ret_error)
 {
     struct reader reader = {.kind = RPCRT__PEM_CERT,
-                            .path = path,
+                            .path = tls->cert_file,
+                            .text = tls->cert_pem,
                             .use = add_to_chain,
                             .target = context};
     enum rpcrt_code code = read_file(&reader, ret_error);
@@ -156,11 +158,12 @@ add_to_store(const struct reader *reader, X509 *cert)
 
 /* Load a file of CAs into a context's own store, which is still empty. */
 static enum rpcrt_code
-read_cas(SSL_CTX *context, const char *path, bool is_system,
+read_cas(SSL_CTX *context, const char *path, const char *text, bool is_system,
          struct rpcrt__error *ret_error)
 {
     struct reader reader = {.kind = RPCRT__PEM_CA,
                             .path = path,
+                            .text = text,
                             .use = add_to_store,
                             .target = SSL_CTX_get_cert_store(context),
                             .skip_unreadable = is_system};
@@ -221,7 +224,7 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
     } else {
         X509_STORE *store = SSL_CTX_get_cert_store(context);
 
-        code = read_cas(context, path, true, ret_error);
+        code = read_cas(context, path, NULL, true, ret_error);
         /* After a failed allocation, certificates may be missing or lack their
          * keys. context_new() has cleared errno, and will try again. */
         if (code == RPCRT_OK && exists && errno != ENOMEM &&
@@ -236,10 +239,10 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
 }
 
 enum rpcrt_code
-http_use_ca_file(SSL_CTX *context, const char *path,
+http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                  struct rpcrt__error *ret_error)
 {
-    return strcmp(path, rpcrt__system_ca_file()) == 0
-               ? share_bundle(context, path, ret_error)
-               : read_cas(context, path, false, ret_error);
+    return strcmp(tls->ca_file, rpcrt__system_ca_file()) == 0
+               ? share_bundle(context, tls->ca_file, ret_error)
+               : read_cas(context, tls->ca_file, tls->ca_pem, false, ret_error);
 }

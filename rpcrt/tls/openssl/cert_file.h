@@ -7,19 +7,20 @@
 
 #include "core/error.h"
 #include <openssl/types.h>
+#include <rpcrt/tls.h>
 
 /* Load a context's own certificate, which is the first in the file, and the CAs
  * that follow it. Fails with FAILED_PRECONDITION or RESOURCE_EXHAUSTED, and a
  * message that names the file and any certificate at fault. */
 RPCRT_MUST_CHECK enum rpcrt_code
-http_use_cert_file(SSL_CTX *context, const char *path,
+http_use_cert_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                    struct rpcrt__error *ret_error);
 
 /* Load a context's store of trusted CAs. Don't modify the store: all contexts
  * that trust the system's bundle share it. Fails like http_use_cert_file(),
  * except that unreadable certificates in the system's bundle are skipped. */
 RPCRT_MUST_CHECK enum rpcrt_code
-http_use_ca_file(SSL_CTX *context, const char *path,
+http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                  struct rpcrt__error *ret_error);
 
 #endif

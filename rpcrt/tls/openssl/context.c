@@ -7,6 +7,7 @@
 #include "core/alloc.h"
 #include "core/random.h"
 #include "tls/openssl/cert_file.h"
+#include "tls/openssl/key_log.h"
 #include "tls/openssl/openssl.h"
 #include "tls/openssl/resume.h"
 #include "tls/openssl/verify.h"
@@ -40,12 +41,13 @@ no_memory(struct rpcrt__error *ret_error)
 /* -- this end's certificate ------------------------------------------------ */
 
 static enum rpcrt_code
-use_key_file(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
+use_key(SSL_CTX *context, const struct rpcrt_tls *tls,
+        struct rpcrt__error *ret_error)
 {
     char no_passphrase[] = "";
     struct rpcrt__pem pem = {NULL, 0};
-    enum rpcrt_code code =
-        rpcrt__pem_read(RPCRT__PEM_KEY, path, ret_error, &pem);
+    enum rpcrt_code code = rpcrt__pem_read(RPCRT__PEM_KEY, tls->key_file,
+                                           tls->key_pem, ret_error, &pem);
     EVP_PKEY *key;
     BIO *text;
 
@@ -60,7 +62,7 @@ use_key_file(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
         const char *reason = ERR_reason_error_string(ERR_peek_last_error());
 
         code = rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
-                                "key file %s: %s", path,
+                                "key file %s: %s", tls->key_file,
                                 reason != NULL ? reason : "can't be used");
     }
     EVP_PKEY_free(key);
@@ -75,10 +77,10 @@ use_own(SSL_CTX *context, const struct rpcrt_tls *tls,
 {
     /* Load the key first: loading a certificate that doesn't match then
      * discards the key, which the final check reports. */
-    enum rpcrt_code code = use_key_file(context, tls->key_file, ret_error);
+    enum rpcrt_code code = use_key(context, tls, ret_error);
 
     if (code == RPCRT_OK) {
-        code = http_use_cert_file(context, tls->cert_file, ret_error);
+        code = http_use_cert_file(context, tls, ret_error);
     }
     if (code == RPCRT_OK && SSL_CTX_check_private_key(context) != 1) {
         code = rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
@@ -242,6 +244,9 @@ fill(SSL_CTX *context, const struct rpcrt_tls *tls, bool server,
     }
     if (code == RPCRT_OK && tls->cert_file != NULL) {
         code = adapt_to_cas(context, server, ret_error);
+    }
+    if (code == RPCRT_OK && tls->key_log_file != NULL) {
+        code = http_key_log_open(context, tls->key_log_file, ret_error);
     }
     return code;
 }

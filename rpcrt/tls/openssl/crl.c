@@ -170,12 +170,12 @@ add_next(struct http_crls *crls, BIO *text)
 }
 
 enum rpcrt_code
-http_crls_read(struct http_crls *crls, const char *path, X509_STORE *store,
-               struct rpcrt__error *ret_error)
+http_crls_read(struct http_crls *crls, const char *path, const char *given,
+               X509_STORE *store, struct rpcrt__error *ret_error)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code =
-        rpcrt__pem_read(RPCRT__PEM_CRL, path, ret_error, &pem);
+        rpcrt__pem_read(RPCRT__PEM_CRL, path, given, ret_error, &pem);
     const char *why = NULL;
     BIO *text;
 

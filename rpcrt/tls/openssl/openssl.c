@@ -165,3 +165,18 @@ http_openssl_name(const X509 *certificate, char *ret_name, size_t size)
     OPENSSL_free(text);
     return found;
 }
+
+bool
+http_openssl_reserve_index(atomic_int *index, int type,
+                           CRYPTO_EX_free *free_data)
+{
+    int none = -1;
+
+    if (atomic_load(index) == none) {
+        int made =
+            CRYPTO_get_ex_new_index(type, 0, NULL, NULL, NULL, free_data);
+
+        (void)atomic_compare_exchange_strong(index, &none, made);
+    }
+    return atomic_load(index) >= 0;
+}

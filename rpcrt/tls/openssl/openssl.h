@@ -5,6 +5,9 @@
 #ifndef RPCRT_TLS_OPENSSL_OPENSSL_H
 #define RPCRT_TLS_OPENSSL_OPENSSL_H
 
+#include <openssl/crypto.h>
+#include <rpcrt/api.h>
+#include <stdatomic.h>
 #include <openssl/types.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -39,5 +42,10 @@ int64_t http_openssl_seconds(const ASN1_TIME *date);
  * false, and writes "", if the name is missing, too long, or unsafe to display
  * and compare. */
 bool http_openssl_name(const X509 *certificate, char *ret_name, size_t size);
+
+/* Reserve an ex_data index, unless `*index` has one. Returns false if out of
+ * memory. If two threads race, the loser's index stays unused. */
+RPCRT_MUST_CHECK bool http_openssl_reserve_index(atomic_int *index, int type,
+                                                 CRYPTO_EX_free *free_data);
 
 #endif

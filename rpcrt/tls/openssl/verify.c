@@ -55,22 +55,6 @@ free_why(void *parent, void *why, CRYPTO_EX_DATA *all, int index, long number,
     OPENSSL_free(why);
 }
 
-/* Reserve an ex_data index, unless `*index` has one. Returns false if out of
- * memory. If two threads race, the loser's index stays unused. */
-static bool
-reserve_index(atomic_int *index, int type, CRYPTO_EX_free *free_data)
-{
-    int none = -1;
-
-    if (atomic_load(index) == none) {
-        int made =
-            CRYPTO_get_ex_new_index(type, 0, NULL, NULL, NULL, free_data);
-
-        (void)atomic_compare_exchange_strong(index, &none, made);
-    }
-    return atomic_load(index) >= 0;
-}
-
 /* -- revocation ------------------------------------------------------------ */
 
 struct revocation {
@@ -278,8 +262,10 @@ add_trust(SSL_CTX *context, const char *ca_file)
     struct trust *trust = rpcrt__calloc(1, sizeof *trust);
 
     if (trust == NULL ||
-        !reserve_index(&trust_index, CRYPTO_EX_INDEX_SSL_CTX, free_trust) ||
-        !reserve_index(&why_index, CRYPTO_EX_INDEX_SSL, free_why) ||
+        !http_openssl_reserve_index(&trust_index, CRYPTO_EX_INDEX_SSL_CTX,
+                                    free_trust) ||
+        !http_openssl_reserve_index(&why_index, CRYPTO_EX_INDEX_SSL,
+                                    free_why) ||
         SSL_CTX_set_ex_data(context, trust_index, trust) != 1) {
         rpcrt__free(trust);
         return NULL;
@@ -302,10 +288,10 @@ http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
     SSL_CTX_set_cert_verify_callback(context, verify_peer, trust);
     (void)SSL_CTX_set_session_ticket_cb(context, NULL, check_ticket, trust);
     if (tls->ca_file != NULL) {
-        code = http_use_ca_file(context, tls->ca_file, ret_error);
+        code = http_use_ca_file(context, tls, ret_error);
     }
     if (code == RPCRT_OK && tls->crl_file != NULL) {
-        code = http_crls_read(&trust->crls, tls->crl_file,
+        code = http_crls_read(&trust->crls, tls->crl_file, tls->crl_pem,
                               SSL_CTX_get_cert_store(context), ret_error);
     }
     if (code == RPCRT_OK &&

@@ -79,6 +79,18 @@ file_errno(struct rpcrt__error *error, enum rpcrt__pem_kind kind,
 }
 
 static enum rpcrt_code
+check_size(enum rpcrt__pem_kind kind, off_t size, const char *path,
+           struct rpcrt__error *error)
+{
+    if (size > (kind == RPCRT__PEM_CRL ? CRL_SIZE_MAX : PEM_SIZE_MAX)) {
+        return file_error(error, kind, path,
+                          kind == RPCRT__PEM_CRL ? "is larger than 16 MiB"
+                                                 : "is larger than 1 MiB");
+    }
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
 check_file(int fd, enum rpcrt__pem_kind kind, const char *path,
            struct rpcrt__error *error, size_t *ret_size)
 {
@@ -98,13 +110,8 @@ check_file(int fd, enum rpcrt__pem_kind kind, const char *path,
             "everybody on this machine has access to it; run chmod "
             "o= on it (in Kubernetes: defaultMode: 0400)");
     }
-    if (info.st_size > (kind == RPCRT__PEM_CRL ? CRL_SIZE_MAX : PEM_SIZE_MAX)) {
-        return file_error(error, kind, path,
-                          kind == RPCRT__PEM_CRL ? "is larger than 16 MiB"
-                                                 : "is larger than 1 MiB");
-    }
     *ret_size = (size_t)info.st_size;
-    return RPCRT_OK;
+    return check_size(kind, info.st_size, path, error);
 }
 
 /* Read up to `size` bytes, and set `*ret_n` to the count. Bytes that another
@@ -176,9 +183,18 @@ check_text(const char *text, size_t length, enum rpcrt__pem_kind kind,
     return RPCRT_OK;
 }
 
-enum rpcrt_code
-rpcrt__pem_read(enum rpcrt__pem_kind kind, const char *path,
-                struct rpcrt__error *ret_error, struct rpcrt__pem *ret_pem)
+static enum rpcrt_code
+no_memory(struct rpcrt__error *error, enum rpcrt__pem_kind kind,
+          const char *path)
+{
+    return rpcrt__error_set(error, RPCRT_RESOURCE_EXHAUSTED,
+                            "%s %s: out of memory", rpcrt__pem_kind_text(kind),
+                            path);
+}
+
+static enum rpcrt_code
+read_file(enum rpcrt__pem_kind kind, const char *path,
+          struct rpcrt__error *ret_error, struct rpcrt__pem *ret_pem)
 {
     struct rpcrt__pem pem = {NULL, 0};
     enum rpcrt_code code;
@@ -199,9 +215,7 @@ rpcrt__pem_read(enum rpcrt__pem_kind kind, const char *path,
     pem.size = size + 1;
     pem.text = rpcrt__calloc(1, pem.size);
     if (pem.text == NULL) {
-        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                "%s %s: out of memory",
-                                rpcrt__pem_kind_text(kind), path);
+        code = no_memory(ret_error, kind, path);
         goto out;
     }
     code = read_all(fd, kind, path, ret_error, pem.text, size, &n);
@@ -220,6 +234,29 @@ out:
     rpcrt__pem_wipe(&pem);
     (void)close(fd);
     return code;
+}
+
+enum rpcrt_code
+rpcrt__pem_read(enum rpcrt__pem_kind kind, const char *path, const char *text,
+                struct rpcrt__error *ret_error, struct rpcrt__pem *ret_pem)
+{
+    enum rpcrt_code code;
+    size_t length;
+
+    if (text == NULL) {
+        return read_file(kind, path, ret_error, ret_pem);
+    }
+    length = strlen(text);
+    code = check_size(kind, (off_t)length, path, ret_error);
+    if (code == RPCRT_OK) {
+        code = check_text(text, length, kind, path, ret_error);
+    }
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    *ret_pem =
+        (struct rpcrt__pem){(unsigned char *)rpcrt__strdup(text), length + 1};
+    return ret_pem->text != NULL ? RPCRT_OK : no_memory(ret_error, kind, path);
 }
 
 void

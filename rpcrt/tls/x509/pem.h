@@ -29,10 +29,11 @@ struct rpcrt__pem {
  * messages. */
 const char *rpcrt__pem_kind_text(enum rpcrt__pem_kind kind);
 
-/* Read a PEM file, and check that it holds the expected kind of data. Returns
- * FAILED_PRECONDITION or RESOURCE_EXHAUSTED, with a message that names the
- * file, on failure. */
+/* Read a PEM file, or copy `text` unless that is NULL, and check that it holds the
+ * expected kind of data. Returns FAILED_PRECONDITION or RESOURCE_EXHAUSTED, with a
+ * message that names `path`, on failure. */
 enum rpcrt_code rpcrt__pem_read(enum rpcrt__pem_kind kind, const char *path,
+                                const char *text,
                                 struct rpcrt__error *ret_error,
                                 struct rpcrt__pem *ret_pem);
 

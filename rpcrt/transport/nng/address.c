@@ -3,6 +3,7 @@
  * syntax is stricter than nng's, which has more schemes and extras such as a
  * source address before a semicolon.
  */
+#include "text/scheme.h"
 #include "tls/tls.h"
 #include "transport/descriptor.h"
 #include "transport/nng/link_nng.h"
@@ -16,10 +17,11 @@ static const struct {
     enum rpcrt__scheme scheme;
     const char *prefix;
 } schemes[] = {
-    {RPCRT__INPROC, "inproc://"},     {RPCRT__IPC, "ipc://"},
-    {RPCRT__ABSTRACT, "abstract://"}, {RPCRT__TCP, "tcp://"},
-    {RPCRT__TLS_TCP, "tls+tcp://"},   {RPCRT__FD, "fd://"},
-    {RPCRT__TLS_FD, "tls+fd://"},
+    {RPCRT__INPROC, "inproc://"},       {RPCRT__IPC, "ipc://"},
+    {RPCRT__ABSTRACT, "abstract://"},   {RPCRT__TCP, "tcp://"},
+    {RPCRT__TLS_TCP, "tls+tcp://"},     {RPCRT__FD, "fd://"},
+    {RPCRT__TLS_FD, "tls+fd://"},       {RPCRT__ADOPT, "adopt://"},
+    {RPCRT__TLS_ADOPT, "tls+adopt://"},
 };
 
 static enum rpcrt_code
@@ -106,6 +108,12 @@ rest_parse(struct rpcrt__address *address, bool listening)
 {
     size_t length = strlen(address->rest);
     switch (address->scheme) {
+    case RPCRT__ADOPT:
+    case RPCRT__TLS_ADOPT:
+        return !listening
+                   ? "is for servers; a channel has the option connect_socket"
+               : length == 0 ? "the name is missing"
+                             : NULL;
     case RPCRT__INPROC:
         if (length == 0) {
             return "the name is missing";
@@ -197,7 +205,9 @@ rpcrt__address_check(const char *address, bool tls, bool listening,
     if (code != RPCRT_OK) {
         return code;
     }
-    secure = parsed.scheme == RPCRT__TLS_TCP || parsed.scheme == RPCRT__TLS_FD;
+    secure = parsed.scheme == RPCRT__TLS_TCP ||
+             parsed.scheme == RPCRT__TLS_FD ||
+             parsed.scheme == RPCRT__TLS_ADOPT;
     if (secure && rpcrt__tls_missing != NULL) {
         return reject(ret_error, address, rpcrt__tls_missing);
     }
@@ -255,6 +265,12 @@ rpcrt__address_of_peer(nng_pipe pipe, const char *listener,
     const char *end = strstr(listener, "://");
     int scheme = end == NULL ? 0 : (int)(end - listener);
     memset(&sa, 0, sizeof(sa));
+    /* An adopted socket may end at a tunnel on this machine, so its own address
+     * would mislead. */
+    if (rpcrt__adopt_name(listener) != NULL) {
+        (void)snprintf(ret_text, RPCRT_ADDRESS_SIZE, "%s", listener);
+        return;
+    }
     if (nng_pipe_get_addr(pipe, NNG_OPT_REMADDR, &sa) == 0 &&
         rpcrt__nng_address(&sa, peer)) {
         (void)snprintf(ret_text, RPCRT_ADDRESS_SIZE, "%.*s://%s", scheme,

@@ -8,10 +8,12 @@
 #include "transport/nng/server_link.h"
 
 #include "core/alloc.h"
+#include "text/scheme.h"
 #include "transport/descriptor.h"
 #include "transport/link.h"
 #include "transport/sockets.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -56,7 +58,7 @@ peer_process(nng_pipe pipe, struct rpcrt_peer_process *ret_process)
     }
     *ret_process = (struct rpcrt_peer_process){
         .uid = (uid_t)uid, .gid = (gid_t)gid, .pid = (pid_t)pid};
-    return true;
+    return ret_process->uid != (uid_t)-1; /* as an adopted TCP socket has */
 }
 
 static void
@@ -201,7 +203,9 @@ listener_set(struct rpcrt__server_listener *listener, nng_listener made)
         .handshakes = listener->link->handshakes,
         .on_error = accept_failed,
         .arg = listener,
-        .v6_only = listener->options->v6_only};
+        .v6_only = listener->options->v6_only,
+        .adopts = rpcrt__adopt_name(listener->address) != NULL,
+        .adopts_local = rpcrt__adopts_local(listener->address)};
     const struct rpcrt__socket_access *access = listener->options->access;
     int rv = rpcrt__nng_listener_setup(made, &setup);
 
@@ -238,6 +242,15 @@ warn_of_stock(struct rpcrt__server_link *link)
 #endif
 }
 
+/* Return a listener's URL for nng. Adopted sockets have TCP's framing, as a channel's
+ * supplied ones do. */
+static const char *
+url_of(const struct rpcrt__server_listener *listener)
+{
+    return rpcrt__adopt_name(listener->address) != NULL ? "tcp://0.0.0.0:1"
+                                                        : listener->address;
+}
+
 /* Create and start the nng listener. `listener` must be in the link's list
  * already. Returns 0 or an nng error. */
 static int
@@ -248,7 +261,7 @@ listener_start(struct rpcrt__server_link *link,
     int rv;
 
     rpcrt__nng_listeners_enable();
-    rv = nng_listener_create(&made, link->socket, listener->address);
+    rv = nng_listener_create(&made, link->socket, url_of(listener));
     if (rv != 0) {
         return rv;
     }
@@ -449,6 +462,21 @@ rpcrt__server_link_unlisten(void *arg, void *handle)
         rpcrt__nng_listener_stop(listener->listener);
         rpcrt__in_use_leave(&link->in_use);
     }
+}
+
+bool
+rpcrt__server_link_adopt(void *arg, void *handle, int fd)
+{
+    struct rpcrt__server_link *link = arg;
+    const struct rpcrt__server_listener *listener = handle;
+    int rv = NNG_ECLOSED;
+
+    if (rpcrt__in_use_enter(&link->in_use)) {
+        rv = rpcrt__nng_listener_adopt(listener->listener, fd);
+        rpcrt__in_use_leave(&link->in_use);
+    }
+    errno = ESHUTDOWN;
+    return rv == 0;
 }
 
 void

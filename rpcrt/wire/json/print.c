@@ -46,17 +46,32 @@ print_enum(struct rpcrt__json_printer *printer,
     }
 }
 
+__attribute__((cold)) static void
+fail_string(struct rpcrt__json_printer *printer,
+            const ProtobufCMessage *message,
+            const ProtobufCFieldDescriptor *field)
+{
+    char problem[RPCRT_TEXT_SIZE];
+
+    (void)snprintf(problem, sizeof problem, "a string that is not UTF-8%s%s",
+                   field->name != NULL ? ", in the field " : "",
+                   field->name != NULL ? field->name : "");
+    (void)rpcrt__json_print_fail(printer, RPCRT_INVALID_ARGUMENT, message,
+                                 problem);
+}
+
 static inline bool
 print_string(struct rpcrt__json_printer *printer,
-             const ProtobufCMessage *message, struct rpcrt__json_slice string)
+             const ProtobufCMessage *message,
+             const ProtobufCFieldDescriptor *field,
+             struct rpcrt__json_slice string)
 {
     size_t start = printer->writer.out.size;
 
     if (rpcrt__json_put_string(&printer->writer, string.data, string.size)) {
         return true;
     }
-    (void)rpcrt__json_print_fail(printer, RPCRT_INVALID_ARGUMENT, message,
-                                 "a string that is not UTF-8");
+    fail_string(printer, message, field);
     if (printer->resolver.hooks->warn == NULL) {
         return false;
     }
@@ -155,7 +170,7 @@ rpcrt__json_print_value(struct rpcrt__json_printer *printer,
     case PROTOBUF_C_TYPE_BYTES:
         if (field->type == PROTOBUF_C_TYPE_STRING ||
             (field->flags & RPCRT_FIELD_STRING_BYTES) != 0) {
-            return print_string(printer, message,
+            return print_string(printer, message, field,
                                 rpcrt__json_string_of(field, member));
         }
         print_bytes(&printer->writer, member);

@@ -182,7 +182,7 @@ put_paths(struct rpcrt__schema_text *text,
 
         for (size_t j = 0; rpcrt__fields_find(&rest, SERVICE_METHOD, &method);
              j++) {
-            if (!rpcrt__schema_streams(method) &&
+            if (!rpcrt__schema_streams(method) && !text->schema->proto_names &&
                 !rpcrt__openapi_has_route(operations, method)) {
                 put_method(text, service, method, j);
             }

@@ -23,7 +23,8 @@ struct rpcrt__schema {
     struct rpcrt__json_buffer services; /* names of the services to describe, as
                                            slices */
     size_t n_files;
-    bool indexed; /* `items` and `comments` are sorted */
+    bool proto_names; /* OpenAPI has the .proto's names, and only routes */
+    bool indexed;     /* `items` and `comments` are sorted */
 };
 
 /* Initialise an empty schema. If `allocator` is NULL, malloc() is used. A

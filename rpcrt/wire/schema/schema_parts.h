@@ -185,7 +185,7 @@ rpcrt__schema_has_url_fields(const struct rpcrt__schema_item *message)
  * option or google.api.field_behavior. */
 bool rpcrt__schema_is_required(struct rpcrt__fields field);
 
-/* Return a field's JSON name, or its .proto name if `text->for_model` is set.
+/* Return a field's JSON name, or its .proto name for a model or with `proto_names`.
  * The result is valid until more is written. */
 struct rpcrt__json_slice
 rpcrt__schema_field_name(struct rpcrt__schema_text *text,

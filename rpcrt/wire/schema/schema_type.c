@@ -221,7 +221,7 @@ rpcrt__schema_field_name(struct rpcrt__schema_text *text,
     struct rpcrt__json_slice name = rpcrt__schema_slice(field, FIELD_JSON_NAME);
     char c;
 
-    if (text->for_model) {
+    if (text->for_model || text->schema->proto_names) {
         return own;
     }
     if (name.size == 0) { /* a descriptor may lack the default name */

@@ -156,6 +156,42 @@ Test(addresses, those_that_were_tried_are_named, .timeout = 60)
     silent_close(&silent);
 }
 
+/* A pod is gone, and DNS shows its successor only after the channel has asked. */
+Test(addresses, a_name_is_looked_up_again_while_none_answers, .timeout = 60)
+{
+    static const char *const schemes[] = {"tcp://", "dns:///"};
+    const struct rpcrt_channel_options patient = {.connect_timeout_ms = 3600000,
+                                                  .resolve_ms = 3600000};
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct probe probe = {.n_poured = 0};
+    struct silent silent;
+
+    SERVER_OF(server,
+              bed_serve(&probe, port_keep("tcp://127.0.0.8:0"), NULL, NULL));
+    uint16_t port = port_number(rpcrt_server_address(server, 0));
+    silent_open(&silent, 7, port);
+    for (unsigned i = 0; i < 2; i++) {
+        unsigned n_lookups = names_shop_lookups;
+        const Probe__V1__EchoReply *reply;
+        atomic_uint n_done = 0;
+        char address[64];
+
+        atomic_store(&names_shop, 1u << 7);
+        (void)snprintf(address, sizeof address, "%sshop.test:%u", schemes[i],
+                       port);
+        CHANNEL(channel, address, &patient);
+        CALL(call, channel);
+        probe_echo_start(call, &request, bed_done, &n_done);
+        while (names_shop_lookups < n_lookups + 2 && n_done == 0) {
+            bed_sleep_ms(5);
+        }
+        atomic_store(&names_shop, 1u << 8);
+        bed_await(&n_done, 1);
+        expect_ok(call, probe_echo_take(call, &reply));
+    }
+    silent_close(&silent);
+}
+
 /* The channel is closed while the system still looks. */
 Test(addresses, a_name_that_is_looked_up_for_long_holds_up_nobody,
      .timeout = 60)

@@ -45,6 +45,7 @@ brief_tls(const struct rpcrt_tls *tls)
     copy->ca_file = brief(tls->ca_file);
     copy->cert_file = brief(tls->cert_file);
     copy->key_file = brief(tls->key_file);
+    copy->key_pem = brief(tls->key_pem);
     copy->server_name = brief(tls->server_name);
     return copy;
 }

@@ -3,6 +3,7 @@
  */
 #include "client/channel.h"
 #include "rpcrt/lifetimes/rig.h"
+#include "support/tunnel.h"
 
 #include <rpcrt/health.h>
 #include <stdio.h>
@@ -12,6 +13,8 @@
 TestSuite(setup, .timeout = 300);
 
 /* -- TLS ------------------------------------------------------------------- */
+
+#define KEY_SIZE 4096
 
 static enum rpcrt_code
 show_certificate(void *self, struct rpcrt_ctx *ctx, const lent_item *request,
@@ -54,6 +57,49 @@ Test(setup, copies_the_names_of_certificates)
     cr_expect(reply->data.len > 100 && reply->data.data[0] == 0x30);
     cr_expect_str_eq(rpcrt_channel_address(channel),
                      rpcrt_server_address(server, 0));
+}
+
+/* Move a key from its file into `text`. */
+static void
+load_key(struct rpcrt_tls *tls, char text[KEY_SIZE])
+{
+    FILE *file = fopen(tls->key_file, "re");
+
+    cr_assert_not_null(file);
+    text[fread(text, 1, KEY_SIZE - 1, file)] = '\0';
+    (void)fclose(file);
+    tls->key_file = NULL;
+    tls->key_pem = text;
+}
+
+Test(setup, copies_new_keys_and_a_proxys_url)
+{
+    char keys[2][KEY_SIZE];
+    struct rpcrt_tls server_tls, client_tls;
+    struct rpcrt_channel *made;
+    const lent_item *reply;
+
+    bed_tls(&server_tls, &client_tls);
+    TUNNEL(proxy, NULL);
+    SERVER(server, NULL);
+    COPIES(lent_serve(server, &rig_service, NULL));
+    COPIES(rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &server_tls));
+    const char *address = rpcrt_server_address(server, 0);
+    COPIES(rpcrt_channel_new(address,
+                             &(struct rpcrt_channel_options){
+                                 .tls = &client_tls, .proxy = brief(proxy.url)},
+                             &made));
+    CHANNEL_OF(channel, made);
+    load_key(&server_tls, keys[0]);
+    load_key(&client_tls, keys[1]);
+    COPIES(rpcrt_server_replace_tls(server, brief(address),
+                                    brief_tls(&server_tls)));
+    COPIES(rpcrt_channel_replace_tls(channel, brief_tls(&client_tls)));
+    COPIES(rpcrt_server_reload_tls(server));
+    COPIES(rpcrt_channel_reload_tls(channel));
+    CALL(call, channel);
+    expect_ok(call, lent_get(call, ITEM(.size = 0), &reply));
+    cr_expect_str_not_empty(tunnel_head(&proxy));
 }
 
 /* -- names ----------------------------------------------------------------- */

@@ -23,6 +23,7 @@ struct supervisor {
     char own_address[128], address[128];
     int listener;            /* -1 at a path */
     int server_fd, queue_fd; /* -1 if unused */
+    bool is_adopting;
     struct rpcrt_server *server;
     struct rpcrt_health *health;
     bool is_healthy;
@@ -114,16 +115,34 @@ start_server(struct supervisor *self)
     REQUIRE_OK(
         rpcrt_server_listen(self->server, self->own_address,
                             setup.transport.tls ? &setup.server_tls : NULL));
+    self->is_adopting = setup.adopts;
+}
+
+/* A connection that was cut in the backlog is no longer connected. */
+static void
+adopt_next(struct supervisor *self)
+{
+    int fd = accept(self->listener, NULL, NULL);
+    enum rpcrt_code code =
+        rpcrt_server_adopt(self->server, self->own_address, fd);
+
+    REQUIRE(code == RPCRT_OK || code == RPCRT_INVALID_ARGUMENT);
+    (void)close(fd);
 }
 
 /* Run one turn of the event loop. A server with threads has no descriptor, so this only waits. */
 static void
 turn_loop(struct supervisor *self, int timeout_ms)
 {
-    struct pollfd fds[] = {{.fd = self->server_fd, .events = POLLIN},
-                           {.fd = self->queue_fd, .events = POLLIN}};
+    struct pollfd fds[] = {
+        {.fd = self->server_fd, .events = POLLIN},
+        {.fd = self->queue_fd, .events = POLLIN},
+        {.fd = self->is_adopting ? self->listener : -1, .events = POLLIN}};
 
-    (void)poll(fds, 2, timeout_ms);
+    (void)poll(fds, 3, timeout_ms);
+    if (fds[2].revents != 0) {
+        adopt_next(self);
+    }
     if (fds[0].revents != 0) {
         rpcrt_server_dispatch_for(self->server,
                                   PICK(&self->loop_random, 0, 1, 1000));
@@ -142,6 +161,7 @@ stop_server(struct supervisor *self)
     enum rpcrt_code code = RPCRT_OK;
     struct rpcrt_server_stats stats;
 
+    self->is_adopting = false;
     /* Keep a relay's loop turning, because only the loop can finish its calls. */
     if (setup.relays || (setup.event_loop && draw(&self->random, 2) == 0)) {
         REQUIRE_OK(rpcrt_server_drain_start(self->server, timeout_ms));
@@ -290,6 +310,12 @@ choose_addresses(struct supervisor *self, unsigned number)
     }
     (void)snprintf(self->own_address, sizeof self->own_address, "%s%s",
                    setup.transport.server_prefix, own_place);
+    if (setup.adopts) {
+        (void)snprintf(
+            self->own_address, sizeof self->own_address, "%.*sadopt://far",
+            (int)(strlen(setup.transport.server_prefix) - strlen("fd://")),
+            setup.transport.server_prefix);
+    }
     (void)snprintf(self->address, sizeof self->address, "%s%s",
                    setup.transport.client_prefix, place);
 }

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define DRAWS_MAX 128u
+#define DRAWS_MAX 160u
+#define PEM_SIZE 8192
 
 struct setup setup;
 
@@ -177,6 +178,7 @@ draw_http(void)
     GENTLE(http.routes_ignore_unknown, true);
     GENTLE(http.routes_derive_masks, true);
     GENTLE(http.routes_uploads, true);
+    GENTLE(http.routes_proto_names, true);
     GENTLE(http.metadata_size_max, 48 << 10);
 }
 
@@ -261,6 +263,56 @@ draw_channel(void)
     GENTLE(channel.parallel_callbacks, true);
     GENTLE(channel.pass_cookies, true);
     GENTLE(channel.replace_zeros, true);
+}
+
+/* Draw who makes the connections. A Unix socket is always the library's. */
+static void
+draw_dialing(void)
+{
+    struct rpcrt_channel_options *channel = &setup.channel;
+    bool by_port = !setup.transport.by_path;
+
+    if (DRAW("channel.connect_socket", SOMETIMES, true) && by_port) {
+        channel->connect_socket = upsets_connect_socket;
+        channel->prepare_socket = NULL;
+    }
+    POINTER(channel.connect_socket_arg, &setup);
+    setup.has_proxy = DRAW("channel.proxy", SOMETIMES, true) && by_port;
+    GENTLE(adopts, true);
+    setup.adopts &= by_port;
+    channel->plaintext_here &=
+        setup.transport.tls ||
+        (channel->connect_socket == NULL && !setup.has_proxy);
+}
+
+/* Replace a file's name with its text, which `buffer` then holds. */
+static void
+load_pem(const char **file, const char **pem, char buffer[PEM_SIZE])
+{
+    FILE *stream = fopen(*file, "re");
+
+    REQUIRE(stream != NULL);
+    buffer[fread(buffer, 1, PEM_SIZE - 1, stream)] = '\0';
+    (void)fclose(stream);
+    *file = NULL;
+    *pem = buffer;
+}
+
+static void
+draw_tls(void)
+{
+    static char texts[4][PEM_SIZE];
+    struct rpcrt_tls *server = &setup.server_tls, *client = &setup.client_tls;
+
+    bed_tls(server, client);
+    if (DRAW("keys_in_memory", SOMETIMES, true)) {
+        load_pem(&server->key_file, &server->key_pem, texts[0]);
+        load_pem(&client->key_file, &client->key_pem, texts[1]);
+    }
+    if (DRAW("certificates_in_memory", SOMETIMES, true)) {
+        load_pem(&server->cert_file, &server->cert_pem, texts[2]);
+        load_pem(&client->ca_file, &client->ca_pem, texts[3]);
+    }
 }
 
 /* Keep limits out of a gentle round's reach, so that RESOURCE_EXHAUSTED is always a fault.
@@ -377,10 +429,11 @@ setup_draw(const struct transport *transport, unsigned seed, const char *folder)
                            .folder = folder};
     n_draws = 0;
     options_percent = DRAW("options_percent", ALWAYS, 15, 30, 60);
-    bed_tls(&setup.server_tls, &setup.client_tls);
+    draw_tls();
     draw_server();
     draw_http();
     draw_channel();
+    draw_dialing();
     if (!setup.harsh) {
         lift_limits();
     }

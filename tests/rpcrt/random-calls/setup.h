@@ -60,6 +60,8 @@ struct setup {
     enum policy policy;
     unsigned socket_buffer; /* 0: the kernel's default */
     bool event_loop; /* the servers' handlers run in the test's own loop */
+    bool adopts;     /* the test accepts their connections */
+    bool has_proxy;  /* run_round() then sets channel.proxy */
     bool has_default_limit; /* a gentle round's session_bytes_max */
     bool relays;            /* those handlers pass each call on to a backend */
     bool grpc_backend, gzip_replies, gzip_requests, intercepts, counts_memory;

@@ -29,6 +29,7 @@
 #include "support/faulty_alloc.h"
 #include "support/probe.h"
 #include "support/threads.h"
+#include "support/tunnel.h"
 
 #include <stdlib.h>
 
@@ -84,6 +85,7 @@ static unsigned
 run_round(const struct transport *transport, unsigned seed)
 {
     struct rpcrt_channel *channel;
+    struct tunnel proxy;
 
     DAEMON_FOLDER(folder);
     setup_draw(transport, seed, folder);
@@ -91,6 +93,10 @@ run_round(const struct transport *transport, unsigned seed)
     upsets_begin();
     if (setup.counts_memory) {
         faulty_alloc_install();
+    }
+    if (setup.has_proxy) {
+        tunnel_open(&proxy, NULL);
+        setup.channel.proxy = proxy.url;
     }
     servers_start();
     channel = clients_run(upsets_target());
@@ -100,6 +106,9 @@ run_round(const struct transport *transport, unsigned seed)
     }
     servers_stop();
     rpcrt_channel_free(channel);
+    if (setup.has_proxy) {
+        tunnel_close(&proxy);
+    }
     await_cleanup();
     if (setup.counts_memory) {
         faulty_alloc_remove();

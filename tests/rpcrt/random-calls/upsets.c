@@ -4,10 +4,12 @@
 #include "rpcrt/random-calls/servers.h"
 #include "support/probe.h"
 #include "support/suspension.h"
+#include "support/tunnel.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -60,11 +62,21 @@ cut_connections(uint64_t *random)
     }
 }
 
+/* Return true, with errno set, if this dial is to fail. */
+static bool
+dial_fails(void)
+{
+    static atomic_uint n_dials;
+
+    errno = ENETUNREACH;
+    return setup.dial_interval > 0 && history_is_loading() &&
+           ADD(n_dials, 1) % setup.dial_interval == 0;
+}
+
 int
 upsets_prepare_socket(void *arg, int fd, const struct sockaddr *peer,
                       size_t peer_size)
 {
-    static atomic_uint n_dials;
     int buffer = (int)setup.socket_buffer;
 
     (void)peer;
@@ -72,12 +84,16 @@ upsets_prepare_socket(void *arg, int fd, const struct sockaddr *peer,
     if (buffer > 0) {
         (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &buffer, sizeof buffer);
     }
-    if (setup.dial_interval > 0 && history_is_loading() &&
-        ADD(n_dials, 1) % setup.dial_interval == 0) {
-        errno = ENETUNREACH;
-        return -1;
-    }
-    return 0;
+    return dial_fails() ? -1 : 0;
+}
+
+int
+upsets_connect_socket(void *arg, const char *host, const char *port,
+                      int stop_fd)
+{
+    REQUIRE(arg == setup.channel.connect_socket_arg && stop_fd >= 0 &&
+            strcmp(host, "127.0.0.1") == 0);
+    return dial_fails() ? -1 : tunnel_dial(port);
 }
 
 /* -- addresses ------------------------------------------------------------- */

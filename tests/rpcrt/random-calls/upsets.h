@@ -17,5 +17,6 @@ const char *upsets_target(void);
 void upsets_before_call(unsigned id);
 
 rpcrt_prepare_socket_fn upsets_prepare_socket;
+rpcrt_connect_socket_fn upsets_connect_socket;
 
 #endif

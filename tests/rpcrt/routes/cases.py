@@ -48,6 +48,7 @@ JSON = {"content-type": "application/json"}
 PROTO = {"content-type": "application/x-protobuf"}
 FOREIGN = {"sec-fetch-site": "cross-site"}
 CAT = {"x-reply-bin": base64.b64encode(b"\x12\x03Tom\x20\x01").decode()}
+NICK = {"x-reply-bin": base64.b64encode(b"\x32\x03Tom").decode()}
 PNG = {"x-reply-bin": base64.b64encode(b"\x0a\x09image/png\x12\x03a\0b").decode()}
 BIG = "x" * 300000
 def preflight(method: str) -> dict[str, str]:
@@ -193,6 +194,13 @@ OTHERS: list[tuple[list[str], list[Case]]] = [
         ("GET /0123456789abcdef/v1/pets/7", {}, None, "GetPet", {"id": "7"}),
         ("GET /0123456789abcdef/metrics", {}, None, 200, "a page"),
         ("GET /v1/pets/7", {}, None, 403, "secret")]),
+    (["snake"], [
+        ("GET /v1/pets/7", NICK, None, 200, '{"pet_name":"Tom"}'),
+        ("GET /v1/pets:watch", NICK, None, 200, '{"pet_name":"Tom"}'),
+        ("POST /shop.Shop/GetPet", {**JSON, **NICK}, "{}", 200, '{"petName":"Tom"}'),
+        ("PUT /v1/pets/7", JSON, '{"petName": "Tom"}', "Put", {"id": "7", "petName": "Tom"}),
+        ("GET /openapi.json", {}, None, 200, '"pet_name"'),
+        ("GET /openapi.json", {}, None, 200, Absent('"petName"'))]),
     (["lax", "Put", "POST /v1/logs", "*", "Feed", "PURGE /v1/logs", ""], [
         ("OPTIONS /v1/logs", preflight("PURGE"), None, 204, "DELETE, PURGE\n"),
         ("OPTIONS /v1/logs", preflight("LOCK"), None, 204, Absent("LOCK")),

@@ -169,7 +169,7 @@ Test(link_dial, silent_peer_can_be_given_up, .timeout = 60)
     char address[64];
     char text[256];
     int silent = listen_ipc(address, 16);
-    (void)snprintf(text, sizeof(text), "connect %s: given up", address);
+    (void)snprintf(text, sizeof(text), "connect %s: no answer", address);
     for (int i = 0; i < 100; i++) {
         struct dial dial = {.address = address};
         pthread_t thread;

@@ -198,7 +198,8 @@ Test(json_known, what_json_has_no_form_for_is_not_printed)
     value.kind_case = GOOGLE__PROTOBUF__VALUE__KIND_STRING_VALUE;
     value.string_value = broken;
     cr_assert_str_eq(print(&value, NULL),
-                     "google.protobuf.Value: a string that is not UTF-8");
+                     "google.protobuf.Value: a string that is not UTF-8, in "
+                     "the field string_value");
     google__protobuf__any__init(&any);
     any.type_url = url;
     cr_assert_str_eq(print(&any, NULL),

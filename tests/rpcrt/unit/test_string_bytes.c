@@ -110,8 +110,9 @@ Test(string_bytes, with_invalid_utf8_make_no_json)
     cr_expect_eq(rpcrt_json_print(&line.base, &support_zeros_proto, &options,
                                   &text, NULL, &error),
                  RPCRT_INVALID_ARGUMENT);
-    cr_expect_str_eq(error.text,
-                     "sample.zeros.Line: a string that is not UTF-8");
+    cr_expect_str_eq(
+        error.text,
+        "sample.zeros.Line: a string that is not UTF-8, in the field text");
 }
 
 Test(string_bytes, as_keys_make_a_map_without_order)

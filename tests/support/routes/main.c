@@ -2,9 +2,10 @@
  * The server of tests/rpcrt/routes. It serves the services of a descriptor set, and
  * returns what each handler received in the headers x-method and x-seen-bin.
  *
- *   routes-server SET [off | lax | secret] [METHOD ROUTE BODY]...
+ *   routes-server SET [off | lax | snake | secret] [METHOD ROUTE BODY]...
  *
- * "off" leaves the option `routes` off, "lax" sets the two other options, and "secret"
+ * "off" leaves the option `routes` off, "lax" sets the two other options, "snake" sets
+ * `routes_proto_names`, and "secret"
  * puts SECRET into the URLs. A METHOD such as "Put" gets ROUTE in place of its own
  * routes. Request headers direct a handler: x-reply-bin is its reply, x-count the length
  * of a stream, x-fail its status code, and x-details-bin the error's details. Cookies
@@ -168,6 +169,7 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
     bool derive = getenv("DERIVE_MASKS") != NULL;
     bool off = *words != NULL && strcmp(*words, "off") == 0;
     bool lax = *words != NULL && strcmp(*words, "lax") == 0;
+    bool snake = *words != NULL && strcmp(*words, "snake") == 0;
     bool secret = *words != NULL && strcmp(*words, "secret") == 0;
     const struct rpcrt_http_options options = {.origins = origins,
                                                .n_origins =
@@ -176,6 +178,7 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
                                                .routes = !off,
                                                .routes_derive_masks = derive,
                                                .routes_emit_defaults = lax,
+                                               .routes_proto_names = snake,
                                                .routes_ignore_unknown = lax};
     bool added =
         rpcrt_http_enable(server, &options) == RPCRT_OK &&
@@ -185,7 +188,8 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
         rpcrt_http_add_page(server, "/site/", RPCRT_HTTP_PUBLIC, page, NULL) ==
             RPCRT_OK;
 
-    for (words += off || lax || secret; added && *words != NULL; words += 3) {
+    for (words += off || lax || snake || secret; added && *words != NULL;
+         words += 3) {
         const struct rpcrt_method *method = find_method(service, words[0]);
 
         added = rpcrt_http_omit_routes(server, method) == RPCRT_OK &&

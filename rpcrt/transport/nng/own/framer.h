@@ -24,8 +24,9 @@
 struct rpcrt__framer_options {
     uint16_t protocol; /* nng's protocol number for this side */
     uint16_t peer_protocol;
-    bool local;      /* the socket is a Unix socket */
-    size_t size_max; /* largest message to accept, in bytes; 0: no limit */
+    bool local;       /* the socket is a Unix socket */
+    bool has_process; /* the kernel's credentials of the peer count */
+    size_t size_max;  /* largest message to accept, in bytes; 0: no limit */
     struct rpcrt__tls_end *tls; /* NULL without TLS */
 };
 

@@ -1,0 +1,26 @@
+/*
+ * The copy of a struct rpcrt_tls that a listener, a channel or an actor system
+ * keeps for reloads.
+ */
+#ifndef RPCRT_TLS_X509_SETTINGS_H
+#define RPCRT_TLS_X509_SETTINGS_H
+
+#include "core/error.h"
+#include <rpcrt/tls.h>
+
+/* Check and copy settings, with all their strings. Returns OK, INVALID_ARGUMENT
+ * if a file and its text are both given, FAILED_PRECONDITION if a file's name is a
+ * secret, or RESOURCE_EXHAUSTED. On failure, `ret_copy` is zero. */
+RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
+                         struct rpcrt__error *ret_error,
+                         struct rpcrt_tls *ret_copy);
+
+/* Give each text of a copy a file name for messages, such as "(key_pem)". The TLS
+ * engines tell by the names what is given. */
+void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
+
+/* Wipe and free the strings of a copy, and zero it. */
+void rpcrt__tls_settings_fini(struct rpcrt_tls *copy);
+
+#endif
