@@ -3,6 +3,7 @@
  * as grpcurl would read it, and the equivalent for rpcctl is printed. Nothing is run.
  */
 #include "rpcctl/rpcctl.h"
+#include "text/secret_path.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -306,6 +307,40 @@ put_seconds(const char *text)
     (void)fprintf(stderr, " %.0fms", seconds * 1000);
 }
 
+/* Print a flag's value, unless it is a secret in place of a file's name, or has a
+ * proxy's password. `flag` may go on with "=". */
+static void
+put_value(const char *flag, const char *prefix, const char *value)
+{
+    bool is_file = strstr(flag, "-key") != NULL ||
+                   strstr(flag, "-cert") != NULL ||
+                   strstr(flag, "-file") != NULL;
+    bool is_hidden = is_file ? rpcrt__path_is_secret(value)
+                             : strstr(flag, "-proxy") != NULL &&
+                                   cli_proxy_has_password(value);
+
+    put_word(prefix, is_hidden ? "..." : value);
+}
+
+/* Print a word that isn't one of grpcurl's flags. */
+static void
+put_own(const struct word *word)
+{
+    size_t size = strspn(word->text, LETTERS "-") + 1;
+    char flag[32];
+
+    if (word->text[0] == '-' && word->text[size - 1] == '=' &&
+        size < sizeof flag) {
+        (void)snprintf(flag, sizeof flag, "%.*s", (int)size, word->text);
+        put_value(flag, flag, word->text + size);
+    } else {
+        put_word("", word->text);
+    }
+    if (word->value != NULL) {
+        put_value(word->text, "", word->value);
+    }
+}
+
 static void
 put_translated(const struct line *line, const struct word *word)
 {
@@ -314,10 +349,7 @@ put_translated(const struct line *line, const struct word *word)
     if (flag == NULL && strncmp(word->text, "-H", 2) == 0) {
         put_header(word->text + 2, false); /* curl's -HKEY:VALUE */
     } else if (flag == NULL) {
-        put_word("", word->text);
-        if (word->value != NULL) {
-            put_word("", word->value);
-        }
+        put_own(word);
     } else if (flag->action == DATA) {
         put_word("", strcmp(word->value, "@") == 0 ? "@-" : word->value);
     } else if (flag->action == HEADER) {
@@ -329,7 +361,7 @@ put_translated(const struct line *line, const struct word *word)
     } else if (flag->action == RENAME) {
         put_word("", flag->ours);
         if (flag->has_value) {
-            put_word("", word->value);
+            put_value(flag->ours, "", word->value);
         }
     }
 }

@@ -304,6 +304,12 @@ replace(struct rpcrt_channel *channel, const struct rpcrt_tls *tls)
             "channel %s: another server_name needs a new channel",
             channel->address);
     }
+    if (tls->ca_file == NULL && tls->ca_pem == NULL &&
+        channel->system_cas.path == NULL) {
+        return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
+                           "channel %s: " RPCRT__TLS_CA_DROPPED,
+                           channel->address);
+    }
     if (settings_copy(tls, &error, &settings, &system_cas) != RPCRT_OK) {
         return rpcrt__last_error_set(&error);
     }

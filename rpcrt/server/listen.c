@@ -151,6 +151,12 @@ read_from(struct rpcrt__listener *listener, const struct reload *reload,
     } else if (settings_copy(reload->tls, ret_error, &settings) != RPCRT_OK) {
         return ret_error->code;
     }
+    if (tls->ca_file == NULL && listener->tls.ca_file != NULL) {
+        rpcrt__tls_settings_fini(&settings);
+        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
+                                "%s: " RPCRT__TLS_CA_DROPPED,
+                                listener->address);
+    }
     transport = listener->port->transport;
     code = transport->identity_reread != NULL
                ? transport->identity_reread(listener->identity, tls, ret_error,

@@ -40,7 +40,10 @@ copy_all(int from, int to)
         }
     }
     explicit_bzero(bytes, sizeof bytes);
-    return size == 0;
+    if (size == 0 && total == 0) {
+        errno = ENODATA; /* The command that should fill it has failed. */
+    }
+    return size == 0 && total > 0;
 }
 
 /* Return a file in memory with the text of a pipe, or -1 with errno set. */

@@ -41,9 +41,21 @@ first_part_exists(const char *path)
     return access(first, F_OK) == 0;
 }
 
+/* Return true if a text ends like "x.pem" or "x.token". */
+static bool
+has_extension(const char *text)
+{
+    const char *dot = strrchr(text, '.');
+    size_t size =
+        dot != NULL ? strspn(dot + 1, "abcdefghijklmnopqrstuvwxyz") : 0;
+
+    return size >= 3 && size <= 8 && dot[1 + size] == '\0';
+}
+
 bool
 rpcrt__path_is_secret(const char *path)
 {
-    return (strstr(path, "-----BEGIN") != NULL || looks_random(path)) &&
+    return (strstr(path, "-----BEGIN") != NULL ||
+            (looks_random(path) && !has_extension(path))) &&
            !first_part_exists(path);
 }

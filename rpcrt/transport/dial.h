@@ -6,9 +6,8 @@
 #define RPCRT_TRANSPORT_DIAL_H
 
 #include "core/error.h"
+#include "transport/http_proxy.h"
 #include <rpcrt/channel.h>
-
-struct rpcrt__http_proxy;
 
 /* What a channel's options say about its sockets. The pointers may be NULL. */
 struct rpcrt__dial_options {
@@ -25,8 +24,13 @@ struct rpcrt__dial_options {
 
 /* Return true if a proxy or the program makes the connections to this server, and
  * so resolves its name. */
-bool rpcrt__dial_is_indirect(const struct rpcrt__dial_options *options,
-                             const char *host, const char *port);
+static inline bool
+rpcrt__dial_is_indirect(const struct rpcrt__dial_options *options,
+                        const char *host, const char *port)
+{
+    return options->connect != NULL ||
+           rpcrt__http_proxy_applies(options->proxy, host, port);
+}
 
 /*
  * Connect to a server. Blocks until there is a result, or the file descriptor

@@ -10,7 +10,8 @@ common_tracing_begin(struct common_daemon *daemon)
     const struct rpcrt_otlp_options options = {.default_service =
                                                    daemon->log.program,
                                                .log = common_log_line,
-                                               .log_arg = &daemon->log};
+                                               .log_arg = &daemon->log,
+                                               .proxy = daemon->trace_proxy};
     char text[RPCRT_TEXT_SIZE + 16];
     enum rpcrt_code code;
 
@@ -19,7 +20,10 @@ common_tracing_begin(struct common_daemon *daemon)
                               .arg = &daemon->log,
                               .sample_one_in = (uint32_t)daemon->trace_one_in};
     if (daemon->trace_to == NULL) {
-        return 0;
+        return daemon->trace_proxy == NULL
+                   ? 0
+                   : common_daemon_usage(daemon,
+                                         "--trace-proxy needs --trace-to");
     }
     code = rpcrt_otlp_new(daemon->trace_to, &options, &daemon->otlp);
     if (code != RPCRT_OK) {

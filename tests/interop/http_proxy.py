@@ -120,6 +120,11 @@ def check_secrets(port):
     key = Path("server.key").read_text()
     token = "q7Vx2LmA9sKd4TzR1bYh6NwE3cJu8GpF"
     address = f"tls+tcp://localhost:{port}"
+    for words in ('-key "$S"', '--tls-key="$S"', f"--proxy http://ada:{PASSWORD}@localhost:1"):
+        output = run(f"rpcctl {words} -cert server.pem localhost:{port} list", S=key)[1]
+        assert "..." in output and key.splitlines()[2] not in output, output
+    expect(f"rpcctl {address} health --tls-ca <(true)", False, "--tls-ca", "pipe")
+    expect(f"rpcctl {address} health --tls-ca ca-3f9a1c7e2b.pem", False, "ca-3f9a1c7e2b.pem")
     for program in ("kvd", "paymentd", "petstored", "kvctl", "payctl", "petctl", "rpcctl"):
         flags = set(re.findall(r"--([\w-]*(?:key|token-file|tokens|secrets|password-file|session-file)) FILE", run(f"{program} --help")[1]))
         assert flags, program

@@ -152,10 +152,16 @@ assign_kind(struct http_link *link, bool streams)
             char scratch[RPCRT__ERRNO_SIZE];
             int error = errno;
 
-            if (calls->n_conns > 0 || error == EINPROGRESS) {
+            /* Nothing repeats a dial by a proxy or the program, so its failure
+             * fails the call, as that of a direct one does later. */
+            if (error == EINPROGRESS ||
+                (calls->n_conns > 0 &&
+                 !(calls->is_indirect && why.code != RPCRT_OK))) {
                 return;
             }
-            http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
+            if (calls->n_conns == 0) {
+                http_link_drain(link, HTTP_H1_ADDRESS_LOST, false);
+            }
             fail_call(call,
                       why.code != RPCRT_OK ? why.text
                                            : rpcrt__errno_text(error, scratch),

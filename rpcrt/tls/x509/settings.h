@@ -8,6 +8,11 @@
 #include "core/error.h"
 #include <rpcrt/tls.h>
 
+/* The error for new settings that would trust more peers by an oversight. */
+#define RPCRT__TLS_CA_DROPPED                                                  \
+    "the new TLS settings lack ca_file or ca_pem. Pass all settings, also "    \
+    "those that stay"
+
 /* Check and copy settings, with all their strings. Returns OK, INVALID_ARGUMENT
  * if a file and its text are both given, FAILED_PRECONDITION if a file's name is a
  * secret, or RESOURCE_EXHAUSTED. On failure, `ret_copy` is zero. */

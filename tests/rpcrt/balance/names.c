@@ -92,6 +92,9 @@ look_up(const char *host, const char *service, const struct addrinfo *hints,
     if (host != NULL && strcmp(host, "shop.test") == 0) {
         return look_up_shop(service, hints, found);
     }
+    if (host != NULL && strcmp(host, "here.test") == 0) {
+        return system_look_up()("0.0.0.0", service, hints, found);
+    }
     if (host != NULL && strcmp(host, "nobody.test") == 0) {
         return EAI_NONAME;
     }

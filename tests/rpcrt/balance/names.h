@@ -23,6 +23,9 @@ extern atomic_uint names_answered;
 /* "crowd.test" stands for 300 addresses, of which 127.0.0.1 comes first, and
  * "nobody.test" for none. */
 
+/* "here.test" stands for 0.0.0.0, which reaches this machine but is no loopback
+ * address. */
+
 /* Look-ups of "slow.test" that run. */
 extern atomic_uint names_running;
 

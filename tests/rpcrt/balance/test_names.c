@@ -8,6 +8,7 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const struct rpcrt_channel_options in_turns = {.balancing =
@@ -73,6 +74,23 @@ Test(balance, a_plain_address_finds_the_server_at_any_of_its_name,
     (void)snprintf(address, sizeof address, "tcp://shop.test%s",
                    strrchr(rpcrt_server_address(server, 0), ':'));
     CHANNEL(channel, address, NULL);
+    CALL(call, channel);
+    bed_echo(call, 10);
+}
+
+Test(balance, no_proxy_covers_the_addresses_of_its_names, .timeout = 60)
+{
+    struct probe probe = {.next = NULL};
+    char name[64], proxy[64];
+
+    (void)snprintf(proxy, sizeof proxy, "127.0.0.1:%u",
+                   port_number(port_refusing()));
+    cr_assert(setenv("https_proxy", proxy, 1) == 0 &&
+              setenv("no_proxy", "here.test", 1) == 0);
+    SERVER_OF(server, bed_serve(&probe, "tcp://127.0.0.1:0", NULL, NULL));
+    (void)snprintf(name, sizeof name, "dns:///here.test%s",
+                   strrchr(rpcrt_server_address(server, 0), ':'));
+    CHANNEL(channel, name, &(struct rpcrt_channel_options){.proxy = "env"});
     CALL(call, channel);
     bed_echo(call, 10);
 }

@@ -84,6 +84,12 @@ EACH_TLS_WAY(keys, stay_if_the_new_ones_are_bad)
                  RPCRT_FAILED_PRECONDITION, "key_pem");
     expect_error(rpcrt_channel_replace_tls(channel, &bad),
                  RPCRT_FAILED_PRECONDITION, "cert_pem");
+    bad.ca_pem = NULL;
+    expect_error(rpcrt_server_replace_tls(server, NULL, &bad),
+                 RPCRT_INVALID_ARGUMENT, "ca_pem");
+    expect_error(rpcrt_channel_replace_tls(channel, NULL),
+                 RPCRT_INVALID_ARGUMENT, "ca_pem");
+    bad = server_1;
     bad.key_pem = "";
     expect_error(rpcrt_server_replace_tls(server, NULL, &bad),
                  RPCRT_FAILED_PRECONDITION, "key_pem");

@@ -335,6 +335,36 @@ EACH_WAY(sockets, that_never_come_hold_up_no_deadline_or_close)
 }
 
 static int
+connect_once(void *arg, const char *host, const char *port, int stop_fd)
+{
+    const struct device *device = arg;
+
+    errno = ENOLINK;
+    return device->n_dials == 0 ? connect_device(arg, host, port, stop_fd) : -1;
+}
+
+Test(sockets, that_fail_beside_a_busy_one_fail_their_call)
+{
+    static const struct way way = {.client = "connect",
+                                   .adopting = "http+adopt://far"};
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    atomic_uint n_done = 0;
+
+    DEVICE(device, way_begin(&way), NULL);
+    CHANNEL(channel, device.dialed,
+            &(struct rpcrt_channel_options){.connect_socket = connect_once,
+                                            .connect_socket_arg = &device});
+    CALL_OF(hanging, bed_call(channel, 3600000));
+    probe_hang_start(hanging, &request, bed_done, &n_done);
+    bed_await(&device.probe.n_hanging, 1);
+    CALL(call, channel);
+    expect_in(failure_of(call, RPCRT_UNAVAILABLE), "connect_socket failed");
+    cr_expect_eq(n_done, 0);
+    rpcrt_call_cancel(hanging);
+    bed_await(&n_done, 1);
+}
+
+static int
 open_file(void *arg, const char *host, const char *port, int stop_fd)
 {
     (void)arg, (void)host, (void)port, (void)stop_fd;
