@@ -197,6 +197,9 @@ rule_expect_text(const char *what, const char *value, const char *other,
                  bool same)
 {
     if ((strcmp(value, other) == 0) != same) {
+        if (!same && value[0] == '\0') { /* both are missing */
+            rule_set_harmless(true);
+        }
         rule_broken(rule_text("%s: %s\"%s\"", simplify(what),
                               same ? "" : "not ", other),
                     "\"%s\"", value);
@@ -207,7 +210,7 @@ void
 rule_expect_id(const char *what, const char *value)
 {
     if (strlen(value) != 32 || strspn(value, "0123456789abcdef") != 32) {
-        rule_broken(
+        rule_unserved(
             rule_text("%s: 32 lower-case hexadecimal digits", simplify(what)),
             "\"%s\"", value);
     }
@@ -245,6 +248,9 @@ rule_expect_enum(const char *what, const ProtobufCEnumDescriptor *type,
         protobuf_c_enum_descriptor_get_value(type, expected);
 
     if (value != expected) {
+        if (value == 0) {
+            rule_set_harmless(true);
+        }
         rule_broken(rule_text("%s: %s", simplify(what),
                               wanted == NULL ? "?" : wanted->name),
                     "%s",

@@ -37,7 +37,10 @@ runner_level_parse(const char *text, struct runner_level *ret_level)
         level.kind = RUNNER_FAULTS;
     } else if (text != NULL && strcmp(text, "outage") == 0) {
         level.kind = RUNNER_FAULTS;
-        level.outage = true;
+        level.faults = OUTAGE;
+    } else if (text != NULL && strcmp(text, "elections") == 0) {
+        level.kind = RUNNER_FAULTS;
+        level.faults = OUTAGE | ELECTIONS;
     } else if (text != NULL && strcmp(text, "all") != 0) {
         return false;
     }
@@ -65,7 +68,7 @@ runner_level_has(const struct runner_level *level, const struct rule *rule)
     case RUNNER_TOGETHER:
         return (rule->flags & TOGETHER) != 0;
     case RUNNER_FAULTS:
-        return level->outage || (rule->flags & OUTAGE) == 0;
+        return (rule->flags & (OUTAGE | ELECTIONS) & ~level->faults) == 0;
     case RUNNER_NUMBER:
         return runner_level_of(rule) <= level->number;
     default:

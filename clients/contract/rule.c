@@ -108,10 +108,13 @@ rule_end(enum rule_result result)
     abort();
 }
 
-void
+bool
 rule_set_harmless(bool is_harmless)
 {
+    bool was_harmless = running.is_harmless;
+
     running.is_harmless = is_harmless;
+    return was_harmless;
 }
 
 bool

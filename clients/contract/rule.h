@@ -33,9 +33,10 @@ enum rule_flags {
     REPLICA = 1 << 10, /* the rule runs only with --level replica */
     CACHE = 1 << 11,   /* the rule runs only with --level cache */
     FAULTS = 1 << 5,   /* the rule kills or pauses servers; runs only with
-                          --level faults or outage */
-    OUTAGE = 1 << 6    /* with FAULTS: it fails a majority, so only --level
-                          outage has it */
+                          --level faults, outage or elections */
+    OUTAGE = 1 << 6,   /* with FAULTS: it fails a majority, so --level faults
+                          leaves it out */
+    ELECTIONS = 1 << 7 /* with FAULTS: only --level elections has it */
 };
 
 /* A rule flag for the lowest level, from 1 to 4, that includes the rule. For kv
@@ -323,7 +324,18 @@ _Noreturn void rule_unserved(const char *expected, const char *format, ...)
  * harmless(expect_true(reply->succeeded)). */
 #define harmless(expectation)                                                  \
     (rule_set_harmless(true), (expectation), rule_set_harmless(false))
-void rule_set_harmless(bool is_harmless);
+/* The same, but only if the reply lacks a field, which then is 0. That is a fault of
+ * form, while a wrong value misleads the caller. */
+#define harmless_if_absent(field, expectation)                                 \
+    do {                                                                       \
+        bool was_harmless = rule_set_harmless(true);                           \
+                                                                               \
+        rule_set_harmless(was_harmless || (field) == 0);                       \
+        (expectation);                                                         \
+        rule_set_harmless(was_harmless);                                       \
+    } while (0)
+/* Returns the previous setting. */
+bool rule_set_harmless(bool is_harmless);
 
 /* Skip a rule that doesn't apply to this server. Unlike rule_skip(), this costs
  * no points. */
@@ -351,13 +363,16 @@ void expect_refused(const char *why, enum rpcrt_code code);
 const char *rule_reason(const struct rpcrt_call *call, const char *domain);
 
 /* Check a number, boolean or string, and break the rule if the check fails. The
- * report quotes the source text of `value`. */
+ * report quotes the source text of `value`. A missing enum, and an id of the wrong form, are never unsafe. */
 #define expect_eq(value, other) rule_expect_number(#value, "", value, other)
 #define expect_ne(value, other) rule_expect_number(#value, "not ", value, other)
 #define expect_gt(value, other) rule_expect_number(#value, "> ", value, other)
 #define expect_ge(value, other) rule_expect_number(#value, ">= ", value, other)
 #define expect_lt(value, other) rule_expect_number(#value, "< ", value, other)
 #define expect_le(value, other) rule_expect_number(#value, "<= ", value, other)
+/* Like expect_eq(), for a field of a reply that a server may have left out. */
+#define expect_field(field, other)                                             \
+    harmless_if_absent(field, expect_eq(field, other))
 #define expect_true(value) rule_expect_bool(#value, value, true)
 #define expect_false(value) rule_expect_bool(#value, value, false)
 #define expect_text(value, other) rule_expect_text(#value, value, other, true)

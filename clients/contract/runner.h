@@ -55,9 +55,6 @@ bool runner_start_server(const char *command, bool each,
                          struct rule_report *report);
 void runner_stop_server(void);
 
-/* Print the last lines of the started server's output, if there are any. */
-void runner_print_server_log(FILE *out);
-
 /* Create the control socket pair, over which a rule's process asks the runner
  * to kill, start, pause or resume a server. Call this before the fork. Does
  * nothing without --start. */
@@ -69,6 +66,21 @@ void runner_control_attach(const int control[2], struct rule_server *server);
 /* In the runner, carry out the child's requests on `control` until the child
  * exits. Does nothing if `control` is not open. */
 void runner_control_serve(const int control[2]);
+
+/* -- the output of those servers (server_log.c) ---------------------------- */
+
+/* Create a log for each of `n` servers. Returns false, with errno set, on failure. */
+bool runner_logs_open(size_t n);
+int runner_log_fd(size_t i);
+/* Delete the logs, unless a report has named one. A signal handler may call this. */
+void runner_logs_remove(void);
+
+/* Note that a rule begins. */
+void runner_logs_mark(void);
+/* Print the path of each log that isn't empty, and its last lines: those since the
+ * mark, or regardless of it. */
+void runner_logs_print_rule(FILE *out);
+void runner_logs_print_last(FILE *out);
 
 /* -- levels (level.c) ------------------------------------------------------ */
 
@@ -88,7 +100,8 @@ struct runner_level {
         RUNNER_NUMBER
     } kind;
     unsigned number; /* 1 to 5 with RUNNER_NUMBER; otherwise 0 */
-    bool outage;     /* with RUNNER_FAULTS: a majority may fail too */
+    unsigned
+        faults; /* with RUNNER_FAULTS: which of OUTAGE and ELECTIONS count */
 };
 
 /* Parse the value of --level. A NULL `text` means "all". Returns false if there

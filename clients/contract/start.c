@@ -25,9 +25,6 @@
 #define START_TIMEOUT_MS 30000
 #define PAUSE_MS 20
 
-/* How many bytes from the end of the server's output are shown. */
-#define LOG_TAIL_SIZE 2000
-
 static struct {
     const char *command;
     const struct rule_set *set;
@@ -38,7 +35,6 @@ static struct {
     size_t n_groups;
     volatile pid_t groups[RUNNER_MEMBERS_MAX]; /* process group ids; 0: not
                                                   running */
-    int log;     /* file descriptor of the servers' captured output */
     int control; /* in a rule's process: the socket to the runner */
 } own;
 
@@ -76,6 +72,9 @@ on_signal(int number)
     for (i = 0; i < own.n_groups && getpid() == own.runner_pid; i++) {
         group_signal(i, SIGKILL);
     }
+    if (getpid() == own.runner_pid) {
+        runner_logs_remove();
+    }
     (void)signal(number, SIG_DFL);
     (void)raise(number);
 }
@@ -107,8 +106,8 @@ command_run(size_t i)
     }
     (void)setpgid(0, 0);
     (void)dup2(nothing, STDIN_FILENO);
-    (void)dup2(own.log, STDOUT_FILENO);
-    (void)dup2(own.log, STDERR_FILENO);
+    (void)dup2(runner_log_fd(i), STDOUT_FILENO);
+    (void)dup2(runner_log_fd(i), STDERR_FILENO);
     (void)execl("/bin/sh", "sh", "-c", own.command, (char *)NULL);
     _exit(127);
 }
@@ -240,8 +239,6 @@ runner_start_server(const char *command, bool each, const struct rule_set *set,
                     const struct rule_server *server,
                     struct rule_report *report)
 {
-    FILE *log;
-
     own.command = command;
     own.each = each;
     own.n_groups = each ? server->n_members : 1;
@@ -256,14 +253,18 @@ runner_start_server(const char *command, bool each, const struct rule_set *set,
                        "first, for the judge starts its own");
         return false;
     }
-    log = tmpfile();
-    if (log == NULL || prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0) {
+    if (!runner_logs_open(own.n_groups)) {
+        (void)snprintf(
+            report->actual, RULE_TEXT_SIZE,
+            "--start: can't make a folder for the logs in TMPDIR: %s",
+            strerror(errno));
+        return false;
+    }
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0) {
         (void)snprintf(report->actual, RULE_TEXT_SIZE, "--start: %s",
                        strerror(errno));
         return false;
     }
-    own.log = fileno(log);
-    (void)fcntl(own.log, F_SETFD, FD_CLOEXEC);
     signals_catch();
     return groups_start();
 }
@@ -276,28 +277,7 @@ runner_stop_server(void)
     for (i = 0; i < own.n_groups; i++) {
         group_end(i);
     }
-}
-
-void
-runner_print_server_log(FILE *out)
-{
-    char text[LOG_TAIL_SIZE + 1];
-    off_t end = own.command == NULL ? 0 : lseek(own.log, 0, SEEK_END);
-    ssize_t size = end <= 0
-                       ? 0
-                       : pread(own.log, text, LOG_TAIL_SIZE,
-                               end > LOG_TAIL_SIZE ? end - LOG_TAIL_SIZE : 0);
-    const char *begin = text;
-
-    if (size <= 0) {
-        return;
-    }
-    text[size] = '\0';
-    if (end > LOG_TAIL_SIZE && strchr(text, '\n') != NULL) {
-        begin = strchr(text, '\n') + 1;
-    }
-    (void)fprintf(out, "The last that the server has printed:\n%s%s", begin,
-                  text[size - 1] == '\n' ? "" : "\n");
+    runner_logs_remove();
 }
 
 /* -- requests from a running rule ------------------------------------------ */

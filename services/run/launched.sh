@@ -108,6 +108,8 @@ core_export() {
 # runs in a separate folder, so each member has its own link to N.
 cluster_write() {
     mkdir "kvd-$1"
+    page_port=0
+    [ -z "${PUBLISH-}" ] || page_port=$((panel_port + $1))
     for to in 1 2 3; do
         [ "$to" = "$1" ] || echo "link kvd-$1 kvd-$to ipc://$PWD/kvd-$1/kvd-$to.socket" \
             "ipc://$PWD/kvd-$to/peer.socket" >&3
@@ -118,7 +120,7 @@ PATH='$programs':\$PATH
 cd '$PWD/kvd-$1' && echo \$\$ >../kvd-$1.pid
 exec kvd --engine raft --data ../kv-$1 --tokens ../kvd.tokens \\
     --listen 'ipc://$PWD/kv-$1.sock' --log-calls $store_flags \\
-    --listen http://127.0.0.1:0 --http-origin $origin \\
+    --listen http://127.0.0.1:$page_port --http-origin $origin \\
     --peer-listen ipc://peer.socket --advertise ipc://kvd-$1.socket \\
     --peer-token-file ../kv-keeper.token --slow-motion --log-entries 50
 SCRIPT

@@ -5,6 +5,7 @@
 # store.sh. The shop uses free ports of 127.0.0.1 and a temporary folder, which is deleted
 # afterwards.
 #   PORT     the shop's port; the control panel gets the next one
+#   PUBLISH  a container's own IP address, at which PORT and the next four are served too
 #   BROWSER  the command that opens the control panel on a desktop, or "none"
 #   CORE     the cluster's Raft core: one for all members, or one for each, with commas
 #
@@ -24,8 +25,15 @@ scripts=$(cd "$(dirname "$0")" && pwd)
     exit 1
 }
 catalogue=$(cd "$scripts/../.." && pwd)/clients/catalogue.json
+case ${PUBLISH:+${PORT:+both}:}${PUBLISH-} in
+'' | both:[1-9]*) ;;
+*)
+    echo "PUBLISH=$PUBLISH: expected a container's own IP address, and PORT too" >&2
+    exit 2
+    ;;
+esac
 if [ -n "${PORT-}" ]; then
-    sh "$scripts/ports.sh" "$PORT"
+    sh "$scripts/ports.sh" "$PORT" ${PUBLISH:+5}
     shop_port=$PORT panel_port=$((PORT + 1))
 fi
 : "${LEVEL:=raft}"
@@ -56,6 +64,8 @@ finish() {
     trap '' HUP INT TERM
     on_failure "$last" "$dir"
     launcher_stop
+    # shellcheck disable=SC2086 # several words
+    [ -z "${forwarders-}" ] || { kill $forwarders 2>/dev/null || true; wait $forwarders || true; }
     rm -rf "$dir"
     exit "$last"
 }
@@ -68,6 +78,20 @@ say() {
     [ ! -t 1 ] || printf '\r\033[K%s' "$1"
 }
 
+# Forward the pages' ports from the address $1, because a container's published ports lead there.
+# The servers stay on 127.0.0.1, so their checks of the host and the origin stay the same.
+publish() {
+    for port in $(seq "$PORT" $((PORT + 4))); do
+        setpriv --pdeathsig TERM rpcproxy --listen "tcp://$1:$port" --target "tcp://127.0.0.1:$port" \
+            >"publish-$port.out" 2>&1 </dev/null 3>&- &
+        forwarders="${forwarders-} $!"
+        until grep -qs 'listening on' "publish-$port.out"; do
+            kill -0 $! 2>/dev/null || { say '' && cat "publish-$port.out" >&2 && exit 1; }
+            sleep 0.02
+        done
+    done
+}
+
 say 'Making certificates, tokens and cards'
 [ ! -w "$programs/.." ] || made_certs=$programs/../certs
 three_files
@@ -77,6 +101,7 @@ store_start
 say 'Starting the payment service and the shop'
 shop_routes=yes
 start_two
+[ -z "${PUBLISH-}" ] || publish "${PUBLISH%% *}"
 say 'Filling the shop'
 export PETCTL_SESSION_FILE="$dir/session"
 petctl login sam --password-file sam.password >/dev/null

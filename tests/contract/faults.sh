@@ -75,11 +75,11 @@ cluster() {
     members_stop
     members=$(seq -f "ipc://$at%g" "$1") kept=$2
     shift 2
-    judge 0 $members --level outage --timeout 30s --start "$member" "$@"
-    says ": $kept kept, 0 broken, 0 left out\$"
+    judge 0 $members --level elections --timeout 30s --start "$member" "$@"
+    says ": $kept kept, 0 broken, "
 }
 if [ -n "$all" ]; then
-    cluster 3 14
+    cluster 3 16
     cluster 5 14
 else
     cluster 3 6 --rule 'the_others*' --rule '*it_missed' --rule 'one_txn*' --rule '*all_servers*'
@@ -122,8 +122,18 @@ if [ -n "$all" ]; then
     found '*is_killed' 'wait for all' 's/^MAJORITY = .*/MAJORITY = len(PORTS)/'
     found '*is_paused' 'wait for all' 's/args=\[port\]).start()/args=[port]).run()/; s/timeout=5/timeout=60/'
     rm -f member-*.json
-    judge 0 $servers --level outage --start "exec python3 $solutions/member.py \$SERVER $ports"
+    judge 0 $servers --level elections --start "exec python3 $solutions/member.py \$SERVER $ports"
 fi
+
+# The report has each server's output during the broken rule, and the path of all of it.
+sed 's/^        call, seen = .*/&; print("at", NUMBER, "\\33[2J", flush=True); method is kv.METHODS["Put"] and request["typo"]/' \
+    "$solutions/member.py" >wrong.py
+TMPDIR=$dir judge 1 $servers --level faults --timeout 1s --rule '*is_killed' \
+    --start "echo early; exec python3 wrong.py \$SERVER $ports"
+says "^ +KeyError: 'typo'\$"
+says '^ +at 1 \?\[2J$'
+! grep -q early out || { echo 'faults.sh: the report has output from before the rule' && exit 1; }
+grep -q early "$(sed -n 's/.* by server 3; its whole log is //p' out)"
 
 # One process with all three ports: killing "server 1" must not leave its port open.
 judge 1 $servers --level faults --rule '*is_killed' --start \
@@ -143,3 +153,5 @@ for level in together 5 all; do
 done
 judge 0 ipc://a ipc://b ipc://c --list --level faults
 ! grep -q '	outage	' out || { echo 'faults.sh: level faults kills a majority' && exit 1; }
+judge 0 ipc://a ipc://b ipc://c --list --level outage
+[ "$(grep -c . out)" -eq 14 ] || { echo 'faults.sh: level outage has other rules' && exit 1; }

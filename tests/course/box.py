@@ -1,12 +1,15 @@
 """Mark one hand-in in the sandbox. The teacher's mark.py and the students' check.py share this."""
 
+import contextlib
 import dataclasses
 import hashlib
 import io
 import json
 import os
+import random
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tarfile
@@ -15,6 +18,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, NamedTuple, NoReturn
 
+import logs
 import sandbox
 from plan import SIMULATED, Failure, Part
 
@@ -27,6 +31,7 @@ class Result(NamedTuple):
     why: str
     text: str = ""
     unstarted: bool = False  # not marked because the hand-in can't start; otherwise the machine failed
+    logs: dict[str, str] = {}  # of the servers, by file name
 
     def points(self, part: Part) -> int | str:
         """Round down, so that only a part without faults has all its points."""
@@ -39,11 +44,19 @@ class Result(NamedTuple):
         return f"{part.name} {part.level}: not marked yet, {cause}: {self.why}"
 
 
+class NoSandbox(Failure):
+    """This machine can't make the sandbox."""
+
+
 class Box:
     """The sandbox, with the tools in a folder that any user can read."""
 
+    progress: Callable[[str], None] = staticmethod(lambda text: None)  # is told how far a long part is
+
     def __init__(self, folder: Path, programs: Path, limits: sandbox.Limits, hide: list[Path]) -> None:
         self.limits = limits
+        self.folder = folder
+        self.doing = ""
         (folder / "bin").mkdir()
         for name in sandbox.TOOLS:
             if (programs / name).exists():  # a plan may need only some
@@ -66,22 +79,35 @@ class Box:
                                 "--clear-groups"]
         self.probe()
 
+    @contextlib.contextmanager
+    def entered(self, command: list[str]) -> Iterator[list[str]]:
+        """Yield the words that run a command in the outer sandbox."""
+        yield self.command + command
+
     def run(self, command: list[str], given: IO[bytes] | None = None, output: IO[bytes] | None = None) -> str:
         """Run a command in the outer sandbox. If it fails, return the last line of its errors."""
-        done = subprocess.run(self.command + command, stdin=given or subprocess.DEVNULL,
-                              stdout=output or subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
-                              errors="replace", check=False)
-        if done.returncode == 0:
-            return ""
-        return (done.stderr.strip() or f"exit code {done.returncode}").splitlines()[-1]
+        error = ""
+        with self.entered(command) as words, subprocess.Popen(
+                words, stdin=given or subprocess.DEVNULL, stdout=output or subprocess.DEVNULL,
+                stderr=subprocess.PIPE, text=True, errors="replace") as process:
+            try:
+                for line in process.stderr or ():
+                    if line.startswith("progress "):
+                        self.progress(f"{self.doing}: {line.removeprefix('progress ').strip()}")
+                    else:
+                        error = line.strip() or error
+                process.wait()
+            finally:
+                process.terminate()
+        return "" if process.returncode == 0 else error or f"exit code {process.returncode}"
 
     def probe(self) -> None:
         error = "bwrap is missing: install bubblewrap" if shutil.which("bwrap") is None else self.run(
             ["sh", "-c", "mkdir /disk/group /disk/tmp && enter true"])
         if error:
-            raise Failure(f"no sandbox can be made here, so nothing was marked: {error}\n"
-                          "It needs user namespaces, which containers and some systems forbid. "
-                          "Use a Debian machine, or a virtual one.")
+            raise NoSandbox(f"no sandbox can be made here, so nothing was marked: {error}\n"
+                            "It needs user namespaces, which containers and some systems forbid. "
+                            "Use a Debian machine, or a virtual one.")
 
     def judge(self, part: Part, archive: IO[bytes]) -> Result:
         """Run a part once, or twice if the machine fails. BUILD replaces the archive's content."""
@@ -106,7 +132,9 @@ class Box:
     def mark(self, part: Part, archive: IO[bytes]) -> Result:
         """Return the worst of several runs, since a race can go well by chance. Simulated days can't."""
         results: list[Result] = []
-        for _ in range(1 if part.name in SIMULATED else self.limits.runs):
+        n_runs = 1 if part.name in SIMULATED else self.limits.runs
+        for number in range(1, n_runs + 1):
+            self.doing = f"{part.name} {part.level}, run {number} of {n_runs}"
             results.append(self.judge(part, archive))
             if not results[-1].share:
                 return results[-1]
@@ -114,6 +142,38 @@ class Box:
         if any(result.share != worst.share for result in results):
             return worst._replace(why=f"{worst.why}, in the worst of {len(results)} runs that differed")
         return worst
+
+
+class OpenBox(Box):
+    """No sandbox, for a student's own code. It has the student's rights, and only a limit on time."""
+
+    def probe(self) -> None:
+        pass
+
+    @contextlib.contextmanager
+    def entered(self, command: list[str]) -> Iterator[list[str]]:
+        # The path goes into commands without quotes, so don't use TMPDIR.
+        with tempfile.TemporaryDirectory(prefix="check-", dir="/tmp", ignore_cleanup_errors=True) as root:
+            for name in (*sandbox.DISKS, "/built", "/log", "/judge", "/box"):
+                os.mkdir(root + name)
+            Path(root, "box/enter").write_text(sandbox.unprotected(root))
+            Path(root, "box/enter").chmod(0o755)
+            # End the servers that part.py leaves behind. They are in the new session's process group.
+            script = 'exec 3<&0; trap : TERM; "$@" <&3 & wait $!; code=$?; kill 0; exit $code'
+            yield ["env", f"COURSE_ROOT={root}", f"COURSE_PORT={free_ports(4)}",
+                   f"PATH={self.folder}/bin:{os.environ.get('PATH', sandbox.PATH)}",
+                   "setsid", "sh", "-c", script, "sh",
+                   *(word.replace("/box/", f"{self.folder}/") for word in command)]
+
+
+def free_ports(n: int) -> int:
+    """Return the first of some free ports in a row, below those of outgoing connections."""
+    while True:
+        first = random.randrange(10000, 30000)
+        with contextlib.suppress(OSError):
+            for port in range(first, first + n):
+                socket.create_server(("127.0.0.1", port)).close()
+            return first
 
 
 def pack(folder: Path, archive: IO[bytes], limit: int) -> str:
@@ -156,6 +216,7 @@ def mark_group(box: Box, parts: list[Part], folder: Path, cache: Path) -> Iterat
             if path.exists():
                 yield Result(*json.loads(path.read_text()))
                 continue
+            box.doing = "./build"
             built = built or box.judge(BUILD, archive)
             result = box.mark(part, archive) if built.share == 1 else built
             if result.share is not None:
@@ -164,13 +225,23 @@ def mark_group(box: Box, parts: list[Part], folder: Path, cache: Path) -> Iterat
             yield result
 
 
-def details(parts: list[Part], results: list[Result]) -> list[str]:
-    """Return the report on each part with a fault. A failed build is reported only once."""
+def details(parts: list[Part], results: list[Result], folder: Path, shown: str) -> list[str]:
+    """Return the report on each part with a fault. A failed build is reported only once.
+
+    The servers' logs go below `folder`, which the reports call `shown`.
+    """
     titles: dict[str, list[str]] = {}
     for part, result in zip(parts, results):
         if result.share != 1 and result.text:
-            titles.setdefault(result.text, []).append(f"{part.name} {part.level}")
+            name = f"{part.name}-{part.level}"
+            text = logs.save(result.logs, result.text, folder / name, f"{shown}/{name}")
+            titles.setdefault(text, []).append(f"{part.name} {part.level}")
     return [f"\n== {', '.join(names)}\n\n{text}" for text, names in titles.items()]
+
+
+def show_in_place(text: str) -> None:
+    """Replace the terminal's current line."""
+    print(f"\r\033[K{text}", end="", file=sys.stderr, flush=True)
 
 
 def run_main(name: str, main: Callable[[], int], stopped: str) -> NoReturn:

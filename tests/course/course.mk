@@ -6,10 +6,14 @@
 mark market: export COURSE_GROUPS = $(value GROUPS)
 
 handout-programs: with-core $(RAFTSIM) $(ACTORSIM) $(LESSONBIN)
+# Only the command line's ARCH counts, because other tools put one in the environment.
+HANDOUT_ARCH = $(if $(filter command,$(origin ARCH)),$(filter-out $(shell dpkg --print-architecture),$(ARCH)))
 handout:
-	$(Q)sh .ci/install build course
+	$(Q)test -z '$(filter-out arm64,$(HANDOUT_ARCH))' || \
+	    { echo 'handout: ARCH=$(ARCH): expected arm64, or this machine'"'"'s architecture' >&2; exit 2; }
+	$(Q)sh .ci/install build course $(HANDOUT_ARCH:%=aarch64)
 	$(SUBMAKE) handout-programs
-	$(Q)sh tests/course/handout.sh $(O) "$${TO:-$(BUILD)}" "$$PLAN"
+	+$(Q)sh tests/course/$(if $(HANDOUT_ARCH),foreign.sh $(BUILD),handout.sh $(O)) "$${TO:-$(BUILD)}" "$$PLAN"
 
 mark:
 	$(Q)test -n "$$PLAN" && test -n "$$COURSE_GROUPS" || \

@@ -5,20 +5,23 @@ Exit code: 0 if everything was marked, 1 if some part wasn't, 2 if nothing could
 """
 
 import os
+import shutil
 import sys
 import tempfile
 from pathlib import Path
 
 import alike
 import sheet
-from box import Box, Result, details, mark_group, run_main
+from box import Box, Result, details, mark_group, run_main, show_in_place
 from plan import Failure, Part, read_plan
 
 
-def letter(name: str, parts: list[Part], results: list[Result]) -> str:
-    """Write the feedback for a group."""
+def letter(name: str, parts: list[Part], results: list[Result], folder: Path) -> str:
+    """Write the feedback for a group. Its servers' logs go to NAME-logs in `folder`."""
+    shutil.rmtree(folder / f"{name}-logs", ignore_errors=True)
+    reports = details(parts, results, folder / f"{name}-logs", f"{sheet.printable(name)}-logs")
     lines = [result.summary(part) for part, result in zip(parts, results)]
-    return "\n".join([f"Marks for {sheet.printable(name)}\n", *lines, *details(parts, results)]) + "\n"
+    return "\n".join([f"Marks for {sheet.printable(name)}\n", *lines, *reports]) + "\n"
 
 
 def mark_all(box: Box, parts: list[Part], folders: list[Path], out: Path) -> list[tuple[str, Result]]:
@@ -33,9 +36,10 @@ def mark_all(box: Box, parts: list[Part], folders: list[Path], out: Path) -> lis
         points = [result.points(part) for part, result in zip(parts, results)]
         row: list[str | int] = [folder.name, *points]
         row.append("?" if "?" in points else sum(map(int, points)))
+        box.progress("")
         print(sheet.line(row, head, width), flush=True)
         (out / "groups" / f"{folder.name}.txt").write_text(
-            letter(folder.name, parts, results), "utf-8", "replace")
+            letter(folder.name, parts, results, out / "groups"), "utf-8", "replace")
         rows.append([*row, ". ".join(f"{title}: {result.why}"
                                      for title, result in zip(head[1:], results) if result.share != 1)])
         sheet.write(out / "marks", rows)
@@ -53,6 +57,8 @@ def main() -> int:
     out = Path(f"{os.path.abspath(groups)}-marks")
     with tempfile.TemporaryDirectory(prefix="mark.") as folder:
         box = Box(Path(folder), programs, limits, [groups.resolve().parent])
+        if sys.stderr.isatty():
+            box.progress = show_in_place
         for name in ".kept", "groups":
             (out / name).mkdir(parents=True, exist_ok=True)
         unmarked = mark_all(box, parts, folders, out)

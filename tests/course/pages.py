@@ -10,7 +10,7 @@ from pathlib import Path
 
 LINK = re.compile(r"(?ms)^```.*?^```|!?\[((?:[^\[\]]|\[[^\[\]]*\])*)\]\(([^)\s]*)\)")
 # The sections in which the reader changes a C program, or the interface that it is compiled from.
-IN_C = re.compile(r"(?m)^## (?:Change it|A core in C)\n\n(?=(?:(?!## ).*\n)*?.*"
+IN_C = re.compile(r"(?m)^## (?:Change it|A core in C|Repair it in C)\n\n(?=(?:(?!## ).*\n)*?.*"
                   r"(?:tests/lessons/\S+\.(?:c|proto)\b|`raft\.c`))")
 NEEDS_COMPILER = ("This exercise needs a C compiler and rpcrt's source code. The course archive has "
                   "neither,\nso predict the result, and ask your teacher to show it.\n\n")

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from sandbox import Limits
 
 NUMBERS = ["1", "2", "3", "4", "5"]
-LEVELS = {"payment": NUMBERS, "kv": [*NUMBERS, "replica", "cache", "together", "faults", "outage"],
+LEVELS = {"payment": NUMBERS, "kv": [*NUMBERS, "replica", "cache", "together", "faults", "outage", "elections"],
           "petstore": ["basic", "lossy", "all"],
           "actors": ["deliver", "reorder", "lose", "crash"],
           "raft": ["election", "log", "restart", "snapshot", "all"]}

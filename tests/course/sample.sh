@@ -24,7 +24,7 @@ groups() {
         mkdir "$group"
         cp "$tests"/course/solutions/*.py "$tests/examples/payment.py" "$tests/examples/raft.py" \
             "$tests/contract/stores.py" "$group"
-        rm "$group/raft_member.py"
+        rm "$group/raft_member.py" "$group/agreed.py"
         change "$group/stores.py" 's/"127.0.0.1", 0/"127.0.0.1", int(sys.argv[2 + copies.index(each)])/'
         cat >"$group/run" <<'END'
 #!/bin/sh

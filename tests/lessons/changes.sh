@@ -1,7 +1,7 @@
 #!/bin/sh
 # Make the changes that the pages propose, in a copy, and expect each claim to be false.
 #   sh tests/lessons/changes.sh BUILT [N...]
-# BUILT is as for lesson.sh. Not here: lessons 3 and 16, whose changes rebuild half of the
+# BUILT is as for lesson.sh. Not here: lesson 3 and the C of lesson 16, which rebuild half of the
 # project, and 17 and 21, where students write a program.
 set -u
 lessons=$(cd "$(dirname "$0")" && pwd)
@@ -64,7 +64,8 @@ change 13 13-alike/balances.c \
     's/call_balance("ipc:\/\/far-bank.socket")/raw_balance("far-raw.socket")/'
 # shellcheck disable=SC2016 # as it is in the script
 change 14 14-copies/lose.sh 's/--ack "$1"/--ack async/'
-change 15 15-agreement/witnesses.c 's/MACHINES = 3/MACHINES = 4/'
+change 15 15-agreement/README.md 's/^witnesses 3/witnesses 4/'
+change 16 16-raft/README.md '/^raftsim/s/--core lesson/--core raft/'
 change 18 18-clocks/branch.c "/Lamport's rule/d"
 change 19 19-two-phase/seller.c '/give the money back/d'
 change 20 20-comeback/replicas.c '/->epoch == replica->epoch/d'

@@ -82,6 +82,9 @@ found snapshot 'send InstallSnapshot instead' keeps 's/del self.log\[:event.*/pa
 found snapshot 'though everything works' never 's/self.send(other, "InstallSnapshot")/pass/'
 # Random days report a violation of safety, whether a rule or the check of an answer finds it.
 found election 'violates safety' generous 's/self.vote in (None, message."from".)/True/'
+# The diagram ends with the vote that makes the second leader.
+grep -E '^ +[0-9.]+  [|*]' out | tail -n 3 | grep -qE '[<>].* RequestVoteReply term [0-9]+, granted' ||
+    { echo 'steps.sh: the diagram lacks the last vote' && failed=1; }
 found log 'violates safety' ahead 's/"commit": self.commit/& + 9/'
 
 # The command that a finding ends with shows the same finding.

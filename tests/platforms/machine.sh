@@ -3,9 +3,8 @@
 # qemu-user.
 #   sh tests/platforms/machine.sh BUILD armhf|mipsel|i386|s390x|aarch64|musl
 # BUILD has this machine's plugin and tests/small/mirror. BUILD/armhf keeps what was built, and the
-# libraries of that machine. apt gets them with a state of its own, so this machine gets no other
-# architecture. If the compiler, qemu or the libraries are missing, the script says so and exits
-# with 77.
+# libraries of that machine. If the compiler, qemu or the libraries are missing, the script says so
+# and exits with 77.
 set -eu
 cd "$(dirname "$0")/../.."
 
@@ -47,30 +46,18 @@ leave_out() {
     exit 77
 }
 
-# apt-get for that architecture, with its state in $build/apt.
-foreign_apt() {
-    apt-get -q -o APT::Architecture="$arch" -o APT::Architectures::="$arch" \
-        -o Dir::State="$build/apt" -o Dir::State::lists="$build/apt/lists" \
-        -o Dir::State::status=/dev/null -o Dir::Cache="$build/apt/cache" \
-        -o Acquire::Languages=none -o APT::Sandbox::User=root "$@"
-}
-
 unpack_libraries() {
     set -- libprotobuf-c-dev libmbedtls-dev
     if [ -n "$http" ]; then
         set -- "$@" libssl-dev libnghttp2-dev zlib1g-dev
         [ ! -e /usr/include/llhttp.h ] || set -- "$@" libllhttp-dev
     fi
-    mkdir -p "$build/apt/debs" "$build/apt/lists/partial" "$build/apt/cache/archives/partial"
-    if ! foreign_apt update || ! (cd "$build/apt/debs" && foreign_apt download "$@"); then
+    if ! sh tests/platforms/libraries.sh "$arch" "$root" "$@"; then
         [ "$arch" != mipsel ] || why='; Debian 12 is the last release that has them'
         leave_out "this machine's mirror has no libraries for $arch${why:-}"
     fi
-    for deb in "$build"/apt/debs/*.deb; do
-        dpkg-deb -x "$deb" "$root"
-    done
     # The archives beside these are what a program of its own machine needs.
-    rm -rf "$root/usr/lib/$libraries"/*.so "$build/apt"
+    rm -rf "$root/usr/lib/$libraries"/*.so
 }
 
 # musl-gcc searches none of this machine's folders. Debian's protobuf-c needs nothing that only
@@ -86,7 +73,7 @@ for program in "$cc" $qemu; do
     command -v "$program" >/dev/null || leave_out "there is no $program"
 done
 if [ ! -e "$root/done" ]; then
-    rm -rf "$root" "$build/apt"
+    rm -rf "$root"
     mkdir -p "$root"
     if [ "$machine" = musl ]; then link_libraries; else unpack_libraries; fi
     touch "$root/done"

@@ -124,6 +124,6 @@ CONTRACT(writes_at_once_are_all_counted)
         }
         expect_call(RPCRT_OK, kv_range(c->call, &request, &page));
         expect_text(keeping_text(c, page), rule_text("a=%u", last));
-        expect_eq(page->entries[0]->version, (round + 1) * CLIENTS);
+        expect_field(page->entries[0]->version, (round + 1) * CLIENTS);
     }
 }

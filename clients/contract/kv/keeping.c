@@ -57,9 +57,9 @@ void
 keeping_expect_next(uint64_t revision, uint64_t before, unsigned n)
 {
     if (rule_server()->alone) {
-        expect_eq(revision, before + n);
+        expect_field(revision, before + n);
     } else {
-        expect_ge(revision, before + n);
+        harmless_if_absent(revision, expect_ge(revision, before + n));
     }
 }
 

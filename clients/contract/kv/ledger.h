@@ -35,5 +35,11 @@ void ledger_expect_page(struct faults *c, const struct member *at,
                         const Kv__V1__RangeReply *page, const char *hint);
 /* Expect that of a read at each running server, starting with the victim. */
 void ledger_expect(struct faults *c, const char *hint);
+#define LEDGER_HINT_RESTARTED                                                  \
+    "Does a restarted server answer before it has caught up?"
+
+/* Make the victim the leader, if there is such a thing: leave it with servers that
+ * have missed the change `name`. */
+void ledger_promote_victim(struct faults *c, const char *name);
 
 #endif

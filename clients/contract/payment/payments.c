@@ -107,13 +107,13 @@ CONTRACT(money_comes_back_in_parts_up_to_what_was_captured)
                     paying_refund(c, RED, paying_key(c, "c"), id, 501));
     expect_done(paying_refund(c, RED, paying_key(c, "d"), id, 200));
     expect_state(CAPTURED);
-    expect_eq(c->payment.refunded_minor, 200);
+    expect_field(c->payment.refunded_minor, 200);
     expect_rejected(FAILED, "AMOUNT_TOO_LARGE",
                     paying_refund(c, RED, paying_key(c, "e"), id, 301));
     expect_done(paying_refund(c, RED, paying_key(c, "f"), id, 0));
     expect_state(REFUNDED);
-    expect_eq(c->payment.captured_minor, 500);
-    expect_eq(c->payment.refunded_minor, 500);
+    expect_field(c->payment.captured_minor, 500);
+    expect_field(c->payment.refunded_minor, 500);
     expect_eq(paying_balance(c, &card).available, 1000);
     expect_eq(paying_earned(c, RED, "EUR"), before);
 }

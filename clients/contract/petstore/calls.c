@@ -133,7 +133,8 @@ shopping_cart(struct shopping *c, enum shopping_who who, int64_t *ret_total)
         text = rule_text("%s%s%s", text, i == 0 ? "" : " ",
                          strlen(id) > skip ? id + skip : "?");
     }
-    expect_text(reply->cart->total->currency, "EUR");
+    harmless_if_absent(reply->cart->total->currency[0],
+                       expect_text(reply->cart->total->currency, "EUR"));
     *ret_total = reply->cart->total->minor;
     return text;
 }

@@ -10,7 +10,7 @@ expect_cart(struct shopping *c, enum shopping_who who, const char *pets,
     int64_t came;
 
     expect_text(shopping_cart(c, who, &came), pets);
-    expect_eq(came, total);
+    expect_field(came, total);
 }
 
 CONTRACT(a_cart_keeps_pets_in_the_order_in_which_they_came)

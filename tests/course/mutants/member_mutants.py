@@ -1,4 +1,4 @@
-"""Mistakes in a store that tolerates faults, for `kv faults` and `kv outage`."""
+"""Mistakes in a store that tolerates faults, for `kv faults`, `outage` and `elections`."""
 
 from mutant import Edit, Mutant, Subject, right
 
@@ -6,6 +6,7 @@ BASE = ["course/solutions/kv.py", "course/solutions/web.py"]
 RAFT = Subject("kv", "faults", [*BASE, "course/solutions/raft_member.py"], 'exec python3 raft_member.py "$@"')
 PAXOS = Subject("kv", "faults", [*BASE, "course/solutions/member.py"], 'exec python3 member.py "$@"')
 RAFT_OUTAGE, PAXOS_OUTAGE = RAFT._replace(level="outage"), PAXOS._replace(level="outage")
+RAFT_ELECTIONS, PAXOS_ELECTIONS = RAFT._replace(level="elections"), PAXOS._replace(level="elections")
 
 
 def only(subject: Subject, *rules: str) -> Subject:
@@ -50,12 +51,15 @@ LEADER_READS_ALONE = raft("            self.waiting[len(self.log)] = result\n", 
 FORWARDS_AGAIN = (raft('"Propose", call, 2)', '"Propose", call, 0.2)')
                   + raft("""unavailable("the leader doesn't answer") if""", "self.route(call) if"))
 REPLY_BY_INDEX = raft("while self.waiting:", "while False:")
+NO_EMPTY_ENTRY = (raft('self.write(len(self.log), {"term": self.term})', "pass")
+                  + raft("other, self.term, len(self.log) - 1)", "other, self.term, len(self.log))"))
 DISK = "on the disks of a majority"
 
 MUTANTS = [
-    right("raft", RAFT_OUTAGE),
-    right("raft-slow-election", RAFT_OUTAGE, election(3)),
-    right("paxos", PAXOS_OUTAGE),
+    right("raft", RAFT_ELECTIONS),
+    right("raft-slow-election", RAFT_ELECTIONS, election(3)),
+    right("raft-without-empty-entry", only(RAFT_ELECTIONS, "a_term*", "copies*"), NO_EMPTY_ENTRY),
+    right("paxos", PAXOS_ELECTIONS),
 
     # With one server down at a time, a disk is missed only if a restart is faster than an election.
     Mutant("never-saves", RAFT, NEVER_SAVES + election(2), says=DISK),
@@ -92,6 +96,11 @@ MUTANTS = [
     Mutant("forgets-term", only(RAFT_OUTAGE, "any_majority*", "a_minority*"),
            raft('self.term, self.vote = record["term"], record["vote"]', "pass")),
     Mutant("empties-journal", only(RAFT_OUTAGE, "*all_servers*"), raft('FILE.open("a"', 'FILE.open("w"')),
+
+    Mutant("term-from-log", only(RAFT_ELECTIONS, "a_term*"),
+           raft("        self.load()\n", '        self.load()\n        self.term, self.vote = self.log[-1]["term"], 0\n')),
+    Mutant("figure-8", only(RAFT_ELECTIONS, "copies*"),
+           NO_EMPTY_ENTRY + raft('if self.log[agreed]["term"] == term:', "if True:")),
 
     Mutant("paxos-first-promise", only(PAXOS, "a_restarted*", "*servers_fail"),
            paxos('max(promises, key=lambda promise: list(promise["accepted"]))', "promises[0]")),

@@ -23,6 +23,8 @@ def race(name: str, before: str) -> Mutant:
 
 MUTANTS = [
     right("right", PAYMENT, ci=True),
+    Mutant("balance-without-available", PAYMENT, [("payment.py", '("available", posted - held)', '("available", 0)')],
+           most=99, says=r"(?s)\A(?!.*violates safety)", ci=True),
     Mutant("wrong-scheme", PAYMENT, [("payment.py", '"mastercard"', '"master"')], most=99, least=80),
     Mutant("wrong-reason", PAYMENT, [("payment.py", "INSUFFICIENT_FUNDS", "NO_MONEY")], most=99, least=80),
 

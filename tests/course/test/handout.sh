@@ -12,7 +12,7 @@ solutions_in() {
     for solution in "$top"/tests/examples/*.py "$top"/tests/examples/*.mjs "$top"/tests/contract/stores.py \
         "$top"/tests/course/solutions/*.* "$top"/services/*/*.c "$top"/services/*/*/*.c \
         "$top"/services/kv/raft/core/*.c; do
-        echo "$solution"
+        case $solution in */web.py | */Web.java) ;; *) echo "$solution" ;; esac # these solve no task
     done | xargs awk 'FILENAME == "theirs" { had[$0]; next }
         { sub(/^ */, "") }
         length($0) > 35 { long[FILENAME]++; same[FILENAME] += $0 in had }
@@ -34,7 +34,9 @@ find rpcrt-course -name '*.md' -exec grep -Ho '](\([^):#]\+\)[)#]' {} + | sed 's
 ! grep -r 'not in this archive' rpcrt-course/*.md rpcrt-course/tests/lessons \
     rpcrt-course/clients/rpcrt-contract.md >out || fail 'the archive lacks a page that students need'
 # The students' page lists exactly the lessons whose exercise has no note.
-plain=$(grep -L 'needs a C compiler' rpcrt-course/tests/lessons/*/README.md |
+plain=$(for page in rpcrt-course/tests/lessons/*/README.md; do
+    grep -A 2 '^## Change it' "$page" | grep -q 'needs a C compiler' || echo "$page"
+done |
     sed 's|.*/lessons/0*||; s/-.*//' | xargs | sed 's/ /, /g; s/\(.*\),/\1 and/')
 has rpcrt-course/README.md "exercises of lessons $plain need no"
 
@@ -55,6 +57,47 @@ if has_sandbox; then
     checked 2 GROUP='Zoé & Léa' PART='kv 3'
     has out '^kv 3: 7 of 15 points .*safety was violated' '^BROKEN'
 fi
+
+# Without a sandbox it refuses, unless it is told otherwise. A traceback is in the report and in a file.
+mkdir -m 755 refusing-too
+printf '#!/bin/sh\nexit 1\n' >refusing-too/bwrap
+chmod 755 refusing-too/bwrap "$dir"
+cp -R groups/green typo
+sed -i 's/^def holds.*/&\n    compare["a_typo"]/' typo/kv.py
+printf '#!/bin/sh\nsleep 11\n' >typo/build
+(
+    export PATH="$dir/refusing-too:$PATH" TMPDIR="$dir"
+    checked 2 GROUP=typo PART='kv 3'
+    has out 'no sandbox can be made here' 'own code only, add SANDBOX=no'
+    checked 2 GROUP=typo PART='kv 3' SANDBOX=no
+    has out "^ +KeyError: 'a_typo'" '^  \./build: 1[0-9] s$'
+    has "$(sed -n 's/.*its whole log is //p' out | head -n 1)" 'listening on' a_typo
+    checked 0 GROUP=groups/green PART=petstore SANDBOX=no
+    checked 0 GROUP=groups/green PART='kv replica' SANDBOX=no
+)
+
+# The control panel works at a container's own address, with its secret and its check of the origin.
+port=0
+until sh rpcrt-course/services/run/ports.sh "$port" 5 2>/dev/null; do
+    port=$((10000 + $(od -An -N2 -tu2 /dev/urandom) % 20000))
+done
+make -C rpcrt-course run PORT=$port PUBLISH=127.0.0.2 >run.log 2>&1 &
+shop=$! started="$started $!"
+await run.log /tips $shop
+published() {
+    curl -s -o out -w '%{http_code}' --noproxy '*' --connect-to ::127.0.0.2: "$@"
+}
+state="http://127.0.0.1:$((port + 1))/run.v1.Run/Control"
+secret="authorization: Bearer $(sed -n 's|.*/#||p' run.log)"
+codes="$(published "http://127.0.0.1:$port/shop/") $(published "http://127.0.0.1:$((port + 4))/healthz")"
+codes="$codes $(published "$state" --json '{}') $(published "$state" --json '{}' -H "$secret")"
+codes="$codes $(published "$state" --json '{}' -H "$secret" -H 'origin: http://other.example')"
+[ "$codes" = '200 200 401 400 403' ] || fail "the published pages answer $codes"
+kill $shop
+wait $shop || true
+grep -lsaF "PATH=$dir/check." /proc/[0-9]*/environ >out || true
+[ ! -s out ] || fail 'SANDBOX=no leaves processes behind'
+
 rpcrt-course/bin/rpcrt-contract petstore --list --level basic >out
 [ "$(grep -c '	basic	' out)" -eq 18 ] || fail 'the list lacks a rule that is marked'
 

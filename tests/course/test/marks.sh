@@ -139,7 +139,7 @@ has out 'wrong:1: expected payment 1\|2\|3\|4\|5 POINTS'
 mkdir -m 755 refusing
 printf '#!/bin/sh\necho "bwrap: No permissions to create new namespace" >&2\nexit 1\n' >refusing/bwrap
 chmod 755 refusing/bwrap "$dir"
-(PATH=$dir/refusing:$PATH && typed 2 mark PLAN="$top/tests/course/plan" GROUPS="$dir/groups")
+(PATH=$dir/refusing:$PATH && typed 2 mark PLAN="$top/tests/course/plan" GROUPS="$dir/groups" SANDBOX=no)
 has out 'no sandbox can be made here, so nothing was marked: bwrap: No permissions'
 [ ! -e groups-marks ] || fail 'there are marks without a sandbox'
 

@@ -3,14 +3,15 @@
 
 marks_of_samples() {
     # The plan of the page, but shorter.
-    sed '/^actors/d; /^kv *\(replica\|cache\|outage\)/d; /^raft *\(log\|snapshot\)/d; s/ 50 / 1 /' "$top/tests/course/plan" >plan
+    sed '/^actors/d; /^kv *\(replica\|cache\|elections\)/d; /^raft *\(log\|snapshot\)/d; s/ 50 / 1 /' "$top/tests/course/plan" >plan
     echo 'limit runs 1' >>plan
     mark 0 plan groups
     sed '/^$/,$d' out >table
     as_on marking.md table
     has groups-marks/groups/blue.txt '^payment 3: 10 of 20 points' '^BROKEN +capturing'
     has groups-marks/groups/green.txt 'a vote is lost in a crash'
-    has groups-marks/groups/red.txt '^BROKEN +what_is_deleted'
+    has groups-marks/groups/red.txt '^BROKEN +what_is_deleted' 'its whole log is red-logs/kv-together/server-1.log$'
+    [ -s groups-marks/groups/red-logs/kv-together/server-1.log ] || fail "red's log is missing"
     grep -v '(rpcrt)' groups-marks/copies.txt >copies
     as_on README.md copies
     has groups-marks/copies.txt 'green/raft.py +.rpcrt. tests/examples/raft.py'

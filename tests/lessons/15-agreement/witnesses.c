@@ -1,16 +1,18 @@
 /*
  * Numbers are told to machines of which one is always off, and asked for again
  * when another one is off:
- *   witnesses
+ *   witnesses MACHINES
  */
 #include "lessons/services.client.h"
 #include "lessons/services.server.h"
 #include "tests/lessons/lesson.h"
 
-enum { MACHINES = 3, ROUNDS = 50 };
+enum { MACHINES_MAX = 9, ROUNDS = 50 };
+
+static int n_machines;
 
 struct machine {
-    char address[32];
+    char address[40];
     uint64_t disk;               /* stays when it is off */
     struct rpcrt_server *server; /* NULL: it is off */
 };
@@ -48,9 +50,9 @@ machine_switch(struct machine *machine, bool on)
 static void
 machines_fail(struct machine *machines)
 {
-    int off = rand() % MACHINES;
+    int off = rand() % n_machines;
 
-    for (int i = 0; i < MACHINES; i++) {
+    for (int i = 0; i < n_machines; i++) {
         machine_switch(&machines[i], i != off);
     }
 }
@@ -83,13 +85,13 @@ static bool
 machines_tell(const struct machine *machines, int needed, uint64_t number,
               uint64_t *ret_newest)
 {
-    int first = rand() % MACHINES;
+    int first = rand() % n_machines;
     int answers = 0;
 
     *ret_newest = 0;
-    for (int i = 0; i < MACHINES && answers < needed; i++) {
-        answers +=
-            machine_tell(&machines[(first + i) % MACHINES], number, ret_newest);
+    for (int i = 0; i < n_machines && answers < needed; i++) {
+        answers += machine_tell(&machines[(first + i) % n_machines], number,
+                                ret_newest);
     }
     return answers == needed;
 }
@@ -114,25 +116,30 @@ rounds_play(struct machine *machines, int needed)
             old++;
         }
     }
-    printf("%d of %d%16d%16d\n", needed, MACHINES, refused, old);
+    printf("%d of %d%16d%16d\n", needed, n_machines, refused, old);
     return refused == 0 && old == 0;
 }
 
 int
-main(void)
+main(int argc, char **argv)
 {
     bool right = false;
 
+    n_machines = argc == 2 ? (int)strtol(argv[1], NULL, 10) : 3;
+    if (n_machines < 2 || n_machines > MACHINES_MAX) {
+        fputs("usage: witnesses NUMBER, from 2 to 9 machines\n", stderr);
+        return 2;
+    }
     puts("needed   not possible      old answers");
-    for (int needed = 1; needed <= MACHINES; needed++) {
-        struct machine machines[MACHINES] = {{.server = NULL}};
+    for (int needed = 1; needed <= n_machines; needed++) {
+        struct machine machines[MACHINES_MAX] = {{.server = NULL}};
 
-        for (int i = 0; i < MACHINES; i++) {
+        for (int i = 0; i < n_machines; i++) {
             (void)snprintf(machines[i].address, sizeof(machines[i].address),
                            "ipc://%d-%d.socket", needed, i);
         }
         right |= rounds_play(machines, needed) && needed == 2;
-        for (int i = 0; i < MACHINES; i++) {
+        for (int i = 0; i < n_machines; i++) {
             machine_switch(&machines[i], false);
         }
     }

@@ -97,6 +97,8 @@ message_arrive(struct sim *sim, struct sim_event *event)
     if (!exec_is_program(member->core)) {
         message_trace(sim, event, &message->core);
     }
+    sim_diagram_message(sim, (unsigned)event->number, event->member,
+                        &message->core);
     sim_note(sim, event->member * 16 + (uint64_t)message->core.type);
     sim_note(sim, message->core.term * 1000003 + message->core.index);
     sim->result->messages++;
