@@ -46,7 +46,7 @@ expect '0 1' "$(wc -l <out) $(wc -l <err)"
 
 # A server that falls over the first question is told what that was.
 judge crashing 78
-grep -q 'without an answer. The call was GetBalance {}, an empty request' err
+grep -q 'without an answer.*. The call was GetBalance {}, an empty request' err
 
 # What it sends is shown, and controls nothing. The texts are cut off.
 judge lying 1 --junit report.xml

@@ -42,6 +42,13 @@ rpcrt__server_listen(struct rpcrt_server *server, const char *address,
     return tls != NULL && tls->grown != 0 ? RPCRT_DATA_LOSS : RPCRT_OK;
 }
 
+enum rpcrt_code
+rpcrt__server_replace_tls(struct rpcrt_server *server, const char *address,
+                          const struct rpcrt_tls *tls)
+{
+    return rpcrt__server_listen(server, address, tls);
+}
+
 void
 rpcrt__server_get_stats(struct rpcrt_server *server,
                         struct rpcrt_server_stats *ret_stats)

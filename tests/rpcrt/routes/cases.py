@@ -196,7 +196,7 @@ OTHERS: list[tuple[list[str], list[Case]]] = [
         ("GET /v1/pets/7", {}, None, 403, "secret")]),
     (["snake"], [
         ("GET /v1/pets/7", NICK, None, 200, '{"pet_name":"Tom"}'),
-        ("GET /v1/pets:watch", NICK, None, 200, '{"pet_name":"Tom"}'),
+        ("GET /v1/pets:watch", {**NICK, "x-count": "1"}, None, 200, '{"pet_name":"Tom"}'),
         ("POST /shop.Shop/GetPet", {**JSON, **NICK}, "{}", 200, '{"petName":"Tom"}'),
         ("PUT /v1/pets/7", JSON, '{"petName": "Tom"}', "Put", {"id": "7", "petName": "Tom"}),
         ("GET /openapi.json", {}, None, 200, '"pet_name"'),
