@@ -129,9 +129,10 @@ rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
 void
 rpcrt__mbedtls_configure(mbedtls_ssl_config *config)
 {
+    /* X25519 is the faster one only in mbedTLS 2. */
     static const mbedtls_ecp_group_id curves[] = {
-        MBEDTLS_ECP_DP_SECP256R1, MBEDTLS_ECP_DP_CURVE25519,
-        MBEDTLS_ECP_DP_SECP384R1, MBEDTLS_ECP_DP_SECP521R1,
+        MBEDTLS_ECP_DP_CURVE25519, MBEDTLS_ECP_DP_SECP256R1,
+        MBEDTLS_ECP_DP_SECP384R1,  MBEDTLS_ECP_DP_SECP521R1,
         MBEDTLS_ECP_DP_NONE,
     };
     static const int hashes[] = {

@@ -43,7 +43,7 @@ rpcrt__tls_append_unreadable(char text[RPCRT_TEXT_SIZE], const uint8_t *der,
     rpcrt__x509_append_label(text, der, size);
     rpcrt__tls_append(text, " can't be read: %s%s",
                       rpcrt__mbedtls_is_unknown_algorithm(error)
-                          ? "tls+tcp:// knows no key of this kind: "
+                          ? "tls+tcp:// doesn't support this kind of key: "
                           : "",
                       reason);
 }
