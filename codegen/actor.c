@@ -179,10 +179,10 @@ check_state(const struct service *service, struct problems *problems)
         problems_add(problems, &service->element,
                      "actor: name the message that is its state");
     } else if (actor->state == NULL) {
-        problems_add(problems, &service->element,
-                     "actor: state '%s' is no message of this file or of one "
-                     "that it imports",
-                     actor->state_name);
+        problems_add(
+            problems, &service->element,
+            "actor: state '%s' is not a message of this file or its imports",
+            actor->state_name);
     } else if (actor->state->file->no_generate) {
         problems_add(problems, &service->element,
                      "actor: state '%s' is not generated: its file has "
@@ -207,8 +207,8 @@ actor_check(const struct service *service, struct problems *problems)
     for (i = 0; i < actor->n_asks; i++) {
         if (actor->asks[i].service == NULL) {
             problems_add(problems, &service->element,
-                         "actor: asks '%s', which is no service of this file "
-                         "or of one that it imports",
+                         "actor: asks '%s', which is not a service of this "
+                         "file or its imports",
                          actor->asks[i].name);
         } else if (actor->asks[i].is_repeated) {
             problems_add(problems, &service->element,
@@ -219,8 +219,8 @@ actor_check(const struct service *service, struct problems *problems)
     for (i = 0; i < service->n_methods; i++) {
         if (model_is_stream(&service->methods[i])) {
             problems_add(problems, &service->methods[i].element,
-                         "an actor takes single messages: give methods with "
-                         "streams a service of their own");
+                         "an actor can't have streaming methods: move them to "
+                         "another service");
         }
     }
 }

@@ -49,11 +49,10 @@ check(const struct model *model, const struct file *file,
                      "tool is for methods without streams");
     }
     if (secret != NULL) {
-        problems_add(
-            problems, &method->element,
-            "a model would see %s, which is sensitive: a tool's request "
-            "has no such field",
-            secret->element.name);
+        problems_add(problems, &method->element,
+                     "a tool's request can't have the sensitive field %s, "
+                     "because a model would see it",
+                     secret->element.name);
     }
     if (!is_name(method->tool)) {
         problems_add(problems, &method->element,

@@ -442,7 +442,7 @@ rule_random_below(unsigned limit)
     uint64_t random = 0;
 
     if (getrandom(&random, sizeof(random), 0) != (ssize_t)sizeof(random)) {
-        rule_skip("no source of random numbers");
+        rule_skip("can't get random numbers from the kernel");
     }
     return (unsigned)(random % limit);
 }

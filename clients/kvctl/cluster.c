@@ -136,7 +136,7 @@ state_show(const struct cli *cli, const Kv__V1__ClusterState *state)
         printf("term %" PRIu64 ", committed up to %" PRIu64 "%s%s\n",
                state->term, state->committed,
                state->changing ? "; its members are changing" : "",
-               state->full ? "; FULL: it takes nothing that grows" : "");
+               state->full ? "; FULL: writes that need more space fail" : "");
     }
     return 0;
 }
@@ -303,7 +303,7 @@ run(struct cli *cli)
                        : exit_code;
         }
     }
-    return cli_usage(cli, "there is no verb '%s': see --help", cli->argv[0]);
+    return cli_usage(cli, "unknown subcommand '%s'; see --help", cli->argv[0]);
 }
 
 static const struct rpcrt__flag flags[] = {

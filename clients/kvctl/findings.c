@@ -338,9 +338,8 @@ check_history(const Kv__V1__StatusReply *store, struct kvctl_findings *findings)
     if (kept > store->history + HISTORY_HELD_MIN) {
         kvctl_findings_add(
             findings, "history-held",
-            "%llu revisions are kept, %llu were asked for: somebody still "
-            "reads the old ones. Look for a snapshot or a replica that does "
-            "not get on.",
+            "The store keeps %llu revisions instead of %llu, because a reader "
+            "still uses the old ones. Look for a stalled snapshot or replica.",
             (unsigned long long)kept, (unsigned long long)store->history);
     }
 }
@@ -575,7 +574,7 @@ check_certificate(const Kv__V1__CertificateState *certificate,
     const char *which =
         certificate->authority ? "An authority in" : "The certificate in";
     const char *effect = certificate->authority
-                             ? "what it has signed is refused"
+                             ? "certificates that it has signed are rejected"
                              : "new connections are refused";
     char left[KVCTL_TEXT_SIZE];
 

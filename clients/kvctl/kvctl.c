@@ -15,8 +15,8 @@ static const struct cli_command *const commands[] = {
 /* Clearer errors for commands that need another kind of server. */
 static const struct cli_error_rewrite error_rewrites[] = {
     {"the server has no method /kv.v1.Cluster/",
-     "this server is no member of a cluster: 'kvctl members' shows replicas, "
-     "'kvctl status' any server"},
+     "this server is not in a cluster: use 'kvctl members' for replicas, or "
+     "'kvctl status'"},
     {"the server has no method /kv.v1.Replication/",
      "this server is neither a primary nor a replica: 'kvctl cluster status' "
      "shows members of a cluster, 'kvctl status' any server"}};

@@ -508,8 +508,8 @@ program_await(struct lock *lock)
     if (signalled || got_sigterm || was_signalled(status)) {
         descendants_terminate(lock);
     } else if (kvctl_children_remain()) {
-        (void)cli_fail(lock->cli, "warning: what the command has left in the "
-                                  "background goes on without the lock");
+        (void)cli_fail(lock->cli, "warning: the command's background processes "
+                                  "keep running without the lock");
     }
     if (signalled) {
         return cli_fail(lock->cli, "%s: the lock was lost, the command ended%s",

@@ -221,7 +221,7 @@ remark_make(const struct member *member, char *text, size_t size)
         (void)snprintf(text, size, "has diverged from %s: see 'kvctl doctor'",
                        state->divergences[0]->address);
     } else if (state->n_orphans > 0) {
-        (void)snprintf(text, size, "has changes that nobody else has: %s",
+        (void)snprintf(text, size, "has changes that no other server has: %s",
                        state->orphans[0]);
     } else if (state->role == KV__V1__MEMBER__ROLE__PRIMARY) {
         (void)snprintf(text, size, "acknowledges %s",

@@ -446,7 +446,7 @@ run(struct cli *cli)
     }
     if (keep > 0 &&
         (stat(cli->argv[0], &info) != 0 || !S_ISDIR(info.st_mode))) {
-        return cli_usage(cli, "--keep: %s is no folder", cli->argv[0]);
+        return cli_usage(cli, "--keep: %s is not a directory", cli->argv[0]);
     }
     if (keep == 0 && stat(cli->argv[0], &info) == 0 && S_ISDIR(info.st_mode)) {
         return cli_fail(

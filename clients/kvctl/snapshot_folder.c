@@ -56,7 +56,8 @@ kvctl_snapshot_name(const struct cli *cli,
         snprintf(ret_path, KVCTL_PATH_SIZE, "%s/" NAME_FORMAT, folder, id,
                  (unsigned long long)snapshot->revision, when,
                  digits) >= (int)KVCTL_PATH_SIZE) {
-        (void)cli_fail(cli, "%s: no name can be made for the snapshot", folder);
+        (void)cli_fail(cli, "%s: can't create a file name for the snapshot",
+                       folder);
         return false;
     }
     return true;

@@ -67,7 +67,7 @@ message_read(struct reader *reader)
 static const char *
 begin_read(struct reader *reader)
 {
-    const char *why = "this is no snapshot of a key-value store";
+    const char *why = "not a snapshot of a key-value store";
     Kv__V1__SnapshotBegin *begin =
         message_read(reader) ? kv__v1__snapshot_begin__unpack(
                                    NULL, reader->size, reader->message)

@@ -190,7 +190,7 @@ cli_key(const struct cli *cli, const char *given)
         return given;
     }
     if (getrandom(random, sizeof(random), 0) != (ssize_t)sizeof(random)) {
-        (void)cli_fail(cli, "no source of random numbers");
+        (void)cli_fail(cli, "can't get random numbers from the kernel");
         return NULL;
     }
     for (i = 0; i < sizeof(random); i++) {

@@ -25,7 +25,7 @@ cli_token_make(const struct cli *cli, struct cli_token *ret_token)
     uint8_t hash[crypto_hash_sha256_BYTES];
 
     if (sodium_init() < 0) {
-        (void)cli_fail(cli, "no source of random numbers");
+        (void)cli_fail(cli, "can't get random numbers from the kernel");
         return false;
     }
     randombytes_buf(secret, sizeof(secret));

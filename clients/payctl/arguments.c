@@ -14,10 +14,9 @@ payctl_amount_read(const struct cli *cli, const char *flag, const char *text,
         return cli_usage(cli, "--%s is missing", flag);
     }
     if (!money_read(text, currency, ret_minor)) {
-        return cli_usage(cli,
-                         "--%s %s: expected an amount of %s with at most %u "
-                         "digits behind the point",
-                         flag, text, currency, money_exponent(currency));
+        return cli_usage(
+            cli, "--%s %s: expected an amount in %s with at most %u decimals",
+            flag, text, currency, money_exponent(currency));
     }
     return 0;
 }

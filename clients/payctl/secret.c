@@ -27,7 +27,7 @@ run(struct cli *cli)
                          cli->argv[1], ID_SIZE_MAX);
     }
     if (sodium_init() < 0) {
-        return cli_fail(cli, "no source of random numbers");
+        return cli_fail(cli, "can't get random numbers from the kernel");
     }
     randombytes_buf(secret, sizeof(secret));
     (void)sodium_bin2hex(digits, sizeof(digits), secret, sizeof(secret));

@@ -37,8 +37,7 @@ petctl_price_read(const struct cli *cli, const char *flag, const char *text,
         money_read(plain, currency, &minor)) {
         return cli_usage(cli, "--%s %s: write %s", flag, text, plain);
     }
-    return cli_usage(cli,
-                     "--%s %s: expected an amount of %s with at most %u "
-                     "digits behind the point",
-                     flag, text, currency, money_exponent(currency));
+    return cli_usage(
+        cli, "--%s %s: expected an amount in %s with at most %u decimals", flag,
+        text, currency, money_exponent(currency));
 }

@@ -141,7 +141,7 @@ sender_start(struct stream *stream, int fd, const char *argument)
         pthread_create(&stream->sender, NULL, send_lines, stream) == 0;
     if (!stream->has_sender) {
         lines_fini(&stream->lines);
-        (void)cli_fail(stream->cli, "no thread can be made");
+        (void)cli_fail(stream->cli, "can't start a thread");
     }
     return stream->has_sender;
 }

@@ -57,7 +57,7 @@ path_find(const char *path, struct proxy_error *ret_error,
 
     if (path[0] == '\0' || strlen(path) >= sizeof(address.sun_path)) {
         return proxy_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                               "%s: no path of a socket", path);
+                               "%s: expected the path of a socket", path);
     }
     memcpy(address.sun_path, path, strlen(path));
     memcpy(ret_target->addresses, &address, sizeof(address));

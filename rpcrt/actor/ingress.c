@@ -219,7 +219,7 @@ forward(struct rpcrt_actors *actors, struct rpcrt__actor_call *client,
     if (owner == NULL) {
         return rpcrt_ctx_refuse_retry_after(
             ctx, RPCRT_UNAVAILABLE, RETRY_MS,
-            "no process has this actor now: call again");
+            "no process hosts this actor at the moment: retry the call");
     }
     if (rpcrt_call_new(owner->channel, 0, &forwarded.call) != RPCRT_OK) {
         return rpcrt_ctx_no_memory(ctx);
@@ -293,7 +293,8 @@ take(struct rpcrt__actor_host *host, struct rpcrt__actor_call *client,
     if (busy) {
         return rpcrt_ctx_refuse_retry_after(
             client->ctx, RPCRT_RESOURCE_EXHAUSTED, RETRY_MS,
-            "too many messages of this process wait for others (unsent_max)");
+            "too many messages of this process are waiting for delivery "
+            "(unsent_max)");
     }
     code = rpcrt__once_begin(host, client, key);
     if (code != RPCRT_OK) {
@@ -389,7 +390,7 @@ deliver(void *self, struct rpcrt_ctx *ctx,
     if (!secret_matches(rpcrt_ctx_metadata(ctx, RPCRT__NODE_SECRET, NULL),
                         atomic_load(&actors->secret))) {
         return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED,
-                              "this is for processes of the system '%s'",
+                              "only processes of the system '%s' may call this",
                               actors->name);
     }
     if (request->to == NULL || request->from == NULL ||

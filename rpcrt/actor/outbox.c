@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define BACKOFF_MS_MAX 2000u
-#define NOT_IN_TIME "nobody has taken it in time"
+#define NOT_IN_TIME "no process accepted it in time"
 
 static void send_next(struct rpcrt__lane *lane);
 
@@ -401,7 +401,7 @@ send_next(struct rpcrt__lane *lane)
     if (is_lost(envelope)) {
         if (departs(lane, &actors->undeliverable)) {
             reject(lane, RPCRT_DATA_LOSS,
-                   "it had a secret, and its process has ended");
+                   "it held a secret, which was lost when its process ended");
         }
     } else if (server != NULL) {
         if (departs(lane, gate_of(lane, server))) {
@@ -410,7 +410,8 @@ send_next(struct rpcrt__lane *lane)
     } else if (rpcrt__actors_host(actors, envelope->to->service) != NULL) {
         send_to_actor(lane, envelope->to);
     } else if (departs(lane, &actors->undeliverable)) {
-        reject(lane, RPCRT_UNIMPLEMENTED, "nobody has such actors");
+        reject(lane, RPCRT_UNIMPLEMENTED,
+               "no process hosts this type of actor");
     }
 }
 

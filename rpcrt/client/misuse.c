@@ -57,8 +57,8 @@ enum rpcrt_code
 rpcrt__misuse_cancelled_stream(struct rpcrt_call *call)
 {
     return rpcrt__misuse(call,
-                         "%s: the stream was cancelled when its call was used "
-                         "for %s: take another call for that",
+                         "%s: the stream was cancelled because its call was "
+                         "reused for %s: use a separate call for that",
                          call->cancelled_stream->path, call->method->path);
 }
 
@@ -256,8 +256,9 @@ rpcrt__misuse_check(struct rpcrt_call *call, bool opened)
     if (atomic_load_explicit(&call->started_twice, memory_order_relaxed) &&
         !rpcrt__channel_in_callback(call->channel)) {
         atomic_store(&call->started_twice, false);
-        (void)rpcrt__misuse(call, "the call was started again while it ran; "
-                                  "ask again for what came of the first time");
+        (void)rpcrt__misuse(
+            call, "the call was started again while it was running; get the "
+                  "result again to see how the first one ended");
         return false;
     }
     if (call->method == NULL) {

@@ -610,9 +610,9 @@ rpcrt__metadata_decode(struct rpcrt__metadata *metadata, const uint8_t *bytes,
         code = entry_decode(metadata, &entries, &parts, ret_error);
     }
     if (code == RPCRT_OK && entries.size > 0) {
-        code = rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "metadata: %zu bytes behind the last entry",
-                                entries.size);
+        code = rpcrt__error_set(
+            ret_error, RPCRT_INVALID_ARGUMENT,
+            "metadata: %zu extra bytes after the last entry", entries.size);
     }
     if (code == RPCRT_OK && parts.size > 0) {
         code = parts_decode(metadata, parts, ret_error);

@@ -165,8 +165,9 @@ http_address_split(const char *text, struct http_address *ret_address)
                                                   : NULL;
     }
     if (!suffix_is_known(suffix)) {
-        return "behind connect there may be +proto, +h2 or +proto+h2, and then "
-               "comes :// or, without TLS, +unix:";
+        return "expected connect[+proto][+h2]://HOST:PORT, "
+               "connects[+proto][+h2]://HOST:PORT or "
+               "connect[+proto][+h2]+unix:PATH";
     }
     return split_url(text, ret_address);
 }

@@ -1,7 +1,7 @@
 /*
  * The interface of a TLS engine that another library offers for tls+tcp://, in
  * place of mbedTLS. librpcrt-http has one, based on OpenSSL. The engine only
- * implements the protocol: mbedtls/external.c reports its failures and closes
+ * implements the protocol: tls/external.c reports its failures and closes
  * its connections. RPCRT__HOST_VERSION covers this interface.
  */
 #ifndef RPCRT_TLS_ENGINE_H

@@ -38,7 +38,8 @@ find_fault(int fd, struct sockaddr_storage *ret_bound)
     int listens = 0;
 
     if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &int_size) != 0) {
-        return errno == EBADF ? "no such descriptor is open" : "is no socket";
+        return errno == EBADF ? "no such descriptor is open"
+                              : "is not a socket";
     }
     if (type != SOCK_STREAM) {
         return "is a socket, but not of streams";

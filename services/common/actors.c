@@ -68,7 +68,7 @@ token_check(void *arg, struct rpcrt_ctx *ctx, const char *token, size_t size,
     if (size != strlen(actors->token) ||
         sodium_memcmp(token, actors->token, size) != 0) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED,
-                              "actors take calls of their own service alone");
+                              "only the actors' own service may call them");
     }
     *ret_identity = actors;
     return RPCRT_OK;
@@ -246,10 +246,11 @@ enum rpcrt_code
 common_actors_fail(struct rpcrt_ctx *ctx, enum rpcrt_code code,
                    const char *text)
 {
-    (void)rpcrt_ctx_fail(ctx, code, "%s",
-                         code == RPCRT_UNAVAILABLE
-                             ? "no answer yet: the log of this server says why"
-                             : text);
+    (void)rpcrt_ctx_fail(
+        ctx, code, "%s",
+        code == RPCRT_UNAVAILABLE
+            ? "no answer yet: see this server's log for the reason"
+            : text);
     rpcrt_ctx_set_log_text(ctx, text);
     return code;
 }

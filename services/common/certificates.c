@@ -169,8 +169,8 @@ log_due(const struct common_log *log, const struct common_certificate *one,
         one->authority ? "an authority in" : "the certificate in", one->file,
         ended ? "has ended" : "ends", date,
         one->authority
-            ? "what it has signed is refused then; replace it, or take it out "
-              "if nobody needs it any more, and send SIGHUP"
+            ? "certificates that it has signed are rejected from then on; "
+              "replace it, or remove it if it is unused, and send SIGHUP"
             : "connections are refused then; renew it, and send SIGHUP");
 }
 

@@ -14,9 +14,8 @@ common_link_check(const struct common_link *link, const char *address,
                                       server)) {
         return RPCRT_OK;
     }
-    return common_warn_insecure(
-        ret_error,
-        "--%s %s: a token goes there in plain text, which can "
-        "be read on the way; tls+tcp:// and https:// hide it",
-        flag, server);
+    return common_warn_insecure(ret_error,
+                                "--%s %s: the token would be sent unencrypted; "
+                                "use tls+tcp:// or https://",
+                                flag, server);
 }

@@ -40,11 +40,11 @@ reject(const struct claim *claim, const char *owner,
                                 "with that",
                                 claim->by_actors ? "calls" : "actors");
     }
-    return common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
-                            "the namespace of the key-value store is that "
-                            "of the service '%.40s': '%.40s' needs one of "
-                            "its own, by a token of its own",
-                            owner, claim->name);
+    return common_error_set(
+        ret_error, RPCRT_FAILED_PRECONDITION,
+        "this namespace of the key-value store belongs to the service '%.40s': "
+        "give '%.40s' a token with a namespace of its own",
+        owner, claim->name);
 }
 
 static enum rpcrt_code

@@ -204,7 +204,7 @@ reload_main(void *arg)
         } else {
             reloading.is_due = true;
             common_log_text(&reloading.log, RPCRT_LOG_INFO,
-                            "SIGHUP waits: this program is not serving");
+                            "SIGHUP is deferred until this program is serving");
         }
         (void)pthread_mutex_unlock(&reloading.lock);
         common_trim_if_idle();

@@ -74,8 +74,7 @@ common_admit_non_operator(struct common_tokens *tokens, struct rpcrt_ctx *ctx)
     if (rpcrt_ctx_is_spare(ctx)) {
         return rpcrt_ctx_fail(
             ctx, RPCRT_RESOURCE_EXHAUSTED,
-            "all connections are taken but those that are kept "
-            "for operators");
+            "no connection is free, apart from those reserved for operators");
     }
     if (strcmp(rpcrt_ctx_kind(ctx), "unary") != 0) {
         (void)pthread_mutex_lock(&streams->lock);

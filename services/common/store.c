@@ -36,8 +36,9 @@ common_retry(struct rpcrt_ctx *ctx, unsigned *tries)
 
     if (*tries >= TRIES_MAX) {
         if (ctx != NULL) {
-            (void)rpcrt_ctx_fail(ctx, RPCRT_ABORTED,
-                                 "too many others change the same: try again");
+            (void)rpcrt_ctx_fail(
+                ctx, RPCRT_ABORTED,
+                "too many concurrent changes to the same record: try again");
         }
         return false;
     }

@@ -154,7 +154,7 @@ find_own(struct common_work *work, const Kv__V1__TxnReply *reply)
         return RPCRT_OK;
     }
     return common_work_set_error(work, RPCRT_ABORTED,
-                                 "somebody else has changed it meanwhile");
+                                 "another client changed it at the same time");
 }
 
 static void

@@ -105,8 +105,9 @@ fail(struct common_work *work, const struct common_request *request)
     const char *doubt = request->uncertain ? " (it may have been done)" : "";
     const struct rpcrt_call *call = request->pooled->call;
     enum rpcrt_code code = rpcrt_call_code(call);
-    const char *text = code == RPCRT_OK ? "the answer lacks what was asked for"
-                                        : rpcrt_call_message(call);
+    const char *text = code == RPCRT_OK
+                           ? "the store's reply lacks the requested data"
+                           : rpcrt_call_message(call);
     const char *name =
         rpcrt_code_name(code == RPCRT_OK ? RPCRT_INTERNAL : code);
 

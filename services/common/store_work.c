@@ -300,8 +300,9 @@ common_work_unpack(struct common_work *work, const char *key,
     }
     message = protobuf_c_message_unpack(type, &work->memory, size, value->data);
     if (message == NULL &&
-        common_work_set_error(work, RPCRT_DATA_LOSS, "%s: the record is no %s",
-                              key, type->name) == RPCRT_RESOURCE_EXHAUSTED) {
+        common_work_set_error(work, RPCRT_DATA_LOSS,
+                              "%s: the record is not a valid %s", key,
+                              type->name) == RPCRT_RESOURCE_EXHAUSTED) {
         (void)rpcrt__text_fit(work->error.text, sizeof(work->error.text),
                               snprintf(work->error.text,
                                        sizeof(work->error.text),

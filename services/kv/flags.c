@@ -205,7 +205,7 @@ cluster_error(const struct kvs_cluster_options *flags,
         return "--peer-listen ADDRESS is required: other members connect to it";
     }
     if (kvs_core_find(flags->core) == NULL) {
-        return "--core: this kvd has none of that name";
+        return "--core: this kvd has no core of that name";
     }
     return role->role == NULL ? NULL
                               : "--role is for primary and replicas: the "

@@ -91,7 +91,7 @@ pay_call_check_merchant(struct pay_call *call, const char *what,
     if (call->access->role == PAY_MERCHANT) {
         if ((*name)[0] != '\0' && strcmp(*name, call->access->name) != 0) {
             return rpcrt_ctx_fail(call->ctx, RPCRT_PERMISSION_DENIED,
-                                  "a merchant sees its own %s alone", what);
+                                  "a merchant can see only its own %s", what);
         }
         *name = call->access->name;
     }

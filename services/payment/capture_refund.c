@@ -43,8 +43,9 @@ static enum rpcrt_code
 settle_reject(const struct settle *job, Payment__V1__Reason reason)
 {
     if (reason == PAYMENT__V1__REASON__AMOUNT_INVALID) {
-        return pay_reject_as(job->call.ctx, RPCRT_FAILED_PRECONDITION, reason,
-                             "the account can't take this amount");
+        return pay_reject_as(
+            job->call.ctx, RPCRT_FAILED_PRECONDITION, reason,
+            "this amount would put the account's balance out of range");
     }
     return pay_reject(job->call.ctx, reason);
 }

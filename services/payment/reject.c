@@ -15,9 +15,9 @@ static const struct reason_error reason_errors[] = {
     REASON(REASON_UNSPECIFIED) = {RPCRT_INTERNAL, "no reason is known"},
     REASON(CARD_NUMBER_INVALID) = {RPCRT_INVALID_ARGUMENT,
                                    "the card number is not valid"},
-    REASON(CARD_EXPIRY_INVALID) = {RPCRT_INVALID_ARGUMENT,
-                                   "the card's expiry is no month of the years "
-                                   "2000 to 2099"},
+    REASON(CARD_EXPIRY_INVALID) =
+        {RPCRT_INVALID_ARGUMENT,
+         "the card's expiry must be a month between 2000 and 2099"},
     REASON(CARD_EXPIRED) = {RPCRT_FAILED_PRECONDITION, "the card has expired"},
     REASON(CARD_UNKNOWN) = {RPCRT_FAILED_PRECONDITION,
                             "no such card was issued"},
@@ -44,7 +44,7 @@ static const struct reason_error reason_errors[] = {
                                 "the amount is more than is left of this "
                                 "payment"},
     REASON(AMOUNT_INVALID) = {RPCRT_INVALID_ARGUMENT,
-                              "the amount is not from 1 to 10^15 minor units"},
+                              "the amount must be from 1 to 10^15 minor units"},
     REASON(CURRENCY_INVALID) = {RPCRT_INVALID_ARGUMENT,
                                 "the currency is not an ISO 4217 code"},
     REASON(IDEMPOTENCY_KEY_REUSED) = {RPCRT_ALREADY_EXISTS,

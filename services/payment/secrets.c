@@ -123,7 +123,7 @@ pay_secrets_load(const char *path, struct common_error *ret_error,
 
     if (sodium_init() < 0) {
         return common_error_set(ret_error, RPCRT_INTERNAL,
-                                "no random numbers can be had");
+                                "can't get random numbers from the kernel");
     }
     secrets = sodium_malloc(sizeof(*secrets));
     if (secrets == NULL) {

@@ -221,7 +221,7 @@ pet_check(const struct cart *cart)
     }
     if (pet->status != PETSTORE__V1__PET_STATUS__AVAILABLE) {
         return shop_reject(cart->ctx, RPCRT_FAILED_PRECONDITION,
-                           PET_NOT_AVAILABLE, "the pet '%s' can't be had",
+                           PET_NOT_AVAILABLE, "the pet '%s' is not available",
                            cart->pet_id);
     }
     if (cart->n_pets >= SHOP_CART_MAX) {

@@ -208,7 +208,7 @@ token_read(const struct listing *listing, const char *token,
                                 sizeof(suffix))) {
         return shop_reject(listing->job->ctx, RPCRT_INVALID_ARGUMENT,
                            PAGE_TOKEN_INVALID,
-                           "the page token is not one of this list");
+                           "the page token belongs to another list or query");
     }
     after =
         common_work_format(listing->job->work, "%s%s", listing->prefix, suffix);

@@ -352,7 +352,7 @@ shop_password_check(struct shop_passwords *passwords,
 
     if (!hash_copy(hash == NULL ? passwords->dummy_hash : hash, copy)) {
         return common_error_set(ret_error, RPCRT_DATA_LOSS,
-                                "the stored password is no hash");
+                                "the stored password hash is invalid");
     }
     code = job_begin(passwords, hasher, ret_error);
     if (code != RPCRT_OK) {

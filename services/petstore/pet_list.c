@@ -171,7 +171,7 @@ span_set_token(struct listing *list)
         strncmp(list->after, list->prefix, strlen(list->prefix)) != 0) {
         return shop_reject(list->ctx, RPCRT_INVALID_ARGUMENT,
                            PAGE_TOKEN_INVALID,
-                           "the page token is not one of this list");
+                           "the page token belongs to another list or query");
     }
     list->span.after = list->after;
     return RPCRT_OK;

@@ -117,7 +117,7 @@ file_check(struct rpcrt_ctx *ctx, const ProtobufCBinaryData *file)
     }
     if (!shop_image_read(file->data, file->len, &image)) {
         return shop_reject_for(ctx, RPCRT_INVALID_ARGUMENT, reason,
-                               "the picture is no PNG or JPEG");
+                               "the picture must be a PNG or JPEG file");
     }
     if (image.width > PIXELS_MAX || image.height > PIXELS_MAX) {
         return shop_reject_for(

@@ -233,7 +233,7 @@ shop_saga_retry(struct shop_saga *saga, unsigned *tries)
 {
     if (!common_retry(NULL, tries)) {
         (void)snprintf(saga->text, sizeof(saga->text),
-                       "too many others change this order: try again");
+                       "too many concurrent changes to this order: try again");
         return RPCRT_ABORTED;
     }
     return shop_saga_load(saga, shop_saga_order(saga)->id);
@@ -296,7 +296,7 @@ shop_saga_fail(const struct shop_saga *saga, enum rpcrt_code code)
                            "was charged");
     }
     return shop_reject(ctx, code, PAYMENT_NOT_POSSIBLE,
-                       "order %s: the payment service does not accept the shop "
-                       "at present; the order goes on when it does",
+                       "order %s: the payment service isn't accepting the "
+                       "shop's calls; the order continues when it does",
                        order->id);
 }

@@ -48,10 +48,10 @@ shop_start(const struct shop_service *service, const char *staff_file,
     enum rpcrt_code code = RPCRT_OK;
 
     if (!common_currency_ok(service->options.currency)) {
-        return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "the currency '%.8s' is no code of "
-                                "ISO 4217 in use",
-                                service->options.currency);
+        return common_error_set(
+            ret_error, RPCRT_INVALID_ARGUMENT,
+            "the currency '%.8s' is not a current ISO 4217 code",
+            service->options.currency);
     }
     if (staff_file != NULL) {
         code = shop_staff_open(staff_file, ret_error, &staff);

@@ -139,7 +139,7 @@ command_run(struct rund *rund, char *line)
     } else if (n == 5 && strcmp(words[0], "link") == 0) {
         link_open(rund, words);
     } else if (n > 0) {
-        log_error(rund, words[0], "no order, see launcher.h");
+        log_error(rund, words[0], "unknown command; see launcher.h");
         return;
     }
     rund_changed(rund);
@@ -326,7 +326,7 @@ rund_open(struct rund *rund, const struct common_log *log,
     if (pthread_create(&rund->supervisor, NULL, supervisor_main, rund) != 0) {
         common_monitor_fini(&rund->monitor);
         return common_error_set(error, RPCRT_RESOURCE_EXHAUSTED,
-                                "no thread can be had");
+                                "can't start a thread");
     }
     return RPCRT_OK;
 }

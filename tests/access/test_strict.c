@@ -239,7 +239,7 @@ Test(strict, a_token_for_another_server_in_plain_text)
     (void)snprintf(origin, sizeof origin, "tcp://0.0.0.0:%s", port);
     daemon_file_write(path[2], "secret\n");
     cr_assert_eq(chmod(path[2], 0600), 0);
-    expect_open("KVD", arguments, "a token goes there in plain text");
+    expect_open("KVD", arguments, "the token would be sent unencrypted");
     cr_assert_eq(close(fd), 0);
 }
 
@@ -404,7 +404,7 @@ Test(strict, a_folder_of_data_that_everybody_may_write_to)
     cr_assert_eq(mkdir(path[2], 0700), 0);
     cr_assert_eq(chmod(path[2], 0777), 0);
     expect_open("KVD", arguments,
-                "everybody on this machine may write to this");
+                "every user of this machine can write to this");
     folder_empty(path[2]);
 }
 

@@ -438,10 +438,10 @@ Test(restore, says_what_is_wrong_with_a_file, .timeout = 60)
         size_t size;
         const char *why;
     } files[] = {
-        {"", 0, "no snapshot"},
-        {"#!/bin/sh\nexit 0\n", 17, "no snapshot"},
-        {"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 10, "no snapshot"},
-        {"\xff\xff\xff\x7f", 4, "no snapshot"},
+        {"", 0, "not a snapshot"},
+        {"#!/bin/sh\nexit 0\n", 17, "not a snapshot"},
+        {"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01", 10, "not a snapshot"},
+        {"\xff\xff\xff\x7f", 4, "not a snapshot"},
         {"\x15\x0a\x11rpcrt kv snapshot\x10\x02", 22, "has format 2"},
         {"\x15\x0a\x11rpcrt kv snapshot\x10\x01", 22, "lost its end"},
         {"\x15\x0a\x11rpcrt kv snapshot\x10\x01\xff\xff\xff\x7f", 26,

@@ -19,7 +19,7 @@ refused() {
     ! timeout 120 sh -c "$2" >"$dir/got" 2>&1 </dev/null || fail "'$2' goes on"
     grep -q "$1" "$dir/got" || fail "'$2' should say $1, not $(tail -n 3 "$dir/got")"
 }
-refused 'this kvd has none of that name' "'$built/bin/kvd' --engine raft --no-auth --data '$dir/data' \
+refused 'this kvd has no core of that name' "'$built/bin/kvd' --engine raft --no-auth --data '$dir/data' \
     --listen 'ipc://$dir/a' --peer-listen 'ipc://$dir/b' --core 'exec:touch $dir/started'"
 [ ! -e "$dir/started" ] || fail 'the kvd that is installed starts programs'
 refused 'only LEVEL=raft' "$make_run LEVEL=local CORE=lesson"

@@ -359,8 +359,8 @@ too_large(struct http_connect *connect)
     char text[RPCRT_TEXT_SIZE];
 
     (void)snprintf(text, sizeof text,
-                   "the answer is larger than one of a reply of %zu bytes can "
-                   "be, and the channel takes no more (message_size_max)",
+                   "the response is too large for a reply of at most %zu bytes "
+                   "(the channel's message_size_max)",
                    (size_t)connect->link->reply_size_max);
     http_connect_abort(connect, RPCRT_RESOURCE_EXHAUSTED, false, text);
     return false;

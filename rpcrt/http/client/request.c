@@ -140,7 +140,7 @@ mark(void *arg, struct rpcrt_call *call, const char *method)
     return rpcrt_call_set_metadata_text(call, COMPRESS_MARK, "gzip") == RPCRT_OK
                ? RPCRT_OK
                : rpcrt_call_refuse(call, RPCRT_RESOURCE_EXHAUSTED,
-                                   "no room for one more entry of metadata");
+                                   "too many metadata entries");
 }
 
 enum rpcrt_code

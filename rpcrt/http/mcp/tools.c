@@ -149,12 +149,13 @@ http_tools_warn(const void *state, const struct http_port *port)
 
     if (mcp->offer != NULL &&
         (n == 0 || n > TOOLS_MAX || tools->text.size > TOOLS_SIZE_MAX)) {
-        http_port_warn(port, false,
-                       n == 0 ? "http: no method is a tool: give those that AI "
-                                "clients may call option (rpcrt.v1.tool)"
-                              : "http: %zu tools take %zu bytes of every "
-                                "conversation: offer fewer, or say less",
-                       n, tools->text.size);
+        http_port_warn(
+            port, false,
+            n == 0 ? "http: no method is a tool: give those that AI "
+                     "clients may call option (rpcrt.v1.tool)"
+                   : "http: %zu tools add %zu bytes to every conversation: "
+                     "offer fewer tools, or shorten their comments",
+            n, tools->text.size);
     }
 }
 

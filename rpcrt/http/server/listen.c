@@ -313,7 +313,7 @@ take_descriptor(struct http_listener *listener, const char *address,
     } else if (!rpcrt__descriptor_tcp(
                    &bound, listener->tls != NULL ? "https://" : "http://",
                    listener->address)) {
-        return fail(ret_error, address, "is no socket of TCP");
+        return fail(ret_error, address, "is not a TCP socket");
     }
     if (fcntl(listener->fd, F_SETFL, O_NONBLOCK) != 0) {
         return fail(ret_error, address, "can't be used without blocking");

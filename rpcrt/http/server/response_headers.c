@@ -235,7 +235,7 @@ http_headers_take_length(struct http_exchange *exchange)
     if (n_digits > 18 || text[n_digits] != '\0' ||
         !fits_range(exchange, length)) {
         (void)drop(exchange, "header", name,
-                   "it is no number, or contradicts content-range");
+                   "it is not a number, or contradicts content-range");
         length = 0;
     }
     (void)http_fields_hide(&exchange->head, name);

@@ -22,12 +22,13 @@ reject(struct rpcrt__error *error, enum rpcrt__pem_kind kind, const char *path,
     char reason[128];
 
     rpcrt__mbedtls_error_text(rc, reason, sizeof reason);
-    return rpcrt__error_set(error, RPCRT_FAILED_PRECONDITION, "%s %s: %s%s",
-                            rpcrt__pem_kind_text(kind), path,
-                            rpcrt__mbedtls_is_unknown_algorithm(rc)
-                                ? "tls+tcp:// knows no key of this kind: "
-                                : "",
-                            reason);
+    return rpcrt__error_set(
+        error, RPCRT_FAILED_PRECONDITION, "%s %s: %s%s",
+        rpcrt__pem_kind_text(kind), path,
+        rpcrt__mbedtls_is_unknown_algorithm(rc)
+            ? "tls+tcp:// doesn't support this kind of key: "
+            : "",
+        reason);
 }
 
 static enum rpcrt_code

@@ -82,7 +82,8 @@ authority_parse(struct rpcrt__address *address, bool listening)
         return end == NULL ? "the port is missing" : "the host is missing";
     }
     if (!port_parse(end + 1, &address->port)) {
-        return "the port must be a number from 0 to 65535, with nothing behind";
+        return "the port must be a number from 0 to 65535, and the address "
+               "must end there";
     }
     if (address->port == 0 && !listening) {
         return "port 0 can't be dialed";

@@ -346,7 +346,7 @@ take_descriptor(const struct rpcrt__address *parsed, const char *address,
         (void)close(fd);
         return rpcrt__error_set(
             ret_error, RPCRT_UNAVAILABLE, "listen %s: %s", address,
-            tls ? "is no socket of TCP"
+            tls ? "is not a TCP socket"
                 : "is neither of TCP nor a Unix socket with a name");
     }
     *ret_fd = fd;

@@ -257,7 +257,7 @@ parse_special(struct rpcrt__json_parse *parse,
         parse->code = RPCRT_NOT_FOUND;
         return rpcrt__json_parse_reject(
             parse, parse->scan.at,
-            "a type that is not in the tables of the .proto");
+            "a type that the generated code doesn't know");
     }
     parse->owner = descriptor;
     switch (type->kind) {

@@ -49,7 +49,7 @@ message_of(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
 
     if (found != NULL && found->kind != RPCRT__TYPES_MESSAGE) {
         (void)rpcrt__types_reject(types, symbol,
-                                  "a method that takes or returns no message");
+                                  "a method without a request or reply type");
         return NULL;
     }
     return found != NULL ? &found->made.message : NULL;

@@ -284,7 +284,7 @@ field_check(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
             const struct rpcrt__types_field *field, size_t n_oneofs)
 {
     if (field->number == 0 || field->number > RPCRT__TYPES_NUMBER_MAX) {
-        return reject(types, symbol, field, "a number that no field can have");
+        return reject(types, symbol, field, "an invalid field number");
     }
     if (field->label < LABEL_OPTIONAL || field->label > LABEL_REPEATED) {
         return reject(types, symbol, field, "neither optional nor repeated");

@@ -22,8 +22,8 @@ line_read(const struct common_token_line *line, void *ret_access)
     }
     if (line->n_options > 1 ||
         (line->n_options == 1 && !access->read_only && !access->is_operator)) {
-        return "behind the digits may stand 'read-only' or 'operator', "
-               "'until=YYYY-MM-DD' and nothing else";
+        return "after the digits, expected only 'read-only' or 'operator', and "
+               "'until=YYYY-MM-DD'";
     }
     (void)snprintf(access->space, sizeof(access->space), "%s", line->words[0]);
     return NULL;
@@ -141,7 +141,7 @@ space_choose(struct rpcrt_ctx *ctx, const struct kvs_access *access,
     }
     if (!kvs_namespace_name_ok(space)) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
-                              "%s is no name of a namespace",
+                              "%s is not a valid name for a namespace",
                               KVS_NAMESPACE_METADATA);
     }
     *ret_space = space;

@@ -60,7 +60,7 @@ static void
 on_stopped(void *arg)
 {
     rpcrt_ctx_interrupt(arg, RPCRT_UNAVAILABLE,
-                        "this server counts no leases any more");
+                        "this server no longer tracks leases");
 }
 
 enum rpcrt_code

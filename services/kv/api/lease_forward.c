@@ -246,7 +246,7 @@ renew_once(struct relay *relay, uint64_t id, struct common_error *ret_error,
     return code != RPCRT_OK || kvs_node_leads(service->cluster->node) == term
                ? code
                : common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                                  "this member leads no more");
+                                  "this member is no longer the leader");
 }
 
 static enum rpcrt_code

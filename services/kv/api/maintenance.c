@@ -193,8 +193,8 @@ store_check(const struct kvs_service *service, struct rpcrt_ctx *ctx)
 {
     return service->remote != NULL
                ? rpcrt_ctx_fail(ctx, RPCRT_UNIMPLEMENTED,
-                                "this server has no store of its own: ask the "
-                                "one behind it")
+                                "this server has no store of its own: call the "
+                                "server that it forwards to")
            : kvs_etcd_of(service->engine) != NULL
                ? rpcrt_ctx_fail(ctx, RPCRT_UNIMPLEMENTED,
                                 "etcd keeps this store: ask it")

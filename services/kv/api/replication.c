@@ -173,12 +173,13 @@ policy_read(struct rpcrt_ctx *ctx, const Kv__V1__PromoteRequest *request,
         if (address[0] == '\0' || strpbrk(address, " \n") != NULL ||
             !kvs_ack_policy_add(ret_policy, address)) {
             return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
-                                  "replicas[%zu] is no address", i);
+                                  "replicas[%zu] is not a valid address", i);
         }
     }
     if (ret_policy->mode != KVS_ACK_ASYNC && request->n_replicas == 0) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
-                              "who is to confirm? There is no replica");
+                              "there is no replica to confirm changes: name "
+                              "one, or choose async");
     }
     return RPCRT_OK;
 }

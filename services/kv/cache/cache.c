@@ -144,12 +144,11 @@ read_reject(const struct cache_engine *engine, const struct kvs_cached *cached,
         space->watching) {
         return false;
     }
-    (void)common_error_set(&read->error, RPCRT_UNAVAILABLE,
-                           "this cache has nothing so new, and can't follow "
-                           "%.150s",
-                           kvs_may_see_addresses(read->caller)
-                               ? engine->options.origin
-                               : "its store");
+    (void)common_error_set(
+        &read->error, RPCRT_UNAVAILABLE,
+        "this cache has no data that recent, and can't get updates from %.150s",
+        kvs_may_see_addresses(read->caller) ? engine->options.origin
+                                            : "its store");
     return true;
 }
 

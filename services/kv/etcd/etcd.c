@@ -353,7 +353,7 @@ kvs_etcd_open(const struct kvs_etcd_flags *flags,
 
     if (sodium_init() < 0) {
         return common_error_set(ret_error, RPCRT_INTERNAL,
-                                "no source of random numbers");
+                                "can't get random numbers from the kernel");
     }
     etcd = calloc(1, sizeof(*etcd));
     if (etcd == NULL) {

@@ -353,7 +353,7 @@ etcd_log(struct kvs_engine *engine, struct kvs_log *log,
         code = known_refresh(etcd, ret_error);
         if (code == RPCRT_OK) {
             code = common_error_set(ret_error, RPCRT_OUT_OF_RANGE,
-                                    "this revision has not been made yet");
+                                    "this revision doesn't exist yet");
         }
     } else {
         cursor = cursor_find(etcd, log->after);
@@ -382,7 +382,7 @@ etcd_oldest_fetch(struct kvs_etcd *etcd, const struct rpcrt_ctx *caller,
     kvs_engine_unpin(pin);
     if (code == RPCRT_LATER) {
         return common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                                "%.150s does not tell how old its history is",
+                                "%.150s doesn't report its oldest revision",
                                 rpcrt_channel_address(etcd->peer.channel));
     }
     if (code == RPCRT_OUT_OF_RANGE) {

@@ -166,8 +166,8 @@ found_check(const struct found *found, struct common_error *ret_error)
     if (found->put_bytes + found->n_deleted * (KVS_KEY_SIZE_MAX + CHANGE_SIZE) >
         CHANGES_SIZE_MAX) {
         (void)common_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                               "the transaction would change more bytes of "
-                               "keys and values than watchers can be told");
+                               "the transaction changes more bytes of keys and "
+                               "values than can be sent to watchers");
         return false;
     }
     if (found->read_bytes > KVS_TXN_BYTES_MAX) {

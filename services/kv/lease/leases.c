@@ -71,7 +71,7 @@ static enum rpcrt_code
 fail_stopped(struct common_error *ret_error)
 {
     return common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                            "this server counts no leases at present");
+                            "this server isn't tracking leases at the moment");
 }
 
 /* Return true if `code` means that the store is failing: the write may have

@@ -151,8 +151,8 @@ links_check(const char *directory, struct common_error *ret_error)
                ? RPCRT_OK
                : common_warn_insecure(
                      ret_error,
-                     "%s: everybody on this machine may write to "
-                     "this folder of data; chmod o-w takes that away",
+                     "%s: every user of this machine can write to this data "
+                     "directory; run chmod o-w on it",
                      directory);
 }
 

@@ -80,7 +80,7 @@ begin_check(struct file *file)
     }
     if (begin == NULL || strcmp(begin->what, WHAT) != 0) {
         code = common_error_set(file->error, RPCRT_INVALID_ARGUMENT,
-                                "this is no snapshot of a key-value store");
+                                "not a snapshot of a key-value store");
     } else if (begin->format != FORMAT) {
         code = common_error_set(
             file->error, RPCRT_INVALID_ARGUMENT,
@@ -180,8 +180,8 @@ empty_check(struct kvs_engine *engine, struct common_error *ret_error)
     return status.header.revision == 0
                ? RPCRT_OK
                : common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
-                                  "the store is not empty: a snapshot makes a "
-                                  "new one, in a new directory");
+                                  "the store is not empty: restore a snapshot "
+                                  "into a new directory");
 }
 
 enum rpcrt_code

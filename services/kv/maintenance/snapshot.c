@@ -83,7 +83,7 @@ static enum rpcrt_code
 reject(struct common_error *ret_error, const char *why)
 {
     return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                            "this is no snapshot of a store: %s", why);
+                            "not a snapshot of a store: %s", why);
 }
 
 /* Check that a part has the same header as the first part. Returns OK or

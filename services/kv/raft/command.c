@@ -472,9 +472,10 @@ kvs_command_write_decode(struct kvs_slice *bytes,
         return common_error_no_memory(ret_error);
     }
     if (codec.code != RPCRT_OK) {
-        return common_error_set(ret_error, codec.code,
-                                "no write, or too large a one: see byte %zu",
-                                (size_t)(codec.next - bytes->data));
+        return common_error_set(
+            ret_error, codec.code,
+            "the write is malformed or too large, at byte %zu",
+            (size_t)(codec.next - bytes->data));
     }
     *bytes = (struct kvs_slice){codec.next, codec.left};
     return RPCRT_OK;

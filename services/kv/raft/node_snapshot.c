@@ -231,7 +231,7 @@ kvs_node_receive_part(struct kvs_node *node, uint64_t number,
     common_monitor_lock(&node->monitor);
     if (number == 0 || number != fetch->number || node->ended) {
         code = common_error_set(ret_error, RPCRT_ABORTED,
-                                "this state is not wanted any more");
+                                "this snapshot is no longer needed");
     } else if (!fetch->started) {
         kvs_receiver_fini(receiver);
         code = kvs_receiver_begin(receiver, node->store, ret_error);

@@ -459,7 +459,7 @@ result_take(const Kv__V1__OperationReply *reply, const struct kvs_op *op,
                    reply->kind_case == KV__V1__OPERATION_REPLY__KIND_PUT
                ? RPCRT_OK
                : common_error_set(&write->error, RPCRT_INTERNAL,
-                                  "the answer does not fit what was asked");
+                                  "the reply doesn't match the request");
 }
 
 /* Copy the results of a Txn into the write's memory, because the reply belongs

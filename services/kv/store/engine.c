@@ -59,7 +59,7 @@ kvs_engine_open(const struct kvs_engine_ops *ops,
     }
     if (sodium_init() < 0) {
         return common_error_set(ret_error, RPCRT_INTERNAL,
-                                "no source of random numbers");
+                                "can't get random numbers from the kernel");
     }
     if (ops->open(options, ret_error, ret_engine) != RPCRT_OK) {
         return ret_error->code;

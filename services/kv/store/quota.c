@@ -228,8 +228,10 @@ kvs_quota_put(struct kvs_plan *plan, const struct kvs_op *op,
 
     if (op->value.size != KVS_QUOTA_SETTING_SIZE ||
         !kvs_namespace_name_ok(space)) {
-        return common_error_set(&plan->write->error, RPCRT_INVALID_ARGUMENT,
-                                "this is no quota of a namespace") == RPCRT_OK;
+        return common_error_set(
+                   &plan->write->error, RPCRT_INVALID_ARGUMENT,
+                   "a quota needs a valid namespace and a size in bytes") ==
+               RPCRT_OK;
     }
     if (!quota_find(plan, space, &open)) {
         return false;

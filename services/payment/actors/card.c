@@ -162,8 +162,9 @@ issue(struct rpcrt_actor *actor, Payment__Actors__CardState *state,
     if (!pay_books_move(state->outside, state->card->account, request->amount,
                         "issue", request->now_ms, &entry)) {
         common_work_free(step.work);
-        return rpcrt_actor_refuse(actor, RPCRT_INVALID_ARGUMENT, "",
-                                  "no card can have this amount");
+        return rpcrt_actor_refuse(
+            actor, RPCRT_INVALID_ARGUMENT, "",
+            "the amount is outside the range of a card's balance");
     }
     put_movement(&step, state->card->id, 1, &entry);
     return end(&step, REASON_NONE, reply);

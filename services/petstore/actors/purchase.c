@@ -48,8 +48,8 @@ reject_payment(struct rpcrt_ctx *ctx, const Petstore__Record__Order *order)
                              "the shop can't take payments at present; nothing "
                              "was charged")
                : shop_reject(ctx, RPCRT_UNAVAILABLE, PAYMENT_NOT_POSSIBLE,
-                             "order %s: the payment service does not take it "
-                             "up at present; the order goes on when it does",
+                             "order %s: the payment service isn't accepting it "
+                             "at the moment; the order continues when it does",
                              order->id);
 }
 

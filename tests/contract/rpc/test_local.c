@@ -290,7 +290,7 @@ Test(local_file, socket_that_can_not_have_tls_is_refused, .timeout = 30)
     bed_tls(&tls, &client);
     (void)snprintf(address, sizeof address, "tls+fd://%d", fd);
     cr_expect_eq(rpcrt_server_listen(server, address, &tls), RPCRT_UNAVAILABLE);
-    cr_expect_not_null(strstr(rpcrt_last_error(), "no socket of TCP"), "%s",
+    cr_expect_not_null(strstr(rpcrt_last_error(), "not a TCP socket"), "%s",
                        rpcrt_last_error());
     rpcrt_server_free(server);
     (void)close(fd);
@@ -308,7 +308,7 @@ Test(local, descriptor_that_is_no_such_socket_is_refused_by_name, .timeout = 30)
     } rows[] = {
         {socket(AF_INET, SOCK_DGRAM, 0), "not of streams"},
         {socket(AF_INET, SOCK_STREAM, 0), "does not listen"},
-        {pipe(ends) == 0 ? ends[0] : -1, "is no socket"},
+        {pipe(ends) == 0 ? ends[0] : -1, "is not a socket"},
         {1000000, "no such descriptor"},
     };
 

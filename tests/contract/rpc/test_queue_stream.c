@@ -323,7 +323,7 @@ Test(queue_stream, is_unharmed_by_misuse)
     QUEUE(queue);
     QUEUE(other);
     CALL(call, bed.channel);
-    expect_rejected(queue, call, "x_open() comes before");
+    expect_rejected(queue, call, "call x_open() before");
     pour(queue, call, 3, 1);
     expect_rejected(queue, call, "already in a queue");
     expect_rejected(other, call, "already in a queue");

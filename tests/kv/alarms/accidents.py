@@ -244,7 +244,7 @@ def follower_disk_still(ground: Ground) -> Iterator[Told]:
             {leader: silent, one: silent},
         )
         needed = ground.kvctl(leader, "cluster", "remove", f"ipc://{ground.folder}/{two}.inside")
-        assert "do not get on" in needed.stderr, "the last member that works was removed"
+        assert "silent or stalled" in needed.stderr, "the last member that works was removed"
 
 
 def lone_disk_still(ground: Ground) -> Iterator[Told]:

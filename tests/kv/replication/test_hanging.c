@@ -111,7 +111,7 @@ Test(hanging, primary_and_replica_stop_a_promotion)
     cr_expect(!group_promote(&group, &promotion));
     cr_expect_not_null(strstr(promotion.why, "m2.socket does not answer"), "%s",
                        promotion.why);
-    cr_expect_not_null(strstr(promotion.why, "may be that nobody serves"), "%s",
+    cr_expect_not_null(strstr(promotion.why, "may be no primary"), "%s",
                        promotion.why);
     faults_trouble(&group, 0, TROUBLE_STILL_DISK, false);
     faults_trouble(&group, 2, TROUBLE_STILL_DISK, false);

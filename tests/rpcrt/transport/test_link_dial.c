@@ -452,7 +452,7 @@ Test(link_listen, file_that_is_no_socket_is_left_alone, .timeout = 60)
     cr_assert_geq(fd, 0);
     (void)close(fd);
     cr_assert_eq(try_listen(address, &error, &link), RPCRT_UNAVAILABLE);
-    cr_assert_not_null(strstr(error.text, "a file that is no socket"));
+    cr_assert_not_null(strstr(error.text, "exists, and is not a socket"));
     rpcrt__server_link_free(link);
     cr_assert_eq(stat(address + 6, &st), 0);
     (void)unlink(address + 6);

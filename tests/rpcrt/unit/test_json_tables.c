@@ -133,7 +133,7 @@ Test(json_tables, imports_are_followed_anew)
     cr_expect_str_eq(turn("{\"x\":1}", POINT, &root), "{\"left\":1}");
     root.n_imports = 1;
     cr_expect_not_null(
-        strstr(turn("{\"x\":1}", POINT, &root), "not in the tables"));
+        strstr(turn("{\"x\":1}", POINT, &root), "code doesn't know"));
     free(object);
     imports[0] = &support_sample2_proto;
     cr_expect_str_eq(turn("{\"x\":1}", POINT, &root), "{\"x\":1}");

@@ -287,7 +287,7 @@ Test(metadata, decode_refuses_what_is_malformed)
                    "b",
                    11, 2, "metadata: ends within an entry");
     expect_refused("\1\0\1\0avx", 7, 1,
-                   "metadata: 1 bytes behind the last entry");
+                   "metadata: 1 extra bytes after the last entry");
     expect_refused("\0\0\1\0v", 5, 1, "metadata: empty key");
     expect_refused("\1\0\1\0a1\1\0\1\0a2", 12, 2,
                    "metadata 'a': duplicate key");

@@ -837,11 +837,11 @@ submit_check(const struct raft *self, const struct kvs_log_entry *entry)
     struct kvs_configuration configuration;
 
     if (self->state.role != KVS_CORE_LEADER || self->transferee != 0) {
-        (void)common_error_set(self->error, RPCRT_FAILED_PRECONDITION,
-                               self->transferee == 0
-                                   ? "this member does not lead"
-                                   : "this member is about to let another one "
-                                     "lead");
+        (void)common_error_set(
+            self->error, RPCRT_FAILED_PRECONDITION,
+            self->transferee == 0
+                ? "this member does not lead"
+                : "this member is handing over its leadership");
         return false;
     }
     if (entry->kind == KVS_LOG_CONFIGURATION &&

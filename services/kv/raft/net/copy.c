@@ -38,7 +38,7 @@ part_check(const Kv__V1__SnapshotPart *part, bool *has_checksums,
     *has_checksums |= part->checksum != 0;
     return !*has_checksums || part->checksum == kvs_raft_part_checksum(part) ||
            common_error_set(ret_error, RPCRT_DATA_LOSS,
-                            "a part of it came damaged") == RPCRT_OK;
+                            "a part of it arrived corrupted") == RPCRT_OK;
 }
 
 /* Fetch snapshot `number`, and pass each part to the node. Returns false and
@@ -100,7 +100,7 @@ void
 kvs_copy_fetch(struct kvs_cluster *cluster, uint64_t id, uint64_t number)
 {
     const struct kvs_stream *stream = kvs_cluster_stream(cluster, id);
-    struct common_error error = {.text = "nobody knows where it is"};
+    struct common_error error = {.text = "its address is unknown"};
     struct rpcrt_call *call = NULL;
     bool done = false;
 

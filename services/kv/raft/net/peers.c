@@ -34,8 +34,8 @@ static void
 damage_log(const struct kvs_cluster *cluster, const char *address)
 {
     kvs_cluster_log(cluster, RPCRT_LOG_WARNING,
-                    "a message from %s came damaged, and is ignored: see to "
-                    "the network, or that machine's memory",
+                    "ignored a corrupt message from %s: check the network, and "
+                    "that machine's memory",
                     address);
 }
 
@@ -95,7 +95,7 @@ first_check(const struct kvs_cluster *cluster, struct rpcrt_ctx *ctx,
     if (proto->checksum != 0 && !kvs_raft_message_is_whole(proto)) {
         damage_log(cluster, rpcrt_ctx_peer(ctx));
         return rpcrt_ctx_fail(ctx, RPCRT_DATA_LOSS,
-                              "the first message came damaged");
+                              "the first message arrived corrupted");
     }
     if (proto->from == 0 || proto->address[0] == '\0' ||
         strlen(proto->address) >= KVS_ADDRESS_SIZE) {
@@ -159,9 +159,9 @@ exchange(void *self, struct rpcrt_ctx *ctx, Kv__V1__ExchangeReply *reply)
     }
     link = kvs_cluster_link(cluster, proto->from, proto->address, proto->start);
     if (link == NULL) {
-        return rpcrt_ctx_fail(ctx, RPCRT_RESOURCE_EXHAUSTED,
-                              "this member has known too many others: start it "
-                              "again");
+        return rpcrt_ctx_fail(
+            ctx, RPCRT_RESOURCE_EXHAUSTED,
+            "this member has seen too many other members: restart it");
     }
     (void)snprintf(from, sizeof(from), "%s", proto->address);
     id = proto->from;
@@ -215,7 +215,7 @@ fetch_state(void *self, struct rpcrt_ctx *ctx,
     snapshot = kvs_node_take_snapshot(cluster->node, request->number);
     if (snapshot == NULL) {
         return rpcrt_ctx_fail(ctx, RPCRT_NOT_FOUND,
-                              "this state is not offered any more");
+                              "this snapshot is no longer available");
     }
     code = parts_send(cluster->node, request->number, snapshot, ctx);
     kvs_snapshot_fini(snapshot);
