@@ -7,7 +7,7 @@ set -euf
 cd "$(dirname "$0")/../.."
 
 # PAGE:PART
-pages='rpcrt/docs/internals.md:rpcrt services/kv/README.md:services/kv
+pages='rpcrt/README.md:rpcrt rpcrt/docs/internals.md:rpcrt services/kv/README.md:services/kv
     services/petstore/README.md:services/petstore'
 
 bad=0

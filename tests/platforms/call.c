@@ -1,6 +1,6 @@
 /*
  * Serves at an address, calls itself there, and prints the answer.
- *   call ADDRESS
+ *   call ADDRESS [CALLS]
  */
 #include "bench/echo.client.h"
 #include "bench/echo.server.h"
@@ -9,6 +9,7 @@
 #include <rpcrt/rpcrt.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define TIMEOUT_MS 60000u
 
@@ -33,7 +34,7 @@ packs_a_second(void)
 }
 
 static enum rpcrt_code
-make_call(struct rpcrt_server *server)
+make_calls(struct rpcrt_server *server, long n_calls)
 {
     static uint8_t text[] = "hello";
     Bench__EchoRequest request = BENCH__ECHO_REQUEST__INIT;
@@ -50,7 +51,9 @@ make_call(struct rpcrt_server *server)
     if (code == RPCRT_OK) {
         request.payload.data = text;
         request.payload.len = sizeof text - 1;
-        code = echo_worker(call, &request, &reply);
+        do {
+            code = echo_worker(call, &request, &reply);
+        } while (code == RPCRT_OK && --n_calls > 0);
         if (code == RPCRT_OK) {
             printf("%.*s\n", (int)reply->payload.len, reply->payload.data);
         } else {
@@ -68,8 +71,8 @@ main(int argc, char **argv)
     static const struct echo_service service = {.here = echo, .worker = echo};
     struct rpcrt_server *server;
 
-    if (argc != 2) {
-        fputs("usage: call ADDRESS\n", stderr);
+    if (argc != 2 && argc != 3) {
+        fputs("usage: call ADDRESS [CALLS]\n", stderr);
         return 2;
     }
     if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
@@ -78,7 +81,9 @@ main(int argc, char **argv)
         fprintf(stderr, "call: %s\n", rpcrt_last_error());
         return 1;
     }
-    if (make_call(server) != RPCRT_OK || !packs_a_second()) {
+    if (make_calls(server, argc == 3 ? strtol(argv[2], NULL, 10) : 1) !=
+            RPCRT_OK ||
+        !packs_a_second()) {
         return 1;
     }
     rpcrt_server_free(server);

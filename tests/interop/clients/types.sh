@@ -17,7 +17,7 @@ for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     (cd "$folder" && mypy --cache-dir "$out/mypy" .)
 done
 (cd "$here/../../runner" && mypy --strict --cache-dir "$out/mypy" run.py evidence.py \
-    ../lint/compile_commands.py ../lint/pointers.py ../lint/tidy.py ../codegen/schemas.py ../pages/docs.py ../released/metadata.py \
+    ../lint/compile_commands.py ../lint/pointers.py ../lint/tidy.py ../codegen/schemas.py ../pages/docs.py ../pages/call_path.py ../released/metadata.py \
     ../released/once.py ../rpcrt/once/model.py)
 (cd "$here/../../course" && MYPYPATH=solutions mypy --strict --cache-dir "$out/mypy" handout/start)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
