@@ -104,6 +104,8 @@ command_run(size_t i)
     if (own.each && setenv("SERVER", number, 1) != 0) {
         _exit(127);
     }
+    /* Python would keep its prints in a buffer, which a kill loses. */
+    (void)setenv("PYTHONUNBUFFERED", "1", 0);
     (void)setpgid(0, 0);
     (void)dup2(nothing, STDIN_FILENO);
     (void)dup2(runner_log_fd(i), STDOUT_FILENO);

@@ -206,9 +206,9 @@ token_read(const struct listing *listing, const char *token,
 
     if (!common_page_token_read(listing->prefix, token, suffix,
                                 sizeof(suffix))) {
-        return shop_reject(listing->job->ctx, RPCRT_INVALID_ARGUMENT,
-                           PAGE_TOKEN_INVALID,
-                           "the page token belongs to another list or query");
+        return shop_reject(
+            listing->job->ctx, RPCRT_INVALID_ARGUMENT, PAGE_TOKEN_INVALID,
+            "the page token is invalid, or belongs to another list or query");
     }
     after =
         common_work_format(listing->job->work, "%s%s", listing->prefix, suffix);

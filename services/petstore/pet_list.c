@@ -169,9 +169,9 @@ span_set_token(struct listing *list)
     if (!common_page_token_read(list->scope, token, list->after,
                                 sizeof(list->after)) ||
         strncmp(list->after, list->prefix, strlen(list->prefix)) != 0) {
-        return shop_reject(list->ctx, RPCRT_INVALID_ARGUMENT,
-                           PAGE_TOKEN_INVALID,
-                           "the page token belongs to another list or query");
+        return shop_reject(
+            list->ctx, RPCRT_INVALID_ARGUMENT, PAGE_TOKEN_INVALID,
+            "the page token is invalid, or belongs to another list or query");
     }
     list->span.after = list->after;
     return RPCRT_OK;

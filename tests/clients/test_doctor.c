@@ -315,7 +315,7 @@ Test(doctor, knows_what_stores_and_disks_suffer_from, .timeout = 60)
     EXPECT_EXIT(&patient.front, 0, patient_show(&patient));
     patient_wake(&patient);
     patient.store.oldest_revision = 0;
-    EXPECT_FINDING(&patient, "history-held", "100000 revisions are kept");
+    EXPECT_FINDING(&patient, "history-held", "keeps 100000 revisions");
     patient.reply.sync_p50_us = 19999;
     patient.reply.sync_p99_us = 120000;
     EXPECT_EXIT(&patient.front, 3,

@@ -134,7 +134,7 @@ expect_sheets(struct front *front)
     EXPECT_EXIT(front, 0, PETCTL(front, "list", "--species", "dog"));
     EXPECT_IN(front->result.out, "\tdog\tA, \"B\"\t1240.50 EUR\t");
     EXPECT_EXIT(front, 0, import(front, "species\tname\tprice\tcolour\n"));
-    EXPECT_IN(front->result.err, "row 1, column D: 'colour' is passed over");
+    EXPECT_IN(front->result.err, "row 1, column D: ignoring 'colour'");
     /* One byte that went wrong makes no other encoding of a text. */
     EXPECT_EXIT(front, 1,
                 import(front, "species,name,price\ncat,M\xc3\xbcsli,1\n"
@@ -144,7 +144,8 @@ expect_sheets(struct front *front)
     EXPECT_IN(front->result.err, "a row that names its columns");
     EXPECT_EXIT(front, 1,
                 import(front, "species,name,price,currency\ncat,A,1,e\n"));
-    EXPECT_IN(front->result.err, "row 2, column D: currency: 'e' is no code");
+    EXPECT_IN(front->result.err,
+              "row 2, column D: currency: 'e' is not a currency code");
     EXPECT_EXIT(front, 1, import(front, "PK\x03\x04 and so on"));
     EXPECT_IN(front->result.err, "a workbook; save it as CSV");
 }

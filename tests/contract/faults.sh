@@ -126,7 +126,7 @@ if [ -n "$all" ]; then
 fi
 
 # The report has each server's output during the broken rule, and the path of all of it.
-sed 's/^        call, seen = .*/&; print("at", NUMBER, "\\33[2J", flush=True); method is kv.METHODS["Put"] and request["typo"]/' \
+sed 's/^        call, seen = .*/&; print("at", NUMBER, "\\33[2J"); method is kv.METHODS["Put"] and request["typo"]/' \
     "$solutions/member.py" >wrong.py
 TMPDIR=$dir judge 1 $servers --level faults --timeout 1s --rule '*is_killed' \
     --start "echo early; exec python3 wrong.py \$SERVER $ports"

@@ -18,7 +18,8 @@ from sheet import printable
 TESTS = Path(__file__).resolve().parent.parent
 SOLUTIONS = ["examples/*.py", "examples/*.mjs", "contract/stores.py", "course/solutions/*.*"]
 GIVEN = ["lessons/02-http/bank.py", "lessons/17-own-raft/raft.py", "lessons/21-own-actors/actors.py",
-         "course/solutions/web.py", "course/solutions/Web.java"]
+         "course/solutions/web.py", "course/solutions/Web.java",
+         "course/handout/start/server.py", "course/handout/start/Server.java"]
 HASHED = {".py", ".rb"}  # where # begins a comment
 SOURCES = HASHED | set(".c .cc .cpp .cs .go .h .hpp .java .js .kt .mjs .rs .scala .swift .ts".split())
 FOREIGN = {".git", "node_modules", "site-packages", "target", "vendor"}

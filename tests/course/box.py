@@ -145,7 +145,7 @@ class Box:
 
 
 class OpenBox(Box):
-    """No sandbox, for a student's own code. It has the student's rights, and only a limit on time."""
+    """No sandbox, for a student's own code. It has the student's rights, and only a limit on elapsed time."""
 
     def probe(self) -> None:
         pass

@@ -18,6 +18,7 @@ def trim(folder: str) -> None:
     """Free all but the end of each long log. On a full disk, some languages crash when they log."""
     for path in paths(folder):
         try:
+            os.chmod(path, 0o600)
             status = os.stat(path)
         except OSError:
             continue  # the judge has just deleted it
@@ -36,6 +37,7 @@ def collect(folder: str) -> dict[str, str]:
     """Return the end of each log that isn't empty, by the file's name."""
     texts = {}
     for path in paths(folder):
+        os.chmod(path, 0o600)  # The group's program could change the mode of its own output.
         with open(path, "rb") as file:
             file.seek(max(0, os.fstat(file.fileno()).st_size - KEPT_SIZE))
             texts[os.path.basename(path)] = harmless(file.read(KEPT_SIZE).decode(errors="replace"))

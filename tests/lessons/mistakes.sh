@@ -78,7 +78,7 @@ keeps_rules "$copy/raftsim"
 mkdir "$copy/bin"
 cp "$copy/raftsim" "$copy/bin"
 sh tests/lessons/lesson.sh "$copy" 16 >"$copy/log" 2>&1 </dev/null || true
-if ! grep -q 'you have repaired it' "$copy/log" || grep -q 'Look at the trace' "$copy/log"; then
+if ! grep -q 'this Raft remembers' "$copy/log" || grep -q 'Look at the trace' "$copy/log"; then
     echo 'mistakes.sh: lesson 16 does not know that it was solved' >&2
     cat "$copy/log" >&2
     failed=1

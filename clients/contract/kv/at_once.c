@@ -116,6 +116,9 @@ CONTRACT(writes_at_once_are_all_counted)
 
         rule_clear_history();
         write_at_once(c, calls, round % 2 == 1, revisions);
+        for (i = 0; i < CLIENTS; i++) {
+            harmless(expect_gt(revisions[i], 0));
+        }
         for (i = 1; i < CLIENTS; i++) {
             expect_that(revisions[i] != revisions[last],
                         "a revision of its own for each write", "%llu twice",

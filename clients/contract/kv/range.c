@@ -307,9 +307,12 @@ CONTRACT(delete_range_takes_one_key_or_an_interval)
     deleted[3] = keeping_delete(c, "user/", "user0");
     deleted[4] = keeping_delete(c, "z", "a");
     expect_text(keeping_state(c, 0), "ab=4 b=2 c=3 user0=5");
-    expect_that(keeping_put(c, "user0", "5") >= before + 3,
-                "a revision that two DeleteRanges and a Put have raised by 3",
-                "one that grew by less");
+    harmless_if_absent(
+        before,
+        expect_that(
+            keeping_put(c, "user0", "5") >= before + 3,
+            "a revision that two DeleteRanges and a Put have raised by 3",
+            "one that grew by less"));
     for (i = 0; i < 5; i++) {
         harmless(
             rule_expect_number(rule_text("deleted, in DeleteRange %zu", i + 1),

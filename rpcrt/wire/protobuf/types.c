@@ -48,8 +48,9 @@ message_of(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
         rpcrt__types_resolve(types, symbol->file, symbol->name, reference);
 
     if (found != NULL && found->kind != RPCRT__TYPES_MESSAGE) {
-        (void)rpcrt__types_reject(types, symbol,
-                                  "a method without a request or reply type");
+        (void)rpcrt__types_reject(
+            types, symbol,
+            "a method whose request or reply type is not a message");
         return NULL;
     }
     return found != NULL ? &found->made.message : NULL;

@@ -72,7 +72,7 @@ pending_done(struct kvs_pending *pending, bool confirmed)
             &request->error, RPCRT_UNAVAILABLE,
             "not confirmed by enough replicas: %s",
             reply->read != NULL
-                ? "this replica can't tell whether its data is current"
+                ? "this primary can't tell whether its data is current"
                 : "the change may be kept or not");
     }
     request->done(request->arg);

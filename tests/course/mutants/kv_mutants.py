@@ -32,6 +32,8 @@ MUTANTS = [
     right("header-without-store", KV, [change('"storeId": secrets.token_hex(16), "epoch": 1, ', "")], ci=True),
     Mutant("entries-without-create-revision", KV, [change("**entries[key], **hidden", '**entries[key], **hidden, "createRevision": 0')],
            most=99, least=51, ci=True),
+    Mutant("no-header", KV, [change('{**function(request), "header": dict(header)}', "function(request)")],
+           most=99, says=r"(?s)\A(?!.*violates safety)", ci=True),
     right("right", KV, ci=True),
     # No compare holds, as if a number were compared with its JSON string. That loses nothing.
     Mutant("string-revision", KV, [change("entry.get(name, 0) - int(compare[name])",

@@ -137,7 +137,7 @@ public class Agreed {
         if (!List.of("Range", "Load").contains(Web.text(message, "method"))) {
             for (String server : servers.subList(1, servers.size())) {
                 try {
-                    Web.call(server, "kv.v1.Kv/Copy", message);
+                    Web.call(server, "kv.v1.Kv/Copy", message, "", 30_000);
                 } catch (Web.Refusal refusal) {
                     System.out.println(refusal.getMessage());
                 }
@@ -153,7 +153,7 @@ public class Agreed {
         methods.put("Copy", (message, headers) -> self.run(message));
         for (String name : List.of("Range", "Put", "DeleteRange", "Txn", "Store", "Load")) {
             methods.put(name, (request, headers) ->
-                Web.call(self.servers.get(0), "kv.v1.Kv/Decide", Web.object("method", name, "request", request)));
+                Web.call(self.servers.get(0), "kv.v1.Kv/Decide", Web.object("method", name, "request", request), "", 30_000));
         }
         Web.serve(Integer.parseInt(arguments[Integer.parseInt(arguments[0])]), "kv.v1.Kv", methods);
     }

@@ -62,11 +62,20 @@ public class Web {
         return JsonParser.parseString(bytes.length == 0 ? "{}" : new String(bytes, StandardCharsets.UTF_8)).getAsJsonObject();
     }
 
+    private static String reasonOf(JsonObject error) {
+        var details = error.getAsJsonArray("details");
+        var debug = details == null || details.size() == 0 ? null : details.get(0).getAsJsonObject().getAsJsonObject("debug");
+        return debug == null ? "" : text(debug, "reason");
+    }
+
     /** Call a server such as http://HOST:PORT, once. After "unavailable", a change may have been made. */
-    static JsonObject call(String server, String method, JsonObject request) {
+    static JsonObject call(String server, String method, JsonObject request, String token, int timeoutMs) {
         try {
             var connection = (HttpURLConnection) URI.create(server + "/" + method).toURL().openConnection();
-            connection.setReadTimeout(30_000);
+            connection.setReadTimeout(timeoutMs);
+            if (!token.isEmpty()) {
+                connection.setRequestProperty("authorization", "Bearer " + token);
+            }
             connection.setRequestProperty("content-type", "application/json");
             connection.setDoOutput(true);
             connection.getOutputStream().write(request.toString().getBytes(StandardCharsets.UTF_8));
@@ -74,7 +83,7 @@ public class Web {
                 return parse(connection.getInputStream().readAllBytes());
             }
             JsonObject error = parse(connection.getErrorStream().readAllBytes());
-            throw new Refusal(text(error, "code"), text(error, "message"), "");
+            throw new Refusal(text(error, "code"), text(error, "message"), reasonOf(error));
         } catch (IOException error) {
             throw new Refusal("unavailable", server + " gives no answer", "");
         }

@@ -90,9 +90,9 @@ published() {
 state="http://127.0.0.1:$((port + 1))/run.v1.Run/Control"
 secret="authorization: Bearer $(sed -n 's|.*/#||p' run.log)"
 codes="$(published "http://127.0.0.1:$port/shop/") $(published "http://127.0.0.1:$((port + 4))/healthz")"
-codes="$codes $(published "$state" --json '{}') $(published "$state" --json '{}' -H "$secret")"
+codes="$codes $(published "$state" --json '{}') $(published "${state%/*}/Mend" --json '{}' -H "$secret")"
 codes="$codes $(published "$state" --json '{}' -H "$secret" -H 'origin: http://other.example')"
-[ "$codes" = '200 200 401 400 403' ] || fail "the published pages answer $codes"
+[ "$codes" = '200 200 401 200 403' ] || fail "the published pages answer $codes"
 kill $shop
 wait $shop || true
 grep -lsaF "PATH=$dir/check." /proc/[0-9]*/environ >out || true

@@ -161,7 +161,7 @@ Test(http_unix, replaces_only_a_dead_servers_file, .timeout = 30)
 
     cr_assert_eq(close(creat("notes", 0600)), 0);
     expect_error(rpcrt_server_listen(second, "unix:notes", NULL),
-                 RPCRT_UNAVAILABLE, "no socket");
+                 RPCRT_UNAVAILABLE, "not a socket");
     cr_expect_eq(unlink("notes"), 0);
 }
 

@@ -267,7 +267,7 @@ Test(json, text_that_is_not_json)
         {"{\"more\":[{},]}", AT "13: more[1]: not JSON"},
         {"{\"more\":[{}{}]}", AT "12: more[1]: neither , nor ] here"},
         {"{\"names\":{},}", AT "13: sample.json.All: not a name in quotes"},
-        {"{\"names\" {}}", AT "10: sample.json.All: no : behind the name"},
+        {"{\"names\" {}}", AT "10: sample.json.All: expected : after the name"},
         {"{names:{}}", AT "2: sample.json.All: not a name in quotes"},
         {"\xef\xbb\xbf{}", "{}"}, /* a byte-order mark */
         {"\xef\xbb\xbf\xef\xbb\xbf{}", AT "1: sample.json.All: not JSON"},

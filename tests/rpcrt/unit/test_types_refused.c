@@ -114,11 +114,11 @@ build(const struct field_case *c, unsigned n_fields, struct out *file)
 
 static const struct field_case odd_fields[] = {
     {"x", 0, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-     "a.proto: p.q.M.x: a number"},
+     "a.proto: p.q.M.x: an invalid field number"},
     {"x", 536870912, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-     "M.x: a number"},
+     "M.x: an invalid field number"},
     {"x", UINT64_MAX, 1, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
-     "M.x: a number"},
+     "M.x: an invalid field number"},
     {"x", 1, 4, 5, NULL, NULL, 0, "proto3", RPCRT_INVALID_ARGUMENT,
      "neither optional"},
     {"x", 1, 2, 5, NULL, NULL, 0, "proto3", RPCRT_OK, NULL},
