@@ -109,7 +109,7 @@ completes 'petctl picture --remove x ' ''
 completes 'rpcproxy --up dr' drop=
 completes 'rpcrt-contract pa' payment
 completes 'rpcctl load Get -o ' 'json text'
-completes 'rpcctl ui --p' --port
+completes 'rpcctl ui --po' --port
 completes 'kvd --tls-cert x --engine m' memory
 completes 'paymentd --listen t' 'tcp:// tls+tcp://'
 completes 'protoc-gen-rpcrt --v' --version
