@@ -172,6 +172,11 @@ is_explained(const struct plan *plan, const struct record *record)
     bool may_be_lost = record->n_runs <= plan->n_aborted
                            ? connections_close
                            : record->after_restart && record->n_doomed_runs > 0;
+    /* An HTTP/1.1 attempt fails with its dial if a proxy or the program makes that. */
+    bool attempts_fail =
+        setup.dial_interval > 0 && setup.transport.http1 &&
+        (setup.has_proxy || setup.channel.connect_socket != NULL) &&
+        record->n_runs <= plan->n_aborted;
 
     switch (record->code) {
     case RPCRT_CANCELLED:
@@ -181,7 +186,8 @@ is_explained(const struct plan *plan, const struct record *record)
         return has_deadline;
     case RPCRT_ABORTED:
         /* The policy ran out of time or attempts. */
-        return plan->n_aborted > 0 && (has_deadline || connections_close);
+        return plan->n_aborted > 0 &&
+               (has_deadline || connections_close || attempts_fail);
     case RPCRT_RESOURCE_EXHAUSTED:
         if (strstr(record->message, "(session_bytes_max)") != NULL) {
             return setup.has_default_limit && history.may_be_full;
@@ -193,6 +199,8 @@ is_explained(const struct plan *plan, const struct record *record)
         /* HTTP/1.1 dials for each stream, which may have sent more by then than a
          * second attempt can repeat. */
         return may_be_lost ||
+               (attempts_fail &&
+                strstr(record->message, "_socket failed") != NULL) ||
                (setup.dial_interval > 0 && !record->may_have_run &&
                 strstr(record->message, "prepare_socket failed") != NULL &&
                 strstr(record->message, "no longer buffered") != NULL);
