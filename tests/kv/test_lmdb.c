@@ -324,6 +324,18 @@ Test(lmdb, names_a_directory_that_can_not_be_used, .timeout = 60)
                  RPCRT_INVALID_ARGUMENT);
 }
 
+Test(lmdb, names_the_flag_if_its_map_exceeds_the_address_space, .timeout = 60)
+{
+    struct common_error error;
+
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    close_store(&store);
+    store.options.size_max = UINT64_C(1) << 60;
+    cr_expect_eq(open_code(&store, &error), RPCRT_RESOURCE_EXHAUSTED);
+    cr_expect_not_null(strstr(error.text, "lower --map-size"), "%s",
+                       error.text);
+}
+
 /* -- damage ---------------------------------------------------------------- */
 
 static enum rpcrt_code

@@ -354,7 +354,10 @@ env_open_at(const struct lmdb_env_options *options, const char *path,
         if (env != NULL) {
             mdb_env_close(env);
         }
-        return lmdb_error(ret_error, rc, "open data.mdb");
+        return lmdb_error(ret_error, rc,
+                          rc == ENOMEM ? "map data.mdb (lower --map-size, or "
+                                         "raise ulimit -v)"
+                                       : "open data.mdb");
     }
     *ret_env = env;
     return RPCRT_OK;
