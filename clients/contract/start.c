@@ -24,6 +24,9 @@
  * isn't counted, except for their timeouts with --level faults. */
 #define START_TIMEOUT_MS 30000
 #define PAUSE_MS 20
+/* How long to wait for another process to reap a group's orphans. A container may
+ * have none that does. */
+#define ORPHANS_TIMEOUT_MS 1000
 
 static struct {
     const char *command;
@@ -31,7 +34,8 @@ static struct {
     const struct rule_server *server;
     struct rule_report *report; /* the result of the latest probe */
     pid_t runner_pid;
-    bool each; /* each member has its own process group */
+    bool each;   /* each member has its own process group */
+    bool adopts; /* this process is a subreaper; qemu-user has none */
     size_t n_groups;
     volatile pid_t groups[RUNNER_MEMBERS_MAX]; /* process group ids; 0: not
                                                   running */
@@ -58,6 +62,11 @@ group_end(size_t i)
     }
     group_signal(i, SIGKILL);
     while (waitpid(-group, NULL, 0) > 0 || errno == EINTR) {
+    }
+    for (int ms = 0;
+         !own.adopts && ms < ORPHANS_TIMEOUT_MS && kill(-group, 0) == 0;
+         ms += PAUSE_MS) {
+        cli_sleep_ms(PAUSE_MS);
     }
     own.groups[i] = 0;
 }
@@ -262,11 +271,7 @@ runner_start_server(const char *command, bool each, const struct rule_set *set,
             strerror(errno));
         return false;
     }
-    if (prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0) {
-        (void)snprintf(report->actual, RULE_TEXT_SIZE, "--start: %s",
-                       strerror(errno));
-        return false;
-    }
+    own.adopts = prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) == 0;
     signals_catch();
     return groups_start();
 }

@@ -17,6 +17,9 @@ for program in rpcrt-course/bin/* rpcrt-course/lessons/*; do
     chmod +x "$program"
 done
 
+# Debian 12's qemu-user can't map a store's default 64 GiB.
+sed -i 's/^exec /KVD_MAP_SIZE=1G exec /' rpcrt-course/bin/kvd
+
 for n in 1 14; do
     make -C rpcrt-course lesson N=$n >out 2>&1 </dev/null || fail "lesson $n fails on arm64"
 done
