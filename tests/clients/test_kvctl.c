@@ -485,7 +485,8 @@ Test(kvctl, forgets_history_when_told_so, .timeout = 60)
     EXPECT_EXIT(&front, 64 + RPCRT_OUT_OF_RANGE, KVCTL(&front, "compact", "9"));
     EXPECT_EXIT(&front, 2, KVCTL(&front, "compact", "two"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "compact", "--json"));
-    EXPECT_IN(front.result.out, "\"revision\":3,\"oldest_revision\":3}\n");
+    EXPECT_IN(front.result.out,
+              "\"revision\":3,\"oldest_revision\":3,\"wanted_revision\":3}\n");
 }
 
 Test(kvd, forgets_history_by_its_age, .timeout = 60)

@@ -73,7 +73,7 @@ Test(payctl, refuses_a_command_line_that_makes_no_sense, .timeout = 60)
     EXPECT_EXIT(&front, 2,
                 PAYCTL(&front, "issue", "1", EXPIRY, "--currency", "EUR",
                        "--balance", "1.005"));
-    EXPECT_IN(front.result.err, "at most 2 digits");
+    EXPECT_IN(front.result.err, "at most 2 decimals");
     EXPECT_EXIT(&front, 2, PAYCTL(&front, "void"));
     EXPECT_EXIT(&front, 2, PAYCTL(&front, "void", "x", "--authorize-key", "y"));
     EXPECT_EXIT(&front, 2, PAYCTL(&front, "token", "new", "king", "x"));
