@@ -37,7 +37,7 @@ accept_kiosk(void *listener, const char *host, const char *port, int stop_fd)
 }
 
 static enum rpcrt_code
-open_channel(int *listener, struct rpcrt_channel **ret_channel)
+open_channel(void *listener, struct rpcrt_channel **ret_channel)
 {
     const struct rpcrt_channel_options options = {
         .connect_socket = accept_kiosk, .connect_socket_arg = listener};
