@@ -45,6 +45,7 @@ rpcrt__schema_init(struct rpcrt__schema *schema, ProtobufCAllocator *allocator)
     allocator = rpcrt__json_allocator(allocator);
     schema->allocator = allocator;
     schema->n_files = 0;
+    schema->proto_names = false;
     schema->indexed = false;
     rpcrt__json_buffer_init(&schema->items, allocator);
     rpcrt__json_buffer_init(&schema->comments, allocator);
