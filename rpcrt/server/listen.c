@@ -97,7 +97,7 @@ watch_crls(struct rpcrt_server *server)
     pthread_mutex_unlock(&server->lock);
 }
 
-/* What a reload does. */
+/* The options of one reload of the listeners' certificates. */
 struct reload {
     bool installs; /* false: only check the files */
     /* New settings for the listener at `address`, or for all if that is NULL. The

@@ -9,7 +9,7 @@
 #include "transport/http_proxy.h"
 #include <rpcrt/channel.h>
 
-/* What a channel's options say about its sockets. The pointers may be NULL. */
+/* A channel's options for connecting its sockets. The pointers may be NULL. */
 struct rpcrt__dial_options {
     bool loopback_only; /* connect only to loopback addresses */
     rpcrt_prepare_socket_fn *prepare;
