@@ -6,7 +6,7 @@
 #include "support/stream.h"
 
 static enum rpcrt_code
-call_once(const struct crowd *crowd, struct rpcrt_call *call)
+call_once(struct crowd *crowd, struct rpcrt_call *call)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
@@ -24,6 +24,7 @@ call_once(const struct crowd *crowd, struct rpcrt_call *call)
         cr_assert_eq(reply->payload.len, request.reply_size);
         cr_assert(crowd->size == DEPOT_HUGE_SIZE ||
                   probe_is_pattern(reply->payload, 0));
+        crowd->n_read++;
     }
     return code;
 }

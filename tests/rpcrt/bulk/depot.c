@@ -16,8 +16,10 @@ fetch(void *self, struct rpcrt_ctx *ctx, const Probe__V1__EchoRequest *request,
       Probe__V1__EchoReply *reply)
 {
     static uint8_t zeros[DEPOT_HUGE_SIZE];
+    struct depot *depot = self;
 
-    (void)self, (void)ctx;
+    (void)ctx;
+    depot->n_fetched += request->reply_size > 0;
     reply->payload = (ProtobufCBinaryData){
         request->reply_size,
         request->reply_size == DEPOT_HUGE_SIZE ? zeros : probe_pattern(0)};
@@ -30,9 +32,9 @@ fetch_together(void *self, struct rpcrt_ctx *ctx,
                Probe__V1__EchoReply *reply)
 {
     struct depot *depot = self;
+    unsigned place = depot->n_held++;
 
-    depot->n_held++;
-    while (!depot->goes_on) {
+    while (!depot->goes_on && place >= depot->n_let_go) {
         bed_sleep_ms(1);
     }
     return fetch(self, ctx, request, reply);

@@ -45,6 +45,8 @@ struct depot {
     atomic_bool is_closing;
     atomic_uint n_held; /* handlers that have waited for `goes_on` */
     atomic_bool goes_on;
+    atomic_uint n_let_go;  /* the first so many of them go on anyway */
+    atomic_uint n_fetched; /* unary replies with a payload */
 };
 
 /* Open a depot, and close it at the end of the block: DEPOT(depot, .scheme = "tcp"). */

@@ -23,23 +23,31 @@ set_link(const struct far_crowd *far, bool is_down)
     cr_assert_eq(proxy_set_plan(far->proxy, &plan, &error), RPCRT_OK);
 }
 
+/* Start the link, and return a channel through it. */
+static struct rpcrt_channel *
+dial_far(const struct depot *depot, struct far_crowd *far)
+{
+    char target[RPCRT_ADDRESS_SIZE];
+    const struct proxy_options options = {.listen = "tcp://127.0.0.1:0",
+                                          .target = target};
+    struct proxy_error error;
+
+    (void)snprintf(target, sizeof target, "tcp%s",
+                   strstr(rpcrt_server_address(depot->server, 0), "://"));
+    cr_assert_eq(proxy_start(&options, &error, &far->proxy), RPCRT_OK);
+    return depot_dial(depot, proxy_address(far->proxy));
+}
+
 /* Let `n` handlers finish a reply at once. Returns when each of these waits for the
  * link, or for room. */
 static void
 finish_replies(struct depot *depot, struct far_crowd *far, unsigned n,
                uint32_t size)
 {
-    char target[RPCRT_ADDRESS_SIZE];
-    const struct proxy_options options = {.listen = "tcp://127.0.0.1:0",
-                                          .target = target};
     unsigned n_held = depot->n_held;
-    struct proxy_error error;
 
-    (void)snprintf(target, sizeof target, "tcp%s",
-                   strstr(rpcrt_server_address(depot->server, 0), "://"));
-    cr_assert_eq(proxy_start(&options, &error, &far->proxy), RPCRT_OK);
-    far->crowd = (struct crowd){depot_dial(depot, proxy_address(far->proxy)),
-                                FETCH_TOGETHER, n, .size = size};
+    far->crowd =
+        (struct crowd){dial_far(depot, far), FETCH_TOGETHER, n, .size = size};
     depot->goes_on = false;
     crowd_start(&far->crowd);
     bed_await(&depot->n_held, n_held + n);
@@ -71,6 +79,53 @@ NATIVE_AND_GRPC(replies_beyond_a_set_limit_wait_on_their_workers)
     /* The limit has room for 32, and the socket buffers for 24 at most. */
     cr_expect_geq(depot_stats(&depot).room_waits, 8);
     cr_expect_eq(RUN_CROWD(depot.channel, FETCH, .n_peers = 1, .size = 100), 0);
+    cr_assert_eq(deliver_replies(&far), 0);
+}
+
+/* Start a crowd, and wait until the server has its calls. */
+static void
+queue_up(const struct depot *depot, struct crowd *crowd)
+{
+    unsigned n_calls = depot_stats(depot).calls_running;
+
+    crowd_start(crowd);
+    AWAIT(depot_stats(depot).calls_running == n_calls + crowd->n_peers);
+}
+
+/* An event loop can't wait with a finished reply, so it must not begin one. Each of the
+ * `stops` holds the loop at its place in the queue. */
+NATIVE_AND_GRPC(a_call_waits_again_if_later_calls_have_taken_its_room)
+{
+    DEPOT(depot, scheme, .options.session_bytes_max = 16u << 20,
+          .has_event_loop = true);
+    struct far_crowd far;
+    struct crowd later;
+    struct crowd stops[3];
+
+    far.crowd = later =
+        (struct crowd){dial_far(&depot, &far), FETCH, 40, .size = 1u << 20};
+    stops[0] = stops[1] = stops[2] =
+        (struct crowd){depot.channel, FETCH_TOGETHER, 1, .size = 0};
+    queue_up(&depot, &stops[0]);
+    queue_up(&depot, &far.crowd);
+    queue_up(&depot, &stops[1]);
+    queue_up(&depot, &later);
+    set_link(&far, true);
+    depot.n_let_go = 1;
+    bed_await(&depot.n_held, 2);
+    cr_assert_gt(depot_stats(&depot).room_waits, 0);
+
+    /* The link drains, so waiting calls get room, and queue behind the later ones. */
+    set_link(&far, false);
+    bed_await(&far.crowd.n_read, depot.n_fetched);
+    set_link(&far, true);
+    crowd_start(&stops[2]);
+    depot.goes_on = true;
+    for (unsigned i = 0; i < 3; i++) {
+        cr_assert_eq(crowd_finish(&stops[i]), 0);
+    }
+    set_link(&far, false);
+    cr_expect_eq(crowd_finish(&later), 0);
     cr_assert_eq(deliver_replies(&far), 0);
 }
 
