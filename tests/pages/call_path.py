@@ -51,9 +51,9 @@ def main() -> None:
     hits = trace(f"{sys.argv[1]}/tests/small/call", [function for function, _ in steps])
     starts = [i for i, hit in enumerate(hits) if hit == steps[0]]
     calls = [hits[start:end] for start, end in zip(starts, [*starts[1:], len(hits)])]
-    # The caller begins to wait while the server works, and an I/O thread may take the last steps for it.
+    # The caller begins to wait while the server works, and an I/O thread may take all but the last step for it.
     poll = steps.index(("rpcrt__poll", "call"))
-    by_io = [(function, "nng:poll") for function, _ in steps[poll + 1:]]
+    by_io = [(function, "nng:poll") for function, _ in steps[poll + 1:-1]] + steps[-1:]
     n_right = sum(steps[poll] in call and any(has_in_order(call, steps[:poll] + end) for end in (steps[poll + 1:], by_io))
                   for call in calls)
     assert n_right > 0, f"no call takes the page's path; the last one took {calls[-1:]}"
