@@ -99,6 +99,20 @@ is_service_due(unsigned i)
     return i == 0 || i >= N_STALLED - 2;
 }
 
+/* Wait until the only download has stalled. An echo passes whatever is still on its way. */
+static void
+await_stall(struct ground *ground, struct rpcrt_channel *channel)
+{
+    unsigned long long n_poured;
+
+    CALL(call, channel);
+    do {
+        n_poured = ground->probe.n_poured;
+        bed_echo(call, 10);
+    } while (await_standstill(&ground->probe.n_poured) != n_poured ||
+             n_poured == 0);
+}
+
 /* Open downloads that nobody reads, and make other calls until one has ended. */
 static void
 open_unread(struct ground *ground, struct rpcrt_channel *channel,
@@ -107,7 +121,7 @@ open_unread(struct ground *ground, struct rpcrt_channel *channel,
     for (unsigned i = 0; i < N_STALLED; i++) {
         unread[i] = open_download(channel, 200, request_size);
         if (i == 0) {
-            (void)await_standstill(&ground->probe.n_poured);
+            await_stall(ground, channel);
         }
         while (i == N_STALLED - 2 && ground->probe.n_lost == 0) {
             expect_service(channel);
