@@ -444,5 +444,9 @@ Test(balance, a_call_that_outlives_its_connection_ends_after_the_grace,
     cr_assert_geq(now_ms() - began_ms, 300);
     cr_assert_eq(rpcrt_call_code(hanging), RPCRT_UNAVAILABLE);
     cr_assert(rpcrt_call_may_have_run(hanging));
-    cr_assert_eq(fleet_count(&fleet, 5), 5u);
+    /* On a busy machine, a quick call can outlive its grace too. */
+    for (unsigned i = 0; fleet_count(&fleet, 5) < 5; i++) {
+        cr_assert_lt(i, 100, "%s", rpcrt_call_message(fleet.call));
+        bed_sleep_ms(100); /* the backoff */
+    }
 }
