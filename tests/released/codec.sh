@@ -52,6 +52,9 @@ check() {
         "$top/tests/released/codec_cases.c" "$code/all.c" "$@" -lprotobuf-c -pthread
     "$dir/cases" "${SEED:-1}" "${SEEDS:-3000}" >"$dir/results" ||
         fail "$name: crashed after $(tail -n 1 "$dir/results")"
+    # Two errors have been reworded since.
+    sed -i 's/expected : after the name/no : behind the name/; s/: after the name/: behind the name/
+        s/\(not UTF-8\), in the field [A-Za-z0-9_]*/\1/' "$dir/results"
     [ -e "$dir/expected" ] || cp "$dir/results" "$dir/expected"
     cmp -s "$dir/expected" "$dir/results" ||
         fail "$name: differs from $commit: $(diff "$dir/expected" "$dir/results" | head -n 6)"
