@@ -3,7 +3,8 @@
  */
 #include "support/stream.h"
 
-#include <glob.h>
+#include "support/threads.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -123,30 +124,6 @@ echo_least_us(struct rpcrt_channel *channel, size_t n)
     return least_us;
 }
 
-/* Return true if a thread of this process, besides the caller, runs or waits for a core. */
-static bool
-is_another_thread_runnable(void)
-{
-    unsigned n_runnable = 0;
-    glob_t threads;
-
-    if (glob("/proc/self/task/*/stat", GLOB_NOSORT, NULL, &threads) != 0) {
-        return false;
-    }
-    for (size_t i = 0; i < threads.gl_pathc; i++) {
-        FILE *file = fopen(threads.gl_pathv[i], "r");
-        char line[64];
-
-        if (file != NULL) {
-            n_runnable += fgets(line, sizeof line, file) != NULL &&
-                          strstr(line, ") R ") != NULL;
-            (void)fclose(file);
-        }
-    }
-    globfree(&threads);
-    return n_runnable > 1;
-}
-
 unsigned long long
 await_standstill(atomic_ullong *counter)
 {
@@ -155,7 +132,7 @@ await_standstill(atomic_ullong *counter)
     for (unsigned still_ms = 0; still_ms < 300;) {
         bed_sleep_ms(10);
         /* On a busy machine, the thread that would move it may be waiting for a core. */
-        still_ms += is_another_thread_runnable() ? 1 : 10;
+        still_ms += threads_awake() > 1 ? 1 : 10;
         if (atomic_load(counter) != last) {
             last = atomic_load(counter);
             still_ms = 0;
