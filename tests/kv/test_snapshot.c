@@ -8,6 +8,7 @@
 #include "kv/maintenance/maintenance.h"
 #include "kv/v1/snapshot.pb-c.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <sodium.h>
@@ -437,6 +438,138 @@ ENGINE_TEST_WITH(ends_when_the_store_needs_its_room, 1000, SMALL_SIZE)
                  RPCRT_ABORTED);
     cr_expect_not_null(strstr(error.text, "revision 10 is lost"), "%s",
                        error.text);
+    kvs_walk_fini(&walk);
+}
+
+/* Read a part without advancing, as a client that is still there does. */
+static enum rpcrt_code
+walk_touch(struct kvs_walk *walk)
+{
+    struct common_error error;
+    bool visited = true;
+
+    return kvs_walk_part(walk, visit_one, &visited, &error);
+}
+
+/* Return a key for a number. It is long, so that its deletion takes room. */
+static const char *
+long_key(unsigned number)
+{
+    static char key[251];
+
+    (void)snprintf(key, sizeof(key), "%0250u", number);
+    return key;
+}
+
+static enum rpcrt_code
+put_sized(struct store *store, unsigned number, size_t size)
+{
+    static uint8_t value[900000];
+    enum rpcrt_code code =
+        store_put_bytes(store, kvs_slice_text(long_key(number)),
+                        (struct kvs_slice){value, size});
+
+    store_pool_reset(store);
+    return code;
+}
+
+/* Fill a store until it rejects a put, and return the number of keys. */
+static unsigned
+fill_up(struct store *store, size_t size)
+{
+    unsigned n = 0;
+
+    while (put_sized(store, n, size) == RPCRT_OK) {
+        n++;
+    }
+    cr_assert(store_status(store).full);
+    return n;
+}
+
+/* Begin a walk in a full store, and free room that the walk still reads. */
+static void
+walk_full_store(struct store *store, struct kvs_walk *walk)
+{
+    struct common_error error;
+
+    (void)fill_up(store, 100000);
+    cr_assert_eq(kvs_walk_init(walk, store->engine, &error), RPCRT_OK);
+    for (unsigned i = 0; i < 10; i++) {
+        cr_assert_eq(walk_touch(walk), RPCRT_OK);
+        cr_assert_eq(store_delete(store, long_key(i), NULL), 1);
+    }
+}
+
+ENGINE_TEST_WITH(outlives_the_history_before_it, 1000, SMALL_SIZE)
+{
+    struct common_error error;
+    struct kvs_walk walk;
+
+    for (unsigned i = 0; i < 10; i++) {
+        cr_assert_eq(put_sized(store, 0, 900000), RPCRT_OK);
+    }
+    cr_assert_eq(kvs_walk_init(&walk, store->engine, &error), RPCRT_OK);
+    while (store_status(store).oldest_revision < walk.header.revision) {
+        cr_assert_eq(put_sized(store, 0, 900000), RPCRT_OK);
+        cr_assert_eq(walk_touch(&walk), RPCRT_OK);
+    }
+    kvs_walk_fini(&walk);
+}
+
+ENGINE_TEST_WITH(goes_before_the_puts_of_a_full_store, 1000, SMALL_SIZE)
+{
+    struct kvs_walk walk;
+
+    walk_full_store(store, &walk);
+    cr_expect_eq(put_sized(store, 0, 100000), RPCRT_RESOURCE_EXHAUSTED);
+    cr_expect_eq(walk_touch(&walk), RPCRT_OK);
+    kvs_walk_fini(&walk);
+    cr_expect_eq(put_sized(store, 0, 100000), RPCRT_OK);
+}
+
+ENGINE_TEST_WITH(gives_way_to_puts_once_it_stalls, 1000, SMALL_SIZE)
+{
+    struct kvs_walk walk;
+
+    walk_full_store(store, &walk);
+    while (put_sized(store, 0, 100000) != RPCRT_OK) {
+        (void)poll(NULL, 0, 200);
+    }
+    cr_expect_eq(walk_touch(&walk), RPCRT_ABORTED);
+    kvs_walk_fini(&walk);
+}
+
+ENGINE_TEST_WITH(gives_way_to_puts_once_the_store_has_recovered, 1000,
+                 SMALL_SIZE)
+{
+    unsigned n = fill_up(store, 100000);
+    struct common_error error;
+    struct kvs_walk walk;
+
+    for (unsigned i = 0; i < n; i++) {
+        cr_assert_eq(store_delete(store, long_key(i), NULL), 1);
+    }
+    cr_assert_eq(put_sized(store, 0, 100000), RPCRT_OK);
+    cr_assert_eq(kvs_walk_init(&walk, store->engine, &error), RPCRT_OK);
+    while (walk_touch(&walk) == RPCRT_OK) {
+        cr_assert_eq(put_sized(store, 0, 100000), RPCRT_OK);
+    }
+    kvs_walk_fini(&walk);
+}
+
+ENGINE_TEST_WITH(gives_way_to_deletes_that_use_up_the_reserve, 100000,
+                 SMALL_SIZE)
+{
+    unsigned n = fill_up(store, 8);
+    struct common_error error;
+    struct kvs_walk walk;
+
+    cr_assert_eq(kvs_walk_init(&walk, store->engine, &error), RPCRT_OK);
+    for (unsigned i = 0; walk_touch(&walk) == RPCRT_OK; i++) {
+        cr_assert_lt(i, n);
+        cr_assert_eq(store_delete(store, long_key(i), NULL), 1);
+        store_pool_reset(store);
+    }
     kvs_walk_fini(&walk);
 }
 

@@ -547,6 +547,7 @@ lmdb_capacity_claim(struct lmdb *lmdb, const struct kvs_plan *plan)
     struct lmdb_usage usage = capacity->usage;
     uint64_t pages = usage_add(lmdb, plan, &usage);
 
+    capacity->grows = plan->grows;
     if (pages_left(lmdb, &usage) <= kept) {
         capacity->wanted = pages;
         return false;

@@ -103,6 +103,7 @@ struct lmdb_capacity {
     uint64_t n_prune_max; /* log records to prune at once, judging by past
                              success */
     uint64_t wanted; /* pages for the last plan, if it didn't fit; else 0 */
+    bool grows;      /* the last plan had to leave the reserve alone */
     /* Memory was too short to count the pages or to grow the map, so a write
      * that doesn't fit is no proof of a full store. */
     bool stale;

@@ -5,10 +5,11 @@
  * use an LMDB transaction.
  *
  * A write that doesn't fit first waits for the next batch. Then the history is
- * dropped. Then the write is rejected, unless other servers have already
- * applied it, in which case it uses the reserve: a replica that rejected it
- * could never reach the deletions that follow. For the same reason a cluster
- * member then exceeds its size limit, or waits until its disk has room.
+ * dropped, last the part that snapshots read (kvs_engine_set_firm()). Then the
+ * write is rejected, unless other servers have already applied it, in which
+ * case it uses the reserve: a replica that rejected it could never reach the
+ * deletions that follow. For the same reason a cluster member then exceeds its
+ * size limit, or waits until its disk has room.
  *
  * A step that runs out of memory applies none of its writes (lmdb.h). A member
  * repeats it, because it can't skip a committed write. Any other store rejects
@@ -48,6 +49,9 @@
  * make them reusable. */
 #define PENDING_MIN 64u
 
+/* How much of the history was dropped to make room for a write. */
+enum dropped { DROPPED_NONE, DROPPED_TO_FIRM_PINS, DROPPED_ALL };
+
 /* The writer thread's private state. `first` is the list of writes still to
  * apply. */
 struct work {
@@ -55,9 +59,9 @@ struct work {
     struct kvs_write *done; /* writes whose callbacks are due */
     struct kvs_write **done_tail;
     size_t n_max; /* limit for the next batch; halved when one doesn't fit */
-    bool history_dropped;      /* the history was already dropped for the first
-                             write */
-    bool urgent;               /* the first write may use the reserve */
+    enum dropped dropped; /* what was dropped for the first write */
+    bool was_full;        /* the store filled up, and hasn't recovered since */
+    bool urgent;          /* the first write may use the reserve */
     bool checkpoint_requested; /* start a checkpoint now */
     bool idle; /* the wait for writes has timed out, or is to be skipped */
     int64_t wait_ms;   /* time until the next background task */
@@ -166,7 +170,7 @@ static void
 work_reset(struct work *work)
 {
     work->n_max = BATCH_MAX;
-    work->history_dropped = false;
+    work->dropped = DROPPED_NONE;
     work->urgent = false;
     work->prune_failed = false;
 }
@@ -275,38 +279,39 @@ prune_some(struct lmdb *lmdb, uint64_t oldest_revision, bool *ret_progress)
     return lmdb_is_full_error(rc) ? 0 : rc;
 }
 
-/* Drop the whole history to free its pages, and return an LMDB code. Two extra
- * commits follow, because pages freed in one transaction can't be reused in the
- * next. */
+/* Drop the history before `revision` to free its pages, and return an LMDB
+ * code. Two extra commits follow, because pages freed in one transaction can't
+ * be reused in the next. */
 static int
-drop_history(struct lmdb *lmdb)
+drop_history(struct lmdb *lmdb, uint64_t revision)
 {
     bool progress = true;
     int rc = 0;
     int i;
 
-    if (lmdb->state.oldest_revision < lmdb->state.revision && !lmdb->warned) {
+    if (lmdb->state.oldest_revision < revision && !lmdb->warned) {
         lmdb->warned = true;
         lmdb_warn(lmdb, "there is little room: the history is given up");
     }
     while (rc == 0 && progress) {
-        rc = prune_some(lmdb, lmdb->state.revision, &progress);
+        rc = prune_some(lmdb, revision, &progress);
         if (rc == 0 && lmdb->capacity.stale) {
             return ENOMEM; /* without a page count, pruning would end early */
         }
         progress = progress && lmdb_prune_pending(&lmdb->state);
     }
     for (i = 0; i < 2 && rc == 0; i++) {
-        rc = prune_some(lmdb, lmdb->state.revision, &progress);
+        rc = prune_some(lmdb, revision, &progress);
     }
     return rc;
 }
 
-/* Return true if dropping the history could free any pages. */
+/* Return true if dropping the history before `revision` could free any
+ * pages. */
 static bool
-has_history(const struct lmdb *lmdb)
+has_history(const struct lmdb *lmdb, uint64_t revision)
 {
-    return lmdb->state.oldest_revision < lmdb->state.revision ||
+    return lmdb->state.oldest_revision < revision ||
            lmdb_prune_pending(&lmdb->state) ||
            lmdb->capacity.pending_pages > PENDING_MIN;
 }
@@ -362,6 +367,7 @@ work_full(struct lmdb *lmdb, struct work *work, int cause)
     bool applied = write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS;
 
     lmdb_set_full(lmdb, true);
+    work->was_full = true;
     if (!work->urgent && (needed || applied)) {
         work->urgent = true;
         return 0;
@@ -427,6 +433,8 @@ work_wait_for_space(struct lmdb *lmdb, struct work *work)
 static int
 work_no_space(struct lmdb *lmdb, struct work *work, int cause)
 {
+    uint64_t latest = lmdb->state.revision;
+    uint64_t firm = kvs_engine_oldest_firm(&lmdb->base, latest);
     int rc;
 
     if (lmdb->capacity.stale) {
@@ -446,11 +454,16 @@ work_no_space(struct lmdb *lmdb, struct work *work, int cause)
         work->n_max /= 2;
         return 0;
     }
-    if (!work->history_dropped && has_history(lmdb)) {
-        work->history_dropped = true;
-        return drop_history(lmdb);
+    if (work->dropped == DROPPED_NONE && has_history(lmdb, firm)) {
+        work->dropped = firm < latest ? DROPPED_TO_FIRM_PINS : DROPPED_ALL;
+        return drop_history(lmdb, firm);
     }
-    work->history_dropped = false;
+    if (work->dropped != DROPPED_ALL && has_history(lmdb, latest) &&
+        (firm == latest || !work->was_full || !lmdb->capacity.grows)) {
+        work->dropped = DROPPED_ALL;
+        return drop_history(lmdb, latest);
+    }
+    work->dropped = DROPPED_NONE;
     return work_full(lmdb, work, cause);
 }
 
@@ -460,10 +473,12 @@ work_no_space(struct lmdb *lmdb, struct work *work, int cause)
 static int
 space_regain(struct lmdb *lmdb)
 {
+    uint64_t firm = kvs_engine_oldest_firm(&lmdb->base, lmdb->state.revision);
     int rc = lmdb->capacity.stale ? pages_recount(lmdb) : 0;
 
-    if (rc == 0 && !lmdb_capacity_has_recovered(lmdb) && has_history(lmdb)) {
-        rc = drop_history(lmdb);
+    if (rc == 0 && !lmdb_capacity_has_recovered(lmdb) &&
+        has_history(lmdb, firm)) {
+        rc = drop_history(lmdb, firm);
     }
     if (rc == 0 && lmdb_capacity_has_recovered(lmdb)) {
         lmdb_set_full(lmdb, false);
@@ -723,6 +738,7 @@ work_all(struct lmdb *lmdb, struct work *work)
         } else if (lmdb->stopped[0] != '\0') {
             fail_all(work, RPCRT_UNAVAILABLE, "the store has stopped");
         }
+        work->was_full = work->was_full && !lmdb_capacity_has_recovered(lmdb);
         go_on = work->first != NULL;
         work_plan(lmdb, work);
         (void)pthread_mutex_unlock(&lmdb->write_lock);

@@ -12,7 +12,8 @@
 
 /* A walk visits the keys of all namespaces as they were at one revision. It
  * works in parts, so that other requests can run in between. The revision stays
- * pinned until the walk ends, unless the store fills up. */
+ * pinned until the walk ends, and each part renews the pin's firmness: see
+ * kvs_engine_set_firm() for a store that fills up. */
 
 struct kvs_walk {
     struct kvs_header header; /* the state being walked */

@@ -18,6 +18,7 @@ kvs_walk_init(struct kvs_walk *walk, struct kvs_engine *engine,
                                 "wait for one of them",
                                 KVS_PINS_MAX);
     }
+    kvs_engine_set_firm(engine, walk->pin, true);
     /* Wait for running writes, which may discard history without seeing the
      * pin. A failed flush is harmless, because a stopped store discards
      * nothing. */
@@ -34,6 +35,7 @@ kvs_walk_init(struct kvs_walk *walk, struct kvs_engine *engine,
 void
 kvs_walk_fini(struct kvs_walk *walk)
 {
+    kvs_engine_set_firm(walk->engine, walk->pin, false);
     kvs_engine_unpin(walk->pin);
     walk->pin = NULL;
 }
@@ -83,6 +85,7 @@ kvs_walk_part(struct kvs_walk *walk, kvs_visit_fn *visit, void *arg,
     if (walk->ended) {
         return RPCRT_OK;
     }
+    kvs_engine_set_firm(walk->engine, walk->pin, true);
     memcpy(first, walk->key, walk->key_size);
     code = kvs_engine_scan(walk->engine, &scan, ret_error, &now);
     if (code == RPCRT_OUT_OF_RANGE ||
@@ -90,7 +93,8 @@ kvs_walk_part(struct kvs_walk *walk, kvs_visit_fn *visit, void *arg,
          strcmp(now.store_id, walk->header.store_id) != 0)) {
         return common_error_set(
             ret_error, RPCRT_ABORTED,
-            "revision %llu is lost: the store needed its room",
+            "revision %llu is lost: the store needed its room. Try again; if "
+            "that repeats, give it more room or pause the writers",
             (unsigned long long)walk->header.revision);
     }
     walk->ended = code == RPCRT_OK && !part.full;

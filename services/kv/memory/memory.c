@@ -567,6 +567,7 @@ struct memory {
     struct versions incoming; /* The snapshot being received; all zero if there
                                  is none. */
     bool full;
+    bool was_full; /* the store filled up, and hasn't recovered since */
     /* The warning about dropped history was logged. Cleared when the history
      * has its full length again. */
     bool warned;
@@ -663,25 +664,46 @@ warn(const struct memory *memory, const char *line)
     }
 }
 
-/* Return true if `bytes` more fit in the store, dropping the history if
- * necessary. With `grows`, the reserve is off limits. */
+/* Return true if `bytes` more fit in the store. With `grows`, the reserve is off
+ * limits. */
+static bool
+fits(const struct memory *memory, uint64_t bytes, bool grows)
+{
+    return memory->versions.size + bytes <=
+           memory->size_max - (grows ? memory->reserve : 0);
+}
+
+/* Drop the history before `revision` to make room. */
+static void
+history_drop(struct memory *memory, uint64_t revision)
+{
+    const struct version *first = memory->versions.log;
+
+    if (first == NULL || first->mod_revision > revision) {
+        return;
+    }
+    if (!memory->warned) {
+        warn(memory, "there is little room: the history is given up");
+    }
+    memory->warned = true;
+    versions_prune(&memory->versions, revision);
+}
+
+/* Like fits(), but drop the history if necessary, as kvs_engine_set_firm()
+ * describes. */
 static bool
 has_capacity(struct memory *memory, uint64_t bytes, bool grows)
 {
-    uint64_t limit = memory->size_max - (grows ? memory->reserve : 0);
+    uint64_t latest = memory->versions.view.header.revision;
 
-    if (memory->versions.size + bytes <= limit) {
+    if (fits(memory, bytes, grows)) {
         return true;
     }
-    if (memory->versions.log != NULL) {
-        if (!memory->warned) {
-            warn(memory, "there is little room: the history is given up");
-        }
-        memory->warned = true;
-        versions_prune(&memory->versions,
-                       memory->versions.view.header.revision);
+    history_drop(memory, kvs_engine_oldest_firm(&memory->base, latest));
+    if (!fits(memory, bytes, grows) && (!memory->was_full || !grows)) {
+        history_drop(memory, latest);
     }
-    return memory->versions.size + bytes <= limit;
+    return fits(memory, bytes, grows);
 }
 
 static void
@@ -720,6 +742,7 @@ plan_apply(struct memory *memory, const struct kvs_plan *plan,
      * map. */
     if (!has_capacity(memory, bytes, plan->grows)) {
         set_full(memory, true);
+        memory->was_full = true;
         if (!may_use_reserve || !has_capacity(memory, bytes, false)) {
             (void)common_error_set(
                 ret_error, RPCRT_RESOURCE_EXHAUSTED,
@@ -743,6 +766,8 @@ plan_apply(struct memory *memory, const struct kvs_plan *plan,
         has_capacity(memory, memory->reserve / 4, true)) {
         set_full(memory, false);
     }
+    memory->was_full =
+        memory->was_full && !fits(memory, memory->reserve / 4, true);
     if (view->header.revision > view->oldest_revision + history) {
         memory->warned = false;
         history_prune(memory, view->header.revision - history);

@@ -88,6 +88,8 @@ struct kvs_engine {
     kvs_changed_fn *changed;
     void *changed_arg;
     _Atomic uint64_t pins[KVS_PINS_MAX]; /* pinned revision plus one; 0: free */
+    /* For each pin, the monotonic time until which it is firm. */
+    _Atomic int64_t firm_until_ms[KVS_PINS_MAX];
     _Atomic size_t n_pins;   /* slots from this index on were never used */
     _Atomic bool has_quotas; /* false only if no namespace has a quota */
     struct kvs_hold holds[KVS_HOLDS_MAX];
@@ -472,6 +474,15 @@ void kvs_engine_unpin(_Atomic uint64_t *pin);
 /* Move a pin to another revision. Does nothing if `pin` is NULL. */
 void kvs_engine_repin(_Atomic uint64_t *pin, uint64_t revision);
 
+/* Make a pin firm for ten more seconds, or with `firm` false end that, which
+ * must precede kvs_engine_unpin(). A store that lacks room drops the history
+ * before its firm pins first. If it has been full and hasn't recovered, it also
+ * rejects writes that grow rather than drop the rest: otherwise the snapshot
+ * that an operator takes before deleting keys might never finish. Does nothing
+ * if `pin` is NULL. */
+void kvs_engine_set_firm(struct kvs_engine *engine, const _Atomic uint64_t *pin,
+                         bool firm);
+
 /* Pin a revision for ten more seconds, so that a client can read the next page
  * of a range. Does nothing if all hold slots are in use. */
 void kvs_engine_hold(struct kvs_engine *engine, uint64_t revision);
@@ -479,6 +490,9 @@ void kvs_engine_hold(struct kvs_engine *engine, uint64_t revision);
 /* Return `revision`, or the oldest pinned or held revision if that is older.
  * Engines call this before they discard history. */
 uint64_t kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision);
+
+/* Like kvs_engine_oldest(), but only firm pins count. */
+uint64_t kvs_engine_oldest_firm(struct kvs_engine *engine, uint64_t revision);
 
 /* Return the engine below all wrappers, which stores the revisions. */
 static inline struct kvs_engine *

@@ -5,8 +5,8 @@
 #include "common/ids.h"
 #include "kv/store/engine.h"
 
-/* How long a hold lasts, which is the time that a client has to request the
- * next page. */
+/* How long a hold lasts and a pin stays firm, which is the time that a client
+ * has to request the next page or part. */
 #define HOLD_MS 10000
 
 /* Raise `n_pins` to at least `n`. Call this before using slot `n` - 1, so that
@@ -66,6 +66,17 @@ kvs_engine_repin(_Atomic uint64_t *pin, uint64_t revision)
 {
     if (pin != NULL) {
         atomic_store(pin, revision + 1);
+    }
+}
+
+void
+kvs_engine_set_firm(struct kvs_engine *engine, const _Atomic uint64_t *pin,
+                    bool firm)
+{
+    if (pin != NULL) {
+        engine = kvs_engine_innermost(engine);
+        atomic_store(&engine->firm_until_ms[pin - engine->pins],
+                     firm ? common_monotonic_ms() + HOLD_MS : 0);
     }
 }
 
@@ -131,4 +142,21 @@ kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision)
         }
     }
     return held_oldest(engine, revision);
+}
+
+uint64_t
+kvs_engine_oldest_firm(struct kvs_engine *engine, uint64_t revision)
+{
+    size_t n = atomic_load(&engine->n_pins);
+    int64_t now_ms = common_monotonic_ms();
+
+    for (size_t i = 0; i < n; i++) {
+        uint64_t pinned = atomic_load(&engine->pins[i]);
+
+        if (pinned > 0 && pinned - 1 < revision &&
+            atomic_load(&engine->firm_until_ms[i]) > now_ms) {
+            revision = pinned - 1;
+        }
+    }
+    return revision;
 }
