@@ -1,7 +1,7 @@
 #!/bin/sh
 # In a Debian 13 that has nothing but git and make, type what README.md tells: install the
 # library, make the first service, look at the shop, and make packages. Then judge calls,
-# streams, TLS and the table of certificates, and compile generated code as C23 and C++26.
+# streams, TLS, links and the table of certificates, and compile generated code as C23 and C++26.
 # Needs root and mmdebstrap.
 #   sh tests/packaging/debian13.sh BUILD
 # BUILD/tree-13 keeps the tree, with its packages and what was built, for the next time.
@@ -59,7 +59,10 @@ typed 'sh .ci/install build deb unit'
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
 typed 'make demo'
 typed 'make deb'
-typed "make -j$(nproc) build/release/tests/small/contract-rpc build/release/tests/small/certificates"
+typed "make -j$(nproc) build/release/tests/small/contract-rpc build/release/tests/small/links \
+    build/release/tests/small/certificates"
 typed 'build/release/tests/small/contract-rpc'
+# Test links here too, because Debian 12's mbedTLS has no TLS 1.3.
+typed 'build/release/tests/small/links'
 typed 'MATRIX=all build/release/tests/small/certificates'
 echo 'debian-13: all of it works'

@@ -488,13 +488,13 @@ is_native(const struct kind *kind)
     return strcmp(kind->scheme, "tls+tcp") == 0;
 }
 
-/* Send nng's greeting, as a client or as a server. */
-static void
+/* Send nng's greeting, as a client or as a server. Returns false if the peer has closed. */
+static bool
 greet(SSL *ssl, bool server)
 {
     const uint8_t greeting[8] = {0, 'S', 'P', 0, 0, server ? 0x31 : 0x30};
 
-    cr_assert_eq(SSL_write(ssl, greeting, sizeof greeting), sizeof greeting);
+    return SSL_write(ssl, greeting, sizeof greeting) == sizeof greeting;
 }
 
 /* Send a message without frames, behind nng's length and request id. */
@@ -518,7 +518,7 @@ come_in(SSL *ssl, const struct kind *kind, struct rpcrt_server *server)
     rpcrt_server_get_stats(server, &before);
     cr_assert_eq(SSL_connect(ssl), 1);
     if (is_native(kind)) {
-        greet(ssl, false);
+        cr_assert(greet(ssl, false));
     } else {
         say(ssl, GET_PAGE);
     }
@@ -600,7 +600,7 @@ Test(revoked, a_clients_handshake_may_end_after_the_reload)
         revoke_clients(server);
         cr_assert_eq(SSL_connect(ssl), 1);
         if (is_native(&kinds[i])) {
-            greet(ssl, false);
+            cr_assert(greet(ssl, false));
             say_first_message(ssl);
         } else {
             say(ssl, GET_PAGE);
@@ -689,9 +689,9 @@ Test(revoked, a_servers_handshake_may_end_after_the_reload)
         probe_echo_start(call, &request, NULL, NULL);
         SSL_OF(ssl, accept_as(listener, "test/chain-server"));
         revoke_server(channel);
-        /* With TLS 1.3, the client may close before the server has sent its tickets. */
+        /* The client may close before the server has sent its greeting, or TLS 1.3's tickets. */
         if (SSL_accept(ssl) == 1 && is_native(&kinds[i])) {
-            greet(ssl, true);
+            (void)greet(ssl, true);
         }
         cr_assert_not(hears(ssl, "probe.v1.Probe"), "%s", kinds[i].scheme);
         expect_failed(call, SERVER_REVOKED);

@@ -140,6 +140,7 @@ Test(link, server_learns_that_a_client_went, .timeout = 60)
         struct link_client client;
         LINK_SERVER(server, transport, NULL);
         link_client_start(&client, &server);
+        cr_assert(raw_await(&server.came, 1));
         link_client_stop(&client);
         cr_assert(raw_await(&server.gone, 1));
         cr_assert_eq(atomic_load(&server.came), 1);
@@ -153,6 +154,7 @@ Test(link, either_end_can_cut, .timeout = 60)
         struct link_client client;
         LINK_SERVER(server, transport, NULL);
         link_client_start(&client, &server);
+        cr_assert(raw_await(&server.came, 1));
         rpcrt__client_link_disconnect(client.link);
         rpcrt__client_link_disconnect(client.link);
         cr_assert(raw_await(&client.downs, 1));

@@ -126,9 +126,8 @@ refused(const struct refusal *refusal)
 
     server_tls.client_cert_optional = refusal->optional;
     TLS_PAIR(pair, &server_tls);
-    cr_assert_eq(
-        tls_client_dial(&end, &pair, pair.address, &client_tls, refusal->name),
-        RPCRT_UNAVAILABLE);
+    tls_client_dial_rejected(&end, &pair, pair.address, &client_tls,
+                             refusal->name);
     cr_expect_not_null(strstr(end.error.text, pair.address), "%s",
                        end.error.text);
     cr_expect_not_null(strstr(end.error.text, refusal->client_words), "%s",
@@ -273,8 +272,7 @@ Test(tls, reason_always_arrives, .timeout = 120)
 
     TLS_PAIR(pair, &server_tls);
     for (i = 0; i < 50; i++) {
-        cr_assert_eq(tls_client_dial(&end, &pair, pair.address, &no_cert, NULL),
-                     RPCRT_UNAVAILABLE);
+        tls_client_dial_rejected(&end, &pair, pair.address, &no_cert, NULL);
         cr_assert_not_null(strstr(end.error.text, missing), "%u: %s", i,
                            end.error.text);
         cr_assert(tls_pair_await(&pair, &pair.n_warnings, 2 * i + 1));

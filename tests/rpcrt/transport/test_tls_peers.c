@@ -148,8 +148,7 @@ openssl_server_refuses(const char *own, const char *arguments,
     (void)snprintf(address, sizeof address, "tls+tcp://127.0.0.1:%ld",
                    strtol(strrchr(line, ':') + 1, NULL, 10));
     tls_pair_start(&pair, NULL);
-    cr_assert_eq(tls_client_dial(&end, &pair, address, &client_tls, NULL),
-                 RPCRT_UNAVAILABLE);
+    tls_client_dial_rejected(&end, &pair, address, &client_tls, NULL);
     cr_expect_not_null(strstr(end.error.text, words), "%s", end.error.text);
     tls_pair_stop(&pair);
     (void)kill(server, SIGTERM);
@@ -209,8 +208,7 @@ closed(const char *client, uint64_t bytes, const char *words)
     cr_assert_eq(proxy_start(&options, &error, &proxy), RPCRT_OK, "%s",
                  error.text);
     (void)snprintf(address, sizeof address, "tls+%s", proxy_address(proxy));
-    cr_assert_eq(tls_client_dial(&end, &pair, address, &client_tls, NULL),
-                 RPCRT_UNAVAILABLE);
+    tls_client_dial_rejected(&end, &pair, address, &client_tls, NULL);
     cr_expect_not_null(strstr(end.error.text, words), "%s", end.error.text);
     proxy_stop(proxy);
 }

@@ -122,9 +122,7 @@ resumes(struct bed *bed, const char *name)
 static void
 expect_refusal(struct bed *bed, const char *name, const char *words)
 {
-    cr_assert_eq(
-        tls_client_redial(&bed->client, &bed->pair, bed->address, name),
-        RPCRT_UNAVAILABLE);
+    tls_client_redial_rejected(&bed->client, &bed->pair, bed->address, name);
     cr_expect_not_null(strstr(bed->client.error.text, words), "%s",
                        bed->client.error.text);
 }
@@ -327,6 +325,7 @@ openssl_server(struct tls_client *client, struct tls_pair *pair,
                const char *address, const char *arguments)
 {
     static const char greeting[8] = "\0SP\0\0\x31\0";
+    static const uint8_t huge_length[8] = {0x7f};
     struct rpcrt_tls tls = tls_files("ca", "test/rsa-server");
     char command[4096];
     FILE *output;
@@ -349,8 +348,9 @@ openssl_server(struct tls_client *client, struct tls_pair *pair,
         cr_assert_eq(write(input[1], greeting, sizeof greeting), 8);
         cr_assert_eq(tls_client_redial(client, pair, address, NULL), RPCRT_OK,
                      "%s: %s", arguments, client->error.text);
-        rpcrt__client_link_free(client->link);
-        client->link = NULL;
+        /* Let the client close, once it has read all before, such as TLS 1.3's ticket. */
+        cr_assert_eq(write(input[1], huge_length, sizeof huge_length), 8);
+        tls_client_await_down(client, pair);
         await_line(output, "CONNECTION CLOSED");
     }
     /* OpenSSL 3.5 counts this one resumption twice. */

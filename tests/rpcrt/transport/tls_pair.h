@@ -48,6 +48,7 @@ struct tls_client {
     struct rpcrt__tls_identity *tls;
     struct rpcrt__client_link *link;
     struct rpcrt__error error;
+    unsigned n_down; /* of the pair, before the last dial */
 };
 
 /* Listen on 127.0.0.1; without certificates if tls is NULL. */
@@ -66,6 +67,18 @@ enum rpcrt_code tls_client_redial(struct tls_client *client,
                                   struct tls_pair *pair, const char *address,
                                   const char *server_name);
 void tls_client_stop(struct tls_client *client);
+
+/* Like the two functions above, but expect a rejection, whose reason is then in client->error. In
+ * TLS 1.3 the server judges a client only after its dial has returned. */
+void tls_client_dial_rejected(struct tls_client *client, struct tls_pair *pair,
+                              const char *address, const struct rpcrt_tls *tls,
+                              const char *server_name);
+void tls_client_redial_rejected(struct tls_client *client,
+                                struct tls_pair *pair, const char *address,
+                                const char *server_name);
+
+/* Wait until the client's link is down, and put the reason into client->error. */
+void tls_client_await_down(struct tls_client *client, struct tls_pair *pair);
 
 /* Send a message of a size on a slot, wait for its echo, compare. */
 void tls_client_echo(struct tls_client *client, struct tls_pair *pair,
