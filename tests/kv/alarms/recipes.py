@@ -348,7 +348,16 @@ def old_primary(store, shop):
     store.set_back("kv1")
     store.servers["kv1"].start()
     store.await_finding("diverged")
-    store.do("promote")
+
+    def is_promoted():
+        result = store.kvctl("promote")
+        if "each have changes" in result.stderr:  # The shop has already written to the old copy.
+            newest = max(NAMES[1:], key=lambda it: int(json.loads(store.do("--json", "status", at=it))["revision"]))
+            result = store.kvctl("promote", "--accept-loss", at=newest)
+        return result.returncode == 0
+
+    wait_for("a replica is promoted", is_promoted)
+    return "orphans"  # The doctor reports those of the old copy, if it has any.
 
 
 # -- members -----------------------------------------------------------------------
