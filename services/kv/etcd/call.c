@@ -90,7 +90,14 @@ code_of(const struct rpcrt_call *call, bool changes)
                    ? RPCRT_INTERNAL
                    : code;
     case RPCRT_UNKNOWN:
-        return RPCRT_INTERNAL;
+        /* etcd gets the call's deadline too, and may notice it first. It sends
+         * that error, and its Raft library's, without a code. */
+        if (strstr(message, "context deadline exceeded") != NULL) {
+            return RPCRT_DEADLINE_EXCEEDED;
+        }
+        return strstr(message, "raft proposal dropped") != NULL
+                   ? RPCRT_UNAVAILABLE
+                   : RPCRT_INTERNAL;
     default:
         return code;
     }

@@ -29,7 +29,12 @@ header_new(struct fake *fake, struct rpcrt_ctx *ctx)
 static enum rpcrt_code
 outcome(struct fake *fake, struct rpcrt_ctx *ctx)
 {
+    const char *go_error = atomic_load(&fake->go_error);
+
     (void)atomic_fetch_add(&fake->calls, 1);
+    if (go_error != NULL) {
+        return rpcrt_ctx_fail(ctx, RPCRT_UNKNOWN, "%s", go_error);
+    }
     while (atomic_load(&fake->silent)) {
         enum rpcrt_code code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){10});
 

@@ -40,6 +40,8 @@ struct fake {
     atomic_uint calls;    /* that came, without the one that finds the store */
     atomic_llong asked;   /* the revision of the last Range */
     atomic_uint n_streams;
+    const char
+        *_Atomic go_error; /* Range and Txn fail UNKNOWN with this text */
     atomic_ullong starts[FAKE_STREAMS_MAX]; /* the revisions asked for */
 
     struct rpcrt_server *server;
