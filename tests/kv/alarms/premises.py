@@ -3,6 +3,7 @@
 Each has default flags, and a small file system of its own.
 """
 
+import itertools
 import json
 import re
 import shutil
@@ -106,11 +107,12 @@ class Premises:
             if name != first:
                 self.do("cluster", "add", self.address(name), at=first)
 
-    def await_finding(self, kind, at="kv1"):
-        """Wait until the doctor reports a kind of problem, and return its text."""
+    def await_finding(self, kind, at="kv1", provoke=lambda: None):
+        """Call `provoke` and ask the doctor until it reports a kind of problem. Return its text."""
         texts = []
 
         def reports():
+            provoke()
             result = self.kvctl("--json", "doctor", at=at)
             findings = json.loads(result.stdout or "{}").get("findings", [])
             texts.extend(one["text"] for one in findings if one["what"] == kind)
@@ -157,6 +159,15 @@ class Premises:
             n += result.returncode == 0
             n_failed = n_failed + (result.returncode == EXHAUSTED) if result.returncode else 0
         return n
+
+    def fill_up(self):
+        """Fill a single server, and return the doctor's finding.
+
+        A small write of the shop may still fit, which ends the finding. So keep putting values.
+        """
+        keys = (f"big/more/{n}" for n in itertools.count())
+        self.load()
+        return self.await_finding("full", provoke=lambda: self.kvctl("put", next(keys), "@megabyte"))
 
     def move_away(self, name):
         """Empty a server's directory, and keep what it had on another disk."""

@@ -128,16 +128,14 @@ def rolling_restart(store, shop):
 
 @recipe("single", "The disk or the store is full", "Reclaim disk space")
 def single_full(store, shop):
-    store.load()
-    assert "delete keys" in store.await_finding("full")
+    assert "delete keys" in store.fill_up()
     free_keys(store)
     reclaim_single(store, shop)
 
 
 @recipe("single", "The disk or the store is full")
 def single_enlarged(store, shop):
-    store.load()
-    store.await_finding("full")
+    store.fill_up()
     store.resize("kv1", "500M")
     store.servers["kv1"].end()
     store.servers["kv1"].start()
