@@ -40,8 +40,8 @@ struct fake {
     atomic_uint calls;    /* that came, without the one that finds the store */
     atomic_llong asked;   /* the revision of the last Range */
     atomic_uint n_streams;
-    const char
-        *_Atomic go_error; /* Range and Txn fail UNKNOWN with this text */
+    /* If set, Range and Txn fail with UNKNOWN and this text. */
+    const char *_Atomic go_error;
     atomic_ullong starts[FAKE_STREAMS_MAX]; /* the revisions asked for */
 
     struct rpcrt_server *server;
