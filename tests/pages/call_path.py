@@ -13,14 +13,23 @@ from pathlib import Path
 RPCRT = Path(__file__).resolve().parents[2] / "rpcrt"
 THREADS = {"caller": "call", "server's I/O": "nng:poll", "worker": "rpcrt:worker"}
 N_CALLS = 10  # The first one connects, and gdb slows the threads unevenly.
+ROW = re.compile(r"(?m)^\|[ \d]*\| ?([^|]*?) ?\|([^|]*)\| `(\w+)\(\)` \| `(\S+)` \|$")
+MENTION = re.compile(r"`(\w+)\(\)`(?: in `(\S+)`)?")
+
+
+def check_definition(function: str, file: str) -> None:
+    assert f"\n{function}(" in (RPCRT / file).read_text(), f"{file} doesn't define {function}()"
 
 
 def read_steps() -> list[tuple[str, str]]:
     """Return each step's function, and the name of its thread."""
     section = (RPCRT / "docs/internals.md").read_text().split("\n## The path of a call\n")[1].split("\n#")[0]
     steps, thread = [], ""
-    for named, function, file in re.findall(r"(?m)^\|[ \d]*\| ?([^|]*?) ?\|[^|]*\| `(\w+)\(\)` \| `(\S+)` \|$", section):
-        assert f"\n{function}(" in (RPCRT / file).read_text(), f"{file} doesn't define {function}()"
+    for named, text, function, file in ROW.findall(section):
+        check_definition(function, file)
+        # Look for the text's other functions where a reader would: in the file beside them, or else the row's.
+        for other, its_file in MENTION.findall(text):
+            check_definition(other, its_file or file)
         thread = THREADS[named] if named else thread
         steps.append((function, thread))
     assert len(steps) > 10, steps
