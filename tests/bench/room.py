@@ -70,5 +70,6 @@ def run_load(program: Path, load: Load) -> tuple[float, float]:
     calls = sum(int(step.split(":")[1]) * int(step.split(":")[3]) for step in load.steps)
     if client.returncode != 0:
         print(f"against: calls of {program} failed, which counts as a run of {TIMEOUT_S} s", flush=True)
-    rate = float(client.stdout.split()[-1]) if client.returncode == 0 else calls / TIMEOUT_S
-    return rate, (children_cpu_s() - began_s) * 1e6 / calls
+        # Charge the processor time too: a run that stops halfway would look cheaper than a whole one.
+        return calls / TIMEOUT_S, TIMEOUT_S * 1e6 / calls
+    return float(client.stdout.split()[-1]), (children_cpu_s() - began_s) * 1e6 / calls
