@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <nghttp2/nghttp2.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
@@ -189,23 +190,46 @@ add_frame(struct answer *answer, const struct frame *frame)
     }
 }
 
+/* Return the link to a stream's oldest kept response, or to its incomplete one.
+ * Appends one if there is none: a reset may follow a complete response. */
+static struct kept_answer **
+find_kept(struct visitor *visitor, uint32_t stream, bool only_incomplete)
+{
+    struct kept_answer **link = &visitor->kept;
+
+    for (; *link != NULL; link = &(*link)->next) {
+        if ((*link)->stream == stream &&
+            !(only_incomplete && (*link)->complete)) {
+            return link;
+        }
+    }
+    *link = calloc(1, sizeof **link);
+    cr_assert_not_null(*link);
+    (*link)->stream = stream;
+    return link;
+}
+
 bool
 h2_answer(struct visitor *visitor, uint32_t stream, struct answer *ret_answer)
 {
+    struct kept_answer **link = find_kept(visitor, stream, false);
+    struct kept_answer *wanted = *link;
     struct frame frame;
+    bool complete;
 
-    memset(ret_answer, 0, sizeof *ret_answer);
-    while (h2_next(visitor, &frame)) {
-        if (frame.stream != stream) {
-            continue;
-        }
-        add_frame(ret_answer, &frame);
-        if (frame.type == H2_RST_STREAM ||
-            (frame.type <= H2_HEADERS && (frame.flags & H2_END_STREAM) != 0)) {
-            return true;
-        }
+    while (!wanted->complete && h2_next(visitor, &frame)) {
+        struct kept_answer *kept = *find_kept(visitor, frame.stream, true);
+
+        add_frame(&kept->answer, &frame);
+        kept->complete =
+            frame.type == H2_RST_STREAM ||
+            (frame.type <= H2_HEADERS && (frame.flags & H2_END_STREAM) != 0);
     }
-    return false;
+    *ret_answer = wanted->answer;
+    complete = wanted->complete;
+    *link = wanted->next;
+    free(wanted);
+    return complete;
 }
 
 void

@@ -63,6 +63,12 @@ visitor_leave(struct visitor *visitor)
     if (visitor->fields != NULL) {
         nghttp2_hd_inflate_del(visitor->fields);
     }
+    while (visitor->kept != NULL) {
+        struct kept_answer *kept = visitor->kept;
+
+        visitor->kept = kept->next;
+        free(kept);
+    }
     (void)close(visitor->fd);
     free(visitor->bytes);
 }
