@@ -56,10 +56,12 @@ wait(void *self, struct rpcrt_ctx *ctx, const Probe__V1__WaitRequest *request,
 {
     struct ship *ship = self;
 
-    (void)ctx;
+    (void)request;
     (void)reply;
     atomic_fetch_add(&ship->n_hanging, 1);
-    (void)poll(NULL, 0, (int)request->ms);
+    while (!atomic_load(&ship->released) && !rpcrt_ctx_cancelled(ctx)) {
+        bed_sleep_ms(1);
+    }
     atomic_fetch_sub(&ship->n_hanging, 1);
     return RPCRT_OK;
 }
@@ -143,6 +145,24 @@ fleet_dial(struct fleet *fleet, const char *address,
 {
     fleet->channel = bed_channel(address, options);
     fleet->call = bed_call(fleet->channel, BED_TIMEOUT_MS);
+}
+
+void
+fleet_dial_first(struct fleet *fleet)
+{
+    int64_t began_ms;
+
+    do {
+        rpcrt_call_free(fleet->call);
+        rpcrt_channel_free(fleet->channel);
+        began_ms = now_ms();
+        fleet_dial(fleet, fleet->list, NULL);
+        cr_assert_eq(fleet_count(fleet, 1), 1u, "%s",
+                     rpcrt_call_message(fleet->call));
+    } while (now_ms() - began_ms >= RPCRT_DIAL_STAGGER_MS);
+    for (unsigned i = 0; i < fleet->n; i++) {
+        (void)fleet_calls(fleet, i);
+    }
 }
 
 void

@@ -19,6 +19,7 @@ struct ship {
     atomic_uint n_hanging; /* of Hang and the streams, now */
     atomic_bool failing;   /* Count ends UNAVAILABLE */
     atomic_bool stuck;     /* Count never replies */
+    atomic_bool released;  /* Wait replies */
 };
 
 struct fleet {
@@ -41,6 +42,11 @@ void fleet_close(struct fleet *fleet);
 /* Make the channel and the call; NULL is every default. */
 void fleet_dial(struct fleet *fleet, const char *address,
                 const struct rpcrt_channel_options *options);
+
+/* Dial all servers with the default options, and make a first call, which the
+ * ships don't count. A channel that waits RPCRT_DIAL_STAGGER_MS for an address
+ * dials the next too, so start again if a busy machine was that slow. */
+void fleet_dial_first(struct fleet *fleet);
 
 /* Stop a server at once, and start it again where it was. */
 void fleet_sink(struct fleet *fleet, unsigned number);
