@@ -32,7 +32,7 @@ flags() {
 
 list() {
     for program in *ctl *d rpcproxy rpcrt-contract protoc-gen-rpcrt; do
-        [ "$program" != rund ] || continue # is never installed
+        case $program in rund | torture-*) continue ;; esac # never installed
         flags "$program"
         for command in $("./$program" --help |
             sed -n '/^Commands:/,/^$/s/^  \([a-z]*\) .*/\1/p'); do
