@@ -4,6 +4,7 @@
 #define _GNU_SOURCE /* RUSAGE_THREAD */
 #include "rpcrt/transport/raw.h"
 #include "transport/nng/link_nng.h"
+#include <netinet/tcp.h>
 #include <nng/protocol/reqrep0/rep.h>
 #include <sys/resource.h>
 
@@ -29,6 +30,7 @@ Test(nng_waking, a_large_message_wakes_its_receiver_seldom, .timeout = 60)
     nng_socket socket;
     nng_msg *msg;
     long before;
+    long n_waits;
     int port;
     int fd;
     cr_assert_eq(rpcrt__nng_open(nng_rep0_open, &socket), 0);
@@ -38,6 +40,9 @@ Test(nng_waking, a_large_message_wakes_its_receiver_seldom, .timeout = 60)
                  0);
     (void)snprintf(address, sizeof(address), "tcp://127.0.0.1:%d", port);
     fd = raw_connect(address);
+    /* Nagle's algorithm would merge the parts, and so spare any reader most wake-ups. */
+    cr_assert_eq(
+        setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)), 0);
     cr_assert(raw_handshake(fd, RAW_REQ));
     raw_announce(fd, address, sizeof(id) + PARTS * PART_SIZE);
     raw_write(fd, id, sizeof(id));
@@ -48,7 +53,8 @@ Test(nng_waking, a_large_message_wakes_its_receiver_seldom, .timeout = 60)
     }
     cr_assert_eq(nng_recvmsg(socket, &msg, 0), 0);
     cr_expect_eq(nng_msg_len(msg), PARTS * PART_SIZE);
-    cr_expect_lt(waits_of_others() - before, PARTS / 2);
+    n_waits = waits_of_others() - before;
+    cr_expect_lt(n_waits, PARTS / 4, "%ld wake-ups", n_waits);
     nng_msg_free(msg);
     (void)close(fd);
     cr_assert_eq(nng_close(socket), 0);
