@@ -13,8 +13,9 @@ row_find(const struct rpcrt_method *method, const struct access_row *rows,
     while (i < n_rows && strcmp(rows[i].method, name) != 0) {
         i++;
     }
-    expect_that(i < n_rows, "a row for each method", "none for %s",
-                method->path);
+    expect_that(i < n_rows,
+                "a row for each method in clients/contract/*/access.c",
+                "none for %s", method->path);
     return &rows[i];
 }
 

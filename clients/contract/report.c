@@ -116,24 +116,21 @@ runner_print_details(FILE *out, const struct rule_report *report,
     }
 }
 
-/* Print the name of the first .proto file whose comments mention `rule`. Prints
- * nothing if there is none. */
+/* Print which comments of which .proto file state `rule`. */
 static void
 put_proto_name(FILE *out, const char *indent, const struct rule_set *set,
                const struct rule *rule)
 {
-    const struct rpcrt_file *const *file;
-    size_t length = strlen(rule->name);
-    size_t i;
+    size_t length = strcspn(rule->method, "/");
+    bool has_method = rule->method[length] == '/';
 
-    for (file = set->files; file != NULL && *file != NULL; file++) {
-        for (i = 0; i + length <= (*file)->descriptor_size; i++) {
-            if (memcmp((*file)->descriptor + i, rule->name, length) == 0) {
-                (void)fprintf(out,
-                              "%sread      %s, the comment with this name\n",
-                              indent, (*file)->name);
-                return;
-            }
+    for (size_t i = 0; set->services[i] != NULL; i++) {
+        const char *name = strrchr(set->services[i]->name, '.') + 1;
+
+        if (strncmp(name, rule->method, length) == 0 && name[length] == '\0') {
+            (void)fprintf(out, "%sread      %s, the comments above %s\n",
+                          indent, set->services[i]->file->name,
+                          has_method ? rule->method + length + 1 : name);
         }
     }
 }

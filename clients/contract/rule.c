@@ -239,17 +239,18 @@ rule_probe(const struct rule_set *set, const struct rule_server *server,
 
     begin(server, report, end);
     if (server->connect_only) {
-        report->result =
-            connect_only(set->service, report) ? RULE_KEPT : RULE_UNREACHABLE;
+        report->result = connect_only(set->services[0], report)
+                             ? RULE_KEPT
+                             : RULE_UNREACHABLE;
         release();
         return;
     }
-    reached = probe_methods(set->service, false, report) ||
+    reached = probe_methods(set->services[0], false, report) ||
               (report->code == RPCRT_UNIMPLEMENTED &&
-               probe_methods(set->service, true, report));
+               probe_methods(set->services[0], true, report));
     if (report->code == RPCRT_UNIMPLEMENTED) {
         (void)snprintf(report->actual, sizeof(report->actual),
-                       "the server does not offer %s", set->service->name);
+                       "the server does not offer %s", set->services[0]->name);
     }
     report->result = reached ? RULE_KEPT : RULE_UNREACHABLE;
     release();

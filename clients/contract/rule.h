@@ -46,6 +46,7 @@ enum rule_flags {
 
 struct rule {
     const char *name;
+    const char *method; /* "Kv/Put"; or "Kv" for a rule of the whole service */
     const char *description; /* the rule in words, or why it is left out */
     void (*run)(void); /* NULL if the rule is left out because a client can't
                           check it */
@@ -57,11 +58,9 @@ struct rule_set {
     const char *name; /* the command's name, such as "payment" */
     const struct rule *rules;
     size_t n_rules;
-    const struct rpcrt_service *service; /* the service that is probed to check
-                                            that the server is up */
-    const struct rpcrt_file *const
-        *files; /* the .proto files whose comments name the rules; ends with
-                   NULL */
+    /* The services that the rules name, and then NULL. The first one is probed to
+     * check that the server is up. */
+    const struct rpcrt_service *services[4];
 };
 
 /*

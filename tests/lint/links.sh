@@ -1,7 +1,7 @@
 #!/bin/sh
 # Check the links between pages: a relative one leads to a file that exists, and to
 # a heading of it if it names one; and every page is in an index, which README.md links to.
-# The rules that comments of a .proto name are those that rpcrt-contract has. Also runs names.sh.
+# Each rule of rpcrt-contract names a method or a service of idl/. Also runs names.sh.
 #   sh tests/lint/links.sh
 set -eu
 cd "$(dirname "$0")/../.."
@@ -54,22 +54,12 @@ for page in $pages; do
         complain "no index has a link to $page; see rpcrt/docs/contributing.md"
 done
 
-# name_all FILE...: the rules that comments name, from "Rules:" to their end
-name_all() {
-    awk '/^ *\/\/ Rules:/ { on = 1 } !/^ *\/\/ / { on = 0 } on' "$@" |
-        grep -oE '[a-zA-Z0-9]+(_[a-zA-Z0-9]+)+'
-}
-for table in clients/contract/*/rules.def; do
-    service=$(basename "$(dirname "$table")")
-    rules=$(sed -nE 's/^(RULE|LEFT_OUT)\((\w+),.*/\2/p' "${table%/*}"/*.def)
-    # Each stands in both lists once.
-    for rule in $({ echo "$rules"; name_all idl/"$service"/v1/*.proto; } | sort | uniq -u); do
-        if echo "$rules" | grep -qx "$rule"; then
-            complain "idl/$service: no comment names the rule $rule"
-        else
-            complain "$table: has no $rule, which a comment in idl/$service names"
-        fi
-    done
+for table in clients/contract/*/*.def; do
+    folder=idl/$(basename "${table%/*}")
+    known=$(awk -F '[ (]+' '$1 == "service" { print service = $2 } $2 == "rpc" { print service "/" $3 }' \
+        "$folder"/*/*.proto)
+    ! unknown=$(grep -E '^(RULE|LEFT_OUT)' "$table" | cut -d '"' -f 2 | grep -vxF "$known") ||
+        complain "$table: $folder has no $unknown"
 done
 sh tests/lint/names.sh || bad=1
 [ "$bad" -eq 0 ]

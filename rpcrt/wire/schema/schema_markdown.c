@@ -7,9 +7,6 @@
 
 #include <string.h>
 
-#define LETTERS "abcdefghijklmnopqrstuvwxyz"
-#define DIGITS "0123456789"
-
 /* Consume and return the next line, without its newline or trailing white
  * space. */
 static struct rpcrt__json_slice
@@ -38,60 +35,25 @@ indent_of(struct rpcrt__json_slice line)
     return indent;
 }
 
-/* Return true if a paragraph begins like "Rules: a_name, ...". Such a paragraph
- * lists conformance tests. */
-static bool
-has_rules(struct rpcrt__json_slice text)
-{
-    static const char word[] = "Rules:";
-    size_t indent = indent_of(text);
-    size_t at = indent + sizeof word - 1;
-    bool joined = false;
-
-    if (text.size < at ||
-        memcmp(text.data + indent, word, sizeof word - 1) != 0) {
-        return false;
-    }
-    while (at < text.size && strchr(" \r\n", text.data[at]) != NULL) {
-        at++;
-    }
-    while (at < text.size &&
-           strchr(LETTERS DIGITS "_", text.data[at]) != NULL) {
-        joined |= text.data[at++] == '_';
-    }
-    return joined && (at == text.size || strchr(",.", text.data[at]) != NULL);
-}
-
 /* Return the indentation that all non-blank lines of a comment share. Sets
- * `*ret_size` to the comment's length without trailing blank lines or a final
- * "Rules:" paragraph. */
+ * `*ret_size` to the comment's length without trailing blank lines. */
 static size_t
 measure(struct rpcrt__json_slice comment, size_t *ret_size)
 {
     const char *begin = comment.data;
     size_t common = SIZE_MAX;
-    size_t end = 0;
-    bool in_rules = false;
-    bool blank = true;
 
     *ret_size = 0;
     while (comment.size > 0) {
-        struct rpcrt__json_slice rest = comment;
         struct rpcrt__json_slice line = next_line(&comment);
 
         if (line.size > 0) {
             size_t indent = indent_of(line);
 
-            if (blank) {
-                *ret_size = end;
-                in_rules = has_rules(rest);
-            }
             common = indent < common ? indent : common;
-            end = (size_t)(line.data + line.size - begin);
+            *ret_size = (size_t)(line.data + line.size - begin);
         }
-        blank = line.size == 0;
     }
-    *ret_size = in_rules ? *ret_size : end;
     return common;
 }
 

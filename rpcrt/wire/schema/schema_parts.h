@@ -102,8 +102,7 @@ void rpcrt__schema_append_file_comment(const struct rpcrt__schema *schema,
 
 /* -- schema_markdown.c ----------------------------------------------------- */
 
-/* Append a .proto comment to `out` as Markdown. Indented lines become code, and
- * a final paragraph "Rules: a_name, ..." is omitted. */
+/* Append a .proto comment to `out` as Markdown. Indented lines become code. */
 void rpcrt__schema_markdown(struct rpcrt__json_slice comment,
                             struct rpcrt__json_buffer *out);
 

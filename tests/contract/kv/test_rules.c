@@ -5,6 +5,6 @@
 #include "tests/contract/kv/inside.h"
 
 /* A test for each. */
-#define RULE(name, flags, says) INSIDE(name, 0, 0)
-#define LEFT_OUT(name, why)
+#define RULE(name, ...) INSIDE(name, 0, 0)
+#define LEFT_OUT(name, method, why)
 #include "contract/kv/rules.def"

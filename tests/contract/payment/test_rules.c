@@ -5,6 +5,6 @@
 #include "tests/contract/payment/inside.h"
 
 /* A test for each. */
-#define RULE(claim, flags, says) INSIDE(claim)
-#define LEFT_OUT(claim, why)
+#define RULE(name, ...) INSIDE(name)
+#define LEFT_OUT(name, method, why)
 #include "contract/payment/rules.def"

@@ -5,6 +5,6 @@
 #include "tests/contract/petstore/inside.h"
 
 /* A test for each. */
-#define RULE(name, flags, says) INSIDE(name)
-#define LEFT_OUT(name, why)
+#define RULE(name, ...) INSIDE(name)
+#define LEFT_OUT(name, method, why)
 #include "contract/petstore/rules.def"
