@@ -4,16 +4,10 @@
 #   sh tests/packaging/rebuild.sh
 set -eu
 cd "$(dirname "$0")/../.."
-built=${BUILD:-build}
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
+sh tests/runner/copy.sh "$dir"
 unset MAKEFLAGS MFLAGS MAKELEVEL BUILD VARIANT NNG_SOURCE
-cp -a Makefile README.md .ci clients codegen idl rpcrt services tests "$dir"
-mkdir -p "$dir/build/release/obj"
-cp -a "$built/gen" "$built/host" "$built/man" "$built/nng-src" "$dir/build"
-[ ! -d "$built/llhttp" ] || cp -a "$built/llhttp" "$dir/build"
-tar -c -C "$built" --format=pax --exclude='release/tests' --exclude='release/obj/tests' release |
-    tar -x -C "$dir/build"
 cd "$dir"
 lib=build/release/lib/librpcrt.so
 claim='the first build'
@@ -75,13 +69,20 @@ did_not 'CC release/obj/rpcrt/core/'
 
 for file in release/obj/rpcrt/core/arena.o release/obj/librpcrt.o release/obj/helpers.a \
     release/nng/lib/libnng.a release/nng/include/nng/private.h gen/kv/v1/kv.rpc.c gen/kv/v1/kv.pb-c.h \
-    gen/explorer/files.c host/protoc-gen-rpcrt man/man3 release/obj/rpcrt/core/arena.d; do
+    gen/kv/v1/kv.inputs gen/explorer/files.c host/protoc-gen-rpcrt man/man3 release/obj/rpcrt/core/arena.d; do
     claim="a missing $file"
     mv "build/$file" aside
     build -n build-all
     did .
     mv aside "build/$file"
 done
+claim='a changed plugin'
+build -n -W codegen/emit.c build-all
+did 'GEN idl/kv/v1/kv' 'GEN clients/frozen/' 'CC release/obj/services/kv/'
+claim="an edit of the shop's .proto"
+build -n -W idl/petstore/v1/petstore.proto build-all
+did 'GEN idl/petstore/' 'CC release/obj/gen/petstore/'
+did_not 'GEN idl/(kv|payment)|CC release/obj/(rpcrt|services/kv|services/payment)/'
 claim='a missing link'
 rm "$lib" "$lib.0"
 build build-all
@@ -96,13 +97,46 @@ rm codegen/gone.c rpcrt/core/gone.c
 build "$lib" build/release/bin/protoc-gen-rpcrt
 ! nm "$lib" build/release/bin/protoc-gen-rpcrt | grep -w gone || fail 'its function is still there'
 
+# proto NAME TEXT
+proto() {
+    printf 'syntax = "proto3";\npackage kv.v1;\n%s\n' "$2" >"idl/kv/v1/$1.proto"
+}
+outer=build/gen/kv/v1/outer.pb-c.h
+claim='new .proto files'
+proto spare 'enum Inner { NO_INNER = 0; }'
+proto inner 'message Inner {}'
+proto middle 'import public "kv/v1/inner.proto";'
+proto outer 'import "kv/v1/middle.proto"; message Outer { Inner inner = 1; }'
+build $outer build/gen/kv/v1/inner.pb-c.h build/gen/kv/v1/kv.pb-c.h
+did_not 'GEN idl/kv/v1/kv'
+settles $outer
+
+claim='a changed import'
+echo '// A comment.' >>idl/kv/v1/inner.proto
+build $outer
+did 'GEN idl/kv/v1/outer'
+
+claim='an older file that is renamed to an import'
+mv idl/kv/v1/spare.proto idl/kv/v1/inner.proto
+build $outer
+grep -q 'Inner inner;' $outer || fail 'the field is still a message'
+
 claim='a removed .proto file'
-printf 'syntax = "proto3";\npackage kv.v1;\nmessage Gone {}\n' >idl/kv/v1/gone.proto
-build build/gen/kv/v1/gone.pb-c.h
-rm idl/kv/v1/gone.proto
-build build/gen/kv/v1/kv.pb-c.h
-! ls build/gen/kv/v1/gone.* 2>/dev/null || fail 'make install would install these files'
-[ -e build/gen/kv/v1/lease.pb-c.h ] || fail 'the outputs of other files are gone too'
+echo '#include "kv/v1/inner.pb-c.h"' >services/kv/gone.c
+build build/release/obj/services/kv/gone.o
+rm idl/kv/v1/inner.proto
+! make -o build/gen/stems $outer >log 2>&1 || fail 'a file that imports it still compiles'
+rm idl/kv/v1/middle.proto idl/kv/v1/outer.proto
+! make build/release/obj/services/kv/gone.o >log 2>&1 || fail 'a file that includes its header still compiles'
+rm services/kv/gone.c
+settles build/gen/kv/v1/kv.pb-c.h build/gen/kv/v1/lease.pb-c.h
+! ls build/gen/kv/v1/inner.*.h 2>/dev/null || fail 'make install would install these files'
+
+claim="an import of another service's file"
+proto outer 'import "payment/v1/payment.proto";'
+! make build/release/lib/librpcrt-kv.so >log 2>&1 || fail 'it is accepted'
+grep -q '^idl/kv/v1/outer.proto:3:import' log || fail 'its line is not named'
+rm idl/kv/v1/outer.proto
 
 # Put a marker into a message that librpcrt contains.
 claim='another NNG_SOURCE'
