@@ -140,7 +140,7 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
             if (!(folders[n] in known))
                 fail("add a row for the test program " folders[n])
         for (p in patterns)
-            if (!matched[p])
+            if (!matched[p] && !failed)
                 fail("no suite is called " patterns[p] "; there are:" names)
         if (!n_selected && !failed)
             fail("TEST= selects tests of a criterion program, and this suite is a script")

@@ -43,6 +43,8 @@ SOURCES |= {
 for daemon in ("kvd", "paymentd", "petstored"):
     SOURCES[daemon].append(("services/operating.md", ["Logs", "Metrics", "Tracing"]))
 
+HELP_FORMAT = "for its manual page, print what the main.c in idl/README.md prints"
+
 
 @dataclass
 class Flag:
@@ -64,9 +66,12 @@ class Help:
 
 def ask(program: Path, *command: str) -> Help:
     name = " ".join([program.name, *command])
-    said = subprocess.run(
-        [program, *command, "--help"], capture_output=True, text=True, check=False
-    )
+    try:
+        said = subprocess.run(
+            [program, *command, "--help"], capture_output=True, text=True, check=False, timeout=60
+        )
+    except subprocess.TimeoutExpired:
+        raise SystemExit(f"{name} --help: doesn't end; {HELP_FORMAT}") from None
     blocks = [block.split("\n") for block in said.stdout.strip("\n").split("\n\n")]
     told = Help(blocks[0][0])
     for block in blocks[1:] if len(blocks[0]) == 1 else blocks:
@@ -81,9 +86,9 @@ def ask(program: Path, *command: str) -> Help:
         else:
             told.rest.append(block)
     if said.returncode != 0 or not told.first.startswith(program.name):
-        raise SystemExit(f"{name} --help: no text to make a page of")
+        raise SystemExit(f"{name} --help: no text to make a page of; {HELP_FORMAT}")
     if not command and not (told.usage and told.flags):
-        raise SystemExit(f"{name} --help: tells no usage, or no flags")
+        raise SystemExit(f"{name} --help: tells no usage, or no flags; {HELP_FORMAT}")
     return told
 
 
@@ -107,7 +112,7 @@ def write(path: Path, version: str, program: Path) -> None:
     page.fill(rf"{typed(name)} \- {escape(told.first.partition(': ')[2])}")
     page.heading("SYNOPSIS")
     page.verbatim([re.sub("^usage: ", "", line, flags=re.I) for line in told.usage])
-    sections = sections_for(name)
+    sections = sections_for(name, told.first)
     # The description is the leading paragraphs of the text before the first heading.
     first = sections.pop("")
     n = next((i for i, block in enumerate(first) if not markdown.is_prose(block)), len(first))
@@ -181,10 +186,14 @@ def write_see_also(page: Page) -> None:
     page.fill(", ".join([*found, f"{bold('rpcrt')}(7)"]))
 
 
-def sections_for(name: str) -> dict[str, list[markdown.Block]]:
+def sections_for(name: str, summary: str) -> dict[str, list[markdown.Block]]:
     """Return the Markdown sections for a program's page, by title. Exit if one is missing."""
     sections: dict[str, list[markdown.Block]] = {}
-    for file, wanted in SOURCES.get(name, [(f"clients/{name}.md", [])]):
+    service = Path("services", name.removesuffix("d"))
+    own = service / "README.md" if service.is_dir() else Path(f"clients/{name}.md")
+    if name not in SOURCES and not own.exists():
+        return {"": [[summary]]}
+    for file, wanted in SOURCES.get(name, [(str(own), [])]):
         path, _, heading = file.partition("#")
         found = markdown.parts(markdown.section(Path(path), heading))
         missing = [title for title in wanted if title not in found]

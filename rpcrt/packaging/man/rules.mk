@@ -6,7 +6,7 @@ MANUALS  := $(if $(CROSS),,$(if $(WITH_DOCS),$(filter-out rund,$(notdir $(PROGRA
 MANUALS  := $(foreach p,$(MANUALS),$(MAN)/$(if $(filter $(SERVICES:%=%d),$(p)),man8/$(p).8,man1/$(p).1))
 MANTOOLS := $(wildcard clients/rpc*.md)
 MANMAKER := $(wildcard rpcrt/packaging/man/*.py)
-MANTEXTS := $(addsuffix /README.md,clients codegen services services/payment services/petstore) \
+MANTEXTS := $(addsuffix /README.md,clients codegen services) $(wildcard services/*/README.md) \
             services/kv/operations.md
 MANTEXTS += $(patsubst %,services/%.md,operating kv/choosing kv/setup kv/troubleshooting)
 FIND_LIBRARIES := $(if $(LIBRARY_DIRS),LD_LIBRARY_PATH=$(subst : ,:,$(LIBRARY_DIRS:=:) )$${LD_LIBRARY_PATH:-/dev/null})
