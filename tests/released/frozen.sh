@@ -1,5 +1,5 @@
 #!/bin/sh
-# Requests can grow. In a copy of idl/, this follows "Change a message or a service" in README.md
+# Requests can grow. In a copy of idl/, which has no git, this freezes and edits the store's files
 # twice, and builds librpcrt-kv with the Makefile. Code that was compiled for any of the three
 # versions then calls and serves the others.
 #   [UNDER="valgrind -q --error-exitcode=1"] sh tests/released/frozen.sh BUILD

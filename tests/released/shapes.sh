@@ -1,15 +1,19 @@
 #!/bin/sh
 # No message struct or method table of a client library changes under a released symbol. A program
 # has the layout compiled in, while the library reads and writes by the descriptor.
-#   sh tests/released/shapes.sh OUTPUT [--add]
+#   sh tests/released/shapes.sh OUTPUT [--add | --list LIBRARY | --names]
 # OUTPUT is build/release. The file `shapes` beside this script has a line for each descriptor and
 # method table. A symbol without a line fails too, since nothing would guard it after its release.
-# --add appends those lines, and never changes one.
+# --add appends those lines, and never changes one. For freeze.sh, --list prints a library's lines,
+# and --names the folders of idl/ that are checked.
 set -eu
 
 output=$(cd "$1" && pwd)
 top=$(cd "$(dirname "$0")/../.." && pwd)
 kept=$top/tests/released/shapes
+# Options have no library, and librpcrt-run is never installed.
+names=$(cd "$top/idl" && printf '%s\n' */*/*.proto | cut -d / -f 1 | sort -u | grep -vxE 'rpcrt|run')
+[ "${2:-}" != --names ] || { echo "$names" && exit; }
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
@@ -88,14 +92,18 @@ main(int argc, char **argv)
 C
 ${CC:-gcc} -std=c11 -I"$top/rpcrt/include" -o "$dir/list" "$dir/list.c" -ldl
 
-for folder in "$top"/idl/*/; do
-    name=$(basename "$folder")
-    # Options have no library, and librpcrt-run is never installed.
-    case $name in rpcrt | run) continue ;; esac
-    library=$output/lib/librpcrt-$name.so
-    nm -D --defined-only "$library" | awk '$2 ~ /[DR]/ { sub(/@.*/, "", $3); print $3 }' |
+# list LIBRARY
+list() {
+    nm -D --defined-only "$1" | awk '$2 ~ /[DR]/ { sub(/@.*/, "", $3); print $3 }' |
         grep -E '(__descriptor|_rpc)(__abi[0-9]+)?$' | LC_ALL=C sort |
-        LD_LIBRARY_PATH=$output/lib "$dir/list" "$library"
+        LD_LIBRARY_PATH=$output/lib "$dir/list" "$1"
+}
+if [ "${2:-}" = --list ]; then
+    list "$3"
+    exit
+fi
+for name in $names; do
+    list "$output/lib/librpcrt-$name.so"
 done >"$dir/today"
 
 if [ "${2:-}" = --add ]; then
@@ -124,10 +132,10 @@ awk '
             broken = 1
         }
         if (broken)
-            print "Compiled programs would crash. Undo the edit, run clients/frozen/freeze.sh, and" \
-                " edit again; see tests/released/README.md."
+            print "Compiled programs would crash. Run `make freeze`, which first checks that the" \
+                " edit is compatible; see idl/README.md."
         else if (unlisted)
             print unlisted " symbols, such as " example ", are not in tests/released/shapes." \
-                " Run shapes.sh with --add."
+                " Run `make freeze`."
         exit broken || unlisted
     }' "$kept" "$dir/today"
