@@ -33,7 +33,7 @@ version_in() {
 # shapes_in ROOT: compile the files in ROOT/$name, and print their lines for `shapes`.
 shapes_in() {
     gen=$(mktemp -d "$dir/gen.XXXXXX")
-    "${PROTOC:-protoc}" -I"$1" -Iidl -Irpcrt/googleapis -I"${PROTO:-/usr/include}" \
+    "${PROTOC:-protoc}" -I"$1" -Iidl -Irpcrt/googleapis -I"${PROTO_PATH:-/usr/include}" \
         --plugin="$build/host/protoc-gen-rpcrt" --rpcrt_out="$gen" "$1/$name"/*/*.proto &&
         ${CC:-gcc} -w -shared -fPIC -I"$gen" -I"$build/gen" -Irpcrt/include -o "$gen/library.so" \
             "$gen"/*/*/*.pb-c.c "$gen"/*/*/*.rpc.c -L"$build/release/lib" -lrpcrt -lrpcrt-wkt -lprotobuf-c &&
@@ -118,6 +118,12 @@ done
 
 # shellcheck disable=SC2046,SC2086 # several words
 $make $(printf "$build/release/lib/librpcrt-%s.so\n" $names)
+cp $shapes "$dir/before"
 cp "$dir/released" $shapes
-sh $shapes.sh "$build/release" --add
+sh $shapes.sh "$build/release" --add >"$dir/faults" || {
+    cp "$dir/before" $shapes
+    fail "$(sed '$d' "$dir/faults")
+Released programs need these symbols. Undo what has renamed them, such as a new c_prefix"
+}
+grep -vxFf $shapes "$dir/before" | sed 's/ .*//; s/^/freeze: not released, so replaced: /'
 echo "freeze: $shapes has $(($(wc -l <$shapes) - $(wc -l <"$dir/released"))) lines more than the release"

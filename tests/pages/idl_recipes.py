@@ -30,7 +30,7 @@ BREAKS = [
     ('rpc GetPet(', 'rpc ReadPet(', 'the method petstore.v1.Petstore.GetPet was removed'),
     ('returns (GetPetReply)', 'returns (stream GetPetReply)', 'to stream petstore.v1.GetPetReply'),
     # The stored descriptors are older than this field.
-    ('age_months = 7', 'age_months = 70', 'Pet.age_months has changed its number'),
+    ('age_months = 20', 'age_months = 200', 'Pet.age_months has changed its number'),
 ]
 
 
@@ -48,7 +48,7 @@ def run(command: str, *expected: str, fails: bool = False) -> str:
 
 def replace(path: Path, old: str, new: str) -> None:
     text = path.read_text()
-    assert text.count(old) == 1, f'{path} has this {text.count(old)} times: {old}'
+    assert text.count(old) == 1, f'update idl/README.md or this script: {path} has this {text.count(old)} times: {old}'
     path.write_text(text.replace(old, new))
 
 
@@ -63,8 +63,8 @@ def edited(old: str, new: str) -> Iterator[None]:
 def apply(diff: str) -> None:
     for part in re.split(r'(?m)^--- ', diff)[1:]:
         name, _, hunks = part.partition('\n')
-        for hunk in hunks.split('@@\n'):
-            lines = hunk.splitlines(keepends=True)
+        for hunk in filter(None, re.split(r'@@.*\n', hunks)):
+            lines = [f'{line:1}\n' for line in hunk.splitlines()]
             replace(Path(name), ''.join(line[1:] for line in lines if line[0] == ' '),
                     ''.join(line[1:] for line in lines))
 
@@ -117,14 +117,14 @@ def check_freezes() -> None:
     """Edit again before the release, and after it."""
     versions = frozen()
     run('git add -A && git commit -qm recipes')
-    replace(SHOP, 'age_months = 7;', 'age_months = 7; uint32 legs = 8;')
+    replace(SHOP, 'age_months = 20;', 'age_months = 20; uint32 legs = 21;')
     run('make freeze', 'idl/petstore needs no freeze')
     assert frozen() == versions
-    assert SHAPES.read_text().startswith(run(f'git show main:{SHAPES}')) and ' legs=8' in SHAPES.read_text()
+    assert SHAPES.read_text().startswith(run(f'git show main:{SHAPES}')) and ' legs=21' in SHAPES.read_text()
 
     run('git commit -qam legs && git checkout -qB main')
     released = SHOP.read_text()
-    replace(SHOP, 'legs = 8;', 'legs = 8; uint32 wings = 9;')
+    replace(SHOP, 'legs = 21;', 'legs = 21; uint32 wings = 22;')
     run('git commit -qam wings')
     run('mv .git build/git && make freeze', 'without git', fails=True)
     run('mv build/git .git && git rev-parse HEAD >.git/shallow && make freeze', 'no commit has', fails=True)
@@ -140,6 +140,15 @@ def check_breaks() -> None:
             run('sh clients/frozen/freeze.sh petstore', complaint, fails=True)
     with edited(*BREAKS[0][:2]):
         run('make quick', BREAKS[0][2], fails=True)
+
+    # A break that was committed is still one, and undoing it is none.
+    run('git add -A && git commit -qm frozen')
+    with edited('wings = 22', 'wings = 23'):
+        run('git commit -qam break && make test ONLY=released-idl', 'Pet.wings has changed', fails=True)
+    run('make test ONLY=released-idl')
+    with edited('c_prefix) = "petstore"', 'c_prefix) = "pets"'):
+        run('make freeze', 'such as a new c_prefix', fails=True)
+    run(f'git diff --exit-code {SHAPES}')
 
 
 def main() -> None:

@@ -4,7 +4,8 @@
 
 Each released message, field, enum value and method must still exist, with the same number, type
 and name in JSON. The reference is COMMIT/idl.binpb.gz beside this script. To guard what was added
-later, idl/ is also compared with the frozen files, and with the last release in git (last.sh).
+later, idl/ is also compared with the frozen files, and in git with the last release (last.sh) and
+the last freeze before it.
 """
 import gzip
 import os
@@ -93,18 +94,21 @@ def run(*command: str | Path, stdin: bytes = b'') -> bytes:
 def compile_folder(folder: Path) -> Schema:
     with tempfile.NamedTemporaryFile() as output:
         run(os.environ.get('PROTOC') or 'protoc', f'-I{folder}', '-Iidl', '-Irpcrt/googleapis',
-            f'-I{os.environ.get("PROTO") or "/usr/include"}', '-o', output.name, *sorted(folder.rglob('*.proto')))
+            f'-I{os.environ.get("PROTO_PATH") or "/usr/include"}',
+            '-o', output.name, *sorted(folder.rglob('*.proto')))
         return parse(output.read())
 
 
 def releases() -> Iterator[Schema]:
+    """Yield the references, the most trusted last: a break may have been committed, and is being undone."""
+    if last := run('sh', 'tests/released/last.sh').decode().strip():
+        for commit in last, *run('git', 'rev-list', '-1', last, '--', 'tests/released/shapes').decode().split():
+            with tempfile.TemporaryDirectory() as folder:
+                run('tar', '-xC', folder, stdin=run('git', 'archive', f'{commit}:idl'))
+                yield compile_folder(Path(folder))
+    yield from map(compile_folder, sorted(Path('clients/frozen').glob('*/[0-9]*'), key=lambda path: -int(path.name)))
     for stored in Path('tests/released').glob('*/idl.binpb.gz'):
         yield parse(gzip.decompress(stored.read_bytes()))
-    yield from map(compile_folder, Path('clients/frozen').glob('*/[0-9]*'))
-    if commit := run('sh', 'tests/released/last.sh').decode().strip():
-        with tempfile.TemporaryDirectory() as folder:
-            run('tar', '-xC', folder, stdin=run('git', 'archive', f'{commit}:idl'))
-            yield compile_folder(Path(folder))
 
 
 def breaks(released: Schema, today: Schema) -> Iterator[str]:
@@ -124,7 +128,8 @@ def breaks(released: Schema, today: Schema) -> Iterator[str]:
 def main() -> None:
     os.chdir(Path(__file__).absolute().parents[2])
     today = compile_folder(Path('idl'))
-    if found := sorted({line for released in releases() for line in breaks(released, today)}):
+    released = {key: item for schema in releases() for key, item in schema.items()}
+    if found := sorted(breaks(released, today)):
         sys.exit('\n'.join([*found, "idl.py: this breaks released programs, and a freeze doesn't help; see idl/README.md"]))
 
 

@@ -1,6 +1,6 @@
 #!/bin/sh
 # Print the commit of the last release: SINCE, or else the newest one that this checkout shares with
-# the main branch that it was cloned from, or else with its own. Print nothing without git.
+# any remote's main branch, or else with its own. Print nothing without git.
 #   [SINCE=COMMIT] sh tests/released/last.sh
 set -eu
 cd "$(dirname "$0")/../.."
@@ -10,6 +10,8 @@ if [ -n "${SINCE:-}" ]; then
     git rev-parse -q --verify "$SINCE^{commit}" || { echo "SINCE=$SINCE: there is no such commit" >&2 && exit 2; }
     exit
 fi
-for branch in 'main@{upstream}' origin/main main HEAD; do
-    ! git merge-base HEAD "$branch" 2>/dev/null || break
+# A fork has several remotes, and some may be behind.
+for branches in "$(git for-each-ref --format='%(refname)' 'refs/remotes/*/main')" main HEAD; do
+    # shellcheck disable=SC2086 # several words
+    ! git merge-base HEAD $branches 2>/dev/null || break
 done

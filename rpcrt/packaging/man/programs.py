@@ -191,7 +191,7 @@ def sections_for(name: str, summary: str) -> dict[str, list[markdown.Block]]:
     sections: dict[str, list[markdown.Block]] = {}
     service = Path("services", name.removesuffix("d"))
     own = service / "README.md" if service.is_dir() else Path(f"clients/{name}.md")
-    if name not in SOURCES and not own.exists():
+    if service.is_dir() and not own.exists():
         return {"": [[summary]]}
     for file, wanted in SOURCES.get(name, [(str(own), [])]):
         path, _, heading = file.partition("#")
