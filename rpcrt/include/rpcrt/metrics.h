@@ -48,8 +48,8 @@ RPCRT_API void rpcrt_metrics_print(struct rpcrt_metrics *metrics,
                                    rpcrt_text_fn *fn, void *arg);
 
 /** Print the load on a server's workers, from rpcrt_server_get_stats():
- * rpcrt_server_workers_busy, _workers_max, _calls_queued, _calls_shed_total and
- * _room_waits_total. */
+ * rpcrt_server_workers_busy, _workers_max, _calls_queued, _calls_shed_total,
+ * _room_waits_total and _loan_bytes. */
 RPCRT_API void rpcrt_metrics_print_workers(struct rpcrt_server *server,
                                            rpcrt_text_fn *fn, void *arg);
 

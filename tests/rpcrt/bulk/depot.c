@@ -63,7 +63,9 @@ send_all(struct rpcrt_ctx *ctx, const Probe__V1__Step *step)
 static enum rpcrt_code
 download(void *self, struct rpcrt_ctx *ctx, const Probe__V1__Script *script)
 {
-    (void)self;
+    struct depot *depot = self;
+
+    depot->n_fetched++;
     return send_all(ctx, script->steps[0]);
 }
 

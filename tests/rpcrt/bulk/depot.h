@@ -46,7 +46,7 @@ struct depot {
     atomic_uint n_held; /* handlers that have waited for `goes_on` */
     atomic_bool goes_on;
     atomic_uint n_let_go;  /* the first so many of them go on anyway */
-    atomic_uint n_fetched; /* unary replies with a payload */
+    atomic_uint n_fetched; /* unary replies with a payload, and downloads */
 };
 
 /* Open a depot, and close it at the end of the block: DEPOT(depot, .scheme = "tcp"). */
@@ -94,5 +94,24 @@ unsigned crowd_finish(struct crowd *crowd);
 
 #define RUN_CROWD(...) crowd_run(&(struct crowd){__VA_ARGS__})
 unsigned crowd_run(struct crowd *crowd);
+
+/* Start a crowd, and wait until the server has its calls. */
+void queue_up(const struct depot *depot, struct crowd *crowd);
+
+/* A crowd behind a link of its own. */
+struct far_crowd {
+    struct proxy *proxy;
+    struct crowd crowd;
+};
+
+/* Start the link, and return a channel through it. */
+struct rpcrt_channel *dial_far(const struct depot *depot,
+                               struct far_crowd *far);
+
+/* Stop or resume the way from the server to the crowd. */
+void set_link(const struct far_crowd *far, bool is_down);
+
+/* Bring the link back, and return how many calls have failed. */
+unsigned deliver_replies(struct far_crowd *far);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * Searches every state that two sessions with one overdraft can reach under the rule of
- * server/room.h, in 32nds of the limit and without its timeouts.
+ * Searches every state that two sessions with one overdraft and one loan can reach under
+ * the rule of server/room.h, in 32nds of the limit and without its timeouts.
  *
  * Bytes of one way may wait for a message of the other: a handler writes before it
  * reads, or a client sends before it reads. That is a deadlock if the message waits
@@ -26,6 +26,9 @@ struct search {
     rule_fn *admits;
     size_t overdraft;
     unsigned largest;
+    size_t loan;
+    size_t burst; /* how much of the loan replies that can't wait may take */
+    bool replies_only; /* the clients read, so only a reply can deadlock */
 };
 
 /* A state has the bytes of each session and way. */
@@ -56,12 +59,16 @@ static struct rpcrt__fill
 fill_of(const struct search *search, uint32_t state, unsigned session)
 {
     size_t other = used_in(state, !session);
+    size_t debt = other > LIMIT ? other - LIMIT : 0;
+    size_t overdrawn = debt < search->overdraft ? debt : search->overdraft;
 
     return (struct rpcrt__fill){.limit = LIMIT,
-                                .ceiling = LIMIT + search->overdraft -
-                                           (other > LIMIT ? other - LIMIT : 0),
+                                .ceiling =
+                                    LIMIT + search->overdraft - overdrawn,
                                 .held = {held_in(state, session, RPCRT__IN),
-                                         held_in(state, session, RPCRT__OUT)}};
+                                         held_in(state, session, RPCRT__OUT)},
+                                .loan = search->loan - (debt - overdrawn),
+                                .largest = search->largest};
 }
 
 static void
@@ -86,13 +93,19 @@ step(const struct search *search, uint32_t state, unsigned session,
 
     for (unsigned size = 1; size <= search->largest; size++) {
         if (search->admits(&fill, way, size, false)) {
-            if (used + size > fill.ceiling) {
+            if (used + size > fill.ceiling + fill.loan ||
+                (way == RPCRT__IN && fill.held[way] + size > fill.ceiling)) {
                 return "the bound is exceeded";
             }
             reach(state + (size << shift_of(session, way)));
-        } else if (used + size <= LIMIT && fill.ceiling >= LIMIT + STEP) {
+        } else if (used + size <= LIMIT && fill.ceiling >= LIMIT + STEP &&
+                   fill.ceiling + fill.loan >= LIMIT + search->largest) {
             return "a message that fits waits";
         }
+    }
+    if (way == RPCRT__OUT && search->burst > 0 &&
+        used + search->loan - search->burst < fill.ceiling + fill.loan) {
+        reach(state + (1u << shift_of(session, way)));
     }
     if (fill.held[way] > 0) {
         reach(state - (1u << shift_of(session, way)));
@@ -108,6 +121,7 @@ is_blocked(const struct search *search, uint32_t state, unsigned session)
 
     for (unsigned way = RPCRT__IN; way <= RPCRT__OUT; way++) {
         if (fill.held[way] == 0 &&
+            (way == RPCRT__OUT || !search->replies_only) &&
             !search->admits(&fill, way, search->largest, true)) {
             return true;
         }
@@ -115,7 +129,7 @@ is_blocked(const struct search *search, uint32_t state, unsigned session)
     return false;
 }
 
-/* A blocked session may wait for the other one to repay its overdraft. */
+/* A blocked session may wait for the other one to repay its debt. */
 static bool
 is_deadlock(const struct search *search, uint32_t state, unsigned session)
 {
@@ -143,7 +157,7 @@ find_fault(const struct search *search)
     }
     return fault != NULL ? fault : "nothing";
 }
-#define FAULT(...) find_fault(&(struct search){__VA_ARGS__})
+#define FAULT(...) find_fault(&(struct search){.admits = __VA_ARGS__})
 
 Test(room, never_deadlocks_and_keeps_a_set_limit)
 {
@@ -155,6 +169,22 @@ Test(room, never_deadlocks_and_lets_go_what_fits_with_any_overdraft)
     for (size_t overdraft = LARGEST; overdraft <= (size_t)5 * STEP;
          overdraft += LARGEST) {
         cr_assert_str_eq(FAULT(rpcrt__fill_admits, overdraft, LARGEST),
+                         "nothing", "with an overdraft of %zu", overdraft);
+    }
+}
+
+Test(room, requests_leave_room_for_a_reply_of_three_steps)
+{
+    cr_assert_str_eq(
+        FAULT(rpcrt__fill_admits, 0, 3 * STEP, .replies_only = true),
+        "nothing");
+}
+
+Test(room, never_deadlocks_while_a_burst_leaves_a_loan_for_one_message)
+{
+    for (size_t overdraft = 0; overdraft <= STEP; overdraft += STEP) {
+        cr_assert_str_eq(FAULT(rpcrt__fill_admits, overdraft, 4 * STEP,
+                               .loan = 5 * STEP, .burst = STEP),
                          "nothing", "with an overdraft of %zu", overdraft);
     }
 }
@@ -192,8 +222,23 @@ admits_by_halves(const struct rpcrt__fill *fill, enum rpcrt__way way,
     return fill->held[way] + size <= fill->limit / 2;
 }
 
+static bool
+admits_as_if_small(const struct rpcrt__fill *fill, enum rpcrt__way way,
+                   size_t size, bool is_behind)
+{
+    struct rpcrt__fill small = *fill;
+
+    small.loan = small.largest = 0;
+    return rpcrt__fill_admits(&small, way, size, is_behind);
+}
+
 Test(room, wrong_rules_are_noticed)
 {
+    cr_assert_str_eq(
+        FAULT(admits_as_if_small, 0, 3 * STEP, .replies_only = true),
+        "a message waits for the other way");
+    cr_assert_str_eq(FAULT(admits_as_if_small, 0, 4 * STEP, .loan = 5 * STEP),
+                     "a message waits for the other way");
     cr_assert_str_eq(FAULT(admits_by_total, 0, LARGEST),
                      "a message waits for the other way");
     cr_assert_str_eq(FAULT(admits_in_one_line, 0, LARGEST),

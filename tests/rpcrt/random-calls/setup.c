@@ -139,6 +139,7 @@ draw_server(void)
     setup.server.sessions_spare =
         (uint8_t)DRAW("server.sessions_spare", SOMETIMES, 1, 3);
     HARSH(server.server_bytes_max, 20000, 300000, 2 << 20);
+    HARSH(server.loan_bytes_max, RPCRT_NO_LOANS, 20000, 8 << 20);
     GENTLE(server.clients_max, 1, 100);
     HARSH(server.handshakes_max, 1, 2);
     GENTLE(server.drain_delay_ms, 1, 30, 200);
