@@ -270,7 +270,7 @@ Test(paymentd, is_not_ready_soon_after_its_store_falls_silent, .timeout = 60)
         rpcrt_call_set_metadata_text(call, "authorization", "Bearer red"),
         RPCRT_OK);
     request.payment_id = "00000000000000000000000000000000";
-    cr_assert_eq(kill(counter.kv.pid, SIGSTOP), 0);
+    daemon_pause(&counter.kv);
     payment_get_payment_start(call, &request, bed_done, &n_done);
     do {
         cr_assert_eq(atomic_load(&n_done), 0, "%s", rpcrt_call_message(call));

@@ -326,7 +326,7 @@ Test(petstored, leaves_a_change_to_another_when_it_dies, .timeout = 60)
     pet.price = &price;
     add.pet = &pet;
     expect_ok(call, petstore_add_pet(call, &add, &added));
-    cr_assert_eq(kill(shops[0].pid, SIGSTOP), 0);
+    daemon_pause(&shops[0]);
     put.pet_id = "rex";
     petstore_add_to_cart_start(call, &put, bed_done, &n_done);
     (void)nanosleep(&moment, NULL);
@@ -363,7 +363,7 @@ Test(petstored, is_not_ready_while_its_store_is_away, .timeout = 60)
         &shop, "PETSTORED",
         (const char *[])ARGUMENTS(&bench, "--rescue-after-ms", "100"), NULL));
     await_readiness(&shop, "SERVING", &bench.result);
-    cr_assert_eq(kill(bench.kv.pid, SIGSTOP), 0);
+    daemon_pause(&bench.kv);
     await_readiness(&shop, "NOT_SERVING", &bench.result);
     cr_assert_eq(kill(bench.kv.pid, SIGCONT), 0);
     await_readiness(&shop, "SERVING", &bench.result);

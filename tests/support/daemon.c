@@ -73,6 +73,17 @@ daemon_start(struct daemon *daemon, const char *variable,
     return address != NULL;
 }
 
+void
+daemon_pause(const struct daemon *daemon)
+{
+    siginfo_t info;
+
+    cr_assert_eq(kill(daemon->pid, SIGSTOP), 0);
+    cr_assert_eq(
+        waitid(P_PID, (id_t)daemon->pid, &info, WSTOPPED | WEXITED | WNOWAIT),
+        0);
+}
+
 int
 daemon_end(struct daemon *daemon, int signal_number)
 {

@@ -38,6 +38,10 @@ bool daemon_start(struct daemon *daemon, const char *variable,
  * server has crashed, or if its log has a sanitizer's report. */
 int daemon_end(struct daemon *daemon, int signal_number);
 
+/* Send SIGSTOP, and wait for all threads: they could still serve a call when kill()
+ * returns. */
+void daemon_pause(const struct daemon *daemon);
+
 /* Read /metrics of a server on 127.0.0.1 with http://, up to the end of the page. */
 void daemon_metrics(const struct daemon *daemon, char *ret_page, size_t size);
 

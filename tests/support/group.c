@@ -300,13 +300,7 @@ group_end(struct group *group, unsigned member, int signal_number)
 void
 group_pause(const struct group *group, unsigned member)
 {
-    siginfo_t info;
-
-    cr_assert_eq(kill(group->members[member].daemon.pid, SIGSTOP), 0);
-    /* kill() returns while threads still run, and they might begin a request. */
-    cr_assert_eq(waitid(P_PID, (id_t)group->members[member].daemon.pid, &info,
-                        WSTOPPED | WEXITED | WNOWAIT),
-                 0);
+    daemon_pause(&group->members[member].daemon);
 }
 
 void

@@ -25,7 +25,7 @@ from pathlib import Path
 from typing import Any
 
 from ground import Cluster, Ground, Program, certificate, fail_if_late, fill, open_ground
-from ground import own_mounts, say, wait_for
+from ground import own_mounts, say, send_signal, wait_for
 from sentences import AWAY, DEAD, NEW, REFUSED, SENTENCES, WARNED, WELL, Told
 
 Accident = Callable[[Ground], Iterator[Told]]
@@ -734,7 +734,7 @@ def old_store_under_readers(ground: Ground) -> Iterator[Told]:
             put_all(store, "paid")
             assert watch.stdout.readline().startswith("paid")
             wait_for("the cache has it", lambda: cached("paid") == "x")
-            watch.send_signal(signal.SIGSTOP)
+            send_signal(watch, signal.SIGSTOP)
             cache.send(signal.SIGSTOP)
             set_back(store, "old")
             put_all(store, "b", "c", "d")

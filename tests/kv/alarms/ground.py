@@ -45,6 +45,13 @@ def comes_true(is_so: Callable[[], object], patience_s: float) -> bool:
     return True
 
 
+def send_signal(process: subprocess.Popen[Any], number: signal.Signals) -> None:
+    """After SIGSTOP, wait for all threads: on a busy machine they could still serve a call."""
+    process.send_signal(number)
+    if number == signal.SIGSTOP and process.returncode is None:
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def wait_for(what: str, is_so: Callable[[], object], patience_s: float = PATIENCE_S) -> None:
     """Wait for a condition. After the time limit, wait on to tell a late result from a wrong one."""
     if not comes_true(is_so, patience_s):
@@ -111,7 +118,7 @@ class Program:
 
     def send(self, number: signal.Signals) -> None:
         assert self.process is not None
-        self.process.send_signal(number)
+        send_signal(self.process, number)
 
     def reload(self) -> None:
         """Have it read its files anew, and wait until it has."""
