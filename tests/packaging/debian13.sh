@@ -1,6 +1,6 @@
 #!/bin/sh
 # In a Debian 13 that has nothing but git and make, type what README.md tells: install the
-# library, make the first service, look at the shop, and make packages. Then judge calls,
+# library, make the first service, and with WIDE=1 run the demo and make packages. Then judge calls,
 # streams, TLS, links and the table of certificates, and compile generated code as C23 and C++26.
 # Needs root and mmdebstrap.
 #   sh tests/packaging/debian13.sh BUILD
@@ -55,10 +55,12 @@ typed '. rpcrt/transport/nng/common.sh; test $(version_of build/nng-src/tree) = 
 typed 'sh .ci/install curl'
 typed 'sh tests/pages/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.
-typed 'sh .ci/install build deb unit'
+typed "sh .ci/install build unit ${WIDE:+deb}"
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
-typed 'make demo'
-typed 'make deb'
+if [ -n "${WIDE-}" ]; then
+    typed 'make demo'
+    typed 'make deb'
+fi
 typed "make -j$(nproc) build/release/tests/small/contract-rpc build/release/tests/small/links \
     build/release/tests/small/certificates"
 typed 'build/release/tests/small/contract-rpc'

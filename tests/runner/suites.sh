@@ -40,7 +40,7 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
         return substr(list, 2)
     }
     function variant_of(word) {
-        return word ~ /san$/ ? word : built
+        return word ~ /san$/ ? substr(word, length(word) - 3) : built
     }
     # Of the fuzzers, only two have threads.
     function is_due(name, when, variant,    i) {
@@ -111,15 +111,15 @@ FUZZERS=$fuzzers FOLDERS=$folders awk -v column="$1" -v built="${VARIANT:-releas
         n_whens = n_patterns ? 0 : split(ENVIRON["WHEN"] != "" ? ENVIRON["WHEN"] : "test", whens)
         variants[n_variants = 1] = built
         for (w = 1; w <= n_whens; w++) {
-            if (whens[w] !~ /^(test|check|wide|asan|tsan)$/)
-                fail("WHEN=" whens[w] ": expected test, check, wide, asan or tsan")
-            else if (variant_of(whens[w]) != built)
-                variants[++n_variants] = whens[w]
+            if (whens[w] !~ /^(test|check|wide|(wide-)?[at]san)$/)
+                fail("WHEN=" whens[w] ": expected test, check, wide, asan, tsan, wide-asan or wide-tsan")
+            else if (variant_of(whens[w]) != built && !(variant_of(whens[w]) in whens_of))
+                variants[++n_variants] = variant_of(whens[w])
             whens_of[variant_of(whens[w])] = whens_of[variant_of(whens[w])] "," whens[w]
         }
     }
     /^#/ || !NF { next }
-    NF < 5 || $2 !~ /^(-|((test|check|wide|asan|tsan)(,|$))+(retry|background|first|more)?)$/ {
+    NF < 5 || $2 !~ /^(-|((test|check|wide|(wide-)?[at]san)(,|$))+(retry|background|first|more)?)$/ {
         fail("line " FNR ": expected name, when, programs, packages and command")
         next
     }

@@ -12,7 +12,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-enum when { CI, CI_ALONE, ALL };
+enum when { CI, CI_ALONE, WIDE_ALONE, ALL };
 
 #define ROUTE_ROW(name, dials, listens, proxy, when)                           \
     {#name, {dials, listens, proxy}, when},
@@ -116,8 +116,10 @@ static bool
 is_chosen(const struct criterion_test *test)
 {
     const struct route_row *row = route_of(test);
-    bool in_ci = row->when == CI ||
-                 (row->when == CI_ALONE && !(claim_of(test)->setup & CROWDED));
+    bool is_due =
+        row->when == CI_ALONE || (row->when == WIDE_ALONE && is_set("WIDE"));
+    bool in_ci =
+        row->when == CI || (is_due && !(claim_of(test)->setup & CROWDED));
 
     return (claim_of(test)->needs & ~offers(&row->route)) == 0 &&
            is_exception(test) == is_set("EXCEPTIONS") &&
