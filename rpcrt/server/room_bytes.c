@@ -122,11 +122,24 @@ rpcrt__room_overdraw(struct rpcrt__session *session, enum rpcrt__way way,
 
 /* -- recalling loans ------------------------------------------------------- */
 
-static bool
-has_output(const struct rpcrt_ctx *ctx)
+/* End the newest calls with more than `size` bytes of output, until the loan is at
+ * most `kept`. */
+static void
+end_calls(struct rpcrt__session *session, size_t size, size_t kept,
+          struct rpcrt__deferred *deferred)
 {
-    return (ctx->holds_reply && ctx->charged > 0) ||
-           (ctx->stream != NULL && ctx->stream->out.queued > 0);
+    struct rpcrt__list *node = session->live.prev;
+
+    while (session->room.borrowed > kept && node != &session->live) {
+        struct rpcrt_ctx *ctx = RPCRT__ELEMENT(node, struct rpcrt_ctx, live);
+
+        node = node->prev;
+        if ((ctx->holds_reply && ctx->charged > size) ||
+            (ctx->stream != NULL && ctx->stream->out.queued > size)) {
+            rpcrt__session_evict(ctx, deferred);
+            rpcrt__session_delay_send(session, 0);
+        }
+    }
 }
 
 void
@@ -134,20 +147,12 @@ rpcrt__room_recall(struct rpcrt__session *session, size_t kept,
                    struct rpcrt__deferred *deferred)
 {
     struct rpcrt__room *room = &session->room;
-    struct rpcrt__list *node = session->live.prev;
 
     /* Other sessions may have repaid their overdrafts since this one borrowed. */
     (void)draw(&session->server->overdraft, &room->overdrawn, room->borrowed);
     rpcrt__room_repay(session);
-    while (room->borrowed > kept && node != &session->live) {
-        struct rpcrt_ctx *ctx = RPCRT__ELEMENT(node, struct rpcrt_ctx, live);
-
-        node = node->prev;
-        if (has_output(ctx)) {
-            rpcrt__session_evict(ctx, deferred);
-            rpcrt__session_delay_send(session, 0);
-        }
-    }
+    end_calls(session, RPCRT__UNASKED_MAX, kept, deferred);
+    end_calls(session, 0, kept, deferred);
 }
 
 /* The timer does the work, because no thread may hold two sessions' locks. */

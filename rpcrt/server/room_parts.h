@@ -47,7 +47,8 @@ struct rpcrt__lines {
     struct rpcrt__list others[N_STATES]; /* oldest first */
     size_t reserved[N_WAYS];
     uint64_t n_tickets;
-    bool has_advanced; /* the oldest claim has got room since the last tick */
+    size_t least_output; /* since the line last advanced; 0: within the limit */
+    bool has_advanced;   /* the oldest claim has got room since the last tick */
 };
 
 static inline size_t
@@ -137,7 +138,7 @@ void rpcrt__room_set_stalled(struct rpcrt_ctx *ctx, size_t bytes);
 /* Return the loan, and then the overdraft, as far as the session doesn't use them. */
 void rpcrt__room_repay(struct rpcrt__session *session);
 
-/* End the newest calls that have output, until the loan is at most `kept` bytes. */
+/* End the newest calls that have output, large ones first, until the loan is at most `kept` bytes. */
 void rpcrt__room_recall(struct rpcrt__session *session, size_t kept,
                         struct rpcrt__deferred *deferred);
 

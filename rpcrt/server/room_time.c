@@ -86,6 +86,25 @@ link_of(const struct rpcrt__session *session)
                : IDLE;
 }
 
+/* Return true if the line has come closer to its room since the last tick. Only a new
+ * low of the output counts, because small messages may refill it for ever. */
+static bool
+has_moved(struct rpcrt__session *session)
+{
+    struct rpcrt__lines *lines = session->room.lines;
+    size_t output =
+        output_of(session) > limit_of(session) ? output_of(session) : 0;
+    bool has = lines->has_advanced ||
+               (output > 0 &&
+                (lines->least_output == 0 || output < lines->least_output));
+
+    if (has) {
+        lines->least_output = output;
+    }
+    lines->has_advanced = false;
+    return has;
+}
+
 /* Rule 5, and the end of unused grants. Returns true if a message has waited too
  * long for bytes. */
 static bool
@@ -96,12 +115,9 @@ age_claims(struct rpcrt__session *session)
     bool frees_workers =
         rpcrt__room_holds_worker(&session->room) &&
         rpcrt__executor_stats(session->server->executor).n_waiting > 0;
-    bool is_repaying = output_of(session) > limit_of(session) &&
-                       rpcrt__room_is_read(&session->room);
-    bool is_moving = age == BUSY && (lines->has_advanced || is_repaying);
+    bool is_moving = has_moved(session) && age == BUSY;
     bool is_overdue = false;
 
-    lines->has_advanced = false;
     RPCRT__EACH(struct rpcrt__claim, claim, node, &lines->others[IS_GRANTED])
     {
         if ((claim->age += age) >= AGE_MAX) {

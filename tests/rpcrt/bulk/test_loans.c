@@ -68,7 +68,7 @@ Test(bulk, a_server_lends_within_its_bounds, .timeout = 240)
     } rows[] = {{.lent = 4 * MIB},
                 {.loan = 9 * MIB, .lent = 9 * MIB},
                 {.loan = RPCRT_NO_LOANS, .lent = 0},
-                {.loan = SIZE_MAX, .streams = 2 * MIB, .lent = 2 * MIB},
+                {.loan = SIZE_MAX, .streams = 6 * MIB, .lent = 6 * MIB},
                 {.loan = SIZE_MAX, .budget = 24 * MIB, .lent = 11 * MIB}};
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

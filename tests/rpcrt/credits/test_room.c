@@ -28,7 +28,7 @@ struct search {
     unsigned largest;
     size_t loan;
     size_t burst; /* how much of the loan replies that can't wait may take */
-    bool replies_only; /* the clients read, so only a reply can deadlock */
+    bool replies_only; /* a request may wait for replies that have no loan */
 };
 
 /* A state has the bytes of each session and way. */
@@ -121,7 +121,8 @@ is_blocked(const struct search *search, uint32_t state, unsigned session)
 
     for (unsigned way = RPCRT__IN; way <= RPCRT__OUT; way++) {
         if (fill.held[way] == 0 &&
-            (way == RPCRT__OUT || !search->replies_only) &&
+            (way == RPCRT__OUT || !search->replies_only ||
+             fill.held[RPCRT__OUT] > fill.ceiling) &&
             !search->admits(&fill, way, search->largest, true)) {
             return true;
         }
@@ -184,7 +185,8 @@ Test(room, never_deadlocks_while_a_burst_leaves_a_loan_for_one_message)
 {
     for (size_t overdraft = 0; overdraft <= STEP; overdraft += STEP) {
         cr_assert_str_eq(FAULT(rpcrt__fill_admits, overdraft, 4 * STEP,
-                               .loan = 5 * STEP, .burst = STEP),
+                               .loan = 5 * STEP, .burst = STEP,
+                               .replies_only = true),
                          "nothing", "with an overdraft of %zu", overdraft);
     }
 }
@@ -237,7 +239,8 @@ Test(room, wrong_rules_are_noticed)
     cr_assert_str_eq(
         FAULT(admits_as_if_small, 0, 3 * STEP, .replies_only = true),
         "a message waits for the other way");
-    cr_assert_str_eq(FAULT(admits_as_if_small, 0, 4 * STEP, .loan = 5 * STEP),
+    cr_assert_str_eq(FAULT(admits_as_if_small, 0, 4 * STEP, .loan = 5 * STEP,
+                           .replies_only = true),
                      "a message waits for the other way");
     cr_assert_str_eq(FAULT(admits_by_total, 0, LARGEST),
                      "a message waits for the other way");

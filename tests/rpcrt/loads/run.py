@@ -51,12 +51,13 @@ class Load:
                 + overdraft + overhead)
 
 
-# Loads that a draw rarely hits: requests that take their replies' room, a batch after a smaller one, a broadcast
+# Loads that a draw rarely hits: requests that take their replies' room, a batch after a smaller one, broadcasts
 # far beyond the loan, and a slow line that could pass for a jammed proxy.
 KNOWN = [
     Load('download', 'tcp', 4 * MIB, 32, request=256 * KIB, reply=768 * KIB, calls=16, work_ms=300),
     Load('later', 'tcp', 4 * MIB, 32, reply=128 * KIB, warm_calls=28, calls=100, work_ms=100, speed=10 * MIB),
     Load('broadcast', 'grpc', 4 * MIB, 4, reply=512 * KIB, calls=100, speed=40 * MIB),
+    Load('broadcast', 'tcp', 4 * MIB, 4, reply=MIB, calls=60),
     Load('block', 'grpc', MIB, 32, request=200 * KIB, calls=8, speed=200 * KIB),
 ]
 
@@ -72,7 +73,8 @@ def draw(handler: str, dice: random.Random) -> Load:
     load.pieces = 1 if handler in UNARY else dice.choice([1, 2])
 
     limits = dice.choice([0.5, 1.5, 3, 6, 40])
-    if handler == 'later' or load.workers <= 1:  # nothing holds these calls back
+    # Nothing holds these calls back. Callbacks that run at once don't know of each other's replies.
+    if handler == 'later' or load.workers <= 1 or handler in CALLBACKS and load.workers * load.reply > limit:
         limits = min(limits, 3)
     total = min(limits * limit, (24 if IS_SANITIZED else 120) * MIB / load.pieces)
     load.calls = max(2, min(int(total / largest), 600 if handler in UNARY else 200))

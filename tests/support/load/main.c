@@ -24,6 +24,7 @@
 static struct rpcrt_channel *channels[CHANNELS_MAX];
 static atomic_uint n_failed;
 static sem_t ended;
+static pthread_barrier_t audience;
 
 /* -- settings -------------------------------------------------------------- */
 
@@ -71,7 +72,8 @@ static void
 on_end(struct rpcrt_call *call, void *unused)
 {
     (void)unused;
-    if (rpcrt_call_code(call) != RPCRT_OK && n_failed++ == 0) {
+    if (rpcrt_call_code(call) != RPCRT_OK &&
+        rpcrt_call_code(call) != RPCRT_CANCELLED && n_failed++ == 0) {
         (void)fprintf(stderr, "%s\n", rpcrt_call_message(call));
     }
     rpcrt_call_free(call);
@@ -103,7 +105,11 @@ run_stream(void *call)
            next(call, &piece)) {
         n_left -= piece->data.len == load_number("reply");
     }
-    MUST(rpcrt_call_finish(call, NULL) != RPCRT_OK || n_left == 0);
+    if (next == load_broadcast_next) {
+        (void)pthread_barrier_wait(&audience);
+        rpcrt_call_cancel(call);
+    }
+    MUST(rpcrt_call_finish(call, NULL) > RPCRT_CANCELLED || n_left == 0);
     on_end(call, NULL);
     return NULL;
 }
@@ -158,6 +164,7 @@ run_client(int port)
     (void)snprintf(address, sizeof address, "%s%s", setting("scheme"),
                    strchr(proxy != NULL ? proxy_address(proxy) : target, ':'));
     MUST(n_channels <= CHANNELS_MAX && sem_init(&ended, 0, 0) == 0);
+    MUST(pthread_barrier_init(&audience, NULL, load_number("calls")) == 0);
     MUST(rpcrt_http_enable_clients() == RPCRT_OK);
     for (unsigned i = 0; i < n_channels; i++) {
         MUST(rpcrt_channel_new(address, NULL, &channels[i]) == RPCRT_OK);

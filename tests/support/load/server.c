@@ -3,6 +3,7 @@
  */
 #include "support/load/load.h"
 
+#include "server/room_parts.h"
 #include "support/load.server.h"
 #include <poll.h>
 #include <pthread.h>
@@ -118,19 +119,43 @@ has_news(void)
     return has;
 }
 
+struct progress {
+    unsigned n_left;
+    bool is_idle; /* it has had room, and nothing left to send */
+};
+
+/* An idle stream's room would stall the others until a timer frees it. */
+static void
+check_no_claim(struct rpcrt_ctx *ctx)
+{
+    pthread_mutex_lock(&ctx->session->lock);
+    MUST(rpcrt__claim_find(&ctx->session->room, ctx->by_id.id, RPCRT__OUT) ==
+         NULL);
+    pthread_mutex_unlock(&ctx->session->lock);
+}
+
 /* As in the manual, the loop may ask for room and then have nothing to send. */
 static void
 on_feed(struct rpcrt_ctx *ctx, void *arg)
 {
     enum rpcrt_code code = rpcrt_ctx_check(ctx);
-    unsigned *n_left = arg;
+    struct progress *progress = arg;
 
-    while (code == RPCRT_OK && *n_left > 0 && rpcrt_ctx_writable(ctx) > 0 &&
-           has_news()) {
-        code = send_piece(ctx);
-        --*n_left;
+    if (progress->is_idle) {
+        check_no_claim(ctx);
     }
-    if ((code != RPCRT_OK || *n_left == 0) && has_news()) {
+    while (code == RPCRT_OK && !progress->is_idle &&
+           rpcrt_ctx_writable(ctx) > 0 && has_news()) {
+        progress->is_idle = progress->n_left == 0;
+        if (progress->is_idle) {
+            rpcrt_ctx_wake(ctx);
+        } else {
+            code = send_piece(ctx);
+            progress->n_left--;
+        }
+    }
+    if ((code != RPCRT_OK && has_news()) ||
+        (progress->n_left == 0 && load_is("handler", "feed"))) {
         rpcrt_ctx_finish(ctx, code);
     }
 }
@@ -138,12 +163,12 @@ on_feed(struct rpcrt_ctx *ctx, void *arg)
 static enum rpcrt_code
 feed(void *self, struct rpcrt_ctx *ctx, const Load__Piece *request)
 {
-    unsigned *n_left = rpcrt_ctx_alloc(ctx, sizeof *n_left);
+    struct progress *progress = rpcrt_ctx_alloc(ctx, sizeof *progress);
 
     (void)self, (void)request;
-    MUST(n_left != NULL);
-    *n_left = load_number("pieces");
-    return rpcrt_ctx_on_event(ctx, on_feed, n_left);
+    MUST(progress != NULL);
+    *progress = (struct progress){.n_left = load_number("pieces")};
+    return rpcrt_ctx_on_event(ctx, on_feed, progress);
 }
 
 static enum rpcrt_code
