@@ -55,7 +55,7 @@ typed '. rpcrt/transport/nng/common.sh; test $(version_of build/nng-src/tree) = 
 typed 'sh .ci/install curl'
 typed 'sh tests/pages/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.
-typed "sh .ci/install build unit ${WIDE:+deb}"
+typed "sh .ci/install build unit c++ ${WIDE:+deb}"
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
 if [ -n "${WIDE-}" ]; then
     typed 'make demo'
