@@ -225,7 +225,7 @@ load_run_server(int fd)
     while (poll(fds, 2, -1) > 0 && fds[0].revents == 0) {
         rpcrt_server_dispatch(server);
     }
+    rpcrt_server_free(server);
     (void)close(backend[1]);
     MUST(pthread_join(thread, NULL) == 0);
-    rpcrt_server_free(server);
 }
