@@ -79,7 +79,7 @@ ROWS = {
 class Sample:
     rate: float  # calls or messages a second
     cpu_us: float  # processor time of both sides for each; of h2load's calls the server's
-    mib: float = 0  # the same processes' peak memory; 0 if it isn't measured
+    mib: float  # the same processes' peak memory
     switches: float = 0  # of threads, for each; 0 if they aren't counted
 
 
@@ -161,7 +161,7 @@ def shaped_turns(
         turns = codec_turns(shapes, pairs, wants)
     else:
         turns = call_turns(shapes, pairs, seconds * MESSAGES_SHARE, wants)
-    return ((row, i, Sample(sample.per_s, sample.cpu_us)) for row, i, sample in turns)
+    return ((row, i, Sample(sample.per_s, sample.cpu_us, mib)) for row, i, sample, mib in turns)
 
 
 def room_turns(
@@ -199,8 +199,6 @@ def report(bench: str, old: dict[str, list[Sample]], new: dict[str, list[Sample]
         for name, digits in (("rate", 0), ("cpu_us", 2), ("mib", 1)):
             was = [getattr(sample, name) for sample in old[row]]
             now = median(getattr(sample, name) for sample in new[row])
-            if not now:
-                continue
             low, high = spread(was)
             ratio = now / median(was)
             result[name] = {"new": now, "ratio": ratio, "low": low, "high": high}

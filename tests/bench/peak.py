@@ -14,6 +14,11 @@ def peak_mib(pid: int) -> float:
     return int(found[1]) / 1024 if found else 0
 
 
+def reset_peak(pid: int) -> None:
+    """Lower a child's peak to what is resident now, so that one process can serve several rows."""
+    Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
 def read_with_peak(process: subprocess.Popen[bytes]) -> tuple[bytes, float]:
     """Return all output of a child with bufsize=0, and its peak until shortly before its end."""
     assert process.stdout is not None

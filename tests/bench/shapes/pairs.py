@@ -13,9 +13,10 @@ import codec
 import messages
 import report
 from inputs import TITLES, scratch_inputs
+from peak import peak_mib, reset_peak
 
-# A row's name, the index of the build's folder, and what was measured.
-Turn = tuple[str, int, messages.Sample]
+# A row's name, the index of the build's folder, the times, and the processes' peak MiB.
+Turn = tuple[str, int, messages.Sample, float]
 # Says by a row's name whether to measure it.
 Filter = Callable[[str], bool]
 
@@ -42,8 +43,10 @@ def codec_turns(folders: Sequence[Path], pairs: int, wants: Filter) -> Iterator[
                     side.ask("load", shape)
                 for operation, i in product(codec.OPERATIONS, order(pair)):
                     if codec.applies(operation, shape) and wants(f"{operation} {shape}"):
+                        pid = sides[i].process.pid
+                        reset_peak(pid)
                         us = float(sides[i].ask("time", operation)) / 1000
-                        yield f"{operation} {shape}", i, messages.Sample(us, 1e6 / us)
+                        yield f"{operation} {shape}", i, messages.Sample(us, 1e6 / us), peak_mib(pid)
 
 
 def call_turns(
@@ -72,4 +75,8 @@ def call_turns(
                     if row not in sizes:
                         sizes[row] = messages.calls_per_turn(sides[i], seconds)
                     sides[i].run(messages.DEPTH)  # this run pays for the new size's pages
-                    yield row, i, sides[i].run(sizes[row])
+                    pids = (sides[i].client.process.pid, sides[i].server.process.pid)
+                    for pid in pids:
+                        reset_peak(pid)
+                    sample = sides[i].run(sizes[row])
+                    yield row, i, sample, sum(map(peak_mib, pids))
