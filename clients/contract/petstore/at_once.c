@@ -127,8 +127,8 @@ CONTRACT(rivals_at_once_do_not_both_get_a_pet)
         own[winner] = NULL;
         left[winner] -= 1010;
         expect_status(pet, SOLD);
-        shopping_expect_card(c, &cards[ANN], left[ANN]);
-        shopping_expect_card(c, &cards[BOB], left[BOB]);
+        shopping_expect_card(c, &cards[ANN], left[ANN], NULL);
+        shopping_expect_card(c, &cards[BOB], left[BOB], NULL);
         shopping_expect_free(c, own[who]);
         expect_done(shopping_take_out(c, who, pet));
         expect_done(shopping_take_out(c, who, own[who]));
@@ -169,7 +169,9 @@ CONTRACT(checkouts_of_one_cart_at_once_pay_once)
             rule_unserved("OK for a Checkout", "an error for each");
         }
         expect_status(pet, SOLD);
-        shopping_expect_card(c, &card, 50000 - 1000 * (round + 1));
+        shopping_expect_card(c, &card, 50000 - 1000 * (round + 1),
+                             "Do all Checkouts of one order use the same "
+                             "idempotency keys at the payment service?");
     }
 }
 

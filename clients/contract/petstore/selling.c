@@ -35,7 +35,7 @@ CONTRACT(a_pet_is_sold_once)
     expect_refused("a pet in the cart is sold",
                    shopping_checkout(c, BOB, first, &card, NULL, 0));
     expect_status(pet, SOLD);
-    shopping_expect_card(c, &card, 4000);
+    shopping_expect_card(c, &card, 4000, NULL);
     shopping_expect_free(c, first);
     shopping_expect_free(c, last);
     /* Neither the buyer nor staff can bring it back. */
@@ -48,7 +48,7 @@ CONTRACT(a_pet_is_sold_once)
     again.name = "another";
     expect_refused("another pet has this id", shopping_add(c, STAFF, &again));
     expect_status(pet, SOLD);
-    shopping_expect_card(c, &card, 4000);
+    shopping_expect_card(c, &card, 4000, NULL);
 }
 
 /* Order a new pet with a card that is refused. If the shop releases the pet,
@@ -92,8 +92,8 @@ CONTRACT(a_refused_card_buys_nothing)
     refused_try(c, "the card was never issued", &unknown, &good);
     unknown.number[15] = unknown.number[15] == '0' ? '1' : '0';
     refused_try(c, "the number is no card's", &unknown, &good);
-    shopping_expect_card(c, &poor, 999);
-    shopping_expect_card(c, &wrong, 5000);
+    shopping_expect_card(c, &poor, 999, NULL);
+    shopping_expect_card(c, &wrong, 5000, NULL);
 }
 
 /* -- lost replies ---------------------------------------------------------- */
@@ -134,7 +134,8 @@ insist(struct shopping *c, const char *pet, const struct test_card *card,
 
 /* Expect `card` to have `left`. The shop may undo a payment after its reply. */
 static void
-expect_settled(struct shopping *c, const struct test_card *card, int64_t left)
+expect_settled(struct shopping *c, const struct test_card *card, int64_t left,
+               const char *hint)
 {
     uint64_t end_ms = cli_now_ms() + rule_server()->timeout_ms;
     unsigned pause_ms = PAUSE_MS;
@@ -144,7 +145,7 @@ expect_settled(struct shopping *c, const struct test_card *card, int64_t left)
         cli_sleep_ms(pause_ms);
         pause_ms = pause_ms < 1000 ? 4 * pause_ms : 2500;
     }
-    shopping_expect_card(c, card, left);
+    shopping_expect_card(c, card, left, hint);
 }
 
 enum loss { REPLY, REQUEST };
@@ -167,15 +168,21 @@ lossy_try(struct shopping *c, enum loss loss, int first, int n)
                         n, loss == REPLY ? "replies" : "requests", first));
     if (insist(c, pet, &card, NULL) != RPCRT_OK) {
         expect_unsold(c, pet);
-        expect_settled(c, &card, 5000);
+        expect_settled(c, &card, 5000,
+                       "The Checkout has failed. Does the shop take a missing "
+                       "reply for a refusal, or retry with a new idempotency "
+                       "key?");
         expect_done(shopping_take_out(c, ANN, pet));
         return;
     }
     expect_status(pet, SOLD);
-    expect_settled(c, &card, 4000);
+    expect_settled(c, &card, 4000,
+                   "Does the shop say OK only after Capture has, and retry "
+                   "each call with the same idempotency key?");
     rule_fault(RULE_NOTHING, 0);
     expect_done(insist(c, pet, &card, c->order.id));
-    expect_settled(c, &card, 5000);
+    expect_settled(c, &card, 5000,
+                   "Does the shop say OK only after Refund has?");
 }
 
 CONTRACT(a_lost_reply_charges_nothing_twice)
@@ -229,5 +236,5 @@ CONTRACT(nobody_acts_for_another_user)
     expect_refused("the order is another customer's",
                    shopping_cancel(c, BOB, c->order.id));
     expect_status(pet, SOLD);
-    shopping_expect_card(c, &card, 4000);
+    shopping_expect_card(c, &card, 4000, NULL);
 }

@@ -201,15 +201,16 @@ shopping_card_left(struct shopping *c, const struct test_card *card)
 
 void
 shopping_expect_card(struct shopping *c, const struct test_card *card,
-                     int64_t left)
+                     int64_t left, const char *hint)
 {
     const Payment__V1__Balance *balance = balance_of(c, card);
 
     expect_that(
         balance->posted->minor == left && balance->held->minor == 0,
         rule_text("%lld on the card, and nothing held", (long long)left),
-        "%lld, of which %lld are held", (long long)balance->posted->minor,
-        (long long)balance->held->minor);
+        "%lld, of which %lld are held%s", (long long)balance->posted->minor,
+        (long long)balance->held->minor,
+        hint == NULL ? "" : rule_text(". %s", hint));
 }
 
 void

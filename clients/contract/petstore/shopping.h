@@ -146,9 +146,10 @@ struct test_card shopping_card_from(struct shopping *c, const char *begin,
 /* Return the available balance of `card`, in minor units. */
 int64_t shopping_card_left(struct shopping *c, const struct test_card *card);
 
-/* Expect `card` to have `left`, with nothing held: what was paid is captured. */
+/* Expect `card` to have `left`, with nothing held: what was paid is captured.
+ * `hint` is a question for the report, or NULL. */
 void shopping_expect_card(struct shopping *c, const struct test_card *card,
-                          int64_t left);
+                          int64_t left, const char *hint);
 
 /* Wait up to about 10 seconds for `pet` to become available, since an order may
  * release its pets after a delay. Break the rule if it doesn't. */
