@@ -1,6 +1,6 @@
 """Mistakes in a cache, for `kv cache`, and for `kv together` with three ports in front of one store."""
 
-from mutant import Edit, Mutant, Subject, right
+from mutant import Edit, Mutant, Subject, broken, right
 
 FILES = [f"course/solutions/{name}.py" for name in ("cache", "kv", "web")]
 CACHE = Subject("kv", "cache", FILES, 'exec python3 cache.py "$@"')
@@ -39,6 +39,8 @@ KEEPS_ABSENCE = edits(CLEAR, """\
             del replies[name]
 """)
 
+EACH_KIND, HIDDEN = "each kind of change", "does a cache hide it"
+
 MUTANTS = [
     right("right", CACHE, ci=True),
     right("right-together", TOGETHER),
@@ -52,24 +54,27 @@ def locked(method):
 METHODS = {name: locked(method) for name, method in METHODS.items()}
 for port in""")),
     Mutant("forwarder", CACHE, edits(KEEP, "if False:"), most=15, says="the store was asked each", ci=True),
-    Mutant("keys-alone", CACHE, edits(KEEP, KEEP[:-1] + ' and "end" not in request:'), most=90, least=80),
-    Mutant("cache-by-key", CACHE, BY_KEY, says="each kind of change", ci=True),
-    Mutant("cache-by-key-together", TOGETHER, BY_KEY, says="BROKEN +listings_show_each_put"),
+    Mutant("keys-alone", CACHE, edits(KEEP, KEEP[:-1] + ' and "end" not in request:'), most=90, least=80,
+           says="the store was asked each"),
+    Mutant("cache-by-key", CACHE, BY_KEY, says=EACH_KIND, ci=True),
+    Mutant("cache-by-key-together", TOGETHER, BY_KEY, says=broken("listings_show_each_put")),
     Mutant("cache-fill-race", CACHE, FILL_RACE, says="between the request and that reply", ci=True),
     # Without the relay, only luck lets a write overtake a read.
-    Mutant("cache-fill-race-together", TOGETHER, FILL_RACE),
-    Mutant("forgets-txn", CACHE, FORGETS_TXN),
-    Mutant("forgets-txn-together", TOGETHER, FORGETS_TXN),
-    Mutant("forgets-delete", CACHE, FORGETS_DELETE),
-    Mutant("forgets-delete-together", TOGETHER, FORGETS_DELETE),
-    Mutant("forgets-otherwise", CACHE, clear_if('method != "Txn" or "then" in request')),
-    Mutant("forgets-deletes-in-txn", CACHE, clear_if('method != "Txn" or \'"put"\' in json.dumps(request)')),
-    Mutant("keeps-absence", CACHE, KEEPS_ABSENCE),
-    Mutant("keeps-absence-together", TOGETHER, KEEPS_ABSENCE),
+    Mutant("cache-fill-race-together", TOGETHER, FILL_RACE, says=HIDDEN),
+    Mutant("forgets-txn", CACHE, FORGETS_TXN, says=EACH_KIND),
+    Mutant("forgets-txn-together", TOGETHER, FORGETS_TXN, says=HIDDEN),
+    Mutant("forgets-delete", CACHE, FORGETS_DELETE, says=EACH_KIND),
+    Mutant("forgets-delete-together", TOGETHER, FORGETS_DELETE, says=HIDDEN),
+    Mutant("forgets-otherwise", CACHE, clear_if('method != "Txn" or "then" in request'), says=EACH_KIND),
+    Mutant("forgets-deletes-in-txn", CACHE, clear_if('method != "Txn" or \'"put"\' in json.dumps(request)'),
+           says=EACH_KIND),
+    Mutant("keeps-absence", CACHE, KEEPS_ABSENCE, says=EACH_KIND),
+    Mutant("keeps-absence-together", TOGETHER, KEEPS_ABSENCE, says=HIDDEN),
     Mutant("overlooks-limit", CACHE, edits("json.dumps(request, sort_keys=True)", 'json.dumps({**request, "limit": 0})'),
            says="all their fields"),
-    Mutant("fills-during-a-change", CACHE, edits("running == 0 and ", "")),
-    Mutant("overlooks-ended-changes", CACHE, edits(" and ended == seen", "")),
+    Mutant("fills-during-a-change", CACHE, edits("running == 0 and ", ""), says="while a change was running"),
+    Mutant("overlooks-ended-changes", CACHE, edits(" and ended == seen", ""),
+           says="between the request and that reply"),
     Mutant("counts-at-the-start", CACHE, edits(KEEP, "if ended == seen:", END, "    " + CLEAR,
                                                "        running += 1\n", "        ended += 1\n"),
            says="while a change was running"),
@@ -101,5 +106,5 @@ def change(method, request, now=change):
     return {}
 
 
-def passed_on""")),
+def passed_on"""), says="OK only after the store"),
 ]

@@ -1,6 +1,6 @@
 """Mistakes in a store with one server, for `kv 3`."""
 
-from mutant import Edit, Mutant, Subject, right
+from mutant import Edit, Mutant, Subject, broken, right
 
 KV = Subject("kv", "3", ["course/solutions/kv.py", "course/solutions/web.py"], 'exec python3 kv.py "$@"')
 
@@ -14,7 +14,7 @@ def change(old: str, new: str) -> Edit:
     return "kv.py", old, new
 
 
-def wrong(name: str, old: str, new: str, *more: Edit, says: str = "", ci: bool = False) -> Mutant:
+def wrong(name: str, old: str, new: str, *more: Edit, says: str, ci: bool = False) -> Mutant:
     return Mutant(name, KV, [change(old, new), *more], says=says, ci=ci)
 
 
@@ -27,11 +27,14 @@ def pause(indent: int) -> str:
     return " " * indent + "threading.Event().wait(0.002)\n"
 
 
+ALL_HOLD, NUMBERS, VALUES = broken("all_compares"), broken("numbers_are_compared"), broken("values_are_compared")
+ABSENT, ONE_LIST, VERSIONS = broken("an_absent_key"), broken("a_transaction_does_one"), broken("a_key_counts")
+
 MUTANTS = [
     # A missing field costs its rule at most, and is not unsafe.
     right("header-without-store", KV, [change('"storeId": secrets.token_hex(16), "epoch": 1, ', "")], ci=True),
     Mutant("entries-without-create-revision", KV, [change("**entries[key], **hidden", '**entries[key], **hidden, "createRevision": 0')],
-           most=99, least=51, ci=True),
+           most=99, least=51, says="create_revision", ci=True),
     Mutant("no-header", KV, [change('{**function(request), "header": dict(header)}', "function(request)")],
            most=99, says=r"(?s)\A(?!.*violates safety)", ci=True),
     right("right", KV, ci=True),
@@ -44,57 +47,65 @@ MUTANTS = [
     # Compares.
     wrong("delete-keeps-revision", 'header["revision"] += bool(writes)',
           'header["revision"] += any(put is not None for put in writes.values())', says="grew by less"),
-    wrong("any-compare", "succeeded = all([", f"succeeded = not {COMPARES} or any(["),
-    wrong("first-compare-only", COMPARES, COMPARES + "[:1]"),
-    wrong("last-compare-only", COMPARES, COMPARES + "[-1:]"),
-    wrong("one-compare-per-key", COMPARES, f'{{each["key"]: each for each in {COMPARES}}}.values()'),
-    wrong("less-or-equal", "order < 0", "order <= 0", ci=True),
-    wrong("greater-or-equal", "order > 0", "order >= 0"),
-    wrong("equal-or-newer", "order == 0", "order >= 0"),
-    wrong("always-unequal", "order != 0", "True"),
-    wrong("relation-ignored", 'compare.get("result", "EQUAL")', '"EQUAL"'),
-    wrong("sides-swapped", "entry.get(name, 0) - int(compare[name])", "int(compare[name]) - entry.get(name, 0)"),
-    wrong("fields-mixed-up", "entry.get(name, 0)", 'entry.get(name.replace("mod", "create"), 0)'),
+    wrong("any-compare", "succeeded = all([", f"succeeded = not {COMPARES} or any([", says=ALL_HOLD),
+    wrong("first-compare-only", COMPARES, COMPARES + "[:1]", says=ALL_HOLD),
+    wrong("last-compare-only", COMPARES, COMPARES + "[-1:]", says=ALL_HOLD),
+    wrong("one-compare-per-key", COMPARES, f'{{each["key"]: each for each in {COMPARES}}}.values()', says=ALL_HOLD),
+    wrong("less-or-equal", "order < 0", "order <= 0", says=NUMBERS, ci=True),
+    wrong("greater-or-equal", "order > 0", "order >= 0", says=NUMBERS),
+    wrong("equal-or-newer", "order == 0", "order >= 0", says=NUMBERS),
+    wrong("always-unequal", "order != 0", "True", says=NUMBERS),
+    wrong("relation-ignored", 'compare.get("result", "EQUAL")', '"EQUAL"', says=NUMBERS),
+    wrong("sides-swapped", "entry.get(name, 0) - int(compare[name])", "int(compare[name]) - entry.get(name, 0)",
+          says=NUMBERS),
+    wrong("fields-mixed-up", "entry.get(name, 0)", 'entry.get(name.replace("mod", "create"), 0)', says=NUMBERS),
     wrong("zero-is-no-compare", "        order = entry.get(name, 0) - int(compare[name])",
-          "        order = int(compare[name]) and entry.get(name, 0) - int(compare[name])"),
-    wrong("absent-matches-all", "entry.get(name, 0)", "entry.get(name, int(compare[name]))"),
-    wrong("absent-has-a-value", "        if not entry:\n            return False\n", ""),
+          "        order = int(compare[name]) and entry.get(name, 0) - int(compare[name])", says=NUMBERS),
+    wrong("absent-matches-all", "entry.get(name, 0)", "entry.get(name, int(compare[name]))", says=ABSENT),
+    wrong("absent-has-a-value", "        if not entry:\n            return False\n", "", says=ABSENT),
     wrong("values-by-length", 'get(entry, "value"), get(compare, "value")',
-          'len(get(entry, "value")), len(get(compare, "value"))'),
-    wrong("values-in-base64", 'get(entry, "value"), get(compare, "value")', 'entry["value"], compare["value"]'),
+          'len(get(entry, "value")), len(get(compare, "value"))', says=VALUES),
+    wrong("values-in-base64", 'get(entry, "value"), get(compare, "value")', 'entry["value"], compare["value"]',
+          says=VALUES),
 
     # A transaction's lists.
-    wrong("first-write-only", OPERATIONS, OPERATIONS + "[:1]", says="BROKEN +a_transaction_does_one", ci=True),
-    wrong("last-write-only", WRITE, "    for key, put in list(writes.items())[-1:]:\n"),
-    wrong("always-then", OPERATIONS, 'request.get("then", [])'),
-    wrong("then-if-no-otherwise", OPERATIONS, OPERATIONS + ' or request.get("then", [])'),
-    wrong("otherwise-only-reads", WRITE, "    for key, put in writes.items() if succeeded else []:\n"),
-    wrong("both-lists", OPERATIONS, OPERATIONS + ' + request.get("otherwise", []) * succeeded'),
-    wrong("delete-drops-puts", "writes.update(dict.fromkeys(keys))", "writes = dict.fromkeys(keys)"),
+    wrong("first-write-only", OPERATIONS, OPERATIONS + "[:1]", says=ONE_LIST, ci=True),
+    wrong("last-write-only", WRITE, "    for key, put in list(writes.items())[-1:]:\n", says=ONE_LIST),
+    wrong("always-then", OPERATIONS, 'request.get("then", [])', says=ONE_LIST),
+    wrong("then-if-no-otherwise", OPERATIONS, OPERATIONS + ' or request.get("then", [])', says=ONE_LIST),
+    wrong("otherwise-only-reads", WRITE, "    for key, put in writes.items() if succeeded else []:\n", says=ONE_LIST),
+    wrong("both-lists", OPERATIONS, OPERATIONS + ' + request.get("otherwise", []) * succeeded', says=ONE_LIST),
+    wrong("delete-drops-puts", "writes.update(dict.fromkeys(keys))", "writes = dict.fromkeys(keys)", says=ONE_LIST),
     wrong("deletes-at-once", "writes.update(dict.fromkeys(keys))",
-          "writes.update({key: entries.pop(key) and None for key in keys})"),
+          "writes.update({key: entries.pop(key) and None for key in keys})", says=broken("a_transaction_reads")),
     wrong("half-a-refused-txn", PUT, '            txn({"then": [operation]}) if len(request["then"]) > 1 else '
           'writes.update({get(operation["put"], "key"): operation["put"]})\n',
-          change(OPERATIONS, 'request.update(then=' + OPERATIONS + ') or request["then"]')),
+          change(OPERATIONS, 'request.update(then=' + OPERATIONS + ') or request["then"]'),
+          says=broken("a_refused_transaction")),
 
     # Keys and their numbers.
-    wrong("versions-not-counted", 'old["version"] + 1', "1"),
-    wrong("mod-revision-stays", '"modRevision": header["revision"]', '"modRevision": old["createRevision"]'),
-    wrong("revision-only-for-new-keys", "bool(writes)", "any(key not in entries for key in writes)"),
-    wrong("txn-makes-no-revision", "bool(writes)", 'bool(writes) and "compares" not in request'),
+    wrong("versions-not-counted", 'old["version"] + 1', "1", says=VERSIONS),
+    wrong("mod-revision-stays", '"modRevision": header["revision"]', '"modRevision": old["createRevision"]',
+          says=VERSIONS),
+    wrong("revision-only-for-new-keys", "bool(writes)", "any(key not in entries for key in writes)", says=VERSIONS),
+    wrong("txn-makes-no-revision", "bool(writes)", 'bool(writes) and "compares" not in request',
+          says="expected +revision: >"),
     wrong("same-value-skipped", PUT, '            if entries.get(get(operation["put"], "key"), {}).get("value", 0) '
-          '!= operation["put"].get("value"):\n    ' + PUT),
-    wrong("empty-value-deletes", "if put is not None:", 'if put is not None and put.get("value"):'),
-    wrong("end-included", "each < end", "each <= end"),
-    wrong("key-as-prefix", "[key] if key in entries else []", "sorted(each for each in entries if each.startswith(key))"),
-    wrong("deletes-one-key", 'selected(operation["deleteRange"])', 'selected(operation["deleteRange"])[:1]'),
-    wrong("store-overwrites", "key = secrets.token_hex(16)", 'key = "%032x" % len(request.get("value", ""))'),
-    wrong("store-counts", "key = secrets.token_hex(16)", 'key = "%032x" % len(stored)'),
+          '!= operation["put"].get("value"):\n    ' + PUT, says=VERSIONS),
+    wrong("empty-value-deletes", "if put is not None:", 'if put is not None and put.get("value"):', says=VERSIONS),
+    wrong("end-included", "each < end", "each <= end", says=broken("range_takes")),
+    wrong("key-as-prefix", "[key] if key in entries else []", "sorted(each for each in entries if each.startswith(key))",
+          says=broken("range_takes")),
+    wrong("deletes-one-key", 'selected(operation["deleteRange"])', 'selected(operation["deleteRange"])[:1]',
+          says=broken("delete_range_takes")),
+    wrong("store-overwrites", "key = secrets.token_hex(16)", 'key = "%032x" % len(request.get("value", ""))',
+          says="two random keys"),
+    wrong("store-counts", "key = secrets.token_hex(16)", 'key = "%032x" % len(stored)', says="two random keys"),
 
     # Races.
     wrong("await-in-txn", "    replies: list[Json] = []\n", "    replies: list[Json] = []\n"
           "    lock.release()\n" + pause(4) + "    lock.acquire()\n", says="because of an await"),
-    wrong("reads-without-lock", WRITE, WRITE + pause(8), unlocked("function is read")),
+    wrong("reads-without-lock", WRITE, WRITE + pause(8), unlocked("function is read"), says="between two writes"),
     wrong("puts-without-lock", "        if put is not None:\n", pause(8) + "        if put is not None:\n",
-          unlocked('"value" in request')),
+          unlocked('"value" in request'), says=broken("writes_at_once")),
 ]

@@ -106,7 +106,7 @@ MUTANTS = [
     Mutant("only-followers-save", only(RAFT_OUTAGE, "any_majority*"),
            raft('self.save({"index"', 'self.leader == ME or self.save({"index"'), says=DISK),
     Mutant("forgets-term", only(RAFT_OUTAGE, "any_majority*", "a_minority*"),
-           raft('self.term, self.vote = record["term"], record["vote"]', "pass"), says=OWN_ENTRY),
+           raft('self.term, self.vote = record["term"], record["vote"]', "pass"), says="keep its term"),
     Mutant("empties-journal", only(RAFT_OUTAGE, "*all_servers*"), raft('FILE.open("a"', 'FILE.open("w"'),
            says="read again at the start"),
 
@@ -136,4 +136,3 @@ MUTANTS = [
         "json.dump(saved, file)", 'json.dump({**saved, "state": {**saved["state"], "stored": {}}}, file)'),
            says="a stored value on the disks"),
 ]
-assert all(mutant.says or mutant.least == 100 for mutant in MUTANTS), "each mistake needs its hint in `says`"

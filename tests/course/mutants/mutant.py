@@ -26,3 +26,8 @@ class Mutant(NamedTuple):
 def right(name: str, subject: Subject, edits: list[Edit] | None = None, ci: bool = False) -> Mutant:
     """A solution that must get full marks."""
     return Mutant(name, subject, edits or [], 100, 100, ci=ci)
+
+
+def broken(rule: str) -> str:
+    """Return a `says` for a mistake that a rule's own description explains. `rule` begins that rule's name."""
+    return f"BROKEN +{rule}"

@@ -1,6 +1,6 @@
 """Mistakes in a payment service, for `payment 3`."""
 
-from mutant import Edit, Mutant, Subject, right
+from mutant import Edit, Mutant, Subject, broken, right
 
 PAYMENT = Subject("payment", "3", ["examples/payment.py"], 'exec python3 payment.py "$@"')
 
@@ -13,73 +13,83 @@ REUSED = "if first and first != asked:"
 UNLOCKED = "payment.py", "with self.lock:", "if True:"
 
 
-def wrong(name: str, old: str, new: str, *more: Edit, says: str = "", ci: bool = False) -> Mutant:
+def wrong(name: str, old: str, new: str, *more: Edit, says: str, ci: bool = False) -> Mutant:
     return Mutant(name, PAYMENT, [("payment.py", old, new), *more], says=says, ci=ci)
 
 
-def race(name: str, before: str) -> Mutant:
-    return wrong(name, before, "time.sleep(0.002); " + before, UNLOCKED)
+def race(name: str, before: str, says: str) -> Mutant:
+    return wrong(name, before, "time.sleep(0.002); " + before, UNLOCKED, says=says)
 
+
+HELD, EARNED = r"expected +balance\.held", broken("a_merchant_gets_only")
 
 MUTANTS = [
     right("right", PAYMENT, ci=True),
     Mutant("balance-without-available", PAYMENT, [("payment.py", '("available", posted - held)', '("available", 0)')],
            most=99, says=r"(?s)\A(?!.*violates safety)", ci=True),
-    Mutant("wrong-scheme", PAYMENT, [("payment.py", '"mastercard"', '"master"')], most=99, least=80),
-    Mutant("wrong-reason", PAYMENT, [("payment.py", "INSUFFICIENT_FUNDS", "NO_MONEY")], most=99, least=80),
+    Mutant("wrong-scheme", PAYMENT, [("payment.py", '"mastercard"', '"master"')], most=99, least=80,
+           says="card_scheme"),
+    Mutant("wrong-reason", PAYMENT, [("payment.py", "INSUFFICIENT_FUNDS", "NO_MONEY")], most=99, least=80,
+           says="the reason INSUFFICIENT_FUNDS"),
 
     # States.
     wrong("capture-again", OPEN, "if False:", says="an error, since the payment is captured", ci=True),
-    wrong("capture-after-void", OPEN, 'if payment["state"] == "CAPTURED":'),
-    wrong("part-stays-open", 'state="CAPTURED"', 'state="CAPTURED" if minor == held else "AUTHORIZED"'),
+    wrong("capture-after-void", OPEN, 'if payment["state"] == "CAPTURED":', says="payment is voided"),
+    wrong("part-stays-open", 'state="CAPTURED"', 'state="CAPTURED" if minor == held else "AUTHORIZED"',
+          says="payment is captured"),
     wrong("void-after-capture", 'if payment["state"] == "CAPTURED":', "if False:",
-          ("payment.py", RELEASE, 'if payment.get("amount"):'), ci=True),
-    wrong("void-of-capture-is-ok", 'if payment["state"] == "CAPTURED":', "if False:"),
-    wrong("void-again", RELEASE, 'if payment.get("amount"):'),
+          ("payment.py", RELEASE, 'if payment.get("amount"):'), says="payment is captured", ci=True),
+    wrong("void-of-capture-is-ok", 'if payment["state"] == "CAPTURED":', "if False:", says="payment is captured"),
+    wrong("void-again", RELEASE, 'if payment.get("amount"):', says=HELD),
     wrong("void-leaves-it-open", '            payment["state"] = "VOIDED"\n',
-          '            payment = {**payment, "state": "VOIDED"}\n'),
-    wrong("void-releases-all", '["held"] -= int(payment["amount"]["minor"])', '["held"] = 0'),
+          '            payment = {**payment, "state": "VOIDED"}\n', says="payment is voided"),
+    wrong("void-releases-all", '["held"] -= int(payment["amount"]["minor"])', '["held"] = 0', says=HELD),
     wrong("early-void-forgotten", 'self.done[who, key] = ({}, {"payment": self.record(who, "VOIDED", key)})',
-          'self.record(who, "VOIDED", key)'),
+          'self.record(who, "VOIDED", key)', says="a Void has named this key"),
 
     # Amounts.
-    wrong("ignores-held", FUNDS, 'minor > card["posted"]'),
-    wrong("one-cent-over", FUNDS, FUNDS + " + 1"),
-    wrong("hold-replaces", 'card["held"] += minor', 'card["held"] = minor'),
-    wrong("negative-amount", '0 < int(money.get("minor", 0))', '0 != int(money.get("minor", 0))'),
-    wrong("negative-capture", "0 < minor <= held", "minor <= held"),
-    wrong("captures-more", "0 < minor <= held", '0 < minor <= card["held"]'),
-    wrong("capture-releases-all", 'card["held"] -= held', 'card["held"] = 0'),
-    wrong("rest-stays-held", 'card["held"] -= held', 'card["held"] -= minor'),
-    wrong("card-pays-all", 'card["posted"] -= minor', 'card["posted"] -= held'),
-    wrong("merchant-gets-all", "self.earned.get(account, 0) + minor", "self.earned.get(account, 0) + held"),
-    wrong("earnings-replaced", "self.earned.get(account, 0) + minor", "minor"),
-    wrong("all-earned-in-euros", '(who, card["currency"])', '(who, "EUR")'),
-    wrong("any-currency", 'card["currency"] != ask["amount"]["currency"]', "False"),
+    wrong("ignores-held", FUNDS, 'minor > card["posted"]', says="the card has less"),
+    wrong("one-cent-over", FUNDS, FUNDS + " + 1", says="the card has less"),
+    wrong("hold-replaces", 'card["held"] += minor', 'card["held"] = minor', says=HELD),
+    wrong("negative-amount", '0 < int(money.get("minor", 0))', '0 != int(money.get("minor", 0))', says="is negative"),
+    wrong("negative-capture", "0 < minor <= held", "minor <= held", says="is negative"),
+    wrong("captures-more", "0 < minor <= held", '0 < minor <= card["held"]', says="only 300 are authorized"),
+    wrong("capture-releases-all", 'card["held"] -= held', 'card["held"] = 0', says=HELD),
+    wrong("rest-stays-held", 'card["held"] -= held', 'card["held"] -= minor', says=broken("capturing_a_part")),
+    wrong("card-pays-all", 'card["posted"] -= minor', 'card["posted"] -= held', says=broken("capturing_a_part")),
+    wrong("merchant-gets-all", "self.earned.get(account, 0) + minor", "self.earned.get(account, 0) + held",
+          says=EARNED),
+    wrong("earnings-replaced", "self.earned.get(account, 0) + minor", "minor", says=EARNED),
+    wrong("all-earned-in-euros", '(who, card["currency"])', '(who, "EUR")', says=EARNED),
+    wrong("any-currency", 'card["currency"] != ask["amount"]["currency"]', "False", says="the card is in EUR"),
     wrong("released-before-check", "        if not 0 < minor <= held:\n",
-          '        if not 0 < minor <= held:\n            card["held"] -= held\n'),
+          '        if not 0 < minor <= held:\n            card["held"] -= held\n', says=broken("a_refused_call")),
 
     # Cards and merchants.
-    wrong("issued-again", "if number in self.cards:", "if False:"),
-    wrong("year-ignored", '("expiryMonth", "expiryYear")', '("expiryMonth",)'),
+    wrong("issued-again", "if number in self.cards:", "if False:", says="the card exists"),
+    wrong("year-ignored", '("expiryMonth", "expiryYear")', '("expiryMonth",)', says="the reason CARD_EXPIRY_WRONG"),
     wrong("merchant-issues", '        if who != "operator":\n            raise Refusal("permission_denied")\n        if number',
-          "        if number"),
-    wrong("any-merchants-payment", 'payment["merchant"] == who and ', ""),
-    wrong("one-id-a-second", "time.time_ns():032x", "int(time.time()):032x"),
-    wrong("keys-of-all-merchants", '(who, str(ask["idempotencyKey"]))', '("shop", str(ask["idempotencyKey"]))'),
+          "        if number", says="only an operator issues"),
+    wrong("any-merchants-payment", 'payment["merchant"] == who and ', "", says="another merchant's"),
+    wrong("one-id-a-second", "time.time_ns():032x", "int(time.time()):032x", says="id: not"),
+    wrong("keys-of-all-merchants", '(who, str(ask["idempotencyKey"]))', '("shop", str(ask["idempotencyKey"]))',
+          says=broken("nobody_moves_the_money_of_others")),
 
     # Repeats.
-    wrong("authorize-repeats", NEW_KEY, 'if key not in self.done or method == "Authorize":'),
-    wrong("decline-forgotten", NEW_KEY, "if key not in self.done or isinstance(self.done[key][1], Refusal):"),
-    wrong("only-last-key", NEW_KEY, "if key not in list(self.done)[-1:]:"),
-    wrong("parameters-ignored", REUSED, "if False:", ci=True),
-    wrong("only-method-compared", REUSED, 'if first and first["method"] != method:'),
-    wrong("voided-key-is-ok", 'method == "Authorize" and answer', "False and answer"),
+    wrong("authorize-repeats", NEW_KEY, 'if key not in self.done or method == "Authorize":',
+          says=broken("a_repeat_moves")),
+    wrong("decline-forgotten", NEW_KEY, "if key not in self.done or isinstance(self.done[key][1], Refusal):",
+          says="this key was declined"),
+    wrong("only-last-key", NEW_KEY, "if key not in list(self.done)[-1:]:", says=broken("a_repeat_moves")),
+    wrong("parameters-ignored", REUSED, "if False:", says="used for another call", ci=True),
+    wrong("only-method-compared", REUSED, 'if first and first["method"] != method:', says="used for another call"),
+    wrong("voided-key-is-ok", 'method == "Authorize" and answer', "False and answer", says="a Void has named this key"),
 
-    race("authorize-race", 'card["held"] += minor'),
-    race("capture-race", 'card["held"] -= held'),
-    race("void-race", 'payment["state"] = "VOIDED"'),
-    race("repeat-race", "self.done[key] = (asked, getattr"),
+    race("authorize-race", 'card["held"] += minor', says=broken("many_at_once")),
+    race("capture-race", 'card["held"] -= held', says="Capture of one payment at the same time"),
+    race("void-race", 'payment["state"] = "VOIDED"', says="between the check of the state"),
+    race("repeat-race", "self.done[key] = (asked, getattr", says=broken("repeats_at_the_same_time")),
     wrong("earnings-race", "self.earned.get(account, 0) + minor",
-          "self.earned.get(account, 0) + (time.sleep(0.002) or minor)", UNLOCKED),
+          "self.earned.get(account, 0) + (time.sleep(0.002) or minor)", UNLOCKED,
+          says=broken("what_many_cards_pay_at_once")),
 ]

@@ -1,6 +1,6 @@
 """Mistakes in a primary and its replica, for `kv replica` and `kv together`."""
 
-from mutant import Edit, Mutant, Subject, right
+from mutant import Edit, Mutant, Subject, broken, right
 
 FILES = [f"course/solutions/{name}.py" for name in ("replica", "kv", "web")]
 REPLICA = Subject("kv", "replica", FILES, 'exec python3 replica.py "$@"')
@@ -49,11 +49,15 @@ COMPARE_AT_REPLICA = edits(FORWARD, """\
                     "succeeded": holds}
 """ + FORWARD)
 
+ONLY_ONE = "Only one server has this change"
+
 MUTANTS = [
     right("right", REPLICA, ci=True),
     right("right-together", TOGETHER),
-    Mutant("forwarder", REPLICA, edits(FORWARD, "        if True:\n", APPEND, "        confirmed = len(log)\n")),
-    Mutant("reads-at-the-primary", REPLICA, edits(FORWARD, "        if True:\n"), most=90, least=80),
+    Mutant("forwarder", REPLICA, edits(FORWARD, "        if True:\n", APPEND, "        confirmed = len(log)\n"),
+           says=ONLY_ONE),
+    Mutant("reads-at-the-primary", REPLICA, edits(FORWARD, "        if True:\n"), most=90, least=80,
+           says=broken("the_replica_has_everything")),
     Mutant("one-process", REPLICA, edits("if NUMBER == 1:\n", """\
 if NUMBER == 1:
     threading.Thread(target=serve, args=[PORTS[1], "kv.v1.Kv", kv.METHODS]).start()
@@ -61,15 +65,15 @@ if NUMBER == 1:
 elif NUMBER == 2:
     threading.Event().wait()
 elif False:
-"""), most=70),
-    Mutant("missing-await", REPLICA, MISSING_AWAIT, says="Only one server has this change"),
-    Mutant("missing-await-killed", KILLED, MISSING_AWAIT, says="Only one server has this change", ci=True),
+"""), most=70, says="connection refused"),
+    Mutant("missing-await", REPLICA, MISSING_AWAIT, says=ONLY_ONE),
+    Mutant("missing-await-killed", KILLED, MISSING_AWAIT, says=ONLY_ONE, ci=True),
     # These three need a race to go wrong.
-    Mutant("missing-await-together", TOGETHER, MISSING_AWAIT),
+    Mutant("missing-await-together", TOGETHER, MISSING_AWAIT, says="the OK came too early"),
     Mutant("compare-at-replica", REPLICA, COMPARE_AT_REPLICA, says="on its own copy"),
     Mutant("compare-at-replica-together", TOGETHER, COMPARE_AT_REPLICA, says="on its own copy"),
-    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"')),
-    Mutant("store-without-await", REPLICA, unconfirmed('method == "Store"')),
+    Mutant("delete-without-await", REPLICA, unconfirmed('method == "DeleteRange"'), says=ONLY_ONE),
+    Mutant("store-without-await", REPLICA, unconfirmed('method == "Store"'), says=ONLY_ONE),
     Mutant("gives-up-after-a-second", REPLICA, edits(CONFIRM, """\
             sender = threading.Thread(target=lambda: [None for _ in iter(tries, True)])
             sender.start()
@@ -83,14 +87,14 @@ def tries():
         threading.Event().wait(0.1)
 
 
-def resend(""")),
+def resend("""), says=ONLY_ONE),
     Mutant("takes-over", REPLICA, edits("            return ask_other(method, request)\n", """\
             try:
                 return ask_other(method, request)
             except Refusal:
                 with lock:
                     return apply(change_of(method, request))
-"""), says="Only one server has this change"),
+"""), says=ONLY_ONE),
     Mutant("forgets-a-failed-change", REPLICA, edits(CONFIRM, """\
             try:
                 settle()
@@ -103,11 +107,13 @@ def resend(""")),
            says="what a client has seen"),
     Mutant("appends-behind-a-gap", REPLICA, edits(
         'if request["from"] <= len(log):', "if True:", '[len(log) - request["from"]:]', "",
-        '{"length": len(log)}', '{"length": request["from"] + len(request["changes"])}')),
+        '{"length": len(log)}', '{"length": request["from"] + len(request["changes"])}'),
+           says="before it has caught up"),
     Mutant("replica-restarts-empty", REPLICA, edits(CATCH_UP, "            pass\n"), says="before it has caught up"),
-    Mutant("primary-restarts-empty", REPLICA, edits('{"life": life})["log"] or', '{"life": life})["log"][:1] or')),
-    Mutant("own-stored-keys", REPLICA, edits('change["method"] == "Store"', "False")),
+    Mutant("primary-restarts-empty", REPLICA, edits('{"life": life})["log"] or', '{"life": life})["log"][:1] or'),
+           says=broken("a_restarted_primary")),
+    Mutant("own-stored-keys", REPLICA, edits('change["method"] == "Store"', "False"), says="under the same key"),
     Mutant("replica-skips-otherwise", REPLICA, edits("                apply(change)\n        return {", """\
                 apply({**change, "request": {**change["request"], "otherwise": []}})
-        return {""")),
+        return {"""), says=broken("listings_show_each_change_of_a_txn")),
 ]

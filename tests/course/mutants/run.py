@@ -76,6 +76,8 @@ def main() -> int:
     mutants = tables()
     for mutant in mutants.values():  # notice an outdated edit, even if its mutant doesn't run
         files_of(mutant)
+        if mutant.least < 100 and not mutant.says:
+            raise Failure(f"{mutant.name}: `says` lacks the hint for this mistake")
     names = [name for name, mutant in mutants.items()
              if (any(fnmatch.fnmatch(name, pattern) for pattern in patterns) if patterns
                  else mutant.ci or "--all" in sys.argv)]
