@@ -30,7 +30,7 @@ WEEK_MS = """)),
     wrong("key-last", ATOMIC, 25, (COMMIT, 'return all(ask_store("Txn", {"then": [put]}) for put in puts[::-1])')),
     wrong("forgets-keys", ATOMIC, 50, ('"key/" + ', 'f"key/{RUN}" + '), ("WEEK_MS = ", "RUN = time.time()\nWEEK_MS = ")),
     wrong("writes-behind", SAVED, 25, ("import time\n", "import threading, time\nwriting = threading.Lock()\n"),
-          ("        if key not in", "        with writing:\n            pass\n        if key not in"),
+          ("for entry in ask_store", "with writing:\n                pass\n            for entry in ask_store"),
           (COMMIT, """writing.acquire()
         threading.Thread(target=lambda: (ask_store("Txn", {"then": puts}), writing.release())).start()
         return True""")),
