@@ -114,6 +114,9 @@ keep_text(void *self, struct rpcrt_ctx *ctx, lent_item *reply)
 
 Test(mistakes, include_a_reply_from_an_uploads_earlier_message)
 {
+    if (rpcrt__heap_is_checked && !rpcrt__asan_is_active()) {
+        cr_skip_test("valgrind reports the freed message");
+    }
     RIG(rig, "tcp", .service = &(struct lent_service){.upload = keep_text});
     CALL(call, rig.channel);
     lent_upload_open(call);
