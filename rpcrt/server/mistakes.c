@@ -15,8 +15,8 @@ rpcrt__warn_of_dropped_error(struct rpcrt_ctx *ctx)
         RPCRT__SERVER_WARN(
             ctx->server,
             "%s: rpcrt_ctx_fail() said %s, but the handler or interceptor "
-            "returned RPCRT_OK, "
-            "so the client gets OK: return the result of rpcrt_ctx_fail()",
+            "returned RPCRT_OK, so the client gets OK: return the result of "
+            "rpcrt_ctx_fail()",
             ctx->served->method->path, rpcrt_code_name(ctx->result.code));
     }
 }
@@ -50,14 +50,13 @@ rpcrt__warn_of_overflow(void *arg, size_t size_max)
     struct rpcrt__served *served = arg;
 
     if (rpcrt__served_log_once(served, RPCRT__LOGGED_OVERFLOW)) {
-        RPCRT__SERVER_WARN(served->server,
-                           "%s: the calls and builders that its handler has "
-                           "freed hold over %zu bytes "
-                           "(freed_bytes_max), so the older ones' results are "
-                           "now invalid: reuse one "
-                           "call to avoid this memory, or set "
-                           "RPCRT_KEEP_NOTHING if no handler points into them",
-                           served->method->path, size_max);
+        RPCRT__SERVER_WARN(
+            served->server,
+            "%s: the calls and builders that its handler has freed hold over "
+            "%zu bytes (freed_bytes_max), so the older ones' results are now "
+            "invalid: reuse one call to avoid this memory, or set "
+            "RPCRT_KEEP_NOTHING if no handler points into them",
+            served->method->path, size_max);
     }
 }
 

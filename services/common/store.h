@@ -44,8 +44,8 @@ struct common_store_options {
     const char *address;
     const struct rpcrt_tls *tls; /* for tls+tcp:// */
     const char *token_file; /* its first line is the token; NULL: no token */
-    uint32_t
-        try_ms; /* timeout of a work's attempts, which doubles whenever one times out; 0: 2000 */
+    /* The timeout of a work's attempts, which doubles whenever one times out; 0: 2000. */
+    uint32_t try_ms;
     uint32_t patience_ms; /* How long a read or commit is retried; 0: 10000. */
 };
 
