@@ -83,6 +83,18 @@ claim="an edit of the shop's .proto"
 build -n -W idl/petstore/v1/petstore.proto build-all
 did 'GEN idl/petstore/' 'CC release/obj/gen/petstore/'
 did_not 'GEN idl/(kv|payment)|CC release/obj/(rpcrt|services/kv|services/payment)/'
+claim='a new version'
+api=rpcrt/include/rpcrt/api.h
+mv $api aside
+sed 's/\(define RPCRT_VERSION_TEXT ".*\)"/\19"/' aside >$api
+build -n build-all
+did 'CC release/obj/rpcrt/core/version.o' 'CC release/obj/codegen/main.o' 'LINK release/lib/librpcrt-kv.so'
+did_not 'GEN|CC (host|release/obj/gen|release/obj/rpcrt/core/arena.o)'
+claim='another edit of api.h'
+echo >>$api
+build -n build-all
+did 'CC release/obj/rpcrt/core/arena.o'
+mv aside $api
 claim='a missing link'
 rm "$lib" "$lib.0"
 build build-all
