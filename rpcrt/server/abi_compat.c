@@ -16,7 +16,8 @@ rpcrt_server_new_sized(const struct rpcrt_server_options *options,
     struct rpcrt_server_options full;
 
     if (!rpcrt__options_copy(&full, sizeof full, options, options_size) ||
-        !RPCRT__IS_UNSET(full.reserved) || !RPCRT__IS_UNSET(full.reserved2)) {
+        !RPCRT__IS_UNSET(full.reserved) || !RPCRT__IS_UNSET(full.reserved2) ||
+        !RPCRT__IS_UNSET(full.reserved3)) {
         return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
                            RPCRT__UNKNOWN_OPTION(rpcrt_server_options));
     }

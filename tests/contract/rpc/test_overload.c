@@ -335,3 +335,11 @@ Test(overload, finishes_calls_behind_a_methods_limit, .timeout = 120)
     bed_before_listening = limit_waiting;
     expect_work_in_overload((struct rpcrt_server_options){0});
 }
+
+Test(overload, makes_no_method_late_in_the_plain_order, .timeout = 120)
+{
+    open_bed(
+        (struct rpcrt_server_options){.workers_max = 2, .plain_order = true});
+    cr_expect_not(flood(40));
+    close_bed();
+}

@@ -34,6 +34,10 @@ Test(unknown_options, of_a_server_are_rejected)
     expect_needs_zero(options.known.reserved[4],
                       rpcrt_server_new(&options.known, &other),
                       rpcrt_server_options);
+    SERVER_OF(third, NULL);
+    expect_needs_zero(options.known.reserved3[6],
+                      rpcrt_server_new(&options.known, &third),
+                      rpcrt_server_options);
     SERVER_OF(server, NULL);
     expect_needs_zero(
         options.later,

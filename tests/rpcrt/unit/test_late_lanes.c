@@ -89,12 +89,13 @@ end(const struct call *call)
     unsigned timeout_ms = call->group->timeout_ms;
     bool is_good =
         timeout_ms == 0 || call->ends_ms < call->came_ms + timeout_ms;
+    const struct rpcrt__lane_run run = {
+        call->came_ms * RPCRT__MS, call->started_ms * RPCRT__MS,
+        timeout_ms != 0 ? (call->came_ms + timeout_ms) * RPCRT__MS
+                        : RPCRT__NEVER};
 
     call->group->n_good += is_good && call->came_ms >= call->group->counted_ms;
-    rpcrt__lanes_count_waste(
-        &sim.lane, !is_good && call->started_ms - call->came_ms > timeout_ms / 2
-                       ? timeout_ms * RPCRT__MS
-                       : 0);
+    rpcrt__lanes_learn(&sim.lane, &run, call->ends_ms * RPCRT__MS);
     rpcrt__lanes_end(&sim.lane, true, call->ends_ms * RPCRT__MS);
 }
 

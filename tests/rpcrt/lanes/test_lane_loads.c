@@ -1,0 +1,137 @@
+/*
+ * Random loads, with late lanes and in the plain order. No order is best for every class of
+ * callers, so some limits are shares of the loads. TEST_SEED draws other loads, and WIDE=1
+ * more of them.
+ */
+#include "rpcrt/lanes/lane_sim.h"
+
+#include <criterion/criterion.h>
+#include <stdlib.h>
+
+static struct sim_count
+sum(const struct sim_count *counts)
+{
+    struct sim_count all = {0};
+
+    for (unsigned i = 0; i < SIM_GROUPS; i++) {
+        all.good += counts[i].good;
+        all.failed += counts[i].failed;
+    }
+    return all;
+}
+
+/* Return true if, for some class, a tenth of its calls succeeds in `a` but fails in `b`. */
+static bool
+is_better(const struct sim_result *a, const struct sim_result *b)
+{
+    for (unsigned i = 0; i < SIM_GROUPS; i++) {
+        unsigned tenth = 5 + (b->all[i].good + b->all[i].failed) / 10;
+
+        if (a->all[i].good > b->all[i].good + tenth &&
+            b->all[i].failed > a->all[i].failed + tenth) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static unsigned
+setting(const char *name)
+{
+    const char *text = getenv(name);
+
+    return text != NULL ? (unsigned)strtoul(text, NULL, 10) : 0;
+}
+
+/* The limits are percentages of the loads. */
+static void
+try_family(enum sim_family family, unsigned gains_min, unsigned losses_max)
+{
+    unsigned n_loads = setting("WIDE") != 0 ? 1000 : 100;
+    unsigned n_gains = 0, n_losses = 0, n_stuck = 0, n_weak = 0;
+
+    for (unsigned i = 0; i < n_loads; i++) {
+        unsigned seed =
+            (setting("TEST_SEED") * n_loads + i) * SIM_FAMILIES + family;
+        const struct sim_load load = lane_sim_draw(seed);
+        const struct sim_result plain = lane_sim_run(&load, true);
+        const struct sim_result late = lane_sim_run(&load, false);
+        const struct sim_count settled = sum(late.settled);
+        unsigned capacity =
+            (SIM_END_MS - SIM_SETTLED_MS) * load.n_workers / load.handler_ms;
+
+        if (plain.n_timeouts == 0) {
+            cr_expect_eq(late.order, plain.order, "load %u is reordered", seed);
+        }
+        n_stuck += sum(plain.settled).failed == 0 &&
+                   settled.failed > settled.good / 100;
+        n_weak += family == SIM_FLOOD && load.spread <= SIM_NARROW &&
+                  load.handler_ms < SIM_TIMEOUT_MS / 3 &&
+                  settled.good < capacity * 85 / 100;
+        n_gains += is_better(&late, &plain);
+        n_losses += is_better(&plain, &late);
+    }
+    cr_expect_leq(n_stuck, 1 + n_loads / 500, "%u loads don't recover",
+                  n_stuck);
+    cr_expect_leq(n_weak, 1 + n_loads / 500, "%u floods waste the workers",
+                  n_weak);
+    cr_expect(100 * n_gains >= gains_min * n_loads &&
+                  100 * n_losses <= losses_max * n_loads,
+              "a class gains in %u loads, and loses in %u", n_gains, n_losses);
+}
+
+TestSuite(lane_loads, .timeout = 300);
+
+Test(lane_loads, floods)
+{
+    try_family(SIM_FLOOD, 40, 4);
+}
+
+Test(lane_loads, neighbours_of_floods)
+{
+    try_family(SIM_NEIGHBOURS, 40, 12);
+}
+
+Test(lane_loads, callers_that_wait)
+{
+    try_family(SIM_CLOSED, 3, 6);
+}
+
+Test(lane_loads, independent_callers)
+{
+    try_family(SIM_OPEN, 12, 4);
+}
+
+Test(lane_loads, hits_beside_a_hung_backend)
+{
+    try_family(SIM_HUNG, 0, 15);
+}
+
+Test(lane_loads, bursts)
+{
+    try_family(SIM_BURST, 0, 3);
+}
+
+Test(lane_loads, hits_beside_a_slow_backend)
+{
+    try_family(SIM_CACHE, 12, 18);
+}
+
+Test(lane_loads, mixes)
+{
+    try_family(SIM_MIX, 25, 12);
+}
+
+/* Without probes, only the hits of these loads succeed. */
+Test(lane_loads, misses_recover_from_a_stall)
+{
+    static const unsigned seeds[] = {2002086, 2002190, 2002958};
+
+    for (unsigned i = 0; i < sizeof seeds / sizeof seeds[0]; i++) {
+        const struct sim_load load = lane_sim_draw(seeds[i]);
+        const struct sim_result late = lane_sim_run(&load, false);
+        const struct sim_count settled = sum(late.settled);
+
+        cr_expect_leq(settled.failed, settled.good / 100, "load %u", seeds[i]);
+    }
+}
