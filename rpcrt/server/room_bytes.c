@@ -6,12 +6,6 @@
 
 /* -- what is left ---------------------------------------------------------- */
 
-static size_t
-least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Return how much more the session may borrow. */
 static size_t
 loan_left(const struct rpcrt__session *session)

@@ -58,6 +58,12 @@ limit_of(const struct rpcrt__session *session)
 }
 
 static inline size_t
+least(size_t a, size_t b)
+{
+    return a < b ? a : b;
+}
+
+static inline size_t
 less(size_t a, size_t b)
 {
     return a > b ? a - b : 0;
