@@ -35,6 +35,9 @@ class Load:
     work_ms: int = 0  # for each reply
     speed: int = 0  # each connection's bytes per second, or 0 for no limit
     connections: int = 1
+    read_ms: int = 0  # the client's pause after each reply of a stream
+    loans: bool = True
+    ticker: bool = False  # a further stream of Feed sends small replies
 
     def running(self) -> int:
         """Return how many handlers can run at once."""
@@ -47,17 +50,18 @@ class Load:
         overdraft = 0 if self.limit else (self.workers or 32) * 4 * MIB
         # Threads, the transport, the cache of blocks and the calls' contexts aren't messages.
         overhead = 12 * MIB + self.calls * 48 * KIB
-        return ((self.connections + 4) * limit + held + self.running() * (2 * self.request + self.reply)
+        return ((self.connections + 4 * self.loans) * limit + held + self.running() * (2 * self.request + self.reply)
                 + overdraft + overhead)
 
 
 # Loads that a draw rarely hits: requests that take their replies' room, a batch after a smaller one, broadcasts
-# far beyond the loan, and a slow line that could pass for a jammed proxy.
+# far beyond the loan or without one, and a slow line that could pass for a jammed proxy.
 KNOWN = [
     Load('download', 'tcp', 4 * MIB, 32, request=256 * KIB, reply=768 * KIB, calls=16, work_ms=300),
     Load('later', 'tcp', 4 * MIB, 32, reply=128 * KIB, warm_calls=28, calls=100, work_ms=100, speed=10 * MIB),
     Load('broadcast', 'grpc', 4 * MIB, 4, reply=512 * KIB, calls=100, speed=40 * MIB),
     Load('broadcast', 'tcp', 4 * MIB, 4, reply=MIB, calls=60),
+    Load('broadcast', 'tcp', 4 * MIB, EVENT_LOOP, reply=MIB, calls=30, speed=40 * MIB, loans=False),
     Load('block', 'grpc', MIB, 32, request=200 * KIB, calls=8, speed=200 * KIB),
 ]
 
@@ -91,15 +95,25 @@ def draw(handler: str, dice: random.Random) -> Load:
     return load
 
 
+def draw_ticker(loans: bool, dice: random.Random) -> Load:
+    """Draw slow downloads that keep their connection full for many rounds."""
+    limit, reply = dice.choice([2, 3, 4]) * MIB, dice.choice([300000, 400000, 600000])
+    # Without a loan, nothing covers the first replies of callbacks that run at once.
+    return Load('feed', dice.choice(['tcp', 'grpc']), limit, dice.choice([EVENT_LOOP, 1] + [4] * loans), reply=reply,
+                calls=2 * limit // reply, pieces=16, read_ms=dice.choice([20, 50]), loans=loans, ticker=True)
+
+
 def find_fault(load: Load) -> str:
     # With a fixed threshold, malloc() returns large blocks, so the peak is that of the messages.
     settings = {name: str(value) for name, value in asdict(load).items()} | {'MALLOC_MMAP_THRESHOLD_': '65536'}
     result = subprocess.run(sys.argv[1], env=os.environ | settings, capture_output=True, text=True, check=False)
     if result.returncode != 0:
         return f'exit code {result.returncode}: {result.stderr}'
-    n_failed, peak_kib = map(int, result.stdout.split())
+    n_failed, peak_kib, n_late_ticks = map(int, result.stdout.split())
     if n_failed > 0:
         return f'{n_failed} calls failed: {result.stderr.strip()}'
+    if n_late_ticks > 2:  # the server may have to learn each stream's size first
+        return f'the ticker waited {n_late_ticks} times'
     if peak_kib * KIB > load.bound() and not IS_SANITIZED:
         return f'the server grew by {peak_kib // KIB} MiB, not by {load.bound() // MIB} at most'
     return ''
@@ -109,6 +123,7 @@ def main() -> None:
     dice = random.Random(int(os.environ.get('TEST_SEED') or 1))
     n_rounds = 25 if os.environ.get('WIDE') else 2 if IS_SANITIZED else 4
     loads = KNOWN + [draw(handler, dice) for handler in HANDLERS * n_rounds]
+    loads += [draw_ticker(loans, dice) for loans in (True, False) * (n_rounds // 2)]
     n_faults = 0
     for number in [*map(int, sys.argv[2:])] or range(len(loads)):
         fault = find_fault(loads[number])

@@ -1,11 +1,13 @@
 /*
  * Runs one load, with a client that keeps reading: see load.h. Prints how many
- * calls have failed, and by how many KiB the server has grown at its peak.
+ * calls have failed, by how many KiB the server has grown at its peak, and how
+ * often the ticker has waited for room.
  */
 #include "support/load/load.h"
 
 #include "rpcproxy/proxy.h"
 #include "support/load.client.h"
+#include <poll.h>
 #include <pthread.h>
 #include <rpcrt/http.h>
 #include <rpcrt/rpcrt.h>
@@ -23,6 +25,7 @@
 
 static struct rpcrt_channel *channels[CHANNELS_MAX];
 static atomic_uint n_failed;
+static unsigned n_late_ticks;
 static sem_t ended;
 static pthread_barrier_t audience;
 
@@ -104,6 +107,7 @@ run_stream(void *call)
            (next != load_chat_next || load_chat_send(call, &request)) &&
            next(call, &piece)) {
         n_left -= piece->data.len == load_number("reply");
+        (void)poll(NULL, 0, (int)load_number("read_ms"));
     }
     if (next == load_broadcast_next) {
         (void)pthread_barrier_wait(&audience);
@@ -145,6 +149,36 @@ run_batch(unsigned n)
     }
 }
 
+static void *
+read_ticks(void *call)
+{
+    const Load__Piece *piece;
+
+    while (load_feed_next(call, &piece)) {
+        n_late_ticks += piece->data.len > 0;
+    }
+    return NULL;
+}
+
+static void
+run_beside_ticker(unsigned n)
+{
+    const Load__Piece empty = LOAD__PIECE__INIT;
+    const Load__Piece *piece;
+    struct rpcrt_call *call;
+    pthread_t thread;
+
+    MUST(rpcrt_call_new(channels[0], TIMEOUT_MS, &call) == RPCRT_OK);
+    load_feed_open(call, &empty);
+    MUST(load_feed_next(call, &piece));
+    MUST(pthread_create(&thread, NULL, read_ticks, call) == 0);
+    run_batch(n);
+    rpcrt_call_cancel(call);
+    MUST(pthread_join(thread, NULL) == 0);
+    MUST(load_feed_finish(call) == RPCRT_CANCELLED);
+    rpcrt_call_free(call);
+}
+
 static void
 run_client(int port)
 {
@@ -170,7 +204,8 @@ run_client(int port)
         MUST(rpcrt_channel_new(address, NULL, &channels[i]) == RPCRT_OK);
     }
     run_batch(load_number("warm_calls"));
-    run_batch(load_number("calls"));
+    (load_is("ticker", "True") ? run_beside_ticker
+                               : run_batch)(load_number("calls"));
     for (unsigned i = 0; i < n_channels; i++) {
         rpcrt_channel_free(channels[i]);
     }
@@ -216,7 +251,8 @@ main(void)
     MUST(read(ends[0], &port, sizeof port) == sizeof port);
     idle_kib = peak_kib(server);
     run_client(port);
-    (void)printf("%u %ld\n", n_failed, peak_kib(server) - idle_kib);
+    (void)printf("%u %ld %u\n", n_failed, peak_kib(server) - idle_kib,
+                 n_late_ticks);
     (void)close(ends[0]);
     MUST(waitpid(server, &status, 0) == server && status == 0);
     return 0;

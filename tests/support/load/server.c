@@ -122,6 +122,7 @@ has_news(void)
 struct progress {
     unsigned n_left;
     bool is_idle; /* it has had room, and nothing left to send */
+    bool has_waited;
 };
 
 /* An idle stream's room would stall the others until a timer frees it. */
@@ -160,15 +161,37 @@ on_feed(struct rpcrt_ctx *ctx, void *arg)
     }
 }
 
+/* Send empty pieces, but a byte after each wait for room. */
+static void
+on_tick(struct rpcrt_ctx *ctx, void *arg)
+{
+    enum rpcrt_code code = rpcrt_ctx_check(ctx);
+    struct progress *progress = arg;
+    Load__Piece piece = load_piece("reply");
+
+    if (code == RPCRT_OK && !rpcrt_ctx_timer_pending(ctx)) {
+        piece.data.len = progress->has_waited;
+        progress->has_waited = rpcrt_ctx_writable(ctx) == 0;
+        if (!progress->has_waited) {
+            code = load_feed_reply(ctx, &piece);
+            rpcrt_ctx_wake_in(ctx, 2);
+        }
+    }
+    if (code != RPCRT_OK) {
+        rpcrt_ctx_finish(ctx, code);
+    }
+}
+
 static enum rpcrt_code
 feed(void *self, struct rpcrt_ctx *ctx, const Load__Piece *request)
 {
     struct progress *progress = rpcrt_ctx_alloc(ctx, sizeof *progress);
 
-    (void)self, (void)request;
+    (void)self;
     MUST(progress != NULL);
     *progress = (struct progress){.n_left = load_number("pieces")};
-    return rpcrt_ctx_on_event(ctx, on_feed, progress);
+    return rpcrt_ctx_on_event(ctx, request->data.len > 0 ? on_feed : on_tick,
+                              progress);
 }
 
 static enum rpcrt_code
@@ -201,6 +224,7 @@ load_run_server(int fd)
                                                 .chat = chat};
     const struct rpcrt_server_options options = {
         .session_bytes_max = load_number("limit"),
+        .loan_bytes_max = load_is("loans", "True") ? 0 : RPCRT_NO_LOANS,
         .workers_max = load_number("workers")};
     const struct rpcrt_http_options http = {.gzip_size_min = UINT32_MAX,
                                             .streams_max = LOAD_CALLS_MAX};
