@@ -96,6 +96,18 @@ check_delay(const uint8_t *data, size_t size)
     }
 }
 
+static void
+check_trim(const uint8_t *data, size_t size)
+{
+    static uint8_t status[RPCRT_DETAILS_SIZE_MAX], trimmed[sizeof status / 2];
+
+    if (size > 0 && size <= sizeof status &&
+        rpcrt__details_trim(memcpy(status, data, size), size, trimmed,
+                            size / 2) > size / 2) {
+        abort();
+    }
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -107,6 +119,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     check_violations(data, size);
     check_delay(data, size);
+    check_trim(data, size);
     if (!rpcrt__details_decode(data, size, &code, &first)) {
         return 0;
     }

@@ -44,10 +44,11 @@ size_t rpcrt__details_put(const uint8_t *status, size_t status_size,
 bool rpcrt__details_find(const uint8_t *status, size_t status_size,
                          const char *type, struct rpcrt__fields *ret_value);
 
-/* Copy a Status to `ret_bytes`, without as many of its last field violations as it takes
- * to fit into `capacity`. Returns the new size, or 0 if it can't be made to fit. */
-size_t rpcrt__details_trim(const uint8_t *status, size_t status_size,
-                           uint8_t *ret_bytes, size_t capacity);
+/* Copy as much of a Status to `ret_bytes` as fits into `capacity`. The largest details go
+ * first, and the ErrorInfo last; a BadRequest loses only its last violations. Overwrites
+ * `status`. Returns the new size, or 0 if nothing fits. */
+size_t rpcrt__details_trim(uint8_t *status, size_t size, uint8_t *ret_bytes,
+                           size_t capacity);
 
 /* -- strings --------------------------------------------------------------- */
 

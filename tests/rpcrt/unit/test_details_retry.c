@@ -348,3 +348,53 @@ Test(details_retry, comes_from_a_handler_to_its_caller, .timeout = 30)
     CALL(call, channel);
     check_replies(call);
 }
+
+/* Append a detail of `n` fields with 100 bytes each to the Status in `bytes`. */
+static size_t
+put_fields(size_t size, const char *type, size_t n)
+{
+    static uint8_t status[sizeof bytes], fields[sizeof bytes];
+
+    for (size_t i = 0; i < n; i++) {
+        memcpy(fields + 100 * i, (uint8_t[]){10, 98}, 2);
+    }
+    return rpcrt__details_put(memcpy(status, bytes, size), size, type, fields,
+                              100 * n, bytes, sizeof bytes);
+}
+
+Test(details_trim, drops_the_largest_first_and_the_reason_last)
+{
+    enum { N_TYPES = 4 };
+    static const char *const types[N_TYPES] = {"a.Trace", RPCRT__ERROR_INFO,
+                                               RPCRT__BAD_REQUEST, "a.Help"};
+    static const struct {
+        size_t capacity, sent[N_TYPES], kept[N_TYPES];
+    } cases[] = {
+        {5000, {60, 1, 5, 2}, {0, 1, 5, 2}},
+        {1050, {2, 1, 60, 2}, {2, 1, 3, 2}},
+        {1000, {40, 1, 30, 2}, {0, 1, 5, 2}},
+        {1000, {20, 1, 30, 2}, {0, 1, 5, 2}},
+        {1000, {20, 1, 1, 30}, {0, 1, 1, 0}},
+        {980, {2, 9, 1, 1}, {0, 9, 0, 0}},
+        {100, {1, 1, 1, 1}, {0, 0, 0, 0}},
+    };
+    static uint8_t trimmed[sizeof bytes];
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        size_t size = rpcrt__details_begin(RPCRT_ABORTED, "no", bytes);
+
+        for (size_t j = 0; j < N_TYPES; j++) {
+            size = put_fields(size, types[j], cases[i].sent[j]);
+        }
+        size = rpcrt__details_trim(bytes, size, trimmed, cases[i].capacity);
+        cr_assert(size > 0 && size <= cases[i].capacity, "case %zu", i);
+        for (size_t j = 0; j < N_TYPES; j++) {
+            struct rpcrt__fields found = {trimmed, trimmed};
+
+            (void)rpcrt__details_find(trimmed, size, types[j], &found);
+            cr_expect_eq((size_t)(found.end - found.at), 100 * cases[i].kept[j],
+                         "case %zu: %s has %td bytes", i, types[j],
+                         found.end - found.at);
+        }
+    }
+}
