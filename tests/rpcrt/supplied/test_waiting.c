@@ -19,21 +19,42 @@ struct pair {
     struct rpcrt_channel *channel;
     int adopted;
     atomic_int supplied; /* -1 once the channel has it */
-    unsigned
-        n_closed; /* sockets without a peer, which the channel gets first */
+    /* The channel first gets so many sockets without a peer, from `closed`. */
+    unsigned n_closed;
+    int (*closed)(unsigned i);
 };
+
+static int
+closed_unix(unsigned i)
+{
+    int ends[2];
+
+    (void)i;
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    (void)close(ends[0]);
+    return ends[1];
+}
+
+static int
+closed_tcp(unsigned i)
+{
+    int ends[2];
+
+    (void)i;
+    loopback_pair(ends);
+    (void)close(ends[0]);
+    (void)poll(&(struct pollfd){.fd = ends[1], .events = POLLIN}, 1, -1);
+    return ends[1];
+}
 
 static int
 supply(void *arg, const char *host, const char *port, int stop_fd)
 {
     struct pair *pair = arg;
-    int ends[2];
 
     (void)host, (void)port, (void)stop_fd;
-    if (pair->n_closed > 0 && socketpair(AF_UNIX, SOCK_STREAM, 0, ends) == 0) {
-        pair->n_closed--;
-        (void)close(ends[0]);
-        return ends[1];
+    if (pair->n_closed > 0) {
+        return pair->closed(--pair->n_closed);
     }
     errno = ENOTCONN;
     return atomic_exchange(&pair->supplied, -1);
@@ -50,7 +71,9 @@ pair_open(struct pair *pair, const struct way *way, bool is_unix, bool may_wait)
     } else {
         loopback_pair(ends);
     }
-    *pair = (struct pair){.adopted = ends[0], .supplied = ends[1]};
+    *pair = (struct pair){.adopted = ends[0],
+                          .supplied = ends[1],
+                          .closed = is_unix ? closed_unix : closed_tcp};
     pair->server =
         bed_serve(&pair->probe, way->adopting, way->tls ? server_tls : NULL,
                   &(struct rpcrt_server_options){.adopted_may_wait = may_wait});
@@ -166,10 +189,53 @@ EACH_WAY(waiting, leaves_closed_sockets_that_fail_no_call)
     echo(&pair);
 }
 
+static int backlog[100];
+
+static int
+from_backlog(unsigned i)
+{
+    return backlog[i];
+}
+
+Test(waiting, leaves_a_long_backlog_that_fails_no_call)
+{
+    const struct way way = {.client = "tcp", .adopting = "adopt://far"};
+
+    OPEN(pair, pair, way_begin(&way), false, true);
+    pair.closed = from_backlog;
+    while (pair.n_closed < sizeof backlog / sizeof backlog[0]) {
+        backlog[pair.n_closed++] = closed_tcp(0);
+    }
+    bed_sleep_ms(50); /* the kernel counts a socket's age in ticks */
+    echo(&pair);
+}
+
 EACH_WAY(waiting, for_a_server_that_is_down_keeps_the_backoff)
 {
-    OPEN(pair, pair, way, true, false);
-    pair.n_closed = 4000;
-    CALL(call, pair.channel);
+    for (unsigned is_unix = 0; is_unix < 2; is_unix++) {
+        OPEN(pair, pair, way, is_unix, false);
+        pair.n_closed = 4000;
+        CALL(call, pair.channel);
+        (void)failure_of(call, RPCRT_UNAVAILABLE);
+    }
+}
+
+Test(waiting, ends_at_a_chosen_connect_timeout_that_equals_the_default)
+{
+    struct pair pair = {0};
+    const struct rpcrt_channel_options options = {
+        .connect_timeout_ms = RPCRT_DEFAULT_CONNECT_TIMEOUT_MS,
+        .connect_socket = supply,
+        .connect_socket_arg = &pair};
+    struct rpcrt_call *call;
+    int ends[2];
+
+    cr_assert_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    pair.adopted = ends[0]; /* no server reads it */
+    pair.supplied = ends[1];
+    pair.channel = bed_channel("tcp://child.invalid:1", &options);
+    call = bed_call(pair.channel, 60000);
     (void)failure_of(call, RPCRT_UNAVAILABLE);
+    rpcrt_call_free(call);
+    pair_close(&pair);
 }
