@@ -128,7 +128,8 @@ typedef enum rpcrt_code rpcrt_server_message_fn(void *arg,
 /**
  * Add a message hook to a server. It takes a place in the chain, and runs after every
  * begin. Hooks get requests in order, and replies in reverse order. They see nothing of
- * a call that gets the stored reply of its idempotency key.
+ * a call that gets the stored reply of its idempotency key. Of messages between actors, they
+ * see only the envelopes from other processes, whose bodies rpcrt_print() hides.
  *
  * Returns  the same as rpcrt_server_add_interceptor().
  */
