@@ -20,7 +20,8 @@ rpcrt_channel_new_sized(const char *address,
     struct rpcrt_tls tls;
 
     if (!rpcrt__options_copy(&whole, sizeof whole, options, options_size) ||
-        !RPCRT__IS_UNSET(whole.reserved) || !RPCRT__IS_UNSET(whole.reserved2)) {
+        !RPCRT__IS_UNSET(whole.reserved) || !RPCRT__IS_UNSET(whole.reserved2) ||
+        !RPCRT__IS_UNSET(whole.reserved3)) {
         return rpcrt__fail(RPCRT_INVALID_ARGUMENT,
                            RPCRT__UNKNOWN_OPTION(rpcrt_channel_options));
     }

@@ -184,7 +184,20 @@ on_answer(struct rpcrt__endpoint *endpoint, const struct rpcrt_call *call)
     }
 }
 
-/* Return true if an UNAVAILABLE call counts towards ejection. A refused call
+/* Return true if a call's status says that its server can't serve. */
+static bool
+blames_server(const struct rpcrt_call *call)
+{
+    enum rpcrt_code code = call->result.code;
+
+    return code != RPCRT_OK &&
+           (code == RPCRT_UNAVAILABLE ||
+            (call->channel->options.eject_codes >> code & 1) != 0) &&
+           rpcrt__metadata_get(&call->reply_metadata, "do-not-eject", NULL) ==
+               NULL;
+}
+
+/* Return true if such a call counts towards ejection. A refused call
  * doesn't, and all calls lost with one connection count as one error. */
 static bool
 counts_as_error(const struct rpcrt_call *call)
@@ -233,7 +246,7 @@ rpcrt__eject_on_result(struct rpcrt__endpoint *endpoint,
         }
     } else if (call->origin == RPCRT_ORIGIN_LOCAL) {
         return; /* other local results say nothing about the server */
-    } else if (call->result.code != RPCRT_UNAVAILABLE) {
+    } else if (!blames_server(call)) {
         on_answer(endpoint, call);
     } else if (counts_as_error(call)) {
         on_error(endpoint, call);

@@ -29,6 +29,13 @@ count(void *self, struct rpcrt_ctx *ctx, const Probe__V1__EchoRequest *request,
         }
         return RPCRT_CANCELLED;
     }
+    if (atomic_load(&ship->broken)) {
+        return RPCRT_INTERNAL;
+    }
+    if (atomic_load(&ship->shedding) &&
+        rpcrt_ctx_set_trailer(ctx, "do-not-eject", "1", 1) != RPCRT_OK) {
+        return rpcrt_ctx_no_memory(ctx);
+    }
     return atomic_load(&ship->failing)
                ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "out of order")
                : RPCRT_OK;

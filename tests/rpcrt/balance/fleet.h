@@ -18,6 +18,8 @@ struct ship {
     atomic_uint n_calls;   /* of Count */
     atomic_uint n_hanging; /* of Hang and the streams, now */
     atomic_bool failing;   /* Count ends UNAVAILABLE */
+    atomic_bool shedding;  /* Count sets the trailer do-not-eject */
+    atomic_bool broken;    /* Count ends INTERNAL */
     atomic_bool stuck;     /* Count never replies */
     atomic_bool released;  /* Wait replies */
 };

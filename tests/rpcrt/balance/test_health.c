@@ -190,6 +190,33 @@ set_failing(struct fleet *fleet, unsigned set)
     }
 }
 
+Test(balance, a_server_that_only_sheds_calls_is_not_ejected, .timeout = 60)
+{
+    READY_FLEET(fleet, 2, &for_good);
+    set_failing(&fleet, 1);
+    atomic_store(&fleet.ships[0].shedding, true);
+    cr_assert_eq(fleet_count(&fleet, 20), 10u);
+    cr_assert_eq(ejected_set(&fleet), 0u);
+    atomic_store(&fleet.ships[0].shedding, false);
+    cr_assert_eq(fleet_count(&fleet, 20), 17u);
+    cr_assert_eq(ejected_set(&fleet), 1u);
+}
+
+Test(balance, chosen_codes_eject_too, .timeout = 60)
+{
+    struct rpcrt_channel_options options = for_good;
+    struct rpcrt_channel *unused;
+
+    options.eject_codes = RPCRT_INTERNAL; /* a code in place of its bit */
+    cr_expect_eq(rpcrt_channel_new("inproc://none", &options, &unused),
+                 RPCRT_INVALID_ARGUMENT);
+    options.eject_codes = 1u << RPCRT_INTERNAL;
+    READY_FLEET(fleet, 2, &options);
+    atomic_store(&fleet.ships[0].broken, true);
+    cr_assert_eq(fleet_count(&fleet, 20), 17u);
+    cr_assert_eq(ejected_set(&fleet), 1u);
+}
+
 Test(balance, an_outage_of_any_length_leaves_nobody_ejected, .timeout = 60)
 {
     READY_FLEET(fleet, 4, &for_good);

@@ -261,6 +261,7 @@ draw_channel(void)
     POINTER(channel.authority, "localhost");
     GENTLE(channel.metadata_size_max, 48 << 10);
     GENTLE(channel.eject_timeout_ms, 1, 20);
+    GENTLE(channel.eject_codes, 1u << RPCRT_RESOURCE_EXHAUSTED);
     GENTLE(channel.idle_timeout_ms, 1, 10, 100);
     POINTER(channel.prepare_socket, upsets_prepare_socket);
     POINTER(channel.prepare_socket_arg, &setup);
