@@ -1,8 +1,8 @@
 /*
  * Leases for the keys that last a day, such as the outcomes of calls.
  *
- * A lease lasts a day at most. So a process takes a new one each hour, and keeps
- * it alive while turns attach keys to it. But the store restarts all leases when
+ * A lease lasts a day at most. So a process takes a new one at least each hour, and
+ * keeps it alive while turns attach keys to it. But the store restarts all leases when
  * it restarts or elects a leader, and they may never expire. Therefore each lease
  * has a record with its age, and is revoked when its last key is a day old.
  *
@@ -23,7 +23,11 @@
 #define SECOND_NS (1000 * RPCRT__MS)
 #define DAY_S 86400u
 #define REPLACE_S 3600u /* the age at which a process takes a new lease */
-#define CLOSE_S 7200u   /* from this age on, no turn uses a lease */
+/* A lease with so many keys is replaced sooner, because etcd may check each of them at every
+ * put. The minimum age bounds the number of leases. */
+#define MANY_KEYS 256u
+#define REPLACE_S_MIN 300u
+#define CLOSE_S 7200u /* from this age on, no turn uses a lease */
 #define REVIEW_S 600u
 #define PAGE 100u /* records that are read and written at once */
 
@@ -108,7 +112,7 @@ stray_find(const struct strays *strays, uint64_t lease)
 
 /* Collect the leases on the next page of each kind of key. Versions before 0.3.6
  * record no lease, and a record's write may fail. Many keys share a lease, so a
- * sample finds it. */
+ * sample finds it. With `keys_only`, etcd 3.7 would leave out the leases. */
 static bool
 strays_collect(struct rpcrt__membership *member, struct strays *strays)
 {
@@ -117,7 +121,6 @@ strays_collect(struct rpcrt__membership *member, struct strays *strays)
         const Kv__V1__RangeReply *reply;
         size_t n_max = strays->n + PAGE / RPCRT__DAY_KINDS;
 
-        request.keys_only = true;
         if (rpcrt__membership_read(member, kinds[kind], &request,
                                    member->day.sampled[kind],
                                    &reply) != RPCRT_OK) {
@@ -265,6 +268,7 @@ replace(struct rpcrt__membership *member)
     }
     day->next_lease_ns = now_ns + REPLACE_S * SECOND_NS;
     atomic_store(&member->actors->day_lease, lease);
+    atomic_store(&member->actors->n_day_keys, 0);
     atomic_store(&member->actors->day_end_ns, now_ns + CLOSE_S * SECOND_NS);
     rpcrt__membership_begin(member);
     record_put(member, lease, 0);
@@ -298,8 +302,12 @@ rpcrt__day_drop(struct rpcrt__membership *member)
 void
 rpcrt__day_renew(struct rpcrt__membership *member)
 {
+    uint64_t early_s = atomic_load(&member->actors->n_day_keys) >= MANY_KEYS
+                           ? REPLACE_S - REPLACE_S_MIN
+                           : 0;
+
     keep_alive(member);
-    if (rpcrt__boot_ns() >= member->day.next_lease_ns) {
+    if (rpcrt__boot_ns() + early_s * SECOND_NS >= member->day.next_lease_ns) {
         replace(member);
     }
 }

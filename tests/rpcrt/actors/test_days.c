@@ -167,6 +167,37 @@ Test(days, go_on_after_their_lease_was_revoked)
     cr_expect_eq(pay_once(&node, "b"), 2);
 }
 
+/* Pay with a new key, and return the lease of its outcome. */
+static uint64_t
+next_lease(const struct node *node)
+{
+    static unsigned n;
+    char key[64];
+
+    (void)snprintf(key, sizeof key, OUTCOME("%u"), n++);
+    (void)pay_once(node, strrchr(key, '/') + 1);
+    return lease_of(node->store, key);
+}
+
+Test(days, take_a_new_lease_for_many_keys_only_after_some_minutes)
+{
+    MEMORY_STORE(stack, "inproc");
+    uint64_t first;
+
+    NODE_ON(node, stack, &durable, 3 * SHORT_LEASE_MS);
+    first = next_lease(&node);
+    for (unsigned i = 0; i < 600; i++) {
+        cr_assert_eq(next_lease(&node), first);
+        (void)usleep(i > 300 ? 4000 : 0); /* for a round of renewals */
+    }
+    suspend_for_s(300);
+    while (next_lease(&node) == first) {
+        (void)usleep(20000);
+    }
+    cr_expect_gt(left_ms(node.store, first), DAY_MS - 60000);
+    cr_expect_eq(pay_once(&node, "0"), 1);
+}
+
 /* Run a process for some hours, after which the store restarts. */
 static void
 work(struct stack *stack, int hours, uint64_t lease)
