@@ -15,6 +15,7 @@ common_error_set(struct common_error *error, enum rpcrt_code code,
     va_list args;
 
     error->code = code;
+    error->is_unchanged = false;
     va_start(args, format);
     (void)rpcrt__text_fit(
         error->text, sizeof(error->text),

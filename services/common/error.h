@@ -6,6 +6,7 @@
 #define SERVICES_COMMON_ERROR_H
 
 #include <rpcrt/status.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #define COMMON_ERROR_SIZE 256u
@@ -13,6 +14,7 @@
 struct common_error {
     enum rpcrt_code code;
     char text[COMMON_ERROR_SIZE];
+    bool is_unchanged; /* the operation is known to have had no effect */
 };
 
 /* Set the error's code and format its message, truncating a long message.

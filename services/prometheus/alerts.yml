@@ -128,6 +128,17 @@ groups:
             The store waits for a write, and makes no change meanwhile. See what 'dmesg' says of
             that disk, and whether the server's log reports a lack of memory.
 
+      - alert: StoreOverloaded
+        expr: increase(kvd_writes_shed_total[5m]) > 0
+        for: 6m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The store at {{ $labels.instance }} keeps rejecting writes"
+          description: >-
+            More come than its disk, replicas or cluster can take in time. The rejected ones change
+            nothing. Find what has become slow, or which client writes more.
+
       - alert: DiskNearlyFull
         expr: >-
           kvd_disk_free_bytes < 64 * 1024 * 1024

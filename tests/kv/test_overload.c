@@ -39,6 +39,7 @@ submit(int64_t timeout_ms)
         !kvs_overload_admit(&overload, &write.ticket, timeout_ms, now_ms)) {
         return false;
     }
+    kvs_overload_enter(&overload, &write.ticket);
     queue[n_queued++] = write;
     return true;
 }
@@ -60,6 +61,8 @@ next_batch(void)
         kvs_overload_end(&overload, &batch[i].ticket,
                          is_good ? KVS_ANSWERED : KVS_UNANSWERED,
                          left_ms(&batch[i]), now_ms);
+        kvs_overload_leave(&overload, &batch[i].ticket,
+                           is_good ? KVS_ANSWERED : KVS_UNANSWERED);
         n_good += is_good;
         n_stored++;
     }
@@ -70,6 +73,7 @@ next_batch(void)
                                 now_ms)) {
             kvs_overload_end(&overload, &write->ticket, KVS_DROPPED,
                              left_ms(write), now_ms);
+            kvs_overload_leave(&overload, &write->ticket, KVS_DROPPED);
         } else if (n_batched < BATCH_MAX) {
             batch[n_batched++] = *write;
         } else {

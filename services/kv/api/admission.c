@@ -19,6 +19,12 @@ ops_size(const struct kvs_ops *ops)
     return size;
 }
 
+static int64_t
+left_ms(const struct kvs_job *job)
+{
+    return rpcrt_ctx_time_left_ms(job->ctx) - job->ticket.spare_ms;
+}
+
 /* Use UNAVAILABLE, because clients take RESOURCE_EXHAUSTED for a full store. */
 static bool
 is_shed(struct kvs_write *write)
@@ -26,15 +32,18 @@ is_shed(struct kvs_write *write)
     struct kvs_job *job = KVS_LIST_ITEM(write, struct kvs_job, write);
 
     if (!kvs_overload_is_late(job->overload) ||
-        kvs_overload_admit(job->overload, &job->ticket,
-                           rpcrt_ctx_time_left_ms(job->ctx) - job->spare_ms,
+        kvs_overload_admit(job->overload, &job->ticket, left_ms(job),
                            common_monotonic_ms())) {
         return false;
     }
+    kvs_overload_leave(job->overload, &job->ticket, KVS_DROPPED);
     job->overload = NULL;
     write->is_shed = NULL;
-    (void)common_error_set(&write->error, RPCRT_UNAVAILABLE,
-                           "the store is overloaded: nothing was changed");
+    (void)kvs_fail(&write->error, RPCRT_UNAVAILABLE, "the store is overloaded",
+                   KVS_UNCHANGED);
+    if (job->keeps_client) {
+        (void)!rpcrt_ctx_set_trailer(job->ctx, "do-not-eject", "1", 1);
+    }
     return true;
 }
 
@@ -45,17 +54,21 @@ kvs_job_admit(struct kvs_job *job, struct kvs_service *service,
     int64_t confirm_ms = service->engine->confirm_ms;
 
     job->ticket.timeout_ms = rpcrt_ctx_time_left_ms(job->ctx);
-    if (job->ticket.timeout_ms <= 0) {
+    if (job->ticket.timeout_ms <= 0 || service->no_shedding) {
         return true;
     }
     if (confirm_ms != 0 && job->ticket.timeout_ms > confirm_ms) {
-        job->spare_ms = job->ticket.timeout_ms - confirm_ms;
+        job->ticket.spare_ms = job->ticket.timeout_ms - confirm_ms;
         job->ticket.timeout_ms = confirm_ms;
     }
     job->ticket.size =
         WRITE_COST + ops_size(&txn->then) + ops_size(&txn->otherwise);
+    /* Replicas can't serve a primary's clients. At other levels, any server can. */
+    job->keeps_client =
+        service->member != NULL && !atomic_load(&service->is_blocked);
     job->overload = &service->overload;
     job->write.is_shed = is_shed;
+    kvs_overload_enter(job->overload, &job->ticket);
     return !is_shed(&job->write);
 }
 
@@ -64,8 +77,7 @@ fate_of(const struct kvs_job *job)
 {
     const struct common_error *error = &job->request.error;
 
-    if (error->code != RPCRT_OK &&
-        strstr(error->text, "nothing was changed") != NULL) {
+    if (error->code != RPCRT_OK && error->is_unchanged) {
         return KVS_DROPPED;
     }
     return rpcrt_ctx_cancelled(job->ctx) || error->code == RPCRT_UNAVAILABLE ||
@@ -81,8 +93,8 @@ kvs_job_release(struct kvs_job *job)
 
     if (fate == KVS_UNANSWERED ||
         !kvs_overload_ignores(job->overload, &job->ticket)) {
-        kvs_overload_end(job->overload, &job->ticket, fate,
-                         rpcrt_ctx_time_left_ms(job->ctx) - job->spare_ms,
+        kvs_overload_end(job->overload, &job->ticket, fate, left_ms(job),
                          common_monotonic_ms());
     }
+    kvs_overload_leave(job->overload, &job->ticket, fate);
 }

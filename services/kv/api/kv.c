@@ -80,6 +80,10 @@ job_reply(struct kvs_job *job)
     enum rpcrt_code code = kvs_message_header_or_error(
         job->ctx, &job->request.error, &job->request.header, job->header);
 
+    if (job->request.error.code != RPCRT_OK &&
+        job->request.error.is_unchanged) {
+        (void)!rpcrt_ctx_set_trailer(job->ctx, KVS_UNCHANGED_TRAILER, "1", 1);
+    }
     answer_note(job->requests, job->request.error.code);
     if (job->timed) {
         kvs_unanswered_leave(job->requests);
@@ -164,7 +168,7 @@ write_release(struct kvs_held *held)
     struct held_write *write = (struct held_write *)(void *)held;
     struct kvs_job *job = write->job;
 
-    if (kvs_request_is_cancelled(&job->request, "nothing was changed") ||
+    if (kvs_request_is_cancelled(&job->request, KVS_UNCHANGED) ||
         kvs_engine_write(write->engine, &write->txn, &job->write)) {
         job_done(job);
     }

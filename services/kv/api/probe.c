@@ -112,6 +112,7 @@ judge_run(void *arg)
                            kvs_cluster_take_progress(service->cluster),
                            workers_move);
     }
+    atomic_store(&prober->service->is_blocked, blocked);
     kvs_readiness_set_blocked(prober->readiness, blocked);
     return false;
 }

@@ -187,6 +187,7 @@ fail_all(struct work *work, enum rpcrt_code code, const char *text)
     for (write = work->first; write != NULL; write = write->next) {
         write->failed = true;
         (void)common_error_set(&write->error, code, "%s", text);
+        write->error.is_unchanged = code == RPCRT_RESOURCE_EXHAUSTED;
     }
     work_complete(work, work->first);
     work->first = NULL;
@@ -203,7 +204,7 @@ drop_abandoned(struct work *work)
         struct kvs_write *write = *link;
 
         if (write->kind == KVS_WRITE_TXN &&
-            (kvs_request_is_cancelled(&write->request, "nothing was changed") ||
+            (kvs_request_is_cancelled(&write->request, KVS_UNCHANGED) ||
              kvs_write_is_shed(write))) {
             *link = write->next;
             write->next = NULL;

@@ -7,7 +7,7 @@
 #include "kv/raft/node_inner.h"
 
 #define LOCK_WAIT_MS 10u
-#define STUCK "this member hangs, so ask another: " KVS_UNCHANGED
+#define STUCK "this member hangs, so ask another"
 
 bool
 kvs_node_try_lock(struct kvs_node *node)
@@ -24,7 +24,8 @@ post_end(struct kvs_node *node, struct kvs_request *request)
     bool rejected = node->inbox.stuck;
 
     if (rejected) {
-        (void)common_error_set(&request->error, RPCRT_UNAVAILABLE, STUCK);
+        (void)kvs_fail(&request->error, RPCRT_UNAVAILABLE, STUCK,
+                       KVS_UNCHANGED);
     }
     atomic_store(&node->inbox.used, true);
     (void)pthread_mutex_unlock(&node->inbox.lock);
@@ -107,7 +108,8 @@ static bool
 must_fail(struct kvs_request *request, bool stuck)
 {
     if (stuck) {
-        (void)common_error_set(&request->error, RPCRT_UNAVAILABLE, STUCK);
+        (void)kvs_fail(&request->error, RPCRT_UNAVAILABLE, STUCK,
+                       KVS_UNCHANGED);
     }
     return stuck || kvs_request_is_cancelled(request, KVS_UNCHANGED);
 }

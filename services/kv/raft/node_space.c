@@ -145,9 +145,8 @@ static void
 reject_full(const struct kvs_node *node, struct kvs_write *write)
 {
     if (kvs_node_others_have_room(node)) {
-        (void)common_error_set(&write->error, RPCRT_UNAVAILABLE,
-                               "this member is full, so ask another: %s",
-                               KVS_UNCHANGED);
+        (void)kvs_fail(&write->error, RPCRT_UNAVAILABLE,
+                       "this member is full, so ask another", KVS_UNCHANGED);
     } else {
         (void)common_error_set(
             &write->error, RPCRT_RESOURCE_EXHAUSTED,

@@ -117,6 +117,8 @@ kvs_remote_fail(const struct rpcrt_call *call, bool show_address,
 void
 kvs_remote_correct(const struct rpcrt_call *call, struct common_error *error)
 {
+    error->is_unchanged =
+        rpcrt_call_trailer(call, KVS_UNCHANGED_TRAILER, NULL) != NULL;
     if (error->code == RPCRT_RESOURCE_EXHAUSTED &&
         (rpcrt_call_code(call) == RPCRT_OK ||
          (rpcrt_call_may_have_run(call) &&

@@ -41,7 +41,8 @@ kvs_remote_hub_open(struct kvs_remote *remote, struct common_error *ret_error,
 /* -- other calls ----------------------------------------------------------- */
 
 /* Correct the `error` of a forwarded write with kvs_reply_lost(), if it is a
- * RESOURCE_EXHAUSTED that arose after the other server may have applied it. */
+ * RESOURCE_EXHAUSTED that arose after the other server may have applied it.
+ * Also take over that server's `is_unchanged`. */
 void kvs_remote_correct(const struct rpcrt_call *call,
                         struct common_error *error);
 

@@ -127,10 +127,12 @@ kvs_acks_check(struct kvs_acks *acks, int64_t now_ms,
     if (now_ms - complete_ms < GRACE_MS) {
         return RPCRT_OK;
     }
-    return common_error_set(ret_error, RPCRT_UNAVAILABLE,
-                            "%zu of the replicas have to confirm, %zu are "
-                            "connected: nothing was changed",
-                            needed, connected);
+    (void)common_error_set(ret_error, RPCRT_UNAVAILABLE,
+                           "%zu of the replicas have to confirm, %zu are "
+                           "connected: nothing was changed",
+                           needed, connected);
+    ret_error->is_unchanged = true;
+    return RPCRT_UNAVAILABLE;
 }
 
 /* -- pending replies ------------------------------------------------------- */

@@ -224,15 +224,29 @@ kvs_reply_lost(struct common_error *ret_error)
         "out of memory for the reply: the change may have been made");
 }
 
+enum rpcrt_code
+kvs_fail(struct common_error *ret_error, enum rpcrt_code code, const char *why,
+         enum kvs_effect effect)
+{
+    static const char *const endings[] = {
+        [KVS_UNCHANGED] = "nothing was changed",
+        [KVS_UNKNOWN] = "the change may be made or not",
+        [KVS_UNREAD] = "nothing was read"};
+
+    (void)common_error_set(ret_error, code, "%.224s: %s", why, endings[effect]);
+    ret_error->is_unchanged = effect == KVS_UNCHANGED;
+    return code;
+}
+
 bool
-kvs_request_is_cancelled(struct kvs_request *request, const char *what)
+kvs_request_is_cancelled(struct kvs_request *request, enum kvs_effect effect)
 {
     bool cancelled =
         request->caller != NULL && rpcrt_ctx_cancelled(request->caller);
 
     if (cancelled) {
-        (void)common_error_set(&request->error, RPCRT_CANCELLED,
-                               "the client has stopped waiting: %s", what);
+        (void)kvs_fail(&request->error, RPCRT_CANCELLED,
+                       "the client has stopped waiting", effect);
     }
     return cancelled;
 }

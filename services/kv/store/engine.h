@@ -305,10 +305,20 @@ void kvs_engine_flush(struct kvs_engine *engine);
  * main file. Not for wrapping engines. */
 void kvs_engine_checkpoint(struct kvs_engine *engine);
 
+/* What became of a request that failed. */
+enum kvs_effect { KVS_UNCHANGED, KVS_UNKNOWN, KVS_UNREAD };
+
+/* The trailer that passes an error's `is_unchanged` on to a cache. */
+#define KVS_UNCHANGED_TRAILER "kv-unchanged"
+
+/* Set an error whose message gives the cause, and then the effect. Returns `code`. */
+enum rpcrt_code kvs_fail(struct common_error *ret_error, enum rpcrt_code code,
+                         const char *why, enum kvs_effect effect);
+
 /* Return true if the request's call was cancelled, lost its client or passed
- * its deadline. In that case, set the request's error to CANCELLED, with `what`
- * describing what became of the request. */
-bool kvs_request_is_cancelled(struct kvs_request *request, const char *what);
+ * its deadline. In that case, set the request's error to CANCELLED. */
+bool kvs_request_is_cancelled(struct kvs_request *request,
+                              enum kvs_effect effect);
 
 /* Return how long a handler may wait for another server: 1 to `limit_ms`. The
  * wait ends before the deadline of `caller`, which may be NULL, so that the

@@ -209,6 +209,9 @@ def run(ground: Ground) -> None:
 
         wait_for("timeouts raise the error rate", time_out)
         await_fire(prometheus, {"CallsFailing"})
+        flood = ground.flood("primary", rate=50)
+        await_fire(prometheus, {"StoreOverloaded"})
+        flood.end(signal.SIGKILL)
     await_silence(prometheus)
 
     follower = cluster.followers()[0]

@@ -370,6 +370,12 @@ class Ground:
             flags = ("--data", f"{name}.data", *flags)
         return self.start(name, [*command, *flags], environment)
 
+    def flood(self, *servers: str, rate: int = 300, timeout: str = "2s") -> Program:
+        """Send puts of 10 kB through one channel, which prefers the first server."""
+        address = ",".join(f"ipc://{self.folder}/{name}" for name in servers)
+        command = ["rpcctl", address, "load", "Put", "key=k", "value=" + "x" * 10000]
+        return self.start("load", [*command, "--rate", str(rate), "--timeout", timeout, "--duration", "300s"])
+
     def new_token(self) -> tuple[str, str]:
         """An operator's, and its line for servers."""
         token, line = self.do("kvctl", "token", "new", "ops", "--operator").splitlines()

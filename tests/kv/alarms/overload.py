@@ -17,6 +17,7 @@ from ground import Cluster, Ground, Program, open_ground, say, wait_for
 
 SECONDS = float(sys.argv[2]) if len(sys.argv) > 2 else 5
 ACKNOWLEDGED = 'rpcrt_server_calls_total{method="/kv.v1.Kv/Put",code="OK"}'
+TIMED_OUT = 'rpcrt_server_calls_total{method="/kv.v1.Kv/Put",code="DEADLINE_EXCEEDED"}'
 REJECTED = 'rpcrt_server_calls_total{method="/kv.v1.Kv/Put",code="UNAVAILABLE"}'
 
 
@@ -52,9 +53,8 @@ def overload(build: Callable[[Ground], Program]) -> None:
         wait_for("the store takes writes", server.put)
         term = metric(server, "kvd_cluster_term")
         (ground.folder / "narrow-disk").touch()
-        command = ["rpcctl", f"ipc://{ground.folder}/{server.name}", "load", "Put", "key=k", "value=" + "x" * 10000]
         timeout = "30s" if build is slow_replica else "2s"  # there, the primary gives up first
-        load = ground.start("load", [*command, "--rate", "300", "--timeout", timeout, "--duration", "300s"])
+        load = ground.flood(server.name, timeout=timeout)
         wait_for("writes are shed", lambda: metric(server, "kvd_writes_shed_total") > 0, 60)
 
         def wastes_little() -> bool:
@@ -72,5 +72,39 @@ def overload(build: Callable[[Ground], Program]) -> None:
         wait_for("the store recovers", lambda: ground.kvctl(server.name, "--timeout", "2s", "put", "a", "b").returncode == 0)
 
 
-with ThreadPoolExecutor(3) as pool:
+def failover() -> None:
+    """A client stays with a primary that sheds its writes, and leaves one whose disk hangs."""
+    with open_ground("failover", Path(sys.argv[1])) as ground:
+        replica = ground.kvd("second", "--role", "replica", "--of", f"ipc://{ground.folder}/first")
+        primary = ground.kvd("first", "--role", "primary", "--ack", "async", "--replica", f"ipc://{ground.folder}/second")
+        ground.preload(primary)
+        (ground.folder / "narrow-disk").touch()
+        ground.flood("first", "second")
+
+        def stays() -> bool:
+            strays, shed = metric(replica, REJECTED), metric(primary, REJECTED)
+            wait_for("writes are shed", lambda: metric(primary, REJECTED) > shed + 500)
+            return metric(replica, REJECTED) == strays
+
+        wait_for("the client stays", stays)
+        strays = metric(replica, REJECTED)
+        (ground.folder / "still-disk").touch()
+        wait_for("the client leaves", lambda: metric(replica, REJECTED) > strays)
+        (ground.folder / "still-disk").unlink()
+
+
+def no_shedding() -> None:
+    with open_ground("no-shedding", Path(sys.argv[1])) as ground:
+        server = ground.kvd("kv", "--no-shedding")
+        ground.preload(server)
+        (ground.folder / "narrow-disk").touch()
+        ground.flood("kv")
+        wait_for("writes time out", lambda: metric(server, TIMED_OUT) + metric(server, REJECTED) > 3000)
+        assert metric(server, REJECTED) == 0
+
+
+with ThreadPoolExecutor(5) as pool:
+    others = [pool.submit(check) for check in (failover, no_shedding)]
     list(pool.map(overload, (alone, slow_replica, cluster)))
+    for other in others:
+        other.result()
