@@ -178,7 +178,9 @@ grant(void *self, struct rpcrt_ctx *ctx,
     if (kvs_lease_check(request->ttl_ms, &task.error) == RPCRT_OK) {
         if (etcd_lease_lease_grant(task.call, &etcd_request, &granted) !=
             RPCRT_OK) {
-            (void)etcd_fail(task.call, true, &task.error);
+            /* Without its record, a lease is no part of the store. */
+            (void)etcd_fail(task.call, false, &task.error);
+            etcd_note_fullness(task.etcd, task.call);
         } else if (lease_record_write(&task, id, request->ttl_ms) == RPCRT_OK) {
             reply->id = id;
         }

@@ -1,5 +1,5 @@
 /*
- * Makes calls to etcd, and translates its errors, headers and keys.
+ * Makes calls to etcd, and translates its headers and keys.
  */
 #include "kv/etcd/inner.h"
 
@@ -95,67 +95,6 @@ etcd_job_end(struct etcd_job *job)
     job->range.key.len = job->etcd->prefix_size;
     job->range.count_only = true;
     etcd_range_start(job->call, &job->range, on_fresh_read, job);
-}
-
-/* -- failures -------------------------------------------------------------- */
-
-/* Translate the status of a failed call to etcd into the code for kvd's client.
- * `changes` is true if the call could have written. */
-static enum rpcrt_code
-code_of(const struct rpcrt_call *call, bool changes)
-{
-    const char *message = rpcrt_call_message(call);
-    enum rpcrt_code code = rpcrt_call_code(call);
-
-    switch (code) {
-    case RPCRT_INVALID_ARGUMENT:
-        return strstr(message, "too large") != NULL ||
-                       strstr(message, "too many") != NULL
-                   ? RPCRT_RESOURCE_EXHAUSTED
-                   : RPCRT_UNAVAILABLE; /* such as "user name is empty" */
-    case RPCRT_UNAUTHENTICATED:         /* kvd's fault, not its client's */
-    case RPCRT_PERMISSION_DENIED:
-    case RPCRT_FAILED_PRECONDITION:
-        return RPCRT_UNAVAILABLE;
-    case RPCRT_RESOURCE_EXHAUSTED:
-        /* If only the reply was too large, the write may have happened, but
-         * RESOURCE_EXHAUSTED would promise that nothing changed. */
-        return changes && etcd_was_too_large(call) &&
-                       rpcrt_call_may_have_run(call)
-                   ? RPCRT_INTERNAL
-                   : code;
-    case RPCRT_UNKNOWN:
-        /* etcd gets the call's deadline too, and may notice it first. It sends
-         * that error, and its Raft library's, without a code. */
-        if (strstr(message, "context deadline exceeded") != NULL) {
-            return RPCRT_DEADLINE_EXCEEDED;
-        }
-        return strstr(message, "raft proposal dropped") != NULL
-                   ? RPCRT_UNAVAILABLE
-                   : RPCRT_INTERNAL;
-    default:
-        return code;
-    }
-}
-
-enum rpcrt_code
-etcd_fail(const struct rpcrt_call *call, bool changes,
-          struct common_error *ret_error)
-{
-    const char *peer = rpcrt_call_peer(call);
-    const char *message = rpcrt_call_message(call);
-    bool is_named = strstr(message, peer) != NULL;
-
-    return common_error_set(ret_error, code_of(call, changes), "%.100s%s%s",
-                            is_named ? "" : peer, is_named ? "" : ": ",
-                            message);
-}
-
-bool
-etcd_was_too_large(const struct rpcrt_call *call)
-{
-    return rpcrt_call_code(call) == RPCRT_RESOURCE_EXHAUSTED &&
-           rpcrt_call_origin(call) == RPCRT_ORIGIN_LOCAL;
 }
 
 /* -- replies --------------------------------------------------------------- */

@@ -176,14 +176,47 @@ oldest_find(struct kvs_etcd *etcd, struct rpcrt_ctx *caller,
                : code;
 }
 
+/* Fill in the size, and whether etcd is full. Some versions tell that only to root. */
+static enum rpcrt_code
+size_find(struct kvs_etcd *etcd, struct rpcrt_call *call,
+          struct common_error *ret_error, struct kvs_status *status)
+{
+    const Etcdserverpb__StatusRequest request =
+        ETCDSERVERPB__STATUS_REQUEST__INIT;
+    const Etcdserverpb__StatusResponse *reply;
+    enum rpcrt_code code = etcd_maintenance_status(call, &request, &reply);
+
+    if (code == RPCRT_OK) {
+        status->size = (uint64_t)reply->dbsizeinuse;
+        status->size_max = reply->dbsizequota > 0 ? (uint64_t)reply->dbsizequota
+                                                  : QUOTA_DEFAULT;
+        status->full = has_no_space(reply);
+        if (status->full) {
+            atomic_store(&etcd->seems_full, true);
+        }
+        return RPCRT_OK;
+    }
+    if (code != RPCRT_PERMISSION_DENIED) {
+        return etcd_fail(call, false, ret_error);
+    }
+    if (!atomic_exchange(&etcd->hides_size, true) && etcd->warn != NULL) {
+        etcd->warn(etcd->warn_arg,
+                   "etcd tells only root its size, so nothing warns before it "
+                   "is full: watch etcd's own metrics");
+    }
+    status->size_max = QUOTA_DEFAULT;
+    if (atomic_load(&etcd->seems_full)) {
+        etcd_space_ask(etcd, call, NULL, NULL);
+        status->full = !etcd_space_take(etcd, call);
+    }
+    return RPCRT_OK;
+}
+
 static enum rpcrt_code
 etcd_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
             struct common_error *ret_error, struct kvs_status *ret_status)
 {
-    const Etcdserverpb__StatusRequest request =
-        ETCDSERVERPB__STATUS_REQUEST__INIT;
     struct kvs_etcd *etcd = kvs_etcd_of(engine);
-    const Etcdserverpb__StatusResponse *reply;
     struct rpcrt_call *call;
     bool found;
 
@@ -198,19 +231,10 @@ etcd_status(struct kvs_engine *engine, struct rpcrt_ctx *caller,
         return common_error_no_memory(ret_error);
     }
     rpcrt_call_set_parent(call, caller);
-    ret_error->code = RPCRT_OK;
-    if (etcd_maintenance_status(call, &request, &reply) != RPCRT_OK) {
-        (void)etcd_fail(call, false, ret_error);
-    } else {
-        ret_status->oldest_revision = atomic_load(&etcd->oldest);
-        ret_status->history =
-            ret_status->header.revision - ret_status->oldest_revision;
-        ret_status->size = (uint64_t)reply->dbsizeinuse;
-        ret_status->size_max = reply->dbsizequota > 0
-                                   ? (uint64_t)reply->dbsizequota
-                                   : QUOTA_DEFAULT;
-        ret_status->full = has_no_space(reply);
-    }
+    ret_status->oldest_revision = atomic_load(&etcd->oldest);
+    ret_status->history =
+        ret_status->header.revision - ret_status->oldest_revision;
+    ret_error->code = size_find(etcd, call, ret_error, ret_status);
     rpcrt_call_free(call);
     return ret_error->code;
 }
@@ -265,11 +289,13 @@ store_id_derive(struct kvs_etcd *etcd, struct kvs_slice made)
 }
 
 /* Read the id that the store was created with, or write a new id if there is
- * none. If two servers race, both use the id of the first. */
+ * none. If two servers race, both use the id of the first. A full etcd rejects a
+ * put even in the list that doesn't run, so the next try leaves it out. */
 static enum rpcrt_code
 store_find(struct kvs_etcd *etcd, struct common_error *ret_error)
 {
     struct kvs_pool pool = {.blocks = NULL};
+    bool is_full = atomic_load(&etcd->seems_full);
     char id[KVS_ID_DIGITS + 1];
     struct kvs_compare is_new = {.key = kvs_slice_text(STORE_KEY),
                                  .target = KVS_TARGET_VERSION};
@@ -278,7 +304,7 @@ store_find(struct kvs_etcd *etcd, struct common_error *ret_error)
     const struct kvs_txn txn = {.space = kvs_slice_text(ETCD_SPACE),
                                 .compares = &is_new,
                                 .n_compares = 1,
-                                .then = {&make, 1},
+                                .then = {&make, is_full ? 0 : 1},
                                 .otherwise = {&find, 1}};
     struct kvs_write write = {.memory = kvs_pool_memory(&pool)};
     const struct kvs_entry *found;
@@ -287,7 +313,11 @@ store_find(struct kvs_etcd *etcd, struct common_error *ret_error)
     make.value = kvs_slice_text(id);
     (void)kvs_engine_write_wait(&etcd->base, &txn, &write);
     *ret_error = write.error;
-    if (write.error.code == RPCRT_OK && write.succeeded) {
+    if (write.error.code == RPCRT_OK && write.succeeded && is_full) {
+        (void)common_error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                               "%.150s is full, so the store can't be created",
+                               rpcrt_channel_address(etcd->peer.channel));
+    } else if (write.error.code == RPCRT_OK && write.succeeded) {
         store_id_derive(etcd, make.value);
         etcd_note_change(etcd, write.header.revision);
     } else if (write.error.code == RPCRT_OK && write.results[0].n_entries > 0) {
@@ -348,6 +378,8 @@ kvs_etcd_open(const struct kvs_etcd_flags *flags,
         .arena_size_max = ARENA_SIZE_MAX,
         .keepalive_ms = KEEPALIVE_MS,
         .keepalive_timeout_ms = KEEPALIVE_TIMEOUT_MS,
+        /* A learner answers with this code from etcd 3.6 on. */
+        .eject_codes = 1u << RPCRT_FAILED_PRECONDITION,
         .balancing = RPCRT_LEAST_IN_FLIGHT};
     struct kvs_etcd *etcd;
 

@@ -9,7 +9,8 @@
  * api/lease_etcd.c.
  *
  *   etcd.c         opening, status, and the maintenance left to etcd
- *   call.c         calls, and translation of their errors
+ *   call.c         calls, and their headers
+ *   errors.c       what each error means for a write
  *   read.c         paged reads
  *   write.c        transactions, and the rules that etcd doesn't enforce
  *   txn_request.c  translation of transactions into etcd's requests
@@ -39,8 +40,7 @@ struct kvs_etcd_flags {
     /* Called with the channel before its first call, to add instrumentation.
      * Returns false if out of memory. May be NULL. */
     bool (*watch)(void *arg, struct rpcrt_channel *channel);
-    /* Called with a line for the log about data that a restore drops. May be
-     * NULL. */
+    /* Called with a warning for the log. May be NULL. */
     void (*warn)(void *arg, const char *line);
     void *arg; /* for both callbacks */
 };

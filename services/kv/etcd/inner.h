@@ -47,6 +47,9 @@ struct kvs_etcd {
     _Atomic uint64_t oldest; /* the oldest readable revision, when last
                                 checked */
     atomic_bool went_back;   /* etcd was found reset to an earlier revision */
+    atomic_bool seems_full;  /* puts ask for space first: see write.c */
+    atomic_bool
+        hides_size; /* etcd has denied its status, and the log says so */
 
     void (*warn)(void *arg, const char *line); /* see kvs_etcd_flags */
     void *warn_arg;
@@ -95,6 +98,7 @@ struct etcd_job {
 
     struct kvs_write *write; /* either `read` or `write` is set */
     struct etcd_list lists[2];
+    const Etcdserverpb__TxnRequest *txn; /* built after the prechecks */
     unsigned n_prechecked; /* the number of `lists` whose precheck has been
                               started or skipped */
     int64_t part_max;      /* the most entries requested by each range read in a
@@ -117,16 +121,6 @@ struct etcd_job *etcd_job_begin(struct kvs_etcd *etcd,
 /* Return the job's call to the pool, and call the request's `done` callback.
  * After a stale reply, first ask etcd whether it has gone back in time. */
 void etcd_job_end(struct etcd_job *job);
-
-/* Translate a failed call into an error with the member's address and a code
- * for kvd's client. Set `changes` if the call could have written, so that the
- * code doesn't wrongly promise that nothing changed. Returns the code. */
-enum rpcrt_code etcd_fail(const struct rpcrt_call *call, bool changes,
-                          struct common_error *ret_error);
-
-/* Return true if `call` failed with RESOURCE_EXHAUSTED locally, as it does when
- * the reply exceeds the size limit. */
-bool etcd_was_too_large(const struct rpcrt_call *call);
 
 /* Convert the header of a reply from etcd. Returns OK, or INTERNAL if the
  * header is missing or invalid, the reply is from another cluster, or etcd has
@@ -156,6 +150,21 @@ struct kvs_header etcd_header_now(const struct kvs_etcd *etcd);
 /* Record that `revision` changed this store, raising `etcd->known` if
  * necessary. */
 void etcd_note_change(struct kvs_etcd *etcd, uint64_t revision);
+
+/* -- errors: errors.c ------------------------------------------------------ */
+
+/* Translate a failed call into an error with the member's address and a code
+ * for kvd's client. Set `changes` if the call could have written, so that the
+ * code doesn't wrongly promise that nothing changed. Returns the code. */
+enum rpcrt_code etcd_fail(const struct rpcrt_call *call, bool changes,
+                          struct common_error *ret_error);
+
+/* Return true if `call` failed with RESOURCE_EXHAUSTED locally, as it does when
+ * the reply exceeds the size limit. */
+bool etcd_was_too_large(const struct rpcrt_call *call);
+
+/* Set `etcd->seems_full` if `call` failed for lack of space. */
+void etcd_note_fullness(struct kvs_etcd *etcd, const struct rpcrt_call *call);
 
 /* -- keys ------------------------------------------------------------------ */
 
@@ -238,6 +247,14 @@ const Etcdserverpb__TxnRequest *etcd_txn_request(const struct etcd_job *job);
  * `needs_precheck`. Returns NULL if out of memory. */
 const Etcdserverpb__TxnRequest *
 etcd_precheck_request(const struct etcd_job *job, const struct etcd_list *list);
+
+/* Start a transaction that changes nothing, but fails if etcd is full: it has a put
+ * in the list that never runs. `done` may be NULL. */
+void etcd_space_ask(const struct kvs_etcd *etcd, struct rpcrt_call *call,
+                    rpcrt_done_fn *done, void *arg);
+
+/* Wait for that call, and return true if etcd has space. Clears `seems_full` then. */
+bool etcd_space_take(struct kvs_etcd *etcd, struct rpcrt_call *call);
 
 /* Perform a write that isn't a transaction, synchronously. Kinds that etcd
  * can't support fail with UNIMPLEMENTED. */

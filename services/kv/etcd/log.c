@@ -36,7 +36,7 @@ mark_now(struct kvs_etcd *etcd, struct common_error *ret_error)
     enum rpcrt_code code =
         etcd_own_write(etcd, NOW_KEY, KVS_OP_PUT, false, ret_error, &done);
 
-    if (code == RPCRT_RESOURCE_EXHAUSTED) {
+    if (code != RPCRT_OK && atomic_load(&etcd->seems_full)) {
         (void)etcd_own_write(etcd, NOW_KEY, KVS_OP_DELETE, false, &ignored,
                              &done);
         code = done ? RPCRT_OK : code;

@@ -7,7 +7,12 @@
  * returned. Where these rules matter, a precheck reads the affected keys first.
  * Only etcd decides which branch runs, so a branch that breaks a rule is
  * replaced with an operation that etcd rejects.
+ *
+ * etcd's "no space" leaves a write's outcome open. So while etcd seems full, a
+ * transaction with puts asks for space first, and is refused without being sent.
+ * A wrong guess either way costs only a round trip or an unknown outcome.
  */
+#include "kv/convert/replies.h"
 #include "kv/etcd/inner.h"
 #include "kv/lease/keys.h"
 
@@ -417,9 +422,75 @@ on_txn(struct rpcrt_call *call, void *arg)
         } else {
             (void)etcd_fail(call, !kvs_plan_only_reads(&write->txn),
                             &write->error);
+            etcd_note_fullness(job->etcd, call);
         }
     }
     etcd_job_end(job);
+}
+
+/* -- a full etcd ----------------------------------------------------------- */
+
+void
+etcd_space_ask(const struct kvs_etcd *etcd, struct rpcrt_call *call,
+               rpcrt_done_fn *done, void *arg)
+{
+    Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+    Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT, *ops = &op;
+    Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
+
+    put.key = kvs_message_bytes(kvs_slice_text(etcd->prefix));
+    op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+    op.request_put = &put;
+    request.failure = &ops;
+    request.n_failure = 1;
+    etcd_txn_start(call, &request, done, arg);
+}
+
+bool
+etcd_space_take(struct kvs_etcd *etcd, struct rpcrt_call *call)
+{
+    bool has_space = etcd_txn_take(call, NULL) == RPCRT_OK;
+
+    if (has_space) {
+        atomic_store(&etcd->seems_full, false);
+    }
+    return has_space;
+}
+
+static void
+on_space(struct rpcrt_call *call, void *arg)
+{
+    struct etcd_job *job = arg;
+
+    if (etcd_space_take(job->etcd, call)) {
+        etcd_txn_start(call, job->txn, on_txn, job);
+    } else {
+        (void)etcd_fail(call, false, &job->write->error);
+        etcd_job_end(job);
+    }
+}
+
+static bool
+has_put(Etcdserverpb__RequestOp *const *ops, size_t n)
+{
+    while (n > 0 && ops[n - 1]->request_case !=
+                        ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT) {
+        n--;
+    }
+    return n > 0;
+}
+
+static void
+txn_send(struct etcd_job *job, const Etcdserverpb__TxnRequest *txn)
+{
+    job->txn = txn;
+    if (atomic_load(&job->etcd->seems_full) &&
+        (has_put(txn->success, txn->n_success) ||
+         has_put(txn->failure, txn->n_failure))) {
+        etcd_space_ask(job->etcd, job->call, on_space, job);
+    } else {
+        etcd_txn_start(job->call, txn, on_txn, job);
+    }
 }
 
 /* -- prechecks ------------------------------------------------------------- */
@@ -466,12 +537,13 @@ step(struct etcd_job *job)
     }
     request =
         list == NULL ? etcd_txn_request(job) : etcd_precheck_request(job, list);
-    if (request != NULL) {
-        etcd_txn_start(job->call, request, list == NULL ? on_txn : on_precheck,
-                       job);
-    } else {
+    if (request == NULL) {
         (void)common_error_no_memory(&job->write->error);
         etcd_job_end(job);
+    } else if (list != NULL) {
+        etcd_txn_start(job->call, request, on_precheck, job);
+    } else {
+        txn_send(job, request);
     }
 }
 

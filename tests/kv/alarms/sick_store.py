@@ -7,6 +7,7 @@ import shutil
 import signal
 
 from ground import Cluster, fill, wait_for
+from lone_etcd import Etcd
 from shop import make_tokens
 
 DISK_SIZE = "200M"
@@ -104,12 +105,7 @@ class Store:
         return {SICK: self.ground.kvd(SICK, "--map-size", "64M")}
 
     def start_etcd(self):
-        peer, client, proxied = (f"127.0.0.1:{self.ground.hold_port()}" for _ in range(3))
-        command = ["etcd", "--data-dir", "etcd.data", "--initial-cluster", f"default=http://{peer}"]
-        for flag in ("listen-peer", "initial-advertise-peer", "listen-client", "advertise-client"):
-            command += [f"--{flag}-urls", f"http://{peer if 'peer' in flag else client}"]
-        etcd = self.ground.start("etcd", command)
-        wait_for("etcd is ready", lambda: "ready to serve client" in etcd.log())
+        client, proxied = Etcd(self.ground).address, f"127.0.0.1:{self.ground.hold_port()}"
         self.start_proxy("etcd", f"tcp://{proxied}", f"tcp://{client}")
         return {
             name: self.ground.kvd(name, "--engine", "etcd", "--etcd", f"grpc://{address}")

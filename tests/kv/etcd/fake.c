@@ -32,11 +32,11 @@ header_new(struct fake *fake, struct rpcrt_ctx *ctx)
 static enum rpcrt_code
 outcome(struct fake *fake, struct rpcrt_ctx *ctx)
 {
-    const char *go_error = atomic_load(&fake->go_error);
+    const char *error = atomic_load(&fake->error);
 
     (void)atomic_fetch_add(&fake->calls, 1);
-    if (go_error != NULL) {
-        return rpcrt_ctx_fail(ctx, RPCRT_UNKNOWN, "%s", go_error);
+    if (error != NULL) {
+        return rpcrt_ctx_fail(ctx, atomic_load(&fake->code), "%s", error);
     }
     while (atomic_load(&fake->silent)) {
         enum rpcrt_code code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){10});
@@ -99,12 +99,14 @@ deleted_fill(struct fake *fake, struct rpcrt_ctx *ctx,
     (void)atomic_fetch_add(&fake->revision, 1);
 }
 
-/* Every transaction has one operation, which puts or deletes. */
+/* Every transaction has one operation, which puts or deletes, unless it asks for space. */
 static enum rpcrt_code
 txn(void *self, struct rpcrt_ctx *ctx, const Etcdserverpb__TxnRequest *request,
     Etcdserverpb__TxnResponse *reply)
 {
     struct fake *fake = self;
+    bool asks =
+        request->n_compare + request->n_success == 0 && request->n_failure == 1;
     bool puts = request->n_success == 1 &&
                 request->success[0]->request_case ==
                     ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
@@ -112,10 +114,14 @@ txn(void *self, struct rpcrt_ctx *ctx, const Etcdserverpb__TxnRequest *request,
         rpcrt_ctx_alloc(ctx, sizeof(*response));
 
     cr_assert_not_null(response);
-    cr_assert_eq(request->n_success, 1);
-    if (puts && atomic_load(&fake->full)) {
+    cr_assert(asks || request->n_success == 1);
+    fake->n_puts += puts;
+    if ((puts || asks) && atomic_load(&fake->full)) {
         return rpcrt_ctx_fail(ctx, RPCRT_RESOURCE_EXHAUSTED,
                               "etcdserver: mvcc: database space exceeded");
+    }
+    if (asks) {
+        return outcome(self, ctx);
     }
     etcdserverpb__response_op__init(response);
     if (puts) {
@@ -245,6 +251,16 @@ time_to_live(void *self, struct rpcrt_ctx *ctx,
     return RPCRT_OK;
 }
 
+static enum rpcrt_code
+status(void *self, struct rpcrt_ctx *ctx,
+       const Etcdserverpb__StatusRequest *request,
+       Etcdserverpb__StatusResponse *reply)
+{
+    (void)self, (void)request, (void)reply;
+    return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED,
+                          "etcdserver: permission denied");
+}
+
 /* -- the server ------------------------------------------------------------ */
 
 void
@@ -254,7 +270,10 @@ fake_start(struct fake *fake)
     static const struct etcd_changes_service changes = {.watch = watch};
     static const struct etcd_lease_service leases = {
         .lease_keep_alive = keep_alive, .lease_time_to_live = time_to_live};
-    const struct kvs_etcd_flags flags = {.address = fake->address,
+    static const struct etcd_maintenance_service maintenance = {.status =
+                                                                    status};
+    char members[2 * sizeof(fake->address)];
+    const struct kvs_etcd_flags flags = {.address = members,
                                          .prefix = FAKE_PREFIX};
     struct common_error error = {.text = ""};
 
@@ -265,13 +284,19 @@ fake_start(struct fake *fake)
     cr_assert_eq(etcd_serve(fake->server, &service, fake), RPCRT_OK);
     cr_assert_eq(etcd_changes_serve(fake->server, &changes, fake), RPCRT_OK);
     cr_assert_eq(etcd_lease_serve(fake->server, &leases, fake), RPCRT_OK);
+    cr_assert_eq(etcd_maintenance_serve(fake->server, &maintenance, fake),
+                 RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(fake->server, "http://127.0.0.1:0", NULL),
                  RPCRT_OK, "%s", rpcrt_last_error());
     (void)snprintf(fake->address, sizeof(fake->address), "grpc%s",
                    rpcrt_server_address(fake->server, 0) + strlen("http"));
+    (void)snprintf(members, sizeof(members), "%s%s%s", fake->address,
+                   fake->other_member != NULL ? "," : "",
+                   fake->other_member != NULL ? fake->other_member : "");
     cr_assert_eq(kvs_etcd_open(&flags, &error, &fake->engine), RPCRT_OK, "%s",
                  error.text);
     atomic_store(&fake->calls, 0);
+    atomic_store(&fake->n_puts, 0);
 }
 
 void

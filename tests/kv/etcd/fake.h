@@ -42,8 +42,11 @@ struct fake {
     atomic_uint calls;    /* that came, without the one that finds the store */
     atomic_llong asked;   /* the revision of the last Range */
     atomic_uint n_streams;
-    /* If set, Range and Txn fail with UNKNOWN and this text. */
-    const char *_Atomic go_error;
+    /* If set, Range and Txn fail with this text and code. */
+    const char *_Atomic error;
+    _Atomic enum rpcrt_code code;
+    atomic_uint n_puts;       /* that were sent to be applied */
+    const char *other_member; /* an address that the engine gets too, or NULL */
     atomic_ullong starts[FAKE_STREAMS_MAX]; /* the revisions asked for */
 
     struct rpcrt_server *server;

@@ -7,7 +7,8 @@
  *                                  prints the sum of their readings
  *
  * FLEET_AT_MS is the time for Arm. With FLEET_RELAY, each timer writes to the next
- * meter. FLEET_KEY is an idempotency key. FLEET_LEASE_MS is the server's lease.
+ * meter. FLEET_KEY is an idempotency key. FLEET_LEASE_MS is the server's lease,
+ * and FLEET_TOKEN its token for the store.
  */
 #include "actors/fleet.actor.h"
 #include "actors/fleet.client.h"
@@ -89,6 +90,7 @@ serve(const char *address, const char *store)
                                              .idle_ms = HOUR_MS};
     struct rpcrt_actors_options options = {
         .name = "fleet",
+        .store_token = getenv("FLEET_TOKEN"),
         .lease_ms = (uint32_t)number_of(getenv("FLEET_LEASE_MS")),
         .log = log_line};
     struct rpcrt_actors *actors = NULL;
