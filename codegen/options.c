@@ -12,7 +12,6 @@
 /* Field numbers from idl/rpcrt/v1/options.proto. More are in
  * wire/protobuf/descriptor.h. */
 enum { CONST_STRINGS = 58100, C_PREFIX = 58100, ACTOR = 58101, RETRY = 58101 };
-enum { ABI_VERSION = 58101 };
 enum { TOOL_NAME = 1 };
 
 /* Field numbers of pb_c_file, pb_c_msg and pb_c_field, from
@@ -75,7 +74,10 @@ options_of_file(struct pool *pool, const Google__Protobuf__FileOptions *options)
     return (struct file_options){
         .c_package = wire_text(pool, pb_c, PB_C_FILE_C_PACKAGE),
         .abi_version = (uint32_t)rpcrt__fields_number(
-            read_options(pool, options), ABI_VERSION),
+            read_options(pool, options), OPTIONS_ABI_VERSION),
+        .abi_checksum = options_is_set(pool, options, OPTIONS_ABI_CHECKSUM),
+        .abi_version_for = (uint32_t)rpcrt__fields_number(
+            read_options(pool, options), OPTIONS_ABI_VERSION_FOR),
         .no_generate = rpcrt__fields_number(pb_c, PB_C_FILE_NO_GENERATE) != 0,
         .const_strings =
             rpcrt__fields_number(pb_c, PB_C_FILE_CONST_STRINGS) != 0 ||

@@ -13,11 +13,20 @@
 #include <google/protobuf/descriptor.pb-c.h>
 #include <stdbool.h>
 
+/* Field numbers from idl/rpcrt/v1/options.proto. */
+enum {
+    OPTIONS_ABI_VERSION = 58101,
+    OPTIONS_ABI_CHECKSUM = 58102,
+    OPTIONS_ABI_VERSION_FOR = 58103
+};
+
 /* A file's options, from (pb_c_file), (rpcrt.v1.const_strings) and
- * (rpcrt.v1.abi_version). */
+ * its ABI version. */
 struct file_options {
     const char *c_package; /* NULL: use the .proto's package */
     uint32_t abi_version;
+    bool abi_checksum;
+    uint32_t abi_version_for;
     bool no_generate;
     bool const_strings;
     bool use_oneof_field_name;

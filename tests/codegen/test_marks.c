@@ -3,6 +3,9 @@
  */
 #include "codegen/plugin.h"
 
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Write x.proto into `folder`, with these options on two methods, a field and the file. */
@@ -71,6 +74,42 @@ Test(marks, set_the_abi_version)
     expect_as_edited("abi_version=7", "x.rpc.c");
 }
 
+/* Return the ABI version of x.proto with abi_checksum. */
+static unsigned long
+checksum(const char *get, const char *file, const char *parameters)
+{
+    char options[300];
+
+    (void)snprintf(options, sizeof options,
+                   "option (rpcrt.v1.abi_checksum) = true; %s", file);
+    write_proto("edited", get, "", "", options);
+    generate("edited", parameters);
+    cr_assert_eq(result.status, 0, "%s", result.text);
+    run("sed -n 's/.*_proto__abi//p' '%s/edited/x.rpc.h'", out);
+    return strtoul(result.text, NULL, 10);
+}
+
+#define SUM 2977409195
+#define TEXT_OF(number) #number
+#define HOLDS_FOR(sum)                                                         \
+    "option (rpcrt.v1.abi_version) = 7; option (rpcrt.v1.abi_version_for) "    \
+    "= " TEXT_OF(sum) ";"
+
+Test(marks, change_a_checksum_only_with_the_layout)
+{
+    cr_assert_eq(checksum("", "", ""), SUM, "%s", result.text);
+    cr_expect_eq(
+        checksum("/* a comment */", "", "comments,sensitive=a.b.M.In.pin"),
+        SUM);
+    cr_expect_neq(checksum("", "", "bytes=a.b.M.In.pin"), SUM);
+    cr_expect_eq(checksum("", "", "abi_version=4294967295"), 4294967295);
+    cr_expect_eq(checksum("", HOLDS_FOR(SUM), ""), 7);
+    cr_expect_gt(checksum("option deprecated = true;", HOLDS_FOR(SUM), ""),
+                 INT32_MAX);
+    cr_expect_neq(checksum("", "message N { bool a = 1; bytes b = 2; }", ""),
+                  checksum("", "message N { bytes b = 2; bool a = 1; }", ""));
+}
+
 Test(marks, that_match_nothing_are_errors)
 {
     static const char *const cases[][2] = {
@@ -86,6 +125,7 @@ Test(marks, that_match_nothing_are_errors)
         {"sensitive=google.protobuf.Any.value", "can't be changed"},
         {"sensitive=google.api.HttpBody.data", "can't be changed"},
         {"abi_version=1.2", "write a whole number"},
+        {"abi_version=4294967296", "below 2^32"},
         {"once=a.b.S.Put", "would run each retry"},
     };
 

@@ -251,6 +251,32 @@ a__b__c__everything__clear_class_(A__B__C__Everything *message)
     message->_class_case = A__B__C__EVERYTHING___CLASS__NOT_SET;
 }
 
+#ifndef RPCRT_NO_DEPRECATED_ACCESSORS
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+
+static inline bool
+a__b__c__everything__has_opt_old(const A__B__C__Everything *message)
+{
+    return message->_opt_old_case == A__B__C__EVERYTHING___OPT_OLD_OPT_OLD;
+}
+
+static inline void
+a__b__c__everything__set_opt_old(A__B__C__Everything *message, uint32_t value)
+{
+    message->opt_old = value;
+    message->_opt_old_case = A__B__C__EVERYTHING___OPT_OLD_OPT_OLD;
+}
+
+static inline void
+a__b__c__everything__clear_opt_old(A__B__C__Everything *message)
+{
+    message->_opt_old_case = A__B__C__EVERYTHING___OPT_OLD__NOT_SET;
+}
+
+#pragma GCC diagnostic pop
+#endif
+
 /* Names of enum values, as in the .proto; "?" for a number without one. */
 
 static inline const char *

@@ -1,0 +1,132 @@
+/*
+ * The checksum is a sum over the values in a file's descriptor, each hashed with its path.
+ * So it doesn't depend on how a compiler orders or splits options. Keep the function as it
+ * is: another one renames the symbols of every file.
+ */
+#include "checksum.h"
+
+#include "options.h"
+#include "wire/protobuf/fields.h"
+
+#include <string.h>
+
+enum { REQUEST_FILE = 15, FILE_OPTIONS = 8, FILE_SOURCE_INFO = 9 };
+#define DEPTH_MAX 100u
+/* A checksum has ten digits, unlike a version that was counted by hand. */
+#define TOP_BIT 0x80000000u
+
+static uint64_t
+mix(uint64_t hash, uint64_t value)
+{
+    hash = (hash ^ value) * 0x9e3779b97f4a7c15u + 1;
+    hash = (hash ^ hash >> 32) * 0xd6e8feb86659fd93u;
+    return hash ^ hash >> 32;
+}
+
+static uint64_t
+mix_bytes(uint64_t hash, const uint8_t *at, const uint8_t *end)
+{
+    while (at < end) {
+        hash = mix(hash, *at++);
+    }
+    return hash;
+}
+
+/* Return true for the path of the comments, or of an option that chooses the version. */
+static bool
+is_left_out(uint64_t path)
+{
+    uint64_t options = mix(0, FILE_OPTIONS);
+
+    return path == mix(0, FILE_SOURCE_INFO) ||
+           path == mix(options, OPTIONS_ABI_VERSION) ||
+           path == mix(options, OPTIONS_ABI_CHECKSUM) ||
+           path == mix(options, OPTIONS_ABI_VERSION_FOR);
+}
+
+/* Add up a message's values. `type` is NULL within options, whose known fields vary with
+ * the version of protobuf. There, whatever parses as a message counts as one. */
+static uint64_t
+sum_of(struct rpcrt__fields rest, const ProtobufCMessageDescriptor *type,
+       uint64_t parent, unsigned depth)
+{
+    struct rpcrt__wire_field field;
+    uint64_t sum = 0, previous = 0, index = 0;
+
+    for (const uint8_t *from = rest.at;
+         from < rest.end && rpcrt__fields_next(&rest, &field); from = rest.at) {
+        const ProtobufCFieldDescriptor *known =
+            type == NULL ? NULL
+                         : protobuf_c_message_descriptor_get_field(
+                               type, (unsigned)field.number);
+        bool may_nest = field.type == RPCRT__WIRE_BYTES && depth < DEPTH_MAX;
+        uint64_t path = mix(parent, field.number);
+
+        index = field.number == previous ? index + 1 : 0;
+        previous = field.number;
+        if (type != NULL && index > 0) {
+            path = mix(path, ~index);
+        }
+        if (is_left_out(path)) {
+            continue;
+        }
+        if (may_nest && known != NULL &&
+            known->type == PROTOBUF_C_TYPE_MESSAGE) {
+            bool is_options = strcmp(known->name, "options") == 0;
+
+            sum += sum_of(field.bytes, is_options ? NULL : known->descriptor,
+                          path, depth + 1);
+        } else if (may_nest && type == NULL &&
+                   field.bytes.at < field.bytes.end &&
+                   rpcrt__fields_check(field.bytes)) {
+            sum += sum_of(field.bytes, NULL, path, depth + 1);
+        } else {
+            sum += mix_bytes(path, from, rest.at);
+        }
+    }
+    return sum;
+}
+
+static uint32_t
+checksum_of(const struct file *file, struct rpcrt__fields descriptor)
+{
+    uint64_t sum = sum_of(descriptor, file->proto->base.descriptor, 0, 0);
+
+    /* The parameter bytes= changes a layout too. */
+    for (size_t i = 0; i < file->n_messages; i++) {
+        for (size_t j = 0; j < file->messages[i].n_fields; j++) {
+            sum = mix(sum, file->messages[i].fields[j].is_binary);
+        }
+    }
+    for (size_t i = 0; i < file->n_imports; i++) {
+        const struct file *import = file->imports[i].file;
+
+        if (import != NULL && import->abi_version != 0) {
+            sum = mix(sum, import->abi_version);
+        }
+    }
+    return (uint32_t)sum | TOP_BIT;
+}
+
+void
+checksum_apply(struct model *model, struct bytes request)
+{
+    struct rpcrt__fields rest = {request.data, request.data + request.size};
+    struct rpcrt__fields descriptor;
+
+    for (size_t i = 0; i < model->n_files &&
+                       rpcrt__fields_find(&rest, REQUEST_FILE, &descriptor);
+         i++) {
+        struct file *file = &model->files[i];
+        const struct file_options options =
+            options_of_file(model->pool, file->proto->options);
+
+        if (options.abi_checksum) {
+            uint32_t checksum = checksum_of(file, descriptor);
+
+            file->abi_version = checksum == options.abi_version_for
+                                    ? options.abi_version
+                                    : checksum;
+        }
+    }
+}
