@@ -1,6 +1,7 @@
 /*
  * Prints the replies of a key-value server, as text, tables or JSON.
  */
+#include "kv/v1/maintenance.pb-c.h"
 #include "kvctl/kvctl.h"
 
 #include <stdarg.h>
@@ -13,24 +14,28 @@
  * becomes "namespace". Ids are strings, because some parsers can't read 64-bit
  * numbers, and are omitted if 0. */
 static bool
-member_print(const ProtobufCFieldDescriptor *field, const void *at)
+member_print(const ProtobufCMessageDescriptor *type,
+             const ProtobufCFieldDescriptor *field, const void *at)
 {
     const ProtobufCMessage *const *message = at;
     const uint64_t *id = at;
     char text[24];
 
-    if (field->descriptor == &kv__v1__header__descriptor ||
-        field->descriptor == &kv__v1__staleness__descriptor) {
-        if (*message != NULL) {
-            output_json_members(*message, member_print);
-        }
+    if ((field->descriptor == &kv__v1__header__descriptor &&
+         strcmp(field->name, "header") == 0) ||
+        (type == &kv__v1__header__descriptor &&
+         strcmp(field->name, "stale") == 0)) {
+        output_json_members(*message, member_print);
         return true;
     }
-    if (strcmp(field->name, "name") == 0) {
+    if ((type == &kv__v1__quota__descriptor ||
+         type == &kv__v1__stored_value__descriptor) &&
+        strcmp(field->name, "name") == 0) {
         output_json_text("namespace", *(const char *const *)at);
         return true;
     }
-    if (strcmp(field->name, "id") != 0 && strcmp(field->name, "lease") != 0) {
+    if (field->type != PROTOBUF_C_TYPE_UINT64 ||
+        (strcmp(field->name, "id") != 0 && strcmp(field->name, "lease") != 0)) {
         return false;
     }
     if (*id != 0) {

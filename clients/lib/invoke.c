@@ -12,24 +12,26 @@
 #define ID_DIGITS_MIN 6u
 
 /* Return a pointer to the field `name` in a message, or NULL if the message has
- * no such field. */
+ * no plain field of that name and type. */
 static void *
-field_by_name(const ProtobufCMessage *message, const char *name)
+field_by_name(const ProtobufCMessage *message, const char *name,
+              ProtobufCType type)
 {
     const ProtobufCFieldDescriptor *field =
         protobuf_c_message_descriptor_get_field_by_name(message->descriptor,
                                                         name);
 
-    return field == NULL ? NULL : (uint8_t *)(uintptr_t)message + field->offset;
+    return field == NULL || field->type != type || field->quantifier_offset != 0
+               ? NULL
+               : (uint8_t *)(uintptr_t)message + field->offset;
 }
 
-/* Make a unary call, connecting first if necessary, and return the reply. On
- * failure, print the error, set `*ret_exit` and return NULL. */
-static const ProtobufCMessage *
-call_make(struct cli *cli, const struct rpcrt_method *method,
-          const ProtobufCMessage *request, int *ret_exit)
+const ProtobufCMessage *
+cli_call(struct cli *cli, const struct rpcrt_method *method,
+         const ProtobufCMessage *request, int *ret_exit)
 {
-    const char *const *key = field_by_name(request, "idempotency_key");
+    const char *const *key =
+        field_by_name(request, "idempotency_key", PROTOBUF_C_TYPE_STRING);
     const ProtobufCMessage *reply = NULL;
 
     if (cli->call == NULL && !cli_connect(cli, ret_exit)) {
@@ -48,7 +50,7 @@ const void *
 cli_invoke(struct cli *cli, const struct rpcrt_method *method,
            const ProtobufCMessage *request, int *ret_exit)
 {
-    const ProtobufCMessage *reply = call_make(cli, method, request, ret_exit);
+    const ProtobufCMessage *reply = cli_call(cli, method, request, ret_exit);
     const ProtobufCFieldDescriptor *first = method->reply->fields;
     const void *const *first_message;
 
@@ -90,8 +92,10 @@ cli_pages_visit(struct cli *cli, const struct rpcrt_method *method,
                 ProtobufCMessage *request, uint64_t left, cli_item_fn *fn,
                 void *arg, bool *ret_more)
 {
-    uint32_t *page_size = field_by_name(request, "page_size");
-    const char **page_token = field_by_name(request, "page_token");
+    uint32_t *page_size =
+        field_by_name(request, "page_size", PROTOBUF_C_TYPE_UINT32);
+    const char **page_token =
+        field_by_name(request, "page_token", PROTOBUF_C_TYPE_STRING);
     char token[CLI_PAGE_TOKEN_SIZE] = "";
     const char *const *next;
     const ProtobufCMessage *reply;
@@ -105,7 +109,7 @@ cli_pages_visit(struct cli *cli, const struct rpcrt_method *method,
     do {
         *page_token = token;
         *page_size = left < size_max ? (uint32_t)left : size_max;
-        reply = call_make(cli, method, request, &exit_code);
+        reply = cli_call(cli, method, request, &exit_code);
         if (reply == NULL) {
             return exit_code;
         }
@@ -113,7 +117,7 @@ cli_pages_visit(struct cli *cli, const struct rpcrt_method *method,
         if (exit_code != 0) {
             return exit_code;
         }
-        next = field_by_name(reply, "next_page_token");
+        next = field_by_name(reply, "next_page_token", PROTOBUF_C_TYPE_STRING);
         if (next == NULL || !cli_page_keep(cli, *next, token)) {
             return CLI_EXIT_FAILED;
         }
@@ -171,7 +175,7 @@ struct id_search {
 static int
 id_match(void *arg, const void *item)
 {
-    const char *const *id = field_by_name(item, "id");
+    const char *const *id = field_by_name(item, "id", PROTOBUF_C_TYPE_STRING);
     struct id_search *search = arg;
     size_t size = strlen(search->part);
 

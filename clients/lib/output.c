@@ -1,7 +1,6 @@
 #include "lib/output.h"
 #include "text/base64.h"
 #include "text/control.h"
-#include "text/enum.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -47,8 +46,8 @@ output_character_size(const uint8_t *bytes, size_t size)
                : length;
 }
 
-static bool
-is_utf8(const uint8_t *bytes, size_t size)
+bool
+output_is_utf8(const uint8_t *bytes, size_t size)
 {
     while (size > 0) {
         size_t length = output_character_size(bytes, size);
@@ -134,8 +133,8 @@ output_json_put(const char *text, size_t size)
     put_json(text, size, false);
 }
 
-static void
-json_string(const uint8_t *bytes, size_t size)
+void
+output_json_quote(const uint8_t *bytes, size_t size)
 {
     (void)putchar('"');
     put_json((const char *)bytes, size, true);
@@ -158,11 +157,18 @@ output_base64(FILE *out, const uint8_t *bytes, size_t size)
 }
 
 void
-output_json_name(const char *name)
+output_json_bytes_name(const char *name, bool is_text)
 {
-    (void)printf("%s\"%s\":", has_member ? "," : "", name);
+    (void)printf("%s\"%s%s\":", has_member ? "," : "", name,
+                 is_text ? "" : "_base64");
     has_member = true;
     has_item = false;
+}
+
+void
+output_json_name(const char *name)
+{
+    output_json_bytes_name(name, true);
 }
 
 void
@@ -186,134 +192,26 @@ output_json_bool(const char *name, bool value)
     (void)fputs(value ? "true" : "false", stdout);
 }
 
-static void
-json_bytes(const char *name, const uint8_t *bytes, size_t size)
-{
-    if (is_utf8(bytes, size)) {
-        output_json_name(name);
-        json_string(bytes, size);
-        return;
-    }
-    (void)printf("%s\"%s_base64\":", has_member ? "," : "", name);
-    has_member = true;
-    output_base64(stdout, bytes, size);
-}
-
 void
 output_json_text(const char *name, const char *text)
 {
-    json_bytes(name, (const uint8_t *)text, strlen(text));
+    const uint8_t *bytes = (const uint8_t *)text;
+    bool is_text = output_is_utf8(bytes, strlen(text));
+
+    output_json_bytes_name(name, is_text);
+    if (is_text) {
+        output_json_quote(bytes, strlen(text));
+    } else {
+        output_base64(stdout, bytes, strlen(text));
+    }
 }
 
 void
 output_json_string(const char *text)
 {
     (void)fputs(has_item ? "," : "", stdout);
-    json_string((const uint8_t *)text, strlen(text));
+    output_json_quote((const uint8_t *)text, strlen(text));
     has_item = true;
-}
-
-static void json_message(const ProtobufCMessage *message,
-                         output_member_fn *special);
-
-/* Print a non-repeated field whose value is stored at `at`. */
-static void
-json_field(const ProtobufCFieldDescriptor *field, const void *at,
-           output_member_fn *special)
-{
-    const ProtobufCBinaryData *bytes = at;
-    const ProtobufCEnumValue *value;
-
-    switch (field->type) {
-    case PROTOBUF_C_TYPE_STRING:
-        output_json_text(field->name, *(const char *const *)at);
-        break;
-    case PROTOBUF_C_TYPE_BYTES:
-        json_bytes(field->name, bytes->data, bytes->len);
-        break;
-    case PROTOBUF_C_TYPE_BOOL:
-        output_json_bool(field->name, *(const protobuf_c_boolean *)at != 0);
-        break;
-    case PROTOBUF_C_TYPE_UINT32:
-        output_json_number(field->name, *(const uint32_t *)at);
-        break;
-    case PROTOBUF_C_TYPE_UINT64:
-        output_json_number(field->name, *(const uint64_t *)at);
-        break;
-    case PROTOBUF_C_TYPE_INT64:
-        output_json_signed(field->name, *(const int64_t *)at);
-        break;
-    case PROTOBUF_C_TYPE_ENUM:
-        if (*(const int *)at != 0) {
-            value = rpcrt__enum_value(field->descriptor, *(const int *)at);
-            output_json_text(field->name, value == NULL ? "?" : value->name);
-        }
-        break;
-    case PROTOBUF_C_TYPE_MESSAGE:
-        if (*(const ProtobufCMessage *const *)at != NULL) {
-            output_json_name(field->name);
-            json_message(*(const ProtobufCMessage *const *)at, special);
-        }
-        break;
-    default: /* fields of the other types are omitted */
-        break;
-    }
-}
-
-/* Print a repeated message field as a JSON list. */
-static void
-json_list(const char *name, const ProtobufCMessage *const *items, size_t n,
-          output_member_fn *special)
-{
-    size_t i;
-
-    output_json_list_begin(name);
-    for (i = 0; i < n; i++) {
-        json_message(items[i], special);
-    }
-    output_json_list_end();
-}
-
-void
-output_json_members(const ProtobufCMessage *message, output_member_fn *special)
-{
-    const ProtobufCMessageDescriptor *type = message->descriptor;
-    const uint8_t *at = (const uint8_t *)message;
-    unsigned i;
-
-    for (i = 0; i < type->n_fields; i++) {
-        const ProtobufCFieldDescriptor *field = &type->fields[i];
-
-        if (special != NULL && special(field, at + field->offset)) {
-            continue;
-        }
-        if (field->label == PROTOBUF_C_LABEL_REPEATED) {
-            json_list(
-                field->name,
-                *(const ProtobufCMessage *const *const
-                      *)(const void *)(at + field->offset),
-                *(const size_t *)(const void *)(at + field->quantifier_offset),
-                special);
-        } else {
-            json_field(field, at + field->offset, special);
-        }
-    }
-}
-
-static void
-json_message(const ProtobufCMessage *message, output_member_fn *special)
-{
-    output_json_begin();
-    output_json_members(message, special);
-    output_json_end();
-}
-
-void
-output_json_message(const ProtobufCMessage *message)
-{
-    output_json_begin();
-    output_json_members(message, NULL);
-    output_json_end_line();
 }
 
 /* -- text ------------------------------------------------------------------ */

@@ -34,19 +34,25 @@ void output_json_text(const char *name, const char *text);
 void output_json_list_begin(const char *name);
 void output_json_list_end(void);
 /* Print a message as one line of JSON, with the field names of the .proto.
- * Absent submessages, enums with the value 0, and numbers other than uint32,
- * uint64 and int64 are omitted. Repeated fields must be messages. */
+ * Unset fields are omitted, and so is an enum of 0 unless it is optional. A map is
+ * a list of objects with a key and a value. */
 void output_json_message(const ProtobufCMessage *message);
 
 /* Print a message's fields without the enclosing braces. `special`, if not
- * NULL, is called first for each field, including those of submessages, and
+ * NULL, is called first for each value outside a list, also in submessages, and
  * returns true if it has handled the field itself. */
-typedef bool output_member_fn(const ProtobufCFieldDescriptor *field,
+typedef bool output_member_fn(const ProtobufCMessageDescriptor *type,
+                              const ProtobufCFieldDescriptor *field,
                               const void *at);
 void output_json_members(const ProtobufCMessage *message,
                          output_member_fn *special);
 /* Print a member's name. The caller prints the value next. */
 void output_json_name(const char *name);
+/* Print the name of a member with bytes, which ends in _base64 unless they are text. */
+void output_json_bytes_name(const char *name, bool is_text);
+bool output_is_utf8(const uint8_t *bytes, size_t size);
+/* Print valid UTF-8 as a quoted string. */
+void output_json_quote(const uint8_t *bytes, size_t size);
 /* Print bytes as a quoted base64 string. */
 void output_base64(FILE *out, const uint8_t *bytes, size_t size);
 /* Print a string as an item of a list. `text` must be valid UTF-8. */

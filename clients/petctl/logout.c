@@ -14,7 +14,7 @@ run(struct cli *cli)
     Petstore__V1__LogoutRequest request = PETSTORE__V1__LOGOUT_REQUEST__INIT;
     int exit_code = 0;
 
-    (void)cli_invoke(cli, PETCTL_METHOD(LOGOUT), &request.base, &exit_code);
+    (void)cli_call(cli, PETCTL_METHOD(LOGOUT), &request.base, &exit_code);
     /* The file is also deleted if the shop rejects the token, which is then
      * useless. */
     if (exit_code == 0 ||

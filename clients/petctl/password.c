@@ -20,8 +20,8 @@ run(struct cli *cli)
     }
     request.old_password = old.text;
     request.new_password = new.text;
-    if (exit_code == 0 && cli_invoke(cli, PETCTL_METHOD(CHANGE_PASSWORD),
-                                     &request.base, &exit_code) != NULL) {
+    if (exit_code == 0 && cli_call(cli, PETCTL_METHOD(CHANGE_PASSWORD),
+                                   &request.base, &exit_code) != NULL) {
         exit_code =
             cli_done(cli, "the password is changed; other sessions have ended");
     }

@@ -51,8 +51,8 @@ change(struct cli *cli, const char *pet_id, const struct cli_bytes *file)
 
     request.pet_id = pet_id;
     request.data = (ProtobufCBinaryData){file->size, file->data};
-    return cli_invoke(cli, PETCTL_METHOD(SET_PICTURE), &request.base,
-                      &exit_code) == NULL
+    return cli_call(cli, PETCTL_METHOD(SET_PICTURE), &request.base,
+                    &exit_code) == NULL
                ? exit_code
                : cli_done(cli, "%s %s", pet_id,
                           file->size > 0 ? "has a new picture"

@@ -18,8 +18,8 @@ run(struct cli *cli)
     request.user = petctl_trim(cli->argv[0]);
     request.password = password.text;
     cli->token_file = NULL;
-    if (exit_code == 0 && cli_invoke(cli, PETCTL_METHOD(REGISTER),
-                                     &request.base, &exit_code) != NULL) {
+    if (exit_code == 0 && cli_call(cli, PETCTL_METHOD(REGISTER), &request.base,
+                                   &exit_code) != NULL) {
         if (cli->json) {
             output_json_begin();
             output_json_text("user", request.user);

@@ -11,8 +11,8 @@ run(struct cli *cli)
     int exit_code = 0;
 
     request.pet_id = petctl_trim(cli->argv[0]);
-    return cli_invoke(cli, PETCTL_METHOD(REMOVE_PET), &request.base,
-                      &exit_code) == NULL
+    return cli_call(cli, PETCTL_METHOD(REMOVE_PET), &request.base,
+                    &exit_code) == NULL
                ? exit_code
                : cli_done(cli, "%s is gone", request.pet_id);
 }

@@ -16,8 +16,8 @@ run(struct cli *cli)
         return cli_usage(cli, "expected remove NAME");
     }
     request.user = petctl_trim(cli->argv[1]);
-    return cli_invoke(cli, PETCTL_METHOD(REMOVE_STAFF), &request.base,
-                      &exit_code) == NULL
+    return cli_call(cli, PETCTL_METHOD(REMOVE_STAFF), &request.base,
+                    &exit_code) == NULL
                ? exit_code
                : cli_done(cli, "%s can't log in any more", request.user);
 }

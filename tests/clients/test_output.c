@@ -3,9 +3,13 @@
  */
 #include "contract/runner.h"
 #include "lib/output.h"
+#include "support/sample.pb-c.h"
 #include "text/control.h"
 
 #include <criterion/criterion.h>
+#include <criterion/redirect.h>
+#include <rpcrt/json.h>
+#include <string.h>
 #include <unistd.h>
 
 Test(output, rows_of_a_list_are_printed_as_they_come)
@@ -70,4 +74,40 @@ Test(output, knows_the_arabic_direction_mark)
 
     cr_expect_eq(rpcrt__text_control("\xd8\x9c", &size), 0x61c);
     cr_expect_eq(size, 2);
+}
+
+/* These members are the same in protobuf's JSON and in the tools'. */
+#define SCALARS                                                                \
+    "{\"i32\":-1,\"s32\":-2,\"sf32\":-3,\"i64\":-4,\"s64\":-5,\"sf64\":-6,"    \
+    "\"u3"                                                                     \
+    "2\":7,\"f32\":8,\"u64\":18446744073709551615,\"f64\":10,\"real\":0.1,"    \
+    "\"precise\":0.30000000000000004,\"flag\":true,\"name\":\"a\","
+#define LISTS                                                                  \
+    "\"numbers\":[1,-2],\"wide\":[3,4],\"quads\":[],\"reals\":[\"NaN\",\"-In"  \
+    "finity\"],\"flags\":[false,true],\"colors\":[\"COLOR_UNSPECIFIED\","      \
+    "\"COLOR_FAR\"],\"names\":[\"b\",\"c\"],"
+
+Test(output, in_json_has_every_kind_of_field, .init = cr_redirect_stdout)
+{
+    static const char text[] =
+        SCALARS LISTS "\"data\":\"eA==\",\"blobs\":[\"eA==\",\"/"
+                      "w==\"],\"inners\":[{},{}],\"by_n"
+                      "ame\":{\"k\":{}},\"number_choice\":0}";
+    ProtobufCMessage *message;
+
+    cr_assert_eq(rpcrt_json_parse(text, strlen(text),
+                                  &sample__v1__everything__descriptor, NULL,
+                                  NULL, &message, NULL),
+                 RPCRT_OK);
+    output_json_message(message);
+    (void)fflush(stdout);
+    cr_expect_stdout_eq_str(
+        SCALARS "\"data\":\"x\"," LISTS
+                "\"blobs_base64\":[\"eA==\",\"/"
+                "w==\"],\"inners\":[{\"key\":\"\",\"value\":0"
+                "},{\"key\":\"\",\"value\":0}],\"loose\":[],\"by_name\":[{"
+                "\"key\":\"k\",\"va"
+                "lue\":{\"key\":\"\",\"value\":0}}],\"number_choice\":0}"
+                "\n");
+    protobuf_c_message_free_unpacked(message, NULL);
 }
