@@ -3,6 +3,8 @@
 #include <rpcrt/details.h>
 #include <string.h>
 
+#define SILENCE_MS 500
+
 static const struct access_row *
 row_find(const struct rpcrt_method *method, const struct access_row *rows,
          size_t n_rows)
@@ -14,18 +16,47 @@ row_find(const struct rpcrt_method *method, const struct access_row *rows,
         i++;
     }
     expect_that(i < n_rows,
-                "a row for each method in clients/contract/*/access.c",
+                "a row for each method in clients/contract/payment/access.c or "
+                "petstore/users.c",
                 "none for %s", method->path);
     return &rows[i];
 }
 
+/* Return a stream's status. One that needn't end counts as OK once it has replied, or
+ * been silent for `wait_ms`. */
 static enum rpcrt_code
-call_empty(const struct rpcrt_method *method, struct rpcrt_call *call)
+stream_try(const struct rpcrt_method *method, struct rpcrt_call *call,
+           const ProtobufCMessage *request, int wait_ms)
+{
+    bool sends = (method->flags & RPCRT_METHOD_CLIENT_STREAMING) != 0;
+
+    rpcrt_call_open(call, method, sends ? NULL : request);
+    if (sends) {
+        rpcrt_call_close_send(call);
+    }
+    if ((method->flags & RPCRT_METHOD_SERVER_STREAMING) != 0 &&
+        (rpcrt_call_wait_next(call, wait_ms) != RPCRT_OK ||
+         rpcrt_call_next(call, NULL))) {
+        rpcrt_call_cancel(call);
+        (void)!rpcrt_call_finish(call, NULL);
+        return RPCRT_OK;
+    }
+    return rpcrt_call_finish(call, NULL);
+}
+
+static enum rpcrt_code
+call_empty(const struct rpcrt_method *method, struct rpcrt_call *call,
+           bool is_allowed)
 {
     ProtobufCMessage *request = rule_alloc(method->request->sizeof_message);
     const ProtobufCMessage *reply = NULL;
 
     protobuf_c_message_init(method->request, request);
+    if ((method->flags & (RPCRT_METHOD_CLIENT_STREAMING |
+                          RPCRT_METHOD_SERVER_STREAMING)) != 0) {
+        return stream_try(method, call, request,
+                          is_allowed ? SILENCE_MS : RPCRT_FOREVER);
+    }
     return rule_record_call(call, strrchr(method->path, '/') + 1, request,
                             rpcrt_call_unary(call, method, request, &reply),
                             &reply);
@@ -47,7 +78,9 @@ static void
 row_check(const struct rpcrt_method *method, const struct access_row *row,
           const struct access_caller *caller)
 {
-    enum rpcrt_code code = call_empty(method, caller->call);
+    enum rpcrt_code code = call_empty(method, caller->call,
+                                      row->roles == ACCESS_EVERYBODY ||
+                                          (row->roles & caller->role) != 0);
     struct rpcrt_error_info info;
 
     if (code == RPCRT_UNIMPLEMENTED && row->roles != ACCESS_EVERYBODY &&
@@ -80,16 +113,28 @@ access_check(const struct rpcrt_service *service, const struct access_row *rows,
              size_t n_rows, const struct access_caller *callers,
              size_t n_callers)
 {
-    size_t i;
-    size_t j;
+    for (int is_last = 0; is_last < 2; is_last++) {
+        for (size_t i = service->n_methods; i-- > 0;) {
+            const struct rpcrt_method *method = &service->methods[i];
+            const struct access_row *row = row_find(method, rows, n_rows);
+            bool ends_session = strcmp(row->method, "Logout") == 0;
 
-    for (i = service->n_methods; i-- > 0;) {
-        const struct rpcrt_method *method = &service->methods[i];
-        const struct access_row *row = row_find(method, rows, n_rows);
-
-        for (j = 0; j < n_callers; j++) {
-            row_check(method, row, &callers[j]);
+            for (size_t j = 0; j < n_callers && ends_session == is_last; j++) {
+                row_check(method, row, &callers[j]);
+            }
         }
+    }
+}
+
+void
+access_check_served(const struct rpcrt_service *service,
+                    struct rpcrt_call *call)
+{
+    for (size_t i = 0; i < service->n_methods; i++) {
+        const struct rpcrt_method *method = &service->methods[i];
+
+        expect_that(call_empty(method, call, true) != RPCRT_UNIMPLEMENTED,
+                    "a handler for each method", "none for %s", method->path);
     }
 }
 

@@ -30,11 +30,15 @@ struct access_caller {
 
 /* Call every method as every caller, and break the rule if a status contradicts
  * `rows`. Empty requests are enough, because a server checks access before it
- * reads the request. The methods are called in reverse order, because an early
- * method (Logout) may end a session. */
+ * reads the request. Logout comes last, because it ends the session. */
 void access_check(const struct rpcrt_service *service,
                   const struct access_row *rows, size_t n_rows,
                   const struct access_caller *callers, size_t n_callers);
+
+/* Break the rule unless the server has every method, even an optional one. Pass a `call`
+ * that has no token. */
+void access_check_served(const struct rpcrt_service *service,
+                         struct rpcrt_call *call);
 
 /* Set the authorization metadata of `call` to the `i`-th malformed form of
  * `token`. Returns the form as text for the report, or NULL if `i` is past the

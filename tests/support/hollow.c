@@ -7,7 +7,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#define METHODS_MAX 40u
+#define METHODS_MAX 256u
 
 /* Give a message one of each message that it can have, but for those of a oneof, of
  * which it has the first. */

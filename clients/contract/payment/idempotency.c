@@ -107,8 +107,10 @@ changes_check(void)
             found = found || strcmp(strrchr(method->path, '/') + 1,
                                     changes[j].method) == 0;
         }
-        expect_that(found, "a try of each method that changes something",
-                    "none of %s", method->path);
+        expect_that(found,
+                    "each method to have NO_SIDE_EFFECTS, or a row in "
+                    "`changes` in clients/contract/payment/idempotency.c",
+                    "neither for %s", method->path);
     }
 }
 

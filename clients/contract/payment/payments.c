@@ -258,7 +258,8 @@ CONTRACT(no_other_step_is_taken_than_those_of_the_picture)
     /* The table omits two states: STATE_UNSPECIFIED, and EXPIRED, which takes
      * too long to reach. */
     expect_that(N_STATES + 2 == payment__v1__state__descriptor.n_values,
-                "a way to each state", "%zu ways", N_STATES);
+                "a row for each state in `states`, in " __FILE__, "%zu ways",
+                N_STATES);
     for (i = 0; i < N_STATES; i++) {
         steps_from(c, &states[i]);
     }

@@ -157,6 +157,8 @@ CONTRACT(every_reason_is_told)
     meet_at_cards(c, met);
     meet_at_payments(c, met);
     for (i = 0; i < reasons->n_values; i++) {
-        expect_that(met[i], reasons->values[i].name, "no such refusal");
+        expect_that(
+            met[i], reasons->values[i].name,
+            "no such refusal: cause one in every_reason_is_told, in " __FILE__);
     }
 }

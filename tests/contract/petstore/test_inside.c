@@ -315,9 +315,11 @@ CONTRACT(every_reason_is_told)
     meet(c, ANN, met, petstore_get_cart(shopping_as(c, ANN), &request, &reply));
     for (i = 0; i < reasons->n_values; i++) {
         /* One needs a shop with a wrong token: tests/petstore has that. */
-        expect_that(met[i] || reasons->values[i].value ==
-                                  PETSTORE__V1__REASON__PAYMENT_NOT_POSSIBLE,
-                    reasons->values[i].name, "no such refusal");
+        expect_that(
+            met[i] || reasons->values[i].value ==
+                          PETSTORE__V1__REASON__PAYMENT_NOT_POSSIBLE,
+            reasons->values[i].name,
+            "no such refusal: cause one in every_reason_is_told, in " __FILE__);
     }
 }
 
