@@ -1,129 +1,159 @@
 #!/bin/sh
-# Keep the released ABI of client libraries whose messages or services change; see idl/README.md.
-#   [SINCE=COMMIT] sh clients/frozen/freeze.sh [NAME]
-# A freeze copies the released files of idl/NAME to clients/frozen/NAME/N, where N is their
-# (rpcrt.v1.abi_version), and raises that option in idl/NAME. librpcrt-NAME then has both versions.
-# Without NAME, which is `make freeze`, it freezes the libraries whose structs or tables have changed.
+# Keep today's version of each file in idl/, so that later client libraries still have its code.
+#   [SINCE=COMMIT] sh clients/frozen/freeze.sh [--check | --remind | NAME]
+# A file's symbols end in its ABI version N, and its copy is in clients/frozen/NAME/N. The file
+# `imports` there names the folders of the copies that it imports. A copy that is neither today's
+# nor released is deleted, and listed in `dropped` if it was committed.
 #
-# The released files come from git, and a library is frozen once for each release. The lines that
-# tests/released/shapes had in that release stay, and those of today's new symbols follow them.
-# Without git, NAME freezes the working files, so run that before the edit.
+# --check fails if a copy is missing, and --remind only says so. Both read the generated headers.
+# A file without (rpcrt.v1.abi_checksum) gets that option once it has changed, or if NAME is its
+# folder. Its released text comes from git; without git, give NAME before the edit.
 set -eu
+cd "$(dirname "$0")/../.."
+build=${BUILD:-build}
+option='option (rpcrt.v1.abi_checksum) = true;'
+has_option='^[^/]*abi_checksum *) *= *true'
+# Options have no library, and librpcrt-run is never installed.
+files=$(cd idl && printf '%s\n' */*/*.proto | grep -vE '^(rpcrt|run)/')
+numbered=$(for file in $files; do grep -q "$has_option" "idl/$file" || echo "$file"; done)
 
 fail() {
     echo "freeze: $*" >&2
-    exit 2
+    exit 1
 }
 
-cd "$(dirname "$0")/../.."
-option='option (rpcrt.v1.abi_version) = '
-import='import "rpcrt/v1/options.proto";'
-shapes=tests/released/shapes
-build=${BUILD:-build}
-make="${MAKE:-make} -j$(nproc) --no-print-directory VARIANT=release"
-dir=$(mktemp -d)
-trap 'rm -rf "$dir"' EXIT
-
-# version_in ROOT: print the ABI version of ROOT/$name. A file that is newer than the last freeze may
-# lack the option.
-version_in() {
-    { echo 0 && sed -n "s/^$option\([0-9]*\);.*/\1/p" "$1/$name"/*/*.proto; } | sort -n | tail -n 1
+# is_in WORD LINES
+is_in() {
+    echo "$2" | grep -qxF "$1"
 }
 
-# shapes_in ROOT: compile the files in ROOT/$name, and print their lines for `shapes`.
-shapes_in() {
-    gen=$(mktemp -d "$dir/gen.XXXXXX")
-    "${PROTOC:-protoc}" -I"$1" -Iidl -Irpcrt/googleapis -I"${PROTO_PATH:-/usr/include}" \
-        --plugin="$build/host/protoc-gen-rpcrt" --rpcrt_out="$gen" "$1/$name"/*/*.proto &&
-        ${CC:-gcc} -w -shared -fPIC -I"$gen" -I"$build/gen" -Irpcrt/include -o "$gen/library.so" \
-            "$gen"/*/*/*.pb-c.c "$gen"/*/*/*.rpc.c -L"$build/release/lib" -lrpcrt -lrpcrt-wkt -lprotobuf-c &&
-        sh $shapes.sh "$build/release" --list "$gen/library.so"
+# run_make PATTERN WORD...: make a target for each word.
+run_make() {
+    # shellcheck disable=SC2046,SC2059 # a pattern, and several words
+    ${MAKE:-make} -s "-j$(nproc)" --no-print-directory VARIANT=release $(printf "$@")
 }
 
-# reproduces FILE: succeed if it has each of the library's released lines.
-reproduces() {
-    ! grep -qvxFf "$1" "$dir/wanted"
+# -- files with a checksum ---------------------------------------------------------
+
+# folder_of FILE: print NAME/N. FILE is relative to idl/.
+folder_of() {
+    version=$(sed -n 's/^#pragma .*_proto__abi//p' "$build/gen/${1%.proto}.rpc.h")
+    echo "${1%%/*}/${version:-0}"
 }
 
-# Put the newest files of idl/$name that reproduce its released lines into $dir/idl. The edit may
-# have been committed already.
-find_released() {
-    [ -n "$release" ] ||
-        fail "without git, the released files of idl/$name are unknown. Undo the edit, run" \
-            "'sh clients/frozen/freeze.sh $name', and edit again"
-    for commit in $(git rev-list "$release" -- "idl/$name"); do
-        rm -rf "$dir/idl"
-        git archive "$commit" "idl/$name" | tar -xC "$dir"
-        [ "$(version_in "$dir/idl")" -ge "$(version_in idl)" ] || break
-        echo "freeze: trying idl/$name of $(git rev-parse --short "$commit")"
-        ! { shapes_in "$dir/idl" >"$dir/found" && reproduces "$dir/found"; } || return 0
+# imports_of FILE: print the files of idl/ that it imports, also indirectly.
+imports_of() {
+    tr ' ' '\n' <"$build/gen/${1%.proto}.inputs" | sed -n 's|.*:idl/||p' | grep -vx -e 'rpcrt/.*' -e "$1" || :
+}
+
+unfrozen() {
+    for file in $files; do
+        is_in "$file" "$numbered" || [ ! -e "$build/gen/${file%.proto}.rpc.h" ] ||
+            [ -e "clients/frozen/$(folder_of "$file")/$file" ] || echo "$file"
     done
-    fail "no commit has files in idl/$name that reproduce the released lines of $shapes." \
-        "In a shallow clone, run 'git fetch --unshallow'"
 }
 
-# freeze ROOT: freeze the files in ROOT/$name.
-freeze() {
-    version=$(version_in idl)
-    frozen=clients/frozen/$name/$version
-    [ ! -e "$frozen" ] || fail "$frozen exists: idl/$name must have a higher abi_version"
-    for file in "idl/$name"/*/*.proto; do
-        grep -qF "$import" "$file" || fail "$file: add the line $import"
+copy_unfrozen() {
+    for file in $(unfrozen); do
+        folder=clients/frozen/$(folder_of "$file")
+        imports=$(for import in $(imports_of "$file"); do folder_of "$import"; done)
+        install -D -m 644 "idl/$file" "$folder/$file"
+        # A numbered folder also has older versions of other files, so it must come last.
+        [ -z "$imports" ] || echo "$imports" | sort -u | sort -t / -k 2 -rn >"$folder/imports"
+        echo "freeze: commit $folder"
     done
-    mkdir -p "$frozen"
-    cp -R "$1/$name" "$frozen"
+}
 
-    line="$option$((version + 1));"
-    for file in "idl/$name"/*/*.proto; do
-        if grep -q "^$option" "$file"; then
-            sed -i "s/^${option}[0-9]*;/$line/" "$file"
-        else
-            # Put the option after the file's other options. Buf sorts options by number and protoc
-            # doesn't, and both should generate equal descriptors.
-            sed -i "$(grep -nE '^(import |option .*;\s*$)' "$file" | sed -n '$s/:.*//p')a $line" "$file"
+drop_unreleased() {
+    current=$(for file in $files; do folder_of "$file"; done)
+    for folder in clients/frozen/*/??????????; do
+        if [ -d "$folder" ] && ! is_in "${folder#*/*/}" "$current" && [ -z "$(git ls-tree "$release" "$folder")" ]; then
+            [ -z "$(git rev-list -1 --all -- "$folder")" ] || echo "${folder#*/*/}" >>clients/frozen/dropped
+            rm -r "$folder"
+            echo "freeze: dropped $folder, which $(git log -1 --format='the last release, %h,' "$release") doesn't have"
         fi
     done
-    echo "freeze: $frozen has the released files, and idl/$name has abi_version $((version + 1))"
 }
 
-names=$(sh $shapes.sh . --names)
-name=${1:-}
-[ $# -eq 0 ] || { [ $# -eq 1 ] && echo "$names" | grep -qxF "$name"; } ||
-    fail "name one of these folders of idl/: $(echo "$names" | xargs)"
-release=$(sh tests/released/last.sh)
-if [ -n "$release" ]; then
-    echo "freeze: the last release is $(git log -1 --format='%h, "%s"' "$release")"
-    git show "$release:$shapes" >"$dir/released"
-elif [ $# -eq 0 ]; then
-    cp $shapes "$dir/released"
-else
-    freeze idl
-    echo "freeze: edit idl/$name, and then run 'make freeze'"
-    exit
-fi
+# -- files with a version that was counted by hand ---------------------------------
 
-/usr/bin/python3 -B tests/released/idl.py
-$make "$build/release/lib/librpcrt.so" "$build/release/lib/librpcrt-wkt.a"
-for name in ${1:-$names}; do
-    shapes_in idl >"$dir/today"
-    # A freeze renames all symbols, so after one none of them has a released line.
-    awk 'FILENAME == ARGV[1] { today[$1]; next } $1 in today' "$dir/today" "$dir/released" >"$dir/wanted"
-    if [ ! -s "$dir/wanted" ]; then
-        echo "freeze: idl/$name needs no freeze, because its abi_version $(version_in idl) isn't released"
-    elif [ $# -eq 1 ] || ! reproduces "$dir/today"; then
-        find_released
-        freeze "$dir/idl"
+# shapes_hold [--all]
+shapes_hold() {
+    # shellcheck disable=SC2046 # several words
+    run_make "$build/release/lib/librpcrt-%s.so " $(echo "$files" | cut -d / -f 1 | uniq) || exit
+    sh tests/released/shapes.sh "$build/release" "$@"
+}
+
+# keep_numbered ROOT FILE: copy it into the folder of its library's version, unless git has that
+# copy. The file's own version may be lower.
+keep_numbered() {
+    version=$(sed -n 's/^option .*abi_version) *= *\([0-9]*\).*/\1/p' "$1/${2%%/*}"/*/*.proto | sort -n | tail -n 1)
+    copy=clients/frozen/${2%%/*}/${version:-0}/$2
+    if [ -z "$release" ] || [ -z "$(git ls-files "$copy")" ]; then
+        install -D -m 644 "$1/$2" "$copy"
+        has_copied=yes
+        echo "freeze: commit $copy"
     fi
-done
-
-# shellcheck disable=SC2046,SC2086 # several words
-$make $(printf "$build/release/lib/librpcrt-%s.so\n" $names)
-cp $shapes "$dir/before"
-cp "$dir/released" $shapes
-sh $shapes.sh "$build/release" --add >"$dir/faults" || {
-    cp "$dir/before" $shapes
-    fail "$(sed '$d' "$dir/faults")
-Released programs need these symbols. Undo what has renamed them, such as a new c_prefix"
 }
-grep -vxFf $shapes "$dir/before" | sed 's/ .*//; s/^/freeze: not released, so replaced: /'
-echo "freeze: $shapes has $(($(wc -l <$shapes) - $(wc -l <"$dir/released"))) lines more than the release"
+
+# convert PREFIX: give the option to the files whose names begin like that.
+convert() {
+    for file in $(echo "$numbered" | grep "^$1"); do
+        [ -n "$release" ] || keep_numbered idl "$file"
+        grep -qF '"rpcrt/v1/options.proto"' "idl/$file" || printf '\nimport "rpcrt/v1/options.proto";' >>"idl/$file"
+        printf '\n%s\n' "$option" >>"idl/$file"
+        numbered=$(echo "$numbered" | grep -vxF "$file" || :)
+        echo "freeze: idl/$file now has: $option"
+    done
+}
+
+# Succeed if a file without the option is new or has changed, or a copy will import it.
+numbered_need_copies() {
+    shapes_hold --all >/dev/null || return 0
+    for file in $(unfrozen); do imports_of "$file"; done | grep -qxF "$numbered"
+}
+
+# Copy the released files that have got the option since.
+keep_released() {
+    converted=$(git grep -L "$has_option" "$release" -- idl | sed 's|^[^/]*/||' | grep -xF "$files" |
+        grep -vxF "$numbered" || :)
+    [ -n "$converted" ] || return 0
+    dir=$(mktemp -d)
+    trap 'rm -rf "$dir"' EXIT
+    git archive "$release:idl" | tar -xC "$dir"
+    for file in $converted; do
+        keep_numbered "$dir" "$file"
+    done
+    [ -z "${has_copied:-}" ] || shapes_hold ||
+        fail "the files of $release lack these symbols. Name the last release with SINCE=COMMIT"
+}
+
+# -- main --------------------------------------------------------------------------
+
+case ${1:-} in
+--check | --remind)
+    missing=$(unfrozen | sed 's|^|idl/|' | xargs)
+    [ -z "$missing" ] || echo "freeze: run 'make freeze' before you release $missing" >&2
+    [ -z "$numbered" ] || echo "freeze: edits of $(echo "$numbered" | sed 's|^|idl/|' | xargs) break compiled" \
+        "programs until 'make freeze'; add: $option" >&2
+    [ -z "$missing" ] || [ "$1" = --remind ]
+    exit
+    ;;
+?*) echo "$files" | grep -q "^$1/" || fail "idl/$1 has no client library" ;;
+esac
+
+release=$(sh tests/released/last.sh)
+sh tests/released/kept.sh
+/usr/bin/python3 -B tests/released/idl.py
+if [ $# -gt 0 ]; then
+    convert "$1/"
+elif [ -n "$numbered" ] && numbered_need_copies; then
+    [ -n "$release" ] || shapes_hold || fail "without git, the released files are unknown." \
+        "Undo the edit, run 'sh clients/frozen/freeze.sh NAME' for its folder, and edit again"
+    convert ''
+fi
+[ -z "$release" ] || keep_released
+# shellcheck disable=SC2046 # several words
+run_make "$build/gen/%s.rpc.h " $(echo "$files" | sed 's/\.proto$//')
+copy_unfrozen
+[ -z "$release" ] || drop_unreleased

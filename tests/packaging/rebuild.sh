@@ -144,12 +144,6 @@ rm services/kv/gone.c
 settles build/gen/kv/v1/kv.pb-c.h build/gen/kv/v1/lease.pb-c.h
 ! ls build/gen/kv/v1/inner.*.h 2>/dev/null || fail 'make install would install these files'
 
-claim="an import of another service's file"
-proto outer 'import "payment/v1/payment.proto";'
-! make build/release/lib/librpcrt-kv.so >log 2>&1 || fail 'it is accepted'
-grep -q '^idl/kv/v1/outer.proto:3:import' log || fail 'its line is not named'
-rm idl/kv/v1/outer.proto
-
 # Put a marker into a message that librpcrt contains.
 claim='another NNG_SOURCE'
 cp -R build/nng-src/tree patched

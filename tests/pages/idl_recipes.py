@@ -2,62 +2,51 @@
 
     python3 tests/pages/idl_recipes.py
 
-The copy is a new git repository, whose main branch is the release. A command must print the lines
-that the page shows below it. Then this tries what the page only says: the corner cases of a freeze,
-and each kind of incompatible edit.
+A command must print the lines that the page shows below it. Another branch gives each service a field
+of every kind and a streaming method. After their merge, all of `make test` and the linters must pass,
+and released programs must still run.
 """
 import contextlib
-import os
 import re
 import shlex
 import subprocess
-import sys
-import tempfile
 import time
-from collections.abc import Iterator
 from pathlib import Path
 
-SHOP = Path('idl/petstore/v1/petstore.proto')
-SHAPES = Path('tests/released/shapes')
-# A text of the shop's interface, its replacement, and the complaint.
-BREAKS = [
-    ('price_min = 2', 'lowest = 2', 'ListPetsRequest.price_min was removed or renamed'),
-    ('price_min = 2', 'price_min = 2 [json_name = "from"]', 'name in JSON from priceMin to from'),
-    ('PetStatus status = 6', 'string status = 6', 'type from petstore.v1.PetStatus to string'),
-    ('PetStatus status = 6', 'repeated PetStatus status = 6', 'to repeated petstore.v1.PetStatus'),
-    ('PetStatus status = 6;', 'oneof state { PetStatus status = 6; }', 'oneof from none to state'),
-    (' AVAILABLE = 1', ' AVAILABLE = 9', 'PetStatus.AVAILABLE has changed its number from 1 to 9'),
-    ('rpc GetPet(', 'rpc ReadPet(', 'the method petstore.v1.Petstore.GetPet was removed'),
-    ('returns (GetPetReply)', 'returns (stream GetPetReply)', 'to stream petstore.v1.GetPetReply'),
-    # The stored descriptors are older than this field.
-    ('age_months = 20', 'age_months = 200', 'Pet.age_months has changed its number'),
-]
+from idl_tree import SHOP, Program, add, commit, copied_tree, edited, replace, run, write
 
+TYPES = ('double float int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string bytes'
+         ' Mood Extra google.protobuf.Timestamp').split()
+KINDS = [*(f'{label}{kind}' for label in ('', 'optional ', 'repeated ') for kind in TYPES),
+         'map<string, string>', 'map<int32, Extra>']
+FIELDS = ' '.join([*(f'{kind} extra_{n} = {n};' for n, kind in enumerate(KINDS, 500)),
+                   'oneof extra { string extra_text = 600; int32 extra_number = 601; Extra extra_more = 602; }'])
+# For each service: its table, the messages that grow, a handler's guard, and its file of access rows with a role.
+SERVICES = {
+    'kv': ('api/kv.c', 'KeyValue Header PutRequest',
+           'kvs_auth_check(&((struct kvs_service *)self)->auth, ctx, KVS_MAY_READ, &(struct kvs_slice){0})', None),
+    'payment': ('handlers.c', 'PaymentRecord AuthorizeRequest',
+                'pay_call_serve(&(struct pay_call){0}, self, ctx, PAY_MERCHANT, NULL, NULL, NULL)',
+                ('access.c', 'MERCHANTS')),
+    'petstore': ('handlers.c', 'Pet Order ListPetsRequest RegisterReply',
+                 'shop_cart_get(self, ctx, NULL, &(Petstore__V1__GetCartReply)PETSTORE__V1__GET_CART_REPLY__INIT)',
+                 ('users.c', 'ALL')),
+}
+# It stays silent until its client leaves.
+HANDLER = '''static enum rpcrt_code
+follow(void *self, struct rpcrt_ctx *ctx, const %s__V1__Extra *request)
+{
+    enum rpcrt_code code = %s;
 
-def run(command: str, *expected: str, fails: bool = False) -> str:
-    before = os.times()
-    result = subprocess.run(command, shell=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                            check=False)
-    after, output = os.times(), result.stdout
-    print(f'{after.elapsed - before.elapsed:4.0f} s, {sum(after[2:4]) - sum(before[2:4]):4.0f} s of CPU,'
-          f' {output.count("  GEN "):2} generated, {output.count("  CC "):3} compiled: {command}', flush=True)
-    if (result.returncode != 0) != fails or not all(line in output for line in expected):
-        sys.exit(f'{output}idl_recipes.py: {command}: ended with {result.returncode}; expected {expected}')
-    return output
+    (void)request;
+    while (code == RPCRT_OK) {
+        code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){1000});
+    }
+    return code;
+}
 
-
-def replace(path: Path, old: str, new: str) -> None:
-    text = path.read_text()
-    assert text.count(old) == 1, f'update idl/README.md or this script: {path} has this {text.count(old)} times: {old}'
-    path.write_text(text.replace(old, new))
-
-
-@contextlib.contextmanager
-def edited(old: str, new: str) -> Iterator[None]:
-    text = SHOP.read_text()
-    replace(SHOP, old, new)
-    yield
-    SHOP.write_text(text)
+'''
+CHANGED_C = 'git diff --name-only $(git rev-list --max-parents=0 HEAD) -- "*.[ch]" | xargs'
 
 
 def apply(diff: str) -> None:
@@ -93,78 +82,75 @@ def follow(page: str) -> None:
         if language == 'diff':
             apply(text)
         elif language:
-            Path(name).parent.mkdir(parents=True, exist_ok=True)
-            Path(name).write_text(text)
+            write(name, text)
         else:
             type_session(text)
 
 
-def check_service() -> None:
-    for file in 'idl/shipping/v1/shipping.proto', 'services/shipping/handlers.c':
-        run(f'sh tests/runner/quick.sh --suites {file}', 'contract-shipping')
-    run('make format-check LINT_ONLY="$(git status -su | cut -c 4- | xargs)" && sh tests/lint/links.sh')
-    Path('services/shipping/README.md').write_text('# Shipping\n\nParcels go by bicycle.\n')
-    run('make install PREFIX=$PWD/build/usr && cat build/usr/share/man/man8/shippingd.8', 'by bicycle')
-    run('cc -o build/quote build/quote.c'
-        ' $(PKG_CONFIG_PATH=build/usr/lib/pkgconfig pkg-config --cflags --libs rpcrt-shipping)')
+def grow_services() -> None:
+    replace(Path('services/payment/handlers.c'), '#include "payment/handlers.h"\n',
+            '#include "payment/handlers.h"\n#include "payment/call.h"\n')
+    for name, (file, messages, guard, access) in SERVICES.items():
+        proto, options = Path(f'idl/{name}/v1/{name}.proto'), 'import "rpcrt/v1/options.proto";\n'
+        replace(proto, options, f'import "google/protobuf/timestamp.proto";\n{options}'
+                'enum Mood { MOOD_UNSPECIFIED = 0; }\nmessage Extra { Extra next = 1; }\n')
+        for message in messages.split():
+            add(proto, message, f'Extra extra_first = 499; {FIELDS}')
+        add(proto, name.title(), 'rpc Follow(Extra) returns (stream Extra) { option idempotency_level = NO_SIDE_EFFECTS; }')
+        table = f'static const struct {name}_service handlers = {{\n'
+        replace(Path('services', name, file), table, f'{HANDLER % (name.title(), guard)}{table}    .follow = follow,\n')
+        if access:
+            replace(Path('clients/contract', name, access[0]), 'access_row rows[] = {\n',
+                    f'access_row rows[] = {{\n    {{"Follow", {access[1]} | ACCESS_OPTIONAL}},\n')
+    for field in 'bool with_unavailable = 5', 'optional string description = 5':
+        replace(SHOP, field, f'{field} [deprecated = true]')
+    run(f'clang-format-14 -i $({CHANGED_C})')
 
 
-def frozen() -> list[Path]:
-    return sorted(Path('clients/frozen/petstore').iterdir(), key=lambda folder: int(folder.name))
-
-
-def check_freezes() -> None:
-    """Edit again before the release, and after it."""
-    versions = frozen()
-    run('git add -A && git commit -qm recipes')
-    replace(SHOP, 'age_months = 20;', 'age_months = 20; uint32 legs = 21;')
-    run('make freeze', 'idl/petstore needs no freeze')
-    assert frozen() == versions
-    assert SHAPES.read_text().startswith(run(f'git show main:{SHAPES}')) and ' legs=21' in SHAPES.read_text()
-
-    run('git commit -qam legs && git checkout -qB main')
-    released = SHOP.read_text()
-    replace(SHOP, 'legs = 21;', 'legs = 21; uint32 wings = 22;')
-    run('git commit -qam wings')
-    run('mv .git build/git && make freeze', 'without git', fails=True)
-    run('mv build/git .git && git rev-parse HEAD >.git/shallow && make freeze', 'no commit has', fails=True)
-    assert run('rm .git/shallow && git status -s') == ''
-    run('make freeze')
-    assert frozen()[:-1] == versions
-    assert (frozen()[-1] / SHOP.relative_to('idl')).read_text() == released
-
-
-def check_breaks() -> None:
-    for old, new, complaint in BREAKS:
-        with edited(old, new):
-            run('sh clients/frozen/freeze.sh petstore', complaint, fails=True)
-    with edited(*BREAKS[0][:2]):
-        run('make quick', BREAKS[0][2], fails=True)
-
-    # A break that was committed is still one, and undoing it is none.
-    run('git add -A && git commit -qm frozen')
-    with edited('wings = 22', 'wings = 23'):
-        run('git commit -qam break && make test ONLY=released-idl', 'Pet.wings has changed', fails=True)
-    run('make test ONLY=released-idl')
-    with edited('c_prefix) = "petstore"', 'c_prefix) = "pets"'):
-        run('make freeze', 'such as a new c_prefix', fails=True)
-    run(f'git diff --exit-code {SHAPES}')
+def check_installation() -> None:
+    """The new service has a manual page, and its library brings the one whose messages it imports."""
+    write('services/shipping/README.md', '# Shipping\n\nParcels go by bicycle.\n')
+    run('make install PREFIX=$PWD/build/usr && cat build/usr/share/man/man8/shippingd.8 && rm services/shipping/README.md',
+        'by bicycle', "run 'make freeze'")
+    write('build/user/main.c', '#include <shipping/v1/shipping.client.h>\nint main(void) { return'
+          ' shipping__v1__quote_reply__descriptor.fields[1].descriptor != &petstore__v1__money__descriptor; }\n')
+    run('cd build/user && cc main.c $(PKG_CONFIG_PATH=../usr/lib/pkgconfig pkg-config --cflags --libs rpcrt-shipping)'
+        ' && LD_LIBRARY_PATH=../usr/lib ./a.out')
+    write('build/user/CMakeLists.txt', 'cmake_minimum_required(VERSION 3.20)\nproject(user C)\nfind_package(rpcrt REQUIRED)\n'
+          'add_executable(main main.c)\ntarget_link_libraries(main rpcrt::shipping)\n')
+    for static in 'ON', 'OFF':
+        run(f'cd build/user && cmake -B {static} -DCMAKE_PREFIX_PATH=$PWD/../usr -Drpcrt_USE_STATIC_LIBS={static}'
+            f' && cmake --build {static} && LD_LIBRARY_PATH=../usr/lib {static}/main')
 
 
 def main() -> None:
-    with tempfile.TemporaryDirectory() as folder:
-        run(f'sh tests/runner/copy.sh {folder}')
-        os.chdir(folder)
-        for name in 'BUILD', 'VARIANT', 'O', 'SINCE', 'MATRIX', 'ALL', 'WIDE':
-            os.environ.pop(name, None)
-        os.environ.update(PACKAGES='no', WERROR='1', GIT_CONFIG_GLOBAL=os.devnull)
-        run('git init -qb main && git config user.name test && git config user.email test@example.org')
-        run('git add -A && git commit -qm release && git checkout -qb edit')
+    with copied_tree():
         run('make -j$(nproc) build-all build/release/tests/contract-petstore build/release/tests/contract-payment')
+        released = [Program('petstore', 'Pet'), Program('kv', 'Header')]
         follow(Path('idl/README.md').read_text())
-        check_service()
-        check_freezes()
-        check_breaks()
+        for file in 'idl/shipping/v1/shipping.proto', 'services/shipping/handlers.c':
+            run(f'sh tests/runner/quick.sh --suites {file}', 'contract-shipping')
+        with edited(Path('services/payment/handlers.c'), '.get_name = pay_get_name,', ''):
+            run("make test ONLY=contract-payment TEST='*/every_method_has*'", 'Payment/GetName', fails=True)
+        commit()
+        released += [Program('petstore', 'Pet')]
+
+        run('git branch -f main && git checkout -qb other HEAD~')
+        grow_services()
+        run('make freeze')
+        commit()
+        run('git merge --no-edit main')
+        shipping = Path('idl/shipping/v1/shipping.proto')
+        replace(shipping, 'import ', 'import "petstore/v1/petstore.proto";\nimport ')
+        add(shipping, 'QuoteReply', 'petstore.v1.Money price = 2;')
+        assert run('make test').count("'make freeze'") == 1
+        check_installation()
+        run('make quick', "run 'make freeze'", fails=True)
+        assert '  CC ' not in run('make freeze')
+        run(f'make -j$(nproc) format-check layers tidy DEPTH=none LINT_ONLY="$({CHANGED_C})" && sh tests/lint/links.sh')
+        run('make test ONLY=frozen')
+        for program in released:
+            program.check()
 
 
 if __name__ == '__main__':

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Requests can grow. In a copy of idl/, which has no git, this freezes and edits the store's files
+# Requests can grow. In a copy of idl/, this edits the store's files
 # twice, and builds librpcrt-kv with the Makefile. Code that was compiled for any of the three
 # versions then calls and serves the others.
 #   [UNDER="valgrind -q --error-exitcode=1"] sh tests/released/frozen.sh BUILD
@@ -14,7 +14,7 @@ dir=$(mktemp -d)
 what=
 trap '[ $? -eq 0 ] || echo "frozen: failed: $what" >&2; rm -rf "$dir"' EXIT
 cd "$dir"
-cc="${CC:-gcc} -std=c11 -Wall -Wextra -Wpedantic -Werror -fno-pie -no-pie"
+cc="${CC:-gcc} -std=c11 -Wall -Wextra -Wpedantic -Werror -DPROTOBUF_C__NO_DEPRECATED -fno-pie -no-pie"
 
 step() {
     what=$1
@@ -187,7 +187,7 @@ link() {
     shift 2
     # shellcheck disable=SC2086 # several words
     $cc $names -I"$top/rpcrt/include" -o program main.c $objects "$@" \
-        -L"$build/release/lib" -lrpcrt -lprotobuf-c
+        -L"$build/release/lib" -lrpcrt -lrpcrt-wkt -lprotobuf-c
 }
 
 # Run the program with the grown library: expect OUTPUT
@@ -222,13 +222,12 @@ link old old -L"$build/release/lib" -lrpcrt-kv
 readelf -rW program | grep -q 'COPY.*kv__v1__txn_request__descriptor'
 
 step 'requests, nested messages and a reply get a field'
-sh tree/clients/frozen/freeze.sh kv >/dev/null
 sed -i -E 's/^message (TxnRequest|PutRequest|Compare|Header) \{/&\n  string added = 100;/' $proto
 make_in_copy build/gen/kv/v1/kv.server.c
 side new tree/build/gen -I"$top/rpcrt/include" -DGROWN
 
 step 'in the next release, a message gets another field and the service a method'
-sh tree/clients/frozen/freeze.sh kv >/dev/null
+install -D $proto "tree/clients/frozen/kv/$(sed -n 's/.*_proto__abi//p' tree/build/gen/kv/v1/kv.rpc.h)/kv/v1/kv.proto"
 sed -i 's/^message PutRequest {/&\n  bytes more = 101;/
     s/^service Kv {/&\n  rpc Other(PutRequest) returns (PutReply);/' $proto
 make_in_copy build/release/lib/librpcrt-kv.so build/release/lib/librpcrt-kv.a

@@ -4,8 +4,8 @@
 
 Each released message, field, enum value and method must still exist, with the same number, type
 and name in JSON. The reference is COMMIT/idl.binpb.gz beside this script. To guard what was added
-later, idl/ is also compared with the frozen files, and in git with the last release (last.sh) and
-the last freeze before it.
+later, idl/ is also compared with the released copies in clients/frozen, and in git with the last
+release (last.sh) and the last change of `shapes` before it.
 """
 import gzip
 import os
@@ -17,9 +17,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from google.protobuf import descriptor_pb2  # type: ignore[import]
+from google.protobuf import descriptor_pb2, unknown_fields  # type: ignore[import]
 
 Field = descriptor_pb2.FieldDescriptorProto
+C_PREFIX = 58100
+FROZEN = Path('clients/frozen')
 ADVICE = {
     'field': 'Keep it as it was, mark it [deprecated = true], and add a field with a new number.',
     'enum value': 'Keep it as it was, and add a value with a new number.',
@@ -64,11 +66,16 @@ def types(scope: str, messages: Iterable[Any], enums: Iterable[Any]) -> Iterator
             yield Item('enum value', f'{scope}.{enum.name}.{value.name}', {'number': value.number})
 
 
+def c_prefix(service: Any) -> str:
+    given = [it.data for it in unknown_fields.UnknownFieldSet(service.options) if it.field_number == C_PREFIX]
+    return str(given[-1].decode()) if given else 'none'
+
+
 def declarations(file: Any) -> Iterator[Item]:
     yield from types(file.package, file.message_type, file.enum_type)
     yield from fields(file.package, file.extension)
     for service in file.service:
-        yield Item('service', f'{file.package}.{service.name}', {})
+        yield Item('service', f'{file.package}.{service.name}', {'c_prefix': c_prefix(service)})
         for method in service.method:
             yield Item('method', f'{file.package}.{service.name}.{method.name}', {
                 'request': 'stream ' * method.client_streaming + method.input_type[1:],
@@ -92,8 +99,10 @@ def run(*command: str | Path, stdin: bytes = b'') -> bytes:
 
 
 def compile_folder(folder: Path) -> Schema:
+    imports = (folder / 'imports').read_text().split() if (folder / 'imports').exists() else []
     with tempfile.NamedTemporaryFile() as output:
-        run(os.environ.get('PROTOC') or 'protoc', f'-I{folder}', '-Iidl', '-Irpcrt/googleapis',
+        run(os.environ.get('PROTOC') or 'protoc', f'-I{folder}', *(f'-I{FROZEN / name}' for name in imports),
+            '-Iidl', '-Irpcrt/googleapis',
             f'-I{os.environ.get("PROTO_PATH") or "/usr/include"}',
             '-o', output.name, *sorted(folder.rglob('*.proto')))
         return parse(output.read())
@@ -106,7 +115,11 @@ def releases() -> Iterator[Schema]:
             with tempfile.TemporaryDirectory() as folder:
                 run('tar', '-xC', folder, stdin=run('git', 'archive', f'{commit}:idl'))
                 yield compile_folder(Path(folder))
-    yield from map(compile_folder, sorted(Path('clients/frozen').glob('*/[0-9]*'), key=lambda path: -int(path.name)))
+    copies = sorted(FROZEN.glob('*/[0-9]*'), key=lambda path: -int(path.name))
+    if last and copies:
+        released = run('git', 'ls-tree', '--name-only', last, *copies).decode().split()
+        copies = [copy for copy in copies if str(copy) in released]
+    yield from map(compile_folder, copies)
     for stored in Path('tests/released').glob('*/idl.binpb.gz'):
         yield parse(gzip.decompress(stored.read_bytes()))
 

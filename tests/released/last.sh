@@ -10,8 +10,10 @@ if [ -n "${SINCE:-}" ]; then
     git rev-parse -q --verify "$SINCE^{commit}" || { echo "SINCE=$SINCE: there is no such commit" >&2 && exit 2; }
     exit
 fi
-# A fork has several remotes, and some may be behind.
+# A fork has several remotes, and some may be behind. An unfinished merge has two heads.
 for branches in "$(git for-each-ref --format='%(refname)' 'refs/remotes/*/main')" main HEAD; do
     # shellcheck disable=SC2086 # several words
-    ! git merge-base HEAD $branches 2>/dev/null || break
+    shared=$(for head in HEAD MERGE_HEAD; do git merge-base $head $branches 2>/dev/null || :; done)
+    # shellcheck disable=SC2086 # several words
+    [ -z "$shared" ] || { git merge-base --independent $shared | head -n 1 && break; }
 done

@@ -1,11 +1,10 @@
 #!/bin/sh
 # No message struct or method table of a client library changes under a released symbol. A program
 # has the layout compiled in, while the library reads and writes by the descriptor.
-#   sh tests/released/shapes.sh OUTPUT [--add | --list LIBRARY | --names]
+#   sh tests/released/shapes.sh OUTPUT [--all]
 # OUTPUT is build/release. The file `shapes` beside this script has a line for each descriptor and
-# method table. A symbol without a line fails too, since nothing would guard it after its release.
-# --add appends those lines, and never changes one. For freeze.sh, --list prints a library's lines,
-# and --names the folders of idl/ that are checked.
+# method table whose version was counted by hand. A version that is a checksum needs only its copy
+# in clients/frozen. With --all, a symbol that has no line, copy or checksum fails too.
 set -eu
 
 output=$(cd "$1" && pwd)
@@ -13,7 +12,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 kept=$top/tests/released/shapes
 # Options have no library, and librpcrt-run is never installed.
 names=$(cd "$top/idl" && printf '%s\n' */*/*.proto | cut -d / -f 1 | sort -u | grep -vxE 'rpcrt|run')
-[ "${2:-}" != --names ] || { echo "$names" && exit; }
+sh "$top/tests/released/kept.sh"
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
@@ -92,25 +91,15 @@ main(int argc, char **argv)
 C
 ${CC:-gcc} -std=c11 -I"$top/rpcrt/include" -o "$dir/list" "$dir/list.c" -ldl
 
-# list LIBRARY
-list() {
-    nm -D --defined-only "$1" | awk '$2 ~ /[DR]/ { sub(/@.*/, "", $3); print $3 }' |
-        grep -E '(__descriptor|_rpc)(__abi[0-9]+)?$' | LC_ALL=C sort |
-        LD_LIBRARY_PATH=$output/lib "$dir/list" "$1"
-}
-if [ "${2:-}" = --list ]; then
-    list "$3"
-    exit
-fi
 for name in $names; do
-    list "$output/lib/librpcrt-$name.so"
+    library=$output/lib/librpcrt-$name.so
+    nm -D --defined-only "$library" | awk '$2 ~ /[DR]/ { sub(/@.*/, "", $3); print $3 }' |
+        grep -E '(__descriptor|_rpc)(__abi[0-9]{1,9})?$' | LC_ALL=C sort |
+        LD_LIBRARY_PATH=$output/lib "$dir/list" "$library"
 done >"$dir/today"
+nm --defined-only "$output"/obj/gen/frozen/*/*/*/*/*.o | awk '{ print $3 }' >"$dir/copied"
 
-if [ "${2:-}" = --add ]; then
-    awk 'FILENAME == ARGV[1] { kept[$1]; next } !($1 in kept)' "$kept" "$dir/today" >"$dir/new"
-    cat "$dir/new" >>"$kept"
-fi
-awk '
+awk -v all="${2:-}" '
     # Return the words of a line that the other line lacks.
     function only_in(line, other,    words, n, i, found) {
         n = split(line, words)
@@ -120,7 +109,8 @@ awk '
         return found == "" ? " nothing" : found
     }
     FILENAME == ARGV[1] { kept[$1] = $0; next }
-    !($1 in kept) { unlisted++; example = $1; next }
+    FILENAME == ARGV[2] { copied[$1]; next }
+    !($1 in kept) { if (all && !($1 in copied)) { unlisted++; example = $1 }; next }
     kept[$1] != $0 {
         print $1 " has changed: lost" only_in(kept[$1], $0) "; gained" only_in($0, kept[$1])
         broken = 1
@@ -135,7 +125,6 @@ awk '
             print "Compiled programs would crash. Run `make freeze`, which first checks that the" \
                 " edit is compatible; see idl/README.md."
         else if (unlisted)
-            print unlisted " symbols, such as " example ", are not in tests/released/shapes." \
-                " Run `make freeze`."
+            print unlisted " symbols, such as " example ", are not frozen. Run `make freeze`."
         exit broken || unlisted
-    }' "$kept" "$dir/today"
+    }' "$kept" "$dir/copied" "$dir/today"

@@ -60,6 +60,14 @@ file(GLOB _rpcrt_clients RELATIVE "${_rpcrt_prefix}/include" "${_rpcrt_prefix}/i
 list(REMOVE_ITEM _rpcrt_clients rpcrt-wkt)
 foreach(_rpcrt_client IN LISTS _rpcrt_clients)
   string(REPLACE rpcrt- "" _rpcrt_name "${_rpcrt_client}")
+  # Its .pc file names the libraries whose messages it imports.
+  set(_rpcrt_imported "")
+  if(EXISTS "${_rpcrt_lib}/pkgconfig/${_rpcrt_client}.pc")
+    file(STRINGS "${_rpcrt_lib}/pkgconfig/${_rpcrt_client}.pc" _rpcrt_imported REGEX "^Requires:")
+  endif()
+  string(REGEX MATCHALL "rpcrt-[^ ]+" _rpcrt_imported "${_rpcrt_imported}")
+  string(REPLACE rpcrt- rpcrt:: _rpcrt_imported "${_rpcrt_imported}")
+  list(APPEND _rpcrt_imported rpcrt::rpcrt)
   _rpcrt_library("${_rpcrt_name}" "${_rpcrt_lib}/lib${_rpcrt_client}${_rpcrt_suffix}"
-    "${_rpcrt_prefix}/include/${_rpcrt_client}" rpcrt::rpcrt)
+    "${_rpcrt_prefix}/include/${_rpcrt_client}" "${_rpcrt_imported}")
 endforeach()
