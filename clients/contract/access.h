@@ -35,8 +35,8 @@ void access_check(const struct rpcrt_service *service,
                   const struct access_row *rows, size_t n_rows,
                   const struct access_caller *callers, size_t n_callers);
 
-/* Break the rule unless the server has every method, even an optional one. Pass a `call`
- * that has no token. */
+/* Break the rule unless the server has every method, even an optional one. `call` must
+ * get past the server's interceptors, which run before a handler is looked up. */
 void access_check_served(const struct rpcrt_service *service,
                          struct rpcrt_call *call);
 

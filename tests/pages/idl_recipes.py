@@ -107,6 +107,14 @@ def grow_services() -> None:
     run(f'clang-format-14 -i $({CHANGED_C})')
 
 
+def check_missing_handlers() -> None:
+    with contextlib.ExitStack() as stack:
+        for name, (file, *_) in SERVICES.items():
+            stack.enter_context(edited(Path('services', name, file), '= follow,', '= 0 ? follow : NULL,'))
+        run("make test ONLY='contract-kv contract-payment contract-petstore' TEST='*/every_method_has*'",
+            *(f'{name.title()}/Follow' for name in SERVICES), fails=True)
+
+
 def check_installation() -> None:
     """The new service has a manual page, and its library brings the one whose messages it imports."""
     write('services/shipping/README.md', '# Shipping\n\nParcels go by bicycle.\n')
@@ -130,8 +138,6 @@ def main() -> None:
         follow(Path('idl/README.md').read_text())
         for file in 'idl/shipping/v1/shipping.proto', 'services/shipping/handlers.c':
             run(f'sh tests/runner/quick.sh --suites {file}', 'contract-shipping')
-        with edited(Path('services/payment/handlers.c'), '.get_name = pay_get_name,', ''):
-            run("make test ONLY=contract-payment TEST='*/every_method_has*'", 'Payment/GetName', fails=True)
         commit()
         released += [Program('petstore', 'Pet')]
 
@@ -143,6 +149,7 @@ def main() -> None:
         shipping = Path('idl/shipping/v1/shipping.proto')
         replace(shipping, 'import ', 'import "petstore/v1/petstore.proto";\nimport ')
         add(shipping, 'QuoteReply', 'petstore.v1.Money price = 2;')
+        check_missing_handlers()
         assert run('make test').count("'make freeze'") == 1
         check_installation()
         run('make quick', "run 'make freeze'", fails=True)

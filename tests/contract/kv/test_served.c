@@ -9,7 +9,7 @@
 INSIDE(every_method_has_a_handler, 0, 0)
 CONTRACT(every_method_has_a_handler)
 {
-    struct rpcrt_call *call = keeping_call(c, NOBODY);
+    struct rpcrt_call *call = keeping_call(c, OWNER);
 
     access_check_served(&kv_rpc, call);
     access_check_served(&kv_lease_rpc, call);

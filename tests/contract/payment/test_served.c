@@ -9,7 +9,7 @@
 INSIDE(every_method_has_a_handler)
 CONTRACT(every_method_has_a_handler)
 {
-    struct rpcrt_call *call = paying_as(c, NOBODY);
+    struct rpcrt_call *call = paying_as(c, RED);
 
     access_check_served(&payment_rpc, call);
     access_check_served(&payment_direct_rpc, call);
