@@ -24,6 +24,9 @@ extern void __asan_poison_memory_region(const volatile void *start, size_t size)
 extern int __asan_address_is_poisoned(const volatile void *address)
     __attribute__((weak, visibility("default")));
 
+extern void __lsan_disable(void) __attribute__((weak, visibility("default")));
+extern void __lsan_enable(void) __attribute__((weak, visibility("default")));
+
 /* True if AddressSanitizer or valgrind's memcheck watches malloc() and free().
  * Memory must then be freed instead of reused, so that a use after free is caught.
  * Constant once the library is loaded. */

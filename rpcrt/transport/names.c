@@ -1,5 +1,7 @@
 #include "transport/names.h"
 
+#include "core/asan.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,12 +35,28 @@ interleave_families(struct addrinfo *at)
 }
 
 int
+rpcrt__getaddrinfo(const char *host, const char *port,
+                   const struct addrinfo *hints, struct addrinfo **ret_found)
+{
+    int failed;
+
+    if (&__lsan_disable == NULL || host == NULL ||
+        rpcrt__names_is_number(host)) {
+        return getaddrinfo(host, port, hints, ret_found);
+    }
+    __lsan_disable();
+    failed = getaddrinfo(host, port, hints, ret_found);
+    __lsan_enable();
+    return failed;
+}
+
+int
 rpcrt__names_get(const char *host, const char *port,
                  struct addrinfo **ret_found)
 {
     const struct addrinfo hints = {.ai_family = AF_UNSPEC,
                                    .ai_socktype = SOCK_STREAM};
-    int failed = getaddrinfo(host, port, &hints, ret_found);
+    int failed = rpcrt__getaddrinfo(host, port, &hints, ret_found);
 
     if (failed == 0) {
         interleave_families(*ret_found);

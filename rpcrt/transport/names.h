@@ -8,6 +8,12 @@
 #include <netdb.h>
 #include <stdbool.h>
 
+/* Call getaddrinfo(3), and hide a name's lookup from LeakSanitizer. glibc frees a
+ * thread's resolver so late that it looks leaked if the process exits meanwhile. */
+int rpcrt__getaddrinfo(const char *host, const char *port,
+                       const struct addrinfo *hints,
+                       struct addrinfo **ret_found);
+
 /* Call getaddrinfo(3) for TCP, and return its result code. The addresses keep
  * the system's order, except that IPv6 and IPv4 alternate, because a whole
  * family is often unreachable. Blocks unless `host` is numeric. */
