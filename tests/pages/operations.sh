@@ -92,7 +92,6 @@ while read -r command <&3; do
     case $command in
     kvd*--engine\ etcd*)
         # One of its members will do.
-        command -v etcd >/dev/null || continue
         etcd --data-dir etcd --listen-client-urls "http://$net.1:2379" \
             --advertise-client-urls "http://$net.1:2379" --listen-peer-urls "http://$net.1:2380" \
             --initial-cluster "default=http://$net.1:2380" \

@@ -1,5 +1,5 @@
-# A store and a payment server in a temporary folder, for repair.sh and the script that writes its
-# data. Source this with the programs in PATH; it changes to that folder.
+# A store and a payment server in a temporary folder, for scripts.
+# Source this with the programs in PATH; it changes to that folder.
 
 script=$(realpath "$0")
 # shellcheck source=tests/runner/evidence.sh

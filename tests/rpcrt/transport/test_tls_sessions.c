@@ -386,7 +386,7 @@ Test(tls_sessions, client_resumes_in_tls_1_3_and_can_go_back, .timeout = 60)
     FILE *output;
 
     if (!tls_has_1_3()) {
-        return;
+        cr_skip_test("needs TLS 1.3");
     }
     (void)snprintf(command, sizeof command,
                    "exec timeout 20 openssl s_server -accept %s -cert '%s' "
