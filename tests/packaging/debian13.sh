@@ -57,6 +57,7 @@ typed 'sh tests/pages/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.
 typed "sh .ci/install build unit c++ ${WIDE:+deb}"
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
+typed 'sh tests/packaging/verdicts.sh /usr/local'
 if [ -n "${WIDE-}" ]; then
     typed 'make demo'
     typed 'make deb'

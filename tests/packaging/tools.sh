@@ -182,8 +182,9 @@ g++ -std=c++17 -Wall -Wextra -Werror -g -fsanitize=thread -o tests tests.cc hell
     $(pkg-config --cflags --libs rpcrt) >log 2>&1 || fail 'a C++ server does not build'
 
 # As the page says.
-grep -E '^(supp|TSAN_OPTIONS)=' "$page" >run
+grep -iE '^. export .*tsan' "$page" | cut -c 3- >run
 [ "$(wc -l <run)" -eq 2 ] || fail 'testing.md has no command for ThreadSanitizer'
+echo ./tests >>run
 sh run >log 2>&1 || fail "a correct program whose handler throws ends with $?"
 for method in Greet Count; do
     grep -q "^rpcrt: /Hello/$method threw an exception: std::bad_exception\$" log ||

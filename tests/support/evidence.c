@@ -45,7 +45,6 @@ static struct {
     atomic_uint n_late;
     char late[256];
     bool is_healthy;
-    atomic_bool is_in_teardown;
 } self;
 
 /* Find the script before a test can change the working folder. */
@@ -274,12 +273,6 @@ criterion_send_assert(struct criterion_assert_stats *stats)
     (void)pthread_mutex_lock(&lock);
     if (self.n_failures++ <= self.n_late) {
         save(self.pid, name);
-        if (self.is_in_teardown) {
-            /* Die, because criterion ignores assertions in this phase. */
-            (void)fprintf(stderr, "FAIL  %s: %s:%u: %s\n", name, stats->file,
-                          stats->line, stats->message);
-            (void)raise(SIGKILL);
-        }
     }
     (void)pthread_mutex_unlock(&lock);
 }
@@ -290,7 +283,6 @@ criterion_internal_test_teardown(void)
     void (*teardown)(void);
 
     *(void **)&teardown = dlsym(RTLD_NEXT, "criterion_internal_test_teardown");
-    self.is_in_teardown = true;
     servers_check();
     teardown();
     if (self.n_logs > 0) {

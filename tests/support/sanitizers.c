@@ -1,64 +1,8 @@
 /*
- * Lets criterion's programs run under sanitizers. Linked into every test
- * program; only that of a sanitizer does anything.
+ * Gives every test program the verdicts of rpcrt/test.h, which include the sanitizers'
+ * reports, and lets criterion run under ThreadSanitizer.
  */
-#if defined(__SANITIZE_ADDRESS__)
-
-#define _GNU_SOURCE /* RTLD_NEXT */
-#include <criterion/criterion.h>
-#include <dlfcn.h>
-#include <sanitizer/common_interface_defs.h>
-#include <stdio.h>
-#include <stdlib.h>
-
-/* LeakSanitizer asks this at the end of a process. Criterion's runner leaks a
- * little for each test with a timeout; the processes of the tests themselves,
- * which BoxFort marks in their environment, are looked at. */
-__attribute__((visibility("default"))) int __lsan_is_turned_off(void);
-
-int
-__lsan_is_turned_off(void)
-{
-    return getenv("BXFI_MAP") == NULL;
-}
-
-/* What a thread has of glibc's resolver is freed when the thread has ended. That can be
- * while leaks are looked for, and then nobody points to it any more. */
-__attribute__((visibility("default"))) const char *
-__lsan_default_suppressions(void);
-
-const char *
-__lsan_default_suppressions(void)
-{
-    return "leak:res_context_send\n";
-}
-
-/* A report has the id of a process, which tells nobody which test it was. When reports
- * are written criterion has forgotten it: its name is taken when the test begins. */
-static char name[200];
-
-static void
-say_name(void)
-{
-    if (name[0] != '\0') {
-        (void)fprintf(stderr, "SUMMARY: in the test %s\n", name);
-    }
-}
-
-__attribute__((visibility("default"))) void
-criterion_internal_test_main(void (*test)(void))
-{
-    void (*run)(void (*)(void));
-
-    *(void **)&run = dlsym(RTLD_NEXT, "criterion_internal_test_main");
-    (void)snprintf(name, sizeof name, "%s::%s",
-                   criterion_current_test->category,
-                   criterion_current_test->name);
-    __sanitizer_set_death_callback(say_name);
-    run(test);
-}
-
-#endif
+#include <rpcrt/test/verdict.h>
 
 #if defined(__SANITIZE_THREAD__)
 
@@ -132,6 +76,3 @@ mmap64(void *address, size_t size, int protection, int flags, int fd,
 }
 
 #endif
-
-/* A file must declare something. */
-extern const int sanitizers_unused;

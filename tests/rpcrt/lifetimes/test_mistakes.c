@@ -98,6 +98,22 @@ Test(mistakes, include_an_error_that_a_client_drops)
 
 /* -- stale pointers -------------------------------------------------------- */
 
+/* A reused block would hide the mistake from AddressSanitizer. */
+#ifdef RPCRT__ASAN
+Test(mistakes, include_a_reply_before_last)
+{
+    const lent_item *before;
+
+    RIG(rig, "tcp", .self = NULL);
+    CALL(call, rig.channel);
+    expect_ok(call, lent_get(call, ITEM(.size = 0), &before));
+    for (int i = 0; i < 4; i++) {
+        expect_ok(call, lent_get(call, ITEM(.size = 0), NULL));
+        cr_assert(rpcrt__asan_is_poisoned(before));
+    }
+}
+#endif
+
 static enum rpcrt_code
 keep_text(void *self, struct rpcrt_ctx *ctx, lent_item *reply)
 {

@@ -22,8 +22,9 @@ add_types(const struct rpcrt_file *file)
 #define TEN "0123456789"
 #define SIXTY TEN TEN TEN TEN TEN TEN
 
-/* Actual, expected and the report; "" if they are equal. A ' stands for a ". */
-static const char *const cases[][3] = {
+/* Actual, expected and the report; "" if they are equal. A ' stands for a ".
+ * Then the fields to ignore, and the lists that may be in any order. */
+static const char *const cases[][5] = {
     {ALL(everything, "'i32':5"), ALL(everything, ""),
      "m.everything.i32 is 5, expected 0"},
     {ALL(everything, "'u64':'4294967296'"), ALL(everything, ""),
@@ -65,6 +66,21 @@ static const char *const cases[][3] = {
     {ALL(known, ANY("'secret':{'pin':'1'}")), ALL(known, ANY("'secret':{}")),
      "m.known.any.(sample.v1.Inner).secret.pin is [redacted], expected "
      "[redacted]"},
+    {ALL(known, ANY("'value':1")), ALL(known, ANY("'value':2")), "",
+     "a, Inner.value"},
+    {ALL(everything, "'i32':5"), ALL(everything, ""),
+     "m.everything.i32 is 5, expected 0", "32 i3 Inner.i32"},
+    {ALL(everything, "'inners':[{'key':'a','value':1},{'key':'b'}]"),
+     ALL(everything, "'inners':[{'key':'b','value':2},{'key':'a'}]"), "",
+     "value", "inners"},
+    {ALL(everything, "'numbers':[1,3,1,2]"),
+     ALL(everything, "'numbers':[2,1,1,3]"), "", "", "numbers"},
+    {ALL(everything, "'numbers':[1,1,2]"), ALL(everything, "'numbers':[2,2,1]"),
+     "m.everything.numbers[some] is 1, expected 2", "", "numbers"},
+    {ALL(everything, "'numbers':[1]"), ALL(everything, "'numbers':[2,1]"),
+     "m.everything.numbers[some] is absent, expected 2", "", "numbers"},
+    {ALL(everything, "'numbers':[2,1]"), ALL(everything, "'numbers':[1]"),
+     "m.everything.numbers[some] is 2, expected absent", "", "numbers"},
 };
 
 Test(test_header, names_the_field_that_differs)
@@ -84,6 +100,8 @@ Test(test_header, names_the_field_that_differs)
                                                &sample__json__all__descriptor,
                                                &support_json_proto, NULL,
                                                &actual, NULL));
+        rpcrt_test_ignore(cases[i][3]);
+        rpcrt_test_any_order(cases[i][4]);
         cr_expect_eq(rpcrt__test_check_json(report, actual, "m", text[1]),
                      text[2][0] == '\0', "case %zu", i);
         cr_expect_str_eq(report, text[2], "case %zu: %s", i, report);

@@ -8,6 +8,7 @@
 #include <rpcrt/http.h>
 #include <rpcrt/interceptor.h>
 #include <rpcrt/rpcrt.h>
+#include <rpcrt/test/watchdog.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,14 +27,6 @@ struct rpcrt__test_fixture {
 extern struct rpcrt__test_fixture rpcrt__test_fixture;
 __attribute__((weak)) struct rpcrt__test_fixture rpcrt__test_fixture;
 
-RPCRT_INLINE const char *
-rpcrt__test_getenv(const char *name)
-{
-    const char *value = getenv(name);
-
-    return value != NULL && value[0] != '\0' ? value : NULL;
-}
-
 RPCRT_INLINE bool
 rpcrt_test_is_remote(void)
 {
@@ -44,6 +37,12 @@ RPCRT_INLINE void
 rpcrt_test_end(void)
 {
     struct rpcrt__test_fixture *fixture = &rpcrt__test_fixture;
+    bool is_done = false;
+    pthread_t watchdog;
+    bool is_watched =
+        (fixture->server != NULL || fixture->channel != NULL) &&
+        !rpcrt__test_is_lenient() &&
+        pthread_create(&watchdog, NULL, rpcrt__test_watchdog, &is_done) == 0;
 
     while (fixture->n_calls > 0) {
         rpcrt_call_free(fixture->calls[--fixture->n_calls]);
@@ -52,6 +51,10 @@ rpcrt_test_end(void)
     rpcrt_channel_free(fixture->channel);
     rpcrt_server_free(fixture->server);
     memset(fixture, 0, sizeof *fixture);
+    if (is_watched) {
+        __atomic_store_n(&is_done, true, __ATOMIC_RELEASE);
+        (void)pthread_join(watchdog, NULL);
+    }
 }
 
 /* Fail the test if a step of its setup has failed. */
@@ -61,13 +64,23 @@ rpcrt__test_require(enum rpcrt_code code, const char *step)
     cr_assert(code == RPCRT_OK, "%s: %s", step, rpcrt_last_error());
 }
 
+RPCRT_INLINE void
+rpcrt__test_on_exit(void)
+{
+    rpcrt__test_process.is_exiting = true;
+    rpcrt_test_end();
+}
+
 /* Clean up at exit: a failed assertion leaves the test with longjmp(), which skips
  * destructors and cleanup attributes. Exit handlers run in reverse order, so call
  * this after each step that may have started OpenSSL, which has its own. */
 RPCRT_INLINE void
 rpcrt__test_end_at_exit(void)
 {
-    cr_assert(atexit(rpcrt_test_end) == 0, "atexit(): out of memory");
+    if (criterion_current_test != NULL) {
+        rpcrt__test_note_timeout();
+    }
+    cr_assert(atexit(rpcrt__test_on_exit) == 0, "atexit(): out of memory");
 }
 
 /* Whether the test's channel has the option pass_cookies. */
@@ -201,6 +214,30 @@ rpcrt__test_listen(char *address, size_t size)
     (void)snprintf(address, size, "%s%s", scheme, where + strcspn(where, ":"));
 }
 
+/* Create the channel, with the server's types. Without options, an address that needs
+ * TLS trusts the system's CAs, or those in SSL_CERT_FILE. */
+RPCRT_INLINE enum rpcrt_code
+rpcrt__test_dial(const char *address,
+                 const struct rpcrt_channel_options *options)
+{
+    static struct rpcrt_tls tls;
+    static struct rpcrt_channel_options with_tls;
+    struct rpcrt__test_fixture *fixture = &rpcrt__test_fixture;
+    enum rpcrt_code code =
+        rpcrt_channel_new(address, options, &fixture->channel);
+
+    if (code != RPCRT_OK && options == NULL &&
+        rpcrt_address_uses_tls(address)) {
+        with_tls.tls = &tls;
+        code = rpcrt_channel_new(address, &with_tls, &fixture->channel);
+    }
+    return code != RPCRT_OK || fixture->server == NULL
+               ? code
+               : rpcrt_channel_set_json_hooks(
+                     fixture->channel,
+                     rpcrt_server_json_hooks(fixture->server));
+}
+
 RPCRT_INLINE struct rpcrt_channel *
 rpcrt_test_channel(const struct rpcrt_channel_options *options)
 {
@@ -218,10 +255,9 @@ rpcrt_test_channel(const struct rpcrt_channel_options *options)
         if (remote == NULL) {
             rpcrt__test_listen(own, sizeof own);
         }
-        rpcrt__test_require(rpcrt_channel_new(remote != NULL ? remote : own,
-                                              options, &fixture->channel),
-                            remote != NULL ? "RPCRT_TEST_ADDRESS"
-                                           : "rpcrt_test_channel()");
+        rpcrt__test_require(
+            rpcrt__test_dial(remote != NULL ? remote : own, options),
+            remote != NULL ? "RPCRT_TEST_ADDRESS" : "rpcrt_test_channel()");
         rpcrt__test_end_at_exit();
     }
     return fixture->channel;
@@ -241,6 +277,11 @@ rpcrt_test_call(void)
     rpcrt__test_require(rpcrt_call_new(channel, 60000, &fixture->calls[n]),
                         "rpcrt_test_call()");
     fixture->n_calls++;
+    if (rpcrt__test_is_lenient()) {
+        rpcrt_test_keep_replies(fixture->calls[n], false);
+    } else if (n < 8) { /* a test of load may have thousands */
+        rpcrt_test_keep_replies(fixture->calls[n], true);
+    }
     return fixture->calls[n];
 }
 

@@ -1,0 +1,187 @@
+/*
+ * Private part of rpcrt/test.h: makes all of a test's process count.
+ *
+ * Criterion judges a test when its function returns, but handlers run until the server
+ * is freed, and leaks are found after that. Its runner does record the later checks and
+ * the exit code, so a report hook judges again before the reports are written.
+ */
+#ifndef RPCRT_TEST_VERDICT_H
+#define RPCRT_TEST_VERDICT_H
+
+#include <criterion/criterion.h>
+#include <criterion/options.h>
+#include <criterion/stats.h>
+#include <rpcrt/api.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+RPCRT_BEGIN_DECLS
+
+/* Their headers would take names from the test, or hide them with -std=c11. */
+int rpcrt__test_getpid(void) __asm__("getpid");
+void *rpcrt__test_dlsym(void *handle, const char *name) __asm__("dlsym");
+int rpcrt__test_setenv(const char *name, const char *value,
+                       int replace) __asm__("setenv");
+void rpcrt__test_lsan_disable(void) __asm__("__lsan_disable")
+    __attribute__((weak));
+
+RPCRT_INLINE const char *
+rpcrt__test_getenv(const char *name)
+{
+    const char *value = getenv(name);
+
+    return value != NULL && value[0] != '\0' ? value : NULL;
+}
+
+RPCRT_INLINE bool
+rpcrt__test_is_lenient(void)
+{
+    const char *value = rpcrt__test_getenv("RPCRT_TEST_LENIENT");
+
+    return value != NULL && strcmp(value, "1") == 0;
+}
+
+/* -- in criterion's runner ------------------------------------------------- */
+
+RPCRT_INLINE void
+rpcrt__test_before_all(void *tests)
+{
+    const char *lenient = rpcrt__test_getenv("RPCRT_TEST_LENIENT");
+    const char *own = getenv("UBSAN_OPTIONS");
+    char *all;
+
+    (void)tests;
+    if (rpcrt__test_is_lenient()) {
+        return;
+    }
+    if (lenient != NULL && strcmp(lenient, "0") != 0) {
+        (void)fprintf(stderr, "RPCRT_TEST_LENIENT is \"%s\": use 1 or 0\n",
+                      lenient);
+        exit(2);
+    }
+    if (rpcrt__test_lsan_disable != NULL) {
+        rpcrt__test_lsan_disable(); /* the runner leaks some tests' timeouts */
+    }
+    /* Make UBSan end a test at its first report, unless the user has chosen. */
+    if ((own == NULL || strstr(own, "halt_on_error") == NULL) &&
+        cr_asprintf(&all, "halt_on_error=1:%s", own != NULL ? own : "") > 0) {
+        (void)rpcrt__test_setenv("UBSAN_OPTIONS", all, 1);
+        cr_asprintf_free(all);
+    }
+}
+
+/* The real exit code replaces this one, unless the process crashes, or dies in .fini.
+ * A test without a time has died already, perhaps on purpose. */
+RPCRT_INLINE void
+rpcrt__test_after_function(void *arg)
+{
+    struct criterion_test_stats *test = (struct criterion_test_stats *)arg;
+
+    if (test->elapsed_time > 0 && !rpcrt__test_is_lenient()) {
+        test->exit_code = -1;
+    }
+}
+
+/* Count the failures that criterion has missed. Never lower its count, because a test
+ * that died before its .init is in no list. */
+RPCRT_INLINE void
+rpcrt__test_judge_suite(struct criterion_suite_stats *suite)
+{
+    size_t n_failed = 0;
+
+    suite->tests_passed = 0;
+    for (struct criterion_test_stats *test = suite->tests; test != NULL;
+         test = test->next) {
+        if (test->test_status == CR_STATUS_PASSED &&
+            (test->failed_asserts > 0 ||
+             test->exit_code != test->test->data->exit_code)) {
+            test->test_status = CR_STATUS_FAILED;
+            suite->tests_failed++;
+            (void)fprintf(stderr, "[FAIL] %s::%s: %s; see above\n",
+                          test->test->category, test->test->name,
+                          test->failed_asserts > 0
+                              ? "a check failed"
+                              : "its process ended with an error");
+        }
+        suite->tests_passed += test->test_status == CR_STATUS_PASSED;
+        n_failed += test->test_status == CR_STATUS_FAILED;
+    }
+    if (suite->tests_failed < n_failed) {
+        suite->tests_failed = n_failed; /* a .fini has thrown an exception */
+    }
+}
+
+RPCRT_INLINE void
+rpcrt__test_after_all(void *arg)
+{
+    struct criterion_global_stats *all = (struct criterion_global_stats *)arg;
+
+    /* After a fast failure, other tests are still running. */
+    if (rpcrt__test_is_lenient() ||
+        (criterion_options.fail_fast && all->tests_failed > 0)) {
+        return;
+    }
+    for (struct criterion_suite_stats *suite = all->suites; suite != NULL;
+         suite = suite->next) {
+        all->tests_passed -= suite->tests_passed;
+        all->tests_failed -= suite->tests_failed;
+        rpcrt__test_judge_suite(suite);
+        all->tests_passed += suite->tests_passed;
+        all->tests_failed += suite->tests_failed;
+    }
+}
+
+/* Like ReportHook(), whose global names would clash. Each file of a program adds its
+ * own, so a hook must be harmless when it runs again. */
+#define RPCRT__TEST_HOOK(where, hook)                                          \
+    __attribute__((used, section(where))) static void (*hook##_at)(void *) =   \
+        hook
+
+RPCRT__TEST_HOOK("cr_pra", rpcrt__test_before_all);
+RPCRT__TEST_HOOK("cr_pot", rpcrt__test_after_function);
+RPCRT__TEST_HOOK("cr_poa", rpcrt__test_after_all);
+
+/* -- in a test's process --------------------------------------------------- */
+
+/* An older glibc has dlsym() in a library that the test may not link. */
+#if !defined(__GLIBC__) || __GLIBC__ > 2 || __GLIBC_MINOR__ >= 34
+
+static int rpcrt__test_pid_in_fini;
+
+/* The runner ignores an exit code during .fini, so it couldn't tell exit(0) from a
+ * sanitizer's report. End that phase first, by running it again without functions. */
+RPCRT_INLINE void
+rpcrt__test_leave_fini(void)
+{
+    static struct criterion_test_extra_data nothing;
+
+    if (rpcrt__test_pid_in_fini == rpcrt__test_getpid()) {
+        ((struct criterion_test *)(size_t)criterion_current_test)->data =
+            &nothing;
+        ((struct criterion_suite *)(size_t)criterion_current_suite)->data =
+            NULL;
+        criterion_internal_test_teardown();
+    }
+}
+
+/* Wrap criterion's function, for the tests in all files of the program. */
+__attribute__((weak)) void
+criterion_internal_test_teardown(void)
+{
+    void *next = rpcrt__test_dlsym((void *)-1L, __func__); /* RTLD_NEXT */
+    void (*teardown)(void);
+
+    memcpy((void *)&teardown, (void *)&next, sizeof teardown);
+    if (!rpcrt__test_is_lenient() && atexit(rpcrt__test_leave_fini) == 0) {
+        rpcrt__test_pid_in_fini = rpcrt__test_getpid();
+    }
+    teardown();
+    rpcrt__test_pid_in_fini = 0;
+}
+
+#endif
+
+RPCRT_END_DECLS
+
+#endif

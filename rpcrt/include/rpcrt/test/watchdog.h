@@ -1,0 +1,137 @@
+/*
+ * Private part of rpcrt/test.h: ends a test's process if a handler is stuck, or fails
+ * an assertion.
+ */
+#ifndef RPCRT_TEST_WATCHDOG_H
+#define RPCRT_TEST_WATCHDOG_H
+
+#include <pthread.h>
+#include <rpcrt/test/verdict.h>
+
+RPCRT_BEGIN_DECLS
+
+/* Their headers would take names from the test. */
+int rpcrt__test_usleep(unsigned us) __asm__("usleep");
+long rpcrt__test_times(long unused[4]) __asm__("times");
+
+struct rpcrt__test_process {
+    pthread_t thread;      /* runs the test's function */
+    unsigned long started; /* just before criterion starts to count */
+    double timeout;        /* the test's, or 0 */
+    bool has_failed;
+    bool is_exiting;
+};
+
+extern struct rpcrt__test_process rpcrt__test_process;
+__attribute__((weak)) struct rpcrt__test_process rpcrt__test_process;
+
+RPCRT_INLINE unsigned long
+rpcrt__test_centiseconds(void)
+{
+    long unused[4];
+
+    return (unsigned long)rpcrt__test_times(unused);
+}
+
+__attribute__((constructor)) static void
+rpcrt__test_start(void)
+{
+    rpcrt__test_process.thread = pthread_self();
+    rpcrt__test_process.started = rpcrt__test_centiseconds();
+}
+
+/* Follow a failed ASSERT, which criterion has recorded. It would jump to the stack of
+ * the test's thread even from a handler's. An inline function that isn't static may
+ * assert, so this one can't be static. */
+__attribute__((noreturn)) void rpcrt__test_abort(void);
+
+__attribute__((weak)) void
+rpcrt__test_abort(void)
+{
+    if (!pthread_equal(pthread_self(), rpcrt__test_process.thread) &&
+        !criterion_options.crash && !rpcrt__test_is_lenient()) {
+        (void)fflush(stdout);
+        _Exit(1);
+    }
+    rpcrt__test_process.has_failed = true;
+    criterion_abort_test();
+}
+
+#define criterion_abort_test rpcrt__test_abort
+
+/* Read .timeout from a test's or a suite's settings, which criterion misaligns. */
+RPCRT_INLINE double
+rpcrt__test_timeout_of(const void *settings)
+{
+    struct criterion_test_extra_data copy;
+
+    if (settings == NULL) {
+        return 0;
+    }
+    memcpy(&copy, settings, sizeof copy);
+    return copy.timeout;
+}
+
+/* Note the test's timeout, because criterion has forgotten the test at exit. */
+RPCRT_INLINE void
+rpcrt__test_note_timeout(void)
+{
+    double own = rpcrt__test_timeout_of(criterion_current_test->data);
+    double most = criterion_options.timeout;
+
+    if (own <= 0) {
+        own = rpcrt__test_timeout_of(criterion_current_suite->data);
+    }
+    rpcrt__test_process.timeout = most > 0 && most < own ? most : own;
+}
+
+RPCRT_INLINE bool
+rpcrt__test_is_overdue(long slept_ms)
+{
+    const struct rpcrt__test_process *process = &rpcrt__test_process;
+    double age = (double)(rpcrt__test_centiseconds() - process->started) / 100;
+    double timeout = process->timeout;
+    const char *preload;
+
+    if (process->has_failed && slept_ms > 4000) {
+        return true;
+    }
+    /* Criterion's own timeout aborts the whole run if it comes after .fini, so beat it
+     * then. Otherwise only back it up, because criterion loses some timeouts. */
+    if (timeout > 0 && process->is_exiting) {
+        return age > timeout * 9 / 10 && 4 * (timeout - age) < 1;
+    }
+    if (timeout > 0) {
+        return age > timeout + 1;
+    }
+    if (slept_ms <= 60000) {
+        return false;
+    }
+    preload = getenv("LD_PRELOAD"); /* valgrind gets ten times as long */
+    return slept_ms > 600000 || preload == NULL ||
+           strstr(preload, "vgpreload") == NULL;
+}
+
+/* Fail the test unless *is_done is set in time. Count the naps, so that a stop in a
+ * debugger is free. */
+RPCRT_INLINE void *
+rpcrt__test_watchdog(void *is_done)
+{
+    for (long ms = 0;; ms += 5) {
+        (void)rpcrt__test_usleep(5000);
+        if (__atomic_load_n((bool *)is_done, __ATOMIC_ACQUIRE)) {
+            return NULL;
+        }
+        if (rpcrt__test_is_overdue(ms)) {
+            (void)fputs("rpcrt: the test is over, but a handler or callback "
+                        "doesn't finish. If it is only slow, raise the test's "
+                        ".timeout, or set RPCRT_TEST_LENIENT=1\n",
+                        stderr);
+            _Exit(1);
+        }
+    }
+}
+
+RPCRT_END_DECLS
+
+#endif
