@@ -8,11 +8,12 @@ PATH=$(cd "$1" && pwd):$PATH
 . "$(dirname "$0")/bank.sh"
 
 payctl secret new first >secrets
-kvd_start --engine memory
 for model in calls actors; do
+    kvd_start --engine memory
     rpcrt-contract payment ipc://pay --rule what_was_answered_is_there_after_a_crash --timeout 60s \
         --token-file shop.token --operator-token-file boss.token \
         --start "exec paymentd --model $model --insecure-plaintext --kv ipc://kv --tokens tokens \
             --secrets secrets --peer-lease-ms 2000 --listen ipc://pay" | tee out
     grep -q ': 1 kept, 0 broken' out || fail "--model $model doesn't keep the rule"
+    kvd_stop
 done
