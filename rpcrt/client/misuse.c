@@ -9,6 +9,7 @@
 #include "core/alloc.h"
 #include "core/lock.h"
 #include "core/thread.h"
+#include <rpcrt/message.h>
 #include <rpcrt/queue.h>
 #include <stdarg.h>
 #include <string.h>
@@ -78,7 +79,8 @@ rpcrt_call_is_of(struct rpcrt_call *call, const struct rpcrt_method *method)
 
     /* A rejected start or a cancelled stream passes here, so that the caller's
      * next function reports that error instead. */
-    if (used == method || used == NULL || used->reply == method->reply ||
+    if (used == method || used == NULL ||
+        rpcrt_is_same_type(used->reply, method->reply) ||
         call->cancelled_stream == method || atomic_load(&call->started_twice) ||
         strcmp(used->path, method->path) == 0) {
         return true;

@@ -56,8 +56,9 @@ find_resource(const struct rpcrt_method *method, struct rpcrt__json_slice body,
             rpcrt__schema_find(schema, rpcrt__slice_of(type_name(field)));
 
         if (type != NULL && !rpcrt__schema_is_well_known(type) &&
-            (rpcrt__slice_is(body, "*") ? field->descriptor == method->reply
-                                        : rpcrt__slice_is(body, field->name))) {
+            (rpcrt__slice_is(body, "*")
+                 ? rpcrt_is_same_type(field->descriptor, method->reply)
+                 : rpcrt__slice_is(body, field->name))) {
             found = field;
             n++;
         }

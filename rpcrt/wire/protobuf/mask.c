@@ -4,6 +4,7 @@
  * A mask can name as many keys as a request has room for. So the paths into a map
  * are sorted and applied together, in one pass over its entries.
  */
+#include <rpcrt/message.h>
 #include <rpcrt/well_known.h>
 
 #include "core/ascii.h"
@@ -589,7 +590,8 @@ rpcrt_mask_apply(struct rpcrt_builder *builder,
     bool all = false;
 
     if (!rpcrt__builder_can_use(builder, to) ||
-        (from != NULL && from->descriptor != to->descriptor)) {
+        (from != NULL &&
+         !rpcrt_is_same_type(from->descriptor, to->descriptor))) {
         return rpcrt__builder_misuse(builder, __func__);
     }
     if (from == NULL) {
