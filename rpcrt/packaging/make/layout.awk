@@ -15,6 +15,11 @@ FNR == 1 {
     abi = ""
 }
 
+# Older plugins write no such helpers, and an upgrade must not change a soname.
+/^#ifndef RPCRT_NO_(DEPRECATED_ACCESSORS|IMPORTED_HELPERS)$/, /^#endif$/ {
+    next
+}
+
 # Remove comments.
 {
     text = $0

@@ -15,7 +15,9 @@ function visit(header,    line, status, included, n, i) {
     }
     seen[header] = 1
     while ((status = getline line <header) > 0) {
-        if (sub(/^#include "/, "gen/", line) && sub(/".*/, "", line)) {
+        if (line == "#ifndef RPCRT_NO_IMPORTED_HELPERS") {
+            getline line <header # as in layout.awk
+        } else if (sub(/^#include "/, "gen/", line) && sub(/".*/, "", line)) {
             included[++n] = line
         }
     }
