@@ -47,12 +47,20 @@ if(EXISTS "${_rpcrt_lib}/librpcrt-http${_rpcrt_suffix}")
   set(_rpcrt_http ON)
 endif()
 
+# Let the linker choose among the system's libraries, because -static rejects a shared one's path.
+set(_rpcrt_protobuf_c "${rpcrt_PROTOBUF_C_LIBRARY}")
+foreach(_rpcrt_folder IN LISTS CMAKE_C_IMPLICIT_LINK_DIRECTORIES CMAKE_CXX_IMPLICIT_LINK_DIRECTORIES)
+  if(_rpcrt_suffix STREQUAL ".a" AND _rpcrt_protobuf_c STREQUAL "${_rpcrt_folder}/libprotobuf-c.so")
+    set(_rpcrt_protobuf_c -lprotobuf-c)
+  endif()
+endforeach()
+
 include("${CMAKE_CURRENT_LIST_DIR}/rpcrtFunctions.cmake")
 _rpcrt_libraries(LIB "${_rpcrt_lib}" SUFFIX ${_rpcrt_suffix} HTTP ${_rpcrt_http}
   INCLUDE "${_rpcrt_prefix}/include"
   WKT_INCLUDE "${_rpcrt_prefix}/include/rpcrt-wkt" "${rpcrt_PROTOBUF_C_INCLUDE_DIR}"
     "${rpcrt_GOOGLEAPIS_DIR}"
-  PROTOBUF_C "${rpcrt_PROTOBUF_C_LIBRARY}"
+  PROTOBUF_C "${_rpcrt_protobuf_c}"
   TLS_LIBS @TLS_LIBS@
   HTTP_LIBS @HTTP_LIBS@)
 

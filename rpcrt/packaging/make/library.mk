@@ -80,19 +80,22 @@ _rpcrt_pc = $(call _rpcrt_quote,prefix=$(PREFIX)) \
 
 _rpcrt_to_lib     = $(call _rpcrt_quote,$(DESTDIR)$(LIBDIR))
 _rpcrt_to_include = $(call _rpcrt_quote,$(DESTDIR)$(INCLUDEDIR)/$(_rpcrt_library))
-# The path of each .proto that has code, a comma, and its name.
-_rpcrt_proto_pairs := $(foreach f,$(_rpcrt_files),$(word 2,$(call _rpcrt_split,$(f))),$(firstword $(call _rpcrt_split,$(f))))
+# The path of each generated header and of its .proto, a comma, and the name that it is installed as.
+_rpcrt_pairs := $(foreach h,$(_rpcrt_library_headers),$(h),$(h:gen/%=%)) \
+                $(foreach f,$(_rpcrt_files),$(word 2,$(call _rpcrt_split,$(f))),$(firstword $(call _rpcrt_split,$(f))))
 
 # Shared libraries with another soname stay, for the programs that use them.
 install: rpcrt-install
 .PHONY: install rpcrt-install
 rpcrt-install: $(_rpcrt_archive) $(_rpcrt_dynamic) $(LIBRARY_HEADERS)
 	install -d $(_rpcrt_to_lib)/pkgconfig $(_rpcrt_to_include)
+	@printf '%s\t%s\n' $(call _rpcrt_split,$(_rpcrt_pairs)) | \
+	    DESTDIR=$(call _rpcrt_quote,$(DESTDIR)) sh $(_rpcrt_here)replace.sh $(_rpcrt_to_include) $(_rpcrt_library)
 	install -m 644 $(_rpcrt_archive) $(_rpcrt_to_lib)
 	$(if $(_rpcrt_dynamic),stem=$(_rpcrt_stem) && install -m 755 $$stem.$(_rpcrt_version) $(_rpcrt_to_lib) && \
 	    $(strip $(call _rpcrt_add_links,$(_rpcrt_to_lib))))
 	$(if $(LIBRARY_HEADERS),install -m 644 $(LIBRARY_HEADERS) $(_rpcrt_to_include))
-	@for pair in $(foreach h,$(_rpcrt_library_headers),$(h),$(h:gen/%=%)) $(_rpcrt_proto_pairs); do \
+	@for pair in $(_rpcrt_pairs); do \
 	    install -D -m 644 "$${pair%,*}" $(_rpcrt_to_include)/"$${pair#*,}" || exit; done
 	@printf '%s\n' $(_rpcrt_pc) >$(_rpcrt_to_lib)/pkgconfig/$(_rpcrt_library).pc
 	@chmod 644 $(_rpcrt_to_lib)/pkgconfig/$(_rpcrt_library).pc

@@ -1,0 +1,90 @@
+#!/bin/sh
+# Prepare a folder for a library's generated headers, for library.mk and CMake's INSTALL_HEADERS.
+#   sh replace.sh FOLDER NAME [abi] <LIST
+# LIST has a line for each file that will be installed: its path, a tab, and its name in FOLDER.
+#
+# An old header would compile with the new library, and put values into the wrong fields. So
+# FOLDER/.rpcrt/NAME records the library's files, each as "CHECKSUM SIZE NAME". One that has left the
+# library is removed, unless it was edited or another project may need it. Then it is only named.
+# With DESTDIR, no record is started, because a package manager has its own.
+# `abi` also warns if the code has changed, but not its abi_version.
+set -eu
+export LC_ALL=C
+here=$(dirname "$0") name=$2 tab=$(printf '\t')
+(umask 022 && mkdir -p "$1")
+folder=$(CDPATH='' cd "$1" && pwd)
+record=$folder/.rpcrt/$name
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+
+warn() {
+    printf 'rpcrt: warning: %s\n' "$*" >&2
+}
+
+# without FILE: print the lines of stdin that FILE doesn't have.
+without() {
+    sort -u | comm -23 - "$1"
+}
+
+# Succeed if another project may have installed a file of ours too.
+is_shared() {
+    [ "${folder##*/}" != include ] && [ ! -s "$work/foreign" ] || return 0
+    ! find "$folder/" -path '*/.rpcrt/*' | grep -qvxF "$record" || return 0
+    above=$folder
+    while [ -n "$above" ]; do
+        above=${above%/*}
+        ! grep -qsF " ${folder#"$above"/}/" "$above"/.rpcrt/* || return 0
+    done
+    return 1
+}
+
+abi_of() { sed -n 's/^#pragma redefine_extname .*_proto__abi//p' "$1.rpc.h"; }
+code_of() { awk -f "$here/layout.awk" -v all=1 "$1.pb-c.h" "$1.server.h"; }
+types_of() { sed -n 's/^typedef struct [^ ]* \(.*\);/\1/p' "$1"; }
+
+# Compare each old file with the new one of its name, or else with one that has its types.
+check_abi() {
+    sort -u "$work/old" "$work/new" | sed -n 's/\.rpc\.h$//p' | while IFS= read -r stem; do
+        old=$folder/$stem
+        [ -f "$old.rpc.h" ] || continue
+        new=$({
+            grep -F "$tab$stem.pb-c.h" "$work/list" || types_of "$old.pb-c.h" | grep -wFf - "$work/homes"
+        } | sed "s/\.pb-c\.h$tab.*//; q")
+        if [ -n "$new" ] && [ "$(abi_of "$old")" = "$(abi_of "$new")" ] &&
+            [ "$(code_of "$old")" != "$(code_of "$new")" ]; then
+            warn "$stem.proto has changed, but not its abi_version. A program that was linked with the old" \
+                "library may crash or send wrong data: raise abi_version and SOVERSION, or compile it again"
+        fi
+    done
+}
+
+sort -u >"$work/list"
+cut -f 2 "$work/list" | sort -u >"$work/new"
+{ [ ! -f "$record" ] || cut -d ' ' -f 3- "$record"; } | sort -u >"$work/old"
+(cd "$folder" && find . -name '*.pb-c.h' -type f) | cut -c 3- | without "$work/new" | without "$work/old" >"$work/foreign"
+grep '\.pb-c\.h$' "$work/list" | while IFS=$tab read -r path _; do
+    for type in $(types_of "$path"); do
+        printf '%s\t%s\n' "$path" "$type"
+    done
+done >"$work/homes"
+cut -f 2 "$work/homes" >"$work/types"
+[ "${3:-}" != abi ] || check_abi
+
+without "$work/new" <"$work/old" | while IFS= read -r file; do
+    [ -f "$folder/$file" ] || continue
+    if ! is_shared && grep -qxF "$(cksum <"$folder/$file") $file" "$record"; then
+        rm "$folder/$file"
+    else
+        warn "$folder/$file is no longer a part of $name: remove it, unless another project needs it"
+    fi
+done
+while IFS= read -r file; do
+    ! types_of "$folder/$file" | grep -qxFf "$work/types" ||
+        warn "$folder/$file has other copies of $name's types: remove ${file%pb-c.h}*, unless another project needs them"
+done <"$work/foreign"
+
+[ -z "${DESTDIR:-}" ] || [ -f "$record" ] || exit 0
+while IFS=$tab read -r path file; do
+    printf '%s %s\n' "$(cksum <"$path")" "$file"
+done <"$work/list" >"$work/record"
+install -D -m 644 "$work/record" "$record"
