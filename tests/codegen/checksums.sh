@@ -6,12 +6,7 @@ plugin=$(realpath "$1")
 cd "$(dirname "$0")/../.."
 BUILD=$(cd "${BUILD:-build}" && pwd)
 export BUILD
-newest=$BUILD/interop/protoc
-[ -x "$newest/bin/protoc" ] || micromamba create -y -q -p "$newest" -c conda-forge libprotobuf >&2 || {
-    rm -rf "$newest"
-    echo "checksums: skipped: micromamba can't install protoc" >&2
-    exit 77
-}
+newest=$(sh tests/codegen/newest_protoc.sh)
 sh tests/interop/clients/setup.sh node
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
@@ -31,11 +26,11 @@ sed -i '/^option .*abi_version_for/d' ./*/v1/*.proto
 
 mkdir debian newest
 protoc --plugin="$plugin" --rpcrt_out=debian ./*/v1/*.proto
-"$newest/bin/protoc" --plugin="$plugin" --rpcrt_out=newest ./*/v1/*.proto
+"$newest/protoc" --plugin="$plugin" --rpcrt_out=newest ./*/v1/*.proto
 HOME=$dir "$BUILD/interop/node_modules/.bin/buf" generate --exclude-path google --exclude-path protobuf-c \
     --template "{\"version\": \"v2\", \"plugins\": [{\"local\": \"$plugin\", \"out\": \"buf\"}]}"
 for compiler in debian newest buf; do
     grep -ho '[a-z0-9_]*_proto__abi[0-9]\{10\}' $compiler/*/v1/*.rpc.h >$compiler.txt
     diff debian.txt $compiler.txt
 done
-echo "checksums: $(protoc --version), $("$newest/bin/protoc" --version) and Buf agree on $(wc -l <debian.txt) files"
+echo "checksums: $(protoc --version), $("$newest/protoc" --version) and Buf agree on $(wc -l <debian.txt) files"
