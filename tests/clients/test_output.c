@@ -102,8 +102,7 @@ Test(output, in_json_has_every_kind_of_field, .init = cr_redirect_stdout)
     output_json_message(message);
     (void)fflush(stdout);
     cr_expect_stdout_eq_str(
-        SCALARS "\"data\":\"x\"," LISTS
-                "\"blobs_base64\":[\"eA==\",\"/"
+        SCALARS "\"data\":\"x\"," LISTS "\"blobs_base64\":[\"eA==\",\"/"
                 "w==\"],\"inners\":[{\"key\":\"\",\"value\":0"
                 "},{\"key\":\"\",\"value\":0}],\"loose\":[],\"by_name\":[{"
                 "\"key\":\"k\",\"va"
