@@ -107,6 +107,7 @@ def main() -> None:
     prefix = Path(sys.argv[1]).resolve()
     os.environ.update(PATH=f"{prefix}/bin:{os.environ['PATH']}", PKG_CONFIG_PATH=f'{prefix}/lib/pkgconfig',
                       CMAKE_PREFIX_PATH=str(prefix), CFLAGS='-Wno-deprecated-declarations')
+    os.environ['CMAKE_INSTALL_ALWAYS'] = '1'  # or CMake skips a file that has changed within a second
     for check in check_sources, check_record, check_cmake, check_google_types, check_helpers:
         print(f'upgrades: {check.__name__}', flush=True)
         with tempfile.TemporaryDirectory() as folder:

@@ -25,6 +25,7 @@ from contextlib import contextmanager
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from random import Random
+from time import sleep
 
 import programs
 from builds import FORMS, PREFIX, PROGRAMS, SYSTEMS, Build
@@ -134,6 +135,8 @@ class Project:
         return result
 
     def check_builds(self, step: Step) -> None:
+        if self.build.system == "cmake" and self.build.installs:
+            sleep(1)  # CMake rounds the times of installed files down to whole seconds
         error = self.compile()
         step.notes += ["warned"] * bool(re.search("rpcrt.* warning: .* changed", self.log))
         if not error:
