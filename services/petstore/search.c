@@ -165,13 +165,59 @@ word_finds(const char *const texts[N_TEXTS], const char *word, size_t size)
             any_has(texts, word + prefix_size, size - prefix_size, true));
 }
 
+/* Return a word without the punctuation around it, and update its size. */
+static const char *
+punctuation_strip(const char *word, size_t *size)
+{
+    const char *start = NULL, *end = word + *size;
+    utf8proc_int32_t character;
+    utf8proc_ssize_t n;
+
+    *size = 0;
+    for (const char *at = word; at < end; at += n) {
+        n = utf8proc_iterate((const utf8proc_uint8_t *)at, end - at,
+                             &character);
+        if (n <= 0 || utf8proc_category_string(character)[0] != 'P') {
+            n = n > 0 ? n : 1;
+            start = start != NULL ? start : at;
+            *size = (size_t)(at + n - start);
+        }
+    }
+    return start != NULL ? start : word;
+}
+
+/* Return true if each word matches, with or without its punctuation. Punctuation that
+ * stands alone must match only if there is nothing else to search for. */
+static bool
+words_find(const char *const texts[N_TEXTS], const char *words)
+{
+    bool has_word = false, has_all_marks = true;
+
+    while (*(words += strspn(words, " ")) != '\0') {
+        size_t size = strcspn(words, " "), bare_size = size;
+        const char *bare = punctuation_strip(words, &bare_size);
+        bool found = word_finds(texts, words, size);
+
+        if (bare_size == 0) {
+            has_all_marks &= found;
+        } else if (found ||
+                   (bare_size < size && word_finds(texts, bare, bare_size))) {
+            has_word = true;
+        } else {
+            return false;
+        }
+        words += size;
+    }
+    return has_word || has_all_marks;
+}
+
 bool
 shop_search_finds(const Petstore__Record__Pet *pet, const char *words)
 {
     const char *texts[N_TEXTS] = {pet->name, pet->species, pet->description};
     char *forms[N_TEXTS] = {NULL}; /* normalised copies, made only for non-ASCII
                                       texts */
-    bool found = true;
+    bool found;
 
     for (size_t i = 0; i < N_TEXTS && *words != '\0'; i++) {
         forms[i] = is_ascii(texts[i])
@@ -179,12 +225,7 @@ shop_search_finds(const Petstore__Record__Pet *pet, const char *words)
                        : shop_text_form(texts[i], SHOP_FORM_WORDS);
         texts[i] = forms[i] != NULL ? forms[i] : texts[i];
     }
-    while (found && *(words += strspn(words, " ")) != '\0') {
-        size_t size = strcspn(words, " ");
-
-        found = word_finds(texts, words, size);
-        words += size;
-    }
+    found = words_find(texts, words);
     for (size_t i = 0; i < N_TEXTS; i++) {
         free(forms[i]);
     }

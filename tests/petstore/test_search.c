@@ -72,6 +72,16 @@ Test(search, ends_a_word_at_punctuation_of_any_script)
     MISSES({"cats", "dog", "Æcat"}, {"cats", "dog", "Catæ"});
 }
 
+Test(search, ignores_punctuation_around_words)
+{
+    FINDS({"tom, trick", "cat", "Tom"}, {"\"guinea pigs\"", "guinea pig", "x"},
+          {"¿Tom?", "cat", "Tom"}, {"“kitten”…", "cat", "x"},
+          {"「ミケ」。", "cat", "ミケ"}, {"tom - cat", "cat", "Tom"},
+          {"?", "cat", "Who?"}, {"St.", "dog", "St. Bernard"});
+    MISSES({"?", "cat", "Tom"}, {"t.om", "cat", "Tom"},
+           {"tom, dog!", "cat", "Tom"});
+}
+
 Test(search, finds_a_species_by_an_everyday_word)
 {
     FINDS({"kitten", "cat", "x"}, {"puppies", "dog", "x"},
