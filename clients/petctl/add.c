@@ -12,13 +12,10 @@ run(struct cli *cli)
     Petstore__V1__AddPetRequest request = PETSTORE__V1__ADD_PET_REQUEST__INIT;
     Petstore__V1__Money price = PETSTORE__V1__MONEY__INIT;
     Petstore__V1__Pet pet = PETSTORE__V1__PET__INIT;
-    int exit_code;
 
     if (given.species == NULL || given.name == NULL || given.price == NULL) {
         return cli_usage(cli, "--species, --name and --price are needed");
     }
-    exit_code = petctl_price_read(cli, "price", given.price, &price.minor);
-    price.currency = petctl_currency();
     pet.price = &price;
     pet.species = given.species;
     pet.name = petctl_trim(given.name);
@@ -29,9 +26,8 @@ run(struct cli *cli)
         pet.id = petctl_trim(id);
     }
     request.pet = &pet;
-    return exit_code != 0
-               ? exit_code
-               : petctl_call(cli, PETCTL_METHOD(ADD_PET), &request.base);
+    return petctl_call_with_price(cli, PETCTL_METHOD(ADD_PET), &request.base,
+                                  given.price, &price);
 }
 
 static const struct rpcrt__flag flags[] = {

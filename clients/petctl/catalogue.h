@@ -31,6 +31,7 @@ struct catalogue_entry {
     const char *description;
     const char *currency;
     int64_t price;
+    bool may_be_thousands; /* the price was like 1,200, and is read as 1.200 */
 };
 
 struct catalogue {

@@ -224,21 +224,13 @@ checkout_failed(struct cli *cli, const char *key)
     return exit_code;
 }
 
-/* Parse --total in the currency of --currency. Without that flag, a new order
- * uses the cart's currency. Returns 0, or the exit code. */
+/* Parse --total in the currency of --currency, or else in the shop's. Returns 0, or
+ * the exit code. */
 static int
 total_read(struct cli *cli, Petstore__V1__Money *ret_total)
 {
-    static char currency[8];
-    Petstore__V1__GetCartRequest request = PETSTORE__V1__GET_CART_REQUEST__INIT;
-    const Petstore__V1__GetCartReply *reply = NULL;
-
-    if (petctl_currency_given == NULL && options.order == NULL &&
-        petstore_get_cart(cli->call, &request, &reply) == RPCRT_OK &&
-        reply->cart != NULL && reply->cart->total != NULL) {
-        (void)snprintf(currency, sizeof(currency), "%s",
-                       reply->cart->total->currency);
-        petctl_currency_given = currency;
+    if (petctl_currency_given == NULL) {
+        petctl_currency_given = petctl_shop_currency(cli);
     }
     ret_total->currency = petctl_currency();
     return petctl_price_read(cli, "total", options.total, &ret_total->minor);

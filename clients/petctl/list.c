@@ -66,7 +66,7 @@ filter_read(const struct cli *cli, Petstore__V1__ListPetsRequest *request)
 {
     int exit_code = sort_read(cli, request);
 
-    if (exit_code == 0) {
+    if (exit_code == 0 && petctl_currency_given != NULL) {
         exit_code = bounds_read(cli, request);
     }
     if (options.species != NULL) {
@@ -79,32 +79,28 @@ filter_read(const struct cli *cli, Petstore__V1__ListPetsRequest *request)
     return exit_code;
 }
 
-/* Find out the shop's currency, and parse --min and --max again if it differs
- * from the assumed one. The request has no currency, so the shop couldn't
- * detect the mismatch. Returns 0, or the exit code, such as when --currency is
- * wrong. */
+/* Parse --min and --max in the shop's currency. The request has none, so the shop
+ * couldn't detect a wrong --currency. Returns 0, or the exit code. */
 static int
 bounds_check(struct cli *cli, Petstore__V1__ListPetsRequest *filter)
 {
-    Petstore__V1__ListPetsRequest any = PETSTORE__V1__LIST_PETS_REQUEST__INIT;
-    const Petstore__V1__ListPetsReply *reply = NULL;
-    static char currency[8];
+    const char *currency;
 
     if (options.min == NULL && options.max == NULL) {
         return 0;
     }
-    any.page_size = 1;
-    any.with_unavailable = true;
-    if (petstore_list_pets(cli->call, &any, &reply) != RPCRT_OK) {
+    currency = petctl_shop_currency(cli);
+    if (rpcrt_call_code(cli->call) != RPCRT_OK) {
         return cli_call_failed(cli);
     }
-    if (reply->n_pets == 0 || reply->pets[0]->price == NULL ||
-        strcmp(reply->pets[0]->price->currency, petctl_currency()) == 0) {
-        return 0;
+    if (currency == NULL) { /* there is no pet to filter */
+        return (options.min == NULL || petctl_is_amount(options.min)) &&
+                       (options.max == NULL || petctl_is_amount(options.max))
+                   ? 0
+                   : bounds_read(cli, filter);
     }
-    (void)snprintf(currency, sizeof(currency), "%s",
-                   reply->pets[0]->price->currency);
-    if (petctl_currency_given != NULL) {
+    if (petctl_currency_given != NULL &&
+        strcmp(currency, petctl_currency()) != 0) {
         return cli_usage(cli, "--currency %s: prices of this shop are in %s",
                          petctl_currency_given, currency);
     }

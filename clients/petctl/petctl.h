@@ -49,6 +49,23 @@ extern const char *petctl_currency_given; /* --currency, or the shop's currency
  * upper case, or "EUR" by default. */
 const char *petctl_currency(void);
 
+/* Ask the connected shop for its currency. Returns NULL if the call fails, or if there
+ * is neither a session nor a pet. */
+const char *petctl_shop_currency(struct cli *cli);
+
+/* Say which --currency to give, if prices were refused for being in another one than
+ * the shop's. Storing them in that would misprice a sheet that was meant in euros. */
+void petctl_currency_advise(struct cli *cli);
+
+/* Return true if `text` is an amount in some currency. */
+bool petctl_is_amount(const char *text);
+
+/* Parse --price into `ret_price`, which is a part of `request`, and then act like
+ * petctl_call(). */
+int petctl_call_with_price(struct cli *cli, const struct rpcrt_method *method,
+                           const ProtobufCMessage *request, const char *text,
+                           Petstore__V1__Money *ret_price);
+
 /* Trim white space from a command-line argument in place, and return the
  * result. */
 const char *petctl_trim(const char *text);

@@ -11,7 +11,6 @@ run(struct cli *cli)
     Petstore__V1__UpdatePetRequest request =
         PETSTORE__V1__UPDATE_PET_REQUEST__INIT;
     Petstore__V1__Money price = PETSTORE__V1__MONEY__INIT;
-    int exit_code = 0;
 
     request.pet_id = petctl_trim(cli->argv[0]);
     if (given.species != NULL) {
@@ -25,14 +24,12 @@ run(struct cli *cli)
             PETSTORE__V1__UPDATE_PET_REQUEST___DESCRIPTION_DESCRIPTION;
         request.description = given.description;
     }
-    if (given.price != NULL) {
-        exit_code = petctl_price_read(cli, "price", given.price, &price.minor);
-        price.currency = petctl_currency();
-        request.price = &price;
+    if (given.price == NULL) {
+        return petctl_call(cli, PETCTL_METHOD(UPDATE_PET), &request.base);
     }
-    return exit_code != 0
-               ? exit_code
-               : petctl_call(cli, PETCTL_METHOD(UPDATE_PET), &request.base);
+    request.price = &price;
+    return petctl_call_with_price(cli, PETCTL_METHOD(UPDATE_PET), &request.base,
+                                  given.price, &price);
 }
 
 static const struct rpcrt__flag flags[] = {PETCTL_PET_FLAGS(given)};

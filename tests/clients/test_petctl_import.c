@@ -193,14 +193,16 @@ expect_newest(struct front *front, const json_t *one)
 }
 
 /* A sheet with a `fault` adds no pet, and any other adds one. The web page has to
- * pass these cases too: see web/stock.js. `pageFault` is its wording, if that
+ * pass these cases too: see web/sheets.js. `pageFault` is its refusal, if that
  * differs. */
-Test(petctl, reads_the_table_of_sheets, .timeout = 120)
+static void
+sheets_check(const char *currency)
 {
-    const char *const import[] = {"import", "-", NULL};
+    const char *const import[] = {"import", "-", "--currency", currency, NULL};
     json_t *cases = json_load_file("tests/clients/web/sheets.json", 0, NULL);
 
     cr_assert_gt(json_array_size(cases), 0);
+    cr_assert_eq(setenv("PETSTORED_CURRENCY", currency, 1), 0);
     FRONT(front, true);
     front_login_staff(&front);
     for (size_t i = 0; i < json_array_size(cases); i++) {
@@ -208,7 +210,11 @@ Test(petctl, reads_the_table_of_sheets, .timeout = 120)
         const char *fault = json_string_value(json_object_get(one, "fault"));
         const char *warning =
             json_string_value(json_object_get(one, "warning"));
+        const char *own = json_string_value(json_object_get(one, "currency"));
 
+        if (strcmp(own != NULL ? own : "EUR", currency) != 0) {
+            continue;
+        }
         EXPECT_EXIT(&front, fault != NULL,
                     front_run(&front, "PETCTL",
                               json_string_value(json_object_get(one, "sheet")),
@@ -222,10 +228,19 @@ Test(petctl, reads_the_table_of_sheets, .timeout = 120)
             EXPECT_IN(front.result.err, warning);
         } else {
             EXPECT_NOT_IN(front.result.err, "look like rows");
+            EXPECT_NOT_IN(front.result.err, "is read as");
         }
         expect_newest(&front, one);
     }
     json_decref(cases);
+}
+
+Test(petctl, reads_the_table_of_sheets, .timeout = 240)
+{
+    sheets_check("EUR");
+    sheets_check("USD");
+    sheets_check("JPY");
+    sheets_check("JOD");
 }
 
 Test(petctl, updates_only_the_pet_that_a_row_means, .timeout = 60)
