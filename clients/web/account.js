@@ -4,7 +4,7 @@
 // sessionStorage, and a new tab asks the others for it. The session is gone when the last tab
 // closes, but the browser keeps the cart. Logging out clears the cart, the banner and the screen in
 // all tabs, even if the shop doesn't answer.
-import { call, CallError, failureText, isFull, sessionKeep, sessionOf, sessionOnEnd } from "./api.js";
+import { call, CallError, failureText, isFull, SESSION_ENDED, sessionKeep, sessionOf, sessionOnEnd } from "./api.js";
 import { cartForget, cartResume, cartShare, cartUnshare } from "./cart.js";
 import { complain, copy, one, row, say, write } from "./page.js";
 import { recentForget, recentSent } from "./recent.js";
@@ -38,7 +38,10 @@ const ASKED_MS = 300;
  */
 export function accountOpen(fn, out, come) {
   changed = fn;
-  sessionOnEnd(accountLeft);
+  sessionOnEnd(() => {
+    accountLeft();
+    say(SESSION_ENDED);
+  });
   going.addEventListener("message", () => {
     end(); // also if this tab's session has already expired
     out();
@@ -77,7 +80,7 @@ async function enter(user, password, next) {
 }
 
 /** Forget the session after a logout or expiry. The browser keeps the cart. */
-export function accountLeft() {
+function accountLeft() {
   hadSession ||= Boolean(userName());
   cartUnshare();
   sessionKeep();

@@ -56,9 +56,6 @@ export function sessionKeep(value) {
 /** @type {() => void} */
 let sessionOver = () => sessionKeep();
 
-/** End the session in this tab, because the shop has rejected its token. */
-export const sessionEnd = () => sessionOver();
-
 /** @param {() => void} fn called when the shop rejects the session's token */
 export function sessionOnEnd(fn) {
   sessionOver = fn;
@@ -76,11 +73,17 @@ const PAUSES_MS = [300, 1000];
 /** Return true if a call failed because the shop's store is full. @param {unknown} error */
 export const isFull = (error) => error instanceof CallError && error.code === "resource_exhausted" && error.message.includes("no room");
 
+export const SESSION_ENDED = "Your session has expired. Please log in again.";
+
 /** Return the user's message for an error that has no specific reason. @param {unknown} error */
-export const failureText = (error) => (isFull(error) ? "We can’t save that right now. Please try again later." : "We can’t reach the shop. Please try again in a moment.");
+export function failureText(error, otherwise = "We can’t reach the shop. Please try again in a moment.") {
+  if (error instanceof CallError && error.code === "unauthenticated") return SESSION_ENDED;
+  return isFull(error) ? "We can’t save that right now. Please try again later." : otherwise;
+}
 
 /**
  * Call a method of the shop. Retry a REPEATABLE method while the shop is busy or unreachable.
+ * If the shop rejects the session, end it.
  * @param {string} method
  * @param {object} request
  * @param {number} [click]  the click that caused the call
@@ -89,20 +92,31 @@ export const failureText = (error) => (isFull(error) ? "We can’t save that rig
  */
 export async function call(method, request, click = clickLatest()) {
   const url = `../petstore.v1.Petstore/${method}`; // relative, as a proxy may add a path prefix
-  const once = () => ask(url, request, { token: session?.token, keepalive: LASTING.test(method), metadata: clickMetadata(click) });
+  const once = async () => {
+    const sent = session; // it may end, and another may begin, before the reply
+    try {
+      return await ask(url, request, { token: sent?.token, keepalive: LASTING.test(method), metadata: clickMetadata(click) });
+    } catch (error) {
+      if (error instanceof CallError && error.code === "unauthenticated" && sent && sent === session && method !== "Login") sessionOver();
+      throw error;
+    }
+  };
   for (const pause of REPEATABLE.test(method) ? PAUSES_MS : []) {
-    const sent = session; // another call may end the session before this one returns
+    const hadSession = Boolean(session);
     try {
       return await once();
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      if (error.code === "unauthenticated" && sent && FOR_ALL.includes(method)) {
-        if (sent === session) sessionOver(); // the token was rejected, so retry as a visitor
-        continue;
-      }
+      if (error.code === "unauthenticated" && hadSession && FOR_ALL.includes(method)) continue; // as a visitor
       if (error.reason || isFull(error) || !["unavailable", "resource_exhausted"].includes(error.code)) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
   return once();
+}
+
+/** Fetch the shop's only currency. Even an empty cart has it, but a visitor must ask for a pet. @returns {Promise<string>} */
+export async function currencyOf() {
+  const money = session ? (await call("GetCart", {})).cart?.total : (await call("ListPets", { withUnavailable: true, pageSize: 1 })).pets?.[0]?.price;
+  return money?.currency ?? "EUR";
 }

@@ -117,7 +117,8 @@ export async function cartPutBack(pets) {
  * @param {number} [click] as for call() @returns {Promise<Cart>}
  */
 export async function cartRead(click) {
-  if (shared) return take("GetCart", {}, click);
+  const stored = shared && await take("GetCart", {}, click);
+  if (stored && shared) return stored; // the session may have ended meanwhile
   const found = await Promise.all(kept.pets.map((petId) => call("GetPet", { petId }, click).catch((error) => {
     if (error.code === "not_found" || error.code === "invalid_argument") return {};
     throw error;

@@ -1,6 +1,6 @@
 // The catalogue screen, which lists pets by species, price and search text; and the screen of one pet.
-import { accountLeft, userIsStaff } from "./account.js";
-import { call, CallError, failureText } from "./api.js";
+import { userIsStaff } from "./account.js";
+import { call, CallError, currencyOf, failureText } from "./api.js";
 import { cartHas, cartToggle } from "./cart.js";
 import { amount, amountFault, complain, copy, element, icon, isolated, minorOf, one, say, sign, ungrouped, write } from "./page.js";
 import { drawnElement, petElement, several, SPECIES_DRAWN } from "./pets.js";
@@ -43,8 +43,7 @@ function takes(button, pet, draw) {
     try {
       await cartToggle(pet.id).catch((error) => {
         if (error.code !== "unauthenticated") throw error;
-        accountLeft(); // the session has expired: retry as a visitor
-        return cartToggle(pet.id);
+        return cartToggle(pet.id); // as a visitor
       });
     } catch (error) {
       const reason = error instanceof CallError ? error.reason : "";
@@ -99,8 +98,8 @@ function card(pet) {
   return root;
 }
 
-/** The shop's currency, taken from the listed pets. */
-let currency = "EUR";
+/** The shop's currency. Listed pets have it too, which saves a call. */
+let currency = "EUR", isCurrencyKnown = false;
 
 /** Validate the price filter, and return [min, max] in minor units. 0 means no bound. @param {HTMLFormElement} form */
 function prices(form) {
@@ -215,8 +214,9 @@ export async function catalogueScreen(query) {
     }
     const soldCalls = anew && wanted === PAGE_SIZE ? SOLD_CALLS.search : SOLD_CALLS.more;
     const { pets, next, text, sought } = await answer(() => follow(asked(form), at, wanted, soldCalls, over), (box) => place.replaceChildren(box), over, "h2");
+    const theirs = pets[0]?.price.currency ?? (isCurrencyKnown ? currency : await currencyOf().catch(() => currency));
     if (over()) return;
-    const theirs = pets[0]?.price.currency ?? currency;
+    isCurrencyKnown ||= pets.length > 0;
     write(form, "#price", `Price in ${sign(theirs)}`);
     if (theirs !== currency) {
       currency = theirs;

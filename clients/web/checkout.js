@@ -1,5 +1,5 @@
 // The checkout screen: pay for the cart, or for an order whose card was declined.
-import { accountLeft, userHadSession, userName } from "./account.js";
+import { userHadSession, userName } from "./account.js";
 import { call, failureText, isFull, sessionOf } from "./api.js";
 import { cardFields } from "./card.js";
 import { cartHas, cartPutBack, cartRead, cartSize, cartToggle } from "./cart.js";
@@ -169,7 +169,6 @@ export async function checkoutScreen(query) {
   async function refused(error) {
     const { code, reason, metadata } = error;
     if (code === "unauthenticated") {
-      accountLeft();
       go(address("checkout"), true);
       say("Your session has expired, and you weren’t charged. Please log in again.");
     } else if (["PET_NOT_AVAILABLE", "TOTAL_CHANGED", "CART_CHANGED", "CART_EMPTY"].includes(reason)) {

@@ -1,6 +1,6 @@
 // The staff screens that list customers' orders, and cancel or refund an order.
 import { userIsStaff } from "./account.js";
-import { call, CallError } from "./api.js";
+import { call, CallError, failureText } from "./api.js";
 import { ordersFill, petsOf, receipt, STATES } from "./orders.js";
 import { amount, complain, copy, element, names, one, row, say, sum, twice, write } from "./page.js";
 import { address, go } from "./routes.js";
@@ -21,7 +21,7 @@ function cancelButton(order) {
       go(place(order.id), true);
     } catch (error) {
       say(error instanceof CallError && error.reason === "ORDER_BEING_PAID" ? "A payment for this order is in progress. Please try again in a moment."
-        : "We couldn’t confirm the cancellation. Please check the order again in a moment.");
+        : failureText(error, "We couldn’t confirm the cancellation. Please check the order again in a moment."));
     }
   });
 }

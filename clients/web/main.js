@@ -11,14 +11,14 @@
 //   lists.
 // - Pass NO_CLICK to a call() that polls, or the control panel shows it under the last click.
 // - Compare the shop's times with serverNow(), since the browser's clock may be wrong.
-import { accountLeft, accountOpen, loginScreen, logOut, passwordScreen, userIsStaff, userName } from "./account.js";
+import { accountOpen, loginScreen, logOut, passwordScreen, userIsStaff, userName } from "./account.js";
 import { CallError } from "./api.js";
 import { cartOpen, cartResume, cartSize } from "./cart.js";
 import { catalogueScreen, petScreen } from "./catalogue.js";
 import { checkoutScreen } from "./checkout.js";
 import { clicksOpen } from "./clicks.js";
 import { orderScreen, ordersScreen } from "./orders.js";
-import { complaintsOpen, element, one, put, say, write } from "./page.js";
+import { complaintsOpen, element, one, put, repeatsIgnore, say, write } from "./page.js";
 import { drawnElement } from "./pets.js";
 import { recentDraw, recentOpen, recentRead } from "./recent.js";
 import { go, leave, leaving, routesOpen } from "./routes.js";
@@ -44,10 +44,7 @@ const TITLES = new Map([["checkout", "Cart"], ["order", "Your order"], ["custome
  */
 function excuse(error, next) {
   const code = error instanceof CallError ? error.code : "";
-  if (code === "unauthenticated") {
-    accountLeft();
-    return loginScreen(new URLSearchParams({ screen: "login", next }));
-  }
+  if (code === "unauthenticated") return loginScreen(new URLSearchParams({ screen: "login", next }));
   return trouble("Page not found", "The link may be wrong, or the pet may no longer be listed.",
     [element("a", { className: "button main", href: "./" }, "Browse pets")]);
 }
@@ -89,6 +86,7 @@ function loggedOut() {
   say("You’ve been logged out.");
 }
 
+repeatsIgnore();
 clicksOpen();
 cartOpen(cartChanged);
 const loginKnown = accountOpen(() => {

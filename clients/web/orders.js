@@ -80,7 +80,8 @@ export async function ordersFill(root, ask, place, own = false) {
   };
   add(await ask(pageToken));
   button.addEventListener("click", () => {
-    answer(() => ask(pageToken), (box) => more.replaceChildren(box), gone, "h2").then(add)
+    const from = pageToken; // a second click must not add the same page again
+    answer(() => ask(from), (box) => more.replaceChildren(box), gone, "h2").then((reply) => from === pageToken && add(reply))
       .catch(() => go(location.search, true)); // probably the session has expired
   });
   return list.children.length > 0;
@@ -129,7 +130,7 @@ function giveUpButton(order) {
       if (!gone()) go(address("order", { id: order.id }), true);
     } catch (error) {
       say(error instanceof CallError && error.reason === "ORDER_BEING_PAID" ? "A payment for this order is in progress. Please try again in a moment."
-        : "We couldn’t confirm the cancellation. Please check the order again in a moment.");
+        : failureText(error, "We couldn’t confirm the cancellation. Please check the order again in a moment."));
     }
   });
 }

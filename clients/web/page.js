@@ -102,14 +102,15 @@ export function sign(currency) {
 
 /**
  * Parse a typed amount ("12.50", "12,5", "€1,000.00") into minor units. Returns NaN if it is invalid or
- * ambiguous: "1,000" is one thousand or one, depending on the country.
+ * ambiguous: "1,000" is one thousand or one, depending on the country, unless the currency has no decimals.
  * @param {string} text
  * @param {string} currency
  */
 export function minorOf(text, currency) {
   const digits = digitsOf(currency), plain = text.replace(sign(currency), "").replace(/\s/g, "");
+  if (!digits && /^[1-9]\d{0,2}((,\d{3})+|(\.\d{3})+)$/.test(plain)) return Number(plain.replace(/\D/g, ""));
   const [, whole = "", part = ""] = /^(\d*|\d{1,3}(?:,\d{3})+(?=\.)|\d{1,3}(?:\.\d{3})+(?=,))(?:[.,](\d*))?$/.exec(plain) ?? [];
-  const unclear = part.length > digits || (part.length === 3 && /^\d+,/.test(plain)) || !(whole || part);
+  const unclear = part.length > digits || /^[1-9]\d{0,2},\d{3}$/.test(plain) || !(whole || part);
   return unclear ? NaN : Number(whole.replace(/\D/g, "") + part.padEnd(digits, "0"));
 }
 
@@ -119,7 +120,8 @@ export const ungrouped = (text) => (/^\D*\d{1,3}([.,]\d{3})+\D*$/.test(text) ? t
 /** Return the error message for a typed amount, or "" if it is valid. @param {string} text @param {string} currency */
 export function amountFault(text, currency) {
   if (!Number.isNaN(minorOf(text, currency))) return "";
-  return ungrouped(text) !== text ? `Did you mean ${ungrouped(text)}? Enter it without separators.` : "Enter an amount such as 12 or 12.50.";
+  return ungrouped(text) !== text ? `Did you mean ${ungrouped(text)}? Enter it without separators.`
+    : digitsOf(currency) ? "Enter an amount such as 12 or 12.50." : "Enter a whole amount such as 1200.";
 }
 
 /** Format an amount: "€240.00". @param {Money} [money] */
@@ -192,6 +194,24 @@ export function complaintsOpen() {
 }
 
 /**
+ * Count a double click, or Enter held down, as one press. The second would hit whatever the first has put
+ * there, such as a confirmation. A button with data-repeats takes every click.
+ */
+export function repeatsIgnore() {
+  /** @param {Event} event */
+  const drop = (event) => {
+    event.preventDefault();
+    event.stopImmediatePropagation();
+  };
+  addEventListener("click", (event) => {
+    if (event.detail > 1 && event.target instanceof Element && event.target.closest("a, summary, button:not([data-repeats])")) drop(event);
+  }, { capture: true });
+  addEventListener("keydown", (event) => {
+    if (event.repeat && event.key === "Enter" && !(event.target instanceof HTMLTextAreaElement)) drop(event);
+  }, { capture: true });
+}
+
+/**
  * Build a button for an irreversible action. The first press shows `question`, and the second calls `act`.
  * @param {string} text
  * @param {string} question
@@ -205,8 +225,12 @@ export function twice(text, question, act) {
     button.textContent = text;
   });
   button.addEventListener("click", () => {
-    if (sure) void act();
-    else button.textContent = question;
+    if (!sure) {
+      button.textContent = question;
+    } else if (!button.ariaBusy) {
+      button.ariaBusy = "true";
+      void act().finally(() => (button.ariaBusy = null));
+    }
     sure = true;
   });
   return button;

@@ -3,7 +3,7 @@
 //
 // The banner is in every tab, and shows the outcome of the last order for ten minutes. It also
 // reports a purchase that ended without an order, until it is hidden or reloaded.
-import { call, CallError, sessionEnd, sessionOf } from "./api.js";
+import { call, sessionOf } from "./api.js";
 import { cartHas, cartRead } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
@@ -183,8 +183,8 @@ async function read() {
   let found;
   try {
     found = (await call("ListOrders", { pageSize: 10 }, NO_CLICK)).orders ?? [];
-  } catch (error) {
-    if (error instanceof CallError && error.code === "unauthenticated" && session === sessionOf()) sessionEnd();
+  } catch {
+    // The next poll tries again.
   }
   if (mine !== turn) return latest; // a later read has begun, or the session has ended
   if (!found || sent || found.some(isOpen)) next = setTimeout(recentRead, POLL_MS);

@@ -2,19 +2,13 @@
 //
 // The form keeps the species, so that staff can add pets one after the other.
 import { userIsStaff } from "./account.js";
-import { call, CallError, isFull } from "./api.js";
+import { call, CallError, currencyOf, failureText, isFull } from "./api.js";
 import { amount, amountFault, complain, copy, element, isolated, minorOf, one, say, sign, twice, write } from "./page.js";
 import { drawnElement, petChanged, petElement, SPECIES_DRAWN } from "./pets.js";
 import { photoData, photoOf } from "./photo.js";
 import { address, go, leaving } from "./routes.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
-
-/** Fetch the shop's only currency from any pet. Returns "EUR" if there are no pets. @returns {Promise<string>} */
-export async function currencyOf() {
-  const { pets } = await call("ListPets", { withUnavailable: true, pageSize: 1 });
-  return pets?.[0]?.price.currency ?? "EUR";
-}
 
 /** Format a price for an input field: "240.00". @param {import("./api.js").Money} price */
 export const priceText = (price) => amount(price).replace(/^\D+|,/g, "");
@@ -40,8 +34,7 @@ const REFUSALS = {
 /** Return the user's message for a failed change to a pet. @param {unknown} error */
 export function explain(error) {
   if (isFull(error)) return "The shop’s database is full. Remove some pets, or ask an operator to raise the quota.";
-  if (error instanceof CallError && error.code === "unauthenticated") return "Your session has expired. Please log in again.";
-  return REFUSALS[error instanceof CallError ? error.reason : ""] ?? "We can’t reach the shop. Please try again: this won’t create a duplicate.";
+  return REFUSALS[error instanceof CallError ? error.reason : ""] ?? failureText(error, "We can’t reach the shop. Please try again: this won’t create a duplicate.");
 }
 
 /**

@@ -5,11 +5,11 @@
 // no duplicates. Rows update pets as with --update, unless you tick "Add as another pet instead".
 // Ambiguous prices and extra cells are handled as in petctl.
 import { userIsStaff } from "./account.js";
-import { call, CallError } from "./api.js";
+import { call, CallError, currencyOf } from "./api.js";
 import { amount, complain, copy, element, isolated, kind, minorOf, one, say, sign, write } from "./page.js";
 import { address, leaving } from "./routes.js";
 import { sheetRead, sheetWrite } from "./sheet.js";
-import { currencyOf, explain, priceFault, priceText } from "./staff.js";
+import { explain, priceFault, priceText } from "./staff.js";
 import { answer } from "./waiting.js";
 
 /** @typedef {import("./api.js").Pet} Pet */

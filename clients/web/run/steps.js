@@ -36,7 +36,7 @@ export function stepsShow(steps) {
 
 function draw() {
   const section = /** @type {HTMLElement} */ (document.querySelector("#steps")), next = STATES[shown.at(-1)?.state ?? ""]?.next;
-  write(section, ".mono", `${shown[0]?.order.slice(0, 8)}…`);
+  write(section, ".mono", shown[0]?.order ?? "");
   section.querySelector(".steps")?.replaceChildren(
     ...shown.map((step, i) => element("li", { className: i === shown.length - 1 ? "now" : "" },
       element("b", {}, title(step.state)), " ", clock(step.timeMs), " ",

@@ -485,6 +485,7 @@ describe("the shop", { concurrency: 3 }, () => {
 await import("./explorer.js");
 await import("./purchases.js");
 await import("./stock.js");
+await import("./days.js");
 await import("./newcomer.js");
 await import("./broken.js");
 await import("./cluster.js");

@@ -48,6 +48,12 @@ for (const [pet, width, height] of /** @type {const} */ ([["Tartufo", 1366, 700]
     });
     after(() => page.context().close());
 
+    test("the keyboard can skip to the panel", async () => {
+      for (const key of ["Tab", "Enter", "Tab"]) await page.keyboard.press(key);
+      assert.equal(await page.locator(".behind :focus").count(), 1);
+      await page.evaluate(() => scrollTo(0, 0));
+    });
+
     test("the cart's main button leads to registration", async () => {
       await choose(shop, pet);
       await openCart(shop);
@@ -90,6 +96,7 @@ for (const [pet, width, height] of /** @type {const} */ ([["Tartufo", 1366, 700]
       await assertInSight(page.locator("#calls h2"));
       await assertInSight(page.locator(".lines"));
       assert.ok(Number((await page.locator(".lines").boundingBox())?.height) > 100, "there is no room for five calls");
+      assert.match(await page.locator("#steps .mono").innerText(), /^[0-9a-f]{32}$/);
     });
 
     test("each click replaces the calls, and the page's own polling doesn't count", async () => {

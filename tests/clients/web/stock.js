@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { after, describe, test } from "node:test";
 import { addPet, browser, call, check, fits, gate, shell, staffTab } from "./browser.js";
+import { sheetsCheck } from "./sheets.js";
 
 after(() => browser.close());
 
@@ -124,21 +125,7 @@ describe("staff work on lists", { concurrency: 3 }, () => {
     const [file] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Download" }).click()]);
     await field.fill((await readFile(await file.path(), "utf8")).split("\n").filter((line, i) => !i || line.includes('"stoat"')).join("\n"));
     await page.getByRole("cell", { name: "Already in the shop" }).nth(3).waitFor();
-    // petctl has to pass these cases too: see ../test_petctl_import.c.
-    const sheets = JSON.parse(await readFile(new URL("sheets.json", import.meta.url), "utf8"));
-    for (const { sheet: text, fault, pageFault = fault, warning, minor, description } of sheets) {
-      await field.fill(""); // or the previous message could pass for this one
-      await field.fill(text);
-      await page.getByText(pageFault ?? "Save 1 row").waitFor();
-      assert.equal(await page.getByRole("button", { name: /^Save \d+ row/ }).isVisible(), !fault, text);
-      if (fault) continue;
-      assert.equal(await page.getByText(warning ?? "look like rows").count(), warning ? 1 : 0, text);
-      const [request] = await Promise.all([page.waitForRequest("**/AddPet"), page.route("**/AddPet", (route) => route.fulfill({ json: {} }), { times: 1 })
-        .then(() => page.getByRole("button", { name: "Save 1 row" }).click())]);
-      const { pet } = request.postDataJSON();
-      assert.deepEqual([pet.price.minor, pet.description], [String(minor), description], text);
-      await page.getByText("1 row saved.").waitFor();
-    }
+    await sheetsCheck(page, "EUR");
     await page.context().close();
   });
 });
