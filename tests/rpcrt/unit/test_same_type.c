@@ -18,12 +18,15 @@ Test(same_type, messages_of_two_libraries_are_equal)
     cr_assert_leq(type.n_fields, 32);
     type.fields = memcpy(fields, type.fields, type.n_fields * sizeof *fields);
     fields[1].default_value = their_default;
+    ours.id = path;
+    ours.point = &(Sample__V2__Point)SAMPLE__V2__POINT__INIT;
     theirs = ours;
     theirs.base.descriptor = &type;
     theirs.note = their_default;
     cr_expect(rpcrt_equal(&ours.base, &theirs.base));
     cr_expect_not(
         rpcrt_test_differs(&ours.base, &theirs.base, NULL, text, sizeof text));
+    RPCRT_EXPECT_EQUAL(&ours, &theirs);
 
     theirs.sure++;
     cr_expect_not(rpcrt_equal(&ours.base, &theirs.base));
