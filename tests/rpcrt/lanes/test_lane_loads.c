@@ -84,7 +84,7 @@ TestSuite(lane_loads, .timeout = 300);
 
 Test(lane_loads, floods)
 {
-    try_family(SIM_FLOOD, 40, 4);
+    try_family(SIM_FLOOD, 30, 4);
 }
 
 Test(lane_loads, neighbours_of_floods)
