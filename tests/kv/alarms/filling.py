@@ -20,7 +20,7 @@ from lone_etcd import Etcd
 from shop import Shop, make_tokens
 
 N_METERS, N_FILLERS = 16, 8
-RESOURCE_EXHAUSTED = 429
+RESOURCE_EXHAUSTED, UNAVAILABLE = 429, 503
 # This rule needs the role root: for any other, etcd checks all keys of a lease at each put.
 LARGE_LEASE = "revoking_deletes_more_than_10000_keys_in_several_steps"
 SMALL = ("--map-size", "16M")
@@ -34,13 +34,15 @@ class Store:
     def __init__(self, ground, level):
         self.ground = ground
         self.etcd = None
+        members = {}
         make_tokens(ground)
         home = f"ipc://{ground.folder}"
         if level.startswith("etcd"):
             self.etcd = Etcd(ground, "--quota-backend-bytes=6000000", has_users=level == "etcd-role")
             self.server = ground.kvd("kv1", *self.etcd.kvd_flags)
         elif level == "raft":
-            self.server = Cluster(ground).members["kv1"]
+            members = Cluster(ground).members
+            self.server = members["kv1"]
         elif level == "replica":
             flags = (*SMALL, "--peer-token-file", "peer.token", "--role")
             ground.kvd("kv2", *flags, "replica", "--of", f"{home}/kv1", "--map-size", "64M")
@@ -50,11 +52,12 @@ class Store:
             self.server = ground.kvd("kv1", "--cache-of", f"{home}/kv2", "--cache-token-file", "peer.token")
         else:
             self.server = ground.kvd("kv1", *SMALL, *{"memory": ("--engine", "memory"), "lmdb": ()}[level])
-        self.addresses = f"{home}/kv1"
+        self.members = members or {"kv1": self.server}
+        self.addresses = ",".join(f"{home}/{name}" for name in self.members)
         wait_for("the store takes writes", self.server.put)
 
     def kvctl(self, *words):
-        result = self.ground.kvctl("kv1", "--timeout", "60s", *words)
+        result = self.ground.run("kvctl", "--address", self.addresses, "--token-file", "token", "--timeout", "60s", *words)
         assert result.returncode == 0, f"{words}: {result.stderr}"
         return result.stdout
 
@@ -64,11 +67,15 @@ class Store:
     def fill(self, prefix):
         """Put ever smaller values until each size is refused. Return each key's status."""
         statuses, keys = {}, (f"{prefix}/{n}" for n in itertools.count())
+        members = itertools.cycle(self.members.values())
+        server = next(members)
         for size in (40_000, 2000):
             for key in itertools.islice(keys, 10_000):
-                statuses[key] = self.server.call("/kv.v1.Kv/Put", key=encode(key.encode()), value=encode(bytes(size)))
+                statuses[key] = server.call("/kv.v1.Kv/Put", key=encode(key.encode()), value=encode(bytes(size)))
                 if statuses[key] == RESOURCE_EXHAUSTED:
                     break
+                if statuses[key] == UNAVAILABLE:  # as from a full member, while others have room
+                    server = next(members)
             else:
                 raise AssertionError(f"no put is refused: {set(statuses.values())}")
         return statuses
