@@ -34,7 +34,7 @@ function join(file,    line, body, names, words, n, got) {
             continue # the line only re-exports imported names
         } else if (line ~ /^(import|export) /) {
             fail(file ": unsupported form: " line)
-        } else {
+        } else if (line !~ /^\/[*][*] [^*]*[*]\/$/) { # leave out one-line JSDoc, to save bytes
             body = body line "\n"
         }
     }
