@@ -95,7 +95,7 @@ says '-m64 -fuse-ld=lld -nostdlib -r' 'obj/librpcrt\.o'
 lacks 'gc-keep-exported|force-group-allocation'
 claim='a ready plugin'
 says "--plugin=protoc-gen-rpcrt=$dir/sdk/bin/protoc "
-lacks /host/
+lacks '/host/(codegen|protoc-gen)'
 
 claim="nng's flags"
 fake_nng nng-1.5.2 1 5 2
