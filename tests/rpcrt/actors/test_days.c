@@ -194,7 +194,8 @@ Test(days, take_a_new_lease_for_many_keys_only_after_some_minutes)
     while (next_lease(&node) == first) {
         (void)usleep(20000);
     }
-    cr_expect_gt(left_ms(node.store, first), DAY_MS - 60000);
+    /* Its keys have aged by the jump too, which may follow its last renewal. */
+    cr_expect_gt(left_ms(node.store, first), DAY_MS - 300000 - 60000);
     cr_expect_eq(pay_once(&node, "0"), 1);
 }
 
