@@ -74,7 +74,7 @@ static void
 real_print(double real, bool is_float)
 {
     int n_digits = is_float ? FLT_DIG : DBL_DIG;
-    char text[32];
+    char text[320]; /* gcc doesn't always see the limit on digits */
 
     if (!isfinite(real)) {
         (void)printf("\"%s\"", isnan(real) ? "NaN"
