@@ -305,7 +305,7 @@ void kvs_engine_flush(struct kvs_engine *engine);
  * main file. Not for wrapping engines. */
 void kvs_engine_checkpoint(struct kvs_engine *engine);
 
-/* What became of a request that failed. */
+/* A failed request's effect: a write changed nothing or may have, or a read got no data. */
 enum kvs_effect { KVS_UNCHANGED, KVS_UNKNOWN, KVS_UNREAD };
 
 /* The trailer that passes an error's `is_unchanged` on to a cache. */
