@@ -204,7 +204,7 @@ counts_as_error(const struct rpcrt_call *call)
 {
     struct rpcrt__connection *connection = call->connection;
 
-    if (call->refused || call->maybe_refused) {
+    if (call->attempt.refused || call->attempt.maybe_refused) {
         return false;
     }
     if (connection->state == RPCRT__CONNECTION_DEAD) {
@@ -240,7 +240,7 @@ rpcrt__eject_on_result(struct rpcrt__endpoint *endpoint,
     }
     if (timeout_ms != 0 && timed_out(call)) {
         /* A short deadline proves nothing, and a healthy stream may be silent. */
-        if (!call->streaming && !call->reply_open &&
+        if (!call->streaming && !call->attempt.reply_open &&
             rpcrt__now_ns() - call->attached_ns >= timeout_ms * RPCRT__MS) {
             on_error(endpoint, call);
         }

@@ -61,7 +61,7 @@ is_sent(struct rpcrt_call *call)
     bool sent;
 
     pthread_mutex_lock(&call->channel->lock);
-    sent = call->written;
+    sent = call->attempt.written;
     pthread_mutex_unlock(&call->channel->lock);
     return sent;
 }
@@ -257,10 +257,10 @@ Test(queue_held, a_forked_child_leaves_the_calls_to_its_parent)
     hold(&holder);
     child = fork();
     if (child == 0) {
-        bool written = holder.call->written;
+        bool written = holder.call->attempt.written;
 
         rpcrt_queue_send_held();
-        _exit(holder.call->written != written);
+        _exit(holder.call->attempt.written != written);
     }
     cr_assert_eq(waitpid(child, &status, 0), child);
     cr_assert_eq(status, 0);
