@@ -5,6 +5,7 @@
  *   room_reply.c  how unary calls use the lines
  *   room_bytes.c  the accounts of bytes, with overdrafts and loans: rules 6 and 8
  *   room_time.c   the timers: rules 4, 5 and 7
+ *   room_check.c  the check of the sums, for sanitizer builds
  */
 #ifndef RPCRT_SERVER_ROOM_PARTS_H
 #define RPCRT_SERVER_ROOM_PARTS_H

@@ -6,8 +6,10 @@
 
 #include "core/held.h"
 
-size_t
-rpcrt__room_reply_ahead(const struct rpcrt_ctx *ctx)
+/* Return the size of a reply of the call's method that is waiting for this connection
+ * now, if it is large or such replies fill half the limit. Otherwise return 0. */
+static size_t
+reply_ahead(const struct rpcrt_ctx *ctx)
 {
     size_t total = 0;
 
@@ -27,6 +29,19 @@ rpcrt__room_reply_ahead(const struct rpcrt_ctx *ctx)
     return 0;
 }
 
+/* Remember if the method has nothing large, or each small message would walk all calls. */
+size_t
+rpcrt__room_message_ahead(const struct rpcrt_ctx *ctx)
+{
+    struct rpcrt__room *room = &ctx->session->room;
+    size_t ahead = room->small_method != ctx->served ? reply_ahead(ctx) : 0;
+
+    if (ahead <= RPCRT__UNASKED_MAX) {
+        room->small_method = ctx->served;
+    }
+    return ahead;
+}
+
 /* Return the likely size of a unary call's reply if it has no room now, or else 0. Only
  * real bytes decide, so that grants can't keep a line alive. Later calls may therefore
  * have taken the room of a `granted` one, which then waits again, except by rule 5. */
@@ -43,7 +58,7 @@ unfitting_reply(const struct rpcrt_ctx *ctx, const struct rpcrt__claim *granted)
         (granted != NULL && granted->reserved == 0)) {
         return 0;
     }
-    size = rpcrt__room_reply_ahead(ctx);
+    size = reply_ahead(ctx);
     return size > less(level, session->bytes - fill.stalled) ? size : 0;
 }
 
