@@ -32,11 +32,6 @@ settings_copy(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
     enum rpcrt_code code = rpcrt__tls_settings_copy(tls, ret_error, ret_copy);
 
     rpcrt__tls_settings_label(ret_copy);
-    if (ret_copy->crl_file != NULL && ret_copy->ca_file == NULL) {
-        rpcrt__tls_settings_fini(ret_copy);
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "TLS: a server's crl_file needs ca_file");
-    }
     return code;
 }
 

@@ -113,6 +113,7 @@ rpcrt__tls_cache_init(struct rpcrt__tls_cache *cache)
     rpcrt__idmap_init(&cache->by_key);
     rpcrt__list_init(&cache->by_age);
     cache->size = 0;
+    cache->epoch = 0;
 }
 
 void
@@ -120,7 +121,19 @@ rpcrt__tls_cache_clear(struct rpcrt__tls_cache *cache)
 {
     (void)pthread_mutex_lock(&cache->lock);
     trim(cache, UINT64_MAX);
+    cache->epoch++;
     (void)pthread_mutex_unlock(&cache->lock);
+}
+
+unsigned
+rpcrt__tls_cache_epoch(struct rpcrt__tls_cache *cache)
+{
+    unsigned epoch;
+
+    (void)pthread_mutex_lock(&cache->lock);
+    epoch = cache->epoch;
+    (void)pthread_mutex_unlock(&cache->lock);
+    return epoch;
 }
 
 void
@@ -141,6 +154,11 @@ rpcrt__tls_cache_put(struct rpcrt__tls_cache *cache,
         return false;
     }
     (void)pthread_mutex_lock(&cache->lock);
+    if (session->epoch != cache->epoch) {
+        (void)pthread_mutex_unlock(&cache->lock);
+        rpcrt__tls_session_free(&entry->session);
+        return false;
+    }
     evict(cache, find(cache, session->key));
     rpcrt__idmap_add(&cache->by_key, &entry->by_key, id_of(session->key));
     rpcrt__list_append(&cache->by_age, &entry->by_age);

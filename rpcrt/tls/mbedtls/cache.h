@@ -31,6 +31,7 @@ struct rpcrt__tls_bytes {
 
 struct rpcrt__tls_session {
     uint8_t key[RPCRT__TLS_KEY_SIZE];
+    unsigned epoch; /* the cache's, when the session's connection began */
     uint64_t expires_ns;
     int64_t not_before_s; /* start of the period in which the peer's whole chain
                              is valid */
@@ -44,16 +45,20 @@ struct rpcrt__tls_cache {
     struct rpcrt__idmap by_key;
     struct rpcrt__list by_age; /* oldest first */
     size_t size;
+    unsigned epoch; /* counts the clearings */
 };
 
 void rpcrt__tls_cache_init(struct rpcrt__tls_cache *cache);
 void rpcrt__tls_cache_fini(struct rpcrt__tls_cache *cache);
 
-/* Wipe and free all sessions. */
+/* Wipe and free all sessions, and begin a new epoch. */
 void rpcrt__tls_cache_clear(struct rpcrt__tls_cache *cache);
 
+unsigned rpcrt__tls_cache_epoch(struct rpcrt__tls_cache *cache);
+
 /* Store a copy of a session, in place of any other with its key. Evicts the oldest sessions if
- * they have expired or the cache is full. Returns false if there is no memory. */
+ * they have expired or the cache is full. Returns false if there is no memory, or the session
+ * is of an earlier epoch: a handshake that overlaps a clearing must not outlive it. */
 bool rpcrt__tls_cache_put(struct rpcrt__tls_cache *cache,
                           const struct rpcrt__tls_session *session,
                           uint64_t now_ns);

@@ -142,7 +142,7 @@ int rpcrt__mbedtls_after_step(mbedtls_ssl_context *ssl,
 bool rpcrt__mbedtls_is_1_3(const mbedtls_ssl_context *ssl);
 
 /* Return true if a client may have failed only because of a TLS 1.2 server's
- * RSA-PSS signature. mbedTLS 3.6.6 and 4.1 offer PSS along with TLS 1.3, and
+ * RSA-PSS signature. mbedTLS 3.6.6 and 4.1.0 offer PSS along with TLS 1.3, and
  * then reject it in TLS 1.2. */
 bool rpcrt__mbedtls_has_rejected_pss(const mbedtls_ssl_context *ssl, int rc);
 

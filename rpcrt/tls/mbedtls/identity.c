@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 #include "core/random.h"
+#include "tls/x509/settings.h"
 
 #include <errno.h>
 #include <mbedtls/pk.h>
@@ -63,27 +64,6 @@ read_key(const char *path, const char *text, struct rpcrt__tls_signers *signers,
         rpcrt__tls_signers_adopt(signers, &pem);
     }
     return code;
-}
-
-static enum rpcrt_code
-check_files(const struct rpcrt_tls *tls, bool server,
-            struct rpcrt__error *error)
-{
-    const char *what = NULL;
-
-    if (server && tls->cert_file == NULL) {
-        what = "a server needs cert_file";
-    } else if (!server && tls->ca_file == NULL) {
-        what = "a client needs ca_file, which its servers are verified by";
-    } else if (tls->cert_file != NULL && tls->key_file == NULL) {
-        what = "cert_file needs key_file";
-    } else if (tls->cert_file == NULL && tls->key_file != NULL) {
-        what = "key_file needs cert_file";
-    }
-    if (what != NULL) {
-        return rpcrt__error_set(error, RPCRT_INVALID_ARGUMENT, "TLS: %s", what);
-    }
-    return RPCRT_OK;
 }
 
 /* Reject the settings that need the peer's certificate after the handshake, if mbedTLS doesn't
@@ -259,6 +239,44 @@ rpcrt__tls_certs_of(struct rpcrt__tls_identity *identity)
     return certs;
 }
 
+static bool
+is_same_der(const mbedtls_x509_buf *a, const mbedtls_x509_buf *b)
+{
+    return a->len == b->len && (a->len == 0 || memcmp(a->p, b->p, a->len) == 0);
+}
+
+static bool
+is_same_chain(const mbedtls_x509_crt *a, const mbedtls_x509_crt *b)
+{
+    while (a != NULL && b != NULL && is_same_der(&a->raw, &b->raw)) {
+        a = a->next, b = b->next;
+    }
+    return a == b;
+}
+
+static bool
+is_same_crl(const mbedtls_x509_crl *a, const mbedtls_x509_crl *b)
+{
+    while (a != NULL && b != NULL && is_same_der(&a->raw, &b->raw)) {
+        a = a->next, b = b->next;
+    }
+    return a == b;
+}
+
+/* Return true if `a` can stand in for `b`. The key follows from the certificate, and errors
+ * show the files' names. `n_revoked` grows when a CA expires that has vouched for another. */
+static bool
+is_same(const struct rpcrt__tls_certs *a, const struct rpcrt__tls_certs *b)
+{
+    return a->has_ca == b->has_ca && a->has_cert == b->has_cert &&
+           a->client_cert_optional == b->client_cert_optional &&
+           a->n_revoked == b->n_revoked && is_same_crl(&a->crl, &b->crl) &&
+           (!a->has_cert || (strcmp(a->cert_file, b->cert_file) == 0 &&
+                             is_same_chain(&a->cert, &b->cert))) &&
+           (!a->has_ca || (strcmp(a->ca_file, b->ca_file) == 0 &&
+                           is_same_chain(&a->cas->list, &b->cas->list)));
+}
+
 /* -- identities ------------------------------------------------------------ */
 
 static _Atomic(const struct rpcrt__tls_engine *) chosen_engine;
@@ -279,7 +297,7 @@ identity_new(const struct rpcrt__tls_engine *engine,
     struct rpcrt__tls_identity *identity;
     enum rpcrt_code code;
 
-    code = check_files(tls, server, ret_error);
+    code = rpcrt__tls_settings_check(tls, server, ret_error);
     if (code != RPCRT_OK) {
         return code;
     }
@@ -348,16 +366,18 @@ rpcrt__tls_identity_renew(void *identity, void *other)
     if (tls->engine != NULL) {
         tls->engine->context_renew(tls->context, fresh->context);
         fresh->context = NULL;
-    }
-    (void)pthread_mutex_lock(&tls->lock);
-    before = tls->certs;
-    tls->certs = fresh->certs;
-    (void)pthread_mutex_unlock(&tls->lock);
-    /* Open connections may keep the old certificates for weeks, but need none of their sessions. */
-    if (before != NULL) {
+    } else {
+        /* An open connection keeps its certificates, perhaps for weeks. So don't replace
+         * them with an equal copy, which a timer would do every minute. */
+        (void)pthread_mutex_lock(&tls->lock);
+        before = tls->certs;
+        if (!is_same(before, fresh->certs)) {
+            tls->certs = fresh->certs;
+            fresh->certs = before;
+        }
         rpcrt__tls_cache_clear(&before->sessions);
+        (void)pthread_mutex_unlock(&tls->lock);
     }
-    fresh->certs = before;
     rpcrt__tls_identity_free(fresh);
 }
 

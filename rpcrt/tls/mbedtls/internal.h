@@ -305,6 +305,7 @@ void rpcrt__tls_note_dates(struct rpcrt__tls_verify *verify,
 /* One connection's session. The connection sets the first four members, and frees `offered`. */
 struct rpcrt__tls_resumption {
     struct rpcrt__tls_certs *certs;
+    unsigned epoch; /* of their cache, when the connection began */
     mbedtls_ssl_context *ssl;
     const struct rpcrt__tls_verify *verify;
     const struct rpcrt__mbedtls_steps *steps;

@@ -2,8 +2,8 @@
  * Session resumption, which spares a client that reconnects the signatures of a
  * full handshake.
  *
- * Both ends keep their sessions in the cache of their certificates, so a reload
- * ends them all. A server's ticket is only the random key of a cache entry. A
+ * Both ends keep their sessions in the cache of their certificates, which a reload
+ * clears. A server's ticket is only the random key of a cache entry. A
  * client's key is a hash of the server's name and address.
  *
  * A resumed handshake has no certificates, so the session supplies the facts
@@ -144,6 +144,7 @@ save(struct rpcrt__tls_resumption *resumption, const mbedtls_ssl_session *state,
         return 0;
     }
     memcpy(session.key, key, sizeof session.key);
+    session.epoch = resumption->epoch;
     session.expires_ns = expires_ns;
     session.is_1_3 = rpcrt__mbedtls_is_1_3(resumption->ssl);
     session.parts[RPCRT__TLS_STATE] = (struct rpcrt__tls_bytes){bytes, size};

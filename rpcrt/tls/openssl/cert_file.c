@@ -249,3 +249,62 @@ http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                                                     : RPCRT__PEM_CA,
                           tls->ca_file, tls->ca_pem, false, ret_error);
 }
+
+/* -- comparing ------------------------------------------------------------- */
+
+static bool
+is_same_list(const STACK_OF(X509) * a, const STACK_OF(X509) * b)
+{
+    bool is_same = sk_X509_num(a) == sk_X509_num(b);
+
+    for (int i = 0; is_same && i < sk_X509_num(a); i++) {
+        is_same = X509_cmp(sk_X509_value(a, i), sk_X509_value(b, i)) == 0;
+    }
+    return is_same;
+}
+
+static bool
+has_same_chain(SSL_CTX *a, SSL_CTX *b)
+{
+    const X509 *own[] = {SSL_CTX_get0_certificate(a),
+                         SSL_CTX_get0_certificate(b)};
+    STACK_OF(X509) * chains[] = {NULL, NULL};
+
+    if (own[0] == NULL || own[1] == NULL) {
+        return own[0] == own[1];
+    }
+    (void)SSL_CTX_get0_chain_certs(a, &chains[0]);
+    (void)SSL_CTX_get0_chain_certs(b, &chains[1]);
+    return X509_cmp(own[0], own[1]) == 0 && is_same_list(chains[0], chains[1]);
+}
+
+static int
+compare_certs(const X509 *const *a, const X509 *const *b)
+{
+    return X509_cmp(*a, *b);
+}
+
+/* Return a context's CAs, or NULL. Sort them, because a lookup changes the store's order. */
+static STACK_OF(X509) * sorted_cas(const SSL_CTX *context)
+{
+    STACK_OF(X509) *cas =
+        X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
+
+    if (cas != NULL) {
+        (void)sk_X509_set_cmp_func(cas, compare_certs);
+        sk_X509_sort(cas);
+    }
+    return cas;
+}
+
+bool
+http_has_same_certs(SSL_CTX *a, SSL_CTX *b)
+{
+    STACK_OF(X509) * cas[] = {sorted_cas(a), sorted_cas(b)};
+    bool is_same = cas[0] != NULL && cas[1] != NULL &&
+                   is_same_list(cas[0], cas[1]) && has_same_chain(a, b);
+
+    sk_X509_pop_free(cas[0], X509_free);
+    sk_X509_pop_free(cas[1], X509_free);
+    return is_same;
+}

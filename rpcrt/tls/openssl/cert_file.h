@@ -23,4 +23,8 @@ RPCRT_MUST_CHECK enum rpcrt_code
 http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
                  struct rpcrt__error *ret_error);
 
+/* Return true if two contexts have equal chains, and so equal keys, and trust the same CAs.
+ * Returns false if out of memory. */
+bool http_has_same_certs(SSL_CTX *a, SSL_CTX *b);
+
 #endif

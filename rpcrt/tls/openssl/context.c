@@ -7,16 +7,19 @@
 #include "core/alloc.h"
 #include "core/random.h"
 #include "tls/openssl/cert_file.h"
+#include "tls/openssl/epoch.h"
 #include "tls/openssl/key_log.h"
 #include "tls/openssl/openssl.h"
 #include "tls/openssl/resume.h"
 #include "tls/openssl/verify.h"
 #include "tls/x509/pem.h"
+#include "tls/x509/settings.h"
 
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <pthread.h>
+#include <string.h>
 
 /* The limit on the total size of the CA names in a certificate request. TLS
  * allows 64 KiB for these names and the other extensions together. */
@@ -29,6 +32,8 @@ struct http_tls {
     SSL_CTX *context; /* used for future connections; each connection holds a
                          reference to the context that created it */
     int64_t crl_ends_s;
+    bool server;
+    struct http_epoch epoch; /* only a server has one */
 };
 
 static enum rpcrt_code
@@ -160,8 +165,6 @@ prefer_aes_128(SSL_CTX *context)
 static void
 set_up_server(SSL_CTX *context, const struct rpcrt_tls *tls)
 {
-    static const unsigned char name[] = "rpcrt";
-
     (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
     /* Use the server's cipher order, except for a client that lists ChaCha20
      * first and so lacks fast AES. */
@@ -169,7 +172,6 @@ set_up_server(SSL_CTX *context, const struct rpcrt_tls *tls)
                                            SSL_OP_NO_COMPRESSION |
                                            SSL_OP_CIPHER_SERVER_PREFERENCE |
                                            SSL_OP_PRIORITIZE_CHACHA);
-    (void)SSL_CTX_set_session_id_context(context, name, sizeof name - 1);
     /* One ticket is enough, because each resumption issues another. For each
      * ticket, OpenSSL parses the client's certificate again. */
     (void)SSL_CTX_set_num_tickets(context, 1);
@@ -287,11 +289,14 @@ static enum rpcrt_code
 make(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *ret_error,
      void **ret_identity)
 {
-    /* SSL_CTX_new() draws keys. It would block until the seed, or report a lack
-     * of memory. */
-    enum rpcrt_code code = rpcrt__random_check("TLS", ret_error);
+    enum rpcrt_code code = rpcrt__tls_settings_check(tls, server, ret_error);
     struct http_tls *made;
 
+    /* SSL_CTX_new() draws keys. It would block until the seed, or report a lack
+     * of memory. */
+    if (code == RPCRT_OK) {
+        code = rpcrt__random_check("TLS", ret_error);
+    }
     if (code != RPCRT_OK) {
         return code;
     }
@@ -305,7 +310,12 @@ make(const struct rpcrt_tls *tls, bool server, struct rpcrt__error *ret_error,
                                 "TLS: the program is ending");
     }
     (void)pthread_mutex_init(&made->lock, NULL);
+    made->server = server;
     code = context_new(tls, server, ret_error, &made->context);
+    if (code == RPCRT_OK && server &&
+        !http_epoch_init(&made->epoch, made->context)) {
+        code = no_memory(ret_error);
+    }
     if (code == RPCRT_OK) {
         made->crl_ends_s = tls->crl_file != NULL
                                ? http_verify_crls(made->context)->ends_s
@@ -323,15 +333,6 @@ enum rpcrt_code
 http_tls_client(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
                 void **ret_identity)
 {
-    if (tls->ca_file == NULL ||
-        (tls->cert_file == NULL) != (tls->key_file == NULL)) {
-        return rpcrt__error_set(
-            ret_error, RPCRT_INVALID_ARGUMENT,
-            tls->ca_file == NULL
-                ? "TLS: a client needs ca_file, which its servers are verified "
-                  "by"
-                : "TLS: cert_file and key_file need each other");
-    }
     return make(tls, false, ret_error, ret_identity);
 }
 
@@ -339,10 +340,6 @@ enum rpcrt_code
 http_tls_new(const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
              void **ret_identity)
 {
-    if (tls->cert_file == NULL || tls->key_file == NULL) {
-        return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                "TLS: a server needs cert_file and key_file");
-    }
     return make(tls, true, ret_error, ret_identity);
 }
 
@@ -357,8 +354,19 @@ http_tls_free(void *identity)
             http_openssl_leave();
         }
         (void)pthread_mutex_destroy(&tls->lock);
+        explicit_bzero(&tls->epoch, sizeof tls->epoch);
         rpcrt__free(tls);
     }
+}
+
+/* Return true if `a` can stand in for `b`. A key log is always opened again, because it may
+ * have been rotated. */
+static bool
+is_same(SSL_CTX *a, SSL_CTX *b)
+{
+    return SSL_CTX_get_keylog_callback(a) == NULL &&
+           SSL_CTX_get_keylog_callback(b) == NULL &&
+           http_has_same_certs(a, b) && http_verify_is_same(a, b);
 }
 
 void
@@ -366,14 +374,24 @@ http_tls_renew(void *identity, void *other)
 {
     struct http_tls *tls = identity;
     struct http_tls *fresh = other;
+    bool has_entered = http_openssl_enter();
     SSL_CTX *before;
 
     (void)pthread_mutex_lock(&tls->lock);
     before = tls->context;
-    tls->context = fresh->context;
+    /* An open connection keeps its context, perhaps for weeks. So don't replace that with an
+     * equal copy, which a timer would do every minute. */
+    if (has_entered && !is_same(before, fresh->context)) {
+        tls->context = fresh->context;
+        fresh->context = before;
+    }
     tls->crl_ends_s = fresh->crl_ends_s;
+    tls->epoch = fresh->epoch;
     (void)pthread_mutex_unlock(&tls->lock);
-    fresh->context = before;
+    if (has_entered) {
+        ERR_clear_error();
+        http_openssl_leave();
+    }
     http_tls_free(fresh);
 }
 
@@ -418,6 +436,10 @@ http_tls_open(struct http_tls *tls)
 
     (void)pthread_mutex_lock(&tls->lock);
     ssl = SSL_new(tls->context);
+    if (ssl != NULL && tls->server && !http_epoch_join(&tls->epoch, ssl)) {
+        SSL_free(ssl);
+        ssl = NULL;
+    }
     (void)pthread_mutex_unlock(&tls->lock);
     return ssl;
 }

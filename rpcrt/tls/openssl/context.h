@@ -31,7 +31,7 @@ RPCRT_MUST_CHECK enum rpcrt_code http_tls_client(const struct rpcrt_tls *tls,
 void http_tls_free(void *identity);
 
 /* Make future connections of `identity` use the certificates of `other`, and
- * free `other`. Thread-safe. */
+ * free `other`. Earlier sessions no longer resume. Thread-safe. */
 void http_tls_renew(void *identity, void *other);
 
 /* Return the earliest expiry time of the CRLs, in seconds since 1970, or

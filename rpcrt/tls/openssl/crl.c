@@ -24,6 +24,30 @@ http_crls_contain(const struct http_crls *crls, X509 *cert)
     return false;
 }
 
+/* X509_CRL_match() compares only SHA-1 hashes, so compare the signatures too. */
+static bool
+is_same_list(const X509_CRL *a, const X509_CRL *b)
+{
+    const ASN1_BIT_STRING *signatures[2];
+
+    X509_CRL_get0_signature(a, &signatures[0], NULL);
+    X509_CRL_get0_signature(b, &signatures[1], NULL);
+    return X509_CRL_match(a, b) == 0 &&
+           ASN1_STRING_cmp(signatures[0], signatures[1]) == 0;
+}
+
+bool
+http_crls_are_same(const struct http_crls *a, const struct http_crls *b)
+{
+    bool is_same = sk_X509_CRL_num(a->lists) == sk_X509_CRL_num(b->lists);
+
+    for (int i = 0; is_same && i < sk_X509_CRL_num(a->lists); i++) {
+        is_same = is_same_list(sk_X509_CRL_value(a->lists, i),
+                               sk_X509_CRL_value(b->lists, i));
+    }
+    return is_same;
+}
+
 /* -- CAs above a trusted certificate --------------------------------------- */
 
 /* Return true if names and key identifiers show that `ca` may have issued

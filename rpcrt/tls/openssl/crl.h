@@ -31,6 +31,8 @@ http_crls_read(struct http_crls *crls, const char *path, const char *given,
                X509_STORE *store, struct rpcrt__error *ret_error);
 void http_crls_fini(struct http_crls *crls);
 
+bool http_crls_are_same(const struct http_crls *a, const struct http_crls *b);
+
 /* Return true if a CRL contains the certificate's issuer and serial number. */
 bool http_crls_contain(const struct http_crls *crls, X509 *cert);
 

@@ -12,7 +12,7 @@
 #define ABOVE_MAX 8
 
 /* The period in which a whole chain is valid. It starts a session's application
- * data, and the serials follow. Only the context that wrote a ticket can
+ * data, and the serials follow. Only the listener that wrote a ticket can
  * decrypt it, so the byte order doesn't matter. */
 struct period {
     int64_t begins_s;

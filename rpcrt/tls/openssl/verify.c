@@ -15,6 +15,7 @@
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 
 /* The most alternative paths to try after finding a revoked CA in a chain. */
 #define OTHER_PATHS_MAX 8
@@ -309,4 +310,15 @@ http_verify_crls(const SSL_CTX *context)
     const struct trust *trust = SSL_CTX_get_ex_data(context, trust_index);
 
     return &trust->crls;
+}
+
+bool
+http_verify_is_same(const SSL_CTX *a, const SSL_CTX *b)
+{
+    const struct trust *one = SSL_CTX_get_ex_data(a, trust_index);
+    const struct trust *other = SSL_CTX_get_ex_data(b, trust_index);
+
+    return SSL_CTX_get_verify_mode(a) == SSL_CTX_get_verify_mode(b) &&
+           strcmp(one->ca_file, other->ca_file) == 0 &&
+           http_crls_are_same(&one->crls, &other->crls);
 }

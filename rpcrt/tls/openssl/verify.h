@@ -19,6 +19,10 @@ http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
 /* Return a context's revocation lists, which are zeroed if it has no crl_file. */
 const struct http_crls *http_verify_crls(const SSL_CTX *context);
 
+/* Return true if two contexts with the same CAs accept the same peers, and word their
+ * errors alike. */
+bool http_verify_is_same(const SSL_CTX *a, const SSL_CTX *b);
+
 /* If this end rejected the peer's certificate, write the reason and return
  * true. */
 bool http_verify_why(const SSL *ssl, char ret_why[RPCRT_TEXT_SIZE]);

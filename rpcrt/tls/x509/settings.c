@@ -88,6 +88,28 @@ rpcrt__tls_settings_label(struct rpcrt_tls *copy)
     }
 }
 
+enum rpcrt_code
+rpcrt__tls_settings_check(const struct rpcrt_tls *tls, bool server,
+                          struct rpcrt__error *ret_error)
+{
+    const char *why;
+
+    if (server && tls->crl_file != NULL && tls->ca_file == NULL) {
+        why = "a server's crl_file needs ca_file";
+    } else if (server && tls->cert_file == NULL) {
+        why = "a server needs cert_file and key_file";
+    } else if (!server && tls->ca_file == NULL) {
+        why = "a client needs ca_file, to verify its servers";
+    } else if (tls->cert_file != NULL && tls->key_file == NULL) {
+        why = "cert_file needs key_file";
+    } else if (tls->cert_file == NULL && tls->key_file != NULL) {
+        why = "key_file needs cert_file";
+    } else {
+        return RPCRT_OK;
+    }
+    return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT, "TLS: %s", why);
+}
+
 void
 rpcrt__tls_settings_fini(struct rpcrt_tls *copy)
 {

@@ -25,6 +25,12 @@ rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
  * engines tell by the names what is given. */
 void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
 
+/* Check that labelled settings have the files that a server or a client needs. Each engine
+ * calls this before it reads any. Returns OK or INVALID_ARGUMENT. */
+RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt__tls_settings_check(const struct rpcrt_tls *tls, bool server,
+                          struct rpcrt__error *ret_error);
+
 /* Wipe and free the strings of a copy, and zero it. */
 void rpcrt__tls_settings_fini(struct rpcrt_tls *copy);
 

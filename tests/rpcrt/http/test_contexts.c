@@ -383,6 +383,71 @@ Test(contexts, a_cached_session_ends_before_its_chain)
     cr_expect_gt(http_resume_serials(second.server).size, 0);
 }
 
+/* -- reloads --------------------------------------------------------------- */
+
+/* Read the files of server_of() again. Returns true if the server has kept its context. */
+static bool
+keeps_its_context(void *server, bool client_cert_optional)
+{
+    const struct rpcrt_tls tls = {.ca_file = "ca",
+                                  .cert_file = "cert",
+                                  .key_file = "key",
+                                  .crl_file = "crl",
+                                  .client_cert_optional = client_cert_optional};
+    const SSL_CTX *old = http_tls_context(server);
+    struct rpcrt__error error;
+    void *fresh;
+
+    cr_assert_eq(http_tls_new(&tls, &error, &fresh), RPCRT_OK, "%s",
+                 error.text);
+    http_tls_renew(server, fresh);
+    return http_tls_context(server) == old;
+}
+
+/* A session resumes by a ticket in TLS 1.3 and 1.2, and from the server's cache without one. */
+Test(contexts, a_reload_of_unchanged_files_ends_sessions_but_makes_no_copy)
+{
+    for (int way = 0; way < 3; way++) {
+        void *client = client_of("c");
+        void *server = server_of("rpi", "r");
+
+        (void)SSL_CTX_set_max_proto_version(http_tls_context(client),
+                                            way == 0 ? TLS1_3_VERSION
+                                                     : TLS1_2_VERSION);
+        (void)SSL_CTX_set_options(http_tls_context(client),
+                                  way == 2 ? SSL_OP_NO_TICKET : 0);
+        PAIR(first, server, client, NULL);
+        PAIR(before, server, client, &first);
+        cr_expect(keeps_its_context(server, false));
+        PAIR(after, server, client, &before);
+        PAIR(later, server, client, &after);
+        cr_assert(before.connected && after.connected && later.connected);
+        cr_expect_eq(SSL_session_reused(before.server), 1, "way %d", way);
+        cr_expect_eq(SSL_session_reused(after.server), 0, "way %d", way);
+        cr_expect_eq(SSL_session_reused(later.server), 1, "way %d", way);
+    }
+}
+
+Test(contexts, a_reload_notices_each_kind_of_change)
+{
+    void *server = server_of("rp", "r");
+
+    cr_expect_not(keeps_its_context(server, true));
+    cr_expect_not(keeps_its_context(server, false));
+    (void)write_certs("ca", "ri");
+    cr_expect_not(keeps_its_context(server, false), "another CA");
+    (void)write_certs("ca", "rpi");
+    cr_expect_not(keeps_its_context(server, false), "a further CA");
+    (void)write_crl("rp");
+    cr_expect_not(keeps_its_context(server, false), "another list");
+    (void)write_certs("cert", "sr");
+    cr_expect_not(keeps_its_context(server, false), "a longer chain");
+    MAKE('t', 'r', .twin = 's', .is_leaf = true);
+    (void)write_certs("cert", "tr");
+    cr_expect_not(keeps_its_context(server, false), "a renewed certificate");
+    cr_expect(keeps_its_context(server, false));
+}
+
 /* -- the own certificate --------------------------------------------------- */
 
 Test(contexts, ca_file_completes_the_own_chain_but_adds_no_lone_root)

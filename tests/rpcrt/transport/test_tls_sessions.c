@@ -127,18 +127,32 @@ expect_refusal(struct bed *bed, const char *name, const char *words)
                        bed->client.error.text);
 }
 
+/* Reload with `tls`, and return true if the identity has kept its old copy of the files. */
+static bool
+keeps_its_copy(struct rpcrt__tls_identity *identity, bool server,
+               struct rpcrt_tls tls)
+{
+    struct rpcrt__tls_certs *old = rpcrt__tls_certs_of(identity);
+    struct rpcrt__tls_identity *fresh;
+    struct rpcrt__error error;
+    bool is_kept;
+
+    cr_assert_eq(rpcrt__tls_identity_new(&tls, server, &error, &fresh),
+                 RPCRT_OK, "%s", error.text);
+    rpcrt__tls_identity_renew(identity, fresh);
+    is_kept = identity->certs == old;
+    rpcrt__tls_certs_unref(old);
+    return is_kept;
+}
+
 static void
 reload(struct rpcrt__tls_identity *identity, bool server, const char *own,
        const char *crl)
 {
     struct rpcrt_tls tls = tls_files("ca", own);
-    struct rpcrt__tls_identity *fresh;
-    struct rpcrt__error error;
 
     tls.crl_file = tls_cert(crl);
-    cr_assert_eq(rpcrt__tls_identity_new(&tls, server, &error, &fresh),
-                 RPCRT_OK, "%s", error.text);
-    rpcrt__tls_identity_renew(identity, fresh);
+    cr_assert_not(keeps_its_copy(identity, server, tls));
 }
 
 Test(tls_sessions, resumed_client_keeps_its_name_and_certificate, .timeout = 60)
@@ -218,6 +232,41 @@ Test(tls_sessions, reload_at_the_client_ends_sessions, .timeout = 60)
     cr_expect_str_eq(bed.pair.peer_name, "device-7");
     reload(bed.client.tls, false, "client", "test/crl.pem");
     expect_refusal(&bed, "localhost", "(rpcrt middle) is revoked");
+}
+
+Test(tls_sessions, reload_of_unchanged_files_ends_sessions_but_makes_no_copy,
+     .timeout = 60)
+{
+    BED(bed, "client", false);
+    cr_expect(keeps_its_copy(bed.pair.server_tls, true,
+                             tls_files("ca", "test/chain-server")));
+    cr_expect_not(resumes(&bed, "localhost"));
+    cr_expect(resumes(&bed, "localhost"));
+    cr_expect(keeps_its_copy(bed.client.tls, false, tls_files("ca", "client")));
+    cr_expect_not(resumes(&bed, "localhost"));
+    cr_expect(resumes(&bed, "localhost"));
+}
+
+Test(tls_sessions, reload_notices_each_kind_of_change, .timeout = 60)
+{
+    struct rpcrt_tls tls = tls_files("ca", "test/chain-server");
+    struct rpcrt_tls steps[4];
+
+    TLS_PAIR(pair, &tls);
+    tls.client_cert_optional = true;
+    steps[0] = tls;
+    tls.crl_file = tls_cert("test/crl-empty.pem");
+    steps[1] = tls;
+    tls.crl_file = tls_cert("test/crl.pem");
+    steps[2] = tls;
+    tls.ca_file = tls.crl_file = NULL;
+    steps[3] = tls;
+    for (size_t i = 0; i < 4; i++) {
+        cr_expect_not(keeps_its_copy(pair.server_tls, true, steps[i]),
+                      "step %zu", i);
+        cr_expect(keeps_its_copy(pair.server_tls, true, steps[i]), "step %zu",
+                  i);
+    }
 }
 
 Test(tls_sessions, expired_server_is_not_resumed, .timeout = 60)
@@ -441,5 +490,18 @@ Test(tls_sessions, cache_is_limited_in_time_and_size)
     session.expires_ns = 200;
     cr_assert(rpcrt__tls_cache_put(&cache, &session, 100));
     cr_expect_lt(cache.size, 2 * sizeof quarter, "expired sessions are freed");
+    rpcrt__tls_cache_fini(&cache);
+}
+
+Test(tls_sessions, handshake_that_overlaps_a_reload_leaves_no_session)
+{
+    struct rpcrt__tls_session session = {.key = {1}, .expires_ns = 100};
+    struct rpcrt__tls_cache cache;
+
+    rpcrt__tls_cache_init(&cache);
+    session.epoch = rpcrt__tls_cache_epoch(&cache);
+    rpcrt__tls_cache_clear(&cache);
+    cr_expect_not(rpcrt__tls_cache_put(&cache, &session, 0));
+    cr_expect_not(has(&cache, 1, 0, 0));
     rpcrt__tls_cache_fini(&cache);
 }
