@@ -1,6 +1,7 @@
 /*
  * A server for a container: it takes its address from the command line, reports its
- * health, and exits before the container is killed. See rpcrt/docs/running.md.
+ * health, limits its memory, and exits before the container is killed.
+ * See rpcrt/docs/running.md.
  */
 #include "hello.server.h"
 #include <rpcrt/health.h>
@@ -27,11 +28,21 @@ log_line(void *arg, enum rpcrt_log_level level, const char *line)
     }
 }
 
+/* Keep the server within 512 MiB. */
+static void
+limit_memory(struct rpcrt_server_options *options)
+{
+    options->memory_bytes_max = 64 << 20;
+    options->workers_max = 8;
+    options->arena_size_max = 24 << 20;
+    options->sessions_max = 32;
+}
+
 int
 main(int argc, char **argv)
 {
     static const struct hello_service service = {.greet = greet};
-    const struct rpcrt_server_options options = {
+    struct rpcrt_server_options options = {
         .drain_delay_ms = 3000,   /* for load balancers to notice */
         .drain_timeout_ms = 6000, /* 9 s in all: Docker kills after 10 s */
         .log = log_line,          /* to stderr */
@@ -44,6 +55,7 @@ main(int argc, char **argv)
         fputs("usage: container ADDRESS\n", stderr);
         return 2;
     }
+    limit_memory(&options);
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_health_new(&health) != RPCRT_OK ||

@@ -18,7 +18,8 @@ static enum rpcrt_code
 new_small_server(struct rpcrt_server **ret_server)
 {
     const struct rpcrt_server_options options = {
-        .memory_bytes_max = 8 << 20, /* requests, replies and streams */
+        .memory_bytes_max = 8 << 20,
+        .arena_size_max = 2 << 20,
         .sessions_max = 16,
         .streams_max = 16,
         .workers_max = 4,

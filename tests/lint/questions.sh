@@ -56,6 +56,7 @@ done <<'END'
 rpcrt/docs/running.md           How do I limit the request rate?
 rpcrt/docs/observability.md     Does it work with OpenTelemetry?
 rpcrt/docs/running.md           How do I run it in Docker?
+rpcrt/docs/running.md           How do I limit the memory of a container?
 rpcrt/docs/observability.md     How do I add middleware?
 rpcrt/docs/streams.md           Does streaming have backpressure?
 rpcrt/docs/addresses.md         Can it do load balancing with failover?

@@ -4,7 +4,7 @@
 
 PROGRAM is built from tests/support/load. The client keeps reading, and whatever the server can't hold
 back fits into its limit and loan. So no call may fail, and the server must stay within the formula of
-streams.md. A NUMBER repeats one load of the seed. WIDE=1 draws more.
+running.md. A NUMBER repeats one load of the seed. WIDE=1 draws more.
 """
 import os
 import random
