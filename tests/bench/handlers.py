@@ -39,6 +39,7 @@ ROWS = [
     Row("steady: 16 block 200 µs", RATE, ["steady=16 block_us=200"]),
     Row("steady: 16 compute 30 µs", RATE, ["steady=16 compute_us=30"]),
     Row("steady: 16 quick, 1 % block 2 ms", RATE, ["steady=16 percent=1 block_us=2000"]),
+    Row("steady: 200 block 10 ms", RATE, ["steady=200 block_us=10000"]),
     Row("steady: 200 block 10 ms, 256 workers", RATE, ["steady=200 block_us=10000"], 256),
     Row("steady: 64 call their own server", RATE, ["steady=64 nested"]),
 ]  # fmt: skip
