@@ -42,11 +42,22 @@ run(struct cli *cli)
 }
 
 static const char help[] =
-    "For operators. Removes the excess that 'payctl books' reports, and lists "
-    "every\n"
-    "card that has ever been repaired. A card that has spent its excess gets "
-    "a\n"
-    "negative balance. If the command is interrupted, run it again.";
+    "For operators. Removes the excess that 'payctl books' reports, while\n"
+    "payments go on. Only 'paymentd --model actors' before version 0.2.0 "
+    "could\n"
+    "cause one, so first upgrade every paymentd that shares the store.\n"
+    "\n"
+    "Each card then has its opening balance, minus its captures, plus its\n"
+    "refunds. Payments and merchants' balances don't change. A card that has\n"
+    "spent its excess gets a negative balance, which paymentd doesn't "
+    "collect.\n"
+    "It declines new payments until refunds have paid that debt, but its open\n"
+    "authorizations can still be captured or voided.\n"
+    "\n"
+    "Each card is repaired in one commit, and only once. Every run lists all\n"
+    "repairs so far, with amount, operator and time. If the command is\n"
+    "interrupted, run it again. If it exits with 1 or the books still don't\n"
+    "balance, the damage has another cause: run 'kvctl check'.";
 
 const struct cli_command command_repair = CLI_COMMAND(
     "repair", "", "remove excess money from cards", .help = help, .run = run);

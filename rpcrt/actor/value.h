@@ -1,7 +1,7 @@
 /*
  * Converts an actor's value between memory and the store. In memory, it is the
  * program's packed state followed by a packed State, and the boundary is known.
- * docs/actor-storage.md describes the stored forms.
+ * docs/actors.md describes the stored forms.
  */
 #ifndef RPCRT_ACTOR_VALUE_H
 #define RPCRT_ACTOR_VALUE_H

@@ -28,7 +28,7 @@ indexes='rpcrt/docs/README.md clients/README.md services/README.md tests/lessons
 for index in $indexes; do
     linked_from README.md | grep -qxF "$index" || complain "README.md has no link to $index"
 done
-indexed=$(for index in README.md rpcrt/docs/upgrading.md $indexes; do linked_from "$index"; done)
+indexed=$(for index in README.md $indexes; do linked_from "$index"; done)
 
 pages=$(find . \( -path ./build -o -name .git \) -prune -o -name '*.md' -print |
     sed 's|^\./||' | sort)

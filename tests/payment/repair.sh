@@ -1,12 +1,11 @@
 #!/bin/sh
-# Repair the cards that a released paymentd issued with too much money, with the commands of
-# services/payment/repair.md. tests/released/af71b57d/write_excess.sh has each card's history.
+# Repair the cards that a released paymentd issued with too much money.
+# tests/released/af71b57d/write_excess.sh has each card's history.
 #   sh tests/payment/repair.sh PROGRAMS
 set -eu
 
 PATH=$(cd "$1" && pwd):$PATH
 top=$(cd "$(dirname "$0")/../.." && pwd)
-page=$top/services/payment/repair.md
 # shellcheck source=tests/payment/bank.sh
 . "$top/tests/payment/bank.sh"
 
@@ -19,10 +18,8 @@ exits() {
     [ "$code" -eq "$expected" ] || fail "$*: exit code $code, not $expected: $(cat err)"
 }
 
-# as_written HEADING: run the commands in that section of the page.
-as_written() {
-    awk -v heading="## $1" '/^## / { here = $0 == heading } /^```$/ { code = 0 }
-        here && code; /^```sh$/ { code = 1 }' "$page" | sh -e
+repair_and_check() {
+    payctl repair && payctl books
 }
 
 # has CARD AMOUNT
@@ -88,10 +85,10 @@ kvd_start --data first --restore snapshot
 paymentd_start actors
 
 echo "books names the damaged cards, and no others"
-exits 1 as_written 'Find the cards'
+exits 1 payctl books
 sed -n 's/.* ending in \([0-9]*\) .* excess of \(.*\) EUR$/\1 \2/p' err | sort | diff excess -
-sed 's/(c[^)]*)/(c\/ID)/; s/of [0-9.]* EUR/of 600.00 EUR/' err | grep -qxFf - "$page" ||
-    fail "the page shows another message"
+grep -qx 'payctl: books: the card ending in 0028 (c/[0-9a-f]*) has an excess of [0-9.]* EUR' err ||
+    fail "books says: $(cat err)"
 
 echo "only an operator can repair; until then, books prints what it did"
 exits 71 shop repair
@@ -102,9 +99,9 @@ diff books.txt out
 exits 1 payctl --json books
 diff books.json out
 
-echo "the page's commands balance the books, and leave payments alone"
+echo "a repair balances the books, and leaves payments alone"
 { shop list && shop balance; } >merchant
-exits 0 as_written 'Remove the excess'
+exits 0 repair_and_check
 all_repaired
 { shop list && shop balance; } | diff merchant -
 [ "$(grep -c 'operator boss repaired' paymentd.log)" -eq "$(wc -l <excess)" ] ||
@@ -204,6 +201,6 @@ issue healthy
 spend healthy 30.00
 payctl books >before
 exits 71 shop repair
-exits 0 as_written 'Remove the excess'
+exits 0 repair_and_check
 diff before out
 paymentd_stop TERM
