@@ -263,6 +263,14 @@ is_same_crl(const mbedtls_x509_crl *a, const mbedtls_x509_crl *b)
     return a == b;
 }
 
+/* Follow the system's CAs to their newest copy, which all identities are to share. */
+static bool
+is_same_cas(const struct rpcrt__tls_cas *a, const struct rpcrt__tls_cas *b)
+{
+    return a->is_shared || b->is_shared ? a == b
+                                        : is_same_chain(&a->list, &b->list);
+}
+
 /* Return true if `a` can stand in for `b`. The key follows from the certificate, and errors
  * show the files' names. `n_revoked` grows when a CA expires that has vouched for another. */
 static bool
@@ -274,7 +282,7 @@ is_same(const struct rpcrt__tls_certs *a, const struct rpcrt__tls_certs *b)
            (!a->has_cert || (strcmp(a->cert_file, b->cert_file) == 0 &&
                              is_same_chain(&a->cert, &b->cert))) &&
            (!a->has_ca || (strcmp(a->ca_file, b->ca_file) == 0 &&
-                           is_same_chain(&a->cas->list, &b->cas->list)));
+                           is_same_cas(a->cas, b->cas)));
 }
 
 /* -- identities ------------------------------------------------------------ */

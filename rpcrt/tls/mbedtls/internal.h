@@ -302,7 +302,7 @@ bool rpcrt__tls_restore_chain(struct rpcrt__tls_verify *verify,
 void rpcrt__tls_note_dates(struct rpcrt__tls_verify *verify,
                            const mbedtls_x509_crt *crt);
 
-/* One connection's session. The connection sets the first four members, and frees `offered`. */
+/* One connection's session. The connection sets the first five members, and frees `offered`. */
 struct rpcrt__tls_resumption {
     struct rpcrt__tls_certs *certs;
     unsigned epoch; /* of their cache, when the connection began */

@@ -22,6 +22,7 @@ struct reader {
     void *target;
     bool skip_unreadable;
     unsigned n_used;
+    struct http_digest *digest; /* gets that of the text, unless NULL */
 };
 
 /* -- PEM parsing ----------------------------------------------------------- */
@@ -99,6 +100,11 @@ read_file(struct reader *reader, struct rpcrt__error *ret_error)
                                            reader->text, ret_error, &pem);
     const char *block = (const char *)pem.text;
 
+    if (code == RPCRT_OK && reader->digest != NULL &&
+        EVP_Digest(pem.text, pem.size, reader->digest->bytes, NULL,
+                   EVP_sha256(), NULL) != 1) {
+        code = no_memory(reader, ret_error);
+    }
     while (code == RPCRT_OK && *block != '\0') {
         const char *next = strstr(block, "\n-----BEGIN ");
         size_t size = next != NULL ? (size_t)(next + 1 - block) : strlen(block);
@@ -156,17 +162,20 @@ add_to_store(const struct reader *reader, X509 *cert)
     return X509_STORE_add_cert(reader->target, cert) == 1;
 }
 
-/* Load a file of CAs into a context's own store, which is still empty. */
+/* Load a file of CAs into a context's own store, which is still empty. `ret_digest` is NULL
+ * for the system's. */
 static enum rpcrt_code
 read_cas(SSL_CTX *context, enum rpcrt__pem_kind kind, const char *path,
-         const char *text, bool is_system, struct rpcrt__error *ret_error)
+         const char *text, struct rpcrt__error *ret_error,
+         struct http_digest *ret_digest)
 {
     struct reader reader = {.kind = kind,
                             .path = path,
                             .text = text,
                             .use = add_to_store,
                             .target = SSL_CTX_get_cert_store(context),
-                            .skip_unreadable = is_system};
+                            .skip_unreadable = ret_digest == NULL,
+                            .digest = ret_digest};
     enum rpcrt_code code = read_file(&reader, ret_error);
 
     /* Every certificate in the file is trusted, not only the roots. */
@@ -224,7 +233,7 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
     } else {
         X509_STORE *store = SSL_CTX_get_cert_store(context);
 
-        code = read_cas(context, RPCRT__PEM_CA, path, NULL, true, ret_error);
+        code = read_cas(context, RPCRT__PEM_CA, path, NULL, ret_error, NULL);
         /* After a failed allocation, certificates may be missing or lack their
          * keys. context_new() has cleared errno, and will try again. */
         if (code == RPCRT_OK && exists && errno != ENOMEM &&
@@ -240,14 +249,14 @@ share_bundle(SSL_CTX *context, const char *path, struct rpcrt__error *ret_error)
 
 enum rpcrt_code
 http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
-                 struct rpcrt__error *ret_error)
+                 struct rpcrt__error *ret_error, struct http_digest *ret_digest)
 {
     return strcmp(tls->ca_file, rpcrt__system_ca_file()) == 0
                ? share_bundle(context, tls->ca_file, ret_error)
                : read_cas(context,
                           tls->client_cert_optional ? RPCRT__PEM_OPTIONAL_CA
                                                     : RPCRT__PEM_CA,
-                          tls->ca_file, tls->ca_pem, false, ret_error);
+                          tls->ca_file, tls->ca_pem, ret_error, ret_digest);
 }
 
 /* -- comparing ------------------------------------------------------------- */
@@ -263,8 +272,8 @@ is_same_list(const STACK_OF(X509) * a, const STACK_OF(X509) * b)
     return is_same;
 }
 
-static bool
-has_same_chain(SSL_CTX *a, SSL_CTX *b)
+bool
+http_has_same_chain(SSL_CTX *a, SSL_CTX *b)
 {
     const X509 *own[] = {SSL_CTX_get0_certificate(a),
                          SSL_CTX_get0_certificate(b)};
@@ -276,35 +285,4 @@ has_same_chain(SSL_CTX *a, SSL_CTX *b)
     (void)SSL_CTX_get0_chain_certs(a, &chains[0]);
     (void)SSL_CTX_get0_chain_certs(b, &chains[1]);
     return X509_cmp(own[0], own[1]) == 0 && is_same_list(chains[0], chains[1]);
-}
-
-static int
-compare_certs(const X509 *const *a, const X509 *const *b)
-{
-    return X509_cmp(*a, *b);
-}
-
-/* Return a context's CAs, or NULL. Sort them, because a lookup changes the store's order. */
-static STACK_OF(X509) * sorted_cas(const SSL_CTX *context)
-{
-    STACK_OF(X509) *cas =
-        X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(context));
-
-    if (cas != NULL) {
-        (void)sk_X509_set_cmp_func(cas, compare_certs);
-        sk_X509_sort(cas);
-    }
-    return cas;
-}
-
-bool
-http_has_same_certs(SSL_CTX *a, SSL_CTX *b)
-{
-    STACK_OF(X509) * cas[] = {sorted_cas(a), sorted_cas(b)};
-    bool is_same = cas[0] != NULL && cas[1] != NULL &&
-                   is_same_list(cas[0], cas[1]) && has_same_chain(a, b);
-
-    sk_X509_pop_free(cas[0], X509_free);
-    sk_X509_pop_free(cas[1], X509_free);
-    return is_same;
 }

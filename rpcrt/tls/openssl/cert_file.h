@@ -9,6 +9,11 @@
 #include <openssl/types.h>
 #include <rpcrt/tls.h>
 
+/* The SHA-256 of a file's text. */
+struct http_digest {
+    unsigned char bytes[32];
+};
+
 /* Load a context's own certificate, which is the first in the file, and the CAs
  * that follow it. Fails with FAILED_PRECONDITION or RESOURCE_EXHAUSTED, and a
  * message that names the file and any certificate at fault. */
@@ -18,13 +23,14 @@ http_use_cert_file(SSL_CTX *context, const struct rpcrt_tls *tls,
 
 /* Load a context's store of trusted CAs. Don't modify the store: all contexts
  * that trust the system's bundle share it. Fails like http_use_cert_file(),
- * except that unreadable certificates in the system's bundle are skipped. */
+ * except that unreadable certificates in the system's bundle are skipped, and that
+ * the bundle gets no digest. */
 RPCRT_MUST_CHECK enum rpcrt_code
 http_use_ca_file(SSL_CTX *context, const struct rpcrt_tls *tls,
-                 struct rpcrt__error *ret_error);
+                 struct rpcrt__error *ret_error,
+                 struct http_digest *ret_digest);
 
-/* Return true if two contexts have equal chains, and so equal keys, and trust the same CAs.
- * Returns false if out of memory. */
-bool http_has_same_certs(SSL_CTX *a, SSL_CTX *b);
+/* Return true if two contexts have equal chains, and so equal keys. */
+bool http_has_same_chain(SSL_CTX *a, SSL_CTX *b);
 
 #endif

@@ -366,7 +366,7 @@ is_same(SSL_CTX *a, SSL_CTX *b)
 {
     return SSL_CTX_get_keylog_callback(a) == NULL &&
            SSL_CTX_get_keylog_callback(b) == NULL &&
-           http_has_same_certs(a, b) && http_verify_is_same(a, b);
+           http_has_same_chain(a, b) && http_verify_is_same(a, b);
 }
 
 void

@@ -11,6 +11,7 @@
 #include "tls/openssl/openssl.h"
 #include "tls/openssl/resume.h"
 #include "tls/openssl/verify_text.h"
+#include "tls/x509/pem.h"
 
 #include <openssl/x509v3.h>
 #include <stdatomic.h>
@@ -24,6 +25,7 @@
  * as its connections. */
 struct trust {
     char *ca_file;
+    struct http_digest ca_digest; /* zero without CAs, and for the system's */
     struct http_crls crls;
     struct http_constraints constraints;
 };
@@ -289,7 +291,7 @@ http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
     SSL_CTX_set_cert_verify_callback(context, verify_peer, trust);
     (void)SSL_CTX_set_session_ticket_cb(context, NULL, check_ticket, trust);
     if (tls->ca_file != NULL) {
-        code = http_use_ca_file(context, tls, ret_error);
+        code = http_use_ca_file(context, tls, ret_error, &trust->ca_digest);
     }
     if (code == RPCRT_OK && tls->crl_file != NULL) {
         code = http_crls_read(&trust->crls, tls->crl_file, tls->crl_pem,
@@ -318,7 +320,14 @@ http_verify_is_same(const SSL_CTX *a, const SSL_CTX *b)
     const struct trust *one = SSL_CTX_get_ex_data(a, trust_index);
     const struct trust *other = SSL_CTX_get_ex_data(b, trust_index);
 
-    return SSL_CTX_get_verify_mode(a) == SSL_CTX_get_verify_mode(b) &&
+    /* Follow the system's CAs to their newest copy, which all contexts are to share. */
+    if (strcmp(one->ca_file, rpcrt__system_ca_file()) == 0 &&
+        SSL_CTX_get_cert_store(a) != SSL_CTX_get_cert_store(b)) {
+        return false;
+    }
+    return memcmp(one->ca_digest.bytes, other->ca_digest.bytes,
+                  sizeof one->ca_digest.bytes) == 0 &&
+           SSL_CTX_get_verify_mode(a) == SSL_CTX_get_verify_mode(b) &&
            strcmp(one->ca_file, other->ca_file) == 0 &&
            http_crls_are_same(&one->crls, &other->crls);
 }

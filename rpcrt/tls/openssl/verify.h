@@ -19,7 +19,7 @@ http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
 /* Return a context's revocation lists, which are zeroed if it has no crl_file. */
 const struct http_crls *http_verify_crls(const SSL_CTX *context);
 
-/* Return true if two contexts with the same CAs accept the same peers, and word their
+/* Return true if two contexts accept the same peers, and word their
  * errors alike. */
 bool http_verify_is_same(const SSL_CTX *a, const SSL_CTX *b);
 

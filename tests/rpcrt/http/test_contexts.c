@@ -438,6 +438,8 @@ Test(contexts, a_reload_notices_each_kind_of_change)
     cr_expect_not(keeps_its_context(server, false), "another CA");
     (void)write_certs("ca", "rpi");
     cr_expect_not(keeps_its_context(server, false), "a further CA");
+    (void)write_certs("ca", "ipr");
+    cr_expect_not(keeps_its_context(server, false), "another order");
     (void)write_crl("rp");
     cr_expect_not(keeps_its_context(server, false), "another list");
     (void)write_certs("cert", "sr");
@@ -515,6 +517,19 @@ Test(contexts, clients_share_the_bundle_until_it_changes)
         why,
         "the server's certificate (s) is signed by no authority in system");
     cr_expect(connects(server, plain), "%s", why);
+}
+
+Test(contexts, a_reload_shares_a_rewritten_bundle)
+{
+    const struct rpcrt_tls tls = {.ca_file = write_certs("system", "r")};
+    void *client = system_client(NULL);
+    struct rpcrt__error error;
+    void *fresh;
+
+    cr_assert_eq(rename(write_certs("ca", "r"), "system"), 0);
+    cr_assert_eq(http_tls_client(&tls, &error, &fresh), RPCRT_OK);
+    http_tls_renew(client, fresh);
+    cr_expect_eq(store_of(client), store_of(system_client(NULL)));
 }
 
 Test(contexts, only_the_bundle_may_have_a_damaged_certificate)
