@@ -4,6 +4,7 @@
  */
 #include "server/room_parts.h"
 
+#ifdef RPCRT__ROOM_IS_CHECKED
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -83,3 +84,4 @@ rpcrt__room_check(const struct rpcrt__session *session)
         check_claims(&session->room);
     }
 }
+#endif

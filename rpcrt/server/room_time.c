@@ -198,8 +198,6 @@ rpcrt__room_tick(struct rpcrt__session *session, uint64_t now_ns,
     room->arrived = 0;
     room->tick_ns = goes_on ? now_ns + TICK_NS : 0;
     rpcrt__room_serve(session);
-    if (RPCRT__ROOM_IS_CHECKED) {
-        rpcrt__room_check(session);
-    }
+    rpcrt__room_check(session);
     return goes_on ? room->tick_ns : RPCRT__NEVER;
 }
