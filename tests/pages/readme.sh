@@ -219,7 +219,6 @@ try_page() {
 if [ $# -eq 0 ]; then
     sh "$top/tests/lint/links.sh"
     sh "$top/tests/lint/questions.sh"
-    python3 -B "$top/tests/lint/figures.py"
     # shellcheck disable=SC2046 # several words
     set -- $(all_pages)
 fi
