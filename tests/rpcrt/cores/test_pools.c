@@ -79,7 +79,8 @@ expect_handshake_threads(unsigned n)
     struct rpcrt__handshakes queue;
     struct rpcrt__error error;
 
-    rpcrt__handshakes_init(&queue, N_CLIENTS, &events, NULL);
+    /* A step counts until it has returned, so one crowd can overlap the next. */
+    rpcrt__handshakes_init(&queue, 2 * N_CLIENTS, &events, NULL);
     cr_assert_eq(rpcrt__handshakes_start(&queue, "", &error), RPCRT_OK);
     expect_crowd(&queue, n);
     expect_crowd(&queue, n); /* with the spare threads */
