@@ -23,6 +23,29 @@
 #include <mbedtls/entropy.h>
 #endif
 
+unsigned
+rpcrt__mbedtls_version(void)
+{
+#ifdef MBEDTLS_VERSION_C
+    return mbedtls_version_get_number();
+#else
+    return MBEDTLS_VERSION_NUMBER;
+#endif
+}
+
+bool
+rpcrt__mbedtls_repeats_after_fork(void)
+{
+#if RPCRT__TLS_PSA || RPCRT__TLS_1_3
+    unsigned version = rpcrt__mbedtls_version();
+
+    return version < 0x03060600 ||
+           (version >= 0x04000000 && version < 0x04010000);
+#else
+    return false;
+#endif
+}
+
 /* We use the kernel's generator, because it is seeded, thread-safe and safe
  * after a fork. */
 bool

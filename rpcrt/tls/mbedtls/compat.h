@@ -34,14 +34,12 @@
 #define RPCRT__TLS_VERSIONS "TLS 1.2"
 #endif
 
-/* 1 if handshakes use PSA's random generator, and it doesn't notice a fork(). */
-#if (RPCRT__TLS_PSA || RPCRT__TLS_1_3) &&                                      \
-    (MBEDTLS_VERSION_NUMBER < 0x03060600 ||                                    \
-     (MBEDTLS_VERSION_MAJOR == 4 && MBEDTLS_VERSION_MINOR == 0))
-#define RPCRT__TLS_FORK_REPEATS 1
-#else
-#define RPCRT__TLS_FORK_REPEATS 0
-#endif
+/* Return the version of the library that runs. A distribution replaces it without rebuilding
+ * its users. */
+unsigned rpcrt__mbedtls_version(void);
+
+/* Return true if handshakes use PSA's random generator, and it doesn't notice a fork(). */
+bool rpcrt__mbedtls_repeats_after_fork(void);
 
 /* Initialise mbedTLS, unless that has been done. [locked] */
 int rpcrt__mbedtls_init(void);

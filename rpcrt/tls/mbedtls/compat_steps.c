@@ -16,21 +16,10 @@ rpcrt__mbedtls_is_1_3(const mbedtls_ssl_context *ssl)
     return ssl->tls_version == MBEDTLS_SSL_VERSION_TLS1_3;
 }
 
-/* Ask the library, because a distribution updates it without rebuilding its users. */
-static unsigned
-running_version(void)
-{
-#ifdef MBEDTLS_VERSION_C
-    return mbedtls_version_get_number();
-#else
-    return MBEDTLS_VERSION_NUMBER;
-#endif
-}
-
 bool
 rpcrt__mbedtls_has_rejected_pss(const mbedtls_ssl_context *ssl, int rc)
 {
-    unsigned version = running_version();
+    unsigned version = rpcrt__mbedtls_version();
 
     return (version == 0x03060600 || version == 0x04010000) &&
            rc == MBEDTLS_ERR_SSL_ILLEGAL_PARAMETER &&

@@ -199,7 +199,8 @@ Test(forking, children_call_a_tcp_address, .disabled = !CAN_FORK)
 Test(forking, children_call_a_tls_address, .disabled = !CAN_FORK)
 {
     children_call(serve("tls+tcp", "tls+tcp://127.0.0.1"),
-                  IS_STOCK || RPCRT__TLS_FORK_REPEATS ? TOLD_OF_FORK : CALLED);
+                  IS_STOCK || rpcrt__mbedtls_repeats_after_fork() ? TOLD_OF_FORK
+                                                                  : CALLED);
 }
 
 Test(forking, children_call_a_grpc_address, .disabled = !CAN_FORK)
@@ -421,9 +422,9 @@ siblings_differ(const char *scheme, const char *prefix)
 }
 
 Test(forking, siblings_get_other_random_numbers_from_mbedtls,
-     .disabled = !CAN_FORK || RPCRT__TLS_FORK_REPEATS)
+     .disabled = !CAN_FORK)
 {
-    if (IS_STOCK) {
+    if (IS_STOCK || rpcrt__mbedtls_repeats_after_fork()) {
         cr_skip_test("children can't call");
     }
     siblings_differ("tls+tcp", "tls+tcp://127.0.0.1");
