@@ -88,7 +88,7 @@ list_inputs() {
 case $action in
 configure)
     print_settings "$@" >"$out/settings.new"
-    cmp -s "$out/settings.new" "$out/settings" || cp "$out/settings.new" "$out/settings"
+    [ "$(cat "$out/settings.new")" = "$(cat "$out/settings" 2>&1)" ] || cp "$out/settings.new" "$out/settings"
     rm "$out/settings.new"
     run_make subproject-configure
     ;;
