@@ -70,9 +70,10 @@ mount_tree() {
 
 copy_project() {
     project=$root/home/user/rpcrt
-    mkdir "$project" "$work/served"
+    mkdir "$work/served"
+    git clone -q --no-checkout --depth 1 "file://$PWD" "$project"
     tar -c --exclude=./build --exclude=./.git . | tar -x -C "$project"
-    git clone -q --bare --depth 1 "file://$PWD" "$project/.git"
+    git -C "$project" reset -q
     cp "$build"/nng-src/download/nng_*.orig.tar.gz "$work/served/nng.tar.gz"
     mkfifo "$work/url"
     /usr/bin/python3 -B tests/packaging/mirror.py "$work/served" "$work/requests" >"$work/url" &
@@ -129,7 +130,8 @@ try_debian() {
     says 'All went as it should'
     works 'make test'
     passes_tests
-    ! screen | grep -aE '^(test: )?skipped' || fail 'something is skipped'
+    # Single tests may skip themselves, such as those that need root.
+    ! screen | grep -aE '^test: skipped|^skipped: .*(skipped|left out): ' || fail 'a suite is skipped'
 }
 
 try_imitation() {
