@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 top=$PWD
 machine=$2
 host=$(cd "$1" && pwd)
-plugin=$host/host/protoc-gen-rpcrt
+plugin=$(realpath -m "${O:-$1/release}/bin/protoc-gen-rpcrt")
 peer=$(realpath "${O:-$1/release}/tests/small/mirror")
 build=$host/$machine
 root=$build/root
