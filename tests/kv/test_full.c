@@ -198,26 +198,35 @@ put_agreed(struct store *store, const char *key, struct kvs_slice value)
     return write.error.code;
 }
 
+/* Fill the store with values of one page, and delete every other one. */
+static void
+scatter_free_pages(struct store *store)
+{
+    unsigned n = 0;
+    char key[16];
+
+    while (put_some(store, n, SMALL_AT_ONCE, MIDDLE_SIZE) == RPCRT_OK) {
+        n += SMALL_AT_ONCE;
+        store_pool_reset(store);
+    }
+    for (unsigned i = 0; i < n; i += 2) {
+        (void)snprintf(key, sizeof(key), "%05u", i);
+        cr_assert_eq(store_delete(store, key, NULL), 1);
+        store_pool_reset(store);
+    }
+}
+
 Test(full, keeps_large_values_among_freed_pages, .timeout = 120)
 {
     static uint8_t bytes[LARGE_SIZE];
     const struct kvs_slice value = {bytes, sizeof(bytes)};
     enum rpcrt_code code = RPCRT_OK;
     unsigned n_larges = 0;
-    unsigned n = 0;
     unsigned i;
     char key[16];
 
     STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
-    while (put_some(&store, n, SMALL_AT_ONCE, MIDDLE_SIZE) == RPCRT_OK) {
-        n += SMALL_AT_ONCE;
-        store_pool_reset(&store);
-    }
-    for (i = 0; i < n; i += 2) {
-        (void)snprintf(key, sizeof(key), "%05u", i);
-        cr_assert_eq(store_delete(&store, key, NULL), 1);
-        store_pool_reset(&store);
-    }
+    scatter_free_pages(&store);
     while (code == RPCRT_OK) {
         (void)snprintf(key, sizeof(key), "large%u", n_larges);
         code = store_put_bytes(&store, kvs_slice_text(key), value);
@@ -236,6 +245,28 @@ Test(full, keeps_large_values_among_freed_pages, .timeout = 120)
         cr_expect_not_null(store_get(&store, key, 0), "%s is lost", key);
         store_pool_reset(&store);
     }
+}
+
+Test(full, counts_large_values_beyond_its_limit, .timeout = 120)
+{
+    static uint8_t bytes[LARGE_SIZE];
+    const struct kvs_slice value = {bytes, sizeof(bytes)};
+    char key[16];
+
+    STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
+    scatter_free_pages(&store);
+    store.options.externally_logged = true;
+    store_reopen(&store);
+    for (unsigned i = 0; i < FULL_SIZE / LARGE_SIZE; i++) {
+        (void)snprintf(key, sizeof(key), "large%u", i);
+        cr_assert_eq(put_agreed(&store, key, value), RPCRT_OK);
+    }
+    cr_expect_eq(put_some(&store, 0, 1, MIDDLE_SIZE), RPCRT_RESOURCE_EXHAUSTED);
+    cr_expect(store_status(&store).full);
+    cr_assert_eq(store_delete(&store, "large", "largf"),
+                 FULL_SIZE / LARGE_SIZE);
+    cr_expect_eq(put_some(&store, 0, 1, MIDDLE_SIZE), RPCRT_OK);
+    cr_expect_not(store_status(&store).full);
 }
 
 /* -- replicas -------------------------------------------------------------- */

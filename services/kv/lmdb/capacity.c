@@ -456,6 +456,7 @@ lmdb_capacity_init(struct lmdb *lmdb, struct common_error *ret_error)
 
     capacity->reserve_pages = reserve / lmdb->file.page_size;
     capacity->page_end_max = lmdb->file.map_size_max / lmdb->file.page_size;
+    capacity->page_next_at_open = lmdb_page_next(&lmdb->file);
     pages = pages_present(lmdb);
     rc = disk_allocate(lmdb, 0, pages);
     if (rc == 0 || lmdb_is_full_error(rc)) {
@@ -479,6 +480,18 @@ pages_left(const struct lmdb *lmdb, const struct lmdb_usage *usage)
     return all > pages ? all - pages : 0;
 }
 
+/* Return the pages that a growing write must leave. Scattered free pages can't hold a large
+ * record, so it may go beyond the size limit and leave them free. Such pages count against the
+ * free ones, or the store would never fill up. */
+static uint64_t
+pages_kept(const struct lmdb_capacity *capacity)
+{
+    uint64_t limit =
+        larger(capacity->page_end_max, capacity->page_next_at_open);
+
+    return capacity->reserve_pages + larger(capacity->page_next, limit) - limit;
+}
+
 bool
 lmdb_capacity_has_contiguous(const struct lmdb *lmdb)
 {
@@ -491,7 +504,7 @@ lmdb_capacity_is_half_used(const struct lmdb *lmdb)
     const struct lmdb_capacity *capacity = &lmdb->capacity;
 
     return pages_left(lmdb, &capacity->usage) <
-           capacity->reserve_pages + pages_taken(lmdb, &capacity->usage);
+           pages_kept(capacity) + pages_taken(lmdb, &capacity->usage);
 }
 
 bool
@@ -500,7 +513,7 @@ lmdb_capacity_has_recovered(const struct lmdb *lmdb)
     const struct lmdb_capacity *capacity = &lmdb->capacity;
 
     return pages_left(lmdb, &capacity->usage) >
-           capacity->reserve_pages +
+           pages_kept(capacity) +
                (capacity->reserve_pages - capacity->overdraft) / 4;
 }
 
@@ -543,7 +556,7 @@ bool
 lmdb_capacity_claim(struct lmdb *lmdb, const struct kvs_plan *plan)
 {
     struct lmdb_capacity *capacity = &lmdb->capacity;
-    uint64_t kept = plan->grows ? capacity->reserve_pages : 0;
+    uint64_t kept = plan->grows ? pages_kept(capacity) : 0;
     struct lmdb_usage usage = capacity->usage;
     uint64_t pages = usage_add(lmdb, plan, &usage);
 

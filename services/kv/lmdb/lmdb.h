@@ -84,7 +84,9 @@ struct lmdb_usage {
 struct lmdb_capacity {
     uint64_t page_end; /* pages allocated on disk, and the size of LMDB's map */
     uint64_t page_end_max; /* the size limit, in pages */
-    uint64_t page_next;    /* first page that was never used */
+    /* A file that opens beyond the limit may still use its free pages. */
+    uint64_t page_next_at_open;
+    uint64_t page_next; /* first page that was never used */
     /* Freed pages that the next transaction can reuse. They are counted only
      * when few unused pages are left; otherwise this is 0. */
     uint64_t free_pages;
