@@ -119,6 +119,7 @@ def check_fillings(ground, level, model, n_rounds):
                 store.fill_and_empty(number)
                 since = time.monotonic()
                 wait_for("the shop sells again", lambda: shop.sales(since))
+                shop.restock()
         finally:
             stop.set()
     good, sent = (N_METERS * n for n in adding.result())

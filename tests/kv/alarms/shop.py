@@ -65,10 +65,17 @@ class Shop:
         self.ask("ann", "register", "ann", "--password-file", "password")
         for user in ("ann", "sam"):
             self.ask(user, "login", user, "--password-file", "password")
-        rows = [f"cat-{i},cat,Cat {i},1.00" for i in range(PETS)]
-        ground.write("stock.csv", "id,species,name,price", *rows)
-        self.ask("sam", "import", "stock.csv")
+        self.n_pets = 0
+        self.restock()
         self.payctl("issue", CARD, "--expiry=12/99", "--balance=100000.00", "--currency=EUR")
+
+    def restock(self):
+        """Import pets, until there are enough for PETS more purchases."""
+        n_pets = len(self.purchases) + PETS
+        if rows := [f"cat-{i},cat,Cat {i},1.00" for i in range(self.n_pets, n_pets)]:
+            self.ground.write("stock.csv", "id,species,name,price", *rows)
+            self.ask("sam", "import", "stock.csv")
+            self.n_pets = n_pets
 
     def petctl(self, user, seconds, *words):
         flags = ["--address=ipc://shop", f"--session-file={user}.session", f"--timeout={seconds}s"]
@@ -93,7 +100,7 @@ class Shop:
         return "" if json.loads(order)["state"] == "PAID" else order
 
     def keep_buying(self):
-        for i in range(PETS):
+        while (i := len(self.purchases)) < self.n_pets:
             began, pet = time.monotonic(), f"cat-{i}"
             error = self.buy(pet)
             ended, paid = time.monotonic(), not error
