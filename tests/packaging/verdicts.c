@@ -335,6 +335,14 @@ Test(subtle, before_equals_after)
     RPCRT_ASSERT_EQUAL(get(2), before);
 }
 
+TestSuite(timed, .timeout = 3);
+
+Test(timed, stuck_at_exit)
+{
+    nap_s = 30;
+    in_clean_up(nap);
+}
+
 Test(stuck, at_exit)
 {
     in_clean_up(nap);

@@ -45,6 +45,7 @@ expect() {
 }
 
 expect red wrong 'only slow, .*RPCRT_TEST_LENIENT' ./plain &
+expect red timed '' ./plain &
 expect green 'right|stale' '' ./plain
 expect red subtle 'size is 5, expected 3' ./plain
 expect green right '' env ASAN_OPTIONS=detect_stack_use_after_return=1 ./sanitized

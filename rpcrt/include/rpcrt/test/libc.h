@@ -1,0 +1,62 @@
+/*
+ * Private part of rpcrt/test.h: finds the POSIX functions that its other parts call.
+ *
+ * A test may own their names: it may have a variable `times`, or replace usleep() to
+ * count its pauses. A reference by name would bind to those, even to a static one. So
+ * look each function up at run time, in the libraries that follow the test's own code.
+ */
+#ifndef RPCRT_TEST_LIBC_H
+#define RPCRT_TEST_LIBC_H
+
+#include <rpcrt/api.h>
+#include <stdio.h>
+#include <string.h>
+
+RPCRT_BEGIN_DECLS
+
+/* An older glibc has dlsym() in a library that the test may not link, so librpcrt lends
+ * it. Declare it here because <dlfcn.h> would take names from the test. */
+#if !defined(__GLIBC__) || __GLIBC__ > 2 || __GLIBC_MINOR__ >= 34
+#define RPCRT__TEST_HAS_DLSYM
+void *rpcrt__test_dlsym(void *handle, const char *name) __asm__("dlsym");
+#else
+void *rpcrt__test_dlsym(void *handle,
+                        const char *name) __asm__("rpcrt_test_dlsym");
+#endif
+
+/* Set a function pointer. A shared library of tests may be loaded after the library
+ * that has the function, so search from the start too. */
+RPCRT_INLINE void
+rpcrt__test_look_up(const char *name, void *ret_function)
+{
+    void *found = rpcrt__test_dlsym((void *)-1L, name); /* RTLD_NEXT */
+
+    if (found == NULL) {
+        found = rpcrt__test_dlsym(NULL, name); /* RTLD_DEFAULT */
+    }
+    memcpy(ret_function, (void *)&found, sizeof found);
+}
+
+static int (*rpcrt__test_getpid)(void);
+static int (*rpcrt__test_setenv)(const char *, const char *, int);
+static FILE *(*rpcrt__test_popen)(const char *, const char *);
+static int (*rpcrt__test_pclose)(FILE *);
+static int (*rpcrt__test_usleep)(unsigned);
+static long (*rpcrt__test_times)(long *);
+
+/* Run before the constructors that use these. A later lookup would clear the test's
+ * dlerror(). */
+__attribute__((constructor(101))) static void
+rpcrt__test_find_libc(void)
+{
+    rpcrt__test_look_up("getpid", (void *)&rpcrt__test_getpid);
+    rpcrt__test_look_up("setenv", (void *)&rpcrt__test_setenv);
+    rpcrt__test_look_up("popen", (void *)&rpcrt__test_popen);
+    rpcrt__test_look_up("pclose", (void *)&rpcrt__test_pclose);
+    rpcrt__test_look_up("usleep", (void *)&rpcrt__test_usleep);
+    rpcrt__test_look_up("times", (void *)&rpcrt__test_times);
+}
+
+RPCRT_END_DECLS
+
+#endif
