@@ -6,6 +6,7 @@
 #include "client/endpoint.h"
 #include "client/warn.h"
 #include "core/lock.h"
+#include "core/test_hook.h"
 #include "core/thread.h"
 
 /* Return true if the channel has begun to connect, or has a running call.
@@ -147,6 +148,9 @@ rpcrt__call_show_message(struct rpcrt_call *call,
 {
     const struct rpcrt__client_chain *chain = &call->channel->chain;
 
+    if (!is_reply && rpcrt__has_test_hook()) {
+        rpcrt__test_on_send(call->method->path, message, true);
+    }
     for (unsigned i = 0; i < chain->n_items; i++) {
         unsigned at = is_reply ? chain->n_items - 1 - i : i;
 

@@ -3,6 +3,7 @@
  */
 #include "server/session.h"
 
+#include "core/test_hook.h"
 #include "server/mistakes.h"
 #include <rpcrt/logging.h>
 #include <string.h>
@@ -140,6 +141,10 @@ rpcrt__chain_message(struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
     unsigned n = ctx->n_intercepted;
     enum rpcrt_code code = RPCRT_OK;
 
+    if (is_reply && rpcrt__has_test_hook()) {
+        rpcrt__test_on_send(ctx->served->method->path, message,
+                            message != ctx->reply);
+    }
     for (unsigned i = 0; i < n && code == RPCRT_OK; i++) {
         const struct rpcrt__chain_item *item =
             &ctx->server->chain.items[is_reply ? n - 1 - i : i];

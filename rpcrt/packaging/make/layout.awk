@@ -15,8 +15,11 @@ FNR == 1 {
     abi = ""
 }
 
-# Older plugins write no such helpers, and an upgrade must not change a soname.
-/^#ifndef RPCRT_NO_(DEPRECATED_ACCESSORS|IMPORTED_HELPERS)$/, /^#endif$/ {
+# Older plugins write none of this, and an upgrade must not change a soname.
+/^#ifndef RPCRT_(NO_DEPRECATED_ACCESSORS$|NO_IMPORTED_HELPERS$|_CLEARED )/, /^#endif$/ {
+    next
+}
+/^    RPCRT__CLEARED\(/ {
     next
 }
 

@@ -43,6 +43,7 @@ static FILE *(*rpcrt__test_popen)(const char *, const char *);
 static int (*rpcrt__test_pclose)(FILE *);
 static int (*rpcrt__test_usleep)(unsigned);
 static long (*rpcrt__test_times)(long *);
+static long (*rpcrt__test_readlink)(const char *, char *, size_t);
 
 /* Run before the constructors that use these. A later lookup would clear the test's
  * dlerror(). */
@@ -55,6 +56,7 @@ rpcrt__test_find_libc(void)
     rpcrt__test_look_up("pclose", (void *)&rpcrt__test_pclose);
     rpcrt__test_look_up("usleep", (void *)&rpcrt__test_usleep);
     rpcrt__test_look_up("times", (void *)&rpcrt__test_times);
+    rpcrt__test_look_up("readlink", (void *)&rpcrt__test_readlink);
 }
 
 RPCRT_END_DECLS

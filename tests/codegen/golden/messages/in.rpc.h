@@ -28,6 +28,9 @@ extern RPCRT_STUB const struct rpcrt_file in_proto;
  * Optional fields: whether one is set, setting it (strings, bytes and messages
  * are not copied), and making it absent.
  */
+#ifndef RPCRT__CLEARED /* for rpcrt/test.h; older headers lack it */
+#define RPCRT__CLEARED(message, member) (void)0
+#endif
 
 static inline bool
 a__b__c__everything__inner__has_outer(const A__B__C__Everything__Inner *message)
@@ -47,6 +50,7 @@ static inline void
 a__b__c__everything__inner__clear_outer(A__B__C__Everything__Inner *message)
 {
     message->_outer_case = A__B__C__EVERYTHING__INNER___OUTER__NOT_SET;
+    RPCRT__CLEARED(message, message->outer);
 }
 
 static inline bool
@@ -67,6 +71,7 @@ static inline void
 a__b__c__everything__clear_opt_int32(A__B__C__Everything *message)
 {
     message->_opt_int32_case = A__B__C__EVERYTHING___OPT_INT32__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_int32);
 }
 
 static inline bool
@@ -87,6 +92,7 @@ static inline void
 a__b__c__everything__clear_opt_sint64(A__B__C__Everything *message)
 {
     message->_opt_sint64_case = A__B__C__EVERYTHING___OPT_SINT64__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_sint64);
 }
 
 static inline bool
@@ -108,6 +114,7 @@ static inline void
 a__b__c__everything__clear_opt_fixed32(A__B__C__Everything *message)
 {
     message->_opt_fixed32_case = A__B__C__EVERYTHING___OPT_FIXED32__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_fixed32);
 }
 
 static inline bool
@@ -128,6 +135,7 @@ static inline void
 a__b__c__everything__clear_opt_bool(A__B__C__Everything *message)
 {
     message->_opt_bool_case = A__B__C__EVERYTHING___OPT_BOOL__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_bool);
 }
 
 static inline bool
@@ -148,6 +156,7 @@ static inline void
 a__b__c__everything__clear_opt_double(A__B__C__Everything *message)
 {
     message->_opt_double_case = A__B__C__EVERYTHING___OPT_DOUBLE__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_double);
 }
 
 static inline bool
@@ -168,6 +177,7 @@ static inline void
 a__b__c__everything__clear_opt_string(A__B__C__Everything *message)
 {
     message->_opt_string_case = A__B__C__EVERYTHING___OPT_STRING__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_string);
 }
 
 static inline bool
@@ -189,6 +199,7 @@ static inline void
 a__b__c__everything__clear_opt_bytes(A__B__C__Everything *message)
 {
     message->_opt_bytes_case = A__B__C__EVERYTHING___OPT_BYTES__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_bytes);
 }
 
 static inline bool
@@ -209,6 +220,7 @@ static inline void
 a__b__c__everything__clear_opt_kind(A__B__C__Everything *message)
 {
     message->_opt_kind_case = A__B__C__EVERYTHING___OPT_KIND__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_kind);
 }
 
 static inline bool
@@ -230,6 +242,7 @@ static inline void
 a__b__c__everything__clear_opt_inner(A__B__C__Everything *message)
 {
     message->_opt_inner_case = A__B__C__EVERYTHING___OPT_INNER__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_inner);
 }
 
 static inline bool
@@ -249,6 +262,7 @@ static inline void
 a__b__c__everything__clear_class_(A__B__C__Everything *message)
 {
     message->_class_case = A__B__C__EVERYTHING___CLASS__NOT_SET;
+    RPCRT__CLEARED(message, message->class_);
 }
 
 #ifndef RPCRT_NO_DEPRECATED_ACCESSORS
@@ -272,6 +286,7 @@ static inline void
 a__b__c__everything__clear_opt_old(A__B__C__Everything *message)
 {
     message->_opt_old_case = A__B__C__EVERYTHING___OPT_OLD__NOT_SET;
+    RPCRT__CLEARED(message, message->opt_old);
 }
 
 #pragma GCC diagnostic pop
