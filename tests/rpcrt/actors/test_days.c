@@ -4,10 +4,14 @@
  */
 #include "tests/rpcrt/actors/system.h"
 
+#include "kv/v1/kv.rpc.h"
+#include "kv/v1/lease.rpc.h"
+#include "support/hollow.h"
 #include "support/suspension.h"
 
 #include <kv/v1/kv.client.h>
 #include <kv/v1/lease.client.h>
+#include <rpcrt/interceptor.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -241,33 +245,123 @@ Test(days, are_not_counted_twice_by_two_processes)
     cr_expect_neq(lease_of(store, OUTCOME("a")), 0);
 }
 
-/* Versions before 0.3.6 don't record their leases. */
-Test(days, end_for_the_keys_of_earlier_versions)
+/* Store an outcome as versions before 0.3.6 do, whose lease has no record. Returns the lease. */
+static uint64_t
+put_stray(struct rpcrt_channel *store)
 {
     Kv__V1__LeaseGrantRequest grant = KV__V1__LEASE_GRANT_REQUEST__INIT;
     Kv__V1__PutRequest put = KV__V1__PUT_REQUEST__INIT;
     const Kv__V1__LeaseGrantReply *granted;
     const Kv__V1__PutReply *reply;
-    MEMORY_STORE(stack, "inproc");
-    struct node node;
-    char record[32];
 
-    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
     OWNER_CALL(call, store, 20000);
     grant.ttl_ms = DAY_MS;
     cr_assert_eq(kv_lease_grant(call, &grant, &granted), RPCRT_OK);
     put.key = bytes(OUTCOME("old"));
+    put.value = bytes("a reply");
     put.lease = granted->id;
     cr_assert_eq(kv_put(call, &put, &reply), RPCRT_OK);
-    node_start(&node, stack, &durable, 3 * SHORT_LEASE_MS);
+    return put.lease;
+}
+
+static void
+wait_for_record(struct rpcrt_channel *store, uint64_t lease)
+{
+    char record[32];
+
     (void)snprintf(record, sizeof record, "test/day/%016llx",
-                   (unsigned long long)put.lease);
+                   (unsigned long long)lease);
     while (lease_of(store, record) == 0) {
         (void)usleep(20000);
     }
+}
+
+Test(days, end_for_the_keys_of_earlier_versions)
+{
+    MEMORY_STORE(stack, "inproc");
+    struct node node;
+    uint64_t lease;
+
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    lease = put_stray(store);
+    node_start(&node, stack, &durable, 3 * SHORT_LEASE_MS);
+    wait_for_record(store, lease);
     node_stop(&node);
-    work(stack, 20, put.lease);
-    cr_expect_eq(lease_of(store, OUTCOME("old")), put.lease);
-    work(stack, 7, put.lease);
+    work(stack, 20, lease);
+    cr_expect_eq(lease_of(store, OUTCOME("old")), lease);
+    work(stack, 7, lease);
     cr_expect_eq(lease_of(store, OUTCOME("old")), 0);
+}
+
+/* A server in front of the store. */
+struct front {
+    bool hides_leases;      /* along with the values, as etcd 3.7 does */
+    atomic_uint n_outcomes; /* that it has sent with their values */
+};
+
+/* Look at a reply of the store before it is passed on. */
+static void
+front_sees(void *arg, struct rpcrt_call *call, const char *method,
+           const ProtobufCMessage *message, bool is_reply)
+{
+    const Kv__V1__RangeReply *reply = (const void *)message;
+    const ProtobufCBinaryData outcome = bytes(OUTCOME("old"));
+    struct front *front = arg;
+
+    (void)call, (void)method, (void)is_reply;
+    if (message->descriptor != &kv__v1__range_reply__descriptor) {
+        return;
+    }
+    for (size_t i = 0; i < reply->n_entries; i++) {
+        Kv__V1__KeyValue *entry = reply->entries[i];
+
+        if (entry->value.len > 0) {
+            front->n_outcomes +=
+                entry->key.len == outcome.len &&
+                memcmp(entry->key.data, outcome.data, outcome.len) == 0;
+        } else if (front->hides_leases) {
+            entry->lease = 0;
+        }
+    }
+}
+
+/* Run a process behind `front` until it has found a lease without a record. */
+static void
+review_through(struct front *front)
+{
+    static struct hollow hollows[2] = {{.service = &kv_rpc},
+                                       {.service = &kv_lease_rpc}};
+    MEMORY_STORE(stack, "inproc");
+    struct rpcrt_server *server;
+    uint64_t lease;
+
+    CHANNEL(store, stack_address(stack, STACK_KV), NULL);
+    lease = put_stray(store);
+    CHANNEL(behind, stack_address(stack, STACK_KV), NULL);
+    cr_assert_eq(rpcrt_channel_on_message(behind, front_sees, front), RPCRT_OK);
+    hollows[0].behind = hollows[1].behind = behind;
+    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    SERVER_OF(proxy, server);
+    hollow_serve(proxy, &hollows[0]);
+    hollow_serve(proxy, &hollows[1]);
+    cr_assert_eq(rpcrt_server_listen(proxy, "inproc://front", NULL), RPCRT_OK);
+    NODE_AT(node, "inproc://front", &durable, 3 * SHORT_LEASE_MS);
+    wait_for_record(store, lease);
+}
+
+/* Megabytes of values would delay the turns and renewals on a thin line. */
+Test(days, are_reviewed_without_reading_values)
+{
+    struct front front = {.hides_leases = false};
+
+    review_through(&front);
+    cr_expect_eq(front.n_outcomes, 0);
+}
+
+Test(days, are_reviewed_in_a_store_that_hides_leases)
+{
+    struct front front = {.hides_leases = true};
+
+    review_through(&front);
+    cr_expect_gt(front.n_outcomes, 0);
 }
