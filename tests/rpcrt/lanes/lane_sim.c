@@ -196,6 +196,8 @@ struct call {
     unsigned n_uses; /* by events, the lane and workers */
     unsigned group, client, n_retries, cost_us;
     unsigned came_ms, started_ms, timeout_ms;
+    unsigned
+        in_batch; /* its place; as ns, it gives each call its own deadline */
     uint64_t done_us; /* by `work_us` */
     bool waits, works, is_answered;
     struct call *next_free;
@@ -257,7 +259,7 @@ draw_cost(uint64_t *seed)
 }
 
 /* Send a new call after `ms`, or retry `failed`. */
-static void
+static struct call *
 send_call(unsigned ms, unsigned group, unsigned client,
           const struct call *failed)
 {
@@ -270,7 +272,7 @@ send_call(unsigned ms, unsigned group, unsigned client,
     } else {
         abort();
     }
-    call->n_uses = 0;
+    call->n_uses = call->in_batch = 0;
     call->works = call->is_answered = false;
     call->group = group;
     call->client = client;
@@ -280,6 +282,7 @@ send_call(unsigned ms, unsigned group, unsigned client,
                         ? failed->cost_us
                         : draw_cost(&sim.seeds[group]) * sim.load->handler_ms;
     after(ms, call, &call->timer, arrive);
+    return call;
 }
 
 static unsigned
@@ -318,7 +321,8 @@ timeout_of(struct rpcrt__lane_place *place, uint64_t *ret_deadline_ns)
 {
     const struct call *call = (const struct call *)place;
 
-    *ret_deadline_ns = (call->came_ms + call->timeout_ms) * RPCRT__MS;
+    *ret_deadline_ns =
+        (call->came_ms + call->timeout_ms) * RPCRT__MS + call->in_batch;
     return call->timeout_ms * RPCRT__MS;
 }
 
@@ -349,10 +353,11 @@ end(struct call *call)
 {
     unsigned deadline_ms = call->came_ms + call->timeout_ms;
     const struct rpcrt__lane_run run = {
-        .came_ns = call->came_ms * RPCRT__MS,
+        .came_ns = call->came_ms * RPCRT__MS + call->in_batch,
         .started_ns = call->started_ms * RPCRT__MS,
-        .deadline_ns =
-            call->timeout_ms != 0 ? deadline_ms * RPCRT__MS : RPCRT__NEVER};
+        .deadline_ns = call->timeout_ms != 0
+                           ? deadline_ms * RPCRT__MS + call->in_batch
+                           : RPCRT__NEVER};
 
     if (call->works) {
         unsigned i = 0;
@@ -426,6 +431,20 @@ start(struct call *call)
     }
 }
 
+/* Send an independent call of group `i`, with the rest of its batch. Begin at the end, because
+ * the last event of a ms happens first. */
+static void
+send_batch(unsigned i)
+{
+    const struct sim_group *group = &sim.load->groups[i];
+    unsigned client = draw(&sim.seeds[i], 0, group->n_clients - 1);
+
+    for (unsigned at = group->n_before + 1 + group->n_after; at-- > 0;) {
+        send_call(0, at == group->n_before ? i : i + 1, client, NULL)
+            ->in_batch = at;
+    }
+}
+
 /* Send the independent calls that are due. Returns when the next one is. */
 static uint64_t
 send_due(void)
@@ -439,7 +458,7 @@ send_due(void)
             continue;
         }
         while (sim.next_us[i] / 1000 <= sim.now_ms) {
-            send_call(0, i, draw(&sim.seeds[i], 0, group->n_clients - 1), NULL);
+            send_batch(i);
             sim.next_us[i] +=
                 UINT64_C(1000000) * draw_wide(&sim.seeds[i]) / group->per_ks;
         }

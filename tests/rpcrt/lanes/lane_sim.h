@@ -40,6 +40,8 @@ struct sim_group {
     unsigned first_client, n_clients;
     unsigned from_ms, until_ms;
     enum sim_work work;
+    /* Each independent arrival is a batch, with so many calls of the next group around it. */
+    unsigned n_before, n_after;
 };
 
 struct sim_load {

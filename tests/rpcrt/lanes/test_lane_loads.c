@@ -135,3 +135,44 @@ Test(lane_loads, misses_recover_from_a_stall)
         cr_expect_leq(settled.failed, settled.good / 100, "load %u", seeds[i]);
     }
 }
+
+/* Return the percentage of misses that succeed long after a stall. One client sends twice as many
+ * as the backend can do, each in a batch with hits. */
+static unsigned
+try_batches(unsigned n_workers, unsigned n_before, unsigned n_after)
+{
+    const struct sim_load load = {
+        .seed = setting("TEST_SEED"),
+        .n_workers = n_workers,
+        .handler_ms = 400,
+        .spread = SIM_NARROW,
+        .leaves = true,
+        .hiccup_ms = 5000,
+        .hiccup_percent = 5,
+        .groups = {{.per_ks = 5000 * n_workers,
+                    .timeout_ms = SIM_TIMEOUT_MS,
+                    .n_clients = 1,
+                    .until_ms = SIM_END_MS,
+                    .n_before = n_before,
+                    .n_after = n_after},
+                   {.timeout_ms = SIM_TIMEOUT_MS, .work = SIM_HITS}}};
+    const struct sim_count misses = lane_sim_run(&load, false).settled[0];
+
+    return 100 * misses.good / (misses.good + misses.failed);
+}
+
+/* A probe ends between two batches, so the next call to arrive is always a batch's first. */
+Test(lane_loads, misses_recover_at_any_place_of_a_batch)
+{
+    for (unsigned n_workers = 4; n_workers <= 32; n_workers *= 8) {
+        for (unsigned size = 2; size <= 6; size++) {
+            for (unsigned at = 0; at < size; at++) {
+                unsigned percent = try_batches(n_workers, at, size - 1 - at);
+
+                cr_expect_geq(percent, 25,
+                              "%u workers, call %u of %u: %u %% succeed",
+                              n_workers, at + 1, size, percent);
+            }
+        }
+    }
+}
