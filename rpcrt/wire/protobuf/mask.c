@@ -195,6 +195,29 @@ clear(struct rpcrt_builder *builder, const ProtobufCFieldDescriptor *field,
     }
 }
 
+/* Return true if a field is set. Ask the message's own descriptor, of which `field` may be
+ * a copy, because an unset string points to the default there. */
+static bool
+is_set(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *message)
+{
+    return rpcrt__member_count(protobuf_c_message_descriptor_get_field(
+                                   message->descriptor, field->id),
+                               message) != 0;
+}
+
+/* Give `to` a field of `from`, which may be missing or have another copy of the descriptor. */
+static void
+copy_field(struct rpcrt_builder *builder, const ProtobufCFieldDescriptor *field,
+           const ProtobufCMessage *from, ProtobufCMessage *to)
+{
+    if (from != NULL &&
+        (from->descriptor == to->descriptor || is_set(field, from))) {
+        assign(field, from, to);
+    } else {
+        clear(builder, field, to);
+    }
+}
+
 /* Return a field's message number `i`; NULL if it or `message` is missing. */
 static ProtobufCMessage *
 child(const ProtobufCMessage *message, const ProtobufCFieldDescriptor *field,
@@ -254,10 +277,8 @@ apply_field(struct place place, const char *path)
     const ProtobufCFieldDescriptor *field =
         place.builder != NULL ? follow(&place, path) : NULL;
 
-    if (field != NULL && place.from != NULL) {
-        assign(field, place.from, place.to);
-    } else if (field != NULL) {
-        clear(place.builder, field, place.to);
+    if (field != NULL) {
+        copy_field(place.builder, field, place.from, place.to);
     }
 }
 
@@ -621,8 +642,8 @@ rpcrt_mask_apply(struct rpcrt_builder *builder,
     for (unsigned i = 0; from != NULL && i < to->descriptor->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &to->descriptor->fields[i];
 
-        if (all || (n_paths == 0 && rpcrt__member_count(field, from) != 0)) {
-            assign(field, from, to);
+        if (all || (n_paths == 0 && is_set(field, from))) {
+            copy_field(builder, field, from, to);
         }
     }
     return rpcrt_builder_check(builder);

@@ -38,6 +38,41 @@ Test(same_type, messages_of_two_libraries_are_equal)
     rpcrt_builder_free(builder);
 }
 
+/* An unset string points to the default of its own descriptor. */
+Test(same_type, a_mask_sets_no_string_that_its_source_lacks)
+{
+    ProtobufCMessageDescriptor type = sample__v2__old__descriptor;
+    ProtobufCFieldDescriptor fields[32];
+    Sample__V2__Old theirs = SAMPLE__V2__OLD__INIT;
+    Google__Protobuf__FieldMask mask = GOOGLE__PROTOBUF__FIELD_MASK__INIT;
+    struct rpcrt_builder *builder = rpcrt_builder_new();
+    char their_default[] = "none", old[] = "old",
+         paths[][5] = {"note", "*", ""};
+
+    cr_assert_leq(type.n_fields, 32);
+    type.fields = memcpy(fields, type.fields, type.n_fields * sizeof *fields);
+    type.message_init = NULL;
+    fields[1].default_value = their_default;
+    theirs.base.descriptor = &type;
+    theirs.id = old;
+    theirs.note = their_default;
+    theirs.point = &(Sample__V2__Point)SAMPLE__V2__POINT__INIT;
+    for (size_t i = 0; i < 3; i++) {
+        Sample__V2__Old ours = SAMPLE__V2__OLD__INIT;
+        const char *unset = ours.note;
+
+        ours.note = old;
+        mask.paths = (char *[]){paths[i]};
+        mask.n_paths = paths[i][0] != '\0';
+        RPCRT_ASSERT_OK(
+            NULL, rpcrt_mask_apply(builder, &mask, &theirs.base, &ours.base));
+        /* An empty mask copies only the fields that are set. */
+        cr_expect_eq(ours.note, mask.n_paths > 0 ? unset : old, "mask \"%s\"",
+                     paths[i]);
+    }
+    rpcrt_builder_free(builder);
+}
+
 Test(same_type, a_difference_at_any_depth_counts)
 {
     enum { N = 50 };
