@@ -247,26 +247,42 @@ Test(full, keeps_large_values_among_freed_pages, .timeout = 120)
     }
 }
 
-Test(full, counts_large_values_beyond_its_limit, .timeout = 120)
+/* Fill a member's store with large values that its free pages can't hold. */
+static void
+outgrow_limit(struct store *store)
 {
     static uint8_t bytes[LARGE_SIZE];
     const struct kvs_slice value = {bytes, sizeof(bytes)};
     char key[16];
 
-    STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
-    scatter_free_pages(&store);
-    store.options.externally_logged = true;
-    store_reopen(&store);
+    scatter_free_pages(store);
+    store->options.externally_logged = true;
+    store_reopen(store);
     for (unsigned i = 0; i < FULL_SIZE / LARGE_SIZE; i++) {
         (void)snprintf(key, sizeof(key), "large%u", i);
-        cr_assert_eq(put_agreed(&store, key, value), RPCRT_OK);
+        cr_assert_eq(put_agreed(store, key, value), RPCRT_OK);
     }
-    cr_expect_eq(put_some(&store, 0, 1, MIDDLE_SIZE), RPCRT_RESOURCE_EXHAUSTED);
+    cr_expect_eq(put_some(store, 0, 1, MIDDLE_SIZE), RPCRT_RESOURCE_EXHAUSTED);
+}
+
+Test(full, counts_large_values_beyond_its_limit, .timeout = 120)
+{
+    STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
+    outgrow_limit(&store);
     cr_expect(store_status(&store).full);
     cr_assert_eq(store_delete(&store, "large", "largf"),
                  FULL_SIZE / LARGE_SIZE);
     cr_expect_eq(put_some(&store, 0, 1, MIDDLE_SIZE), RPCRT_OK);
     cr_expect_not(store_status(&store).full);
+}
+
+/* A file that has outgrown its limit must stay usable. */
+Test(full, opens_its_free_pages_to_writes_at_a_restart, .timeout = 120)
+{
+    STORE(store, &kvs_lmdb_engine, 0, FULL_SIZE);
+    outgrow_limit(&store);
+    store_reopen(&store);
+    cr_expect_eq(put_some(&store, 0, 1, MIDDLE_SIZE), RPCRT_OK);
 }
 
 /* -- replicas -------------------------------------------------------------- */
