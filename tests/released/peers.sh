@@ -1,17 +1,18 @@
 #!/bin/sh
 # Compile NAME_peer.c against today's library and a released one, and let NAME.py test
 # the two programs together.
-#   sh tests/released/peers.sh OUTPUT NAME COMMIT
+#   sh tests/released/peers.sh OUTPUT NAME [COMMIT]
 # OUTPUT is build/release, with the libraries.
-# build.sh builds that release from git.
+# build.sh builds that release from git. The default is the latest, which has the reference
+# lists; members.sh builds it too.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
 
 output=$1
 name=$2
-commit=$3
 top=$(cd "$(dirname "$0")/../.." && pwd)
+commit=${3:-$(basename "$(dirname "$top"/tests/released/*/interface)")}
 old=${BUILD:-build}/released/$commit
 if ! git -C "$top" cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "$name: skipped: this clone does not have commit $commit"
