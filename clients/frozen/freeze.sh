@@ -2,15 +2,20 @@
 # Keep today's version of each file in idl/, so that later client libraries still have its code.
 #   [SINCE=COMMIT] sh clients/frozen/freeze.sh [--check | --remind | NAME]
 # A file's symbols end in its ABI version N, and its copy is in clients/frozen/NAME/N. The file
-# `imports` there names the folders of the copies that it imports. A copy that is neither today's
-# nor released is deleted, and listed in `dropped` if it was committed.
+# `imports` there names the folders of the copies that it imports.
 #
-# --check fails if a copy is missing, and --remind only says so. Both read the generated headers.
+# Any commit may have landed somewhere else. So an earlier copy is deleted only if this script made
+# it and it was never committed. The others stay, even if today's files contradict them. If the last
+# release lacks such a copy, it is listed in `dropped`, or it would fail the gate once it has landed.
+#
+# --check fails if a freeze is due, and --remind only names missing copies. Both read the generated headers.
 # A file without (rpcrt.v1.abi_checksum) gets that option once it has changed, or if NAME is its
 # folder. Its released text comes from git; without git, give NAME before the edit.
 set -eu
 cd "$(dirname "$0")/../.."
 build=${BUILD:-build}
+dropped=clients/frozen/dropped
+made=$build/new-copies
 option='option (rpcrt.v1.abi_checksum) = true;'
 has_option='^[^/]*abi_checksum *) *= *true'
 # Options have no library, and librpcrt-run is never installed.
@@ -60,18 +65,101 @@ copy_unfrozen() {
         install -D -m 644 "idl/$file" "$folder/$file"
         # A numbered folder also has older versions of other files, so it must come last.
         [ -z "$imports" ] || echo "$imports" | sort -u | sort -t / -k 2 -rn >"$folder/imports"
+        echo "$folder" >>"$made"
         echo "freeze: commit $folder"
     done
 }
 
-drop_unreleased() {
-    current=$(for file in $files; do folder_of "$file"; done)
-    for folder in clients/frozen/*/??????????; do
-        if [ -d "$folder" ] && ! is_in "${folder#*/*/}" "$current" && [ -z "$(git ls-tree "$release" "$folder")" ]; then
-            [ -z "$(git rev-list -1 --all -- "$folder")" ] || echo "${folder#*/*/}" >>clients/frozen/dropped
-            rm -r "$folder"
-            echo "freeze: dropped $folder, which $(git log -1 --format='the last release, %h,' "$release") doesn't have"
+# -- earlier copies ----------------------------------------------------------------
+
+# was_committed FOLDER REVISION...
+was_committed() {
+    wanted=$1
+    shift
+    found=$(git rev-list -1 --full-history "$@" -- "$wanted") || exit
+    [ -n "$found" ]
+}
+
+is_listed() {
+    grep -qsxF "${1#*/*/}" $dropped
+}
+
+list() {
+    is_listed "$1" || echo "${1#*/*/}" >>$dropped
+}
+
+# Bring back the copies that are gone, as after `git revert`, unless only this branch ever had them.
+# shellcheck disable=SC2086 # several words
+restore_lost() {
+    branch=$(git symbolic-ref -q HEAD || echo HEAD)
+    for path in $(sh tests/released/kept.sh --list | grep '^clients/'); do
+        folder=$(echo "$path" | cut -d / -f 1-4)
+        [ ! -e "$path" ] || continue
+        if [ -d "$folder" ] ||
+            was_committed "$folder" $releases $merged --exclude="$branch" --exclude=refs/stash --glob='refs/*'; then
+            for commit in $releases $(git rev-list --full-history HEAD $merged -- "$path"); do
+                ! git cat-file -e "$commit:$path" 2>/dev/null || break
+            done
+            git checkout -q "$commit" -- "$path"
+            echo "freeze: restored $path, which may have been released"
+        elif ! is_listed "$folder"; then
+            list "$folder"
+            echo "freeze: $folder is gone, and only this branch had it; commit $dropped"
         fi
+    done
+}
+
+# Succeed if today's files keep all that the copy in a folder declares.
+is_compatible() {
+    /usr/bin/python3 -B tests/released/idl.py "$1" 2>/dev/null
+}
+
+# Print the folders of the copies that are neither today's nor in a release.
+doubtful() {
+    needed=$(
+        for file in $files; do echo "clients/frozen/$(folder_of "$file")"; done
+        for release in $releases; do git ls-tree --name-only "$release" clients/frozen/*/*; done
+    )
+    for folder in clients/frozen/*/??????????; do
+        [ ! -d "$folder" ] || is_in "$folder" "$needed" || echo "$folder"
+    done
+}
+
+# Guard the listed copies again that today's files no longer contradict.
+unlist_compatible() {
+    for folder in clients/frozen/*/*; do
+        if is_listed "$folder" && is_compatible "$folder"; then
+            sed -i "\\|^${folder#*/*/}\$|d" $dropped
+        fi
+    done
+}
+
+keep_or_delete() {
+    for folder in $(doubtful); do
+        # shellcheck disable=SC2086 # may be empty
+        if grep -qsxF "$folder" "$made" && ! was_committed "$folder" --all --reflog $merged; then
+            rm -r "$folder"
+            sed -i "\\|^$folder\$|d" "$made"
+            echo "freeze: deleted $folder, which was never committed"
+        elif is_compatible "$folder"; then
+            echo "freeze: kept $folder, which may have been released"
+        else
+            list "$folder"
+            echo "freeze: kept $folder, but today's files are incompatible with it." \
+                "If it was released, undo that edit; otherwise you can delete it" >&2
+        fi
+    done
+}
+
+# Fail if a kept copy would break its library, or the gate once it has landed.
+check_kept() {
+    for folder in $(doubtful); do
+        is_listed "$folder" || is_compatible "$folder" ||
+            fail "today's files are incompatible with $folder; run 'make freeze'"
+        for name in $([ ! -e "$folder/imports" ] || cut -d / -f 1 "$folder/imports"); do
+            echo "$files" | grep -q "^$name/" ||
+                fail "$folder imports idl/$name, which is gone. Delete that copy if it was never released"
+        done
     done
 }
 
@@ -89,7 +177,7 @@ shapes_hold() {
 keep_numbered() {
     version=$(sed -n 's/^option .*abi_version) *= *\([0-9]*\).*/\1/p' "$1/${2%%/*}"/*/*.proto | sort -n | tail -n 1)
     copy=clients/frozen/${2%%/*}/${version:-0}/$2
-    if [ -z "$release" ] || [ -z "$(git ls-files "$copy")" ]; then
+    if [ -z "$releases" ] || [ -z "$(git ls-files "$copy")" ]; then
         install -D -m 644 "$1/$2" "$copy"
         has_copied=yes
         echo "freeze: commit $copy"
@@ -99,7 +187,7 @@ keep_numbered() {
 # convert PREFIX: give the option to the files whose names begin like that.
 convert() {
     for file in $(echo "$numbered" | grep "^$1"); do
-        [ -n "$release" ] || keep_numbered idl "$file"
+        [ -n "$releases" ] || keep_numbered idl "$file"
         grep -qF '"rpcrt/v1/options.proto"' "idl/$file" || printf '\nimport "rpcrt/v1/options.proto";' >>"idl/$file"
         printf '\n%s\n' "$option" >>"idl/$file"
         numbered=$(echo "$numbered" | grep -vxF "$file" || :)
@@ -113,8 +201,9 @@ numbered_need_copies() {
     for file in $(unfrozen); do imports_of "$file"; done | grep -qxF "$numbered"
 }
 
-# Copy the released files that have got the option since.
+# keep_released COMMIT: copy its files that have got the option since.
 keep_released() {
+    release=$1
     converted=$(git grep -L "$has_option" "$release" -- idl | sed 's|^[^/]*/||' | grep -xF "$files" |
         grep -vxF "$numbered" || :)
     [ -n "$converted" ] || return 0
@@ -124,36 +213,62 @@ keep_released() {
     for file in $converted; do
         keep_numbered "$dir" "$file"
     done
-    [ -z "${has_copied:-}" ] || shapes_hold ||
-        fail "the files of $release lack these symbols. Name the last release with SINCE=COMMIT"
+    rm -r "$dir"
 }
 
 # -- main --------------------------------------------------------------------------
 
+# Reject new messages in idl/rpcrt. A released file can't move, so it only gets a warning.
+reject_misplaced() {
+    for file in idl/rpcrt/*/*.proto; do
+        { [ "$file" != idl/rpcrt/v1/options.proto ] && grep -qE '^\s*(message|service)\s' "$file"; } || continue
+        echo "freeze: $file is never frozen, because idl/rpcrt is for options. Messages belong in idl/NAME/v1" >&2
+        known=$(sh tests/released/last.sh)
+        # shellcheck disable=SC2086 # several words
+        [ "${1:-}" = --remind ] || [ -z "$known" ] || was_committed "$file" $known || exit 1
+    done
+}
+
+reject_misplaced "$@"
 case ${1:-} in
 --check | --remind)
     missing=$(unfrozen | sed 's|^|idl/|' | xargs)
     [ -z "$missing" ] || echo "freeze: run 'make freeze' before you release $missing" >&2
     [ -z "$numbered" ] || echo "freeze: edits of $(echo "$numbered" | sed 's|^|idl/|' | xargs) break compiled" \
         "programs until 'make freeze'; add: $option" >&2
-    [ -z "$missing" ] || [ "$1" = --remind ]
+    [ "$1" = --check ] || exit 0
+    [ -z "$missing" ] || exit 1
+    releases=$(sh tests/released/last.sh)
+    [ -z "$releases" ] || check_kept
     exit
     ;;
 ?*) echo "$files" | grep -q "^$1/" || fail "idl/$1 has no client library" ;;
 esac
 
-release=$(sh tests/released/last.sh)
+releases=$(sh tests/released/last.sh --warn)
+if [ -n "$releases" ]; then
+    merged=$(git rev-parse -q --verify MERGE_HEAD || :)
+    restore_lost
+fi
 sh tests/released/kept.sh
 /usr/bin/python3 -B tests/released/idl.py
 if [ $# -gt 0 ]; then
     convert "$1/"
 elif [ -n "$numbered" ] && numbered_need_copies; then
-    [ -n "$release" ] || shapes_hold || fail "without git, the released files are unknown." \
+    [ -n "$releases" ] || shapes_hold || fail "without git, the released files are unknown." \
         "Undo the edit, run 'sh clients/frozen/freeze.sh NAME' for its folder, and edit again"
     convert ''
 fi
-[ -z "$release" ] || keep_released
+# In an unfinished merge, this branch's own release is the first, and its copies must win.
+for commit in $(echo "$releases" | tac); do
+    keep_released "$commit"
+done
+[ -z "$releases" ] || [ -z "${has_copied:-}" ] || shapes_hold ||
+    fail "the files of $release lack these symbols. Name the last release with SINCE=COMMIT"
 # shellcheck disable=SC2046 # several words
 run_make "$build/gen/%s.rpc.h " $(echo "$files" | sed 's/\.proto$//')
 copy_unfrozen
-[ -z "$release" ] || drop_unreleased
+[ -n "$releases" ] || exit 0
+unlist_compatible
+keep_or_delete
+check_kept

@@ -4,13 +4,12 @@
 """
 from pathlib import Path
 
-from idl_tree import SHOP, Program, add, commit, copied_tree, edited, replace, run, write
+from idl_tree import OPTION, SHOP, Program, add, commit, copied_tree, copies, edited, interface, replace, run, write
 
 CHECK = 'sh clients/frozen/freeze.sh --check'
 KEPT = 'sh tests/released/kept.sh'
 SHAPES = 'sh tests/released/shapes.sh build/release'
 LAND = 'git branch -f main'
-OPTION = 'option (rpcrt.v1.abi_checksum) = true;'
 # A text of the shop's interface, its replacement, and the complaint.
 BREAKS = [
     ('price_min = 2', 'lowest = 2', 'ListPetsRequest.price_min was removed or renamed'),
@@ -23,15 +22,6 @@ BREAKS = [
     ('returns (GetPetReply)', 'returns (stream GetPetReply)', 'to stream petstore.v1.GetPetReply'),
     ('c_prefix) = "petstore"', 'c_prefix) = "pets"', 'c_prefix from petstore to pets'),
 ]
-
-
-def interface(name: str, text: str) -> Path:
-    return write(f'idl/{name}/v1/{name}.proto',
-                 f'syntax = "proto3";\npackage {name}.v1;\nimport "rpcrt/v1/options.proto";\n{text}\n')
-
-
-def copies(name: str) -> list[Path]:
-    return sorted(Path('clients/frozen', name).glob('*/*/*/*.proto'))
 
 
 def check_edits(crates: Path) -> None:
@@ -52,11 +42,11 @@ def check_edits(crates: Path) -> None:
     # An unreleased field may change or go, even after a commit.
     commit()
     replace(crates, 'string typo = 2;', 'bytes label = 2;')
-    run('make freeze && git stash -q', 'dropped')
+    run('make freeze && git stash -q', 'incompatible')
     released.check()
     replace(crates, 'string typo = 2;', '')
-    run('make freeze')
-    assert copies('crates') == kept
+    run('make freeze', 'incompatible', 'never committed')
+    assert len(copies('crates')) == len(kept) + 1
     commit()
     run(f'{LAND} && {KEPT}')
 
@@ -77,7 +67,7 @@ def check_merge(crates: Path) -> None:
     with edited(theirs, 'colour', 'color'):
         run('make freeze', str(theirs), fails=True)
     run('make freeze')
-    assert len(copies('crates')) == len(before) + 1
+    assert len(copies('crates')) == len(before) + 2
 
     # The gate sees a loss that has landed too.
     theirs.unlink()
@@ -93,14 +83,25 @@ def check_merge(crates: Path) -> None:
 
 
 def check_imports(crates: Path) -> None:
-    interface('trucks', f'import "crates/v1/crates.proto";\n{OPTION}\nmessage Truck {{ crates.v1.Crate load = 1; }}')
+    trucks = interface('trucks', f'{OPTION}\nmessage Truck {{\n}}')
     run('make freeze')
     commit()
     run(LAND)
+
+    # A program's rpath still serves when its library begins to need another.
     released = Program('trucks', 'Truck')
+    replace(trucks, OPTION, f'import "crates/v1/crates.proto";\n{OPTION}')
+    add(trucks, 'Truck', 'crates.v1.Crate load = 1;')
+    run('make freeze')
+    released.check()
+    commit()
+    run(LAND)
+    released = Program('trucks', 'Truck')
+    # The page's command links it too, with no rpath.
+    run(f'cc -o build/plain {released.path}.c -Irpcrt/include -Ibuild/gen -Lbuild/release/lib -lrpcrt-trucks -lrpcrt')
     add(crates, 'Crate', 'string owner = 3;')
     run('mv .git build/git && make freeze && mv build/git .git')
-    assert len(copies('trucks')) == 2
+    assert len(copies('trucks')) == 3
     released.check()
     commit()
     run(LAND)

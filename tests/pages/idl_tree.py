@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 SHOP = Path('idl/petstore/v1/petstore.proto')
+OPTION = 'option (rpcrt.v1.abi_checksum) = true;'
 
 
 def run(command: str, *expected: str, fails: bool = False) -> str:
@@ -51,6 +52,15 @@ def edited(path: Path, old: str, new: str) -> Iterator[None]:
     path.write_text(text)
 
 
+def interface(name: str, text: str) -> Path:
+    return write(f'idl/{name}/v1/{name}.proto',
+                 f'syntax = "proto3";\npackage {name}.v1;\nimport "rpcrt/v1/options.proto";\n{text}\n')
+
+
+def copies(name: str) -> list[Path]:
+    return sorted(Path('clients/frozen', name).glob('*/*/*/*.proto'))
+
+
 def commit() -> None:
     run('git add -A && git commit -qm edit')
 
@@ -69,11 +79,17 @@ class Program:
               f'int main(void) {{ return {struct.lower()}__descriptor.sizeof_message != sizeof({struct}); }}\n')
         build_library(name)
         run(f'cc -o {self.path} {self.path}.c -Irpcrt/include -Ibuild/gen -Lbuild/release/lib'
-            f' -Wl,-rpath-link,build/release/lib -lrpcrt-{name}')
+            f' -Wl,--enable-new-dtags,-rpath,$PWD/build/release/lib -lrpcrt-{name} -Wl,--no-as-needed -lrpcrt')
 
     def check(self) -> None:
         build_library(self.name)
-        run(f'LD_LIBRARY_PATH=build/release/lib {self.path}')
+        run(f'env -u LD_LIBRARY_PATH {self.path}')
+
+
+def clean_environment() -> None:
+    for name in 'BUILD VARIANT O SINCE MATRIX ALL WIDE ONLY WHEN MAKEFLAGS MAKELEVEL'.split():
+        os.environ.pop(name, None)
+    os.environ.update(PACKAGES='no', WERROR='1', GIT_CONFIG_GLOBAL=os.devnull)
 
 
 @contextlib.contextmanager
@@ -81,9 +97,7 @@ def copied_tree() -> Iterator[None]:
     with tempfile.TemporaryDirectory() as folder:
         run(f'sh tests/runner/copy.sh {folder}')
         os.chdir(folder)
-        for name in 'BUILD VARIANT O SINCE MATRIX ALL WIDE ONLY WHEN MAKEFLAGS MAKELEVEL'.split():
-            os.environ.pop(name, None)
-        os.environ.update(PACKAGES='no', WERROR='1', GIT_CONFIG_GLOBAL=os.devnull)
+        clean_environment()
         run('git init -qb main && git config user.name test && git config user.email test@example.org'
             ' && git config gc.auto 0 && git config core.compression 0')
         run('make freeze && git add -A && git commit -qm release && git checkout -qb edit')

@@ -1,24 +1,25 @@
 #!/bin/sh
 # No released copy in clients/frozen, and no released line of `shapes`, is changed or gone.
-#   [SINCE=COMMIT] sh tests/released/kept.sh
+#   [SINCE=COMMIT] sh tests/released/kept.sh [--list]
 # In a clone of main, the last release is the commit under test. So each copy that was ever
-# committed counts too, unless freeze.sh has listed it as dropped.
+# committed counts too, unless freeze.sh has listed it as dropped. --list prints the losses,
+# and doesn't fail.
 set -eu
 cd "$(dirname "$0")/../.."
 copies='clients/frozen/*/*'
 dropped=clients/frozen/dropped
 shapes=tests/released/shapes
 
-release=$(sh tests/released/last.sh)
-[ -n "$release" ] || exit 0
+releases=$(sh tests/released/last.sh)
+[ -n "$releases" ] || exit 0
 heads="HEAD $(git rev-parse -q --verify MERGE_HEAD || :)"
 # Before there was a list, a freeze could replace lines and copies without a trace.
 # shellcheck disable=SC2086 # several words
 first=$(git rev-list $heads -- $dropped | tail -n 1)
-first=${first:-$release}
+first=${first:-$(echo "$releases" | head -n 1)}
 
 lost=$(
-    for commit in "$release" "$first"; do
+    for commit in $releases "$first"; do
         git diff --no-renames --name-only --diff-filter=DM "$commit" -- "$copies"
         git show "$commit:$shapes" | grep -vxFf $shapes | sed "s|^\([^ ]*\).*|$shapes: \1|"
     done
@@ -31,8 +32,9 @@ lost=$(
                 { [ -e "$path" ] && echo "$blobs" | grep -qF "$(git hash-object "$path")"; } || echo "$path"
         done
 )
+[ "${1:-}" != --list ] || { echo "$lost" | sort -u && exit; }
 [ -z "$lost" ] || {
     echo "$lost" | sort -u | sed 's/$/ has changed or is gone/'
-    echo "Released programs may need these, so restore them. 'make freeze' drops the copies that none needs."
+    echo "Released programs may need these. Run 'make freeze' for the copies that are gone, and undo the other changes."
     exit 1
 } >&2

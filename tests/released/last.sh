@@ -1,19 +1,29 @@
 #!/bin/sh
-# Print the commit of the last release: SINCE, or else the newest one that this checkout shares with
-# any remote's main branch, or else with its own. Print nothing without git.
-#   [SINCE=COMMIT] sh tests/released/last.sh
-set -eu
+# Print the last releases, one commit a line: SINCE, or else the newest commits that this checkout
+# shares with a default branch. A fork has two, its own and the original's. Print nothing without git.
+#   [SINCE=COMMIT] sh tests/released/last.sh [--warn]
+# This is a guess, and a remote may be ahead of what was fetched, so delete nothing because of it.
+# --warn prints a warning if no default branch is known.
+set -euf
 cd "$(dirname "$0")/../.."
+
+refs() {
+    git for-each-ref --format='%(refname)' "$@"
+}
 
 { [ -e .git ] && git rev-parse HEAD >/dev/null 2>&1; } || exit 0
 if [ -n "${SINCE:-}" ]; then
     git rev-parse -q --verify "$SINCE^{commit}" || { echo "SINCE=$SINCE: there is no such commit" >&2 && exit 2; }
     exit
 fi
-# A fork has several remotes, and some may be behind. An unfinished merge has two heads.
-for branches in "$(git for-each-ref --format='%(refname)' 'refs/remotes/*/main')" main HEAD; do
+for branches in "$(refs refs/remotes/*/HEAD refs/remotes/*/main refs/remotes/*/master)" \
+    "$(refs refs/heads/main refs/heads/master)" "$(refs refs/remotes)" HEAD; do
+    # An unfinished merge has two heads.
     # shellcheck disable=SC2086 # several words
-    shared=$(for head in HEAD MERGE_HEAD; do git merge-base $head $branches 2>/dev/null || :; done)
-    # shellcheck disable=SC2086 # several words
-    [ -z "$shared" ] || { git merge-base --independent $shared | head -n 1 && break; }
+    shared=$(for head in HEAD MERGE_HEAD; do git merge-base --all $head $branches 2>/dev/null || :; done)
+    [ -z "$shared" ] || break
 done
+[ "$branches" != HEAD ] || [ "${1:-}" != --warn ] ||
+    echo "No default branch is known, so every commit counts as released. SINCE=COMMIT names the last release." >&2
+# shellcheck disable=SC2086 # several words
+git merge-base --independent $shared
