@@ -4,22 +4,9 @@
 set -eu
 
 top=$(cd "$(dirname "$0")/../.." && pwd)
-prefix=$(cd "$1" && pwd)
-dir=$(mktemp -d)
-trap 'rm -rf "$dir"' EXIT
-cd "$dir"
-export PKG_CONFIG_PATH="$prefix/lib/pkgconfig" PATH="$prefix/bin:$PATH" LC_ALL=C
-# shellcheck disable=SC2046 # several words
-unset MAKEFLAGS MAKELEVEL $(env | grep -oE '^(CRITERION|RPCRT_TEST)_[A-Z_]*')
-
-install -D -m 644 "$top/tests/idl/support/unsent.proto" support/unsent.proto
-cp "$top/tests/packaging/unsent.c" .
-cat >Makefile <<'END'
-TESTS  := unsent
-PROTOS := support/unsent.proto
-include $(shell pkg-config --variable=makefile rpcrt)
-END
-make -s unsent CFLAGS='-O2 -g -Wall -Wextra -Werror -fvisibility=hidden'
+# shellcheck source=tests/packaging/users_test.sh
+. "$top/tests/packaging/users_test.sh"
+build_test unsent.c unsent.proto '-O2 -g -Wall -Wextra -Werror -fvisibility=hidden'
 
 # expect TESTS FIELDS [COMMAND...]: the tests pass, and warn of exactly these fields.
 expect() {

@@ -5,7 +5,9 @@
 #include "wire/json/parse.h"
 
 #include "core/utf8.h"
+#include "wire/json/listed.h"
 #include "wire/json/names.h"
+#include "wire/protobuf/fields.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -268,6 +270,33 @@ parse_members(struct rpcrt__json_parse *parse, struct object *object)
     return parse->scan.problem == NULL;
 }
 
+static void
+add_mark(struct rpcrt__json_parse *parse, uint32_t mark)
+{
+    uint8_t tag[8];
+    const uint8_t *end = rpcrt__put_varint(tag, RPCRT__JSON_MARK_FIELD << 3 |
+                                                    RPCRT__WIRE_FIXED32);
+
+    rpcrt__json_buffer_add(&parse->out, tag, (size_t)(end - tag));
+    rpcrt__json_buffer_add(&parse->out, &mark, sizeof mark);
+}
+
+/* Leave a message without fields empty: in an Any, it may be compared as bytes. */
+__attribute__((noinline)) static void
+mark_listed(struct rpcrt__json_parse *parse, const struct object *object)
+{
+    const ProtobufCMessageDescriptor *descriptor = object->type->descriptor;
+
+    if (descriptor->n_fields > 0) {
+        add_mark(parse, RPCRT__JSON_MARK_OBJECT);
+    }
+    for (unsigned i = 0; i < descriptor->n_fields; i++) {
+        if (has_bit(parse, object, i)) {
+            add_mark(parse, descriptor->fields[i].id);
+        }
+    }
+}
+
 bool
 rpcrt__json_parse_object(struct rpcrt__json_parse *parse,
                          const struct rpcrt__json_type *type, bool in_any,
@@ -294,6 +323,9 @@ rpcrt__json_parse_object(struct rpcrt__json_parse *parse,
     }
     if (!parse_members(parse, &object)) {
         return false;
+    }
+    if (parse->marks_listed) {
+        mark_listed(parse, &object);
     }
     parse->seen.size = object.base;
     return true;

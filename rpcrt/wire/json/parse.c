@@ -422,6 +422,7 @@ parse_init(struct rpcrt__json_parse *parse, const char *text, size_t size,
     parse->ignore_unknown = options->ignore_unknown;
     parse->proto_masks = false;
     parse->is_lossy = false;
+    parse->marks_listed = false;
     parse->quoted_objects = options->quoted_objects;
     parse->replace_zeros = options->replace_zeros;
     parse->code = RPCRT_INVALID_ARGUMENT;

@@ -40,6 +40,7 @@ struct rpcrt__json_parse {
     bool ignore_unknown;
     bool quoted_objects;
     bool replace_zeros;
+    bool marks_listed; /* see listed.h */
     bool
         proto_masks; /* accept "a_b" in a FieldMask, as Google's Node clients send it */
     bool is_lossy; /* set by a route's parser: accept the request, but warn */

@@ -1,5 +1,5 @@
 /*
- * The parts of rpcrt_print() that diff.c needs.
+ * The parts of rpcrt_print() that wire/diff/ needs.
  */
 #ifndef RPCRT_WIRE_PROTOBUF_PRINT_H
 #define RPCRT_WIRE_PROTOBUF_PRINT_H

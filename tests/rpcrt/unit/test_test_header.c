@@ -69,7 +69,12 @@ static const char *const cases[][5] = {
     {ALL(known, ANY("'value':1")), ALL(known, ANY("'value':2")), "",
      "a, Inner.value"},
     {ALL(everything, "'i32':5"), ALL(everything, ""),
-     "m.everything.i32 is 5, expected 0", "32 i3 Inner.i32"},
+     "m.everything.i32 is 5, expected 0; rpcrt_test_ignore() found no field "
+     "named 32, i3, Inner.i32; rpcrt_test_any_order() found no list named name",
+     "32 i3 numbers Inner.i32", "inners name"},
+    {ALL(everything, "'inners':[{'key':'a','value':1},{'key':'b','value':2}]"),
+     ALL(everything, "'inners':[{'key':'b','value':4},{'key':'a','value':3}]"),
+     "m.everything.inners[some].value is 2, expected 4", "", "inners"},
     {ALL(everything, "'inners':[{'key':'a','value':1},{'key':'b'}]"),
      ALL(everything, "'inners':[{'key':'b','value':2},{'key':'a'}]"), "",
      "value", "inners"},
