@@ -1,5 +1,6 @@
 /*
- * The function through which a test with rpcrt/test.h sees each message that is sent.
+ * The functions through which a test with rpcrt/test.h sees what the library does.
+ * Compiled tests define them, in rpcrt/test/, so their types must never change.
  */
 #ifndef RPCRT_CORE_TEST_HOOK_H
 #define RPCRT_CORE_TEST_HOOK_H
@@ -7,13 +8,24 @@
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
 
-/* Compiled tests define this, in rpcrt/test/unsent.h, so its type must never change. */
+extern void rpcrt__test_on_unimplemented(const char *text)
+    __attribute__((weak, visibility("default")));
+
+/* Tell a test that a server lacks the method that `text` names. */
+static inline void
+rpcrt__note_unimplemented(const char *text)
+{
+    if (&rpcrt__test_on_unimplemented != NULL) {
+        rpcrt__test_on_unimplemented(text);
+    }
+}
+
 extern void rpcrt__test_on_send(const char *method,
                                 const ProtobufCMessage *message,
                                 bool is_reusable)
     __attribute__((weak, visibility("default")));
 
-/* Return true if the program defines the hook. Servers and channels then take the path
+/* Return true if the program defines rpcrt__test_on_send(). Servers and channels then take the path
  * of message hooks, so that other programs pay nothing for it. */
 static inline bool
 rpcrt__has_test_hook(void)

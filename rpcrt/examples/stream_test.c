@@ -35,11 +35,11 @@ Test(cheers, come_in_order, .init = set_up)
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
 
+    rpcrt_call_set_timeout(call, 10000); /* in case the stream falls silent */
     hello_cheer_open(call, &request);
-    cr_assert(hello_cheer_next(call, &reply), "%s", rpcrt_call_message(call));
+    RPCRT_ASSERT_NEXT(call, hello_cheer_next(call, &reply));
     RPCRT_ASSERT_JSON(reply, {"text": "Cheer 1!"});
-    cr_assert(hello_cheer_next(call, &reply), "%s", rpcrt_call_message(call));
+    RPCRT_ASSERT_NEXT(call, hello_cheer_next(call, &reply));
     RPCRT_ASSERT_JSON(reply, {"text": "Cheer 2!"});
-    cr_assert_not(hello_cheer_next(call, &reply));
-    RPCRT_ASSERT_OK(call, hello_cheer_finish(call));
+    RPCRT_ASSERT_END(call, RPCRT_OK);
 }

@@ -3,6 +3,7 @@
  */
 #include "server/session.h"
 
+#include "core/test_hook.h"
 #include "core/alloc.h"
 #include "server/stream.h"
 #include "text/logfmt.h"
@@ -341,6 +342,9 @@ rpcrt__server_refused(struct rpcrt_server *server,
     struct late_report *late;
 
     atomic_fetch_add(&server->counters.calls_refused, 1);
+    if (refusal->why->code == RPCRT_UNIMPLEMENTED) {
+        rpcrt__note_unimplemented(refusal->why->text);
+    }
     if (!server->chain.has_observers) {
         return;
     }

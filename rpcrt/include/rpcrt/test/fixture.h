@@ -289,9 +289,11 @@ rpcrt_test_call(void)
 RPCRT_INLINE struct rpcrt_call *
 rpcrt__test_served(enum rpcrt_code code, const void *handlers)
 {
-    cr_assert(code != RPCRT_FAILED_PRECONDITION,
-              "RPCRT_TEST_SERVE(): %s. Add other services to "
-              "rpcrt_test_server(NULL) first",
+    cr_assert(code != RPCRT_FAILED_PRECONDITION && code != RPCRT_ALREADY_EXISTS,
+              "RPCRT_TEST_SERVE(): %s. To serve again, as in each round of a "
+              "Theory, call "
+              "rpcrt_test_end() first. Add other services to "
+              "rpcrt_test_server(NULL) before this",
               rpcrt_last_error());
     rpcrt__test_require(code, "RPCRT_TEST_SERVE()");
     cr_assert(handlers != NULL || rpcrt_test_is_remote(),
