@@ -1,21 +1,39 @@
 #!/bin/sh
 # Prepare a folder for a library's generated headers, for library.mk and CMake's INSTALL_HEADERS.
-#   sh replace.sh FOLDER NAME [abi] <LIST
+#   sh replace.sh FOLDER NAME [CHECK [BUILD NAMES INSTALLED...]] <LIST
 # LIST has a line for each file that will be installed: its path, a tab, and its name in FOLDER.
 #
 # An old header would compile with the new library, and put values into the wrong fields. So
 # FOLDER/.rpcrt/NAME records the library's files, each as "CHECKSUM SIZE NAME". One that has left the
 # library is removed, unless it was edited or another project may need it. Then it is only named.
 # With DESTDIR, no record is started, because a package manager has its own.
-# `abi` also warns if the code has changed, but not its abi_version.
+# If CHECK is `abi`, it also warns if the code has changed, but not its abi_version.
+#
+# With CMake, NAME is only a target's, which several libraries may have. So the first word in the
+# file NAMES is the library's own name, if it has one, and BUILD identifies the build folder.
+# INSTALLED are the .pb-c.h files that other rules have just installed.
 set -eu
 export LC_ALL=C
-here=$(dirname "$0") name=$2 tab=$(printf '\t')
+here=$(dirname "$0") name=$2 check=${3:-} build=${4:-} tab=$(printf '\t')
 (umask 022 && mkdir -p "$1")
 folder=$(CDPATH='' cd "$1" && pwd)
 record=$folder/.rpcrt/$name
+new_record=$record
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+
+if [ -n "$build" ]; then
+    library=$(sed -n '/./ { s/[^A-Za-z0-9._+-]/_/g; p; q; }' "$5")
+    [ "${library:-${name#*.}}" = "${name#*.}" ] || new_record=$record.$library
+    # A record of rpcrt 0.3.17 names neither the library nor the build, so it may be this one's.
+    if [ -f "$new_record" ] || grep -qs '^build ' "$record"; then
+        record=$new_record
+    fi
+    shift 5
+    for path; do
+        realpath -q "${DESTDIR:-}$path" || true
+    done >"$work/installed"
+fi
 
 warn() {
     printf 'rpcrt: warning: %s\n' "$*" >&2
@@ -41,6 +59,18 @@ is_shared() {
 abi_of() { sed -n 's/^#pragma redefine_extname .*_proto__abi//p' "$1.rpc.h"; }
 code_of() { awk -f "$here/layout.awk" -v all=1 "$1.pb-c.h" "$1.server.h"; }
 types_of() { sed -n 's/^typedef struct [^ ]* \(.*\);/\1/p' "$1"; }
+declared_in() { sed -n 's/^extern .* \([A-Za-z0-9_]*\(__descriptor\|_rpc\)\)\b.*/\1/p' "$1.pb-c.h" "$1.rpc.h" 2>/dev/null; }
+
+# Succeed if a recorded file is surely from an earlier version of this library. With CMake, another
+# target may have installed the same bytes since, and another build folder may be another project's.
+# A file whose types or services the library now declares elsewhere has been renamed or merged.
+# shellcheck disable=SC3013 # every Linux shell has -nt
+is_ours() {
+    [ -n "$build" ] || return 0
+    ! grep -qxF "$(realpath -qm "$folder/${1%.*.h}.pb-c.h")" "$work/installed" || return 1
+    ! declared_in "$folder/${1%.*.h}" | grep -qxFf "$work/declared" || return 0
+    grep -qxF "build $build" "$record" && [ ! "$folder/$1" -nt "$record" ]
+}
 
 # Compare each old file with the new one of its name, or else with one that has its types.
 check_abi() {
@@ -68,16 +98,20 @@ grep '\.pb-c\.h$' "$work/list" | while IFS=$tab read -r path _; do
     done
 done >"$work/homes"
 cut -f 2 "$work/homes" >"$work/types"
-[ "${3:-}" != abi ] || check_abi
+[ -z "$build" ] || sed -n "s/\.pb-c\.h$tab.*//p" "$work/list" | while IFS= read -r stem; do
+    declared_in "$stem" || true
+done >"$work/declared"
+[ "$check" != abi ] || check_abi
 
 without "$work/new" <"$work/old" | while IFS= read -r file; do
     [ -f "$folder/$file" ] || continue
-    if ! is_shared && grep -qxF "$(cksum <"$folder/$file") $file" "$record"; then
-        rm "$folder/$file"
+    if ! is_shared && grep -qxF "$(cksum <"$folder/$file") $file" "$record" && is_ours "$file"; then
+        printf '%s\0' "$folder/$file"
     else
         warn "$folder/$file is no longer a part of $name: remove it, unless another project needs it"
     fi
-done
+done >"$work/dead"
+xargs -0 rm -f <"$work/dead"
 while IFS= read -r file; do
     ! types_of "$folder/$file" | grep -qxFf "$work/types" ||
         warn "$folder/$file has other copies of $name's types: remove ${file%pb-c.h}*, unless another project needs them"
@@ -87,4 +121,6 @@ done <"$work/foreign"
 while IFS=$tab read -r path file; do
     printf '%s %s\n' "$(cksum <"$path")" "$file"
 done <"$work/list" >"$work/record"
-install -D -m 644 "$work/record" "$record"
+[ -z "$build" ] || echo "build $build" >>"$work/record"
+install -D -m 644 "$work/record" "$new_record"
+[ "$record" = "$new_record" ] || rm -f "$record"
