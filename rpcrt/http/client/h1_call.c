@@ -380,7 +380,8 @@ http_h1_call_deliver(struct http_h1_call *call)
         assign(link);
     } else if (call->h1 != NULL) {
         http_h1_pause_reading(
-            call->h1, call->connect.window <= 0 &&
+            call->h1, call->connect.server_streams &&
+                          call->connect.window <= 0 &&
                           http_buffer_size(&call->connect.body) > HTTP_WINDOW);
     }
 }
