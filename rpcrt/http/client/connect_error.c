@@ -217,6 +217,45 @@ fail_from_gateway(struct http_connect *connect)
     http_budget_free(&budget);
 }
 
+/* Return true if the server rejects the call's content type, and accepts that of the
+ * other kind of call. Connect has one type for unary calls, and one for streams. */
+static bool
+wants_other_kind(const struct http_connect *connect)
+{
+    const char *types = http_fields_get(&connect->fields, "accept-post");
+    bool streams;
+    bool unary;
+
+    if (connect->status != 415 || types == NULL) {
+        return false;
+    }
+    streams = strstr(types, "application/connect+") != NULL;
+    unary = strstr(types, "application/proto") != NULL;
+    return streams != unary && streams != http_connect_is_stream(connect);
+}
+
+/* Fail a call with the code that gRPC and the native protocol give. */
+static void
+fail_as_other_kind(struct http_connect *connect,
+                   const struct http_fields *trailers)
+{
+    const struct http_link *link = connect->link;
+    const struct rpcrt_method *method =
+        link->events.pin_method(link->arg, connect->call);
+    struct rpcrt__status status;
+    struct rpcrt__error why;
+
+    if (method == NULL) {
+        return; /* the call has ended */
+    }
+    (void)rpcrt__error_set(
+        &why, RPCRT_UNIMPLEMENTED, "%s streams only in the %s's .proto",
+        method->path, http_connect_is_stream(connect) ? "client" : "server");
+    link->events.unpin_method(link->arg);
+    status = http_own_status(why.code, why.text);
+    http_connect_end(connect, &status, trailers);
+}
+
 void
 http_connect_fail(struct http_connect *connect,
                   const struct http_fields *trailers)
@@ -228,7 +267,10 @@ http_connect_fail(struct http_connect *connect,
         http_buffer_at(&connect->body), http_buffer_size(&connect->body), &why);
     const Http__ConnectError *error = (const void *)message;
 
-    if (error != NULL && (has_code(error) || error->message[0] != '\0')) {
+    if (wants_other_kind(connect)) {
+        fail_as_other_kind(connect, trailers);
+    } else if (error != NULL &&
+               (has_code(error) || error->message[0] != '\0')) {
         http_connect_error(connect, error, trailers);
     } else {
         fail_from_gateway(connect);
