@@ -154,13 +154,14 @@ split(const struct http_fields *all, struct http_fields *ret_headers,
 static bool
 check_count(struct http_connect *connect, bool ends)
 {
+    struct rpcrt__status status;
+
     if (connect->server_streams || connect->n_replies == (ends ? 1 : 0)) {
         return true;
     }
-    http_connect_abort(connect, RPCRT_UNIMPLEMENTED, false,
-                       connect->n_replies == 0
-                           ? "the server ended with OK, and without a reply"
-                           : "the server sent more than one reply");
+    status = http_wrong_count_status(connect->n_replies);
+    connect->aborted = true;
+    deliver_status(connect, &status);
     return false;
 }
 
