@@ -87,6 +87,54 @@ sum_of(struct rpcrt__fields rest, const ProtobufCMessageDescriptor *type,
     return sum;
 }
 
+static uint64_t
+mix_implied(uint64_t sum, const struct file *user, const struct file *used)
+{
+    return used != user && used->has_implied_abi ? mix(sum, used->abi_version)
+                                                 : sum;
+}
+
+/* Mix in the versions that the parameter gave to the files whose types this one uses. */
+static uint64_t
+mix_used_types(uint64_t sum, const struct file *file)
+{
+    for (size_t i = 0; i < file->n_messages; i++) {
+        for (size_t j = 0; j < file->messages[i].n_fields; j++) {
+            const struct field *field = &file->messages[i].fields[j];
+
+            if (field->message_type != NULL) {
+                sum = mix_implied(sum, file, field->message_type->file);
+            } else if (field->enum_type != NULL) {
+                sum = mix_implied(sum, file, field->enum_type->file);
+            }
+        }
+    }
+    for (size_t i = 0; i < file->n_services; i++) {
+        for (size_t j = 0; j < file->services[i].n_methods; j++) {
+            const struct method *method = &file->services[i].methods[j];
+
+            if (method->request != NULL && method->reply != NULL) {
+                sum = mix_implied(sum, file, method->request->file);
+                sum = mix_implied(sum, file, method->reply->file);
+            }
+        }
+    }
+    return sum;
+}
+
+/* Return true if the version of import `i` counts even if the file uses none of its types.
+ * The parameter also gives one to files of options, but a new descriptor.proto must rename
+ * nothing. And only the run that generates a file adds imports to it. */
+static bool
+always_counts(const struct file *file, size_t i)
+{
+    const struct file *import = file->imports[i].file;
+
+    return import != NULL && import->abi_version != 0 &&
+           (!import->has_implied_abi ||
+            (i < file->proto->n_dependency && !model_is_droppable(import)));
+}
+
 static uint32_t
 checksum_of(const struct file *file, struct rpcrt__fields descriptor)
 {
@@ -99,17 +147,35 @@ checksum_of(const struct file *file, struct rpcrt__fields descriptor)
         }
     }
     for (size_t i = 0; i < file->n_imports; i++) {
-        const struct file *import = file->imports[i].file;
-
-        if (import != NULL && import->abi_version != 0) {
-            sum = mix(sum, import->abi_version);
+        if (always_counts(file, i)) {
+            sum = mix(sum, file->imports[i].file->abi_version);
         }
     }
-    return (uint32_t)sum | TOP_BIT;
+    return (uint32_t)mix_used_types(sum, file) | TOP_BIT;
+}
+
+/* Return true if librpcrt-wkt has the file's code, whose symbols have no version. The
+ * list is that of codegen/rules.mk. */
+static bool
+is_compiled(const struct file *file)
+{
+    static const char *const stems[] = {
+        "google/api/http",         "google/api/httpbody",
+        "google/protobuf/any",     "google/protobuf/duration",
+        "google/protobuf/empty",   "google/protobuf/field_mask",
+        "google/protobuf/struct",  "google/protobuf/timestamp",
+        "google/protobuf/wrappers"};
+
+    for (size_t i = 0; i < sizeof stems / sizeof stems[0]; i++) {
+        if (strcmp(file->stem, stems[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void
-checksum_apply(struct model *model, struct bytes request)
+checksum_apply(struct model *model, struct bytes request, bool for_all)
 {
     struct rpcrt__fields rest = {request.data, request.data + request.size};
     struct rpcrt__fields descriptor;
@@ -121,7 +187,9 @@ checksum_apply(struct model *model, struct bytes request)
         const struct file_options options =
             options_of_file(model->pool, file->proto->options);
 
-        if (options.abi_checksum) {
+        file->has_implied_abi =
+            for_all && !options.abi_checksum && !is_compiled(file);
+        if (options.abi_checksum || file->has_implied_abi) {
             uint32_t checksum = checksum_of(file, descriptor);
 
             file->abi_version = checksum == options.abi_version_for

@@ -241,13 +241,13 @@ resolve_imports(const struct model *model, struct file *file)
     }
 }
 
-/* Return true if `file` defines options, so that generated code omits an import
- * of it unless one of its types is used. */
-static bool
-is_droppable(const struct file *file)
+/* json_options.proto only has a public import of a file that defines options. */
+bool
+model_is_droppable(const struct file *file)
 {
     return file->extends_options ||
-           strcmp(file->name, "google/protobuf/descriptor.proto") == 0;
+           strcmp(file->name, "google/protobuf/descriptor.proto") == 0 ||
+           strcmp(file->name, "google/protobuf/json_options.proto") == 0;
 }
 
 static bool
@@ -259,7 +259,8 @@ is_followed(const struct import *import, enum model_reach reach, bool is_direct)
     case MODEL_VISIBLE:
         return is_direct || import->is_public;
     case MODEL_VISIBLE_IN_C:
-        return is_direct || (import->is_public && !is_droppable(import->file));
+        return is_direct ||
+               (import->is_public && !model_is_droppable(import->file));
     case MODEL_EXPORTED:
     default:
         return import->is_public;
@@ -315,7 +316,7 @@ drop_imports(const struct resolver *resolver)
     for (i = 0; i < file->n_imports; i++) {
         const struct file *imported = file->imports[i].file;
 
-        if (imported != NULL && is_droppable(imported)) {
+        if (imported != NULL && model_is_droppable(imported)) {
             file->imports[i].is_dropped = !is_used(resolver, imported);
         }
     }

@@ -110,6 +110,60 @@ Test(marks, change_a_checksum_only_with_the_layout)
                   checksum("", "message N { bytes b = 2; bool a = 1; }", ""));
 }
 
+/* Return the ABI version that a run for `files` gives to x.proto, which imports y.proto and
+ * z.proto. z.proto defines an option. */
+static unsigned long
+version_with(const char *x, const char *y, const char *z, const char *files)
+{
+    run("cd '%s' && s='syntax = \"proto2\";' && "
+        "echo \"$s\"'import \"y.proto\"; import \"z.proto\"; %s' >x.proto && "
+        "echo \"$s\"'import \"z.proto\"; message Y { %s }' >y.proto && "
+        "echo \"$s\"'import \"google/protobuf/descriptor.proto\"; message Z { "
+        "%s } "
+        "extend google.protobuf.FileOptions { optional Z z = 50001; }' "
+        ">z.proto && "
+        "protoc -I. -I/usr/include --plugin=protoc-gen-rpcrt='%s' "
+        "--rpcrt_out=abi_checksum:. %s && "
+        "sed -n 's/.*_proto__abi//p' x.rpc.h",
+        out, x, y, z, plugin, files);
+    cr_assert_eq(result.status, 0, "%s", result.text);
+    return strtoul(result.text, NULL, 10);
+}
+
+Test(marks, give_a_checksum_that_follows_the_imports)
+{
+    static const char *const users[] = {
+        "message X { optional Z z = 1; }",
+        "service S { rpc Get(Y) returns (Z); }"};
+    static const char field[] = "optional bool more = 1;";
+    unsigned long first = version_with("", "", "", "x.proto");
+
+    cr_assert_gt(first, INT32_MAX);
+    cr_expect_eq(version_with("", "", "", "x.proto y.proto z.proto"), first);
+    cr_expect_neq(version_with("", field, "", "x.proto"), first);
+    /* A file of options counts only if one of its types is used. */
+    cr_expect_eq(version_with("", "", field, "x.proto"), first);
+    for (size_t i = 0; i < sizeof users / sizeof users[0]; i++) {
+        first = version_with(users[i], "", "", "x.proto");
+        cr_expect_neq(version_with(users[i], "", field, "x.proto"), first);
+    }
+}
+
+/* Their symbols are in released libraries. */
+Test(marks, keep_the_symbols_of_checksummed_and_well_known_files)
+{
+    cr_expect_eq(checksum("", "", "abi_checksum"), SUM);
+    cr_expect_eq(checksum("", HOLDS_FOR(SUM), "abi_checksum"), 7);
+    cr_expect_eq(checksum("", "", "abi_checksum,abi_version=3"), 3);
+    run("protoc -I/usr/include --plugin=protoc-gen-rpcrt='%s' "
+        "--rpcrt_out='abi_checksum:%s' "
+        "google/protobuf/timestamp.proto google/protobuf/source_context.proto "
+        "&& "
+        "cd '%s/google/protobuf' && grep -l __abi *.rpc.h",
+        plugin, out, out);
+    cr_expect_str_eq(result.text, "source_context.rpc.h\n");
+}
+
 Test(marks, that_match_nothing_are_errors)
 {
     static const char *const cases[][2] = {

@@ -8,7 +8,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from projects import CMAKE_HEAD, block, expect, run, write
+from projects import CMAKE_HEAD, expect, run, write
 
 OLD = 'message Item { int32 cents = 1; }'
 NEW = 'message Item { int32 discount = 2; int32 cents = 1; }'
@@ -17,6 +17,15 @@ GOOGLE = ('import "google/protobuf/descriptor.proto"; import "google/api/field_b
 MAIN = ('#include "item.client.h"\n#include <stdio.h>\nint main(void) { printf("%u", item__descriptor.n_fields);'
         ' return item__descriptor.sizeof_message != sizeof(Item); }\n')
 INCLUDE = 'include $(shell pkg-config --variable=makefile rpcrt)\n'
+# Projects that count their versions by hand have this recipe.
+COUNTED = '''set(abi 1)
+add_library(hello)
+set_target_properties(hello PROPERTIES SOVERSION ${abi})
+rpcrt_generate(TARGET hello PROTOS hello.proto FOLLOW_IMPORTS OPTIONS abi_version=${abi} INSTALL_HEADERS include/hello)
+install(TARGETS hello EXPORT helloTargets DESTINATION lib)
+install(EXPORT helloTargets NAMESPACE hello:: DESTINATION lib/cmake/hello)
+install(FILES helloConfig.cmake DESTINATION lib/cmake/hello)
+'''
 
 
 def proto(path: Path, text: str) -> None:
@@ -64,7 +73,7 @@ def check_record(top: Path) -> None:
 
 def check_cmake(top: Path) -> None:
     def ship(stem: str, text: str, abi: int) -> str:
-        recipe = block('foreign.md', 'SOVERSION').replace('hello.proto', f'{stem}.proto').replace('abi 1', f'abi {abi}')
+        recipe = COUNTED.replace('hello.proto', f'{stem}.proto').replace('abi 1', f'abi {abi}')
         proto(top / f'{stem}.proto', text)
         write(top / 'helloConfig.cmake', '')
         write(top / 'CMakeLists.txt', f'{CMAKE_HEAD}find_package(rpcrt REQUIRED)\n{recipe}')
