@@ -1,5 +1,5 @@
 /*
- * Supports editions 2023 and 2024. Their C code always has the layout of
+ * Supports editions 2023 to 2026. Their C code always has the layout of
  * proto3, whichever features a file uses, so that one field's features never
  * change the struct members of another.
  *
@@ -24,7 +24,12 @@ void editions_read(struct pool *pool, struct file *file,
  * resolved. */
 void editions_resolve(struct model *model);
 
-/** Report an unsupported edition, and DELIMITED fields. */
+/* Report a file's unsupported edition or syntax. An import counts too, because protoc-gen-c
+ * reads it. */
+void editions_check_supported(struct pool *pool, const struct file *file,
+                              struct problems *problems);
+
+/** Report DELIMITED fields. */
 void editions_check(struct pool *pool, const struct file *file,
                     struct problems *problems);
 

@@ -73,7 +73,7 @@ add_editions(struct pool *pool, struct bytes response)
     memcpy(bytes, response.data, response.size);
     at = rpcrt__put_varint_field(bytes + response.size, RESPONSE_EDITION_MIN,
                                  EDITION_PROTO2);
-    at = rpcrt__put_varint_field(at, RESPONSE_EDITION_MAX, EDITION_2024);
+    at = rpcrt__put_varint_field(at, RESPONSE_EDITION_MAX, EDITION_2026);
     return (struct bytes){bytes, (size_t)(at - bytes)};
 }
 

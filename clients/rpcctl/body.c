@@ -7,6 +7,7 @@
  *    {"id":"7","owner":{"name":"Ann"},"tags":["a","b"],"price":240}
  */
 #include "rpcctl/rpcctl.h"
+#include "text/enum.h"
 #include "text/suggest.h"
 
 #include "lib/output.h"
@@ -387,14 +388,20 @@ enum_names_print(const ProtobufCMessageDescriptor *type,
 {
     const ProtobufCFieldDescriptor *field = field_at(type, error->path);
     const ProtobufCEnumDescriptor *names =
-        field != NULL && field->type == PROTOBUF_C_TYPE_ENUM ? field->descriptor
-                                                             : NULL;
+        field != NULL && field->type == PROTOBUF_C_TYPE_ENUM
+            ? rpcrt__enum_in_json(field->descriptor)
+            : NULL;
     unsigned i;
 
     for (i = 0; names != NULL && i < names->n_value_names && i < NAMES_MAX;
          i++) {
+        char name[RPCRT_TEXT_SIZE];
+
+        /* A JSON name may have control characters. */
+        (void)snprintf(name, sizeof name, "%s", names->values_by_name[i].name);
+        output_plain(name);
         (void)fprintf(stderr, "%s %s", i == 0 ? "There are:" : ",",
-                      names->values_by_name[i].name);
+                      name[0] != '\0' ? name : "\"\"");
     }
     if (i > 0) {
         (void)fputs(i < names->n_value_names ? ", ...\n" : "\n", stderr);

@@ -9,7 +9,7 @@
 
 #include <stddef.h>
 
-#define RPCCTL_FEATURES_MAX 8
+#define RPCCTL_FEATURES_MAX 9
 
 /* The features that a declaration sets, as a .proto spells them. */
 struct rpcctl_features {
@@ -24,9 +24,14 @@ struct rpcctl_features {
  * `options` may be NULL. */
 struct rpcctl_features rpcctl_features_of(const void *options);
 
-/* Return "2023" or "2024"; NULL for a proto2 or proto3 file. */
+/* Return "2023", "2024" or "2026"; NULL for a proto2 or proto3 file. */
 const char *
 rpcctl_edition_of(const Google__Protobuf__FileDescriptorProto *file);
+
+/* Return a copy of a value's (pb.enumvalue.json).string, which the caller frees. Returns NULL
+ * if it has none, or if out of memory. */
+char *
+rpcctl_json_name_of(const Google__Protobuf__EnumValueDescriptorProto *value);
 
 /* Return "export ", "local " or "" for a message or an enum. */
 const char *rpcctl_visibility_of(const ProtobufCMessage *declaration);

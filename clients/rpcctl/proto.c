@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <rpcrt/api.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* Field numbers and enum values from google/protobuf/descriptor.proto. */
@@ -212,6 +213,29 @@ put_reserved_names(struct rpcctl_proto *proto, size_t n, char *const *names)
 
 /* -- enums ----------------------------------------------------------------- */
 
+static void put_option(struct rpcctl_proto *proto, bool *is_first,
+                       const char *name, const char *value,
+                       const char *escaped);
+
+static void
+put_value(struct rpcctl_proto *proto,
+          const Google__Protobuf__EnumValueDescriptorProto *value)
+{
+    char *json_name = rpcctl_json_name_of(value);
+    bool is_first = true;
+
+    put(proto, "%s = %d", printable_name(value->name), value->number);
+    if (json_name != NULL) {
+        put_option(proto, &is_first, "(pb.enumvalue.json).string", json_name,
+                   "\"\\");
+    }
+    if (value->options != NULL && value->options->deprecated) {
+        put_option(proto, &is_first, "deprecated", "true", NULL);
+    }
+    (void)fputs(is_first ? ";\n" : "];\n", proto->out);
+    free(json_name);
+}
+
 static void
 put_enum(struct rpcctl_proto *proto,
          const Google__Protobuf__EnumDescriptorProto *type)
@@ -228,15 +252,9 @@ put_enum(struct rpcctl_proto *proto,
     }
     put_deprecated(proto, type->options != NULL && type->options->deprecated);
     for (i = 0; i < type->n_value; i++) {
-        const Google__Protobuf__EnumValueDescriptorProto *value =
-            type->value[i];
-
         path_enter(proto, ENUM_VALUE, i);
         put_comments(proto);
-        put(proto, "%s = %d%s;\n", printable_name(value->name), value->number,
-            value->options != NULL && value->options->deprecated
-                ? " [deprecated = true]"
-                : "");
+        put_value(proto, type->value[i]);
         path_leave(proto);
     }
     for (i = 0; i < type->n_reserved_range; i++) {

@@ -18,7 +18,7 @@
 struct rpcctl_proto {
     FILE *out;
     const Google__Protobuf__FileDescriptorProto *file;
-    const char *edition; /* "2023" or "2024"; NULL for proto2 and proto3 */
+    const char *edition; /* such as "2023"; NULL for proto2 and proto3 */
     int32_t path[RPCCTL_PATH_MAX];
     size_t n_path;
     unsigned indent;

@@ -5,6 +5,8 @@
 #include "codegen/plugin.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 TestSuite(editions, .init = plugin_set_up, .fini = plugin_tear_down,
           .timeout = 120);
@@ -102,6 +104,49 @@ Test(editions, a_delimited_field_is_refused_with_its_line)
         "delimited.Grouped.inherited: features.message_encoding = DELIMITED is "
         "not supported: use LENGTH_PREFIXED, which has a different wire "
         "format\n");
+}
+
+static void
+generate_2026(const char *parameters)
+{
+    cr_assert_eq(setenv("SET", "2026.binpb", 1), 0);
+    generate_into("gen", parameters, "editions/2026/named.proto");
+    expect_success();
+}
+
+/* An alias is listed once. */
+Test(editions, openapi_has_the_json_names_of_enum_values)
+{
+    generate_2026("openapi");
+    run("tr -d ' \\n' <'%s/gen/editions/2026/named.openapi.json'", out);
+    cr_expect_not_null(strstr(result.text,
+                              "\"enum\":[\"SIZE_UNSPECIFIED\",\"large\","
+                              "\"small\",\"SIZE_PLAIN\",\"\","),
+                       "%s", result.text);
+}
+
+Test(editions, json_names_compile_as_c_and_cxx_without_a_warning)
+{
+    generate_2026("");
+    run("for c in 'cc -std=c11 -pedantic' 'g++ -x c++'; do $c -Wall -Wextra "
+        "-Werror "
+        "-fsyntax-only -Irpcrt/include -I'%s/gen' "
+        "'%s/gen/editions/2026/named.pb-c.c' || exit; done",
+        out, out);
+    expect_success();
+}
+
+/* An older library would ignore the names. */
+Test(editions, json_names_do_not_compile_with_older_headers)
+{
+    generate_2026("");
+    run("mkdir '%s/gen/rpcrt' && sed 's/\\(define RPCRT_GEN_REVISION\\).*/\\1 "
+        "3/' rpcrt/include/rpcrt/api.h "
+        ">'%s/gen/rpcrt/api.h' && cc -fsyntax-only -I'%s/gen' -Irpcrt/include "
+        "'%s/gen/editions/2026/named.pb-c.c'",
+        out, out, out, out);
+    cr_expect_not_null(strstr(result.text, "newer than these headers"), "%s",
+                       result.text);
 }
 
 /* The wrapper changes the indentation of initializers, and the comment after flags. */

@@ -244,7 +244,7 @@ Test(plugin, refuses_what_protoc_did_not_write)
                      "protoc-gen-rpcrt: stdin is not a request from protoc\n");
     run("'%s' </dev/null | od -An -tx1", plugin);
     cr_expect_eq(result.status, 0);
-    cr_expect_str_eq(result.text, " 10 03 18 e6 07 20 e9 07\n");
+    cr_expect_str_eq(result.text, " 10 03 18 e6 07 20 ea 07\n");
     run("'%s' </dev/null >/dev/full", plugin);
     cr_expect_eq(result.status, 1, "%s", result.text);
 }

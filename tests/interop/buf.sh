@@ -64,5 +64,14 @@ rm -r editions/delimited.proto gen
 sh "$top/tests/codegen/editions/generate.sh" protoc-gen-rpcrt ../set '' editions/*.proto
 judge editions "$buf" generate --path editions
 judge editions diff -r ../set gen
+# So it does for edition 2026, whose options need no code after a plain import either.
+rm -r editions/* gen ../set/*
+cp -R "$top/tests/codegen/editions/2026" editions
+SET=2026.binpb sh "$top/tests/codegen/editions/generate.sh" protoc-gen-rpcrt ../set '' editions/2026/*.proto
+for import in 'import option' 'import'; do
+    sed -i "s/^import option/$import/" editions/2026/named.proto
+    judge "2026, $import" "$buf" generate --path editions
+    judge "2026, $import" diff -r ../set gen
+done
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

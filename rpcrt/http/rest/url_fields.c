@@ -5,6 +5,7 @@
 #include "http/rest/reader.h"
 
 #include "core/ascii.h"
+#include "text/enum.h"
 #include "wire/json/forms.h"
 
 const char http_rest_no_memory[] = "no memory";
@@ -105,6 +106,16 @@ put_number(struct rpcrt__json_writer *text, struct rpcrt__json_slice value,
     return true;
 }
 
+/* Return true for the JSON name of an enum value, which may look like a number: "1.0". */
+static bool
+is_enum_name(const ProtobufCFieldDescriptor *field,
+             struct rpcrt__json_slice value)
+{
+    return field->type == PROTOBUF_C_TYPE_ENUM && value.size > 0 &&
+           rpcrt__enum_named(rpcrt__enum_in_json(field->descriptor), value.data,
+                             value.size) != NULL;
+}
+
 /* Write a value from the URL as JSON, or with `is_key` as a member's name.
  * Returns false if a string isn't UTF-8. */
 static bool
@@ -127,6 +138,7 @@ put_value(struct reader *reader, const ProtobufCFieldDescriptor *field,
                 : NULL;
     } else if (field->type != PROTOBUF_C_TYPE_STRING &&
                field->type != PROTOBUF_C_TYPE_BYTES &&
+               !is_enum_name(field, value) &&
                put_number(text, value, field->type != PROTOBUF_C_TYPE_ENUM)) {
         return true;
     }

@@ -20,8 +20,8 @@
  * Make calls with the functions in dynamic.h. These methods have no retry
  * policy, whatever their .proto says.
  *
- * Descriptors may come from untrusted sources. proto2, proto3 and editions 2023
- * and 2024 are supported.
+ * Descriptors may come from untrusted sources. proto2, proto3 and editions 2023,
+ * 2024 and 2026 are supported.
  *
  * Type names may be relative. Extensions and groups (DELIMITED fields in
  * editions) are left out of their messages, so their data remains unknown

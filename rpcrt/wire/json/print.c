@@ -36,7 +36,9 @@ print_enum(struct rpcrt__json_printer *printer,
            const ProtobufCEnumDescriptor *type, int32_t number)
 {
     const ProtobufCEnumValue *value =
-        printer->options.enum_numbers ? NULL : rpcrt__enum_value(type, number);
+        printer->options.enum_numbers
+            ? NULL
+            : rpcrt__enum_value(rpcrt__enum_in_json(type), number);
 
     if (value != NULL && value->name != NULL) {
         (void)rpcrt__json_put_string(&printer->writer, value->name,

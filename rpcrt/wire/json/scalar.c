@@ -5,6 +5,7 @@
 
 #include "core/digits.h"
 #include "core/float_text.h"
+#include "text/enum.h"
 #include "wire/json/forms.h"
 
 #include <math.h>
@@ -226,47 +227,12 @@ add_bool(const ProtobufCFieldDescriptor *field,
     return NULL;
 }
 
-/* Compare a text with a C string, in the order of strcmp(). */
-static int
-compare_text(struct rpcrt__json_slice text, const char *string)
-{
-    size_t size = strlen(string);
-    int order = memcmp(text.data, string, text.size < size ? text.size : size);
-
-    return order != 0 ? order : (text.size > size) - (text.size < size);
-}
-
-/* Find an enum's value by its name; NULL if there is none. */
-static const ProtobufCEnumValue *
-find_enum_value(const ProtobufCEnumDescriptor *type,
-                struct rpcrt__json_slice name)
-{
-    const ProtobufCEnumValueIndex *sorted = type->values_by_name;
-    const ProtobufCEnumValue *found = NULL;
-    unsigned low = 0, high = sorted != NULL ? type->n_value_names : 0;
-
-    /* The search continues after a match, so that the first of two equal names
-     * wins. */
-    while (low < high) {
-        unsigned middle = low + (high - low) / 2;
-        int order = compare_text(name, sorted[middle].name);
-
-        if (order == 0) {
-            found = &type->values[sorted[middle].index];
-        }
-        if (order <= 0) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
-    }
-    return found;
-}
-
 static const char *
 add_enum(const ProtobufCFieldDescriptor *field,
          const struct rpcrt__json_token *token, struct rpcrt__json_buffer *out)
 {
+    const ProtobufCEnumDescriptor *type = field->descriptor;
+    const ProtobufCEnumDescriptor *json = rpcrt__enum_in_json(type);
     const ProtobufCEnumValue *value;
 
     if (!token->quoted) {
@@ -274,7 +240,10 @@ add_enum(const ProtobufCFieldDescriptor *field,
                    ? NULL
                    : "neither a name nor a number of the enum";
     }
-    value = find_enum_value(field->descriptor, token->text);
+    value = rpcrt__enum_named(json, token->text.data, token->text.size);
+    if (value == NULL && json != type) {
+        value = rpcrt__enum_named(type, token->text.data, token->text.size);
+    }
     if (value == NULL) {
         return rpcrt__json_no_name;
     }

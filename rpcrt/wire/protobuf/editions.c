@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FILE_OPTIONS_NUMBER = 8 };
+enum { FILE_OPTIONS_NUMBER = 8, VALUE_OPTIONS = 3 };
 
 /* Fields of google.protobuf.FeatureSet, and their values. */
 enum { FEATURE_PRESENCE = 1, FEATURE_REPEATED = 3, FEATURE_ENCODING = 5 };
@@ -41,7 +41,7 @@ rpcrt__file_edition(struct rpcrt__fields file)
                    : 0;
     }
     edition = rpcrt__fields_number(file, FILE_EDITION);
-    return edition == EDITION_2023 || edition == EDITION_2024
+    return edition >= EDITION_2023 && edition <= EDITION_2026
                ? (unsigned)edition
                : 0;
 }
@@ -50,7 +50,8 @@ void
 rpcrt__edition_error(struct rpcrt__fields file,
                      char text[RPCRT__EDITION_ERROR_SIZE])
 {
-    static const char remedy[] = "use proto2, proto3, or edition 2023 or 2024";
+    static const char remedy[] =
+        "use proto2, proto3, or edition 2023, 2024 or 2026";
     uint64_t edition = rpcrt__fields_number(file, FILE_EDITION);
 
     if (!has_syntax(file, "editions")) {
@@ -60,7 +61,7 @@ rpcrt__edition_error(struct rpcrt__fields file,
         (void)snprintf(
             text, RPCRT__EDITION_ERROR_SIZE,
             "the edition (number %" PRIu64 "%s) is not supported: %s", edition,
-            edition > EDITION_2024 ? ", later than 2024" : "", remedy);
+            edition > EDITION_2026 ? ", later than 2026" : "", remedy);
     }
 }
 
@@ -116,4 +117,23 @@ rpcrt__field_features(struct rpcrt__features inherited,
         rpcrt__fields_number_or(options, OPTION_PACKED, inherited.packed) != 0;
     apply(&inherited, options, FIELD_OPTIONS_FEATURES);
     return inherited;
+}
+
+bool
+rpcrt__value_json_name(struct rpcrt__fields value,
+                       struct rpcrt__fields *ret_name)
+{
+    struct rpcrt__fields options, json, name;
+    bool found = false;
+
+    *ret_name = rpcrt__fields_last(value, ITEM_NAME);
+    while (rpcrt__fields_find(&value, VALUE_OPTIONS, &options)) {
+        while (rpcrt__fields_find(&options, VALUE_OPTIONS_JSON, &json)) {
+            while (rpcrt__fields_find(&json, JSON_STRING, &name)) {
+                *ret_name = name;
+                found = true;
+            }
+        }
+    }
+    return found;
 }

@@ -4,6 +4,8 @@
  */
 #include "wire/protobuf/types.h"
 
+#include "core/utf8.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +43,7 @@ rpcrt__types_ranges(struct rpcrt_types *types, unsigned n,
 /* An enum value as declared. Several names may have the same number. */
 struct value {
     const char *name;
+    const char *json_name; /* NULL: the same */
     int32_t number;
     unsigned order;
 };
@@ -74,6 +77,34 @@ number_at(const void *items, unsigned i)
     return values[i].value;
 }
 
+/* Check and copy a value's (pb.enumvalue.json).string. Returns NULL if it has none, or after
+ * setting the error. */
+static const char *
+json_name_read(struct rpcrt_types *types,
+               const struct rpcrt__types_symbol *symbol,
+               struct rpcrt__fields value)
+{
+    struct rpcrt__fields name;
+    size_t size;
+    char *copy;
+
+    if (!rpcrt__value_json_name(value, &name)) {
+        return NULL;
+    }
+    size = (size_t)(name.end - name.at);
+    copy = rpcrt__types_alloc(types, size + 1, 1);
+    if (copy == NULL) {
+        return NULL;
+    }
+    memcpy(copy, name.at, size);
+    if (strlen(copy) != size || !rpcrt__is_utf8(copy)) {
+        (void)rpcrt__types_reject(
+            types, symbol, "a JSON name that is not UTF-8, or has U+0000");
+        return NULL;
+    }
+    return copy;
+}
+
 /* Read an enum's values, sorted by number. Sets the error and returns NULL on
  * failure. */
 static struct value *
@@ -98,6 +129,7 @@ values_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
         }
         values[n].name = rpcrt__types_name(
             types, symbol->name, rpcrt__fields_last(proto, ITEM_NAME));
+        values[n].json_name = json_name_read(types, symbol, proto);
         values[n].number = (int32_t)number;
         values[n].order = n;
     }
@@ -109,6 +141,39 @@ values_read(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     return values;
 }
 
+/* Give a descriptor its values and their names: those of the .proto, or those in JSON.
+ * Does nothing if an error is set, or gets set. */
+static void
+values_add(struct rpcrt_types *types, ProtobufCEnumDescriptor *made,
+           const struct value *all, unsigned n_names, bool for_json)
+{
+    ProtobufCEnumValue *values =
+        rpcrt__types_alloc(types, (size_t)n_names + 1, sizeof *values);
+    ProtobufCEnumValueIndex *names =
+        rpcrt__types_alloc(types, (size_t)n_names + 1, sizeof *names);
+    unsigned n = 0;
+
+    if (!rpcrt__types_ok(types)) {
+        return;
+    }
+    for (unsigned i = 0; i < n_names; i++) {
+        names[i].name = for_json && all[i].json_name != NULL ? all[i].json_name
+                                                             : all[i].name;
+        if (i == 0 || all[i].number != all[i - 1].number) {
+            values[n].name = names[i].name;
+            values[n].c_name = all[i].name;
+            values[n++].value = all[i].number;
+        }
+        names[i].index = n - 1;
+    }
+    qsort(names, n_names, sizeof *names, compare_names);
+    made->magic = PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC;
+    made->n_values = n;
+    made->values = values;
+    made->n_value_names = n_names;
+    made->values_by_name = names;
+}
+
 void
 rpcrt__types_make_enum(struct rpcrt_types *types,
                        struct rpcrt__types_symbol *symbol)
@@ -116,35 +181,23 @@ rpcrt__types_make_enum(struct rpcrt_types *types,
     ProtobufCEnumDescriptor *made = &symbol->made.enumeration;
     unsigned n_names = 0;
     const struct value *all = values_read(types, symbol, &n_names);
-    ProtobufCEnumValue *values =
-        rpcrt__types_alloc(types, (size_t)n_names + 1, sizeof *values);
-    ProtobufCEnumValueIndex *names =
-        rpcrt__types_alloc(types, (size_t)n_names + 1, sizeof *names);
-    unsigned n = 0;
-    unsigned i;
 
+    values_add(types, made, all, n_names, false);
+    for (unsigned i = 0; i < n_names; i++) {
+        if (all[i].json_name != NULL) {
+            /* See rpcrt__enum_in_json(). */
+            made->reserved1 = rpcrt__types_alloc(types, 1, sizeof *made);
+            values_add(types, made->reserved1, all, n_names, true);
+            break;
+        }
+    }
     if (!rpcrt__types_ok(types)) {
         return;
     }
-    for (i = 0; i < n_names; i++) {
-        if (i == 0 || all[i].number != all[i - 1].number) {
-            values[n].name = all[i].name;
-            values[n].c_name = all[i].name;
-            values[n++].value = all[i].number;
-        }
-        names[i].name = all[i].name;
-        names[i].index = n - 1;
-    }
-    qsort(names, n_names, sizeof *names, compare_names);
-    made->magic = PROTOBUF_C__ENUM_DESCRIPTOR_MAGIC;
     made->name = symbol->name;
     made->short_name = symbol->name;
     made->c_name = symbol->name;
     made->package_name = symbol->file->package;
-    made->n_values = n;
-    made->values = values;
-    made->n_value_names = n_names;
-    made->values_by_name = names;
-    made->n_value_ranges =
-        rpcrt__types_ranges(types, n, number_at, values, &made->value_ranges);
+    made->n_value_ranges = rpcrt__types_ranges(
+        types, made->n_values, number_at, made->values, &made->value_ranges);
 }

@@ -3,6 +3,7 @@
  */
 #include "clients/rpcctl/desk.h"
 
+#include "editions/2026/named.server.h"
 #include "editions/shapes.server.h"
 
 #include <rpcrt/reflection.h>
@@ -72,4 +73,39 @@ Test(editions, describes_file_features_and_visibility, .timeout = 60)
     EXPECT_IN(desk.result.out,
               "\nexport message Login {\n  export enum Kind {");
     EXPECT_IN(desk.result.out, "\nlocal message Session {");
+}
+
+static enum rpcrt_code
+sew(void *self, struct rpcrt_ctx *ctx, const Named__Shirt *request,
+    Named__Shirt *reply)
+{
+    (void)self;
+    (void)ctx;
+    reply->size = request->size;
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+serve_2026(struct rpcrt_server *server, void *self)
+{
+    static const struct named_tailor_service service = {.sew = sew};
+
+    cr_assert_eq(named_tailor_serve(server, &service, self), RPCRT_OK);
+    return rpcrt_reflection_serve(server);
+}
+
+Test(editions, uses_the_json_names_of_edition_2026, .timeout = 60)
+{
+    DESK(desk, NULL);
+    bed_open_with(&desk.bed, "ipc", serve_2026, NULL);
+    EXPECT_EXIT(&desk, 0,
+                RPCCTL_REFLECTED(&desk, "call", "Sew", "--json", "size=large"));
+    EXPECT_OUT(&desk, "{\"size\":\"large\"}\n");
+    cr_expect_neq(RPCCTL_REFLECTED(&desk, "call", "Sew", "size=huge"), 0);
+    EXPECT_IN(desk.result.err, "There are: \"\", \"\xc3\xa9\\?\?/, 1.0, ");
+    EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "describe"));
+    EXPECT_IN(desk.result.out, "\nedition = \"2026\";\n");
+    EXPECT_IN(desk.result.out,
+              "\n  SIZE_SMALL = -1 [(pb.enumvalue.json).string = \"small\", "
+              "deprecated = true];\n");
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Run the plugin on files of editions.binpb, as a protoc that knows editions would.
 #   sh tests/codegen/editions/generate.sh PLUGIN FOLDER PARAMETERS editions/FILE.proto...
+# SET may name another descriptor set in this folder.
 # Debian's protoc only converts the set to a request, and writes the files of the response.
 set -eu
 plugin=$1
@@ -22,7 +23,7 @@ raw() {
 {
     printf 'wanted: "%s"\n' "$@"
     printf 'parameter: "%s"\n' "$parameters"
-    raw --decode=FileDescriptorSet <"$(dirname "$0")/editions.binpb"
+    raw --decode=FileDescriptorSet <"$(dirname "$0")/${SET:-editions.binpb}"
 } | raw --encode=CodeGeneratorRequest | "$plugin" >"$dir/response"
 printf '#!/bin/sh\ncat >/dev/null\ncat "%s"\n' "$dir/response" >"$dir/replay"
 chmod +x "$dir/replay"

@@ -10,7 +10,7 @@ import tempfile
 from typing import Any
 
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from harness import compile_schema, serve
+from harness import TOP, compile_schema, serve
 
 # The request line, headers and body; then the method and the message that its handler gets, or
 # the status and a text in the response.
@@ -289,6 +289,14 @@ def check_bad_status(program: str, folder: str) -> None:
     assert done.returncode == 1 and "/Bad/Move: (rpcrt.v1.http_status) must be" in done.stdout, done
 
 
+def check_enum_names(program: str) -> None:
+    """Check that a URL takes an enum value's JSON name, even one that looks like a number."""
+    with serve(program, TOP + "/tests/codegen/editions/2026.binpb", "Sew", "GET /shirts", "") as port:
+        for name, number in ("large", 7), ("SIZE_LARGE", 7), ("1.0", 4), ("1", 1):
+            _, head, _ = ask_http1(port, f"GET /shirts?size={name}", {}, None)
+            assert "x-seen-bin: " + base64.b64encode(bytes([8, number])).decode().rstrip("=") in head, (name, head)
+
+
 def main() -> None:
     results = []
     with tempfile.TemporaryDirectory() as folder:
@@ -306,6 +314,7 @@ def main() -> None:
         check_warnings(sys.argv[1], schema)
         check_crossed_names(sys.argv[1], folder)
         check_bad_status(sys.argv[1], folder)
+        check_enum_names(sys.argv[1])
         for route, body, text in MISTAKES:
             done = subprocess.run([sys.argv[1], schema, "Watch", route, body], capture_output=True,
                                   text=True, timeout=60, check=False)

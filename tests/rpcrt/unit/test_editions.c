@@ -369,15 +369,15 @@ Test(editions, a_later_edition_is_refused_by_name)
 {
     static const char file[] = "\x0a\x07"
                                "a.proto\x62\x08"
-                               "editions\x70\xea\x07";
+                               "editions\x70\xeb\x07";
     TYPES(types);
 
     cr_expect_eq(rpcrt_types_add(types, file, sizeof file - 1),
                  RPCRT_UNIMPLEMENTED);
     cr_expect_str_eq(rpcrt_last_error(),
-                     "a.proto: the edition (number 1002, later than 2024) is "
-                     "not supported: use proto2, proto3, or edition 2023 or "
-                     "2024");
+                     "a.proto: the edition (number 1003, later than 2026) is "
+                     "not supported: use proto2, proto3, or edition 2023, "
+                     "2024 or 2026");
 }
 
 /* This is one of the limits in codegen/README.md. */

@@ -115,7 +115,8 @@ class Builder {
       const bytes = toBytes(String(value));
       return `{${bytes.length}, (uint8_t *)${literal(toText(String(value)) ?? bytes)}}`;
     }
-    if (field.type === "enum" && field.choices?.includes(String(value))) return `${upper(field.typeName)}__${checked(String(value))}`;
+    const choice = field.enum?.nameOf(String(value)) ?? "";
+    if (field.type === "enum" && field.choices?.includes(choice)) return `${upper(field.typeName)}__${checked(choice)}`;
     if (/^(NaN|-?Infinity)$/.test(String(value))) return `strtod("${value}", NULL)`;
     if (value === "-9223372036854775808") return "INT64_MIN"; // C has no literal for this value
     if (!/^(true|false|-?\d[-+.\de]*)$/.test(String(value))) return "0 /* fill in */";

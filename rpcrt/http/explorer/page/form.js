@@ -137,7 +137,8 @@ function textEditor(field, kind, value, place) {
 
 /** @param {Field} field @param {string} kind @param {unknown} value @param {Place} place @returns {Editor} */
 function choiceEditor(field, kind, value, place) {
-  const choices = kind === "bool" ? ["false", "true"] : field.choices ?? [], given = String(value ?? "");
+  const choices = kind === "bool" ? ["false", "true"] : field.choices ?? [];
+  const given = typeof value === "string" && field.enum ? field.enum.nameOf(value) : String(value ?? "");
   if (value !== undefined && !choices.includes(given)) misfit(place);
   if (kind === "bool" && !field.hasPresence && !place.needed) {
     const box = make("input", { type: "checkbox", checked: given === "true", ariaLabel: place.path });

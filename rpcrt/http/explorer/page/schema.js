@@ -10,6 +10,8 @@ const SENSITIVE = 58100, REQUIRED = 58101, C_PREFIX = 58100, DEPRECATED = 3, DEB
 // For editions: the field numbers of `features` in file and field options, two features' numbers, and their
 // values.
 const FILE_FEATURES = 50, FIELD_FEATURES = 21, PRESENCE = 1, ENCODING = 5, EXPLICIT = 1, LEGACY_REQUIRED = 3, DELIMITED = 2;
+/** The field number of the option (pb.enumvalue.json). */
+const VALUE_JSON = 998;
 /** The snake_case names of fields that count as secrets even if the .proto doesn't mark them. */
 const SECRET_NAME = /(^|_)(password|passphrase|secret|(access|api|private|secret)_?key|(?<!(^|_)page_)token)s?$/;
 
@@ -242,6 +244,15 @@ export class Enum {
 
   get names() {
     return this.wire.each(2).map((value) => value.text(1));
+  }
+
+  /** Return the .proto's name for a value's name in JSON. Other text stays as it is. @param {string} text */
+  nameOf(text) {
+    const found = this.wire.each(2).find((value) => {
+      const json = value.one(3).one(VALUE_JSON);
+      return json.blocks(1).length > 0 && json.text(1) === text;
+    });
+    return found?.text(1) ?? text;
   }
 
   get comment() {
