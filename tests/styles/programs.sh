@@ -37,6 +37,7 @@ ends() {
 ordinary() {
     cc $cflags -c own_main.c kinds.c second.c
     c++ $cflags -Wno-pedantic -c in_cpp.cc
+    nm -u kinds.o | grep -w cr_theory_main # or a static criterion's wouldn't be linked
     c++ -o program own_main.o kinds.o second.o in_cpp.o $libs
     ends 38 0 ./program --fail-fast --xml=r.xml --tap=r.tap --json=r.json
     grep -q 'own main: 38' out
@@ -48,7 +49,8 @@ ordinary() {
 own_names() {
     cc $strict -U_REENTRANT -O2 -o program own_names.c own_globals.c $libs
     ends 1 0 ./program
-    clang $strict -U_REENTRANT -o program own_names.c $libs
+    cc -shared -fPIC -o libproduct.so own_globals.c
+    clang $strict -U_REENTRANT -o program own_names.c -Wl,--no-as-needed -L. -lproduct $libs
     ends 1 0 ./program
 }
 
@@ -66,7 +68,7 @@ own_suppressions() {
 }
 
 no_library() {
-    cc $strict -O2 -o program no_library.c -lcriterion
+    cc $strict -Wformat-truncation=2 -O2 -o program no_library.c -lcriterion
     ends 1 0 ./program
 }
 

@@ -32,9 +32,10 @@ append_unmatched(struct rpcrt__diff *diff,
                  char *text, size_t size)
 {
     const char *names = is_order ? diff->how->unordered : diff->how->ignored;
-    const char *intro = is_order
-                            ? "; rpcrt_test_any_order() found no list named"
-                            : "; rpcrt_test_ignore() found no field named";
+    const char *intro =
+        is_order
+            ? "; in these messages, rpcrt_test_any_order() matched no list with"
+            : "; in these messages, rpcrt_test_ignore() matched nothing with";
     struct rpcrt__diff_probe probe = {.needs_list = is_order};
 
     diff->probe = &probe;

@@ -1,6 +1,7 @@
 /*
  * Compares two lists in any order. Hashes find each item's candidates, so that the time
- * grows with the lists and no faster.
+ * grows with the lists and no faster. The exception is a comparison of only the listed fields
+ * whose items differ in no scalar that they all list: that tries each pair.
  */
 #include "wire/diff/diff.h"
 
@@ -82,8 +83,7 @@ hash_field(struct rpcrt__diff *diff, const struct rpcrt__diff_step *outer,
         item.kind = RPCRT__DIFF_SOME;
     }
     for (; item.index < n; item.index++) {
-        if (!is_list || item.kind == RPCRT__DIFF_SOME ||
-            !rpcrt__diff_is_ignored(diff, &item)) {
+        if (!is_list || !rpcrt__diff_is_ignored(diff, &item)) {
             sum += hash_value(diff, is_list ? &item : &step, field,
                               rpcrt__member_at(field, message, item.index), 0);
         }
@@ -120,8 +120,7 @@ struct item {
     uint64_t hash;
     const void *value;
     struct item *partner;
-    const struct item
-        *tried_for; /* the latest item that augment() began with */
+    size_t round; /* the latest in which augment() has tried it */
 };
 
 struct lists {
@@ -227,16 +226,16 @@ pair_greedily(const struct lists *lists)
 /* Find a partner for `item` by moving others to new ones (an augmenting path). An expected
  * item that lists few fields may have taken the only item that fits another. */
 static bool
-augment(const struct lists *lists, struct item *item, const struct item *first)
+augment(const struct lists *lists, struct item *item, size_t round)
 {
     for (size_t i = 0; i < lists->n_expected; i++) {
         struct item *other = &lists->expected[i];
 
-        if (other->tried_for == first || !fits(lists, item, other)) {
+        if (other->round == round || !fits(lists, item, other)) {
             continue;
         }
-        other->tried_for = first;
-        if (other->partner == NULL || augment(lists, other->partner, first)) {
+        other->round = round;
+        if (other->partner == NULL || augment(lists, other->partner, round)) {
             other->partner = item;
             item->partner = other;
             return true;
@@ -248,18 +247,19 @@ augment(const struct lists *lists, struct item *item, const struct item *first)
 static void
 pair(const struct lists *lists)
 {
-    bool may_augment = lists->diff->how->only_listed;
+    size_t round = 1;
 
     hash_items(lists);
     qsort(lists->actual, lists->n_actual, sizeof(struct item), compare_items);
     qsort(lists->expected, lists->n_expected, sizeof(struct item),
           compare_items);
     pair_greedily(lists);
-    /* One item without a partner decides the verdict. */
-    for (size_t i = 0; may_augment && i < lists->n_actual; i++) {
+    /* What a failed search has tried stays useless until a partner changes. */
+    for (size_t i = 0; lists->diff->how->only_listed && i < lists->n_actual;
+         i++) {
         struct item *item = &lists->actual[i];
 
-        may_augment = item->partner != NULL || augment(lists, item, item);
+        round += item->partner == NULL && augment(lists, item, round);
     }
 }
 
@@ -316,15 +316,20 @@ rpcrt__diff_unordered(struct rpcrt__diff *diff,
                                           .kind = RPCRT__DIFF_SOME};
     const ProtobufCFieldDescriptor *field = step->field;
     size_t n_a = rpcrt__diff_count(field, a), n_b = rpcrt__diff_count(field, b);
-    struct item *items = rpcrt__calloc(n_a + n_b + 1, sizeof *items);
-    struct lists lists = {diff, &some, field, items, NULL, n_a, n_b};
+    struct lists lists = {diff, &some, field, NULL, NULL, n_a, n_b};
     const struct item *actual, *expected;
     bool was_trial = diff->is_trial;
+    struct item *items;
 
+    if (rpcrt__diff_is_ignored(diff, &some)) {
+        return false;
+    }
+    items = rpcrt__calloc(n_a + n_b + 1, sizeof *items);
     if (items == NULL) {
         diff->no_memory = true;
         return true;
     }
+    lists.actual = items;
     lists.expected = items + n_a;
     for (size_t i = 0; i < n_a + n_b; i++) {
         items[i].value = i < n_a ? rpcrt__member_at(field, a, i)

@@ -23,7 +23,7 @@ TYPES = {f"x/{t.DESCRIPTOR.full_name}": t.DESCRIPTOR for t in (Tree, Leaf)}
 ANY, WRAPPER = "google.protobuf.Any", "google.protobuf.Int32Value"
 IGNORED = ("id Tree.id Leaf.id tree.Leaf.x x leaf nums labels one any kids ID eaf.id leaf.id leaves.x "
            "Tree.leaves.id leaves[0].id leaves[1] leaves[some].x kids[0].leaves.nums[0] tree.id tree.leaf.x "
-           "tree.kids[1].id any.id any.(test.tree.Leaf).x weights[1] by_name.id tags[0] pick").split()
+           "tree.kids[1].id any.id any.(test.tree.Leaf).x weights[1] by_name.id tags[0] nums[some] pick").split()
 IGNORED += ['labels["a, b"]', 'by_name["a"].x', 'by_name["]"]']
 UNORDERED = "leaves kids anys tags nums Leaf.nums leaves.nums kids[0].leaves tree.kids tag".split()
 r = random.Random(int(sys.argv[1]))
@@ -138,6 +138,8 @@ class Oracle:
         a, b = a or [], b or []
         if not self.is_named(self.unordered, path):
             return self.same_items(field, [(f"[{i}]", *both) for i, both in enumerate(itertools.zip_longest(a, b))], path)
+        if self.is_named(self.ignored, path + r"\[some\]"):
+            return True
         fits = [[self.same_values(field, x, y, path + r"(?:\[some\])?") for y in b] for x in a]
         return len(a) == len(b) and any(all(row[j] for row, j in zip(fits, order))
                                         for order in itertools.permutations(range(len(b))))
@@ -186,7 +188,7 @@ def main():
         if is_same != (report == ""):
             sys.exit(f"the oracle says {is_same}, and rpcrt '{report}':\n{vars(oracle)}\n{json.dumps(a)}\n{json.dumps(b)}")
         path = report.partition(" is ")[0]
-        if report and "[some]" not in path:
+        if report:
             again.append((Oracle([*oracle.ignored, path], oracle.unordered, oracle.listing), as_json, a, b))
             paths.append(path)
     for path, report in zip(paths, run(again), strict=True):

@@ -69,8 +69,9 @@ static const char *const cases[][5] = {
     {ALL(known, ANY("'value':1")), ALL(known, ANY("'value':2")), "",
      "a, Inner.value"},
     {ALL(everything, "'i32':5"), ALL(everything, ""),
-     "m.everything.i32 is 5, expected 0; rpcrt_test_ignore() found no field "
-     "named 32, i3, Inner.i32; rpcrt_test_any_order() found no list named name",
+     "m.everything.i32 is 5, expected 0; in these messages, "
+     "rpcrt_test_ignore() matched nothing with 32, i3, Inner.i32; in these "
+     "messages, rpcrt_test_any_order() matched no list with name",
      "32 i3 numbers Inner.i32", "inners name"},
     {ALL(everything, "'inners':[{'key':'a','value':1},{'key':'b','value':2}]"),
      ALL(everything, "'inners':[{'key':'b','value':4},{'key':'a','value':3}]"),
@@ -112,6 +113,30 @@ Test(test_header, names_the_field_that_differs)
         cr_expect_str_eq(report, text[2], "case %zu: %s", i, report);
         protobuf_c_message_free_unpacked(actual, NULL);
     }
+}
+
+/* The tea fits two expected items, so the rum needs it to move on. */
+Test(test_header, blames_the_item_that_fits_none)
+{
+    static const char json[] =
+        "{\"inners\": [{\"key\": \"milk\", \"value\": 9}, {\"key\": \"tea\", "
+        "\"value\": 1}, {\"key\": \"rum\", \"value\": 1}]}";
+    char report[RPCRT__TEST_REPORT_SIZE] = "";
+    ProtobufCMessage *actual;
+
+    add_types(&support_json_proto);
+    RPCRT_ASSERT_OK(NULL,
+                    rpcrt_json_parse(json, strlen(json),
+                                     &sample__v1__everything__descriptor,
+                                     &support_json_proto, NULL, &actual, NULL));
+    rpcrt_test_any_order("inners");
+    rpcrt_test_only_listed(true);
+    cr_expect_not(rpcrt__test_check_json(
+        report, actual, "m",
+        "{\"inners\": [{\"value\": 1}, {\"key\": \"tea\"}, {\"key\": \"milk\", "
+        "\"value\": 8}]}"));
+    cr_expect_str_eq(report, "m.inners[some].value is 9, expected 8");
+    protobuf_c_message_free_unpacked(actual, NULL);
 }
 
 /* Without the .proto, the header can't tell which fields are sensitive. */

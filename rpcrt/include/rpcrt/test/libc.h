@@ -3,7 +3,7 @@
  *
  * A test may own their names: it may have a variable `times`, or replace usleep() to
  * count its pauses. A reference by name would bind to those, even to a static one. So
- * look each function up at run time, in the libraries that follow the test's own code.
+ * look each function up at run time, in the C library itself.
  */
 #ifndef RPCRT_TEST_LIBC_H
 #define RPCRT_TEST_LIBC_H
@@ -45,18 +45,34 @@ static int (*rpcrt__test_usleep)(unsigned);
 static long (*rpcrt__test_times)(long *);
 static long (*rpcrt__test_readlink)(const char *, char *, size_t);
 
+RPCRT_INLINE void
+rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
+{
+    void *found = library != NULL ? rpcrt__test_dlsym(library, name) : NULL;
+
+    memcpy(ret_function, (void *)&found, sizeof found);
+    if (found == NULL) {
+        rpcrt__test_look_up(name, ret_function);
+    }
+}
+
 /* Run before the constructors that use these. A later lookup would clear the test's
- * dlerror(). */
+ * dlerror(). musl knows glibc's name for the library too. */
 __attribute__((constructor(101))) static void
 rpcrt__test_find_libc(void)
 {
-    rpcrt__test_look_up("getpid", (void *)&rpcrt__test_getpid);
-    rpcrt__test_look_up("setenv", (void *)&rpcrt__test_setenv);
-    rpcrt__test_look_up("popen", (void *)&rpcrt__test_popen);
-    rpcrt__test_look_up("pclose", (void *)&rpcrt__test_pclose);
-    rpcrt__test_look_up("usleep", (void *)&rpcrt__test_usleep);
-    rpcrt__test_look_up("times", (void *)&rpcrt__test_times);
-    rpcrt__test_look_up("readlink", (void *)&rpcrt__test_readlink);
+    void *(*open_library)(const char *, int);
+    void *libc;
+
+    rpcrt__test_look_up("dlopen", (void *)&open_library);
+    libc = open_library("libc.so.6", 1); /* RTLD_LAZY */
+    rpcrt__test_look_up_in(libc, "getpid", (void *)&rpcrt__test_getpid);
+    rpcrt__test_look_up_in(libc, "setenv", (void *)&rpcrt__test_setenv);
+    rpcrt__test_look_up_in(libc, "popen", (void *)&rpcrt__test_popen);
+    rpcrt__test_look_up_in(libc, "pclose", (void *)&rpcrt__test_pclose);
+    rpcrt__test_look_up_in(libc, "usleep", (void *)&rpcrt__test_usleep);
+    rpcrt__test_look_up_in(libc, "times", (void *)&rpcrt__test_times);
+    rpcrt__test_look_up_in(libc, "readlink", (void *)&rpcrt__test_readlink);
 }
 
 RPCRT_END_DECLS

@@ -1,13 +1,11 @@
 /*
- * Private part of rpcrt/test.h: wraps three of criterion's private functions, so that a
- * right test's process ends with 0, and the runner learns how each one has ended.
+ * Private part of rpcrt/test.h: wraps two of criterion's private functions, so that a
+ * right test's process ends with 0, and the runner learns of it.
  */
 #ifndef RPCRT_TEST_WRAPPERS_H
 #define RPCRT_TEST_WRAPPERS_H
 
 #include <criterion/criterion.h>
-#include <criterion/event.h>
-#include <criterion/stats.h>
 #include <rpcrt/test/libc.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,22 +33,6 @@ rpcrt__test_is_lenient(void)
     return value != NULL && strcmp(value, "1") == 0;
 }
 
-/* Read .timeout from a test's or a suite's settings, which criterion misaligns. */
-RPCRT_INLINE double
-rpcrt__test_timeout_of(const void *settings)
-{
-    struct criterion_test_extra_data copy;
-
-    if (settings == NULL) {
-        return 0;
-    }
-    memcpy(&copy, settings, sizeof copy);
-    return copy.timeout;
-}
-
-/* The file name of a check that only marks a theory's start or exit. */
-#define RPCRT__TEST_THEORY_MARK "rpcrt's mark of a theory"
-
 #ifdef RPCRT__TEST_HAS_DLSYM
 
 /* Take the name of one of criterion's functions, for the tests in all files. A protected
@@ -59,11 +41,8 @@ rpcrt__test_timeout_of(const void *settings)
     __asm__(#name) __attribute__((weak, visibility("protected")))
 
 struct cri_assert_node;
-struct criterion_datapoints;
 
 static void (*rpcrt__test_real_teardown)(void);
-static void (*rpcrt__test_real_theory)(struct criterion_datapoints *, size_t,
-                                       void (*)(void));
 static struct cri_assert_node *(*rpcrt__test_real_add_node)(
     struct cri_assert_node *, struct cri_assert_node *);
 
@@ -72,7 +51,6 @@ rpcrt__test_find_criterion(void)
 {
     rpcrt__test_look_up("criterion_internal_test_teardown",
                         (void *)&rpcrt__test_real_teardown);
-    rpcrt__test_look_up("cr_theory_main", (void *)&rpcrt__test_real_theory);
     rpcrt__test_look_up("cri_assert_node_add",
                         (void *)&rpcrt__test_real_add_node);
 }
@@ -115,40 +93,6 @@ rpcrt__test_teardown(void)
 /* A skip in .fini would judge the test a second time, so only leave. */
 #define criterion_skip_test(...)                                               \
     (rpcrt__test_pid_in_fini != 0 ? exit(0) : criterion_skip_test(__VA_ARGS__))
-
-/* -- theories -----------------------------------------------------------------
- * The runner takes a timeout in a theory's round for exit(0). So mark the theory's start,
- * and a real exit(), as in a skip. After a timeout, the runner has only one mark. */
-
-static int rpcrt__test_pid_in_theory;
-
-RPCRT_INLINE void
-rpcrt__test_mark_theory(void)
-{
-    struct criterion_assert_stats mark = {"", true, 1, RPCRT__TEST_THEORY_MARK,
-                                          NULL};
-
-    if (rpcrt__test_pid_in_theory == rpcrt__test_getpid()) {
-        criterion_send_assert(&mark);
-    }
-}
-
-void rpcrt__test_theory(struct criterion_datapoints *points, size_t n_points,
-                        void (*run)(void)) RPCRT__TEST_WRAPS(cr_theory_main);
-
-void
-rpcrt__test_theory(struct criterion_datapoints *points, size_t n_points,
-                   void (*run)(void))
-{
-    if ((rpcrt__test_timeout_of(criterion_current_test->data) > 0 ||
-         rpcrt__test_timeout_of(criterion_current_suite->data) > 0) &&
-        !rpcrt__test_is_lenient() && atexit(rpcrt__test_mark_theory) == 0) {
-        rpcrt__test_pid_in_theory = rpcrt__test_getpid();
-        rpcrt__test_mark_theory();
-    }
-    rpcrt__test_real_theory(points, n_points, run);
-    rpcrt__test_pid_in_theory = 0;
-}
 
 /* -- criterion's own leaks ------------------------------------------------- */
 
