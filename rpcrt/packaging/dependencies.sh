@@ -191,7 +191,7 @@ check_plugin() {
 advise_on_criterion() {
     echo 'Debian, Ubuntu and Arch have a package. Elsewhere, build it with Meson, CMake, a C++ compiler,'
     echo '      and the headers of libffi and libgit2:'
-    echo '        git clone https://github.com/Snaipe/Criterion && cd Criterion'
+    echo '        git clone --branch v2.4.3 https://github.com/Snaipe/Criterion && cd Criterion'
     echo '        meson setup build --prefix=/usr && meson compile -C build && sudo meson install -C build'
 }
 

@@ -235,6 +235,7 @@ claim='make test without Criterion'
 put no-criterion/criterion/criterion.h '#include <absent/criterion/criterion.h>'
 refused make BUILD="$dir/build" PACKAGES=own CPPFLAGS="-I$dir/no-criterion" test
 says 'Criterion, for the tests: no criterion/criterion\.h'
+says 'git clone --branch v[0-9.]+ '
 says 'meson install'
 lacks '^  (CC|GEN) '
 
