@@ -191,11 +191,15 @@ function(_rpcrt_all_sources result target)
   set(${result} "${paths}" PARENT_SCOPE)
 endfunction()
 
-# Set `result` to one of `sources` that has the messages of `stem`.proto, or to "".
+# Set `result` to one of `sources` that has the messages of `stem`.proto, or to "". A copy from
+# protoc-c doesn't count: it has no .rpc.c, which the importing file's code needs.
 function(_rpcrt_find_copy result stem sources)
   get_filename_component(name "${stem}" NAME)
-  list(FILTER sources INCLUDE REGEX "/${name}\\.pb-c\\.c$")
   set(${result} "" PARENT_SCOPE)
+  if(NOT sources MATCHES "/${name}\\.rpc\\.c(;|$)")
+    return()
+  endif()
+  list(FILTER sources INCLUDE REGEX "/${name}\\.pb-c\\.c$")
   foreach(source IN LISTS sources)
     set(head "")
     if(EXISTS "${source}")
