@@ -218,10 +218,12 @@ keep_released() {
 
 # -- main --------------------------------------------------------------------------
 
-# Reject new messages in idl/rpcrt. A released file can't move, so it only gets a warning.
+# Reject new messages in idl/rpcrt, except in a file that declares options, which may need them.
+# A released file can't move, so it only gets a warning.
 reject_misplaced() {
     for file in idl/rpcrt/*/*.proto; do
-        { [ "$file" != idl/rpcrt/v1/options.proto ] && grep -qE '^\s*(message|service)\s' "$file"; } || continue
+        grep -qE '^\s*(message|service)\s' "$file" || continue
+        ! grep -qE '^\s*extend\s+\.?google\.protobuf\.' "$file" || continue
         echo "freeze: $file is never frozen, because idl/rpcrt is for options. Messages belong in idl/NAME/v1" >&2
         known=$(sh tests/released/last.sh)
         # shellcheck disable=SC2086 # several words

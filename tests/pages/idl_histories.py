@@ -219,6 +219,9 @@ def misplaced() -> None:
     begin('main')
     own = write('idl/rpcrt/v1/own.proto', 'syntax = "proto3";\npackage own;\n')
     assert str(own) not in run(FREEZE)
+    write('idl/rpcrt/v1/quota.proto', 'syntax = "proto3";\nimport "google/protobuf/descriptor.proto";\n'
+          'message Quota {}\nextend google.protobuf.MethodOptions { Quota quota = 50001; }\n')
+    assert 'quota' not in run(FREEZE)
     replace(own, 'own;', 'own;\nmessage Own {}')
     for flag in '', '--check', '--remind':
         run(f'{FREEZE} {flag}', f'{own} is never frozen', fails=flag != '--remind')
