@@ -17,14 +17,19 @@ static void
 begin_doubt(struct rpcrt_call *call)
 {
     struct rpcrt__connection *connection = call->connection;
+    struct rpcrt__doubts *doubts = &connection->doubts;
+    bool streams = rpcrt__receives_stream(call);
+    bool stalls =
+        streams ? call->stream->in.left <= 0 : missing_bytes(call) > 0;
 
-    if (connection->transport->call != NULL ||
-        (!rpcrt__receives_stream(call) && missing_bytes(call) == 0)) {
+    if (connection->transport->call != NULL || (!streams && !stalls)) {
         return;
     }
+    doubts->may_stall =
+        stalls || (doubts->may_stall && !rpcrt__list_empty(&doubts->calls));
     call->attempt.in_doubt = true;
-    call->doubt_turn = connection->doubts.n_turns + connection->calls.n;
-    rpcrt__list_append(&connection->doubts.calls, &call->doubt);
+    call->doubt_turn = doubts->n_turns + connection->calls.n;
+    rpcrt__list_append(&doubts->calls, &call->doubt);
 }
 
 void
@@ -73,6 +78,7 @@ rpcrt__doubts_settle(struct rpcrt__connection *connection, bool more)
     RPCRT__EACH(struct rpcrt_call, call, doubt, &doubts->calls)
     {
         if (more && doubts->n_turns < call->doubt_turn) {
+            connection->ping_due = connection->ping_due || doubts->may_stall;
             break;
         }
         end_doubt(call);

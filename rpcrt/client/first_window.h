@@ -13,6 +13,9 @@
  * never idle, it is so when every other call has had its turn, because a server sends
  * one frame of each call in turn.
  *
+ * MORE promises no further message: a CANCEL can empty the server's outbox. So while a
+ * stream may be waiting for its WINDOW, a PING asks for the next message.
+ *
  * Hold the channel's lock.
  */
 #ifndef RPCRT_CLIENT_FIRST_WINDOW_H
@@ -30,6 +33,7 @@ struct rpcrt_call;
 struct rpcrt__doubts {
     struct rpcrt__list calls; /* oldest first, linked by call->doubt */
     uint64_t n_turns;         /* DATA frames that have arrived for open calls */
+    bool may_stall;           /* one of `calls` may have used up its window */
 };
 
 /* Begin or end a call's doubt after valid data without END. `is_whole` says that no
@@ -40,7 +44,8 @@ void rpcrt__doubt_on_data(struct rpcrt_call *call,
 /* Take a call out of doubt, if it is in it, without sending anything. */
 void rpcrt__doubt_forget(struct rpcrt_call *call);
 
-/* End the doubts that a message has settled. `more` is its flag MORE. */
+/* End the doubts that a message has settled, and make a PING due if the others need one.
+ * `more` is the message's flag MORE. */
 void rpcrt__doubts_settle(struct rpcrt__connection *connection, bool more);
 
 /* Write the WINDOW of a call with `attempt.window_due`. Returns the end of the frame,

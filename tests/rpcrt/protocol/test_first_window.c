@@ -21,6 +21,7 @@ struct stage {
     atomic_bool over;
     uint32_t credit;
     uint32_t granted; /* to SUBJECT so far */
+    bool pinged;      /* the client has answered the last message with a PING */
     struct rpcrt_channel *channel;
     struct rpcrt_call *subject;
     struct rpcrt_call *other;
@@ -54,6 +55,7 @@ await(struct stage *stage, uint8_t type, uint64_t call)
             cr_assert_gt(bytes_number(frame.payload, 4), 0);
             stage->granted += (uint32_t)bytes_number(frame.payload, 4);
         }
+        stage->pinged |= find_frame(&message, PING, 0, &frame);
         found = find_frame(&message, type, call, &frame);
     }
 }
@@ -72,6 +74,7 @@ tell(struct stage *stage, uint8_t flags, uint64_t call, const void *data,
         put_frame(&message, DATA, START, 0, call, data, size);
     }
     put_frame(&message, PING, 0, 0, 0, "", 0);
+    stage->pinged = false;
     cr_assert(host_reply(stage->fd, stage->credit, &message));
     await(stage, PONG, 0);
 }
@@ -139,9 +142,21 @@ Test(first_window, waits_one_round_on_a_busy_connection, .timeout = 60)
     }
 }
 
+/* A server that has set MORE falls silent if the call with the waiting frames is cancelled. */
+Test(first_window, asks_for_the_message_that_it_waits_for, .timeout = 60)
+{
+    for (int streams = 0; streams < 2; streams++) {
+        STAGE(stage, streams, COST);
+        cr_assert(stage.pinged);
+        tell(&stage, 0, 0, NULL, 0);
+        cr_assert_not(stage.pinged);
+    }
+}
+
 Test(first_window, waits_no_longer_than_for_a_second_message, .timeout = 60)
 {
     STAGE(stage, true, COST + 1);
+    cr_assert_not(stage.pinged);
     tell(&stage, MORE, SUBJECT, ZEROS, 4);
     cr_assert_eq(stage.granted, COST);
 }
