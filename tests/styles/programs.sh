@@ -58,7 +58,7 @@ stubs() {
     cc $strict -o program stubs.c $libs
     ends 2 0 ./program
     cc $strict -DWRAP -o program stubs.c $libs \
-        -Wl,--wrap=usleep,--wrap=times,--wrap=getpid,--wrap=setenv,--wrap=popen,--wrap=pclose
+        -Wl,--wrap=usleep,--wrap=times,--wrap=getpid,--wrap=setenv,--wrap=popen,--wrap=pclose,--wrap=readlink,--wrap=dlopen
     ends 2 0 ./program
 }
 

@@ -18,6 +18,8 @@ STUB(int, getpid, (void)) { n_stubbed++; return 1; }
 STUB(int, setenv, (void)) { abort(); }
 STUB(FILE *, popen, (void)) { n_stubbed++; return NULL; }
 STUB(int, pclose, (void)) { n_stubbed++; return -1; }
+STUB(long, readlink, (void)) { n_stubbed++; return -1; }
+STUB(void *, dlopen, (void)) { n_stubbed++; return NULL; }
 #endif
 
 static atomic_bool has_begun;
