@@ -14,22 +14,30 @@
     GRPC__REFLECTION__V1ALPHA__SERVER_REFLECTION_RESPONSE__MESSAGE_RESPONSE_##which
 
 /* What a server answers when it is asked for a file; or that it has another
- * service of the same file. */
-enum manner { HONEST, MALFORMED, LISTS, ENDS, HAS_ANOTHER };
+ * service of the same file, or two services in one. */
+enum manner { HONEST, MALFORMED, LISTS, ENDS, HAS_ANOTHER, HAS_TWO };
+
+/* The descriptor of a file "f" with `package p; service A {} service B {}`. */
+#define TWO_SERVICES "\n\001f\022\001p\062\003\n\001A\062\003\n\001B"
+
+static atomic_int n_files_sent;
 
 static enum rpcrt_code
-send_list(struct rpcrt_ctx *ctx, const char *name)
+send_list(struct rpcrt_ctx *ctx, const char *name, const char *second_name)
 {
     Grpc__Reflection__V1alpha__ServerReflectionResponse response;
     Grpc__Reflection__V1alpha__ListServiceResponse list;
-    Grpc__Reflection__V1alpha__ServiceResponse service;
-    Grpc__Reflection__V1alpha__ServiceResponse *services[] = {&service};
+    Grpc__Reflection__V1alpha__ServiceResponse service, second;
+    Grpc__Reflection__V1alpha__ServiceResponse *services[] = {&service,
+                                                              &second};
 
     grpc__reflection__v1alpha__server_reflection_response__init(&response);
     grpc__reflection__v1alpha__list_service_response__init(&list);
     grpc__reflection__v1alpha__service_response__init(&service);
     service.name = rpcrt_ctx_copy(ctx, name, strlen(name));
-    list.n_service = 1;
+    second = service;
+    second.name = rpcrt_ctx_copy(ctx, second_name, strlen(second_name));
+    list.n_service = second_name[0] == '\0' ? 1 : 2;
     list.service = services;
     response.message_response_case = RESPONSE(LIST_SERVICES_RESPONSE);
     response.list_services_response = &list;
@@ -77,10 +85,18 @@ answer(enum manner manner, struct rpcrt_ctx *ctx,
 {
     const struct rpcrt_file *file = &support_probe_proto;
 
+    if (manner == HAS_TWO) {
+        if (request->message_request_case == REQUEST(LIST_SERVICES)) {
+            return send_list(ctx, "p.B", "p.A");
+        }
+        atomic_fetch_add(&n_files_sent, 1);
+        return send_file(ctx, TWO_SERVICES, sizeof TWO_SERVICES - 1);
+    }
     if (request->message_request_case == REQUEST(LIST_SERVICES) ||
         manner == LISTS) {
-        return send_list(ctx, manner == HAS_ANOTHER ? "probe.v1.Another"
-                                                    : "probe.v1.Probe");
+        return send_list(
+            ctx, manner == HAS_ANOTHER ? "probe.v1.Another" : "probe.v1.Probe",
+            "");
     }
     if (request->message_request_case != REQUEST(FILE_CONTAINING_SYMBOL) ||
         strncmp(request->file_containing_symbol, "probe.v1", 8) != 0) {
@@ -94,6 +110,7 @@ answer(enum manner manner, struct rpcrt_ctx *ctx,
     case HONEST:
     case LISTS:
     case HAS_ANOTHER:
+    case HAS_TWO:
     default:
         return send_file(ctx, file->descriptor, file->descriptor_size);
     }
@@ -211,6 +228,15 @@ Test(reflected, a_service_that_is_not_served_is_not_listed, .timeout = 60)
     EXPECT_OUT(&desk, "probe.v1.Another\n");
     EXPECT_EXIT(&desk, 2, RPCCTL_REFLECTED(&desk, "ls", "probe.v1.Probe"));
     EXPECT_IN(desk.result.err, "no service 'probe.v1.Probe'");
+}
+
+Test(reflected, a_file_is_fetched_once_for_all_its_services, .timeout = 60)
+{
+    atomic_int manner = HAS_TWO;
+
+    OLD_DESK(desk, &manner);
+    EXPECT_EXIT(&desk, 0, RPCCTL_REFLECTED(&desk, "ls", "-l"));
+    cr_expect_eq(atomic_load(&n_files_sent), 1);
 }
 
 Test(reflected, nonsense_is_told_and_harms_nobody, .timeout = 60)

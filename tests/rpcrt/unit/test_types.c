@@ -50,6 +50,21 @@ add_with_imports(struct rpcrt_types *types, const struct rpcrt_file *file)
     }
 }
 
+/* Reflection sends a file again with each file that imports it. */
+Test(types, needs_no_memory_for_a_file_that_comes_again)
+{
+    const struct rpcrt_file *file = &kv_v1_kv_proto;
+
+    TYPES(types);
+    for (size_t sum = 0; sum <= RPCRT_TYPES_SIZE_MAX;
+         sum += file->descriptor_size) {
+        if (rpcrt_types_add(types, file->descriptor, file->descriptor_size) !=
+            RPCRT_OK) {
+            cr_assert_fail("after %zu bytes: %s", sum, rpcrt_last_error());
+        }
+    }
+}
+
 static struct rpcrt_types *
 types_of(const struct rpcrt_file *file)
 {
