@@ -1,13 +1,14 @@
 /*
  * kvctl snapshot: save a store to a file; see snapshot.h. The data goes to a
- * temporary file, which is synced and then renamed. A pipe or a device is
- * written directly.
+ * temporary file, which is synced and then renamed. An outlet, such as a pipe
+ * or /dev/stdout, is written directly.
  */
 #include "kvctl/snapshot.h"
 
 #include "kv/v1/maintenance.client.h"
 #include "kv/v1/snapshot.pb-c.h"
 #include "kvctl/kvctl.h"
+#include "lib/outlet.h"
 #include "lib/progress.h"
 
 #include <errno.h>
@@ -30,10 +31,11 @@ struct file {
     const char *path;             /* the path as given on the command line */
     char target[KVCTL_PATH_SIZE]; /* the final path, with symbolic links
                                      resolved */
-    FILE *stream;
+    int fd;
     crypto_hash_sha256_state hash; /* the checksum of the bytes written so
                                       far */
     struct kvctl_snapshot info;
+    bool is_output; /* it is standard output, which a summary would corrupt */
     bool complete;
     bool replaces; /* the snapshot replaces an existing file */
     uint64_t deleted;
@@ -46,8 +48,8 @@ static uint64_t keep;
  * others. */
 static bool stale;
 
-/* The path of the temporary file; empty if there is none, as when writing to a
- * pipe. */
+/* The path of the temporary file; empty if there is none, as when writing to
+ * an outlet. */
 static char partial[KVCTL_PATH_SIZE];
 
 static void
@@ -74,9 +76,16 @@ file_failed(const struct file *file)
 static int
 partial_open(struct file *file)
 {
+    struct stat info;
     int fd;
 
     if (realpath(file->path, file->target) == NULL) {
+        int problem = errno;
+
+        if (lstat(file->path, &info) == 0 && S_ISLNK(info.st_mode)) {
+            errno = problem;
+            return -1; /* never replace a link */
+        }
         (void)snprintf(file->target, sizeof(file->target), "%s", file->path);
     }
     if (snprintf(partial, sizeof(partial), "%s%s.XXXXXX", file->target,
@@ -97,32 +106,20 @@ partial_open(struct file *file)
     return fd;
 }
 
-/* Open the output. A new or regular file is written through a temporary file; a
- * pipe or a device is written directly. Returns false after printing the
- * error. */
+/* Open the output. Returns false after printing the error. */
 static bool
 file_open(struct file *file)
 {
-    struct stat info;
-    int fd;
+    struct stat info, output;
 
-    if (keep == 0 && stat(file->path, &info) == 0 && !S_ISREG(info.st_mode)) {
-        fd = open(file->path, O_WRONLY | O_CLOEXEC);
-    } else if (lstat(file->path, &info) == 0 && S_ISLNK(info.st_mode) &&
-               access(file->path, F_OK) != 0) {
-        fd = -1; /* a dangling symbolic link */
-    } else {
-        fd = partial_open(file);
-    }
-    if (fd < 0) {
+    file->fd = keep == 0 && outlet_is(file->path) ? outlet_open(file->path)
+                                                  : partial_open(file);
+    if (file->fd < 0) {
         return file_failed(file);
     }
-    file->stream = fdopen(fd, "wb");
-    if (file->stream == NULL) {
-        (void)file_failed(file);
-        (void)close(fd);
-        return false;
-    }
+    file->is_output =
+        fstat(file->fd, &info) == 0 && fstat(STDOUT_FILENO, &output) == 0 &&
+        info.st_dev == output.st_dev && info.st_ino == output.st_ino;
     (void)crypto_hash_sha256_init(&file->hash);
     return true;
 }
@@ -149,9 +146,9 @@ message_write(struct file *file, const ProtobufCMessage *message)
     bytes[n++] = (uint8_t)left;
     n += protobuf_c_message_pack(message, bytes + n);
     (void)crypto_hash_sha256_update(&file->hash, bytes, n);
-    ok = fwrite(bytes, 1, n, file->stream) == n;
+    ok = outlet_write(file->fd, bytes, n) || file_failed(file);
     free(bytes);
-    return ok || file_failed(file);
+    return ok;
 }
 
 static bool
@@ -192,13 +189,13 @@ folder_sync(const char *path)
     }
 }
 
-/* Flush and sync the file, and return false on failure. An fsync() error is
- * ignored for a pipe or a device. */
+/* Sync the file, and return false on failure. A pipe, a socket or a terminal
+ * has nothing to sync. */
 static bool
 file_sync(const struct file *file)
 {
-    return fflush(file->stream) == 0 &&
-           (fsync(fileno(file->stream)) == 0 || partial[0] == '\0');
+    return fsync(file->fd) == 0 || (partial[0] == '\0' && errno != EIO &&
+                                    errno != ENOSPC && errno != EDQUOT);
 }
 
 /* Close the file. If `ok` is true, rename the temporary file to its final name;
@@ -206,10 +203,8 @@ file_sync(const struct file *file)
 static bool
 file_close(struct file *file, bool ok)
 {
-    if (file->stream != NULL) {
-        ok = ok && (file_sync(file) || file_failed(file));
-        ok = (fclose(file->stream) == 0 || file_failed(file)) && ok;
-    }
+    ok = ok && (file_sync(file) || file_failed(file));
+    ok = (close(file->fd) == 0 || file_failed(file)) && ok;
     if (partial[0] == '\0') {
         return ok;
     }
@@ -307,25 +302,12 @@ snapshot_write(const struct cli *cli, struct file *file)
     return end_write(file) ? 0 : CLI_EXIT_FAILED;
 }
 
-/* Return true if the snapshot is written to standard output, where a summary
- * would corrupt it. */
-static bool
-is_output(const struct file *file)
-{
-    struct stat output;
-    struct stat info;
-
-    return partial[0] == '\0' && stat(file->path, &info) == 0 &&
-           fstat(STDOUT_FILENO, &output) == 0 && info.st_dev == output.st_dev &&
-           info.st_ino == output.st_ino;
-}
-
 static void
 print_summary(const struct file *file)
 {
     const char *name = keep > 0 ? file->target : file->path;
 
-    if (is_output(file)) {
+    if (file->is_output) {
         return;
     }
     if (file->cli->json) {
@@ -427,6 +409,26 @@ show(const struct cli *cli, const char *path)
     return cli_table_end(cli, 0);
 }
 
+/* Write the file named "-". Its user may have meant standard output, so fail
+ * afterwards if that is captured. Never send the store there unasked, because
+ * it could end in a log. Returns the exit code. */
+static int
+make_dash(struct cli *cli)
+{
+    int exit_code = make(cli, "-");
+    struct stat output;
+
+    if (exit_code != 0) {
+        return exit_code;
+    }
+    (void)cli_fail(cli, "the store went to a file named -, not to standard "
+                        "output; write /dev/stdout for that, or ./- for the "
+                        "file");
+    return fstat(STDOUT_FILENO, &output) == 0 && !S_ISCHR(output.st_mode)
+               ? CLI_EXIT_FAILED
+               : 0;
+}
+
 static int
 run(struct cli *cli)
 {
@@ -440,9 +442,6 @@ run(struct cli *cli)
     if (strcmp(cli->argv[0], "status") == 0) {
         (void)cli_fail(cli, "the store goes to a file named status; 'snapshot "
                             "status FILE' tells what a file has");
-    } else if (strcmp(cli->argv[0], "-") == 0) {
-        (void)cli_fail(cli, "the store goes to a file named -; 'snapshot "
-                            "/dev/stdout' prints it");
     }
     if (keep > 0 &&
         (stat(cli->argv[0], &info) != 0 || !S_ISDIR(info.st_mode))) {
@@ -454,7 +453,9 @@ run(struct cli *cli)
             "%s: Is a directory; name a file, or use --keep with 1 or more",
             cli->argv[0]);
     }
-    return make(cli, cli->argv[0]);
+    return keep == 0 && strcmp(cli->argv[0], "-") == 0
+               ? make_dash(cli)
+               : make(cli, cli->argv[0]);
 }
 
 static const struct rpcrt__flag flags[] = {
@@ -471,6 +472,9 @@ static const char help[] =
     "file is replaced only when the new one is complete. Requires an "
     "operator's\n"
     "token.\n\n"
+    "Use /dev/stdout as FILE for standard output. '-' is a file of that name; "
+    "the\n"
+    "exit code is then 1 if standard output is a pipe, a socket or a file.\n\n"
     "'snapshot status FILE' verifies a file and describes its contents, "
     "without a\n"
     "server. The exit code is 1 if the file is damaged or is not a "

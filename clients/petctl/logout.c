@@ -1,6 +1,7 @@
 /*
  * petctl logout: end the session.
  */
+#include "lib/outlet.h"
 #include "petctl/petctl.h"
 
 #include <errno.h>
@@ -19,7 +20,8 @@ run(struct cli *cli)
      * useless. */
     if (exit_code == 0 ||
         exit_code == CLI_EXIT_STATUS + RPCRT_UNAUTHENTICATED) {
-        if (cli->token_file != NULL && unlink(cli->token_file) != 0) {
+        if (cli->token_file != NULL && !outlet_is(cli->token_file) &&
+            unlink(cli->token_file) != 0) {
             exit_code = cli_fail(cli, "session file %s: %s", cli->token_file,
                                  strerror(errno));
         }

@@ -3,6 +3,7 @@
  * line is an address that the token has been sent to. Only the file's owner can
  * read it.
  */
+#include "lib/outlet.h"
 #include "petctl/petctl.h"
 #include "text/lines.h"
 
@@ -51,15 +52,32 @@ folders_make(char *path)
     }
 }
 
+/* Write the token and the address to `fd`, and close it. Returns false with
+ * errno set. */
+static bool
+lines_write(const struct cli *cli, int fd, const char *token)
+{
+    bool ok = outlet_write(fd, token, strlen(token)) &&
+              outlet_write(fd, "\n", 1) &&
+              dprintf(fd, "%s\n", cli->address) > 0;
+
+    return close(fd) == 0 && ok;
+}
+
 int
 petctl_session_write(const struct cli *cli, const char *token)
 {
     char path[PATH_SIZE];
     int length = snprintf(path, sizeof(path), "%s.new", cli->token_file);
-    size_t size = strlen(token);
-    bool ok;
     int fd;
 
+    if (outlet_is(cli->token_file)) {
+        fd = outlet_open(cli->token_file);
+        return fd >= 0 && lines_write(cli, fd, token)
+                   ? 0
+                   : cli_fail(cli, "session file %s: %s", cli->token_file,
+                              strerror(errno));
+    }
     if (length < 0 || (size_t)length >= sizeof(path)) {
         return cli_fail(cli, "session file %s: a path of more than %zu bytes",
                         cli->token_file, sizeof(path) - sizeof(".new"));
@@ -70,10 +88,7 @@ petctl_session_write(const struct cli *cli, const char *token)
     if (fd < 0) {
         return cli_fail(cli, "session file %s: %s", path, strerror(errno));
     }
-    ok = write(fd, token, size) == (ssize_t)size && write(fd, "\n", 1) == 1 &&
-         dprintf(fd, "%s\n", cli->address) > 0;
-    ok = close(fd) == 0 && ok;
-    if (!ok || rename(path, cli->token_file) != 0) {
+    if (!lines_write(cli, fd, token) || rename(path, cli->token_file) != 0) {
         int problem = errno;
 
         (void)unlink(path);
@@ -87,14 +102,19 @@ petctl_session_write(const struct cli *cli, const char *token)
 
 /* Return true if the session file lists the current address. Otherwise
  * `ret_other` gets the last address in the file, if there is one. Also returns
- * true if the file can't be opened, because that error is reported later. */
+ * true if the file can't be opened, because that error is reported later, and
+ * for a pipe, whose token would be gone after reading it here. */
 static bool
 is_known(const struct cli *cli, char ret_other[PATH_SIZE])
 {
-    struct rpcrt__lines lines = {.file = fopen(cli->token_file, "re")};
+    struct rpcrt__lines lines = {.file = NULL};
     char line[PATH_SIZE];
     bool known = false;
+    struct stat info;
 
+    if (stat(cli->token_file, &info) == 0 && S_ISREG(info.st_mode)) {
+        lines.file = fopen(cli->token_file, "re");
+    }
     if (lines.file == NULL) {
         return true;
     }

@@ -139,9 +139,6 @@ Test(kvctl, tells_what_a_snapshot_has_and_that_it_is_whole, .timeout = 60)
     EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", file));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", file));
     EXPECT_IN(front.result.out, "it has replaced an older file\n");
-    EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", "-"));
-    EXPECT_IN(front.result.err, "goes to a file named -");
-    cr_expect_eq(unlink("-"), 0);
     store_stop(&front);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", "status", file));
     EXPECT_IN(front.result.out, "keys\t1\nrevision\t1\n");

@@ -1,0 +1,142 @@
+"""The tools write to whatever is behind /dev/stdout, replace no link to it, and report a full disk.
+
+    outlets.py BIN
+
+Private links stand in for /dev/stdout and /dev/stdin, because a fault could make root replace the machine's.
+"""
+import os
+import pty
+import select
+import socket
+import subprocess
+import sys
+import tempfile
+import unittest
+
+BIN = os.path.abspath(sys.argv.pop(1))
+
+
+def run(*words, **options):
+    options.setdefault("stdout", subprocess.PIPE)
+    return subprocess.run([f"{BIN}/{words[0]}", *words[1:]], stderr=subprocess.PIPE, timeout=300, check=False, **options)
+
+
+def start(program, *flags):
+    """Start a daemon on a socket of its name, and wait until it prints its address."""
+    daemon = subprocess.Popen([f"{BIN}/{program}", "--listen", f"ipc://{program}", *flags], stdout=subprocess.PIPE)
+    unittest.addModuleCleanup(daemon.communicate)
+    unittest.addModuleCleanup(daemon.terminate)
+    assert b"ipc://" in daemon.stdout.readline(), f"{program} didn't start"
+
+
+def setUpModule():
+    folder = tempfile.TemporaryDirectory()
+    unittest.addModuleCleanup(folder.cleanup)
+    os.chdir(folder.name)
+    os.environ.update(KVCTL_ADDRESS="ipc://kvd", PETCTL_ADDRESS="ipc://petstored")
+    start("kvd", "--engine", "memory", "--no-auth")
+    with open("value", "wb") as file:
+        file.write(b"x" * 500_000)  # more than a pipe holds
+    assert run("kvctl", "put", "a", "@value").returncode == 0
+    os.symlink("/proc/self/fd/0", "stdin")
+    os.symlink("/proc/self/fd/1", "stdout")
+    os.symlink("stdout", "link")
+    os.symlink("/dev/full", "full")
+
+
+class Case(unittest.TestCase):
+    def tearDown(self):
+        self.assertEqual([name for name in ("stdin", "stdout", "link", "full") if not os.path.islink(name)], [])
+
+    def check(self, result, code=0, message=b""):
+        self.assertEqual(result.returncode, code, result.stderr)
+        self.assertIn(message, result.stderr)
+
+
+class Snapshot(Case):
+    def check_snapshot(self, data):
+        with open("got", "wb") as file:
+            file.write(data)
+        self.check(run("kvctl", "snapshot", "status", "got"))
+
+    def test_reaches_a_file_through_its_descriptor(self):
+        for make in tempfile.TemporaryFile, tempfile.NamedTemporaryFile:
+            for name in "stdout", "link":
+                with make(dir=".", buffering=0) as file:
+                    os.fchmod(file.fileno(), 0o644)
+                    file.write(b"before")
+                    self.check(run("kvctl", "snapshot", name, stdout=file))
+                    file.seek(len(b"before"))
+                    self.check_snapshot(file.readall())
+                    self.assertEqual(os.fstat(file.fileno()).st_mode & 0o777, 0o600)
+
+    def test_reaches_another_descriptor_with_a_summary(self):
+        with tempfile.TemporaryFile(dir=".") as file:
+            result = run("kvctl", "snapshot", f"/proc/self/fd/{file.fileno()}", pass_fds=[file.fileno()])
+            self.check(result)
+            self.assertIn(b"keys, revision", result.stdout)
+            file.seek(0)
+            self.check_snapshot(file.read())
+
+    def test_waits_for_a_pipe_or_socket_that_does_not_block(self):
+        for ours, theirs in os.pipe(), [end.detach() for end in socket.socketpair()]:
+            os.set_blocking(theirs, False)
+            with subprocess.Popen([f"{BIN}/kvctl", "snapshot", "stdout"], stdout=theirs) as kvctl, open(ours, "rb") as reader:
+                while kvctl.poll() is None and select.select([], [theirs], [], 0)[1]:
+                    select.select([], [], [], 0.01)  # until the buffer is full
+                os.close(theirs)
+                self.check_snapshot(reader.read())
+            self.assertEqual(kvctl.returncode, 0)
+
+    def test_fails_where_it_cannot_write(self):
+        self.check(run("kvctl", "snapshot", "full"), 1, b"No space left")
+        with open("/dev/full", "wb") as full:
+            self.check(run("kvctl", "snapshot", "stdout", stdout=full), 1, b"No space left")
+        with open("value", "rb") as file:
+            self.check(run("kvctl", "snapshot", "stdin", stdin=file), 1, b"Bad file descriptor")
+        for fd in range(3, 12):  # some of these are kvctl's own
+            self.check(run("kvctl", "snapshot", f"/proc/self/fd/{fd}"), 1, b"Bad file descriptor")
+
+    def test_replaces_no_link_to_a_file_without_a_name(self):
+        with tempfile.TemporaryFile(dir=".") as file:
+            os.symlink(f"/proc/{os.getpid()}/fd/{file.fileno()}", "other")
+            self.check(run("kvctl", "snapshot", "other"), 1)
+            self.assertTrue(os.path.islink("other"))
+
+    def test_dash_is_a_file_and_fails_if_the_output_is_captured(self):
+        with tempfile.TemporaryFile(dir=".") as file, open(pty.openpty()[1], "wb") as terminal:
+            for output, code in (subprocess.PIPE, 1), (file, 1), (subprocess.DEVNULL, 0), (terminal, 0):
+                result = run("kvctl", "snapshot", "-", stdout=output)
+                self.check(result, code, b"write /dev/stdout for that, or ./- for the file")
+                self.assertLess(len(result.stdout or b""), 100)
+                self.check(run("kvctl", "snapshot", "status", "./-"))
+                os.remove("-")
+        self.check(run("kvctl", "snapshot", "./-"))
+
+
+class Shop(Case):
+    @classmethod
+    def setUpClass(cls):
+        with open("password", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as file:
+            file.write("a long password\n")
+        start("petstored", "--kv", "ipc://kvd", "--payment", "ipc://paymentd")
+        assert run("petctl", "register", "ann", "--password-file", "password").returncode == 0
+
+    def login(self, session, **options):
+        return run("petctl", "--session-file", session, "login", "ann", "--password-file", "password", **options)
+
+    def test_a_session_goes_through_pipes(self):
+        login = self.login("stdout")
+        self.check(login)
+        self.check(run("petctl", "--session-file", "stdin", "cart", input=login.stdout))
+        self.check(run("petctl", "--session-file", "stdin", "logout", input=login.stdout))
+
+    def test_a_full_disk_is_reported(self):
+        self.check(self.login("full"), 1, b"No space left")
+        self.check(self.login("session"))
+        with open("/dev/full", "wb") as full:
+            self.check(run("petctl", "--session-file", "session", "--json", "cart", stdout=full), 1, b"standard output")
+        self.check(run("rpcrt-contract", "kv", "ipc://kvd", "--level", "basic", "--rule", "a_*", "--junit", "full"), 1, b"No space left")
+
+
+unittest.main()
