@@ -1,5 +1,6 @@
 #include "common/locality.h"
 
+#include "text/lines.h"
 #include "text/loopback.h"
 #include "text/scheme.h"
 
@@ -128,9 +129,12 @@ common_find_plaintext_server(const char *address, bool has_certificates,
 
     while (at != NULL) {
         size_t size = strcspn(at, ",");
-        char item[RPCRT_ADDRESS_SIZE];
+        char padded[RPCRT_ADDRESS_SIZE];
+        const char *item;
 
-        (void)snprintf(item, sizeof(item), "%.*s", (int)size, at);
+        /* Skip the blanks around commas, as a channel does. */
+        (void)snprintf(padded, sizeof(padded), "%.*s", (int)size, at);
+        item = rpcrt__text_trim(padded);
         if (scheme_size(item) > 0) {
             (void)snprintf(scheme, sizeof(scheme), "%.*s",
                            (int)scheme_size(item), item);
