@@ -40,6 +40,12 @@ delete_at_once(struct cli *cli, const Kv__V1__DeleteRangeRequest *request)
     const Kv__V1__DeleteRangeReply *reply = kvctl_invoke(
         cli, KVCTL_METHOD(DELETE_RANGE), &request->base, &exit_code);
 
+    /* The store gives this refusal no reason of its own. */
+    if (reply == NULL && cli->call != NULL &&
+        strstr(rpcrt_call_message(cli->call), "to delete at once") != NULL) {
+        (void)cli_fail(cli, "nothing was deleted; with --max N, up to N keys "
+                            "are deleted in several steps");
+    }
     return reply == NULL ? exit_code : print_deleted(cli, reply);
 }
 
@@ -253,7 +259,7 @@ static const struct rpcrt__flag flags[] = {
     KVCTL_INTERVAL_FLAGS(interval),
     {"all", NULL, "Select all keys in the namespace, instead of KEY.",
      RPCRT__FLAG_SWITCH, .target = &all_keys},
-    {"max", "N", "Delete nothing if more than N keys match.",
+    {"max", "N", "Delete up to N keys, or none if more match.",
      RPCRT__FLAG_NUMBER, .target = &keys_max}};
 
 static const char help[] =

@@ -31,7 +31,11 @@ struct catalogue_entry {
     const char *description;
     const char *currency;
     int64_t price;
-    bool may_be_thousands; /* the price was like 1,200, and is read as 1.200 */
+    bool has_description; /* the file gave one, perhaps an empty one */
+    /* ',' or '.' if the price was like 1,200 or 1.200, and has three decimals
+     * but may have meant thousands; otherwise 0. */
+    char doubtful_mark;
+    bool has_decimal_comma;
 };
 
 struct catalogue {

@@ -263,6 +263,11 @@ update_pet(struct reviser *reviser, const struct catalogue_entry *entry,
         reviser->revision->n_descriptions++;
         REPORT(reviser, entry, "%s (%s) has a new description",
                text_of(pet, "name"), request.pet_id);
+    } else if (entry->has_description && entry->description[0] == '\0' &&
+               text_of(pet, "description")[0] != '\0') {
+        REPORT(reviser, entry,
+               "%s (%s) keeps its description; to empty it, use petctl update",
+               text_of(pet, "name"), request.pet_id);
     }
 }
 

@@ -121,12 +121,14 @@ function reject(outcome, text) {
 function planUpdate(row, old) {
   const { species, name, price, description } = row.pet, outcome = element("td");
   const newPrice = String(old.price.minor) !== price.minor, newText = Boolean(description) && description !== old.description?.trim();
+  const isEmptied = row.hasDescription && !description && old.description?.trim();
+  const kept = isEmptied ? [element("div", {}, "Keeps its description. To empty it, edit the pet.")] : [];
   if ((species && species.toLowerCase().normalize() !== old.species.toLowerCase().normalize()) || (name && name.normalize() !== old.name.trim().normalize())) {
     reject(outcome, `This id belongs to ${isolated(old.name)}.`);
   } else if (!newPrice && !newText) {
-    outcome.append("Already in the shop");
+    outcome.append("Already in the shop", ...kept);
   } else {
-    outcome.append([name ? "" : isolated(old.name), newPrice ? `Price changes from ${amount(old.price)}` : "", newText ? "Description changes" : ""].filter(Boolean).join(". "));
+    outcome.append([name ? "" : isolated(old.name), newPrice ? `Price changes from ${amount(old.price)}` : "", newText ? "Description changes" : ""].filter(Boolean).join(". "), ...kept);
     const update = { petId: old.id, price: newPrice ? price : undefined, description: newText ? description : undefined };
     const another = element("input", { type: "checkbox" });
     if (old.id !== row.pet.id) outcome.append(element("div", {}, element("label", {}, another, " Add as another pet instead")));

@@ -47,6 +47,28 @@ Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
     EXPECT_OUT(&front, "deleted 4\n");
 }
 
+Test(del, names_the_flag_for_more_keys_than_fit_one_step, .timeout = 240)
+{
+    static const char *const fill[] = {
+        "-c",
+        "for i in $(seq 101); do\n"
+        "  seq -f \"--then=put k$i-%g 1\" 100 | xargs -d '\\n' $KVCTL txn "
+        ">/dev/null || exit\n"
+        "done",
+        NULL};
+
+    BARE_FRONT(front);
+    cr_assert(
+        front_store(&front, (const char *const[]){"--engine", "memory", NULL}));
+    cr_assert_eq(setenv("SHELL", "/bin/sh", 1), 0);
+    EXPECT_EXIT(&front, 0, front_run(&front, "SHELL", NULL, fill));
+    cr_assert_neq(KVCTL(&front, "del", "--prefix", "k"), 0);
+    EXPECT_IN(front.result.err, "nothing was deleted; with --max N");
+    EXPECT_EXIT(&front, 0,
+                KVCTL(&front, "del", "--prefix", "k", "--max", "20000"));
+    EXPECT_OUT(&front, "deleted 10100\n");
+}
+
 /* An unset variable gives an empty KEY, or none if it has no quotes. */
 Test(del, takes_all_keys_silently_only_with_all, .timeout = 60)
 {

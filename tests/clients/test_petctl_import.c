@@ -279,6 +279,60 @@ Test(petctl, updates_only_the_pet_that_a_row_means, .timeout = 60)
                        "are new\n0 have another price now\n");
 }
 
+Test(petctl, names_an_emptied_description_that_it_keeps, .timeout = 60)
+{
+    static const struct {
+        const char *file;
+        bool is_named;
+    } cases[] = {
+        {"id,species,name,price,description\na,cat,Ida,9,Shy.\n", false},
+        {"id,price,description\na,9,\n", true},
+        {"id,description,price\na, ,8\n", true},
+        {"{\"id\":\"a\",\"species\":\"cat\",\"name\":\"Ida\",\"price\":\"8\","
+         "\"description\":\"\"}",
+         true},
+        {"id,price\na,7\n", false}};
+    const char *const update[] = {"import", "-", "--update", NULL};
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        EXPECT_EXIT(&front, 0,
+                    front_run(&front, "PETCTL", cases[i].file, update));
+        cr_expect_eq(
+            strstr(front.result.err, "Ida (a) keeps its description") != NULL,
+            cases[i].is_named, "%s: %s", cases[i].file, front.result.err);
+    }
+    EXPECT_EXIT(&front, 0, PETCTL(&front, "show", "a"));
+    EXPECT_IN(front.result.out, "Shy.");
+}
+
+Test(petctl, warns_of_a_point_beside_decimal_commas, .timeout = 60)
+{
+    static const struct {
+        const char *other_price;
+        bool warns;
+    } cases[] = {{"2.399,125", true},  {"12,5", true},  {"80,500", true},
+                 {"2,399.125", false}, {"12.5", false}, {"1,000,000", false}};
+    const char *const import[] = {"import", "-", "--currency", "TND", NULL};
+
+    cr_assert_eq(setenv("PETSTORED_CURRENCY", "TND", 1), 0);
+    FRONT(front, true);
+    front_login_staff(&front);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char sheet[100];
+
+        (void)snprintf(sheet, sizeof(sheet),
+                       "species;name;price\nhorse;Star;1.200\ncat;Ida;%s\n",
+                       cases[i].other_price);
+        EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, import));
+        cr_expect_eq(strstr(front.result.err,
+                            "row 2: warning: a price such as 1.200 is read as "
+                            "1.200 TND, not 1200 TND") != NULL,
+                     cases[i].warns, "%s: %s", sheet, front.result.err);
+    }
+}
+
 /* A sheet that was exported before a pet was removed puts it back on sale. */
 Test(petctl, names_each_pet_that_an_update_puts_on_sale, .timeout = 60)
 {

@@ -20,4 +20,9 @@ export async function sheetsCheck(page, currency) {
     assert.deepEqual([pet.price.minor, pet.description], [String(minor), description], text);
     await page.getByText("1 row saved.").waitFor();
   }
+  if (currency !== "JOD") return;
+  await field.fill("species;name;price\nhorse;Star;1.200\ncat;Ida;12,5");
+  await page.getByText("If you mean 1200, remove the point.").waitFor();
+  await field.fill("species;name;price\nhorse;Star;1.200\ncat;Ida;12.5");
+  await page.getByText("If you mean 1200, remove the point.").waitFor({ state: "detached" });
 }

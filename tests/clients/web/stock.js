@@ -109,6 +109,11 @@ describe("staff work on lists", { concurrency: 3 }, () => {
     await check(page, "stock");
     await field.fill(`${sheet("1000")}\n`);
     await page.getByRole("cell", { name: "Already in the shop" }).nth(3).waitFor();
+    await field.fill(`species,name,price,description\nstoat,${long},1000,`);
+    await page.getByText("Keeps its description.").waitFor();
+    await field.fill(`species,name,price\nstoat,${long},1001`);
+    await page.getByText("Price changes from").waitFor();
+    assert.equal(await page.getByText("Keeps its description.").count(), 0);
     await field.fill("species,name,price\nstoat,Olga,15\nstoat,Pia,13");
     await page.getByText("Several pets have this name.").waitFor();
     await page.getByRole("button", { name: "Save 1 row" }).click();
