@@ -29,12 +29,13 @@ taken() {
         sed -n 's/^taken:\([^:]*\):.*error.*/\1/p' | sort -u
 }
 
-# Print what the plugin declares with these options: list LABEL OPTIONS
-list() {
+# Generate the code of some files, and list the candidates in `words`: generate OPTIONS FILE...
+generate() {
+    options=$1
+    shift
     rm -f ./*.[ch]
     protoc -I"$top/tests/released/names" -I"$top/idl" -I"${PROTO:-/usr/include}" \
-        --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_opt="$2" --rpcrt_out=. zoo.proto pen.proto
-    printf '#include "%s"\n' ./*.h >all.inc
+        --plugin=protoc-gen-rpcrt="$plugin" --rpcrt_opt="$options" --rpcrt_out=. "$@"
     # The candidates are the identifiers in the headers. Keywords don't count, nor do the names that
     # rpcrt's headers, the C library and the installed version of protoc-gen-c declare. Nor do
     # macros that begin with RPCRT__, which is reserved for rpcrt.
@@ -43,6 +44,12 @@ list() {
     cat ./*.h | grep '^#include <' | sort -u >libraries.inc
     printf '#include "%s"\n' ./*.pb-c.h | cat - libraries.inc >theirs.inc
     taken theirs.inc >theirs
+}
+
+# Print what the plugin declares with these options: list LABEL OPTIONS
+list() {
+    generate "$2" zoo.proto pen.proto
+    printf '#include "%s"\n' ./*.h >all.inc
     {
         taken all.inc | comm -23 - theirs
         cat libraries.inc
@@ -54,13 +61,30 @@ list() {
     } | sort -u | sed "s/^/$1 /"
 }
 
+# Print what ticket.proto's own headers declare after some macros: list_ticket LABEL MACRO...
+list_ticket() {
+    label=$1
+    shift
+    {
+        for macro; do echo "#define $macro"; done
+        printf '#include "%s"\n' ticket.*.h
+    } >ticket.inc
+    taken ticket.inc | comm -23 - theirs | grep -v '^RPCRT_NO_' | sed "s/^/$label /"
+}
+
 export LC_ALL=C
 list plain comments >plain.txt
 list actors actors >actors.txt
-# `actors` repeats all of `plain`, so keep only what it adds.
+# Version 0.3.15 added two kinds of names. A program that defines both macros gets neither.
+generate comments ticket.proto zoo.proto pen.proto
+list_ticket optout RPCRT_NO_DEPRECATED_ACCESSORS RPCRT_NO_IMPORTED_HELPERS >optout.txt
+list_ticket ticket >ticket.txt
+# `actors` repeats all of `plain`, and `ticket` all of `optout`, so keep only what they add.
 {
     cat plain.txt
     sed 's/^plain/actors/' plain.txt | comm -13 - actors.txt
+    cat optout.txt
+    sed 's/^optout/ticket/' optout.txt | comm -13 - ticket.txt
 } >today
 if [ "${2:-}" = --list ]; then
     cat today
