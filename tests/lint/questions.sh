@@ -60,6 +60,7 @@ rpcrt/docs/running.md           How do I limit the memory of a container?
 rpcrt/docs/observability.md     How do I add middleware?
 rpcrt/docs/streams.md           Does streaming have backpressure?
 rpcrt/docs/addresses.md         Can it do load balancing with failover?
+rpcrt/docs/addresses.md         How do I check the connection at startup?
 rpcrt/docs/tls.md               How do I use mutual TLS for authentication?
 rpcrt/docs/tls.md               How do I revoke a certificate with a CRL?
 rpcrt/docs/testing.md           How do I unit test a handler?
