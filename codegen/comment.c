@@ -1,12 +1,14 @@
 /*
  * Converts .proto comments to C doc comments. The text is untrusted: no input
  * can make a comment end early, open a nested comment, form a trigraph, or
- * disguise code with bidirectional overrides.
+ * disguise code with bidirectional overrides. Nor can it make clang's
+ * -Wdocumentation warn.
  */
 #include "text.h"
 
 #include "core/utf8.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #define LINE_WIDTH 80
@@ -19,6 +21,19 @@ is_bidi_control(const uint8_t *s)
 {
     return s[0] == 0xe2 && ((s[1] == 0x80 && s[2] >= 0xaa && s[2] <= 0xae) ||
                             (s[1] == 0x81 && s[2] >= 0xa6 && s[2] <= 0xa9));
+}
+
+/* Return the size of what protoc leaves of a doc comment's opening, such as the third
+ * slash of "///" or "///<", if a line begins with that at `s`. Otherwise return 0. */
+static size_t
+leftover_size(const uint8_t *s, bool is_first_line)
+{
+    size_t size = s[1] == '<' ? 2 : 1;
+
+    return (s[0] == '/' || s[0] == '!' || (s[0] == '*' && is_first_line)) &&
+                   (s[size] == ' ' || s[size] == '\n')
+               ? size
+               : 0;
 }
 
 /* Return a copy of `comment` that is safe inside a C comment. Invalid UTF-8,
@@ -34,12 +49,18 @@ comment_clean(struct pool *pool, const char *comment)
 
     while (s < end) {
         size_t size = rpcrt__utf8_character_size(s, (size_t)(end - s));
+        size_t leftover = 0;
         char last = '\0';
 
         if (n > 0) {
             last = clean[n - 1];
         }
-        if (size == 0) {
+        if (n == 0 || last == '\n') {
+            leftover = leftover_size(s, n == 0);
+        }
+        if (leftover > 0) {
+            size = leftover;
+        } else if (size == 0) {
             clean[n++] = '?';
             size = 1;
         } else if (*s == '\n') {
@@ -59,6 +80,84 @@ comment_clean(struct pool *pool, const char *comment)
         s += size;
     }
     return clean;
+}
+
+/* The commands that stay active. They suit any declaration, as long as text follows. */
+static const char kept_commands[] =
+    " attention author bug details note post pre remark remarks sa see since "
+    "todo warning ";
+
+/* The tags that clang or Doxygen interpret. Both leave others alone, as in "users/<id>". */
+static const char tags[] = " a abbr acronym address area article aside b bdi "
+                           "bdo big blockquote br c caption center"
+                           " cite code col colgroup dd del description details "
+                           "dfn div dl dt em example exception"
+                           " figcaption figure font footer h1 h2 h3 h4 h5 h6 "
+                           "header hgroup hr i img include inheritdoc"
+                           " input ins item kbd li list listheader main map "
+                           "mark meta nav ol p para param paramref"
+                           " permission picture pre q remarks returns rp rt "
+                           "ruby s samp section see seealso small source"
+                           " span strike strong sub summary sup table tbody td "
+                           "term tfoot th thead time tr tt typeparam"
+                           " typeparamref u ul value var wbr ";
+
+/* Return the size of the word at `s` if `list` has it, in any case. Otherwise return 0. */
+static size_t
+listed_size(const char *list, const char *s)
+{
+    char word[16] = " ";
+    size_t size = 0;
+
+    for (; size + 3 < sizeof word && isalnum((unsigned char)s[size]); size++) {
+        word[size + 1] = (char)tolower((unsigned char)s[size]);
+    }
+    word[size + 1] = ' ';
+    return strstr(list, word) != NULL ? size : 0;
+}
+
+/* Return true if the '<', '@' or backslash at `s` needs a backslash before it.
+ * `*has_brief` records that a comment has had its one @brief. */
+static bool
+needs_escape(const char *s, bool *has_brief)
+{
+    size_t size;
+
+    if (s[0] == '<') {
+        return listed_size(tags, s[1] == '/' ? s + 2 + strspn(s + 2, " \n")
+                                             : s + 1) > 0;
+    }
+    size = listed_size(*has_brief ? "" : " brief ", s + 1);
+    *has_brief |= size > 0;
+    size += listed_size(kept_commands, s + 1);
+    if (size > 0 && strspn(s + 1, "abcdefghijklmnopqrstuvwxyz") == size &&
+        s[size + 1] == ' ' && isalnum((unsigned char)s[size + 2])) {
+        return false;
+    }
+    return isalpha((unsigned char)s[1]) ||
+           (s[1] != '\0' && strchr("\\@<{}", s[1]) != NULL);
+}
+
+/* Escape what Doxygen and clang would take for a command or a tag. It is rarely meant as
+ * one, and clang warns of each that doesn't suit its declaration, even in a code sample. */
+static const char *
+escape_markup(struct pool *pool, const char *comment)
+{
+    bool has_brief = false;
+    char *escaped, *to;
+
+    if (strpbrk(comment, "\\@<") == NULL) {
+        return comment;
+    }
+    escaped = to = pool_alloc(pool, 2 * strlen(comment) + 1);
+    for (; *comment != '\0'; comment++) {
+        if (strchr("\\@<", *comment) != NULL &&
+            needs_escape(comment, &has_brief)) {
+            *to++ = '\\';
+        }
+        *to++ = *comment;
+    }
+    return escaped;
 }
 
 struct line {
@@ -113,8 +212,8 @@ line_width(struct line line)
     return width;
 }
 
-/* Return true if a line starts a list item, heading, table row, quotation or @
- * tag. */
+/* Return true if a line starts a list item, heading, table row, quotation or
+ * command. */
 static bool
 has_marker(struct line line)
 {
@@ -123,7 +222,7 @@ has_marker(struct line line)
     while (i < line.size && line.data[i] >= '0' && line.data[i] <= '9') {
         i++;
     }
-    return (i == 0 && strchr("|#@", line.data[0]) != NULL) ||
+    return (i == 0 && strchr("|#@\\", line.data[0]) != NULL) ||
            (i + 1 < line.size && line.data[i + 1] == ' ' &&
             strchr(i > 0 ? ".)" : "-*+>", line.data[i]) != NULL);
 }
@@ -224,11 +323,12 @@ add_paragraph(struct text *text, size_t indent, const char *comment,
 }
 
 /* Append the lines of a comment from comment_clean(), except leading and
- * trailing empty lines. */
+ * trailing empty lines. If the C comment has text since offset `begin`, an empty line
+ * separates the two. */
 static void
-add_body(struct text *text, size_t indent, const char *comment)
+add_body(struct text *text, size_t begin, size_t indent, const char *comment)
 {
-    size_t common = common_indent(comment), begin = text->size, n_empty = 0;
+    size_t common = common_indent(comment), start = text->size, n_empty = 1;
     bool is_code = false;
 
     while (*comment != '\0') {
@@ -236,7 +336,7 @@ add_body(struct text *text, size_t indent, const char *comment)
         struct line line = next_text(&next, common);
 
         if (line.size == 0) {
-            n_empty++;
+            n_empty += text->size > start;
             comment = next;
             continue;
         }
@@ -257,34 +357,33 @@ add_body(struct text *text, size_t indent, const char *comment)
 /* Append a C comment that has `comment` and `more` as separate paragraphs.
  * Appends nothing if both are empty. */
 static void
-add_comment(struct text *text, const char *opening, size_t indent,
-            const char *comment, const char *more)
+add_comment(struct text *text, bool is_doc, size_t indent, const char *comment,
+            const char *more)
 {
-    struct text body, rest;
-    const char *first;
-    size_t size;
+    const char *parts[] = {comment, more};
+    size_t start = text->size, body, size;
 
-    text_init(&body, text->pool);
-    add_body(&body, indent, comment_clean(text->pool, comment));
-    text_init(&rest, text->pool);
-    add_body(&rest, indent, comment_clean(text->pool, more));
-    if (body.size > 0 && rest.size > 0) {
-        add_line(&body, indent, (struct line){"", 0});
+    text_format(text, "%*s%s\n", (int)indent, "", is_doc ? "/**" : "/*");
+    body = text->size;
+    for (size_t i = 0; i < 2; i++) {
+        const char *clean = comment_clean(text->pool, parts[i]);
+
+        add_body(text, body, indent,
+                 is_doc ? escape_markup(text->pool, clean) : clean);
     }
-    text_add_bytes(&body, rest.data, rest.size);
-    if (body.size == 0) {
-        return;
-    }
-    first = body.data + indent + 3;
-    size = strcspn(first, "\n");
-    if (opening[2] == '*' && first[size + 1] == '\0' &&
-        indent + 7 + size <= LINE_WIDTH) { /* A short doc comment goes on one
-                                              line. */
-        text_format(text, "%*s%s %.*s */\n", (int)indent, "", opening,
-                    (int)size, first);
+    size = text->size - body;
+    if (size == 0) {
+        text->size = start;
+        text_add(text, "");
+    } else if (is_doc && size + 3 <= LINE_WIDTH &&
+               strcspn(text->data + body, "\n") + 1 == size) {
+        /* Join a short doc comment to its opening: drop the newlines, and the indented star. */
+        size -= indent + strlen(" *\n");
+        memmove(text->data + body - 1, text->data + body + indent + 2, size);
+        text->size = body - 1 + size;
+        text_add(text, " */\n");
     } else {
-        text_format(text, "%*s%s\n%s%*s */\n", (int)indent, "", opening,
-                    body.data, (int)indent, "");
+        text_format(text, "%*s */\n", (int)indent, "");
     }
 }
 
@@ -292,11 +391,11 @@ void
 text_comment(struct text *text, size_t indent, const char *comment,
              const char *note)
 {
-    add_comment(text, "/**", indent, comment, note == NULL ? "" : note);
+    add_comment(text, true, indent, comment, note == NULL ? "" : note);
 }
 
 void
 text_section(struct text *text, const char *heading, const char *comment)
 {
-    add_comment(text, "/*", 0, heading == NULL ? "" : heading, comment);
+    add_comment(text, false, 0, heading == NULL ? "" : heading, comment);
 }

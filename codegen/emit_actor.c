@@ -38,6 +38,9 @@ sender_functions(struct text *text, bool is_declared,
         {"function", method->function}, {"prefix", service->prefix},
         {"index", method->index},       {"in", method->request->c_type},
         {"out", method->reply->c_type}, {NULL, NULL}};
+    const char *comment = method->comment[0] == '\0' || service->actor != NULL
+                              ? method->path + 1
+                              : method->comment;
     size_t i;
 
     for (i = 0; i < (service->actor != NULL ? 4u : 2u); i++) {
@@ -46,6 +49,7 @@ sender_functions(struct text *text, bool is_declared,
         if (is_declared) {
             emit_abi_symbol(text, service->file, method->function,
                             pool_format(text->pool, "_%s", sender->verb));
+            text_comment(text, 0, i == 0 ? comment : "", NULL);
         }
         text_emit(text, vars,
                   pool_format(
@@ -74,11 +78,6 @@ method_declarations(struct text *text, const struct service *service,
         return;
     }
     text_add(text, "\n");
-    text_comment(text, 0,
-                 method->comment[0] == '\0' || service->actor != NULL
-                     ? method->path + 1
-                     : method->comment,
-                 NULL);
     sender_functions(text, true, service, method);
 }
 
@@ -88,14 +87,16 @@ static void
 method_member(struct text *text, const struct service *service,
               const struct method *method)
 {
-    const struct text_var vars[] = {{"state", service->actor->state->c_type},
-                                    {"in", method->request->c_type},
-                                    {"out", method->reply->c_type},
-                                    {NULL, NULL}};
+    const struct text_var vars[] = {
+        {"comment", emit_handler_comment(text->pool, method)},
+        {"state", service->actor->state->c_type},
+        {"in", method->request->c_type},
+        {"out", method->reply->c_type},
+        {NULL, NULL}};
 
-    text_comment(text, 4, method->comment, NULL);
     emit_with_handler(
         text, vars, method,
+        "$comment$"
         "    enum rpcrt_code (*$member$)(@struct rpcrt_actor *actor, "
         "$state$ *state, const $in$ *request, $out$ *reply@);\n");
     text_add(text, "\n");
@@ -399,14 +400,15 @@ actor_definitions(struct text *text, const struct service *service)
 void
 emit_actor_source(struct text *text, const struct file *file)
 {
+    bool has_code = emit_has_methods(file, false);
     size_t i, j;
 
+    for (i = 0; i < file->n_services; i++) {
+        has_code |= file->services[i].actor != NULL;
+    }
     emit_banner(text, file, "");
-    text_format(text,
-                "#include \"%s.actor.h\"\n"
-                "\n"
-                "#include <rpcrt/actor_gen.h>\n",
-                file->stem);
+    emit_own_header(text, file, "actor", has_code);
+    text_add(text, has_code ? "\n#include <rpcrt/actor_gen.h>\n" : "");
     for (i = 0; i < file->n_services; i++) {
         const struct service *service = &file->services[i];
 

@@ -40,7 +40,8 @@ void text_emit(struct text *text, const struct text_var *vars,
 /* Append `comment` as an indented doc comment, followed by the paragraph
  * `note`, which may be NULL. Appends nothing if both are empty. Paragraphs with
  * long lines are rewrapped, but lists, tables and code aren't. Comment
- * delimiters, trigraphs and bidirectional overrides are neutralised. */
+ * delimiters, trigraphs and bidirectional overrides are neutralised. Doxygen's
+ * commands and HTML tags are escaped, except for paragraphs such as @note and @see. */
 void text_comment(struct text *text, size_t indent, const char *comment,
                   const char *note);
 

@@ -40,7 +40,7 @@ generate_both(const char *file)
 Test(editions, a_migrated_file_gives_the_same_c)
 {
     generate_both("editions/migrated.proto");
-    run("cd '%s' && sed -i '/^    0x/d' editions/*.rpc.c after/*/*.rpc.c && "
+    run("cd '%s' && sed -i '/^    \"/d' editions/*.rpc.c after/*/*.rpc.c && "
         "diff -r editions after/editions",
         out);
     expect_success();

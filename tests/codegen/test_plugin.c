@@ -43,7 +43,7 @@ expect_case(const char *name)
     cr_assert_eq(result.status, 0, "%s: %s", name, result.text);
     /* After version 3, protoc orders and merges the options in a descriptor, so
      * its bytes are left out there. */
-    run("cd '%s' && o='%s' && cut='/^    0x..,/d' && "
+    run("cd '%s' && o='%s' && cut='/^    \"/d' && "
         "{ ! protoc --version | grep -q ' 3[.]' || cut=; } && "
         "for f in $(ls | grep '^in[.].*[.]\\(c\\|h\\|json\\)$'); do "
         "sed \"$cut\" $f >\"$o/golden\"; "

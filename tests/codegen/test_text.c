@@ -177,6 +177,34 @@ Test(text, lets_no_comment_end_early)
     expect_comment(0, "?\?\?/", NULL, "/** ? ? ?/ */\n");
 }
 
+Test(text, escapes_commands_and_tags)
+{
+    expect_comment(0, "@param x, \\d", NULL, "/** \\@param x, \\\\d */\n");
+    expect_comment(0, "<b>a</B>", NULL, "/** \\<b>a\\</B> */\n");
+    expect_comment(0, "\\<b>", NULL, "/** \\\\\\<b> */\n");
+    expect_comment(0, "@note", NULL, "/** \\@note */\n");
+    expect_comment(0, "@brief a @brief b", NULL,
+                   "/** @brief a \\@brief b */\n");
+}
+
+Test(text, keeps_paragraph_commands_and_what_is_no_markup)
+{
+    static const char kept[] =
+        "@see x, \\note y, users/<id>, a < b, 3 @ 5, \\.";
+
+    expect_comment(0, kept, NULL, pool_format(text.pool, "/** %s */\n", kept));
+}
+
+/* protoc removes only two characters of a comment's opening. */
+Test(text, drops_the_rest_of_a_doc_comments_opening)
+{
+    expect_comment(0, "*\n a\n", NULL, "/** a */\n");
+    expect_comment(0, "/ a\n/\n/ b\n", NULL, "/**\n * a\n *\n * b\n */\n");
+    expect_comment(0, "/< a\n", NULL, "/** a */\n");
+    expect_comment(0, " * a\n", NULL, "/** * a */\n");
+    expect_comment(0, "/a\n", NULL, "/** /a */\n");
+}
+
 Test(text, cleans_what_a_compiler_warns_of)
 {
     expect_comment(0, "a\tb\x01\x7f", NULL, "/** a b */\n");

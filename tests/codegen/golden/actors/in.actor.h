@@ -16,6 +16,7 @@
 /*
  * A library that lends books.
  */
+/** @file */
 #ifndef RPCRT_GEN_in_ACTOR_H
 #define RPCRT_GEN_in_ACTOR_H
 #if !defined(RPCRT_SAFE_NAMES) && !defined(IN_ACTOR_H)

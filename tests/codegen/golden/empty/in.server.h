@@ -4,6 +4,7 @@
  * A handler reads the request, fills the reply and returns a code; see
  * rpcrt/ctx.h. Handlers of one service run on several threads at once.
  */
+/** @file */
 #ifndef RPCRT_GEN_in_SERVER_H
 #define RPCRT_GEN_in_SERVER_H
 #if !defined(RPCRT_SAFE_NAMES) && !defined(IN_SERVER_H)
@@ -21,7 +22,11 @@
 
 RPCRT_BEGIN_DECLS
 
-/** Handlers of empty.v1.Nothing. */
+/**
+ * The handlers of empty.v1.Nothing.
+ *
+ * Nothing to call.
+ */
 struct empty_v1_nothing_service {
     char unused; /* no methods; C wants a member */
 };
@@ -39,7 +44,10 @@ empty_v1_nothing_serve(struct rpcrt_server *server,
                        const struct empty_v1_nothing_service *service,
                        void *self);
 
-/** Handlers of empty.v1.Something. One that is NULL answers UNIMPLEMENTED. */
+/**
+ * The handlers of empty.v1.Something. If one is NULL, its calls end with
+ * UNIMPLEMENTED.
+ */
 struct empty_v1_something_service {
     enum rpcrt_code (*do_)(void *self, struct rpcrt_ctx *ctx,
                            const Empty__V1__M *request, Empty__V1__M *reply);
@@ -58,7 +66,11 @@ empty_v1_something_serve(struct rpcrt_server *server,
                          const struct empty_v1_something_service *service,
                          void *self);
 
-/** Handlers of empty.v1.AlsoNothing. */
+/**
+ * The handlers of empty.v1.AlsoNothing.
+ *
+ * As empty.
+ */
 struct empty_v1_also_nothing_service {
     char unused; /* no methods; C wants a member */
 };

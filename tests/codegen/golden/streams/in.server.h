@@ -10,6 +10,7 @@
  * other than RPCRT_OK means that the call is lost: return it.
  * x_take() never blocks: see rpcrt_ctx_on_event() in rpcrt/stream.h.
  */
+/** @file */
 #ifndef RPCRT_GEN_in_SERVER_H
 #define RPCRT_GEN_in_SERVER_H
 #if !defined(RPCRT_SAFE_NAMES) && !defined(IN_SERVER_H)
@@ -28,22 +29,26 @@
 RPCRT_BEGIN_DECLS
 
 /**
- * Handlers of news.v1.News, described in in.client.h. One that is NULL answers
+ * The handlers of news.v1.News. If one is NULL, its calls end with
  * UNIMPLEMENTED.
  */
 struct news_service {
+    /** One story. */
     enum rpcrt_code (*read)(void *self, struct rpcrt_ctx *ctx,
                             const News__V1__Topic *request,
                             News__V1__Story *reply);
 
+    /** Stories as they come, until the reader leaves. */
     enum rpcrt_code (*watch)(void *self, struct rpcrt_ctx *ctx,
                              const News__V1__Topic *request);
 
+    /** How many stories were taken. */
     enum rpcrt_code (*publish)(void *self, struct rpcrt_ctx *ctx,
                                News__V1__Summary *reply);
 
     enum rpcrt_code (*delete_)(void *self, struct rpcrt_ctx *ctx);
 
+    /** Its stub has the name that the x_take() of Delete would have. */
     enum rpcrt_code (*delete_take)(void *self, struct rpcrt_ctx *ctx,
                                    const News__V1__Topic *request,
                                    News__V1__Summary *reply);
@@ -79,8 +84,10 @@ news_serve(struct rpcrt_server *server, const struct news_service *service,
            void *self);
 
 /**
- * Handlers of news.v1.Feed, described in in.client.h. One that is NULL answers
+ * The handlers of news.v1.Feed. If one is NULL, its calls end with
  * UNIMPLEMENTED.
+ *
+ * A service without anything but a stream.
  */
 struct news_v1_feed_service {
     enum rpcrt_code (*watch_whatever_happens_anywhere_in_the_world)(

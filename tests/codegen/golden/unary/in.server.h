@@ -4,6 +4,7 @@
  * A handler reads the request, fills the reply and returns a code; see
  * rpcrt/ctx.h. Handlers of one service run on several threads at once.
  */
+/** @file */
 #ifndef RPCRT_GEN_in_SERVER_H
 #define RPCRT_GEN_in_SERVER_H
 #if !defined(RPCRT_SAFE_NAMES) && !defined(IN_SERVER_H)
@@ -22,18 +23,25 @@
 RPCRT_BEGIN_DECLS
 
 /**
- * Handlers of shop.v1.Shop, described in in.client.h. One that is NULL answers
+ * The handlers of shop.v1.Shop. If one is NULL, its calls end with
  * UNIMPLEMENTED.
+ *
+ * What the shop sells.
+ *
+ * Prices are in cents.
  */
 struct shop_service {
+    /** Look at one thing. NOT_FOUND if it is sold. */
     enum rpcrt_code (*look)(void *self, struct rpcrt_ctx *ctx,
                             const Shop__V1__LookRequest *request,
                             Shop__V1__LookReply *reply);
 
+    /** Buy it. */
     enum rpcrt_code (*buy)(void *self, struct rpcrt_ctx *ctx,
                            const Shop__V1__BuyRequest *request,
                            Shop__V1__BuyReply *reply);
 
+    /** Bring it back; again does no harm. */
     enum rpcrt_code (*return_)(void *self, struct rpcrt_ctx *ctx,
                                const Shop__V1__BuyRequest *request,
                                Shop__V1__BuyReply *reply);
