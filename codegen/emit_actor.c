@@ -153,11 +153,13 @@ actor_declarations(struct text *text, const struct service *service)
 
     emit_abi_symbol(text, service->file, service->prefix, "_host");
     text_add(text, "\n");
-    text_comment(
-        text, 0,
-        service->comment[0] == '\0' ? service->element.name : service->comment,
-        "Each function is one turn. One that is NULL answers UNIMPLEMENTED; an "
-        "answer for it is dropped.");
+    text_comment(text, 0,
+                 service->comment[0] == '\0' ? service->element.name
+                                             : service->comment,
+                 "Each function runs as one turn. If a method's function is "
+                 "NULL, its calls "
+                 "fail with UNIMPLEMENTED. If an on_x() is NULL, its answers "
+                 "are dropped.");
     text_emit(text, vars, "struct $prefix$_actor {\n");
     for (i = 0; i < service->n_methods; i++) {
         method_member(text, service, &service->methods[i]);
@@ -185,21 +187,26 @@ actor_declarations(struct text *text, const struct service *service)
 
 static const char about[] =
     " *\n"
-    " * A turn of an actor changes its state and sends messages; see "
-    "rpcrt/actor.h.\n"
-    " * They go once it holds, and are not needed after these functions:\n"
+    " * An actor handles one message in each turn, in which it changes its "
+    "state and\n"
+    " * sends messages; see rpcrt/actor.h. The functions below copy their "
+    "message,\n"
+    " * which is sent only if the turn commits.\n"
     " *\n"
-    " *   x_tell()    no answer comes\n"
-    " *   x_ask()     it comes to the sender's on_x(), however late; but what "
-    "nobody\n"
-    " *               has taken after timeout_ms is withdrawn, "
-    "DEADLINE_EXCEEDED\n"
-    " *               (0: never)\n"
-    " *   x_after()   to the sender itself, later, also after a restart\n"
-    " *   x_answer()  to all that wait under a name, see rpcrt_actor_later(); "
+    " *   x_tell()    sends a message that gets no answer.\n"
+    " *   x_ask()     sends a request, whose answer comes to the sender's "
+    "on_x(). If\n"
+    " *               no actor has taken it within timeout_ms, it is withdrawn "
+    "with\n"
+    " *               DEADLINE_EXCEEDED; 0 means no timeout. Once it is taken, "
+    "its\n"
+    " *               answer arrives, however late.\n"
+    " *   x_after()   sends the actor a message after a delay, even across a "
+    "restart.\n"
+    " *   x_answer()  replies to all requests that wait under a name; see\n"
+    " *               rpcrt_actor_later(). In an on_x() that got an error, a "
     "NULL\n"
-    " *               refuses, as the answer that the turn is about was "
-    "refused\n";
+    " *               reply passes that error on.\n";
 
 /* Append an #include of the .rpc.h header of `other`, unless `text` already has
  * it. */
