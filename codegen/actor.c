@@ -149,8 +149,8 @@ list_reply_handlers(struct pool *pool, struct actor *actor)
 void
 actor_resolve(const struct model *model, struct file *file)
 {
-    const struct lookup lookup = {model, file,
-                                  model_files(model, file, MODEL_VISIBLE)};
+    const struct lookup lookup = {
+        model, file, model_files(model, model->pool, file, MODEL_VISIBLE)};
     size_t i;
 
     for (i = 0; i < file->n_services; i++) {

@@ -10,6 +10,8 @@
 #include <string.h>
 
 #define CHUNK_SIZE ((size_t)32 << 10)
+/* Larger allocations get their own blocks. */
+#define SMALL_MAX (CHUNK_SIZE / 4)
 
 struct block {
     struct block *next;
@@ -75,10 +77,10 @@ block_new(struct pool *pool, size_t size)
 void *
 pool_alloc(struct pool *pool, size_t size)
 {
-    const size_t align = sizeof(max_align_t);
+    const size_t align = _Alignof(max_align_t);
     void *result;
 
-    if (size > CHUNK_SIZE / 4) {
+    if (size > SMALL_MAX) {
         return block_new(pool, size);
     }
     size = (size + align - 1) / align * align;
@@ -105,6 +107,28 @@ pool_array(struct pool *pool, size_t count, size_t item_size)
 }
 
 void *
+pool_enlarge(struct pool *pool, void *data, size_t old_size, size_t size)
+{
+    struct block *block = pool->blocks;
+    void *copy;
+
+    /* Let the newest block grow in place, so that a large buffer leaves no
+     * copies behind. */
+    if (old_size > SMALL_MAX && data == block->data &&
+        size <= SIZE_MAX - sizeof *block) {
+        block = realloc(block, sizeof *block + size);
+        if (block == NULL) {
+            out_of_memory();
+            return NULL;
+        }
+        pool->blocks = block;
+        return block->data;
+    }
+    copy = pool_alloc(pool, size);
+    return old_size > 0 ? memcpy(copy, data, old_size) : copy;
+}
+
+void *
 pool_grow(struct pool *pool, void *items, size_t n_items, size_t *capacity,
           size_t item_size)
 {
@@ -128,18 +152,33 @@ pool_copy(struct pool *pool, const char *string, size_t size)
 }
 
 char *
+pool_join(struct pool *pool, const char *first, const char *second)
+{
+    size_t first_size = strlen(first), second_size = strlen(second);
+    char *joined = pool_alloc(pool, first_size + second_size + 1);
+
+    memcpy(joined, first, first_size + 1);
+    memcpy(joined + first_size, second, second_size + 1);
+    return joined;
+}
+
+char *
 pool_vformat(struct pool *pool, const char *format, va_list args)
 {
+    char buffer[256]; /* Most texts fit, and so are formatted only once. */
     va_list again;
     char *result;
     int size;
 
     va_copy(again, args);
-    size = vsnprintf(NULL, 0, format, again);
+    size = vsnprintf(buffer, sizeof buffer, format, again);
     va_end(again);
     if (size < 0) {
         out_of_memory();
         return NULL;
+    }
+    if ((size_t)size < sizeof buffer) {
+        return pool_copy(pool, buffer, (size_t)size);
     }
     result = pool_alloc(pool, (size_t)size + 1);
     vsnprintf(result, (size_t)size + 1, format, args);

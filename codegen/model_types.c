@@ -76,6 +76,7 @@ types_find(const struct types *types, const char *name)
 struct resolver {
     const struct model *model;
     const struct types *types;
+    struct pool *scratch;
     struct file *file;
     bool *used;
 };
@@ -219,18 +220,13 @@ static void
 resolve_imports(const struct model *model, struct file *file)
 {
     const Google__Protobuf__FileDescriptorProto *proto = file->proto;
-    size_t i, j;
+    size_t i;
 
     file->n_imports = proto->n_dependency;
     file->imports =
         pool_array(model->pool, file->n_imports, sizeof *file->imports);
     for (i = 0; i < file->n_imports; i++) {
-        for (j = 0; j < model->n_files; j++) {
-            if (strcmp(model->files[j].name, proto->dependency[i]) == 0) {
-                file->imports[i].file = &model->files[j];
-                break;
-            }
-        }
+        file->imports[i].file = model_find_file(model, proto->dependency[i]);
     }
     for (i = 0; i < proto->n_public_dependency; i++) {
         int32_t index = proto->public_dependency[i];
@@ -268,12 +264,12 @@ is_followed(const struct import *import, enum model_reach reach, bool is_direct)
 }
 
 const struct file *const *
-model_files(const struct model *model, const struct file *file,
-            enum model_reach reach)
+model_files(const struct model *model, struct pool *pool,
+            const struct file *file, enum model_reach reach)
 {
-    const struct file **files = pool_array(model->pool, model->n_files + 1,
-                                           sizeof(const struct file *));
-    bool *seen = pool_array(model->pool, model->n_files, sizeof *seen);
+    const struct file **files =
+        pool_array(pool, model->n_files + 1, sizeof(const struct file *));
+    bool *seen = pool_array(pool, model->n_files, sizeof *seen);
     size_t n = 0, i, j;
 
     files[n++] = file;
@@ -297,8 +293,8 @@ model_files(const struct model *model, const struct file *file,
 static bool
 is_used(const struct resolver *resolver, const struct file *imported)
 {
-    const struct file *const *files =
-        model_files(resolver->model, imported, MODEL_EXPORTED);
+    const struct file *const *files = model_files(
+        resolver->model, resolver->scratch, imported, MODEL_EXPORTED);
 
     while (*files != NULL && !resolver->used[(*files)->index]) {
         files++;
@@ -330,20 +326,20 @@ add_imports(const struct resolver *resolver)
     const struct model *model = resolver->model;
     struct file *file = resolver->file;
     const struct file *const *visible =
-        model_files(model, file, MODEL_VISIBLE_IN_C);
+        model_files(model, resolver->scratch, file, MODEL_VISIBLE_IN_C);
     bool *is_visible =
-        pool_array(model->pool, model->n_files, sizeof *is_visible);
-    struct import *imports = pool_array(
-        model->pool, file->n_imports + model->n_files, sizeof *imports);
+        pool_array(resolver->scratch, model->n_files, sizeof *is_visible);
+    size_t capacity = file->n_imports;
 
     for (; *visible != NULL; visible++) {
         is_visible[(*visible)->index] = true;
     }
-    file->imports =
-        memcpy(imports, file->imports, file->n_imports * sizeof *imports);
     for (size_t i = 0; i < model->n_files; i++) {
         if (resolver->used[i] && !is_visible[i]) {
-            imports[file->n_imports++].file = &model->files[i];
+            file->imports =
+                pool_grow(model->pool, file->imports, file->n_imports,
+                          &capacity, sizeof *file->imports);
+            file->imports[file->n_imports++].file = &model->files[i];
         }
     }
 }
@@ -360,7 +356,8 @@ model_resolve(struct model *model)
         model->files[i].extends_options = extends_options(&model->files[i]);
     }
     for (i = 0; i < model->n_files; i++) {
-        struct resolver resolver = {model, &types, &model->files[i], used};
+        struct resolver resolver = {model, &types, pool_new(), &model->files[i],
+                                    used};
 
         memset(used, 0, model->n_files * sizeof *used);
         resolve_messages(&resolver);
@@ -369,6 +366,7 @@ model_resolve(struct model *model)
             drop_imports(&resolver);
             add_imports(&resolver);
         }
+        pool_free(resolver.scratch);
     }
     for (i = 0; i < model->n_files; i++) {
         if (model->files[i].wanted) {

@@ -9,10 +9,19 @@
 char *
 name_join(struct pool *pool, const char *scope, const char *name)
 {
-    bool has_scope = scope != NULL && scope[0] != '\0';
+    size_t scope_size = scope == NULL ? 0 : strlen(scope);
+    size_t size = name == NULL ? 0 : strlen(name);
+    char *joined = pool_alloc(pool, scope_size + 1 + size + 1), *at = joined;
 
-    return pool_format(pool, "%s%s%s", has_scope ? scope : "",
-                       has_scope ? "." : "", name == NULL ? "" : name);
+    if (scope_size > 0) {
+        memcpy(at, scope, scope_size);
+        at += scope_size;
+        *at++ = '.';
+    }
+    if (size > 0) {
+        memcpy(at, name, size);
+    }
+    return joined;
 }
 
 bool
@@ -211,6 +220,9 @@ name_c_upper(struct pool *pool, const char *full_name)
     return name_c(pool, full_name, C_UPPER);
 }
 
+/* No word in the next two lists is longer. Most generated names are. */
+#define WORD_SIZE_MAX 24
+
 /* Words to which protoc-gen-c adds an underscore. */
 static const char avoided_words[] =
     " and and_eq asm auto bitand bitor bool break case catch char class "
@@ -273,22 +285,19 @@ name_is_macro(const char *name)
 bool
 name_is_taken(const char *name)
 {
-    return name_is_among(name, avoided_words) ||
-           strncmp(name, "ProtobufC", 9) == 0 ||
-           name_is_among(name, other_words);
+    return strncmp(name, "ProtobufC", 9) == 0 ||
+           (strlen(name) <= WORD_SIZE_MAX &&
+            (name_is_among(name, avoided_words) ||
+             name_is_among(name, other_words)));
 }
 
 bool
 name_is_identifier(const char *name)
 {
-    size_t i;
+    size_t size = strspn(name, "_abcdefghijklmnopqrstuvwxyz"
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789");
 
-    for (i = 0; name[i] != '\0'; i++) {
-        if (!is_alnum(name[i]) && name[i] != '_') {
-            return false;
-        }
-    }
-    return i > 0 && !is_digit(name[0]);
+    return size > 0 && name[size] == '\0' && !is_digit(name[0]);
 }
 
 bool

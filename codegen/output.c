@@ -9,6 +9,17 @@
 #include <google/protobuf/compiler/plugin.pb-c.h>
 #include <string.h>
 
+/* Numbers from plugin.proto. Debian's copy lacks those of editions. */
+enum {
+    RESPONSE_ERROR = 1,
+    RESPONSE_EDITION_MIN = 3,
+    RESPONSE_EDITION_MAX = 4,
+    RESPONSE_FILE = 15,
+    RESPONSE_FILE_NAME = 1,
+    RESPONSE_FILE_CONTENT = 15,
+    FEATURE_EDITIONS = 2
+};
+
 void
 output_init(struct output *output, struct pool *pool)
 {
@@ -22,63 +33,69 @@ output_add(struct output *output, const char *name, const char *content)
 {
     output->files = pool_grow(output->pool, output->files, output->n_files,
                               &output->capacity, sizeof *output->files);
-    output->files[output->n_files++] = (struct output_file){name, content};
+    output->files[output->n_files++] =
+        (struct output_file){pool_copy(output->pool, name, strlen(name)),
+                             pool_copy(output->pool, content, strlen(content))};
 }
 
-bool
-output_add_messages(struct output *output, struct bytes response)
+/* Add one of protoc-gen-c's files, corrected. Returns false if it is malformed. */
+static bool
+add_message_file(struct output *output, struct pool *scratch,
+                 struct rpcrt__fields file)
 {
-    Google__Protobuf__Compiler__CodeGeneratorResponse *decoded =
-        (void *)wire_unpack(
-            output->pool,
-            &google__protobuf__compiler__code_generator_response__descriptor,
-            response);
-    size_t i;
+    const char *name = wire_text(scratch, file, RESPONSE_FILE_NAME);
+    const char *content = wire_text(scratch, file, RESPONSE_FILE_CONTENT);
 
-    if (decoded == NULL) {
+    if (!rpcrt__fields_check(file) || name == NULL || content == NULL) {
         return false;
     }
-    if (decoded->error != NULL && decoded->error[0] != '\0') {
-        output->error = pool_format(output->pool, "%s: %s",
-                                    output->protoc_gen_c, decoded->error);
-    }
-    for (i = 0; i < decoded->n_file; i++) {
-        const char *name = decoded->file[i]->name;
-        const char *content = decoded->file[i]->content;
+    if (output->model != NULL) {
+        struct model model = *output->model;
 
-        if (name == NULL || content == NULL) {
-            return false;
-        }
-        if (output->model != NULL) {
-            content = fixes_apply(output->model, name, content);
-        }
-        output_add(output, name, content);
+        model.pool = scratch;
+        content = fixes_apply(&model, name, content);
     }
+    output_add(output, name, content);
     return true;
 }
 
-/* Parts of CodeGeneratorResponse that Debian's plugin.proto lacks. */
-enum {
-    FEATURE_EDITIONS = 2,
-    RESPONSE_EDITION_MIN = 3,
-    RESPONSE_EDITION_MAX = 4
-};
-
-/* Append the range of supported editions. protoc rejects files outside it. */
-static struct bytes
-add_editions(struct pool *pool, struct bytes response)
+/* Read one file at a time, because unpacking the response would copy them all. */
+bool
+output_add_messages(struct output *output, struct bytes response)
 {
-    uint8_t *bytes = pool_alloc(pool, response.size + 8), *at;
+    struct rpcrt__fields rest = {
+        response.data,
+        response.size > 0 ? response.data + response.size : response.data};
+    struct rpcrt__fields file;
+    bool is_valid = rpcrt__fields_check(rest);
+    const char *error = wire_text(output->pool, rest, RESPONSE_ERROR);
 
-    memcpy(bytes, response.data, response.size);
-    at = rpcrt__put_varint_field(bytes + response.size, RESPONSE_EDITION_MIN,
-                                 EDITION_PROTO2);
-    at = rpcrt__put_varint_field(at, RESPONSE_EDITION_MAX, EDITION_2026);
-    return (struct bytes){bytes, (size_t)(at - bytes)};
+    if (is_valid && error != NULL && error[0] != '\0') {
+        output->error =
+            pool_format(output->pool, "%s: %s", output->protoc_gen_c, error);
+    }
+    while (is_valid && rpcrt__fields_find(&rest, RESPONSE_FILE, &file)) {
+        struct pool *scratch = pool_new();
+
+        is_valid = add_message_file(output, scratch, file);
+        pool_free(scratch);
+    }
+    return is_valid;
 }
 
-struct bytes
-output_serialize(const struct output *output)
+/* Append the range of supported editions. protoc rejects files outside it. */
+static void
+add_editions(ProtobufCBuffer *buffer)
+{
+    uint8_t bytes[8], *at;
+
+    at = rpcrt__put_varint_field(bytes, RESPONSE_EDITION_MIN, EDITION_PROTO2);
+    at = rpcrt__put_varint_field(at, RESPONSE_EDITION_MAX, EDITION_2026);
+    buffer->append(buffer, (size_t)(at - bytes), bytes);
+}
+
+void
+output_serialize(const struct output *output, ProtobufCBuffer *buffer)
 {
     Google__Protobuf__Compiler__CodeGeneratorResponse response =
         GOOGLE__PROTOBUF__COMPILER__CODE_GENERATOR_RESPONSE__INIT;
@@ -102,9 +119,10 @@ output_serialize(const struct output *output)
             pool_alloc(pool, sizeof *file);
 
         google__protobuf__compiler__code_generator_response__file__init(file);
-        file->name = pool_copy(pool, from->name, strlen(from->name));
-        file->content = pool_copy(pool, from->content, strlen(from->content));
+        file->name = from->name;
+        file->content = from->content;
         response.file[i] = file;
     }
-    return add_editions(pool, wire_pack(pool, &response.base));
+    protobuf_c_message_pack_to_buffer(&response.base, buffer);
+    add_editions(buffer);
 }

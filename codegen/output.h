@@ -12,8 +12,8 @@
 #include <stdbool.h>
 
 struct output_file {
-    const char *name;
-    const char *content;
+    char *name;
+    char *content;
 };
 
 struct output {
@@ -31,13 +31,14 @@ struct output {
 
 void output_init(struct output *output, struct pool *pool);
 
+/* Add a file. This copies both strings. */
 void output_add(struct output *output, const char *name, const char *content);
 
 /* Add the corrected files from protoc-gen-c's `response`, and take over any
  * error that it reports. Returns false if the response is malformed. */
 bool output_add_messages(struct output *output, struct bytes response);
 
-/* Return the serialised CodeGeneratorResponse. */
-struct bytes output_serialize(const struct output *output);
+/* Append the serialised CodeGeneratorResponse to `buffer`. */
+void output_serialize(const struct output *output, ProtobufCBuffer *buffer);
 
 #endif

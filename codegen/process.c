@@ -36,12 +36,9 @@ buffer_read(struct buffer *buffer, int fd)
     }
     if (buffer->size == buffer->capacity) {
         size_t capacity = 2 * buffer->capacity + 65536;
-        uint8_t *grown = pool_alloc(buffer->pool, capacity);
 
-        if (buffer->size > 0) {
-            memcpy(grown, buffer->data, buffer->size);
-        }
-        buffer->data = grown;
+        buffer->data =
+            pool_enlarge(buffer->pool, buffer->data, buffer->size, capacity);
         buffer->capacity = capacity;
     }
     n = read(fd, buffer->data + buffer->size, buffer->capacity - buffer->size);

@@ -1,5 +1,6 @@
 /*
- * Duplicates are found by sorting the names.
+ * Duplicates are found by sorting the names. A request has too many for that, so
+ * hashing first removes most of the unique ones.
  */
 #include "scope.h"
 
@@ -7,6 +8,9 @@
 
 #include <stdlib.h>
 #include <string.h>
+
+#define HASH_FACTOR 0x9e3779b97f4a7c15u
+#define BUCKETS_PER_NAME 16
 
 struct symbol {
     const char *name;
@@ -41,9 +45,8 @@ scope_add(struct scope *scope, const struct element *owner, const char *name,
     scope->items = pool_grow(scope->pool, scope->items, scope->n_items,
                              &scope->capacity, sizeof *scope->items);
     symbol = &scope->items[scope->n_items];
-    symbol->name = ending[0] == '\0'
-                       ? name
-                       : pool_format(scope->pool, "%s%s", name, ending);
+    symbol->name =
+        ending[0] == '\0' ? name : pool_join(scope->pool, name, ending);
     symbol->owner = owner;
     symbol->order = scope->n_items++;
 }
@@ -74,13 +77,53 @@ is_unusable(const struct symbol *symbol)
     return !name_is_identifier(symbol->name) || name_is_taken(symbol->name);
 }
 
+/* Hash eight bytes at a time, because names begin with long packages. */
+static uint64_t
+hash_of(const char *name)
+{
+    size_t size = strlen(name);
+    uint64_t hash = 0, word;
+
+    for (; size >= sizeof word; name += sizeof word, size -= sizeof word) {
+        memcpy(&word, name, sizeof word);
+        hash = (hash ^ word) * HASH_FACTOR;
+        hash ^= hash >> 32;
+    }
+    word = 0;
+    memcpy(&word, name, size);
+    return (hash ^ word) * HASH_FACTOR >> 32;
+}
+
+/* Remove the usable names that are alone in their bucket of a hash table, and
+ * so are unique. About one in BUCKETS_PER_NAME of those stays. */
+static void
+drop_most_unique(struct scope *scope)
+{
+    size_t n = scope->n_items, n_buckets = BUCKETS_PER_NAME * n;
+    size_t *buckets = pool_array(scope->pool, n, sizeof *buckets);
+    uint8_t *counts = pool_array(scope->pool, n, BUCKETS_PER_NAME);
+
+    for (size_t i = 0; i < n; i++) {
+        buckets[i] = (size_t)(hash_of(scope->items[i].name) % n_buckets);
+        counts[buckets[i]] = counts[buckets[i]] == 0 ? 1 : 2;
+    }
+    scope->n_items = 0;
+    for (size_t i = 0; i < n; i++) {
+        if (counts[buckets[i]] > 1 || is_unusable(&scope->items[i])) {
+            scope->items[scope->n_items++] = scope->items[i];
+        }
+    }
+}
+
 void
 scope_keep_suspects(struct scope *scope)
 {
-    size_t n = scope->n_items, i;
     bool is_shared = false; /* this name equals the next one */
+    size_t n, i;
 
+    drop_most_unique(scope);
     sort(scope);
+    n = scope->n_items;
     scope->n_items = 0;
     for (i = 0; i < n; i++) {
         struct symbol symbol = scope->items[i];

@@ -32,6 +32,20 @@ check_files(const struct output *output)
     }
 }
 
+static struct bytes
+serialize(const struct output *output)
+{
+    ProtobufCAllocator allocator = pool_allocator(output->pool);
+    uint8_t first[64];
+    ProtobufCBufferSimple buffer = PROTOBUF_C_BUFFER_SIMPLE_INIT(first);
+
+    buffer.allocator = &allocator;
+    output_serialize(output, &buffer.base);
+    return (struct bytes){
+        memcpy(pool_alloc(output->pool, buffer.len), buffer.data, buffer.len),
+        buffer.len};
+}
+
 static void
 check_request(struct pool *pool, struct bytes bytes)
 {
@@ -43,8 +57,8 @@ check_request(struct pool *pool, struct bytes bytes)
     }
     check_files(&first);
     expect(generate(pool, bytes, &second));
-    a = output_serialize(&first);
-    b = output_serialize(&second);
+    a = serialize(&first);
+    b = serialize(&second);
     expect(a.size == b.size && memcmp(a.data, b.data, a.size) == 0);
     if (first.messages_request.size > 0) {
         expect(generate(pool, first.messages_request, &again));
@@ -61,7 +75,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     check_request(pool, bytes);
     output_init(&output, pool);
     if (output_add_messages(&output, bytes)) {
-        (void)output_serialize(&output);
+        (void)serialize(&output);
     }
     pool_free(pool);
     return 0;
