@@ -11,7 +11,7 @@ FOOT_PEER := $(call footprograms,shared $(if $(PEERS),,static),peer)
 
 footprint-bench: $(FOOT_RPCRT) $(FOOT_PEER) $(if $(BENCH),,messages-bench)
 	$(if $(PEERS),$(Q)rm -f $(call footprograms,static,peer))
-	$(Q)PYTHONPATH=tests/bench /usr/bin/python3 -B $(FOOTSRC)/footprint.py $(BENCHD) \
+	$(MEASURE)PYTHONPATH=tests/bench /usr/bin/python3 -B $(FOOTSRC)/footprint.py $(BENCHD) \
 	    $(if $(filter file,$(origin BENCH_SECONDS)),60,$(BENCH_SECONDS))
 
 # $(call FOOT_PROGRAM,LINKER,LIBRARIES). Show the linker's output only if it fails, because glibc

@@ -29,6 +29,7 @@ ROWS = (
     ("fully static, MB", "static_bytes", 1e6, 1),
     ("shared libraries", "libraries", 1, 0),
     ("their size without libc, MB", "library_bytes", 1e6, 1),
+    ("of that, rpcrt's own, MB", "own_bytes", 1e6, 1),
     ("private memory, KiB", "private_kib", 1, 0),
     ("virtual memory, MiB", "virtual_kib", 1024, 0),
     ("threads", "threads", 1, 0),
@@ -55,7 +56,9 @@ def resources(program: Program, scratch: Path) -> Figures:
     maps = [line.split(maxsplit=5) for line in (proc / "maps").read_text().splitlines()]
     libraries = {Path(m[-1]) for m in maps if "x" in m[1] and ".so" in Path(m[-1]).name}
     others = [each for each in libraries if not each.name.startswith(("libc.", "ld-"))]
-    return {
+    own = [each for each in libraries if each.name.startswith("librpcrt")]
+    own_size: Figures = {"own_bytes": sum(stripped_size(each, scratch) for each in own)} if own else {}
+    return own_size | {
         "libraries": len(libraries),
         "library_bytes": sum(stripped_size(each, scratch) for each in others),
         "private_kib": program.status("RssAnon"),

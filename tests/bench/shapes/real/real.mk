@@ -50,4 +50,4 @@ $(PEERD)/real/codec_upb: $(SHAPESRC)/codec_upb.c $(REALUPB) $(CODEC_MAIN)
 
 REAL_CODECS := $(REALD)/codec_rpcrt $(PEERD)/real/codec_cpp $(if $(PEERS),$(PEERD)/real/codec_upb)
 real-bench: $(REAL_CODECS) $(REALD)/shapes.binpb
-	$(Q)$(SHAPES_PYTHON)/seeded.py $(REALD) $(REAL_CODECS)
+	$(MEASURE)$(SHAPES_PYTHON)/seeded.py $(REALD) $(REAL_CODECS)
