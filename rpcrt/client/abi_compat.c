@@ -1,8 +1,8 @@
 /*
  * The client's entry points that convert public structs between the program's
  * size and the library's; see core/abi_compat.h. Functions without "_sized" in
- * their name serve old binaries, whose structs ended with the member that each
- * function names.
+ * their name serve old binaries and generated bindings, whose structs end with
+ * the member that each function names.
  */
 #define RPCRT_NO_INLINE
 #include "client/call.h"
@@ -44,6 +44,19 @@ rpcrt_channel_new(const char *address,
         address, options,
         RPCRT__SIZE_UP_TO(struct rpcrt_channel_options, service_config),
         RPCRT__SIZE_UP_TO(struct rpcrt_tls, client_cert_optional), ret_channel);
+}
+
+RPCRT__DECLARE_LIKE(rpcrt_channel_new, rpcrt_channel_new_v2);
+
+enum rpcrt_code
+rpcrt_channel_new_v2(const char *address,
+                     const struct rpcrt_channel_options *options,
+                     struct rpcrt_channel **ret_channel)
+{
+    return rpcrt_channel_new_sized(
+        address, options,
+        RPCRT__SIZE_UP_TO(struct rpcrt_channel_options, reserved3),
+        RPCRT__SIZE_UP_TO(struct rpcrt_tls, key_log_file), ret_channel);
 }
 
 enum rpcrt_code
@@ -92,6 +105,20 @@ rpcrt_channel_get_stats(struct rpcrt_channel *channel,
         channel, ret_stats,
         RPCRT__SIZE_UP_TO(struct rpcrt_channel_stats, resolve_error), endpoints,
         RPCRT__SIZE_UP_TO(struct rpcrt_endpoint_stats, error), n_endpoints);
+}
+
+RPCRT__DECLARE_LIKE(rpcrt_channel_get_stats, rpcrt_channel_get_stats_v2);
+
+size_t
+rpcrt_channel_get_stats_v2(struct rpcrt_channel *channel,
+                           struct rpcrt_channel_stats *ret_stats,
+                           struct rpcrt_endpoint_stats *endpoints,
+                           size_t n_endpoints)
+{
+    return rpcrt_channel_get_stats_sized(
+        channel, ret_stats,
+        RPCRT__SIZE_UP_TO(struct rpcrt_channel_stats, resolve_error), endpoints,
+        RPCRT__SIZE_UP_TO(struct rpcrt_endpoint_stats, reserved), n_endpoints);
 }
 
 bool

@@ -14,6 +14,11 @@
 #define RPCRT__SIZE_UP_TO(type, member)                                        \
     (offsetof(type, member) + sizeof(((type *)NULL)->member))
 
+/* Declare a further symbol of a function that takes no sizes, for RPCRT__LAYOUT in api.h.
+ * Bindings are kept, so a symbol's sizes never change: a grown struct needs a new one. */
+#define RPCRT__DECLARE_LIKE(function, symbol)                                  \
+    RPCRT_API __typeof__(function) symbol
+
 /* Copy between two versions of a struct that may differ in size. Bytes of `to`
  * beyond `from_size` are zeroed. If `from` is NULL, all of `to` is zeroed. */
 void rpcrt__sized_copy(void *to, size_t to_size, const void *from,

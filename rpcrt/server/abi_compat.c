@@ -33,6 +33,17 @@ rpcrt_server_new(const struct rpcrt_server_options *options,
         ret_server);
 }
 
+RPCRT__DECLARE_LIKE(rpcrt_server_new, rpcrt_server_new_v2);
+
+enum rpcrt_code
+rpcrt_server_new_v2(const struct rpcrt_server_options *options,
+                    struct rpcrt_server **ret_server)
+{
+    return rpcrt_server_new_sized(
+        options, RPCRT__SIZE_UP_TO(struct rpcrt_server_options, reserved3),
+        ret_server);
+}
+
 enum rpcrt_code
 rpcrt_server_listen_sized(struct rpcrt_server *server, const char *address,
                           const struct rpcrt_tls *tls, size_t tls_size)
@@ -53,6 +64,17 @@ rpcrt_server_listen(struct rpcrt_server *server, const char *address,
     return rpcrt_server_listen_sized(
         server, address, tls,
         RPCRT__SIZE_UP_TO(struct rpcrt_tls, client_cert_optional));
+}
+
+RPCRT__DECLARE_LIKE(rpcrt_server_listen, rpcrt_server_listen_v2);
+
+enum rpcrt_code
+rpcrt_server_listen_v2(struct rpcrt_server *server, const char *address,
+                       const struct rpcrt_tls *tls)
+{
+    return rpcrt_server_listen_sized(
+        server, address, tls,
+        RPCRT__SIZE_UP_TO(struct rpcrt_tls, key_log_file));
 }
 
 enum rpcrt_code
@@ -95,4 +117,15 @@ rpcrt_server_get_stats(struct rpcrt_server *server,
     rpcrt_server_get_stats_sized(
         server, ret_stats,
         RPCRT__SIZE_UP_TO(struct rpcrt_server_stats, sessions));
+}
+
+RPCRT__DECLARE_LIKE(rpcrt_server_get_stats, rpcrt_server_get_stats_v2);
+
+void
+rpcrt_server_get_stats_v2(struct rpcrt_server *server,
+                          struct rpcrt_server_stats *ret_stats)
+{
+    rpcrt_server_get_stats_sized(
+        server, ret_stats,
+        RPCRT__SIZE_UP_TO(struct rpcrt_server_stats, methods_late));
 }

@@ -44,6 +44,16 @@ for name in server_new server_listen server_replace_tls channel_new channel_repl
     done
 done
 
+# Other languages look up the documented names, also of the functions that are inline in C.
+exported=$(nm -Dj --defined-only "$lib/librpcrt.so" "$lib/librpcrt-http.so")
+documented=$(sed -n 's/.*An alias of \(rpcrt_[a-z_]*\)().*/\1/p' rpcrt/include/rpcrt/*.h)
+for name in ${documented:?}; do
+    if ! echo "$exported" | grep -q "^$name@"; then
+        echo "no library exports $name"
+        failed=1
+    fi
+done
+
 # A private copy of a public function would have its own state, which the program never sees.
 for name in librpcrt-actor librpcrt-admin librpcrt-http; do
     if nm -j --defined-only "$lib/$name.a" | grep -Fx "$(nm -gj --defined-only "$lib/librpcrt.a" | grep ^rpcrt_)"; then

@@ -1,7 +1,6 @@
 /*
  * rpcrt_http_enable(), which puts the HTTP server and its extensions together.
  */
-#define RPCRT_NO_INLINE
 #include "core/abi_compat.h"
 #include "http/explorer/explorer.h"
 #include "http/mcp/mcp.h"
@@ -31,13 +30,4 @@ rpcrt_http_enable_sized(struct rpcrt_server *server,
     }
     return http_server_enable(server, &whole, extensions,
                               sizeof extensions / sizeof extensions[0]);
-}
-
-enum rpcrt_code
-rpcrt_http_enable(struct rpcrt_server *server,
-                  const struct rpcrt_http_options *options)
-{
-    return rpcrt_http_enable_sized(
-        server, options,
-        RPCRT__SIZE_UP_TO(struct rpcrt_http_options, held_bytes_max));
 }

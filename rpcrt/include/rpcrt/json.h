@@ -104,6 +104,8 @@ struct rpcrt_json_error {
 /**
  * Convert a message to JSON.
  *
+ * From another language, call rpcrt_json_print_sized(): see api.h.
+ *
  * file       the generated table of the message's .proto. An Any may hold types
  *            from this file and its imports, and those that options->hooks
  *            finds. If NULL, every field has its default JSON name.
@@ -119,11 +121,14 @@ struct rpcrt_json_error {
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_json_print(const ProtobufCMessage *message, const struct rpcrt_file *file,
                  const struct rpcrt_json_options *options, char **ret_text,
-                 size_t *ret_size, struct rpcrt_json_error *ret_error);
+                 size_t *ret_size, struct rpcrt_json_error *ret_error)
+    RPCRT__LAYOUT(rpcrt_json_print_v2);
 
 /**
  * Parse a message from JSON. The text must be one JSON value with nothing after
  * it.
+ *
+ * From another language, call rpcrt_json_parse_sized(): see api.h.
  *
  * text         need not be zero-terminated
  * ret_message  the caller frees it with protobuf_c_message_free_unpacked() and
@@ -136,7 +141,8 @@ rpcrt_json_print(const ProtobufCMessage *message, const struct rpcrt_file *file,
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_json_parse(
     const char *text, size_t size, const ProtobufCMessageDescriptor *descriptor,
     const struct rpcrt_file *file, const struct rpcrt_json_options *options,
-    ProtobufCMessage **ret_message, struct rpcrt_json_error *ret_error);
+    ProtobufCMessage **ret_message, struct rpcrt_json_error *ret_error)
+    RPCRT__LAYOUT(rpcrt_json_parse_v2);
 
 /* The functions behind rpcrt_json_print() and rpcrt_json_parse(). They take the
  * sizes of the program's structs: see api.h. */

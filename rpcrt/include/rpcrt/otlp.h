@@ -73,6 +73,8 @@ struct rpcrt_otlp_stats {
  * Create an exporter and start its thread. The collector need not be up yet.
  * If your program forks, call this afterwards.
  *
+ * From another language, call rpcrt_otlp_new_sized(): see api.h.
+ *
  * url      "http://HOST:PORT" or "https://HOST:PORT", with a path if that is not
  *          /v1/traces; or "env" for the endpoint in the environment
  * options  may be NULL
@@ -81,7 +83,7 @@ struct rpcrt_otlp_stats {
  */
 RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_otlp_new(const char *url, const struct rpcrt_otlp_options *options,
-               struct rpcrt_otlp **ret_otlp);
+               struct rpcrt_otlp **ret_otlp) RPCRT__LAYOUT(rpcrt_otlp_new_v2);
 
 /** Send the pending spans, without retries and for at most drain_timeout_ms,
  * then free the exporter. Free the servers and channels that use it first. */
@@ -99,7 +101,11 @@ RPCRT_API struct rpcrt_tracer rpcrt_otlp_tracer(struct rpcrt_otlp *otlp);
  * as its arg. It does no I/O and allocates nothing. */
 RPCRT_API void rpcrt_otlp_span(void *otlp, const struct rpcrt_span *span);
 
-/** Get the numbers of spans so far. */
+/**
+ * Get the numbers of spans so far.
+ *
+ * From another language, call rpcrt_otlp_get_stats_sized(): see api.h.
+ */
 RPCRT_API void rpcrt_otlp_get_stats(struct rpcrt_otlp *otlp,
                                     struct rpcrt_otlp_stats *ret_stats);
 

@@ -35,7 +35,7 @@ class Header:
 
 
 # Macros that only matter to compilers, and are left out of the manual pages.
-MARKS = re.compile(r"\b(RPCRT_API|RPCRT_MUST_CHECK|RPCRT_INLINE)\b\s*|\s*RPCRT_PRINTF\(\d, \d\)")
+MARKS = re.compile(r"\b(RPCRT_API|RPCRT_MUST_CHECK|RPCRT_INLINE)\b\s*|\s*RPCRT_(PRINTF|_LAYOUT)\([\w, ]+\)")
 FUNCTION = re.compile(r"\bRPCRT_(?:API|INLINE)\b[^;{]*?\b(rpcrt_\w+)\s*(?:\(|;)")
 # One part of a header: a comment, a struct or function with its body, another line, or a blank.
 PART = re.compile(r"^/\*.*?\*/$|^(?:[^\n{;]*\{$.*?^\}[^\n]*|[^\n]+)$|^$", re.M | re.S)
