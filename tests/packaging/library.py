@@ -136,12 +136,12 @@ def check_users(top: Path) -> None:
     user = top / 'foreign/user'
     write(user / 'server.c', SERVER)
     write(user / 'client.cc', CLIENT)
-    write(top / 'call.py', block('foreign.md', 'ctypes.CDLL'))
+    write(top / 'call.py', block('foreign.md', 'from binding'))
     run(user, 'make -j2 server client test && cp client old')
     run(user, 'RPCRT_TEST_TRANSPORT=grpc ./contract')
     with serving(user / 'server') as address:
         expect('a call from C++', run(user, f'./client {address} ada'), '5\n')
-        expect('a call from Python', run(top, f'{sys.executable} call.py {address}'), '5\n')
+        expect('a call from Python', run(top, f'PYTHONPATH=foreign {sys.executable} -B call.py {address}'), '5\n')
         run(user, 'make client RPCRT_STATIC=yes')
         expect('a static client', run(user, f'./client {address} ada; ldd client | grep -c "ledger\\|rpcrt"; :'),
                '5\n0\n')
