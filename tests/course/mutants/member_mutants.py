@@ -60,6 +60,7 @@ EARLY_OK = "before a majority had|OK without a majority"
 OWN_ENTRY = "keep an entry of its own"
 WRONG_LEADER = "without it become leader"
 TWO_DECIDE = "two servers decide without hearing"
+LESSON_VOTES = only(LESSON, "a_term*")
 
 MUTANTS = [
     right("raft", RAFT_ELECTIONS),
@@ -67,6 +68,7 @@ MUTANTS = [
     right("raft-without-empty-entry", only(RAFT_ELECTIONS, "a_term*", "copies*"), NO_EMPTY_ENTRY),
     right("paxos", PAXOS_ELECTIONS),
     right("lesson-17", LESSON),
+    right("lesson-17-votes", LESSON_VOTES),
     right("lesson-17-briefly", only(LESSON, "a_restarted*", "*all_servers*", "copies*"), ci=True),
 
     # With one server down at a time, a disk is missed only if a restart is faster than an election.
@@ -113,6 +115,10 @@ MUTANTS = [
     Mutant("term-from-log", only(RAFT_ELECTIONS, "a_term*"),
            raft("        self.load()\n", '        self.load()\n        self.term, self.vote = self.log[-1]["term"], 0\n'),
            says=r"(?s)time for an election.*Puts of \d/first.* Put .*/during.*came .*term and the vote saved", ci=True),
+    # The turns of an election are short, so a busy machine may hide these two.
+    Mutant("forgets-vote", LESSON_VOTES, [("raft_server.py", "**self.saved,", '**self.saved, "vote": None,')],
+           says="came .*term and the vote saved"),
+    Mutant("votes-twice", LESSON_VOTES, [("raft.py", " and free and ", " and ")], says="came .*only once in a term"),
     Mutant("figure-8", only(RAFT_ELECTIONS, "copies*"),
            NO_EMPTY_ENTRY + raft('if self.log[agreed]["term"] == term:', "if True:"),
            says="(?s)Puts of 1/first.*1 is killed.*Puts of 1/second.*2 is killed.*came .*figure 8", ci=True),
