@@ -132,10 +132,13 @@ done
 expect '5 14 18 19' "$(for n in 1 2 3 4; do rules kv "$n" | wc -l; done | xargs)"
 expect '4 14 21 27' "$(for n in 1 2 3 4; do rules payment "$n" | wc -l; done | xargs)"
 # The levels listing and stored share no rule with another.
-for pair in 'petstore listing' 'payment stored'; do
-    rules "${pair% *}" "${pair#* }" >own.rules
-    expect '4 0' "$(wc -l <own.rules) $(rules "${pair% *}" all | grep -cxFf own.rules || true)"
-done
+while read -r service level n; do
+    rules "$service" "$level" >own.rules
+    expect "$n 0" "$(wc -l <own.rules) $(rules "$service" all | grep -cxFf own.rules || true)"
+done <<END
+petstore listing 4
+payment stored 5
+END
 rpcrt-contract payment "ipc://$dir/nobody" --level stored 2>&1 | grep -q 'stored needs one address, --store-target'
 # The list names each rule's method.
 expect Payment/Refund "$(rpcrt-contract payment --list | grep ^money_comes_back | cut -f 4)"

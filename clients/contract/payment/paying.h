@@ -167,4 +167,7 @@ void paying_expect_balance(struct paying *c, const struct test_card *card,
 int64_t paying_earned(struct paying *c, enum paying_who who,
                       const char *currency);
 
+/* Run all rules of at_once.c as part of another rule. Changes `c->prefix`. */
+void paying_race(struct paying *c);
+
 #endif

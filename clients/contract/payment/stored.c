@@ -1,7 +1,8 @@
 /*
  * Rules for --level stored: a payment service keeps its data in a key-value
  * store. They know nothing of its keys. Instead, the relay holds back each of
- * its requests to the store in turn, and the service is killed there.
+ * its requests to the store in turn, and the service is killed there. One rule
+ * repeats the races of at_once.c, which the way to the store makes much wider.
  */
 #include "contract/payment/paying.h"
 #include "contract/relay.h"
@@ -114,6 +115,20 @@ CONTRACT(cards_and_payments_are_in_the_store)
         hint_saved);
     restart(c);
     expect_money(c, &scene, 900, 0, hint_saved);
+}
+
+/* -- concurrent calls ------------------------------------------------------ */
+
+CONTRACT(calls_at_once_lose_no_money_in_the_store)
+{
+    struct scene scene = scene_make(c, 0);
+
+    paying_race(c);
+    /* A service may have the right sum in memory, and an older one in the store. */
+    rule_clear_history();
+    scene.earned = paying_earned(c, RED, "EUR");
+    restart(c);
+    expect_money(c, &scene, 1000, 100, hint_saved);
 }
 
 /* -- a kill during a call -------------------------------------------------- */

@@ -11,15 +11,30 @@ IN_MEMORY = Subject("payment", "stored", ["examples/payment.py"], 'exec python3 
 
 COMMIT = 'return bool(ask_store("Txn", {"compares": compares, "then": puts}).get("succeeded"))'
 SAVED, ATOMIC = "in the store before its OK", "one Txn write"
+COMPARED, COMPARES = "for key, at in self.seen.items()", "a Txn needs a compare for each key"
+NO_COMPARES = '{"compares": compares, "then": puts}', '{"then": puts}'
 
 
 def wrong(name: str, says: str, most: int, *edits: tuple[str, str]) -> Mutant:
     return Mutant(name, BANK, [("bank.py", old, new) for old, new in edits], most, says=says, ci=True)
 
 
+def race(name: str, edit: tuple[str, str]) -> Mutant:
+    """Whether a race shows depends on luck."""
+    return wrong(name, COMPARES, 50, edit)._replace(ci=False)
+
+
 MUTANTS = [
     right("right", BANK, ci=True),
     right("right-at-level-3", LEVEL_3, ci=True),
+    right("right-with-a-lock", BANK, [
+        ("bank.py", *NO_COMPARES), ("bank.py", "import time\n", "import threading, time\nlock = threading.Lock()\n"),
+        ("bank.py", "    return method\n", """\
+    def locked(request, headers):
+        with lock:
+            return method(request, headers)
+    return locked
+""")], ci=True),
     Mutant("in-memory", IN_MEMORY, [], most=0, says="a request to the store", ci=True),
     wrong("needs-a-file", SAVED, 0, ("WEEK_MS = ", """\
 if not os.path.exists("prefix"):
@@ -34,4 +49,9 @@ WEEK_MS = """)),
           (COMMIT, """writing.acquire()
         threading.Thread(target=lambda: (ask_store("Txn", {"then": puts}), writing.release())).start()
         return True""")),
+
+    race("no-compares", NO_COMPARES),
+    race("card-not-compared", (COMPARED, COMPARED + ' if not key.startswith("card/")')),
+    race("merchant-not-compared", (COMPARED, COMPARED + ' if not key.startswith("merchant/")')),
+    race("failed-compare-ignored", ("if books.commit():", "if books.commit() or True:")),
 ]
