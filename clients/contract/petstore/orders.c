@@ -192,6 +192,34 @@ CONTRACT(page_tokens_of_other_users_lists_are_refused)
 
 /* -- cancelling ------------------------------------------------------------ */
 
+/* Buy three pets in one order, and cancel it. */
+static void
+refund_several(struct shopping *c)
+{
+    static const char *const names[] = {"first", "second", "third"};
+    struct test_card card = shopping_card(c, 5000, "EUR");
+    const char *pets[3];
+
+    rule_clear_history();
+    for (size_t i = 0; i < 3; i++) {
+        pets[i] = shopping_pet(c, names[i], 700);
+        expect_done(shopping_put(c, ANN, pets[i]));
+    }
+    expect_done(shopping_checkout(c, ANN, pets[0], &card, NULL, 0));
+    expect_done(shopping_cancel(c, ANN, c->order.id));
+    shopping_expect_card(c, &card, 5000,
+                         "Does the shop refund the order's whole total?");
+    for (size_t i = 0; i < 3; i++) {
+        bool is_free =
+            shopping_status(c, pets[i]) == PETSTORE__V1__PET_STATUS__AVAILABLE;
+
+        harmless(expect_that(is_free, "three pets that are AVAILABLE",
+                             "the %s isn't. Does CancelOrder release every pet "
+                             "of the order?",
+                             names[i]));
+    }
+}
+
 CONTRACT(a_paid_order_is_refunded_and_its_pets_are_free_again)
 {
     struct test_card card = shopping_card(c, 5000, "EUR");
@@ -216,6 +244,7 @@ CONTRACT(a_paid_order_is_refunded_and_its_pets_are_free_again)
     (void)shopping_checkout(c, ANN, pet, &card, NULL, 0);
     expect_status(pet, SOLD);
     expect_eq(shopping_card_left(c, &card), 4000);
+    refund_several(c);
 }
 
 CONTRACT(an_order_that_is_not_paid_is_cancelled)

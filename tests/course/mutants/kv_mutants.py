@@ -18,6 +18,12 @@ def wrong(name: str, old: str, new: str, *more: Edit, says: str, ci: bool = Fals
     return Mutant(name, KV, [change(old, new), *more], says=says, ci=ci)
 
 
+def misordered(name: str, key: str) -> Mutant:
+    """A wrong order of keys costs its rule, and is not unsafe."""
+    keys = 'each for each in entries if each >= key and (end == b"\\0" or each < end)'
+    return Mutant(name, KV, [change(keys, f"({keys}), key={key}")], 99, 51, "compared as unsigned bytes", ci=True)
+
+
 def unlocked(condition: str) -> Edit:
     """Run the calls for which `condition` holds without the lock. Whether that shows depends on luck."""
     return change("        with lock:\n", f"        with threading.Lock() if {condition} else lock:\n")
@@ -93,6 +99,8 @@ MUTANTS = [
     wrong("same-value-skipped", PUT, '            if entries.get(get(operation["put"], "key"), {}).get("value", 0) '
           '!= operation["put"].get("value"):\n    ' + PUT, says=VERSIONS),
     wrong("empty-value-deletes", "if put is not None:", 'if put is not None and put.get("value"):', says=VERSIONS),
+    misordered("sorts-as-words", "bytes.swapcase"),
+    misordered("sorts-signed-bytes", "lambda each: [byte ^ 128 for byte in each]"),
     wrong("end-included", "each < end", "each <= end", says=broken("range_takes")),
     wrong("key-as-prefix", "[key] if key in entries else []", "sorted(each for each in entries if each.startswith(key))",
           says=broken("range_takes")),

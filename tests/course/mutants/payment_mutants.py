@@ -12,6 +12,30 @@ REUSED = "if first and first != asked:"
 # Whether a race shows depends on luck.
 UNLOCKED = "payment.py", "with self.lock:", "if True:"
 
+# Record a declined payment, as payment.proto asks. The solution leaves that out.
+RECORDS_DECLINED = "payment.py", f"        if {FUNDS}:\n", f"""\
+        if {FUNDS}:
+            payment = self.record(who, "DECLINED", ask["idempotencyKey"])
+            payment["amount"], self.card_of[payment["id"]] = ask["amount"], card
+"""
+# Add Refund, which level 3 doesn't need. An OK from it still has to be true.
+REFUNDS = "payment.py", "    def Void(", """\
+    def Refund(self, who, ask):
+        payment = self.find(who, ask)
+        if payment["state"] not in ("CAPTURED", "REFUNDED"):
+            raise Refusal("failed_precondition", "PAYMENT_NOT_CAPTURED")
+        left = int(payment.get("capturedMinor", payment["amount"]["minor"])) - payment.get("refundedMinor", 0)
+        back, card = int(ask.get("minor", 0)) or left, self.card_of[payment["id"]]
+        if not 0 < back <= left:
+            raise Refusal("failed_precondition", "AMOUNT_TOO_LARGE")
+        card["posted"] += back
+        self.earned[who, card["currency"]] = self.earned.get((who, card["currency"]), 0) - back
+        payment["refundedMinor"] = payment.get("refundedMinor", 0) + back
+        payment["state"] = "REFUNDED" if back == left else payment["state"]
+        return {"payment": payment}
+
+    def Void("""
+
 
 def wrong(name: str, old: str, new: str, *more: Edit, says: str, ci: bool = False) -> Mutant:
     return Mutant(name, PAYMENT, [("payment.py", old, new), *more], says=says, ci=ci)
@@ -21,10 +45,16 @@ def race(name: str, before: str, says: str) -> Mutant:
     return wrong(name, before, "time.sleep(0.002); " + before, UNLOCKED, says=says)
 
 
+def wrong_after(base: list[Edit], name: str, old: str, new: str, says: str) -> Mutant:
+    return Mutant(name, PAYMENT, [*base, ("payment.py", old, new)], says=says, ci=True)
+
+
+DECLINED, AS_TEXT = "a declined payment holds nothing", "compare it as a number"
 HELD, EARNED = r"expected +balance\.held", broken("a_merchant_gets_only")
 
 MUTANTS = [
     right("right", PAYMENT, ci=True),
+    right("right-with-declined-and-refund", PAYMENT, [RECORDS_DECLINED, REFUNDS], ci=True),
     Mutant("balance-without-available", PAYMENT, [("payment.py", '("available", posted - held)', '("available", 0)')],
            most=99, says=r"(?s)\A(?!.*violates safety)", ci=True),
     Mutant("wrong-scheme", PAYMENT, [("payment.py", '"mastercard"', '"master"')], most=99, least=80,
@@ -46,8 +76,23 @@ MUTANTS = [
     wrong("void-releases-all", '["held"] -= int(payment["amount"]["minor"])', '["held"] = 0', says=HELD),
     wrong("early-void-forgotten", 'self.done[who, key] = ({}, {"payment": self.record(who, "VOIDED", key)})',
           'self.record(who, "VOIDED", key)', says="a Void has named this key"),
+    wrong_after([RECORDS_DECLINED], "void-releases-declined", RELEASE,
+                'if payment["state"] in ("AUTHORIZED", "DECLINED"):', DECLINED),
+    wrong_after([RECORDS_DECLINED], "capture-of-declined", OPEN,
+                'if payment["state"] in ("CAPTURED", "VOIDED"):', DECLINED),
+    wrong_after([RECORDS_DECLINED, REFUNDS], "refund-of-declined", 'not in ("CAPTURED", "REFUNDED")',
+                'in ("AUTHORIZED", "VOIDED")', DECLINED),
+    wrong_after([REFUNDS], "void-releases-refunded", RELEASE, 'if payment["state"] in ("AUTHORIZED", "REFUNDED"):',
+                "since all was refunded"),
+    wrong_after([REFUNDS], "refund-forgets-parts", ' - payment.get("refundedMinor", 0)', "", "less is left to refund"),
+    wrong_after([REFUNDS], "refund-repeats", NEW_KEY, 'if key not in self.done or method == "Refund":',
+                "these calls are repeats"),
 
     # Amounts.
+    wrong_after([], "capture-compares-texts", "if not 0 < minor <= held:",
+                'if minor <= 0 or ask.get("minor", "") > payment["amount"]["minor"]:', AS_TEXT),
+    wrong_after([REFUNDS], "refund-compares-texts", "if not 0 < back <= left:",
+                "if back <= 0 or str(back) > str(left):", AS_TEXT),
     wrong("ignores-held", FUNDS, 'minor > card["posted"]', says="the card has less"),
     wrong("one-cent-over", FUNDS, FUNDS + " + 1", says="the card has less"),
     wrong("hold-replaces", 'card["held"] += minor', 'card["held"] = minor', says=HELD),

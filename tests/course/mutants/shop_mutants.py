@@ -61,6 +61,11 @@ MUTANTS = [
     wrong("first-price-only", 'amount=order["total"]', 'amount=order["items"][0]["price"]', says=PAID),
     wrong("total-ignored", "if agreed and", "if False and", says="the cart costs"),
     wrong("never-refunds", REFUND, "pass", says=REFUNDED),
+    wrong("refunds-first-pet", REFUND, REFUND[:-1] + ', minor=order["items"][0]["price"]["minor"])',
+          says="the order's whole total"),
+    Mutant("frees-first-pet", SHOP, [("shop.py", 'in order["items"] if pets',
+                                      'in order["items"][:1 if state == "REFUNDED" else None] if pets')],
+           most=99, least=51, says="release every pet", ci=True),
     wrong("cancel-frees-again", 'if order["state"] == "PAID":', 'if order["state"] in ("PAID", "REFUNDED"):',
           says=REFUNDED),
 
