@@ -45,6 +45,8 @@ found() {
 python=exec:$top/tests/examples/raft.py
 others=$python
 ! node -e '[].toSorted()' 2>/dev/null || others=exec:$top/tests/examples/raft.mjs
+# The page's way to run a member in another folder.
+says 0 'nothing was wrong' --days --step election --core "exec:env -C $top/tests/examples ./raft.py" 1
 for step in election log restart snapshot; do
     says 0 'nothing was wrong' --step "$step" 50
     says 0 'nothing was wrong' --step "$step" --core "$python,$others" 1
