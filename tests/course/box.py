@@ -69,6 +69,7 @@ class Box:
         (folder / "enter").write_text(sandbox.inner(limits))
         (folder / "hosts").write_text("127.0.0.1 localhost\n")
         (folder / "passwd").write_text(f"group:x:{os.getuid() or sandbox.NOBODY}:0::/group:/bin/sh\n")
+        (folder / "machine.config").write_text(sandbox.mono_config(), "utf-8")
         self.digest = hashlib.sha256(repr(limits).encode())
         for path in [folder, *sorted(folder.rglob("*"))]:
             path.chmod(0o755)

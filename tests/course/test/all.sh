@@ -1,7 +1,7 @@
 #!/bin/sh
 # Play a term, as tests/course/README.md describes it.
-#   sh tests/course/test/all.sh BUILT [samples|class|simulator|handout|marks|market|arm64]...
-# BUILT has the programs of `make handout-programs`. The default is all but the first and the last.
+#   sh tests/course/test/all.sh BUILT [samples|class|simulator|handout|marks|market|php|languages|arm64]...
+# BUILT has the programs of `make handout-programs`. The default is class to market.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../../runner/evidence.sh"

@@ -10,7 +10,8 @@ solutions_in() {
     grep -rIh '' "$1" | sed 's/^ *//' >theirs
     # shellcheck disable=SC2016 # for awk
     for solution in "$top"/tests/examples/*.py "$top"/tests/examples/*.mjs "$top"/tests/contract/stores.py \
-        "$top"/tests/course/solutions/*.* "$top"/services/*/*.c "$top"/services/*/*/*.c \
+        "$top"/tests/course/solutions/*.* "$top"/tests/course/solutions/php/* \
+        "$top"/services/*/*.c "$top"/services/*/*/*.c \
         "$top"/services/kv/raft/core/*.c; do
         case $solution in */web.py | */Web.java) ;; *) echo "$solution" ;; esac # these solve no task
     done | xargs awk 'FILENAME == "theirs" { had[$0]; next }
