@@ -21,6 +21,7 @@ done
     ../packaging/checksums.py ../packaging/upgrades.py ../pages/idl_*.py ../released/idl.py ../released/once.py ../rpcrt/once/model.py)
 (cd "$here/../../packaging/histories" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../rpcrt/loads" && mypy --strict --cache-dir "$out/mypy" .)
+(cd "$here/../../scale" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../course" && MYPYPATH=solutions mypy --strict --cache-dir "$out/mypy" handout/start)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../runner/evidence.py && pyflakes3 .)
