@@ -2,7 +2,8 @@
 #   awk -f layout.awk HEADER...                prints a line "NAME MEMBERS" for each struct
 #   awk -f layout.awk -v old=FILE -v library=NAME HEADER...
 #                                              warns of the structs that differ from such a listing
-#   awk -f layout.awk -v all=1 HEADER...       prints all code, without comments and white space
+#   awk -f layout.awk -v all=1 HEADER...       prints all code, without comments and white space.
+#                                              With -v named=1, each header gets a line "HEADER: CODE"
 
 BEGIN {
     while (old != "" && (getline line <old) > 0) {
@@ -13,6 +14,9 @@ BEGIN {
 
 FNR == 1 {
     abi = ""
+    if (named) {
+        printf "\n%s: ", FILENAME
+    }
 }
 
 # Older plugins write none of this, and an upgrade must not change a soname.

@@ -44,6 +44,11 @@ without() {
     sort -u | comm -23 - "$1"
 }
 
+# for_all COMMAND...: run it with the lines of stdin as more arguments.
+for_all() {
+    tr '\n' '\0' | xargs -0 -r "$@"
+}
+
 # Succeed if another project may have installed a file of ours too.
 is_shared() {
     [ "${folder##*/}" != include ] && [ ! -s "$work/foreign" ] || return 0
@@ -67,9 +72,11 @@ declared_in() { sed -n 's/^extern .* \([A-Za-z0-9_]*\(__descriptor\|_rpc\)\)\b.*
 # shellcheck disable=SC3013 # every Linux shell has -nt
 is_ours() {
     [ -n "$build" ] || return 0
-    ! grep -qxF "$(realpath -qm "$folder/${1%.*.h}.pb-c.h")" "$work/installed" || return 1
-    ! declared_in "$folder/${1%.*.h}" | grep -qxFf "$work/declared" || return 0
-    grep -qxF "build $build" "$record" && [ ! "$folder/$1" -nt "$record" ]
+    if [ -s "$work/installed" ] && grep -qxF "$(realpath -qm "$folder/${1%.*.h}.pb-c.h")" "$work/installed"; then
+        return 1
+    fi
+    { [ -n "$same_build" ] && [ ! "$folder/$1" -nt "$record" ]; } ||
+        declared_in "$folder/${1%.*.h}" | grep -qxFf "$work/declared"
 }
 
 # Compare each old file with the new one of its name, or else with one that has its types.
@@ -92,35 +99,38 @@ sort -u >"$work/list"
 cut -f 2 "$work/list" | sort -u >"$work/new"
 { [ ! -f "$record" ] || cut -d ' ' -f 3- "$record"; } | sort -u >"$work/old"
 (cd "$folder" && find . -name '*.pb-c.h' -type f) | cut -c 3- | without "$work/new" | without "$work/old" >"$work/foreign"
-grep '\.pb-c\.h$' "$work/list" | while IFS=$tab read -r path _; do
-    for type in $(types_of "$path"); do
-        printf '%s\t%s\n' "$path" "$type"
-    done
-done >"$work/homes"
+sed -n "s/\.pb-c\.h$tab.*/.pb-c.h/p" "$work/list" | for_all grep -H '^typedef struct ' -- |
+    sed -n "s/:typedef struct [^ ]* \([^ ]*\);.*/$tab\1/p" >"$work/homes"
 cut -f 2 "$work/homes" >"$work/types"
 [ -z "$build" ] || sed -n "s/\.pb-c\.h$tab.*//p" "$work/list" | while IFS= read -r stem; do
     declared_in "$stem" || true
 done >"$work/declared"
 [ "$check" != abi ] || check_abi
 
+# Thousands of files may have left, so start no process for each one if that can be helped.
 without "$work/new" <"$work/old" | while IFS= read -r file; do
-    [ -f "$folder/$file" ] || continue
-    if ! is_shared && grep -qxF "$(cksum <"$folder/$file") $file" "$record" && is_ours "$file"; then
-        printf '%s\0' "$folder/$file"
-    else
-        warn "$folder/$file is no longer a part of $name: remove it, unless another project needs it"
-    fi
-done >"$work/dead"
-xargs -0 rm -f <"$work/dead"
+    [ ! -f "$folder/$file" ] || printf '%s\n' "$file"
+done >"$work/left"
+same_build=$(grep -sxF "build $build" "$record" || true)
+if [ -s "$work/left" ] && ! is_shared; then
+    (cd "$folder" && for_all cksum --) <"$work/left" | grep -xFf "$record" | while IFS= read -r line; do
+        ! is_ours "${line#* * }" || printf '%s\n' "${line#* * }"
+    done
+fi | sort >"$work/dead"
+without "$work/dead" <"$work/left" | while IFS= read -r file; do
+    warn "$folder/$file is no longer a part of $name: remove it, unless another project needs it"
+done
+(cd "$folder" && for_all rm -f --) <"$work/dead"
 while IFS= read -r file; do
     ! types_of "$folder/$file" | grep -qxFf "$work/types" ||
         warn "$folder/$file has other copies of $name's types: remove ${file%pb-c.h}*, unless another project needs them"
 done <"$work/foreign"
 
 [ -z "${DESTDIR:-}" ] || [ -f "$record" ] || exit 0
-while IFS=$tab read -r path file; do
-    printf '%s %s\n' "$(cksum <"$path")" "$file"
-done <"$work/list" >"$work/record"
+cut -f 1 "$work/list" | for_all cksum -- | awk -F "$tab" '
+    NR == FNR { name[$1] = $2; next }
+    match($0, /^[0-9]+ [0-9]+ /) { print substr($0, 1, RLENGTH) name[substr($0, RLENGTH + 1)] }
+    ' "$work/list" - >"$work/record"
 [ -z "$build" ] || echo "build $build" >>"$work/record"
 install -D -m 644 "$work/record" "$new_record"
 [ "$record" = "$new_record" ] || rm -f "$record"
