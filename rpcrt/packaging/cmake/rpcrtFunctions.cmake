@@ -129,8 +129,11 @@ function(_rpcrt_follow_imports result target protos command)
   if(built)
     list(REMOVE_ITEM present ${built})
   endif()
-  execute_process(COMMAND awk -f "${helpers}/imports.awk" -v cmake=1 -v "protos=${present}" -v "dirs=${folders}"
-    -v "googleapis=${rpcrt_GOOGLEAPIS_DIR}" -v "rules=${CMAKE_CURRENT_LIST_FILE}"
+  # The list may be too long for an argument.
+  set(listing "${CMAKE_BINARY_DIR}/CMakeFiles/rpcrt-protos")
+  file(WRITE "${listing}" "${present}\n")
+  execute_process(COMMAND awk -f "${helpers}/imports.awk" -v cmake=1 -v "dirs=${folders}"
+    -v "googleapis=${rpcrt_GOOGLEAPIS_DIR}" -v "rules=${CMAKE_CURRENT_LIST_FILE}" INPUT_FILE "${listing}"
     OUTPUT_VARIABLE lines ERROR_VARIABLE error RESULT_VARIABLE status OUTPUT_STRIP_TRAILING_WHITESPACE)
   if(NOT status EQUAL 0)
     message(FATAL_ERROR "rpcrt_generate: can't follow the imports: ${error}")
@@ -287,8 +290,25 @@ function(_rpcrt_outputs result base options)
   set(${result} "${outputs}" PARENT_SCOPE)
 endfunction()
 
+# With make, DEPFILE needs CMake 3.20, and then never forgets an import: once that file is deleted,
+# every build runs protoc. So compare the times ourselves, in one rule for all `protos` that always
+# runs. Set `result` to its name.
+function(_rpcrt_add_check result out protos)
+  set(${result} "" PARENT_SCOPE)
+  if(CMAKE_GENERATOR MATCHES "Ninja")
+    return()
+  endif()
+  get_property(script GLOBAL PROPERTY _rpcrt_script)
+  string(MD5 id "${out};${protos}")
+  set(check "${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/rpcrt-check-${id}")
+  file(WRITE "${check}.list" "")
+  add_custom_command(OUTPUT "${check}" COMMAND sh "${script}" check "${check}.list" COMMENT "" VERBATIM)
+  set_source_files_properties("${check}" PROPERTIES SYMBOLIC ON)
+  set(${result} "${check}" PARENT_SCOPE)
+endfunction()
+
 # Run protoc's `command` whenever a file in `depends` changes, or one that its last run has read.
-function(_rpcrt_add_rule out stem outputs command depends)
+function(_rpcrt_add_rule out stem outputs command depends check)
   get_property(script GLOBAL PROPERTY _rpcrt_script)
   set(base "${out}/${stem}")
   list(GET outputs 0 first)
@@ -298,12 +318,10 @@ function(_rpcrt_add_rule out stem outputs command depends)
       file(RELATIVE_PATH first "${CMAKE_BINARY_DIR}" "${first}")
     endif()
   else()
-    # With make, DEPFILE needs CMake 3.20, and then never forgets an import: once that file is
-    # deleted, every build runs protoc. So compare the times ourselves, in a rule that always runs.
-    add_custom_command(OUTPUT "${base}.always" COMMAND : COMMENT "")
-    set_source_files_properties("${base}.always" PROPERTIES SYMBOLIC ON)
-    add_custom_command(OUTPUT "${base}.changed" COMMAND sh "${script}" check "${base}"
-      DEPENDS "${base}.always" COMMENT "" VERBATIM)
+    # The command lets make read the file's time again. In the top folder, it needs no process.
+    file(APPEND "${check}.list" "${base}\n")
+    add_custom_command(OUTPUT "${base}.changed" COMMAND : DEPENDS "${check}"
+      WORKING_DIRECTORY "${CMAKE_BINARY_DIR}" COMMENT "")
     set(tracking DEPENDS "${base}.changed")
   endif()
   add_custom_command(OUTPUT ${outputs}
@@ -336,12 +354,75 @@ function(_rpcrt_finish)
   _rpcrt_remove_stale_code()
 endfunction()
 
+# Set `result` to the targets that a target links or depends on, directly or not.
+function(_rpcrt_prerequisites result target)
+  set(open "${target}")
+  set(found "")
+  while(NOT open STREQUAL "")
+    list(POP_FRONT open next)
+    foreach(property LINK_LIBRARIES INTERFACE_LINK_LIBRARIES MANUALLY_ADDED_DEPENDENCIES ALIASED_TARGET)
+      get_property(value TARGET "${next}" PROPERTY ${property})
+      # A name may be inside a generator expression.
+      string(REGEX MATCHALL "[A-Za-z0-9_.+-]+(::[A-Za-z0-9_.+-]+)*" names "${value}")
+      foreach(name IN LISTS names)
+        if(TARGET "${name}" AND NOT name IN_LIST found)
+          list(APPEND found "${name}")
+          list(APPEND open "${name}")
+        endif()
+      endforeach()
+    endforeach()
+  endwhile()
+  set(${result} "${found}" PARENT_SCOPE)
+endfunction()
+
+# Let a target's helper wait for all that the target waits for, since that may write a .proto. Static
+# libraries may link each other, but a helper must stay out of such a cycle.
+function(_rpcrt_order_helper target helper)
+  _rpcrt_prerequisites(earlier "${target}")
+  list(REMOVE_ITEM earlier "${helper}")
+  foreach(each IN LISTS earlier)
+    set(its "")
+    if(target IN_LIST earlier)
+      _rpcrt_prerequisites(its "${each}")
+    endif()
+    if(NOT helper IN_LIST its)
+      add_dependencies("${helper}" "${each}")
+    endif()
+  endforeach()
+endfunction()
+
+# With Ninja, the users of a target that has a file set don't wait for its other generated files
+# (CMP0154), but they do wait for a helper target. Run at the end of the target's folder.
+function(_rpcrt_publish_headers target)
+  get_property(sets TARGET "${target}" PROPERTY HEADER_SETS)
+  get_property(interface_sets TARGET "${target}" PROPERTY INTERFACE_HEADER_SETS)
+  set(helper "${target}_rpcrt_headers")
+  if("${sets}${interface_sets}" STREQUAL "" OR TARGET "${helper}")
+    return()
+  endif()
+  add_custom_target("${helper}" DEPENDS "$<FILTER:$<TARGET_PROPERTY:${target},SOURCES>,INCLUDE,/rpcrt/.*[.]pb-c[.]h$>")
+  # Imported targets may be known only in this folder, and others only once the project has been read.
+  _rpcrt_prerequisites(earlier "${target}")
+  foreach(each IN LISTS earlier)
+    get_property(imported TARGET "${each}" PROPERTY IMPORTED)
+    if(imported)
+      add_dependencies("${helper}" "${each}")
+    endif()
+  endforeach()
+  add_dependencies("${target}" "${helper}")
+  cmake_language(EVAL CODE
+    "cmake_language(DEFER DIRECTORY [[${CMAKE_SOURCE_DIR}]] CALL _rpcrt_order_helper ${target} ${helper})")
+endfunction()
+
 # Add generated files to a target. CMake gives a rule only to targets of the rule's own folder, so
 # a target of another folder waits for a helper target here.
 function(_rpcrt_add_sources target files)
   target_sources("${target}" PRIVATE ${files})
   get_target_property(home "${target}" BINARY_DIR)
   if(home STREQUAL CMAKE_CURRENT_BINARY_DIR)
+    if(POLICY CMP0154 AND CMAKE_GENERATOR MATCHES "Ninja")
+      cmake_language(EVAL CODE "cmake_language(DEFER CALL _rpcrt_publish_headers ${target})")
+    endif()
     return()
   endif()
   string(MD5 id "${files}")
@@ -469,13 +550,14 @@ function(rpcrt_generate)
   file(WRITE "${out}/.protos" "${all}\n")
   # Imports are unknown before protoc's first run, so wait for every .proto that the build writes.
   _rpcrt_built_files(built ${protos})
+  _rpcrt_add_check(check "${out}" "${protos}")
   set(sources "")
   foreach(proto IN LISTS protos)
     # rpcrt's google/api lies below other folders of the import path, so protoc needs the name.
     _rpcrt_stem(stem "${proto}" "${rpcrt_GOOGLEAPIS_DIR};${folders};${protoc_include}")
     string(REPLACE "${rpcrt_GOOGLEAPIS_DIR}/" "" input "${proto}")
     _rpcrt_outputs(outputs "${out}/${stem}" "${arg_OPTIONS}")
-    _rpcrt_add_rule("${out}" "${stem}" "${outputs}" "${command};${input}" "${proto};${built}")
+    _rpcrt_add_rule("${out}" "${stem}" "${outputs}" "${command};${input}" "${proto};${built}" "${check}")
     list(APPEND sources ${outputs})
     set_property(GLOBAL PROPERTY "_rpcrt_code_of_${arg_TARGET}_${stem}" ${outputs})
   endforeach()
