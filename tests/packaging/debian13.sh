@@ -58,6 +58,8 @@ typed 'sh tests/pages/readme.sh /usr/local README.md'
 typed "sh .ci/install build unit c++ ${WIDE:+deb}"
 typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
 typed 'sh tests/packaging/verdicts.sh /usr/local'
+# Debian 13 has GNU make 4.4.
+typed 'sh tests/styles/builds.sh /usr/local make-twice'
 if [ -n "${WIDE-}" ]; then
     typed 'make demo'
     typed 'make deb'
