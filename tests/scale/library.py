@@ -226,7 +226,8 @@ def check(project: Project, files: int) -> None:
     large_plan, large_idle = project.release(1, files)
     small_plan, small_idle = project.release(2, files // 4)
     # Four times the files would take 16 times as much if a cost were quadratic.
-    expect(f'a plan of {large_plan} bytes is linear, after {small_plan}', large_plan < 4.5 * small_plan, True)
+    growth = (files - 3) / (files // 4 - 3)
+    expect(f'plans of {small_plan} and {large_plan} bytes are linear', large_plan < 1.15 * growth * small_plan, True)
     if files >= 1000:
         expect('an idle build is linear', large_idle < 10 * small_idle, True)
     if not project.configure:
