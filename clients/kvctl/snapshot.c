@@ -117,9 +117,18 @@ file_open(struct file *file)
     if (file->fd < 0) {
         return file_failed(file);
     }
-    file->is_output =
-        fstat(file->fd, &info) == 0 && fstat(STDOUT_FILENO, &output) == 0 &&
-        info.st_dev == output.st_dev && info.st_ino == output.st_ino;
+    if (fstat(file->fd, &info) != 0) {
+        info = (struct stat){0};
+    }
+    file->is_output = fstat(STDOUT_FILENO, &output) == 0 &&
+                      info.st_dev == output.st_dev &&
+                      info.st_ino == output.st_ino;
+    if (S_ISREG(info.st_mode) && info.st_size > 0) {
+        (void)cli_fail(file->cli,
+                       "%s: warning: the file isn't empty, so it may not be a "
+                       "valid snapshot afterwards; use > instead of >>",
+                       file->path);
+    }
     (void)crypto_hash_sha256_init(&file->hash);
     return true;
 }

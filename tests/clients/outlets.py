@@ -70,6 +70,13 @@ class Snapshot(Case):
                     self.check_snapshot(file.readall())
                     self.assertEqual(os.fstat(file.fileno()).st_mode & 0o777, 0o600)
 
+    def test_warns_only_if_the_file_has_other_bytes(self):
+        for is_warned in False, True:
+            with open("appended", "ab") as file:
+                result = run("kvctl", "snapshot", "stdout", stdout=file)
+            self.check(result)
+            self.assertEqual(b"warning: the file isn't empty" in result.stderr, is_warned)
+
     def test_reaches_another_descriptor_with_a_summary(self):
         with tempfile.TemporaryFile(dir=".") as file:
             result = run("kvctl", "snapshot", f"/proc/self/fd/{file.fileno()}", pass_fds=[file.fileno()])
