@@ -46,10 +46,15 @@ done
 
 # Other languages look up the documented names, also of the functions that are inline in C.
 exported=$(nm -Dj --defined-only "$lib/librpcrt.so" "$lib/librpcrt-http.so")
+archived=$(nm -g --defined-only "$lib/librpcrt.a" "$lib/librpcrt-http.a")
 documented=$(sed -n 's/.*An alias of \(rpcrt_[a-z_]*\)().*/\1/p' rpcrt/include/rpcrt/*.h)
 for name in ${documented:?}; do
     if ! echo "$exported" | grep -q "^$name@"; then
         echo "no library exports $name"
+        failed=1
+    fi
+    if ! echo "$archived" | grep -q " W $name\$"; then
+        echo "$name isn't weak, so it clashes with a binding's own copy in a static link"
         failed=1
     fi
 done

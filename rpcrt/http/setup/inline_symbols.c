@@ -5,7 +5,7 @@
 #include <rpcrt/server.h> /* first, because librpcrt has its functions */
 
 #undef RPCRT_INLINE
-#define RPCRT_INLINE RPCRT_API
+#define RPCRT_INLINE RPCRT_API __attribute__((weak))
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 #pragma GCC diagnostic ignored "-Wmissing-declarations"
 
