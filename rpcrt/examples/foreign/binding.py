@@ -15,7 +15,7 @@
 Messages follow protobuf's JSON mapping, so 64-bit numbers arrive as strings, and bytes are base64.
 An Any may hold the types of the service's .proto and its imports.
 Threads may share a client, but not a call. Close a client only when no thread uses it.
-See rpcrt/docs/foreign.md.
+This needs rpcrt 0.3.18 or later. See rpcrt/docs/foreign.md.
 """
 
 from __future__ import annotations
