@@ -24,10 +24,13 @@ def check_symbols(prefix: Path) -> None:
     """bindgen must link each function's latest symbol, however it reads the headers."""
     exported = set(re.findall(r'^rpcrt_\w+', run(f'nm -Dj --defined-only {prefix}/lib/librpcrt*.so'), re.M))
     headers = ''.join(path.read_text() for path in prefix.glob('include/rpcrt/*.h'))
-    wanted = {name: max(re.findall(rf'\b{name}(?:_v\d+)?\b', ' '.join(exported)), key=lambda each: (len(each), each))
-              for name in re.findall(r'^#define (rpcrt_\w+) \1_inline$', headers, re.M)}
-    wanted |= {name: name for name in re.findall(r'An alias of (rpcrt_\w+)\(\)', headers)}
-    for own, clangs in ('', ''), ('--generate-inline-functions', ''), ('', '-x c++'):
+    wrapped = {name: max(re.findall(rf'\b{name}(?:_v\d+)?\b', ' '.join(exported)), key=lambda each: (len(each), each))
+               for name in re.findall(r'^#define (rpcrt_\w+) \1_inline$', headers, re.M)}
+    # Inline functions are declared for bindgen only in C, and only if they take no callback.
+    inline = {name: name for name in re.findall(r'An alias of (rpcrt_\w+)\(\)', headers)
+              if not re.search(rf'^{name}\([^)]*_fn \*', headers, re.M)}
+    for own, clangs, wanted in (('', '', wrapped | inline), ('--generate-inline-functions', '', wrapped | inline),
+                                ('', '-x c++', wrapped)):
         found = re.findall(r'(?:link_name = "\\u\{1\}(\w+)"\]\s*)?pub fn (rpcrt_\w+)', run(BINDGEN.format(own, clangs)))
         linked = {name: label or name for label, name in found}
         expect(f'the wrong symbols of bindgen {own} {clangs}',

@@ -38,6 +38,20 @@ stub="$listen { return RPCRT_DATA_LOSS; }"
 { headers && echo "$listen;" && undefine && echo "$listen; size_t rpcrt_call_writable(struct rpcrt_call *);" &&
     addresses; } >declared_after.c
 { headers && undefine && echo "$stub"; } >stub.c
+# An overload would reject these uses, and clang reserves names with __ in C++.
+{ headers && cat; } >strict.c <<'C'
+#ifdef __cplusplus
+template <class Result, class... Parameters> void bind(Result (*)(Parameters...));
+void use(void) { bind(rpcrt_call_writable); bind(rpcrt_server_listen); }
+#else
+void use(void *callback)
+{
+    rpcrt_ctx_on_writable(0, callback, 0);
+    rpcrt_http_call(0, 0, 0, callback, 0);
+    (void)!rpcrt_server_set_prefetch(0, "", callback, 0);
+}
+#endif
+C
 cat >wrap.c <<'C'
 #include <rpcrt/server.h>
 
@@ -78,6 +92,12 @@ for compiler in gcc clang 'g++ -x c++' 'clang++ -x c++'; do
         # shellcheck disable=SC2086 # several words
         $compiler $level -I"$top/rpcrt/include" -o wrap wrap.c -Wl,--wrap=rpcrt_server_listen_sized
         ./wrap || { echo "objects: $compiler $level: --wrap misses a call" && failed=1; }
+    done
+    case $compiler in clang*) reserved=-Wreserved-identifier ;; *) reserved= ;; esac
+    for include in include "$top/rpcrt/include"; do
+        # shellcheck disable=SC2086 # several words
+        $compiler -Wall -Wextra $reserved -Werror -I"$include" -fsyntax-only strict.c ||
+            { echo "objects: $compiler rejects strict.c with $include" && failed=1; }
     done
     echo "objects: $compiler is done"
 done
