@@ -1,8 +1,8 @@
 /*
  * Converts .proto comments to C doc comments. The text is untrusted: no input
  * can make a comment end early, open a nested comment, form a trigraph, or
- * disguise code with bidirectional overrides. Nor can it make clang's
- * -Wdocumentation warn.
+ * disguise code with bidirectional overrides. Once its markup is escaped, it
+ * can't make clang's -Wdocumentation warn either.
  */
 #include "text.h"
 
@@ -354,14 +354,17 @@ add_body(struct text *text, size_t begin, size_t indent, const char *comment)
     }
 }
 
+enum style { STYLE_PLAIN, STYLE_ESCAPED_DOC, STYLE_MARKUP_DOC };
+
 /* Append a C comment that has `comment` and `more` as separate paragraphs.
  * Appends nothing if both are empty. */
 static void
-add_comment(struct text *text, bool is_doc, size_t indent, const char *comment,
-            const char *more)
+add_comment(struct text *text, enum style style, size_t indent,
+            const char *comment, const char *more)
 {
     const char *parts[] = {comment, more};
     size_t start = text->size, body, size;
+    bool is_doc = style != STYLE_PLAIN;
 
     text_format(text, "%*s%s\n", (int)indent, "", is_doc ? "/**" : "/*");
     body = text->size;
@@ -369,7 +372,8 @@ add_comment(struct text *text, bool is_doc, size_t indent, const char *comment,
         const char *clean = comment_clean(text->pool, parts[i]);
 
         add_body(text, body, indent,
-                 is_doc ? escape_markup(text->pool, clean) : clean);
+                 style == STYLE_ESCAPED_DOC ? escape_markup(text->pool, clean)
+                                            : clean);
     }
     size = text->size - body;
     if (size == 0) {
@@ -391,11 +395,28 @@ void
 text_comment(struct text *text, size_t indent, const char *comment,
              const char *note)
 {
-    add_comment(text, true, indent, comment, note == NULL ? "" : note);
+    add_comment(text, STYLE_ESCAPED_DOC, indent, comment,
+                note == NULL ? "" : note);
+}
+
+void
+text_markup_comment(struct text *text, size_t indent, const char *comment,
+                    const char *note)
+{
+    add_comment(text, STYLE_MARKUP_DOC, indent, comment,
+                note == NULL ? "" : note);
+}
+
+bool
+text_has_markup(struct pool *pool, const char *comment)
+{
+    const char *clean = comment_clean(pool, comment);
+
+    return strcmp(escape_markup(pool, clean), clean) != 0;
 }
 
 void
 text_section(struct text *text, const char *heading, const char *comment)
 {
-    add_comment(text, false, 0, heading == NULL ? "" : heading, comment);
+    add_comment(text, STYLE_PLAIN, 0, heading == NULL ? "" : heading, comment);
 }

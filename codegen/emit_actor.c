@@ -49,7 +49,7 @@ sender_functions(struct text *text, bool is_declared,
         if (is_declared) {
             emit_abi_symbol(text, service->file, method->function,
                             pool_format(text->pool, "_%s", sender->verb));
-            text_comment(text, 0, i == 0 ? comment : "", NULL);
+            text_markup_comment(text, 0, i == 0 ? comment : "", NULL);
         }
         text_emit(text, vars,
                   pool_format(
@@ -88,7 +88,7 @@ method_member(struct text *text, const struct service *service,
               const struct method *method)
 {
     const struct text_var vars[] = {
-        {"comment", emit_handler_comment(text->pool, method)},
+        {"comment", emit_handler_comment(text->pool, method, true)},
         {"state", service->actor->state->c_type},
         {"in", method->request->c_type},
         {"out", method->reply->c_type},
@@ -153,13 +153,13 @@ actor_declarations(struct text *text, const struct service *service)
 
     emit_abi_symbol(text, service->file, service->prefix, "_host");
     text_add(text, "\n");
-    text_comment(text, 0,
-                 service->comment[0] == '\0' ? service->element.name
-                                             : service->comment,
-                 "Each function runs as one turn. If a method's function is "
-                 "NULL, its calls "
-                 "fail with UNIMPLEMENTED. If an on_x() is NULL, its answers "
-                 "are dropped.");
+    text_markup_comment(
+        text, 0,
+        service->comment[0] == '\0' ? service->element.name : service->comment,
+        "Each function runs as one turn. If a method's function is "
+        "NULL, its calls "
+        "fail with UNIMPLEMENTED. If an on_x() is NULL, its answers "
+        "are dropped.");
     text_emit(text, vars, "struct $prefix$_actor {\n");
     for (i = 0; i < service->n_methods; i++) {
         method_member(text, service, &service->methods[i]);
@@ -258,6 +258,7 @@ emit_actor_header(struct text *text, const struct file *file)
                                               : " * It has nothing to send.\n");
     emit_file_comment(text, file);
     emit_header_begin(text, file, "actor", includes(text->pool, file));
+    emit_markup_begin(text, file);
     for (i = 0; i < file->n_services; i++) {
         const struct service *service = &file->services[i];
 
@@ -268,6 +269,7 @@ emit_actor_header(struct text *text, const struct file *file)
             method_declarations(text, service, &service->methods[j]);
         }
     }
+    emit_markup_end(text, file);
     emit_header_end(text);
 }
 

@@ -45,6 +45,14 @@ void text_emit(struct text *text, const struct text_var *vars,
 void text_comment(struct text *text, size_t indent, const char *comment,
                   const char *note);
 
+/* Like text_comment(), but keep all commands and tags, so that Doxygen interprets them.
+ * clang may warn of them: see emit_markup_begin(). */
+void text_markup_comment(struct text *text, size_t indent, const char *comment,
+                         const char *note);
+
+/* Return true if text_comment() would escape anything in `comment`. */
+bool text_has_markup(struct pool *pool, const char *comment);
+
 /* Append a plain comment with `heading`, which may be NULL, followed by a
  * `comment` from the .proto. Appends nothing if both are empty. */
 void text_section(struct text *text, const char *heading, const char *comment);

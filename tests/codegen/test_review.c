@@ -152,6 +152,27 @@ Test(review, no_comment_makes_a_compiler_warn)
     }
 }
 
+/* Each line must reach Doxygen as written: on the client's stub, and on the actor's. */
+Test(review, a_methods_markup_stays_on_its_stubs)
+{
+    static const char proto[] = "syntax = 'proto3'; message M {} service S {\n"
+                                "// Gets <b>it</b>.\n"
+                                "// @param request which\n"
+                                "// @return a code\n"
+                                "// @code\n"
+                                "// puts(\"a@b\\n\");\n"
+                                "// @endcode\n"
+                                "rpc Get(M) returns (M); }\n";
+
+    write_file("m.proto", proto, strlen(proto));
+    protoc(out, "m.proto");
+    expect_silence();
+    run("cd '%s' && sed -n 's|^//| *|p' m.proto >lines && "
+        "cat m.client.h m.actor.h | grep -cxFf lines",
+        out);
+    cr_expect_str_eq(result.text, "12\n");
+}
+
 /* A library's soname is a checksum of what layout.awk prints. */
 Test(review, no_comment_changes_a_soname)
 {

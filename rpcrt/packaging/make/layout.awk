@@ -23,6 +23,9 @@ FNR == 1 {
 /^#ifndef RPCRT_(NO_DEPRECATED_ACCESSORS$|NO_IMPORTED_HELPERS$|_CLEARED )/, /^#endif$/ {
     next
 }
+/^#ifdef __clang__ .*markup/, /^#endif$/ {
+    next
+}
 /^    RPCRT__CLEARED\(/ {
     next
 }
