@@ -35,7 +35,8 @@ struct file {
     crypto_hash_sha256_state hash; /* the checksum of the bytes written so
                                       far */
     struct kvctl_snapshot info;
-    bool is_output; /* it is standard output, which a summary would corrupt */
+    bool is_output;   /* it is standard output, which a summary would corrupt */
+    bool is_appended; /* the file had other bytes, so it is no backup */
     bool complete;
     bool replaces; /* the snapshot replaces an existing file */
     uint64_t deleted;
@@ -123,12 +124,8 @@ file_open(struct file *file)
     file->is_output = fstat(STDOUT_FILENO, &output) == 0 &&
                       info.st_dev == output.st_dev &&
                       info.st_ino == output.st_ino;
-    if (S_ISREG(info.st_mode) && info.st_size > 0) {
-        (void)cli_fail(file->cli,
-                       "%s: warning: the file isn't empty, so it may not be a "
-                       "valid snapshot afterwards; use > instead of >>",
-                       file->path);
-    }
+    file->is_appended = S_ISREG(info.st_mode) && info.st_size > 0 &&
+                        (fcntl(file->fd, F_GETFL) & O_APPEND) != 0;
     (void)crypto_hash_sha256_init(&file->hash);
     return true;
 }
@@ -369,6 +366,12 @@ make(struct cli *cli, const char *path)
     exit_code = snapshot_write(cli, &file);
     if (!file_close(&file, exit_code == 0)) {
         return exit_code == 0 ? CLI_EXIT_FAILED : exit_code;
+    }
+    if (file.is_appended) {
+        return cli_fail(cli,
+                        "%s: the snapshot was appended to a file that wasn't "
+                        "empty, which can't be restored; use > instead of >>",
+                        path);
     }
     /* An outdated snapshot prunes nothing, because earlier files may hold newer
      * data. */

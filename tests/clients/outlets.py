@@ -70,12 +70,11 @@ class Snapshot(Case):
                     self.check_snapshot(file.readall())
                     self.assertEqual(os.fstat(file.fileno()).st_mode & 0o777, 0o600)
 
-    def test_warns_only_if_the_file_has_other_bytes(self):
-        for is_warned in False, True:
+    def test_fails_if_it_is_appended_to_other_bytes(self):
+        for code, message in (0, b""), (1, b"use > instead of >>"):
             with open("appended", "ab") as file:
                 result = run("kvctl", "snapshot", "stdout", stdout=file)
-            self.check(result)
-            self.assertEqual(b"warning: the file isn't empty" in result.stderr, is_warned)
+            self.check(result, code, message)
 
     def test_reaches_another_descriptor_with_a_summary(self):
         with tempfile.TemporaryFile(dir=".") as file:
