@@ -55,7 +55,8 @@ class Load:
 
 
 # Loads that a draw rarely hits: requests that take their replies' room, a batch after a smaller one, broadcasts
-# far beyond the loan or without one, and a slow line that could pass for a jammed proxy.
+# far beyond the loan or without one, a slow line that could pass for a jammed proxy, and feeds that get room while
+# others wait for their readers.
 KNOWN = [
     Load('download', 'tcp', 4 * MIB, 32, request=256 * KIB, reply=768 * KIB, calls=16, work_ms=300),
     Load('later', 'tcp', 4 * MIB, 32, reply=128 * KIB, warm_calls=28, calls=100, work_ms=100, speed=10 * MIB),
@@ -63,6 +64,7 @@ KNOWN = [
     Load('broadcast', 'tcp', 4 * MIB, 4, reply=MIB, calls=60),
     Load('broadcast', 'tcp', 4 * MIB, EVENT_LOOP, reply=MIB, calls=30, speed=40 * MIB, loans=False),
     Load('block', 'grpc', MIB, 32, request=200 * KIB, calls=8, speed=200 * KIB),
+    Load('feed', 'grpc', 2 * MIB, EVENT_LOOP, reply=300000, calls=6, pieces=32, read_ms=20, loans=False),
 ]
 
 

@@ -135,6 +135,26 @@ check_no_claim(struct rpcrt_ctx *ctx)
     pthread_mutex_unlock(&ctx->session->lock);
 }
 
+/* A large reply that is promised room must hold it, or the streams that wait for their
+ * readers could be granted that room too. Only an event loop adds no claim meanwhile. */
+static void
+check_claim(struct rpcrt_ctx *ctx)
+{
+    const struct rpcrt__room *room = &ctx->session->room;
+
+    pthread_mutex_lock(&ctx->session->lock);
+    if (ctx->server->uses_event_loop && room->n_claims > 0 &&
+        ctx->stream->last_size > RPCRT__UNASKED_MAX) {
+        RPCRT__EACH(struct rpcrt__claim, other, node,
+                    &room->lines->others[KEEPS_OUT])
+        {
+            MUST(other->way != RPCRT__OUT ||
+                 rpcrt__claim_find(room, ctx->by_id.id, RPCRT__OUT) != NULL);
+        }
+    }
+    pthread_mutex_unlock(&ctx->session->lock);
+}
+
 /* As in the manual, the loop may ask for room and then have nothing to send. */
 static void
 on_feed(struct rpcrt_ctx *ctx, void *arg)
@@ -151,6 +171,7 @@ on_feed(struct rpcrt_ctx *ctx, void *arg)
         if (progress->is_idle) {
             rpcrt_ctx_wake(ctx);
         } else {
+            check_claim(ctx);
             code = send_piece(ctx);
             progress->n_left--;
         }
