@@ -9,6 +9,8 @@
 /* The maximum bytes of entry data in one message. A single entry may exceed
  * it. */
 #define MESSAGE_BYTES_MAX (128u << 10)
+/* The bytes of entry data from which a message is followed by a heartbeat. */
+#define MESSAGE_BYTES_LARGE (MESSAGE_BYTES_MAX / 4)
 
 /* -- actions --------------------------------------------------------------- */
 
@@ -101,10 +103,11 @@ kvs_node_send_number(struct kvs_node *node, Kv__V1__ClusterMessage__Type type,
 }
 
 /* Add entries from the log to `message`, up to MESSAGE_BYTES_MAX, and advance
- * `left` past them. Returns false if an entry can't be read. */
+ * `left` past them. `ret_bytes` gets their size. Returns false if an entry can't
+ * be read. */
 static bool
 entries_add(struct kvs_node *node, struct kvs_raft_message *message,
-            struct kvs_core_message *left)
+            struct kvs_core_message *left, size_t *ret_bytes)
 {
     size_t bytes = 0;
 
@@ -125,7 +128,28 @@ entries_add(struct kvs_node *node, struct kvs_raft_message *message,
         left->n_entries--;
         kvs_log_entry_free(entry);
     }
+    *ret_bytes = bytes;
     return true;
+}
+
+/* Send an APPEND without entries, at the position of `left`. A member confirms
+ * entries only once they are on its disk, but answers a heartbeat at once. On a
+ * slow link, the core's own heartbeats queue behind all commands in flight, so
+ * without this one a short wait for the disks would make the leader step down. */
+static void
+heartbeat_insert(struct kvs_node *node, const struct kvs_core_message *left)
+{
+    struct kvs_raft_message *message = kvs_node_message(
+        node, left->type, left->peer, 0, (struct kvs_slice){NULL, 0});
+
+    if (message != NULL) {
+        struct kvs_core_message empty = *left;
+
+        empty.entries = message->core.entries;
+        empty.n_entries = 0;
+        message->core = empty;
+        kvs_node_send(node, message);
+    }
 }
 
 /* Send a message from the core, split into several if its entries are large. If
@@ -143,6 +167,7 @@ message_send(struct kvs_node *node, const struct kvs_core_message *core)
         struct kvs_raft_message *message =
             kvs_node_message(node, core->type, core->peer, left.n_entries,
                              (struct kvs_slice){NULL, 0});
+        size_t bytes;
 
         if (message == NULL) {
             return;
@@ -150,11 +175,14 @@ message_send(struct kvs_node *node, const struct kvs_core_message *core)
         left.entries = message->core.entries;
         message->core = left;
         message->core.n_entries = 0;
-        if (!entries_add(node, message, &left)) {
+        if (!entries_add(node, message, &left, &bytes)) {
             kvs_raft_message_free(message);
             return;
         }
         kvs_node_send(node, message);
+        if (bytes >= MESSAGE_BYTES_LARGE) {
+            heartbeat_insert(node, &left);
+        }
     } while (left.n_entries > 0);
 }
 

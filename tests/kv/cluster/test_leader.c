@@ -3,11 +3,13 @@
  */
 #include "kv/cluster/members.h"
 #include "common/ids.h"
+#include "support/preload/trouble.h"
 #include "support/reader.h"
 #include "support/stores.h"
 #include "support/writers.h"
 
 #include <criterion/criterion.h>
+#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -89,12 +91,28 @@ Test(leader, is_replaced_before_clients_notice_more_than_a_delay,
 
 /* -- a slow line ----------------------------------------------------------- */
 
-#define CALLS 1000u
+#define CALLS 600u
 #define ROUNDS 3u
+/* Longer than an election timeout. */
+#define STALL_MS 900
 
-/* Have many clients put a kilobyte each, at once. */
 static void
-round_put(struct rpcrt_channel *channel)
+followers_stall(const struct group *group, unsigned leader, bool begins)
+{
+    unsigned i;
+
+    for (i = 0; i < group->n_members; i++) {
+        if (i != leader) {
+            faults_trouble(group, i, TROUBLE_STILL_LOG, begins);
+        }
+    }
+}
+
+/* Have many clients put a kilobyte each, at once. The followers' logs stall at
+ * first, so the first commands get no reply, and then are applied together. */
+static void
+round_put(const struct group *group, unsigned leader,
+          struct rpcrt_channel *channel)
 {
     static struct rpcrt_call *calls[CALLS];
     static uint8_t value[1000];
@@ -103,10 +121,13 @@ round_put(struct rpcrt_channel *channel)
 
     request.key = (ProtobufCBinaryData){1, value};
     request.value = (ProtobufCBinaryData){sizeof(value), value};
+    followers_stall(group, leader, true);
     for (i = 0; i < CALLS; i++) {
         cr_assert_eq(rpcrt_call_new(channel, 60000, &calls[i]), RPCRT_OK);
         kv_put_start(calls[i], &request, NULL, NULL);
     }
+    (void)poll(NULL, 0, STALL_MS);
+    followers_stall(group, leader, false);
     for (i = 0; i < CALLS; i++) {
         const Kv__V1__PutReply *reply;
 
@@ -117,7 +138,8 @@ round_put(struct rpcrt_channel *channel)
 }
 
 /* A line that is full of changes still tells who leads. */
-Test(leader, stays_while_much_is_written_over_slow_lines, .timeout = 120)
+Test(leader, stays_while_much_is_written_over_slow_lines,
+     .init = faults_prepare, .timeout = 120)
 {
     struct member_state before;
     struct member_state after;
@@ -129,12 +151,12 @@ Test(leader, stays_while_much_is_written_over_slow_lines, .timeout = 120)
     cr_assert(member_state(&group, leader, &before));
     for (i = 0; i < 3; i++) {
         if (i != leader) {
-            group_link(&group, leader, i, "bytes-per-s=500000", NULL);
+            group_link(&group, leader, i, "bytes-per-s=300000", NULL);
         }
     }
     READER(reader, &group, leader);
     for (i = 0; i < ROUNDS; i++) {
-        round_put(reader.channel);
+        round_put(&group, leader, reader.channel);
     }
     cr_assert(member_state(&group, leader, &after));
     cr_expect(after.leads);
