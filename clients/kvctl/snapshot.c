@@ -35,8 +35,8 @@ struct file {
     crypto_hash_sha256_state hash; /* the checksum of the bytes written so
                                       far */
     struct kvctl_snapshot info;
-    bool is_output;   /* it is standard output, which a summary would corrupt */
-    bool is_appended; /* the file had other bytes, so it is no backup */
+    bool is_output; /* it is standard output, which a summary would corrupt */
+    bool has_begun;
     bool complete;
     bool replaces; /* the snapshot replaces an existing file */
     uint64_t deleted;
@@ -118,16 +118,24 @@ file_open(struct file *file)
     if (file->fd < 0) {
         return file_failed(file);
     }
-    if (fstat(file->fd, &info) != 0) {
-        info = (struct stat){0};
-    }
-    file->is_output = fstat(STDOUT_FILENO, &output) == 0 &&
-                      info.st_dev == output.st_dev &&
-                      info.st_ino == output.st_ino;
-    file->is_appended = S_ISREG(info.st_mode) && info.st_size > 0 &&
-                        (fcntl(file->fd, F_GETFL) & O_APPEND) != 0;
+    file->is_output =
+        fstat(file->fd, &info) == 0 && fstat(STDOUT_FILENO, &output) == 0 &&
+        info.st_dev == output.st_dev && info.st_ino == output.st_ino;
     (void)crypto_hash_sha256_init(&file->hash);
     return true;
+}
+
+/* Empty a regular file behind an outlet, because other bytes would damage the
+ * snapshot. They may be an earlier backup, as with >> or systemd's "file:", or
+ * our own warnings, as with 2>&1. Returns false with errno set. */
+static bool
+file_clear(int fd)
+{
+    struct stat info;
+
+    return fstat(fd, &info) != 0 || !S_ISREG(info.st_mode) ||
+           ((info.st_size == 0 || ftruncate(fd, 0) == 0) &&
+            lseek(fd, 0, SEEK_SET) == 0);
 }
 
 /* Write a message, preceded by its size as a varint. Returns false after
@@ -157,11 +165,17 @@ message_write(struct file *file, const ProtobufCMessage *message)
     return ok;
 }
 
+/* Call this only when the first part is accepted, so that a refusal leaves an
+ * earlier backup alone. */
 static bool
 begin_write(struct file *file)
 {
     Kv__V1__SnapshotBegin begin = KV__V1__SNAPSHOT_BEGIN__INIT;
 
+    if (!file_clear(file->fd)) {
+        return file_failed(file);
+    }
+    file->has_begun = true;
     begin.what = KVCTL_SNAPSHOT_WHAT;
     begin.format = KVCTL_SNAPSHOT_FORMAT;
     begin.taken_s = (uint64_t)time(NULL);
@@ -274,7 +288,9 @@ parts_write(struct file *file, struct rpcrt_call *call)
             ok = false;
             break;
         }
-        ok = staleness_check(file, part) && message_write(file, &part->base);
+        ok = staleness_check(file, part) &&
+             (file->has_begun || begin_write(file)) &&
+             message_write(file, &part->base);
         kvctl_snapshot_count(&file->info, part);
         file->info.revision = part->header->revision;
         (void)snprintf(file->info.store_id, sizeof(file->info.store_id), "%s",
@@ -296,7 +312,7 @@ snapshot_write(const struct cli *cli, struct file *file)
     /* A large store can take arbitrarily long, so the call has no timeout. */
     rpcrt_call_set_timeout(cli->call, 0);
     kv_maintenance_snapshot_open(cli->call, &request);
-    if (!begin_write(file) || !parts_write(file, cli->call)) {
+    if (!parts_write(file, cli->call)) {
         return CLI_EXIT_FAILED;
     }
     if (kv_maintenance_snapshot_finish(cli->call) != RPCRT_OK) {
@@ -366,12 +382,6 @@ make(struct cli *cli, const char *path)
     exit_code = snapshot_write(cli, &file);
     if (!file_close(&file, exit_code == 0)) {
         return exit_code == 0 ? CLI_EXIT_FAILED : exit_code;
-    }
-    if (file.is_appended) {
-        return cli_fail(cli,
-                        "%s: the snapshot was appended to a file that wasn't "
-                        "empty, which can't be restored; use > instead of >>",
-                        path);
     }
     /* An outdated snapshot prunes nothing, because earlier files may hold newer
      * data. */

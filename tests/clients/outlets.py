@@ -5,6 +5,7 @@
 Private links stand in for /dev/stdout and /dev/stdin, because a fault could make root replace the machine's.
 """
 import os
+import pathlib
 import pty
 import select
 import socket
@@ -21,9 +22,9 @@ def run(*words, **options):
     return subprocess.run([f"{BIN}/{words[0]}", *words[1:]], stderr=subprocess.PIPE, timeout=300, check=False, **options)
 
 
-def start(program, *flags):
-    """Start a daemon on a socket of its name, and wait until it prints its address."""
-    daemon = subprocess.Popen([f"{BIN}/{program}", "--listen", f"ipc://{program}", *flags], stdout=subprocess.PIPE)
+def start(program, *flags, socket_name=None):
+    """Start a daemon, by default on a socket of its name, and wait until it prints its address."""
+    daemon = subprocess.Popen([f"{BIN}/{program}", "--listen", f"ipc://{socket_name or program}", *flags], stdout=subprocess.PIPE)
     unittest.addModuleCleanup(daemon.communicate)
     unittest.addModuleCleanup(daemon.terminate)
     assert b"ipc://" in daemon.stdout.readline(), f"{program} didn't start"
@@ -64,17 +65,31 @@ class Snapshot(Case):
             for name in "stdout", "link":
                 with make(dir=".", buffering=0) as file:
                     os.fchmod(file.fileno(), 0o644)
-                    file.write(b"before")
+                    file.write(b"a script's greeting, or a warning with 2>&1")
                     self.check(run("kvctl", "snapshot", name, stdout=file))
-                    file.seek(len(b"before"))
+                    file.seek(0)
                     self.check_snapshot(file.readall())
                     self.assertEqual(os.fstat(file.fileno()).st_mode & 0o777, 0o600)
 
-    def test_fails_if_it_is_appended_to_other_bytes(self):
-        for code, message in (0, b""), (1, b"use > instead of >>"):
-            with open("appended", "ab") as file:
-                result = run("kvctl", "snapshot", "stdout", stdout=file)
-            self.check(result, code, message)
+    def test_replaces_a_longer_backup_in_a_file_that_was_not_emptied(self):
+        for mode in "ab", "r+b":  # the shell's >>, and systemd's StandardOutput=file:
+            pathlib.Path("nightly").write_bytes(b"y" * 600_000)
+            with open("nightly", mode) as file:
+                self.check(run("kvctl", "snapshot", "stdout", stdout=file))
+            self.check(run("kvctl", "snapshot", "status", "nightly"))
+
+    def test_a_refusal_keeps_the_earlier_backup(self):
+        token, line = run("kvctl", "token", "new", "app").stdout.splitlines()  # not an operator's
+        for name, text in ("token", token), ("tokens", line):
+            pathlib.Path(name).touch(0o600)
+            pathlib.Path(name).write_bytes(text)
+        start("kvd", "--engine", "memory", "--tokens", "tokens", socket_name="guarded")
+        for mode in "ab", "r+b":
+            pathlib.Path("nightly").write_bytes(b"earlier")
+            with open("nightly", mode) as file:
+                result = run("kvctl", "--address", "ipc://guarded", "--token-file", "token", "snapshot", "stdout", stdout=file)
+            self.assertIn(b"needs an operator's token", result.stderr)
+            self.assertEqual(pathlib.Path("nightly").read_bytes(), b"earlier")
 
     def test_reaches_another_descriptor_with_a_summary(self):
         with tempfile.TemporaryFile(dir=".") as file:
