@@ -1,6 +1,6 @@
 /*
- * The descriptions of large schemas: they grow with the schema, and lose
- * nothing towards their end.
+ * The descriptions of large schemas: they grow with the schema, and tools of
+ * an ordinary size lose nothing towards their end.
  */
 #include "wire/schema/schema_parts.h"
 
@@ -70,18 +70,24 @@ add_oneof_message(struct proto *file, unsigned n)
     add_part(file, FILE_MESSAGE, &message);
 }
 
-/* Add `message Top { Part part = 1; }`, and a service S with `n` tools that
- * take it. */
+/* Add `message Top { Part p0 = 1; ... }` with `n_parts` fields, and a service S
+ * with `n` tools that take it. */
 static void
-add_tools(struct proto *file, unsigned n)
+add_tools(struct proto *file, unsigned n, unsigned n_parts)
 {
-    struct proto top = {.size = 0}, field = {.size = 0}, service = {.size = 0};
+    struct proto top = {.size = 0}, service = {.size = 0};
 
-    add_text(&field, ITEM_NAME, "part");
-    add_number(&field, FIELD_TYPE, TYPE_MESSAGE);
-    add_text(&field, FIELD_TYPE_NAME, ".Part");
     add_text(&top, ITEM_NAME, "Top");
-    add_part(&top, MESSAGE_FIELD, &field);
+    for (unsigned i = 0; i < n_parts; i++) {
+        struct proto field = {.size = 0};
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "p%u", i);
+        add_text(&field, ITEM_NAME, name);
+        add_number(&field, FIELD_TYPE, TYPE_MESSAGE);
+        add_text(&field, FIELD_TYPE_NAME, ".Part");
+        add_part(&top, MESSAGE_FIELD, &field);
+    }
     add_part(file, FILE_MESSAGE, &top);
     add_text(&service, ITEM_NAME, "S");
     for (unsigned i = 0; i < n; i++) {
@@ -140,20 +146,41 @@ Test(schema, lists_the_fields_of_a_small_oneof_and_names_a_wide_one)
     cr_expect_eq(count_in_openapi(17, "in the group `kind`."), 17);
 }
 
-Test(schema, describes_the_last_tool_like_the_first)
+/* Return how many Parts of 100 fields a list of `n` tools describes in full. */
+static unsigned
+count_in_tools(unsigned n, unsigned n_parts, size_t *ret_size)
 {
     struct proto file = {.size = 0};
     struct rpcrt__schema_tools tools;
     struct rpcrt__schema schema;
+    unsigned found;
 
     add_oneof_message(&file, 100);
-    add_tools(&file, 100);
+    add_tools(&file, n, n_parts);
     rpcrt__schema_init(&schema, NULL);
     rpcrt__schema_add_file(&schema, file.bytes, file.size);
     rpcrt__schema_add_service(&schema, "S");
     cr_assert(rpcrt__schema_tools_make(&schema, false, &tools));
-    cr_expect_gt(tools.text.size, 512 << 10);
-    cr_expect_eq(count(&tools.text, "\"f100\""), 100);
+    *ret_size = tools.text.size;
+    found = count(&tools.text, "\"f100\"");
     rpcrt__schema_tools_free(&tools);
     rpcrt__schema_fini(&schema);
+    return found;
+}
+
+Test(schema, describes_the_last_tool_like_the_first)
+{
+    size_t size;
+
+    cr_expect_eq(count_in_tools(100, 1, &size), 100);
+    cr_expect_gt(size, 512 << 10);
+}
+
+Test(schema, shortens_huge_tools_only_in_a_long_list)
+{
+    size_t size;
+
+    cr_expect_eq(count_in_tools(1, 20, &size), 20);
+    cr_expect_geq(count_in_tools(30, 20, &size), 20 + 29);
+    cr_expect_lt(size, 1 << 20);
 }
