@@ -32,6 +32,14 @@ marks_of_samples() {
     has again-marks/marks.csv '^green,5,5,10,'
 }
 
+# A teacher who runs our solutions leaves files beside them. They must not stop the search for copies.
+mkdir used
+cp -R "$top/tests/course" used
+ln -s "$top/tests/contract" "$top/tests/examples" "$top/tests/lessons" used
+python3 -m py_compile used/course/solutions/web.py
+touch used/course/solutions/notes.md used/course/solutions/kv.py.orig used/course/solutions/php/kv.sqlite
+python3 -B used/course/alike.py groups/* >out 2>&1 || fail 'other files beside the solutions are a fault'
+
 if has_sandbox; then
     marks_of_samples
     echo 'course: the sample groups have their marks'
