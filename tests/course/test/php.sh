@@ -6,11 +6,11 @@
 settings_have_no_secrets() {
     java=etc/java-17-openjdk
     needed="etc/R/Renviron $java/security/java.security etc/mono/config etc/php/8.2/cli/conf.d/pdo.ini
-        etc/php/8.2/mods-available/pdo.ini"
+        etc/php/8.2/mods-available/pdo.ini $java/jfr/default.jfc"
     secret="etc/php/8.2/apache2/php.ini etc/php/8.2/fpm/pool.d/www.conf etc/php/secrets.ini etc/shadow
         $java/management/jmxremote.password $java/net.properties $java/security/teacher.p12
         etc/mono/4.5/web.config etc/mono/certstore/key etc/R/Renviron.site etc/R/Rprofile.site
-        etc/perl/Net/libnet.cfg etc/maven/settings.xml var/lib/php/sessions/one"
+        etc/perl/Net/libnet.cfg etc/maven/settings.xml var/lib/php/sessions/one etc/php/7.4/cli/php.ini"
     for file in $needed $secret; do
         mkdir -p "machine/${file%/*}"
         echo secret >"machine/$file"
@@ -18,6 +18,7 @@ settings_have_no_secrets() {
     for file in $needed; do echo needed >"machine/$file"; done
     echo '<configuration><connectionStrings>secret</connectionStrings><system.net><mailSettings>secret</mailSettings>
         <webRequestModules>needed</webRequestModules></system.net></configuration>' >machine/etc/mono/4.5/machine.config
+    chmod 0 machine/etc/php/7.4 # a folder that the teacher has closed
     PYTHONPATH=$top/tests/course python3 -B - <<'END' >out 2>&1 || fail 'the settings make no sandbox'
 import re, subprocess, sandbox
 print(re.sub("<.*?>", " ", sandbox.mono_config("machine" + sandbox.MONO_CONFIG)), flush=True)
@@ -25,7 +26,8 @@ subprocess.run(["bwrap", "--unshare-all", *sandbox.system(), *sandbox.settings("
                 'for file in $(find /etc /var -type f 2>/dev/null); do { echo written >>$file; } 2>/dev/null; cat $file; done'],
                check=True)
 END
-    [ "$(xargs <out)" = 'needed needed needed needed needed needed' ] || fail 'the sandbox has other settings'
+    chmod 700 machine/etc/php/7.4
+    [ "$(xargs <out)" = 'needed needed needed needed needed needed needed' ] || fail 'the sandbox has other settings'
 }
 
 marks_of_php() {
