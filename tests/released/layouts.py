@@ -5,6 +5,8 @@
 Released programs and kept bindings call these symbols, so their sizes never change. And the symbol
 that bindgen links must pass the same sizes as the C wrapper, or a binding's options are dropped.
 The script also grows every struct, to see that it would notice a forgotten symbol.
+
+Compiled tests share one struct and three hooks with the library. Those have no sizes, so they never change.
 """
 
 import re
@@ -49,6 +51,26 @@ HEADERS = ''.join(f'#include <rpcrt/{name}.h>\n' for name in 'rpcrt actor detail
 # The actors' options carry the size of another struct.
 NESTED = ('if (options_size >= RPCRT__SIZE_UP_TO(struct rpcrt_actors_options, tls_size)) '
           'printf(" %zu", options->tls_size);')
+# The initializer notices a new member even in the struct's padding.
+TEST_INTERFACE = """
+#include "core/test_hook.h"
+#include <rpcrt/gen.h>
+#include <rpcrt/test/compare.h>
+#include <stddef.h>
+#define MEMBER(name, type, place) _Static_assert( \\
+    offsetof(struct rpcrt__test_comparison, name) == place * sizeof(void *) && _Generic(how.name, type: 1), #name)
+struct rpcrt__test_comparison how = {"", NULL, "", NULL, "", "", true};
+MEMBER(name, const char *, 0);
+MEMBER(expected, const ProtobufCMessage *, 1);
+MEMBER(json, const char *, 2);
+MEMBER(types, const struct rpcrt_json_hooks *, 3);
+MEMBER(ignored, const char *, 4);
+MEMBER(unordered, const char *, 5);
+MEMBER(only_listed, bool, 6);
+void rpcrt__test_on_clear(const void *, const void *, size_t);
+void rpcrt__test_on_send(const char *, const ProtobufCMessage *, bool);
+void rpcrt__test_on_unimplemented(const char *);
+"""
 
 
 def run(folder: Path, *command: object) -> str:
@@ -120,6 +142,13 @@ def faults(folder: Path) -> tuple[list[str], list[str]]:
     return functions, found
 
 
+def test_interface_errors(folder: Path) -> str:
+    """Return the compiler's errors if compiled tests no longer fit the headers in folder/include."""
+    return subprocess.run(['gcc', '-std=c11', '-Werror=missing-field-initializers', '-fsyntax-only', '-Iinclude',
+                           f'-I{TOP}/rpcrt', '-xc', '-'],
+                          cwd=folder, input=TEST_INTERFACE, text=True, check=False, capture_output=True).stderr
+
+
 def main() -> None:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -127,7 +156,13 @@ def main() -> None:
         functions, found = faults(folder)
         if found or not functions:
             sys.exit('\n'.join(found) or 'no header has wrappers')
+        if errors := test_interface_errors(folder):
+            sys.exit(f'{errors}This change breaks compiled tests. Add a new struct or function instead.')
 
+        header = folder / 'include/rpcrt/test/compare.h'
+        header.write_text(header.read_text().replace('\n};', '\n    bool grown;\n};'))
+        if not test_interface_errors(folder):
+            sys.exit('the check misses a new member of struct rpcrt__test_comparison')
         structs = '|'.join({end.split('.')[0] for ends in SYMBOLS.values() for end in ends.split()})
         for path in folder.glob('include/rpcrt/*.h'):
             path.write_text(re.sub(rf'^(struct rpcrt_(?:{structs}) {{.*?)^}};', r'\1    void *grown;\n};',
