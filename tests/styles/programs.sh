@@ -62,6 +62,17 @@ stubs() {
     ends 2 0 ./program
 }
 
+own_exit() {
+    cc $strict -o program own_exit.c $libs
+    ends 1 0 ./program
+    clang $strict -Wdisabled-macro-expansion -Wcomma -fsyntax-only own_exit.c
+}
+
+own_stderr() {
+    cc $strict -o program own_stderr.c $libs
+    ends 2 0 ./program
+}
+
 own_suppressions() {
     cc $cflags -g -fsanitize=address,undefined -o program own_suppressions.c $libs
     ends 1 0 ./program
@@ -100,7 +111,8 @@ under_valgrind() {
 }
 
 failed=0
-[ $# -gt 0 ] || set -- ordinary own_names stubs own_suppressions no_library linkers ${WIDE:+under_valgrind}
+[ $# -gt 0 ] || set -- ordinary own_names stubs own_exit own_stderr own_suppressions no_library linkers \
+    ${WIDE:+under_valgrind}
 for name; do
     # In a condition, the shell would ignore set -e.
     (set -e; "$name") >log 2>&1

@@ -44,6 +44,7 @@ static int (*rpcrt__test_pclose)(FILE *);
 static int (*rpcrt__test_usleep)(unsigned);
 static long (*rpcrt__test_times)(long *);
 static long (*rpcrt__test_readlink)(const char *, char *, size_t);
+static long (*rpcrt__test_write)(int, const void *, size_t);
 
 RPCRT_INLINE void
 rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
@@ -73,6 +74,7 @@ rpcrt__test_find_libc(void)
     rpcrt__test_look_up_in(libc, "usleep", (void *)&rpcrt__test_usleep);
     rpcrt__test_look_up_in(libc, "times", (void *)&rpcrt__test_times);
     rpcrt__test_look_up_in(libc, "readlink", (void *)&rpcrt__test_readlink);
+    rpcrt__test_look_up_in(libc, "write", (void *)&rpcrt__test_write);
 }
 
 RPCRT_END_DECLS

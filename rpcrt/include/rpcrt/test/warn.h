@@ -5,6 +5,7 @@
 #define RPCRT_TEST_WARN_H
 
 #include <rpcrt/test/verdict.h>
+#include <stdarg.h>
 #include <stdint.h>
 
 RPCRT_BEGIN_DECLS
@@ -67,6 +68,25 @@ rpcrt__test_may_warn(void)
            !rpcrt__test_is_lenient();
 }
 
+RPCRT_INLINE void rpcrt__test_warn(const char *format, ...) RPCRT_PRINTF(1, 2);
+
+/* Write a line past stdio, where the test may capture its own output: with a stream that it
+ * assigns to stderr, with setbuf(), or with a stub of fprintf(). */
+RPCRT_INLINE void
+rpcrt__test_warn(const char *format, ...)
+{
+    char line[1024] = "";
+    va_list args;
+    size_t size;
+
+    va_start(args, format);
+    (void)vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    size = strlen(line);
+    line[size] = '\n';
+    (void)rpcrt__test_write(2, line, size + 1);
+}
+
 /* -- missing methods ------------------------------------------------------- */
 
 /* Set while RPCRT_ASSERT_SURVIVES() runs, which calls such methods on purpose. */
@@ -87,9 +107,8 @@ rpcrt__test_on_unimplemented(const char *text)
     }
     if (!__atomic_load_n(&rpcrt__test_calls_all, __ATOMIC_RELAXED) &&
         rpcrt__test_may_warn() && !rpcrt__test_recall(0, hash, true)) {
-        (void)fprintf(stderr,
-                      "rpcrt: the test's server replied UNIMPLEMENTED: %s\n",
-                      text);
+        rpcrt__test_warn("rpcrt: the test's server replied UNIMPLEMENTED: %s",
+                         text);
     }
 }
 
