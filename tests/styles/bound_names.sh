@@ -60,7 +60,7 @@ gcc $flags -E -dM headers.c | sed -n 's/^#define RPCRT_[^ ]* //p' | grep -oE '\w
     comm -12 - libc >>bound
 
 # ISO C owns the functions that its headers declare in strict mode, and names such as __x and _X.
-printf '#include <%s.h>\n' ctype inttypes locale math setjmp signal stdio stdlib string time wchar >iso.c
+printf '#include <%s.h>\n' ctype inttypes locale math setjmp signal stdio stdlib string threads time wchar >iso.c
 gcc -std=c11 -fsyntax-only -aux-info declared iso.c
 sed -n 's/^[^(]*[ *]\([a-z][a-z0-9_]*\) (.*/\1/p' declared | sort -u >iso
 

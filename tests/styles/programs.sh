@@ -83,6 +83,11 @@ no_library() {
     ends 1 0 ./program
 }
 
+no_loader() {
+    cc $cflags -o program no_loader.c $libs -Wl,--wrap=dlsym
+    ends 3 0 ./program
+}
+
 # link_and_judge ARGUMENT...: the tests of linked.c get their verdicts.
 link_and_judge() {
     echo "linking with $*"
@@ -111,8 +116,8 @@ under_valgrind() {
 }
 
 failed=0
-[ $# -gt 0 ] || set -- ordinary own_names stubs own_exit own_stderr own_suppressions no_library linkers \
-    ${WIDE:+under_valgrind}
+[ $# -gt 0 ] || set -- ordinary own_names stubs own_exit own_stderr own_suppressions no_library no_loader \
+    linkers ${WIDE:+under_valgrind}
 for name; do
     # In a condition, the shell would ignore set -e.
     (set -e; "$name") >log 2>&1

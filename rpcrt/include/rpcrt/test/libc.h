@@ -4,6 +4,9 @@
  * A test may own their names: it may have a variable `times`, or replace usleep() to
  * count its pauses. A reference by name would bind to those, even to a static one. So
  * look each function up at run time, in the C library itself.
+ *
+ * A program that is linked with -static finds none of them. Its pointers stay NULL, except
+ * that of usleep(), and it goes without what needs them.
  */
 #ifndef RPCRT_TEST_LIBC_H
 #define RPCRT_TEST_LIBC_H
@@ -57,6 +60,18 @@ rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
     }
 }
 
+/* <threads.h> would take names from the test. The symbol takes a timespec of two longs. */
+int rpcrt__test_thrd_sleep(const long *duration,
+                           long *left) __asm__("thrd_sleep");
+
+RPCRT_INLINE int
+rpcrt__test_sleep_in_iso_c(unsigned us)
+{
+    const long duration[2] = {0, 1000L * (long)us};
+
+    return rpcrt__test_thrd_sleep(duration, NULL);
+}
+
 /* Run before the constructors that use these. A later lookup would clear the test's
  * dlerror(). musl knows glibc's name for the library too. */
 __attribute__((constructor(101))) static void
@@ -66,6 +81,10 @@ rpcrt__test_find_libc(void)
     void *libc;
 
     rpcrt__test_look_up("dlopen", (void *)&open_library);
+    if (open_library == NULL) {
+        rpcrt__test_usleep = rpcrt__test_sleep_in_iso_c;
+        return;
+    }
     libc = open_library("libc.so.6", 1); /* RTLD_LAZY */
     rpcrt__test_look_up_in(libc, "getpid", (void *)&rpcrt__test_getpid);
     rpcrt__test_look_up_in(libc, "setenv", (void *)&rpcrt__test_setenv);

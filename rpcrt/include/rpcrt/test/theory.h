@@ -57,7 +57,8 @@ rpcrt__test_theory(struct criterion_datapoints *points, size_t n_points,
 {
     if ((rpcrt__test_timeout_of(criterion_current_test->data) > 0 ||
          rpcrt__test_timeout_of(criterion_current_suite->data) > 0) &&
-        !rpcrt__test_is_lenient() && atexit(rpcrt__test_mark_theory) == 0) {
+        rpcrt__test_getpid != NULL && !rpcrt__test_is_lenient() &&
+        atexit(rpcrt__test_mark_theory) == 0) {
         rpcrt__test_pid_in_theory = rpcrt__test_getpid();
         rpcrt__test_mark_theory();
     }

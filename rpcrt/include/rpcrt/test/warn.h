@@ -47,8 +47,10 @@ RPCRT_INLINE void
 rpcrt__test_name_stderr(char *name)
 {
     memset(name, 0, RPCRT__TEST_LINK_SIZE);
-    (void)rpcrt__test_readlink("/proc/self/fd/2", name,
-                               RPCRT__TEST_LINK_SIZE - 1);
+    if (rpcrt__test_readlink != NULL) {
+        (void)rpcrt__test_readlink("/proc/self/fd/2", name,
+                                   RPCRT__TEST_LINK_SIZE - 1);
+    }
 }
 
 __attribute__((constructor)) static void
@@ -64,7 +66,8 @@ rpcrt__test_may_warn(void)
     char now[RPCRT__TEST_LINK_SIZE];
 
     rpcrt__test_name_stderr(now);
-    return strcmp(now, rpcrt__test_first_stderr) == 0 &&
+    return rpcrt__test_write != NULL &&
+           strcmp(now, rpcrt__test_first_stderr) == 0 &&
            !rpcrt__test_is_lenient();
 }
 

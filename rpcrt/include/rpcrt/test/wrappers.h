@@ -83,7 +83,8 @@ void rpcrt__test_teardown(void)
 void
 rpcrt__test_teardown(void)
 {
-    if (!rpcrt__test_is_lenient() && atexit(rpcrt__test_leave_fini) == 0) {
+    if (rpcrt__test_getpid != NULL && !rpcrt__test_is_lenient() &&
+        atexit(rpcrt__test_leave_fini) == 0) {
         rpcrt__test_pid_in_fini = rpcrt__test_getpid();
     }
     rpcrt__test_real_teardown();
