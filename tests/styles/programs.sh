@@ -66,6 +66,7 @@ own_exit() {
     cc $strict -o program own_exit.c $libs
     ends 1 0 ./program
     clang $strict -Wdisabled-macro-expansion -Wcomma -fsyntax-only own_exit.c
+    g++ $cflags -Wno-pedantic -Wuseless-cast -fsyntax-only own_exit.c
 }
 
 own_stderr() {

@@ -93,18 +93,17 @@ rpcrt__test_teardown(void)
 
 /* A skip in .fini would judge the test a second time, so only leave. Don't call exit() in
  * the macro, because that name may be the test's own where it skips. */
-void rpcrt__test_exit_if_in_fini(void);
+__attribute__((noreturn)) void rpcrt__test_exit(void);
 
 __attribute__((weak)) void
-rpcrt__test_exit_if_in_fini(void)
+rpcrt__test_exit(void)
 {
-    if (rpcrt__test_pid_in_fini != 0) {
-        exit(0);
-    }
+    (exit)(0);
 }
 
 #define criterion_skip_test(...)                                               \
-    ((void)rpcrt__test_exit_if_in_fini(), (criterion_skip_test)(__VA_ARGS__))
+    (rpcrt__test_pid_in_fini != 0 ? rpcrt__test_exit()                         \
+                                  : (criterion_skip_test)(__VA_ARGS__))
 
 /* -- criterion's own leaks ------------------------------------------------- */
 
