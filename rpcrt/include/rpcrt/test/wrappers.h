@@ -83,16 +83,27 @@ void rpcrt__test_teardown(void)
 void
 rpcrt__test_teardown(void)
 {
-    if (!rpcrt__test_is_lenient() && atexit(rpcrt__test_leave_fini) == 0) {
+    if (rpcrt__test_getpid != NULL && !rpcrt__test_is_lenient() &&
+        atexit(rpcrt__test_leave_fini) == 0) {
         rpcrt__test_pid_in_fini = rpcrt__test_getpid();
     }
     rpcrt__test_real_teardown();
     rpcrt__test_pid_in_fini = 0;
 }
 
-/* A skip in .fini would judge the test a second time, so only leave. */
+/* A skip in .fini would judge the test a second time, so only leave. Don't call exit() in
+ * the macro, because that name may be the test's own where it skips. */
+__attribute__((noreturn)) void rpcrt__test_exit(void);
+
+__attribute__((weak)) void
+rpcrt__test_exit(void)
+{
+    (exit)(0);
+}
+
 #define criterion_skip_test(...)                                               \
-    (rpcrt__test_pid_in_fini != 0 ? exit(0) : criterion_skip_test(__VA_ARGS__))
+    (rpcrt__test_pid_in_fini != 0 ? rpcrt__test_exit()                         \
+                                  : (criterion_skip_test)(__VA_ARGS__))
 
 /* -- criterion's own leaks ------------------------------------------------- */
 
