@@ -61,8 +61,13 @@ rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
 }
 
 /* <threads.h> would take names from the test. The symbol takes a timespec of two longs. */
+#if defined(__GLIBC__) && __GLIBC__ == 2 && __GLIBC_MINOR__ < 28
+#define RPCRT__TEST_SLEEP "__nanosleep"
+#else
+#define RPCRT__TEST_SLEEP "thrd_sleep"
+#endif
 int rpcrt__test_thrd_sleep(const long *duration,
-                           long *left) __asm__("thrd_sleep");
+                           long *left) __asm__(RPCRT__TEST_SLEEP);
 
 RPCRT_INLINE int
 rpcrt__test_sleep_in_iso_c(unsigned us)
