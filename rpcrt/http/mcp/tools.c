@@ -154,8 +154,9 @@ http_tools_warn(const void *state, const struct http_port *port)
             n == 0 ? "http: no method is a tool: give those that AI "
                      "clients may call option (rpcrt.v1.tool)"
                    : "http: %zu tools add %zu bytes to every conversation: "
-                     "offer fewer tools, or shorten their comments",
-            n, tools->text.size);
+                     "offer fewer tools, or shorten their comments%s",
+            n, tools->text.size,
+            tools->is_cut ? ". The largest tools lack some nested fields" : "");
     }
 }
 

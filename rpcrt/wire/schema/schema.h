@@ -75,6 +75,7 @@ struct rpcrt__schema_tools {
     struct rpcrt__json_buffer about;
     struct rpcrt__json_buffer list; /* array of struct rpcrt__schema_tool, in
                                        the order of `text` */
+    bool is_cut; /* to save space, some nested types aren't described */
 };
 
 /* Describe the selected services' tools for the Model Context Protocol. With

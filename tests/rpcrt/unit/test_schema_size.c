@@ -163,6 +163,7 @@ count_in_tools(unsigned n, unsigned n_parts, size_t *ret_size)
     cr_assert(rpcrt__schema_tools_make(&schema, false, &tools));
     *ret_size = tools.text.size;
     found = count(&tools.text, "\"f100\"");
+    cr_expect_eq(tools.is_cut, found < n * n_parts);
     rpcrt__schema_tools_free(&tools);
     rpcrt__schema_fini(&schema);
     return found;
