@@ -9,8 +9,8 @@
 /* The maximum bytes of entry data in one message. A single entry may exceed
  * it. */
 #define MESSAGE_BYTES_MAX (128u << 10)
-/* The bytes of entry data from which a message is followed by a heartbeat. */
-#define MESSAGE_BYTES_LARGE (MESSAGE_BYTES_MAX / 4)
+/* The bytes of entry data after which a member is sent an extra heartbeat. */
+#define HEARTBEAT_BYTES (32u << 10)
 
 /* -- actions --------------------------------------------------------------- */
 
@@ -132,6 +132,27 @@ entries_add(struct kvs_node *node, struct kvs_raft_message *message,
     return true;
 }
 
+/* Count the `bytes` of entries that an APPEND has taken to its receiver. Returns
+ * true if a heartbeat should follow. */
+static bool
+heartbeat_is_due(struct kvs_node *node, const struct kvs_core_message *sent,
+                 size_t bytes)
+{
+    struct kvs_peer_info *info;
+
+    if (sent->type != KV__V1__CLUSTER_MESSAGE__TYPE__APPEND || sent->quiet ||
+        !node->options.core->takes_heartbeats) {
+        return false;
+    }
+    info = kvs_node_peer_info(node, sent->peer);
+    info->entry_bytes = bytes > 0 ? info->entry_bytes + bytes : 0;
+    if (info->entry_bytes < HEARTBEAT_BYTES) {
+        return false;
+    }
+    info->entry_bytes = 0;
+    return true;
+}
+
 /* Send an APPEND without entries, at the position of `left`. A member confirms
  * entries only once they are on its disk, but answers a heartbeat at once. On a
  * slow link, the core's own heartbeats queue behind all commands in flight, so
@@ -180,7 +201,7 @@ message_send(struct kvs_node *node, const struct kvs_core_message *core)
             return;
         }
         kvs_node_send(node, message);
-        if (bytes >= MESSAGE_BYTES_LARGE) {
+        if (heartbeat_is_due(node, core, bytes)) {
             heartbeat_insert(node, &left);
         }
     } while (left.n_entries > 0);

@@ -215,6 +215,9 @@ struct kvs_core_options {
 struct kvs_core_ops {
     const char *name;
     bool pre_votes; /* true if the core supports pre-votes */
+    /* True if the caller may add heartbeats to the core's messages, because their
+     * replies don't make it send entries again. */
+    bool takes_heartbeats;
     /* Create a core from the persistent state in `saved`, copying what it
      * needs. The caller performs `ret_actions` as it does after an event. */
     enum rpcrt_code (*open)(const struct kvs_core_options *options,

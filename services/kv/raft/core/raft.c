@@ -1258,6 +1258,7 @@ raft_open(const struct kvs_core_options *options,
 const struct kvs_core_ops kvs_core_raft = {
     .name = "raft",
     .pre_votes = true,
+    .takes_heartbeats = true,
     .open = raft_open,
     .close = raft_close,
     .step = raft_step,
