@@ -67,6 +67,10 @@ own_exit() {
     ends 1 0 ./program
     clang $strict -Wdisabled-macro-expansion -Wcomma -fsyntax-only own_exit.c
     g++ $cflags -Wno-pedantic -Wuseless-cast -fsyntax-only own_exit.c
+    # This test replaces exit() before it includes our header.
+    printf '%s\n' '#include <stdlib.h>' 'void fake_exit(int status);' '#define exit fake_exit' \
+        '#include <rpcrt/test.h>' 'Test(usage, skips) { cr_skip_test("no"); }' >early_exit.c
+    cc $strict -c early_exit.c
 }
 
 own_stderr() {

@@ -91,18 +91,12 @@ rpcrt__test_teardown(void)
     rpcrt__test_pid_in_fini = 0;
 }
 
-/* A skip in .fini would judge the test a second time, so only leave. Don't call exit() in
- * the macro, because that name may be the test's own where it skips. */
-__attribute__((noreturn)) void rpcrt__test_exit(void);
-
-__attribute__((weak)) void
-rpcrt__test_exit(void)
-{
-    (exit)(0);
-}
+/* A skip in .fini would judge the test a second time, so only leave. Call exit() by another
+ * name, because the test may have a macro or a method of that name. */
+__attribute__((noreturn)) void rpcrt__test_exit(int status) __asm__("exit");
 
 #define criterion_skip_test(...)                                               \
-    (rpcrt__test_pid_in_fini != 0 ? rpcrt__test_exit()                         \
+    (rpcrt__test_pid_in_fini != 0 ? rpcrt__test_exit(0)                        \
                                   : (criterion_skip_test)(__VA_ARGS__))
 
 /* -- criterion's own leaks ------------------------------------------------- */
