@@ -136,14 +136,15 @@ check_no_claim(struct rpcrt_ctx *ctx)
 }
 
 /* A large reply that is promised room must hold it, or the streams that wait for their
- * readers could be granted that room too. Only an event loop adds no claim meanwhile. */
+ * readers could be granted that room too. Check only on an event loop, because a worker
+ * could add a claim in between. */
 static void
 check_claim(struct rpcrt_ctx *ctx)
 {
     const struct rpcrt__room *room = &ctx->session->room;
 
     pthread_mutex_lock(&ctx->session->lock);
-    if (ctx->server->uses_event_loop && room->n_claims > 0 &&
+    if (ctx->server->uses_event_loop && !ctx->released && room->n_claims > 0 &&
         ctx->stream->last_size > RPCRT__UNASKED_MAX) {
         RPCRT__EACH(struct rpcrt__claim, other, node,
                     &room->lines->others[KEEPS_OUT])

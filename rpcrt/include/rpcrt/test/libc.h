@@ -60,7 +60,8 @@ rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
     }
 }
 
-/* <threads.h> would take names from the test. The symbol takes a timespec of two longs. */
+/* Declare thrd_sleep() here, because <threads.h> would take names from the test. Its
+ * timespec is two longs. glibc before 2.28 lacks it, but has a function of the same type. */
 #if defined(__GLIBC__) && __GLIBC__ == 2 && __GLIBC_MINOR__ < 28
 #define RPCRT__TEST_SLEEP "__nanosleep"
 #else
