@@ -402,6 +402,11 @@ show(const struct cli *cli, const char *path)
     if (!kvctl_snapshot_read(cli, path, &info)) {
         return CLI_EXIT_FAILED;
     }
+    if (info.text_size > 0) {
+        (void)cli_fail(
+            cli, "%s: warning: ignored %llu bytes of text after the snapshot",
+            path, (unsigned long long)info.text_size);
+    }
     if (cli->json) {
         output_json_begin();
         output_json_text("file", path);

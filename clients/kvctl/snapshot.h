@@ -27,6 +27,7 @@ struct kvctl_snapshot {
     uint64_t taken_s; /* when the snapshot was taken, in seconds since 1970; 0:
                          unknown */
     uint64_t size;    /* the file's size in bytes */
+    uint64_t text_size; /* the bytes of text that follow the snapshot */
     bool outdated; /* the server reported that its data might be out of date */
     bool behind; /* the server reported that it might lack the latest changes */
     uint8_t sum[KVCTL_SNAPSHOT_SUM_SIZE];

@@ -6,6 +6,7 @@
 #include "kv/v1/maintenance.pb-c.h"
 #include "kv/v1/snapshot.pb-c.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -144,12 +145,25 @@ end_read(struct reader *reader)
 
     (void)crypto_hash_sha256_final(&before, sum);
     good = end != NULL && end->sha256.len == KVCTL_SNAPSHOT_SUM_SIZE &&
-           memcmp(end->sha256.data, sum, KVCTL_SNAPSHOT_SUM_SIZE) == 0 &&
-           getc(reader->stream) == EOF;
+           memcmp(end->sha256.data, sum, KVCTL_SNAPSHOT_SUM_SIZE) == 0;
     if (end != NULL) {
         kv__v1__snapshot_end__free_unpacked(end, NULL);
     }
     return good;
+}
+
+/* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
+ * Returns false at binary data, because it may be a later snapshot. */
+static bool
+text_skip(struct reader *reader)
+{
+    int c;
+
+    while ((c = getc(reader->stream)) >= ' ' || isspace(c) || c == '\033') {
+        reader->info->text_size++;
+    }
+    reader->info->size += reader->info->text_size;
+    return c == EOF && !ferror(reader->stream);
 }
 
 /* Return the next entry, which is valid until the next call; NULL at the end, or after an error. */
@@ -203,6 +217,9 @@ reader_finish(const struct cli *cli, const char *path, struct reader *reader)
     }
     if (reader->why == NULL && !end_read(reader)) {
         reader->why = "the file does not match its checksum";
+    }
+    if (reader->why == NULL && !text_skip(reader)) {
+        reader->why = "binary data follows the snapshot";
     }
     if (reader->why != NULL) {
         (void)cli_fail(cli, "%s: %s", path,

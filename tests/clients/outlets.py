@@ -22,9 +22,9 @@ def run(*words, **options):
     return subprocess.run([f"{BIN}/{words[0]}", *words[1:]], stderr=subprocess.PIPE, timeout=300, check=False, **options)
 
 
-def start(program, *flags, socket_name=None):
+def start(program, *flags, socket_name=None, stderr=None):
     """Start a daemon, by default on a socket of its name, and wait until it prints its address."""
-    daemon = subprocess.Popen([f"{BIN}/{program}", "--listen", f"ipc://{socket_name or program}", *flags], stdout=subprocess.PIPE)
+    daemon = subprocess.Popen([f"{BIN}/{program}", "--listen", f"ipc://{socket_name or program}", *flags], stdout=subprocess.PIPE, stderr=stderr)
     unittest.addModuleCleanup(daemon.communicate)
     unittest.addModuleCleanup(daemon.terminate)
     assert b"ipc://" in daemon.stdout.readline(), f"{program} didn't start"
@@ -77,6 +77,25 @@ class Snapshot(Case):
             with open("nightly", mode) as file:
                 self.check(run("kvctl", "snapshot", "stdout", stdout=file))
             self.check(run("kvctl", "snapshot", "status", "nightly"))
+
+    def test_survives_what_a_script_prints_afterwards(self):
+        text = "\033[32mSicherung geprüft\033[0m\tok\r\n".encode()
+        with open("nightly", "wb", buffering=0) as file:
+            self.check(run("kvctl", "snapshot", "stdout", stdout=file))
+            file.write(text)
+        warning = b"ignored %d bytes of text after the snapshot" % len(text)
+        self.check(run("kvctl", "snapshot", "status", "nightly"), 0, warning)
+        with open("log", "wb") as log:
+            start("kvd", "--engine", "memory", "--no-auth", "--restore", "nightly", socket_name="restored", stderr=log)
+        self.assertEqual(run("kvctl", "--address", "ipc://restored", "get", "a").stdout.strip(), b"x" * 500_000)
+        self.assertIn(warning, pathlib.Path("log").read_bytes())
+
+    def test_two_in_one_file_do_not_pass_for_the_first(self):
+        snapshot = run("kvctl", "snapshot", "stdout").stdout
+        for between in b"", b"done\n":
+            pathlib.Path("both").write_bytes(snapshot + between + snapshot)
+            for command in ["kvctl", "snapshot", "status"], ["kvd", "--engine", "memory", "--no-auth", "--listen", "ipc://never", "--restore"]:
+                self.check(run(*command, "both"), 1, b"binary data follows the snapshot")
 
     def test_a_refusal_keeps_the_earlier_backup(self):
         token, line = run("kvctl", "token", "new", "app").stdout.splitlines()  # not an operator's

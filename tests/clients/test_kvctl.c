@@ -371,7 +371,7 @@ restore(const struct front *front, const struct bytes *bytes,
         kvs_engine_open(&kvs_memory_engine, &options, ret_error, &engine),
         RPCRT_OK);
     ret_error->text[0] = '\0';
-    code = kvs_restore(engine, path, 0, ret_error);
+    code = kvs_restore(engine, path, 0, ret_error, NULL);
     if (code != RPCRT_OK) {
         struct common_error error;
 

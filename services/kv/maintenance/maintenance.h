@@ -169,7 +169,8 @@ kvs_verify_part(struct kvs_verify *verify, struct common_error *ret_error);
 /*
  * Fill an empty store from a snapshot file, before other threads use the
  * engine. The store gets a new id, because its history diverges from the
- * original's.
+ * original's. Text after the snapshot is ignored, and `ret_text_size`, unless
+ * NULL, gets its size.
  *
  *  bump     added to the revision, so that the new store reuses no revision
  *           of the old one
@@ -184,7 +185,8 @@ kvs_verify_part(struct kvs_verify *verify, struct common_error *ret_error);
  */
 RPCRT_MUST_CHECK enum rpcrt_code kvs_restore(struct kvs_engine *engine,
                                              const char *path, uint64_t bump,
-                                             struct common_error *ret_error);
+                                             struct common_error *ret_error,
+                                             uint64_t *ret_text_size);
 
 /* -- retention ------------------------------------------------------------- */
 

@@ -7,6 +7,7 @@
 #include "kv/etcd/etcd.h"
 #include "kv/v1/snapshot.pb-c.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -23,6 +24,7 @@ struct file {
     crypto_hash_sha256_state hash;   /* hash of all messages so far */
     crypto_hash_sha256_state before; /* hash without the last message */
     uint8_t *bytes;                  /* a buffer of MESSAGE_SIZE_MAX bytes */
+    uint64_t text_size;              /* the bytes of text after the snapshot */
     struct common_error *error;
 };
 
@@ -91,6 +93,25 @@ begin_check(struct file *file)
     return code;
 }
 
+/* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
+ * Reject binary data, because it may be a later snapshot. */
+static enum rpcrt_code
+text_skip(struct file *file)
+{
+    int c;
+
+    while ((c = getc(file->stream)) >= ' ' || isspace(c) || c == '\033') {
+        file->text_size++;
+    }
+    if (ferror(file->stream)) {
+        return common_error_errno(file->error, RPCRT_FAILED_PRECONDITION, errno,
+                                  "read");
+    }
+    return c == EOF ? RPCRT_OK
+                    : common_error_set(file->error, RPCRT_DATA_LOSS,
+                                       "binary data follows the snapshot");
+}
+
 static enum rpcrt_code
 end_check(struct file *file)
 {
@@ -104,10 +125,9 @@ end_check(struct file *file)
     }
     (void)crypto_hash_sha256_final(&file->before, sum);
     ok = end->sha256.len == sizeof(sum) &&
-         memcmp(end->sha256.data, sum, sizeof(sum)) == 0 &&
-         getc(file->stream) == EOF;
+         memcmp(end->sha256.data, sum, sizeof(sum)) == 0;
     kv__v1__snapshot_end__free_unpacked(end, NULL);
-    return ok ? RPCRT_OK
+    return ok ? text_skip(file)
               : common_error_set(file->error, RPCRT_DATA_LOSS,
                                  "the file does not match its checksum");
 }
@@ -186,7 +206,7 @@ empty_check(struct kvs_engine *engine, struct common_error *ret_error)
 
 enum rpcrt_code
 kvs_restore(struct kvs_engine *engine, const char *path, uint64_t bump,
-            struct common_error *ret_error)
+            struct common_error *ret_error, uint64_t *ret_text_size)
 {
     struct common_error error;
     struct file file = {.error = &error};
@@ -207,6 +227,9 @@ kvs_restore(struct kvs_engine *engine, const char *path, uint64_t bump,
         if (file.stream != NULL) {
             (void)fclose(file.stream);
         }
+    }
+    if (ret_text_size != NULL) {
+        *ret_text_size = file.text_size;
     }
     return code == RPCRT_OK
                ? RPCRT_OK
