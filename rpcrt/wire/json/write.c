@@ -269,8 +269,9 @@ put_valid(struct rpcrt__json_writer *writer, const uint8_t *text, size_t size)
 }
 
 /* Write the rest of a string that is not plain ASCII, and its closing quote.
- * Returns false at invalid UTF-8. */
-__attribute__((noinline)) static bool
+ * Returns false at invalid UTF-8. It starts at a cache line, or its speed would
+ * change with the size of unrelated code. */
+__attribute__((noinline, aligned(64))) static bool
 put_string_rest(struct rpcrt__json_writer *writer, const uint8_t *text,
                 size_t size)
 {
