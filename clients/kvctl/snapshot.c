@@ -418,6 +418,9 @@ show(const struct cli *cli, const char *path)
         if (info.taken_s > 0) {
             output_json_number("taken_s", info.taken_s);
         }
+        if (info.text_size > 0) {
+            output_json_number("text_size", info.text_size);
+        }
         output_json_end_line();
         return 0;
     }
@@ -506,7 +509,8 @@ static const char help[] =
     "'snapshot status FILE' verifies a file and describes its contents, "
     "without a\n"
     "server. The exit code is 1 if the file is damaged or is not a "
-    "snapshot.\n\n"
+    "snapshot.\n"
+    "Text after the snapshot only causes a warning.\n\n"
     "With --keep, the snapshot gets a generated name in the folder FILE. Once "
     "it is\n"
     "verified, all but the latest N snapshots of the same store are deleted. "

@@ -6,7 +6,6 @@
 #include "kv/v1/maintenance.pb-c.h"
 #include "kv/v1/snapshot.pb-c.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
@@ -152,6 +151,14 @@ end_read(struct reader *reader)
     return good;
 }
 
+/* Accept the control characters that terminals use, from BEL to SI, and ESC. A
+ * snapshot's third byte, 0x11, is not among them. */
+static bool
+is_text(int c)
+{
+    return c >= ' ' || (c >= '\a' && c <= '\017') || c == '\033';
+}
+
 /* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
  * Returns false at binary data, because it may be a later snapshot. */
 static bool
@@ -159,7 +166,7 @@ text_skip(struct reader *reader)
 {
     int c;
 
-    while ((c = getc(reader->stream)) >= ' ' || isspace(c) || c == '\033') {
+    while ((c = getc(reader->stream)) != EOF && is_text(c)) {
         reader->info->text_size++;
     }
     reader->info->size += reader->info->text_size;

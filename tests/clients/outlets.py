@@ -4,6 +4,7 @@
 
 Private links stand in for /dev/stdout and /dev/stdin, because a fault could make root replace the machine's.
 """
+import json
 import os
 import pathlib
 import pty
@@ -79,12 +80,13 @@ class Snapshot(Case):
             self.check(run("kvctl", "snapshot", "status", "nightly"))
 
     def test_survives_what_a_script_prints_afterwards(self):
-        text = "\033[32mSicherung geprüft\033[0m\tok\r\n".encode()
+        text = "|\b\033[32mSicherung geprüft\033[m\017\tok\a\r\n".encode()
         with open("nightly", "wb", buffering=0) as file:
             self.check(run("kvctl", "snapshot", "stdout", stdout=file))
             file.write(text)
         warning = b"ignored %d bytes of text after the snapshot" % len(text)
         self.check(run("kvctl", "snapshot", "status", "nightly"), 0, warning)
+        self.assertEqual(int(json.loads(run("kvctl", "--json", "snapshot", "status", "nightly").stdout)["text_size"]), len(text))
         with open("log", "wb") as log:
             start("kvd", "--engine", "memory", "--no-auth", "--restore", "nightly", socket_name="restored", stderr=log)
         self.assertEqual(run("kvctl", "--address", "ipc://restored", "get", "a").stdout.strip(), b"x" * 500_000)

@@ -7,7 +7,6 @@
 #include "kv/etcd/etcd.h"
 #include "kv/v1/snapshot.pb-c.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -93,6 +92,14 @@ begin_check(struct file *file)
     return code;
 }
 
+/* Accept the control characters that terminals use, from BEL to SI, and ESC. A
+ * snapshot's third byte, 0x11, is not among them. */
+static bool
+is_text(int c)
+{
+    return c >= ' ' || (c >= '\a' && c <= '\017') || c == '\033';
+}
+
 /* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
  * Reject binary data, because it may be a later snapshot. */
 static enum rpcrt_code
@@ -100,7 +107,7 @@ text_skip(struct file *file)
 {
     int c;
 
-    while ((c = getc(file->stream)) >= ' ' || isspace(c) || c == '\033') {
+    while ((c = getc(file->stream)) != EOF && is_text(c)) {
         file->text_size++;
     }
     if (ferror(file->stream)) {
