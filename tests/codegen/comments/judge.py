@@ -34,7 +34,8 @@ def read_with_clang(folder: Path) -> list[tuple[str, str]]:
         ['clang', '-std=c11', '-fsyntax-only', '-Xclang', '-ast-dump=json', f'-I{TOP}/rpcrt/include', 'all.c'],
         cwd=folder)))
     # protoc-gen-c's tag for an enum is its typedef's name after an underscore.
-    return [(name.removeprefix('_'), text) for name, text in found]
+    # Newer clangs repeat the last value's comment on protobuf-c's sentinel, which no program names.
+    return [(name.removeprefix('_'), text) for name, text in found if not name.endswith('_IS_INT_SIZE')]
 
 
 def read_with_doxygen(folder: Path) -> list[tuple[str, str]]:
