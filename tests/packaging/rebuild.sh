@@ -91,7 +91,7 @@ build -n build-all
 did 'CC release/obj/rpcrt/core/version.o' 'CC release/obj/codegen/main.o' 'LINK release/lib/librpcrt-kv.so'
 did_not 'GEN|CC (host|release/obj/gen|release/obj/rpcrt/core/arena.o)'
 claim='another edit of api.h'
-echo >>$api
+echo '/* A comment. */' >>$api
 build -n build-all
 did 'CC release/obj/rpcrt/core/arena.o'
 mv aside $api
