@@ -5,6 +5,7 @@
 #include "kvctl/snapshot.h"
 #include "kv/v1/maintenance.pb-c.h"
 #include "kv/v1/snapshot.pb-c.h"
+#include "text/skip.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -151,28 +152,6 @@ end_read(struct reader *reader)
     return good;
 }
 
-/* Accept the control characters that terminals use, from BEL to SI, and ESC. A
- * snapshot's third byte, 0x11, is not among them. */
-static bool
-is_text(int c)
-{
-    return c >= ' ' || (c >= '\a' && c <= '\017') || c == '\033';
-}
-
-/* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
- * Returns false at binary data, because it may be a later snapshot. */
-static bool
-text_skip(struct reader *reader)
-{
-    int c;
-
-    while ((c = getc(reader->stream)) != EOF && is_text(c)) {
-        reader->info->text_size++;
-    }
-    reader->info->size += reader->info->text_size;
-    return c == EOF && !ferror(reader->stream);
-}
-
 /* Return the next entry, which is valid until the next call; NULL at the end, or after an error. */
 static const Kv__V1__KeyValue *
 entry_next(struct reader *reader)
@@ -225,9 +204,11 @@ reader_finish(const struct cli *cli, const char *path, struct reader *reader)
     if (reader->why == NULL && !end_read(reader)) {
         reader->why = "the file does not match its checksum";
     }
-    if (reader->why == NULL && !text_skip(reader)) {
+    if (reader->why == NULL &&
+        !rpcrt__text_skip(reader->stream, &reader->info->text_size)) {
         reader->why = "binary data follows the snapshot";
     }
+    reader->info->size += reader->info->text_size;
     if (reader->why != NULL) {
         (void)cli_fail(cli, "%s: %s", path,
                        reader->stream != NULL && ferror(reader->stream)

@@ -6,6 +6,7 @@
 #include "kv/maintenance/maintenance.h"
 #include "kv/etcd/etcd.h"
 #include "kv/v1/snapshot.pb-c.h"
+#include "text/skip.h"
 
 #include <errno.h>
 #include <sodium.h>
@@ -92,31 +93,20 @@ begin_check(struct file *file)
     return code;
 }
 
-/* Accept the control characters that terminals use, from BEL to SI, and ESC. A
- * snapshot's third byte, 0x11, is not among them. */
-static bool
-is_text(int c)
-{
-    return c >= ' ' || (c >= '\a' && c <= '\017') || c == '\033';
-}
-
 /* Skip the text that a script has printed after `kvctl snapshot /dev/stdout`.
  * Reject binary data, because it may be a later snapshot. */
 static enum rpcrt_code
 text_skip(struct file *file)
 {
-    int c;
-
-    while ((c = getc(file->stream)) != EOF && is_text(c)) {
-        file->text_size++;
+    if (rpcrt__text_skip(file->stream, &file->text_size)) {
+        return RPCRT_OK;
     }
     if (ferror(file->stream)) {
         return common_error_errno(file->error, RPCRT_FAILED_PRECONDITION, errno,
                                   "read");
     }
-    return c == EOF ? RPCRT_OK
-                    : common_error_set(file->error, RPCRT_DATA_LOSS,
-                                       "binary data follows the snapshot");
+    return common_error_set(file->error, RPCRT_DATA_LOSS,
+                            "binary data follows the snapshot");
 }
 
 static enum rpcrt_code
