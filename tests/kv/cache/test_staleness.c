@@ -21,7 +21,7 @@
 
 #define NUMBERS_MAX 1000000u
 #define READERS 3u
-#define CALL_MS 500u
+#define READ_MS 500u
 #define NS_IN_MS 1000000
 
 struct ground;
@@ -59,17 +59,21 @@ now_ns(void)
 }
 
 static struct rpcrt_call *
-call_new(const char *address, struct rpcrt_channel **ret_channel)
+call_new(const char *address, uint32_t timeout_ms,
+         struct rpcrt_channel **ret_channel)
 {
     struct rpcrt_call *call = NULL;
 
     cr_assert_eq(rpcrt_channel_new(address, NULL, ret_channel), RPCRT_OK);
-    cr_assert_eq(rpcrt_call_new(*ret_channel, CALL_MS, &call), RPCRT_OK);
+    cr_assert_eq(rpcrt_call_new(*ret_channel, timeout_ms, &call), RPCRT_OK);
     return call;
 }
 
 /* -- writing --------------------------------------------------------------- */
 
+/* Write a number, and wait for the reply even while the origin is paused. A put
+ * that timed out could be applied after the next one, and the latest state would
+ * then look stale. */
 static void
 write_number(struct ground *ground, struct rpcrt_call *call, uint32_t number)
 {
@@ -79,11 +83,9 @@ write_number(struct ground *ground, struct rpcrt_call *call, uint32_t number)
 
     request.key = (ProtobufCBinaryData){sizeof(key) - 1, key};
     request.value = (ProtobufCBinaryData){sizeof(number), (uint8_t *)&number};
-    /* One without an answer may have been written: the next one is higher in
-     * any case. */
-    if (kv_put(call, &request, &reply) == RPCRT_OK) {
-        atomic_store(&ground->acknowledged_ns[number], now_ns());
-    }
+    cr_assert_eq(kv_put(call, &request, &reply), RPCRT_OK, "%s",
+                 rpcrt_call_message(call));
+    atomic_store(&ground->acknowledged_ns[number], now_ns());
 }
 
 static void *
@@ -91,7 +93,8 @@ writer_main(void *arg)
 {
     struct ground *ground = arg;
     struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = call_new(ground->origin.address, &channel);
+    struct rpcrt_call *call =
+        call_new(ground->origin.address, RPCRT_NO_DEADLINE, &channel);
     uint32_t number;
 
     for (number = 2; number < NUMBERS_MAX && !atomic_load(&ground->ended);
@@ -105,21 +108,16 @@ writer_main(void *arg)
 
 /* -- reading --------------------------------------------------------------- */
 
-/* A number behind the one that was read, but acknowledged before a time; 0:
- * there is none. */
+/* Return the number after `number` if it was acknowledged before `before_ns`, and
+ * otherwise 0. */
 static uint32_t
 missed(struct ground *ground, uint32_t number, int64_t before_ns)
 {
-    uint32_t tries;
+    uint32_t next = number + 1;
+    int64_t ns =
+        next < NUMBERS_MAX ? atomic_load(&ground->acknowledged_ns[next]) : 0;
 
-    for (tries = 0; tries < 1000 && ++number < NUMBERS_MAX; tries++) {
-        int64_t ns = atomic_load(&ground->acknowledged_ns[number]);
-
-        if (ns != 0) {
-            return ns < before_ns ? number : 0;
-        }
-    }
-    return 0;
+    return ns != 0 && ns < before_ns ? next : 0;
 }
 
 static void
@@ -165,7 +163,8 @@ reader_main(void *arg)
     struct reader *reader = arg;
     struct ground *ground = reader->ground;
     struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = call_new(ground->cache.address, &channel);
+    struct rpcrt_call *call =
+        call_new(ground->cache.address, READ_MS, &channel);
     Kv__V1__RangeRequest request = KV__V1__RANGE_REQUEST__INIT;
     const Kv__V1__RangeReply *reply;
     uint8_t key[] = "number";
@@ -194,7 +193,8 @@ static void
 numbers_begin(struct ground *ground)
 {
     struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = call_new(ground->origin.address, &channel);
+    struct rpcrt_call *call =
+        call_new(ground->origin.address, RPCRT_NO_DEADLINE, &channel);
 
     write_number(ground, call, 1);
     rpcrt_call_free(call);
