@@ -255,6 +255,10 @@ RPCRT_MUST_CHECK enum rpcrt_code common_commit(struct common_work *work);
  * of every record that it put. */
 uint64_t common_work_revision(const struct common_work *work);
 
+/* After a successful commit, return true if a duplicate may still be in transit.
+ * Rewriting any record that the commit expected makes that duplicate fail. */
+bool common_commit_may_repeat(const struct common_work *work);
+
 /* -- read-modify-write ----------------------------------------------------- */
 
 /*

@@ -166,8 +166,11 @@ commit(struct common_work *work)
         /* The error is already set in the work. */
     } else if (!request.txn_reply->succeeded) {
         (void)find_own(work, request.txn_reply);
+        /* Finding the mark accounts for one of the failed attempts. */
+        work->may_repeat = request.uncertain && request.n_failed > 1;
     } else if (common_work_pin_store(work, request.txn_reply->header)) {
         work->revision = request.txn_reply->header->revision;
+        work->may_repeat = request.uncertain;
         common_optimistic_confirm(work);
         common_optimistic_note_commit(work, request.txn_reply->header);
     }
@@ -211,4 +214,10 @@ uint64_t
 common_work_revision(const struct common_work *work)
 {
     return work->revision;
+}
+
+bool
+common_commit_may_repeat(const struct common_work *work)
+{
+    return work->may_repeat;
 }

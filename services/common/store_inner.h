@@ -90,6 +90,7 @@ struct common_work {
                                  `error.text`. */
     char store_id[64];
     bool store_expected; /* set by common_work_expect_store() */
+    bool may_repeat;     /* see common_commit_may_repeat() */
     uint64_t revision;
 
     struct common_block *blocks;
@@ -186,8 +187,9 @@ struct common_request {
     const Kv__V1__RangeReply *range_reply;
 
     struct common_store_call *pooled;
-    bool no_reply;  /* the last attempt got no definite reply */
-    bool uncertain; /* an attempt may have applied the change */
+    unsigned n_failed; /* the number of attempts that have failed */
+    bool no_reply;     /* the last attempt got no definite reply */
+    bool uncertain;    /* an attempt may have applied the change */
 };
 
 /*

@@ -165,7 +165,6 @@ common_request_send(struct common_work *work, struct common_request *request)
     struct common_store *store = work->store;
     int64_t give_up_ms = common_monotonic_ms() + (int64_t)work->patience_ms;
     int64_t left_ms = work->patience_ms;
-    unsigned n = 0;
 
     if (common_store_stopped(store)) {
         return common_work_set_error(work, RPCRT_CANCELLED, "the program ends");
@@ -176,11 +175,11 @@ common_request_send(struct common_work *work, struct common_request *request)
                                      "out of memory");
     }
     do {
-        if (n > 0) {
-            pause_before(work, n, give_up_ms);
+        if (request->n_failed > 0) {
+            pause_before(work, request->n_failed, give_up_ms);
             left_ms = give_up_ms - common_monotonic_ms();
         }
-        if (left_ms <= 0 || (n > 0 && is_over(work))) {
+        if (left_ms <= 0 || (request->n_failed > 0 && is_over(work))) {
             break;
         }
         if (call_prepare(work, request->pooled, left_ms) != RPCRT_OK) {
@@ -196,7 +195,7 @@ common_request_send(struct common_work *work, struct common_request *request)
             work->n_timeouts < DOUBLINGS_MAX) {
             work->n_timeouts++;
         }
-        n++;
+        request->n_failed++;
     } while (request->no_reply && !is_over(work));
     return fail(work, request);
 }

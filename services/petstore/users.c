@@ -129,6 +129,17 @@ login_replace(struct shop_job *job, const struct common_record *record,
                                            : common_work_fail(work, job->ctx);
 }
 
+/* Rewrite the user's record unchanged, so that a late duplicate of the login's
+ * commit can't reopen the session after a logout. ABORTED means that the record
+ * has been rewritten already. No other error fails the login, which has taken
+ * effect. */
+static void
+login_fence(struct common_work *work, const struct common_record *record)
+{
+    shop_user_put(work, record, shop_user_of(record));
+    (void)!common_commit(work);
+}
+
 /* Commit a new session, and fill in the reply. The commit expects the user's
  * `record` to be unchanged, so a password that was replaced meanwhile opens no
  * session. */
@@ -155,6 +166,9 @@ login_open(struct shop_job *job, const struct common_record *record)
     }
     if (code != RPCRT_OK) {
         return code;
+    }
+    if (common_commit_may_repeat(job->work)) {
+        login_fence(job->work, record);
     }
     reply->token = token;
     reply->staff = user.staff;

@@ -1,0 +1,118 @@
+/*
+ * A login whose first commit is delayed on its way to the store. The shop resends
+ * the commit, and the first attempt arrives after the user has logged out.
+ */
+#define _GNU_SOURCE /* memmem() */
+#include "kv/v1/kv.client.h"
+#include "kv/v1/kv.rpc.h"
+#include "support/hollow.h"
+#include "tests/petstore/town.h"
+
+#include <string.h>
+
+/* Only a commit that opens or closes a session has a key with this prefix. */
+#define SESSION_INDEX "ending/"
+
+/* A server between the shop and its store. */
+struct relay {
+    struct hollow hollow;
+    uint8_t commit[1024]; /* the first login's TxnRequest */
+    size_t commit_size;
+};
+
+static enum rpcrt_code
+commit_record(void *arg, struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
+              const struct rpcrt_file *file, bool is_reply)
+{
+    struct relay *relay = arg;
+    size_t size = protobuf_c_message_get_packed_size(message);
+
+    (void)ctx;
+    (void)file;
+    if (!is_reply && relay->commit_size == 0 && size <= sizeof(relay->commit)) {
+        (void)protobuf_c_message_pack(message, relay->commit);
+        if (memmem(relay->commit, size, SESSION_INDEX, strlen(SESSION_INDEX)) !=
+            NULL) {
+            relay->commit_size = size;
+        }
+    }
+    return RPCRT_OK;
+}
+
+static void
+commit_deliver(const struct relay *relay)
+{
+    Kv__V1__TxnRequest *txn =
+        kv__v1__txn_request__unpack(NULL, relay->commit_size, relay->commit);
+    const Kv__V1__TxnReply *reply;
+
+    cr_assert(txn != NULL && txn->n_then > 0);
+    CALL(call, relay->hollow.behind);
+    cr_assert_eq(
+        rpcrt_call_set_metadata_text(call, "authorization", "Bearer red"),
+        RPCRT_OK);
+    expect_ok(call, kv_txn(call, txn, &reply));
+    kv__v1__txn_request__free_unpacked(txn, NULL);
+}
+
+static void
+shop_open_behind(struct shop *shop, const struct town *town,
+                 const struct rpcrt_server *relay)
+{
+    const struct common_store_options kv = {
+        .address = rpcrt_server_address(relay, 0),
+        .token_file = town_file(town, "red", "red"),
+        .try_ms = BED_TIMEOUT_MS};
+    const struct shop_payment_options payment = {.address = "inproc://nobody"};
+
+    *shop = (struct shop){.server = NULL};
+    shop_fixture_open(&shop->service, &kv, &payment);
+    shop->server = shop_fixture_serve(&shop->service, NULL);
+    shop->channel = fixture_channel(shop->server);
+}
+
+TestSuite(late_login, .timeout = 60);
+
+/* Fail the first `n_failed` attempts of a login's commit, after the store has
+ * run them if `is_applied`. Then log out, and deliver one more copy. */
+static void
+expect_logout_holds(int n_failed, bool is_applied)
+{
+    const Petstore__V1__LogoutRequest request =
+        PETSTORE__V1__LOGOUT_REQUEST__INIT;
+    const Petstore__V1__LogoutReply *reply;
+
+    TOWN(town);
+    CHANNEL(behind, rpcrt_server_address(town.kv.server, 0), NULL);
+    struct relay relay = {.hollow = {.service = &kv_rpc,
+                                     .code = RPCRT_UNAVAILABLE,
+                                     .behind = behind,
+                                     .n_hollow = n_failed,
+                                     .about = SESSION_INDEX,
+                                     .done = is_applied}};
+    SERVER_OF(server, fixture_server_new(NULL));
+    hollow_serve(server, &relay.hollow);
+    cr_assert_eq(rpcrt_server_on_message(server, commit_record, &relay),
+                 RPCRT_OK);
+    fixture_server_listen(server, NULL);
+    OPEN_AS(shop, shop_open_behind, shop_close, shop, &town, server);
+
+    CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
+    expect_ok(call, petstore_logout(call, &request, &reply));
+    commit_deliver(&relay);
+    expect_refusal(call, RPCRT_UNAUTHENTICATED, "SESSION_UNKNOWN",
+                   petstore_logout(call, &request, &reply));
+
+    CALL_OF(again, shop_call(&shop, TOWN_CUSTOMER));
+    expect_ok(again, petstore_logout(again, &request, &reply));
+}
+
+Test(late_login, opens_no_session_after_its_resend_was_applied)
+{
+    expect_logout_holds(1, false);
+}
+
+Test(late_login, opens_no_session_after_another_lost_attempt_was_applied)
+{
+    expect_logout_holds(2, true);
+}
