@@ -101,6 +101,9 @@ struct common_work *common_work_new(struct common_store *store,
                                     struct rpcrt_ctx *ctx, const char *call_id);
 void common_work_free(struct common_work *work);
 
+/* Override the store's `patience_ms` for this work. It must be at least 1. */
+void common_work_set_patience(struct common_work *work, uint32_t patience_ms);
+
 /*
  * Return the work's error code or message; OK and "" if it hasn't failed. Any
  * work may fail with:

@@ -242,7 +242,7 @@ common_store_reachable(struct common_store *store, uint32_t patience_ms)
     struct common_page page;
 
     if (work != NULL) {
-        work->patience_ms = patience_ms;
+        common_work_set_patience(work, patience_ms);
         code = common_scan(work, &any, NULL, &page);
     }
     common_work_free(work);

@@ -126,6 +126,12 @@ common_work_new(struct common_store *store, struct rpcrt_ctx *ctx,
 }
 
 void
+common_work_set_patience(struct common_work *work, uint32_t patience_ms)
+{
+    work->patience_ms = patience_ms;
+}
+
+void
 common_work_free(struct common_work *work)
 {
     if (work == NULL) {

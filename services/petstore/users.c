@@ -8,6 +8,7 @@
  * tries both. The hash is computed from the password as it was sent.
  */
 #include "petstore/handlers.h"
+#include "common/log.h"
 #include "common/store.h"
 #include "petstore/job.h"
 #include "petstore/passwords.h"
@@ -20,6 +21,8 @@
 
 /* The number of forms in which a password is tried: as sent, NFC and NFD. */
 #define N_FORMS 3u
+/* The longest time for which login_fence() delays a login. */
+#define FENCE_MS 1000u
 /* The maximum size of a submitted password, in bytes. No form of a valid
  * password is longer. */
 #define SENT_MAX 1024u
@@ -130,14 +133,27 @@ login_replace(struct shop_job *job, const struct common_record *record,
 }
 
 /* Rewrite the user's record unchanged, so that a late duplicate of the login's
- * commit can't reopen the session after a logout. ABORTED means that the record
- * has been rewritten already. No other error fails the login, which has taken
- * effect. */
+ * commit can't reopen the session after a logout. The user's other running logins
+ * must then start again. This login has taken effect, so give up well before its
+ * deadline, and only warn. */
 static void
-login_fence(struct common_work *work, const struct common_record *record)
+login_fence(const struct shop_job *job, const struct common_record *record)
 {
-    shop_user_put(work, record, shop_user_of(record));
-    (void)!common_commit(work);
+    int64_t left_ms = rpcrt_ctx_time_left_ms(job->ctx);
+    enum rpcrt_code code;
+
+    common_work_set_patience(job->work, left_ms >= 0 && left_ms / 2 < FENCE_MS
+                                            ? (uint32_t)left_ms / 2 + 1
+                                            : FENCE_MS);
+    shop_user_put(job->work, record, shop_user_of(record));
+    code = common_commit(job->work);
+    /* ABORTED means that another commit has rewritten the record. */
+    if (code != RPCRT_OK && code != RPCRT_ABORTED) {
+        common_log_format(job->service->log, RPCRT_LOG_WARNING,
+                          "a delayed copy of a login may reopen its session "
+                          "after a logout: %s",
+                          common_work_message(job->work));
+    }
 }
 
 /* Commit a new session, and fill in the reply. The commit expects the user's
@@ -168,7 +184,7 @@ login_open(struct shop_job *job, const struct common_record *record)
         return code;
     }
     if (common_commit_may_repeat(job->work)) {
-        login_fence(job->work, record);
+        login_fence(job, record);
     }
     reply->token = token;
     reply->staff = user.staff;

@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-/* Only a commit that opens or closes a session has a key with this prefix. */
+/* A commit that opens or closes a session has a key with this prefix. */
 #define SESSION_INDEX "ending/"
 
 /* A server between the shop and its store. */
@@ -19,6 +19,20 @@ struct relay {
     uint8_t commit[1024]; /* the first login's TxnRequest */
     size_t commit_size;
 };
+
+static struct rpcrt_server *
+relay_serve(struct relay *relay, rpcrt_server_message_fn *hook)
+{
+    struct rpcrt_server *server = fixture_server_new(NULL);
+
+    relay->hollow.service = &kv_rpc;
+    relay->hollow.code = RPCRT_UNAVAILABLE;
+    relay->hollow.about = SESSION_INDEX;
+    hollow_serve(server, &relay->hollow);
+    cr_assert_eq(rpcrt_server_on_message(server, hook, relay), RPCRT_OK);
+    fixture_server_listen(server, NULL);
+    return server;
+}
 
 static enum rpcrt_code
 commit_record(void *arg, struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
@@ -84,17 +98,9 @@ expect_logout_holds(int n_failed, bool is_applied)
 
     TOWN(town);
     CHANNEL(behind, rpcrt_server_address(town.kv.server, 0), NULL);
-    struct relay relay = {.hollow = {.service = &kv_rpc,
-                                     .code = RPCRT_UNAVAILABLE,
-                                     .behind = behind,
-                                     .n_hollow = n_failed,
-                                     .about = SESSION_INDEX,
-                                     .done = is_applied}};
-    SERVER_OF(server, fixture_server_new(NULL));
-    hollow_serve(server, &relay.hollow);
-    cr_assert_eq(rpcrt_server_on_message(server, commit_record, &relay),
-                 RPCRT_OK);
-    fixture_server_listen(server, NULL);
+    struct relay relay = {
+        .hollow = {.behind = behind, .n_hollow = n_failed, .done = is_applied}};
+    SERVER_OF(server, relay_serve(&relay, commit_record));
     OPEN_AS(shop, shop_open_behind, shop_close, shop, &town, server);
 
     CALL_OF(call, shop_call(&shop, TOWN_CUSTOMER));
@@ -115,4 +121,39 @@ Test(late_login, opens_no_session_after_its_resend_was_applied)
 Test(late_login, opens_no_session_after_another_lost_attempt_was_applied)
 {
     expect_logout_holds(2, true);
+}
+
+/* Fail every request once the relay has passed on the resent commit. */
+static enum rpcrt_code
+fail_after_resend(void *arg, struct rpcrt_ctx *ctx,
+                  const ProtobufCMessage *message,
+                  const struct rpcrt_file *file, bool is_reply)
+{
+    struct relay *relay = arg;
+
+    (void)message;
+    (void)file;
+    return !is_reply && atomic_load(&relay->hollow.n_hollow) < 0
+               ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "the store is down")
+               : RPCRT_OK;
+}
+
+/* The deadline is shorter than the 10 s for which the shop retries other commits. */
+Test(late_login, succeeds_if_the_store_fails_after_the_resend)
+{
+    Petstore__V1__LoginRequest request = PETSTORE__V1__LOGIN_REQUEST__INIT;
+    const Petstore__V1__LoginReply *reply;
+
+    TOWN(town);
+    SHOP(direct, &town, "red"); /* creates the staff user */
+    CHANNEL(behind, rpcrt_server_address(town.kv.server, 0), NULL);
+    struct relay relay = {.hollow = {.behind = behind, .n_hollow = 1}};
+    SERVER_OF(server, relay_serve(&relay, fail_after_resend));
+    OPEN_AS(shop, shop_open_behind, shop_close, shop, &town, server);
+
+    CALL_OF(call, shop_call(&shop, NULL));
+    rpcrt_call_set_timeout(call, 9000);
+    request.user = TOWN_STAFF;
+    request.password = TOWN_PASSWORD;
+    expect_ok(call, petstore_login(call, &request, &reply));
 }
