@@ -39,8 +39,8 @@ struct rpcrt__membership {
     struct rpcrt_call *call;
     uint32_t lease_ms;
     uint64_t lease;
-    bool joined;    /* this process is registered in the store under `lease` */
-    bool lacks_key; /* the store has lost this process's key under node/ */
+    bool joined;         /* this process has joined with `lease` */
+    bool lacks_key;      /* the store has lost this process's key under node/ */
     uint64_t renewed_ns; /* when the last renewal of `lease` began */
     struct rpcrt__day day;
     /* The system's lock guards these two. */
