@@ -213,10 +213,12 @@ line_read(struct line *line, int argc, char *const *argv)
             continue;
         }
         word.flag = flag_find(word.text);
+        bool has_value =
+            word.flag != NULL ? word.flag->has_value : takes_value(word.text);
+
         if (word.flag != NULL && equals != NULL) {
             word.value = equals + 1;
-        } else if (word.flag != NULL ? word.flag->has_value
-                                     : takes_value(word.text)) {
+        } else if (has_value) {
             if (++i == argc) {
                 return false;
             }
