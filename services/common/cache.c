@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define N_SLOTS 32768u
+#define N_WAYS 8u /* the slots in one set */
 #define STORE_ID_SIZE 64u
 
 struct entry {
@@ -67,8 +68,9 @@ common_cache_free(struct common_cache *cache)
     }
 }
 
+/* Return the first of the N_WAYS slots that may hold `key`. */
 static struct entry **
-slot_of(struct common_cache *cache, const char *key)
+set_of(struct common_cache *cache, const char *key)
 {
     uint8_t hash[crypto_shorthash_BYTES];
     uint32_t number;
@@ -76,13 +78,32 @@ slot_of(struct common_cache *cache, const char *key)
     (void)crypto_shorthash(hash, (const uint8_t *)key, strlen(key),
                            cache->hash_key);
     memcpy(&number, hash, sizeof(number));
-    return &cache->slots[number % N_SLOTS];
+    return &cache->slots[(size_t)(number % (N_SLOTS / N_WAYS)) * N_WAYS];
 }
 
 static bool
 has_key(const struct entry *entry, const char *key)
 {
     return entry != NULL && strcmp((const char *)entry->bytes, key) == 0;
+}
+
+/* [locked] Return the slot that has `key`. If none has it, return an empty
+ * slot, or else the one with the oldest entry. */
+static struct entry **
+slot_in(struct entry **set, const char *key)
+{
+    struct entry **spare = set;
+
+    for (size_t i = 0; i < N_WAYS; i++) {
+        if (has_key(set[i], key)) {
+            return &set[i];
+        }
+        if (*spare != NULL &&
+            (set[i] == NULL || set[i]->seen < (*spare)->seen)) {
+            spare = &set[i];
+        }
+    }
+    return spare;
 }
 
 /* [locked] */
@@ -106,7 +127,8 @@ static void
 entry_store(struct common_cache *cache, const struct common_store_version *at,
             const char *key, struct entry *entry, bool if_known)
 {
-    struct entry **slot = slot_of(cache, key);
+    struct entry **set = set_of(cache, key);
+    struct entry **slot;
     struct entry *out = entry;
     bool known;
 
@@ -116,6 +138,7 @@ entry_store(struct common_cache *cache, const struct common_store_version *at,
     }
     (void)pthread_mutex_lock(&cache->lock);
     adopt_store(cache, at);
+    slot = slot_in(set, key);
     known = has_key(*slot, key);
     if (known ? (*slot)->seen <= entry->seen : !if_known) {
         out = *slot;
@@ -167,10 +190,12 @@ common_cache_put_absent(struct common_cache *cache,
 void
 common_cache_forget(struct common_cache *cache, const char *key)
 {
-    struct entry **slot = slot_of(cache, key);
+    struct entry **set = set_of(cache, key);
+    struct entry **slot;
     struct entry *out = NULL;
 
     (void)pthread_mutex_lock(&cache->lock);
+    slot = slot_in(set, key);
     if (has_key(*slot, key)) {
         out = *slot;
         *slot = NULL;
@@ -183,10 +208,12 @@ bool
 common_cache_get(struct common_cache *cache, const char *key,
                  struct common_cached *ret_cached)
 {
-    struct entry **slot = slot_of(cache, key);
+    struct entry **set = set_of(cache, key);
+    struct entry **slot;
     bool known;
 
     (void)pthread_mutex_lock(&cache->lock);
+    slot = slot_in(set, key);
     known = has_key(*slot, key);
     if (known) {
         ret_cached->revision = (*slot)->revision;

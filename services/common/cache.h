@@ -3,9 +3,9 @@
  * a record at any time, so a cached value is only an assumption until a commit
  * has checked it (store.h).
  *
- * The cache is direct-mapped: each key hashes to one slot, and a new key
- * replaces the slot's previous key. The size is therefore bounded, and no
- * cleanup is needed.
+ * The cache is set-associative: each key hashes to a set of a few slots, and a
+ * new key replaces the oldest entry if the set is full. The size is therefore
+ * bounded, no cleanup is needed, and keys in use rarely evict each other.
  */
 #ifndef SERVICES_COMMON_CACHE_H
 #define SERVICES_COMMON_CACHE_H
