@@ -19,7 +19,7 @@ def sweep(*flags: str) -> str:
 
 def findings(output: str) -> dict[str, tuple[str, str]]:
     """Map each function with a wrong run to its verdict and its fault."""
-    pattern = r'^([A-Z]+) planted:.*?^  fault: [^<]*< (\w+).*?^  again: make torture ONLY=planted FAULT=(\S+)'
+    pattern = r'^FAIL  ([A-Z]+) planted:.*?^  fault: [^<]*< (\w+).*?^  again: make torture ONLY=planted FAULT=(\S+)'
     return {function: (verdict, fault) for verdict, function, fault in re.findall(pattern, output, re.M | re.S)}
 
 
@@ -35,7 +35,7 @@ def main() -> None:
 
     output = sweep()
     assert 'blames' in findings(output), output
-    assert re.findall(r'^planted\.sites:(\d+)', output, re.M) == ['4', '5'], output
+    assert re.findall(r'^FAIL  planted\.sites:(\d+)', output, re.M) == ['4', '5'], output
     print('the fixed part has the named sites, and rejects those that are gone')
 
 

@@ -24,8 +24,9 @@ class Report:
                   end='' if self.clear else '\n', flush=True)
 
     def problem(self, text: str) -> None:
+        """Begin with FAIL, so that the runner repeats the problem in its summary."""
         self.problems += 1
-        print(self.clear + text, flush=True)
+        print(f'{self.clear}FAIL  {text}', flush=True)
 
     def add(self, scenario: str, program: str, fault: str, result: Result) -> None:
         self.counts[scenario].update(['runs', result.verdict])
