@@ -126,9 +126,11 @@ def cluster(victim: int, run: Run) -> None:
     commands = [(*KVD, *RAFT, '--data', f'data{i}', '--peer-listen', f'ipc://{run.folder}/peer{i}') for i in (0, 1)]
     run.lift()
     members = [daemon(run, *commands[i], victim=i == victim) for i in (0, 1)]
-    for words in (['found'], ['add', members[1].ipc]):
-        if run.tool('kvctl', '--address', members[0].ipc, *PATIENT, 'cluster', *words)[0] != 0:
-            raise Wrong('dead', run.errors[-1])
+    kvctl = ('kvctl', '--address', members[0].ipc, *PATIENT, 'cluster')
+    if run.tool(*kvctl, 'found')[0] != 0:
+        raise Wrong('dead', run.errors[-1])
+    # The leader steps down if the new voter's disk takes longer than an election timeout.
+    run.until(lambda: run.tool(*kvctl, 'add', members[1].ipc)[0] == 0)
     ledger = Ledger(run)
     run.until(lambda: ledger.put(members[1], b'a'))
     run.arm()
