@@ -256,6 +256,12 @@ common_store_stop(struct common_store *store)
     common_monitor_unlock(&store->monitor);
 }
 
+uint32_t
+common_store_try_ms(const struct common_store *store)
+{
+    return store->try_ms;
+}
+
 void
 common_store_get_stats(const struct common_store *store,
                        struct common_store_stats *ret_stats)

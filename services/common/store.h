@@ -63,6 +63,9 @@ common_store_open(const struct common_store_options *options,
  * first use. */
 struct rpcrt_channel *common_store_channel(const struct common_store *store);
 
+/* Return the timeout of a work's first attempt. */
+uint32_t common_store_try_ms(const struct common_store *store);
+
 /* Free `store`, which may be NULL. Free every struct common_work first. */
 void common_store_close(struct common_store *store);
 

@@ -21,8 +21,6 @@
 
 /* The number of forms in which a password is tried: as sent, NFC and NFD. */
 #define N_FORMS 3u
-/* The longest time for which login_fence() delays a login. */
-#define FENCE_MS 1000u
 /* The maximum size of a submitted password, in bytes. No form of a valid
  * password is longer. */
 #define SENT_MAX 1024u
@@ -134,17 +132,19 @@ login_replace(struct shop_job *job, const struct common_record *record,
 
 /* Rewrite the user's record unchanged, so that a late duplicate of the login's
  * commit can't reopen the session after a logout. The user's other running logins
- * must then start again. This login has taken effect, so give up well before its
- * deadline, and only warn. */
+ * must then start again. This login has taken effect, so wait for only half of an
+ * attempt's timeout, or of the time left, and only warn of a failure. */
 static void
 login_fence(const struct shop_job *job, const struct common_record *record)
 {
     int64_t left_ms = rpcrt_ctx_time_left_ms(job->ctx);
+    uint32_t limit_ms = common_store_try_ms(job->service->store);
     enum rpcrt_code code;
 
-    common_work_set_patience(job->work, left_ms >= 0 && left_ms / 2 < FENCE_MS
-                                            ? (uint32_t)left_ms / 2 + 1
-                                            : FENCE_MS);
+    if (left_ms >= 0 && left_ms < limit_ms) {
+        limit_ms = (uint32_t)left_ms;
+    }
+    common_work_set_patience(job->work, limit_ms / 2 + 1);
     shop_user_put(job->work, record, shop_user_of(record));
     code = common_commit(job->work);
     /* ABORTED means that another commit has rewritten the record. */
