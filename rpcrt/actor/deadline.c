@@ -18,6 +18,9 @@ on_time(void *arg, uint64_t now_ns)
     struct rpcrt__deadlines *deadlines = arg;
     uint64_t next_ns;
 
+    /* The lock's holders may write to the program's log, and replies run its
+     * interceptors. */
+    rpcrt__timers_guard();
     pthread_mutex_lock(deadlines->lock);
     for (unsigned i = 0; i < BATCH; i++) {
         struct rpcrt__heapnode *node =

@@ -123,6 +123,7 @@ complete(struct rpcrt_call *call, rpcrt_done_fn *done, void *arg)
         (void)rpcrt__misuse(call, used_twice, "not started");
     }
     misuse.rejected = call;
+    rpcrt__timers_guard();
     done(call, arg);
     /* The callback may have freed the call. */
     misuse.rejected = outer;

@@ -15,9 +15,9 @@
 #include <stdint.h>
 
 /* A timer's callback. It runs on the timer thread without a lock, and must not
- * block without first calling rpcrt__timers_hand_off(). It returns its next due
- * time, or RPCRT__NEVER. If an earlier time was set while it ran, that time
- * applies. */
+ * block without first calling rpcrt__timers_hand_off() or rpcrt__timers_guard(). It
+ * returns its next due time, or RPCRT__NEVER. If an earlier time was set while it
+ * ran, that time applies. */
 typedef uint64_t rpcrt__timer_fn(void *arg, uint64_t now_ns);
 
 struct rpcrt__timer {
@@ -53,9 +53,14 @@ bool rpcrt__timer_set(struct rpcrt__timer *timer, uint64_t due_ns);
 void rpcrt__timer_poke(struct rpcrt__timer *timer);
 
 /* Call this before blocking. If the caller is inside a timer's callback, as
- * some of the program's callbacks are, a temporary thread serves the other
- * timers until that callback returns. May be called under any lock. */
+ * some of the program's callbacks are, another thread takes over the other
+ * timers. May be called under any lock. */
 void rpcrt__timers_hand_off(void);
+
+/* Call this before running the program's code, which may block without telling us. It
+ * is like rpcrt__timers_hand_off(), but takes effect only if the timer's callback is
+ * still running 10 ms later. */
+void rpcrt__timers_guard(void);
 
 /* Unregister a timer, waiting for its callback if that is running. Must not be
  * called from the callback, or under a lock that the callback takes. */
