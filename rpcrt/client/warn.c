@@ -2,6 +2,7 @@
 
 #include "core/error.h"
 #include "core/hash.h"
+#include "core/warn.h"
 #include <stdatomic.h>
 #include <string.h>
 
@@ -22,7 +23,7 @@ rpcrt__warn_once(const char *format, ...)
         unsigned found = 0;
 
         if (atomic_compare_exchange_strong(&printed[i], &found, hash)) {
-            rpcrt__report_misuse(text);
+            rpcrt__warn(text);
         }
         if (found == 0 || found == hash) {
             return;

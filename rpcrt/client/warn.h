@@ -7,7 +7,7 @@
 #include <rpcrt/api.h>
 
 /* Print a warning on stderr, unless this process has already printed the same
- * one, or 32 others. Any thread may call this. */
+ * one, or 32 others. Any thread may call this, under any lock. */
 void rpcrt__warn_once(const char *format, ...) RPCRT_PRINTF(1, 2);
 
 #endif

@@ -192,9 +192,10 @@ open_localhost(struct rpcrt__listener *listener,
             return RPCRT_OK;
         }
         if (--attempts == 0 || strstr(why.text, "in use") == NULL) {
-            rpcrt__server_log(port->server, RPCRT_LOG_WARNING,
-                              "%s accepts only IPv%d clients: %s",
-                              listener->address, first.ipv6 ? 6 : 4, why.text);
+            rpcrt__server_log_here(port->server, RPCRT_LOG_WARNING,
+                                   "%s accepts only IPv%d clients: %s",
+                                   listener->address, first.ipv6 ? 6 : 4,
+                                   why.text);
             return RPCRT_OK;
         }
         port->transport->unlisten(port->link, first.handle);
