@@ -1,0 +1,189 @@
+/*
+ * A server's log blocks or is slow. The server goes on, and no line is lost in silence.
+ */
+#include "rpcrt/stalls/rig.h"
+
+#include "server/server.h"
+#include "support/faulty_alloc.h"
+#include "support/port.h"
+#include "support/threads.h"
+
+#include <arpa/inet.h>
+
+/* The length of the queue, as server.h states it. */
+#define LINES_MAX 4096u
+
+TestSuite(log, .timeout = 120);
+
+static atomic_uint n_lines;
+static atomic_uint n_dropped;
+
+/* Count lines. Those that are numbers must be in order. */
+static void
+count_line(void *unused, enum rpcrt_log_level level, const char *line)
+{
+    static const char dropped[] = "log lines dropped: count=";
+
+    (void)unused;
+    (void)level;
+    if (strncmp(line, dropped, strlen(dropped)) == 0) {
+        n_dropped += (unsigned)strtoul(line + strlen(dropped), NULL, 10);
+        return;
+    }
+    if (line[0] >= '0' && line[0] <= '9') {
+        cr_expect_eq(strtoul(line, NULL, 10), n_lines);
+    }
+    n_lines++;
+}
+
+static void
+block_and_count(void *unused, enum rpcrt_log_level level, const char *line)
+{
+    rig_block();
+    count_line(unused, level, line);
+}
+
+static void
+log_numbers(struct rpcrt_server *server, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        rpcrt__server_log(server, RPCRT_LOG_WARNING, "%u", i);
+    }
+}
+
+/* Connect, and send a wrong greeting. */
+static void
+send_garbage(const char *address)
+{
+    const struct sockaddr_in to = {.sin_family = AF_INET,
+                                   .sin_port = htons(port_number(address)),
+                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    char rest[64];
+
+    cr_assert_eq(connect(fd, (const struct sockaddr *)&to, sizeof to), 0);
+    cr_assert_eq(write(fd, "not a greeting\r\n", 16), 16);
+    while (read(fd, rest, sizeof rest) > 0) {
+    }
+    (void)close(fd);
+}
+
+static void
+expect_service(const char *address)
+{
+    const Probe__V1__EchoReply *reply;
+
+    CHANNEL(channel, address, NULL);
+    CALL(call, channel);
+    expect_ok(call, probe_echo(call, &rig_request, &reply));
+    rig_expect_deadline();
+}
+
+/* The line about a greeting comes under the listener's lock. */
+Test(log, that_blocks_keeps_no_client_out)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
+    for (unsigned i = 0; i < 2 * N_POLLERS; i++) {
+        send_garbage(rig.address);
+    }
+    bed_await(&rig_n_blocked, 1);
+    expect_service(rig.address);
+    cr_expect_eq(n_lines, 0u);
+    rig_release();
+    rig_server_close(&rig);
+    cr_expect_gt(n_lines, 0u);
+}
+
+/* The timer finds that the pool is too small. Without a log, it says so on stderr. */
+Test(log, on_a_full_stderr_stops_no_deadline)
+{
+    int fd = rig_fill_stderr();
+
+    BED(bed, "tcp", &(struct rpcrt_server_options){.workers_max = 1}, NULL);
+    CALL_ARRAY(calls, 3);
+    for (unsigned i = 0; i < 3; i++) {
+        calls[i] = bed_call(bed.channel, RPCRT_NO_DEADLINE);
+        probe_hang_start(calls[i], &rig_request, NULL, NULL);
+    }
+    bed_await(&bed.server->n_full_pools, 1);
+    expect_service(bed.address);
+    rig_await_text(fd, "calls keep waiting for a worker");
+}
+
+Test(log, that_has_stalled_drops_only_what_the_queue_cannot_hold)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
+    log_numbers(rig.server, LINES_MAX + 77);
+    rig_release();
+    rig_server_close(&rig);
+    cr_expect_eq(n_lines, LINES_MAX);
+    cr_expect_eq(n_dropped, 77u);
+}
+
+static void
+count_slowly(void *unused, enum rpcrt_log_level level, const char *line)
+{
+    if (n_lines < 200) {
+        bed_sleep_ms(2);
+    }
+    count_line(unused, level, line);
+}
+
+Test(log, that_is_slow_loses_nothing)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = count_slowly});
+    log_numbers(rig.server, 2 * LINES_MAX);
+    rig_server_close(&rig);
+    cr_expect_eq(n_lines, 2 * LINES_MAX);
+    cr_expect_eq(n_dropped, 0u);
+}
+
+/* A line that takes 100 ms no longer counts as quick, so try again after one. */
+Test(log, that_is_quick_has_a_line_before_the_server_goes_on)
+{
+    bool is_written = false;
+
+    for (unsigned i = 0; i < 10 && !is_written; i++) {
+        RIG_SERVER(rig, &(struct rpcrt_server_options){.log = count_slowly});
+        n_lines = 0;
+        log_numbers(rig.server, 3);
+        is_written = n_lines == 3;
+    }
+    cr_expect(is_written);
+}
+
+Test(log, needs_neither_a_thread_nor_memory)
+{
+    faulty_alloc_install();
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = count_line});
+    rig_has_no_threads = true;
+    rpcrt__server_log(rig.server, RPCRT_LOG_WARNING, "0");
+    rig_has_no_threads = false;
+    faulty_alloc_fail_from(0);
+    rpcrt__server_log(rig.server, RPCRT_LOG_WARNING, "1");
+    faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
+    cr_expect_eq(n_lines, 2u);
+}
+
+Test(log, that_blocks_counts_the_lines_that_had_no_memory)
+{
+    faulty_alloc_install();
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
+    log_numbers(rig.server, 1);
+    faulty_alloc_fail_from(0);
+    log_numbers(rig.server, 5);
+    faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
+    rig_release();
+    rig_server_close(&rig);
+    cr_expect_eq(n_lines, 1u);
+    cr_expect_eq(n_dropped, 5u);
+}
+
+/* A thread would keep the program from calling daemon() afterwards. */
+Test(log, starts_no_thread_for_a_line_about_the_setup)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){
+                        .log = count_line, .message_size_max = 1u << 24});
+    cr_expect_eq(n_lines, 1u);
+    cr_expect_not(rig.server->log.has_thread);
+}
