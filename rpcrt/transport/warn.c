@@ -1,4 +1,4 @@
-#include "core/warn.h"
+#include "transport/warn.h"
 
 #include "core/alloc.h"
 #include "core/thread.h"
