@@ -59,7 +59,7 @@ void rpcrt__timers_hand_off(void);
 
 /* Call this before running the program's code, which may block without telling us. It
  * is like rpcrt__timers_hand_off(), but takes effect only if the timer's callback is
- * still running 10 ms later. */
+ * still running up to 10 ms later. Neither has an effect if no thread can start. */
 void rpcrt__timers_guard(void);
 
 /* Unregister a timer, waiting for its callback if that is running. Must not be
