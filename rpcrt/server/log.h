@@ -20,8 +20,9 @@ struct rpcrt__log {
     pthread_mutex_t lock; /* may be taken while any other lock is held */
     pthread_cond_t changed;
     struct rpcrt__list lines;
+    size_t size; /* of those lines and the one being written, in bytes */
     uint64_t n_queued;
-    uint64_t n_written;
+    uint64_t n_written; /* or dropped after they were queued */
     uint64_t n_dropped; /* since the last line that said so */
     uint64_t began_ns;  /* when the log got the line that it is writing, or 0 */
     uint64_t waited_ns; /* how long callers have waited in this period */
@@ -33,7 +34,10 @@ struct rpcrt__log {
 
 void rpcrt__log_init(struct rpcrt__log *log);
 
-/* Write the remaining lines, and end the thread. */
+/* Wait for the queued lines, but only for a while. */
+void rpcrt__log_flush(struct rpcrt__log *log);
+
+/* End the thread. It writes the remaining lines for a while, and counts the rest. */
 void rpcrt__log_fini(struct rpcrt__log *log);
 
 /* Pass a line to the server's log callback. Without a callback, errors go to stderr

@@ -10,9 +10,6 @@
 
 #include <arpa/inet.h>
 
-/* The length of the queue, as server.h states it. */
-#define LINES_MAX 4096u
-
 TestSuite(log, .timeout = 120);
 
 static atomic_uint n_lines;
@@ -30,7 +27,7 @@ count_line(void *unused, enum rpcrt_log_level level, const char *line)
         n_dropped += (unsigned)strtoul(line + strlen(dropped), NULL, 10);
         return;
     }
-    if (line[0] >= '0' && line[0] <= '9') {
+    if (line[0] >= '0' && line[0] <= '9' && n_dropped == 0) {
         cr_expect_eq(strtoul(line, NULL, 10), n_lines);
     }
     n_lines++;
@@ -110,32 +107,52 @@ Test(log, on_a_full_stderr_stops_no_deadline)
     rig_await_text(fd, "calls keep waiting for a worker");
 }
 
+/* The queue has 8 MiB, and these lines take a little over 500 bytes each. */
 Test(log, that_has_stalled_drops_only_what_the_queue_cannot_hold)
 {
     RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
-    log_numbers(rig.server, LINES_MAX + 77);
+    for (unsigned i = 0; i < 20000; i++) {
+        rpcrt__server_log(rig.server, RPCRT_LOG_WARNING, "%-500u", i);
+    }
     rig_release();
-    rig_server_close(&rig);
-    cr_expect_eq(n_lines, LINES_MAX);
-    cr_expect_eq(n_dropped, 77u);
+    for (unsigned ms = 0; n_dropped == 0; ms++) {
+        cr_assert_lt(ms, BED_TIMEOUT_MS, "no line counts the dropped ones");
+        bed_sleep_ms(1);
+    }
+    cr_expect(n_lines > 15000 && n_lines < (8u << 20) / 500, "%u", n_lines);
+    cr_expect_eq(n_lines + n_dropped, 20000u);
 }
+
+static uint32_t pause_ms = 2;
 
 static void
 count_slowly(void *unused, enum rpcrt_log_level level, const char *line)
 {
-    if (n_lines < 200) {
-        bed_sleep_ms(2);
-    }
+    bed_sleep_ms(pause_ms);
     count_line(unused, level, line);
 }
 
-Test(log, that_is_slow_loses_nothing)
+/* The program may exit without a free. A drain gives up after two seconds, though. */
+Test(log, that_is_slow_has_its_lines_when_a_drain_returns)
 {
+    uint64_t start_ns;
+
     RIG_SERVER(rig, &(struct rpcrt_server_options){.log = count_slowly});
-    log_numbers(rig.server, 2 * LINES_MAX);
+    log_numbers(rig.server, 100);
+    start_ns = rpcrt__now_ns();
+    cr_assert_eq(rpcrt_server_drain(rig.server, 0), RPCRT_OK);
+    cr_expect(n_lines == 100 || rpcrt__now_ns() - start_ns >= 2000 * RPCRT__MS);
+}
+
+/* All lines would take 500 seconds. */
+Test(log, that_is_slow_holds_up_a_free_only_briefly)
+{
+    pause_ms = 100;
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = count_slowly});
+    log_numbers(rig.server, 5000);
     rig_server_close(&rig);
-    cr_expect_eq(n_lines, 2 * LINES_MAX);
-    cr_expect_eq(n_dropped, 0u);
+    cr_expect_gt(n_dropped, 0u);
+    cr_expect_eq(n_lines + n_dropped, 5000u);
 }
 
 /* A line that takes 100 ms no longer counts as quick, so try again after one. */
