@@ -308,7 +308,7 @@ Test(reaper, ends_all_its_threads_for_a_fork)
               rpcrt_server_listen(server, "tcp://127.0.0.1:0", NULL) !=
                   RPCRT_OK);
     }
-    cr_expect_eq(threads_named(REAPER), 0u);
+    rig_await_threads(REAPER, 0);
     cr_expect_eq(child_reap(pid), 0);
     call_own_server();
 }
@@ -324,7 +324,7 @@ count_echo(void)
     n_echoes++;
 }
 
-/* The free then runs nng's tasks itself, but not the handler whose request has come. */
+/* The free then runs nng's tasks itself, and leaves a waiting request unread. */
 Test(reaper, frees_a_server_while_all_io_threads_block)
 {
     struct rpcrt_channel *channels[N_POLLERS];
