@@ -53,6 +53,13 @@ void rpcrt__fork_set_stop(void (*stop)(void));
  * threads that are ending may need it. */
 void rpcrt__fork_guard(pthread_mutex_t *lock);
 
+/* Call these two around a free, and pass the first one's result to the second.
+ * If the program has registered a fork handler before ours, that handler runs
+ * while its thread holds the library's locks. In it, these release the locks and
+ * prepare the fork again. Anywhere else they do nothing. */
+RPCRT_MUST_CHECK bool rpcrt__fork_pause(void);
+void rpcrt__fork_resume(bool is_paused);
+
 /* Wait until `is_done` returns true. Returns false if fork() has run out of
  * time. Only the function that stops threads may call this. */
 bool rpcrt__fork_await(bool (*is_done)(void));
