@@ -46,7 +46,7 @@ end_before_openssl(void)
 
 /* Initialise OpenSSL without its cleanup at exit. That option has no effect if
  * the program has already used OpenSSL, and lock_out_threads() then runs at
- * exit. So pin this library, in case the plugin that loaded it is unloaded. */
+ * exit. So pin this library, in case the module that loaded it is unloaded. */
 static void
 init_openssl(void)
 {
