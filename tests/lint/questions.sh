@@ -66,6 +66,7 @@ rpcrt/docs/tls.md               How do I revoke a certificate with a CRL?
 rpcrt/docs/testing.md           How do I unit test a handler?
 rpcrt/docs/schemas.md           How do I find breaking changes?
 rpcrt/docs/foreign.md           How do I ship a shared library with a soname?
+rpcrt/docs/modules.md           How do I write an nginx module?
 rpcrt/docs/choosing.md          How do I migrate from gRPC?
 rpcrt/docs/troubleshooting.md   What is "error while loading shared libraries"?
 END

@@ -6,7 +6,7 @@
 #   sh tests/pages/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
 # its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
-# installcheck`, and schemas.md and event-loop.md, which have scripts in tests/interop.
+# installcheck`, and schemas.md, event-loop.md and modules.md, which have scripts in tests/interop.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
@@ -19,7 +19,7 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 # Print the pages that have C code or commands, and that no other script tries.
 all_pages() {
     (cd "$top" && grep -rl --include='*.md' -e '^```c$' -e '^\$ ' README.md clients codegen rpcrt services tests) |
-        grep -vE '^rpcrt/docs/(building|schemas|event-loop)\.md$' | LC_ALL=C sort
+        grep -vE '^rpcrt/docs/(building|schemas|event-loop|modules)\.md$' | LC_ALL=C sort
 }
 
 dir=$(mktemp -d)
@@ -53,7 +53,7 @@ take_files() {
     rm -f code.*
     awk -f "$top/rpcrt/docs/files.awk" "$top/$page"
     set -- ./*.c
-    [ ! -d etcd_daemon ] || set -- "$@" etcd_daemon/*.c actors/*.c foreign/*.c foreign/user/*.c
+    [ ! -d etcd_daemon ] || set -- "$@" etcd_daemon/*.c actors/*.c foreign/*.c foreign/user/*.c nginx_module/*.c
     for part in code.*; do
         [ -e "$part" ] || break
         awk '{ open += gsub(/[({]/, "&") - gsub(/[)}]/, "&"); last = $0 }
@@ -86,6 +86,7 @@ server_up() {
     socket=$(echo "$text" | sed -n 's|.*ipc://\([a-z_.]*\).*|\1|p' | head -n 1)
     tries=0
     file=$(address_file "$1")
+    [ "$name" != /usr/sbin/nginx ] || file=nginx_module/nginx.pid
     until if [ -n "$file" ]; then [ -s "$file" ]; else [ -S "$socket" ]; fi; do
         tries=$((tries + 1))
         [ "$tries" -lt 200 ] || {
@@ -101,7 +102,7 @@ note_example() {
     address=ipc://$socket
     [ -z "$file" ] || address=$(head -n 1 "$file")
     case $1 in
-    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ *) ;;
+    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ * | *nginx*) ;;
     *) addresses="$addresses $address" ;;
     esac
 }
