@@ -51,6 +51,19 @@ send_form(void)
     return reply;
 }
 
+/* Whatever the byte order, one of these begins with four zero bytes. */
+Test(warns, of_a_small_number_of_64_bits)
+{
+    form.total = 1;
+    (void)send_form();
+}
+
+Test(warns, of_a_large_number_of_64_bits)
+{
+    form.total = INT64_C(1) << 32;
+    (void)send_form();
+}
+
 Test(warns, of_each_type_once)
 {
     form.count = 5;

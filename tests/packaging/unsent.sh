@@ -31,5 +31,7 @@ for transport in inproc tcp grpc connect; do
     echo "ok    $transport"
 done
 unset RPCRT_TEST_TRANSPORT
+expect warns/of_a_small_number_of_64_bits total
+expect warns/of_a_large_number_of_64_bits total
 expect 'warns/*' '' env RPCRT_TEST_LENIENT=1
 expect quiet/after_a_clear '' valgrind -q --error-exitcode=1 --trace-children=yes
