@@ -48,6 +48,7 @@ static int (*rpcrt__test_usleep)(unsigned);
 static long (*rpcrt__test_times)(long *);
 static long (*rpcrt__test_readlink)(const char *, char *, size_t);
 static long (*rpcrt__test_write)(int, const void *, size_t);
+static int (*rpcrt__test_poll)(void *, unsigned long, int);
 
 RPCRT_INLINE void
 rpcrt__test_look_up_in(void *library, const char *name, void *ret_function)
@@ -100,6 +101,21 @@ rpcrt__test_find_libc(void)
     rpcrt__test_look_up_in(libc, "times", (void *)&rpcrt__test_times);
     rpcrt__test_look_up_in(libc, "readlink", (void *)&rpcrt__test_readlink);
     rpcrt__test_look_up_in(libc, "write", (void *)&rpcrt__test_write);
+    rpcrt__test_look_up_in(libc, "poll", (void *)&rpcrt__test_poll);
+}
+
+/* Return 0 if a write to stderr would raise SIGPIPE, as after criterion has compared
+ * what it got there. poll() reports POLLERR then, although nothing was asked. */
+RPCRT_INLINE int
+rpcrt__test_has_stderr(void)
+{
+    struct {
+        int rpcrt__fd;
+        short rpcrt__asked, rpcrt__found;
+    } entry = {2, 0, 0};
+
+    return rpcrt__test_poll == NULL || rpcrt__test_poll(&entry, 1, 0) <= 0 ||
+           (entry.rpcrt__found & 8) == 0;
 }
 
 RPCRT_END_DECLS

@@ -68,7 +68,7 @@ rpcrt__test_may_warn(void)
     rpcrt__test_name_stderr(now);
     return rpcrt__test_write != NULL &&
            strcmp(now, rpcrt__test_first_stderr) == 0 &&
-           !rpcrt__test_is_lenient();
+           !rpcrt__test_is_lenient() && rpcrt__test_has_stderr();
 }
 
 RPCRT_INLINE void rpcrt__test_warn(const char *format, ...) RPCRT_PRINTF(1, 2);
