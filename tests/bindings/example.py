@@ -5,6 +5,7 @@
 The server keeps the first schema, as a deployed one would.
 """
 
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -12,6 +13,33 @@ from pathlib import Path
 from lab import HERE, expect, run, serving, workplace
 
 FIELD = 'string text = 1;'
+
+
+CHOICE = """from binding import Client
+with Client('./libboth.so', '{}', '{}') as lab:
+    print(sorted(lab.call('Echo', {{'text': 'hi', 'extra': 1}}, timeout_ms=60000)))
+"""
+
+
+def check_two_checksums(address: str) -> None:
+    """Of two checksums in one library, binding.py takes the larger schema, whichever has the higher number.
+    It names both, and is quiet if it gets one of the names."""
+    small = Path('lab.proto').read_text()
+    for number_of_small in 1 << 31, (1 << 32) - 1:
+        large = small.replace(FIELD, f'{FIELD} int32 extra = 9;')
+        for folder, text, version in ('small', small, number_of_small), ('large', large, 3 << 30):
+            Path(folder).mkdir(exist_ok=True)
+            Path(folder, 'lab.proto').write_text(text)
+            run(f'cd {folder} && protoc -I. -I$(pkg-config --variable=protodir rpcrt) --rpcrt_out=. '
+                f'--plugin=$(pkg-config --variable=prefix rpcrt)/bin/protoc-gen-rpcrt '
+                f'--rpcrt_opt=abi_version={version} lab.proto')
+        run('cc -shared -fPIC -o libboth.so small/*.c large/*.c $(pkg-config --cflags --libs rpcrt)')
+        names = [f'lab_lab_rpc__abi{version}' for version in (3 << 30, number_of_small)]
+        for name, listed in ('lab_lab_rpc', names), (names[0], []):
+            Path('choice.py').write_text(CHOICE.format(name, address))
+            said = run(f'{sys.executable} -B choice.py 2>&1')
+            expect(f'the names in "{said}"', re.findall(r'lab_lab_rpc__abi\d+', said), listed)
+            expect(f'whether "{said}" has the reply', "'text']" in said, True)
 
 
 def main() -> None:
@@ -30,7 +58,9 @@ def main() -> None:
                 seen.add(run('nm -Dj liblab.so | grep -o "^lab_lab_rpc[^@]*"'))
                 run(f'{calls} grown')
             expect("the number of names that the service's table has had", len(seen), 3)
-            print('example: it survives new fields, also with abi_checksum')
+            print('example: it survives new fields, also with abi_checksum', flush=True)
+            check_two_checksums(addresses[0])
+            print('example: it takes no older schema in silence')
 
 
 if __name__ == '__main__':
