@@ -341,3 +341,59 @@ Test(metadata_size_max, is_from_8_to_48_kib)
         expect_matches("channel", rpcrt_last_error(), "8 KiB to 48 KiB");
     }
 }
+
+/* -- the user agent -------------------------------------------------------- */
+
+static void
+list_key(void *text, const char *key, const char *value, size_t size)
+{
+    (void)value;
+    (void)size;
+    append(text, " %s", key);
+}
+
+/* Reply with the user agent in brackets, and the listed keys. */
+static enum rpcrt_code
+show_agent(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    size_t size = 0;
+    const char *agent = rpcrt_ctx_metadata(ctx, "User-Agent", &size);
+
+    cr_expect_eq(rpcrt_ctx_metadata_at(ctx, "user-agent", 0, NULL), agent);
+    cr_expect_null(rpcrt_ctx_metadata_at(ctx, "user-agent", 1, NULL));
+    append(fixture->reply, "(%.*s)", (int)size, agent != NULL ? agent : "");
+    rpcrt_ctx_each_metadata(ctx, list_key, fixture->reply);
+    return RPCRT_OK;
+}
+
+static void
+expect_agent(enum protocol protocol, unsigned method, const char *header,
+             const char *patterns)
+{
+    FIXTURE(fixture,
+            &(struct fixture_options){show_agent, .protocol = protocol});
+    PEER(peer, &fixture,
+         &(struct peer_options){
+             .method = method, .headers = header, .http2 = protocol == GRPC});
+    peer_await_end(&peer);
+    bed_await(&fixture.n_ended, 1);
+    expect_matches(header, fixture.reply, patterns);
+}
+
+/* Gateways forward the listed keys, so HTTP's user agent must stay out of the list. */
+Test(user_agent, reaches_the_handler_in_each_protocol, .timeout = 120)
+{
+    for (enum protocol protocol = NATIVE; protocol <= ROUTE; protocol++) {
+        const char *patterns = protocol == NATIVE ? "(acme/1.2)| user-agent"
+                                                  : "(acme/1.2)|!user-agent";
+
+        expect_agent(protocol, UNARY, "user-agent: acme/1.2\n", patterns);
+        expect_agent(protocol, STREAM, "user-agent: acme/1.2\n", patterns);
+    }
+}
+
+/* A gateway that passes the value on would otherwise see its own call fail. */
+Test(user_agent, is_left_out_unless_it_is_ascii, .timeout = 120)
+{
+    expect_agent(JSON, UNARY, "user-agent: caf\xc3\xa9\n", "()");
+}
