@@ -177,6 +177,29 @@ def revert_import() -> None:
     land()
 
 
+def dropped_import() -> None:
+    """A copy is listed with the one that it imports, and can't stay without it."""
+    begin('main')
+    interface('trucks', f'import "crates/v1/crates.proto";\n{OPTION}\nmessage Truck {{ crates.v1.Crate load = 1; }}')
+    run(FREEZE)
+    commit()
+    remote('origin', 'main')
+    run('git checkout -qb edit')
+    before = copies('trucks')
+    typo = freeze('Crate', 'string typo = 1;')
+    [importer] = [copy.parents[2] for copy in copies('trucks') if copy not in before]
+    replace(CRATES, 'typo', 'label')
+    for _ in range(2):
+        run(FREEZE, f'{importer} imports a copy in')
+        assert listed() == [typo, importer]
+    commit()
+    run(f'git rm -qr {typo}')
+    for flag in '', '--check':
+        run(f'{FREEZE} {flag}', f'{importer} imports {typo}, which is gone', fails=True)
+    run(f'git rm -qr {importer} && {FREEZE} && {FREEZE} --check && test ! -e {importer}')
+    land()
+
+
 def uncommitted() -> None:
     """Of the copies that git has never seen, only the freeze's own are deleted."""
     begin('main')
@@ -240,6 +263,7 @@ HISTORIES: dict[str, Callable[[], None]] = {
     'revert': partial(revert, False),
     'revert-pushed': partial(revert, True),
     'revert-import': revert_import,
+    'dropped-import': dropped_import,
     'step-back': step_back,
     'uncommitted': uncommitted,
     'earlier-loss': earlier_loss,
