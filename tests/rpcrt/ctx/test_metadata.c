@@ -393,7 +393,19 @@ Test(user_agent, reaches_the_handler_in_each_protocol, .timeout = 120)
 }
 
 /* A gateway that passes the value on would otherwise see its own call fail. */
-Test(user_agent, is_left_out_unless_it_is_ascii, .timeout = 120)
+Test(user_agent, is_left_out_unless_it_is_short_ascii, .timeout = 120)
 {
+    char address[TEXT_SIZE] = "";
+    char agent[1025] = "";
+
+    FIXTURE(fixture, &(struct fixture_options){show_agent, .protocol = GRPC});
+    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
+    append(address, "grpc%s",
+           strchr(rpcrt_server_address(fixture.server, 0), ':'));
+    CHANNEL(channel, address, NULL);
+    CALL(call, channel);
+    set(call, "user-agent", memset(agent, 'a', sizeof agent - 1));
+    expect_ok(call, run(call, UNARY));
+    expect_matches("a long one", fixture.reply, "()");
     expect_agent(JSON, UNARY, "user-agent: caf\xc3\xa9\n", "()");
 }
