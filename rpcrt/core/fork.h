@@ -55,8 +55,9 @@ void rpcrt__fork_guard(pthread_mutex_t *lock);
 
 /* Call these two around a free, and pass the first one's result to the second.
  * If the program has registered a fork handler before ours, that handler runs
- * while its thread holds the library's locks. In it, these release the locks and
- * prepare the fork again. Anywhere else they do nothing. */
+ * while its thread holds the library's locks. In it, these release the locks
+ * that a free needs, and prepare the fork again.
+ * Anywhere else they do nothing. */
 RPCRT_MUST_CHECK bool rpcrt__fork_pause(void);
 void rpcrt__fork_resume(bool is_paused);
 

@@ -82,6 +82,7 @@ for preload in '' "$jemalloc"; do
         try '' env LD_PRELOAD="$preload" ./forks callback "$address"
     done
 done
+try '' ./forks two-threads $native
 
 # A free that would wait for its own thread says so, and happens later. Any other happens at once.
 for address in $native $grpc; do

@@ -172,6 +172,49 @@ fork_during_callback(void)
     CHECK(ask_in_child() == RPCRT_OK);
 }
 
+/* -- handlers that lock and free ------------------------------------------- */
+
+static void
+lock_and_free(void)
+{
+    lock();
+    usleep(1000); /* only helps the other thread to reach its fork() */
+    rpcrt_call_free(watch);
+    watch = NULL;
+}
+
+static void
+renew_and_unlock(void)
+{
+    CHECK(rpcrt_call_new(channel, TIMEOUT_MS, &watch) == RPCRT_OK);
+    unlock();
+}
+
+static void *
+fork_often(void *arg)
+{
+    for (int i = 0; i < 100; i++) {
+        pid_t pid = fork();
+
+        if (pid == 0) {
+            _exit(0);
+        }
+        CHECK(pid > 0 && waitpid(pid, NULL, 0) == pid);
+    }
+    return arg;
+}
+
+static void
+fork_on_two_threads(void)
+{
+    pthread_t thread;
+
+    CHECK(ask_at(address, &channel) == RPCRT_OK);
+    CHECK(pthread_create(&thread, NULL, fork_often, NULL) == 0);
+    (void)fork_often(NULL);
+    CHECK(pthread_join(thread, NULL) == 0);
+}
+
 int
 main(int argc, char **argv)
 {
@@ -191,6 +234,9 @@ main(int argc, char **argv)
     } else if (strcmp(argv[1], "allocator") == 0) {
         pthread_atfork(lock, unlock, unlock);
         fork_at_each_allocation();
+    } else if (strcmp(argv[1], "two-threads") == 0) {
+        pthread_atfork(lock_and_free, renew_and_unlock, unlock);
+        fork_on_two_threads();
     } else {
         CHECK(strcmp(argv[1], "callback") == 0);
         pthread_atfork(lock, unlock, unlock);
