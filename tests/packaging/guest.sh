@@ -89,7 +89,8 @@ for address in $native $grpc; do
     for case in signal-in-poll exit-signal-in-poll exit-signal-in-stream coroutine-in-poll; do
         try 'has interrupted a call' ./interrupts $case "$address"
     done
-    for case in signal-in-stream interceptor coroutine-in-interceptor overlap; do
+    for case in signal-in-stream interceptor coroutine-in-interceptor overlap \
+        migration-in-poll migration-in-interceptor; do
         try '' ./interrupts $case "$address"
     done
 done

@@ -233,6 +233,27 @@ free_after_overlap(void)
     free_channel();
 }
 
+static void *
+finish_here(void *coroutine)
+{
+    finish(coroutine);
+    return NULL;
+}
+
+/* End a call on another thread than it began on, and free the idle channel. */
+static void
+free_after_migration(hook_fn *fn)
+{
+    static struct coroutine migrant;
+    pthread_t thread;
+
+    start(&migrant, fn);
+    CHECK(pthread_create(&thread, NULL, finish_here, &migrant) == 0);
+    CHECK(pthread_join(thread, NULL) == 0);
+    CHECK(ask(call) == RPCRT_OK);
+    free_channel();
+}
+
 /* -- the cases ------------------------------------------------------------- */
 
 /* Returns true if the case leaves the free to another thread. */
@@ -254,6 +275,12 @@ run(const char *name)
         return false;
     } else if (strcmp(name, "coroutine-in-interceptor") == 0) {
         free_beside(yield_in_interceptor);
+        return false;
+    } else if (strcmp(name, "migration-in-poll") == 0) {
+        free_after_migration(yield_in_poll);
+        return false;
+    } else if (strcmp(name, "migration-in-interceptor") == 0) {
+        free_after_migration(yield_in_interceptor);
         return false;
     } else {
         CHECK(strcmp(name, "overlap") == 0);
