@@ -86,11 +86,14 @@ try '' ./forks two-threads $native
 
 # A free that would wait for its own thread says so, and happens later. Any other happens at once.
 for address in $native $grpc; do
-    for case in signal-in-poll exit-signal-in-poll exit-signal-in-stream coroutine-in-poll; do
-        try 'has interrupted a call' ./interrupts $case "$address"
+    for case in signal-in-poll exit-signal-in-poll coroutine-in-poll; do
+        try 'rpcrt_channel_free() has interrupted a call' ./interrupts $case "$address"
+    done
+    for case in call-in-poll exit-signal-in-poll exit-signal-in-stream; do
+        try 'rpcrt_call_free() has interrupted a call' ./interrupts $case "$address"
     done
     for case in signal-in-stream interceptor coroutine-in-interceptor overlap \
-        migration-in-poll migration-in-interceptor; do
+        migration-in-poll migration-in-interceptor other-call-in-poll; do
         try '' ./interrupts $case "$address"
     done
 done

@@ -119,6 +119,13 @@ free_channel(void)
 }
 
 static void
+free_call(int number)
+{
+    (void)number;
+    rpcrt_call_free(call);
+}
+
+static void
 clean_up(int number)
 {
     (void)number;
@@ -138,6 +145,12 @@ terminate(void)
 }
 
 static void
+give_up_call(void)
+{
+    CHECK(signal(SIGUSR1, free_call) != SIG_ERR && raise(SIGUSR1) == 0);
+}
+
+static void
 terminate_in_stream(void)
 {
     Kv__V1__WatchRequest request = KV__V1__WATCH_REQUEST__INIT;
@@ -148,6 +161,16 @@ terminate_in_stream(void)
     at_wait = terminate;
     while (kv_watch_next(call, &reply)) {
     }
+}
+
+/* The thread's claim is for another call, so this free must happen. */
+static void
+free_other_call(void)
+{
+    struct rpcrt_call *other;
+
+    CHECK(rpcrt_call_new(channel, TIMEOUT_MS, &other) == RPCRT_OK);
+    rpcrt_call_free(other);
 }
 
 /* -- coroutines ------------------------------------------------------------ */
@@ -263,6 +286,14 @@ run(const char *name)
     exits = strncmp(name, "exit-", 5) == 0;
     if (strstr(name, "signal-in-poll") != NULL) {
         ask_until(&at_poll, terminate);
+    } else if (strcmp(name, "call-in-poll") == 0) {
+        ask_until(&at_poll, give_up_call);
+        free_channel();
+        return false;
+    } else if (strcmp(name, "other-call-in-poll") == 0) {
+        ask_until(&at_poll, free_other_call);
+        free_channel();
+        return false;
     } else if (strstr(name, "signal-in-send") != NULL) {
         ask_until(&at_send, terminate);
     } else if (strstr(name, "signal-in-stream") != NULL) {
