@@ -2,39 +2,42 @@
  * Detects that the program has closed a descriptor of ours, even if its number is
  * in use again. A daemon may close all descriptors that it doesn't know.
  *
- * Eventfds and timerfds share one inode, so that doesn't tell ours from the
- * program's. Ours therefore get O_APPEND, which has no effect on them.
+ * The mark is the signal of F_SETSIG, which has no effect without O_ASYNC. A status
+ * flag won't do, because some programs set the flags of all their descriptors. Nor
+ * will the inode: eventfds and timerfds share one, and CRIU may change its number.
  */
 #ifndef RPCRT_TRANSPORT_MARK_H
 #define RPCRT_TRANSPORT_MARK_H
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdbool.h>
-#include <sys/stat.h>
+
+/* glibc has the plain names only with _GNU_SOURCE. */
+#ifndef F_SETSIG
+#define F_SETSIG __F_SETSIG
+#define F_GETSIG __F_GETSIG
+#endif
 
 #define RPCRT__FDS_CLOSED "the program has closed rpcrt's file descriptors"
+/* Programs don't choose this for their own descriptors, and ignore it by default. */
+#define RPCRT__MARK_SIGNAL SIGURG
 
 struct rpcrt__fd_mark {
     bool is_set;
     int fd;
-    dev_t device;
-    ino_t inode;
 };
 
-/* Mark a non-blocking eventfd or timerfd. If that fails, it never counts as
+/* Mark an eventfd or timerfd. If that fails, it never counts as
  * closed. */
 static inline struct rpcrt__fd_mark
 rpcrt__fd_mark(int fd)
 {
-    struct stat file;
+    bool is_set = fcntl(fd, F_SETSIG, RPCRT__MARK_SIGNAL) == 0 &&
+                  fcntl(fd, F_GETSIG) == RPCRT__MARK_SIGNAL;
 
-    if (fstat(fd, &file) != 0 ||
-        fcntl(fd, F_SETFL, O_NONBLOCK | O_APPEND) != 0 ||
-        (fcntl(fd, F_GETFL) & O_APPEND) == 0) {
-        return (struct rpcrt__fd_mark){.is_set = false};
-    }
-    return (struct rpcrt__fd_mark){true, fd, file.st_dev, file.st_ino};
+    return (struct rpcrt__fd_mark){is_set, fd};
 }
 
 /* Return true if the marked descriptor has been closed. This changes nothing in
@@ -42,19 +45,13 @@ rpcrt__fd_mark(int fd)
 static inline bool
 rpcrt__fd_is_closed(const struct rpcrt__fd_mark *mark)
 {
-    struct stat file;
-    int flags;
+    int number;
 
     if (!mark->is_set) {
         return false;
     }
-    flags = fcntl(mark->fd, F_GETFL);
-    if (flags < 0) {
-        return errno == EBADF;
-    }
-    return (flags & O_APPEND) == 0 ||
-           (fstat(mark->fd, &file) == 0 &&
-            (file.st_dev != mark->device || file.st_ino != mark->inode));
+    number = fcntl(mark->fd, F_GETSIG);
+    return number < 0 ? errno == EBADF : number != RPCRT__MARK_SIGNAL;
 }
 
 #endif

@@ -39,7 +39,7 @@ build_shared -o http.so -shared -DWITH_HTTP "$sources/module.c" -L"$prefix/lib" 
 # shellcheck disable=SC2046 # several words
 build -o static.so -shared -Wl,--exclude-libs,ALL "$sources/module.c" \
     $(pkg-config --static --libs rpcrt-kv | sed 's/-l\(rpcrt[a-z-]*\)/-l:lib\1.a/g')
-cc -o host "$sources/host.c" -ldl
+cc -o host -rdynamic "$sources/host.c" -ldl
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=guest \
     -keyout ca.key -out ca.pem 2>openssl.log
 export SSL_CERT_FILE="$dir/ca.pem"
@@ -117,5 +117,11 @@ for kind in files timers; do
         refused ./plain.so $native unload ./plain.so - ask ./plain.so $grpc
     try "$closed" ./host ask ./plain.so $native unload ./plain.so - close $kind - fork - - refused ./plain.so $native
     try '' ./host ask ./plain.so $grpc unload ./plain.so - close $kind - ask ./plain.so $grpc unload ./plain.so -
+done
+# Descriptors that are still ours don't count as closed.
+for step in flags restore; do
+    for address in $native $grpc; do
+        try '' ./host ask ./plain.so "$address" $step - - ask ./other.so "$address"
+    done
 done
 [ "$n_failed" -eq 0 ]

@@ -4,9 +4,12 @@
  *   refused MODULE ADDRESS  the same, but the call must fail
  *   unload MODULE -         let it free its channel, and unload it
  *   close KIND -            close all descriptors, and open files or timers
+ *   flags - -               overwrite the status flags of all descriptors
+ *   restore - -             change the anonymous inode's number, as CRIU may
  *   fork - -                take the remaining steps in a child
  * In the end, nothing may have written to its files or set its timers.
  */
+#define _GNU_SOURCE /* for AT_EMPTY_PATH */
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -22,6 +25,19 @@
 #define N_FDS 64
 
 static bool has_closed;
+static _Atomic bool is_restored;
+
+/* Replace libc's function, for the modules too. */
+int
+fstat(int fd, struct stat *buf)
+{
+    int result = fstatat(fd, "", buf, AT_EMPTY_PATH);
+
+    if (result == 0 && is_restored && (buf->st_mode & S_IFMT) == 0) {
+        buf->st_ino++;
+    }
+    return result;
+}
 
 static void *
 load(const char *file)
@@ -128,6 +144,16 @@ take_step(const char *verb, const char *object, const char *address)
     }
     if (strcmp(verb, "close") == 0) {
         return replace_descriptors(object);
+    }
+    if (strcmp(verb, "flags") == 0) {
+        for (int fd = 3; fd < N_FDS; fd++) {
+            (void)fcntl(fd, F_SETFL, O_NONBLOCK);
+        }
+        return true;
+    }
+    if (strcmp(verb, "restore") == 0) {
+        is_restored = true;
+        return true;
     }
     if (strcmp(verb, "fork") == 0) {
         return go_on_in_child();
