@@ -13,7 +13,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 PATIENCE_S = 300
-CONF = Path('nginx.conf').read_text()
+GUARDED = 'location = /guarded { satisfy any; deny all; empty_gif; }'
+CONF = Path('nginx.conf').read_text().replace('location / {', GUARDED + ' location / {')
 LOG = Path('error.log')
 
 
@@ -76,6 +77,13 @@ class Nginx:
         wait_until(lambda: count('gracefully shutting down') == n_expected)
 
 
+def bad_address_fails_config_test() -> None:
+    Path('typo.conf').write_text(CONF.replace('ipc://', 'icp://'))
+    test = subprocess.run(['/usr/sbin/nginx', '-t', '-p', '.', '-c', 'typo.conf', '-e', 'stderr'],
+                          capture_output=True, text=True, check=False)
+    assert test.returncode != 0 and 'admit_address: ' in test.stderr, test.stderr
+
+
 def reloads_fail_no_request(nginx: Nginx) -> None:
     stop = threading.Event()
     answered = threading.Semaphore(0)
@@ -111,12 +119,14 @@ def waiting_blocks_no_worker(nginx: Nginx, service: 'subprocess.Popen[bytes]') -
 
 
 def main() -> None:
-    LOG.touch()
+    bad_address_fails_config_test()
+    LOG.write_text('')
     service = start_service()
     nginx = Nginx()
     try:
         wait_until(lambda: count(r'start worker process \d') == 2)
         assert [get(path) for path in ('/public', '/private/a', '/%70rivate', '/%ff')] == [200, 403, 403, 200]
+        assert get('/guarded') == 403
         print('reloads under load fail no request', flush=True)
         reloads_fail_no_request(nginx)
         print('requests that wait block no worker, and survive a reload', flush=True)
