@@ -58,9 +58,13 @@ n_failed=0
 try() {
     text=$1
     shift
-    code=0
-    rm -f host.file
-    timeout -s KILL "${HANG_S:-120}" "$@" >said 2>&1 || code=$?
+    # fork() waits only 2 s for rpcrt's threads, which a busy machine can exceed. A bug fails each time.
+    for _ in 1 2 3 4 5; do
+        code=0
+        rm -f host.file
+        timeout -s KILL "${HANG_S:-120}" "$@" >said 2>&1 || code=$?
+        grep -q 'fork again later' said || break
+    done
     if [ "$code" -eq 0 ] && if [ -n "$text" ]; then grep -qF "$text" said; else ! grep -q '^rpcrt:' said; fi; then
         echo "ok: $*"
     else
