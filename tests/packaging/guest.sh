@@ -93,7 +93,7 @@ for address in $native $grpc; do
     for case in signal-in-poll exit-signal-in-poll coroutine-in-poll; do
         try 'rpcrt_channel_free() has interrupted a call' ./interrupts $case "$address"
     done
-    for case in call-in-poll exit-signal-in-poll exit-signal-in-stream; do
+    for case in call-in-poll call-before-launch exit-signal-in-poll exit-signal-in-stream; do
         try 'rpcrt_call_free() has interrupted a call' ./interrupts $case "$address"
     done
     for case in signal-in-stream interceptor coroutine-in-interceptor overlap \

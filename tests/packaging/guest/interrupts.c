@@ -290,6 +290,10 @@ run(const char *name)
         ask_until(&at_poll, give_up_call);
         free_channel();
         return false;
+    } else if (strcmp(name, "call-before-launch") == 0) {
+        ask_until(&at_begin, give_up_call);
+        free_channel();
+        return false;
     } else if (strcmp(name, "other-call-in-poll") == 0) {
         ask_until(&at_poll, free_other_call);
         free_channel();
