@@ -71,6 +71,14 @@ chat(void *self, struct rpcrt_ctx *ctx)
     return rpcrt_ctx_on_event(ctx, chat_event, self);
 }
 
+static enum rpcrt_code
+pour_nothing(void *self, struct rpcrt_ctx *ctx, const Probe__V1__Script *script)
+{
+    (void)self, (void)ctx, (void)script;
+    atomic_fetch_add(&n_taken, N_MESSAGES);
+    return RPCRT_LATER;
+}
+
 static struct usage
 measure(void)
 {
@@ -94,7 +102,8 @@ measure(void)
 static _Noreturn void
 serve(const char *address, int fd)
 {
-    static const struct probe_service service = {.chat = chat};
+    static const struct probe_service service = {.chat = chat,
+                                                 .pour = pour_nothing};
     const struct rpcrt_server_options options = {.workers_max = 2};
     struct rpcrt_server *server;
     unsigned n;
@@ -132,14 +141,25 @@ static struct client {
     struct rpcrt_call *call;
 } clients[N_FIRST + N_COUNTED];
 
+/* If this is set, each client sends it, and opens a stream in which only the server sends. */
+static const char *user_agent;
+
 static void
 open_stream(struct client *client, const char *address)
 {
+    const Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
     Probe__V1__Step step = PROBE__V1__STEP__INIT;
     const Probe__V1__EchoReply *reply;
 
     cr_assert_eq(rpcrt_channel_new(address, NULL, &client->channel), RPCRT_OK);
     cr_assert_eq(rpcrt_call_new(client->channel, 0, &client->call), RPCRT_OK);
+    if (user_agent != NULL) {
+        cr_assert_eq(rpcrt_call_set_metadata_text(client->call, "user-agent",
+                                                  user_agent),
+                     RPCRT_OK);
+        probe_pour_open(client->call, &script);
+        return;
+    }
     probe_chat_open(client->call);
     step.n_replies = 1;
     step.payload = (ProtobufCBinaryData){REPLY_SIZE, probe_pattern(0)};
@@ -226,6 +246,18 @@ Test(idle, a_grpc_stream_takes_less_than_20_kib, .timeout = 120)
         cr_expect_gt(usage.resident, 0);
         cr_expect_lt(usage.resident, 26 * KIB, "%ld bytes", usage.resident);
     }
+}
+
+/* Such a call opens only when its request ends. The handler doesn't get this agent,
+ * which is too long. */
+Test(idle, a_grpc_server_stream_keeps_no_request_headers, .timeout = 120)
+{
+    static char agent[7 * KIB];
+    struct usage usage;
+
+    user_agent = memset(agent, 'a', sizeof agent - 1);
+    usage = usage_of_a_stream("http://127.0.0.1:0", "grpc");
+    cr_expect_lt(usage.heap, (20 + 12 + 3) * KIB, "%ld bytes", usage.heap);
 }
 
 #endif
