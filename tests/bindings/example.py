@@ -21,21 +21,23 @@ with Client('./libboth.so', '{}', '{}') as lab:
 """
 
 
-def check_two_checksums(address: str) -> None:
-    """Of two checksums in one library, binding.py takes the larger schema, whichever has the higher number.
-    It names both, and is quiet if it gets one of the names."""
+def check_versions(address: str) -> None:
+    """Of two versions in one library, binding.py takes the one with a new field. If it can't be sure, it
+    names both, unless it gets one of the names."""
     small = Path('lab.proto').read_text()
-    for number_of_small in 1 << 31, (1 << 32) - 1:
-        large = small.replace(FIELD, f'{FIELD} int32 extra = 9;')
-        for folder, text, version in ('small', small, number_of_small), ('large', large, 3 << 30):
+    large = small.replace(FIELD, f'{FIELD} int32 extra = 9;')
+    wordy = large.replace('service Lab', '// A comment that a later version has dropped.\nservice Lab')
+    for other, other_version, version, is_sure in ((small, 1 << 31, 3 << 30, False),
+                                                   (small, (1 << 32) - 1, 3 << 30, False), (wordy, 1, 2, True)):
+        for folder, text, number in ('other', other, other_version), ('large', large, version):
             Path(folder).mkdir(exist_ok=True)
             Path(folder, 'lab.proto').write_text(text)
             run(f'cd {folder} && protoc -I. -I$(pkg-config --variable=protodir rpcrt) --rpcrt_out=. '
                 f'--plugin=$(pkg-config --variable=prefix rpcrt)/bin/protoc-gen-rpcrt '
-                f'--rpcrt_opt=abi_version={version} lab.proto')
-        run('cc -shared -fPIC -o libboth.so small/*.c large/*.c $(pkg-config --cflags --libs rpcrt)')
-        names = [f'lab_lab_rpc__abi{version}' for version in (3 << 30, number_of_small)]
-        for name, listed in ('lab_lab_rpc', names), (names[0], []):
+                f'--rpcrt_opt=comments,abi_version={number} lab.proto')
+        run('cc -shared -fPIC -o libboth.so other/*.c large/*.c $(pkg-config --cflags --libs rpcrt)')
+        names = [f'lab_lab_rpc__abi{number}' for number in (version, other_version)]
+        for name, listed in ('lab_lab_rpc', [] if is_sure else names), (names[0], []):
             Path('choice.py').write_text(CHOICE.format(name, address))
             said = run(f'{sys.executable} -B choice.py 2>&1')
             expect(f'the names in "{said}"', re.findall(r'lab_lab_rpc__abi\d+', said), listed)
@@ -59,7 +61,7 @@ def main() -> None:
                 run(f'{calls} grown')
             expect("the number of names that the service's table has had", len(seen), 3)
             print('example: it survives new fields, also with abi_checksum', flush=True)
-            check_two_checksums(addresses[0])
+            check_versions(addresses[0])
             print('example: it takes no older schema in silence')
 
 
