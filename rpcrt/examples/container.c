@@ -30,12 +30,14 @@ log_line(void *arg, enum rpcrt_log_level level, const char *line)
 
 /* Keep the server within 512 MiB. */
 static void
-limit_memory(struct rpcrt_server_options *options)
+limit_memory(struct rpcrt_server_options *options,
+             struct rpcrt_http_options *http)
 {
     options->memory_bytes_max = 64 << 20;
     options->workers_max = 8;
     options->arena_size_max = 24 << 20;
     options->sessions_max = 32;
+    http->streams_max = 100;
 }
 
 int
@@ -47,6 +49,7 @@ main(int argc, char **argv)
         .drain_timeout_ms = 6000, /* 9 s in all: Docker kills after 10 s */
         .log = log_line,          /* to stderr */
     };
+    struct rpcrt_http_options http = {0};
     struct rpcrt_health *health = NULL;
     struct rpcrt_server *server = NULL;
     int failed = 1;
@@ -55,13 +58,13 @@ main(int argc, char **argv)
         fputs("usage: container ADDRESS\n", stderr);
         return 2;
     }
-    limit_memory(&options);
+    limit_memory(&options, &http);
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_health_new(&health) != RPCRT_OK ||
         rpcrt_health_serve(server, health) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
+        rpcrt_http_enable(server, &http) != RPCRT_OK ||
         rpcrt_server_listen(server, argv[1], NULL) != RPCRT_OK) {
         fprintf(stderr, "container: %s\n", rpcrt_last_error());
     } else {

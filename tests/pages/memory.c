@@ -19,7 +19,8 @@ enum { FITTING = 15000, TOO_MANY = 100000 };
 enum { SLACK_SIZE = 1 << 20, REPLY_SIZE = 4000000 };
 
 /* The page defines this. */
-void limit_memory(struct rpcrt_server_options *options);
+void limit_memory(struct rpcrt_server_options *options,
+                  struct rpcrt_http_options *http);
 
 static struct rpcrt_server_options options;
 static atomic_uint n_filled;
@@ -50,16 +51,26 @@ echo(void *self, struct rpcrt_ctx *ctx, const Shapes__Box *request,
     return RPCRT_OK;
 }
 
+static void
+photo(void *arg, struct rpcrt_http_request *request)
+{
+    (void)arg;
+    rpcrt_http_answer(request, 200, "image/jpeg", zeros, sizeof zeros);
+}
+
 static int
 serve(void)
 {
     static const struct shapes_boxes_service service = {.echo = echo};
+    struct rpcrt_http_options http = {0};
     struct rpcrt_server *server;
 
-    limit_memory(&options);
+    limit_memory(&options, &http);
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         shapes_boxes_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
+        rpcrt_http_enable(server, &http) != RPCRT_OK ||
+        rpcrt_http_add_page(server, "/photo", RPCRT_HTTP_PUBLIC, photo, NULL) !=
+            RPCRT_OK ||
         rpcrt_server_listen(server, "tcp://127.0.0.1:0", NULL) != RPCRT_OK ||
         rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
         (void)fprintf(stderr, "memory: %s\n", rpcrt_last_error());

@@ -1,0 +1,145 @@
+/*
+ * Keeps a connection's plain responses, such as pages and MCP's replies, within
+ * `held_bytes_max`. Each is a whole copy, which stays until the client has read it.
+ * So a large one is postponed before it is made, until earlier ones have gone.
+ *
+ * A page's call reserves room for its response. A reply that exceeds this waits in the
+ * session, but only as a last resort: the session takes it for stalled, and may end it.
+ *
+ * `conn->plain` is separate from `conn->held`, so that pages never make a call fail.
+ * HTTP/1.1 has one exchange at a time, with nothing to wait for.
+ */
+#include "http/server/exchange.h"
+
+/* Return a size as it is counted. No limit is above UINT32_MAX. */
+static uint32_t
+capped(size_t size)
+{
+    return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
+}
+
+static bool
+is_postponed(const struct http_exchange *exchange)
+{
+    return exchange->postponed && !exchange->finished;
+}
+
+/* Return true if an exchange holds a plain response, or will. */
+static bool
+needs_room(const struct http_exchange *exchange)
+{
+    return exchange->plain_size > 0 ||
+           (!exchange->finished &&
+            (exchange->parsed.dialect == DIALECT_PAGE ||
+             exchange->parsed.dialect == DIALECT_EXTENSION));
+}
+
+/* The oldest request never waits, because calls end in any order, and its client may
+ * read nothing else before it has this response. */
+static bool
+must_wait(const struct http_exchange *exchange, size_t size)
+{
+    struct http_inbound *conn = exchange->conn;
+
+    if (conn->plain == 0 || conn->held + conn->plain + size <=
+                                conn->port->settings->options.held_bytes_max) {
+        return false;
+    }
+    RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
+    {
+        if (each == exchange || needs_room(each)) {
+            return each != exchange;
+        }
+    }
+    return false;
+}
+
+void
+http_plain_count(struct http_exchange *exchange, size_t size)
+{
+    struct http_inbound *conn = exchange->conn;
+
+    conn->plain -= exchange->postponed ? 0 : exchange->plain_size;
+    exchange->postponed = false;
+    exchange->plain_size = capped(size);
+    conn->plain += exchange->plain_size;
+    conn->plain_may_fit = conn->has_postponed;
+}
+
+bool
+http_plain_postpone(struct http_exchange *exchange, size_t size)
+{
+    struct http_inbound *conn = exchange->conn;
+
+    if (size < HTTP_LARGE_PAGE_SIZE ||
+        (size <= exchange->plain_size && !exchange->postponed)) {
+        return false;
+    }
+    http_plain_count(exchange, 0);
+    if (!must_wait(exchange, size)) {
+        return false;
+    }
+    exchange->postponed = true;
+    exchange->ignored = true;
+    exchange->plain_size = capped(size);
+    conn->has_postponed = true;
+    if (!atomic_exchange(&conn->port->warned_of_pages, true)) {
+        http_port_warn(conn->port, false,
+                       "%s: pages for %s wait, because its earlier ones "
+                       "fill held_bytes_max, %u bytes (logged once)",
+                       conn->listener->address, conn->address,
+                       conn->port->settings->options.held_bytes_max);
+    }
+    return true;
+}
+
+bool
+http_plain_respond_or_postpone(struct http_exchange *exchange, unsigned status,
+                               const char *type, const void *body, size_t size)
+{
+    if (!http_plain_postpone(exchange, size)) {
+        return http_respond_plain(exchange, status, type, body, size);
+    }
+    http_fields_clear(&exchange->head);
+    return true;
+}
+
+/* Repeat the step that was postponed. Returns false if the connection must close. */
+static bool
+resume(struct http_exchange *exchange)
+{
+    http_plain_count(exchange, 0);
+    if (exchange->by_call.id != 0) {
+        http_exchange_drained(exchange);
+        return true;
+    }
+    if (exchange->parsed.dialect == DIALECT_PAGE) {
+        return http_page_end(exchange, (enum rpcrt_code)exchange->page_code);
+    }
+    if (exchange->parsed.dialect == DIALECT_EXTENSION) {
+        const struct http_piece body = {
+            .bytes = http_buffer_at(&exchange->body.whole),
+            .n = http_buffer_size(&exchange->body.whole)};
+
+        return exchange->parsed.hooks->on_body(exchange, &body);
+    }
+    return http_exchange_route_other(exchange);
+}
+
+bool
+http_plain_resume_next(struct http_inbound *conn)
+{
+    if (!conn->plain_may_fit) {
+        return true;
+    }
+    RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
+    {
+        if (is_postponed(each)) {
+            conn->plain_may_fit = !must_wait(each, each->plain_size);
+            return !conn->plain_may_fit || resume(each);
+        }
+    }
+    conn->has_postponed = false;
+    conn->plain_may_fit = false;
+    return true;
+}
