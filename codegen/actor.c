@@ -149,8 +149,9 @@ list_reply_handlers(struct pool *pool, struct actor *actor)
 void
 actor_resolve(const struct model *model, struct file *file)
 {
+    struct pool *scratch = pool_new();
     const struct lookup lookup = {
-        model, file, model_files(model, model->pool, file, MODEL_VISIBLE)};
+        model, file, model_files(model, scratch, file, MODEL_VISIBLE)};
     size_t i;
 
     for (i = 0; i < file->n_services; i++) {
@@ -166,6 +167,7 @@ actor_resolve(const struct model *model, struct file *file)
         find_asked(&lookup, actor);
         list_reply_handlers(model->pool, actor);
     }
+    pool_free(scratch);
 }
 
 /* -- checks ---------------------------------------------------------------- */

@@ -11,8 +11,9 @@
 
 /* The search for the declarations that one parameter names. */
 struct search {
-    struct pool *pool;
-    const char *kind; /* the parameter's name, such as "sensitive" */
+    struct pool *pool;    /* for the options that it sets */
+    struct pool *scratch; /* for the names that it compares */
+    const char *kind;     /* the parameter's name, such as "sensitive" */
     const char *name;
     bool is_found;
     const char
@@ -34,7 +35,7 @@ note_longer(struct search *search, const char *scope, const char *member)
         strcmp(last == NULL ? search->name : last + 1, member) != 0) {
         return;
     }
-    full_name = name_join(search->pool, scope, member);
+    full_name = name_join(search->scratch, scope, member);
     full_size = strlen(full_name);
     if (full_size > size && full_name[full_size - size - 1] == '.' &&
         strcmp(full_name + full_size - size, search->name) == 0) {
@@ -46,7 +47,7 @@ static void
 set_owner(struct search *search, const char *owner)
 {
     search->owner = owner;
-    text_init(&search->members, search->pool);
+    text_init(&search->members, search->scratch);
 }
 
 /* Return true if the parameter names this member of the owner. */
@@ -90,7 +91,7 @@ static void
 search_service(struct search *search, const char *package,
                Google__Protobuf__ServiceDescriptorProto *service)
 {
-    const char *name = name_join(search->pool, package, service->name);
+    const char *name = name_join(search->scratch, package, service->name);
     bool is_owner = name_is_within(search->name, name);
     bool is_whole = strcmp(search->name, name) == 0;
 
@@ -125,7 +126,7 @@ static void
 search_message(struct search *search, const char *scope,
                Google__Protobuf__DescriptorProto *message)
 {
-    const char *name = name_join(search->pool, scope, message->name);
+    const char *name = name_join(search->scratch, scope, message->name);
     bool is_owner = name_is_within(search->name, name);
 
     if (is_owner) {
@@ -206,6 +207,7 @@ apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
             search.name);
         return;
     }
+    search.scratch = pool_new();
     for (size_t i = 0; i < request->n_proto_file; i++) {
         Google__Protobuf__FileDescriptorProto *file = request->proto_file[i];
         bool was_found = search.is_found;
@@ -224,6 +226,7 @@ apply(Google__Protobuf__Compiler__CodeGeneratorRequest *request,
         report(&search, is_for_field ? "field" : "method or service",
                parameters, problems);
     }
+    pool_free(search.scratch);
 }
 
 void

@@ -26,19 +26,19 @@ add(struct search *search, const struct message *message)
 }
 
 static const struct field *
-find(const struct model *model, const struct message *message,
-     bool debug_redact)
+search_in(struct pool *scratch, const struct model *model,
+          const struct message *message, bool debug_redact)
 {
     struct search search = {NULL, 0, NULL};
     size_t count = 0, i;
 
-    search.seen = pool_array(model->pool, model->n_files, sizeof(bool *));
+    search.seen = pool_array(scratch, model->n_files, sizeof(bool *));
     for (i = 0; i < model->n_files; i++) {
         search.seen[i] =
-            pool_array(model->pool, model->files[i].n_messages, sizeof(bool));
+            pool_array(scratch, model->files[i].n_messages, sizeof(bool));
         count += model->files[i].n_messages;
     }
-    search.open = pool_array(model->pool, count, sizeof(struct message *));
+    search.open = pool_array(scratch, count, sizeof(struct message *));
     add(&search, message);
     while (search.n_open > 0) {
         message = search.open[--search.n_open];
@@ -53,6 +53,19 @@ find(const struct model *model, const struct message *message,
         }
     }
     return NULL;
+}
+
+/* A search needs memory for every message, and there is one for each tool and actor. */
+static const struct field *
+find(const struct model *model, const struct message *message,
+     bool debug_redact)
+{
+    struct pool *scratch = pool_new();
+    const struct field *field =
+        search_in(scratch, model, message, debug_redact);
+
+    pool_free(scratch);
+    return field;
 }
 
 const struct field *
