@@ -390,7 +390,7 @@ deliver(void *self, struct rpcrt_ctx *ctx,
     if (!secret_matches(rpcrt_ctx_metadata(ctx, RPCRT__NODE_SECRET, NULL),
                         atomic_load(&actors->secret))) {
         return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED,
-                              "only processes of the system '%s' may call this",
+                              "only " RPCRT__NOT_A_MEMBER "%s' may call this",
                               actors->name);
     }
     if (request->to == NULL || request->from == NULL ||

@@ -32,6 +32,7 @@ struct rpcrt__lane {
     struct rpcrt__message *in_flight; /* the message being delivered, or NULL */
     struct rpcrt__deadline deadline;  /* time of the next attempt */
     struct rpcrt__ticket ticket;
+    struct rpcrt__streak failures; /* of deliveries to other processes */
     uint32_t backoff_ms;
     bool moved; /* this process has lost the sender's shard */
 };

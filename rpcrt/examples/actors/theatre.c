@@ -2,9 +2,11 @@
  * Book several seats or none, with durable actors. See rpcrt/docs/actors.md.
  */
 #include "theatre.actor.h"
+#include <rpcrt/auth.h>
 #include <rpcrt/reflection.h>
 #include <rpcrt/rpcrt.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static enum rpcrt_code
@@ -88,11 +90,44 @@ host(struct rpcrt_actors *actors)
            guest_host(actors, &guests, &durable, NULL) == RPCRT_OK;
 }
 
+/* Compare in constant time, so that a guess reveals nothing. */
+static enum rpcrt_code
+check_token(void *secret, struct rpcrt_ctx *ctx, const char *token, size_t size,
+            const void **ret_identity)
+{
+    const char *wanted = secret;
+    size_t wanted_size = strlen(wanted);
+    int differs = size != wanted_size;
+
+    for (size_t i = 0; i < size && i < wanted_size; i++) {
+        differs |= token[i] ^ wanted[i];
+    }
+    if (differs != 0) {
+        return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "unknown token");
+    }
+    *ret_identity = "box office";
+    return RPCRT_OK;
+}
+
+/* Admit only clients with this token, and the other processes of the theatre. */
+static enum rpcrt_code
+require_token(struct rpcrt_server *server, char *token)
+{
+    static const char *const open[] = {"/rpcrt.actor.v1.Node/", NULL};
+    static struct rpcrt_auth auth = {.fn = check_token, .open = open};
+    struct rpcrt_server_interceptor interceptor;
+
+    auth.arg = token;
+    interceptor = rpcrt_auth_server(&auth);
+    return rpcrt_server_add_interceptor(server, &interceptor);
+}
+
 int
 main(int argc, char **argv)
 {
     struct rpcrt_actors_options options = {.name = "theatre"};
     struct rpcrt_actors *actors = NULL;
+    char *token = getenv("THEATRE_TOKEN");
     int failed = 1;
 
     if (argc != 3) {
@@ -101,6 +136,7 @@ main(int argc, char **argv)
     }
     if (rpcrt_channel_new(argv[2], NULL, &options.store) != RPCRT_OK ||
         rpcrt_server_new(NULL, &options.server) != RPCRT_OK ||
+        (token != NULL && require_token(options.server, token) != RPCRT_OK) ||
         rpcrt_actors_new(&options, &actors) != RPCRT_OK || !host(actors) ||
         rpcrt_reflection_serve(options.server) != RPCRT_OK ||
         rpcrt_server_listen(options.server, argv[1], NULL) != RPCRT_OK ||

@@ -48,7 +48,8 @@ start(struct node *node, const char *store, const char *address,
 {
     struct rpcrt_actors_options system = {
         .name = plan->name,
-        .log = log_line,
+        .log = plan->log != NULL || plan->has_no_log ? plan->log : log_line,
+        .tls = plan->tls,
         .store_token = "owner",
         .unsent_max = node_limit,
         .lease_ms = plan->lease_ms == 0 ? 1000 : plan->lease_ms};

@@ -71,6 +71,9 @@ struct plan {
     const char *elsewhere; /* addresses of another system, for host() */
     uint32_t lease_ms;
     struct rpcrt_server_interceptor interceptor;
+    rpcrt_log_fn *log; /* NULL: one that prints each line */
+    bool has_no_log;
+    const struct rpcrt_tls *tls; /* for calls to other processes */
 };
 
 /* Start a node as `plan` says. `store` is an address, or NULL. */
