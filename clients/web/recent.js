@@ -18,7 +18,7 @@ export const MONEY_BACK = "Any hold or charge on your card will be undone.";
 /** How long after its creation a finished order may appear in the banner. */
 const NEWS_MS = 10 * 60000;
 /** The polling interval while an order is open. */
-const POLL_MS = 2000;
+export const POLL_MS = 2000;
 /** The localStorage key for the time of a Checkout that has no reply yet, and perhaps no order yet. */
 const SENT = "pet-shop-paying";
 /** How long the time under SENT counts; longer than a call can take. */

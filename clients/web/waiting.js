@@ -1,6 +1,6 @@
 // The busy indicator, the error box and the retry loop that all screens use while calling the shop.
 import { CallError } from "./api.js";
-import { copy, element, one, say, write } from "./page.js";
+import { copy, element, one, say, unsay, write } from "./page.js";
 import { drawnElement } from "./pets.js";
 
 /**
@@ -45,7 +45,7 @@ async function busy(work) {
     return await work();
   } finally {
     clearTimeout(slow);
-    if (one(document, "#say", HTMLElement).textContent === SLOW) say("");
+    unsay(SLOW);
     if (!--waits) main.ariaBusy = "false";
   }
 }

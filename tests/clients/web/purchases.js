@@ -2,7 +2,7 @@
 // screen or a logout.
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { addPet, browser, call, check, choose, gate, headline, HURRY, logIn, openCart, PASSWORD, pay, SHOP, tab, visitor } from "./browser.js";
+import { addPet, browser, call, check, choose, gate, headline, HURRY, logIn, openCart, PASSWORD, pay, SHOP, staffTab, tab, visitor } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -157,6 +157,48 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await banner(page).getByText("Your order for Torrone was cancelled. You weren’t charged.").waitFor();
     await page.context().unrouteAll({ behavior: "ignoreErrors" });
     await page.context().close();
+  });
+
+  test("customers and staff follow a refund through an outage, without a reload", async () => {
+    const { page, user, token } = await atTheTill("Panforte", HURRY), staff = await staffTab("");
+    await pay(page, "Accepted");
+    await headline(page, "Panforte is yours.");
+    const { id } = (await call("ListOrders", {}, token)).orders[0];
+    let state = "PAID", away = false;
+    await staff.context().addInitScript(HURRY);
+    await page.route("**/ListOrders", (route) => route.fulfill({ json: {} })); // as for an order that isn't among the newest
+    for (const context of [page.context(), staff.context()]) {
+      await context.route(/\/Cancel\w*Order$/, (route) => {
+        state = "REFUNDING";
+        return route.fulfill({ status: 504, json: { code: "deadline_exceeded" } });
+      });
+      await context.route(/\/(Get\w*Order|ListCustomerOrders)$/, async (route) => {
+        if (away) return route.fulfill({ status: 504, json: { code: "deadline_exceeded" } });
+        const response = await route.fetch();
+        return route.fulfill({ response, body: (await response.text()).replace('"PAID"', `"${state}"`) });
+      });
+    }
+    await staff.goto(`${SHOP}?screen=customer&name=${id}`);
+    await staff.getByRole("button", { name: "Refund €12.00" }).waitFor();
+    for (const one of [page, staff]) {
+      await one.getByRole("button", { name: /refund/i }).click();
+      await one.getByRole("button", { name: /^Confirm/ }).click();
+      await one.getByText("Refund in progress").waitFor();
+      assert.equal(await one.getByText("We couldn’t confirm").count(), 0);
+    }
+    const list = await tab(staff.context(), `?screen=customer&name=${user}`), link = list.getByRole("link", { name: "Panforte" });
+    await list.getByText("Refund in progress").waitFor();
+    await link.focus();
+
+    away = true; // a poll that fails isn't the last
+    await Promise.all([page, staff, list].map((one) => one.waitForResponse((response) => response.status() === 504)));
+    [state, away] = ["REFUNDED", false];
+    for (const one of [page, staff, list]) await one.getByText("Returned and refunded").waitFor();
+    assert.equal(await link.and(list.locator(":focus")).count(), 1);
+    for (const context of [page.context(), staff.context()]) {
+      await context.unrouteAll({ behavior: "ignoreErrors" });
+      await context.close();
+    }
   });
 
   test("an older shop, which rejects petIds, still takes the payment", async () => {
