@@ -54,11 +54,24 @@ async function wanted(id) {
 
 /** Build the button that removes a pet from the cart. @param {Bought} pet */
 function dropButton(pet) {
-  const button = element("button", { className: "plain", ariaLabel: `Remove ${pet.name} from cart` }, icon("cross"));
+  const button = element("button", { className: "plain", value: pet.id, ariaLabel: `Remove ${pet.name} from cart` }, icon("cross"));
   button.addEventListener("click", () => {
     cartToggle(pet.id).catch((error) => say(failureText(error)));
   });
   return button;
+}
+
+/**
+ * Replace the content of `side`. If a pet's button had the focus, give it to that pet again, or else to its neighbour.
+ * @param {HTMLElement} side @param {...HTMLElement} children
+ */
+function basketFill(side, ...children) {
+  const buttons = () => [...side.querySelectorAll("button")].filter((button) => button.value);
+  const before = buttons(), at = before.findIndex((button) => button === document.activeElement);
+  side.replaceChildren(...children);
+  if (at < 0) return;
+  const now = buttons();
+  (now.find((button) => button.value === before[at]?.value) ?? now[at] ?? now.at(-1))?.focus();
 }
 
 /** Build the empty cart's screen. It redirects to the order if a purchase has emptied the cart. @param {string} lost */
@@ -105,7 +118,7 @@ export async function checkoutScreen(query) {
   function draw(notice = wish.lost) {
     const { order, pets, total } = wish, over = order?.state.startsWith("CANCEL");
     write(root, "h1", over ? `Your reservation for ${names(pets)} has ended.` : pets.length > 1 ? `${NUMBERS[pets.length]} pets are ready to go home.` : `${names(pets)} is ready to go home.`);
-    side.replaceChildren(element("p", { className: "notice", role: "alert", hidden: !notice }, notice), sum(pets, total, order ? undefined : dropButton));
+    basketFill(side, element("p", { className: "notice", role: "alert", hidden: !notice }, notice), sum(pets, total, order ? undefined : dropButton));
     if (over) side.append(againButton(pets, () => refresh()));
     else if (order) side.append(keptFor(order));
     root.dataset.about = pets.map((pet) => pet.id).join(" ");

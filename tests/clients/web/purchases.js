@@ -201,6 +201,31 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     }
   });
 
+  test("Delete passes a space in the card number", async () => {
+    const { page } = await atTheTill("Bombolone"), number = page.getByLabel("Card number"), { keyboard } = page;
+    await number.fill("4000123456789010");
+    for (const key of ["Home", "ArrowRight", "ArrowRight", "ArrowRight", "Delete", "Delete", "Delete"]) await keyboard.press(key);
+    assert.equal(await number.inputValue(), "4003 4567 8901 0");
+    for (const key of ["ArrowRight", "Delete", "Delete", "7"]) await keyboard.press(key);
+    assert.equal(await number.inputValue(), "4003 7678 9010");
+    await page.context().close();
+  });
+
+  test("removing a pet from the cart leaves the focus on its neighbour", async () => {
+    const { page, token } = await atTheTill("Zeppola");
+    for (const name of ["Bignè", "Babà"]) await call("AddToCart", { petId: (await addPet({ name })).id }, token);
+    await page.reload();
+    await headline(page, "Three pets are ready to go home.");
+    const buttons = page.getByRole("button", { name: /^Remove/ }), labels = await buttons.evaluateAll((all) => all.map((one) => one.ariaLabel));
+    await buttons.nth(1).focus();
+    for (const [title, label] of [["Two pets are ready", labels[2]], ["is ready to go home.", labels[0]], ["Your cart is empty.", "Your cart is empty."]]) {
+      await page.keyboard.press("Enter");
+      await headline(page, title ?? "");
+      assert.equal(await page.evaluate(() => document.activeElement?.ariaLabel ?? document.activeElement?.textContent), label);
+    }
+    await page.context().close();
+  });
+
   test("an older shop, which rejects petIds, still takes the payment", async () => {
     const { page } = await atTheTill("Pandoro");
     const json = { code: "invalid_argument", message: 'line 1, column 24: petstore.v1.CheckoutRequest: unknown field "petIds"' };
