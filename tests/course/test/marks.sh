@@ -66,6 +66,9 @@ marks_of_the_unruly() {
     mkdir class/07 class/=empty class/language class/windows
     printf '#!/bin/sh\nexec no-such-language main\n' >class/language/run
     printf '#!/bin/sh\r\n' >class/windows/run
+    mkdir class/deep
+    cp -R groups/red "class/deep/$(printf 'my\nwork')"
+    mkdir -p class/=empty/notes/run
     cp -R groups/red 'class/zoë, last'
     chmod -x 'class/zoë, last/run'
     printf '%s\n' 'payment 1 20' 'limit seconds 3' 'limit processes 30' 'limit memory 150' \
@@ -79,13 +82,15 @@ marks_of_the_unruly() {
         '^maps,0,0,.*more than 3 s'
     has class-marks/marks-semicolons.csv "^'=empty;0;0;" '^zoë, last;20;20;' '^"=""07""";0;0;'
     has out "^Not marked, because the hand-in can't start" '^  windows, payment 1: .*CRLF'
+    has class-marks/marks.csv '^deep,\?,\?,'
+    has out '^  deep, payment 1: .*one folder too deep: it has my\?work/run'
     has class-marks/groups/forks.txt 'stopped at 2[0-9]: Resource temporarily'
     has class-marks/groups/looks.txt '^sees: False False \[\] False \[\]$'
     has class-marks/groups/language.txt 'no fault of yours'
 
     # Only what is missing or has changed is marked again.
     cp groups/red/run groups/red/payment.py class/language
-    rm -r class/fills class/forks class/looks class/windows
+    rm -r class/deep class/fills class/forks class/looks class/windows
     find class-marks/.kept -type f -exec sed -i 's/more than 3 s/as before/' {} +
     mark 0 tight class
     has class-marks/marks.csv '^language,20,20,' '^hangs,0,0,.*as before'
