@@ -25,7 +25,7 @@ print_found(const struct cli *cli, const Kv__V1__CheckReply *reply)
         return;
     }
     for (i = 0; i < reply->n_damages; i++) {
-        (void)puts(reply->damages[i]);
+        output_line(reply->damages[i]);
     }
     if (reply->n_damages == 0) {
         (void)printf("%llu versions of keys, all as they were written\n",

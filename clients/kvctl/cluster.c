@@ -120,7 +120,8 @@ state_show(const struct cli *cli, const Kv__V1__ClusterState *state)
         return 0;
     }
     if (state->stopped[0] != '\0') {
-        printf("%016" PRIx64 " has stopped: %s\n", state->id, state->stopped);
+        printf("%016" PRIx64 " has stopped: ", state->id);
+        output_line(state->stopped);
     }
     if (state->leader == 0) {
         puts("nobody leads");

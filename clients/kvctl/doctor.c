@@ -66,8 +66,9 @@ print_list(const char *label, const struct kvctl_findings *findings)
     for (i = 0; i < findings->n_items; i++) {
         const struct kvctl_finding *item = &findings->items[i];
 
-        (void)printf("%s%s%s%s\n", label, item->address,
-                     item->address[0] != '\0' ? ": " : "", item->text);
+        (void)printf("%s%s%s", label, item->address,
+                     item->address[0] != '\0' ? ": " : "");
+        output_line(item->text);
     }
 }
 

@@ -134,8 +134,8 @@ void kvctl_json_members(const void *message);
 int kvctl_print(const struct cli *cli, const void *reply, const char *format,
                 ...) RPCRT_PRINTF(3, 4);
 
-/* Print `reply` as JSON with --json, and otherwise the raw `value`, followed by
- * a newline on a terminal. Returns 0. */
+/* Print `reply` as JSON with --json, and otherwise the raw `value`. A terminal
+ * gets its control characters escaped, and a newline. Returns 0. */
 int kvctl_print_value(const struct cli *cli, const void *reply,
                       const ProtobufCBinaryData *value);
 

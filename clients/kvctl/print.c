@@ -108,7 +108,7 @@ kvctl_print_value(const struct cli *cli, const void *reply,
         kvctl_json(reply);
         return 0;
     }
-    (void)fwrite(value->data, 1, value->len, stdout);
+    output_bytes(value->data, value->len);
     if (isatty(STDOUT_FILENO) == 1) {
         (void)putchar('\n');
     }

@@ -80,6 +80,28 @@ Test(people, see_a_red_error_and_no_empty_table)
     EXPECT_NOT_IN(screen, "SPECIES");
 }
 
+/* U+009B begins an escape sequence, and U+202E reverses the text after it. */
+#define TRICKY "a\xc2\x9b-\xe2\x80\xae-\033-\xff\r-\t\xc3\xa9\r\nz"
+#define WATCH "watch", "k", "--revision", "1", "--until-revision", "1"
+
+Test(people, get_no_control_characters_from_the_store_but_pipes_do)
+{
+    BARE_FRONT(front);
+    cr_assert(
+        front_store(&front, (const char *const[]){"--engine", "memory", NULL}));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "k", TRICKY));
+    cr_assert_eq(AT_TERMINAL("KVCTL", WATCH), 0, "%s", screen);
+    EXPECT_IN(screen, "k\ta--\\x1b-\\xff\\x0d-\\x09\xc3\xa9\\x0d\\x0az\t1\t1");
+    cr_assert_eq(AT_TERMINAL("KVCTL", "get", "k"), 0, "%s", screen);
+    EXPECT_IN(screen,
+              "a\\xc2\\x9b-\\xe2\\x80\\xae-\\x1b-\\xff\\x0d-\t\xc3\xa9\r");
+    EXPECT_NOT_IN(screen, "\\x0a");
+    EXPECT_EXIT(&front, 0, KVCTL(&front, WATCH));
+    EXPECT_IN(front.result.out, "k\ta\xc2\x9b-\xe2\x80\xae-\\x1b-");
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "k"));
+    EXPECT_OUT(&front, TRICKY);
+}
+
 static void
 issue(struct front *front, const char *card)
 {
