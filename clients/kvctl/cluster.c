@@ -147,6 +147,23 @@ state_show(const struct cli *cli, const Kv__V1__ClusterState *state)
 /* A method of the Cluster service, by name. */
 #define METHOD(name) (&kv_cluster_rpc.methods[KV_CLUSTER_METHOD_##name])
 
+/* Print why the call failed, and what to do if the member knows no leader: its
+ * message then names none. Returns the exit code. */
+static int
+call_failed(const struct cli *cli)
+{
+    int exit_code = cli_call_failed(cli);
+
+    if (strcmp(rpcrt_call_message(cli->call), "this member does not lead") ==
+        0) {
+        (void)cli_fail(cli,
+                       "it knows no leader, and an election needs more than "
+                       "half of the voters. Start the others. If too many "
+                       "are lost for good, follow " KVCTL_MAJORITY_LOST);
+    }
+    return exit_code;
+}
+
 /* Call a method that replies with the cluster's state, and print that state.
  * Returns the exit code. */
 static int
@@ -157,7 +174,7 @@ invoke_and_show(struct cli *cli, const struct rpcrt_method *method,
 
     return rpcrt_call_unary(cli->call, method, request, &state) == RPCRT_OK
                ? state_show(cli, (const Kv__V1__ClusterState *)state)
-               : cli_call_failed(cli);
+               : call_failed(cli);
 }
 
 static int
@@ -247,7 +264,7 @@ transfer(struct cli *cli, const char *argument)
     return kv_cluster_transfer_leadership(cli->call, &request, &state) ==
                    RPCRT_OK
                ? settled_show(cli)
-               : cli_call_failed(cli);
+               : call_failed(cli);
 }
 
 static int

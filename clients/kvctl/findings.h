@@ -22,6 +22,10 @@
  * pending work. */
 #define KVCTL_STALL_MS_MAX 5000u
 
+/* Where to read how to recover a cluster that can't elect a leader again. */
+#define KVCTL_MAJORITY_LOST                                                    \
+    "\"The majority is lost for good\" in the store's troubleshooting.md"
+
 struct kvctl_finding {
     const char *kind; /* a machine-readable name, such as "no-leader" */
     char text[KVCTL_FINDING_SIZE];

@@ -234,7 +234,9 @@ kvctl_findings_cluster(const Kv__V1__ClusterState *own,
             findings, "no-leader",
             "No leader answers this member: nothing can be changed, nor the "
             "latest state be read. More than half of its %u voters have to run "
-            "and to reach each other. %s",
+            "and to reach each other. %s If too many are lost for good, save "
+            "this member's data with 'kvctl snapshot --stale FILE', and "
+            "follow " KVCTL_MAJORITY_LOST ".",
             voters_count(state).n,
             has_no_vote(own)
                 ? "This one does not count: its data may be old, and it has no "
