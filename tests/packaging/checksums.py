@@ -74,7 +74,7 @@ def ship(top: Path, system: str, name: str, money: str) -> None:
     write(folder / 'size.c', named(SIZE, name))
     if system == 'make':
         write(folder / 'Makefile', f'CLIENT_LIBRARY := {name}\nLIBRARY_VERSION := 1\nLIBRARY_SOURCES := size.c\n'
-              f'PROTOS := {name}.proto\n{block("foreign.md", "+= abi_checksum")}'
+              f'PROTOS := {name}.proto\nRPCRT_OPTIONS := abi_checksum\n'
               'include $(shell pkg-config --variable=makefile rpcrt)\n')
         run(folder, f'make -j2 install PREFIX={top}')
     elif system == 'cmake':
