@@ -59,6 +59,10 @@ cp "$(command -v protoc)" protoc
 fails ./protoc --rpcrt_out=. hello.proto
 echo 'syntax = "proto3"; import "google/api/annotations.proto";' >routes.proto
 fails ./protoc -I. -I"$protodir" --rpcrt_out=. routes.proto
+mkdir common
+echo 'syntax = "proto3"; message Money {}' >common/money.proto
+echo 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }' >common/bill.proto
+fails make PROTOS=common/bill.proto libshared.a
 fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
 
 # The tutorial's server without rpcrt_http_enable(), linked without a search path.
