@@ -2,13 +2,13 @@
 # Provoke each error that rpcrt/docs/troubleshooting.md has as a heading, and check that a
 # program prints that text.
 #   sh tests/pages/errors.sh
-# readme.sh runs this in its copy of the examples, while the page's HTTP server runs.
+# readme.sh runs this in its copy of the examples.
 set -eu
 
 page=$(cd "$(dirname "$0")/../.." && pwd)/rpcrt/docs/troubleshooting.md
 mkdir errors
 cd errors
-cp ../hello.proto ../Makefile ../address .
+cp ../hello.proto ../Makefile .
 # shellcheck disable=SC2016 # the backticks are Markdown
 sed -n 's/^### `\(.*\)`$/\1/p' "$page" >headings
 
@@ -16,8 +16,6 @@ fail() {
     echo "errors: $*" >&2
     exit 1
 }
-
-[ -s address ] || fail "the page's server has written no address"
 
 # next_heading: set $heading to the next one of the page
 n=0
@@ -62,7 +60,7 @@ fails ./protoc -I. -I"$protodir" --rpcrt_out=. routes.proto
 mkdir common
 echo 'syntax = "proto3"; message Money {}' >common/money.proto
 echo 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }' >common/bill.proto
-fails make PROTOS=common/bill.proto libshared.a
+fails make PROTOS=common/bill.proto SHARED= libshared.a
 fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
 
 # The tutorial's server without rpcrt_http_enable(), linked without a search path.
@@ -83,14 +81,6 @@ for program in client server tls mutual_tls; do
         $(pkg-config --cflags --libs rpcrt-admin rpcrt-http)
 done
 fails ./client Ada
-fails call "$(sed 's/^http/tcp/' address)" call Greet name=Ada
-
-# certify NAME ALT-NAME [COMMON-NAME]: create a self-signed NAME.pem, and NAME.key
-certify() {
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${3:-$1}" \
-        -addext basicConstraints=CA:FALSE -addext "subjectAltName=$2" \
-        -keyout "$1.key" -out "$1.pem" 2>openssl.log
-}
 
 # start PROGRAM: run a server until this script ends, and set $listening to its first line
 servers=
@@ -100,6 +90,17 @@ start() {
     servers="$servers $!"
     trap 'kill $servers' EXIT
     read -r listening <"$1.output" || fail "the example $1 does not start"
+}
+
+start server
+echo "${listening:?}" >address
+fails call "$(sed 's/^http/tcp/' address)" call Greet name=Ada
+
+# certify NAME ALT-NAME [COMMON-NAME]: create a self-signed NAME.pem, and NAME.key
+certify() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=${3:-$1}" \
+        -addext basicConstraints=CA:FALSE -addext "subjectAltName=$2" \
+        -keyout "$1.key" -out "$1.pem" 2>openssl.log
 }
 
 certify own DNS:other hello
@@ -113,7 +114,6 @@ fails call "${listening:?}" --tls-ca other.pem call Greet
 fails call "$listening" --tls-ca greeter.pem call Greet
 fails call "$listening" --tls-ca greeter.pem --tls-cert other.pem --tls-key other.key call Greet
 
-start server
 {
     printf '{"name": "'
     head -c 5000000 /dev/zero | tr '\0' a
@@ -123,6 +123,7 @@ fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
     --json '{}' "$(cat address)/hello.Hello/Greet"
 warns call "$(cat address)" call Greet -H 'priority: high' name=Ada
+next_heading # a saturated thread takes seconds of load, which the suite `cores` has
 fails call ipc://hello.socket call Cheer name=Ada
 
 # A server that forks after it has listened.

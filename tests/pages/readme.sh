@@ -16,9 +16,10 @@ libdir=$(cd "${LIBDIR:-$prefix/lib}" && pwd)
 shift
 top=$(cd "$(dirname "$0")/../.." && pwd)
 
-# Print the pages that have C code or commands, and that no other script tries.
+# Print the pages that have C code, commands or error messages, and that no other script tries.
 all_pages() {
-    (cd "$top" && grep -rl --include='*.md' -e '^```c$' -e '^\$ ' README.md clients codegen rpcrt services tests) |
+    (cd "$top" && grep -rl --include='*.md' -e '^```c$' -e '^\$ ' README.md clients codegen rpcrt services tests &&
+        echo rpcrt/docs/troubleshooting.md) |
         grep -vE '^rpcrt/docs/(building|schemas|event-loop|modules)\.md$' | LC_ALL=C sort
 }
 
