@@ -3,13 +3,20 @@
  * `held_bytes_max`. Each is a whole copy, which stays until the client has read it.
  * So a large one is postponed before it is made, until earlier ones have gone.
  *
- * A page's call reserves room for its response. A reply that exceeds this waits in the
+ * A page's or tool's call reserves room for its response. A reply that exceeds this waits in the
  * session, but only as a last resort: the session takes it for stalled, and may end it.
  *
  * `conn->plain` is separate from `conn->held`, so that pages never make a call fail.
  * HTTP/1.1 has one exchange at a time, with nothing to wait for.
  */
 #include "http/server/exchange.h"
+
+#include "core/clock.h"
+
+/* So many calls with replies of unknown size can start together on a connection. */
+#define GUESSES_MAX 64u
+/* A guess lapses after this time, because long polls would hold up other requests. */
+#define GUESS_NS (1000 * RPCRT__MS)
 
 /* Return a size as it is counted. No limit is above UINT32_MAX. */
 static uint32_t
@@ -34,6 +41,41 @@ needs_room(const struct http_exchange *exchange)
              exchange->parsed.dialect == DIALECT_EXTENSION));
 }
 
+static bool
+has_reservation(const struct http_exchange *exchange)
+{
+    return exchange->by_call.id != 0 && !exchange->postponed &&
+           exchange->plain_size > 0;
+}
+
+/* Return true before the function of a page that has only been small. It waits for
+ * other calls, in case its own is large this time, but not for the client to read. */
+static bool
+is_small_page(const struct http_exchange *exchange)
+{
+    return exchange->page != NULL && !exchange->opened &&
+           !atomic_load(&exchange->page->is_large);
+}
+
+static bool
+fits(const struct http_exchange *exchange, size_t size)
+{
+    struct http_inbound *conn = exchange->conn;
+    size_t max = conn->port->settings->options.held_bytes_max;
+
+    if (conn->plain == 0 || conn->held + conn->plain + size <= max) {
+        return true;
+    }
+    if (!is_small_page(exchange)) {
+        return false;
+    }
+    RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
+    {
+        size += has_reservation(each) ? each->plain_size : 0;
+    }
+    return size <= max;
+}
+
 /* The oldest request never waits, because calls end in any order, and its client may
  * read nothing else before it has this response. */
 static bool
@@ -41,8 +83,7 @@ must_wait(const struct http_exchange *exchange, size_t size)
 {
     struct http_inbound *conn = exchange->conn;
 
-    if (conn->plain == 0 || conn->held + conn->plain + size <=
-                                conn->port->settings->options.held_bytes_max) {
+    if (fits(exchange, size)) {
         return false;
     }
     RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
@@ -80,6 +121,7 @@ http_plain_postpone(struct http_exchange *exchange, size_t size)
         return false;
     }
     exchange->postponed = true;
+    exchange->predates_drain = exchange->predates_drain || !conn->draining;
     exchange->ignored = true;
     exchange->plain_size = capped(size);
     conn->has_postponed = true;
@@ -103,6 +145,43 @@ http_plain_respond_or_postpone(struct http_exchange *exchange, unsigned status,
     http_fields_clear(&exchange->head);
     return true;
 }
+
+/* -- reservations ---------------------------------------------------------- */
+
+size_t
+http_plain_guess(const struct http_exchange *exchange)
+{
+    return exchange->conn->port->settings->options.held_bytes_max / GUESSES_MAX;
+}
+
+void
+http_plain_reserve(struct http_exchange *exchange, size_t size)
+{
+    http_plain_count(exchange, size);
+    exchange->moved_ns = rpcrt__now_ns();
+    http_loop_tick_by(exchange->conn->base.loop, exchange->moved_ns + GUESS_NS);
+}
+
+uint64_t
+http_plain_lapse_ns(const struct http_exchange *exchange)
+{
+    return has_reservation(exchange) ? exchange->moved_ns + GUESS_NS
+                                     : RPCRT__NEVER;
+}
+
+void
+http_plain_lapse(struct http_exchange *exchange)
+{
+    size_t size =
+        exchange->page != NULL ? http_page_stop_guessing(exchange) : 0;
+
+    if (size < exchange->plain_size) {
+        http_plain_count(exchange, size);
+        http_loop_requeue(&exchange->conn->base);
+    }
+}
+
+/* -- resuming -------------------------------------------------------------- */
 
 /* Repeat the step that was postponed. Returns false if the connection must close. */
 static bool
@@ -129,17 +208,23 @@ resume(struct http_exchange *exchange)
 bool
 http_plain_resume_next(struct http_inbound *conn)
 {
+    /* Small pages and other requests each keep their order. */
+    bool is_blocked[2] = {false, false};
+
     if (!conn->plain_may_fit) {
         return true;
     }
     RPCRT__EACH(struct http_exchange, each, node, &conn->exchanges)
     {
-        if (is_postponed(each)) {
-            conn->plain_may_fit = !must_wait(each, each->plain_size);
-            return !conn->plain_may_fit || resume(each);
+        if (!is_postponed(each) || is_blocked[is_small_page(each)]) {
+            continue;
         }
+        if (!must_wait(each, each->plain_size)) {
+            return resume(each);
+        }
+        is_blocked[is_small_page(each)] = true;
     }
-    conn->has_postponed = false;
+    conn->has_postponed = is_blocked[0] || is_blocked[1];
     conn->plain_may_fit = false;
     return true;
 }
