@@ -107,12 +107,14 @@ node_start(struct node *node, struct stack *stack,
 
 void
 node_start_secure(struct node *node, struct stack *stack,
-                  const struct rpcrt_tls *tls)
+                  const struct rpcrt_tls *tls, uint32_t lease_ms)
 {
     static const struct rpcrt_actor_options durable = {.durable = true};
     static const struct plan plan = {.options = &durable};
-    struct rpcrt_actors_options system = {
-        .name = "secure", .tls = tls, .lease_ms = 1000, .store_token = "owner"};
+    struct rpcrt_actors_options system = {.name = "secure",
+                                          .tls = tls,
+                                          .lease_ms = lease_ms,
+                                          .store_token = "owner"};
     char id[COMMON_ID_SIZE], inside[64];
 
     cr_assert_eq(rpcrt_server_new(NULL, &system.server), RPCRT_OK);

@@ -40,7 +40,7 @@ void node_start_at(struct node *node, const char *store,
 /* The same with an address for others as well, the second of its server, that needs these
  * certificates. */
 void node_start_secure(struct node *node, struct stack *stack,
-                       const struct rpcrt_tls *tls);
+                       const struct rpcrt_tls *tls, uint32_t lease_ms);
 
 /* For the next ones: unsent_max. */
 extern uint32_t node_limit;

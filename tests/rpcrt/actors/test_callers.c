@@ -209,7 +209,7 @@ Test(callers, stay_themselves_in_all_processes, .timeout = 60)
     own.cert_file = bed_cert("member.pem"); /* processes call each other */
     own.key_file = bed_cert("member.key");
     for (int i = 0; i < 2; i++) {
-        node_start_secure(&nodes[i], stack, &own);
+        node_start_secure(&nodes[i], stack, &own, 1000);
         cr_assert_eq(rpcrt_channel_new(rpcrt_server_address(nodes[i].server, 1),
                                        &options, &channels[i]),
                      RPCRT_OK);

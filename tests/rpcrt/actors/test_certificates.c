@@ -62,8 +62,8 @@ Test(certificates, of_processes_are_renewed_while_they_run, .timeout = 60)
     (void)snprintf(key, sizeof key, "%s/key", folder);
     put("test/expired-member.pem", cert);
     put("test/expired-member.key", key);
-    node_start_secure(&nodes[0], stack, &tls);
-    node_start_secure(&nodes[1], stack, &tls);
+    node_start_secure(&nodes[0], stack, &tls, 1000);
+    node_start_secure(&nodes[1], stack, &tls, 1000);
     do { /* until the first has called the second, whose half it was */
         put("test/expired-member.pem", cert);
         put("test/expired-member.key", key);

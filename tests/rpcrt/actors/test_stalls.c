@@ -16,6 +16,9 @@
 
 #define ACCOUNT "test.actors.Account"
 #define NODE_SERVICE "/rpcrt.actor.v1.Node/"
+/* Outlast the pauses of a busy machine. After a lease has expired, the sender and the
+ * receiver may be in one process, and then nothing stalls. */
+#define LEASE_MS 9000u
 
 static const struct rpcrt_actor_options durable = {.durable = true};
 
@@ -57,6 +60,7 @@ judge(void *arg, struct rpcrt_ctx *ctx)
 static const struct plan judged = {.name = "test",
                                    .host = host_accounts,
                                    .options = &durable,
+                                   .lease_ms = LEASE_MS,
                                    .interceptor = {.begin = judge},
                                    .log = keep_line};
 
@@ -83,6 +87,15 @@ find_account(const struct node *node, bool is_here, char ret_key[16])
         (void)snprintf(ret_key, 16, "a%u", i++);
     } while (has[rpcrt__shard_of(ACCOUNT, ret_key)] != is_here);
     return ret_key;
+}
+
+/* Have `node` log a failure that lasts for 5 s. Its lease keeps its length. */
+static void
+shorten_patience(const struct node *node)
+{
+    pthread_mutex_lock(&node->actors->lock);
+    node->actors->options.lease_ms = 1000;
+    pthread_mutex_unlock(&node->actors->lock);
 }
 
 static char here[16];
@@ -303,8 +316,9 @@ Test(stalls, from_a_bad_certificate_are_logged_when_they_last, .timeout = 60)
     (void)snprintf(cert, sizeof cert, "%s",
                    bed_cert("test/expired-member.pem"));
     (void)snprintf(key, sizeof key, "%s", bed_cert("test/expired-member.key"));
-    node_start_secure(&nodes[0], stack, &tls);
-    node_start_secure(&nodes[1], stack, &tls);
+    node_start_secure(&nodes[0], stack, &tls, LEASE_MS);
+    node_start_secure(&nodes[1], stack, &tls, LEASE_MS);
+    shorten_patience(&nodes[0]);
     send_away(&nodes[0]);
     read_line(fd);
     expect_in_line("expired");
@@ -345,6 +359,7 @@ Test(stalls, of_one_message_are_logged_while_others_arrive, .timeout = 60)
     plan.host = host_without_asks;
     NODE_WITH(node, stack_address(stack, STACK_KV), &plan);
     NODE_WITH(other, stack_address(stack, STACK_KV), &plan);
+    shorten_patience(&node);
     request.to = find_account(&node, false, away);
     request.count = 1;
     request.ask = true;
@@ -407,6 +422,7 @@ Test(stalls, of_a_restart_are_not_logged, .timeout = 60)
     await_arrival(&nodes[0]);
     node_stop(&nodes[0]);
     /* On a busy machine, the restart may take long enough to be logged. */
-    cr_expect(n_lines == 0 || rpcrt__now_ns() - began_ns >= 5000 * RPCRT__MS,
+    cr_expect(n_lines == 0 ||
+                  rpcrt__now_ns() - began_ns >= RPCRT__MS * 2 * LEASE_MS,
               "%s", first_line);
 }
