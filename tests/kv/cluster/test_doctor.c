@@ -120,11 +120,13 @@ Test(doctor, knows_what_ails_a_cluster, .timeout = 120)
     group_end(&group, 1, SIGKILL);
     await_finding(AT(&group, 0), "No leader answers");
     await_finding(AT(&group, 0), "\"The majority is lost for good\"");
-    cr_expect_eq(
-        RUN(AT(&group, 0), &result, "cluster", "remove", "ipc://m2.socket"),
-        64 + RPCRT_UNAVAILABLE, "%s", result.err);
-    cr_expect_not_null(strstr(result.err, "\"The majority is lost for good\""),
-                       "%s", result.err);
+    /* The member names its dead leader until it has forgotten it. */
+    do {
+        (void)poll(NULL, 0, LOOK_MS);
+        (void)RUN(AT(&group, 0), &result, "cluster", "remove",
+                  "ipc://m2.socket");
+    } while (strstr(result.err, "\"The majority is lost for good\"") == NULL);
+    cr_expect_eq(result.exit_code, 64 + RPCRT_UNAVAILABLE, "%s", result.err);
     cr_expect_eq(health(AT(&group, 0), COMMON_READINESS),
                  RPCRT_HEALTH_NOT_SERVING);
     cr_expect_eq(health(AT(&group, 0), "kv.v1.Kv"), RPCRT_HEALTH_SERVING);
