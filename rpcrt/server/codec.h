@@ -12,10 +12,11 @@
 /* Decode a request message into `arena`. On failure, sets `ret_error` and
  * returns its code, such as INVALID_ARGUMENT, or RESOURCE_EXHAUSTED if the
  * arena is full. If the error message might quote a secret, sets ctx->log_text
- * to a safe version for logs. */
+ * to a safe version for logs. For `consumes`, see rpcrt__decode_in_arena(). */
 RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt__codec_read(struct rpcrt_ctx *ctx, const uint8_t *bytes, size_t size,
-                  struct rpcrt__arena *arena, ProtobufCMessage **ret_message,
+                  bool consumes, struct rpcrt__arena *arena,
+                  ProtobufCMessage **ret_message,
                   struct rpcrt__error *ret_error);
 
 /* Validate a reply that the fast packer hasn't handled, before other code
