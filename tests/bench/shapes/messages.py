@@ -1,6 +1,6 @@
 """CPU time and rate of whole calls with real messages, beside gRPC C++.
 
-usage: messages.py FOLDER RPCRT GRPC...     (FOLDER has shapes.binpb; the others are calls programs)
+usage: messages.py FOLDER BARE RPCRT GRPC...  (FOLDER has shapes.binpb; the others are calls programs)
 
 BENCH_ROWS and BENCH_OPS choose shapes and tables. FOLDER/messages.json gets the results.
 """
@@ -28,6 +28,8 @@ DEPTH = int(os.environ.get("BENCH_DEPTH", "8"))
 DEADLINE_S = 60
 # Fewer calls in a turn would rarely have DEPTH in flight.
 CALLS_MIN = 4 * DEPTH
+# The smallest message whose row shows the floor: the same bytes over a bare socket.
+FLOOR_SIZE_MIN = 100_000
 ECHO_PATH = "/shapes.Boxes/Echo"
 # The faster gRPC's CPU time over rpcrt's: in each row, and as the geometric mean of the calls.
 ROW_GOAL = 1.0
@@ -135,7 +137,7 @@ class Table:
 
 # A client encodes its message anew, so it can't send fields in another order.
 CALLED = [shape for shape in TITLES if shape not in ("page-reversed", "page-shuffled")]
-STREAMED = ("small", "flat", "page", "spans", "blob", "trees", "sparse", "points", "deltas", "source")
+STREAMED = "small flat page spans blob pieces trees sparse points deltas source".split()
 TABLES = {
     "calls": Table("calls", "calls", CALLED),
     "pour": Table("stream to the client", "messages", STREAMED),
@@ -174,6 +176,13 @@ def start_rivals(table: str, rpcrt: str, grpcs: Sequence[str]) -> list[Column]:
     return [OwnClient(version(grpc), command, grpc, (subject, subject)) for grpc in grpcs]
 
 
+def start_floor(table: str, bare: str) -> list[Column]:
+    """Start the column of a bare socket, if the table has one."""
+    if table not in COMMANDS:
+        return []
+    return [OwnClient("bare TCP", COMMANDS[table], bare, ("bare", "bare"))]
+
+
 def calls_per_turn(column: Column, turn_s: float = TURN_S) -> int:
     """Warm a column up, and return how many calls take it about turn_s of CPU time."""
     n = CALLS_MIN
@@ -203,18 +212,24 @@ Figures = dict[str, dict[str, dict[str, float]]]
 
 
 def print_table(
-    name: str, own: list[Column], rivals: list[Column], inputs: Inputs, messages: list[Input]
+    name: str,
+    own: list[Column],
+    rivals: list[Column],
+    floor: list[Column],
+    inputs: Inputs,
+    messages: list[Input],
 ) -> Figures:
-    """Measure and print a table row by row, and return its figures."""
+    """Measure and print a table row by row, and return its figures. `floor` may be empty."""
     table = TABLES[name]
-    columns = own + rivals
+    columns = own + rivals + floor
     titles = [column.title for column in columns]
     figures = {}
     report.head(
         table.title,
         "bytes",
         *(f"{title}: µs; {table.unit}/s" for title in titles),
-        *(f"{titles[-1].split()[0]} / {column.title}" for column in own),
+        *(f"{rivals[-1].title.split()[0]} / {column.title}" for column in own),
+        *(f"{column.title} / {bare.title}" for bare in floor for column in own),
     )
     # A row has a key, a title, a message, and a command if it needs another than the table's.
     rows = [(message.shape, inputs.title(message.shape), message, "") for message in messages]
@@ -224,14 +239,18 @@ def print_table(
     for key, title, message, command in rows:
         for column in columns:
             column.command = command or column.command
-        samples = measure(columns, inputs, message)
-        rival_us = min(sample.cpu_us for sample in samples[len(own) :])
+        is_large = len(message.binary) >= FLOOR_SIZE_MIN
+        samples = measure(columns if is_large else own + rivals, inputs, message)
+        rival_us = min(sample.cpu_us for sample in samples[len(own) : len(own + rivals)])
         ratios = [rival_us / sample.cpu_us for sample in samples[: len(own)]]
+        floors = [f"{s.cpu_us / samples[-1].cpu_us:.2f}" if is_large else "" for s in samples]
         report.row(
             title,
             f"{len(message.binary):,}",
             *(f"{report.number(s.cpu_us)}; {report.rate(s.per_s)}" for s in samples),
+            *[""] * (len(columns) - len(samples)),
             *(report.ratio(ratio, ratio >= ROW_GOAL or name not in COMMANDS) for ratio in ratios),
+            *(floors[: len(own)] if floor else []),
         )
         figures[key] = {t.strip("`"): asdict(s) for t, s in zip(titles, samples)}
         for cell, ratio in zip(figures[key].values(), ratios):
@@ -257,7 +276,7 @@ def print_summary(results: dict[str, Figures]) -> None:
 
 
 def main() -> None:
-    folder, rpcrt, grpcs = Path(sys.argv[1]), sys.argv[2], sys.argv[3:]
+    folder, bare, rpcrt, grpcs = Path(sys.argv[1]), sys.argv[2], sys.argv[3], sys.argv[4:]
     shapes = report.chosen("BENCH_ROWS", TITLES)
     tables = report.chosen("BENCH_OPS", TABLES)
     versions = [version(program) for program in (rpcrt, *grpcs)]
@@ -271,8 +290,9 @@ def main() -> None:
             messages = [inputs.write(s, name == "json") for s in shapes if s in TABLES[name].shapes]
             if messages:
                 own, rivals = start_columns(name, rpcrt), start_rivals(name, rpcrt, grpcs)
-                results[name] = print_table(name, own, rivals, inputs, messages)
-                for column in own + rivals:
+                floor = start_floor(name, bare)
+                results[name] = print_table(name, own, rivals, floor, inputs, messages)
+                for column in own + rivals + floor:
                     column.close()
     print_summary(results)
     (folder / "messages.json").write_text(json.dumps(results, indent=2) + "\n")
