@@ -147,6 +147,30 @@ Test(utf8, agrees_at_every_size_and_offset)
     }
 }
 
+/* Long ASCII text is checked in larger steps, also before and after a longer character. */
+Test(utf8, agrees_at_every_offset_of_long_ascii_text)
+{
+    static const char *const odd[] = {
+        "", "\x80", "\xc3", "\xc3\xa4", "\xf0\x9f\x98", "\xf0\x9f\x98\x80"};
+
+    for (size_t size = 150; size <= 300; size++) {
+        char *text = malloc(size);
+
+        cr_assert_not_null(text);
+        cr_assert_eq(valid(memset(text, 'a', size), size), size);
+        for (size_t i = 0; i < sizeof odd / sizeof *odd; i++) {
+            size_t n = i > 0 ? strlen(odd[i]) : 1;
+
+            for (size_t at = 0; at + n <= size; at++) {
+                memcpy(text + at, odd[i], n);
+                (void)valid(text, size);
+                memset(text + at, 'a', n);
+            }
+        }
+        free(text);
+    }
+}
+
 /* -- repair ---------------------------------------------------------------- */
 
 #define BAD "\xef\xbf\xbd"
