@@ -169,16 +169,17 @@ http_plain_lapse_ns(const struct http_exchange *exchange)
                                      : RPCRT__NEVER;
 }
 
-void
+bool
 http_plain_lapse(struct http_exchange *exchange)
 {
     size_t size =
         exchange->page != NULL ? http_page_stop_guessing(exchange) : 0;
 
-    if (size < exchange->plain_size) {
-        http_plain_count(exchange, size);
-        http_loop_requeue(&exchange->conn->base);
+    if (size >= exchange->plain_size) {
+        return false;
     }
+    http_plain_count(exchange, size);
+    return true;
 }
 
 /* -- resuming -------------------------------------------------------------- */
