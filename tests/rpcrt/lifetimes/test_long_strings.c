@@ -64,6 +64,39 @@ BOTH_WAYS(long_strings, are_not_copied)
     expect_ok(call, lent_chat_finish(call));
 }
 
+static enum rpcrt_code
+read_all(void *self, struct rpcrt_ctx *ctx)
+{
+    const lent_item *message;
+    enum rpcrt_code code = RPCRT_OK;
+
+    (void)self;
+    while (code == RPCRT_OK &&
+           (code = lent_chat_receive(ctx, &message)) == RPCRT_OK &&
+           message != NULL) {
+        code = lent_chat_reply(ctx, ITEM(.size = 1));
+    }
+    return code;
+}
+
+BOTH_WAYS(long_strings, obey_the_budget_in_a_stream)
+{
+    static const struct lent_service service = {.chat = read_all};
+    static char text[3 << 20];
+    const struct rpcrt_server_options options = {.memory_bytes_max = 1 << 20};
+    const lent_item *reply;
+
+    RIG(rig, scheme, .service = &service, .server = &options);
+    CALL(call, rig.channel);
+    lent_chat_open(call);
+    cr_assert(lent_chat_send(call, ITEM(.size = 1)) &&
+              lent_chat_next(call, &reply));
+    memset(text, 'a', sizeof text - 1);
+    cr_expect_not(lent_chat_send(call, ITEM(.text = text)) &&
+                  lent_chat_next(call, &reply));
+    expect_code(call, RPCRT_RESOURCE_EXHAUSTED, lent_chat_finish(call));
+}
+
 /* -- prefetching ----------------------------------------------------------- */
 
 static atomic_bool has_prefetched;
