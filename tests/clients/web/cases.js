@@ -28,6 +28,8 @@ async function play(page, panel, title) {
     await button.click();
     await ended.waitFor();
   }
+  // The button changes at once, but the caption only with the next frame.
+  await page.locator("#what").filter({ hasText: /^(✓ Confirmed|✕ Not confirmed|This case didn’t finish)/ }).waitFor();
   assert.match(await page.locator("#what").innerText(), /^✓ Confirmed: /, await page.locator("#why").innerText());
 }
 
