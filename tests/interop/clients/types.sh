@@ -1,14 +1,15 @@
 #!/bin/sh
-# Check the types of sources in Python, with "node" also of the clients in
+# Check the types of sources in Python, or with "node" of the clients in
 # JavaScript. A check needs none, what it stands on does.
 #   sh tests/interop/clients/types.sh [node]
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 mkdir -p "${BUILD:=$here/../../../build}/interop"
 out=$(cd "$BUILD/interop" && pwd)
-# Two suites may run this at once, and they share mypy's cache.
-exec 8>"$out/.mypy-lock"
-flock 8
+if [ "${1-}" = node ]; then
+    sh "$here/setup.sh" node
+    exec "$out/node_modules/.bin/tsc" -p "$out/node/tsconfig.json"
+fi
 for folder in "$here/python" "$here/../../examples" "$here/../../bench" \
     "$here/../../lessons" "$here/../../course" "$here/../../kv/alarms" \
     "$here/../../evolution" "$here/../../rpcrt/routes" "$here/../../codegen/routes" \
@@ -28,7 +29,3 @@ done
 (cd "$here/../../course" && MYPYPATH=solutions mypy --strict --cache-dir "$out/mypy" handout/start)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../torture" && mypy --cache-dir "$out/mypy" . ../runner/evidence.py && pyflakes3 .)
-if [ "${1-}" = node ]; then
-    sh "$here/setup.sh" node
-    "$out/node_modules/.bin/tsc" -p "$out/node/tsconfig.json"
-fi
