@@ -2,7 +2,7 @@
 # Compile each public header, and each generated one, alone: as C11 under the
 # project's warnings, unless it is for C++ (.hpp), and as C++17.
 #   sh tests/lint/headers.sh GENERATED 'CC FLAGS' [HEADER...]
-# Without headers: all, on all cores.
+# Without headers: the public ones and the store's, on all cores. WIDE=1 takes every generated one.
 set -u
 generated=$1
 compile=$2
@@ -11,7 +11,8 @@ shift 2
 if [ $# -eq 0 ]; then
     {
         ls rpcrt/include/rpcrt/*.h rpcrt/include/rpcrt/*.hpp
-        find "$generated" -name '*.h' ! -path '*/google/*'
+        if [ -n "${WIDE-}" ]; then folder=$generated; else folder=$generated/kv; fi
+        find "$folder" -name '*.h' ! -path '*/google/*'
     } | xargs -P"$(nproc)" -n8 sh "$0" "$generated" "$compile"
     exit
 fi

@@ -1,7 +1,7 @@
 #!/bin/sh
 # In a Debian 13 that has nothing but git and make, type what README.md tells: install the
-# library, make the first service, and with WIDE=1 run the demo and make packages. Then judge calls,
-# streams, TLS, links and the table of certificates, and compile generated code as C23 and C++26.
+# library and make the first service. Then test links and TLS. With WIDE=1, also run the demo, make
+# packages, judge calls, streams and the table of certificates, and compile generated code as C23 and C++26.
 # Needs root and mmdebstrap.
 #   sh tests/packaging/debian13.sh BUILD
 # BUILD/tree-13 keeps the tree, with its packages and what was built, for the next time.
@@ -55,19 +55,19 @@ typed '. rpcrt/transport/nng/common.sh; test $(version_of build/nng-src/tree) = 
 typed 'sh .ci/install curl'
 typed 'sh tests/pages/readme.sh /usr/local README.md'
 # In one go, which saves time: the rest of what `make demo` and `make deb` would install.
-typed "sh .ci/install build unit c++ ${WIDE:+deb}"
-typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
-typed 'sh tests/packaging/verdicts.sh /usr/local'
-# Debian 13 has GNU make 4.4.
-typed 'sh tests/styles/builds.sh /usr/local make-twice'
+typed "sh .ci/install build unit ${WIDE:+c++ deb}"
+small=build/release/tests/small
+# Test links here too, because Debian 12's mbedTLS has no TLS 1.3.
+typed "make -j$(nproc) $small/links && $small/links"
 if [ -n "${WIDE-}" ]; then
+    typed 'sh tests/codegen/standards.sh /usr/local/bin/protoc-gen-rpcrt c23 c++26'
+    typed 'sh tests/packaging/verdicts.sh /usr/local'
+    # Debian 13 has GNU make 4.4.
+    typed 'sh tests/styles/builds.sh /usr/local make-twice'
     typed 'make demo'
     typed 'make deb'
+    typed "make -j$(nproc) $small/contract-rpc $small/certificates"
+    typed "$small/contract-rpc"
+    typed "MATRIX=all $small/certificates"
 fi
-typed "make -j$(nproc) build/release/tests/small/contract-rpc build/release/tests/small/links \
-    build/release/tests/small/certificates"
-typed 'build/release/tests/small/contract-rpc'
-# Test links here too, because Debian 12's mbedTLS has no TLS 1.3.
-typed 'build/release/tests/small/links'
-typed 'MATRIX=all build/release/tests/small/certificates'
 echo 'debian-13: all of it works'

@@ -32,8 +32,8 @@ musl) cross=musl qemu='' flags=-O0 tls='' ;;
     exit 2
     ;;
 esac
-# Optimising takes half of the time, so the gate leaves it to the wide tier.
-[ "$machine" != armhf ] || [ -n "${WIDE-}" ] || flags=-O0
+# Optimising and a second plugin take most of the time, so the gate leaves them to the wide tier.
+[ "$machine" != armhf ] || [ -n "${WIDE-}" ] || flags=-O0 for_plugin=HOSTPLUGIN=$plugin
 libraries=${libraries:-$cross}
 cc=$cross-gcc
 cflags="$flags -g0 -isystem $root/usr/include -isystem $root/usr/include/$libraries"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Compile the sources of the library, the plugin, the services and the tools against musl's headers,
-# as on Alpine. Nothing is linked, because Debian has no other library for musl.
+# Compile the library's sources against musl's headers, as on Alpine. WIDE=1 adds the plugin, the
+# services and the tools. Nothing is linked, because Debian has no other library for musl.
 #   sh tests/platforms/musl.sh BUILD
 set -eu
 cd "$(dirname "$0")/../.."
@@ -18,10 +18,12 @@ for name in linux asm-generic protobuf-c mbedtls psa nghttp2 openssl sodium sodi
 done
 
 # Take the files that the build has compiled.
-for file in $(cd "$build/release/obj" && find rpcrt codegen services clients -name '*.o' | sed 's/o$/c/'); do
+for file in $(cd "$build/release/obj" && find rpcrt ${WIDE:+codegen services clients} -name '*.o' | sed 's/o$/c/'); do
     [ ! -f "$file" ] || echo "$file"
 done >"$dir/files"
-[ "$(grep -c ^services/ "$dir/files")" -gt 100 ] || { echo 'FAIL  the services are not built' && exit 1; }
+for folder in rpcrt ${WIDE:+services}; do
+    [ "$(grep -c "^$folder/" "$dir/files")" -gt 100 ] || { echo "FAIL  $folder/ is not built" && exit 1; }
+done
 xargs -P "$(nproc)" -n 20 musl-gcc -fsyntax-only -std=c11 -Wall -Wextra -Werror -D_POSIX_C_SOURCE=200809L \
     -D_DEFAULT_SOURCE -Irpcrt/include -Irpcrt -Iservices -Iclients -isystem "$build/gen" \
     -isystem "$build/gen/examples" -isystem "$build/release/nng/include" \

@@ -1,4 +1,5 @@
 """Choose the faults: all, those that the user names, or the fixed part."""
+import os
 import zlib
 from collections.abc import Iterator
 from fnmatch import fnmatchcase
@@ -7,7 +8,7 @@ from typing import NamedTuple
 
 from faults import Fault, Site, faults_of
 
-SAMPLE = 16  # the fixed part has one in this many of the other faults
+SAMPLE = 16 if os.environ.get('WIDE') else 64  # the fixed part has one in this many of the other faults
 CALLS, TLS_CALLS = 2, 4  # how many calls of each site fail
 
 

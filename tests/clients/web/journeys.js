@@ -482,12 +482,8 @@ describe("the shop", { concurrency: 3 }, () => {
   });
 });
 
-await import("./explorer.js");
-await import("./purchases.js");
-await import("./stock.js");
-await import("./days.js");
-await import("./newcomer.js");
-await import("./broken.js");
-await import("./cluster.js");
-await import("./proxy.js");
-await import("./ui.js");
+// The gate walks through each kind of page, and leaves the longer journeys to the wide tier.
+const inGate = ["explorer", "purchases", "cluster"];
+for (const name of ["explorer", "purchases", "stock", "days", "newcomer", "broken", "cluster", "proxy", "ui"]) {
+  if (process.env.WIDE || inGate.includes(name)) await import(`./${name}.js`);
+}

@@ -1,10 +1,11 @@
 """Check what a shop's users see while its store has one trouble, or two.
 
-    illnesses.py PROGRAMS [all | singles | pairs | CELL[-MODEL]]...
+    illnesses.py PROGRAMS [all | wide | singles | pairs | CELL[-MODEL]]...
 
 A cell is ROLE-ILLNESS, or a pair such as leader-hangs+second-restart. Names may have wildcards, as
 in 'leader-*-actors'. `pairs` draws PAIRS of them from TEST_SEED. Without a name, run the cells
-that are marked for CI. JOBS cells run at once. The sick server is the first in every address list.
+that are marked for CI, in one model each. `wide` runs them in both, and more pairs.
+JOBS cells run at once. The sick server is the first in every address list.
 """
 
 import contextlib
@@ -37,7 +38,7 @@ from sick_store import LINES, NAMES, SECOND, SICK, THIRD, Store
 # fitness   the sick server's health status of that name, after any promotion; "silent" is no
 #           reply, and "-" is any. A replica is never fit.
 # healthz   its HTTP status; 0 is no reply
-# ci        whether CI runs the cell, in both models
+# ci        whether CI runs the cell
 # also      further checks: see CHECKS
 #
 # While sales go on, `kvctl put` works with all addresses. After each illness the server recovers,
@@ -99,12 +100,13 @@ single    down     stop      silent       0        no
 # A pair adds a second trouble to a row of TABLE, at the same server or at the second one. The second
 # is the leader of a sick follower, the primary of a sick replica, and the heir of a sick primary.
 SECOND_TROUBLES = ("restart", "full", "slow", "hangs", "frozen", "down")
+# The gate runs the first of these, and the wide tier all.
 CI_PAIRS = (
     "follower-full+second-down-calls",
     "leader-full+same-restart-actors",
     "primary-full+same-restart-calls",
 )
-CI_DRAWN = 5  # one for each level
+WIDE_DRAWN = 5  # one for each level
 LEVELS = (("leader", "follower"), ("primary", "replica"), ("cache",), ("etcd",), ("single",))
 
 MODELS = ("calls", "actors")
@@ -363,9 +365,11 @@ def main():
     programs, patterns = Path(sys.argv[1]), sys.argv[2:]
     cells = read_table()
     pairs = all_pairs(cells)
+    marked = [name_of(cell) for cell in cells if cell.ci]
     if not patterns:
-        patterns = [*(name_of(cell) for cell in cells if cell.ci), *CI_PAIRS]
-        patterns += draw(pairs, CI_DRAWN, "1")
+        patterns = [*(f"{name}-{MODELS[i % 2]}" for i, name in enumerate(marked)), CI_PAIRS[0]]
+    if "wide" in patterns:
+        patterns += [*marked, *CI_PAIRS, *draw(pairs, WIDE_DRAWN, "1")]
     if {"all", "singles"} & {*patterns}:
         patterns += map(name_of, cells)
     if {"all", "pairs"} & {*patterns}:

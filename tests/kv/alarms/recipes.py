@@ -108,7 +108,7 @@ def new_authority(store, shop):
         await_sales(shop)
 
 
-@recipe("cluster", "Upgrade", ci=["calls"])
+@recipe("cluster", "Upgrade")
 def rolling_restart(store, shop):
     """A clean stop logs no warning."""
     leader = store.leader()
@@ -154,7 +154,7 @@ def cluster_full(store, shop):
         assert store.megabytes_used(name) < before - 50
 
 
-@recipe("cluster", "The disk or the store is full", ci=["actors"])
+@recipe("cluster", "The disk or the store is full")
 def one_hot_key(store, shop):
     """The history is dropped before writes stop."""
     for _ in range(250):
@@ -188,7 +188,7 @@ def member_full(store, shop):
     filler.unlink()
 
 
-@recipe("cluster", "A bulk load slows down", ci=["actors"])
+@recipe("cluster", "A bulk load slows down")
 def backlog(store, shop):
     """The followers' checkpoints hang while their logs fill their disks."""
     followers = [store.servers[name] for name in store.followers()]

@@ -12,7 +12,7 @@
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
-enum when { CI, CI_ALONE, WIDE_ALONE, ALL };
+enum when { CI, CI_ALONE, WIDE, WIDE_ALONE, ALL };
 
 #define ROUTE_ROW(name, dials, listens, proxy, when)                           \
     {#name, {dials, listens, proxy}, when},
@@ -116,14 +116,13 @@ static bool
 is_chosen(const struct criterion_test *test)
 {
     const struct route_row *row = route_of(test);
-    bool is_due =
-        row->when == CI_ALONE || (row->when == WIDE_ALONE && is_set("WIDE"));
-    bool in_ci =
-        row->when == CI || (is_due && !(claim_of(test)->setup & CROWDED));
+    bool has_crowd = row->when == CI || row->when == WIDE;
+    bool is_due = row->when <= (is_set("WIDE") ? WIDE_ALONE : CI_ALONE) &&
+                  (has_crowd || !(claim_of(test)->setup & CROWDED));
 
     return (claim_of(test)->needs & ~offers(&row->route)) == 0 &&
            is_exception(test) == is_set("EXCEPTIONS") &&
-           (in_ci || is_set("ALL") || is_set("CRITERION_TEST_PATTERN"));
+           (is_due || is_set("ALL") || is_set("CRITERION_TEST_PATTERN"));
 }
 
 ReportHook(PRE_ALL)(struct criterion_test_set *all)

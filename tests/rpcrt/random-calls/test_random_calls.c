@@ -33,12 +33,14 @@
 
 #include <stdlib.h>
 
-#if defined(__SANITIZE_THREAD__)
+/* The gate runs one harsh round and two others at each kind of address. */
 #define N_ROUNDS 3u
+#if defined(__SANITIZE_THREAD__)
+#define N_ROUNDS_WIDE 30u
 #elif defined(__SANITIZE_ADDRESS__)
-#define N_ROUNDS 6u
+#define N_ROUNDS_WIDE 60u
 #else
-#define N_ROUNDS 12u
+#define N_ROUNDS_WIDE 120u
 #endif
 
 /* Allow for the descriptors and threads that the native transport keeps after its first use. */
@@ -120,7 +122,7 @@ static void
 run_rounds(const struct transport *transport)
 {
     unsigned n =
-        setting("SEEDS", setting("WIDE", 0) ? 10 * N_ROUNDS : N_ROUNDS);
+        setting("SEEDS", setting("WIDE", 0) ? N_ROUNDS_WIDE : N_ROUNDS);
     unsigned first = (setting("TEST_SEED", 1) - 1) * n + 1;
     unsigned n_as_planned = 0;
 
