@@ -27,8 +27,10 @@ sed -i 's|\*/\*\.c|src/*.c $(CURDIR)/gen/*.c|' Makefile
 quietly make
 absent gen/s.*.[ch]
 
-# rpcrt 0.3.19 has left such code, and no checksums.
+# rpcrt 0.3.19 saved no checksums. Code that none of its lists names may be the project's own.
 cp kept/s.*.[ch] gen
 rm gen/.rpcrt/*.sums
-make clean
-absent gen
+mv c.proto d.proto
+says 'gen/s.* stay.*Remove them if they are old' make clean
+present gen/s.pb-c.h
+absent gen/c.*.[ch]

@@ -1,0 +1,18 @@
+# A library links earlier versions of its schema from gen/. No build and no `make clean` removes them.
+# The project has generated this one by itself.
+proto v0/s.proto 'package p; message M {}'
+mkdir gen
+protoc --rpcrt_out=gen v0/s.proto
+proto v1/s.proto 'package p; message M { int32 x = 1; }'
+makefile Makefile 'CLIENT_LIBRARY := s' 'LIBRARY_SOURCES := gen/v0/s.pb-c.c' 'PROTOS := v1/s.proto' 'RPCRT_OPTIONS := abi_version=1'
+quietly make
+make clean
+quietly make
+
+# rpcrt.mk has generated this one. With checksums, the next version has other symbols.
+sed -i 's/abi_version=1/abi_checksum/; s|^LIBRARY_SOURCES.*|& gen/v1/s.pb-c.c|; s|v1/s.proto|v2/s.proto|' Makefile
+proto v2/s.proto 'package p; message M { int32 y = 2; int32 x = 1; }'
+make
+make clean
+make
+[ "$(nm -D libs.so | grep -c p__m__descriptor)" -eq 3 ]
