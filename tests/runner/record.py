@@ -1,6 +1,7 @@
 """Remember which suites of the wide tier have passed on a commit, so that run.py can resume.
 
-A folder has a file for each commit, with a line for each suite that has passed.
+A folder has a file for each commit. Each result appends a line, so that an interruption loses nothing,
+and several runs can share the file. A suite's last line counts.
 """
 import hashlib
 import os
@@ -8,6 +9,9 @@ import subprocess
 from pathlib import Path
 
 from suite import Result, Suite
+
+# make exports the variables of its command line.
+BUILD_SETTINGS = 'CC', 'CXX', 'CPPFLAGS', 'CFLAGS', 'CXXFLAGS', 'LDFLAGS', 'NNG', 'PROTOC'
 
 
 def clean_commit() -> str:
@@ -17,6 +21,8 @@ def clean_commit() -> str:
                                  '--untracked-files=normal'], capture_output=True, check=True).stdout
     except (OSError, subprocess.CalledProcessError):
         return ''
+    if subprocess.run(['git', 'check-ignore', '-q', 'tests/suites.txt'], check=False).returncode == 0:
+        return ''  # the repository is another project's
     lines = status.decode(errors='replace').splitlines()
     return lines[0].split()[-1] if all(line.startswith('# ') for line in lines) else ''
 
@@ -29,12 +35,15 @@ class Record:
         self.seed = seed
         self.commit = clean_commit()
         self.path = folder / self.commit
-        self.passed = set(self.path.read_text(encoding='utf-8').splitlines() if self.path.is_file() else [])
+        lines = self.path.read_text(encoding='utf-8').splitlines() if self.path.is_file() else []
+        states = {key: state for key, _, state in (line.partition(': ') for line in lines)}
+        self.passed = {key for key, state in states.items() if state == 'passed'}
         self.results: dict[Suite, Result] = {}
 
     def key(self, suite: Suite) -> str:
-        """Return a suite's line. Other settings or another seed make it another test."""
-        settings = f'{suite.command} {os.environ.get(f"SETTINGS_{suite.variant}")} {self.seed}'
+        """Return a suite's name in the file. Other settings or another seed make it another test."""
+        values = [os.environ.get(name) for name in (f'SETTINGS_{suite.variant}', *BUILD_SETTINGS)]
+        settings = f'{suite.command} {values} {self.seed}'
         return f'{suite} {hashlib.sha256(os.fsencode(settings)).hexdigest()[:16]}'
 
     def remaining(self) -> list[Suite]:
@@ -50,11 +59,9 @@ class Record:
             self.commit = ''
         if not self.commit or result.suite.name == 'build':
             return
-        self.passed.discard(self.key(result.suite))
-        if result.passed and not result.failed:
-            self.passed.add(self.key(result.suite))
         self.path.parent.mkdir(parents=True, exist_ok=True)
-        self.path.write_text(''.join(f'{line}\n' for line in sorted(self.passed)), encoding='utf-8')
+        with self.path.open('a', encoding='utf-8') as file:
+            file.write(f'{self.key(result.suite)}: {self.state(result.suite)}\n')
 
     def state(self, suite: Suite) -> str:
         """Return how a suite has ended in this run, or else in an earlier one."""
