@@ -113,7 +113,8 @@ serve_http(struct common_daemon *daemon, struct rpcrt_server *server)
     const struct rpcrt_http_options options = {
         .origins = daemon->origins.items,
         .n_origins = daemon->origins.n_items,
-        .threads = (uint32_t)daemon->http_threads};
+        .threads = (uint32_t)daemon->http_threads,
+        .held_bytes_max = daemon->bounds_pages ? RPCRT_HTTP_HELD_BYTES_MAX : 0};
     size_t i;
 
     daemon->server = server;

@@ -33,6 +33,9 @@ room_for_call(const struct http_exchange *exchange)
                        : 0;
     size_t size = atomic_load(&page->call_size);
 
+    if (!http_plain_is_bounded(exchange)) {
+        return 0;
+    }
     return size < least ? least : size < most ? size : most;
 }
 
@@ -70,6 +73,9 @@ http_page_stop_guessing(const struct http_exchange *exchange)
 bool
 http_page_postpone_callback(struct http_exchange *exchange, size_t size)
 {
+    if (!http_plain_is_bounded(exchange)) {
+        return false;
+    }
     /* Don't rely on a reservation that the response may exceed. */
     if (exchange->plain_size < atomic_load(&exchange->page->call_size)) {
         http_plain_count(exchange, 0);

@@ -6,6 +6,10 @@
  * A page's or tool's call reserves room for its response. A reply that exceeds this waits in the
  * session, but only as a last resort: the session takes it for stalled, and may end it.
  *
+ * Those waits can hold up all users of a proxy, who share a connection. So they apply in
+ * full only if the program has set the limit. By default, calls reserve nothing, and only
+ * responses that the client hasn't begun to read make others wait.
+ *
  * `conn->plain` is separate from `conn->held`, so that pages never make a call fail.
  * HTTP/1.1 has one exchange at a time, with nothing to wait for.
  */
@@ -18,11 +22,22 @@
 /* A guess lapses after this time, because long polls would hold up other requests. */
 #define GUESS_NS (1000 * RPCRT__MS)
 
+/* By default, it takes at least so many unread pages to fill the limit. A browser may
+ * leave a few large ones unread, such as paused videos. */
+#define UNREAD_MIN 16u
+
 /* Return a size as it is counted. No limit is above UINT32_MAX. */
 static uint32_t
 capped(size_t size)
 {
     return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
+}
+
+/* Return true for one of the program's pages under the default limit. */
+static bool
+is_lenient(const struct http_exchange *exchange)
+{
+    return exchange->page != NULL && !http_plain_is_bounded(exchange);
 }
 
 static bool
@@ -107,6 +122,27 @@ http_plain_count(struct http_exchange *exchange, size_t size)
     conn->plain_may_fit = conn->has_postponed;
 }
 
+void
+http_plain_count_response(struct http_exchange *exchange)
+{
+    size_t size = http_buffer_size(&exchange->out);
+    size_t most =
+        exchange->conn->port->settings->options.held_bytes_max / UNREAD_MIN;
+
+    exchange->is_plain = true;
+    http_plain_count(exchange,
+                     is_lenient(exchange) && size > most ? most : size);
+}
+
+void
+http_plain_note_credit(struct http_exchange *exchange)
+{
+    /* Credit that comes before any of the body is no sign of reading. */
+    if (is_lenient(exchange) && exchange->out.from > 0) {
+        http_plain_count(exchange, 0);
+    }
+}
+
 bool
 http_plain_postpone(struct http_exchange *exchange, size_t size)
 {
@@ -151,7 +187,9 @@ http_plain_respond_or_postpone(struct http_exchange *exchange, unsigned status,
 size_t
 http_plain_guess(const struct http_exchange *exchange)
 {
-    return exchange->conn->port->settings->options.held_bytes_max / GUESSES_MAX;
+    size_t max = exchange->conn->port->settings->options.held_bytes_max;
+
+    return http_plain_is_bounded(exchange) ? max / GUESSES_MAX : 0;
 }
 
 void
