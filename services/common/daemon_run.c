@@ -114,7 +114,7 @@ serve_http(struct common_daemon *daemon, struct rpcrt_server *server)
         .origins = daemon->origins.items,
         .n_origins = daemon->origins.n_items,
         .threads = (uint32_t)daemon->http_threads,
-        .held_bytes_max = daemon->bounds_pages ? RPCRT_HTTP_HELD_BYTES_MAX : 0};
+        .bound_pages = daemon->bound_pages};
     size_t i;
 
     daemon->server = server;

@@ -7,7 +7,7 @@
  * session, but only as a last resort: the session takes it for stalled, and may end it.
  *
  * Those waits can hold up all users of a proxy, who share a connection. So they apply in
- * full only if the program has set the limit. By default, calls reserve nothing, and only
+ * full only with the option `bound_pages`. By default, calls reserve nothing, and only
  * responses that the client hasn't begun to read make others wait.
  *
  * `conn->plain` is separate from `conn->held`, so that pages never make a call fail.
@@ -33,7 +33,7 @@ capped(size_t size)
     return size < UINT32_MAX ? (uint32_t)size : UINT32_MAX;
 }
 
-/* Return true for one of the program's pages under the default limit. */
+/* Return true for one of the program's pages, without `bound_pages`. */
 static bool
 is_lenient(const struct http_exchange *exchange)
 {

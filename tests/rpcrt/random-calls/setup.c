@@ -183,6 +183,7 @@ draw_http(void)
     GENTLE(http.routes_derive_masks, true);
     GENTLE(http.routes_uploads, true);
     GENTLE(http.routes_proto_names, true);
+    GENTLE(http.bound_pages, true);
     GENTLE(http.metadata_size_max, 48 << 10);
 }
 
