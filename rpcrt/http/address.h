@@ -36,4 +36,8 @@ const char *http_address_descriptor(const char *address);
 enum rpcrt_code http_check(const char *address, bool tls,
                            struct rpcrt__error *ret_error);
 
+/* Refuse a host that no resolver knows, in an address that http_check() has accepted. */
+enum rpcrt_code http_check_host(const char *address,
+                                struct rpcrt__error *ret_error);
+
 #endif
