@@ -333,6 +333,13 @@ int main(void) { return plugin_call("ipc://kv.socket"); }' >direct.c
 cc -o direct direct.c plugin.c $(pkg-config --cflags --libs rpcrt-kv) "-Wl,-rpath,$lib"
 valgrind -q --suppressions="$prefix/share/rpcrt/valgrind.supp" --leak-check=full \
     --error-exitcode=1 ./direct >"$log" 2>&1 || fail 'valgrind finds fault with a client'
+# So does a static one, with the suppressions that its project has copied from an earlier release.
+# shellcheck disable=SC2046
+cc -o direct direct.c plugin.c $(pkg-config --cflags rpcrt-kv) \
+    "$lib/librpcrt-kv.a" "$lib/librpcrt-wkt.a" "$lib/librpcrt.a" \
+    -lprotobuf-c -lmbedtls -lmbedx509 -lmbedcrypto
+valgrind -q --suppressions="$OLDPWD/tests/released/valgrind.supp" --leak-check=full \
+    --error-exitcode=1 ./direct >"$log" 2>&1 || fail 'a copied valgrind.supp no longer hides our threads'
 
 # What judges servers needs nothing but what was installed.
 "$prefix/bin/rpcrt-contract" kv ipc://kv.socket --level basic >"$log" 2>&1 ||
