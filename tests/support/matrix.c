@@ -106,6 +106,19 @@ suite_thin(struct criterion_ordered_set *tests)
     }
 }
 
+static void
+suite_halve(struct criterion_ordered_set *tests)
+{
+    unsigned n_seen = 0;
+
+    FOREACH_SET(struct criterion_test * test, tests)
+    {
+        if (!test->data->disabled) {
+            test->data->disabled = n_seen++ % 2 == 1;
+        }
+    }
+}
+
 /* Timeouts are for tests that hang, and sanitizers make the others several times slower. Under
  * `make debug`, a test may sit at a breakpoint, so it gets 0, which is no limit. */
 static void
@@ -124,9 +137,14 @@ suite_allow_time(struct criterion_suite_set *suite)
 
 ReportHook(PRE_ALL)(struct criterion_test_set *all)
 {
+    const char *half = getenv("TEST_HALF");
+
     FOREACH_SET(struct criterion_suite_set * suite, all->suites)
     {
         suite_thin(suite->tests);
+        if (half != NULL && half[0] != '\0') {
+            suite_halve(suite->tests);
+        }
         suite_allow_time(suite);
     }
 }

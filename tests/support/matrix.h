@@ -5,6 +5,8 @@
  *   all      on each; without the variable, too
  *   once     on one, which the claim's name chooses, so that a suite has all
  *   once+1   on the next one; with other numbers on the others
+ *
+ * If TEST_HALF is set, only every second of the remaining tests runs, from the first of each group.
  */
 #ifndef TESTS_SUPPORT_MATRIX_H
 #define TESTS_SUPPORT_MATRIX_H
