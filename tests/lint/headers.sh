@@ -1,5 +1,5 @@
 #!/bin/sh
-# Compile each public header, and each generated one, alone: as C11 under the
+# Compile each public header, and generated ones, alone: as C11 under the
 # project's warnings, unless it is for C++ (.hpp), and as C++17.
 #   sh tests/lint/headers.sh GENERATED 'CC FLAGS' [HEADER...]
 # Without headers: the public ones and the store's, on all cores. WIDE=1 takes every generated one.

@@ -34,13 +34,13 @@
 #include <stdlib.h>
 
 /* The gate runs one harsh round and two others at each kind of address. */
-#define N_ROUNDS 3u
+#define N_ROUNDS_GATE 3u
 #if defined(__SANITIZE_THREAD__)
-#define N_ROUNDS_WIDE 30u
+#define N_ROUNDS 3u
 #elif defined(__SANITIZE_ADDRESS__)
-#define N_ROUNDS_WIDE 60u
+#define N_ROUNDS 6u
 #else
-#define N_ROUNDS_WIDE 120u
+#define N_ROUNDS 12u
 #endif
 
 /* Allow for the descriptors and threads that the native transport keeps after its first use. */
@@ -121,8 +121,8 @@ run_round(const struct transport *transport, unsigned seed)
 static void
 run_rounds(const struct transport *transport)
 {
-    unsigned n =
-        setting("SEEDS", setting("WIDE", 0) ? N_ROUNDS_WIDE : N_ROUNDS);
+    unsigned usual = setting("GATE_HALF", 0) ? N_ROUNDS_GATE : N_ROUNDS;
+    unsigned n = setting("SEEDS", setting("WIDE", 0) ? 10 * N_ROUNDS : usual);
     unsigned first = (setting("TEST_SEED", 1) - 1) * n + 1;
     unsigned n_as_planned = 0;
 
