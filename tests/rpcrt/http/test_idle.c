@@ -26,6 +26,8 @@
 /* Each client sends one message with a reply, then the others without. */
 #define N_MESSAGES 6u
 #define REPLY_SIZE 12000u
+/* Each of the server's four threads may still hold a message when it measures. */
+#define UNDER_WAY (4 * (long)REPLY_SIZE / N_COUNTED)
 
 struct usage {
     long heap;     /* bytes that malloc() has handed out */
@@ -241,7 +243,8 @@ Test(idle, a_grpc_stream_takes_less_than_20_kib, .timeout = 120)
 {
     struct usage usage = usage_of_a_stream("http://127.0.0.1:0", "grpc");
 
-    cr_expect_lt(usage.heap, (20 + 12) * KIB, "%ld bytes", usage.heap);
+    cr_expect_lt(usage.heap, (20 + 12) * KIB + UNDER_WAY, "%ld bytes",
+                 usage.heap);
     if (sysconf(_SC_PAGESIZE) == 4096) { /* larger pages are shared */
         cr_expect_gt(usage.resident, 0);
         cr_expect_lt(usage.resident, 26 * KIB, "%ld bytes", usage.resident);
