@@ -62,3 +62,35 @@ Test(http_details, that_are_cut_off_leave_the_error_whole, .timeout = 30)
                     "ZXN0EgQKBWFi",
                     texts);
 }
+
+/* Fail with NOT_FOUND and these details, and compare those that a gRPC client gets. */
+static void
+expect_for_grpc(const char *sent, size_t sent_size, const char *got,
+                size_t got_size)
+{
+    Probe__V1__FailRequest request = PROBE__V1__FAIL_REQUEST__INIT;
+    uint8_t bytes[16];
+    const Probe__V1__EchoReply *reply;
+    const void *details;
+    size_t size;
+
+    GROUND(ground, NULL);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    CALL(call, channel);
+    request.code = RPCRT_NOT_FOUND;
+    request.details =
+        (ProtobufCBinaryData){sent_size, memcpy(bytes, sent, sent_size)};
+    cr_assert_eq(probe_fail(call, &request, &reply), RPCRT_NOT_FOUND);
+    details = rpcrt_call_details(call, &size);
+    cr_assert_eq(size, got_size);
+    cr_assert_arr_eq(details, got, size);
+}
+
+/* Go reports INTERNAL otherwise. The last value of a field wins. */
+Test(http_details, have_the_code_of_their_call, .timeout = 30)
+{
+    expect_for_grpc("\x1a\x00", 2, "\x1a\x00\x08\x05", 4); /* none */
+    expect_for_grpc("\x08\x03", 2, "\x08\x03\x08\x05", 4); /* another */
+    expect_for_grpc("\x08\x05", 2, "\x08\x05", 2);
+    expect_for_grpc("\x1a\x07", 2, "\x1a\x07", 2); /* no protobuf message */
+}
