@@ -424,6 +424,7 @@ listen_on(struct rpcrt__server_link *link, const char *address,
         code = listener_new(link, wanted, tls, ret_error, &listener);
         if (code == RPCRT_OK && listener != NULL) {
             listener->fd = fd;
+            listener->is_inherited = fd >= 0;
             listener->options = options;
             code = listener_add(link, listener, &parsed, address, ret_error,
                                 ret_listening);
@@ -467,6 +468,22 @@ rpcrt__server_link_unlisten(void *arg, void *handle)
     if (rpcrt__in_use_enter(&link->in_use)) {
         rpcrt__nng_listener_stop(listener->listener);
         rpcrt__in_use_leave(&link->in_use);
+    }
+}
+
+void
+rpcrt__server_link_stop_accepting(void *arg)
+{
+    struct rpcrt__server_link *link = arg;
+    struct rpcrt__server_listener *listener;
+
+    pthread_mutex_lock(&link->lock);
+    listener = link->listeners;
+    pthread_mutex_unlock(&link->lock);
+    for (; listener != NULL; listener = listener->next) {
+        if (listener->is_inherited) {
+            rpcrt__server_link_unlisten(link, listener);
+        }
     }
 }
 

@@ -58,7 +58,8 @@ struct rpcrt__server_listener {
     nng_listener listener;
     struct rpcrt__tls_end *tls;
     struct rpcrt__tls_identity *identity; /* the identity that `tls` uses */
-    int fd; /* an existing socket to listen on; -1: create one */
+    int fd;            /* an existing socket to listen on; -1: create one */
+    bool is_inherited; /* its address is fd:// */
     /* set only while the listener starts */
     const struct rpcrt__listen_options *options;
     char address[RPCRT_ADDRESS_SIZE];
