@@ -10,4 +10,4 @@ out=$(sh "$(dirname "$0")/setup.sh")
 cd "$(dirname "$0")/../../.."
 "$out/node_modules/.bin/tsc" -p rpcrt/http/explorer/page/tsconfig.json
 "$out/node_modules/.bin/oxlint" -c tests/clients/web/oxlint.json --deny-warnings clients/web tests/clients/web \
-    rpcrt/http/explorer/page tests/examples/*.mjs
+    rpcrt/http/explorer/page tests/examples/*.mjs tests/interop/clients/node/operation.js

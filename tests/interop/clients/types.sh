@@ -25,6 +25,7 @@ done
 (cd "$here/../../bindings" && example=../../rpcrt/examples/foreign/binding.py &&
     mypy --strict --cache-dir "$out/mypy" . "$example" && pyflakes3 . "$example")
 (cd "$here/../../rpcrt/loads" && mypy --strict --cache-dir "$out/mypy" .)
+(cd "$here/../operation" && mypy --strict --cache-dir "$out/mypy" . && pyflakes3 .)
 (cd "$here/../../scale" && mypy --strict --cache-dir "$out/mypy" .)
 (cd "$here/../../course" && MYPYPATH=solutions mypy --strict --cache-dir "$out/mypy" handout/start)
 (cd "$here/../../failures" && MYPYPATH=../kv/alarms mypy --strict --cache-dir "$out/mypy" .)

@@ -3,7 +3,8 @@
 #   sh proxy.sh nginx|haproxy|caddy FOLDER SCHEME PORT TIMEOUT_MS REQUESTS CHECK_MS DEFAULT_MS SERVER...
 # SCHEME is the client's. TIMEOUT_MS limits the wait for a reply. nginx ends a connection after
 # REQUESTS. The others check /readyz every CHECK_MS, or never if it is 0. DEFAULT_MS is for those
-# of nginx's timeouts that the page doesn't name. Each SERVER is HOST:PORT.
+# of nginx's timeouts that the page doesn't name. Each SERVER is HOST:PORT. SERVICE in the
+# environment names the gRPC service for nginx.
 set -eu
 PATH=$PATH:/usr/sbin
 kind=$1 folder=$2 scheme=$3 port=$4 timeout=${5}ms requests=$6 check=${7}ms default=${8}ms
@@ -36,7 +37,7 @@ nginx_block() {
         listen="s/listen 443.*/listen PORT ${h2:+http2};/; /ssl_certificate/d"
     fi
     block nginx |
-        sed "$listen; s/127.0.0.1:8080/servers/; s/PORT/127.0.0.1:$port/; s/petstore.v1.Petstore/notary.Notary/"
+        sed "$listen; s/127.0.0.1:8080/servers/; s/PORT/127.0.0.1:$port/; s/petstore.v1.Petstore/${SERVICE:-notary.Notary}/"
 }
 
 nginx_timeouts() {
