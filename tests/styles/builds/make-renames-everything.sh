@@ -15,6 +15,7 @@ absent gen/b.*.[ch]
 make -q
 
 # The library's former name protects no code.
+sleep 1 # BusyBox's find compares whole seconds
 makefile GNUmakefile 'CLIENT_LIBRARY := shop' 'PROTOS := c.proto'
 quietly make
 proto d.proto 'message M {}'

@@ -16,3 +16,13 @@ make
 make clean
 make
 [ "$(nm -D libs.so | grep -c p__m__descriptor)" -eq 3 ]
+
+# Each version has its own abi_version, and the first has only just left PROTOS.
+mkdir second
+cp -R v1 v2 second
+cd second || exit
+makefile Makefile 'CLIENT_LIBRARY := s' 'PROTOS := v1/s.proto' 'RPCRT_OPTIONS := abi_version=1'
+make
+makefile Makefile 'CLIENT_LIBRARY := s' 'PROTOS := v2/s.proto' 'RPCRT_OPTIONS := abi_version=2' 'LIBRARY_SOURCES := gen/v1/s.pb-c.c'
+make
+[ "$(nm -D libs.so | grep -c p__m__descriptor)" -eq 2 ]
