@@ -4,6 +4,8 @@
  */
 #include <rpcrt/print.h>
 
+#include "google/protobuf/any.rpc.h"
+#include "google/protobuf/timestamp.pb-c.h"
 #include "support/debug_redact.h"
 #include "support/sample.rpc.h"
 #include "support/sample2.pb-c.h"
@@ -369,6 +371,26 @@ Test(print, sensitive_messages_are_known_by_name_too)
     secret.pin = pin;
     cr_assert_str_eq(print_with(&secret, &support_sample_proto),
                      "pin: [redacted]");
+}
+
+/* Two files with one path share a table, so one of them gets the other's. */
+Test(print, a_type_that_the_table_lacks_is_redacted_unless_it_is_standard)
+{
+    ProtobufCMessageDescriptor detail = google__protobuf__timestamp__descriptor;
+    Google__Protobuf__Timestamp time = GOOGLE__PROTOBUF__TIMESTAMP__INIT;
+    Sample__V1__Secret secret = SAMPLE__V1__SECRET__INIT;
+    static char pin[] = "1234";
+
+    secret.pin = secret.hint = pin;
+    cr_expect_str_eq(print_with(&secret, &google_protobuf_any_proto),
+                     "pin: [redacted] hint: [redacted]");
+    time.seconds = 7;
+    cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
+                     "seconds: 7");
+    detail.name = "google.rpc.Help";
+    time.base.descriptor = &detail;
+    cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
+                     "seconds: 7");
 }
 
 Test(print, redacts_when_imports_are_too_many)
