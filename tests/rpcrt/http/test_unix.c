@@ -241,6 +241,9 @@ Test(http_unix, explains_bad_addresses, .timeout = 30)
     }
     expect_error(rpcrt_server_listen(server, "connect+unix:s", NULL),
                  RPCRT_INVALID_ARGUMENT, "did you mean unix:s?");
+    expect_error(rpcrt_server_listen(server, "https+unix:s", NULL),
+                 RPCRT_INVALID_ARGUMENT,
+                 "TLS is not available on Unix sockets");
     expect_error(rpcrt_channel_new("dns:///unix:s", NULL, &channel),
                  RPCRT_INVALID_ARGUMENT, "no host to look up");
     /* A host may be called "unix". */

@@ -6,6 +6,7 @@
 #include "rpcrt/transport/links.h"
 #include "rpcrt/transport/raw.h"
 #include "support/port.h"
+#include "transport/sockets.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -335,6 +336,36 @@ Test(link_listen, address_in_use_is_told, .timeout = 60)
         cr_assert_str_eq(error.text, text);
         rpcrt__server_link_free(second);
     }
+}
+
+/* Nothing listens there, so "in use" would send the operator on a false search. */
+Test(link_listen, a_dead_servers_file_that_may_not_be_removed_is_named,
+     .timeout = 60)
+{
+    char folder[] = "/tmp/rpcrt-XXXXXX";
+    struct rpcrt__server_link *link;
+    struct rpcrt__error error;
+    char address[64];
+    bool is_root = geteuid() == 0;
+    enum rpcrt_code code;
+
+    /* Root may remove any file. */
+    if (is_root && seteuid(65534) != 0) {
+        cr_skip_test("root can't become another user here");
+    }
+    cr_assert_not_null(mkdtemp(folder));
+    (void)snprintf(address, sizeof address, "ipc://%s/s", folder);
+    cr_assert_eq(close(rpcrt__unix_listen(address + 6, false, 0666)), 0);
+    cr_assert_eq(chmod(folder, 0555), 0);
+    code = try_listen(address, &error, &link);
+    rpcrt__server_link_free(link);
+    (void)chmod(folder, 0700);
+    (void)unlink(address + 6);
+    cr_assert_eq(rmdir(folder), 0);
+    cr_assert(!is_root || seteuid(0) == 0);
+    cr_assert_eq(code, RPCRT_UNAVAILABLE);
+    cr_assert_not_null(strstr(error.text, "permission denied"), "%s",
+                       error.text);
 }
 
 Test(link_listen, several_addresses_serve_at_once, .timeout = 60)
