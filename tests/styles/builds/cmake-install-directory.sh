@@ -18,7 +18,7 @@ proto c.proto 'package p; message C {}'
 rm -r to
 cmakelists . 'add_library(api)' 'rpcrt_generate(TARGET api PROTOS a.proto c.proto INSTALL_HEADERS include/acme)'
 quietly ship . build
-touch -d '1 minute ago' to/include/acme/.rpcrt/*
+touch -d "@$(($(date +%s) - 60))" to/include/acme/.rpcrt/*
 cmakelists . 'add_library(api)' 'rpcrt_generate(TARGET api PROTOS a.proto INSTALL_HEADERS include/acme)'
 says 'c.pb-c.h is no longer' ship . build
 present to/include/acme/c.pb-c.h

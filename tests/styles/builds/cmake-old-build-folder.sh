@@ -8,6 +8,6 @@ sh "$script" cmake "$PWD/out/shop" out/shop.pb-c.c protoc -I. --rpcrt_out=out sh
 touch -d 2020-01-01 old out/shop.changed
 sh "$script" check "$PWD/out/shop"
 [ -z "$(find out/shop.changed -newer old)" ]
-touch -d tomorrow money.proto
+touch -d "@$(($(date +%s) + 86400))" money.proto
 sh "$script" check "$PWD/out/shop"
 [ -n "$(find out/shop.changed -newer old)" ]
