@@ -69,7 +69,7 @@ expect_for_grpc(const char *sent, size_t sent_size, const char *got,
                 size_t got_size)
 {
     Probe__V1__FailRequest request = PROBE__V1__FAIL_REQUEST__INIT;
-    uint8_t bytes[16];
+    uint8_t bytes[RPCRT_DETAILS_SIZE_MAX];
     const Probe__V1__EchoReply *reply;
     const void *details;
     size_t size;
@@ -93,4 +93,11 @@ Test(http_details, have_the_code_of_their_call, .timeout = 30)
     expect_for_grpc("\x08\x03", 2, "\x08\x03\x08\x05", 4); /* another */
     expect_for_grpc("\x08\x05", 2, "\x08\x05", 2);
     expect_for_grpc("\x1a\x07", 2, "\x1a\x07", 2); /* no protobuf message */
+}
+
+Test(http_details, without_room_for_the_code_stay_whole, .timeout = 30)
+{
+    static const char full[RPCRT_DETAILS_SIZE_MAX] = "\x1a\xfd\x3f";
+
+    expect_for_grpc(full, sizeof full, full, sizeof full);
 }
