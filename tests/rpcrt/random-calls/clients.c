@@ -101,6 +101,9 @@ clients_run(const char *target)
         style = draw(&client->random, sizeof styles / sizeof *styles);
         REQUIRE(pthread_create(&threads[i], NULL, styles[style], client) == 0);
     }
+    if (setup.reloads) {
+        (void)client_run_reloads(&common);
+    }
     for (unsigned i = 0; i < setup.n_clients; i++) {
         (void)pthread_join(threads[i], NULL);
     }

@@ -25,5 +25,6 @@ void client_call_blocking(struct slot *slot);
 void *client_run_blocking(void *arg);
 void *client_run_callbacks(void *arg);
 void *client_run_queue(void *arg);
+void *client_run_reloads(void *arg);
 
 #endif

@@ -76,6 +76,7 @@ struct setup {
     unsigned interrupted_percent; /* of the calls */
     bool fills_room;    /* large unary calls take most of the default limit */
     bool clients_leave; /* before the servers shut down */
+    bool reloads;       /* a further client keeps replacing its channel */
 
     enum restarts restarts;
     unsigned cut_interval;  /* calls between broken connections; 0: none */

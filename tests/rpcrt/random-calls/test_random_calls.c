@@ -12,6 +12,7 @@
  *   7. A drain ends without its timeout. No memory, descriptor or thread leaks.
  *   8. In a gentle round, each failed call has a cause.
  *   9. In a gentle round, no message waits for room unless the load can fill session_bytes_max.
+ *  10. Each start gets one callback, which has returned by the time its channel is freed.
  *
  * Each seed is one round, and every third is harsh: see setup.h. A seed fixes the configuration
  * and each call's plan, but not the timing.
