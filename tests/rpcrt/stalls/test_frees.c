@@ -5,6 +5,7 @@
 #include "rpcrt/stalls/rig.h"
 
 #include "client/channel.h"
+#include "support/descriptors.h"
 
 TestSuite(frees, .timeout = 120);
 
@@ -212,4 +213,33 @@ Test(frees, do_not_wait_for_their_own_thread)
     bed_await(&n_holding, 1);
     rpcrt_call_free(start_failing_call(let_go_and_free));
     cr_expect_eq(n_freed, 1u);
+}
+
+/* -- the limit on threads -------------------------------------------------- */
+
+Test(frees, in_a_callback_finish_once_a_thread_can_start)
+{
+    const Probe__V1__EchoReply *reply;
+    struct rpcrt_call *call;
+    unsigned n_files;
+
+    RIG_SERVER(rig, NULL);
+    n_files = count_descriptors();
+    channel = bed_channel(rig.address, NULL);
+    call = bed_call(channel, RPCRT_NO_DEADLINE);
+    expect_ok(call, probe_echo(call, &rig_request, &reply));
+    rig_await_threads("rpcrt:connect", 0);
+    probe_hang_start(call, &rig_request, let_go_and_free, NULL);
+    rig_has_no_threads = true;
+    rpcrt_call_cancel(call);
+    cr_expect_gt(rig_n_threads_refused, 0u);
+    rpcrt_call_free(call);
+    channel = NULL;
+    rig_has_no_threads = false;
+    for (unsigned ms = 0; count_descriptors() > n_files; ms++) {
+        cr_assert_lt(ms, BED_TIMEOUT_MS, "the connection stays open");
+        bed_sleep_ms(1);
+    }
+    rig_server_close(&rig);
+    rig_await_threads("rpcrt:", 0); /* the timer ends with its last user */
 }
