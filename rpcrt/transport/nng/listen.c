@@ -225,29 +225,6 @@ listener_set(struct rpcrt__server_listener *listener, nng_listener made)
     return rv;
 }
 
-/* Log once that the distribution's nng is in use, and its defects. */
-static void
-warn_of_stock(struct rpcrt__server_link *link)
-{
-#ifdef RPCRT__NNG_STOCK
-    char line[RPCRT_TEXT_SIZE];
-
-    if (link->stock_warned) {
-        return;
-    }
-    link->stock_warned = true;
-    (void)snprintf(
-        line, sizeof(line),
-        "nng %s is linked with its own transports: a connection that "
-        "ends beside a call can end this process or keep it from "
-        "closing others, and TLS handshakes have no time limit",
-        nng_version());
-    link->events.on_warning(link->arg, line, false);
-#else
-    (void)link;
-#endif
-}
-
 /* Return a listener's URL for nng. Adopted sockets have TCP's framing, as a channel's
  * supplied ones do. */
 static const char *
@@ -280,14 +257,10 @@ listener_start(struct rpcrt__server_link *link,
                  ? rpcrt__nng_listener_start_private(made)
                  : nng_listener_start(made, 0);
     }
-    if (rv == 0) {
-        warn_of_stock(link);
-        if (listener->options->access != NULL) {
-            rv = rpcrt__socket_access_apply(listener->options->access,
-                                            listener->address +
-                                                strlen("ipc://"));
-            rv = rv == 0 ? 0 : (int)NNG_ESYSERR + rv;
-        }
+    if (rv == 0 && listener->options->access != NULL) {
+        rv = rpcrt__socket_access_apply(listener->options->access,
+                                        listener->address + strlen("ipc://"));
+        rv = rv == 0 ? 0 : (int)NNG_ESYSERR + rv;
     }
     if (rv != 0) {
         (void)nng_listener_close(made);

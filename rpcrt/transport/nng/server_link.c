@@ -22,6 +22,7 @@
 
 #include <limits.h>
 #include <nng/protocol/reqrep0/rep.h>
+#include <stdio.h>
 #include <string.h>
 
 /* -- the set of peers ------------------------------------------------------ */
@@ -391,6 +392,25 @@ socket_open(struct rpcrt__server_link *link)
     return server_link_grow(link);
 }
 
+/* Log that the distribution's nng is in use, and its defects. */
+static void
+warn_of_stock(const struct rpcrt__server_link *link)
+{
+#ifdef RPCRT__NNG_STOCK
+    char line[RPCRT_TEXT_SIZE];
+
+    (void)snprintf(
+        line, sizeof(line),
+        "nng %s is linked with its own transports: a connection that "
+        "ends beside a call can end this process or keep it from "
+        "closing others, and TLS handshakes have no time limit",
+        nng_version());
+    link->events.on_warning(link->arg, line, false);
+#else
+    (void)link;
+#endif
+}
+
 enum rpcrt_code
 rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
                        const struct rpcrt__server_link_events *events,
@@ -422,6 +442,7 @@ rpcrt__server_link_new(const struct rpcrt__server_link_options *options,
         rpcrt__server_link_free(link);
         return rpcrt__nng_error(ret_error, rv, "open", "server link");
     }
+    warn_of_stock(link);
     *ret_link = link;
     return RPCRT_OK;
 }

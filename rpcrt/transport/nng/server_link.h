@@ -82,14 +82,12 @@ struct rpcrt__server_link {
     struct rpcrt__server_slot *slots; /* `slots_max` entries, each opened before
                                          its first use */
 
-    pthread_mutex_t lock; /* guards the fields below, except `stock_warned` */
+    pthread_mutex_t lock; /* guards the fields below */
     unsigned first_idle;  /* head of the list of idle slots, or NO_SLOT */
     struct rpcrt__server_carrier *carriers;
     struct rpcrt__server_carrier *spare;
     struct rpcrt__peers peers;
     struct rpcrt__server_listener *listeners;
-    bool stock_warned; /* the warning about the distribution's nng has been
-                         logged */
 };
 
 /* Handle a connection being added or removed. This is the callback for

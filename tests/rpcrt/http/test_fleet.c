@@ -4,6 +4,7 @@
  */
 #include "rpcrt/http/ground.h"
 #include "server/certificate.h"
+#include "server/server.h"
 #include "tls/x509/pem.h"
 
 #include <openssl/pem.h>
@@ -225,6 +226,7 @@ Test(fleet, an_expired_list_warns_and_still_counts)
         SERVER_OF(server, serve(kind, &tls));
 
         cr_expect_eq(n_expired, 1);
+        cr_expect_not(server->log.has_thread, "the listen warns by itself");
         expect_revoked(server, kind, files("test/device"));
         cr_expect(calls(server, kind, files("client")), "%s", why);
         cr_expect_eq(n_expired, 1);

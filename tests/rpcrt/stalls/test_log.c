@@ -9,6 +9,7 @@
 #include "support/threads.h"
 
 #include <arpa/inet.h>
+#include <rpcrt/http.h>
 
 TestSuite(log, .timeout = 120);
 
@@ -203,4 +204,18 @@ Test(log, starts_no_thread_for_a_line_about_the_setup)
                         .log = count_line, .message_size_max = 1u << 24});
     cr_expect_eq(n_lines, 1u);
     cr_expect_not(rig.server->log.has_thread);
+}
+
+/* The program may hold a recursive lock that its log takes, and then free the server. */
+Test(log, gets_the_warnings_of_a_listen_on_its_thread)
+{
+    static const char *const origins[] = {"https://*.shop.example"};
+    const struct rpcrt_http_options http = {.origins = origins, .n_origins = 1};
+
+    SERVER(server, &(struct rpcrt_server_options){.log = count_line});
+    cr_assert_eq(rpcrt_http_enable(server, &http), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(server, "http://127.0.0.1:0", NULL),
+                 RPCRT_OK, "%s", rpcrt_last_error());
+    cr_expect_eq(n_lines, 1u);
+    cr_expect_not(server->log.has_thread);
 }
