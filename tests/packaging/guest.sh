@@ -31,14 +31,20 @@ build() {
 build_shared() {
     build "$@" $(pkg-config --libs rpcrt-kv)
 }
+# shellcheck disable=SC2046 # several words
+build_static() {
+    build -shared -Wl,--exclude-libs,ALL "$@" \
+        $(pkg-config --static --libs rpcrt-kv | sed 's/-l\(rpcrt[a-z-]*\)/-l:lib\1.a/g')
+}
 build_shared -o forks "$sources/forks.c"
 build_shared -o interrupts -rdynamic "$sources/interrupts.c" -ldl
 build_shared -o plain.so -shared "$sources/module.c"
 cp plain.so other.so
 build_shared -o http.so -shared -DWITH_HTTP "$sources/module.c" -L"$prefix/lib" -lrpcrt-http
-# shellcheck disable=SC2046 # several words
-build -o static.so -shared -Wl,--exclude-libs,ALL "$sources/module.c" \
-    $(pkg-config --static --libs rpcrt-kv | sed 's/-l\(rpcrt[a-z-]*\)/-l:lib\1.a/g')
+build_static -o static.so "$sources/module.c"
+build_shared -o exits -rdynamic "$sources/exits.c"
+build_shared -o exits.so -shared "$sources/exits.c"
+build_static -o exits-static.so "$sources/exits.c"
 cc -o host -rdynamic "$sources/host.c" -ldl
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=guest \
     -keyout ca.key -out ca.pem 2>openssl.log
@@ -110,6 +116,15 @@ try '' ./host ask ./http.so $grpc ask ./plain.so $grpc unload ./http.so - ask ./
 try '' ./host ask ./http.so $grpc unload ./http.so - ask ./plain.so $grpc unload ./plain.so - ask ./http.so $grpc
 # A static copy that has attached librpcrt-http stays too, even if it has never started a thread.
 try '' ./host ask ./plain.so $grpc refused ./static.so grpc://127.0.0.1:port unload ./static.so - ask ./other.so $grpc
+
+# exit() waits for a log's backlog, but not for long, and the log isn't called once it is closed.
+for case in short long blocked late-handler signal child callback; do
+    try 'log closed' ./exits $case
+done
+for module in ./exits.so ./exits-static.so; do
+    try 'log closed' ./host ask $module short
+    try 'log closed' ./host ask $module short unload $module -
+done
 
 # A new channel fails after the host has closed our descriptors, and leaves the host's alone.
 closed="closed rpcrt's file descriptors"
