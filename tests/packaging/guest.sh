@@ -42,6 +42,9 @@ build_shared -o plain.so -shared "$sources/module.c"
 cp plain.so other.so
 build_shared -o http.so -shared -DWITH_HTTP "$sources/module.c" -L"$prefix/lib" -lrpcrt-http
 build_static -o static.so "$sources/module.c"
+build_shared -o last.so -shared -DASKS_LAST "$sources/module.c"
+build_shared -o last-http.so -shared -DASKS_LAST -DWITH_HTTP "$sources/module.c" -L"$prefix/lib" -lrpcrt-http
+build_static -o last-static.so -Wl,-z,nodelete -DASKS_LAST "$sources/module.c"
 build_shared -o exits -rdynamic "$sources/exits.c"
 build_shared -o exits.so -shared "$sources/exits.c"
 build_static -o exits-static.so "$sources/exits.c"
@@ -116,6 +119,14 @@ try '' ./host ask ./http.so $grpc ask ./plain.so $grpc unload ./http.so - ask ./
 try '' ./host ask ./http.so $grpc unload ./http.so - ask ./plain.so $grpc unload ./plain.so - ask ./http.so $grpc
 # A static copy that has attached librpcrt-http stays too, even if it has never started a thread.
 try '' ./host ask ./plain.so $grpc refused ./static.so grpc://127.0.0.1:port unload ./static.so - ask ./other.so $grpc
+
+# A module's destructor may make the first call.
+for module in ./last.so ./last-http.so; do
+    for address in $native $grpc; do
+        try 'asked last' env ADDRESS="$address" ./host unload $module - ask ./plain.so "$address"
+    done
+done
+try 'asked last' env ADDRESS=$native ./host unload ./last-static.so - ask ./plain.so $native
 
 # exit() waits for a log's backlog, but not for long, and the log isn't called once it is closed.
 for case in short long blocked late-handler signal child callback; do

@@ -1,5 +1,6 @@
 /*
- * A module for host.c. With WITH_HTTP, it attaches the HTTP library itself.
+ * A module for host.c. With WITH_HTTP, it attaches the HTTP library itself. With ASKS_LAST,
+ * its destructor calls $ADDRESS.
  */
 #include "guest.h"
 
@@ -27,3 +28,12 @@ module_end(const char *address)
     channel = NULL;
     return 0;
 }
+
+#ifdef ASKS_LAST
+__attribute__((destructor)) static void
+ask_last(void)
+{
+    CHECK(module_ask(getenv("ADDRESS")) == 0 && module_end(NULL) == 0);
+    puts("asked last");
+}
+#endif
