@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 PATIENCE_S = 300
+ADDRESS = 'ipc://admit.socket'
 GUARDED = 'location = /guarded { satisfy any; deny all; empty_gif; }'
 CONF = Path('nginx.conf').read_text().replace('location / {', GUARDED + ' location / {')
 LOG = Path('error.log')
@@ -21,7 +22,7 @@ LOG = Path('error.log')
 def wait_until(condition: Callable[[], bool]) -> None:
     end = time.monotonic() + PATIENCE_S
     while not condition():
-        assert time.monotonic() < end, LOG.read_text()[-4000:]
+        assert time.monotonic() < end and count('fatal code') == 0, LOG.read_text()[-4000:]
         time.sleep(0.01)
 
 
@@ -49,7 +50,7 @@ def get(path: str) -> int:
 
 
 def start_service() -> 'subprocess.Popen[bytes]':
-    service = subprocess.Popen(['./admitd', 'ipc://admit.socket'], stdout=subprocess.PIPE)
+    service = subprocess.Popen(['./admitd', ADDRESS], stdout=subprocess.PIPE)
     assert service.stdout is not None and service.stdout.readline()
     return service
 
@@ -60,14 +61,16 @@ def freeze(service: 'subprocess.Popen[bytes]') -> None:
 
 
 class Nginx:
-    def __init__(self) -> None:
+    def __init__(self, address: str = ADDRESS, preload: str = '') -> None:
+        self.conf = CONF.replace(ADDRESS, address)
         self.configure(2)
         self.process = subprocess.Popen(['/usr/sbin/nginx', '-p', '.', '-c', 'nginx.conf', '-e', LOG,
-                                         '-g', f'user {getpass.getuser()};'])
+                                         '-g', f'user {getpass.getuser()};'],
+                                        env={**os.environ, 'LD_PRELOAD': preload})
 
     def configure(self, n_workers: int) -> None:
         self.n_workers = n_workers
-        Path('nginx.conf').write_text(CONF.replace('worker_processes 2', f'worker_processes {n_workers}'))
+        Path('nginx.conf').write_text(self.conf.replace('worker_processes 2', f'worker_processes {n_workers}'))
 
     def reload(self, n_workers: int) -> None:
         """Return when the old workers have begun to shut down."""
@@ -77,8 +80,8 @@ class Nginx:
         wait_until(lambda: count('gracefully shutting down') == n_expected)
 
 
-def bad_address_fails_config_test() -> None:
-    Path('typo.conf').write_text(CONF.replace('ipc://', 'icp://'))
+def bad_address_fails_config_test(address: str) -> None:
+    Path('typo.conf').write_text(CONF.replace(ADDRESS, address))
     test = subprocess.run(['/usr/sbin/nginx', '-t', '-p', '.', '-c', 'typo.conf', '-e', 'stderr'],
                           capture_output=True, text=True, check=False)
     assert test.returncode != 0 and 'admit_address: ' in test.stderr, test.stderr
@@ -118,8 +121,37 @@ def waiting_blocks_no_worker(nginx: Nginx, service: 'subprocess.Popen[bytes]') -
     assert [status_of(client) for client in waiting] == [200] * 10
 
 
+def stuck_lookup_ends_no_worker(address: str) -> None:
+    """A trial channel doesn't always get as far as its lookup, so reload several times."""
+    LOG.write_text('')
+    nginx = Nginx(address, os.path.abspath('stuck_lookup.so'))
+    try:
+        for n_started in range(2, 22, 2):
+            wait_until(lambda: count(r'start worker process \d') == n_started)
+            nginx.reload(2)
+        assert get('/public') == 200
+    finally:
+        nginx.process.terminate()
+        nginx.process.wait()
+
+
+def survives_slow_name_server() -> None:
+    with subprocess.Popen(['./admitd', 'tcp://127.0.0.1:0'], stdout=subprocess.PIPE, text=True) as service:
+        try:
+            assert service.stdout is not None
+            name = f'dns:///admit.test:{int(service.stdout.readline().rpartition(":")[2])}'
+            Path('servers').write_text(name + '\n')
+            for address in name, 'file://' + os.path.abspath('servers'):
+                stuck_lookup_ends_no_worker(address)
+        finally:
+            service.kill()
+
+
 def main() -> None:
-    bad_address_fails_config_test()
+    for typo in 'icp://admit.socket', 'dns:///icp://127.0.0.1:1', 'file://servers':
+        bad_address_fails_config_test(typo)
+    print('a name server that hangs during a start or a reload ends no worker', flush=True)
+    survives_slow_name_server()
     LOG.write_text('')
     service = start_service()
     nginx = Nginx()

@@ -25,4 +25,5 @@ cp -R "$prefix"/share/doc/rpcrt/examples/nginx_module/. .
 # Let requests wait for a frozen service, however busy the machine is.
 sed -i 's/^#define TIMEOUT_MS .*/#define TIMEOUT_MS 600000/' ngx_http_admit_module.c
 PKG_CONFIG_PATH=$prefix/lib/pkgconfig make -s
+cc -shared -fPIC -o stuck_lookup.so "$top/tests/support/preload/stuck_lookup.c" -ldl
 python3 -B "$top/tests/interop/nginx_module.py"
