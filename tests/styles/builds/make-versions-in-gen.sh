@@ -26,3 +26,18 @@ make
 makefile Makefile 'CLIENT_LIBRARY := s' 'PROTOS := v2/s.proto' 'RPCRT_OPTIONS := abi_version=2' 'LIBRARY_SOURCES := gen/v1/s.pb-c.c'
 make
 [ "$(nm -D libs.so | grep -c p__m__descriptor)" -eq 2 ]
+
+# With the same version, the old header would link with the new code. So that is a rename.
+renames() {
+    rm -rf gen
+    proto a.proto "$2 package p; message M { int32 x = 1; }"
+    # shellcheck disable=SC2016 # make expands it
+    makefile Makefile 'CLIENT_LIBRARY := s' 'PROTOS := $(wildcard ?.proto)' "RPCRT_OPTIONS := $1" 'LIBRARY_SOURCES := $(wildcard gen/a.pb-c.c)'
+    make
+    mv a.proto b.proto
+    make
+    absent gen/a.pb-c.h
+    rm b.proto
+}
+renames abi_version=1 ''
+renames '' 'import "rpcrt/v1/options.proto"; option (rpcrt.v1.abi_version) = 7 ;'
