@@ -387,8 +387,11 @@ Test(print, a_type_that_the_table_lacks_is_redacted_unless_it_is_standard)
     time.seconds = 7;
     cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
                      "seconds: 7");
-    detail.name = "google.rpc.Help";
+    detail.name = "grpc.reflection.v1.ServiceResponse";
     time.base.descriptor = &detail;
+    cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
+                     "seconds: 7");
+    detail.name = "google.rpc.Help";
     cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
                      "seconds: 7");
 }
