@@ -379,8 +379,10 @@ check_replica(const Kv__V1__Member *member, struct kvctl_findings *findings)
         kvctl_findings_add(
             findings, "no-primary",
             "This replica has no connection to a primary (%s): %s. What it "
-            "answers gets older and older. See whether the primary runs, and "
-            "if it is lost, 'kvctl promote' a replica.",
+            "answers gets older and older. Run 'kvctl status' at the primary. "
+            "If it is running, don't promote: check the network, and this "
+            "replica's --peer-token-file and --peer-tls-ca. Only if it is "
+            "lost, 'kvctl promote' a replica.",
             member->primary[0] == '\0' ? "it knows none" : member->primary,
             member->trouble);
     } else if (stale != NULL && (stale->age_ms > BEHIND_MS_MAX ||
