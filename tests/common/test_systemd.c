@@ -3,11 +3,15 @@
  */
 #include "common/systemd.h"
 
+#include "support/probe.h"
+
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
+#include <rpcrt/health.h>
+#include <rpcrt/interceptor.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -199,4 +203,74 @@ Test(systemd, says_how_often_it_wants_to_hear)
     cr_expect_eq(common_systemd_watchdog_ms(), 0);
     set("WATCHDOG_PID", (unsigned long long)getpid());
     cr_expect_eq(common_systemd_watchdog_ms(), 30000);
+}
+
+/* Start the watchdog of `server`, with a manager that listens on `*ret_fd`. */
+static struct common_watchdog *
+watchdog_start(struct rpcrt_server *server, int *ret_fd)
+{
+    struct common_watchdog *watchdog;
+    struct common_error error;
+    char name[64];
+
+    *ret_fd = manager_open(name);
+    cr_assert_eq(setenv("NOTIFY_SOCKET", name, 1), 0);
+    set("WATCHDOG_USEC", 2000000);
+    cr_assert_eq(common_watchdog_start(server, &error, &watchdog), RPCRT_OK,
+                 "%s", error.text);
+    return watchdog;
+}
+
+/* A running handler keeps the only connection, so the watchdog's is turned away. */
+Test(systemd, hears_from_a_server_that_is_full, .timeout = 60)
+{
+    Probe__V1__WaitRequest request = PROBE__V1__WAIT_REQUEST__INIT;
+    struct pollfd manager = {.events = POLLIN};
+    struct common_watchdog *watchdog;
+    char text[64] = "";
+
+    BED(bed, "tcp", &(struct rpcrt_server_options){.sessions_max = 1}, NULL);
+    CALL(call, bed.channel);
+    request.ms = BED_TIMEOUT_MS;
+    probe_wait_start(call, &request, NULL, NULL);
+    bed_await(&bed.probe.n_waiting, 1);
+    watchdog = watchdog_start(bed.server, &manager.fd);
+    cr_expect_eq(poll(&manager, 1, BED_TIMEOUT_MS), 1);
+    (void)recv(manager.fd, text, sizeof(text) - 1, MSG_DONTWAIT);
+    cr_expect_str_eq(text, "WATCHDOG=1");
+    atomic_store(&bed.probe.go_on, true);
+    common_watchdog_stop(watchdog);
+    (void)close(manager.fd);
+}
+
+static atomic_uint n_checks;
+
+static enum rpcrt_code
+time_out(void *arg, struct rpcrt_ctx *ctx)
+{
+    (void)arg;
+    (void)ctx;
+    atomic_fetch_add(&n_checks, 1);
+    return RPCRT_DEADLINE_EXCEEDED;
+}
+
+Test(systemd, hears_nothing_from_a_server_whose_checks_time_out, .timeout = 60)
+{
+    const struct rpcrt_server_interceptor interceptor = {.begin = time_out};
+    struct rpcrt_server *server = bed_server(NULL);
+    struct common_watchdog *watchdog;
+    struct rpcrt_health *health;
+    char text[64];
+    int fd;
+
+    cr_assert_eq(rpcrt_health_new(&health), RPCRT_OK);
+    cr_assert_eq(rpcrt_health_serve(server, health), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &interceptor), RPCRT_OK);
+    watchdog = watchdog_start(server, &fd);
+    bed_await(&n_checks, 2);
+    common_watchdog_stop(watchdog);
+    cr_expect_eq(recv(fd, text, sizeof(text), MSG_DONTWAIT), -1);
+    rpcrt_server_free(server);
+    rpcrt_health_free(health);
+    (void)close(fd);
 }
