@@ -67,6 +67,21 @@ for unit in "$units"/*.service; do
     [ "${pause:-0}" -ge 2 ] || fail "${unit##*/} gives up when its address comes late"
 done
 
+# Each package depends on the one that has the other programs of its unit.
+for unit in "$units"/*.service; do
+    program=$(basename "$unit" .service)
+    sed -n 's/^Exec[A-Za-z]*=[-+!@:]*\([^ ]*\).*/\1/p' "$unit" >"$dir/commands"
+    while read -r command; do
+        case $command in
+        "/usr/bin/$program") continue ;;
+        /bin/kill) package=procps ;;
+        *) fail "${unit##*/} runs $command: name its package here" ;;
+        esac
+        sed -n "/^Package: $program\$/,/^\$/p" "$units/../../.ci/debian/control" | grep -q "^Depends:.* $package," ||
+            fail "the package $program doesn't depend on $package, for $command"
+    done <"$dir/commands"
+done
+
 # Whoever they run as is made by the package, and sockets have the names that they tell of.
 sed -n 's/^\(Socket\|Supplementary\)\?\(User\|Groups\?\)=//p' \
     "$units"/*.service "$units"/*.socket >"$dir/users"
