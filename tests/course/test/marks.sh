@@ -14,6 +14,12 @@ s/^RETRY_MS = .*/RETRY_MS = 2000/' "$top/tests/examples/actors.py" >cast/hasty/a
     mark 2 acts cast
     has cast-marks/marks.csv '^red,10,[0-8],' '^blue,0,0,' '^broken,\?,\?,' '^hasty,10,5,.*safety was violated'
     has cast-marks/groups/red.txt '^FAULT an order never finishes' "^again: .* RUN='./run actors'"
+    # The group types that command in the archive's folder.
+    mkdir archive
+    cp "$top/tests/course/handout/Makefile" archive
+    ln -s "$built/bin" archive
+    (cd archive && sh -c "$(sed -n '/^again: /{s///; s|YOUR-FOLDER|../cast/red|p; q}' ../cast-marks/groups/red.txt)") >out 2>&1 || true
+    has out '^FAULT an order never finishes'
     has cast-marks/groups/broken.txt SyntaxError
 }
 

@@ -10,6 +10,16 @@ grep -qF "FAULT $(sed -n 's/^seed [^:]*: //p' found)" out || fail "again: doesn'
 make -C simulator -n sim SEED=1 SICK=1 >out
 has out ' --sick '
 
+# The command in the report of `make check` replays the fault in any folder.
+ln -s "$top/tests" simulator
+cp -R groups/red "hasty's raft"
+sed -i 's/ and message\["voteGranted"\]//' "hasty's raft/raft.py"
+echo 'raft election 10 1' >votes
+make -s -C simulator check GROUP="../hasty's raft" PLAN="$dir/votes" SANDBOX=no >found 2>&1 </dev/null || true
+has found '^again: '
+sh -c "$(sed -n '/^again: /{s///p; q}' found)" >out 2>&1 </dev/null || true
+has out 'Election Safety: . and . lead in term'
+
 # Draw days until there is each kind of cut: both ways, one way, and from before a diagram's first message.
 : >out
 first=1
