@@ -16,7 +16,7 @@ addresses= # of what daemon_start has started last
 finish() {
     last=$?
     keep_evidence "$last" "$dir"
-    for name in absent silent crashing lying wordy far3 far80 other strict; do
+    for name in absent silent crashing lying wordy far3 far10 far80 counting other strict; do
         daemon_stop "$name" TERM
     done
     [ "$last" -eq 0 ] || head -c 3000 "$dir/out" "$dir/err" >&2
@@ -182,6 +182,30 @@ far() {
 }
 far 3 'watch_misses*'
 far 80 'keys_go*'
+
+# A race is repeated, because a missing lock can go unnoticed once. Its rounds end after two seconds.
+# race SERVICE ADDRESS FLAG...: the rules are kept. Set $seconds to their duration.
+race() {
+    began=$(date +%s)
+    rpcrt-contract "$@" >out 2>err
+    seconds=$(($(date +%s) - began))
+}
+revision() {
+    kvctl --address "ipc://$dir/other" --json put mark 1 | sed -n 's/.*"revision": *"\{0,1\}\([0-9]*\).*/\1/p'
+}
+before=$(revision)
+race kv "ipc://$dir/other" --rule 'a_shared_counter*'
+[ $(($(revision) - before)) -gt 800 ] || [ "$seconds" -ge 2 ]
+sed 's/^    def Authorize(.*/&\n        print("Authorize", file=sys.stderr, flush=True)/' "$here/../examples/payment.py" >counting.py
+daemon_name=counting daemon_start 1 /usr/bin/python3 counting.py
+(umask 077 && echo operator >operator.token && echo red >red.token)
+race payment "$addresses" --operator-token-file operator.token --token-file red.token --rule 'many_at_once*'
+[ "$(grep -c Authorize counting.log)" -ge 512 ] || [ "$seconds" -ge 2 ]
+# A slow store gets fewer rounds, so that it stays within the rule's time limit.
+daemon_name=far10 daemon_start 1 rpcproxy --listen "ipc://$dir/far10" --target "ipc://$dir/other" --both latency-ms=10
+before=$(revision)
+race kv "ipc://$dir/far10" --rule 'a_shared_counter*'
+[ $(($(revision) - before)) -lt 400 ]
 
 # Without a token nothing can be said of a server that wants one.
 kvctl token new shop 2>/dev/null | tail -n 1 >tokens

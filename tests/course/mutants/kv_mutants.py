@@ -110,9 +110,12 @@ MUTANTS = [
           says="two random keys"),
     wrong("store-counts", "key = secrets.token_hex(16)", 'key = "%032x" % len(stored)', says="two random keys"),
 
-    # Races.
+    # Races. The rules repeat them, but not for so long that a slow server runs out of time.
+    right("slow", KV, [change("        with lock:\n", "        with lock:\n            threading.Event().wait(0.02)\n")]),
     wrong("await-in-txn", "    replies: list[Json] = []\n", "    replies: list[Json] = []\n"
           "    lock.release()\n" + pause(4) + "    lock.acquire()\n", says="because of an await"),
+    wrong("print-in-txn", '    header["revision"] += bool(writes)',
+          '    print(len(writes), file=sys.stderr)\n    header["revision"] += bool(writes)', unlocked("True"), says="BROKEN"),
     wrong("reads-without-lock", WRITE, WRITE + pause(8), unlocked("function is read"), says="between two writes"),
     wrong("puts-without-lock", "        if put is not None:\n", pause(8) + "        if put is not None:\n",
           unlocked('"value" in request'), says=broken("writes_at_once")),

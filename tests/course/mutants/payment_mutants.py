@@ -130,7 +130,10 @@ MUTANTS = [
     wrong("only-method-compared", REUSED, 'if first and first["method"] != method:', says="used for another call"),
     wrong("voided-key-is-ok", 'method == "Authorize" and answer', "False and answer", says="a Void has named this key"),
 
+    right("slow", PAYMENT, [("payment.py", "with self.lock:", "with self.lock:\n                time.sleep(0.02)")]),
     race("authorize-race", 'card["held"] += minor', says=broken("many_at_once")),
+    wrong("print-in-authorize", 'card["held"] += minor', 'print(minor, file=sys.stderr); card["held"] += minor', UNLOCKED,
+          says=broken("many_at_once")),
     race("capture-race", 'card["held"] -= held', says="Capture of one payment at the same time"),
     race("void-race", 'payment["state"] = "VOIDED"', says="between the check of the state"),
     race("repeat-race", "self.done[key] = (asked, getattr", says=broken("repeats_at_the_same_time")),
