@@ -111,6 +111,31 @@ describe("the shop", { concurrency: 3 }, () => {
     await page.context().close();
   });
 
+  test("the card form takes the digits of any keyboard, also from an input method", async () => {
+    await addPet({ name: "Mochi" });
+    const page = await visitor(), number = page.getByLabel("Card number"), expiry = page.getByLabel("Expiry date");
+    const keyboard = await page.context().newCDPSession(page);
+    await choose(page, "Mochi");
+    await openCart(page);
+    await register(page);
+    // The zeros of ASCII, and of full-width, Arabic, Persian and Devanagari digits.
+    for (const zero of [0x30, 0xff10, 0x660, 0x6f0, 0x966]) {
+      for (const composes of [false, true]) {
+        for (const { field, digits, shown } of [{ field: number, digits: "4012888888881881", shown: "4012 8888 8888 1881" },
+          { field: expiry, digits: "1239", shown: "12 / 39" }]) {
+          const text = digits.replace(/./g, (digit) => String.fromCodePoint(zero + Number(digit)));
+          await field.clear();
+          for (let n = 1; n <= (composes ? text.length : 0); n++) {
+            await keyboard.send("Input.imeSetComposition", { text: text.slice(0, n), selectionStart: n, selectionEnd: n });
+          }
+          await keyboard.send("Input.insertText", { text });
+          assert.equal(await field.inputValue(), shown, `${text}, composed: ${composes}`);
+        }
+      }
+    }
+    await page.context().close();
+  });
+
   test("of two browsers that want the same pet one gets it, and the other is told", async () => {
     await addPet({ name: "Truffle" });
     await addPet({ name: "Trifle" });
