@@ -55,7 +55,8 @@ search_in(struct pool *scratch, const struct model *model,
     return NULL;
 }
 
-/* A search needs memory for every message, and there is one for each tool and actor. */
+/* Search in a temporary pool. A search needs memory for every message of the schema, and
+ * the plugin searches once for each tool and actor. */
 static const struct field *
 find(const struct model *model, const struct message *message,
      bool debug_redact)

@@ -13,7 +13,8 @@
 #define QUIET_NS (60000 * RPCRT__MS)
 /* A longer pause between two attempts ends a streak. A lane's backoff is shorter. */
 #define PAUSE_NS (5000 * RPCRT__MS)
-/* A process that leaves may wait for its turns for most of this time. */
+/* The time that a stopping process gets to hand over its actors. It may spend most of
+ * that waiting for their running turns. */
 #define HANDOVER_MS 3000u
 #define STDERR_POLL_MS 100
 
@@ -179,8 +180,9 @@ rpcrt__stall_note(struct rpcrt__lane *lane, struct rpcrt__peer *peer,
         lane->failures = peer->failures = (struct rpcrt__streak){0};
         return;
     }
-    /* The lane's streak finds one message that the peer rejects among many. The peer's
-     * finds asks that each time out too soon. */
+    /* The lane's streak detects one message that the peer keeps rejecting while it
+     * accepts others. The peer's streak covers requests that expire before their
+     * lane's streak is long enough. */
     is_stalled = lasts(actors, &lane->failures, began_ns);
     is_stalled |= lasts(actors, &peer->failures, began_ns);
     if ((is_stalled || is_denied(call)) && !actors->ending) {
