@@ -174,6 +174,7 @@ remove_pet(struct shop_job *job)
         /* The pet existed in an earlier attempt, whose commit may have
          * succeeded: a commit that only deletes leaves no mark to recognise it
          * by. */
+        common_failure_clear(job->ctx);
         return RPCRT_OK;
     }
     if (code == RPCRT_OK) {
