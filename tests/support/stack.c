@@ -73,7 +73,8 @@ static struct server_setup
 setup_choose(const struct stack *stack, const char *name)
 {
     const char *transport = stack->options.transport;
-    struct server_setup setup = {.tls =
+    struct server_setup setup = {.options.log = stack->options.log,
+                                 .tls =
                                      stack->secure ? &stack->server_tls : NULL};
 
     if (strcmp(transport, "ipc") == 0) {
@@ -132,7 +133,7 @@ engine_open(const struct stack *stack, const char *name)
                                          .size_max = stack->options.size_max,
                                          .history = stack->options.history};
     const struct kvs_engine_ops *ops =
-        strcmp(name, "memory") == 0 ? &kvs_memory_engine : &kvs_lmdb_engine;
+        strcmp(name, "memory") == 0 ? stack->options.memory : &kvs_lmdb_engine;
     struct common_error error = {.text = ""};
     struct kvs_engine *engine = NULL;
 
@@ -354,6 +355,9 @@ stack_start(const struct stack_options *options)
     if (options->engine == NULL) {
         stack->options.engine = "memory";
     }
+    if (options->memory == NULL) {
+        stack->options.memory = &kvs_memory_engine;
+    }
     if (options->transport == NULL) {
         stack->options.transport = "inproc";
     }
@@ -395,6 +399,18 @@ stack_address(const struct stack *stack, enum stack_member member)
     return stack->connects[member][0] != '\0'
                ? stack->connects[member]
                : rpcrt_server_address(stack->servers[member], 0);
+}
+
+struct rpcrt_server *
+stack_server(const struct stack *stack, enum stack_member member)
+{
+    return stack->servers[member];
+}
+
+struct kvs_engine *
+stack_engine(const struct stack *stack)
+{
+    return stack->kv.service.engine;
 }
 
 const struct rpcrt_tls *

@@ -26,6 +26,8 @@
 enum stack_member { STACK_KV, STACK_PAYMENT, STACK_SHOP, STACK_SHOP_2 };
 #define STACK_MEMBERS_MAX 4u
 
+struct kvs_engine_ops;
+
 /* All zero: a store in memory, served in this process. */
 struct stack_options {
     const char *engine;    /* "memory" or "lmdb"; "cached": memory with a cache
@@ -41,6 +43,8 @@ struct stack_options {
     uint32_t session_ms;
     uint32_t pay_within_ms;
     uint32_t rescue_after_ms;
+    rpcrt_log_fn *log; /* of each server; NULL: standard error */
+    const struct kvs_engine_ops *memory; /* replaces the engine "memory" */
 };
 
 struct stack;
@@ -58,6 +62,13 @@ void stack_set_time(struct stack *stack, int64_t now_ms);
 
 /* Where a member listens; lives as long as the stack. */
 const char *stack_address(const struct stack *stack, enum stack_member member);
+
+/* Return a member's server, or NULL if the member wasn't started. */
+struct rpcrt_server *stack_server(const struct stack *stack,
+                                  enum stack_member member);
+
+/* Return the store's engine, to read it past the server. */
+struct kvs_engine *stack_engine(const struct stack *stack);
 
 /* What a client of the stack needs; NULL where there is no TLS. */
 const struct rpcrt_tls *stack_tls(const struct stack *stack);
