@@ -156,8 +156,38 @@ links_check(const char *directory, struct common_error *ret_error)
                      directory);
 }
 
-/* Create a directory and any missing parents. Returns OK, or the error from
- * mkdir(). */
+/* Sync a directory, so that its new entries survive a crash. Returns 0 or an
+ * errno. A file system that can't sync directories counts as success. */
+static int
+names_sync(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc;
+
+    if (fd < 0) {
+        return errno;
+    }
+    rc = fsync(fd) != 0 && errno != EINVAL ? errno : 0;
+    (void)close(fd);
+    return lmdb_is_shortage(rc) ? EIO : rc; /* never retry a failed sync */
+}
+
+/* Sync the parent of `directory`, like names_sync(). */
+static int
+parent_sync(const char *directory)
+{
+    char parent[4096 + sizeof("/..")];
+    int rc;
+
+    (void)snprintf(parent, sizeof(parent), "%s/..", directory);
+    rc = names_sync(parent);
+    /* If we may not read the parent, another user created the directory. */
+    return rc == EACCES ? 0 : rc;
+}
+
+/* Create a directory and any missing parents. Sync the names of those parents,
+ * because lmdb_directory_sync() reaches only the directory's own. Returns OK, or
+ * the error from mkdir() or a sync. */
 static enum rpcrt_code
 directory_make(const char *directory, struct common_error *ret_error)
 {
@@ -165,13 +195,19 @@ directory_make(const char *directory, struct common_error *ret_error)
     size_t size = strspn(directory, "/");
 
     while (directory[size] != '\0') {
+        int rc;
+
         size += strcspn(directory + size, "/");
         (void)snprintf(path, sizeof(path), "%.*s", (int)size, directory);
-        if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-            return common_error_errno(ret_error, code_of(errno), errno,
+        size += strspn(directory + size, "/");
+        rc = mkdir(path, 0700) == 0 ? 0 : errno;
+        if (rc == 0 && directory[size] != '\0') {
+            rc = parent_sync(path);
+        }
+        if (rc != 0 && rc != EEXIST) {
+            return common_error_errno(ret_error, code_of(rc), rc,
                                       "make the directory %s", path);
         }
-        size += strspn(directory + size, "/");
     }
     return RPCRT_OK;
 }
@@ -209,35 +245,12 @@ lmdb_directory_lock(const char *directory, struct common_error *ret_error,
     return RPCRT_OK;
 }
 
-/* Sync a directory, so that its new entries survive a crash. Returns 0 or an
- * errno. A file system that can't sync directories counts as success. */
-static int
-names_sync(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int rc;
-
-    if (fd < 0) {
-        return errno;
-    }
-    rc = fsync(fd) != 0 && errno != EINVAL ? errno : 0;
-    (void)close(fd);
-    return lmdb_is_shortage(rc) ? EIO : rc; /* never retry a failed sync */
-}
-
 static int
 directory_sync(const char *directory)
 {
-    char parent[4096];
     int rc = names_sync(directory);
 
-    (void)snprintf(parent, sizeof(parent), "%s/..", directory);
-    if (rc == 0) {
-        rc = names_sync(parent);
-        /* If we may not read the parent, another user created the directory. */
-        rc = rc == EACCES ? 0 : rc;
-    }
-    return rc;
+    return rc == 0 ? parent_sync(directory) : rc;
 }
 
 enum rpcrt_code
