@@ -8,6 +8,7 @@
  * mapped memory is not seen; who reads the journal must compare its end with
  * the files.
  */
+#define _GNU_SOURCE /* mkostemp() */
 #include "support/preload/journal.h"
 #include "support/preload/trouble.h"
 
@@ -162,6 +163,23 @@ open(const char *path, int flags, ...)
         }
     }
     (void)pthread_mutex_unlock(&lock);
+    return fd;
+}
+
+/* The C library's own mkstemp() doesn't call this open(). */
+OURS int
+mkstemp(char *path)
+{
+    int fd = mkostemp(path, 0);
+    const char *inside = path_inside(path);
+
+    if (fd >= 0 && fd < FILES_MAX && inside != NULL) {
+        (void)pthread_mutex_lock(&lock);
+        watched[fd] = (struct watched){inode_of(path), false};
+        note(DISK_CREATE, watched[fd].file, inode_of_parent(path), inside,
+             strlen(inside));
+        (void)pthread_mutex_unlock(&lock);
+    }
     return fd;
 }
 
@@ -373,6 +391,14 @@ posix_fallocate(int fd, off_t offset, off_t size)
 
 /* -- syncing --------------------------------------------------------------- */
 
+static uint64_t
+size_of(int fd)
+{
+    struct stat status;
+
+    return fstat(fd, &status) == 0 ? (uint64_t)status.st_size : 0;
+}
+
 static int
 sync_by(long call, int fd)
 {
@@ -386,7 +412,7 @@ sync_by(long call, int fd)
     }
     rc = fails(file->file, DISK_SYNC_FAILED) ? -1 : (int)syscall(call, fd);
     if (rc == 0) {
-        note(DISK_SYNC, file->file, 0, NULL, 0);
+        note(DISK_SYNC, file->file, size_of(fd), NULL, 0);
     }
     file_end();
     return rc;

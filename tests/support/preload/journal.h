@@ -21,7 +21,7 @@ enum disk_event_kind {
     DISK_WRITE_SYNC, /* as above, and it was on the disk when it returned */
     DISK_TRUNCATE,   /* the file has the size `at` */
     DISK_ALLOCATE,   /* the file has the size `at` or more */
-    DISK_SYNC,       /* all that was done to the file, or the folder's names */
+    DISK_SYNC, /* all that was done to the file, whose size is `at`, or the folder's names */
     DISK_FAILED,     /* an operation failed, as it was told to */
     DISK_SYNC_FAILED /* ... and what was not synced yet never will be */
 };
