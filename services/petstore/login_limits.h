@@ -70,11 +70,13 @@ int64_t shop_limiter_pause_ms(const struct shop_limiter *limiter,
                               const struct shop_login_key *login,
                               uint64_t ticket, int64_t now_ms);
 
-/* Remove `ticket` from the queue. `tries` is true if the attempt now checks its
- * password, and false if it gives up. */
-void shop_limiter_dequeue(struct shop_limiter *limiter,
-                          const struct shop_login_key *login, uint64_t ticket,
-                          bool tries, int64_t now_ms);
+void shop_limiter_dequeue(struct shop_limiter *limiter, uint64_t ticket);
+
+/* Record that an attempt starts to check its password, whether it has waited or
+ * not. The next attempt's delay starts now, so that attempts which arrive
+ * together don't share one. */
+void shop_limiter_begin(struct shop_limiter *limiter,
+                        const struct shop_login_key *login, int64_t now_ms);
 
 /* Record the result of a password check. A right password resets the count of
  * wrong ones. */

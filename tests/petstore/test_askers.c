@@ -115,12 +115,33 @@ Test(askers, have_their_turn_one_after_the_other)
     cr_expect_eq(shop_limiter_pause_ms(askers, &bob, eve_s, now_ms), 0);
     cr_expect_eq(shop_limiter_pause_ms(askers, &bob, bob_s, now_ms),
                  SHOP_PAUSE_MS_MAX);
-    shop_limiter_dequeue(askers, &bob, eve_s, true, now_ms);
+    shop_limiter_dequeue(askers, eve_s);
+    shop_limiter_begin(askers, &bob, now_ms);
     /* Whoever comes now is behind him. */
     cr_assert(shop_limiter_enqueue(askers, &bob, &more));
     now_ms += SHOP_PAUSE_MS_MAX;
     cr_expect_eq(shop_limiter_pause_ms(askers, &bob, bob_s, now_ms), 0);
     cr_expect_gt(shop_limiter_pause_ms(askers, &bob, more, now_ms), 0);
+    shop_limiter_free(askers);
+}
+
+/* A pause starts when a password's check does, and wrong ones are forgotten after 15 minutes. */
+Test(askers, share_no_pause_and_are_forgotten)
+{
+    struct shop_limiter *askers = shop_limiter_new(PLACES);
+    struct shop_login_key eve = shop_login_key_make(askers, "bob", "10.0.0.7");
+    int64_t now_ms = 1000;
+
+    for (unsigned i = 0; i < SHOP_WRONG_FREE + 10; i++) {
+        shop_limiter_note(askers, &eve, false, now_ms);
+    }
+    now_ms += SHOP_PAUSE_MS_MAX;
+    shop_limiter_begin(askers, &eve, now_ms);
+    cr_expect_eq(pause_ms(askers, &eve, now_ms), SHOP_PAUSE_MS_MAX);
+    now_ms += 15 * 60000 + 1;
+    shop_limiter_begin(askers, &eve, now_ms);
+    shop_limiter_note(askers, &eve, false, now_ms);
+    cr_expect_eq(pause_ms(askers, &eve, now_ms), 0);
     shop_limiter_free(askers);
 }
 
