@@ -8,7 +8,7 @@
  *                             common: shares/of_streams_without_a_token_leave_places_for_others
  *   calls                     common: shares/of_calls_are_as_large_as_the_flag_says
  *   space in the store        contract-kv: a_namespace_stores_no_more_than_its_quota
- *   wrong passwords           petstore: askers
+ *   wrong passwords           access: guesses; petstore: askers
  */
 #define _GNU_SOURCE /* prlimit() */
 #include "kv/v1/kv.client.h"
