@@ -307,6 +307,64 @@ Test(lmdb, refuses_a_file_that_lost_its_end, .timeout = 60)
     cr_expect_not_null(strstr(error.text, "lost its end"), "%s", error.text);
 }
 
+/* Make an LMDB file with one entry, and return the offset of its key. */
+static off_t
+needle_make(const char *path)
+{
+    static char bytes[8 * 32768];
+    static char needle[] = "needle";
+    MDB_val key = {strlen(needle), needle};
+    MDB_val value = {1, needle};
+    MDB_env *env;
+    MDB_txn *txn;
+    MDB_dbi dbi;
+    ssize_t size;
+    off_t at = 0;
+    int fd;
+
+    cr_assert(mdb_env_create(&env) == 0 && mdb_env_set_maxdbs(env, 1) == 0 &&
+              mdb_env_open(env, path, MDB_NOSUBDIR | MDB_NOLOCK, 0600) == 0);
+    cr_assert(mdb_txn_begin(env, NULL, 0, &txn) == 0 &&
+              mdb_dbi_open(txn, "keys", MDB_CREATE, &dbi) == 0 &&
+              mdb_put(txn, dbi, &key, &value, 0) == 0 &&
+              mdb_txn_commit(txn) == 0);
+    mdb_env_close(env);
+    fd = open(path, O_RDONLY);
+    size = read(fd, bytes, sizeof(bytes));
+    (void)close(fd);
+    while (memcmp(bytes + at, needle, key.mv_size) != 0) {
+        at++;
+        cr_assert_lt(at + (off_t)key.mv_size, size);
+    }
+    return at;
+}
+
+/* The check must stop at such a node, before it reads the key or the value. Of the
+ * node's four 16-bit words, the first has the value's size, and the last the key's. */
+Test(lmdb, refuses_a_node_that_reaches_beyond_its_page, .timeout = 60)
+{
+    static const uint16_t too_large = 0x7f7f;
+    struct common_error error;
+    char path[128];
+
+    STORE(store, &kvs_memory_engine, TEST_HISTORY, TEST_SIZE);
+    path_of(&store, "data.mdb", path);
+    for (off_t before_key = 2; before_key <= 8; before_key += 6) {
+        off_t at = needle_make(path) - before_key;
+        int fd = open(path, O_WRONLY);
+
+        cr_assert_eq(lmdb_pages_check(path, UINT64_MAX, NULL, NULL, &error),
+                     RPCRT_OK, "%s", error.text);
+        cr_assert_eq(pwrite(fd, &too_large, 2, at), 2);
+        (void)close(fd);
+        cr_assert_eq(lmdb_pages_check(path, UINT64_MAX, NULL, NULL, &error),
+                     RPCRT_DATA_LOSS);
+        cr_expect_not_null(strstr(error.text, "has lost a part"), "%s",
+                           error.text);
+        cr_assert_eq(unlink(path), 0);
+    }
+}
+
 Test(lmdb, names_a_directory_that_can_not_be_used, .timeout = 60)
 {
     struct kvs_engine_options options = {.directory = "/dev/null/data"};

@@ -446,3 +446,70 @@ Test(peers, that_were_never_heard_are_known_apart)
     }
     free(node);
 }
+
+#define CANDIDATES 4u
+
+/* The traits of a member, each of which counts for more than all later ones. */
+enum {
+    IS_VOTER = 16,
+    IS_ALIVE = 8,
+    IS_FIT = 4,
+    IS_CURRENT = 2,
+    IS_RECENT = 1,
+    N_TRAITS = 5
+};
+
+static unsigned traits[CANDIDATES + 1]; /* by id */
+
+static int64_t
+an_hour_us(void *arg)
+{
+    (void)arg;
+    return INT64_C(3600000000);
+}
+
+static uint64_t
+match_of(const struct kvs_core *core, uint64_t id)
+{
+    (void)core;
+    return (traits[id] & IS_CURRENT) != 0 ? 9 : 8;
+}
+
+/* Member 1 leads, and would be the best choice. Three others have every combination of traits. */
+Test(peers, that_succeed_a_leader_are_the_best_living_voters)
+{
+    static const struct kvs_core_ops core = {.match = match_of};
+    static struct kvs_configuration all = {.n = CANDIDATES};
+    static struct kvs_node node = {
+        .id = 1,
+        .world.now_us = an_hour_us,
+        .pace.slowdown = 1,
+        .options = {.core = &core, .election_ms = 500},
+        .state.configuration = &all};
+
+    for (unsigned draw = 0; draw < 1u << 3 * N_TRAITS; draw++) {
+        unsigned best = 0;
+        uint64_t chosen;
+
+        for (unsigned id = 1; id <= CANDIDATES; id++) {
+            struct kvs_peer_info *info = &node.peers[id];
+            unsigned own = (id == 1 ? ~0u : draw >> (id - 2) * N_TRAITS) %
+                           (1u << N_TRAITS);
+
+            traits[id] = own;
+            all.members[id - 1] =
+                (struct kvs_peer){.id = id, .voter = (own & IS_VOTER) != 0};
+            info->id = id;
+            info->full = (own & IS_FIT) == 0;
+            info->heard_ms =
+                ((own & IS_ALIVE) != 0 ? 3599000 : 1000) + (own & IS_RECENT);
+            best = id != 1 && own > best ? own : best;
+        }
+        chosen = kvs_node_successor(&node);
+        if (best >= (IS_VOTER | IS_ALIVE) ? chosen < 2 || traits[chosen] != best
+                                          : chosen != 0) {
+            cr_assert_fail("member %u of %#x, %#x and %#x", (unsigned)chosen,
+                           traits[2], traits[3], traits[4]);
+        }
+    }
+}

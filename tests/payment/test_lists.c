@@ -131,6 +131,29 @@ Test(lists, take_no_token_of_another_list)
                 RPCRT_INVALID_ARGUMENT, "");
 }
 
+/* A page size above the limit counts as the limit. */
+Test(lists, take_any_page_size)
+{
+    Payment__V1__ListPaymentsRequest payments =
+        PAYMENT__V1__LIST_PAYMENTS_REQUEST__INIT;
+    Payment__V1__ListAccountsRequest accounts =
+        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
+    const Payment__V1__ListPaymentsReply *payments_reply;
+    const Payment__V1__ListAccountsReply *accounts_reply;
+    char ids[2][TILL_ID_SIZE];
+
+    payments_make(2, ids);
+    payments.page_size = UINT32_MAX;
+    till_expect(red, payment_list_payments(red, &payments, &payments_reply),
+                RPCRT_OK, "");
+    cr_expect_eq(payments_reply->n_payments, 2);
+    accounts.page_size = UINT32_MAX;
+    till_expect(boss, payment_list_accounts(boss, &accounts, &accounts_reply),
+                RPCRT_OK, "");
+    cr_expect_gt(accounts_reply->n_accounts, 0);
+    cr_expect_str_empty(accounts_reply->next_page_token);
+}
+
 /* Between any two pages money moves; the sum stays zero. */
 Test(lists, show_all_accounts_as_of_one_moment)
 {

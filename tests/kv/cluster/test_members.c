@@ -12,6 +12,7 @@
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static void
 expect_filled(const struct group *group, unsigned member, const char *key)
@@ -276,4 +277,29 @@ Test(members, that_are_removed_say_so_to_clients_that_wait, .timeout = 120)
                    (unsigned long long)state.id);
     group_log_await(&group, 0, line);
     group_log_await(&group, 1, line);
+}
+
+/* Member 0 has no stream from member 1, but can ask it. So it finds that member 2,
+ * which has a copy of the data, is not member 1 at a new address. */
+Test(members, refuse_a_clone_while_the_original_is_not_connected, .timeout = 60)
+{
+    char paths[2][128];
+    char command[512];
+
+    FOUNDED_CLUSTER(group, 3, NULL);
+    members_do(&group, 0, "add", group.members[1].client_address);
+    for (unsigned i = 3; i > 0; i--) {
+        group_end(&group, i - 1, SIGTERM);
+    }
+    group_path(&group, 1, "", paths[0], sizeof(paths[0]));
+    group_path(&group, 2, "", paths[1], sizeof(paths[1]));
+    (void)snprintf(command, sizeof(command), "rm -r %s && cp -a %s %s",
+                   paths[1], paths[0], paths[1]);
+    cr_assert_eq(system(command),
+                 0); /* NOLINT(cert-env33-c): the test's own paths */
+    group_link(&group, 1, 0, "blackhole=1", NULL);
+    for (unsigned i = 0; i < 3; i++) {
+        group_start(&group, i);
+    }
+    group_log_await(&group, 0, "the one at ipc://m2.socket is refused");
 }

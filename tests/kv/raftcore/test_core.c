@@ -38,6 +38,14 @@ CORE_TEST(one_leads_and_commits_alone, 1, 1)
     cr_expect_eq(told(crew, 1)->commit, 5);
 }
 
+/* Under ASan, this finds a loop that runs past the last member. */
+CORE_TEST(the_largest_cluster_commits, KVS_MEMBERS_MAX, KVS_MEMBERS_MAX)
+{
+    cr_assert_eq(crew_submit(crew, crew_await_leader(crew), 3), RPCRT_OK);
+    crew_await_peace(crew);
+    cr_expect_geq(told(crew, KVS_MEMBERS_MAX)->commit, 4);
+}
+
 static void
 expect_stop(const struct kvs_core_options *options,
             const struct kvs_core_saved *saved, uint64_t term,

@@ -445,6 +445,35 @@ BOTH_SCHEMES(is_taken_back_from_slow_clients)
                      "the client is slow");
 }
 
+/* Two clients stall, and either holds enough for the rejected call. */
+BOTH_SCHEMES(is_taken_back_from_no_more_clients_than_needed)
+{
+    const size_t share = BUDGET / 8 * 3;
+    struct rpcrt_channel *channels[2];
+    struct rpcrt_call *calls[2];
+    struct valve valves[2];
+    unsigned n_evicted = 0;
+
+    FIXTURE(fixture, scheme);
+    for (unsigned i = 0; i < 2; i++) {
+        valve_open(&valves[i], fixture.valve.server_port);
+        channels[i] = dial(scheme, valves[i].port);
+        valve_limit(&valves[i], TO_SERVER, BEFORE_STALL);
+        calls[i] = start_echo(channels[i], share, 1);
+        await_bytes(&fixture, (i + 1) * share, SIZE_MAX);
+    }
+    cr_assert_not(is_served(&fixture, BUDGET / 2));
+    bed_await(&fixture.logged_evictions, 1);
+    for (unsigned i = 0; i < 2; i++) {
+        valve_release(&valves[i]);
+        n_evicted += finish(calls[i]) != RPCRT_OK;
+        rpcrt_call_free(calls[i]);
+        rpcrt_channel_free(channels[i]);
+        valve_close(&valves[i]);
+    }
+    cr_assert_eq(n_evicted, 1);
+}
+
 /* -- returning memory ------------------------------------------------------ */
 
 BOTH_SCHEMES(is_free_again_after_cancels_errors_and_disconnects)

@@ -230,6 +230,28 @@ Test(giving_way, without_tokens_the_one_does_that_is_waited_for_longest)
     ask_rest(&oldest);
 }
 
+/* A connection without a call has been idle since it was opened, whatever pings it sends. */
+Test(giving_way, the_older_of_two_unused_connections_does)
+{
+    static const struct rpcrt_server_options options = {.sessions_max = 2};
+    BYTES(message);
+    struct frame frame;
+    struct bytes ping;
+
+    BED(bed, "tcp", &options, NULL);
+    PEER(idle, bed.address, K);
+    PEER(fresh, bed.address, K);
+    ping = peer_message(&idle, 1);
+    say(&idle, &ping);
+    CLIENT(late, &bed, "bob");
+    rpcrt_call_set_wait_for_ready(late.call, true);
+    expect_ok(late.call, count(&late));
+    listen_to(&idle);
+    cr_assert(peer_await(&idle, GOAWAY, 0, &message, &frame));
+    ask_half(&fresh);
+    ask_rest(&fresh);
+}
+
 /* And the place that a stranger has left is still one for operators. */
 Test(giving_way, strangers_do_on_the_places_for_operators)
 {

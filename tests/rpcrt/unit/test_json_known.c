@@ -107,6 +107,7 @@ Test(json_known, wrappers_and_field_masks)
     is_refused("{\"i32\":{\"value\":1}}", "i32: an object is not allowed");
     turns_to("{\"mask\":\"fooBar.baz,x\"}", NULL);
     turns_to("{\"mask\":\"aB.`C,_``1`.dE,f`G\"}", NULL);
+    turns_to("{\"mask\":\"homeAddress.postZone\"}", NULL);
     turns_to("{\"mask\":\"\"}", NULL);
     is_refused("{\"mask\":\"foo_bar\"}", "not paths");
     is_refused("{\"mask\":\"a,,b\"}", "not paths");
