@@ -228,6 +228,12 @@ rpcrt__server_link_unlisten(void *arg, void *handle)
     (void)handle;
 }
 
+void
+rpcrt__server_link_stop_accepting(void *arg)
+{
+    (void)arg;
+}
+
 bool
 rpcrt__server_link_adopt(void *arg, void *handle, int fd)
 {
