@@ -112,6 +112,9 @@ MUTANTS = [
 
     # Races. The rules repeat them, but not for so long that a slow server runs out of time.
     right("slow", KV, [change("        with lock:\n", "        with lock:\n            threading.Event().wait(0.02)\n")]),
+    right("thread-pool", KV, [("web.py", "    request_queue_size = 128\n", "    request_queue_size = 128\n"
+          '    pool = __import__("concurrent.futures").futures.ThreadPoolExecutor(16)\n\n'
+          "    def process_request(self, *both):\n        self.pool.submit(self.process_request_thread, *both)\n")], ci=True),
     wrong("await-in-txn", "    replies: list[Json] = []\n", "    replies: list[Json] = []\n"
           "    lock.release()\n" + pause(4) + "    lock.acquire()\n", says="because of an await"),
     wrong("print-in-txn", '    header["revision"] += bool(writes)',
