@@ -122,8 +122,8 @@ describe("the shop", { concurrency: 3 }, () => {
     for (const zero of [0x30, 0xff10, 0x660, 0x6f0, 0x966]) {
       for (const composes of [false, true]) {
         for (const { field, digits, shown } of [{ field: number, digits: "4012888888881881", shown: "4012 8888 8888 1881" },
-          { field: expiry, digits: "1239", shown: "12 / 39" }]) {
-          const text = digits.replace(/./g, (digit) => String.fromCodePoint(zero + Number(digit)));
+          { field: expiry, digits: "1239", shown: "12 / 39" }, { field: expiry, digits: "12\u30fb39", shown: "12 / 39" }]) {
+          const text = digits.replace(/\d/g, (digit) => String.fromCodePoint(zero + Number(digit)));
           await field.clear();
           for (let n = 1; n <= (composes ? text.length : 0); n++) {
             await keyboard.send("Input.imeSetComposition", { text: text.slice(0, n), selectionStart: n, selectionEnd: n });
