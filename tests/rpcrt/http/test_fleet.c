@@ -235,6 +235,20 @@ Test(fleet, an_expired_list_warns_and_still_counts)
     }
 }
 
+/* The program may hold its log's lock in the reload. */
+Test(fleet, a_reload_leaves_that_warning_to_the_logs_thread)
+{
+    struct rpcrt_tls tls = files("server");
+
+    tls.crl_file = crl_file;
+    put_lists("test/crl-empty.pem", NULL, 0);
+    SERVER_OF(server, serve(0, &tls));
+    put_lists("test/crl-expired.pem", "test/crl-empty.pem", 0);
+    cr_assert_eq(rpcrt_server_reload_tls(server), RPCRT_OK);
+    bed_await(&n_expired, 1);
+    cr_expect(server->log.has_thread);
+}
+
 Test(fleet, the_log_of_a_handshake_cannot_free_the_server)
 {
     struct rpcrt_tls tls = files("server");
