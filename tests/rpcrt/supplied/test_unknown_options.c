@@ -35,7 +35,7 @@ Test(unknown_options, of_a_server_are_rejected)
                       rpcrt_server_new(&options.known, &other),
                       rpcrt_server_options);
     SERVER_OF(third, NULL);
-    expect_needs_zero(options.known.reserved3[6],
+    expect_needs_zero(options.known.reserved3[5],
                       rpcrt_server_new(&options.known, &third),
                       rpcrt_server_options);
     SERVER_OF(server, NULL);
