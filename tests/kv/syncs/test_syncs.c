@@ -299,11 +299,11 @@ Test(syncs, a_backup_and_the_store_that_it_restores)
     expect_files_synced(&watch, "restored/data.mdb", listening);
 }
 
-/* Only the last operation, the sync of the folder, may fail unreported. */
+/* Only the last operation, the sync of the folder, fails after the file is replaced. */
 Test(syncs, a_backup_that_fails_leaves_the_last_good_one)
 {
     struct daemon kvd;
-    unsigned n_unreported = 0;
+    bool is_replaced = false;
     char fail[32];
     char good[128];
     char path[128];
@@ -327,10 +327,9 @@ Test(syncs, a_backup_that_fails_leaves_the_last_good_one)
                       code, n - 1);
             break;
         }
-        cr_expect_eq(n_unreported, 0, "operation %u fails unreported", n - 1);
-        cr_expect(code == 0 || image_files_equal(path, good), "operation %u",
-                  n);
-        n_unreported += code == 0;
+        cr_expect_neq(code, 0, "operation %u fails unreported", n);
+        cr_expect_not(is_replaced, "operation %u loses the backup", n - 1);
+        is_replaced = !image_files_equal(path, good);
     }
     crash(&kvd);
 }
