@@ -201,8 +201,9 @@ directory_make(const char *directory, struct common_error *ret_error)
         (void)snprintf(path, sizeof(path), "%.*s", (int)size, directory);
         size += strspn(directory + size, "/");
         rc = mkdir(path, 0700) == 0 ? 0 : errno;
-        if (rc == 0 && directory[size] != '\0') {
-            rc = parent_sync(path);
+        if (rc == 0 && directory[size] != '\0' &&
+            (rc = parent_sync(path)) != 0) {
+            (void)rmdir(path); /* or the next start would skip the sync */
         }
         if (rc != 0 && rc != EEXIST) {
             return common_error_errno(ret_error, code_of(rc), rc,
