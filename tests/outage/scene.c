@@ -179,6 +179,8 @@ scene_set_up(struct scene *scene, const char *step)
     }
     CALL_OF(call, scene_start(scene, step));
     answer_take(call, &answer);
+    cr_assert(answer.code == RPCRT_OK || strstr(step, "Checkout") != NULL,
+              "%s: %s", step, answer.message);
     if ((at = strstr(answer.text, "\"id\":")) != NULL) {
         cr_assert_eq(sscanf(at, "\"id\":\"%32[^\"]", scene->id), 1);
     }
