@@ -39,5 +39,6 @@ renames() {
     absent gen/a.pb-c.h
     rm b.proto
 }
-renames abi_version=1 ''
-renames '' 'import "rpcrt/v1/options.proto"; option (rpcrt.v1.abi_version) = 7 ;'
+renames abi_version=01 ''
+renames '' 'import "rpcrt/v1/options.proto"; option (rpcrt.v1.abi_version) = 0x10 ;
+    option (rpcrt.v1.abi_version_for) = 9; message Hello { optional uint32 abi_version = 1; }'
