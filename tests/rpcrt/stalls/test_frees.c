@@ -148,6 +148,22 @@ Test(frees, refuse_a_retry_by_the_callback_that_has_freed)
     cr_expect_eq(n_done, 1u);
 }
 
+static void
+free_other_and_retry(struct rpcrt_call *call, void *other)
+{
+    rpcrt_channel_free(other);
+    retry(call, NULL);
+}
+
+Test(frees, of_another_channel_refuse_no_retry)
+{
+    CALL_OF(call, start_call(RPCRT_NO_DEADLINE, free_other_and_retry,
+                             bed_channel(rig_silent_address(), NULL)));
+    rpcrt_call_cancel(call);
+    rpcrt_channel_free(channel);
+    cr_expect_eq(n_done, 2u);
+}
+
 /* -- callbacks on the program's threads ------------------------------------ */
 
 static void *
@@ -155,6 +171,25 @@ cancel_call(void *call)
 {
     rpcrt_call_cancel(call);
     return NULL;
+}
+
+/* A refusal applies to one start. Only a callback could go on starting for ever. */
+Test(frees, call_back_a_start_that_follows_a_refused_one)
+{
+    CALL_OF(holder, start_call(RPCRT_NO_DEADLINE, rig_block_call, NULL));
+    CALL_OF(call, start_call(RPCRT_NO_DEADLINE, retry, NULL));
+    pthread_t canceller = start_thread(cancel_call, holder);
+    pthread_t freer;
+
+    bed_await(&rig_n_blocked, 1);
+    freer = start_thread(free_channel, NULL);
+    bed_await(&n_done, 1);
+    cr_assert_eq(rpcrt_call_wait(call, BED_TIMEOUT_MS), RPCRT_OK);
+    probe_hang_start(call, &rig_request, retry, NULL);
+    rig_release();
+    (void)pthread_join(freer, NULL);
+    (void)pthread_join(canceller, NULL);
+    cr_expect_eq(n_done, 2u);
 }
 
 Test(frees, wait_for_a_callback_in_a_cancel)
@@ -197,6 +232,18 @@ Test(frees, wait_for_a_callback_in_the_free_of_a_call)
     n_let_go++;
     free_and_release();
     (void)pthread_join(thread, NULL);
+}
+
+/* The timer delivers both failed calls in one batch. */
+Test(frees, in_a_callback_refuse_no_retry_by_the_next_callback)
+{
+    CALL_OF(holder, start_call(20, hold_timer, NULL));
+    bed_await(&n_holding, 1);
+    CALL_OF(first, start_failing_call(free_and_retry));
+    CALL_OF(second, start_failing_call(retry));
+    n_let_go++;
+    rig_await_threads("rpcrt:", 0);
+    cr_expect_eq(n_done, 3u);
 }
 
 static void
