@@ -88,6 +88,8 @@ close_log(void)
     } else {
         CHECK(n_lines == N_LINES || now_ms() - released_ms >= FLUSH_MS);
         CHECK(entered == 0 || now_ms() - entered >= FLUSH_MS / 2);
+        /* It waits once for the queue, and once for a line. */
+        CHECK(n_pauses <= 2 * FLUSH_MS + 2);
         CHECK(!is_case("long") || n_lines < N_LINES);
         usleep(is_case("long") ? 700000 : 10000); /* for a line to come late */
     }

@@ -219,3 +219,57 @@ Test(log, gets_the_warnings_of_a_listen_on_its_thread)
     cr_expect_eq(n_lines, 1u);
     cr_expect_not(server->log.has_thread);
 }
+
+/* -- exit() ---------------------------------------------------------------- */
+
+static _Thread_local unsigned n_exit_handlers;
+static _Thread_local void (*exit_handler)(void);
+static _Thread_local bool had_sigterm_blocked;
+
+static bool
+blocks_sigterm(void)
+{
+    sigset_t mask;
+
+    (void)pthread_sigmask(SIG_BLOCK, NULL, &mask);
+    return sigismember(&mask, SIGTERM) == 1;
+}
+
+int __real_atexit(void (*handler)(void));
+int __wrap_atexit(void (*handler)(void));
+
+int
+__wrap_atexit(void (*handler)(void))
+{
+    n_exit_handlers++;
+    exit_handler = handler;
+    had_sigterm_blocked = blocks_sigterm();
+    return __real_atexit(handler);
+}
+
+/* Lines 1, 2, 4, 8 and 16 register one each. If a signal handler called exit() meanwhile,
+ * it would wait for its own thread's lock. */
+Test(log, that_blocks_registers_few_exit_handlers_with_signals_blocked)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
+    n_exit_handlers = 0;
+    log_numbers(rig.server, 16);
+    rig_release();
+    cr_expect_eq(n_exit_handlers, 5u);
+    cr_expect(had_sigterm_blocked);
+    cr_expect_not(blocks_sigterm());
+}
+
+/* The program's own exit handlers may still use a server. */
+Test(log, that_has_caught_up_goes_on_during_exit)
+{
+    RIG_SERVER(rig, &(struct rpcrt_server_options){.log = block_and_count});
+    log_numbers(rig.server, 1);
+    rig_release();
+    rig_server_close(&rig);
+    exit_handler();
+    RIG_SERVER(next, &(struct rpcrt_server_options){.log = count_line});
+    rpcrt__server_log(next.server, RPCRT_LOG_WARNING, "1");
+    rig_server_close(&next);
+    cr_expect_eq(n_lines, 2u);
+}
