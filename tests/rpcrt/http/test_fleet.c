@@ -232,6 +232,11 @@ Test(fleet, an_expired_list_warns_and_still_counts)
         cr_expect_eq(n_expired, 1);
         cr_assert_eq(rpcrt_server_reload_tls(server), RPCRT_OK);
         cr_expect_eq(n_expired, 2);
+        pthread_mutex_lock(&server->lock);
+        server->crl.warns_s = 0; /* a day has passed */
+        pthread_mutex_unlock(&server->lock);
+        cr_expect(calls(server, kind, files("client")), "%s", why);
+        bed_await(&n_expired, 3);
     }
 }
 

@@ -376,6 +376,9 @@ Test(print, sensitive_messages_are_known_by_name_too)
 /* Two files with one path share a table, so one of them gets the other's. */
 Test(print, a_type_that_the_table_lacks_is_redacted_unless_it_is_standard)
 {
+    static const char *const names[] = {"google.protobuf.Api",
+                                        "google.rpc.Help",
+                                        "grpc.reflection.v1.ServiceResponse"};
     ProtobufCMessageDescriptor detail = google__protobuf__timestamp__descriptor;
     Google__Protobuf__Timestamp time = GOOGLE__PROTOBUF__TIMESTAMP__INIT;
     Sample__V1__Secret secret = SAMPLE__V1__SECRET__INIT;
@@ -387,13 +390,12 @@ Test(print, a_type_that_the_table_lacks_is_redacted_unless_it_is_standard)
     time.seconds = 7;
     cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
                      "seconds: 7");
-    detail.name = "grpc.reflection.v1.ServiceResponse";
     time.base.descriptor = &detail;
-    cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
-                     "seconds: 7");
-    detail.name = "google.rpc.Help";
-    cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
-                     "seconds: 7");
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        detail.name = names[i];
+        cr_expect_str_eq(print_with(&time, &google_protobuf_any_proto),
+                         "seconds: 7", "%s", names[i]);
+    }
 }
 
 Test(print, redacts_when_imports_are_too_many)

@@ -7,3 +7,17 @@ write CMakeLists.txt 'cmake_minimum_required(VERSION 3.16)' 'project(p C)' \
 quietly cmake -GNinja -B build
 cmake --build build
 build/main
+
+# A second installation, which has no plugin, doesn't replace the first one's. The project's variable does.
+mkdir -p other/lib
+cp -RL "$CMAKE_PREFIX_PATH/lib/cmake" other/lib
+cmakelists . 'function(find_other)' 'include(other/lib/cmake/rpcrt/rpcrtConfig.cmake)' 'endfunction()' 'find_other()' \
+    'unset(rpcrt_PLUGIN)' 'add_executable(main main.c)' 'rpcrt_generate(TARGET main PROTOS a.proto)'
+cmake --build build
+sed -i 's|unset(rpcrt_PLUGIN)|set(rpcrt_PLUGIN /missing)|' CMakeLists.txt
+fails /missing cmake --build build
+
+# An alias can't have properties.
+write CMakeLists.txt 'cmake_minimum_required(VERSION 3.16)' 'project(p C)' 'add_library(own INTERFACE)' \
+    'add_library(rpcrt::rpcrt ALIAS own)' 'find_package(rpcrt REQUIRED)'
+cmake -B build

@@ -9,8 +9,9 @@ makefile Makefile '.ONESHELL:' 'PROTOS := a.proto' 'CLIENT_LIBRARY := a' 'LIBRAR
 write a.h ''
 make
 # Folders are in the way.
-for file in lib/liba.a/liba.a include/a/a.h/a.h; do
+for file in lib/liba.a/liba.a include/a/a.h/a.h include/a/a.pb-c.h/a.pb-c.h lib/pkgconfig/a.pc \
+    "lib/$(echo liba-*.so.1.0.0)/$(echo liba-*.so.1.0.0)"; do
     rm -rf to
     mkdir -p "to/$file"
-    fails 'install: ' make install PREFIX="$PWD/to"
+    fails 'install: \|a.pc: ' make install PREFIX="$PWD/to"
 done
