@@ -1,17 +1,24 @@
 /*
- * Wraps the memory engine, and with the linker's --wrap the allocators: see
- * fault.h.
+ * Wraps the memory engine, and with the linker's --wrap the allocators and the
+ * file operations: see fault.h.
  */
 #include "tests/outage/fault.h"
 
 #include "common/cache.h"
 
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <rpcrt/actor.h>
 #include <rpcrt/alloc.h>
 #include <rpcrt/ctx.h>
 #include <sched.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+
+#define PLACES_MAX 512u
 
 static _Atomic enum fault armed;
 static atomic_int n_left = -1; /* steps before the fault; -1: it has struck, or
@@ -20,6 +27,7 @@ static _Atomic(struct kvs_request *) held;
 static bool held_is_write;
 static bool is_released;
 static _Thread_local bool is_spared;
+static atomic_bool wants_new_place;
 
 /* Count a step at which `fault` can strike, and return true if it does. */
 static bool
@@ -158,7 +166,24 @@ fault_release(void)
 static bool
 lacks_memory(void)
 {
-    return !is_spared && strikes(FAULT_MEMORY);
+    return !is_spared && !wants_new_place && strikes(FAULT_MEMORY);
+}
+
+/* Fail an allocation at `place`, unless one has failed there before. */
+static bool
+place_lacks_memory(const void *place)
+{
+    static const void *_Atomic failed[PLACES_MAX];
+    size_t i = 0;
+
+    while (i < PLACES_MAX && failed[i] != NULL && failed[i] != place) {
+        i++;
+    }
+    if (i == PLACES_MAX || failed[i] == place || !strikes(FAULT_MEMORY)) {
+        return false;
+    }
+    failed[i] = place;
+    return true;
 }
 
 /* Spare the calls of the store's server: for a service, their failure is one
@@ -204,8 +229,11 @@ WRAP(void *, rpcrt_ctx_copy,
 /* Ask for too much instead of returning NULL, so that the turn fails too. */
 WRAP(void *, rpcrt_actor_alloc, (struct rpcrt_actor * actor, size_t size))
 {
-    return __real_rpcrt_actor_alloc(actor,
-                                    lacks_memory() ? SIZE_MAX / 2 : size);
+    bool fails = wants_new_place
+                     ? place_lacks_memory(__builtin_return_address(0))
+                     : lacks_memory();
+
+    return __real_rpcrt_actor_alloc(actor, fails ? SIZE_MAX / 2 : size);
 }
 
 WRAP(void *, nni_alloc, (size_t size))
@@ -258,6 +286,67 @@ fault_spare_thread(void)
     is_spared = true;
 }
 
+/* -- files ----------------------------------------------------------------- */
+
+static const char *_Atomic vital_function;
+
+/* A failure is vital unless storage can do without the operation. */
+static bool
+disk_fails(const char *function, bool is_vital)
+{
+    if (!strikes(FAULT_DISK)) {
+        return false;
+    }
+    vital_function = is_vital ? function : NULL;
+    errno = EIO;
+    return true;
+}
+
+#define WRAP_FILE(type, name, parameters, arguments, is_vital)                 \
+    WRAP(type, name, parameters)                                               \
+    {                                                                          \
+        return disk_fails(#name, is_vital) ? -1 : __real_##name arguments;     \
+    }
+
+typedef int filter_fn(const struct dirent *);
+typedef int order_fn(const struct dirent **, const struct dirent **);
+
+WRAP_FILE(int, scandir,
+          (const char *path, struct dirent ***ret_names, filter_fn *filter,
+           order_fn *order),
+          (path, ret_names, filter, order), true)
+/* A record may have a second copy. */
+WRAP_FILE(ssize_t, pread, (int fd, void *data, size_t size, off_t at),
+          (fd, data, size, at), false)
+/* The lock file's process id only serves an error message. */
+WRAP_FILE(ssize_t, pwrite, (int fd, const void *data, size_t size, off_t at),
+          (fd, data, size, at), size < 4 || memcmp(data, "pid ", 4) != 0)
+WRAP_FILE(int, fstat, (int fd, struct stat *ret_status), (fd, ret_status),
+          false)
+WRAP_FILE(int, fsync, (int fd), (fd), true)
+WRAP_FILE(int, flock, (int fd, int operation), (fd, operation), true)
+WRAP_FILE(int, rename, (const char *from, const char *to), (from, to), true)
+
+WRAP(int, open, (const char *path, int flags, ...))
+{
+    va_list rest;
+    mode_t mode;
+
+    va_start(rest, flags);
+    mode = (flags & O_CREAT) != 0 ? va_arg(rest, mode_t) : 0;
+    va_end(rest);
+    /* lmdb_in_place_create() leaves a failed creation to the next open(). */
+    return disk_fails("open", (flags & O_EXCL) == 0)
+               ? -1
+               : __real_open(path, flags, mode);
+}
+
+const char *
+fault_vital_function(void)
+{
+    return vital_function;
+}
+
 /* -- caches ---------------------------------------------------------------- */
 
 static atomic_bool hides_caches;
@@ -281,8 +370,18 @@ void
 fault_arm(enum fault fault, unsigned n)
 {
     is_released = false;
+    wants_new_place = false;
+    vital_function = NULL;
     atomic_store(&armed, fault);
     atomic_store(&n_left, (int)n);
+}
+
+void
+fault_arm_new_place(void)
+{
+    wants_new_place = true;
+    atomic_store(&armed, FAULT_MEMORY);
+    atomic_store(&n_left, 0);
 }
 
 bool
@@ -310,7 +409,8 @@ fault_name(enum fault fault)
         [FAULT_LOST] = "a lost answer to write",
         [FAULT_ABANDONED] = "a client that leaves at write",
         [FAULT_CONFLICT] = "a rival call at request",
-        [FAULT_MEMORY] = "a failure of allocation"};
+        [FAULT_MEMORY] = "a failure of allocation",
+        [FAULT_DISK] = "a failure of file operation"};
 
     return names[fault];
 }

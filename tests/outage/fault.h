@@ -1,7 +1,7 @@
 /*
  * Injects one fault beneath the services of this process: into a request to
- * the store, or into an allocation. A sweep arms it for step 0, 1, 2 and so on,
- * until a call has fewer steps.
+ * the store, an allocation or a file operation. A sweep arms it for step 0, 1, 2
+ * and so on, until a call has fewer steps.
  */
 #ifndef TESTS_OUTAGE_FAULT_H
 #define TESTS_OUTAGE_FAULT_H
@@ -16,7 +16,8 @@ enum fault {
                         its answer; meanwhile the client can leave */
     FAULT_CONFLICT,  /* a request waits for fault_release(); meanwhile another
                         call can overtake it */
-    FAULT_MEMORY     /* an allocation of a service or an engine fails */
+    FAULT_MEMORY,    /* an allocation of a service or an engine fails */
+    FAULT_DISK       /* a file operation fails with EIO */
 };
 
 /* Return the operations of an engine in memory whose requests can fail. */
@@ -36,6 +37,9 @@ void fault_hide_caches(bool hide);
 /* Let `n` steps pass, and strike the next one. */
 void fault_arm(enum fault fault, unsigned n);
 
+/* Fail the next allocation of an actor from a place in the code that hasn't failed yet. */
+void fault_arm_new_place(void);
+
 /* Return true if a request waits for fault_release(). */
 bool fault_is_holding(void);
 
@@ -44,6 +48,10 @@ void fault_release(void);
 
 /* Release any request, and strike no more. Returns true if the fault has struck. */
 bool fault_disarm(void);
+
+/* Return the function that FAULT_DISK has failed, if storage must report that
+ * failure, or NULL. */
+const char *fault_vital_function(void);
 
 const char *fault_name(enum fault fault);
 

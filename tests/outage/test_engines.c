@@ -1,7 +1,7 @@
 /*
- * Whichever allocation of a storage engine fails, a request reports an error or
- * has its usual result. A change is there whole or not at all, also after a
- * restart, and the engine serves the next request.
+ * Whichever allocation or file operation of a storage engine fails, a request
+ * reports an error or has its usual result. A change is there whole or not at all,
+ * also after a restart, and the engine then serves the next request.
  */
 #include "tests/outage/fault.h"
 #include "tests/support/daemon.h"
@@ -278,3 +278,48 @@ SWEEP(lmdb, list, OLD)
 SWEEP(lmdb, replicate, NEW)
 SWEEP(lmdb, replace, NEW)
 SWEEP(lmdb, restart, OLD)
+
+/* Fail file operation `n` of a request that leaves the keys `after`. Returns false
+ * if the request has fewer operations. */
+static bool
+break_disk(request_fn *request, const char *after, unsigned n)
+{
+    char answer[TEXT_SIZE], kept[TEXT_SIZE];
+    enum rpcrt_code code;
+    bool has_struck;
+
+    OPEN(ground, ground, &kvs_lmdb_engine);
+    if (request == restart) {
+        /* Close first, because a close can't report its errors. */
+        kvs_engine_close(ground.engine);
+        ground.engine = NULL;
+    }
+    fault_arm(FAULT_DISK, n);
+    code = request(&ground, answer);
+    has_struck = fault_disarm();
+    cr_assert(code == RPCRT_OK || has_struck, "%s", rpcrt_code_name(code));
+    cr_expect(code != RPCRT_OK || fault_vital_function() == NULL,
+              "operation %u, %s(), isn't reported", n, fault_vital_function());
+    cr_assert_eq(restart(&ground, kept), RPCRT_OK, "operation %u", n);
+    cr_assert(strcmp(kept, after) == 0 ||
+                  (code != RPCRT_OK && strcmp(kept, OLD) == 0),
+              "operation %u: %s, and it keeps %s", n, rpcrt_code_name(code),
+              kept);
+    cr_assert_eq(change(&ground, answer), RPCRT_OK, "operation %u", n);
+    return has_struck;
+}
+
+#define DISK_SWEEP(request, after)                                             \
+    Test(engines, lmdb_has_no_disk_to_##request, .timeout = 120)               \
+    {                                                                          \
+        unsigned n = 0;                                                        \
+                                                                               \
+        while (break_disk(request, after, n)) {                                \
+            n++;                                                               \
+        }                                                                      \
+        cr_assert_gt(n, 0);                                                    \
+    }
+
+DISK_SWEEP(change, NEW)
+DISK_SWEEP(replicate, NEW)
+DISK_SWEEP(restart, OLD)

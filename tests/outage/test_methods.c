@@ -38,6 +38,7 @@ struct sweep {
     bool is_repeat;
     bool is_cold; /* the services have no cached records */
     bool is_idempotent;
+    bool by_place; /* fail each place in the actors' code once, not each step */
     struct serial twice;     /* the call, and its repeat */
     struct serial orders[2]; /* the call and its rival, and the reverse */
     /* The run in progress: */
@@ -247,7 +248,11 @@ fault_run(struct sweep *sweep, bool *ret_is_reusable)
     struct answer answer;
     bool has_struck;
 
-    fault_arm(sweep->fault, sweep->n);
+    if (sweep->by_place) {
+        fault_arm_new_place();
+    } else {
+        fault_arm(sweep->fault, sweep->n);
+    }
     call = scene_start(&sweep->scene, sweep->of->call);
     if (sweep->fault == FAULT_ABANDONED && is_held(call)) {
         rpcrt_call_cancel(call);
@@ -269,21 +274,16 @@ fault_run(struct sweep *sweep, bool *ret_is_reusable)
 
 /* -- sweeps ---------------------------------------------------------------- */
 
-/* Run a case with the fault at each of its steps. Returns the number of faults. */
+/* Run a case with the fault at every `stride`th step. Returns the number of faults. */
 static unsigned
-steps_sweep(struct sweep *sweep)
+steps_run(struct sweep *sweep, unsigned stride)
 {
-    /* Actors pause after a failure, and an order takes hundreds of allocations. So
-     * only the wide tier fails each of them. */
-    const char *wide = getenv("WIDE");
-    bool is_sample = sweep->fault == FAULT_MEMORY && model_is_actors() &&
-                     sweep->of->has_stages && (wide == NULL || wide[0] == '\0');
     unsigned n_faults = 0;
     bool is_open = false;
     bool has_struck = true;
     struct answer first;
 
-    for (sweep->n = 0; has_struck; sweep->n += is_sample ? SAMPLE_STRIDE : 1) {
+    for (sweep->n = 0; has_struck; sweep->n += stride) {
         bool is_reusable = false;
 
         if (!is_open) {
@@ -302,6 +302,25 @@ steps_sweep(struct sweep *sweep)
         }
     }
     return n_faults;
+}
+
+/* Run a case with the fault at each of its steps. Returns the number of faults. */
+static unsigned
+steps_sweep(struct sweep *sweep)
+{
+    const char *wide = getenv("WIDE");
+    unsigned n_faults;
+
+    if (sweep->fault != FAULT_MEMORY || !model_is_actors() ||
+        !sweep->of->has_stages || (wide != NULL && wide[0] != '\0')) {
+        return steps_run(sweep, 1);
+    }
+    /* Actors pause after a failure, and an order takes hundreds of allocations. So
+     * outside the wide tier, fail each place once, and then a sample of the steps. */
+    sweep->by_place = true;
+    n_faults = steps_run(sweep, 1);
+    sweep->by_place = false;
+    return n_faults + steps_run(sweep, SAMPLE_STRIDE);
 }
 
 static unsigned
