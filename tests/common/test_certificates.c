@@ -64,6 +64,8 @@ Test(certificates, are_told_of_once_a_day_until_they_are_renewed)
     common_certificates_track(&tls);
     common_certificates_each(keep, &one);
     cr_assert_str_eq(one.file, tls.cert_file);
+    cr_expect_eq(common_certificates_first_due(one.due_s - 1), 0);
+    cr_expect_eq(common_certificates_first_due(one.due_s), one.ends_s);
     common_certificates_log_due(&log, one.due_s - 1);
     cr_expect_eq(count(file, "the certificate in"), 0);
     for (now_s = one.due_s; now_s < one.due_s + 2 * DAY_S; now_s += 600) {

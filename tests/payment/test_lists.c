@@ -1,12 +1,14 @@
 /*
  * Lists: payments page by page, the newest first; accounts as of one moment.
  */
+#include "common/ids.h"
 #include "tests/payment/till.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #define N_PAYMENTS 23u
+#define ID "0123456789abcdef0123456789abcdef"
 
 static struct till till;
 static struct rpcrt_call *red;
@@ -129,6 +131,30 @@ Test(lists, take_no_token_of_another_list)
     request.page_token = "nonsense";
     till_expect(boss, payment_list_payments(boss, &request, &reply),
                 RPCRT_INVALID_ARGUMENT, "");
+}
+
+/* A token's checksum has no secret, so a client can make its own. */
+Test(lists, take_no_token_that_leads_out_of_the_list)
+{
+    static const char *const places[] = {
+        "", "1", "0 " ID " account/", "1 no-id account/", "1 " ID " of/red/"};
+    char token[COMMON_PAGE_TOKEN_SIZE];
+    Payment__V1__ListPaymentsRequest of_payments =
+        PAYMENT__V1__LIST_PAYMENTS_REQUEST__INIT;
+    Payment__V1__ListAccountsRequest of_accounts =
+        PAYMENT__V1__LIST_ACCOUNTS_REQUEST__INIT;
+    const Payment__V1__ListPaymentsReply *reply;
+    const Payment__V1__ListAccountsReply *accounts;
+
+    of_payments.page_token = of_accounts.page_token = token;
+    cr_assert(common_page_token_make("payments/red", "of/blue/", token));
+    till_expect(red, payment_list_payments(red, &of_payments, &reply),
+                RPCRT_INVALID_ARGUMENT, "");
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+        cr_assert(common_page_token_make("accounts", places[i], token));
+        till_expect(boss, payment_list_accounts(boss, &of_accounts, &accounts),
+                    RPCRT_INVALID_ARGUMENT, "");
+    }
 }
 
 /* A page size above the limit counts as the limit. */

@@ -218,6 +218,16 @@ Test(access, knows_operators_and_merchants)
     common_tokens_free(access);
 }
 
+Test(access, takes_names_of_1_to_63_characters)
+{
+    char name[65] = "";
+
+    for (size_t n = 0; n < sizeof(name); n++) {
+        memset(name, 'a', n);
+        cr_expect_eq(pay_name_ok(name), n >= 1 && n <= 63, "%zu", n);
+    }
+}
+
 Test(access, refuses_lines_that_open_nothing)
 {
     static const char *const wrong[] = {

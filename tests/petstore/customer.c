@@ -81,6 +81,8 @@ customer_checkout(struct customer *c, const char *key, const char *card,
     request.card = &with;
     money = c->total == NULL ? money : *c->total;
     request.total = c->total == NULL ? NULL : &money;
+    request.pet_ids = c->pet_ids;
+    request.n_pet_ids = c->n_pet_ids;
     request.order_id = order_id == NULL ? "" : order_id;
     code = petstore_checkout(c->call, &request, &reply);
     outcome_take(c, code == RPCRT_OK ? reply->order : NULL);

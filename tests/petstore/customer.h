@@ -11,6 +11,8 @@ struct customer {
     char name[16];
     struct rpcrt_call *call;
     const Petstore__V1__Money *total;       /* to ask for; NULL: none */
+    const char **pet_ids;                   /* that the cart must have */
+    size_t n_pet_ids;                       /* 0: any cart */
     char reason[RPCRT_REASON_SIZE_MAX + 1]; /* of the last refusal, or "" */
     char order_id[33];                      /* that it or the reply names */
     char pet_id[33];

@@ -133,6 +133,22 @@ Test(order_turns, keep_their_order_after_a_clock_was_ahead)
     cr_expect_not_null(strstr(page.records[0].key, bob.order_id));
 }
 
+/* Only an operator can mend the shop's token, so the customer doesn't wait for that. */
+Test(order_turns, end_a_checkout_if_the_shop_is_not_accepted)
+{
+    static const struct fake_script unknown = {FAKE_REFUSE,
+                                               RPCRT_UNAUTHENTICATED, ""};
+
+    serve_with_actors();
+    add_pet("p1");
+    world_cart(&w, "anna", 1, 1);
+    CUSTOMER(anna, &w, "anna");
+    fake_then(&w.fake, FAKE_CHARGE, unknown);
+    fake_then(&w.fake, FAKE_VOID, unknown);
+    expect_checkout(&anna, RPCRT_FAILED_PRECONDITION, "PAYMENT_NOT_POSSIBLE",
+                    customer_checkout(&anna, "k", FAKE_CARD, NULL));
+}
+
 /* The money was taken, the order does not know by which payment, and a server of an
  * earlier version is asked to give it back. */
 Test(order_turns, give_back_what_was_taken_unseen)

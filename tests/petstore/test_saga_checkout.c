@@ -102,9 +102,21 @@ Test(checkout, logs_nothing_of_an_outdated_cart, .timeout = 60)
 
 Test(checkout, sells_a_full_cart, .timeout = 60)
 {
+    char names[SHOP_CART_MAX + 1][8];
+    const char *ids[SHOP_CART_MAX + 1];
+
     CUSTOMER_SHOP(w, c);
     world_pets(&w, 20, SHOP_CART_MAX);
     world_cart(&w, "anna", 20, SHOP_CART_MAX);
+    for (unsigned i = 0; i <= SHOP_CART_MAX; i++) {
+        (void)snprintf(names[i], sizeof(names[i]), "p%u", 20 + i);
+        ids[i] = names[i];
+    }
+    c.pet_ids = ids;
+    c.n_pet_ids = SHOP_CART_MAX + 1;
+    expect_checkout(&c, RPCRT_INVALID_ARGUMENT, "",
+                    customer_checkout(&c, "k1", FAKE_CARD, NULL));
+    c.n_pet_ids = SHOP_CART_MAX;
     expect_checkout(&c, RPCRT_OK, "",
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_eq(world_pet_status(&w, 35), SOLD);
