@@ -16,7 +16,7 @@ addresses= # of what daemon_start has started last
 finish() {
     last=$?
     keep_evidence "$last" "$dir"
-    for name in absent silent crashing lying wordy far3 far10 far80 counting other strict; do
+    for name in absent silent crashing lying wordy far3 far10 far80 counting slow other strict; do
         daemon_stop "$name" TERM
     done
     [ "$last" -eq 0 ] || head -c 3000 "$dir/out" "$dir/err" >&2
@@ -201,6 +201,15 @@ daemon_name=counting daemon_start 1 /usr/bin/python3 counting.py
 (umask 077 && echo operator >operator.token && echo red >red.token)
 race payment "$addresses" --operator-token-file operator.token --token-file red.token --rule 'many_at_once*'
 [ "$(grep -c Authorize counting.log)" -ge 512 ] || [ "$seconds" -ge 2 ]
+# A short timeout gives a rule one second, which its rounds together may exceed. A busy machine gets three tries.
+sed 's/^        body = self.rfile.*/&\n        time.sleep(0.02)/' "$here/../examples/payment.py" >slow.py
+daemon_name=slow daemon_start 1 /usr/bin/python3 slow.py
+for _ in 1 2 3; do
+    race payment "$addresses" --operator-token-file operator.token --token-file red.token --timeout 160ms \
+        --rule 'many_at_once*' --rule 'a_capture_and_a_void*' || true
+    grep -q 'an end of the rule' out || break
+done
+[ "$(grep -c 'an end of the rule' out)" -eq 0 ]
 # A slow store gets fewer rounds, so that it stays within the rule's time limit.
 daemon_name=far10 daemon_start 1 rpcproxy --listen "ipc://$dir/far10" --target "ipc://$dir/other" --both latency-ms=10
 before=$(revision)
