@@ -185,9 +185,8 @@ parent_sync(const char *directory)
     return rc == EACCES ? 0 : rc;
 }
 
-/* Create a directory and any missing parents. Sync the names of those parents,
- * because lmdb_directory_sync() reaches only the directory's own. Returns OK, or
- * the error from mkdir() or a sync. */
+/* Create a directory and any missing parents, and sync each new name. Returns OK,
+ * or the error from mkdir() or a sync. */
 static enum rpcrt_code
 directory_make(const char *directory, struct common_error *ret_error)
 {
@@ -201,8 +200,7 @@ directory_make(const char *directory, struct common_error *ret_error)
         (void)snprintf(path, sizeof(path), "%.*s", (int)size, directory);
         size += strspn(directory + size, "/");
         rc = mkdir(path, 0700) == 0 ? 0 : errno;
-        if (rc == 0 && directory[size] != '\0' &&
-            (rc = parent_sync(path)) != 0) {
+        if (rc == 0 && (rc = parent_sync(path)) != 0) {
             (void)rmdir(path); /* or the next start would skip the sync */
         }
         if (rc != 0 && rc != EEXIST) {
