@@ -175,6 +175,16 @@ Test(guesses, let_the_owner_in_after_a_pause)
     cr_assert_geq(common_monotonic_ms() - last_ms, FIRST_PAUSE_MS);
 }
 
+/* Each deadline is shorter than a whole pause, so a rejection must not restart it. */
+Test(guesses, that_are_rejected_prolong_no_pause)
+{
+    (void)guess_freely();
+    while (login(GUESSER, PASSWORD, FIRST_PAUSE_MS / 2) ==
+           RPCRT_RESOURCE_EXHAUSTED) {
+        bed_sleep_ms(10);
+    }
+}
+
 /* One more guess makes the guesser's pause twice as long as the owner's deadline. */
 Test(guesses, make_no_other_address_wait)
 {

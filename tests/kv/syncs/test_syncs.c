@@ -150,6 +150,25 @@ Test(syncs, each_folder_that_a_store_makes)
     (void)put_and_end(&kvd, &watch, "four folders deep", SIGKILL);
 }
 
+/* The next start would find the folder, and never sync its name. */
+Test(syncs, a_new_folder_is_removed_if_its_sync_fails)
+{
+    struct daemon_result result;
+    struct stat status;
+    char fail[32];
+
+    WATCH(watch);
+    (void)snprintf(fail, sizeof(fail), "1 %d", EIO);
+    watch_include(&watch, fail);
+    daemon_run_in(watch.folder, "KVD",
+                  WORDS("--no-auth", "--listen", "ipc://socket", "--data",
+                        watch_path(&watch, "var/data")),
+                  NULL, &result);
+    watch_exclude();
+    cr_expect_eq(result.exit_code, 1, "%s", result.err);
+    cr_expect_neq(stat(watch_path(&watch, "var"), &status), 0);
+}
+
 /* -- Raft ------------------------------------------------------------------ */
 
 /* A member that starts may find entries that are only in the page cache, as after
@@ -304,6 +323,8 @@ Test(syncs, a_backup_that_fails_leaves_the_last_good_one)
 {
     struct daemon kvd;
     bool is_replaced = false;
+    unsigned n;
+    glob_t left;
     char fail[32];
     char good[128];
     char path[128];
@@ -317,7 +338,7 @@ Test(syncs, a_backup_that_fails_leaves_the_last_good_one)
     daemon_file_write(good, "the last good backup");
     daemon_file_write(path, "the last good backup");
     kvd_start(&kvd, &watch, "data", no_flags);
-    for (unsigned n = 1;; n++) {
+    for (n = 1;; n++) {
         int code;
 
         (void)snprintf(fail, sizeof(fail), "%u %d", n, EIO);
@@ -330,6 +351,21 @@ Test(syncs, a_backup_that_fails_leaves_the_last_good_one)
         cr_expect_neq(code, 0, "operation %u fails unreported", n);
         cr_expect_not(is_replaced, "operation %u loses the backup", n - 1);
         is_replaced = !image_files_equal(path, good);
+    }
+    cr_expect_eq(glob(watch_path(&watch, "backups/next.*"), 0, NULL, &left),
+                 GLOB_NOMATCH);
+    /* EINVAL comes from a file system that can't sync folders, and is no failure. */
+    for (const int *error = (const int[]){EINVAL, ENOSPC, EDQUOT, 0};
+         *error != 0; error++) {
+        struct daemon_result result;
+
+        (void)snprintf(fail, sizeof(fail), "%u %d", n - 1, *error);
+        watch_include(&watch, fail);
+        cr_expect_eq(kvctl_try(&kvd, WORDS("snapshot", path), &result),
+                     *error != EINVAL);
+        watch_exclude();
+        cr_expect_eq(strstr(result.err, "can't sync its folder") != NULL,
+                     *error != EINVAL, "%s", result.err);
     }
     crash(&kvd);
 }
