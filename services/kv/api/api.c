@@ -45,7 +45,7 @@ kvs_service_serve(struct rpcrt_server *server, struct kvs_service *service)
     for (i = 0; code == RPCRT_OK && i < sizeof(parts) / sizeof(parts[0]); i++) {
         code = parts[i](server, service);
     }
-    return code == RPCRT_OK ? rpcrt_server_on_drain(server, on_drain, service)
+    return code == RPCRT_OK ? rpcrt_server_on_goaway(server, on_drain, service)
                             : code;
 }
 

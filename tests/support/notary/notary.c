@@ -279,7 +279,7 @@ notary_listen(struct notary_record *record, const char *address,
 
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         notary_serve(server, &service, record) != RPCRT_OK ||
-        rpcrt_server_on_drain(server, on_drain, record) != RPCRT_OK ||
+        rpcrt_server_on_goaway(server, on_drain, record) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||
         rpcrt_server_listen(server, address, tls) != RPCRT_OK) {
         (void)fprintf(stderr, "notary: %s\n", rpcrt_last_error());

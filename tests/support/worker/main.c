@@ -104,7 +104,7 @@ set_up(char **argv)
               work_worker_serve(server, &service, argv[1]) == RPCRT_OK &&
               rpcrt_health_new(&health) == RPCRT_OK &&
               rpcrt_health_serve(server, health) == RPCRT_OK &&
-              rpcrt_server_on_drain(server, say, draining) == RPCRT_OK &&
+              rpcrt_server_on_goaway(server, say, draining) == RPCRT_OK &&
               rpcrt_http_enable(server, &http) == RPCRT_OK;
 
     for (char **address = argv + 2; ok && *address != NULL; address++) {
