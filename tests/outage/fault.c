@@ -302,6 +302,13 @@ disk_fails(const char *function, bool is_vital)
     return true;
 }
 
+/* The lock file's process id only serves an error message. */
+static bool
+is_vital_write(const void *data, size_t size)
+{
+    return size < 4 || memcmp(data, "pid ", 4) != 0;
+}
+
 #define WRAP_FILE(type, name, parameters, arguments, is_vital)                 \
     WRAP(type, name, parameters)                                               \
     {                                                                          \
@@ -318,9 +325,14 @@ WRAP_FILE(int, scandir,
 /* A record may have a second copy. */
 WRAP_FILE(ssize_t, pread, (int fd, void *data, size_t size, off_t at),
           (fd, data, size, at), false)
-/* The lock file's process id only serves an error message. */
 WRAP_FILE(ssize_t, pwrite, (int fd, const void *data, size_t size, off_t at),
-          (fd, data, size, at), size < 4 || memcmp(data, "pid ", 4) != 0)
+          (fd, data, size, at), is_vital_write(data, size))
+#ifdef __GLIBC__
+/* A 32-bit build calls pwrite() by this name. */
+WRAP_FILE(ssize_t, pwrite64,
+          (int fd, const void *data, size_t size, int64_t at),
+          (fd, data, size, at), is_vital_write(data, size))
+#endif
 WRAP_FILE(int, fstat, (int fd, struct stat *ret_status), (fd, ret_status),
           false)
 WRAP_FILE(int, fsync, (int fd), (fd), true)
