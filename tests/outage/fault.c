@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <lmdb.h>
 #include <rpcrt/actor.h>
 #include <rpcrt/alloc.h>
 #include <rpcrt/ctx.h>
@@ -27,6 +28,7 @@ static _Atomic(struct kvs_request *) held;
 static bool held_is_write;
 static bool is_released;
 static _Thread_local bool is_spared;
+static _Thread_local bool has_armed;
 static atomic_bool wants_new_place;
 
 /* Count a step at which `fault` can strike, and return true if it does. */
@@ -353,6 +355,38 @@ WRAP(int, open, (const char *path, int flags, ...))
                : __real_open(path, flags, mode);
 }
 
+/* LMDB reads and writes its file itself. A checkpoint's thread has nobody to tell. */
+#define WRAP_LMDB(name, parameters, arguments)                                 \
+    WRAP(int, name, parameters)                                                \
+    {                                                                          \
+        return disk_fails(#name, has_armed) ? EIO : __real_##name arguments;   \
+    }
+
+WRAP_LMDB(mdb_txn_begin,
+          (MDB_env * env, MDB_txn *parent, unsigned flags, MDB_txn **ret_txn),
+          (env, parent, flags, ret_txn))
+WRAP_LMDB(mdb_get, (MDB_txn * txn, MDB_dbi dbi, MDB_val *key, MDB_val *value),
+          (txn, dbi, key, value))
+WRAP_LMDB(mdb_put,
+          (MDB_txn * txn, MDB_dbi dbi, MDB_val *key, MDB_val *value,
+           unsigned flags),
+          (txn, dbi, key, value, flags))
+WRAP_LMDB(mdb_cursor_open,
+          (MDB_txn * txn, MDB_dbi dbi, MDB_cursor **ret_cursor),
+          (txn, dbi, ret_cursor))
+WRAP_LMDB(mdb_cursor_get,
+          (MDB_cursor * cursor, MDB_val *key, MDB_val *value, MDB_cursor_op op),
+          (cursor, key, value, op))
+
+WRAP(int, mdb_txn_commit, (MDB_txn * txn))
+{
+    if (!disk_fails("mdb_txn_commit", has_armed)) {
+        return __real_mdb_txn_commit(txn);
+    }
+    mdb_txn_abort(txn);
+    return EIO;
+}
+
 const char *
 fault_vital_function(void)
 {
@@ -383,6 +417,7 @@ fault_arm(enum fault fault, unsigned n)
 {
     is_released = false;
     wants_new_place = false;
+    has_armed = true;
     vital_function = NULL;
     atomic_store(&armed, fault);
     atomic_store(&n_left, (int)n);

@@ -188,6 +188,18 @@ restart(struct ground *ground, char ret_text[TEXT_SIZE])
     return code == RPCRT_OK ? list(ground, ret_text) : code;
 }
 
+/* Read the mark, from which a member of a cluster resumes. */
+static enum rpcrt_code
+resume(struct ground *ground, char ret_text[TEXT_SIZE])
+{
+    struct common_error error;
+    struct kvs_mark mark;
+    enum rpcrt_code code =
+        kvs_engine_stored_mark(ground->engine, &error, &mark);
+
+    return code == RPCRT_OK ? list(ground, ret_text) : code;
+}
+
 /* -- the sweep ------------------------------------------------------------- */
 
 static void
@@ -285,6 +297,7 @@ static bool
 break_disk(request_fn *request, const char *after, unsigned n)
 {
     char answer[TEXT_SIZE], kept[TEXT_SIZE];
+    const char *vital;
     enum rpcrt_code code;
     bool has_struck;
 
@@ -293,13 +306,28 @@ break_disk(request_fn *request, const char *after, unsigned n)
         /* Close first, because a close can't report its errors. */
         kvs_engine_close(ground.engine);
         ground.engine = NULL;
+    } else {
+        const struct kvs_op same = put("c", "3");
+
+        /* Move the keys into LMDB's file. The next write then makes the journal,
+         * which the store can do without. */
+        cr_assert_eq(restart(&ground, kept), RPCRT_OK);
+        cr_assert_eq(ops_write(&ground, &same, 1, kept), RPCRT_OK);
+        cr_assert_eq(ops_write(&ground, &same, 1, kept), RPCRT_OK);
     }
     fault_arm(FAULT_DISK, n);
     code = request(&ground, answer);
     has_struck = fault_disarm();
     cr_assert(code == RPCRT_OK || has_struck, "%s", rpcrt_code_name(code));
-    cr_expect(code != RPCRT_OK || fault_vital_function() == NULL,
-              "operation %u, %s(), isn't reported", n, fault_vital_function());
+    vital = fault_vital_function();
+    /* A store that can't read its quotas as it opens assumes that it has some. */
+    cr_expect(code != RPCRT_OK || vital == NULL ||
+                  (request == restart && strncmp(vital, "mdb_", 4) == 0),
+              "operation %u, %s(), isn't reported", n, vital);
+    if (code == RPCRT_OK) {
+        cr_assert_str_eq(answer, request == change ? OLD : after,
+                         "operation %u: it answers %s", n, answer);
+    }
     cr_assert_eq(restart(&ground, kept), RPCRT_OK, "operation %u", n);
     cr_assert(strcmp(kept, after) == 0 ||
                   (code != RPCRT_OK && strcmp(kept, OLD) == 0),
@@ -322,4 +350,6 @@ break_disk(request_fn *request, const char *after, unsigned n)
 
 DISK_SWEEP(change, NEW)
 DISK_SWEEP(replicate, NEW)
+DISK_SWEEP(replace, NEW)
 DISK_SWEEP(restart, OLD)
+DISK_SWEEP(resume, OLD)

@@ -187,7 +187,7 @@ Test(order_turns, give_back_what_was_taken_unseen)
 
 /* The code of a Pay with a card that is declined. */
 static enum rpcrt_code
-pay_poorly(uint32_t attempt, const char *key)
+pay_poorly(const char *user, uint32_t attempt, const char *key)
 {
     Petstore__Actors__PayRequest pay = PETSTORE__ACTORS__PAY_REQUEST__INIT;
     Payment__V1__Card card = PAYMENT__V1__CARD__INIT;
@@ -196,7 +196,7 @@ pay_poorly(uint32_t attempt, const char *key)
 
     CALL_OF(call, call_new(ORDER, 50000));
     card.number = FAKE_CARD_POOR;
-    pay.user = "anna";
+    pay.user = user;
     pay.attempt = attempt;
     pay.idempotency_key = key;
     pay.card = &card;
@@ -210,11 +210,34 @@ Test(order_turns, measure_the_time_for_another_card)
     const int64_t half_ms = w.shop.options.pay_within_ms / 2;
 
     place();
-    cr_assert_eq(pay_poorly(1, "k"), RPCRT_OK);
+    cr_assert_eq(pay_poorly("anna", 1, "k"), RPCRT_OK);
     world_set_clock(100 * half_ms);
     world_pass(half_ms);
-    cr_assert_eq(pay_poorly(2, "k2"), RPCRT_OK);
+    cr_assert_eq(pay_poorly("anna", 2, "k2"), RPCRT_OK);
     world_set_clock(-100 * half_ms);
     world_pass(half_ms);
-    cr_assert_eq(pay_poorly(3, "k3"), RPCRT_FAILED_PRECONDITION);
+    cr_assert_eq(pay_poorly("anna", 3, "k3"), RPCRT_FAILED_PRECONDITION);
+}
+
+Test(order_turns, take_no_card_of_another_customer)
+{
+    place();
+    cr_assert_eq(pay_poorly("bob", 1, "k"), RPCRT_NOT_FOUND);
+    cr_assert_eq(fake_calls(&w.fake, FAKE_CHARGE), 0);
+}
+
+/* That reply says that some payment is refunded, but the order's own isn't. */
+Test(order_turns, ask_again_after_a_reply_about_another_payment)
+{
+    static const struct fake_script other = {FAKE_OTHER, RPCRT_OK, ""};
+
+    serve_with_actors();
+    add_pet("p1");
+    world_cart(&w, "anna", 1, 1);
+    CUSTOMER(anna, &w, "anna");
+    expect_checkout(&anna, RPCRT_OK, "",
+                    customer_checkout(&anna, "k", FAKE_CARD, NULL));
+    fake_then(&w.fake, FAKE_REFUND, other);
+    expect_checkout(&anna, RPCRT_OK, "", customer_cancel(&anna, anna.order_id));
+    cr_expect_eq(fake_calls(&w.fake, FAKE_REFUND), 2);
 }

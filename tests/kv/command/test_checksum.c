@@ -61,6 +61,18 @@ Test(checksum, covers_all_fields_that_any_version_has)
     kv__v1__cluster_message__free_unpacked(received, NULL);
 }
 
+/* A member that skipped such an entry would apply another log than the others. */
+Test(message, with_an_entry_of_an_unknown_kind_is_dropped)
+{
+    struct kvs_log_entry *entry = kvs_log_entry_new(
+        (enum kvs_log_entry_kind)(KV__V1__CLUSTER_ENTRY__KIND__ROSTER + 1), 1,
+        1, kvs_slice_text("x"));
+
+    cr_assert_not_null(entry);
+    cr_expect_null(entry_carry(entry, false));
+    kvs_log_entry_free(entry);
+}
+
 Test(checksum, of_a_command_goes_with_it_to_each_member)
 {
     struct kvs_slice data = kvs_slice_text("a command");
