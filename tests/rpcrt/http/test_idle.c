@@ -3,7 +3,9 @@
  * process of its own, which measures itself.
  */
 #include "core/asan.h"
+#include "core/clock.h"
 #include "support/probe.h"
+#include "wire/native/rtt.h"
 
 #include <malloc.h>
 #include <rpcrt/http.h>
@@ -146,12 +148,16 @@ static struct client {
 /* If this is set, each client sends it, and opens a stream in which only the server sends. */
 static const char *user_agent;
 
+/* Clients whose first reply was so late that they may think the server far away. */
+static long n_far;
+
 static void
 open_stream(struct client *client, const char *address)
 {
     const Probe__V1__Script script = PROBE__V1__SCRIPT__INIT;
     Probe__V1__Step step = PROBE__V1__STEP__INIT;
     const Probe__V1__EchoReply *reply;
+    uint64_t start_ns = rpcrt__now_ns();
 
     cr_assert_eq(rpcrt_channel_new(address, NULL, &client->channel), RPCRT_OK);
     cr_assert_eq(rpcrt_call_new(client->channel, 0, &client->call), RPCRT_OK);
@@ -168,6 +174,7 @@ open_stream(struct client *client, const char *address)
     cr_assert(probe_chat_send(client->call, &step) &&
                   probe_chat_next(client->call, &reply),
               "%s", rpcrt_call_message(client->call));
+    n_far += rpcrt__now_ns() - start_ns >= RPCRT__HIGH_RTT_NS;
     cr_assert(reply->payload.len == REPLY_SIZE &&
               probe_is_pattern(reply->payload, 0));
     /* Natively, messages without a reply leave credits at the server. */
@@ -234,7 +241,9 @@ Test(idle, a_native_stream_takes_less_than_8_kib, .timeout = 120)
 {
     struct usage usage = usage_of_a_stream("tcp://127.0.0.1:0", "tcp");
 
-    cr_expect_lt(usage.heap, 8 * KIB, "%ld bytes", usage.heap);
+    /* A far client leaves three more credits at the server, which take 1 KiB. */
+    cr_expect_lt(usage.heap, 8 * KIB + n_far * KIB / N_COUNTED + UNDER_WAY,
+                 "%ld bytes, %ld far clients", usage.heap, n_far);
 }
 
 /* nghttp2 allocates 16 KiB for a frame, of which 12 are never touched. Resident
