@@ -223,6 +223,7 @@ usage_of_a_stream(const char *listens, const char *scheme)
     cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
     cr_assert_gt(recv(fds[0], address + at, sizeof address - at, 0), 0);
     before = open_streams(0, N_FIRST, address, fds[0]);
+    n_far = 0;
     after = open_streams(N_FIRST, N_FIRST + N_COUNTED, address, fds[0]);
     for (unsigned i = 0; i < N_FIRST + N_COUNTED; i++) {
         rpcrt_call_free(clients[i].call);
