@@ -40,17 +40,21 @@ void rpcrt__log_flush(struct rpcrt__log *log);
 /* End the thread. It writes the remaining lines for a while, and counts the rest. */
 void rpcrt__log_fini(struct rpcrt__log *log);
 
+/* Log like rpcrt__server_log_here() if `is_here`, or else like rpcrt__server_log(). */
+void rpcrt__server_log_on(struct rpcrt_server *server, bool is_here,
+                          enum rpcrt_log_level level, const char *format, ...)
+    RPCRT_PRINTF(4, 5);
+
 /* Pass a line to the server's log callback. Without a callback, errors go to stderr
  * and other levels are dropped. Any thread may call this, under any lock. */
-void rpcrt__server_log(struct rpcrt_server *server, enum rpcrt_log_level level,
-                       const char *format, ...) RPCRT_PRINTF(3, 4);
+#define rpcrt__server_log(server, ...)                                         \
+    rpcrt__server_log_on(server, false, __VA_ARGS__)
 
 /* Like rpcrt__server_log(), but write the line on this thread. Use this in the
  * functions that set up, drain or free a server: the program may fork or exit after
  * them. Don't hold a lock. */
-void rpcrt__server_log_here(struct rpcrt_server *server,
-                            enum rpcrt_log_level level, const char *format, ...)
-    RPCRT_PRINTF(3, 4);
+#define rpcrt__server_log_here(server, ...)                                    \
+    rpcrt__server_log_on(server, true, __VA_ARGS__)
 
 /* The level of a warning that the programmer must see: without a callback, it goes to
  * stderr. */
