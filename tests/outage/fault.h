@@ -17,7 +17,7 @@ enum fault {
     FAULT_CONFLICT,  /* a request waits for fault_release(); meanwhile another
                         call can overtake it */
     FAULT_MEMORY,    /* an allocation of a service or an engine fails */
-    FAULT_DISK       /* a file operation or a call of LMDB fails with EIO */
+    FAULT_DISK       /* a file operation or an LMDB call fails with EIO */
 };
 
 /* Return the operations of an engine in memory whose requests can fail. */
