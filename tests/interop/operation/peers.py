@@ -6,9 +6,9 @@ its certificate, and SIGUSR1 report NOT_SERVING. It prints a line for each event
 "holding", "draining", "signalled", "cancelled" and "pushed back".
 
 A client calls HOSTS at PORT, through one channel with its library's defaults. CA turns on TLS, and
-CONFIG is a service config. Each argument is a lane, "PATH,REQUEST_FILE,TIMEOUT_MS,PAUSE_MS", which
-repeats one call. It prints "LANE 0 SERVER" or "LANE CODE MESSAGE" for each. When its input ends, the
-client finishes its calls and exits.
+CONFIG is a service config. SESSION_MB is connect-node's maxSessionMemory. Each argument is a lane,
+"PATH,REQUEST_FILE,TIMEOUT_MS,PAUSE_MS", which repeats one call. It prints "LANE 0 SERVER" or
+"LANE CODE MESSAGE" for each. When its input ends, the client finishes its calls and exits.
 """
 import os
 import socket

@@ -222,7 +222,8 @@ def deadline(cell: Cell) -> None:
 
 def large_message(cell: Cell) -> None:
     """A request above the limit gets RESOURCE_EXHAUSTED, and the other calls go on."""
-    steady(cell, [Lane(), Lane(job(data=bytes(5 << 20)), codes=(8,))], 5)
+    # In connect-node, rejected requests can add up to Node's default limit: see troubleshooting.md.
+    steady(cell, [Lane(), Lane(job(data=bytes(5 << 20)), codes=(8,))], 5, SESSION_MB='1000')
 
 
 def slow_beside(cell: Cell) -> None:

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 
 /** @typedef {(path: string, request: Buffer, timeoutMs: number) => Promise<Uint8Array>} Call */
 
-const { HOSTS = "", PORT, CA, CONFIG, SCHEMA = "" } = process.env;
+const { HOSTS = "", PORT, CA, CONFIG, SESSION_MB, SCHEMA = "" } = process.env;
 const hosts = HOSTS.split(",");
 const origin = `${CA ? "https" : "http"}://localhost:${PORT}`;
 
@@ -61,7 +61,8 @@ const clients = {
     const { createGrpcTransport } = await import("@connectrpc/connect-node");
     const types = createFileRegistry(fromBinary(FileDescriptorSetSchema, readFileSync(SCHEMA)));
     const method = /** @type {any} */ (types.getService("work.Worker")).method.do;
-    const transport = createGrpcTransport({ baseUrl: origin, nodeOptions: { lookup } });
+    const nodeOptions = { lookup, ...(SESSION_MB && { maxSessionMemory: Number(SESSION_MB) }) };
+    const transport = createGrpcTransport({ baseUrl: origin, nodeOptions });
     return async (_path, request, timeoutMs) => {
       const input = fromBinary(method.input, request);
       const { message } = await transport.unary(method, undefined, timeoutMs, undefined, input);
