@@ -142,8 +142,9 @@ folder_open(char folder[32], struct rund_process *process)
         (struct rund_process){.name = "sleeper", .state = RUND_STATE(ENDED)};
     script = fopen("sleeper.sh", "w");
     cr_assert_not_null(script);
-    cr_assert_gt(fputs("echo 'sleeper: listening on tcp://127.0.0.1:7'\n"
-                       "echo 'sleeper: listening on http://127.0.0.1:8'\n"
+    /* Print both lines in one write, as the daemons do. */
+    cr_assert_gt(fputs("echo 'sleeper: listening on tcp://127.0.0.1:7\n"
+                       "sleeper: listening on http://127.0.0.1:8'\n"
                        "exec sleep 600\n",
                        script),
                  0);
