@@ -143,8 +143,10 @@ folder_open(char folder[32], struct rund_process *process)
     script = fopen("sleeper.sh", "w");
     cr_assert_not_null(script);
     /* Print both lines in one write, as the daemons do. */
-    cr_assert_gt(fputs("echo 'sleeper: listening on tcp://127.0.0.1:7\n"
-                       "sleeper: listening on http://127.0.0.1:8'\n"
+    cr_assert_gt(fputs("cat <<END\n"
+                       "sleeper: listening on tcp://127.0.0.1:7\n"
+                       "sleeper: listening on http://127.0.0.1:8\n"
+                       "END\n"
                        "exec sleep 600\n",
                        script),
                  0);
