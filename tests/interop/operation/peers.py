@@ -11,6 +11,7 @@ CONFIG is a service config. SESSION_MB is connect-node's maxSessionMemory. Each 
 "LANE CODE MESSAGE" for each. When its input ends, the client finishes its calls and exits.
 """
 import os
+import signal
 import socket
 import subprocess
 import time
@@ -66,6 +67,7 @@ def client_command(client: str, programs: Path, folder: Path) -> list[str]:
 class Process:
     def __init__(self, command: Sequence[str], log: Path, env: dict[str, str], fds: Sequence[int] = ()) -> None:
         self.log = log
+        self.last_signal = signal.SIGKILL  # ends it when the cell closes
         with log.open('wb') as out, log.with_suffix('.errors').open('wb') as errors:
             self.child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=out, stderr=errors, pass_fds=fds,
                                           cwd=TOP, env=env)
@@ -97,7 +99,7 @@ class Cell:
     def close(self) -> None:
         for process in self.processes:
             process.end_input()
-            process.child.kill()
+            process.child.send_signal(process.last_signal)
             process.child.wait()
         for each in self.sockets:
             each.close()

@@ -119,6 +119,8 @@ def behind(cell: Cell, proxy: str) -> None:
     front = cell.start(['sh', f'{TOP}/tests/rpcrt/guarantees/proxy.sh', proxy, str(cell.folder),
                         'connect' if cell.client == 'fetch' else 'grpc', str(port), '600000', '1000000', checks_ms,
                         '600000', *(f'{host}:{cell.port}' for host in BOTH)])
+    if proxy == 'nginx':
+        front.last_signal = signal.SIGTERM  # its worker would survive SIGKILL
     cell.wait('the proxy', lambda: is_open(FIRST, port), front)
     cell.load([FIRST], STEADY, port)
     cell.wait_for_calls(1, FIRST)
