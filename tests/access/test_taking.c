@@ -136,16 +136,7 @@ expect_call(const char *token, enum rpcrt_code expected)
 static unsigned
 count_lines(const char *words)
 {
-    FILE *file = fopen(self.log, "r");
-    char line[1024];
-    unsigned n = 0;
-
-    cr_assert_not_null(file);
-    while (fgets(line, sizeof line, file) != NULL) {
-        n += strstr(line, words) != NULL;
-    }
-    (void)fclose(file);
-    return n;
+    return daemon_lines_count(self.log, words);
 }
 
 Test(taking, connections)

@@ -232,3 +232,18 @@ daemon_folder_remove(const char *folder)
     (void)closedir(dir);
     cr_assert_eq(rmdir(folder), 0);
 }
+
+unsigned
+daemon_lines_count(const char *path, const char *part)
+{
+    FILE *file = fopen(path, "re");
+    char line[1024];
+    unsigned n = 0;
+
+    cr_assert_not_null(file, "%s", path);
+    while (fgets(line, sizeof(line), file) != NULL) {
+        n += strstr(line, part) != NULL;
+    }
+    (void)fclose(file);
+    return n;
+}

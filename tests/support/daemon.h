@@ -86,4 +86,7 @@ scope_remove_folder(char (*folder)[64])
 /* Make a file of a text. */
 void daemon_file_write(const char *path, const char *text);
 
+/* Return the number of lines of the file that contain `part`. */
+unsigned daemon_lines_count(const char *path, const char *part);
+
 #endif

@@ -59,18 +59,10 @@ group_path(const struct group *group, unsigned member, const char *file,
 unsigned
 group_times_logged(const struct group *group, unsigned member, const char *text)
 {
-    char line[1024];
-    unsigned n = 0;
-    FILE *log;
+    char path[1024];
 
-    place_path(group, member, "log", line, sizeof(line));
-    log = fopen(line, "re");
-    cr_assert_not_null(log, "%s", line);
-    while (fgets(line, sizeof(line), log) != NULL) {
-        n += strstr(line, text) != NULL;
-    }
-    (void)fclose(log);
-    return n;
+    place_path(group, member, "log", path, sizeof(path));
+    return daemon_lines_count(path, text);
 }
 
 void
