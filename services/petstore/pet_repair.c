@@ -7,17 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+static void
+end_pass(struct shop_passes *passes)
+{
+    *passes = (struct shop_passes){.complete = true, .done = !passes->unclean};
+}
+
 /* -- spelling -------------------------------------------------------------- */
 
-/*
- * Older versions normalise only ASCII, so they store species such as "lÖwe",
- * "dog " with a trailing space, or a letter with a separate accent. Those pets
- * are in separate lists, which no query finds. This section rewrites them with
- * the spelling of SHOP_FORM_SPECIES.
- *
- * An older version may still serve the same shop, so the repair never stops. It
- * reads one key per species, not one per pet.
- */
+/* A pass reads one key per species, not one per pet. */
 
 /* The maximum number of index keys that one tick reads. */
 #define SPECIES_MAX 64u
@@ -26,7 +24,7 @@ static bool
 is_normalised(const char *species)
 {
     char *normalised = shop_text_form(species, SHOP_FORM_SPECIES);
-    bool is = normalised == NULL || strcmp(normalised, species) == 0;
+    bool is = normalised != NULL && strcmp(normalised, species) == 0;
 
     free(normalised);
     return is;
@@ -52,7 +50,7 @@ skip_species(struct shop_spelling *spelling, const char *key)
  * false if the species is already normal or the pet doesn't exist, and on
  * failure. */
 static bool
-pet_write(struct common_work *work, const char *key)
+pet_write(struct common_work *work, const char *key, struct shop_passes *passes)
 {
     const Petstore__Record__Pet *before;
     Petstore__Record__Pet after;
@@ -62,11 +60,16 @@ pet_write(struct common_work *work, const char *key)
 
     shop_pet_read(work, shop_index_id(key), &record);
     if (common_read_now(work) != RPCRT_OK || record.message == NULL) {
+        /* Other pets of that species go unchecked in this pass. */
+        passes->unclean = true;
         return false;
     }
     before = shop_pet_of(&record);
     species = shop_text_form(before->species, SHOP_FORM_SPECIES);
-    if (species != NULL && strcmp(species, before->species) != 0) {
+    if (species == NULL) {
+        passes->unclean = true;
+    } else if (strcmp(species, before->species) != 0) {
+        passes->unclean = true;
         after = *before;
         after.species = species;
         common_expect(work, &record);
@@ -101,7 +104,7 @@ check_next_species(struct shop_spelling *spelling, struct common_work *work)
     }
     if (page.n_records == 0) {
         spelling->after[0] = '\0';
-        spelling->complete = true;
+        end_pass(&spelling->passes);
         return false;
     }
     key = page.records[0].key;
@@ -109,7 +112,11 @@ check_next_species(struct shop_spelling *spelling, struct common_work *work)
     /* If the key's species may be truncated, only the pet's record can show
      * whether it is normal. */
     is_whole = strlen(species) < SHOP_INDEX_SPECIES_SIZE - 1;
-    if ((is_whole && is_normalised(species)) || !pet_write(work, key)) {
+    if (is_whole && is_normalised(species)) {
+        skip_species(spelling, key);
+    } else if (!pet_write(work, key, &spelling->passes)) {
+        /* Another server may have repaired this pet, but not yet the others. */
+        spelling->passes.unclean |= is_whole;
         skip_species(spelling, key);
     }
     return common_work_code(work) == RPCRT_OK;
@@ -119,16 +126,20 @@ bool
 shop_spelling_tick(void *arg)
 {
     struct shop_spelling *spelling = arg;
-    struct common_work *work =
-        common_work_new(spelling->service->store, NULL, "spelling");
-    bool going = work != NULL;
+    struct common_work *work;
+    bool going;
     unsigned n;
 
+    if (spelling->passes.done) {
+        return false;
+    }
+    work = common_work_new(spelling->service->store, NULL, "spelling");
+    going = work != NULL;
     for (n = 0; n < SPECIES_MAX && going; n++) {
         going = check_next_species(spelling, work);
     }
     common_work_free(work);
-    return going && !spelling->complete;
+    return going && !spelling->passes.complete;
 }
 
 /* -- sorting --------------------------------------------------------------- */
@@ -138,12 +149,13 @@ shop_spelling_tick(void *arg)
 #define ROUND_MAX COMMON_OPERATIONS_MAX
 
 /* Check the keys in `page` that have non-ASCII names against their pets, and
- * replace the wrong keys. */
-static void
+ * replace the wrong keys. Returns true if all were right. */
+static bool
 repair_keys(struct common_work *work, const struct common_page *page)
 {
     struct common_record pets[ROUND_MAX];
     const char *keys[ROUND_MAX];
+    bool were_right = true;
     size_t n = 0;
     size_t i;
 
@@ -155,34 +167,39 @@ repair_keys(struct common_work *work, const struct common_page *page)
         }
     }
     if (n == 0 || common_read_now(work) != RPCRT_OK) {
-        return;
+        return n == 0;
     }
     for (i = 0; i < n; i++) {
         enum rpcrt_code code = RPCRT_OK;
 
         if (!shop_pet_has_key(shop_pet_of(&pets[i]), keys[i])) {
+            were_right = false;
             shop_pet_repair_key(work, &pets[i], keys[i]);
             code = common_commit(work);
         }
         /* ABORTED means that the pet changed meanwhile. The next pass checks
          * its key again. */
         if (code != RPCRT_OK && code != RPCRT_ABORTED) {
-            return;
+            break;
         }
     }
+    return were_right;
 }
 
 bool
 shop_sorting_tick(void *arg)
 {
     struct shop_sorting *sorting = arg;
-    struct common_work *work =
-        common_work_new(sorting->service->store, NULL, "sorting");
+    struct common_work *work;
     struct common_span span = {.keys_only = true, .limit = ROUND_MAX};
     char prefix[SHOP_INDEX_KEY_SIZE];
     struct common_page page;
     bool more = false;
 
+    if (sorting->passes.done) {
+        return false;
+    }
+    work = common_work_new(sorting->service->store, NULL, "sorting");
     shop_index_prefix(sorting->scope, SHOP_ORDER_NAME, NULL, prefix);
     *strrchr(prefix, '*') = '\0'; /* cover the lists of every species */
     span.first = prefix;
@@ -195,10 +212,12 @@ shop_sorting_tick(void *arg)
         } else {
             sorting->after[0] = '\0';
             sorting->scope = more ? SHOP_SCOPE_FREE : SHOP_SCOPE_ALL;
-            sorting->complete = sorting->complete || !more;
         }
-        repair_keys(work, &page);
+        sorting->passes.unclean |= !repair_keys(work, &page);
+        if (!more) {
+            end_pass(&sorting->passes);
+        }
     }
     common_work_free(work);
-    return more && !sorting->complete;
+    return more && !sorting->passes.complete;
 }

@@ -1,26 +1,19 @@
 /*
- * Repairs, in the background, the index keys and species that older versions of
- * petstored write.
+ * Migrates, in the background, pets that are stored in an old format.
  *
- * Older versions sort lists by the bytes of names, so "Ängel" follows "Zorro".
- * For non-ASCII names, their keys differ from those of pet_index.h. When either
- * version changes a pet, it leaves the other version's keys behind. So a pet
- * may have keys in both formats, and stale keys. But it always has a key with
- * its current name, because any server that adds a pet to a list, or renames
- * it, writes a key in its own format.
+ * In the old format of the lists by name, a key has the name's raw bytes, so "Ängel"
+ * follows "Zorro". For non-ASCII names, such keys differ from those of pet_index.h,
+ * and a change of the pet leaves them behind. So a pet may have keys in both formats,
+ * and stale keys. But it always has a key with its current name. pet_list.c skips the
+ * keys that a pet shouldn't have, and this module replaces them. Meanwhile a client
+ * may miss a pet that moves between two pages.
  *
- * All servers read the same lists in the store's order, so a page token works
- * on any of them. pet_list.c skips the keys that a pet shouldn't have, and this
- * module replaces them for as long as the server runs.
+ * Species are stored in one spelling: normalized (NFC), in lower case, and without
+ * surrounding spaces. In the old format, only ASCII letters are in lower case, as in
+ * "lÖwe" or "dog ". No query finds those pets, so this module rewrites them.
  *
- * Each server checks all keys when it starts, and then 128 a second. Meanwhile
- * an older version may list a pet twice, and a client may miss a pet that moves
- * between two pages.
- *
- * Species are stored in one spelling: normalized (NFC), in lower case, and
- * without surrounding spaces. Older versions store "lÖwe" and "dog " as they
- * arrive. Every ten seconds, each server checks one key for each of up to 64
- * species, and rewrites the pets that have another spelling.
+ * Each server makes a pass at full speed when it starts. If that finds something or
+ * fails, slow passes follow, until one finds nothing.
  */
 #ifndef PETSTORE_PET_REPAIR_H
 #define PETSTORE_PET_REPAIR_H
@@ -30,7 +23,11 @@
 
 #include <stdbool.h>
 
-/* -- spelling -------------------------------------------------------------- */
+struct shop_passes {
+    bool complete; /* the first pass has finished */
+    bool unclean;  /* this pass has found something, or failed to check it */
+    bool done;     /* a pass has found nothing, so ticks do nothing */
+};
 
 /* The progress of the species repair. Set `service`, and zero the other
  * fields. */
@@ -38,7 +35,7 @@ struct shop_spelling {
     const struct shop_service *service;
     char after[SHOP_INDEX_KEY_SIZE]; /* the key to resume after; "": start
                                         over */
-    bool complete;                   /* one full pass has finished */
+    struct shop_passes passes;
 };
 
 /* Repair the spelling of the next few species. This is a ticker's task, and
@@ -53,7 +50,7 @@ struct shop_sorting {
     enum shop_scope scope;
     char after[SHOP_INDEX_KEY_SIZE]; /* the key to resume after; "": start of
                                         `scope` */
-    bool complete;                   /* one full pass has finished */
+    struct shop_passes passes;
 };
 
 /* Repair the next batch of keys in the lists by name. This is a ticker's task,

@@ -223,7 +223,7 @@ put_in_order(struct shop *shop)
 
     while (shop_sorting_tick(&sorting)) {
     }
-    cr_assert(sorting.complete);
+    cr_assert(sorting.passes.complete);
 }
 
 Test(sorting, keeps_each_pet_once_whoever_changes_it, .timeout = 60)

@@ -140,7 +140,7 @@ Test(spelling, does_not_part_pets_of_one_species, .timeout = 30)
     }
     while (shop_spelling_tick(&spelling)) {
     }
-    cr_expect(spelling.complete);
+    cr_expect(spelling.passes.complete);
     cr_expect_eq(listed(call, COMPOSED, ""), 4u);
     cr_expect_eq(listed(call, "Dog", ""), 1u);
     cr_expect_eq(listed(call, "cat", ""), 1u);
