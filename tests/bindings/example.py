@@ -44,10 +44,25 @@ def check_versions(address: str) -> None:
             expect(f'whether "{said}" has the reply', "'text']" in said, True)
 
 
+def check_abi() -> None:
+    """binding.py's structs are as large as the library's, and it refuses a library with another ABI."""
+    sizes = run(f'{sys.executable} -Bc "import binding as b, ctypes; '
+                'print(*map(ctypes.sizeof, (b.Tls, b.JsonError, b.Method, b.Service, b.ChannelOptions)))"').split()
+    tests = ['rpcrt_tls) ==', 'rpcrt_json_error) ==', 'rpcrt_method) ==', 'rpcrt_service) ==',
+             'rpcrt_channel_options) <=']
+    Path('sizes.c').write_text('#include <rpcrt/rpcrt.h>\n#include <rpcrt/json.h>\n' + ''.join(
+        f'_Static_assert(sizeof(struct {test} {size}, "{test} {size}");\n' for test, size in zip(tests, sizes)))
+    run('cc -fsyntax-only sizes.c $(pkg-config --cflags rpcrt)')
+    Path('other.py').write_text(Path('binding.py').read_text().replace('rpcrt_abi_', 'rpcrt_abi_1'))
+    said = run(f"""! {sys.executable} -Bc "import other; other.Client('liblab.so', 'lab_lab_rpc', 'inproc://x')" 2>&1""")
+    expect(f'whether "{said}" has the step', 'copy it again' in said, True)
+
+
 def main() -> None:
     with workplace(Path(sys.argv[1]).resolve()):
         shutil.copy(HERE / 'calls.py', '.')
         run('make -j2 && cp server first-server')
+        check_abi()
         with serving('./first-server') as addresses:
             calls = f'timeout 300 {sys.executable} -B calls.py {" ".join(addresses)}'
             run(f'{calls} all')
