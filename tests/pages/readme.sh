@@ -5,8 +5,9 @@
 # file of its own must stand in one of the programs, and be whole statements. Links are looked after too.
 #   sh tests/pages/readme.sh PREFIX [PAGE...]
 # PREFIX is where `make install` put rpcrt; LIBDIR in the environment is the folder of
-# its libraries, if not PREFIX/lib. Without PAGE: all but building.md, which is for `make
-# installcheck`, and schemas.md, event-loop.md and modules.md, which have scripts in tests/interop.
+# its libraries, if not PREFIX/lib, and EXAMPLES a folder to use instead of the installed examples.
+# Without PAGE: all but building.md, which is for `make installcheck`, and schemas.md, event-loop.md
+# and modules.md, which have scripts in tests/interop.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
@@ -178,7 +179,7 @@ check_all_ran() {
 # Copy the examples here. Their generated code is compiled once for all pages.
 copy_examples() {
     if [ ! -d "$dir/examples" ]; then
-        cp -R "$prefix/share/doc/rpcrt/examples" "$dir"
+        cp -R "${EXAMPLES:-$prefix/share/doc/rpcrt/examples}" "$dir/examples"
         CFLAGS="-Wall -Wextra -Werror" make -s -C "$dir/examples" libshared.a
     fi
     cp -pR "$dir/examples/." .

@@ -16,8 +16,7 @@ STEPS = {
     0: [f'Store:48:{3 * MIB}:1', f'Upload:24:{3 * MIB}:1', f'Download:24:{3 * MIB}:1', f'Fetch:32:{3 * MIB}:2'],
     16 * MIB: [f'{method}:100:{512 * KIB}:1' for method in ('Store', 'Upload', 'Download')],
 }
-# The released server passes this only if its first replies don't finish at once.
-TODAYS_STEPS = [f'Fetch:100:{512 * KIB}:2']
+MANY_REPLIES = f'Fetch:100:{512 * KIB}:2'
 
 
 def passes(server: str, client: str, scheme: str, limit: int, steps: list[str]) -> bool:
@@ -36,7 +35,7 @@ def main() -> None:
     n_failed = 0
     for name, scheme, limit in itertools.product(pairings, ('tcp', 'grpc'), STEPS):
         server, client = pairings[name]
-        has_passed = passes(server, client, scheme, limit, STEPS[limit] + (TODAYS_STEPS if server == today else []))
+        has_passed = passes(server, client, scheme, limit, [*STEPS[limit], MANY_REPLIES])
         print(f'{"ok" if has_passed else "FAILED"}: {name}, {scheme}, limit {limit}', flush=True)
         n_failed += not has_passed
     sys.exit(n_failed > 0)
