@@ -1,6 +1,6 @@
 #!/bin/sh
 # Make Debian packages from a finished release build.
-#   sh .ci/debian/build.sh BUILD VERSION
+#   sh .ci/debian/build.sh BUILD VERSION ABI
 # BUILD is the folder with the release build; packages go to BUILD/deb/. The time of the last
 # commit is appended to VERSION, so that apt treats the packages of a later commit as newer.
 # The author of that commit becomes the maintainer.
@@ -9,6 +9,7 @@ set -eu
 TOP=$(cd "$(dirname "$0")/../.." && pwd)
 BUILD=$1 # not made absolute: the path is in the compiler's flags, and a change would rebuild
 version=$2
+abi=$3
 export TOP BUILD
 
 of_commit() {
@@ -23,8 +24,8 @@ rm -rf "$out"
 mkdir -p "$out/rpcrt"
 cp -r "$TOP/.ci/debian" "$out/rpcrt/debian"
 cd "$out/rpcrt"
-sed -i "s|@MAINTAINER@|$maintainer|; s|@AUTHOR@|${maintainer% <*}|; s|@YEAR@|$(of_commit %Y %cd)|" \
-    debian/control debian/copyright
+sed -i -e "s|@MAINTAINER@|$maintainer|; s|@AUTHOR@|${maintainer% <*}|; s|@YEAR@|$(of_commit %Y %cd)|" \
+    -e "s|@ABI@|$abi|" debian/control debian/copyright debian/rules
 cat >debian/changelog <<END
 rpcrt ($version) unstable; urgency=medium
 

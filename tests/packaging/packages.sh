@@ -14,6 +14,13 @@ top=$(cd "$(dirname "$0")/../.." && pwd)
 build=$(cd "$1" && pwd)
 lintian --allow-root --fail-on error "$build"/deb/*.changes
 
+# A package that links the libraries depends on their ABI, which librpcrt0 provides.
+abi=librpcrt-abi-$(sed -n 's/^#define RPCRT_ABI //p' "$top/rpcrt/include/rpcrt/api.h")
+dpkg-deb -f "$build"/deb/librpcrt0_*.deb Provides | grep -x "$abi"
+for package in librpcrt0 librpcrt-http0; do
+    dpkg-deb -I "$build/deb/$package"_*.deb shlibs | grep ", $abi\$"
+done
+
 sh "$top/tests/runner/tree.sh" "$build/tree-bare" ca-certificates
 work=$(mktemp -d "$build/tree.XXXXXX")
 tree=$work/build
