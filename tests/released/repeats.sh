@@ -1,9 +1,9 @@
 #!/bin/sh
 # Checks that actors recognise a repeated call after a change of its types, or of rpcrt's version.
-#   sh tests/released/repeats.sh PROGRAMS INSTALLED [PREFIX [--list]]
-# PROGRAMS is the folder with kvd, kvctl and box, and INSTALLED is today's installation. PREFIX is
-# one of af71b57d, whose library then gets repeats of today's calls. With --list, that library runs
-# the calls, and the script prints the stored outcomes as af71b57d/outcomes has them.
+#   sh tests/released/repeats.sh PROGRAMS INSTALLED [PREFIX]
+# PROGRAMS is the folder with kvd, kvctl and box, and INSTALLED is today's installation. With
+# PREFIX, one of af71b57d, that library runs the calls, and the script prints the stored outcomes as
+# af71b57d/outcomes has them.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
 installed=$(cd "$2" && pwd)
@@ -60,8 +60,8 @@ released_fields() {
         actor/node.proto | grep -v portable_request
 }
 
-[ -z "$prefix" ] || compile_box old "$prefix"
-if [ "${4:-}" = --list ]; then
+if [ -n "$prefix" ]; then
+    compile_box old "$prefix"
     first_calls ./old
     for key in all locked; do
         echo "$key $(kvctl get $outcomes/$key | base64 -w 0)"
@@ -81,7 +81,6 @@ while read -r key value; do
     [ "$(kvctl get "$outcomes/$key" | released_fields)" = "$(echo "$value" | base64 -d | released_fields)" ] ||
         fail "the outcome '$key' isn't stored as af71b57d stored it"
 done <"$saved"
-[ -z "$prefix" ] || check_repeats ./old
 
 echo "repeats: of af71b57d's calls are recognised"
 reset

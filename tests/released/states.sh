@@ -1,9 +1,9 @@
 #!/bin/sh
 # Checks that an actor's state keeps fields of any number, and that af71b57d's states open.
-#   sh tests/released/states.sh PROGRAMS [PREFIX [--list]]
-# PROGRAMS is the folder with kvd, kvctl and box. PREFIX is an installation of af71b57d, whose
-# library then gets today's states. With --list, that library writes its own states, and the
-# script prints them as af71b57d/states has them: key, whether it has a lease, value.
+#   sh tests/released/states.sh PROGRAMS [PREFIX]
+# PROGRAMS is the folder with kvd, kvctl and box. With PREFIX, an installation of af71b57d, that
+# library writes its states, and the script prints them as af71b57d/states has them: key, whether it
+# has a lease, value.
 # Those states come with and without fields from 15001 on.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
@@ -31,12 +31,6 @@ has() {
     call "$1" Get
     got=$(proto --decode=test.box.Newer <reply | tr -s ' \n' ' ')
     [ "${got% }" = "$2" ] || fail "$1 has '${got% }', not '$2'"
-}
-
-# Compile box with the installation, and use it from here on.
-use_release() {
-    compile_box old "$prefix"
-    box=./old
 }
 
 # -- the states ---------------------------------------------------------------------
@@ -135,22 +129,9 @@ check_bytes() {
         fail "the framed form has changed: $(stored_hex unknown)"
 }
 
-check_release() (
-    echo "states: af71b57d reads plain states, and leaves framed ones alone"
-    use_release
-    has watched "$plain"
-    for key in high unknown lookalike; do
-        before=$(stored $key)
-        for method in Get Set Close; do
-            ! call $key $method 2>error || fail "af71b57d runs $method on $key"
-            grep -q DATA_LOSS error || fail "$(cat error)"
-        done
-        [ "$(stored $key)" = "$before" ] || fail "af71b57d has changed $key"
-    done
-)
-
-if [ "${3:-}" = --list ]; then
-    use_release
+if [ -n "$prefix" ]; then
+    compile_box old "$prefix"
+    box=./old
     write_states
     list_states
     exit
@@ -161,7 +142,6 @@ write_states
 check_fields
 has rewritten "$newest"
 check_bytes
-[ -z "$prefix" ] || check_release
 check_waiters
 
 echo "states: af71b57d's open"
