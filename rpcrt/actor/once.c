@@ -42,9 +42,7 @@ hash_text(const struct rpcrt__hash_key *key, const char *text)
 }
 
 /* Get the hashes of the caller's name and token. A forwarded call carries them
- * in its metadata. If an earlier version forwarded it, they are missing, and
- * the certificate's name is ignored because it belongs to the forwarding
- * process. */
+ * in its metadata. */
 static void
 find_caller(const struct rpcrt_actors *actors, const struct rpcrt_ctx *ctx,
             uint64_t ret_caller[2])
@@ -57,9 +55,6 @@ find_caller(const struct rpcrt_actors *actors, const struct rpcrt_ctx *ctx,
         return;
     }
     name = rpcrt_ctx_caller(ctx, &token);
-    if (forwarded != NULL && name == rpcrt_ctx_peer_name(ctx)) {
-        name = NULL;
-    }
     ret_caller[0] = hash_text(&hashed, name);
     ret_caller[1] = hash_text(&hashed, token);
 }

@@ -12,8 +12,7 @@
 #include "actor/system.h"
 
 /* The metadata key that marks a forwarded call, which is never forwarded again.
- * Its value identifies the original caller, as written by rpcrt__once_caller().
- * Earlier versions send "1". */
+ * Its value identifies the original caller, as written by rpcrt__once_caller(). */
 #define RPCRT__FORWARDED "actor-passed"
 #define RPCRT__CALLER_SIZE 33u
 
