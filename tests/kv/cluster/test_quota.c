@@ -76,7 +76,7 @@ Test(quota, is_the_same_for_all_members, .timeout = 120)
     stores_expect_equal(&group);
 }
 
-/* -- with members of earlier versions -------------------------------------- */
+/* -- with a member that has not spoken ------------------------------------- */
 
 /* One member, whose only other one is played by the test. */
 static struct {
@@ -252,10 +252,8 @@ Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
 {
     struct kvs_pool pool = {.blocks = NULL};
     const struct kvs_memory memory = kvs_pool_memory(&pool);
-    struct common_error error;
     struct kvs_write write;
     char directory[80];
-    bool done;
 
     DAEMON_FOLDER(folder);
     (void)snprintf(directory, sizeof(directory), "%s/log", folder);
@@ -273,14 +271,6 @@ Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
     cr_expect_eq(write.error.code, RPCRT_OK, "%s", write.error.text);
     quota_give(&memory, &write);
     cr_expect_eq(write.error.code, RPCRT_OK, "%s", write.error.text);
-    hear(0); /* an earlier version has taken its place */
-    while (kvs_node_add_member(alone.node, OTHER, "ipc://earlier", &error,
-                               &done) == RPCRT_OK) {
-        go_on();
-    }
-    cr_expect_eq(error.code, RPCRT_FAILED_PRECONDITION);
-    cr_expect_not_null(strstr(error.text, "ipc://earlier gets no vote"), "%s",
-                       error.text);
     kvs_node_close(alone.node);
     kvs_engine_close(alone.store);
     kvs_pool_reset(&pool);

@@ -267,7 +267,7 @@ kvs_cluster_open(const struct kvs_cluster_options *options,
     }
     cluster->options = *options;
     randombytes_buf(&cluster->start, sizeof(cluster->start));
-    cluster->start |= 1; /* 0 means that a member has no start number. */
+    cluster->start |= 1; /* 0 means that no start number is known. */
     cluster->options.election_ms =
         or_default(options->election_ms, ELECTION_MS);
 
