@@ -80,8 +80,8 @@ enum rpcrt_code
 common_store_claim(struct common_store *store, const char *service,
                    bool by_actors, struct common_error *ret_error)
 {
-    /* The actor model claims a different name, so that a version of the service
-     * without actors rejects the namespace too. */
+    /* The actor model claims a different name, so that the service rejects
+     * the namespace when it runs without actors. */
     char actors[64];
     struct claim claim = {
         .name = service, .other = actors, .by_actors = by_actors};

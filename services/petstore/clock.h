@@ -24,11 +24,11 @@
  * sessions. That stops within a minute of the next login at a server whose
  * clock is right.
  *
- * Some sessions have only an expiry time, and always follow the wall clock:
- * those of earlier versions, and those opened while the store was full. The
- * times that customers see come from the wall clock of the server that wrote
- * them. Lists of orders and of the newest pets keep their true order, except
- * for entries less than 0.1 s apart.
+ * A session whose record has only an expiry time always follows the wall clock.
+ * A login writes such a record while the store is full. The times that customers
+ * see come from the wall clock of the server that wrote them. Lists of orders and
+ * of the newest pets keep their true order, except for entries less than 0.1 s
+ * apart.
  */
 #ifndef PETSTORE_CLOCK_H
 #define PETSTORE_CLOCK_H

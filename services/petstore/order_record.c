@@ -129,8 +129,8 @@ shop_order_time_left_ms(const struct shop_service *service,
         .revision = has_first ? order->declined_revision : record->revision,
         .until_ms = order->pay_until_ms,
         .length_ms = shop_order_time_ms(service, order),
-        /* Earlier versions don't record the revision of the first decline. A
-         * later decline's age can't be used to check the writer's clock. */
+        /* A record may lack the revision of the first decline. A later
+         * decline's age can't be used to check the writer's clock. */
         .writer = has_first || order->attempt == 1 ? order->clock : "",
         .patient = true};
 

@@ -16,8 +16,8 @@
  * Truncated bytes don't affect the order, and filters must check them in the
  * pet's record.
  *
- * Earlier versions, which may serve the same shop, use the name's bytes without
- * shop_text_letters(). The keys differ only for non-ASCII names: see
+ * A store may also hold keys of the old format, which has the name's bytes
+ * without shop_text_letters(). The formats differ only for non-ASCII names: see
  * pet_repair.h.
  */
 #ifndef PETSTORE_PET_INDEX_H
@@ -70,8 +70,7 @@ enum shop_scope shop_index_scope(const char *key);
 bool shop_index_beyond_ascii(const char *key);
 
 /* Write `key`, from a list by name, to `ret_key` in the current format. Returns
- * true if the two differ, because an earlier version wrote `key` with the
- * name's raw bytes. */
+ * true if the two differ, because `key` has the name's raw bytes. */
 bool shop_index_is_old_format(const char *key,
                               char ret_key[SHOP_INDEX_KEY_SIZE]);
 

@@ -24,8 +24,8 @@ shop_picture_read(struct common_work *work, const char *pet_id,
 }
 
 /* Return the data of a picture part, or NULL if the part is missing or belongs
- * to an earlier pet with the same id. Versions without pictures leave the parts
- * behind when they remove a pet. */
+ * to an earlier pet with the same id. A store may still hold the parts of a
+ * removed pet. */
 static const ProtobufCBinaryData *
 part_of(const Petstore__Record__Pet *pet, const struct common_record *record)
 {

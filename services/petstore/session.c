@@ -2,8 +2,7 @@
  * Keys in the store:
  *
  *   session/<SHA-256 of the token>  the user and the expiry time
- *   ending/<time>/<hash>            an index by expiry, to find the last
- *                                   session; earlier versions sweep with it
+ *   ending/<time>/<hash>            an index by expiry, to find the last session
  *   reserve/<SHA-256 of a name>...  space for a staff login to a full store
  */
 #include "petstore/session.h"

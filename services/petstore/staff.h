@@ -14,8 +14,8 @@
 /*
  * Create or update the users in the staff file. A password that isn't among the
  * last 100 that the file has had for a user takes effect, and ends the user's
- * sessions; any other password changes nothing. For a user from an earlier
- * version, the first password is only recorded. A name that belongs to a
+ * sessions; any other password changes nothing. If a user's record lists none
+ * of the file's passwords, the first is only recorded. A name that belongs to a
  * customer is skipped with a warning.
  *
  * Returns OK, or the error from the store or from hashing.

@@ -7,9 +7,9 @@
  * equal. The key of a damaged record is unknown, but reading that record fails
  * anyway. The record and its index entry are therefore left out of the sums,
  * which takes a second pass. A store has two pairs of log and index, and only
- * the active pair is compared: the other one is dropped at the start. Earlier
- * releases didn't compare the second pair, and a new check must not keep a
- * store from opening, so a difference there is only reported to the caller.
+ * the active pair is compared: the other one is dropped at the start. A
+ * difference in the second pair is only reported to the caller, because a store
+ * may have been in use with it, and must still open.
  */
 #include "kv/lmdb/lmdb.h"
 

@@ -152,7 +152,8 @@ kvs_node_peer_stalled_ms(struct kvs_node *node, uint64_t id)
     log_ms =
         stalled_since(&info->log, node->options.core->match(node->core, id),
                       node->state.commit, now_ms);
-    /* Earlier versions don't report their applied index, and send 0. */
+    /* A member that has applied nothing yet, such as one that joins, is judged
+     * only by its log. */
     store_ms = stalled_since(&info->store,
                              info->stats.applied == 0 ? UINT64_MAX
                                                       : info->stats.applied,

@@ -8,8 +8,7 @@
  * revision only if the same run wrote it in both.
  *
  * The list is the value of an internal key. Replicas and snapshots therefore
- * carry it, even in versions of kvd that don't support runs. Each run takes 16
- * bytes: its id and its first revision.
+ * carry it. Each run takes 16 bytes: its id and its first revision.
  */
 #ifndef KV_STORE_RUNS_H
 #define KV_STORE_RUNS_H

@@ -69,7 +69,7 @@ host(void *arg, struct rpcrt_actors *system)
                : shop_order_host(system, &shop_order_turns, &durable, service);
 }
 
-/* -- orders of earlier versions -------------------------------------------- */
+/* -- the list of all orders ------------------------------------------------ */
 
 /* Compare the users' lists of orders, orders/<user>/<time>/<id>, with the list
  * of all orders, whose user "*" sorts first. If `puts` is false, count the

@@ -34,7 +34,7 @@ RPCRT_MUST_CHECK enum rpcrt_code
 shop_actors_start(const struct shop_actors_options *options,
                   struct common_error *ret_error);
 
-/* Add the orders that earlier versions created to the list of all orders. This
+/* Add to the list of all orders those that are only in their users' lists. This
  * is a ticker's task, and `arg` is the service; shop_actors_start() also runs
  * it. Always returns false. */
 bool shop_actors_lists_tick(void *arg);

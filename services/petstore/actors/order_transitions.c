@@ -88,7 +88,7 @@ shop_order_ask(struct rpcrt_actor *actor,
     struct shop_payment_request request;
 
     if (state == STATE(REFUNDING) && order->order->payment_id[0] == '\0') {
-        /* Earlier versions could get here without a payment id, so use Void,
+        /* A stored order may be in this state without a payment id. Use Void,
          * which needs only the key. */
         state = STATE(CANCELLING);
     }

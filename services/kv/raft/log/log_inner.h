@@ -140,9 +140,9 @@ int log_member_write(struct log_journal *journal);
 
 /* -- format1.c ------------------------------------------------------------- */
 
-/* The file data.mdb records the log's format. In format 1 it also held the log,
- * and older programs look for the log there. The file is kept so that they find
- * an unknown format and reject the directory. */
+/* The file data.mdb records the log's format. In format 1 it also holds the log.
+ * Other formats keep the file, so that a reader of format 1 finds an unknown
+ * format and rejects the directory. */
 
 /* Get the format of the log in `directory`, or 0 if stat() fails on data.mdb. A
  * log of format 1 is also copied to journal files, but data.mdb stays

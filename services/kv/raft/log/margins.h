@@ -21,7 +21,8 @@ struct kvs_log_margins {
     /* The store leaves this much of the disk free: four segments or more. */
     uint64_t store_leaves;
     /* A log whose files and free disk space add up to this can always go on, by
-     * discarding entries. Stores before 0.3.9 left just as much. */
+     * discarding entries. It is less than `store_leaves`, because an existing
+     * store may have left no more than this. */
     uint64_t log_needs;
     /* The log is low on space while the disk has less than this. */
     uint64_t disk_low;
