@@ -1,7 +1,6 @@
 /*
  * Finds a program's mistakes with memory in a turn, before they reach the store.
- * What would crash the process fails the turn. What works by luck gets a warning,
- * because released programs may depend on it.
+ * What would crash the process fails the turn. What works by luck gets a warning.
  */
 #ifndef RPCRT_ACTOR_MISTAKES_H
 #define RPCRT_ACTOR_MISTAKES_H

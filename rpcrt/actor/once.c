@@ -139,8 +139,8 @@ private_outcome_key(const struct rpcrt_actors *actors,
 
 /* The store key joins the service, the actor's key and the idempotency key with
  * slashes. If either key contains a slash, spaces are used instead, which an
- * actor's key can't contain. Earlier versions always used slashes, so that form
- * is checked too. */
+ * actor's key can't contain. A stored outcome may have slashes even then, so
+ * that form is checked too. */
 enum rpcrt_code
 rpcrt__once_begin(const struct rpcrt__actor_host *host,
                   struct rpcrt__actor_call *client, const char *key)
@@ -179,7 +179,7 @@ rpcrt__once_match(const struct rpcrt__actor_call *client,
     const Rpcrt__Actor__V1__Identity *now = client->identity;
     bool repeated;
 
-    if (first == NULL) { /* stored by an earlier version */
+    if (first == NULL) { /* such an outcome matches any caller */
         return found;
     }
     if (first->method != now->method) {

@@ -84,7 +84,7 @@ is_stamp(const struct rpcrt__wire_field *field)
 }
 
 /* Split a stored value. In the plain form only the last stamp is the runtime's,
- * because version 0.1 also stored states with a field of that number in it. */
+ * because the state itself may have a field of that number. */
 static struct parts
 split(ProtobufCBinaryData stored)
 {
@@ -130,9 +130,9 @@ rpcrt__actor_value_stamp(ProtobufCBinaryData stored)
 
 /* -- stray fields ---------------------------------------------------------- */
 
-/* Version 0.1 cut a state at its first field from 15001 on whenever it loaded
- * it. The next turn stored those fields behind the stamp, in front of the ones
- * that earlier loads had cut off. These are the strays. */
+/* A state in the plain form may be cut at its first field from 15001 on. The rest
+ * then follows the stamp, in front of what was cut off in earlier turns. These
+ * fields are the strays. */
 
 /* Return true if `waiter` names an actor or an outcome's key, as each real one does. */
 static bool

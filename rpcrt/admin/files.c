@@ -1,8 +1,7 @@
 /*
  * Generated code has no table for imports that only define options, yet the
- * descriptor of a file that declares options lists all of its imports. The gap
- * is closed here rather than in the plugin, so that code from earlier plugins
- * is served correctly too.
+ * descriptor of a file that declares options lists all of its imports. This file
+ * closes the gap.
  */
 #include "admin/files.h"
 

@@ -3,9 +3,9 @@
  * A program's interceptor sees what the handler returned. An observer sees each
  * call's outcome as the client saw it, also if no handler ran.
  *
- * struct rpcrt_server_interceptor can't grow, so a server recognizes an observer
- * by its functions. Each is declared at run time, so that a static program
- * links only those that it uses.
+ * A server recognizes an observer by its functions, because a new member of struct
+ * rpcrt_server_interceptor needs a new RPCRT_ABI. Each is declared at run time, so
+ * that a static program links only those that it uses.
  */
 #ifndef RPCRT_CORE_OBSERVER_H
 #define RPCRT_CORE_OBSERVER_H

@@ -1,7 +1,7 @@
 /*
- * The server address of a client's span. It can't be a member of struct
- * rpcrt_span: programs pass spans of their own to rpcrt_otlp_span(), and those
- * compiled earlier would pass a shorter struct.
+ * The server address of a client's span. It is kept outside struct rpcrt_span:
+ * programs pass spans of their own to rpcrt_otlp_span(), so a new member there
+ * needs a new RPCRT_ABI.
  */
 #ifndef RPCRT_CORE_SPAN_PEER_H
 #define RPCRT_CORE_SPAN_PEER_H

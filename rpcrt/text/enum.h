@@ -9,7 +9,7 @@
 
 /* Return the descriptor with an enum's names in JSON. Since edition 2026, they may differ
  * from those in the .proto. `reserved1` then points to a second descriptor, which has only
- * `values` and `values_by_name`. That is compiled into programs, so it can never change. */
+ * `values` and `values_by_name`. Changing that layout needs a new RPCRT_ABI. */
 static inline const ProtobufCEnumDescriptor *
 rpcrt__enum_in_json(const ProtobufCEnumDescriptor *type)
 {

@@ -102,7 +102,7 @@ def without_namespaces(text: str) -> str:
 
 def without_conditions(lines: list[str]) -> list[str]:
     """Return the lines without #includes, the include guard and the conditional sections
-    inside it. Those hold compiler-specific code, or wrappers for functions declared above."""
+    inside it. Those hold compiler-specific code."""
     kept = []
     depth = 0
     for line in lines:

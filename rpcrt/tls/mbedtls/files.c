@@ -165,7 +165,7 @@ rpcrt__tls_chain_read(const struct rpcrt_tls *tls, mbedtls_x509_crt *chain,
     if (code != RPCRT_OK) {
         return code;
     }
-    /* Sort the chain, because older peers look for an issuer only after the
+    /* Sort the chain, because some peers look for an issuer only after the
      * certificate that it has signed. */
     rpcrt__tls_lock();
     (void)rpcrt__tls_sort_chain(chain);

@@ -44,9 +44,9 @@ RPCRT_MUST_CHECK enum rpcrt_code rpcrt__plain_check(
     rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
 
 /* Check a message that an actor stores or sends. This rejects only what would
- * crash the packer, because released programs rely on the rest: any depth, NULL in
- * a list, and a message of another type. A pointer into `dead_stack` or to freed
- * memory is reported to `warn`, and the check goes on. */
+ * crash the packer. It accepts any depth, NULL in a list, and a message of another
+ * type. A pointer into `dead_stack` or to freed memory is reported to `warn`, and
+ * the check goes on. */
 RPCRT_MUST_CHECK enum rpcrt_code rpcrt__lenient_check(
     const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
     const char *name, const struct rpcrt__dead_stack *dead_stack,

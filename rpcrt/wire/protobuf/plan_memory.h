@@ -1,5 +1,5 @@
 /*
- * The contract between the plugin and plan.h. It is compiled into programs, so it can never change.
+ * The contract between the plugin and plan.h. Changing it needs a new RPCRT_ABI.
  *
  * In a generated message descriptor, `reserved2` points to the descriptor itself, and `reserved3`
  * to a zeroed static array of uint64_t. The array has RPCRT__PLAN_SLOT_WORDS words for each slot. A
