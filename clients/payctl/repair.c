@@ -43,9 +43,8 @@ run(struct cli *cli)
 
 static const char help[] =
     "For operators. Removes the excess that 'payctl books' reports, while\n"
-    "payments go on. Only 'paymentd --model actors' before version 0.2.0 "
-    "could\n"
-    "cause one, so first upgrade every paymentd that shares the store.\n"
+    "payments go on. Only a store that 'paymentd --model actors' has written\n"
+    "can hold one.\n"
     "\n"
     "Each card then has its opening balance, minus its captures, plus its\n"
     "refunds. Payments and merchants' balances don't change. A card that has\n"

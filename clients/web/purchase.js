@@ -64,7 +64,7 @@ export function pay(wish, ids) {
   };
   /** @returns {Promise<End>} */
   const again = async () => {
-    // If no earlier try has arrived, an older shop, which lacks petIds, would sell whatever is in the cart by now.
+    // If no earlier try has arrived, a shop that lacks petIds would sell whatever is in the cart by now.
     if (tries && !wish.orderId && !differs && sessionOf() === session) {
       try {
         differs = await cartDiffers(ids);
@@ -81,7 +81,7 @@ export function pay(wish, ids) {
       return await ended({ order: (await call("Checkout", { ...wish, idempotencyKey, petIds: sendsIds ? ids : undefined }, click)).order });
     } catch (error) {
       if (sendsIds && error instanceof CallError && error.code === "invalid_argument" && error.message.includes('unknown field "petIds"')) {
-        // An older shop has replied, during an upgrade or after a rollback. It didn't process this attempt.
+        // This shop lacks petIds, as one that a student has written may. It didn't process this attempt.
         sendsIds = false;
         tries--;
         return again();

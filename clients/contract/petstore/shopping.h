@@ -116,7 +116,7 @@ void shopping_access_check(const struct access_caller *callers, size_t n);
                 PETSTORE__V1__PET_STATUS__##which)
 
 /* Skip the rule if `code` is UNIMPLEMENTED. Use this for optional methods,
- * which older servers may lack. */
+ * which a shop may lack. */
 void shopping_need(enum rpcrt_code code);
 
 /* Return the ErrorInfo metadata entry `name` from the last call by `who`, or ""
