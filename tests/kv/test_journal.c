@@ -176,7 +176,7 @@ open_code(struct store *store, struct common_error *ret_error)
                            &store->engine);
 }
 
-/* Released versions know format 2, and nothing of a journal. */
+/* A reader of format 2 knows nothing of a journal. */
 Test(journal, is_there_only_while_others_refuse_the_store, .timeout = 60)
 {
     KILLED_STORE(store);

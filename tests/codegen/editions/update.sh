@@ -6,5 +6,5 @@
 set -eu
 cd "$(dirname "$0")/.."
 "${PROTOC:-protoc}" -I. -I../../idl --include_source_info -o editions/editions.binpb editions/*.proto
-# Released plugins read editions.binpb, and reject edition 2026. So its files have their own set.
+# The files of edition 2026 have their own set, which buf builds.
 [ -z "${BUF:-}" ] || "$BUF" build --path editions/2026 --exclude-imports --as-file-descriptor-set -o editions/2026.binpb

@@ -87,7 +87,7 @@ Test(checksum, of_a_command_goes_with_it_to_each_member)
     cr_expect_eq(copy->checksum, entry->checksum);
     kvs_log_entry_free(copy);
 
-    /* Members of earlier versions lead, too. */
+    /* An entry may arrive without a checksum. */
     copy = entry_carry(entry, true);
     cr_assert_not_null(copy);
     cr_expect_eq(copy->checksum, 0);

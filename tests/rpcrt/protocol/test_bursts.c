@@ -122,7 +122,7 @@ Test(bursts, move_to_another_server_if_they_only_waited, .timeout = 60)
     }
 }
 
-/* A released client sends all its calls at once, and reads only afterwards. Their
+/* A client may send all its calls at once, and read only afterwards. Their
  * refusals are four times as large as the server's queue for them. */
 Test(bursts, beyond_a_limit_are_each_refused_with_the_reason, .timeout = 120)
 {

@@ -156,7 +156,7 @@ Test(stamps, count_the_keys_of_methods_that_must_not_run_twice, .timeout = 30)
     cr_assert_eq(client.stamp, 2);
 }
 
-/* A released client would close the connection. */
+/* A client without the feature would close the connection. */
 Test(stamps, go_only_to_a_client_that_knows_them, .timeout = 30)
 {
     OPEN(customer, client, 0);

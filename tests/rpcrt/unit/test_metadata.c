@@ -438,7 +438,7 @@ Test(metadata, adds_no_value_to_the_keys_of_the_runtime)
     finish();
 }
 
-/* Older peers count the ends. But an HTTP request that fitted must still fit. */
+/* A peer may count the ends. But an HTTP request that fitted must still fit. */
 Test(metadata, counts_the_ends_when_it_sends_but_not_when_it_receives)
 {
     uint8_t bytes[512];
