@@ -128,7 +128,7 @@ kvs_raft_message_to_proto(const struct kvs_raft_message *message,
     ret_proto->quiet = core->quiet;
     ret_proto->regain = core->regain;
     ret_proto->pre_votes = message->pre_votes;
-    ret_proto->quotas = message->quotas;
+    ret_proto->quotas = message->from;
     ret_proto->applied = message->stats.applied;
     ret_proto->sync_p50_us = message->stats.sync_p50_us;
     ret_proto->sync_p99_us = message->stats.sync_p99_us;
@@ -252,7 +252,6 @@ kvs_raft_message_from_proto(const Kv__V1__ClusterMessage *proto)
     message->others_fit = proto->others_fit;
     message->unheard = proto->unheard;
     message->pre_votes = proto->pre_votes;
-    message->quotas = proto->quotas;
     message->data_checksum =
         proto->n_data_checksums > 0 ? proto->data_checksums[0] : 0;
     message->stats =

@@ -36,10 +36,8 @@ struct kvs_raft_message {
     bool lagging;
     bool others_fit;
     bool unheard;
-    bool pre_votes;  /* the sender supports pre-votes; from a leader: all voters
+    bool pre_votes; /* the sender supports pre-votes; from a leader: all voters
                         do */
-    uint64_t quotas; /* quota support, encoded as in
-                        kv.v1.ClusterMessage.quotas */
     struct kvs_raft_stats stats;
     struct kvs_slice data;         /* the payload of PROPOSE or INSTALL, owned
                                       by the message */

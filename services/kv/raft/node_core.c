@@ -50,7 +50,6 @@ kvs_node_message(struct kvs_node *node, Kv__V1__ClusterMessage__Type type,
     struct kvs_raft_message *message =
         kvs_raft_message_new(type, n_entries, data);
     bool leads = node->state.role == KVS_CORE_LEADER;
-    uint64_t lacks_quotas = leads ? kvs_node_lacks_quotas(node) : 0;
 
     if (message != NULL) {
         message->from = node->id;
@@ -61,7 +60,6 @@ kvs_node_message(struct kvs_node *node, Kv__V1__ClusterMessage__Type type,
         message->lagging = kvs_node_is_lagging(node);
         message->pre_votes =
             leads ? node->pre_votes : node->options.core->pre_votes;
-        message->quotas = lacks_quotas == 0 ? node->id : lacks_quotas;
         message->stats = node->stats;
         message->stats.applied = node->applier.applied;
     }

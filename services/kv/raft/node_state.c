@@ -330,25 +330,6 @@ kvs_node_check_regain(struct kvs_node *node, uint64_t id)
     info->regain = regain;
 }
 
-uint64_t
-kvs_node_lacks_quotas(struct kvs_node *node)
-{
-    const struct kvs_configuration *configuration = node->state.configuration;
-    size_t i;
-
-    if (node->state.role != KVS_CORE_LEADER) {
-        return node->lacks_quotas;
-    }
-    for (i = 0; i < configuration->n; i++) {
-        uint64_t id = configuration->members[i].id;
-
-        if (id != node->id && !kvs_node_peer_info(node, id)->quotas) {
-            return id;
-        }
-    }
-    return 0;
-}
-
 Kv__V1__ClusterRole
 kvs_node_role(const struct kvs_node *node)
 {

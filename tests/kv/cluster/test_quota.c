@@ -177,29 +177,11 @@ member_open(const char *directory)
     }
     for (struct kvs_node_state state = {.id = 0}; state.configuration.n < 2;
          kvs_node_get_state(alone.node, &state)) {
-        cr_assert_eq(kvs_node_add_member(alone.node, OTHER, "ipc://earlier",
+        cr_assert_eq(kvs_node_add_member(alone.node, OTHER, "ipc://silent",
                                          &error, &done),
                      RPCRT_OK, "%s", error.text);
         go_on();
     }
-}
-
-/* What the other member says, who knows quotas or not. */
-static void
-hear(uint64_t quotas)
-{
-    struct kvs_raft_message *message =
-        kvs_raft_message_new(KV__V1__CLUSTER_MESSAGE__TYPE__APPENDED, 0,
-                             (struct kvs_slice){NULL, 0});
-    struct kvs_node_state state;
-
-    cr_assert_not_null(message);
-    kvs_node_get_state(alone.node, &state);
-    message->from = OTHER;
-    message->to = state.id;
-    message->core.term = state.core.term;
-    message->quotas = quotas;
-    kvs_node_receive(alone.node, message);
 }
 
 static void
@@ -225,16 +207,6 @@ quota_do(const struct kvs_op *op, const struct kvs_memory *memory,
     }
 }
 
-/* What is done to no quota is a command for members that know some, too. */
-static void
-quota_end(const struct kvs_memory *memory, struct kvs_write *ret_write)
-{
-    const struct kvs_op op = {.kind = KVS_OP_DELETE,
-                              .range.span.first = kvs_slice_text("shop")};
-
-    quota_do(&op, memory, ret_write);
-}
-
 static void
 quota_give(const struct kvs_memory *memory, struct kvs_write *ret_write)
 {
@@ -247,8 +219,7 @@ quota_give(const struct kvs_memory *memory, struct kvs_write *ret_write)
     quota_do(&op, memory, ret_write);
 }
 
-/* One that does not know quotas would stop at the first. */
-Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
+Test(quota, is_taken_while_a_member_is_silent, .timeout = 60)
 {
     struct kvs_pool pool = {.blocks = NULL};
     const struct kvs_memory memory = kvs_pool_memory(&pool);
@@ -258,17 +229,6 @@ Test(quota, is_taken_when_all_members_know_what_that_is, .timeout = 60)
     DAEMON_FOLDER(folder);
     (void)snprintf(directory, sizeof(directory), "%s/log", folder);
     member_open(directory);
-    quota_end(&memory, &write); /* nothing was heard of it */
-    cr_expect_eq(write.error.code, RPCRT_FAILED_PRECONDITION);
-    hear(0);
-    quota_end(&memory, &write);
-    cr_expect_eq(write.error.code, RPCRT_FAILED_PRECONDITION);
-    cr_expect_not_null(strstr(write.error.text, "0000000000000007 at "
-                                                "ipc://earlier has not said"),
-                       "%s", write.error.text);
-    hear(OTHER);
-    quota_end(&memory, &write);
-    cr_expect_eq(write.error.code, RPCRT_OK, "%s", write.error.text);
     quota_give(&memory, &write);
     cr_expect_eq(write.error.code, RPCRT_OK, "%s", write.error.text);
     kvs_node_close(alone.node);
