@@ -133,6 +133,17 @@ Test(order_turns, keep_their_order_after_a_clock_was_ahead)
     cr_expect_not_null(strstr(page.records[0].key, bob.order_id));
 }
 
+Test(order_turns, are_not_counted_again_once_all_are_listed)
+{
+    struct common_store_stats before, after;
+
+    serve_with_actors();
+    common_store_get_stats(w.shop.store, &before);
+    cr_expect_not(shop_actors_lists_tick(&w.shop));
+    common_store_get_stats(w.shop.store, &after);
+    cr_expect_eq(after.requests, before.requests);
+}
+
 /* Only an operator can mend the shop's token, so the customer doesn't wait for that. */
 Test(order_turns, end_a_checkout_if_the_shop_is_not_accepted)
 {

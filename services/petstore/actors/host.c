@@ -15,6 +15,7 @@ struct shop_actors {
     struct common_peer payment;
     const struct shop_actors_options *options; /* valid only during
                                                   shop_actors_start() */
+    bool lists_all_orders; /* shop_actors_lists_tick() has succeeded */
 };
 
 static bool
@@ -119,10 +120,14 @@ bool
 shop_actors_lists_tick(void *arg)
 {
     const struct shop_service *service = arg;
-    struct common_work *work = common_work_new(service->store, NULL, "lists");
+    struct common_work *work;
     int64_t n_missing = 0;
     enum rpcrt_code code;
 
+    if (service->actors->lists_all_orders) {
+        return false;
+    }
+    work = common_work_new(service->store, NULL, "lists");
     if (work == NULL) {
         return false;
     }
@@ -130,6 +135,7 @@ shop_actors_lists_tick(void *arg)
     if (code == RPCRT_OK && n_missing > 0) {
         code = lists_compare(work, true, &n_missing);
     }
+    service->actors->lists_all_orders = code == RPCRT_OK;
     if (code != RPCRT_OK) {
         common_log_format(service->log, RPCRT_LOG_WARNING,
                           "the list of all orders may lack some: %s",

@@ -36,7 +36,7 @@ shop_actors_start(const struct shop_actors_options *options,
 
 /* Add to the list of all orders those that are only in their users' lists. This
  * is a ticker's task, and `arg` is the service; shop_actors_start() also runs
- * it. Always returns false. */
+ * it. Once it has succeeded, it does nothing. Always returns false. */
 bool shop_actors_lists_tick(void *arg);
 
 /* Stop hosting actors, and hand them over to the other processes. Call this
