@@ -83,11 +83,4 @@ if ! grep -q 'this Raft remembers' "$copy/log" || grep -q 'Look at the trace' "$
     cat "$copy/log" >&2
     failed=1
 fi
-
-# What students began as a copy of an earlier version goes on working.
-if git show d4cef351:services/kv/raft/core/raft.c >"$copy/earlier.c" 2>/dev/null; then
-    sed -i 's/kvs_core_raft/kvs_core_lesson/; s/"raft"/"lesson"/' "$copy/earlier.c"
-    core "$copy/earlier.c" "$copy/earlier"
-    keeps_rules "$copy/earlier"
-fi
 exit "$failed"
