@@ -38,6 +38,7 @@ struct rpcrt__json_parse {
     const ProtobufCMessageDescriptor *owner; /* the type that has the field
                                                 being read */
     bool ignore_unknown;
+    bool keep_unknown_enums;
     bool quoted_objects;
     bool replace_zeros;
     bool marks_listed; /* see listed.h */

@@ -163,6 +163,20 @@ parse_text(struct rpcrt__json_parse *parse,
     return problem == NULL || reject_scalar(parse, field, at, problem);
 }
 
+/* Return the highest number that an enum lacks. A later version is least likely to
+ * give that one a meaning. */
+static uint64_t
+unused_number(const ProtobufCEnumDescriptor *type)
+{
+    int number = INT32_MAX;
+
+    /* The values are sorted by their numbers. */
+    for (unsigned i = type->n_values; i > 0; i--) {
+        number -= type->values[i - 1].value == number;
+    }
+    return (uint64_t)number;
+}
+
 /* Read any value but a message, which was peeked as `next`. */
 __attribute__((noinline)) static bool
 parse_scalar(struct rpcrt__json_parse *parse,
@@ -180,6 +194,11 @@ parse_scalar(struct rpcrt__json_parse *parse,
         return false;
     }
     problem = rpcrt__json_scalar_add(field, &token, &parse->out);
+    if (problem == rpcrt__json_no_name && parse->keep_unknown_enums) {
+        rpcrt__json_add_varint(field->id, unused_number(field->descriptor),
+                               &parse->out);
+        return true;
+    }
     if (problem == rpcrt__json_no_name && parse->ignore_unknown) {
         *ret_added = false;
         return true;
