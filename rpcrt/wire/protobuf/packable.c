@@ -201,13 +201,6 @@ static enum rpcrt_code check_message(const ProtobufCMessageDescriptor *type,
                                      const struct path *path,
                                      struct rpcrt__error *ret_error);
 
-/* Return true if fields that the peer won't get are to be reported. */
-static bool
-reports_omissions(const struct path *path)
-{
-    return path->walk->warn != NULL && !path->walk->is_lenient;
-}
-
 /* Check one string, `bytes` or message value. */
 static enum rpcrt_code
 check_value(const ProtobufCFieldDescriptor *field, const void *value,
@@ -233,8 +226,8 @@ check_value(const ProtobufCFieldDescriptor *field, const void *value,
     if (field->type == PROTOBUF_C_TYPE_MESSAGE) {
         return check_message(field->descriptor, data, path, ret_error);
     }
-    if (field->type == PROTOBUF_C_TYPE_STRING && reports_omissions(path) &&
-        !rpcrt__is_utf8(data)) {
+    if (field->type == PROTOBUF_C_TYPE_STRING && path->walk->warn != NULL &&
+        !path->walk->is_lenient && !rpcrt__is_utf8(data)) {
         report(path, field, "is no UTF-8, which the other side refuses");
     }
     return data != NULL || field->type != PROTOBUF_C_TYPE_BYTES
@@ -295,14 +288,16 @@ is_set(const ProtobufCFieldDescriptor *field, const char *message)
 }
 
 /* Return true if a oneof's case selects a string or message field that is
- * NULL. */
+ * NULL. An `optional` field that is NULL is unset, whatever its case. */
 static bool
 is_half_set(const ProtobufCFieldDescriptor *field, const char *message)
 {
     const void *which = message + field->quantifier_offset;
     const void *value = message + field->offset;
 
-    return (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0 &&
+    return (field->flags &
+            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
+               PROTOBUF_C_FIELD_FLAG_ONEOF &&
            (field->type == PROTOBUF_C_TYPE_STRING ||
             field->type == PROTOBUF_C_TYPE_MESSAGE) &&
            *(const uint32_t *)which == field->id &&
@@ -344,13 +339,13 @@ check_field(const ProtobufCFieldDescriptor *field, const char *message,
     if (has_pointers(field, message)) {
         return check_pointers(field, message, outer, ret_error);
     }
-    if (reports_omissions(outer) && is_half_set(field, message)) {
+    if (!outer->walk->is_lenient && is_half_set(field, message)) {
         struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
                             outer->walk};
 
-        report(&path, field,
-               "is NULL, though its oneof says that it is set: nothing is "
-               "sent for it");
+        return reject(&path, RPCRT_INVALID_ARGUMENT,
+                      "is NULL, though its oneof says that it is set",
+                      ret_error);
     }
     return RPCRT_OK;
 }

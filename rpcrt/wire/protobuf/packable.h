@@ -28,8 +28,8 @@ rpcrt__packable_check(const ProtobufCMessageDescriptor *type,
                       const ProtobufCMessage *message, const char *name,
                       struct rpcrt__error *ret_error);
 
-/* A callback for a field that can be packed, but that the peer won't receive or
- * will reject, such as a string with invalid UTF-8. `text` is a warning that
+/* A callback for a field that can be packed, but that the peer will reject:
+ * a string with invalid UTF-8. `text` is a warning that
  * names the field. */
 typedef void rpcrt__field_warning_fn(void *arg,
                                      const ProtobufCFieldDescriptor *field,
