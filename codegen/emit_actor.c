@@ -66,6 +66,8 @@ sender_functions(struct text *text, bool is_declared,
                                   "$index$, %s@);\n"
                                   "}\n",
                                   sender->verb, sender->arguments));
+            emit_abi_alias(text, service->file, method->function,
+                           pool_format(text->pool, "_%s", sender->verb));
         }
     }
 }
@@ -404,6 +406,7 @@ actor_definitions(struct text *text, const struct service *service)
               "    return rpcrt_actor_host(@actors, &$prefix$_type, functions, "
               "options, self@);\n"
               "}\n");
+    emit_abi_alias(text, service->file, service->prefix, "_host");
 }
 
 void

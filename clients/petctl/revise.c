@@ -243,8 +243,6 @@ update_pet(struct reviser *reviser, const struct catalogue_entry *entry,
     request.pet_id = text_of(pet, "id");
     request.price = new_price ? &price : NULL;
     if (new_text) {
-        request._description_case =
-            PETSTORE__V1__UPDATE_PET_REQUEST___DESCRIPTION_DESCRIPTION;
         request.description = entry->description;
     }
     if ((new_price || new_text) && !send_update(reviser, entry, &request)) {

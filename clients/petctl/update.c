@@ -20,8 +20,6 @@ run(struct cli *cli)
         request.name = petctl_trim(given.name);
     }
     if (given.description != NULL) {
-        request._description_case =
-            PETSTORE__V1__UPDATE_PET_REQUEST___DESCRIPTION_DESCRIPTION;
         request.description = given.description;
     }
     if (given.price == NULL) {

@@ -1,8 +1,8 @@
 /*
  * Serialize a message of any type. These functions work like protobuf-c's
  * protobuf_c_message_pack() and its relatives, but they also send a value that you
- * assigned to a field of an editions file without its setter. The generated
- * x__pack() calls them for such files.
+ * assigned without its setter to an `optional` field of proto3, or to a field of an
+ * editions file. The generated x__pack() calls them for files with such fields.
  *
  *   uint8_t *bytes = malloc(rpcrt_packed_size(message) + 1);
  *
