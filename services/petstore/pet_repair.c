@@ -15,7 +15,7 @@ end_pass(struct shop_passes *passes)
 
 /* -- spelling -------------------------------------------------------------- */
 
-/* A pass reads one key per species, not one per pet. */
+/* A pass reads one key per species, unless that is too long for a key. */
 
 /* The maximum number of index keys that one tick reads. */
 #define SPECIES_MAX 64u
@@ -36,48 +36,48 @@ is_normalised(const char *species)
 static void
 skip_species(struct shop_spelling *spelling, const char *key)
 {
-    char prefix[SHOP_INDEX_KEY_SIZE];
-    char species[SHOP_INDEX_SPECIES_SIZE];
+    /* The species is the fourth part: see pet_index.h. */
+    const char *slash = strchr(key, '/');
 
-    shop_index_species(key, species);
-    shop_index_prefix(SHOP_SCOPE_ALL, SHOP_ORDER_PRICE,
-                      species[0] == '\0' ? NULL : species, prefix);
-    prefix[strlen(prefix) - 1] = '0';
-    (void)snprintf(spelling->after, sizeof(spelling->after), "%s", prefix);
+    for (unsigned i = 1; i < 4 && slash != NULL; i++) {
+        slash = strchr(slash + 1, '/');
+    }
+    (void)snprintf(spelling->after, sizeof(spelling->after), "%.*s0",
+                   (int)(slash != NULL ? (size_t)(slash - key) : strlen(key)),
+                   key);
 }
 
-/* Rewrite the pet of the index `key` with its species in normal form. Returns
- * false if the species is already normal or the pet doesn't exist, and on
- * failure. */
-static bool
-pet_write(struct common_work *work, const char *key, struct shop_passes *passes)
+/* Rewrite the pet of the index `key` with its species in normal form. Unless it is
+ * known to need no change, the pass is unclean. Returns the work's status. */
+static enum rpcrt_code
+repair_species(struct common_work *work, const char *key,
+               struct shop_passes *passes)
 {
     const Petstore__Record__Pet *before;
     Petstore__Record__Pet after;
     struct common_record record;
-    bool written = false;
+    enum rpcrt_code code;
     char *species;
 
     shop_pet_read(work, shop_index_id(key), &record);
-    if (common_read_now(work) != RPCRT_OK || record.message == NULL) {
-        /* Other pets of that species go unchecked in this pass. */
-        passes->unclean = true;
-        return false;
+    code = common_read_now(work);
+    passes->unclean |= code != RPCRT_OK;
+    if (code != RPCRT_OK || record.message == NULL) {
+        return code;
     }
     before = shop_pet_of(&record);
     species = shop_text_form(before->species, SHOP_FORM_SPECIES);
-    if (species == NULL) {
-        passes->unclean = true;
-    } else if (strcmp(species, before->species) != 0) {
+    passes->unclean |= species == NULL;
+    if (species != NULL && strcmp(species, before->species) != 0) {
         passes->unclean = true;
         after = *before;
         after.species = species;
         common_expect(work, &record);
         shop_pet_put(work, before, &after);
-        written = common_commit(work) == RPCRT_OK;
+        code = common_commit(work);
     }
     free(species);
-    return written;
+    return code;
 }
 
 /* Check the next species in the index, and repair one of its pets if necessary.
@@ -90,7 +90,6 @@ check_next_species(struct shop_spelling *spelling, struct common_work *work)
     char species[SHOP_INDEX_SPECIES_SIZE];
     struct common_page page;
     const char *key;
-    bool is_whole;
 
     shop_index_prefix(SHOP_SCOPE_ALL, SHOP_ORDER_PRICE, NULL, prefix);
     if (spelling->after[0] == '\0') {
@@ -109,17 +108,15 @@ check_next_species(struct shop_spelling *spelling, struct common_work *work)
     }
     key = page.records[0].key;
     shop_index_species(key, species);
-    /* If the key's species may be truncated, only the pet's record can show
+    /* If the key's species may be truncated, only each pet's record can show
      * whether it is normal. */
-    is_whole = strlen(species) < SHOP_INDEX_SPECIES_SIZE - 1;
-    if (is_whole && is_normalised(species)) {
+    if (strlen(species) < SHOP_INDEX_SPECIES_SIZE - 1 &&
+        is_normalised(species)) {
         skip_species(spelling, key);
-    } else if (!pet_write(work, key, &spelling->passes)) {
-        /* Another server may have repaired this pet, but not yet the others. */
-        spelling->passes.unclean |= is_whole;
-        skip_species(spelling, key);
+        return true;
     }
-    return common_work_code(work) == RPCRT_OK;
+    (void)snprintf(spelling->after, sizeof(spelling->after), "%s", key);
+    return repair_species(work, key, &spelling->passes) == RPCRT_OK;
 }
 
 bool

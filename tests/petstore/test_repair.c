@@ -126,10 +126,14 @@ Test(repair, is_complete_whichever_request_fails, .timeout = 120)
         put_pet(&scene, "a", "cat");
         put_pet(&scene, "b", "dog ");
         put_pet(&scene, "c", LONG_SPECIES " ");
+        put_pet(&scene, "d", LONG_SPECIES " ");
+        put_pet(&scene, "e", " ");
         put_old_key(&scene);
         has_failed = repair(&scene, failing) >= failing;
         expect_species(&scene, "b", "dog");
         expect_species(&scene, "c", LONG_SPECIES);
+        expect_species(&scene, "d", LONG_SPECIES);
+        expect_species(&scene, "e", "");
         shop_check_index(&scene.shop);
     }
 }
