@@ -1,6 +1,6 @@
 /*
  * The functions through which a test with rpcrt/test.h sees what the library does.
- * Compiled tests define them, in rpcrt/test/, so their types must never change.
+ * Compiled tests define them, in rpcrt/test/, so a change of their types needs a new RPCRT_ABI.
  */
 #ifndef RPCRT_CORE_TEST_HOOK_H
 #define RPCRT_CORE_TEST_HOOK_H

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Checks that today's actors and a released version's share a system, as during an upgrade.
-#   sh tests/released/actors.sh PROGRAMS COMMIT
+# Checks that today's actors and the last release's share a system, as during an upgrade.
+#   sh tests/released/actors.sh PROGRAMS
 # PROGRAMS is the folder with kvd, kvctl and fleet. build.sh builds the release from git.
 set -eu
 PATH=$(cd "$1" && pwd):$PATH
-commit=$2
 here=$(cd "$(dirname "$0")" && pwd)
+commit=$(basename "$(dirname "$here"/*/interface)")
 if ! git -C "$here" cat-file -e "$commit^{commit}" 2>/dev/null; then
     echo "actors: skipped: this clone does not have commit $commit"
     exit 77

@@ -249,6 +249,10 @@ static const struct {
      "retryThrottling: tokenRatio is not 0.001 to 1000"},
     {"{\"retryThrottling\": {\"maxTokens\": 10, \"tokenRatio\": 0}}",
      "retryThrottling.tokenRatio: not above 0"},
+    {"{\"healthCheckConfig\": []}", "healthCheckConfig: "},
+    {"{\"loadBalancingConfig\": [{\"pick_first\": {\"shuffleAddressList\": "
+     "1}}]}",
+     "shuffleAddressList: "},
     {"{\"loadBalancingConfig\": [{\"of_others\": {}}]}",
      "loadBalancingConfig: no known policy"},
 };

@@ -1,6 +1,5 @@
 /*
- * Service configs that say "0s": gRPC wants more than that, released versions
- * took it.
+ * Service configs that say "0s": gRPC wants more than that, but rpcrt accepts it.
  */
 #include "client/service_config.h"
 

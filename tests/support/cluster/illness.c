@@ -108,7 +108,7 @@ cure(struct sim *sim)
 {
     unsigned i;
 
-    sim->old_leaders = false;
+    sim->leaders_doubt = false;
     sim->no_transfers = false;
     for (i = 0; i < sim->n_members; i++) {
         sim->members[i].illnesses = 0;
@@ -213,8 +213,8 @@ special_begin(struct sim *sim, int64_t until_us)
     unsigned i;
 
     if (which == 0) {
-        sim_trace(sim, "leaders are of an earlier version");
-        sim->old_leaders = true;
+        sim_trace(sim, "leaders call no other member fit");
+        sim->leaders_doubt = true;
         infect(sim, &sim->members[(leader->number + 1) % sim->n_members],
                sim_chance(sim, 500) ? SIM_FULL : SIM_STALLS, until_us);
     } else if (which == 1) {

@@ -55,7 +55,7 @@ check_serves(struct sim *sim, bool changed)
         } else if (member->illnesses == 0 && member->n_failed > 0) {
             sim_fault(sim, "%u calls have failed at m%u, which is well",
                       member->n_failed, i);
-        } else if (member->up && !sim->old_leaders &&
+        } else if (member->up && !sim->leaders_doubt &&
                    (member->illnesses & stuck) != 0 &&
                    kvs_node_check_led(member->node, &error) == RPCRT_OK) {
             sim_fault(sim, "m%u lets clients wait, though it is stuck", i);

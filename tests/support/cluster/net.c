@@ -260,7 +260,7 @@ sim_send(void *arg, struct kvs_raft_message *message, const char *address)
     if (from->up && (sim_is_lesson(sim) || sim->options.sick)) {
         sim_steps_check_message(sim, from, &message->core);
     }
-    if (sim->old_leaders) {
+    if (sim->leaders_doubt) {
         message->others_fit = false;
         message->unheard = false;
     }
