@@ -68,9 +68,7 @@ rpcrt__is_present(const ProtobufCFieldDescriptor *field,
     }
     if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
         return *(const uint32_t *)quantifier == field->id &&
-               (!is_pointer ||
-                (*pointer == NULL ? !checked
-                                  : *pointer != field->default_value));
+               (!is_pointer || *pointer != NULL || !checked);
     }
     if (field->label == PROTOBUF_C_LABEL_REQUIRED) {
         return true;
