@@ -22,26 +22,21 @@ with Client('./libboth.so', '{}', '{}') as lab:
 
 
 def check_versions(address: str) -> None:
-    """Of two versions in one library, binding.py takes the one with a new field. If it can't be sure, it
-    names both, unless it gets one of the names."""
+    """Of two versions in one library, binding.py takes only the one whose whole name it gets."""
     small = Path('lab.proto').read_text()
-    large = small.replace(FIELD, f'{FIELD} int32 extra = 9;')
-    wordy = large.replace('service Lab', '// A comment that a later version has dropped.\nservice Lab')
-    for other, other_version, version, is_sure in ((small, 1 << 31, 3 << 30, False),
-                                                   (small, (1 << 32) - 1, 3 << 30, False), (wordy, 1, 2, True)):
-        for folder, text, number in ('other', other, other_version), ('large', large, version):
-            Path(folder).mkdir(exist_ok=True)
-            Path(folder, 'lab.proto').write_text(text)
-            run(f'cd {folder} && protoc -I. -I$(pkg-config --variable=protodir rpcrt) --rpcrt_out=. '
-                f'--plugin=$(pkg-config --variable=prefix rpcrt)/bin/protoc-gen-rpcrt '
-                f'--rpcrt_opt=comments,abi_version={number} lab.proto')
-        run('cc -shared -fPIC -o libboth.so other/*.c large/*.c $(pkg-config --cflags --libs rpcrt)')
-        names = [f'lab_lab_rpc__abi{number}' for number in (version, other_version)]
-        for name, listed in ('lab_lab_rpc', [] if is_sure else names), (names[0], []):
-            Path('choice.py').write_text(CHOICE.format(name, address))
-            said = run(f'{sys.executable} -B choice.py 2>&1')
-            expect(f'the names in "{said}"', re.findall(r'lab_lab_rpc__abi\d+', said), listed)
-            expect(f'whether "{said}" has the reply', "'text']" in said, True)
+    names = []
+    for folder, text in ('small', small), ('large', small.replace(FIELD, f'{FIELD} int32 extra = 9;')):
+        Path(folder).mkdir()
+        Path(folder, 'lab.proto').write_text(text)
+        run(f'cd {folder} && protoc -I. -I$(pkg-config --variable=protodir rpcrt) --rpcrt_out=. '
+            '--plugin=$(pkg-config --variable=prefix rpcrt)/bin/protoc-gen-rpcrt lab.proto')
+        names += re.findall(r'lab_lab_rpc__abi\d+', Path(folder, 'lab.rpc.h').read_text())
+    run('cc -shared -fPIC -o libboth.so small/*.c large/*.c $(pkg-config --cflags --libs rpcrt)')
+    Path('choice.py').write_text(CHOICE.format('lab_lab_rpc', address))
+    said = run(f'! {sys.executable} -B choice.py 2>&1')
+    expect(f'the names in "{said}"', re.findall(r'lab_lab_rpc__abi\d+', said), sorted(names))
+    Path('choice.py').write_text(CHOICE.format(names[1], address))
+    expect('the reply', "'text'" in run(f'{sys.executable} -B choice.py'), True)
 
 
 def check_abi() -> None:
@@ -68,14 +63,14 @@ def main() -> None:
             run(f'{calls} all')
             print('example: all kinds of call, metadata, errors, TLS, Ctrl-C and the exit work', flush=True)
             schema, seen = Path('lab.proto'), set()
-            for field, options in [('map<string, int32> counts = 2;', ''), ('Note next = 3;', 'abi_checksum'),
-                                   ('bool more = 4;', 'abi_checksum')]:
+            for field, options in [('map<string, int32> counts = 2;', 'abi_checksum=false'), ('Note next = 3;', ''),
+                                   ('bool more = 4;', '')]:
                 schema.write_text(schema.read_text().replace(FIELD, f'{field} {FIELD}'))
                 run(f'make -j2 liblab.so RPCRT_OPTIONS={options}')
                 seen.add(run('nm -Dj liblab.so | grep -o "^lab_lab_rpc[^@]*"'))
                 run(f'{calls} grown')
             expect("the number of names that the service's table has had", len(seen), 3)
-            print('example: it survives new fields, also with abi_checksum', flush=True)
+            print('example: it survives new fields, with and without checksums', flush=True)
             check_versions(addresses[0])
             print('example: it takes no older schema in silence')
 
