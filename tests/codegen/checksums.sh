@@ -1,5 +1,5 @@
 #!/bin/sh
-# Debian's protoc, conda-forge's newest one and Buf give a file the same ABI version.
+# Debian's protoc, conda-forge's newest one and Buf give a file the same checksum.
 #   sh tests/codegen/checksums.sh PLUGIN
 set -eu
 plugin=$(realpath "$1")
@@ -17,12 +17,10 @@ cp "${PROTO:-/usr/include}/protobuf-c/protobuf-c.proto" "$dir/protobuf-c"
 mkdir -p "$dir/other/v1"
 for file in tests/idl/support/sample.proto tests/idl/support/sample2.proto tests/rpcrt/routes/shop.proto; do
     { cat $file && grep -q rpcrt/v1/options $file || echo 'import "rpcrt/v1/options.proto";'; } >"$dir/other/v1/${file##*/}"
-    echo 'option (rpcrt.v1.abi_checksum) = true;' >>"$dir/other/v1/${file##*/}"
 done
 cd "$dir"
 echo 'service Split { rpc Get(Inner) returns (Inner) { option (rpcrt.v1.retry).max_backoff_ms = 900;
     option idempotency_level = IDEMPOTENT; option (rpcrt.v1.retry).max_attempts = 2; } }' >>other/v1/sample.proto
-sed -i '/^option .*abi_version_for/d' ./*/v1/*.proto
 
 mkdir debian newest
 protoc --plugin="$plugin" --rpcrt_out=debian ./*/v1/*.proto

@@ -42,9 +42,10 @@ TestSuite(marks, .init = set_up, .fini = plugin_tear_down);
 
 /* Expect the same files from the parameters as from the edited .proto. */
 static void
-expect_as_edited(const char *parameters, const char *excluded)
+expect_as_edited(const char *edited_parameters, const char *parameters,
+                 const char *excluded)
 {
-    generate("edited", "");
+    generate("edited", edited_parameters);
     cr_assert_eq(result.status, 0, "%s", result.text);
     generate("plain", parameters);
     cr_assert_eq(result.status, 0, "%s", result.text);
@@ -62,38 +63,35 @@ Test(marks, give_the_code_of_an_edited_file)
                 "option (rpcrt.v1.nonblocking) = true;",
                 "option idempotency_level = IDEMPOTENT;",
                 "[(rpcrt.v1.sensitive) = true]", "");
-    expect_as_edited("no_side_effects=a.b.S.Get,idempotent=a.b.S,"
-                     "nonblocking=a.b.S.Get,sensitive=a.b.M.In.pin",
-                     "x.proto");
+    /* An edit changes the checksum, but a parameter doesn't. */
+    expect_as_edited(
+        "abi_checksum=false",
+        "abi_checksum=false,no_side_effects=a.b.S.Get,idempotent=a.b.S,"
+        "nonblocking=a.b.S.Get,sensitive=a.b.M.In.pin",
+        "x.proto");
 }
 
 /* The embedded descriptor doesn't need that option. */
-Test(marks, set_the_abi_version)
+Test(marks, switch_the_checksum_off)
 {
-    write_proto("edited", "", "", "", "option (rpcrt.v1.abi_version) = 7;");
-    expect_as_edited("abi_version=7", "x.rpc.c");
+    write_proto("edited", "", "", "",
+                "option (rpcrt.v1.abi_checksum) = false;");
+    expect_as_edited("", "abi_checksum=false", "x.rpc.c");
 }
 
-/* Return the ABI version of x.proto with abi_checksum. */
+/* Return the checksum in the symbols of x.proto, or 0 if they are plain. */
 static unsigned long
 checksum(const char *get, const char *file, const char *parameters)
 {
-    char options[300];
-
-    (void)snprintf(options, sizeof options,
-                   "option (rpcrt.v1.abi_checksum) = true; %s", file);
-    write_proto("edited", get, "", "", options);
+    write_proto("edited", get, "", "", file);
     generate("edited", parameters);
     cr_assert_eq(result.status, 0, "%s", result.text);
     run("sed -n 's/.*_proto__abi//p' '%s/edited/x.rpc.h'", out);
     return strtoul(result.text, NULL, 10);
 }
 
-#define SUM 2977409195
-#define TEXT_OF(number) #number
-#define HOLDS_FOR(sum)                                                         \
-    "option (rpcrt.v1.abi_version) = 7; option (rpcrt.v1.abi_version_for) "    \
-    "= " TEXT_OF(sum) ";"
+/* It may change only with RPCRT_ABI, or compiled programs lose their libraries. */
+#define SUM 3555474043
 
 Test(marks, change_a_checksum_only_with_the_layout)
 {
@@ -102,15 +100,11 @@ Test(marks, change_a_checksum_only_with_the_layout)
         checksum("/* a comment */", "", "comments,sensitive=a.b.M.In.pin"),
         SUM);
     cr_expect_neq(checksum("", "", "bytes=a.b.M.In.pin"), SUM);
-    cr_expect_eq(checksum("", "", "abi_version=4294967295"), 4294967295);
-    cr_expect_eq(checksum("", HOLDS_FOR(SUM), ""), 7);
-    cr_expect_gt(checksum("option deprecated = true;", HOLDS_FOR(SUM), ""),
-                 INT32_MAX);
     cr_expect_neq(checksum("", "message N { bool a = 1; bytes b = 2; }", ""),
                   checksum("", "message N { bytes b = 2; bool a = 1; }", ""));
 }
 
-/* Return the ABI version that a run for `files` gives to x.proto, which imports y.proto and
+/* Return the checksum that a run for `files` gives to x.proto, which imports y.proto and
  * z.proto. z.proto defines an option. */
 static unsigned long
 version_with(const char *x, const char *y, const char *z, const char *files)
@@ -123,7 +117,7 @@ version_with(const char *x, const char *y, const char *z, const char *files)
         "extend google.protobuf.FileOptions { optional Z z = 50001; }' "
         ">z.proto && "
         "protoc -I. -I/usr/include --plugin=protoc-gen-rpcrt='%s' "
-        "--rpcrt_out=abi_checksum:. %s && "
+        "--rpcrt_out=. %s && "
         "sed -n 's/.*_proto__abi//p' x.rpc.h",
         out, x, y, z, plugin, files);
     cr_assert_eq(result.status, 0, "%s", result.text);
@@ -149,14 +143,23 @@ Test(marks, give_a_checksum_that_follows_the_imports)
     }
 }
 
-/* Their symbols are in released libraries. */
-Test(marks, keep_the_symbols_of_checksummed_and_well_known_files)
+Test(marks, override_the_option_abi_checksum)
 {
-    cr_expect_eq(checksum("", "", "abi_checksum"), SUM);
-    cr_expect_eq(checksum("", HOLDS_FOR(SUM), "abi_checksum"), 7);
-    cr_expect_eq(checksum("", "", "abi_checksum,abi_version=3"), 3);
+    static const char on[] = "option (rpcrt.v1.abi_checksum) = true;";
+    static const char off[] = "option (rpcrt.v1.abi_checksum) = false;";
+
+    cr_expect_eq(checksum("", on, ""), SUM);
+    cr_expect_eq(checksum("", off, ""), 0);
+    cr_expect_eq(checksum("", on, "abi_checksum=false"), 0);
+    cr_expect_eq(checksum("", off, "abi_checksum"), SUM);
+    cr_expect_eq(checksum("", off, "abi_checksum=true"), SUM);
+}
+
+/* librpcrt-wkt has their code. */
+Test(marks, give_well_known_files_no_checksum)
+{
     run("protoc -I/usr/include --plugin=protoc-gen-rpcrt='%s' "
-        "--rpcrt_out='abi_checksum:%s' "
+        "--rpcrt_out='%s' "
         "google/protobuf/timestamp.proto google/protobuf/source_context.proto "
         "&& "
         "cd '%s/google/protobuf' && grep -l __abi *.rpc.h",
@@ -178,8 +181,7 @@ Test(marks, that_match_nothing_are_errors)
         {"sensitive=In.pin", "as in sensitive=a.b.M.In.pin"},
         {"sensitive=google.protobuf.Any.value", "can't be changed"},
         {"sensitive=google.api.HttpBody.data", "can't be changed"},
-        {"abi_version=1.2", "write a whole number"},
-        {"abi_version=4294967296", "below 2^32"},
+        {"abi_checksum=no", "only abi_checksum=false"},
         {"once=a.b.S.Put", "would run each retry"},
     };
 

@@ -77,13 +77,13 @@ def discard_unknown_fields(message: Any) -> None:
 
 
 def drop_unknown_names(descriptor: Any, value: dict[str, Any]) -> dict[str, Any]:
-    """Drop unknown fields and enum names from JSON. Debian's protobuf can drop only the fields."""
-    def knows(field: Any, item: Any) -> bool:
-        return field.enum_type is None or isinstance(item, int) or \
-            item in field.enum_type.values_by_name
-
+    """Drop unknown fields from JSON, and replace unknown enum names by a number that the enum lacks."""
     def clean(field: Any, item: Any) -> Any:
-        return item if field.message_type is None else drop_unknown_names(field.message_type, item)
+        if field.message_type is not None:
+            return drop_unknown_names(field.message_type, item)
+        if field.enum_type is None or isinstance(item, int) or item in field.enum_type.values_by_name:
+            return item
+        return next(n for n in range(2**31 - 1, 0, -1) if n not in field.enum_type.values_by_number)
 
     known: dict[str, Any] = {}
     for field in descriptor.fields:
@@ -92,11 +92,10 @@ def drop_unknown_names(descriptor: Any, value: dict[str, Any]) -> dict[str, Any]
             continue
         if is_map(field):
             inner = field.message_type.fields_by_name['value']
-            known[field.json_name] = {k: clean(inner, v) for k, v in item.items()
-                                      if knows(inner, v)}
+            known[field.json_name] = {k: clean(inner, v) for k, v in item.items()}
         elif field.label == field.LABEL_REPEATED:
-            known[field.json_name] = [clean(field, v) for v in item if knows(field, v)]
-        elif knows(field, item):
+            known[field.json_name] = [clean(field, v) for v in item]
+        else:
             known[field.json_name] = clean(field, item)
     return known
 

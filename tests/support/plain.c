@@ -13,6 +13,7 @@
 #include "wire/protobuf/unpack.h"
 
 #include <math.h>
+#include <rpcrt/pack.h>
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
@@ -207,6 +208,23 @@ has_negative_zero(const ProtobufCMessage *message)
     return found;
 }
 
+/* protobuf-c does not send an `optional` value without its case. */
+static bool
+has_assigned(const ProtobufCMessage *message)
+{
+    bool found = false;
+
+    for (unsigned i = 0; !found && i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        const void *which = (const char *)message + field->quantifier_offset;
+
+        found = (field->flags & RPCRT_FIELD_SET_BY_VALUE) != 0 &&
+                *(const uint32_t *)which == 0 &&
+                rpcrt__member_count(field, message) > 0;
+    }
+    return found;
+}
+
 static bool
 holds(const ProtobufCMessage *message, bool (*has)(const ProtobufCMessage *))
 {
@@ -341,7 +359,8 @@ compare_packed(const ProtobufCMessageDescriptor *type,
             return NULL;
         }
         rpcrt__pack_checked(message, size, expected);
-        if (!holds(message, has_negative_zero)) {
+        if (!holds(message, has_negative_zero) &&
+            !holds(message, has_assigned)) {
             difference = compare_with_protobuf_c(message, expected, size);
         }
     }

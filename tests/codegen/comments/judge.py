@@ -57,7 +57,7 @@ def read_with_doxygen(folder: Path) -> list[tuple[str, str]]:
 
 def main(plugin: str, tool: str) -> None:
     wanted = marks((HERE / 'shop.proto').read_text())
-    for options in 'actors', 'actors,abi_version=2':
+    for options in 'actors', 'actors,abi_checksum=false':
         with tempfile.TemporaryDirectory() as folder:
             subprocess.run(['protoc', f'-I{HERE}', f'-I{TOP}/idl', '-I/usr/include', f'--rpcrt_out={folder}',
                             f'--plugin=protoc-gen-rpcrt={plugin}', f'--rpcrt_opt={options}', 'shop.proto'], check=True)

@@ -53,7 +53,7 @@ done
 node --preserve-symlinks --preserve-symlinks-main "$BUILD/interop/node/drop-groups.js" \
     whole.binpb set.binpb
 PATH=$built/bin:$PATH "$buf" generate set.binpb \
-    --template '{"version": "v2", "plugins": [{"local": "protoc-gen-rpcrt", "out": "gen"}]}'
+    --template '{"version": "v2", "plugins": [{"local": "protoc-gen-rpcrt", "out": "gen", "opt": "abi_checksum=false"}]}'
 cc -shared -fPIC -Wall -Wextra -Werror -Igen -I"$top/rpcrt/include" -I"$BUILD/gen" -o types.so \
     gen/google/protobuf/test_*.pb-c.c gen/google/protobuf/test_*.rpc.c \
     -L"$built/lib" -Wl,-rpath,"$built/lib" -lrpcrt-wkt -lrpcrt -lprotobuf-c

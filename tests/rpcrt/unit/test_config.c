@@ -249,10 +249,11 @@ static const struct {
      "retryThrottling: tokenRatio is not 0.001 to 1000"},
     {"{\"retryThrottling\": {\"maxTokens\": 10, \"tokenRatio\": 0}}",
      "retryThrottling.tokenRatio: not above 0"},
-    {"{\"healthCheckConfig\": []}", "healthCheckConfig: "},
+    {"{\"healthCheckConfig\": []}", "healthCheckConfig: not an object"},
     {"{\"loadBalancingConfig\": [{\"pick_first\": {\"shuffleAddressList\": "
      "1}}]}",
-     "shuffleAddressList: "},
+     "loadBalancingConfig[0].pick_first.shuffleAddressList: neither true nor "
+     "false"},
     {"{\"loadBalancingConfig\": [{\"of_others\": {}}]}",
      "loadBalancingConfig: no known policy"},
 };

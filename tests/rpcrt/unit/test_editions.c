@@ -225,10 +225,11 @@ Test(editions, an_assigned_value_is_checked_like_any_other)
     cr_expect_not_null(strstr(error.text, "optional_inner"), "%s", error.text);
 }
 
-/* The proto3 field `count` is still sent only through its setter. */
+/* `order.count` is an `optional` field of proto3. */
 Test(editions, generated_pack_functions_send_assigned_values)
 {
-    static const char expected[] = "\x08\x01\x12\x02\x08\x05\x2a\x01\x03";
+    static const char expected[] =
+        "\x08\x01\x12\x02\x08\x05\x18\x09\x2a\x01\x03";
     Shapes__Explicit item = SHAPES__EXPLICIT__INIT;
     User__Order order = USER__ORDER__INIT;
     uint8_t bytes[32], scratch[32];
@@ -243,11 +244,11 @@ Test(editions, generated_pack_functions_send_assigned_values)
     order.packed = &three;
     cr_expect_str_eq(order.note, "");
     cr_expect_eq(shapes__explicit__pack(&item, bytes), 2);
-    cr_expect_eq(user__order__get_packed_size(&order), 9);
-    cr_expect_eq(user__order__pack(&order, bytes), 9);
-    cr_expect_arr_eq(bytes, expected, 9);
-    cr_expect_eq(user__order__pack_to_buffer(&order, &buffer.base), 9);
-    cr_expect_arr_eq(buffer.data, expected, 9);
+    cr_expect_eq(user__order__get_packed_size(&order), 11);
+    cr_expect_eq(user__order__pack(&order, bytes), 11);
+    cr_expect_arr_eq(bytes, expected, 11);
+    cr_expect_eq(user__order__pack_to_buffer(&order, &buffer.base), 11);
+    cr_expect_arr_eq(buffer.data, expected, 11);
     /* The limit that codegen/README.md states. */
     cr_expect_eq(protobuf_c_message_pack(&item.base, bytes), 0);
 }

@@ -297,6 +297,19 @@ Test(json, unknown_fields_are_passed_over_if_asked_for)
     TURN(lines, &options);
 }
 
+Test(json, unknown_enum_names_can_stay_unknown)
+{
+    static const struct rpcrt_json_options options = {.keep_unknown_enums =
+                                                          true};
+    static const struct line lines[] = {
+        {E("\"color\":\"NEW\",\"colors\":[\"NEW\",1]"),
+         E("\"color\":2147483647,\"colors\":[2147483647,\"COLOR_RED\"]")},
+        {M("\"sizes\":{\"a\":\"NEW\"}"), M("\"sizes\":{\"a\":2147483647}")},
+    };
+
+    TURN(lines, &options);
+}
+
 Test(json, depth_is_bounded)
 {
     static char text[4096];

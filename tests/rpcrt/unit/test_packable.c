@@ -78,8 +78,10 @@ Test(packable, what_was_begun_is_taken)
     message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_INNER_CHOICE;
     message.inner_choice = &inner;
     expect_taken(&message, true);
-    message.inner_choice = NULL; /* counts as not set */
-    expect_taken(&message, false);
+    message.inner_choice = NULL;
+    expect_refused(
+        &message,
+        "request.inner_choice is NULL, though its oneof says that it is set");
     message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_NUMBER_CHOICE;
     message.number_choice = 7; /* stands where the message stood */
     expect_taken(&message, true);

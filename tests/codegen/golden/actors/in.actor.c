@@ -89,6 +89,7 @@ reader_host(struct rpcrt_actors *actors, const struct reader_actor *functions,
 {
     return rpcrt_actor_host(actors, &reader_type, functions, options, self);
 }
+RPCRT__PLAIN_NAME(reader_host, 2154168772);
 
 void
 reader_borrow_tell(struct rpcrt_actor *actor, const char *key,
@@ -97,6 +98,7 @@ reader_borrow_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &reader_rpc, READER_METHOD_BORROW, key,
                      (const void *)request);
 }
+RPCRT__PLAIN_NAME(reader_borrow_tell, 2154168772);
 
 void
 reader_borrow_ask(struct rpcrt_actor *actor, const char *key,
@@ -105,6 +107,7 @@ reader_borrow_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &reader_rpc, READER_METHOD_BORROW, key,
                     (const void *)request, timeout_ms);
 }
+RPCRT__PLAIN_NAME(reader_borrow_ask, 2154168772);
 
 void
 reader_borrow_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -113,6 +116,7 @@ reader_borrow_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &reader_rpc, READER_METHOD_BORROW, delay_ms,
                       (const void *)request);
 }
+RPCRT__PLAIN_NAME(reader_borrow_after, 2154168772);
 
 void
 reader_borrow_answer(struct rpcrt_actor *actor, const char *name,
@@ -121,6 +125,7 @@ reader_borrow_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &reader_rpc, READER_METHOD_BORROW, name,
                        (const void *)reply);
 }
+RPCRT__PLAIN_NAME(reader_borrow_answer, 2154168772);
 
 void
 reader_pass_tell(struct rpcrt_actor *actor, const char *key,
@@ -129,6 +134,7 @@ reader_pass_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &reader_rpc, READER_METHOD_PASS, key,
                      (const void *)request);
 }
+RPCRT__PLAIN_NAME(reader_pass_tell, 2154168772);
 
 void
 reader_pass_ask(struct rpcrt_actor *actor, const char *key,
@@ -137,6 +143,7 @@ reader_pass_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &reader_rpc, READER_METHOD_PASS, key,
                     (const void *)request, timeout_ms);
 }
+RPCRT__PLAIN_NAME(reader_pass_ask, 2154168772);
 
 void
 reader_pass_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -145,6 +152,7 @@ reader_pass_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &reader_rpc, READER_METHOD_PASS, delay_ms,
                       (const void *)request);
 }
+RPCRT__PLAIN_NAME(reader_pass_after, 2154168772);
 
 void
 reader_pass_answer(struct rpcrt_actor *actor, const char *name,
@@ -153,6 +161,7 @@ reader_pass_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &reader_rpc, READER_METHOD_PASS, name,
                        (const void *)reply);
 }
+RPCRT__PLAIN_NAME(reader_pass_answer, 2154168772);
 
 static enum rpcrt_code
 library_v1_book_turn(const void *functions, uint32_t turn,
@@ -198,6 +207,7 @@ library_v1_book_host(struct rpcrt_actors *actors,
     return rpcrt_actor_host(actors, &library_v1_book_type, functions, options,
                             self);
 }
+RPCRT__PLAIN_NAME(library_v1_book_host, 2154168772);
 
 void
 library_v1_book_lend_tell(struct rpcrt_actor *actor, const char *key,
@@ -206,6 +216,7 @@ library_v1_book_lend_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                      key, (const void *)request);
 }
+RPCRT__PLAIN_NAME(library_v1_book_lend_tell, 2154168772);
 
 void
 library_v1_book_lend_ask(struct rpcrt_actor *actor, const char *key,
@@ -215,6 +226,7 @@ library_v1_book_lend_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                     key, (const void *)request, timeout_ms);
 }
+RPCRT__PLAIN_NAME(library_v1_book_lend_ask, 2154168772);
 
 void
 library_v1_book_lend_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -223,6 +235,7 @@ library_v1_book_lend_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                       delay_ms, (const void *)request);
 }
+RPCRT__PLAIN_NAME(library_v1_book_lend_after, 2154168772);
 
 void
 library_v1_book_lend_answer(struct rpcrt_actor *actor, const char *name,
@@ -231,6 +244,7 @@ library_v1_book_lend_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                        name, (const void *)reply);
 }
+RPCRT__PLAIN_NAME(library_v1_book_lend_answer, 2154168772);
 
 void
 library_v1_post_remind_tell(struct rpcrt_actor *actor, const char *key,
@@ -239,6 +253,7 @@ library_v1_post_remind_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &library_v1_post_rpc, LIBRARY_V1_POST_METHOD_REMIND,
                      key, (const void *)request);
 }
+RPCRT__PLAIN_NAME(library_v1_post_remind_tell, 2154168772);
 
 void
 library_v1_post_remind_ask(struct rpcrt_actor *actor, const char *key,
@@ -248,3 +263,4 @@ library_v1_post_remind_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &library_v1_post_rpc, LIBRARY_V1_POST_METHOD_REMIND,
                     key, (const void *)request, timeout_ms);
 }
+RPCRT__PLAIN_NAME(library_v1_post_remind_ask, 2154168772);

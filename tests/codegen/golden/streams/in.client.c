@@ -17,6 +17,7 @@ news_read(struct rpcrt_call *call, const News__V1__Topic *request,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(news_read, 3235382531);
 
 void
 news_read_start(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -25,6 +26,7 @@ news_read_start(struct rpcrt_call *call, const News__V1__Topic *request,
     rpcrt_call_start(call, &news_rpc.methods[NEWS_METHOD_READ],
                      (const void *)request, done, arg);
 }
+RPCRT__PLAIN_NAME(news_read_start, 3235382531);
 
 enum rpcrt_code
 news_read_take(struct rpcrt_call *call, const News__V1__Story **ret_reply)
@@ -41,6 +43,7 @@ news_read_take(struct rpcrt_call *call, const News__V1__Story **ret_reply)
     }
     return code;
 }
+RPCRT__PLAIN_NAME(news_read_take, 3235382531);
 
 void
 news_watch_open(struct rpcrt_call *call, const News__V1__Topic *request)
@@ -48,6 +51,7 @@ news_watch_open(struct rpcrt_call *call, const News__V1__Topic *request)
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_WATCH],
                     (const void *)request);
 }
+RPCRT__PLAIN_NAME(news_watch_open, 3235382531);
 
 bool
 news_watch_next(struct rpcrt_call *call, const News__V1__Story **ret_message)
@@ -65,6 +69,7 @@ news_watch_next(struct rpcrt_call *call, const News__V1__Story **ret_message)
     }
     return true;
 }
+RPCRT__PLAIN_NAME(news_watch_next, 3235382531);
 
 enum rpcrt_code
 news_watch_finish(struct rpcrt_call *call)
@@ -74,24 +79,28 @@ news_watch_finish(struct rpcrt_call *call)
     }
     return rpcrt_call_finish(call, NULL);
 }
+RPCRT__PLAIN_NAME(news_watch_finish, 3235382531);
 
 void
 news_publish_open(struct rpcrt_call *call)
 {
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_PUBLISH], NULL);
 }
+RPCRT__PLAIN_NAME(news_publish_open, 3235382531);
 
 bool
 news_publish_send(struct rpcrt_call *call, const News__V1__Story *message)
 {
     return rpcrt_call_send(call, (const void *)message);
 }
+RPCRT__PLAIN_NAME(news_publish_send, 3235382531);
 
 void
 news_publish_close_send(struct rpcrt_call *call)
 {
     rpcrt_call_close_send(call);
 }
+RPCRT__PLAIN_NAME(news_publish_close_send, 3235382531);
 
 enum rpcrt_code
 news_publish_finish(struct rpcrt_call *call,
@@ -109,24 +118,28 @@ news_publish_finish(struct rpcrt_call *call,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(news_publish_finish, 3235382531);
 
 void
 news_delete_open(struct rpcrt_call *call)
 {
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_DELETE], NULL);
 }
+RPCRT__PLAIN_NAME(news_delete_open, 3235382531);
 
 bool
 news_delete_send(struct rpcrt_call *call, const News__V1__Topic *message)
 {
     return rpcrt_call_send(call, (const void *)message);
 }
+RPCRT__PLAIN_NAME(news_delete_send, 3235382531);
 
 void
 news_delete_close_send(struct rpcrt_call *call)
 {
     rpcrt_call_close_send(call);
 }
+RPCRT__PLAIN_NAME(news_delete_close_send, 3235382531);
 
 bool
 news_delete_next(struct rpcrt_call *call, const News__V1__Summary **ret_message)
@@ -144,6 +157,7 @@ news_delete_next(struct rpcrt_call *call, const News__V1__Summary **ret_message)
     }
     return true;
 }
+RPCRT__PLAIN_NAME(news_delete_next, 3235382531);
 
 enum rpcrt_code
 news_delete_finish(struct rpcrt_call *call)
@@ -153,6 +167,7 @@ news_delete_finish(struct rpcrt_call *call)
     }
     return rpcrt_call_finish(call, NULL);
 }
+RPCRT__PLAIN_NAME(news_delete_finish, 3235382531);
 
 enum rpcrt_code
 news_delete_take(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -168,6 +183,7 @@ news_delete_take(struct rpcrt_call *call, const News__V1__Topic *request,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(news_delete_take, 3235382531);
 
 void
 news_delete_take_start(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -176,6 +192,7 @@ news_delete_take_start(struct rpcrt_call *call, const News__V1__Topic *request,
     rpcrt_call_start(call, &news_rpc.methods[NEWS_METHOD_DELETE_TAKE],
                      (const void *)request, done, arg);
 }
+RPCRT__PLAIN_NAME(news_delete_take_start, 3235382531);
 
 enum rpcrt_code
 news_delete_take_take(struct rpcrt_call *call,
@@ -193,6 +210,7 @@ news_delete_take_take(struct rpcrt_call *call,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(news_delete_take_take, 3235382531);
 
 void
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open(
@@ -203,6 +221,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open(
         &news_v1_feed_rpc.methods[NEWS_V1_FEED_METHOD_WATCH_WHATEVER_HAPPENS_ANYWHERE_IN_THE_WORLD],
         NULL);
 }
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open, 3235382531);
 
 bool
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send(
@@ -210,6 +229,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send(
 {
     return rpcrt_call_send(call, (const void *)message);
 }
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send, 3235382531);
 
 void
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send(
@@ -217,6 +237,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send(
 {
     rpcrt_call_close_send(call);
 }
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send, 3235382531);
 
 bool
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next(
@@ -235,6 +256,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next(
     }
     return true;
 }
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next, 3235382531);
 
 enum rpcrt_code
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish(
@@ -245,3 +267,4 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish(
     }
     return rpcrt_call_finish(call, NULL);
 }
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish, 3235382531);

@@ -17,6 +17,7 @@ shop_look(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_look, 3825992471);
 
 void
 shop_look_start(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
@@ -25,6 +26,7 @@ shop_look_start(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_LOOK],
                      (const void *)request, done, arg);
 }
+RPCRT__PLAIN_NAME(shop_look_start, 3825992471);
 
 enum rpcrt_code
 shop_look_take(struct rpcrt_call *call, const Shop__V1__LookReply **ret_reply)
@@ -41,6 +43,7 @@ shop_look_take(struct rpcrt_call *call, const Shop__V1__LookReply **ret_reply)
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_look_take, 3825992471);
 
 enum rpcrt_code
 shop_buy(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -56,6 +59,7 @@ shop_buy(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_buy, 3825992471);
 
 void
 shop_buy_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -64,6 +68,7 @@ shop_buy_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_BUY],
                      (const void *)request, done, arg);
 }
+RPCRT__PLAIN_NAME(shop_buy_start, 3825992471);
 
 enum rpcrt_code
 shop_buy_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
@@ -80,6 +85,7 @@ shop_buy_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_buy_take, 3825992471);
 
 enum rpcrt_code
 shop_return(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -95,6 +101,7 @@ shop_return(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_return, 3825992471);
 
 void
 shop_return_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -103,6 +110,7 @@ shop_return_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_RETURN],
                      (const void *)request, done, arg);
 }
+RPCRT__PLAIN_NAME(shop_return_start, 3825992471);
 
 enum rpcrt_code
 shop_return_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
@@ -119,3 +127,4 @@ shop_return_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
     }
     return code;
 }
+RPCRT__PLAIN_NAME(shop_return_take, 3825992471);
