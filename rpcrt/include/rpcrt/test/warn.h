@@ -12,10 +12,10 @@ RPCRT_BEGIN_DECLS
 
 /* -- notes --------------------------------------------------------------------
  * A Bloom filter needs no allocation, which a test might count, and no lock. When it
- * fills up, warnings are lost, but no false one appears. */
+ * fills up, reports are lost, but no false one appears. */
 
-extern unsigned char rpcrt__test_seen[1 << 16];
-__attribute__((weak)) unsigned char rpcrt__test_seen[1 << 16];
+extern unsigned char rpcrt__test_seen[1 << 20];
+__attribute__((weak)) unsigned char rpcrt__test_seen[1 << 20];
 
 /* Return whether a value was noted at a place, and with `adds`, note it. */
 RPCRT_INLINE bool
@@ -30,7 +30,7 @@ rpcrt__test_recall(uintptr_t place, uint64_t value, bool adds)
 
         (void)__builtin_mul_overflow(hash ^ value, 0x9e3779b97f4a7c15u, &mixed);
         hash = mixed ^ (mixed >> 29);
-        mark = &rpcrt__test_seen[hash >> 48];
+        mark = &rpcrt__test_seen[hash >> 44];
         was_noted &= (adds ? __atomic_exchange_n(mark, 1, __ATOMIC_RELAXED)
                            : __atomic_load_n(mark, __ATOMIC_RELAXED)) != 0;
     }

@@ -33,6 +33,10 @@ rpcrt__test_is_lenient(void)
     return value != NULL && strcmp(value, "1") == 0;
 }
 
+/* Set after .fini, when criterion takes no more checks. */
+extern bool rpcrt__test_is_over;
+__attribute__((weak)) bool rpcrt__test_is_over;
+
 #ifdef RPCRT__TEST_HAS_DLSYM
 
 /* Take the name of one of criterion's functions, for the tests in all files. A protected
@@ -89,6 +93,7 @@ rpcrt__test_teardown(void)
     }
     rpcrt__test_real_teardown();
     rpcrt__test_pid_in_fini = 0;
+    __atomic_store_n(&rpcrt__test_is_over, true, __ATOMIC_RELAXED);
 }
 
 /* A skip in .fini would judge the test a second time, so only leave. Call exit() by another
