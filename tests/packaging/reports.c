@@ -10,6 +10,7 @@
 #include <criterion/parameterized.h>
 #include <criterion/redirect.h>
 #include <criterion/theories.h>
+#include <rpcrt/well_known.h>
 #include <threads.h>
 
 typedef Test__Lent__Item Item;
@@ -297,4 +298,159 @@ Test(survives, with_a_sample, .init = serve)
 {
     request.text = "12345";
     RPCRT_ASSERT_SURVIVES_ALL(call, "Watch Chat", &lent_rpc, &request);
+}
+
+/* -- tests that test nothing ----------------------------------------------- */
+
+static enum rpcrt_code refusal;
+static const char *open_method = "";
+static int n_slow;
+
+static enum rpcrt_code
+guard(void *arg, struct rpcrt_ctx *ctx)
+{
+    (void)arg;
+    if (strcmp(rpcrt_ctx_method(ctx), open_method) == 0) {
+        return RPCRT_OK;
+    }
+    if (__atomic_fetch_sub(&n_slow, 1, __ATOMIC_RELAXED) > 0) {
+        sleep_ms(300);
+    }
+    return rpcrt_ctx_fail(ctx, refusal, "not you");
+}
+
+static void
+serve_guarded(enum rpcrt_code code)
+{
+    const struct rpcrt_server_interceptor interceptor = {.begin = guard};
+
+    refusal = code;
+    RPCRT_ASSERT_OK(NULL, rpcrt_server_add_interceptor(rpcrt_test_server(NULL),
+                                                       &interceptor));
+    serve();
+}
+
+/* red: nothing was tested: test.lent.Lent turned every request away (UNAUTHENTICATED: not you). Give the call */
+Test(blind, without_a_token)
+{
+    serve_guarded(RPCRT_UNAUTHENTICATED);
+    RPCRT_ASSERT_SURVIVES(call, &lent_rpc);
+}
+
+/* red: nothing was tested: test.lent.Lent turned every request away (FAILED_PRECONDITION: not you) */
+Test(blind, with_any_code_of_an_interceptor)
+{
+    serve_guarded(RPCRT_FAILED_PRECONDITION);
+    RPCRT_ASSERT_SURVIVES_ALL(call, "", &lent_rpc);
+}
+
+/* red: nothing was tested: test.lent.Lent turned every request away (PERMISSION_DENIED: not you) */
+Test(blind, with_requests_that_are_too_large)
+{
+    const struct rpcrt_server_options small = {.message_size_max = 4096};
+
+    (void)rpcrt_test_server(&small);
+    serve_guarded(RPCRT_PERMISSION_DENIED);
+    RPCRT_ASSERT_SURVIVES_EXTREMES(call, "Watch Chat", &lent_rpc);
+}
+
+/* red: nothing was tested */
+Test(blind, with_a_late_refusal_of_a_stream)
+{
+    struct rpcrt_service only = lent_rpc;
+
+    only.methods += LENT_METHOD_WATCH;
+    only.n_methods = 1;
+    n_slow = 1;
+    serve_guarded(RPCRT_UNAUTHENTICATED);
+    RPCRT_ASSERT_SURVIVES_ALL(call, "", &only);
+}
+
+/* red: ). Serve its handlers, or check RPCRT_TEST_ADDRESS */
+Test(blind, without_the_service)
+{
+    RPCRT_ASSERT_SURVIVES(rpcrt_test_call(), &lent_rpc);
+}
+
+/* red: nothing was tested: test.lent.Lent has no unary method */
+Test(blind, with_only_streams, .init = serve)
+{
+    struct rpcrt_service only = lent_rpc;
+
+    only.methods += LENT_METHOD_WATCH;
+    only.n_methods = 1;
+    RPCRT_ASSERT_SURVIVES(call, &only);
+}
+
+/* red: has no method besides those that are left out */
+Test(blind, with_all_methods_left_out, .init = serve)
+{
+    struct rpcrt_service only = lent_rpc;
+
+    only.methods += LENT_METHOD_GET;
+    only.n_methods = 1;
+    RPCRT_ASSERT_SURVIVES_ALL(call, "Get", &only);
+}
+
+/* green: test.lent.Lent/Watch turned every request away, so it wasn't tested (PERMISSION_DENIED: not you) */
+Test(blind, only_in_part)
+{
+    open_method = "/test.lent.Lent/Get";
+    serve_guarded(RPCRT_PERMISSION_DENIED);
+    RPCRT_ASSERT_SURVIVES_ALL(call, "", &lent_rpc);
+}
+
+static enum rpcrt_code
+watch_in_silence(void *self, struct rpcrt_ctx *ctx, const Item *item)
+{
+    (void)self, (void)item;
+    while (rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){1000}) == RPCRT_OK) {
+    }
+    return RPCRT_CANCELLED;
+}
+
+/* green, silent */
+Test(blind, not_for_a_silent_stream)
+{
+    static const struct lent_service service = {.watch = watch_in_silence};
+
+    RPCRT_ASSERT_SURVIVES_ALL(RPCRT_TEST_SERVE(lent_serve, &service, NULL), "",
+                              &lent_rpc);
+}
+
+/* red: RPCRT_TEST_ADDRESS is empty */
+Test(blind, with_an_empty_address)
+{
+    cr_assert_eq(setenv("RPCRT_TEST_ADDRESS", "", 1), 0);
+    if (!rpcrt_test_is_remote()) {
+        cr_skip_test("this test is for a running server");
+    }
+    serve();
+}
+
+/* red: nothing of request was compared: the expected message lists no field */
+Test(blind, with_no_field_in_the_json)
+{
+    request.size = 1;
+    rpcrt_test_only_listed(true);
+    RPCRT_ASSERT_JSON(&request, {});
+}
+
+/* red: nothing of request was compared */
+Test(blind, with_no_field_in_the_struct)
+{
+    const Item before = request;
+
+    request.size = 1;
+    rpcrt_test_only_listed(true);
+    RPCRT_ASSERT_EQUAL(&request, &before);
+}
+
+/* green, silent */
+Test(blind, not_for_a_well_known_type)
+{
+    const Google__Protobuf__Duration zero = GOOGLE__PROTOBUF__DURATION__INIT;
+
+    rpcrt_test_only_listed(true);
+    RPCRT_ASSERT_EQUAL(&zero, &zero);
 }

@@ -2,7 +2,7 @@
 # Check that the examples' handlers survive RPCRT_ASSERT_SURVIVES(). readme.sh runs this in a page's
 # folder, with the addresses of the example servers that the page has started.
 #   sh tests/pages/awkward.sh PREFIX CACHE [ADDRESS...]
-# CACHE is a folder for what all pages share.
+# CACHE is a folder for what all pages share. $SESSION has the page's cookie, if it has one.
 set -eu
 
 examples=$1/share/doc/rpcrt/examples
@@ -30,11 +30,16 @@ if [ $# -gt 0 ] && [ ! -e "$cache/awkward" ]; then
     protoc -I"$examples" -I"$examples/actors/idl" -I"$examples/etcd_daemon/idl" \
         -I"$(pkg-config --variable=protodir rpcrt)" -I"$(pkg-config --variable=googleapisdir rpcrt)" \
         --include_imports -o "$cache/awkward.binpb" \
-        hello.proto invite.proto jobs.proto documents.proto theatre.proto motd.proto
+        hello.proto invite.proto jobs.proto documents.proto theatre.proto motd.proto telemetry.proto
     build awkward "$(dirname "$0")/awkward.c"
 fi
+# Each page's servers need at most one token: the tutorial's, or one of these.
+token=secret
+[ ! -x interceptors ] || token=sesame
+[ ! -e ada.token ] || token=$(cat ada.token)
 for address; do
-    quietly env TYPES="$cache/awkward.binpb" RPCRT_TEST_ADDRESS="$address" "$cache/awkward"
+    quietly env TYPES="$cache/awkward.binpb" AUTHORIZATION="Bearer $token" COOKIE="session=${SESSION-}" \
+        RPCRT_TEST_ADDRESS="$address" "$cache/awkward"
 done
 
 # parcel.c serves only itself, so take its handler into a test.

@@ -104,7 +104,7 @@ note_example() {
     address=ipc://$socket
     [ -z "$file" ] || address=$(head -n 1 "$file")
     case $1 in
-    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ * | *nginx*) ;;
+    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ * | ./many_clients_devices\ * | *nginx*) ;;
     *) addresses="$addresses $address" ;;
     esac
 }
@@ -209,7 +209,8 @@ try_page() {
     # Only the suites that run the tutorial are sure to have criterion.
     if [ "$page" != README.md ] && pkg-config --exists criterion; then
         # shellcheck disable=SC2086 # several words
-        sh "$top/tests/pages/awkward.sh" "$prefix" "$dir" $addresses || fail 'an example fails awkward.sh'
+        SESSION=${session-} sh "$top/tests/pages/awkward.sh" "$prefix" "$dir" $addresses ||
+            fail 'an example fails awkward.sh'
     fi
     # The last one first: a client whose server leaves would end with its error.
     for server in $servers; do
