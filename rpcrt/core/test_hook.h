@@ -44,4 +44,15 @@ rpcrt__note_received(const ProtobufCMessage *message)
     }
 }
 
+extern const char *rpcrt__test_name_key(void)
+    __attribute__((weak, visibility("default")));
+
+/* Return the secret metadata key with which this process's test names its clients, or NULL.
+ * See rpcrt/test/names.h. */
+static inline const char *
+rpcrt__name_key(void)
+{
+    return &rpcrt__test_name_key != NULL ? rpcrt__test_name_key() : NULL;
+}
+
 #endif
