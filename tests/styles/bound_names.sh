@@ -72,7 +72,7 @@ if [ -s foreign ]; then
     cat foreign
     exit 1
 fi
-for name in rpcrt__test_survives mine_store_get snprintf; do
+for name in rpcrt__test_survives 'mine_store_get__abi.*' snprintf; do
     grep -qx "$name" bound || { echo "the list of symbols lacks $name"; exit 1; }
 done
 echo "none of $(sort -u bound | wc -l) symbols may be a program's"
