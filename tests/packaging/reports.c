@@ -418,6 +418,41 @@ Test(blind, not_for_a_silent_stream)
                               &lent_rpc);
 }
 
+static enum rpcrt_code
+watch_one(void *self, struct rpcrt_ctx *ctx, const Item *item)
+{
+    return lent_watch_reply(ctx, item) == RPCRT_OK
+               ? watch_in_silence(self, ctx, item)
+               : RPCRT_CANCELLED;
+}
+
+/* green, silent */
+Test(blind, not_for_an_endless_stream)
+{
+    static const struct lent_service service = {.watch = watch_one};
+
+    RPCRT_ASSERT_SURVIVES_ALL(RPCRT_TEST_SERVE(lent_serve, &service, NULL), "",
+                              &lent_rpc);
+}
+
+static enum rpcrt_code
+watch_nobody(void *self, struct rpcrt_ctx *ctx, const Item *item)
+{
+    (void)self;
+    return rpcrt_ctx_fail(
+        ctx, item->size == 0 ? RPCRT_UNAUTHENTICATED : RPCRT_PERMISSION_DENIED,
+        "who?");
+}
+
+/* red: nothing was tested: test.lent.Lent turned every request away (UNAUTHENTICATED: who?) */
+Test(blind, with_a_check_in_the_handler)
+{
+    static const struct lent_service service = {.watch = watch_nobody};
+
+    RPCRT_ASSERT_SURVIVES_ALL(RPCRT_TEST_SERVE(lent_serve, &service, NULL), "",
+                              &lent_rpc);
+}
+
 /* red: RPCRT_TEST_ADDRESS is empty */
 Test(blind, with_an_empty_address)
 {
@@ -447,10 +482,13 @@ Test(blind, with_no_field_in_the_struct)
 }
 
 /* green, silent */
-Test(blind, not_for_a_well_known_type)
+Test(blind, not_for_a_well_known_or_empty_type)
 {
+    const Test__Lent__Nothing nothing = TEST__LENT__NOTHING__INIT;
     const Google__Protobuf__Duration zero = GOOGLE__PROTOBUF__DURATION__INIT;
+    const Google__Protobuf__Duration same = zero;
 
     rpcrt_test_only_listed(true);
-    RPCRT_ASSERT_EQUAL(&zero, &zero);
+    RPCRT_ASSERT_EQUAL(&zero, &same);
+    RPCRT_ASSERT_JSON(&nothing, {});
 }
