@@ -1,4 +1,4 @@
-"""Ship two libraries that share an import, with the plugin's option abi_checksum, as rpcrt/docs/foreign.md says.
+"""Ship two libraries that share an import, as rpcrt/docs/foreign.md says.
 
     checksums.py PREFIX SYSTEM...       a SYSTEM is make, cmake or meson
 
@@ -74,7 +74,7 @@ def ship(top: Path, system: str, name: str, money: str) -> None:
     write(folder / 'size.c', named(SIZE, name))
     if system == 'make':
         write(folder / 'Makefile', f'CLIENT_LIBRARY := {name}\nLIBRARY_VERSION := 1\nLIBRARY_SOURCES := size.c\n'
-              f'PROTOS := {name}.proto\nRPCRT_OPTIONS := abi_checksum\n'
+              f'PROTOS := {name}.proto\n'
               'include $(shell pkg-config --variable=makefile rpcrt)\n')
         run(folder, f'make -j2 install PREFIX={top}')
     elif system == 'cmake':
@@ -85,14 +85,13 @@ def ship(top: Path, system: str, name: str, money: str) -> None:
     else:
         generator = block('building.md', 'generator(').split('\n', 1)[1].split('hello = ')[0]
         recipe = block('foreign.md', 'soversion').replace("hello, ", "hello, 'size.c', ").replace('hello', name)
-        write(folder / 'meson.build', f"project('{name}', 'c')\n" +
-              generator.replace("'@INPUT@'", "'--rpcrt_opt=abi_checksum', '@INPUT@'") + recipe)
+        write(folder / 'meson.build', f"project('{name}', 'c')\n{generator}{recipe}")
         run(folder, f'{{ [ -d b ] || meson setup b --prefix {top} --libdir lib; }} && ninja -j2 -C b install && '
                     f'mkdir -p ../include/{name} && cp b/*.p/*.h ../include/{name}')
 
 
 def versions(top: Path, name: str) -> list[str]:
-    """Return the ABI versions of a library's own file and of the import."""
+    """Return the checksums of a library's own file and of the import."""
     return [re.findall(r'_proto__abi(\d+)', (top / f'include/{name}/{stem}.rpc.h').read_text())[0] for stem in (name, 'money')]
 
 
@@ -114,7 +113,7 @@ def check(top: Path, system: str) -> list[str]:
     ship(top, system, 'bill', NEW)
     link('host', 'host.c -lbill -lorder')
     expect(f'{system}: what a new and an old library pack', start('host'), '11 11')
-    run(top / 'bill', 'mkdir own && protoc --rpcrt_out=own --rpcrt_opt=abi_checksum bill.proto money.proto')
+    run(top / 'bill', 'mkdir own && protoc --rpcrt_out=own bill.proto money.proto')
     link('host', '-Ibill/own host.c bill/size.c bill/own/*.c -lorder')
     expect(f'{system}: what an old library packs in a program with new code', start('host'), '11 11')
     if system == 'make':  # It has given the new library another soname.

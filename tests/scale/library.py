@@ -150,8 +150,8 @@ class Project:
 
     def check_installation(self) -> None:
         installed = self.folder / self.headers
-        expect('the installed headers', {str(path.relative_to(installed)) for path in installed.rglob('*.client.h')} ^
-               {name.replace('.proto', '.client.h') for name in self.protos}, set())
+        expect('headers that are not installed', {name.replace('.proto', '.client.h') for name in self.protos} -
+               {str(path.relative_to(installed)) for path in installed.rglob('*.client.h')}, set())
 
     def release(self, version: int, files: int) -> tuple[int, float]:
         """Build, install and use a version. Return the plan's size, and an idle build's CPU time."""
@@ -188,7 +188,7 @@ class CMakeProject(Project):
         (self.folder / 'CMakeLists.txt').write_text(
             'cmake_minimum_required(VERSION 3.16)\nproject(api C)\nfind_package(rpcrt REQUIRED)\n'
             f'add_library(api SHARED)\nset_target_properties(api PROPERTIES SOVERSION {version})\n'
-            f'rpcrt_generate(TARGET api FOLLOW_IMPORTS OPTIONS abi_version={version} INSTALL_HEADERS include/api\n'
+            'rpcrt_generate(TARGET api FOLLOW_IMPORTS INSTALL_HEADERS include/api\n'
             f'  PROTOS {" ".join(self.protos)})\ninstall(TARGETS api DESTINATION lib)\n')
 
     def plan_size(self) -> int:

@@ -89,10 +89,3 @@ descriptor_user() {
     proto d.proto 'package d; import "google/protobuf/descriptor.proto"; message M { google.protobuf.FileDescriptorSet set = 1; }'
     program main.c 'd__m__descriptor.fields->descriptor == &google__protobuf__file_descriptor_set__descriptor' d.client.h
 }
-
-# Write a project's own code for descriptor.proto to vendor/. That file has deprecated fields.
-vendor_descriptor() {
-    mkdir -p vendor
-    protoc --rpcrt_out=vendor google/protobuf/descriptor.proto
-    CFLAGS="$CFLAGS -Wno-deprecated-declarations"
-}

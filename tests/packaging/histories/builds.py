@@ -50,6 +50,11 @@ class Build:
         return self.form == "shipped" and self.system != "meson"
 
     @property
+    def keeps_old_code(self) -> bool:
+        """Return true if the code of a file that has left stays, in gen/ or among the installed headers."""
+        return self.system == "make" or self.installs
+
+    @property
     def sources(self) -> str:
         return "user/" * self.installs
 
@@ -88,7 +93,7 @@ class Build:
         linked = "api" * (self.form != "program")
         programs = "".join(f"add_executable({p} {p}.c)\ntarget_link_libraries({p} {linked} rpcrt::http)\n"
                            + f"rpcrt_generate(TARGET {p} {what})\n" * (not linked) for p in PROGRAMS)
-        what += f" abi_version={self.version} INSTALL_HEADERS include/api" * self.installs
+        what += " INSTALL_HEADERS include/api" * self.installs
         kind = "STATIC" if self.form == "static" else "SHARED"
         library = f"add_library(api {kind})\nrpcrt_generate(TARGET api {what})\n" * bool(linked)
         if not self.installs:
@@ -101,7 +106,7 @@ class Build:
     def meson(self, protos: list[str]) -> dict[str, str]:
         text = "project('p', 'c')\n" + re.findall(r"(?ms)^rpcrt = dependency.*?(?=^hello =)", manual("building.md"))[0]
         shipped = self.form == "shipped"
-        for option in self.options + [f"abi_version={self.version}"] * shipped:
+        for option in self.options:
             text = text.replace("'@INPUT@'", f"'--rpcrt_opt={option}', '@INPUT@'")
         text += f"code = generate.process({protos}, preserve_path_from: meson.current_source_dir())\n"
         use = "code"

@@ -7,8 +7,9 @@ Prints one line of JSON for each step, and exits with 1 if one has a fault. ccac
 Files may have editions if the protoc on the PATH knows them.
 
 a  The incremental build gives what a clean one gives, and a second build does nothing.
+   Old headers may stay, but a source that needs one fails to build.
 b  The user's unchanged source compiles, except for the errors that schemas.md predicts.
-c  With the rebuilt library, an old program gives the same results, or doesn't start.
+c  With the rebuilt library, an old program gives the same results, or the loader stops it.
 d  Old and new clients and servers agree, in binary and JSON.
 """
 
@@ -138,7 +139,6 @@ class Project:
         if self.build.system == "cmake" and self.build.installs:
             sleep(1)  # CMake rounds the times of installed files down to whole seconds
         error = self.compile()
-        step.notes += ["warned"] * bool(re.search("rpcrt.* warning: .* changed", self.log))
         if not error:
             times = {p: p.stat().st_mtime_ns for p in self.products()}
             error = self.compile(install=False)
@@ -152,12 +152,12 @@ class Project:
             step.faults.append(f"b: {clean_error}")
         if bool(error) != bool(clean_error):
             step.faults.append(f"a: only the {'incremental' if error else 'clean'} build fails: {error or clean_error}")
-        elif error and missing and "No such" not in error:
+        elif error and missing and "No such" not in error and not self.build.keeps_old_code:
             step.faults.append(f"a: an old header was used: {error}")
         elif not error:
             if other := [p.name for p, data in clean.items() if not p.exists() or p.read_bytes() != data]:
                 step.faults.append(f"a: a clean build has another {', '.join(sorted(other))}")
-            step.faults += ["a: old files stay"] * bool(set(self.products()) - clean.keys())
+            step.faults += ["a: old files stay"] * bool(set(self.products()) - clean.keys() and not self.build.keeps_old_code)
 
     def release(self, step: Step, folder: Path) -> bool:
         """Adapt the programs to the schema, and keep them with their library."""
@@ -193,12 +193,13 @@ class Project:
                         self.judge(step, raised, "server", before, mixed.call(old) if mixed else None)
 
     def judge(self, step: Step, raised: bool, who: str, before: Exchange, got: Exchange | None) -> None:
-        """Other results are only a note where the manual promises nothing."""
+        """An old program may stop halfway only if its library has kept its soname."""
         outcome = ("is the same" if got == before else "is refused" if not got or not got.client
                    else "starts, and then lacks a symbol" if got.status == 127
                    else "crashes" if got.status else "has other results")
-        promised = raised or ((self.build.system == "make" or self.build.installs) and "warned" not in step.notes)
-        (step.faults if promised and not outcome.startswith("is ") else step.notes).append(
+        has_new_soname = raised or (self.build.system == "make" and self.build.installs)
+        is_right = outcome.startswith("is ") or (outcome.startswith("starts") and not has_new_soname)
+        (step.notes if is_right else step.faults).append(
             f"c: version {'raised' if raised else 'not raised'}: the old {who} {outcome}")
 
     def history(self, steps: int, edits: int) -> Iterator[Step]:

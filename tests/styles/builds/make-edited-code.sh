@@ -1,26 +1,16 @@
-# A build and `make clean` rename an edited file instead of removing it. So the edit isn't lost, no source
-# can use an old header, and a project whose rules or formatter rewrite gen/ goes on building.
+# `make clean` leaves the files in gen/ that the user has edited or written, whether or not their .proto is there.
 proto v1/a.proto 'message M { int32 x = 1; }'
 proto gone.proto 'message Gone {}'
-# shellcheck disable=SC2016 # make expands it
-makefile Makefile 'PROTOS := $(wildcard *.proto v1/*.proto)'
+proto mine.proto 'message Mine {}'
+makefile Makefile 'PROTOS := v1/a.proto gone.proto'
 quietly make
 echo '/* edited */' | tee -a gen/v1/a.pb-c.h >>gen/gone.rpc.c
+write gen/gone.actor.h '/* written by hand */'
+protoc --rpcrt_out=gen mine.proto
+ls gen/mine.* gen/gone.actor.h gen/gone.rpc.c gen/v1/a.pb-c.h >kept
 rm gone.proto
-make -n
-absent gen/gone.rpc.c.edited
-says 'gen/gone.rpc.c.edited' make
-quietly make -q
-mv v1/a.proto v1/b.proto
-says 'gen/v1/a.pb-c.h.edited' make
-absent gen/v1/a.*.[ch] gen/gone.*.[ch]
-echo '/* edited */' >>gen/v1/b.rpc.h
-says 'gen/v1/b.rpc.h.edited' make clean
+makefile Makefile 'PROTOS := v1/a.proto'
 quietly make
 quietly make clean
-for file in v1/a.pb-c.h gone.rpc.c v1/b.rpc.h; do
-    grep -q edited "gen/$file.edited"
-    rm "gen/$file.edited"
-done
-make clean
-absent gen
+quietly make clean
+find gen ! -type d | sort | diff - kept
