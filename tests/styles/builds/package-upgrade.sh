@@ -6,7 +6,7 @@ unpack() {
     mkdir -p usr/bin usr/share usr/lib/cmake/rpcrt
     cp -R "$installed/include" usr
     cp -R "$installed/share/rpcrt" usr/share
-    cp -R "$installed"/lib/librpcrt.so* "$installed/lib/librpcrt-wkt.a" "$installed/lib/pkgconfig" usr/lib
+    cp -Rf "$installed"/lib/librpcrt.so* "$installed/lib/librpcrt-wkt.a" "$installed/lib/pkgconfig" usr/lib
     for file in "$installed"/lib/cmake/rpcrt/*; do
         sed "s/\"$version\"/\"$1\"/" "$file" >"usr/lib/cmake/rpcrt/$(basename "$file" | sed "s/$version/$1/")"
     done
