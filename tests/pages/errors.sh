@@ -63,6 +63,20 @@ echo 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }' 
 fails make PROTOS=common/bill.proto SHARED= libshared.a
 fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
 
+# A struct grows, and only its library is built again.
+echo '#include "money.pb-c.h"
+int main(void) { return money__descriptor.n_fields; }' >old.c
+money='PROTOS=money.proto IMPORT_DIRS=common SHARED= CLIENT_LIBRARY=money'
+# shellcheck disable=SC2046,SC2086 # several words
+{
+    make $money old.o libmoney.so >printed
+    cc -o old old.o -L. -lmoney $(pkg-config --libs rpcrt)
+    echo 'syntax = "proto3"; message Money { int64 cents = 1; }' >common/money.proto
+    make $money libmoney.so >printed
+    fails env LC_ALL=C cc -o new old.o -L. -lmoney $(pkg-config --libs rpcrt)
+}
+fails env LD_LIBRARY_PATH=".:$libdir" ./old
+
 # The tutorial's server without rpcrt_http_enable(), linked without a search path.
 sed '/_enable(/d; /reflection/d; /ipc:/d' ../server.c >plain.c
 # shellcheck disable=SC2046 # several words
