@@ -71,6 +71,8 @@ SET=2026.binpb sh "$top/tests/codegen/editions/generate.sh" protoc-gen-rpcrt ../
 for import in 'import option' 'import'; do
     sed -i "s/^import option/$import/" editions/2026/named.proto
     judge "2026, $import" "$buf" generate --path editions
+    # That edit changes the checksums.
+    [ "$import" != import ] || sed -Ei 's/(__abi|, )[0-9]{10}//' ../set/editions/2026/* gen/editions/2026/*
     judge "2026, $import" diff -r ../set gen
 done
 echo "$passed passed, $failed failed"
