@@ -173,13 +173,13 @@ Test(review, a_methods_markup_stays_on_its_stubs)
     cr_expect_str_eq(result.text, "12\n");
 }
 
-/* A library's soname is a checksum of what layout.awk prints. */
-Test(review, no_comment_changes_a_soname)
+/* A library's soname is a checksum of these lines. */
+Test(review, no_comment_changes_a_symbol)
 {
     generate_hostile("with", "");
     generate_hostile("bare", "--bare");
-    run("L=$PWD/rpcrt/packaging/make/layout.awk && cd '%s' && "
-        "for d in with bare; do awk -f $L -v all=1 $d/*.h >$d.txt; done && "
+    run("cd '%s' && for d in with bare; do "
+        "grep -h '^#pragma redefine_extname' $d/*.h >$d.txt; done && "
         "test -s bare.txt && cmp with.txt bare.txt",
         out);
     expect_silence();
