@@ -4,6 +4,7 @@
  */
 #include "common/store_inner.h"
 
+#include <rpcrt/pack.h>
 #include <sodium.h>
 #include <string.h>
 
@@ -39,15 +40,14 @@ static ProtobufCBinaryData
 value_make(struct common_work *work, const ProtobufCMessage *message)
 {
     ProtobufCBinaryData value = {0, NULL};
-    size_t size =
-        message == NULL ? 0 : protobuf_c_message_get_packed_size(message);
+    size_t size = message == NULL ? 0 : rpcrt_packed_size(message);
 
     value.data = common_work_alloc(work, size + COMMON_MARK_SIZE);
     if (value.data == NULL) {
         return value;
     }
     if (message != NULL) {
-        (void)protobuf_c_message_pack(message, value.data);
+        (void)rpcrt_pack(message, value.data);
     }
     memcpy(value.data + size, work->mark, COMMON_MARK_SIZE);
     value.len = size + COMMON_MARK_SIZE;

@@ -7,6 +7,7 @@
 #include "common/ids.h"
 #include "text/truncate.h"
 
+#include <rpcrt/pack.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -268,13 +269,13 @@ common_work_key(struct common_work *work, const char *key)
 size_t
 common_record_size(const ProtobufCMessage *message)
 {
-    return protobuf_c_message_get_packed_size(message) + COMMON_MARK_SIZE;
+    return rpcrt_packed_size(message) + COMMON_MARK_SIZE;
 }
 
 void
 common_record_pack(const ProtobufCMessage *message, uint8_t *ret_value)
 {
-    uint8_t *mark = ret_value + protobuf_c_message_pack(message, ret_value);
+    uint8_t *mark = ret_value + rpcrt_pack(message, ret_value);
 
     memset(mark, 0, COMMON_MARK_SIZE);
     memcpy(mark, common_mark_tag, COMMON_MARK_TAG_SIZE);
