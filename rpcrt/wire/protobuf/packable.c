@@ -19,6 +19,7 @@ struct walk {
     rpcrt__field_warning_fn *warn; /* may be NULL */
     void *arg;
     bool is_lenient; /* see rpcrt__lenient_check() */
+    bool is_state;
 };
 
 /* The path to the field being checked, linked from the innermost field
@@ -339,7 +340,7 @@ check_field(const ProtobufCFieldDescriptor *field, const char *message,
     if (has_pointers(field, message)) {
         return check_pointers(field, message, outer, ret_error);
     }
-    if (!outer->walk->is_lenient && is_half_set(field, message)) {
+    if (!outer->walk->is_state && is_half_set(field, message)) {
         struct path path = {outer, field->name, NO_INDEX, outer->depth + 1,
                             outer->walk};
 
@@ -445,7 +446,7 @@ rpcrt__plain_check(const ProtobufCMessageDescriptor *type,
                    rpcrt__field_warning_fn *warn, void *arg,
                    struct rpcrt__error *ret_error)
 {
-    const struct walk walk = {dead_stack, warn, arg, false};
+    const struct walk walk = {dead_stack, warn, arg, false, false};
 
     return check_root(type, message, name, &walk, ret_error);
 }
@@ -453,11 +454,11 @@ rpcrt__plain_check(const ProtobufCMessageDescriptor *type,
 enum rpcrt_code
 rpcrt__lenient_check(const ProtobufCMessageDescriptor *type,
                      const ProtobufCMessage *message, const char *name,
-                     const struct rpcrt__dead_stack *dead_stack,
+                     bool is_state, const struct rpcrt__dead_stack *dead_stack,
                      rpcrt__field_warning_fn *warn, void *arg,
                      struct rpcrt__error *ret_error)
 {
-    const struct walk walk = {dead_stack, warn, arg, true};
+    const struct walk walk = {dead_stack, warn, arg, true, is_state};
 
     return check_root(type, message, name, &walk, ret_error);
 }

@@ -43,13 +43,13 @@ RPCRT_MUST_CHECK enum rpcrt_code rpcrt__plain_check(
     const char *name, const struct rpcrt__dead_stack *dead_stack,
     rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
 
-/* Check a message that an actor stores or sends. This rejects only what would
- * crash the packer. It accepts any depth, NULL in a list, and a message of another
- * type. A pointer into `dead_stack` or to freed memory is reported to `warn`, and
- * the check goes on. */
+/* Check a message that an actor stores or sends. This rejects what would crash the
+ * packer and, except in a state, a oneof whose set member is NULL. It accepts any depth,
+ * NULL in a list, and a message of another type. A pointer into `dead_stack` or to freed
+ * memory is reported to `warn`, and the check goes on. */
 RPCRT_MUST_CHECK enum rpcrt_code rpcrt__lenient_check(
     const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
-    const char *name, const struct rpcrt__dead_stack *dead_stack,
+    const char *name, bool is_state, const struct rpcrt__dead_stack *dead_stack,
     rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
 
 /* Return true if a message fails rpcrt__packable_check(). */

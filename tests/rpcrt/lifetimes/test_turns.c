@@ -424,6 +424,38 @@ Test(turns, fail_for_a_message_without_its_init)
     cr_expect_str_empty(await_lines(keepers.call, 0)->text);
 }
 
+static enum rpcrt_code
+set_only_the_case(struct rpcrt_actor *actor, note *state, const note *request,
+                  note *reply)
+{
+    const note *half = NOTE(.choice_case = TEST__KEEPER__NOTE__CHOICE_CHOSEN);
+    const char *where = request->text;
+
+    if (strcmp(where, "message") == 0) {
+        keeper_add_tell(actor, "bob", half);
+    } else if (strcmp(where, "answer") == 0) {
+        keeper_run_answer(actor, "", half);
+    } else {
+        *(strcmp(where, "state") == 0 ? state : reply) = *half;
+    }
+    return RPCRT_OK;
+}
+
+Test(turns, fail_for_a_half_set_oneof_that_they_send)
+{
+    static const char *const places[] = {"message", "answer", "reply"};
+    char text[100];
+
+    KEEPERS(keepers, set_only_the_case);
+    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+        (void)snprintf(text, sizeof text, ": %s.chosen is NULL", places[i]);
+        expect_code(keepers.call, RPCRT_INTERNAL, run(&keepers, places[i]));
+        cr_expect_not_null(strstr(rpcrt_call_message(keepers.call), text), "%s",
+                           rpcrt_call_message(keepers.call));
+    }
+    expect_ok(keepers.call, run(&keepers, "state"));
+}
+
 /* Calls reject all this, but an actor has always stored it. */
 static enum rpcrt_code
 store_oddly(struct rpcrt_actor *actor, note *state, const note *request,
