@@ -149,7 +149,7 @@ rpcrt__call_show_message(struct rpcrt_call *call,
     const struct rpcrt__client_chain *chain = &call->channel->chain;
 
     if (!is_reply && rpcrt__has_test_hook()) {
-        rpcrt__test_on_message(call->method->path, message, NULL, NULL);
+        rpcrt__test_on_message(call->method->path, message, true);
     }
     for (unsigned i = 0; i < chain->n_items; i++) {
         unsigned at = is_reply ? chain->n_items - 1 - i : i;

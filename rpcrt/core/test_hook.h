@@ -21,10 +21,9 @@ rpcrt__note_unimplemented(const char *text)
 }
 
 /* rpcrt/test/unsent.h explains the arguments. */
-extern void
-rpcrt__test_on_message(const char *method, const ProtobufCMessage *message,
-                       bool (*is_reused)(const void *arg, const void *memory),
-                       const void *arg)
+extern void rpcrt__test_on_message(const char *method,
+                                   const ProtobufCMessage *message,
+                                   bool is_reusable)
     __attribute__((weak, visibility("default")));
 
 /* Return true if the program defines rpcrt__test_on_message(). Servers and channels then take the
@@ -33,15 +32,6 @@ static inline bool
 rpcrt__has_test_hook(void)
 {
     return &rpcrt__test_on_message != NULL;
-}
-
-/* Show a test a request or a reply that has been unpacked. */
-static inline void
-rpcrt__note_received(const ProtobufCMessage *message)
-{
-    if (rpcrt__has_test_hook()) {
-        rpcrt__test_on_message(NULL, message, NULL, NULL);
-    }
 }
 
 extern const char *rpcrt__test_name_key(void)

@@ -30,15 +30,15 @@ echo(void *self, struct rpcrt_ctx *ctx, const Form *request, Form *reply)
         reply->count = 5;
     } else if (says(request, "name, set") || says(request, "name only")) {
         reply->name = rpcrt_ctx_format(ctx, "%s", request->order);
-    } else if (says(request, "show card") || says(request, "hide card")) {
-        reply->payment_case = TEST__UNSENT__FORM__PAYMENT_CARD;
-        reply->card = "stored";
+    } else if (says(request, "copy")) {
+        reply->by_count_case = TEST__UNSENT__FORM__BY_COUNT__NOT_SET;
+        reply->count = request->count;
     }
     if (says(request, "name, set")) {
         reply->by_name_case = TEST__UNSENT__FORM__BY_NAME_NAME;
-    } else if (says(request, "hide") || says(request, "hide card")) {
+    } else if (says(request, "hide")) {
         reply->payment_case = TEST__UNSENT__FORM__PAYMENT__NOT_SET;
-        reply->by_count_case = TEST__UNSENT__FORM__BY_COUNT__NOT_SET;
+        reply->card = NULL;
     }
     return RPCRT_OK;
 }
@@ -56,7 +56,6 @@ chat(void *self, struct rpcrt_ctx *ctx)
     }
     reply = *request;
     reply.order = "";
-    reply.payment_case = TEST__UNSENT__FORM__PAYMENT__NOT_SET;
     if (says(request, "forget")) {
         reply.weight = 2;
     }
@@ -86,7 +85,8 @@ stream_form(const char *order)
 {
     const Form *reply;
 
-    call = RPCRT_TEST_SERVE(forms_serve, &service, NULL);
+    call = call == NULL ? RPCRT_TEST_SERVE(forms_serve, &service, NULL)
+                        : rpcrt_test_call();
     form.order = order;
     forms_chat_open(call);
     cr_assert(forms_chat_send(call, &form));
@@ -138,6 +138,14 @@ Test(lost, each_type_once)
 Test(lost, in_a_reply)
 {
     RPCRT_ASSERT_JSON(send_form("forget"), {});
+}
+
+/* The value came with its case, but in another message. */
+Test(lost, in_a_copy)
+{
+    form.by_count_case = TEST__UNSENT__FORM__BY_COUNT_COUNT;
+    form.count = 7;
+    RPCRT_ASSERT_JSON(send_form("copy"), {});
 }
 
 /* The second name gets the address of the first. */
@@ -223,38 +231,18 @@ Test(right, client_resets_what_it_sent)
     RPCRT_ASSERT_JSON(send_form(""), {});
 }
 
-Test(right, client_resets_what_it_received)
-{
-    form = *send_form("name, set");
-    form.by_name_case = TEST__UNSENT__FORM__BY_NAME__NOT_SET;
-    call = rpcrt_test_call();
-    RPCRT_ASSERT_JSON(send_form(""), {});
-}
-
 Test(right, handler_hides_what_it_received)
 {
     pay_by_card();
-    form.by_count_case = TEST__UNSENT__FORM__BY_COUNT_COUNT;
-    form.count = 7;
     RPCRT_ASSERT_JSON(send_form("hide"), {});
 }
 
-Test(right, handler_hides_what_it_sent)
-{
-    RPCRT_ASSERT_JSON(send_form("show card"), {"card": "stored"});
-    RPCRT_ASSERT_JSON(send_form("hide card"), {});
-}
-
-Test(right, both_ends_of_a_stream_reset)
+Test(right, stream_resets_what_it_sent)
 {
     pay_by_card();
-    form.by_name_case = TEST__UNSENT__FORM__BY_NAME_NAME;
-    form.name = "Ada";
-    form = *stream_form("");
-    RPCRT_ASSERT_JSON(&form, {"name": "Ada"});
-    form.by_name_case = TEST__UNSENT__FORM__BY_NAME__NOT_SET;
-    call = rpcrt_test_call();
-    RPCRT_ASSERT_JSON(send_form(""), {});
+    RPCRT_ASSERT_JSON(stream_form(""), {"card": "1234"});
+    form.payment_case = TEST__UNSENT__FORM__PAYMENT__NOT_SET;
+    RPCRT_ASSERT_JSON(stream_form(""), {});
 }
 
 Test(right, builder_and_mask_clear)

@@ -24,6 +24,7 @@ expect() {
 for transport in inproc tcp grpc connect; do
     export RPCRT_TEST_TRANSPORT=$transport
     expect lost/each_type_once 'cash or card,count,data,name,weight'
+    expect lost/in_a_copy count
     expect lost/in_reused_memory name
     expect lost/at_any_depth count,inner,name
     expect lost/after_another_value count
