@@ -63,6 +63,15 @@ echo 'syntax = "proto3"; import "money.proto"; message Bill { Money sum = 1; }' 
 fails make PROTOS=common/bill.proto SHARED= libshared.a
 fails env PKG_CONFIG_PATH= PKG_CONFIG_LIBDIR=/nowhere make
 
+# A project has its own, different copy of an installed library's file.
+mkdir copy
+cp Makefile common/money.proto common/bill.proto copy
+make -C copy PROTOS=money.proto SHARED= CLIENT_LIBRARY=money LIBRARY_VERSION=1 install PREFIX="$PWD/shipped" >printed
+make -C copy clean >printed
+echo 'message Other {}' >>copy/money.proto
+fails env PKG_CONFIG_PATH="$PWD/shipped/lib/pkgconfig:${PKG_CONFIG_PATH-}" \
+    make -C copy PROTOS=bill.proto SHARED= RPCRT_PACKAGES=money libshared.a
+
 # A struct grows, and only its library is built again.
 echo '#include "money.pb-c.h"
 int main(void) { return money__descriptor.n_fields; }' >old.c

@@ -30,7 +30,7 @@ for way in make cmake protoc; do
     ./old
     proto money.proto 'message Money { fixed64 cents = 1; fixed64 tip = 2; }'
     quietly with_$way ''
-    fails 'undefined symbol: money__.*__abi' ./old
+    fails 'undefined symbol: .*money_.*_abi' ./old
     quietly with_$way abi_checksum=false
     says ' money__pack$' nm -D libmoney.so
     cp said symbols
