@@ -27,7 +27,8 @@ count_request(void *arg, struct rpcrt_call *call, const char *method)
 
     (void)method;
     return ++scene->n_requests == scene->failing
-               ? rpcrt_call_refuse(call, RPCRT_INTERNAL, "failed by the test")
+               ? rpcrt_call_refuse(call, RPCRT_PERMISSION_DENIED,
+                                   "failed by the test")
                : RPCRT_OK;
 }
 
