@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")/../.."
 built=${BUILD:-build}
 
-cp -a Makefile README.md .ci .clang-* .gitattributes .gitignore clients codegen idl rpcrt services tests "$1"
+cp -a Makefile README.md .ci .clang-* .gitignore clients codegen idl rpcrt services tests "$1"
 mkdir "$1/build"
 cp -a "$built/gen" "$built/host" "$built/man" "$built/nng-src" "$1/build"
 for optional in llhttp lesson-raft.c; do
