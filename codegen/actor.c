@@ -161,10 +161,13 @@ actor_resolve(const struct model *model, struct file *file)
             continue;
         }
         actor->state = resolve_name(&lookup, actor->state_name, find_message);
+        find_asked(&lookup, actor);
+        if (!file->wanted) {
+            continue; /* an import needs only what its checksum covers */
+        }
         if (actor->state != NULL) {
             actor->secret = secret_find(model, actor->state);
         }
-        find_asked(&lookup, actor);
         list_reply_handlers(model->pool, actor);
     }
     pool_free(scratch);
