@@ -175,11 +175,20 @@ Test(checkout, asks_for_one_total_under_a_key, .timeout = 60)
 
 /* -- a payment service that is away ---------------------------------------- */
 
+/* Wait until the shop has noticed: a call on the old connection may have run. */
 static void
 payment_leave(struct world *w)
 {
+    struct rpcrt_channel *channel = shop_payment_channel(w->shop.payment);
+    struct rpcrt_endpoint_stats endpoint;
+    struct rpcrt_channel_stats stats;
+
     rpcrt_server_free(w->pay_server);
     w->pay_server = NULL;
+    while (rpcrt_channel_get_stats(channel, &stats, &endpoint, 1) == 1 &&
+           endpoint.state == RPCRT_ENDPOINT_READY) {
+        (void)poll(NULL, 0, 1);
+    }
 }
 
 /* Nobody can have been charged, so nobody has to wait until that is known. */
