@@ -110,6 +110,30 @@ overflows_frame(const struct rpcrt__connection *connection,
     return call->out_metadata_size + extra_size > RPCRT_METADATA_BYTES_MAX;
 }
 
+/* Longer keys are cut, which keeps a reserved prefix. */
+#define KEY_SIZE 64u
+
+/* Find a key in a call's metadata that its connection can't carry. */
+static bool
+find_refused_key(const struct rpcrt__connection *connection,
+                 const struct rpcrt_call *call, char ret_key[KEY_SIZE])
+{
+    bool (*refuses)(const char *key) = connection->transport->refuses_key;
+    struct rpcrt__entries entries = {call->out, call->out_metadata_size};
+    struct rpcrt__metadata_entry entry;
+
+    while (refuses != NULL && rpcrt__entries_next(&entries, &entry)) {
+        size_t size = entry.key_size < KEY_SIZE ? entry.key_size : KEY_SIZE - 1;
+
+        memcpy(ret_key, entry.key, size);
+        ret_key[size] = '\0';
+        if (!rpcrt__entry_is_parts(&entry) && refuses(ret_key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Attach a call to a connection, and count it for the endpoint. Returns false,
  * leaving the call unattached, if out of memory. */
 static bool
@@ -137,6 +161,7 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
                struct rpcrt__delivery *delivery)
 {
     uint32_t size = request_size(call);
+    char key[KEY_SIZE];
 
     if (size > connection->message_size_max) {
         set_peer(call, connection->endpoint);
@@ -151,6 +176,13 @@ attach_or_fail(struct rpcrt__connection *connection, struct rpcrt_call *call,
             "%s: too much metadata for %s: native frames hold 8 KiB, and "
             "metadata_size_max applies only over HTTP",
             call->method->path, call->peer);
+    } else if (find_refused_key(connection, call, key)) {
+        set_peer(call, connection->endpoint);
+        rpcrt__call_fail(call, RPCRT_INVALID_ARGUMENT, RPCRT_ORIGIN_LOCAL,
+                         delivery,
+                         "%s: the metadata %s can't be sent to %s: HTTP "
+                         "reserves this key (man rpcrt_channel)",
+                         call->method->path, key, call->peer);
     } else if (!attach(connection, call)) {
         rpcrt__call_fail(call, RPCRT_RESOURCE_EXHAUSTED, RPCRT_ORIGIN_LOCAL,
                          delivery, "%s: no memory", call->method->path);

@@ -19,9 +19,9 @@
 /* gRPC's name for RPCRT_PREVIOUS_ATTEMPTS. */
 #define HTTP_GRPC_ATTEMPTS "grpc-previous-rpc-attempts"
 
-/* Return 0 if the header `name` is metadata. Otherwise return one bit, which
- * stands for the reserved name or prefix that it matches. */
-uint32_t http_reserving_rule(const char *name);
+/* Return true if the header `name` belongs to HTTP, an RPC protocol or the browser,
+ * and so isn't metadata. */
+bool http_is_reserved(const char *name);
 
 /* Where the values of repeated keys end. Start with a zeroed struct, pass it to
  * the functions that read headers, and then to http_metadata_finish(). */
@@ -49,15 +49,8 @@ int http_metadata_read(const struct http_fields *fields,
 int http_metadata_read_cookies(const struct http_fields *fields,
                                struct http_buffer *out);
 
-/* Append the headers that are metadata only on a REST route: the conditions, such
- * as if-match, and accept-language if it fits, because browsers send it unasked.
- * `out` has `n` entries. Returns their new number, or -1 if out of memory. */
-int http_metadata_read_route(const struct http_fields *fields,
-                             struct http_buffer *out, struct http_parts *parts,
-                             int n, size_t size_max);
-
-/* Append the reserved header `name` in the same way, if it is there and fits. Does
- * nothing if `n` is -1. */
+/* Append the reserved header `name` to the `n` entries in `out`, if it is there and
+ * fits. Returns their new number, or -1 if `n` is -1 or memory runs out. */
 int http_metadata_read_header(const struct http_fields *fields,
                               const char *name, struct http_buffer *out,
                               struct http_parts *parts, int n, size_t size_max);

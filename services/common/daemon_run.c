@@ -113,8 +113,7 @@ serve_http(struct common_daemon *daemon, struct rpcrt_server *server)
     const struct rpcrt_http_options options = {
         .origins = daemon->origins.items,
         .n_origins = daemon->origins.n_items,
-        .threads = (uint32_t)daemon->http_threads,
-        .bound_pages = daemon->bound_pages};
+        .threads = (uint32_t)daemon->http_threads};
     size_t i;
 
     daemon->server = server;

@@ -38,12 +38,6 @@ fails() {
     printed "$@"
 }
 
-# warns COMMAND...: it must succeed, and print the next heading
-warns() {
-    "$@" >printed 2>&1 || fail "'$*' fails: $(cat printed)"
-    printed "$@"
-}
-
 libdir=$(pkg-config --variable=libdir rpcrt)
 protodir=$(pkg-config --variable=protodir rpcrt)
 protoc -I. -I"$protodir" --include_imports --descriptor_set_out=hello.pb hello.proto
@@ -145,7 +139,7 @@ fails call "$listening" --tls-ca greeter.pem --tls-cert other.pem --tls-key othe
 fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
     --json '{}' "$(cat address)/hello.Hello/Greet"
-warns call "$(cat address)" call Greet -H 'priority: high' name=Ada
+fails call "$(cat address)" call Greet -H 'date: today' name=Ada
 next_heading # a saturated thread takes seconds of load, which the suite `cores` has
 fails call ipc://hello.socket call Cheer name=Ada
 

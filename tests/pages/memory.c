@@ -66,7 +66,6 @@ serve(void)
     struct rpcrt_server *server;
 
     limit_memory(&options, &http);
-    http.bound_pages = true;
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
         shapes_boxes_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_http_enable(server, &http) != RPCRT_OK ||

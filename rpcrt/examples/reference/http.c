@@ -6,8 +6,7 @@
 enum rpcrt_code
 listen_http(struct rpcrt_server *server, const char *address)
 {
-    const struct rpcrt_http_options options = {.routes_derive_masks = true};
-    enum rpcrt_code code = rpcrt_http_enable(server, &options);
+    enum rpcrt_code code = rpcrt_http_enable(server, NULL);
 
     if (code == RPCRT_OK) {
         code = rpcrt_http_add_route(

@@ -20,7 +20,7 @@ struct rpcrt__route {
     struct rpcrt__fields method; /* the MethodDescriptorProto */
     size_t binding;              /* 0 for the method's first route, and so on */
     struct rpcrt__rule rule;
-    bool takes_merge_patch; /* only a server knows, from its options */
+    bool takes_merge_patch; /* set only by a server */
 };
 
 /* Find the FieldDescriptorProto at a path such as "book.name" in the message

@@ -76,7 +76,7 @@ CASES: list[Case] = [
     ("PUT /v1/pets/7", JSON, json.dumps({"name": BIG}), 200, "{}"),
     ("PATCH /v1/pets/7?updateMask=name,parent.id", JSON, '{"id": 5, "parent": {"id": 1}}', "Update",
      {"pet": {"id": "7", "parent": {"id": "1"}}, "updateMask": "name,parent.id"}),
-    ("PATCH /v1/pets/7", JSON, "", "Update", {"pet": {"id": "7"}}),
+    ("PATCH /v1/pets/7", JSON, "", "Update", {"pet": {"id": "7"}, "updateMask": ""}),
     ("PATCH /v1/pets/7", JSON, "null", 400, "pet"),
     ("POST /v1/pets/7/tags", JSON, '["a", "b"]', "Tag", {"id": "7", "tags": ["a", "b"]}),
     ("POST /v1/pets/7/tags", CAT, None, 200, '"Tom"'),

@@ -98,9 +98,9 @@ STRICT = [
     *(Case("PUT /tasks/1?readMask=a", json.dumps({"id": "2", "code": "x" * n}),
            f'task {{id: "1" code: "{"x" * n}"}} read_mask {{paths: "a"}}') for n in range(118, 125)),
     Case("PUT /names", '"Ada"', 'value: "Ada"'),
-    Case("PATCH /tasks/1", '{"done": false}', 'task {id: "1"}'),
+    Case("PATCH /tasks/1", '{"done": false}', 'task {id: "1"} update_mask {paths: "done"}'),
 ]
-# These need routes_ignore_unknown and routes_derive_masks.
+# These need routes_ignore_unknown.
 LAX = [
     *(Case("DELETE /ids/7", case.body, "id: 7", case.headers) for case in STRAY_BODIES),
     Case("DELETE /ids/7", '{"extra": {"a": [' + "0," * 2000000 + "0]}}", "id: 7"),
@@ -238,16 +238,15 @@ def check_merge_routes(port: int, wanted: list[str]) -> None:
 
 
 def check_conditions(port: int) -> None:
-    """Check that a route's handler gets these headers, and a Connect call's only range."""
+    """Check that the handler of a route or a Connect call gets these headers."""
     for name in ("if-match", "if-none-match", "if-modified-since", "if-unmodified-since", "if-range",
                  "range", "accept-language"):
         headers = {**JSON, name.title(): '"a"', name: '"b"', "x-echo": name}
         for line in ("DELETE /ids/7", "GET /watch", "POST /tasks.Tasks/Purge"):
             head = ask_http1(port, line, headers, "{}")[1]
-            assert ('x-echo: "a", "b"\n' in head) == (name == "range" or "Tasks" not in line), (line, name, head)
-    # If the metadata is full, a request runs without its language, but not without its condition.
+            assert 'x-echo: "a", "b"\n' in head, (line, name, head)
+    # If the metadata is full, a request doesn't run without its condition.
     for full, status in (({f"x-{i}": "" for i in range(64)}, 429), ({"x": "a" * 8180}, 431)):
-        assert ask_http1(port, "GET /find", {"accept-language": "en", **full}, None)[0] == 200
         assert ask_http1(port, "GET /find", {"if-match": "*", **full}, None)[0] == status
 
 
@@ -323,7 +322,7 @@ def check_warnings(command: list[str], steps: list[Case]) -> None:
 def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         plain = [sys.argv[1], compile_schema(folder, "tasks")]
-        deriving = ["env", "DERIVE_MASKS=1", *plain, "lax"]
+        lax = [*plain, "lax"]
         pool = descriptor_pool.DescriptorPool()
         with open(plain[1], "rb") as file:
             for proto in descriptor_pb2.FileDescriptorSet.FromString(file.read()).file:
@@ -335,11 +334,9 @@ def main() -> None:
             check_etags(port)
             check_accept(port)
             check_openapi(port)
-            check_merge_routes(port, [])
-        with serve("env", "DERIVE_MASKS=1", *plain) as port:
             check_merge_patches(port, pool)
             check_merge_routes(port, ["PATCH /tasks/{task.id}", "PATCH /owners/{task.owner.name}"])
-        with serve(*deriving) as port:
+        with serve(*lax) as port:
             check_cases(port, pool, URLS + LAX)
             check_masks(port, pool)
         check_warnings(plain, [
@@ -348,20 +345,20 @@ def main() -> None:
             Case("PATCH /maskless", "{}", ""),
             Case("PATCH /tasks", '{"task": {}, "updateMask": "done"}', ""),
             Case("PATCH /tasks", b"\x1a\x03\x0a\x01a", "", PROTO),
-            Case("PATCH /tasks/1?readMask=a", '{"done": false}', "set routes_derive_masks: PATCH /tasks/{task.id} of"),
+            Case("PATCH /tasks/1?readMask=a", '{"done": false}', ""),
             Case("PATCH /tasks", PIECES + '{"update\\u004dask": "done"}', ""),
-            Case("PATCH /tasks", PIECES + '{"task": {"done": false}}', "set routes_derive_masks: PATCH /tasks of"),
+            Case("PATCH /tasks", PIECES + '{"task": {"done": false}}', ""),
             Case("POST /purge", '""', ""),
             Case("POST /purge", gzip.compress(HUGE), IGNORED + "POST /purge of /tasks.Tasks/Purge", GZIP),
             Case("DELETE /ids/7", b'{"x": "\xe9", "filter": "a"}', IGNORED + "DELETE /ids/{id} of")])
-        check_warnings(deriving, [
+        check_warnings(lax, [
             Case("PATCH /tasks/1", '{"done": false}', ""),
             Case("PATCH /flat", '{"fields": "id"}', ""),
-            Case("PATCH /flat", '{"id": 0, "fields": ""}', "can't derive"),
+            Case("PATCH /flat", '{"id": 0, "fields": ""}', "can't be derived"),
             Case("DELETE /ids/7", '{"id": 7, "x": 1}', ""),
             Case("DELETE /ids/7", '{"validateOnly": true}', IGNORED + "DELETE /ids/{id} of"),
             Case("GET /watch", PIECES + '{"id": 7}', IGNORED + "GET /watch of"),
-            Case("PATCH /tasks/1", b"\x20\x01", "can't derive", PROTO)])
+            Case("PATCH /tasks/1", b"\x20\x01", "can't be derived", PROTO)])
     print("route-inputs: bodies, URLs, headers, masks and OpenAPI are right")
 
 

@@ -9,8 +9,8 @@
  * puts SECRET into the URLs. A METHOD such as "Put" gets ROUTE in place of its own
  * routes. Request headers direct a handler: x-reply-bin is its reply, x-count the length
  * of a stream, x-fail its status code, and x-details-bin the error's details. Cookies
- * come back in x-cookie, and the metadata that x-echo names in x-echo. DERIVE_MASKS in the
- * environment sets routes_derive_masks. Warnings go to stderr. x-status is the HTTP status
+ * come back in x-cookie, and the metadata that x-echo names in x-echo.
+ * Warnings go to stderr. x-status is the HTTP status
  * that a handler chooses. With x-apply, it applies the request's mask to its reply.
  */
 #include <rpcrt/details.h>
@@ -166,7 +166,6 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
          char **words)
 {
     const char *origins[] = {"https://app.example", getenv("ORIGIN")};
-    bool derive = getenv("DERIVE_MASKS") != NULL;
     bool off = *words != NULL && strcmp(*words, "off") == 0;
     bool lax = *words != NULL && strcmp(*words, "lax") == 0;
     bool snake = *words != NULL && strcmp(*words, "snake") == 0;
@@ -176,7 +175,6 @@ add_http(struct rpcrt_server *server, const struct rpcrt_service *service,
                                                    origins[1] != NULL ? 2 : 1,
                                                .pass_cookies = true,
                                                .routes = !off,
-                                               .routes_derive_masks = derive,
                                                .routes_emit_defaults = lax,
                                                .routes_proto_names = snake,
                                                .routes_ignore_unknown = lax};
