@@ -130,7 +130,7 @@ remedy_for(const struct rpcrt_call *call)
     switch (rpcrt_call_origin(call)) {
     case RPCRT_ORIGIN_HANDLER:
         return "Its interceptors must admit \"/rpcrt.actor.v1.Node/\" without "
-               "a token: for rpcrt_auth_server(), add that to `open`";
+               "a token";
     case RPCRT_ORIGIN_RUNTIME:
         return "Check that the server at that address is the actors', and that "
                "its limits admit the message";

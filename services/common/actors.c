@@ -154,7 +154,6 @@ static enum rpcrt_code
 start(struct common_actors *actors, const struct common_actors_options *options,
       struct common_error *ret_error)
 {
-    static const char *const open[] = {"/rpcrt.actor.v1.Node/", NULL};
     const struct rpcrt_server_options server = {.log = options->log,
                                                 .log_arg = options->log_arg};
     const struct rpcrt_channel_options channel = {COMMON_STORE_CHANNEL};
@@ -173,8 +172,7 @@ start(struct common_actors *actors, const struct common_actors_options *options,
     if (code != RPCRT_OK) {
         return code;
     }
-    actors->auth =
-        (struct rpcrt_auth){.fn = token_check, .arg = actors, .open = open};
+    actors->auth = (struct rpcrt_auth){.fn = token_check, .arg = actors};
     code = rpcrt_server_new(&server, &actors->server);
     if (code == RPCRT_OK) {
         code = system_new(actors, options);

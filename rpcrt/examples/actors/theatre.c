@@ -113,8 +113,7 @@ check_token(void *secret, struct rpcrt_ctx *ctx, const char *token, size_t size,
 static enum rpcrt_code
 require_token(struct rpcrt_server *server, char *token)
 {
-    static const char *const open[] = {"/rpcrt.actor.v1.Node/", NULL};
-    static struct rpcrt_auth auth = {.fn = check_token, .open = open};
+    static struct rpcrt_auth auth = {.fn = check_token};
     struct rpcrt_server_interceptor interceptor;
 
     auth.arg = token;

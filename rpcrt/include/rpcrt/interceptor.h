@@ -208,7 +208,8 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_channel_on_message(struct rpcrt_channel *channel,
                          rpcrt_client_message_fn *fn, void *arg);
 
-/** Reject a call in an interceptor's begin, with a message. Returns code. */
+/** Reject a call in an interceptor's begin, with a message. Returns code. The
+ * call fails even if begin then returns RPCRT_OK. */
 RPCRT_API enum rpcrt_code rpcrt_call_refuse(struct rpcrt_call *call,
                                             enum rpcrt_code code,
                                             const char *format, ...)

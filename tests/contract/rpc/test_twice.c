@@ -9,8 +9,7 @@
 #include <string.h>
 
 static const char *const names[] = {"/test.Twice/Thread", "/test.Twice/Both",
-                                    "/test.Twice/Late", "/test.Twice/Itself",
-                                    "/test.Twice/Vain"};
+                                    "/test.Twice/Late", "/test.Twice/Itself"};
 #define N_METHODS (sizeof names / sizeof names[0])
 
 static struct rpcrt_method methods[N_METHODS];
@@ -111,24 +110,11 @@ answer_itself(const void *table, void *self, struct rpcrt_ctx *ctx,
     return RPCRT_OK;
 }
 
-static enum rpcrt_code
-fail_in_vain(const void *table, void *self, struct rpcrt_ctx *ctx,
-             const ProtobufCMessage *request, ProtobufCMessage *reply)
-{
-    (void)table;
-    (void)self;
-    (void)request;
-    (void)reply;
-    (void)rpcrt_ctx_fail(ctx, RPCRT_NOT_FOUND, "nothing is there");
-    return RPCRT_OK;
-}
-
 static void
 add(struct rpcrt_server *server)
 {
     static rpcrt_glue_fn *const glue[] = {answer_by_thread, answer_both,
-                                          answer_early, answer_itself,
-                                          fail_in_vain};
+                                          answer_early, answer_itself};
 
     for (size_t i = 0; i < N_METHODS; i++) {
         methods[i] = (struct rpcrt_method){
@@ -193,9 +179,4 @@ Test(twice, another_thread_finishes_what_the_handler_has_answered,
 Test(twice, a_handler_finishes_its_call, .timeout = 30)
 {
     expect_told("tcp", 3, RPCRT_NOT_FOUND, "rpcrt_ctx_finish() once");
-}
-
-Test(twice, a_failure_that_the_handler_takes_back_is_warned_of, .timeout = 30)
-{
-    expect_told("inproc", 4, RPCRT_OK, "rpcrt_ctx_fail() said NOT_FOUND");
 }

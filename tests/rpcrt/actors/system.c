@@ -38,7 +38,13 @@ static const struct rpcrt_server_interceptor namer = {.begin = name_caller};
 enum rpcrt_code
 host_accounts(struct rpcrt_actors *actors, const struct plan *plan)
 {
-    return account_host(actors, &accounts, plan->options, NULL);
+    struct rpcrt_actor_options options = {.durable = false};
+
+    if (plan->options != NULL) {
+        options = *plan->options;
+    }
+    options.in_memory = !options.durable;
+    return account_host(actors, &accounts, &options, NULL);
 }
 
 /* What went wrong; NULL: nothing. */

@@ -150,14 +150,13 @@ check_token(void *arg, struct rpcrt_ctx *ctx, const char *token, size_t size,
 /* Start a node and a process of its own, both behind tokens, and send a message. */
 static void
 start_behind_tokens(struct node *node, struct child *child,
-                    struct stack **ret_stack, const char *const *open)
+                    struct stack **ret_stack)
 {
     static struct rpcrt_auth auth = {.fn = check_token};
     const struct rpcrt_client_interceptor token = rpcrt_auth_client("sesame");
     struct plan plan = judged;
 
     n_released = 1;
-    auth.open = open;
     plan.interceptor = rpcrt_auth_server(&auth);
     child_fork(child, &plan);
     *ret_stack = memory_store_start("ipc");
@@ -170,36 +169,18 @@ start_behind_tokens(struct node *node, struct child *child,
 }
 
 /* The client's own call is forwarded with its token. */
-Test(stalls, none_behind_tokens_with_the_open_service, .timeout = 60)
+Test(stalls, none_behind_tokens, .timeout = 60)
 {
-    static const char *const open[] = {NODE_SERVICE, NULL};
     struct stack *stack;
     struct child child;
     struct node node;
 
-    start_behind_tokens(&node, &child, &stack, open);
+    start_behind_tokens(&node, &child, &stack);
     await_arrival(&node);
     node_stop(&node);
     child_kill(&child);
     stack_stop(stack);
     cr_expect_eq(n_lines, 0u, "%s", first_line);
-}
-
-Test(stalls, behind_tokens_are_logged_with_the_remedy, .timeout = 60)
-{
-    struct stack *stack;
-    struct child child;
-    struct node node;
-
-    start_behind_tokens(&node, &child, &stack, NULL);
-    bed_await(&n_lines, 1);
-    expect_in_line(child.address);
-    expect_in_line("UNAUTHENTICATED");
-    expect_in_line("must admit \"" NODE_SERVICE "\"");
-    cr_expect_eq(account_balance(node.channel, away), 0);
-    node_stop(&node);
-    child_kill(&child);
-    stack_stop(stack);
 }
 
 /* -- the log --------------------------------------------------------------- */

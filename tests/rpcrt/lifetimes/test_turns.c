@@ -3,15 +3,15 @@
  */
 #include "actors/keeper.actor.h"
 #include "actors/keeper.client.h"
-#include "core/asan.h"
 #include "rpcrt/lifetimes/rig.h"
 #include "support/stack.h"
 
+#include <criterion/redirect.h>
 #include <kv/v1/kv.client.h>
 #include <rpcrt/actor_gen.h>
 #include <stdio.h>
 
-TestSuite(turns, .timeout = 300);
+TestSuite(turns, .init = cr_redirect_stderr, .timeout = 300);
 
 typedef Test__Keeper__Note note;
 typedef enum rpcrt_code turn_fn(struct rpcrt_actor *actor, note *state,
@@ -79,23 +79,7 @@ struct keepers {
     struct rpcrt_channel *store;
     struct rpcrt_channel *channel;
     struct rpcrt_call *call; /* to the actor "ada" */
-    atomic_uint n_warnings;
-    char warning[1024]; /* the first */
 };
-
-static void
-keep_warning(void *arg, enum rpcrt_log_level level, const char *line)
-{
-    struct keepers *keepers = arg;
-
-    if (level == RPCRT_LOG_WARNING && strstr(line, "Keeper, ") != NULL) {
-        if (keepers->n_warnings == 0) {
-            (void)snprintf(keepers->warning, sizeof keepers->warning, "%s",
-                           line);
-        }
-        keepers->n_warnings++;
-    }
-}
 
 static enum rpcrt_code
 count_call(void *self, struct rpcrt_ctx *ctx, const lent_item *request,
@@ -121,8 +105,7 @@ static void
 keepers_open(struct keepers *keepers, turn_fn *run)
 {
     struct rpcrt_actor_options type = {.durable = true, .tries_max = 1};
-    struct rpcrt_actors_options options = {.log = keep_warning,
-                                           .log_arg = keepers};
+    struct rpcrt_actors_options options = {.log = NULL};
     struct rpcrt_tls unused, tls;
 
     *keepers = (struct keepers){.functions = {.run = run,
@@ -173,6 +156,15 @@ run(struct keepers *keepers, const char *text)
     const note *reply;
 
     return keeper_run(keepers->call, NOTE(.text = text), &reply);
+}
+
+static void
+expect_failure(struct keepers *keepers, const char *text, enum rpcrt_code code,
+               const char *words)
+{
+    expect_code(keepers->call, code, run(keepers, text));
+    cr_expect_not_null(strstr(rpcrt_call_message(keepers->call), words), "%s",
+                       rpcrt_call_message(keepers->call));
 }
 
 static void
@@ -229,7 +221,6 @@ Test(turns, copy_keys_and_values)
         expect_ok(keepers.call, run(&keepers, text_of(sizes[i])));
         expect_stored(&keepers, "own/ada", text_of(sizes[i]));
     }
-    cr_expect_eq(keepers.n_warnings, 0, "%s", keepers.warning);
 }
 
 Test(turns, copy_the_names_of_certificates)
@@ -257,17 +248,13 @@ put_from_the_turn(struct rpcrt_actor *actor, note *state, const note *request,
     return RPCRT_OK;
 }
 
-/* Released programs may fill a value in after they have put it. */
 Test(turns, tell_a_reused_buffer_from_one_that_is_filled_late)
 {
     KEEPERS(keepers, put_from_the_turn);
     expect_ok(keepers.call, run(&keepers, "loop"));
     expect_stored(&keepers, "own/0", "own/0");
     expect_stored(&keepers, "own/1", "own/1");
-    cr_expect_eq(keepers.n_warnings, 0, "%s", keepers.warning);
-    expect_ok(keepers.call, run(&keepers, "late"));
-    expect_stored(&keepers, "own/late", "late");
-    cr_expect_not_null(strstr(keepers.warning, "after rpcrt_actor_put()"));
+    expect_failure(&keepers, "late", RPCRT_INTERNAL, "after rpcrt_actor_put()");
 }
 
 /* Do what the request's text says, with names that are then overwritten. */
@@ -364,6 +351,12 @@ build_and_free(struct rpcrt_actor *actor, note *state, const note *request,
         struct rpcrt_builder *b = rpcrt_builder_new();
 
         RPCRT_SET(b, i == 0 ? state : reply, text, request->text + i);
+        rpcrt_builder_free(b);
+    }
+    for (int i = 0; i < 200; i++) { /* more than any handler keeps by default */
+        struct rpcrt_builder *b = rpcrt_builder_new();
+
+        (void)!rpcrt_builder_text(b, text_of(100000), 100000);
         rpcrt_builder_free(b);
     }
     return RPCRT_OK;
@@ -482,7 +475,6 @@ Test(turns, store_what_they_always_could)
     expect_ok(keepers.call, run(&keepers, ""));
     expect_ok(keepers.call, keeper_run(keepers.call, NOTE(.text = ""), &reply));
     cr_expect_str_eq(reply->text, "the bottom");
-    cr_expect_eq(keepers.n_warnings, 0, "%s", keepers.warning);
 }
 
 /* Without instrumentation, the dead frame is on the thread's stack and can be read. */
@@ -501,65 +493,69 @@ point_to_the_stack(struct rpcrt_actor *actor, note *state, const note *request,
     return RPCRT_OK;
 }
 
-static void
-expect_warning(const char *where, const char *warning)
+Test(turns, fail_for_a_state_or_reply_on_the_stack)
 {
-    const note *reply;
-
-    if (rpcrt__heap_is_checked && !rpcrt__asan_is_active()) {
-        cr_skip_test("valgrind reports the dead stack");
-    }
     KEEPERS(keepers, point_to_the_stack);
-    for (int i = 0; i < 2; i++) {
-        expect_ok(keepers.call,
-                  keeper_run(keepers.call, NOTE(.text = where), &reply));
-    }
-    if (strcmp(where, "state") == 0) {
-        reply = await_lines(keepers.call, 0);
-    }
-    cr_expect_str_eq(reply->text + strlen("my "), where);
-    cr_expect_eq(keepers.n_warnings, 1);
-    cr_expect_not_null(strstr(keepers.warning, warning), "%s", keepers.warning);
-}
-
-Test(turns, warn_once_of_a_state_on_the_stack)
-{
-    expect_warning("state", "Keeper, Run: state.text points to the stack");
-}
-
-Test(turns, warn_once_of_a_reply_on_the_stack)
-{
-    expect_warning("reply", "Keeper, Run: reply.text points to the stack");
+    expect_failure(&keepers, "state", RPCRT_INTERNAL,
+                   "state.text points to the turn's stack");
+    expect_failure(&keepers, "reply", RPCRT_INTERNAL,
+                   "reply.text points to the turn's stack");
+    cr_expect_str_empty(await_lines(keepers.call, 0)->text);
 }
 
 static enum rpcrt_code
-slip(struct rpcrt_actor *actor, note *state, const note *request, note *reply)
+refuse_in_vain(struct rpcrt_actor *actor, note *state, const note *request,
+               note *reply)
 {
-    (void)state, (void)reply;
-    if (strcmp(request->text, "refuse") == 0) {
-        (void)rpcrt_actor_refuse(actor, RPCRT_PERMISSION_DENIED, "NO",
-                                 "not today");
-        return RPCRT_OK;
-    }
-    for (int i = 0; i < 20; i++) {
-        struct rpcrt_builder *b = rpcrt_builder_new();
-
-        (void)!rpcrt_builder_text(b, text_of(100000), 100000);
-        rpcrt_builder_free(b);
-    }
-    return RPCRT_OK;
+    (void)reply;
+    (void)rpcrt_actor_refuse(actor, RPCRT_PERMISSION_DENIED, "NO", "not today");
+    state->text = "changed";
+    return strcmp(request->text, "later") == 0 ? RPCRT_LATER : RPCRT_OK;
 }
 
-Test(turns, warn_once_of_each_kind_of_mistake)
+Test(turns, commit_nothing_after_a_refusal)
 {
-    KEEPERS(keepers, slip);
-    expect_ok(keepers.call, run(&keepers, "refuse"));
+    KEEPERS(keepers, refuse_in_vain);
+    expect_failure(&keepers, "now", RPCRT_PERMISSION_DENIED, "not today");
+    expect_failure(&keepers, "later", RPCRT_PERMISSION_DENIED, "not today");
+    cr_expect_str_empty(await_lines(keepers.call, 0)->text);
+}
+
+/* -- defaults -------------------------------------------------------------- */
+
+Test(turns, report_a_lost_message_without_a_log)
+{
+    char line[1000];
+
+    KEEPERS(keepers, forget_init);
+    expect_code(keepers.call, RPCRT_INTERNAL, run(&keepers, "state"));
+    (void)fputs("the end\n", stderr);
+    cr_assert_not_null(fgets(line, sizeof line, cr_get_redirected_stderr()));
+    cr_expect_not_null(strstr(line, "Keeper 'ada' has failed"), "%s", line);
+}
+
+Test(turns, need_a_choice_of_durability_beside_a_store)
+{
+    static const struct keeper_actor functions = {.add = add};
+    struct rpcrt_actors_options options = {.name = "test"};
+    struct rpcrt_actor_options type = {.idle_ms = 300};
+    struct rpcrt_actors *actors;
+
+    CHANNEL(store, "inproc://no-store", NULL);
+    options.store = store;
+    options.server = bed_server(NULL);
+    COPIES(rpcrt_actors_new(&options, &actors));
+    cr_expect_eq(keeper_host(actors, &functions, NULL, NULL),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_eq(keeper_host(actors, &functions, &type, NULL),
+                 RPCRT_INVALID_ARGUMENT);
     cr_expect_not_null(
-        strstr(keepers.warning, "succeeds after rpcrt_actor_refuse()"));
-    cr_expect_eq(atomic_exchange(&keepers.n_warnings, 0), 1);
-    expect_ok(keepers.call, run(&keepers, "pile up"));
-    cr_expect_not_null(strstr(keepers.warning, "results are now invalid"));
-    expect_ok(keepers.call, run(&keepers, "refuse"));
-    expect_ok(keepers.call, run(&keepers, "pile up"));
-    cr_expect_eq(keepers.n_warnings, 1);
+        strstr(rpcrt_last_error(), "Keeper: set either durable or in_memory"));
+    type.in_memory = type.durable = true;
+    cr_expect_eq(keeper_host(actors, &functions, &type, NULL),
+                 RPCRT_INVALID_ARGUMENT);
+    type.durable = false;
+    COPIES(keeper_host(actors, &functions, &type, NULL));
+    rpcrt_server_free(options.server);
+    rpcrt_actors_free(actors);
 }
