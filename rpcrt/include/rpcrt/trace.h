@@ -65,7 +65,7 @@ RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
 rpcrt_call_set_trace(struct rpcrt_call *call, const struct rpcrt_trace *trace);
 
 /** Get the parent span of a call. That is the span from rpcrt_call_set_trace(),
- * or otherwise the span of the parent call, which must still be valid. Returns
+ * or otherwise the span of the parent call, until that has replied. Returns
  * false if there is none. */
 RPCRT_API bool rpcrt_call_trace(const struct rpcrt_call *call,
                                 struct rpcrt_trace *ret_trace);
