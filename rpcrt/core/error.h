@@ -8,11 +8,13 @@
 #include <rpcrt/limits.h>
 #include <rpcrt/status.h>
 #include <stdarg.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 struct rpcrt__error {
     enum rpcrt_code code;
     char text[RPCRT_TEXT_SIZE];
+    bool is_busy; /* from rpcrt__error_busy() */
 };
 
 /* Set an error's code and message, and return the code. A message that is too
@@ -20,6 +22,11 @@ struct rpcrt__error {
 enum rpcrt_code rpcrt__error_set(struct rpcrt__error *error,
                                  enum rpcrt_code code, const char *format, ...)
     RPCRT_PRINTF(3, 4);
+
+/* Set RESOURCE_EXHAUSTED for a call that hasn't run, and would fit into an idle server.
+ * Its status gets a RetryInfo, without which some clients drop the request. */
+enum rpcrt_code rpcrt__error_busy(struct rpcrt__error *error,
+                                  const char *format, ...) RPCRT_PRINTF(2, 3);
 
 /* Set an error's message like rpcrt__error_set(), from the program's arguments.
  * They may point to the old message. */

@@ -1,30 +1,36 @@
 /*
- * Detects with stat() that a file has changed. Channels and the span exporter
- * use this to reload the system's CAs.
+ * Detects with stat() that the files of a struct rpcrt_tls have been replaced.
  */
 #ifndef RPCRT_TLS_FILE_WATCH_H
 #define RPCRT_TLS_FILE_WATCH_H
 
+#include <rpcrt/tls.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/stat.h>
 
-/* A watched file. Only one thread may use it at a time. */
-struct rpcrt__file_watch {
-    const char *path;  /* borrowed; NULL if no file is watched */
-    struct stat seen;  /* the file's status just before it was last read */
-    uint64_t retry_ns; /* when to read an unchanged file again; 0: never */
+/* Only one thread may use a watch at a time. A version is a hash of the files'
+ * identities, sizes and change times. */
+struct rpcrt__tls_watch {
+    uint64_t read;     /* the version just before the files were last read */
+    uint64_t seen;     /* the version at the last look */
+    uint64_t look_ns;  /* the earliest time for the next look */
+    uint64_t retry_ns; /* when to read unchanged files again; 0: never */
+    bool is_retry;     /* they were last due for that reason */
 };
 
-/* Start watching. Call it before reading the file, so that no change is missed. */
-void rpcrt__file_watch_init(struct rpcrt__file_watch *watch, const char *path);
+/* Start watching. Call it before reading the files, so that no change is missed. */
+void rpcrt__tls_watch_init(struct rpcrt__tls_watch *watch,
+                           const struct rpcrt_tls *tls);
 
-/* Return true if the caller should read the file again now. */
-bool rpcrt__file_watch_is_due(struct rpcrt__file_watch *watch);
+/* Return true if the caller should read the files again now: one has changed, and
+ * none for a second. It looks only every few seconds, and follows symbolic links. */
+bool rpcrt__tls_watch_is_due(struct rpcrt__tls_watch *watch,
+                             const struct rpcrt_tls *tls);
 
-/* Record that the file couldn't be used. It is due again when it changes, or
- * after a minute. */
-void rpcrt__file_watch_failed(struct rpcrt__file_watch *watch);
+/* Record that the files couldn't be used. They are due again when they change, or
+ * after a minute. Returns true at the first failure of this version. */
+bool rpcrt__tls_watch_failed(struct rpcrt__tls_watch *watch);
 
 /* Return true if two results of stat() describe the same version of a file. */
 bool rpcrt__file_is_unchanged(const struct stat *before,

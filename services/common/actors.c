@@ -184,6 +184,7 @@ start(struct common_actors *actors, const struct common_actors_options *options,
         actors->certificates =
             (struct common_reloadable){.kind = COMMON_RELOADABLE_LISTENER,
                                        .check = certificates_check,
+                                       .check_tls = certificates_check,
                                        .use = certificates_use,
                                        .arg = actors};
         common_reloadable_add(&actors->certificates);

@@ -5,6 +5,7 @@
 #include <rpcrt/http.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 
 #define DAY_S 86400
@@ -14,6 +15,7 @@ struct watched {
     /* Its `ends_s` is 0 if the file is unreadable or is a large CA bundle. */
     struct common_certificate certificate;
     int64_t logged_s; /* time of the last warning; 0: never */
+    struct stat seen; /* the file's status just before it was last read */
     struct watched *next;
     char file[];
 };
@@ -37,6 +39,7 @@ common_certificate_due(int64_t begins_s, int64_t ends_s)
 struct reading {
     struct common_certificate *first; /* the earliest expiry so far */
     size_t n;
+    int64_t begins_s, ends_s; /* of the file's first certificate */
 };
 
 static void
@@ -44,6 +47,10 @@ note_expiry(void *arg, const struct rpcrt_http_certificate *certificate)
 {
     struct reading *reading = arg;
 
+    if (reading->n == 0) {
+        reading->begins_s = certificate->begins_s;
+        reading->ends_s = certificate->ends_s;
+    }
     if (reading->n++ == 0 || certificate->ends_s < reading->first->ends_s) {
         reading->first->ends_s = certificate->ends_s;
         reading->first->due_s =
@@ -51,25 +58,32 @@ note_expiry(void *arg, const struct rpcrt_http_certificate *certificate)
     }
 }
 
-/* Read a file's expiry. The lock is released meanwhile, because /metrics takes
- * it and must not wait for a disk. [locked] */
+/* Read a file's expiry, unless `now_s` is given and the file's own certificate isn't
+ * valid then. The lock is released meanwhile, because /metrics takes it and must not
+ * wait for a disk. [locked] */
 static void
-watched_read(struct watched *watched)
+watched_read(struct watched *watched, const int64_t *now_s)
 {
     struct common_certificate first = watched->certificate;
-    struct reading reading = {&first, 0};
+    struct reading reading = {.first = &first};
+    struct stat seen = {.st_ino = 0};
 
     RPCRT__HOLDS(&all.lock);
     first.ends_s = 0;
     (void)pthread_mutex_unlock(&all.lock);
+    (void)stat(watched->file, &seen);
     if (rpcrt_http_read_certificates(watched->file, note_expiry, &reading) !=
             RPCRT_OK ||
         (first.authority && reading.n > COMMON_AUTHORITIES_MAX)) {
         first.ends_s = 0;
     }
     (void)pthread_mutex_lock(&all.lock);
-    watched->certificate = first;
-    watched->logged_s = 0;
+    if (now_s == NULL || first.authority ||
+        (reading.begins_s <= *now_s && *now_s <= reading.ends_s)) {
+        watched->certificate = first;
+        watched->seen = seen;
+        watched->logged_s = 0;
+    }
 }
 
 static void
@@ -92,7 +106,7 @@ file_track(const char *file, bool authority)
         watched->certificate.file = watched->file;
         watched->certificate.authority = authority;
         *link = watched;
-        watched_read(watched);
+        watched_read(watched, NULL);
     }
     (void)pthread_mutex_unlock(&all.lock);
 }
@@ -113,7 +127,47 @@ common_certificates_reload(void)
 
     (void)pthread_mutex_lock(&all.lock);
     for (watched = all.first; watched != NULL; watched = watched->next) {
-        watched_read(watched);
+        watched_read(watched, NULL);
+    }
+    (void)pthread_mutex_unlock(&all.lock);
+}
+
+/* Return true if a file has changed since it was read, but not in the last second.
+ * [locked; unlocks meanwhile] */
+static bool
+is_renewed(const struct watched *watched, int64_t now_s)
+{
+    struct stat seen = watched->seen, file;
+    bool exists;
+
+    (void)pthread_mutex_unlock(&all.lock);
+    exists = stat(watched->file, &file) == 0;
+    (void)pthread_mutex_lock(&all.lock);
+    return exists && llabs(now_s - file.st_ctime) > 1 &&
+           (file.st_ino != seen.st_ino ||
+            file.st_ctim.tv_sec != seen.st_ctim.tv_sec ||
+            file.st_ctim.tv_nsec != seen.st_ctim.tv_nsec);
+}
+
+void
+common_certificates_follow(bool (*are_usable)(void *arg), void *arg,
+                           int64_t now_s)
+{
+    struct watched *watched;
+    bool is_checked = false;
+
+    (void)pthread_mutex_lock(&all.lock);
+    for (watched = all.first; watched != NULL; watched = watched->next) {
+        if (!is_renewed(watched, now_s)) {
+            continue;
+        }
+        (void)pthread_mutex_unlock(&all.lock);
+        is_checked = is_checked || are_usable(arg);
+        (void)pthread_mutex_lock(&all.lock);
+        if (!is_checked) {
+            break;
+        }
+        watched_read(watched, &now_s);
     }
     (void)pthread_mutex_unlock(&all.lock);
 }
@@ -170,8 +224,8 @@ log_due(const struct common_log *log, const struct common_certificate *one,
         ended ? "has ended" : "ends", date,
         one->authority
             ? "certificates that it has signed are rejected from then on; "
-              "replace it, or remove it if it is unused, and send SIGHUP"
-            : "connections are refused then; renew it, and send SIGHUP");
+              "replace it, or remove it if it is unused"
+            : "connections are refused then; renew it");
 }
 
 void

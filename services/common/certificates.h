@@ -40,6 +40,12 @@ void common_certificates_track(const struct rpcrt_tls *tls);
  * reloaded them. */
 void common_certificates_reload(void);
 
+/* Read the tracked files that have changed, if `are_usable` says that the listeners and
+ * channels will take them at their next connection. Otherwise the old dates stay, as
+ * the old certificates do. */
+void common_certificates_follow(bool (*are_usable)(void *arg), void *arg,
+                                int64_t now_s);
+
 /* Call `fn` with the first certificate to expire in each tracked file. `fn`
  * runs with a lock held, so it must not call the common_certificates
  * functions. */

@@ -86,6 +86,15 @@ bearer_attach(void *arg, struct rpcrt_call *call, const char *method)
 /* -- reloading ------------------------------------------------------------- */
 
 static enum rpcrt_code
+tls_check(void *arg, struct common_error *ret_error)
+{
+    const struct common_credentials *credentials = arg;
+
+    return common_error_last(ret_error,
+                             rpcrt_channel_check_tls(credentials->channel));
+}
+
+static enum rpcrt_code
 reload_check(void *arg, struct common_error *ret_error)
 {
     struct common_credentials *credentials = arg;
@@ -97,8 +106,7 @@ reload_check(void *arg, struct common_error *ret_error)
     }
     bearer_free(credentials->fresh);
     credentials->fresh = fresh;
-    return common_error_last(ret_error,
-                             rpcrt_channel_check_tls(credentials->channel));
+    return tls_check(credentials, ret_error);
 }
 
 /* Cancel the streams that were opened with the previous token. [locked] */
@@ -233,6 +241,7 @@ credentials_attach(struct common_credentials *credentials,
                     ? COMMON_RELOADABLE_CLIENT
                     : COMMON_RELOADABLE_NONE,
         .check = reload_check,
+        .check_tls = tls_check,
         .use = use,
         .arg = credentials};
     common_reloadable_add(&credentials->reloadable);

@@ -64,6 +64,23 @@ common_reloadables_check(struct common_error *ret_error)
     return ret_error->code;
 }
 
+bool
+common_reloadables_check_tls(void)
+{
+    const struct common_reloadable *reloadable;
+    struct common_error ignored;
+
+    (void)pthread_mutex_lock(&all.lock);
+    reloadable = all.first;
+    while (reloadable != NULL &&
+           (reloadable->check_tls == NULL ||
+            reloadable->check_tls(reloadable->arg, &ignored) == RPCRT_OK)) {
+        reloadable = reloadable->next;
+    }
+    (void)pthread_mutex_unlock(&all.lock);
+    return reloadable == NULL;
+}
+
 enum rpcrt_code
 common_reloadables_apply(struct common_error *ret_error)
 {

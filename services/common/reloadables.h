@@ -23,6 +23,8 @@ struct common_reloadable {
     /* Read and validate the files, but don't use them yet, because another
      * entry's check may still fail. */
     enum rpcrt_code (*check)(void *arg, struct common_error *ret_error);
+    /* Do the same for the certificates alone. NULL if it has none. */
+    enum rpcrt_code (*check_tls)(void *arg, struct common_error *ret_error);
     /* Use the files for new calls and connections. This can fail if they have
      * changed since `check`. NULL if the files are only checked. */
     enum rpcrt_code (*use)(void *arg, struct common_error *ret_error);
@@ -30,6 +32,9 @@ struct common_reloadable {
     struct common_reloadable *next;
     struct common_reloadable **link;
 };
+
+/* Return true if the certificate files of all entries can be used. */
+bool common_reloadables_check_tls(void);
 
 void common_reloadable_add(struct common_reloadable *reloadable);
 /* Remove an entry, which is harmless if it was never added. On return, neither

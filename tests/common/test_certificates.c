@@ -8,11 +8,11 @@
 #include "support/probe.h"
 
 #include <criterion/criterion.h>
-#include <fcntl.h>
-#include <pthread.h>
+#include <rpcrt/alloc.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define DAY_S INT64_C(86400)
@@ -83,26 +83,64 @@ Test(certificates, are_told_of_once_a_day_until_they_are_renewed)
 }
 
 static void *
-track(void *file)
+report_and_alloc(void *n_reports, size_t size)
 {
-    common_certificates_track(&(struct rpcrt_tls){.cert_file = file});
-    return NULL;
+    *(unsigned *)n_reports += common_certificates_first_due(0) == 0;
+    return malloc(size);
 }
 
-/* A pipe without data stands in for a disk that hangs. */
+static void
+free_block(void *arg, void *block)
+{
+    (void)arg;
+    free(block);
+}
+
+/* The allocation for the file's text stands in for a disk that hangs. */
 Test(certificates, are_reported_while_a_file_is_read, .timeout = 20)
 {
-    char path[128];
-    pthread_t thread;
-    int fd;
+    const struct rpcrt_tls tls = {.cert_file = bed_cert("server.pem")};
+    unsigned n_reports = 0;
+
+    rpcrt_set_allocator(
+        &(struct rpcrt_allocator){report_and_alloc, free_block, &n_reports});
+    common_certificates_track(&tls);
+    rpcrt_set_allocator(NULL);
+    cr_expect_gt(n_reports, 0);
+}
+
+static bool
+answer(void *is_usable)
+{
+    return *(const bool *)is_usable;
+}
+
+/* Point `link` to a test certificate, and return the expiry that is reported then. */
+static int64_t
+renew(const char *link, const char *name, bool is_usable)
+{
+    struct common_certificate one = {.ends_s = 0};
+    char *target = realpath(bed_cert(name), NULL);
+
+    (void)unlink(link);
+    cr_assert_eq(symlink(target, link), 0);
+    free(target);
+    common_certificates_track(&(struct rpcrt_tls){.cert_file = link});
+    common_certificates_follow(answer, &is_usable, time(NULL) + 60);
+    common_certificates_each(keep, &one);
+    return one.ends_s;
+}
+
+Test(certificates, follow_a_renewal_only_if_it_can_be_used)
+{
+    char link[128];
+    int64_t old_s;
 
     DAEMON_FOLDER(folder);
-    (void)snprintf(path, sizeof(path), "%s/server.pem", folder);
-    cr_assert_eq(mkfifo(path, 0600), 0);
-    cr_assert_eq(pthread_create(&thread, NULL, track, path), 0);
-    fd = open(path, O_WRONLY | O_CLOEXEC);
-    cr_assert_geq(fd, 0);
-    cr_expect_eq(common_certificates_first_due(0), 0);
-    (void)close(fd);
-    cr_assert_eq(pthread_join(thread, NULL), 0);
+    (void)snprintf(link, sizeof(link), "%s/server.pem", folder);
+    old_s = renew(link, "test/expired-server.pem", true);
+    cr_assert_lt(old_s, time(NULL));
+    cr_expect_eq(renew(link, "server.pem", false), old_s);
+    cr_expect_eq(renew(link, "test/future-server.pem", true), old_s);
+    cr_expect_gt(renew(link, "server.pem", true), time(NULL));
 }

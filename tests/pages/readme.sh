@@ -104,7 +104,7 @@ note_example() {
     address=ipc://$socket
     [ -z "$file" ] || address=$(head -n 1 "$file")
     case $1 in
-    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./kiosk_centre\ * | ./many_clients_devices\ * | *nginx*) ;;
+    kvd\ * | rpcproxy\ * | ./mutual_tls\ * | ./pod\ * | ./kiosk_centre\ * | ./many_clients_devices\ * | *nginx*) ;;
     *) addresses="$addresses $address" ;;
     esac
 }

@@ -7,7 +7,9 @@
  */
 #include "http/server/exchange.h"
 
+#include "core/metadata_entry.h"
 #include "wire/protobuf/fields.h"
+#include <rpcrt/health.h>
 #include <string.h>
 
 #define CHECK "/grpc.health.v1.Health/Check"
@@ -20,6 +22,18 @@ respond(struct http_exchange *exchange, bool ok, const char *text)
     return http_fields_set(&exchange->head, "cache-control", "no-store") &&
            http_respond_plain(exchange, ok ? 200 : 503,
                               "text/plain; charset=utf-8", text, strlen(text));
+}
+
+/* Let rpcrt_health_serve() answer for "" at once, instead of failing a call. */
+static bool
+allow_fallback(struct http_exchange *exchange)
+{
+    uint8_t entry[RPCRT__ENTRY_HEADER_SIZE + sizeof RPCRT__OR_OVERALL - 1];
+
+    (void)rpcrt__entry_put_key(entry, RPCRT__OR_OVERALL,
+                               sizeof RPCRT__OR_OVERALL - 1, 0);
+    exchange->n_metadata = 1;
+    return http_buffer_add(&exchange->metadata, entry, sizeof entry);
 }
 
 bool
@@ -43,6 +57,9 @@ http_health_begin(struct http_exchange *exchange, bool readiness)
     exchange->checks_readiness = readiness;
     if (readiness) {
         end = rpcrt__put_text_field(request, 1, READINESS);
+        if (!allow_fallback(exchange)) {
+            return false;
+        }
     }
     return http_exchange_open(exchange, (uint32_t)(end - request), request,
                               (size_t)(end - request));
@@ -66,8 +83,10 @@ http_health_data(struct http_exchange *exchange, const uint8_t *bytes, size_t n)
 bool
 http_health_end(struct http_exchange *exchange, unsigned code)
 {
+    /* The program may have its own health service. */
     if (code == RPCRT_NOT_FOUND && exchange->checks_readiness) {
         exchange->checks_readiness = false;
+        exchange->n_metadata = 0;
         return http_exchange_open(exchange, 0, NULL, 0);
     }
     if (code != RPCRT_OK) {

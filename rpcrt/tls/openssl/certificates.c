@@ -3,11 +3,11 @@
  * before one expires.
  */
 #include "tls/openssl/openssl.h"
+#include "tls/x509/pem.h"
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509.h>
 #include <rpcrt/http.h>
-#include <stdio.h>
 
 #define NAME_SIZE 256u
 
@@ -28,24 +28,30 @@ enum rpcrt_code
 rpcrt_http_read_certificates(const char *file, rpcrt_http_certificate_fn *fn,
                              void *arg)
 {
-    FILE *text = fopen(file, "re");
+    struct rpcrt__error ignored;
+    struct rpcrt__pem pem;
     X509 *certificate;
+    BIO *text;
     size_t n = 0;
 
-    if (text == NULL) {
+    if (rpcrt__pem_read(RPCRT__PEM_OPTIONAL_CA, file, NULL, &ignored, &pem) !=
+        RPCRT_OK) {
         return RPCRT_FAILED_PRECONDITION;
     }
     if (!http_openssl_enter()) {
-        (void)fclose(text);
+        rpcrt__pem_wipe(&pem);
         return RPCRT_UNAVAILABLE;
     }
-    while ((certificate = PEM_read_X509(text, NULL, NULL, NULL)) != NULL) {
+    text = BIO_new_mem_buf(pem.text, (int)(pem.size - 1));
+    while (text != NULL &&
+           (certificate = PEM_read_bio_X509(text, NULL, NULL, NULL)) != NULL) {
         report(certificate, fn, arg);
         X509_free(certificate);
         n++;
     }
+    (void)BIO_free(text);
     ERR_clear_error();
     http_openssl_leave();
-    (void)fclose(text);
+    rpcrt__pem_wipe(&pem);
     return n > 0 ? RPCRT_OK : RPCRT_FAILED_PRECONDITION;
 }

@@ -127,10 +127,10 @@ rpcrt__x509_read(const uint8_t *der, size_t size, struct rpcrt__x509 *ret_x509)
         field = rpcrt__der_take(&fields);
     }
     ret_x509->serial = field;
-    for (unsigned i = 0; i < 4; i++) { /* skip the algorithm, issuer and
-                                          dates */
-        ret_x509->subject = rpcrt__der_take(&fields);
+    for (unsigned i = 0; i < 3; i++) { /* skip the algorithm and the issuer */
+        ret_x509->dates = rpcrt__der_take(&fields);
     }
+    ret_x509->subject = rpcrt__der_take(&fields);
     while (fields.size > 0) {
         field = rpcrt__der_take(&fields);
         if (field.tag == RPCRT__DER_FIELD_3) {

@@ -89,6 +89,7 @@ uint32_t rpcrt__der_take_char(struct rpcrt__der *text);
 /* The parts of a certificate. A missing part is empty. */
 struct rpcrt__x509 {
     struct rpcrt__der serial;
+    struct rpcrt__der dates;
     struct rpcrt__der subject;
     struct rpcrt__der extensions;
     struct rpcrt__der alt_names;

@@ -2,8 +2,11 @@
 
 #include "core/alloc.h"
 #include "text/secret_path.h"
+#include <limits.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define N_PARTS 4u
 #define N_STRINGS (2 * N_PARTS + 2)
@@ -86,6 +89,37 @@ rpcrt__tls_settings_label(struct rpcrt_tls *copy)
             *strings.at[i] = labels[i];
         }
     }
+}
+
+enum rpcrt_code
+rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
+                           struct rpcrt__error *ret_error)
+{
+    const struct strings strings = strings_of(copy);
+    char folder[PATH_MAX];
+
+    for (unsigned i = 0; i < N_PARTS; i++) {
+        char *path = (char *)(uintptr_t)*strings.at[i];
+        char *whole;
+        size_t size;
+
+        if (path == NULL || path[0] == '/' ||
+            *strings.at[N_PARTS + i] != NULL ||
+
+            getcwd(folder, sizeof folder) == NULL) {
+            continue;
+        }
+        size = strlen(folder) + strlen(path) + 2;
+        whole = rpcrt__alloc(size);
+        if (whole == NULL) {
+            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                    "TLS: out of memory");
+        }
+        (void)snprintf(whole, size, "%s/%s", folder, path);
+        *strings.at[i] = whole;
+        rpcrt__free(path);
+    }
+    return RPCRT_OK;
 }
 
 enum rpcrt_code

@@ -13,6 +13,10 @@
     "the new TLS settings lack ca_file or ca_pem. Pass all settings, also "    \
     "those that stay"
 
+/* The warning if changed files can't be used, after a listener's or a channel's address. */
+#define RPCRT__TLS_FILES_KEPT                                                  \
+    "keeps its old TLS files, because the changed ones can't be used: %s"
+
 /* Check and copy settings, with all their strings. Returns OK, INVALID_ARGUMENT
  * if a file and its text are both given, FAILED_PRECONDITION if a file's name is a
  * secret, or RESOURCE_EXHAUSTED. On failure, `ret_copy` is zero. */
@@ -24,6 +28,13 @@ rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
 /* Give each text of a copy a file name for messages, such as "(key_pem)". The TLS
  * engines tell by the names what is given. */
 void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
+
+/* Make a copy's relative paths absolute, so that a reload after chdir() reads the same
+ * files. Links stay links, because a renewal may swap them. Returns OK or
+ * RESOURCE_EXHAUSTED. */
+RPCRT_MUST_CHECK enum rpcrt_code
+rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
+                           struct rpcrt__error *ret_error);
 
 /* Check that labelled settings have the files that a server or a client needs. Each engine
  * calls this before it reads any. Returns OK or INVALID_ARGUMENT. */

@@ -123,12 +123,12 @@ rpcrt__reject_string(struct decoder *decoder, const struct frame *frame,
     if (!is_zero || frame->type->message_init == NULL || type == NULL ||
         strncmp(type, google, sizeof google - 1) == 0) {
         set_error(decoder, RPCRT_INVALID_ARGUMENT, frame, field,
-                  is_zero ? "zero byte in a string" : "invalid UTF-8",
+                  is_zero ? RPCRT__ZERO_BYTE : "invalid UTF-8",
                   (ptrdiff_t)valid, " of the text");
         return;
     }
     (void)rpcrt__error_set(decoder->error, RPCRT_INVALID_ARGUMENT,
-                           "%s.%s: zero byte in a string at byte %zu of the "
+                           "%s.%s: " RPCRT__ZERO_BYTE " at byte %zu of the "
                            "text; to accept it, generate with "
                            "--rpcrt_opt=bytes=%s.%s",
                            type, field->name, valid, type, field->name);

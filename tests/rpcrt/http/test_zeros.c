@@ -1,8 +1,10 @@
 /*
- * The channel's option replace_zeros, for servers whose strings have U+0000.
+ * The option replace_zeros of channels and servers, for peers whose strings have U+0000.
  */
+#define _GNU_SOURCE /* memmem() */
 #include "rpcrt/http/hear.h"
 #include "rpcrt/http/host.h"
+#include "support/lent.server.h"
 #include "support/sample.pb-c.h"
 #include "wire/protobuf/decode.h"
 
@@ -121,4 +123,87 @@ Test(zeros, are_replaced_in_lists_and_maps_but_not_in_bytes)
                          &message, NULL),
         RPCRT_OK);
     expect_replaced(message);
+}
+
+/* -- servers --------------------------------------------------------------- */
+
+static atomic_uint n_warnings;
+
+static void
+count_warning(void *arg, enum rpcrt_log_level level, const char *line)
+{
+    (void)arg;
+    n_warnings += level == RPCRT_LOG_WARNING &&
+                  strstr(line, "option replace_zeros") != NULL;
+}
+
+static enum rpcrt_code
+echo(void *self, struct rpcrt_ctx *ctx, const Test__Lent__Item *request,
+     Test__Lent__Item *reply)
+{
+    (void)self;
+    reply->text = rpcrt_ctx_format(ctx, "%s", request->text);
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+echo_first(void *self, struct rpcrt_ctx *ctx, Test__Lent__Item *reply)
+{
+    const Test__Lent__Item *request;
+    enum rpcrt_code code = lent_upload_receive(ctx, &request);
+
+    return code == RPCRT_OK ? echo(self, ctx, request, reply) : code;
+}
+
+static void
+serve_echo(struct rpcrt_server *server)
+{
+    static const struct lent_service service = {.get = echo,
+                                                .upload = echo_first};
+
+    cr_assert_eq(lent_serve(server, &service, NULL), RPCRT_OK);
+}
+
+/* Send "a\0b" as JSON, as protobuf and in a stream. Each response must have `text`. */
+static void
+expect_for_zeros(const struct ground *ground, const char *text)
+{
+    static const struct {
+        const char *method, *type, *body;
+        size_t size;
+    } requests[] = {{"Get", "json", "{\"text\":\"a\\u0000b\"}", 19},
+                    {"Get", "proto", "\x12\3a\0b", 5},
+                    {"Upload", "connect+proto", "\0\0\0\0\5\x12\3a\0b", 10}};
+    struct answer answer;
+
+    for (size_t i = 0; i < 3; i++) {
+        VISITOR(visitor, ground);
+        visitor_say(
+            &visitor,
+            "POST /test.lent.Lent/%s HTTP/1.1\r\nHost: localhost\r\n"
+            "content-type: application/%s\r\ncontent-length: %zu\r\n\r\n",
+            requests[i].method, requests[i].type, requests[i].size);
+        cr_assert(visitor_send(&visitor, requests[i].body, requests[i].size));
+        visitor_answer(&visitor, false, &answer);
+        cr_expect_not_null(memmem(answer.body, answer.size, text, strlen(text)),
+                           "%zu: %s", i, answer.body);
+    }
+}
+
+Test(zeros, are_rejected_by_a_server_which_logs_the_remedy_once)
+{
+    {
+        GROUND(ground,
+               &(struct ground_options){.server = {.log = count_warning},
+                                        .before = serve_echo});
+        expect_for_zeros(&ground, "invalid_argument");
+    }
+    cr_expect_eq(n_warnings, 1);
+}
+
+Test(zeros, are_replaced_by_a_server_on_request)
+{
+    GROUND(ground, &(struct ground_options){.server = {.replace_zeros = true},
+                                            .before = serve_echo});
+    expect_for_zeros(&ground, "a" FFFD "b");
 }

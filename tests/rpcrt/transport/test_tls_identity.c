@@ -18,7 +18,7 @@ refused(const struct rpcrt_tls *tls, bool server, enum rpcrt_code code,
         const char *words)
 {
     struct rpcrt__tls_identity *identity = NULL;
-    struct rpcrt__error error = {RPCRT_OK, ""};
+    struct rpcrt__error error = {.code = RPCRT_OK};
 
     cr_expect_eq(rpcrt__tls_identity_new(tls, server, &error, &identity), code,
                  "%s", words);

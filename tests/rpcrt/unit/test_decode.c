@@ -37,7 +37,7 @@ decode(const ProtobufCMessageDescriptor *descriptor, const void *bytes,
 
     cr_assert_not_null(copy);
     memcpy(copy, bytes, size);
-    error = (struct rpcrt__error){RPCRT_OK, ""};
+    error = (struct rpcrt__error){.code = RPCRT_OK};
     code =
         rpcrt__decode_message(descriptor, copy, size, NULL, &message, &error);
     cr_assert_eq(error.code, code);

@@ -334,6 +334,7 @@ server_listen(struct kvs_cluster *cluster, struct common_error *ret_error)
         cluster->certificates =
             (struct common_reloadable){.kind = COMMON_RELOADABLE_LISTENER,
                                        .check = certificates_check,
+                                       .check_tls = certificates_check,
                                        .use = certificates_use,
                                        .arg = cluster};
         common_certificates_track(&options->tls);

@@ -1,0 +1,98 @@
+#include "tls/x509/dates.h"
+
+#include "core/alloc.h"
+#include "text/base64.h"
+#include "tls/x509/der.h"
+#include "tls/x509/pem.h"
+#include <string.h>
+
+#define BEGIN "-----BEGIN CERTIFICATE-----"
+#define DIGITS 14u /* of YYYYMMDDHHMMSS */
+
+/* Decode the first certificate of a PEM text into `ret_der`, and overwrite the text.
+ * Returns its size, or 0 if it is damaged. */
+static size_t
+decode_first(char *text, uint8_t *ret_der)
+{
+    size_t size = 0;
+
+    for (const char *at = strstr(text, BEGIN) + strlen(BEGIN);
+         *at != '\0' && *at != '-'; at++) {
+        if (*at > ' ') {
+            text[size++] = *at;
+        }
+    }
+    return rpcrt__base64_decode(text, size, ret_der)
+               ? rpcrt__base64_decoded_size(text, size)
+               : 0;
+}
+
+/* Compare a UTCTime or a GeneralizedTime with `now`, like strcmp(). A damaged one is equal. */
+static int
+compare(struct rpcrt__der time, const char now[DIGITS + 1])
+{
+    char digits[DIGITS];
+
+    if (time.size == DIGITS + 1) {
+        memcpy(digits, time.at, DIGITS);
+    } else if (time.size == DIGITS - 1) {
+        digits[0] = time.at[0] < '5' ? '2' : '1';
+        digits[1] = time.at[0] < '5' ? '0' : '9';
+        memcpy(digits + 2, time.at, DIGITS - 2);
+    } else {
+        return 0;
+    }
+    return memcmp(digits, now, DIGITS);
+}
+
+/* Return what is wrong with a certificate's dates, or NULL. */
+static const char *
+find_fault(const uint8_t *der, size_t size)
+{
+    time_t now_s = time(NULL);
+    struct rpcrt__x509 x509;
+    char now[DIGITS + 1];
+    struct tm utc;
+
+    if (gmtime_r(&now_s, &utc) == NULL ||
+        strftime(now, sizeof now, "%Y%m%d%H%M%S", &utc) != DIGITS) {
+        return NULL;
+    }
+    rpcrt__x509_read(der, size, &x509);
+    if (compare(rpcrt__der_take(&x509.dates), now) > 0) {
+        return "is not valid yet";
+    }
+    return compare(rpcrt__der_take(&x509.dates), now) < 0 ? "has expired"
+                                                          : NULL;
+}
+
+enum rpcrt_code
+rpcrt__tls_check_dates(const struct rpcrt_tls *tls,
+                       struct rpcrt__error *ret_error)
+{
+    enum rpcrt_code code = RPCRT_OK;
+    struct rpcrt__pem pem;
+    const char *fault;
+    uint8_t *der;
+
+    if (tls->cert_file == NULL) {
+        return RPCRT_OK;
+    }
+    if (rpcrt__pem_read(RPCRT__PEM_CERT, tls->cert_file, tls->cert_pem,
+                        ret_error, &pem) != RPCRT_OK) {
+        return ret_error->code;
+    }
+    der = rpcrt__alloc(pem.size);
+    if (der == NULL) {
+        code = rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
+                                "TLS: out of memory");
+    } else if ((fault = find_fault(der, decode_first((char *)pem.text, der))) !=
+               NULL) {
+        code =
+            rpcrt__error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                             "certificate file %s: %s", tls->cert_file, fault);
+    }
+    rpcrt__free(der);
+    rpcrt__pem_wipe(&pem);
+    return code;
+}

@@ -1,0 +1,265 @@
+/*
+ * Servers and channels follow their TLS files, as Kubernetes swaps them: each file is a
+ * link into the folder "data", which is a link itself.
+ */
+#include "rpcrt/http/ground.h"
+#include "core/clock.h"
+#include "support/daemon.h"
+#include "tls/file_watch.h"
+
+#include <criterion/redirect.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static char folder[64];
+static char certs[PATH_MAX];
+static atomic_uint n_warnings;
+static char warning[1024]; /* the last */
+
+static void
+begin(void)
+{
+    cr_assert_not_null(realpath(bed_cert("ca.pem"), certs));
+    *strrchr(certs, '/') = '\0';
+    daemon_folder_make(folder);
+    cr_assert_eq(chdir(folder), 0);
+    cr_assert_eq(symlink("data/own.pem", "own.pem"), 0);
+    cr_assert_eq(symlink("data/own.key", "own.key"), 0);
+    cr_assert_eq(symlink("data/ca.pem", "ca.pem"), 0);
+    cr_assert_eq(rpcrt_http_enable_clients(), RPCRT_OK);
+}
+
+static void
+end(void)
+{
+    daemon_folder_remove(folder);
+}
+
+TestSuite(renewal, .init = begin, .fini = end, .timeout = 180);
+
+static const char *
+join(char ret_path[2 * PATH_MAX], const char *parent, const char *name)
+{
+    (void)snprintf(ret_path, 2 * PATH_MAX, "%s/%s", parent, name);
+    return ret_path;
+}
+
+/* Swap in these files of certs.sh. */
+static void
+swap(const char *cert, const char *key, const char *ca)
+{
+    const char *const names[][2] = {
+        {cert, "own.pem"}, {key, "own.key"}, {ca, "ca.pem"}};
+    char version[96], from[2 * PATH_MAX], to[2 * PATH_MAX];
+
+    (void)snprintf(version, sizeof version, "%s/version-XXXXXX", folder);
+    cr_assert_not_null(mkdtemp(version));
+    for (size_t i = 0; i < 3; i++) {
+        cr_assert_eq(symlink(join(from, certs, names[i][0]),
+                             join(to, version, names[i][1])),
+                     0);
+    }
+    cr_assert_eq(symlink(version, join(from, folder, "next")), 0);
+    cr_assert_eq(rename(from, join(to, folder, "data")), 0);
+}
+
+static void
+keep_warning(void *arg, enum rpcrt_log_level level, const char *line)
+{
+    (void)arg;
+    if (level == RPCRT_LOG_WARNING &&
+        strstr(line, "keeps its old TLS") != NULL) {
+        (void)snprintf(warning, sizeof warning, "%s", line);
+        n_warnings++;
+    }
+}
+
+static bool
+answers(struct rpcrt_channel *channel)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+
+    CALL(call, channel);
+    return probe_echo(call, &request, NULL) == RPCRT_OK;
+}
+
+/* Return true if a new connection verifies the server with this CA. */
+static bool
+is_signed_by(const char *address, const char *ca)
+{
+    char path[2 * PATH_MAX];
+    const struct rpcrt_tls tls = {.ca_file = join(path, certs, ca)};
+
+    CHANNEL(channel, address, &(struct rpcrt_channel_options){.tls = &tls});
+    return answers(channel);
+}
+
+static void
+expect_kept(const char *address, const char *cert, const char *key,
+            const char *why)
+{
+    unsigned before = n_warnings;
+
+    swap(cert, key, "ca.pem");
+    while (n_warnings == before) {
+        cr_assert(is_signed_by(address, "ca.pem"), "%s", cert);
+        bed_sleep_ms(200);
+    }
+    cr_expect_not_null(strstr(warning, why), "%s", warning);
+}
+
+static void
+expect_server_follows(const char *listen, bool openssl)
+{
+    const struct rpcrt_tls tls = {.cert_file = "own.pem",
+                                  .key_file = "own.key"};
+    const char *address;
+
+    swap("server.pem", "server.key", "ca.pem");
+    bed_use_openssl(openssl);
+    GROUND(ground, &(struct ground_options){.server = {.log = keep_warning}});
+    cr_assert_eq(rpcrt_server_listen(ground.server, listen, &tls), RPCRT_OK,
+                 "%s", rpcrt_last_error());
+    address = rpcrt_server_address(ground.server, 1);
+    cr_assert_eq(chdir("/"), 0);
+    expect_kept(address, "test/other-server.pem", "server.key",
+                "is not the key");
+    expect_kept(address, "client.pem", "client.key",
+                "is not made for a server");
+    expect_kept(address, "test/expired-server.pem", "test/expired-server.key",
+                "has expired");
+    swap("test/other-server.pem", "test/other-server.key", "ca.pem");
+    while (!is_signed_by(address, "test/other-ca.pem")) {
+        bed_sleep_ms(200);
+    }
+    cr_expect_eq(n_warnings, 3);
+}
+
+Test(renewal, reaches_a_server_with_mbedtls)
+{
+    expect_server_follows("tls+tcp://127.0.0.1:0", false);
+}
+
+Test(renewal, reaches_a_server_with_openssl)
+{
+    expect_server_follows("tls+tcp://127.0.0.1:0", true);
+}
+
+Test(renewal, reaches_an_https_server)
+{
+    expect_server_follows("https://127.0.0.1:0", false);
+}
+
+/* The channel begins with a certificate that the server rejects. */
+static void
+expect_channel_follows(bool openssl)
+{
+    const struct rpcrt_tls tls = {
+        .cert_file = "own.pem", .key_file = "own.key", .ca_file = "ca.pem"};
+    char paths[3][2 * PATH_MAX], line[1024];
+    const struct rpcrt_tls server_tls = {
+        .cert_file = join(paths[0], certs, "server.pem"),
+        .key_file = join(paths[1], certs, "server.key"),
+        .ca_file = join(paths[2], certs, "ca.pem")};
+    struct pollfd errors = {.events = POLLIN};
+    static struct probe probe;
+
+    cr_redirect_stderr();
+    errors.fd = fileno(cr_get_redirected_stderr());
+    swap("test/other-client.pem", "test/other-client.key", "ca.pem");
+    bed_use_openssl(openssl);
+    SERVER_OF(server,
+              bed_serve(&probe, "tls+tcp://127.0.0.1:0", &server_tls, NULL));
+    CHANNEL(
+        channel, rpcrt_server_address(server, 0),
+        &(struct rpcrt_channel_options){.tls = &tls, .backoff_ms_max = 200});
+    cr_assert_eq(chdir("/"), 0);
+    swap("test/future-client.pem", "test/future-client.key", "ca.pem");
+    do {
+        cr_assert_not(answers(channel));
+    } while (poll(&errors, 1, 200) == 0);
+    cr_assert_not_null(fgets(line, sizeof line, cr_get_redirected_stderr()));
+    cr_expect_not_null(strstr(line, "own.pem: is not valid yet"), "%s", line);
+    swap("client.pem", "client.key", "ca.pem");
+    while (!answers(channel)) {
+        bed_sleep_ms(200);
+    }
+}
+
+Test(renewal, reaches_a_channel_with_mbedtls)
+{
+    expect_channel_follows(false);
+}
+
+Test(renewal, reaches_a_channel_with_openssl)
+{
+    expect_channel_follows(true);
+}
+
+/* Look as if the pause between two looks were over. */
+static bool
+is_due(struct rpcrt__tls_watch *watch, const struct rpcrt_tls *tls)
+{
+    watch->look_ns = 0;
+    return rpcrt__tls_watch_is_due(watch, tls);
+}
+
+Test(renewal, waits_for_a_file_that_is_being_written)
+{
+    const struct rpcrt_tls tls = {.ca_file = "bundle.pem"};
+    struct rpcrt__tls_watch watch;
+    uint64_t written_ns;
+    bool was_due;
+
+    do { /* until the machine is quick enough */
+        daemon_file_write("bundle.pem", "");
+        rpcrt__tls_watch_init(&watch, &tls);
+        written_ns = rpcrt__now_ns();
+        daemon_file_write("bundle.pem", "the first part");
+        was_due = is_due(&watch, &tls);
+    } while (rpcrt__now_ns() > written_ns + 500 * RPCRT__MS);
+    cr_assert_not(was_due);
+    cr_assert(is_due(&watch, &tls));
+    cr_expect(rpcrt__tls_watch_failed(&watch));
+    cr_expect_not(is_due(&watch, &tls));
+    watch.retry_ns = 1;
+    cr_assert(is_due(&watch, &tls));
+    cr_expect_not(rpcrt__tls_watch_failed(&watch), "it warns once");
+}
+
+/* Save a file of certs.sh as Windows PowerShell does. */
+static void
+save_as_utf16(const char *name)
+{
+    char path[2 * PATH_MAX];
+    FILE *from = fopen(join(path, certs, name), "r");
+    FILE *to = fopen(name, "w");
+
+    cr_assert(from != NULL && to != NULL && fchmod(fileno(to), 0600) == 0);
+    (void)fputs("\xff\xfe", to);
+    for (int c = getc(from); c != EOF; c = getc(from)) {
+        (void)fprintf(to, "%c%c", c, 0);
+    }
+    cr_assert(fclose(from) == 0 && fclose(to) == 0);
+}
+
+Test(renewal, may_come_as_utf16)
+{
+    const struct rpcrt_tls tls = {.cert_file = "server.pem",
+                                  .key_file = "server.key"};
+    static struct probe probe;
+
+    save_as_utf16("server.pem");
+    save_as_utf16("server.key");
+    for (int openssl = 0; openssl < 2; openssl++) {
+        bed_use_openssl(openssl);
+        SERVER_OF(server,
+                  bed_serve(&probe, "tls+tcp://127.0.0.1:0", &tls, NULL));
+        cr_expect(is_signed_by(rpcrt_server_address(server, 0), "ca.pem"));
+    }
+}
