@@ -414,7 +414,7 @@ Test(doors, metrics_and_rpc)
         GET(self.store.address, 200, pages[i], "Host: localhost\r\n");
         for (size_t k = 0; k < 4; k++) {
             GET(self.store.address, 404, pages[i], strangers[k]);
-            GET(admin, 200, pages[i], strangers[k]);
+            GET(admin, i == 0 ? 200 : 404, pages[i], strangers[k]);
         }
     }
 }

@@ -86,11 +86,11 @@ expect_for_grpc(const char *sent, size_t sent_size, const char *got,
     cr_assert_arr_eq(details, got, size);
 }
 
-/* Go reports INTERNAL otherwise. The last value of a field wins. */
+/* Go reports INTERNAL otherwise. */
 Test(http_details, have_the_code_of_their_call, .timeout = 30)
 {
-    expect_for_grpc("\x1a\x00", 2, "\x1a\x00\x08\x05", 4); /* none */
-    expect_for_grpc("\x08\x03", 2, "\x08\x03\x08\x05", 4); /* another */
+    expect_for_grpc("\x1a\x00", 2, "\x08\x05\x1a\x00", 4); /* none */
+    expect_for_grpc("\x08\x03", 2, "\x08\x05", 2);         /* another */
     expect_for_grpc("\x08\x05", 2, "\x08\x05", 2);
     expect_for_grpc("\x1a\x07", 2, "\x1a\x07", 2); /* no protobuf message */
 }

@@ -47,6 +47,7 @@ add_pages(struct rpcrt_server *server)
 static void
 mark(struct rpcrt_server *server)
 {
+    cr_assert_eq(rpcrt_http_enable(server, NULL), RPCRT_OK);
     cr_assert_eq(rpcrt_http_allow_local_pages(server, "http://127.0.0.1:0"),
                  RPCRT_OK);
 }
@@ -112,11 +113,14 @@ Test(probes, have_an_address_with_nothing_but_health_and_metrics)
 
 Test(probes, may_share_the_only_address)
 {
-    GROUND(ground, &(struct ground_options){.before = mark});
-    expect_call(ground.address, NULL, RPCRT_OK);
-    cr_assert_eq(rpcrt_server_listen(ground.server, "tcp://127.0.0.1:0", NULL),
+    static struct probe probe;
+
+    bed_before_listening = mark;
+    SERVER_OF(server, bed_serve(&probe, "http://127.0.0.1:0", NULL, NULL));
+    expect_call(rpcrt_server_address(server, 0), NULL, RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(server, "tcp://127.0.0.1:0", NULL),
                  RPCRT_OK);
-    expect_call(ground.address, NULL, RPCRT_PERMISSION_DENIED);
+    expect_call(rpcrt_server_address(server, 0), NULL, RPCRT_PERMISSION_DENIED);
 }
 
 Test(probes, may_share_an_address_that_demands_a_certificate)

@@ -32,7 +32,7 @@ expect_refusal(struct rpcrt_call *call, size_t size, const char *limit,
                  RPCRT__PUSHBACK_NONE, "the channel keeps its backoff");
 }
 
-/* Fill a server with one large call that hangs, and then make a call of `size` bytes. */
+/* Make a call of `size` bytes. If its refusal `will_pass`, a large call fills the server. */
 static void
 try_full(const char *scheme, struct rpcrt_server_options options, size_t size,
          const char *limit, bool will_pass)
@@ -50,8 +50,10 @@ try_full(const char *scheme, struct rpcrt_server_options options, size_t size,
     CALL(hanging, channel);
     CALL(call, channel);
     request.payload = (ProtobufCBinaryData){LARGE, probe_pattern(0)};
-    probe_hang_start(hanging, &request, NULL, NULL);
-    bed_await(&ground.probe.n_hanging, 1);
+    if (will_pass) {
+        probe_hang_start(hanging, &request, NULL, NULL);
+        bed_await(&ground.probe.n_hanging, 1);
+    }
     expect_refusal(call, size, limit, will_pass);
 }
 

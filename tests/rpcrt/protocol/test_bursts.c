@@ -3,6 +3,7 @@
  * channel. At a limit that was set, they are refused, and the connection survives.
  */
 #include "rpcrt/protocol/ground.h"
+#include "wire/protobuf/details.h"
 
 #include "server/server.h"
 #include "support/port.h"
@@ -150,7 +151,8 @@ Test(bursts, beyond_a_limit_are_each_refused_with_the_reason, .timeout = 120)
             cr_assert_eq(frame.type, STATUS);
             cr_assert(frame.call == call++ && frame.flags == REFUSED &&
                       frame.aux == 0);
-            cr_assert_arr_eq(frame.payload + frame.size - 19,
+            cr_assert_arr_eq(frame.payload + frame.size -
+                                 RPCRT__BUSY_DETAILS_SIZE - 19,
                              "(session_calls_max)", 19);
         }
         cr_assert(peer_send(&peer, &credit));
