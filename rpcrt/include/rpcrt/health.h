@@ -18,10 +18,6 @@
 
 RPCRT_BEGIN_DECLS
 
-/* Private: with this metadata, which /readyz sends, a check of an unknown service
- * gets the status of "". */
-#define RPCRT__OR_OVERALL "rpcrt-or-overall"
-
 struct rpcrt_health;
 
 /* The numbers are those of the protocol. */

@@ -4,6 +4,7 @@
 #include "text/base64.h"
 #include "tls/x509/der.h"
 #include "tls/x509/pem.h"
+#include <stdio.h>
 #include <string.h>
 
 #define BEGIN "-----BEGIN CERTIFICATE-----"
@@ -55,7 +56,9 @@ find_fault(const uint8_t *der, size_t size)
     struct tm utc;
 
     if (gmtime_r(&now_s, &utc) == NULL ||
-        strftime(now, sizeof now, "%Y%m%d%H%M%S", &utc) != DIGITS) {
+        snprintf(now, sizeof now, "%04d%02d%02d%02d%02d%02d",
+                 utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday, utc.tm_hour,
+                 utc.tm_min, utc.tm_sec) != DIGITS) {
         return NULL;
     }
     rpcrt__x509_read(der, size, &x509);
