@@ -583,13 +583,13 @@ check_certificate(const Kv__V1__CertificateState *certificate,
     if (certificate->left_s <= 0) {
         kvctl_findings_add(findings, "certificate-ended",
                            "%s %.300s has ended %s ago: %s. Put a "
-                           "new one there, and send SIGHUP to the server.",
+                           "new one there.",
                            which, certificate->file,
                            kvctl_time_text(-certificate->left_s, left), effect);
     } else if (certificate->due) {
         kvctl_findings_add(findings, "certificate-ends",
                            "%s %.300s ends in %s, then %s. Put a "
-                           "new one there, and send SIGHUP to the server.",
+                           "new one there.",
                            which, certificate->file,
                            kvctl_time_text(certificate->left_s, left), effect);
     }

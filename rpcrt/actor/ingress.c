@@ -5,6 +5,7 @@
 #include "actor/node.server.h"
 #include "actor/once.h"
 #include "core/alloc.h"
+#include "core/busy.h"
 #include "core/lock.h"
 #include "wire/protobuf/decode.h"
 #include "wire/protobuf/pack.h"
@@ -93,6 +94,10 @@ rpcrt__actor_call_finish(struct rpcrt__actor_call *client)
                        client->method->path + 1);
         code = rpcrt_ctx_refuse(ctx, (enum rpcrt_code)outcome->code, domain,
                                 outcome->reason, "%s", outcome->text);
+    } else if (strcmp(outcome->text, RPCRT__MAILBOX_IS_FULL) == 0) {
+        code =
+            rpcrt_ctx_refuse_retry_after(ctx, (enum rpcrt_code)outcome->code,
+                                         RPCRT__BUSY_MS, "%s", outcome->text);
     } else {
         code = rpcrt_ctx_fail(ctx, (enum rpcrt_code)outcome->code, "%s",
                               outcome->text);

@@ -8,7 +8,7 @@
 #include "core/random.h"
 #include "core/thread.h"
 #include "server/session.h"
-#include "tls/x509/dates.h"
+#include "tls/x509/renewal.h"
 #include "tls/x509/settings.h"
 #include <string.h>
 #include <time.h>
@@ -295,7 +295,7 @@ follow_files(struct rpcrt__listener *listener, struct rpcrt__error *last)
     struct rpcrt_server *server = listener->port->server;
     struct rpcrt__error error;
 
-    if (rpcrt__tls_check_dates(&listener->tls, &error) == RPCRT_OK &&
+    if (rpcrt__tls_check_renewal(&listener->tls, &error) == RPCRT_OK &&
         read_from(listener, &reload, &error) == RPCRT_OK) {
         rpcrt__server_log(server, RPCRT_LOG_INFO,
                           "%s uses its changed TLS files", listener->address);

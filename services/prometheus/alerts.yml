@@ -76,7 +76,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.file }} of {{ $labels.instance }} has to be renewed"
-          description: "Put a new certificate there, and send SIGHUP to the server."
+          description: "Put a new certificate there."
 
       - alert: CertificateEnded
         expr: rpcrt_certificate_expiry_timestamp_seconds <= time()
@@ -85,8 +85,7 @@ groups:
         annotations:
           summary: "{{ $labels.file }} of {{ $labels.instance }} has ended"
           description: >-
-            New connections are refused. Put a new certificate there, and send SIGHUP to the
-            server.
+            New connections are refused. Put a new certificate there.
 
   - name: kvd
     rules:

@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define N_PARTS 4u
@@ -97,6 +98,7 @@ rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
 {
     const struct strings strings = strings_of(copy);
     char folder[PATH_MAX];
+    struct stat file;
 
     for (unsigned i = 0; i < N_PARTS; i++) {
         char *path = (char *)(uintptr_t)*strings.at[i];
@@ -116,8 +118,12 @@ rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
                                     "TLS: out of memory");
         }
         (void)snprintf(whole, size, "%s/%s", folder, path);
-        *strings.at[i] = whole;
-        rpcrt__free(path);
+        if (stat(whole, &file) == 0) {
+            *strings.at[i] = whole;
+            rpcrt__free(path);
+        } else {
+            rpcrt__free(whole); /* this user may not search a folder above */
+        }
     }
     return RPCRT_OK;
 }

@@ -138,6 +138,13 @@ Test(probes, may_share_an_address_that_demands_a_certificate)
     expect_call(address, &client, RPCRT_PERMISSION_DENIED);
 }
 
+Test(probes, need_their_mark_before_the_server_listens)
+{
+    GROUND(ground, NULL);
+    cr_expect_eq(rpcrt_http_allow_local_pages(ground.server, ground.address),
+                 RPCRT_FAILED_PRECONDITION);
+}
+
 Test(probes, may_share_a_unix_socket)
 {
     struct sockaddr_un to = {.sun_family = AF_UNIX};

@@ -60,7 +60,10 @@ swap(const char *cert, const char *key, const char *ca)
     (void)snprintf(version, sizeof version, "%s/version-XXXXXX", folder);
     cr_assert_not_null(mkdtemp(version));
     for (size_t i = 0; i < 3; i++) {
-        cr_assert_eq(symlink(join(from, certs, names[i][0]),
+        const char *parent =
+            strcmp(names[i][0], "cut.pem") == 0 ? folder : certs;
+
+        cr_assert_eq(symlink(join(from, parent, names[i][0]),
                              join(to, version, names[i][1])),
                      0);
     }
@@ -113,6 +116,22 @@ expect_kept(const char *address, const char *cert, const char *key,
     cr_expect_not_null(strstr(warning, why), "%s", warning);
 }
 
+/* Write a chain that ends within its second certificate. */
+static void
+write_cut_chain(void)
+{
+    char path[2 * PATH_MAX], text[4096];
+    FILE *from = fopen(join(path, certs, "test/other-server.pem"), "r");
+    size_t size;
+
+    cr_assert_not_null(from);
+    size = fread(text, 1, sizeof text / 2, from);
+    (void)snprintf(text + size, sizeof text - size,
+                   "-----BEGIN CERTIFICATE-----\nMIIB");
+    daemon_file_write(join(path, folder, "cut.pem"), text);
+    (void)fclose(from);
+}
+
 static void
 expect_server_follows(const char *listen, bool openssl)
 {
@@ -133,11 +152,13 @@ expect_server_follows(const char *listen, bool openssl)
                 "is not made for a server");
     expect_kept(address, "test/expired-server.pem", "test/expired-server.key",
                 "has expired");
+    write_cut_chain();
+    expect_kept(address, "cut.pem", "test/other-server.key", "in the middle");
     swap("test/other-server.pem", "test/other-server.key", "ca.pem");
     while (!is_signed_by(address, "test/other-ca.pem")) {
         bed_sleep_ms(200);
     }
-    cr_expect_eq(n_warnings, 3);
+    cr_expect_eq(n_warnings, 4);
 }
 
 Test(renewal, reaches_a_server_with_mbedtls)

@@ -27,9 +27,9 @@ expect_refusal(struct rpcrt_call *call, size_t size, const char *limit,
                        rpcrt_call_message(call));
     cr_expect_eq(rpcrt_call_retry_info(call, &delay_ms), will_pass, "%s",
                  rpcrt_call_message(call));
-    cr_expect_eq(delay_ms, will_pass ? 1000 : 0);
-    cr_expect_eq(rpcrt__pushback_get(call, rpcrt_call_origin(call), &pause_ms),
-                 RPCRT__PUSHBACK_NONE, "the channel keeps its backoff");
+    cr_expect_eq(delay_ms, will_pass ? 997 : 0);
+    cr_expect_eq(rpcrt__pushback_get(call, &pause_ms), RPCRT__PUSHBACK_NONE,
+                 "the channel keeps its backoff");
 }
 
 /* Make a call of `size` bytes. If its refusal `will_pass`, a large call fills the server. */

@@ -3,9 +3,9 @@
  * channel. At a limit that was set, they are refused, and the connection survives.
  */
 #include "rpcrt/protocol/ground.h"
-#include "wire/protobuf/details.h"
 
 #include "server/server.h"
+#include "core/busy.h"
 #include "support/port.h"
 #include <stdio.h>
 #include <string.h>

@@ -53,8 +53,8 @@ Test(retry, heeds_what_the_server_says)
                 rpcrt__retry_info_encode(cases[i].retry_info_ms, info), details,
                 sizeof details);
         }
-        cr_expect_eq(rpcrt__pushback_get(&call, RPCRT_ORIGIN_HANDLER, &ms),
-                     cases[i].pushback, "%zu", i);
+        cr_expect_eq(rpcrt__pushback_get(&call, &ms), cases[i].pushback, "%zu",
+                     i);
         cr_expect_eq(ms, cases[i].ms, "%zu: %u", i, ms);
         rpcrt__metadata_fini(&call.reply_metadata);
     }
