@@ -67,6 +67,13 @@ for unit in "$units"/*.service; do
     [ "${pause:-0}" -ge 2 ] || fail "${unit##*/} gives up when its address comes late"
 done
 
+# A missing file must fail the start, and the group of the store's socket must not reach its secrets.
+for unit in "$units"/*.service; do
+    ! grep -q '^Condition' "$unit" || fail "systemd may skip ${unit##*/} without an error"
+    ! grep -q '^SupplementaryGroups=kvd' "$unit" || grep -qx 'InaccessiblePaths=-/etc/rpcrt/kvd' "$unit" ||
+        fail "${unit##*/} can read the store's operator token"
+done
+
 # Each package depends on the one that has the other programs of its unit.
 for unit in "$units"/*.service; do
     program=$(basename "$unit" .service)
