@@ -4,7 +4,6 @@
 #include "clients/front.h"
 #include "kv/v1/kv.server.h"
 #include "support/probe.h"
-#include "support/terminal.h"
 
 static void
 put_all(struct front *front, const char *const *keys)
@@ -12,17 +11,6 @@ put_all(struct front *front, const char *const *keys)
     while (*keys != NULL) {
         EXPECT_EXIT(front, 0, KVCTL(front, "put", *keys++, "1"));
     }
-}
-
-/* Delete all keys on a terminal, with an answer; the exit code. */
-static int
-del_all(const char *answer)
-{
-    static const char *const words[] = {"del", "--prefix", "", NULL};
-    char text[256];
-
-    return terminal_run("KVCTL", words, "(yes/no) ", answer, text,
-                        sizeof(text));
 }
 
 Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
@@ -37,14 +25,7 @@ Test(del, takes_no_more_keys_than_were_meant, .timeout = 60)
     EXPECT_IN(front.result.err, "nothing was deleted");
     EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "--prefix", "b", "--max", "3"));
     EXPECT_OUT(&front, "deleted 3\n");
-    cr_expect_eq(del_all("no"), 1);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a"));
-    cr_expect_eq(del_all("yes"), 0);
-    EXPECT_EXIT(&front, 64 + RPCRT_NOT_FOUND, KVCTL(&front, "get", "a"));
-    /* A program is not asked. */
-    put_all(&front, keys);
-    EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "--prefix", ""));
-    EXPECT_OUT(&front, "deleted 4\n");
 }
 
 Test(del, names_the_flag_for_more_keys_than_fit_one_step, .timeout = 240)
@@ -70,7 +51,7 @@ Test(del, names_the_flag_for_more_keys_than_fit_one_step, .timeout = 240)
 }
 
 /* An unset variable gives an empty KEY, or none if it has no quotes. */
-Test(del, takes_all_keys_silently_only_with_all, .timeout = 60)
+Test(del, takes_all_keys_only_with_all, .timeout = 60)
 {
     static const char *const keys[] = {"a", "b", NULL};
     static const struct {
@@ -83,10 +64,17 @@ Test(del, takes_all_keys_silently_only_with_all, .timeout = 60)
         {{"del", "--all", "--max", "2"}, 0, NULL, "deleted 0\n"},
         {{"del", "--all", "--max", "1"}, 1, "nothing was", "deleted 2\n"},
         {{"del", "--prefix", "a"}, 0, NULL, "deleted 1\n"},
-        {{"del", "--prefix", ""}, 0, "use --all", "deleted 0\n"},
-        {{"del", "--from", ""}, 0, "use --all", "deleted 0\n"},
-        {{"del", "", "b"}, 0, "all keys before 'b'", "deleted 1\n"},
-        {{"txn", "--then", "del  b"}, 0, "all keys before 'b'", "deleted 1\n"},
+        {{"del", "--prefix", ""}, 2, "use --all", "deleted 2\n"},
+        {{"del", "--from", ""}, 2, "use --all", "deleted 2\n"},
+        {{"del", "", "--to", "b"}, 2, "use --all", "deleted 2\n"},
+        {{"del", "a", "--to", ""}, 2, "END is empty", "deleted 2\n"},
+        {{"del", "a", "--to", "b"}, 0, NULL, "deleted 1\n"},
+        {{"del", "a", "--to=b", "--from"}, 2, "exclude", "deleted 2\n"},
+        {{"del", "a", "b"}, 2, "KEY --to END", "deleted 2\n"},
+        {{"txn", "--then", "del a --to b"}, 0, NULL, "deleted 1\n"},
+        {{"txn", "--then", "del  --to b"}, 2, "can't read", "deleted 2\n"},
+        {{"txn", "--then", "del a --to "}, 2, "can't read", "deleted 2\n"},
+        {{"txn", "--then", "del a b"}, 2, "[--to END]", "deleted 2\n"},
         {{"del"}, 2, "expected KEY", "deleted 2\n"},
         {{"del", "--prefix"}, 2, "expected KEY", "deleted 2\n"},
         {{"del", "--all", "a"}, 2, "excludes", "deleted 2\n"},
@@ -104,7 +92,7 @@ Test(del, takes_all_keys_silently_only_with_all, .timeout = 60)
         } else {
             cr_expect_str_empty(front.result.err);
         }
-        EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "a", "z"));
+        EXPECT_EXIT(&front, 0, KVCTL(&front, "del", "a", "--to", "z"));
         EXPECT_OUT(&front, cases[i].left);
     }
 }

@@ -244,15 +244,14 @@ Test(forms, of_a_shop_are_taken_or_told_how_to_be, .timeout = 60)
     expect_flags(&front);
 }
 
-/* What was typed is done, as it always was; but maybe it was not meant. */
 Test(forms, words_too_many_are_pointed_out, .timeout = 60)
 {
     const char *const flags[] = {"--engine", "memory", NULL};
 
     BARE_FRONT(front);
     cr_assert(front_store(&front, flags));
-    EXPECT_EXIT(&front, 0, KVCTL(&front, "txn", "--then", "del a b c"));
-    EXPECT_IN(front.result.err, "'del a b c' deletes all keys before 'b c'");
+    EXPECT_EXIT(&front, 2, KVCTL(&front, "txn", "--then", "del a --to b c"));
+    EXPECT_IN(front.result.err, "can't read 'del a --to b c'");
     EXPECT_EXIT(&front, 76, KVCTL(&front, "cluster", "status", "ipc://other"));
     EXPECT_IN(front.result.err, "'ipc://other' changes nothing");
 }
