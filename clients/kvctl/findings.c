@@ -1,4 +1,5 @@
 #include "kvctl/findings.h"
+#include "kvctl/kvctl.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -34,10 +35,10 @@ static const char *const ranks[] = {
     "store-gone", "diverged", "certificate-ended", "refused", "full",
     "replicas-missing", "other-store", "member-cloned", "member-away",
     "member-still", "store-still", "member-forgot", "replica-away",
-    "replica-still", "no-primary", "member-full", "orphans", "disk-nearly-full",
-    "nearly-full", "not-reloaded", "certificate-ends", "member-behind",
-    "replica-behind", "behind", "member-learns", "history-held",
-    "cache-cut-off",
+    "replica-still", "no-primary", "member-full", "orphans", "weakened",
+    "disk-nearly-full", "nearly-full", "not-reloaded", "certificate-ends",
+    "member-behind", "replica-behind", "behind", "member-learns",
+    "history-held", "cache-cut-off",
     /* The last N_SLOW kinds only make the server slower. */
     "cache-small", "slow-disk"};
 #define N_RANKS (sizeof(ranks) / sizeof(ranks[0]))
@@ -464,6 +465,25 @@ check_no_followers(const Kv__V1__Member *member,
 }
 
 static void
+check_mode(const Kv__V1__Member *member, struct kvctl_findings *findings)
+{
+    unsigned mode = (unsigned)member->acknowledge;
+    unsigned wanted = (unsigned)member->wanted;
+
+    if (mode < wanted && wanted <= KV__V1__ACKNOWLEDGE__ALL) {
+        kvctl_findings_add(
+            findings, "weakened",
+            "This group was set up with --ack %s, but has used %s since a "
+            "failover, so changes are on fewer disks when they are "
+            "acknowledged. Once the other "
+            "servers follow, go back with 'kvctl promote --ack %s', or accept "
+            "it with 'kvctl promote --ack %s'.",
+            kvctl_ack_names[wanted], kvctl_ack_names[mode],
+            kvctl_ack_names[wanted], kvctl_ack_names[mode]);
+    }
+}
+
+static void
 check_primary(const Kv__V1__Member *member, struct kvctl_findings *findings)
 {
     uint64_t revision =
@@ -471,6 +491,7 @@ check_primary(const Kv__V1__Member *member, struct kvctl_findings *findings)
     size_t i;
 
     check_no_followers(member, findings);
+    check_mode(member, findings);
     for (i = 0; i < member->n_followers; i++) {
         const Kv__V1__Follower *follower = member->followers[i];
 
@@ -609,7 +630,7 @@ check_restart(const Kv__V1__InspectReply *reply,
             "has kept all. Then %s",
             strcmp(reply->store->engine, "raft") == 0
                 ? "this member loses its data"
-                : "all changes since then are lost",
+                : "it takes no changes, and loses its data",
             strcmp(reply->store->engine, "raft") == 0
                 ? "put the folder back, or 'kvctl cluster remove' the member "
                   "and add it as a new one."

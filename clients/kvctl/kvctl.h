@@ -19,6 +19,9 @@ extern const struct cli_command command_put, command_get, command_range,
     command_promote, command_cluster, command_token, command_quota,
     command_stored;
 
+/* The words of --ack, by Kv__V1__Acknowledge (promote.c). */
+extern const char *const kvctl_ack_names[];
+
 /* -- connecting (connect.c) ------------------------------------------------ */
 
 /* The version of the store to read. */

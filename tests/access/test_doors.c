@@ -246,9 +246,11 @@ Test(doors, a_value_that_store_has_kept_is_not_deleted_without_the_flag)
 Test(doors, looking_after_a_store)
 {
     char data[96];
-    const char *const arguments[] = {
-        "--listen", "tcp://127.0.0.1:0", "--role",    "primary", "--data",
-        data,       "--tokens",          self.tokens, NULL};
+    const char *const arguments[] = {"--listen",    "tcp://127.0.0.1:0",
+                                     "--role",      "primary",
+                                     "--ack=async", "--data",
+                                     data,          "--tokens",
+                                     self.tokens,   NULL};
     struct rpcrt_channel *channel;
     struct daemon primary;
 

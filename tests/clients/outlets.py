@@ -7,7 +7,6 @@ Private links stand in for /dev/stdout and /dev/stdin, because a fault could mak
 import json
 import os
 import pathlib
-import pty
 import select
 import socket
 import subprocess
@@ -66,18 +65,17 @@ class Snapshot(Case):
             for name in "stdout", "link":
                 with make(dir=".", buffering=0) as file:
                     os.fchmod(file.fileno(), 0o644)
-                    file.write(b"a script's greeting, or a warning with 2>&1")
                     self.check(run("kvctl", "snapshot", name, stdout=file))
                     file.seek(0)
                     self.check_snapshot(file.readall())
                     self.assertEqual(os.fstat(file.fileno()).st_mode & 0o777, 0o600)
 
-    def test_replaces_a_longer_backup_in_a_file_that_was_not_emptied(self):
+    def test_keeps_a_backup_in_a_file_that_was_not_emptied(self):
         for mode in "ab", "r+b":  # the shell's >>, and systemd's StandardOutput=file:
             pathlib.Path("nightly").write_bytes(b"y" * 600_000)
             with open("nightly", mode) as file:
-                self.check(run("kvctl", "snapshot", "stdout", stdout=file))
-            self.check(run("kvctl", "snapshot", "status", "nightly"))
+                self.check(run("kvctl", "snapshot", "stdout", stdout=file), 1, b"isn't empty")
+            self.assertEqual(pathlib.Path("nightly").read_bytes(), b"y" * 600_000)
 
     def test_survives_what_a_script_prints_afterwards(self):
         text = "|\b\033[32mSicherung geprüft\033[m\017\tok\a\r\n".encode()
@@ -88,7 +86,7 @@ class Snapshot(Case):
         self.check(run("kvctl", "snapshot", "status", "nightly"), 0, warning)
         self.assertEqual(int(json.loads(run("kvctl", "--json", "snapshot", "status", "nightly").stdout)["text_size"]), len(text))
         with open("log", "wb") as log:
-            start("kvd", "--engine", "memory", "--no-auth", "--restore", "nightly", socket_name="restored", stderr=log)
+            start("kvd", "--engine", "memory", "--no-auth", "--restore", "nightly", "--restore-wait-ms=0", socket_name="restored", stderr=log)
         self.assertEqual(run("kvctl", "--address", "ipc://restored", "get", "a").stdout.strip(), b"x" * 500_000)
         self.assertIn(warning, pathlib.Path("log").read_bytes())
 
@@ -105,12 +103,10 @@ class Snapshot(Case):
             pathlib.Path(name).touch(0o600)
             pathlib.Path(name).write_bytes(text)
         start("kvd", "--engine", "memory", "--tokens", "tokens", socket_name="guarded")
-        for mode in "ab", "r+b":
-            pathlib.Path("nightly").write_bytes(b"earlier")
-            with open("nightly", mode) as file:
-                result = run("kvctl", "--address", "ipc://guarded", "--token-file", "token", "snapshot", "stdout", stdout=file)
-            self.assertIn(b"needs an operator's token", result.stderr)
-            self.assertEqual(pathlib.Path("nightly").read_bytes(), b"earlier")
+        pathlib.Path("nightly").write_bytes(b"earlier")
+        result = run("kvctl", "--address", "ipc://guarded", "--token-file", "token", "snapshot", "nightly")
+        self.assertIn(b"needs an operator's token", result.stderr)
+        self.assertEqual(pathlib.Path("nightly").read_bytes(), b"earlier")
 
     def test_reaches_another_descriptor_with_a_summary(self):
         with tempfile.TemporaryFile(dir=".") as file:
@@ -145,15 +141,11 @@ class Snapshot(Case):
             self.check(run("kvctl", "snapshot", "other"), 1)
             self.assertTrue(os.path.islink("other"))
 
-    def test_dash_is_a_file_and_fails_if_the_output_is_captured(self):
-        with tempfile.TemporaryFile(dir=".") as file, open(pty.openpty()[1], "wb") as terminal:
-            for output, code in (subprocess.PIPE, 1), (file, 1), (subprocess.DEVNULL, 0), (terminal, 0):
-                result = run("kvctl", "snapshot", "-", stdout=output)
-                self.check(result, code, b"write /dev/stdout for that, or ./- for the file")
-                self.assertLess(len(result.stdout or b""), 100)
-                self.check(run("kvctl", "snapshot", "status", "./-"))
-                os.remove("-")
-        self.check(run("kvctl", "snapshot", "./-"))
+    def test_dash_and_status_name_no_file(self):
+        for name in "-", "status":
+            self.check(run("kvctl", "snapshot", name), 2, f"./{name}".encode())
+            self.assertFalse(os.path.exists(name))
+            self.check(run("kvctl", "snapshot", f"./{name}"))
 
 
 class Shop(Case):

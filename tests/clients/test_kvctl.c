@@ -5,6 +5,7 @@
 #include "clients/front.h"
 #include "tests/support/damage.h"
 
+#include "common/ids.h"
 #include "kv/maintenance/maintenance.h"
 #include "support/port.h"
 
@@ -68,9 +69,9 @@ Test(kvctl, keeps_a_store_in_a_file_and_kvd_makes_it_anew, .timeout = 60)
     char file[FRONT_PATH_SIZE];
     char again[FRONT_PATH_SIZE];
     char expected[2 * FRONT_PATH_SIZE];
-    const char *const engines[][5] = {
-        {"--restore", file, "--engine", "memory", NULL},
-        {"--restore", file, "--data", again, NULL}};
+    const char *const engines[][6] = {
+        {"--restore", file, "--restore-wait-ms=0", "--engine", "memory", NULL},
+        {"--restore", file, "--restore-wait-ms=0", "--data", again, NULL}};
     size_t i;
 
     BARE_FRONT(front);
@@ -92,7 +93,6 @@ Test(kvctl, keeps_a_store_in_a_file_and_kvd_makes_it_anew, .timeout = 60)
         EXPECT_EXIT(&front, 0, KVCTL(&front, "range"));
         EXPECT_OUT(&front, "a\t3\t2\t3\nb\t2\t1\t2\n");
         EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "c", "4"));
-        EXPECT_OUT(&front, "revision 4\n");
     }
 }
 
@@ -199,9 +199,10 @@ Test(kvctl, keeps_the_latest_snapshots_and_all_other_files, .timeout = 60)
 static int
 script_run(struct front *front, const char *script)
 {
-    const char *const words[] = {
-        "-ec", "KVCTL=$(realpath $KVCTL); cd $FOLDER; eval \"$0\"", script,
-        NULL};
+    const char *const words[] = {"-ec",
+                                 "KVCTL=$(realpath $KVCTL) KVD=$(realpath "
+                                 "$KVD); cd $FOLDER; eval \"$0\"",
+                                 script, NULL};
 
     cr_assert_eq(setenv("SHELL", "/bin/sh", 1), 0);
     cr_assert_eq(setenv("FOLDER", front->folder, 1), 0);
@@ -231,13 +232,15 @@ expect_lost_change_kept(const char *after)
     EXPECT_EXIT(&front, 0, script_run(&front, after));
     EXPECT_EXIT(
         &front, 0,
-        script_run(&front,
-                   "for v in newer newest; do\n"
-                   "    $KVCTL put a $v; $KVCTL snapshot --keep 1 night\n"
-                   "done >/dev/null\n"
-                   "cat night/*.diverged.snapshot | grep -ao paid\n"
-                   "cat night/* | grep -ao 'newe[rs]t*'"));
-    EXPECT_OUT(&front, "paid\nnewest\n");
+        script_run(
+            &front,
+            "for v in newer newest; do\n"
+            "    $KVCTL put a $v >/dev/null\n"
+            "    $KVCTL snapshot --keep 1 night >/dev/null || echo $v: $?\n"
+            "done\n"
+            "cat night/*.diverged.snapshot | grep -ao paid\n"
+            "cat night/* | grep -ao 'newe[rs]t*'"));
+    EXPECT_OUT(&front, "newer: 1\npaid\nnewest\n");
     EXPECT_IN(front.result.err, "the store went back in time");
 }
 
@@ -274,13 +277,75 @@ Test(backups, tell_their_time_and_count_no_key_for_a_restart, .timeout = 60)
     cr_expect(taken >= before && taken <= time(NULL), "%s", member);
 }
 
-Test(backups, keep_fencing_tokens_growing_with_a_bump, .timeout = 60)
+/* Back up "paid" in the file `night`, let `change` replace the directory, and
+ * run `after` before the next backup. */
+static void
+expect_set_aside(const char *change, const char *after)
+{
+    BARE_FRONT(front);
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "first"));
+    store_stop(&front);
+    EXPECT_EXIT(&front, 0, script_run(&front, "cp -a data copy"));
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0,
+                script_run(&front, "$KVCTL put a paid; $KVCTL snapshot night"));
+    store_stop(&front);
+    EXPECT_EXIT(&front, 0, script_run(&front, change));
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, script_run(&front, after));
+    EXPECT_EXIT(&front, 1, script_run(&front, "$KVCTL snapshot night"));
+    EXPECT_IN(front.result.err, "night.earlier-");
+    EXPECT_EXIT(&front, 0,
+                script_run(&front, "$KVCTL snapshot night >/dev/null\n"
+                                   "grep -ao paid night.earlier-*"));
+    EXPECT_OUT(&front, "paid\n");
+}
+
+Test(backups, never_replace_a_better_one, .timeout = 60)
+{
+    const char *more = "for v in 1 2 3; do $KVCTL put a $v; done";
+
+    expect_set_aside("rm -r data", ":");
+    expect_set_aside("rm -r data", more);
+    expect_set_aside("rm -r data; mv copy data", ":");
+    expect_set_aside("rm -r data; mv copy data", more);
+}
+
+/* Also if the same backup is restored twice. */
+Test(restore, keeps_fencing_tokens_growing, .timeout = 60)
 {
     char file[FRONT_PATH_SIZE];
-    const char *const flags[] = {"--restore", file, "--bump-revision", "1000",
+    const char *const flags[] = {"--restore", file, "--restore-wait-ms=0",
                                  NULL};
-    const char *const alone[] = {"--engine", "memory", "--bump-revision", "1",
+    unsigned long long last = 0;
+
+    BARE_FRONT(front);
+    (void)front_path(&front, "snapshot", file);
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", file));
+    for (int i = 0; i < 3; i++) {
+        EXPECT_EXIT(
+            &front, 0,
+            script_run(&front,
+                       "$KVCTL lock k -- printenv KVCTL_LOCK_REVISION"));
+        cr_expect_gt(strtoull(front.result.out, NULL, 10), last);
+        last = strtoull(front.result.out, NULL, 10);
+        store_stop(&front);
+        EXPECT_EXIT(&front, 0, script_run(&front, "rm -r data"));
+        store_start(&front, flags);
+        EXPECT_EXIT(&front, 0, KVCTL(&front, "range"));
+        EXPECT_OUT(&front, "a\t1\t1\t1\n");
+    }
+}
+
+Test(restore, waits_and_can_be_repeated_if_it_is_killed, .timeout = 120)
+{
+    char file[FRONT_PATH_SIZE];
+    const char *const flags[] = {"--restore", file, "--restore-wait-ms=500",
                                  NULL};
+    int64_t began_ms;
 
     BARE_FRONT(front);
     (void)front_path(&front, "snapshot", file);
@@ -288,17 +353,68 @@ Test(backups, keep_fencing_tokens_growing_with_a_bump, .timeout = 60)
     EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
     EXPECT_EXIT(&front, 0, KVCTL(&front, "snapshot", file));
     store_stop(&front);
-    EXPECT_EXIT(&front, 0, script_run(&front, "rm -r data"));
-    cr_expect_not(front_store(&front, alone));
+    EXPECT_EXIT(&front, 0,
+                script_run(&front,
+                           "rm -r data\n"
+                           "$KVD --no-auth --listen ipc://own --data data "
+                           "--restore snapshot >log 2>&1 &\n"
+                           "until grep -qs 'restore: waiting' log; do kill -0 "
+                           "$!; sleep 0.05; done\n"
+                           "kill -KILL $!; wait $! || ! grep listening log"));
+    began_ms = common_monotonic_ms();
     store_start(&front, flags);
-    store_stop(&front);
+    cr_expect_geq(common_monotonic_ms() - began_ms, 500);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a"));
+}
+
+Test(kvd, takes_no_changes_while_its_files_are_gone, .timeout = 60)
+{
+    BARE_FRONT(front);
     store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
+    EXPECT_EXIT(&front, 0, script_run(&front, "mv data away"));
+    while (KVCTL(&front, "put", "a", "2") == 0) {
+    }
+    EXPECT_IN(front.result.err, "its files were deleted or moved");
+    EXPECT_EXIT(&front, 0,
+                script_run(&front, "$KVCTL snapshot rescue; mv away data"));
+    while (KVCTL(&front, "put", "a", "3") != 0) {
+    }
+}
+
+Test(kvd, needs_the_role_of_its_directory_and_a_mode, .timeout = 60)
+{
+    const char *const primary[] = {"--role=primary", "--ack=async", NULL};
+
+    BARE_FRONT(front);
     EXPECT_EXIT(
-        &front, 0,
+        &front, 2,
         script_run(
             &front,
-            "$KVCTL range; $KVCTL lock k -- printenv KVCTL_LOCK_REVISION"));
-    EXPECT_OUT(&front, "a\t1\t1\t1\n1003\n");
+            "$KVD --no-auth --listen ipc://own --data data --role primary"));
+    EXPECT_IN(front.result.err, "requires --ack");
+    store_start(&front, primary);
+    store_stop(&front);
+    EXPECT_EXIT(
+        &front, 1,
+        script_run(&front, "$KVD --no-auth --listen ipc://own --data data"));
+    EXPECT_IN(front.result.err, "start it with --role");
+    EXPECT_EXIT(&front, 0, script_run(&front, "rm data/kvd.member"));
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
+}
+
+Test(kvctl, keeps_a_value_if_its_input_is_empty, .timeout = 60)
+{
+    BARE_FRONT(front);
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", "1"));
+    EXPECT_EXIT(&front, 1, script_run(&front, "false | $KVCTL put a -"));
+    EXPECT_EXIT(&front, 1, KVCTL(&front, "put", "a", "@/dev/null"));
+    EXPECT_IN(front.result.err, "the input is empty");
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a"));
+    EXPECT_OUT(&front, "1");
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "put", "a", ""));
 }
 
 Test(kvctl, leaves_the_old_snapshot_if_a_new_one_fails, .timeout = 60)
@@ -371,7 +487,7 @@ restore(const struct front *front, const struct bytes *bytes,
         kvs_engine_open(&kvs_memory_engine, &options, ret_error, &engine),
         RPCRT_OK);
     ret_error->text[0] = '\0';
-    code = kvs_restore(engine, path, 0, ret_error, NULL);
+    code = kvs_restore(engine, path, NULL, NULL, ret_error, NULL);
     if (code != RPCRT_OK) {
         struct common_error error;
 

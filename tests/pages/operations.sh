@@ -27,6 +27,7 @@ finish() {
 trap finish EXIT
 mkdir -p "$dir/pids" "$dir/etc/default" "$dir/run/kvd" "$dir/var/lib/kvd" "$dir/var/backups/kvd"
 cd "$dir"
+export KVD_RESTORE_WAIT_MS=0
 
 fail() {
     echo "operations: $*" >&2
@@ -36,7 +37,7 @@ fail() {
 
 # What is on the page, for here.
 placed() {
-    sed "s|10\.0\.0\.|$net.|g; s|/etc/|$dir/etc/|g; s|/var/|$dir/var/|g; s|/run/|$dir/run/|g; s| -g kvd||" "$1"
+    sed "s|10\.0\.0\.|$net.|g; s|/etc/|$dir/etc/|g; s|/var/|$dir/var/|g; s|/run/|$dir/run/|g; s| -[go] kvd||" "$1"
 }
 
 # The last one at this address ends, and another one begins.

@@ -42,7 +42,7 @@ await() {
 
 # kvd_start FLAG...
 kvd_start() {
-    kvd --no-auth --map-size 32M --listen ipc://kv "$@" >>kvd.log 2>&1 &
+    kvd --no-auth --map-size 32M --restore-wait-ms 0 --listen ipc://kv "$@" >>kvd.log 2>&1 &
     kvd_pid=$!
     await kvctl status
 }

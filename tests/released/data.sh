@@ -138,9 +138,9 @@ open_killed_shop() {
 
 open_snapshot() {
     what="$data: a snapshot is restored"
-    tls_kvd kvd --data new --restore snapshot
+    tls_kvd kvd --data new --restore snapshot --restore-wait-ms 0
     export KVCTL_ADDRESS="$kv"
-    found shop range_then
+    found shop kvctl range
     daemon_stop kvd TERM
 }
 

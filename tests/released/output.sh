@@ -56,7 +56,7 @@ open() {
     start kvd --engine memory --tokens kvd.tokens --delete-stored
     start member kvd --engine raft --data member --tokens kvd.tokens \
         --peer-listen tcp://127.0.0.1:0 --peer-token-file kv-keeper.token
-    start primary kvd --role primary --data primary --tokens kvd.tokens \
+    start primary kvd --role primary --ack async --data primary --tokens kvd.tokens \
         --peer-token-file kv-keeper.token
     start paymentd --tokens paymentd.tokens --secrets paymentd.secrets --insecure-plaintext \
         --kv ipc://kvd.sock --kv-token-file kv-payment.token

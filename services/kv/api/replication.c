@@ -101,6 +101,7 @@ kvs_member_describe(struct kvs_member *member, struct rpcrt_ctx *ctx,
         return kvs_message_error(ctx, &error);
     }
     ret_reply->acknowledge = (Kv__V1__Acknowledge)policy.mode;
+    ret_reply->wanted = (Kv__V1__Acknowledge)policy.wanted;
     for (size_t i = 0; i < policy.n_replicas; i++) {
         RPCRT_APPEND(b, ret_reply, replicas, policy.replicas[i]);
     }
@@ -159,14 +160,16 @@ policy_read(struct rpcrt_ctx *ctx, const Kv__V1__PromoteRequest *request,
     size_t i;
 
     if (request->n_replicas > KVS_REPLICAS_MAX ||
-        request->acknowledge > KV__V1__ACKNOWLEDGE__ALL) {
+        request->acknowledge > KV__V1__ACKNOWLEDGE__ALL ||
+        request->wanted > KV__V1__ACKNOWLEDGE__ALL) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
                               "more than %u replicas, or an unknown way to "
                               "acknowledge",
                               KVS_REPLICAS_MAX);
     }
-    *ret_policy = (struct kvs_ack_policy){
-        .mode = (enum kvs_ack_mode)request->acknowledge};
+    *ret_policy =
+        (struct kvs_ack_policy){.mode = (enum kvs_ack_mode)request->acknowledge,
+                                .wanted = (enum kvs_ack_mode)request->wanted};
     for (i = 0; i < request->n_replicas; i++) {
         const char *address = request->replicas[i];
 

@@ -39,6 +39,8 @@ extern const char *const kvs_ack_mode_names[];
  * count. */
 struct kvs_ack_policy {
     enum kvs_ack_mode mode;
+    enum kvs_ack_mode wanted; /* if stricter than `mode`: the mode that a
+                                 promotion had to give up */
     size_t n_replicas;
     char replicas[KVS_REPLICAS_MAX][KVS_ADDRESS_SIZE];
 };

@@ -156,7 +156,7 @@ def majority_lost(ground: Ground) -> Iterator[Told]:
     survivor.end()
     ground.wipe(f"{two}.data")
     command = survivor.command
-    survivor.command = [*command, "--restore", "rescue"]
+    survivor.command = [*command, "--restore", "rescue", "--restore-wait-ms", "0"]
     survivor.start()
     survivor.command = command
     cluster.do(two, "cluster", "found")
@@ -223,12 +223,11 @@ def folder_deleted(ground: Ground) -> Iterator[Told]:
     ground.wipe("alone.data")
     yield Told("alone", "store-gone", {"alone": WELL}, {"alone": "files were deleted"})
     assert ground.kvctl("alone", "snapshot", "rescue").returncode == 0
-    assert alone.put("later")
-    wait_for("another sample", lambda: "\nkvd_store_revision 2\n" in alone.page("/metrics")[1])
+    assert not alone.put("later")
     alone.end()
-    assert alone.log().count("files were deleted") == 1
+    assert alone.log().count("loses its data when it exits") == 1
     command = alone.command
-    alone.command = [*command, "--restore", "rescue"]
+    alone.command = [*command, "--restore", "rescue", "--restore-wait-ms", "0"]
     alone.start()
     alone.command = command
     assert ground.kvctl("alone", "get", "kept").stdout == "x"
@@ -564,6 +563,8 @@ def primary_killed(ground: Ground) -> Iterator[Told]:
     yield Told("second", "replica-away", {"second": WELL})
     assert 'kvd_replica_connected{replica="ipc' in replica.page("/metrics")[1]
     primary.start()
+    yield Told("second", "weakened", {"second": WELL})
+    wait_for("semi-sync again", lambda: ground.kvctl("second", "promote", "--ack", "semi-sync").returncode == 0)
 
 
 def primary_frozen(ground: Ground) -> Iterator[Told]:

@@ -16,7 +16,7 @@ from shop import make_tokens
 DISK_SIZE = "250M"
 NAMES = ("kv1", "kv2", "kv3")
 EXHAUSTED, DATA_LOSS = 64 + 8, 64 + 15  # kvctl's exit codes
-DOWN_S = 12  # The manual asks for a minute. This outlasts the actors' leases and the calls too.
+DOWN_S = 12  # A restore waits a minute by default. This outlasts the actors' leases and the calls too.
 
 
 class Premises:
@@ -209,9 +209,8 @@ class Premises:
             server.end()
             if self.data(name).exists():
                 self.move_away(name)
-        time.sleep(DOWN_S)
-        self.gap = (since, time.monotonic())
-        self.start_with(first, "--restore", file)
+        self.gap = (since, time.monotonic() + DOWN_S)
+        self.start_with(first, "--restore", file, "--restore-wait-ms", str(DOWN_S * 1000))
         for name in self.names:
             if name != first:
                 self.servers[name].start()

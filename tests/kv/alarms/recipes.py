@@ -224,7 +224,7 @@ def reclaim_single(store, shop):
     alone.end()
     store.ground.running.remove(alone)
     store.move_away("kv1")
-    store.start_with("kv1", "--restore", "whole")
+    store.start_with("kv1", "--restore", "whole", "--restore-wait-ms", "0")
     assert store.megabytes_used("kv1") < 60
 
 

@@ -334,6 +334,47 @@ Test(promotions, outlive_the_flags_of_the_first_start, .timeout = 120)
     reader_close(&reader);
 }
 
+/* Wait until the doctor's output has `text`, and return its exit code. */
+static int
+doctor_await(const struct group *group, unsigned member, const char *text)
+{
+    const char *const words[] = {
+        "--address", group->members[member].client_address, "doctor", NULL};
+    struct daemon_result result;
+
+    do {
+        daemon_run("KVCTL", words, NULL, &result);
+    } while (strstr(result.out, text) == NULL);
+    return result.exit_code;
+}
+
+/* A failover of two servers has to give up semi-sync. The doctor fails until the
+ * operator has gone back to it, or has accepted async with both servers there. */
+Test(promotions, that_weaken_the_group_fail_the_doctor, .timeout = 120)
+{
+    static const char *const modes[] = {"semi-sync", "async"};
+
+    GROUP(group, 2, "semi-sync");
+    for (unsigned old = 0; old < 2; old++) {
+        struct group_promotion promotion = {.member = 1 - old,
+                                            .acknowledge = "async"};
+
+        group_end(&group, old, SIGKILL);
+        promote_until_done(&group, &promotion);
+        group_start(&group, old);
+        group_await(&group, 1 - old);
+        group_switch(&group, old); /* without --ack, nothing is accepted */
+        cr_expect_neq(
+            doctor_await(&group, old,
+                         "accept it with 'kvctl promote --ack async'"),
+            0);
+        promotion.acknowledge = modes[old];
+        promote_until_done(&group, &promotion);
+        group_await(&group, 1 - old);
+        (void)doctor_await(&group, 1 - old, "All is well");
+    }
+}
+
 /* All members end at once and start again, in any order. */
 Test(promotions, are_remembered_by_all, .timeout = 120)
 {

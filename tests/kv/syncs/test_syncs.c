@@ -311,7 +311,8 @@ Test(syncs, a_backup_and_the_store_that_it_restores)
                  0);
     watch_expect_synced(&watch, WATCH_END);
     crash(&kvd);
-    watched_start(&kvd, &watch, "restored", WORDS("--restore", "backups/one"));
+    watched_start(&kvd, &watch, "restored",
+                  WORDS("--restore", "backups/one", "--restore-wait-ms=0"));
     listening = watch_now(&watch);
     crash(&kvd);
     cr_expect_lt(watch_first_write(&watch, "precious"), listening);

@@ -170,9 +170,9 @@ start_all(void)
                                    SECURE, "--engine", "raft", "--data",
                                    town.data[MEMBER], "--no-auth", NULL});
     found_cluster();
-    start(PRIMARY,
-          (const char *[]){"--listen", SECURE, "--role", "primary", "--data",
-                           town.data[PRIMARY], "--no-auth", NULL});
+    start(PRIMARY, (const char *[]){"--listen", SECURE, "--role", "primary",
+                                    "--ack=async", "--data", town.data[PRIMARY],
+                                    "--no-auth", NULL});
     start(REPLICA,
           (const char *[]){"--listen", SECURE, "--role", "replica", "--of",
                            town.daemons[PRIMARY].address, "--data",

@@ -154,7 +154,7 @@ def backup(victim: str, run: Run) -> None:
         run.lift()
     if code != 0 and file.read_bytes() == b'older':
         run.until(lambda: run.tool(*snapshot)[0] == 0)
-    restore = (*KVD, '--data', 'data', '--restore', 'backup')
+    restore = (*KVD, '--data', 'data', '--restore', 'backup', '--restore-wait-ms', '0')
     first = try_daemon(run, *restore, victim=victim == 'restore')
     run.lift()
     # Try again, as an operator would. That is refused if the store is complete already.
