@@ -48,6 +48,13 @@ failure_rewrite(const struct cli *cli, const struct rpcrt_call *call,
                        "%s: --tls-ca FILE is missing", message);
         return true;
     }
+    if (rpcrt_call_origin(call) == RPCRT_ORIGIN_TRANSPORT &&
+        (strstr(message, "plain text would leave") != NULL ||
+         strstr(message, "plaintext_here") != NULL)) {
+        (void)snprintf(ret_text, CLI_FAILURE_SIZE, CLI_PLAINTEXT_REFUSED,
+                       cli->address);
+        return true;
+    }
     if (code == RPCRT_UNAVAILABLE && !rpcrt_call_may_have_run(call) &&
         socket_is_missing(cli->address)) {
         (void)snprintf(ret_text, CLI_FAILURE_SIZE,

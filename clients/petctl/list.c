@@ -120,6 +120,7 @@ run(struct cli *cli)
         exit_code = cli_usage(cli, "--all and --limit exclude each other");
     }
     cli->token_file = NULL; /* listing needs no session */
+    cli->sends_secrets = false;
     if (exit_code != 0 || !cli_connect(cli, &exit_code)) {
         return exit_code;
     }

@@ -94,6 +94,7 @@ run(struct cli *cli)
     }
     if (!remove_picture && cli->argc == 1) {
         cli->token_file = NULL; /* downloading needs no session */
+        cli->sends_secrets = false;
     }
     if (cli_connect(cli, &exit_code)) {
         exit_code = remove_picture || cli->argc == 2

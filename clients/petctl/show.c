@@ -10,6 +10,7 @@ run(struct cli *cli)
 
     request.pet_id = petctl_trim(cli->argv[0]);
     cli->token_file = NULL; /* viewing a pet needs no session */
+    cli->sends_secrets = false;
     return petctl_call(cli, PETCTL_METHOD(GET_PET), &request.base);
 }
 

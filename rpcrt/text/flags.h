@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 enum rpcrt__flag_kind {
-    RPCRT__FLAG_SWITCH, /* `target` is a bool */
+    RPCRT__FLAG_SWITCH, /* `target` is a bool; "=false" clears it */
     RPCRT__FLAG_TEXT,   /* `target` is a const char * */
     RPCRT__FLAG_LIST,   /* `target` is a struct rpcrt__flag_list */
     RPCRT__FLAG_NUMBER, /* `target` is a uint64_t: "17" */

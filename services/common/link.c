@@ -14,8 +14,9 @@ common_link_check(const struct common_link *link, const char *address,
                                       server)) {
         return RPCRT_OK;
     }
-    return common_warn_insecure(ret_error,
-                                "--%s %s: the token would be sent unencrypted; "
-                                "use tls+tcp:// or https://",
-                                flag, server);
+    return common_refuse_plaintext(
+        ret_error,
+        "--%s %s: the token would be sent unencrypted; "
+        "use tls+tcp:// or https://",
+        flag, server);
 }

@@ -16,10 +16,9 @@ struct common_link {
     struct rpcrt_tls tls; /* as for common_peer_open() */
 };
 
-/* Warn, or fail under --strict (strict.h), if the link's token would cross the
- * network to `address` in plain text. `flag` names the flag that gave the
- * address, without "--". Returns OK if `address` is NULL or the link has no
- * token. */
+/* Fail (see strict.h) if the link's token would cross the network to `address` in
+ * plain text. `flag` names the flag that gave the address, without "--". Returns
+ * OK if `address` is NULL or the link has no token. */
 RPCRT_MUST_CHECK enum rpcrt_code
 common_link_check(const struct common_link *link, const char *address,
                   const char *flag, struct common_error *ret_error);

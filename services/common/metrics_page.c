@@ -59,6 +59,6 @@ serve_metrics(void *arg, struct rpcrt_http_request *request)
 enum rpcrt_code
 common_metrics_serve(struct common_daemon *daemon)
 {
-    return rpcrt_http_add_page(daemon->server, "/metrics", RPCRT_HTTP_LOCAL,
+    return rpcrt_http_add_page(daemon->server, "/metrics", RPCRT_HTTP_ADMIN,
                                serve_metrics, daemon);
 }

@@ -269,6 +269,24 @@ common_peer_open(const char *address, const struct rpcrt_tls *tls,
                  struct common_error *ret_error, struct common_peer *ret_peer)
 {
     struct rpcrt_channel_options channel = {.tls = NULL};
+
+    if (options != NULL) {
+        channel = *options;
+    }
+    channel.plaintext_here =
+        token_file != NULL && common_plaintext_is_refused();
+    return common_peer_open_as_given(address, tls, token_file, &channel,
+                                     ret_error, ret_peer);
+}
+
+enum rpcrt_code
+common_peer_open_as_given(const char *address, const struct rpcrt_tls *tls,
+                          const char *token_file,
+                          const struct rpcrt_channel_options *options,
+                          struct common_error *ret_error,
+                          struct common_peer *ret_peer)
+{
+    struct rpcrt_channel_options channel = *options;
     struct common_peer peer = {.channel = NULL};
     enum rpcrt_code code;
 
@@ -276,11 +294,6 @@ common_peer_open(const char *address, const struct rpcrt_tls *tls,
         return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "there is no address");
     }
-    if (options != NULL) {
-        channel = *options;
-    }
-    channel.plaintext_here =
-        channel.plaintext_here || (token_file != NULL && common_is_strict());
     if (tls_wanted(address, tls)) {
         if (tls->ca_file == NULL) { /* A peer's certificate isn't signed by a
                                        public CA. */

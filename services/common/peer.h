@@ -68,6 +68,13 @@ common_peer_open(const char *address, const struct rpcrt_tls *tls,
                  const struct rpcrt_channel_options *options,
                  struct common_error *ret_error, struct common_peer *ret_peer);
 
+/* The same for a backend with a flag of its own for plain text: `options` is
+ * required, and its `plaintext_here` counts instead of strict.h. */
+RPCRT_MUST_CHECK enum rpcrt_code common_peer_open_as_given(
+    const char *address, const struct rpcrt_tls *tls, const char *token_file,
+    const struct rpcrt_channel_options *options, struct common_error *ret_error,
+    struct common_peer *ret_peer);
+
 /* Free the channel and the credentials. Does nothing if `peer` is all zero. */
 void common_peer_close(struct common_peer *peer);
 

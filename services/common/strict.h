@@ -1,7 +1,7 @@
 /*
- * Warns of insecure settings, such as world-readable secrets or ports that
- * anyone can reach. With --strict they are errors, at the start and when SIGHUP
- * reloads files.
+ * Refuses insecure settings, such as world-readable secrets or ports that anyone
+ * can reach, at the start and when SIGHUP reloads files. With --strict=false they
+ * are only warnings.
  */
 #ifndef SERVICES_COMMON_STRICT_H
 #define SERVICES_COMMON_STRICT_H
@@ -11,17 +11,26 @@
 
 #include <stdbool.h>
 
-/* Enable the checks for the whole process. `log` must stay valid. Before this
- * call, nothing is logged or rejected. */
-void common_strict_begin(const struct common_log *log, bool strict);
+/* Enable the checks for the whole process, with the values of --strict and
+ * --insecure-plaintext. `log` must stay valid. Before this call, nothing is logged
+ * or rejected. */
+void common_strict_begin(const struct common_log *log, bool strict,
+                         bool insecure_plaintext);
 
-bool common_is_strict(void);
+/* Return true if secrets may not leave this machine in plain text. */
+bool common_plaintext_is_refused(void);
 
-/* Log a warning about an insecure setting, and return OK. Under --strict,
- * return FAILED_PRECONDITION with the message in `ret_error` instead. The
+/* Return FAILED_PRECONDITION for an insecure setting, with the message in
+ * `ret_error`. With --strict=false, log a warning and return OK instead. The
  * message should name the remedy. */
 RPCRT_MUST_CHECK enum rpcrt_code
-common_warn_insecure(struct common_error *ret_error, const char *format, ...)
+common_refuse_insecure(struct common_error *ret_error, const char *format, ...)
+    RPCRT_PRINTF(2, 3);
+
+/* The same for secrets in plain text on a network, which --insecure-plaintext
+ * permits. */
+RPCRT_MUST_CHECK enum rpcrt_code
+common_refuse_plaintext(struct common_error *ret_error, const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
 enum common_file_use {
@@ -30,7 +39,7 @@ enum common_file_use {
 };
 
 /* Check the permissions of the open file `fd`, if it is a regular file. Calls
- * common_warn_insecure() and returns its result if all users have access to a
+ * common_refuse_insecure() and returns its result if all users have access to a
  * secret, or can write a file of rules. Otherwise returns OK. */
 RPCRT_MUST_CHECK enum rpcrt_code
 common_file_check(int fd, const char *path, enum common_file_use use,

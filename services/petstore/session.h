@@ -85,7 +85,8 @@ RPCRT_MUST_CHECK enum rpcrt_code shop_session_replace(struct common_work *work,
 void shop_session_reserve(const struct shop_service *service, const char *user);
 
 /* Delete all sessions of `user` except the one under `but_key`, which may be
- * NULL. This scans every session, because sessions aren't indexed by user.
+ * NULL. If `user` is NULL, delete those of all staff who aren't in the roster.
+ * This scans every session, because sessions aren't indexed by user.
  * Returns OK, or RESOURCE_EXHAUSTED or the store's error, after which some
  * sessions may remain. */
 RPCRT_MUST_CHECK enum rpcrt_code

@@ -91,10 +91,7 @@ staff_read(const char *path, struct shop_staff *staff,
         return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s:%u: %s",
                                 path, lines.number, why);
     }
-    return staff->n_users > 0
-               ? RPCRT_OK
-               : common_error_set(ret_error, RPCRT_INVALID_ARGUMENT,
-                                  "%s: expected NAME PASSWORD", path);
+    return RPCRT_OK;
 }
 
 enum rpcrt_code
@@ -138,7 +135,7 @@ shop_staff_warn(const struct shop_staff *staff, const struct common_log *log)
             common_log_format(log, RPCRT_LOG_WARNING,
                               "%s:%u: what looks like a comment is part of the "
                               "password of '%s'; put a comment on a line of "
-                              "its own, and restart",
+                              "its own, and reload",
                               staff->path, user->number, user->name);
         }
     }

@@ -2,6 +2,7 @@
 #include "common/currency.h"
 #include "petstore/clock.h"
 #include "petstore/record.pb-c.h"
+#include "petstore/roster.h"
 #include "petstore/session.h"
 #include "petstore/staff.h"
 
@@ -41,7 +42,7 @@ currency_fix(struct common_work *work, void *arg,
 }
 
 enum rpcrt_code
-shop_start(const struct shop_service *service, const char *staff_file,
+shop_start(struct shop_service *service, const char *staff_file,
            struct common_error *ret_error)
 {
     struct shop_staff *staff = NULL;
@@ -61,16 +62,20 @@ shop_start(const struct shop_service *service, const char *staff_file,
     }
     if (staff != NULL) {
         shop_staff_warn(staff, service->log);
+        service->roster = shop_roster_new(staff);
+        if (service->roster == NULL) {
+            shop_staff_close(staff);
+            return common_error_no_memory(ret_error);
+        }
     }
-    code = common_store_update(service->store, "start", currency_fix,
-                               (void *)(uintptr_t)service, ret_error);
+    code = common_store_update(service->store, "start", currency_fix, service,
+                               ret_error);
     if (code == RPCRT_OK && staff != NULL) {
-        code = shop_staff_apply(service, staff, ret_error);
+        code = shop_staff_apply(service, ret_error);
     }
     if (code == RPCRT_OK) {
         shop_clock_poll(service);
         shop_sessions_check_clock(service);
     }
-    shop_staff_close(staff);
     return code;
 }

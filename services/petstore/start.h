@@ -9,13 +9,14 @@
 
 /*
  * Record the currency on the first start, apply the staff file, and check the
- * clock. `staff_file` is a path, or NULL for none: see staff_file.h.
+ * clock. `staff_file` is a path, or NULL for none: see staff_file.h. A file
+ * sets the service's `roster`, which the caller frees, also after a failure.
  *
  * Returns OK, INVALID_ARGUMENT for an invalid currency, or FAILED_PRECONDITION
  * if the shop has another currency. Also passes on the errors of
  * shop_staff_open(), the store and password hashing.
  */
-RPCRT_MUST_CHECK enum rpcrt_code shop_start(const struct shop_service *service,
+RPCRT_MUST_CHECK enum rpcrt_code shop_start(struct shop_service *service,
                                             const char *staff_file,
                                             struct common_error *ret_error);
 

@@ -9,7 +9,7 @@ set -eu
 PATH=$(cd "$1" && pwd):$PATH
 scripts=$(cd "$(dirname "$0")" && pwd)
 dir=$(mktemp -d)
-chmod 700 "$dir"
+umask 077
 # shellcheck source=services/run/show.sh
 . "$scripts/show.sh"
 

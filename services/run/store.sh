@@ -26,6 +26,7 @@ esac
 
 # Create the store's tokens: for the payment service, the shop and an operator.
 store_files() {
+    umask 077
     for space in payment shop; do
         kvctl token new "$space" >made
         sed -n 1p made >"kv-$space.token"

@@ -413,7 +413,8 @@ Test(doors, metrics_and_rpc)
 
     admin_address(admin);
     for (size_t i = 0; i < 2; i++) {
-        GET(self.store.address, 200, pages[i], "Host: localhost\r\n");
+        GET(self.store.address, i == 0 ? 404 : 200, pages[i],
+            "Host: localhost\r\n");
         for (size_t k = 0; k < 4; k++) {
             GET(self.store.address, 404, pages[i], strangers[k]);
             GET(admin, i == 0 ? 200 : 404, pages[i], strangers[k]);

@@ -1,11 +1,12 @@
 /*
  * The table "Strict servers" of services/operating.md, row by row: what is more open than it
- * need be. Daemons say so and go on, and with --strict refuse it.
+ * need be. Daemons refuse it, and with --strict=false only warn.
  */
 #include "common/strict.h"
 #include "common/tokens.h"
 #include "petstore/staff.h"
 #include "tests/support/daemon.h"
+#include "tests/support/probe.h"
 #include "tests/support/tokens.h"
 
 #include <criterion/criterion.h>
@@ -13,6 +14,7 @@
 #include <dirent.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -60,8 +62,8 @@ expect_logged(const char *text)
     cr_expect(is_logged(text), "%s", lines);
 }
 
-/* The daemon starts with these arguments, and warns; with --strict it does not. They
- * end with room for that. */
+/* The daemon refuses these arguments, and with --strict=false only warns. They end
+ * with room for that. If the error names --insecure-plaintext, that suffices too. */
 static void
 expect_open(const char *variable, const char **arguments, const char *text)
 {
@@ -70,17 +72,26 @@ expect_open(const char *variable, const char **arguments, const char *text)
     struct daemon daemon;
     size_t n = 0;
 
+    daemon_run(variable, arguments, NULL, &result);
+    cr_expect_eq(result.exit_code, 1, "%s", result.err);
+    cr_expect_not_null(strstr(result.err, text), "%s", result.err);
+    while (arguments[n] != NULL) {
+        n++;
+    }
+    if (strstr(result.err, "D_STRICT=false permits it") == NULL) {
+        cr_expect_not_null(
+            strstr(result.err, "--insecure-plaintext permits it"), "%s",
+            result.err);
+        arguments[n] = "--insecure-plaintext";
+        cr_assert(daemon_start(&daemon, variable, arguments, &options));
+        cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
+        cr_expect_not(is_logged(text), "%s", lines);
+    }
+    arguments[n] = "--strict=false";
     cr_assert(daemon_start(&daemon, variable, arguments, &options));
     cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
     expect_logged("level=warning");
     expect_logged(text);
-    while (arguments[n] != NULL) {
-        n++;
-    }
-    arguments[n] = "--strict";
-    daemon_run(variable, arguments, NULL, &result);
-    cr_expect_eq(result.exit_code, 1, "%s", result.err);
-    cr_expect_not_null(strstr(result.err, text), "%s", result.err);
 }
 
 static void
@@ -108,9 +119,10 @@ Test(strict, a_tokens_file_that_everybody_may_write_to)
 Test(strict, files_that_sighup_finds_open)
 {
     const struct daemon_options options = {.log = path[0]};
-    const char *const arguments[] = {
-        "--listen", "tcp://127.0.0.1:0", "--engine", "memory", "--tokens",
-        path[1],    "--strict",          NULL};
+    const char *const arguments[] = {"--listen", "tcp://127.0.0.1:0",
+                                     "--engine", "memory",
+                                     "--tokens", path[1],
+                                     NULL};
     struct daemon daemon;
 
     tokens_write(0600);
@@ -156,7 +168,7 @@ Test(strict, token_files_and_staff_passwords_that_everybody_may_read)
     struct shop_staff *staff;
     char token[64];
 
-    common_strict_begin(&log, true);
+    common_strict_begin(&log, true, false);
     for (unsigned mode = 0600; mode <= 0604; mode += 4) {
         enum rpcrt_code expected =
             mode == 0600 ? RPCRT_OK : RPCRT_FAILED_PRECONDITION;
@@ -248,8 +260,8 @@ Test(strict, a_token_for_another_server_in_plain_text)
 Test(strict, no_auth_at_a_network_address)
 {
     const char *const arguments[] = {
-        "--listen",  "tcp://LOCALHOST:0", "--engine", "memory",
-        "--no-auth", "--strict",          NULL};
+        "--listen",  "tcp://LOCALHOST:0",    "--engine", "memory",
+        "--no-auth", "--insecure-plaintext", NULL};
     struct daemon_result result;
 
     daemon_run("KVD", arguments, NULL, &result);
@@ -304,7 +316,6 @@ warns_of_proxy(const char *flag, const char *value)
                                      "--engine",
                                      "memory",
                                      "--no-auth",
-                                     "--strict",
                                      "--http-origin",
                                      flag != NULL ? "https://shop.example"
                                                   : value,
@@ -317,12 +328,12 @@ warns_of_proxy(const char *flag, const char *value)
     (void)unlink(path[0]);
     cr_assert(daemon_start(&daemon, "KVD", arguments, &options));
     cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
-    return is_logged("can read /metrics and /rpc");
+    return is_logged("can read /rpc");
 }
 
 /* The server can't know a proxy that does not tell of its clients. It starts all the
  * same. */
-Test(strict, metrics_behind_a_proxy_that_nobody_has_named)
+Test(strict, methods_behind_a_proxy_that_nobody_has_named)
 {
     cr_expect(warns_of_proxy(NULL, "https://shop.example"));
     cr_expect_not(warns_of_proxy(NULL, "http://localhost:3000"));
@@ -365,17 +376,144 @@ Test(strict, card_numbers_that_petstored_send_each_other)
     peers_run("tcp://LOCALHOST:0", NULL, &result);
     cr_expect_not_null(strstr(result.err, text), "%s", result.err);
     cr_expect_not_null(strstr(result.err, "--peer-tls-cert"), "%s", result.err);
-    cr_expect_not_null(strstr(result.err, "/missing"), "%s", result.err);
-    peers_run("tcp://LOCALHOST:0", "--strict", &result);
-    cr_expect_not_null(strstr(result.err, text), "%s", result.err);
     cr_expect_null(strstr(result.err, "/missing"), "%s", result.err);
+    peers_run("tcp://LOCALHOST:0", "--insecure-plaintext", &result);
+    cr_expect_not_null(strstr(result.err, "/missing"), "%s", result.err);
     peers_run("tcp://LOCALHOST:0", "--payment-insecure-plaintext", &result);
     cr_expect_null(strstr(result.err, text), "%s", result.err);
     for (size_t i = 0; i < sizeof hidden / sizeof hidden[0]; i++) {
-        peers_run(hidden[i], "--strict", &result);
+        peers_run(hidden[i], NULL, &result);
         cr_expect_not_null(strstr(result.err, "/missing"), "%s: %s", hidden[i],
                            result.err);
     }
+}
+
+#define RUN(program, ...)                                                      \
+    (daemon_run(program, (const char *[]){__VA_ARGS__, NULL}, "a password\n",  \
+                &result),                                                      \
+     result.exit_code)
+#define EXPECT_SAID(text)                                                      \
+    cr_expect_not_null(strstr(result.err, text), "%s", result.err)
+
+Test(strict, a_misspelt_variable)
+{
+    struct daemon_result result;
+
+    cr_assert_eq(setenv("KVD_TLS_CA_FILE", "ca.pem", 1), 0);
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine",
+                     "memory", "--no-auth"),
+                 2);
+    EXPECT_SAID("unknown environment variable KVD_TLS_CA_FILE");
+    EXPECT_SAID("KVD_STRICT=false");
+}
+
+Test(strict, open_ports_for_peers)
+{
+    struct daemon_result result;
+
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine", "raft",
+                     "--data", path[2], "--no-auth", "--peer-listen",
+                     "tcp://LOCALHOST:0"),
+                 1);
+    EXPECT_SAID("--no-auth at tcp://LOCALHOST:0");
+    cr_expect_eq(RUN("PAYMENTD", "--listen", "tls+tcp://127.0.0.1:0",
+                     "--tls-ca", "/missing", "--kv", "ipc://nobody", "--tokens",
+                     "/missing", "--secrets", "/missing", "--model", "actors",
+                     "--peer-listen", "tcp://LOCALHOST:0"),
+                 1);
+    EXPECT_SAID("the actors' token would be sent unencrypted");
+}
+
+/* 0.0.0.0 leads to the test's own server, and yet is no address of loopback. */
+Test(strict, secrets_that_a_tool_would_send_in_plain_text)
+{
+    static const char refusal[] = "or pass --insecure-plaintext";
+    const char *const arguments[] = {"--listen", "tcp://127.0.0.1:0",
+                                     "--engine", "memory",
+                                     "--tokens", path[1],
+                                     NULL};
+    struct daemon_result result;
+    struct daemon kvd;
+    char far[64];
+
+    tokens_write(0600);
+    daemon_file_write(path[2], "secret\n");
+    cr_assert(daemon_start(&kvd, "KVD", arguments, NULL));
+    (void)snprintf(far, sizeof far, "tcp://0.0.0.0%s",
+                   strrchr(kvd.address, ':'));
+    cr_expect_neq(RUN("KVCTL", "--address", far, "--token-file", path[2], "put",
+                      "a", "1"),
+                  0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("KVCTL", "--address", far, "--token-file", path[2],
+                      "--proxy", "http://127.0.0.1:1", "put", "a", "1"),
+                  0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(
+        RUN("RPCCTL", far, "-H", "Authorization: Bearer secret", "ls"), 0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(
+        RUN("PAYCTL", "--address", far, "balance", "4111111111111111"), 0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("PETCTL", "--address", far, "--session-file", path[3],
+                      "login", "ann"),
+                  0);
+    EXPECT_SAID(refusal);
+
+    /* These send no secret, or may. */
+    (void)RUN("PETCTL", "--address", far, "list");
+    cr_expect_null(strstr(result.err, refusal), "%s", result.err);
+    cr_expect_eq(RUN("RPCCTL", far, "ls"), 0, "%s", result.err);
+    cr_expect_eq(RUN("KVCTL", "--address", far, "--token-file", path[2],
+                     "--insecure-plaintext", "put", "a", "1"),
+                 0, "%s", result.err);
+    cr_expect_eq(daemon_end(&kvd, SIGTERM), 0);
+}
+
+/* As a unit's ExecReload does: with the flags of a running server, and without its sockets. */
+static int
+files_check(const char *key, struct daemon_result *ret_result)
+{
+    const char *const arguments[] = {"--check-files",
+                                     "--listen",
+                                     "tls+fd://kvd",
+                                     "--listen",
+                                     "https://127.0.0.1:0",
+                                     "--tls-cert",
+                                     bed_cert("server.pem"),
+                                     "--tls-key",
+                                     bed_cert(key),
+                                     "--data",
+                                     path[3],
+                                     "--tokens",
+                                     path[1],
+                                     "--peer-token-file",
+                                     path[2],
+                                     "--engine",
+                                     "raft",
+                                     "--peer-listen",
+                                     "tcp://127.0.0.1:0",
+                                     NULL};
+
+    daemon_run("KVD", arguments, NULL, ret_result);
+    return ret_result->exit_code;
+}
+
+Test(strict, files_that_would_fail_a_reload)
+{
+    struct daemon_result result;
+
+    tokens_write(0600);
+    daemon_file_write(path[2], "secret\n");
+    cr_expect_eq(files_check("server.key", &result), 0, "%s", result.err);
+    cr_expect_neq(access(path[3], F_OK), 0, "the store was opened");
+    cr_expect_eq(files_check("client.key", &result), 1);
+    cr_assert_eq(chmod(path[2], 0644), 0);
+    cr_expect_eq(files_check("server.key", &result), 1);
+    EXPECT_SAID(path[2]);
+    daemon_file_write(path[1], "a slip\n");
+    cr_expect_eq(files_check("server.key", &result), 1);
+    EXPECT_SAID(path[1]);
 }
 
 /* And take it away. */
@@ -440,12 +578,13 @@ Test(strict, no_link_of_others_leads_a_store_elsewhere)
         cr_expect_str_eq(text, "precious");
         cr_assert_eq(unlink(link), 0);
     }
-    /* A store that its operator has moved goes on. */
+    /* A store that its operator has moved goes on, if they permit it. */
     cr_assert(daemon_start(&daemon, "KVD", arguments, NULL));
     cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
     (void)snprintf(link, sizeof link, "%s/data.mdb", path[2]);
     cr_assert_eq(rename(link, path[3]), 0);
     cr_assert_eq(symlink(path[3], link), 0);
+    cr_assert_eq(setenv("KVD_STRICT", "false", 1), 0);
     cr_assert(daemon_start(&daemon, "KVD", arguments, NULL));
     daemon_expect_no_core(&daemon);
     folder_empty(path[2]);

@@ -40,7 +40,7 @@ file_write(const struct shop_stack *stack, const char *name, const char *format,
 
     snprintf(path, sizeof(path), "%s/%s", stack->folder, name);
     file = fopen(path, "w");
-    if (file == NULL) {
+    if (file == NULL || fchmod(fileno(file), 0600) != 0) {
         bench_fail("%s: %s", path, strerror(errno));
     }
     va_start(args, format);

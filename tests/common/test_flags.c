@@ -148,7 +148,7 @@ Test(flags, are_refused_by_name)
     cr_expect_eq(code_of("word", "'word'"), refused);
     cr_expect_eq(code_of("-q", "'-q'"), refused);
     cr_expect_eq(code_of("--name", "--name needs a value"), refused);
-    cr_expect_eq(code_of("--quiet=1", "--quiet takes no value"), refused);
+    cr_expect_eq(code_of("--quiet=no", "not 1, true, 0 or false"), refused);
     cr_expect_eq(code_of("--number 4", "from 5 to 100"), refused);
     cr_expect_eq(code_of("--number 101", "from 5 to 100"), refused);
     cr_expect_eq(code_of("--number 7x", "--number"), refused);

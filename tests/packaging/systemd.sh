@@ -74,6 +74,11 @@ for unit in "$units"/*.service; do
         fail "${unit##*/} can read the store's operator token"
 done
 
+# A signal has no result, so each reload checks the files first.
+for unit in "$units"/*.service; do
+    grep -m 1 '^ExecReload=' "$unit" | grep -q -e ' --check-files$' || fail "${unit##*/} reloads unchecked"
+done
+
 # Each package depends on the one that has the other programs of its unit.
 for unit in "$units"/*.service; do
     program=$(basename "$unit" .service)

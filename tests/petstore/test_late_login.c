@@ -3,6 +3,7 @@
  * the commit, and the first attempt arrives after the user has logged out.
  */
 #define _GNU_SOURCE /* memmem() */
+#include "petstore/roster.h"
 #include "kv/v1/kv.client.h"
 #include "kv/v1/kv.rpc.h"
 #include "support/hollow.h"
@@ -78,9 +79,15 @@ shop_open_behind(struct shop *shop, const struct town *town,
         .token_file = town_file(town, "red", "red"),
         .try_ms = BED_TIMEOUT_MS};
     const struct shop_payment_options payment = {.address = "inproc://nobody"};
+    struct shop_staff *staff;
 
     *shop = (struct shop){.server = NULL};
     shop_fixture_open(&shop->service, &kv, &payment);
+    cr_assert_eq(shop_staff_open(town_file(town, "staff",
+                                           TOWN_STAFF " " TOWN_PASSWORD "\n"),
+                                 &(struct common_error){.text = ""}, &staff),
+                 RPCRT_OK);
+    shop->service.roster = shop_roster_new(staff);
     shop->server = shop_fixture_serve(&shop->service, NULL);
     shop->channel = fixture_channel(shop->server);
 }

@@ -30,15 +30,11 @@ bench_open(struct bench *bench)
     static const char *const arguments[] = {"--engine",          "memory",
                                             "--no-auth",         "--listen",
                                             "tcp://127.0.0.1:0", NULL};
-    FILE *file;
 
     daemon_folder_make(bench->folder);
     (void)snprintf(bench->staff, sizeof(bench->staff), "%s/staff",
                    bench->folder);
-    file = fopen(bench->staff, "w");
-    cr_assert_not_null(file);
-    cr_assert_geq(fputs("keeper password of the keeper\n", file), 0);
-    cr_assert_eq(fclose(file), 0);
+    daemon_file_write(bench->staff, "keeper password of the keeper\n");
     cr_assert(daemon_start(&bench->kv, "KVD", arguments, NULL));
 }
 
@@ -221,10 +217,12 @@ Test(petstored, warns_of_a_comment_after_a_password, .timeout = 60)
                   strstr(log, "boss") == NULL,
               "%s", log);
     cr_assert_eq(rpcrt_channel_new(shop.address, NULL, &channel), RPCRT_OK);
+    /* The reload's password reaches the store a little later. */
+    await_logged(path, "'sam' has a new password", log, sizeof(log));
     {
         CALL(call, channel);
         request.user = "sam";
-        request.password = "hush-hush\t#boss";
+        request.password = "hush-hush# boss";
         expect_ok(call, petstore_login(call, &request, &reply));
     }
     rpcrt_channel_free(channel);

@@ -71,7 +71,8 @@ open() {
 start() { # [NAME] DAEMON FLAG...
     daemon_name=$1
     case $2 in --*) ;; *) shift ;; esac
-    daemon_start 2 "$@" --listen "ipc://$daemon_name.sock" --listen http://127.0.0.1:0
+    daemon_start 3 "$@" --listen "ipc://$daemon_name.sock" --listen http://127.0.0.1:0 \
+        --admin-listen "unix:$daemon_name.admin"
 }
 
 # For sessions: a member of the JSON that came last, a page of a daemon, and its end.
@@ -79,7 +80,7 @@ last() {
     sed -n "s/.*\"$1\":\"*\([^\",}]*\).*/\1/p" "$n.out" | tail -n 1
 }
 page() {
-    curl -s "$(sed -n 's/.* listening on http/http/p' "$1.out")$2"
+    curl -s --noproxy '*' --unix-socket "$1.admin" "http://localhost$2"
 }
 stop() {
     daemon_stop "$1" TERM

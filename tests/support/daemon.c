@@ -10,13 +10,13 @@
 #include <criterion/criterion.h>
 #include <dirent.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -174,16 +174,15 @@ daemon_run_in(const char *folder, const char *variable,
 }
 
 void
-daemon_metrics(const struct daemon *daemon, char *ret_page, size_t size)
+daemon_metrics(const char *socket_file, char *ret_page, size_t size)
 {
     static const char request[] = "GET /metrics HTTP/1.1\r\nHost: localhost\r\n"
                                   "Connection: close\r\n\r\n";
-    struct sockaddr_in to = {.sin_family = AF_INET,
-                             .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     ssize_t n;
 
-    to.sin_port = htons((uint16_t)atoi(strrchr(daemon->address, ':') + 1));
+    (void)snprintf(to.sun_path, sizeof(to.sun_path), "%s", socket_file);
     cr_assert_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), 0);
     cr_assert_eq(write(fd, request, strlen(request)), (ssize_t)strlen(request));
     while (size > 1 && (n = recv(fd, ret_page, size - 1, 0)) > 0) {
@@ -204,7 +203,9 @@ daemon_folder_make(char ret_folder[64])
 void
 daemon_file_write(const char *path, const char *text)
 {
-    FILE *file = fopen(path, "w");
+    /* Servers refuse a secret that all can read. */
+    FILE *file =
+        fdopen(open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), "w");
 
     cr_assert_not_null(file, "%s", path);
     cr_assert_geq(fputs(text, file), 0);

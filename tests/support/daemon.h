@@ -42,8 +42,8 @@ int daemon_end(struct daemon *daemon, int signal_number);
  * returns. */
 void daemon_pause(const struct daemon *daemon);
 
-/* Read /metrics of a server on 127.0.0.1 with http://, up to the end of the page. */
-void daemon_metrics(const struct daemon *daemon, char *ret_page, size_t size);
+/* Read /metrics of a server with --admin-listen unix:SOCKET_FILE. */
+void daemon_metrics(const char *socket_file, char *ret_page, size_t size);
 
 /* Let programs that are started from now on leave core files, as far as this
  * process may say so; sanitizers forbid it by themselves. */

@@ -119,7 +119,7 @@ is_store(const char *path)
 
 /* Check the directory for symbolic links and for being world-writable. LMDB
  * opens its files itself, and would follow a link planted by an attacker. A
- * link from data.mdb to an LMDB file is an error only with --strict, because an
+ * link from data.mdb to an LMDB file passes with --strict=false, because an
  * operator may have moved the store. */
 static enum rpcrt_code
 links_check(const char *directory, struct common_error *ret_error)
@@ -138,7 +138,7 @@ links_check(const char *directory, struct common_error *ret_error)
             return common_error_errno(ret_error, RPCRT_FAILED_PRECONDITION,
                                       ELOOP, "open %s", names[i]);
         }
-        if (common_warn_insecure(
+        if (common_refuse_insecure(
                 ret_error,
                 "%s is a link: whoever may write to this folder "
                 "decides where the store is; have --data name the "
@@ -149,7 +149,7 @@ links_check(const char *directory, struct common_error *ret_error)
     }
     return stat(directory, &info) != 0 || (info.st_mode & S_IWOTH) == 0
                ? RPCRT_OK
-               : common_warn_insecure(
+               : common_refuse_insecure(
                      ret_error,
                      "%s: every user of this machine can write to this data "
                      "directory; run chmod o-w on it",

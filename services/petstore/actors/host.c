@@ -34,8 +34,8 @@ payment_open(struct shop_actors *actors, struct common_error *ret_error)
     const struct rpcrt_channel_options channel = shop_payment_channel_options(
         link->address, actors->options->plaintext_here);
     enum rpcrt_code code =
-        common_peer_open(link->address, &link->tls, link->token_file, &channel,
-                         ret_error, &actors->payment);
+        common_peer_open_as_given(link->address, &link->tls, link->token_file,
+                                  &channel, ret_error, &actors->payment);
 
     if (code == RPCRT_OK && !watch(actors, actors->payment.channel)) {
         code = common_error_no_memory(ret_error);

@@ -1,6 +1,6 @@
 /*
- * Standard input that a call doesn't read: rpcctl warns before it calls, and
- * neither consumes the input nor waits for it.
+ * Standard input that a call doesn't read: rpcctl refuses to call if it has data,
+ * and warns if it may get some. It neither consumes the input nor waits for it.
  */
 #define _GNU_SOURCE /* pipe2() */
 
@@ -12,26 +12,34 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* Run a command with -v, and return true if the warning is its first line. */
-static bool
-warns(const struct desk *desk, int in, const char *command, const char *method,
-      const char *argument)
+enum outcome { CALLS, WARNS, REFUSES };
+
+/* Run a command with -v, which prints a line for each call. */
+static enum outcome
+run(const struct desk *desk, int in, const char *command, const char *method,
+    const char *argument)
 {
     const char *const words[] = {desk->bed.address, "-v", command, method,
                                  argument,          NULL};
     FILE *out = tmpfile();
     char line[256];
+    int exit_code;
 
     cr_assert_not_null(out);
-    cr_assert_eq(program_wait(program_start(
-                     "RPCCTL", words,
-                     &(struct program_options){
-                         .in = in, .out = fileno(out), .err = fileno(out)})),
-                 0);
+    exit_code = program_wait(
+        program_start("RPCCTL", words,
+                      &(struct program_options){
+                          .in = in, .out = fileno(out), .err = fileno(out)}));
     rewind(out);
     cr_assert_not_null(fgets(line, sizeof line, out));
     (void)fclose(out);
-    return strstr(line, "warning: sending an empty request; write @-") != NULL;
+    if (strstr(line, "standard input has data; write @-") != NULL) {
+        cr_assert_eq(exit_code, 2);
+        return REFUSES;
+    }
+    cr_assert_eq(exit_code, 0, "%s", line);
+    return strstr(line, "warning: sending an empty request") != NULL ? WARNS
+                                                                     : CALLS;
 }
 
 static void
@@ -40,19 +48,20 @@ check_input(const int ends[2])
     char left[8];
 
     DESK(desk, "ipc");
-    cr_assert(warns(&desk, ends[0], "call", "Echo", NULL), "a slow producer");
+    cr_assert_eq(run(&desk, ends[0], "call", "Echo", NULL), WARNS);
     cr_assert_eq(write(ends[1], "{}\n", 3), 3);
     (void)close(ends[1]);
-    cr_assert(warns(&desk, ends[0], "call", "Echo", NULL));
-    cr_assert(warns(&desk, ends[0], "call", "Pour", NULL));
-    cr_assert(warns(&desk, ends[0], "load", "Echo", "--count=1"));
-    cr_assert(!warns(&desk, ends[0], "call", "Echo", "{}"));
+    cr_assert_eq(run(&desk, ends[0], "call", "Echo", NULL), REFUSES);
+    cr_assert_eq(run(&desk, ends[0], "call", "Pour", NULL), REFUSES);
+    cr_assert_eq(run(&desk, ends[0], "load", "Echo", "--count=1"), REFUSES);
+    cr_assert_eq(run(&desk, ends[0], "call", "Echo", "{}"), CALLS);
     cr_assert_eq(read(ends[0], left, sizeof left), 3);
-    cr_assert(!warns(&desk, ends[0], "call", "Echo", NULL), "at the end");
+    cr_assert_eq(run(&desk, ends[0], "call", "Echo", NULL), CALLS,
+                 "at the end");
     (void)close(ends[0]);
 }
 
-Test(input, in_a_pipe_gets_a_warning_and_stays_unread, .timeout = 60)
+Test(input, in_a_pipe_stops_the_call_and_stays_unread, .timeout = 60)
 {
     int ends[2];
 
@@ -60,7 +69,7 @@ Test(input, in_a_pipe_gets_a_warning_and_stays_unread, .timeout = 60)
     check_input(ends);
 }
 
-Test(input, in_a_socket_gets_a_warning_and_stays_unread, .timeout = 60)
+Test(input, in_a_socket_stops_the_call_and_stays_unread, .timeout = 60)
 {
     int ends[2];
 

@@ -33,7 +33,8 @@ for round in 1 2 3 4 5; do
     get "$address/receipts" | grep '^4.red' >receipt
     read -r _ _ _ service card _ <receipt
     echo operator >operator.token
-    "$built/bin/payctl" --address "connect:${service#*:}" --token-file operator.token balance "$card" >got
+    "$built/bin/payctl" --address "connect:${service#*:}" --insecure-plaintext \
+        --token-file operator.token balance "$card" >got
     has got '150\.00'
     ! get -f -d "group=red&card=$card" "$address/found" || fail 'a group finds its own fault'
     get -d "group=green&card=$card" "$address/found" >got

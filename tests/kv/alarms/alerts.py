@@ -40,7 +40,7 @@ class Prometheus:
                 {
                     "job_name": job,
                     "static_configs": [
-                        {"targets": [one.http.removeprefix("http://") for one in servers]}
+                        {"targets": [one.admin.removeprefix("http://") for one in servers]}
                     ],
                 }
                 for job, servers in jobs.items()

@@ -24,6 +24,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+DAEMONS = ("kvd", "paymentd", "petstored")
 PATIENCE_S = 60.0
 EVIDENCE = Path(__file__).resolve().parents[2] / "runner" / "evidence.py"
 REPORT = re.compile(r"(ERROR|WARNING): \w+Sanitizer.*|: runtime error: .*")
@@ -92,11 +93,17 @@ class Program:
     command: Sequence[str]
     environment: dict[str, str] = field(default_factory=dict)
     http: str = ""
+    admin: str = ""  # where a daemon with an `http` has its metrics
     max_age_ms: int = 0  # of what it is asked for
     process: subprocess.Popen[str] | None = None
 
     def start(self) -> None:
         command = [self.ground.program(self.command[0]), *self.command[1:]]
+        if self.command[0] in DAEMONS and any(
+            flag == "--listen" and value.startswith("http://") for flag, value in zip(command, command[1:])
+        ):
+            self.admin = self.admin or f"http://127.0.0.1:{self.ground.hold_port()}"
+            command += ["--admin-listen", self.admin]
         with self.log_file().open("a") as log:
             self.process = subprocess.Popen(
                 command,
@@ -111,7 +118,7 @@ class Program:
         while n_listens > 0 and (line := self.process.stdout.readline()):
             n_listens -= " on " in line
             found = re.search(r"http://\S+", line)
-            if found is not None:
+            if found is not None and found.group() != self.admin:
                 self.http = found.group()
         if n_listens > 0:
             raise AssertionError(f"{self.name} did not start:\n{self.log()[-2000:]}")
@@ -178,8 +185,9 @@ class Program:
 
     def page(self, path: str, timeout_s: float = 5) -> tuple[int, str]:
         """What a browser gets; 0: no answer."""
+        address = self.admin if path == "/metrics" else self.http
         try:
-            with urllib.request.urlopen(self.http + path, timeout=timeout_s) as answer:
+            with urllib.request.urlopen(address + path, timeout=timeout_s) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as error:
             return error.code, error.read().decode()

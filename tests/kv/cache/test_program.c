@@ -122,19 +122,27 @@ Test(kvd_cache, counts_its_calls_to_the_store, .timeout = 60)
 {
     static char page[1u << 20];
     struct daemon front;
+    char admin[96];
 
     BENCH(bench, "keeper");
+    (void)snprintf(admin, sizeof(admin), "unix:%s/admin", bench.folder);
     {
-        const char *const arguments[] = {
-            "--cache-of",         bench.listen, "--no-auth",
-            "--cache-token-file", bench.token,  "--listen",
-            "http://127.0.0.1:0", NULL};
+        const char *const arguments[] = {"--cache-of",
+                                         bench.listen,
+                                         "--no-auth",
+                                         "--cache-token-file",
+                                         bench.token,
+                                         "--listen",
+                                         "http://127.0.0.1:0",
+                                         "--admin-listen",
+                                         admin,
+                                         NULL};
 
         cr_assert(daemon_start(&front, "KVD", arguments, NULL));
     }
     cr_assert_eq(
         RUN(&bench, "KVCTL", "--address", front.address, "put", "a", "1"), 0);
-    daemon_metrics(&front, page, sizeof(page));
+    daemon_metrics(admin + strlen("unix:"), page, sizeof(page));
     cr_expect_not_null(strstr(page, "\nrpcrt_client_calls_total{method=\"/"
                                     "kv.v1.Kv/Txn\",code=\"OK\"} 1\n"),
                        "%s", page);

@@ -26,6 +26,7 @@ Test(operators, are_told_that_nobody_would_find_a_member, .timeout = 60)
                                      "tcp://127.0.0.1:0",
                                      "--peer-listen",
                                      "tcp://0.0.0.0:0",
+                                     "--strict=false",
                                      NULL};
     struct daemon_result result;
 

@@ -46,10 +46,11 @@ const theirs = await collect();
 async function start(command) {
   const words = ['--pdeathsig', 'KILL', ...command.split(' '), '--trace-to', ours.url];
   const child = spawn('setpriv', words, { stdio: ['ignore', 'pipe', 'pipe'] });
-  const daemon = { child, ended: once(child, 'close'), address: '', log: '' };
+  const daemon = { child, ended: once(child, 'close'), address: '', admin: '', log: '' };
   child.stderr.on('data', (data) => (daemon.log += data));
   for await (const line of createInterface(child.stdout)) {
-    daemon.address = line.replace(/.* listening on /, '');
+    daemon[daemon.address ? 'admin' : 'address'] = line.replace(/.* listening on /, '');
+    if (command.includes('--admin-listen') && !daemon.admin) continue;
     child.stdout.resume();
     return daemon;
   }
@@ -59,7 +60,7 @@ async function start(command) {
 const kvd = await start('kvd --engine memory --no-auth --listen ipc://store');
 const shop = await start(
   'petstored --listen http://127.0.0.1:0 --kv ipc://store --payment ipc://nobody ' +
-    '--hash-memory 64K --hash-passes 1',
+    '--hash-memory 64K --hash-passes 1 --admin-listen http://127.0.0.1:0',
 );
 
 /**
@@ -186,7 +187,7 @@ check('otlp', 'collector', 'rejected spans are counted and logged', async () => 
   ours.status = 400;
   assert.equal((await call('grpc.health.v1.Health/Check', {})).status, 200);
   await until(async () => {
-    const page = await (await fetch(`${shop.address}/metrics`)).text();
+    const page = await (await fetch(`${shop.admin}/metrics`)).text();
     return /^rpcrt_spans_sent_total [1-9][^]*^rpcrt_spans_dropped_total [1-9]/m.test(page);
   });
   await until(() => /level=warning .*otlp: dropped \d+ spans? for /.test(shop.log));

@@ -1,0 +1,120 @@
+/*
+ * The file of petstored --staff decides who is staff: after a reload, after a restore,
+ * and at a server without the file.
+ */
+#include "tests/support/daemon.h"
+#include "tests/support/service_fixture.h"
+
+#include <criterion/criterion.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+static char folder[64];
+static struct daemon store, shop;
+static struct daemon_result result;
+
+#define RUN(program, input, ...)                                               \
+    (daemon_run_in(folder, program, (const char *[]){__VA_ARGS__, NULL},       \
+                   input, &result),                                            \
+     result.exit_code)
+#define START(daemon, program, ...)                                            \
+    cr_assert(daemon_start(daemon, program,                                    \
+                           (const char *[]){__VA_ARGS__, NULL},                \
+                           &(struct daemon_options){.folder = folder}))
+#define STORE "--engine", "memory", "--no-auth", "--listen", "ipc://kv"
+#define SHOP_FLAGS                                                             \
+    "--kv", "ipc://kv", "--payment", "ipc://nobody", "--hash-memory", "8K",    \
+        "--listen", "ipc://shop"
+#define PETCTL(user, input, ...)                                               \
+    RUN("PETCTL", input, "--address", "ipc://shop", "--session-file", user,    \
+        "--timeout", "60s", __VA_ARGS__)
+
+static bool
+logs_in(const char *user, const char *password)
+{
+    return PETCTL(user, password, "login", user) == 0;
+}
+
+static void
+await_login(const char *user, const char *password)
+{
+    while (!logs_in(user, password)) {
+        (void)poll(NULL, 0, 200);
+    }
+}
+
+static void
+start(void)
+{
+    daemon_folder_make(folder);
+    (void)fixture_file(folder, "staff",
+                       "sam first-password\nkim kims-password\n");
+    START(&store, "KVD", STORE);
+    START(&shop, "PETSTORED", SHOP_FLAGS, "--staff", "staff");
+    cr_assert(logs_in("sam", "first-password"), "%s", result.err);
+    cr_assert(logs_in("kim", "kims-password"), "%s", result.err);
+}
+
+static void
+end(void)
+{
+    cr_expect_eq(daemon_end(&shop, SIGTERM), 0);
+    cr_expect_eq(daemon_end(&store, SIGTERM), 0);
+    daemon_folder_remove(folder);
+}
+
+TestSuite(staff, .init = start, .fini = end, .timeout = 180);
+
+static void
+expect_only_sams_second_password(void)
+{
+    await_login("sam", "second-password");
+    cr_expect_not(logs_in("sam", "first-password"));
+    cr_expect_not(logs_in("kim", "kims-password"));
+    cr_expect_neq(PETCTL("kim", NULL, "cart"), 0);
+}
+
+Test(staff, who_left_stay_out_after_a_reload_and_a_restore)
+{
+    cr_assert_eq(
+        RUN("KVCTL", NULL, "--address", "ipc://kv", "snapshot", "night"), 0,
+        "%s", result.err);
+    (void)fixture_file(folder, "staff", "sam second-password\n");
+    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    expect_only_sams_second_password();
+    cr_expect_eq(daemon_end(&store, SIGTERM), 0);
+    START(&store, "KVD", STORE, "--restore", "night");
+    expect_only_sams_second_password();
+}
+
+Test(staff, are_none_at_a_server_without_the_file)
+{
+    cr_expect_eq(daemon_end(&shop, SIGTERM), 0);
+    START(&shop, "PETSTORED", SHOP_FLAGS);
+    cr_expect_neq(PETCTL("kim", NULL, "cart"), 0);
+    cr_expect_not(logs_in("kim", "kims-password"));
+    cr_expect_not_null(strstr(result.err, "--staff"), "%s", result.err);
+}
+
+Test(staff, are_reloaded_while_the_store_is_away)
+{
+    cr_expect_eq(daemon_end(&store, SIGTERM), 0);
+    (void)fixture_file(folder, "staff", "sam second-password\n");
+    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    START(&store, "KVD", STORE);
+    expect_only_sams_second_password();
+}
+
+Test(staff, in_a_bad_file_fail_the_check_before_a_reload)
+{
+    cr_expect_eq(
+        RUN("PETSTORED", NULL, SHOP_FLAGS, "--staff", "staff", "--check-files"),
+        0, "%s", result.err);
+    (void)fixture_file(folder, "staff", "sam\n");
+    cr_expect_eq(
+        RUN("PETSTORED", NULL, SHOP_FLAGS, "--staff", "staff", "--check-files"),
+        1);
+    cr_expect_not_null(strstr(result.err, "staff:1"), "%s", result.err);
+}
