@@ -48,13 +48,6 @@ failure_rewrite(const struct cli *cli, const struct rpcrt_call *call,
                        "%s: --tls-ca FILE is missing", message);
         return true;
     }
-    if (rpcrt_call_origin(call) == RPCRT_ORIGIN_TRANSPORT &&
-        (strstr(message, "plain text would leave") != NULL ||
-         strstr(message, "plaintext_here") != NULL)) {
-        (void)snprintf(ret_text, CLI_FAILURE_SIZE, CLI_PLAINTEXT_REFUSED,
-                       cli->address);
-        return true;
-    }
     if (code == RPCRT_UNAVAILABLE && !rpcrt_call_may_have_run(call) &&
         socket_is_missing(cli->address)) {
         (void)snprintf(ret_text, CLI_FAILURE_SIZE,
@@ -87,6 +80,10 @@ cli_tls_hint(const struct rpcrt_call *call)
      * the server made. */
     if (rpcrt_call_origin(call) != RPCRT_ORIGIN_TRANSPORT) {
         return "";
+    }
+    if (strstr(message, "plain text would leave") != NULL ||
+        strstr(message, "plaintext_here") != NULL) {
+        return CLI_PLAINTEXT_HINT;
     }
     if (strstr(message, "signed by no authority") != NULL) {
         return "--tls-ca FILE must name the server's authority: ";

@@ -427,7 +427,7 @@ Test(strict, open_ports_for_peers)
 /* 0.0.0.0 leads to the test's own server, and yet is no address of loopback. */
 Test(strict, secrets_that_a_tool_would_send_in_plain_text)
 {
-    static const char refusal[] = "or pass --insecure-plaintext";
+    static const char refusal[] = "need TLS, or --insecure-plaintext";
     const char *const arguments[] = {"--listen", "tcp://127.0.0.1:0",
                                      "--engine", "memory",
                                      "--tokens", path[1],

@@ -78,7 +78,7 @@ Test(rpcctl, takes_items_as_what_their_fields_are, .timeout = 60)
     EXPECT_EXIT(&desk, 2, RPCCTL(&desk, "call", "Sum", "headers=maybe"));
     EXPECT_IN(desk.result.err, "request: headers: neither true nor false");
     /* Nobody has asked for what a pipe brings. */
-    EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, "{}", "call", "Echo"));
+    EXPECT_EXIT(&desk, 2, RPCCTL_IN(&desk, "{}", "call", "Echo"));
     EXPECT_IN(desk.result.err, "write @-");
 }
 
