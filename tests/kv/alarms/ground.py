@@ -319,7 +319,7 @@ class Ground:
         """A disk of its own, at a folder of that name."""
         folder = self.folder / name
         folder.mkdir()
-        command = ["mount", "-t", "tmpfs", "-o", f"size={size}", "tmpfs", str(folder)]
+        command = ["mount", "-t", "tmpfs", "-o", f"size={size},mode=700", "tmpfs", str(folder)]
         subprocess.run(command, check=True)
         self.disks.append(folder)
         return folder
