@@ -85,7 +85,7 @@ Test(staff, who_left_stay_out_after_a_reload_and_a_restore)
     cr_assert_eq(kill(shop.pid, SIGHUP), 0);
     expect_only_sams_second_password();
     cr_expect_eq(daemon_end(&store, SIGTERM), 0);
-    START(&store, "KVD", STORE, "--restore", "night");
+    START(&store, "KVD", STORE, "--restore", "night", "--restore-wait-ms", "0");
     expect_only_sams_second_password();
 }
 
