@@ -104,25 +104,36 @@ bytes_clear(struct cli_bytes *bytes)
 bool
 cli_decode(const struct cli *cli, const char *name, struct cli_bytes *bytes)
 {
-    struct rpcrt__decoder decoder = {.n_held = 0};
-    struct cli_bytes text = {NULL, 0};
+    const char *utf16 = rpcrt__utf16_name(bytes->data, bytes->size);
+    struct cli_bytes text = {calloc(1, RPCRT__DECODED_SIZE(bytes->size) + 1),
+                             bytes->size};
+    const char *problem = NULL;
+    size_t mark;
 
-    text.data = malloc(RPCRT__DECODED_SIZE(bytes->size) + 1);
     if (text.data == NULL) {
         bytes_clear(bytes);
         (void)cli_fail(cli, "%s: out of memory", name);
         return false;
     }
-    text.size =
-        rpcrt__decode(&decoder, bytes->data, bytes->size, (char *)text.data);
-    text.size += rpcrt__decode_end(&decoder, (char *)text.data + text.size);
-    text.data[text.size] = '\0';
+    if (utf16 != NULL) {
+        problem = rpcrt__utf16_decode(utf16, bytes->data, &text.size,
+                                      (char *)text.data);
+    } else if (text.size > 0) {
+        memcpy(text.data, bytes->data, text.size);
+    }
     bytes_clear(bytes);
-    if (memchr(text.data, '\0', text.size) != NULL) {
+    if (problem == NULL && memchr(text.data, '\0', text.size) != NULL) {
+        problem = "not a text file; save it as UTF-8";
+    }
+    if (problem != NULL) {
         bytes_clear(&text);
-        (void)cli_fail(cli, "%s: not a text file; save it as UTF-8", name);
+        (void)cli_fail(cli, "%s: %s", name, problem);
         return false;
     }
+    mark = text.size - strlen(rpcrt__text_skip_mark((char *)text.data));
+    text.size -= mark;
+    memmove(text.data, text.data + mark, text.size);
+    memset(text.data + text.size, 0, mark);
     *bytes = text;
     return true;
 }

@@ -9,17 +9,12 @@
 #include <unistd.h>
 
 #define CHUNK ((size_t)16 << 10)
-/* The maximum size of a chunk after decoding to UTF-8. */
-#define DECODED_CHUNK RPCRT__DECODED_SIZE(CHUNK)
 
 bool
 lines_init(struct lines *lines, int fd, size_t size_max)
 {
     *lines = (struct lines){.fd = fd, .size_max = size_max};
-    lines->chunk = malloc(CHUNK);
-    if (lines->chunk == NULL || pipe(lines->stop) != 0) {
-        free(lines->chunk);
-        lines->chunk = NULL;
+    if (pipe(lines->stop) != 0) {
         return false;
     }
     (void)fcntl(lines->stop[0], F_SETFD, FD_CLOEXEC);
@@ -41,7 +36,6 @@ lines_fini(struct lines *lines)
     (void)close(lines->stop[0]);
     (void)close(lines->stop[1]);
     free(lines->data);
-    free(lines->chunk);
 }
 
 void
@@ -50,7 +44,7 @@ lines_stop(struct lines *lines)
     (void)!write(lines->stop[1], "", 1);
 }
 
-/* Make space in the buffer for one more decoded chunk. Returns false, and sets
+/* Make space in the buffer for one more chunk. Returns false, and sets
  * `error`, if the pending value is too long or memory runs out. */
 static bool
 reserve_chunk(struct lines *lines)
@@ -69,14 +63,14 @@ reserve_chunk(struct lines *lines)
         lines->error = lines->too_long;
         return false;
     }
-    if (lines->capacity - lines->size < DECODED_CHUNK) {
-        grown = realloc(lines->data, 2 * lines->capacity + DECODED_CHUNK);
+    if (lines->capacity - lines->size < CHUNK) {
+        grown = realloc(lines->data, 2 * lines->capacity + CHUNK);
         if (grown == NULL) {
             lines->error = "out of memory";
             return false;
         }
         lines->data = grown;
-        lines->capacity = 2 * lines->capacity + DECODED_CHUNK;
+        lines->capacity = 2 * lines->capacity + CHUNK;
     }
     return true;
 }
@@ -97,16 +91,12 @@ read_more(struct lines *lines)
         if (poll(files, 2, -1) > 0 && files[1].revents != 0) {
             return false;
         }
-        size = read(lines->fd, lines->chunk, CHUNK);
+        size = read(lines->fd, lines->data + lines->size, CHUNK);
     } while (size < 0 && (errno == EINTR || errno == EAGAIN));
     if (size < 0) {
         lines->error = strerror(errno);
     }
-    lines->size +=
-        size > 0
-            ? rpcrt__decode(&lines->decoder, lines->chunk, (size_t)size,
-                            lines->data + lines->size)
-            : rpcrt__decode_end(&lines->decoder, lines->data + lines->size);
+    lines->size += size > 0 ? (size_t)size : 0;
     return size > 0;
 }
 
@@ -168,10 +158,16 @@ find_end(struct scan *scan, const char *text, size_t size)
     return false;
 }
 
-/* Skip the spaces before a value. Returns true if the buffer has all of it. */
+/* Skip a byte-order mark and the spaces before a value. Returns true if the buffer has all of it. */
 static bool
 has_value(struct lines *lines, struct scan *scan)
 {
+    if (lines->n_lines + lines->n_characters == 0 &&
+        lines->size - lines->start >= 3 &&
+        memcmp(lines->data + lines->start, "\xef\xbb\xbf", 3) == 0) {
+        lines->start += 3;
+        scan->at = 0;
+    }
     while (lines->start < lines->size && is_space(lines->data[lines->start])) {
         consume(lines, 1);
     }

@@ -1,20 +1,17 @@
 /*
- * Reads JSON values from a file, a pipe or a terminal as they arrive. A value
+ * Reads JSON values in UTF-8 from a file, a pipe or a terminal as they arrive. A value
  * may span several lines, or share a line with others. Another thread can
  * interrupt the wait for input.
  */
 #ifndef CLIENTS_RPCCTL_LINES_H
 #define CLIENTS_RPCCTL_LINES_H
 
-#include "text/decode.h"
-
 #include <stdbool.h>
+#include <stddef.h>
 
 struct lines {
     int fd;
     int stop[2]; /* a pipe; a byte written to it ends the input */
-    char *chunk; /* the raw bytes of the last read, before decoding */
-    struct rpcrt__decoder decoder;
     char *data;
     size_t start; /* the offset in `data` of the first byte not yet returned */
     size_t size;

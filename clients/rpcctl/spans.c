@@ -3,12 +3,11 @@
  */
 #define _GNU_SOURCE /* reallocarray(), before glibc 2.29 */
 #include "rpcctl/spans.h"
+#include "text/decode.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#define PIECE_SIZE 4096u
 
 void
 spans_id_format(const uint8_t *id, size_t size, char ret_text[SPANS_ID_SIZE])
@@ -70,10 +69,12 @@ line_end(struct spans *spans)
     char id[SPANS_ID_SIZE];
     enum spans_line kind;
     struct span span;
+    ptrdiff_t mark;
 
     spans->line[spans->length] = '\0';
     spans->length = 0;
-    kind = spans_line_parse(spans->line, &span);
+    mark = rpcrt__text_skip_mark(spans->line) - spans->line;
+    kind = spans_line_parse(spans->line + mark, &span);
     spans->n_damaged += kind == SPANS_DAMAGED;
     if (kind != SPANS_SPAN) {
         return;
@@ -86,7 +87,7 @@ line_end(struct spans *spans)
     }
 }
 
-/* Split decoded text into lines. A zero byte also ends a line, because a crash
+/* Split text into lines. A zero byte also ends a line, because a crash
  * or logrotate can leave a hole in a log. */
 static void
 text_add(struct spans *spans, const char *text, size_t size)
@@ -112,29 +113,17 @@ spans_log_begin(struct spans *spans, const char *path)
     (void)snprintf(spans->name, sizeof spans->name, "%.*s",
                    (int)strcspn(name, "."), name);
     spans_text_clean(spans->name, sizeof spans->name - 1);
-    spans->decoder = (struct rpcrt__decoder){.n_held = 0};
 }
 
 void
 spans_log_add(struct spans *spans, const void *bytes, size_t size)
 {
-    char text[RPCRT__DECODED_SIZE(PIECE_SIZE)];
-
-    for (size_t at = 0; at < size; at += PIECE_SIZE) {
-        size_t n = size - at < PIECE_SIZE ? size - at : PIECE_SIZE;
-
-        text_add(
-            spans, text,
-            rpcrt__decode(&spans->decoder, (const char *)bytes + at, n, text));
-    }
+    text_add(spans, bytes, size);
 }
 
 void
 spans_log_end(struct spans *spans)
 {
-    char text[RPCRT__DECODED_SIZE(0)];
-
-    text_add(spans, text, rpcrt__decode_end(&spans->decoder, text));
     text_add(spans, "\n", 1);
 }
 

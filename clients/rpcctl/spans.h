@@ -6,8 +6,6 @@
 #ifndef CLIENTS_RPCCTL_SPANS_H
 #define CLIENTS_RPCCTL_SPANS_H
 
-#include "text/decode.h"
-
 #include <rpcrt/trace.h>
 
 /* The size of the line buffer. The rest of a longer line is ignored. */
@@ -61,12 +59,11 @@ struct spans {
 
     char name[64]; /* the program name for lines that have none, from the log's
                       file name */
-    struct rpcrt__decoder decoder;
     size_t length;
     char line[SPANS_LINE_SIZE];
 };
 
-/* Parse a log: begin it, add its bytes in pieces of any size, and end it. */
+/* Parse a log in UTF-8: begin it, add its bytes in pieces of any size, and end it. */
 void spans_log_begin(struct spans *spans, const char *path);
 void spans_log_add(struct spans *spans, const void *bytes, size_t size);
 void spans_log_end(struct spans *spans);

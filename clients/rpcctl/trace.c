@@ -5,6 +5,7 @@
 
 #include "lib/output.h"
 #include "rpcctl/waterfall.h"
+#include "text/decode.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -43,6 +44,49 @@ id_read(const char *text, char ret_id[SPANS_ID_SIZE])
     return true;
 }
 
+#define UTF16_PIECE (1u << 20)
+
+/* Read the rest of a log in UTF-16, whose first `size` bytes are at `first`, and
+ * add it. Returns NULL, or what went wrong. */
+static const char *
+utf16_add(struct spans *spans, gzFile file, const char *first, size_t size)
+{
+    const char *problem = "out of memory";
+    char *bytes = malloc(size);
+    char *text;
+
+    if (bytes == NULL) {
+        return problem;
+    }
+    memcpy(bytes, first, size);
+    for (int n = 1; n > 0; size += n > 0 ? (size_t)n : 0) {
+        char *grown = realloc(bytes, size + UTF16_PIECE);
+
+        if (grown == NULL) {
+            free(bytes);
+            return problem;
+        }
+        bytes = grown;
+        n = gzread(file, bytes + size, UTF16_PIECE);
+        if (n < 0) {
+            free(bytes);
+            return "can't be read to its end";
+        }
+    }
+    size -= size % 2; /* a log may be cut anywhere */
+    text = malloc(RPCRT__DECODED_SIZE(size));
+    if (text != NULL) {
+        problem = rpcrt__utf16_decode(rpcrt__utf16_name(first, 2), bytes, &size,
+                                      text);
+    }
+    if (problem == NULL) {
+        spans_log_add(spans, text, size);
+    }
+    free(text);
+    free(bytes);
+    return problem;
+}
+
 /* Read the spans of one log, and return 0 or the exit code. zlib passes
  * uncompressed data through, and reads a truncated file as far as it goes. */
 static int
@@ -59,9 +103,17 @@ log_read(const struct cli *cli, struct spans *spans, const char *path)
         return cli_fail(cli, "%s: %s", path, strerror(errno));
     }
     spans_log_begin(spans, path);
-    while (!spans->no_memory &&
-           (size = gzread(file, bytes, sizeof bytes)) > 0) {
+    size = gzread(file, bytes, sizeof bytes);
+    if (size > 0 && rpcrt__utf16_name(bytes, (size_t)size) != NULL) {
+        const char *problem = utf16_add(spans, file, bytes, (size_t)size);
+
+        exit_code =
+            problem == NULL ? 0 : cli_fail(cli, "%s: %s", path, problem);
+        size = 0;
+    }
+    while (!spans->no_memory && size > 0) {
         spans_log_add(spans, bytes, (size_t)size);
+        size = gzread(file, bytes, sizeof bytes);
     }
     if (size < 0) {
         const char *why = strerror(errno);

@@ -1,7 +1,6 @@
 /*
- * Converts text, as editors, spreadsheets and shells save it, to UTF-8. Accepts
- * UTF-8 with or without a byte-order mark, and UTF-16 with one. Invalid UTF-8
- * is passed through for the caller to check.
+ * Reads text as editors, spreadsheets and shells save it: UTF-8 with or without
+ * a byte-order mark, and UTF-16 with one. The caller checks UTF-8.
  *
  * The library, the daemons and the tools each link their own copy of the files
  * in text/, which depend only on the C library (and enum.h on protobuf-c's
@@ -12,35 +11,18 @@
 
 #include <stddef.h>
 
-enum rpcrt__encoding {
-    RPCRT__ENCODING_UNKNOWN, /* the first bytes haven't been seen yet */
-    RPCRT__ENCODING_UTF8,
-    RPCRT__ENCODING_UTF16_LE,
-    RPCRT__ENCODING_UTF16_BE
-};
+/* Return "UTF-16LE" or "UTF-16BE" if `bytes` begin with that byte-order mark,
+ * or else NULL. */
+const char *rpcrt__utf16_name(const void *bytes, size_t size);
 
-/* The state of decoding one text, which may arrive in pieces of any size.
- * Initialise it to zero. */
-struct rpcrt__decoder {
-    enum rpcrt__encoding encoding;
-    unsigned char held[4]; /* bytes of an incomplete byte-order mark or UTF-16
-                              unit */
-    size_t n_held;
-    unsigned long high; /* first half of a surrogate pair, or 0 */
-    int marked;         /* the text began with a byte-order mark */
-};
+/* The room for `size` bytes of UTF-16 as UTF-8, and for a zero byte. */
+#define RPCRT__DECODED_SIZE(size) ((size) / 2 * 3 + 1)
 
-/* The output buffer size that rpcrt__decode() needs for `size` input bytes. */
-#define RPCRT__DECODED_SIZE(size) (((size) + 4) * 3)
-
-/* Decode the next `size` bytes of a text. Returns the number of bytes written
- * to `ret_text`. */
-size_t rpcrt__decode(struct rpcrt__decoder *decoder, const void *bytes,
-                     size_t size, char *ret_text);
-
-/* Flush the decoder at the end of a text. Writes up to 4 bytes, and returns
- * their count. */
-size_t rpcrt__decode_end(struct rpcrt__decoder *decoder, char *ret_text);
+/* Convert `*size` bytes from the UTF-16 that `name` names to NUL-terminated
+ * UTF-8, and set `*size` to its length. Returns NULL, or why that failed and
+ * what to do. */
+const char *rpcrt__utf16_decode(const char *name, const void *bytes,
+                                size_t *size, char *ret_text);
 
 /* Return `text` without its UTF-8 byte-order mark, if it has one. */
 const char *rpcrt__text_skip_mark(const char *text);

@@ -62,9 +62,6 @@ line_add(struct rpcrt__lines *lines, const char *bytes, size_t n,
 {
     bool after_cr = lines->after_cr;
 
-    if (n == 0) {
-        return true;
-    }
     lines->after_cr = n == 1 && bytes[0] == '\r';
     if (n == 1 && (bytes[0] == '\r' || bytes[0] == '\n')) {
         return after_cr && bytes[0] == '\n' && *length == 0;
@@ -84,31 +81,61 @@ line_add(struct rpcrt__lines *lines, const char *bytes, size_t n,
     return true;
 }
 
+/* Read the next byte of UTF-8, or convert the next character of UTF-16. Returns
+ * its size, or 0 at the end of the file or after an error. */
+static size_t
+character_read(struct rpcrt__lines *lines,
+               char ret_bytes[RPCRT__DECODED_SIZE(4)])
+{
+    unsigned char units[4];
+    size_t n;
+
+    if (lines->utf16 == NULL) {
+        return fread(ret_bytes, 1, 1, lines->file);
+    }
+    n = fread(units, 1, 2, lines->file);
+    /* A high surrogate is the first of two units. */
+    if (n == 2 &&
+        (units[strcmp(lines->utf16, "UTF-16LE") == 0] & 0xfc) == 0xd8) {
+        n += fread(units + 2, 1, 2, lines->file);
+    }
+    if (n > 0) {
+        lines->problem =
+            rpcrt__utf16_decode(lines->utf16, units, &n, ret_bytes);
+    }
+    return lines->problem == NULL ? n : 0;
+}
+
+/* Drop the first line's bytes so far if they are a byte-order mark. */
+static void
+mark_drop(struct rpcrt__lines *lines, char *line, size_t *length)
+{
+    line[*length] = '\0';
+    lines->utf16 = rpcrt__utf16_name(line, *length);
+    lines->marked = lines->utf16 != NULL || rpcrt__text_skip_mark(line) != line;
+    *length = lines->marked ? 0 : *length;
+}
+
 bool
 rpcrt__lines_next(struct rpcrt__lines *lines, char *ret_line, size_t size)
 {
-    char bytes[RPCRT__DECODED_SIZE(1)];
+    char bytes[RPCRT__DECODED_SIZE(4)];
     size_t length = 0;
-    bool going = lines->problem == NULL;
-    int c = 0;
+    size_t n = 0;
 
     lines->number++;
-    while (going && (c = fgetc(lines->file)) != EOF) {
-        unsigned char byte = (unsigned char)c;
-
-        going = line_add(lines, bytes,
-                         rpcrt__decode(&lines->decoder, &byte, 1, bytes),
-                         ret_line, size, &length);
+    lines->marked = false;
+    while (lines->problem == NULL && (n = character_read(lines, bytes)) > 0 &&
+           line_add(lines, bytes, n, ret_line, size, &length)) {
+        if (lines->number == 1 && !lines->marked) {
+            mark_drop(lines, ret_line, &length);
+        }
     }
-    if (c == EOF && ferror(lines->file) != 0) {
+    if (n == 0 && lines->problem == NULL && ferror(lines->file) != 0) {
         lines->problem = strerror(errno);
-    } else if (c == EOF) {
-        (void)line_add(lines, bytes, rpcrt__decode_end(&lines->decoder, bytes),
-                       ret_line, size, &length);
     }
     ret_line[length] = '\0';
-    lines->marked = lines->number == 1 && lines->decoder.marked != 0;
-    return lines->problem == NULL && (c != EOF || length > 0);
+    return lines->problem == NULL && (n > 0 || length > 0);
 }
 
 char *

@@ -23,7 +23,7 @@ struct rpcrt__lines {
     bool marked; /* the line last read began with the file's byte-order mark */
     const char *problem; /* why reading failed; NULL at a normal end */
     char too_long[48];   /* buffer for the "line too long" `problem` */
-    struct rpcrt__decoder decoder;
+    const char *utf16;   /* see rpcrt__utf16_name() */
     bool after_cr;
 };
 

@@ -8,28 +8,41 @@
 
 #include <string.h>
 
-/* Decode a run of \uXXXX escapes, which are UTF-16, to UTF-8 at `*to`. Returns
- * the end of the run. The UTF-8 is never longer than the escapes that it
- * replaces. */
+static bool
+unit_read(const char *at, uint8_t ret_unit[2])
+{
+    return at[0] == '\\' && at[1] == 'u' &&
+           rpcrt__hex_decode(at + 2, ret_unit, 2);
+}
+
+/* Decode a character in \uXXXX escapes, which are UTF-16, to UTF-8 at `*to`.
+ * Returns the end of the escapes, or `at` if there is none. The UTF-8 is never
+ * longer than they are. */
 static char *
 units_decode(char *at, char **to)
 {
-    struct rpcrt__decoder decoder = {.encoding = RPCRT__ENCODING_UTF16_BE};
-    char text[RPCRT__DECODED_SIZE(2)];
-    uint8_t unit[2];
+    char text[RPCRT__DECODED_SIZE(4)];
+    uint8_t units[4];
+    size_t size = 2;
 
-    while (at[0] == '\\' && at[1] == 'u' &&
-           rpcrt__hex_decode(at + 2, unit, sizeof unit)) {
-        size_t size;
-
-        if (unit[0] == 0 && unit[1] == 0) {
-            unit[1] = ' ';
-        }
-        size = rpcrt__decode(&decoder, unit, sizeof unit, text);
-        memcpy(*to, text, size);
-        *to += size;
-        at += 6;
+    if (!unit_read(at, units)) {
+        return at;
     }
+    if (units[0] == 0 && units[1] < 0x80) {
+        *(*to)++ = (char)(units[1] == 0 ? ' ' : units[1]);
+        return at + 6;
+    }
+    if ((units[0] & 0xfc) == 0xd8 && unit_read(at + 6, units + 2) &&
+        (units[2] & 0xfc) == 0xdc) {
+        size = 4;
+    }
+    at += 3 * size;
+    if (rpcrt__utf16_decode("UTF-16BE", units, &size, text) != NULL) {
+        size = 3;
+        memcpy(text, "\xef\xbf\xbd", sizeof "\xef\xbf\xbd"); /* U+FFFD */
+    }
+    memcpy(*to, text, size);
+    *to += size;
     return at;
 }
 

@@ -1,6 +1,7 @@
 #include "petstore/image.h"
 
 #include <string.h>
+#include <zlib.h>
 
 /* -- PNG header: a signature, then the IHDR chunk -------------------------- */
 
@@ -239,24 +240,6 @@ put_u32(uint8_t *at, uint32_t value)
     at[3] = (uint8_t)value;
 }
 
-/* Return the CRC-32 (ISO 3309) of `bytes`, as used at the end of a PNG
- * chunk. */
-static uint32_t
-crc_of(const uint8_t *bytes, size_t size)
-{
-    uint32_t crc = UINT32_MAX;
-    size_t i;
-    int bit;
-
-    for (i = 0; i < size; i++) {
-        crc ^= bytes[i];
-        for (bit = 0; bit < 8; bit++) {
-            crc = crc >> 1 ^ (crc & 1 ? 0xedb88320 : 0);
-        }
-    }
-    return ~crc;
-}
-
 static void
 png_drop(struct strip *strip, size_t length)
 {
@@ -273,7 +256,8 @@ png_drop(struct strip *strip, size_t length)
         memcpy(chunk + 4, "eXIf", 4);
         memcpy(chunk + 8, exif_template, EXIF_SIZE);
         chunk[8 + ORIENTATION_AT] = orientation;
-        put_u32(chunk + 8 + EXIF_SIZE, crc_of(chunk + 4, 4 + EXIF_SIZE));
+        put_u32(chunk + 8 + EXIF_SIZE,
+                (uint32_t)crc32(0, chunk + 4, 4 + EXIF_SIZE));
         strip->to += 12 + EXIF_SIZE;
     }
 }

@@ -1,7 +1,7 @@
 /*
- * Files that people write: what comes out does not depend on the pieces in
- * which a text comes, has the size that was promised, and is cut into lines and
- * trimmed within its bounds. The first byte is the size of the pieces.
+ * Files that people write: UTF-16 is converted within the size that was
+ * promised, and a text is cut into lines and trimmed within its bounds. The
+ * first byte is ignored.
  */
 #include "text/lines.h"
 
@@ -11,28 +11,20 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static char *
-decode(const uint8_t *data, size_t size, size_t piece, size_t *ret_size)
+static void
+decode(const uint8_t *data, size_t size)
 {
-    struct rpcrt__decoder decoder = {.n_held = 0};
+    const char *name = rpcrt__utf16_name(data, size);
     char *text = malloc(RPCRT__DECODED_SIZE(size));
-    size_t length = 0;
-    size_t i;
+    size_t length = size;
 
-    if (text == NULL) {
+    if (text == NULL ||
+        (name != NULL &&
+         rpcrt__utf16_decode(name, data, &length, text) == NULL &&
+         (length >= RPCRT__DECODED_SIZE(size) || text[length] != '\0'))) {
         abort();
     }
-    for (i = 0; i < size; i += piece) {
-        size_t n = size - i < piece ? size - i : piece;
-
-        length += rpcrt__decode(&decoder, data + i, n, text + length);
-    }
-    length += rpcrt__decode_end(&decoder, text + length);
-    if (length > RPCRT__DECODED_SIZE(size)) {
-        abort();
-    }
-    *ret_size = length;
-    return text;
+    free(text);
 }
 
 static void
@@ -66,20 +58,10 @@ read_lines(const uint8_t *data, size_t size)
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    size_t whole_size, pieces_size;
-    char *whole;
-    char *pieces;
-
     if (size < 2) {
         return 0;
     }
-    whole = decode(data + 1, size - 1, size, &whole_size);
-    pieces = decode(data + 1, size - 1, (size_t)data[0] % 7 + 1, &pieces_size);
-    if (whole_size != pieces_size || memcmp(whole, pieces, whole_size) != 0) {
-        abort();
-    }
-    free(whole);
-    free(pieces);
+    decode(data + 1, size - 1);
     read_lines(data + 1, size - 1);
     return 0;
 }

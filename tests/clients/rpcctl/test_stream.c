@@ -164,6 +164,8 @@ Test(streams, of_a_client_are_lines_too, .timeout = 60)
                           "\xef\xbb\xbf{\n  \"text\": \"}\\\"\"\n}\r\n\n{}",
                           "call", "Sum", "--json"));
     EXPECT_IN(desk.result.out, "{\"count\":\"2\"");
+    cr_expect_neq(RPCCTL_IN(&desk, "\xff\xfe{", "call", "Sum"), 0);
+    EXPECT_IN(desk.result.err, "save it as UTF-8");
     EXPECT_EXIT(&desk, 0, RPCCTL_IN(&desk, "", "call", "Sum", "--json"));
     EXPECT_OUT(&desk, "{}\n");
 }

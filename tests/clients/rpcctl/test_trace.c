@@ -64,6 +64,30 @@ Test(rpcctl_trace, draws_a_waterfall_from_several_logs, .timeout = 60)
               "\"code\":\"ABORTED\",\"message\":\"declined\"}\n");
 }
 
+Test(rpcctl_trace, reads_a_log_in_utf16, .timeout = 60)
+{
+    char path[160];
+    FILE *file;
+
+    DESK(desk, NULL);
+    desk_write(&desk, "shop.log", "", path);
+    file = fopen(path, "we");
+    cr_assert_not_null(file);
+    (void)fputs("\xff\xfe", file);
+    /* The spans come after the first piece that is read. */
+    for (size_t i = 0; i < 10000 + strlen(shop); i++) {
+        (void)fputc(i < 10000 ? '\n' : shop[i - 10000], file);
+        (void)fputc(0, file);
+    }
+    cr_assert_eq(fflush(file), 0);
+    EXPECT_EXIT(&desk, 0, TRACE(&desk, "", path));
+    EXPECT_IN(desk.result.out, "shop Checkout");
+    (void)fputs("\xdc\xdc", file);
+    cr_assert_eq(fclose(file), 0);
+    EXPECT_EXIT(&desk, 1, TRACE(&desk, "", path));
+    EXPECT_IN(desk.result.err, "not valid UTF-16");
+}
+
 Test(rpcctl_trace, lists_and_chooses_traces, .timeout = 60)
 {
     static const char *const choices[][3] = {
@@ -253,12 +277,6 @@ Test(rpcctl_logs, are_read_in_any_form)
         cr_assert_str_eq(spans.items[0].message, "no \"é\"", "%s", forms[i][1]);
         cr_assert_eq(spans.n_damaged, 0, "%s", forms[i][1]);
     }
-    memcpy(bytes, "\xff\xfe", 3);
-    for (size_t i = 0; i < sizeof ascii; i++) {
-        bytes[2 + 2 * i] = ascii[i];
-    }
-    read_log(bytes, 2 * sizeof ascii);
-    expect_span("file", "UTF-16");
     memset(bytes, 'x', sizeof bytes - 1000);
     memcpy(bytes + sizeof bytes - sizeof ascii, ascii, sizeof ascii);
     read_log(bytes, sizeof bytes);

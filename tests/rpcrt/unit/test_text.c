@@ -12,53 +12,45 @@
 /* Bytes with zeros in them. */
 #define BYTES(literal) literal, sizeof(literal) - 1
 
-Test(text, is_utf8_whatever_it_was_saved_in)
+Test(text, is_converted_from_utf16_or_refused)
 {
     static const struct {
         const char *bytes;
         size_t size;
-        const char *text;
+        const char *text; /* NULL: it is refused */
     } cases[] = {
-        {BYTES(""), ""},
-        {BYTES("plain"), "plain"},
-        {BYTES(MARK "caf\xc3\xa9"), "caf\xc3\xa9"},
-        {BYTES(MARK), ""},
-        {BYTES("a" MARK), "a" MARK},
-        {BYTES("\xef\xbb"), "\xef\xbb"},
-        {BYTES("\xefz"), "\xefz"},
+        {BYTES("\xff\xfe"), MARK},
         {BYTES("\xff\xfe"
                "a\0\xe9\0\xac\x20\x3d\xd8\x00\xde"),
-         "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"},
-        {BYTES("\xfe\xff\0a\xd8\x3d\xde\x00"), "a\xf0\x9f\x98\x80"},
+         MARK "a\xc3\xa9\xe2\x82\xac\xf0\x9f\x98\x80"},
+        {BYTES("\xfe\xff\0a\xd8\x3d\xde\x00"), MARK "a\xf0\x9f\x98\x80"},
         /* Halves of a pair, and of a character. */
-        {BYTES("\xfe\xff\xd8\x3d\0a\xde\x00"), "\xef\xbf\xbd"
-                                               "a\xef\xbf\xbd"},
-        {BYTES("\xfe\xff\0a\xd8\x3d"), "a\xef\xbf\xbd"},
-        {BYTES("\xfe\xff\0a\0"), "a\xef\xbf\xbd"},
-        /* Latin-1 stays as it is. */
-        {BYTES("caf\xe9"), "caf\xe9"},
-        {BYTES("\xff"), "\xff"},
+        {BYTES("\xfe\xff\xd8\x3d\0a\xde\x00"), NULL},
+        {BYTES("\xfe\xff\0a\xd8\x3d"), NULL},
+        {BYTES("\xfe\xff\0a\0"), NULL},
     };
+    char text[40];
+    size_t size;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        /* In pieces of any size. */
-        for (size_t step = 1; step <= cases[i].size + 1; step++) {
-            struct rpcrt__decoder decoder = {.n_held = 0};
-            char text[200];
-            size_t size = 0;
+        const char *name = rpcrt__utf16_name(cases[i].bytes, cases[i].size);
+        const char *problem;
 
-            for (size_t at = 0; at < cases[i].size; at += step) {
-                size_t left = cases[i].size - at;
-
-                size += rpcrt__decode(&decoder, cases[i].bytes + at,
-                                      left < step ? left : step, text + size);
-            }
-            size += rpcrt__decode_end(&decoder, text + size);
-            text[size] = '\0';
-            cr_expect_str_eq(text, cases[i].text, "case %zu by %zu", i, step);
+        size = cases[i].size;
+        problem = rpcrt__utf16_decode(name, cases[i].bytes, &size, text);
+        cr_assert_eq(problem != NULL, cases[i].text == NULL, "case %zu", i);
+        if (problem == NULL) {
+            cr_expect_str_eq(text, cases[i].text, "case %zu", i);
             cr_expect_eq(size, strlen(cases[i].text));
         }
     }
+    cr_expect_null(rpcrt__utf16_name(BYTES("\xff")));
+    cr_expect_null(rpcrt__utf16_name(BYTES(MARK)));
+    /* As on a system without converters. */
+    size = 2;
+    cr_expect_str_eq(rpcrt__utf16_decode("no such name", "a", &size, text),
+                     "the text is UTF-16, which iconv() can't convert here; "
+                     "save it as UTF-8");
 }
 
 /* All lines with a bar behind each, and then the problem if there is one. */
@@ -96,6 +88,10 @@ Test(text, has_lines_however_they_end)
         {BYTES("\xff\xfe"
                "a\0\r\0\n\0b\0"),
          "a|b|", 3},
+        {BYTES("\xfe\xff\0a\xd8\x3d\xde\x00\0\n"), "a\xf0\x9f\x98\x80|", 2},
+        {BYTES("\xfe\xff\0a\0\n\xd8\x3d\0\n"),
+         "a|the text is not valid UTF-16; save it as UTF-8", 2},
+        {BYTES("\xef\xbb\n" MARK), "\xef\xbb|" MARK "|", 3},
         {BYTES("12345678\n"), "12345678|", 2},
         {BYTES("1\n123456789\n2\n"), "1|the line has more than 8 bytes", 2},
         {BYTES("1\n2\0 3\n"), "1|not a text", 2},
