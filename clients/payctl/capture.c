@@ -52,6 +52,7 @@ capture(struct cli *cli)
     int exit_code = part_read(cli, &request.payment_id,
                               &request.idempotency_key, &request.minor);
 
+    request.all = part.amount == NULL;
     return exit_code != 0
                ? exit_code
                : payctl_call(cli, PAYCTL_METHOD(CAPTURE), &request.base);
@@ -64,6 +65,7 @@ refund(struct cli *cli)
     int exit_code = part_read(cli, &request.payment_id,
                               &request.idempotency_key, &request.minor);
 
+    request.all = part.amount == NULL;
     return exit_code != 0
                ? exit_code
                : payctl_call(cli, PAYCTL_METHOD(REFUND), &request.base);

@@ -11,12 +11,14 @@
 struct settle {
     struct pay_call call;
     const char *payment_id;
-    int64_t minor;
+    int64_t minor; /* 0 if `all` is set */
+    bool all;
     Payment__V1__PaymentRecord **reply;
     struct pay_once once;
     bool capture;
 };
 
+/* `all` counts as the amount 0, as it does in the keys that stores hold. */
 static void
 settle_parameters(struct pay_mac *mac, const void *arg)
 {
@@ -148,9 +150,13 @@ settle_check(void *arg)
     struct settle *job = arg;
     enum rpcrt_code code = pay_key_check(&job->call, job->once.key);
 
-    return code == RPCRT_OK && job->minor < 0
-               ? pay_reject(job->call.ctx, PAYMENT__V1__REASON__AMOUNT_INVALID)
-               : code;
+    if (code == RPCRT_OK && (job->all ? job->minor != 0 : job->minor <= 0)) {
+        return pay_reject_as(
+            job->call.ctx, RPCRT_INVALID_ARGUMENT,
+            PAYMENT__V1__REASON__AMOUNT_INVALID,
+            "set either minor to an amount above zero, or all to true");
+    }
+    return code;
 }
 
 static enum rpcrt_code
@@ -170,6 +176,7 @@ pay_capture(void *self, struct rpcrt_ctx *ctx,
     struct settle job = {
         .payment_id = request->payment_id,
         .minor = request->minor,
+        .all = request->all,
         .reply = &reply->payment,
         .once = {.method = "Capture", .key = request->idempotency_key},
         .capture = true};
@@ -185,6 +192,7 @@ pay_refund(void *self, struct rpcrt_ctx *ctx,
     struct settle job = {
         .payment_id = request->payment_id,
         .minor = request->minor,
+        .all = request->all,
         .reply = &reply->payment,
         .once = {.method = "Refund", .key = request->idempotency_key}};
 

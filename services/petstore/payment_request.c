@@ -66,6 +66,9 @@ shop_payment_request(const Petstore__Record__Order *order,
         payment__v1__refund_request__init(&ret_request->refund);
         ret_request->refund.idempotency_key = ret_request->key;
         ret_request->refund.payment_id = order->payment_id;
+        /* Not the total: after a merchant's partial refund, that is too large,
+         * and the order would count as refunded. */
+        ret_request->refund.all = true;
         return true;
     default:
         return false;

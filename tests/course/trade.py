@@ -220,7 +220,7 @@ class Trade:
         key, address = secrets.token_hex(16), self.service.payment
         payment = call(address, PAYMENT + "Authorize", MERCHANT, idempotencyKey=key,
                        card=issue(self.service), amount=euros(self.price))["payment"]
-        call(address, PAYMENT + "Capture", MERCHANT, idempotencyKey=key + "c", paymentId=payment["id"])
+        call(address, PAYMENT + "Capture", MERCHANT, idempotencyKey=key + "c", paymentId=payment["id"], all=True)
 
     def attempt(self, who: str, step: Callable[[], None]) -> bool:
         try:

@@ -119,7 +119,7 @@ class Bank:
         if payment["state"] != "AUTHORIZED":
             raise Refusal("failed_precondition", "PAYMENT_" + payment["state"])
         held, card = int(payment["amount"]["minor"]), self.card_of[payment["id"]]
-        minor, account = int(ask.get("minor", 0)) or held, (who, card["currency"])
+        minor, account = held if ask.get("all") else int(ask.get("minor", 0)), (who, card["currency"])
         if not 0 < minor <= held:
             raise Refusal("failed_precondition", "AMOUNT_TOO_LARGE")
         card["held"] -= held

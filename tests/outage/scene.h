@@ -2,7 +2,7 @@
  * The services in this process, on a store that can fail, and calls to them
  * that are written as text:
  *
- *    red Capture {'idempotencyKey':'b','paymentId':'$id'}
+ *    red Capture {'idempotencyKey':'b','paymentId':'$id','all':true}
  *
  * The words are the caller, the method, and the request in JSON with single
  * quotes. A caller is a token of support/stack.h, a user who has logged in, or

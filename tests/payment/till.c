@@ -244,6 +244,7 @@ till_capture(struct rpcrt_call *call, const char *key, const char *id,
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
+    request.all = minor == 0;
     return payment_capture(call, &request, &reply);
 }
 
@@ -257,6 +258,7 @@ till_refund(struct rpcrt_call *call, const char *key, const char *id,
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
+    request.all = minor == 0;
     return payment_refund(call, &request, &reply);
 }
 

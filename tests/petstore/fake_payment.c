@@ -216,6 +216,9 @@ do_refund(struct fake_payment *fake, const Payment__V1__RefundRequest *request)
 {
     struct fake_record *record = by_id(fake, request->payment_id);
 
+    if (!request->all || request->minor != 0) {
+        fake->n_mistakes++;
+    }
     if (record == NULL || (record->state != STATE(CAPTURED) &&
                            record->state != STATE(REFUNDED))) {
         fake->n_mistakes++;

@@ -184,15 +184,23 @@ paying_authorize(struct paying *c, enum paying_who who, const char *key,
 }
 
 enum rpcrt_code
-paying_capture(struct paying *c, enum paying_who who, const char *key,
-               const char *id, int64_t minor)
+paying_capture_as(struct paying *c, enum paying_who who, const char *key,
+                  const char *id, int64_t minor, bool all)
 {
     Payment__V1__CaptureRequest request = PAYMENT__V1__CAPTURE_REQUEST__INIT;
 
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
+    request.all = all;
     return payment_invoke(c, who, PAYMENT_METHOD_CAPTURE, &request.base);
+}
+
+enum rpcrt_code
+paying_capture(struct paying *c, enum paying_who who, const char *key,
+               const char *id, int64_t minor)
+{
+    return paying_capture_as(c, who, key, id, minor, minor == 0);
 }
 
 enum rpcrt_code
@@ -220,15 +228,23 @@ paying_void_key(struct paying *c, enum paying_who who, const char *key,
 }
 
 enum rpcrt_code
-paying_refund(struct paying *c, enum paying_who who, const char *key,
-              const char *id, int64_t minor)
+paying_refund_as(struct paying *c, enum paying_who who, const char *key,
+                 const char *id, int64_t minor, bool all)
 {
     Payment__V1__RefundRequest request = PAYMENT__V1__REFUND_REQUEST__INIT;
 
     request.idempotency_key = key;
     request.payment_id = id;
     request.minor = minor;
+    request.all = all;
     return payment_invoke(c, who, PAYMENT_METHOD_REFUND, &request.base);
+}
+
+enum rpcrt_code
+paying_refund(struct paying *c, enum paying_who who, const char *key,
+              const char *id, int64_t minor)
+{
+    return paying_refund_as(c, who, key, id, minor, minor == 0);
 }
 
 enum rpcrt_code

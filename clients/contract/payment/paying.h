@@ -137,6 +137,7 @@ void paying_request_init(struct paying_request *parts, const char *key,
 enum rpcrt_code paying_authorize(struct paying *c, enum paying_who who,
                                  const char *key, const struct test_card *card,
                                  int64_t minor, const char *currency);
+/* Here and in paying_refund(), a `minor` of 0 sends `all`. */
 enum rpcrt_code paying_capture(struct paying *c, enum paying_who who,
                                const char *key, const char *id, int64_t minor);
 enum rpcrt_code paying_void(struct paying *c, enum paying_who who,
@@ -145,6 +146,13 @@ enum rpcrt_code paying_void_key(struct paying *c, enum paying_who who,
                                 const char *key, const char *authorize_key);
 enum rpcrt_code paying_refund(struct paying *c, enum paying_who who,
                               const char *key, const char *id, int64_t minor);
+/* Call Capture or Refund with exactly these fields. */
+enum rpcrt_code paying_capture_as(struct paying *c, enum paying_who who,
+                                  const char *key, const char *id,
+                                  int64_t minor, bool all);
+enum rpcrt_code paying_refund_as(struct paying *c, enum paying_who who,
+                                 const char *key, const char *id, int64_t minor,
+                                 bool all);
 enum rpcrt_code paying_get(struct paying *c, enum paying_who who,
                            const char *id);
 

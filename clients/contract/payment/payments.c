@@ -120,19 +120,23 @@ CONTRACT(money_comes_back_in_parts_up_to_what_was_captured)
 
 CONTRACT(parts_that_are_no_amounts_are_refused)
 {
-    static const int64_t wrong[] = {-1, INT64_MIN, -AMOUNT_MAX};
+    static const struct {
+        int64_t minor;
+        bool all;
+    } wrong[] = {{0, false},           {-1, false}, {INT64_MIN, false},
+                 {-AMOUNT_MAX, false}, {1, true},   {-1, true}};
     struct paying_payment held = paying_authorized(c, paying_key(c, "held"));
     struct paying_payment taken = paying_authorized(c, paying_key(c, "taken"));
     size_t i;
 
     expect_done(paying_capture(c, RED, paying_key(c, "t"), taken.id, 0));
     for (i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-        expect_rejected(
-            RPCRT_INVALID_ARGUMENT, "AMOUNT_INVALID",
-            paying_capture(c, RED, paying_key(c, "b"), held.id, wrong[i]));
-        expect_rejected(
-            RPCRT_INVALID_ARGUMENT, "AMOUNT_INVALID",
-            paying_refund(c, RED, paying_key(c, "c"), taken.id, wrong[i]));
+        expect_rejected(RPCRT_INVALID_ARGUMENT, "AMOUNT_INVALID",
+                        paying_capture_as(c, RED, paying_key(c, "b"), held.id,
+                                          wrong[i].minor, wrong[i].all));
+        expect_rejected(RPCRT_INVALID_ARGUMENT, "AMOUNT_INVALID",
+                        paying_refund_as(c, RED, paying_key(c, "c"), taken.id,
+                                         wrong[i].minor, wrong[i].all));
     }
     expect_rejected(
         FAILED, "AMOUNT_TOO_LARGE",

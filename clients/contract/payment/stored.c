@@ -227,6 +227,7 @@ capture_of(const struct scene *scene, const char *key)
     payment__v1__capture_request__init(request);
     request->idempotency_key = key;
     request->payment_id = scene->payment_id;
+    request->all = true;
     return (struct change){PAYMENT_METHOD_CAPTURE, &request->base, 900, 0};
 }
 

@@ -29,6 +29,7 @@ send_requests(void)
     issue.card = charge.card = &authorize.card;
     issue.balance = charge.amount = &authorize.money;
     capture.payment_id = refund.payment_id = paying_authorized(c, "paid").id;
+    capture.minor = refund.minor = 1;
     cancel.of_case = PAYMENT__V1__VOID_REQUEST__OF_AUTHORIZE_KEY;
     cancel.authorize_key = "authorize";
 

@@ -25,7 +25,7 @@ REFUNDS = "payment.py", "    def Void(", """\
         if payment["state"] not in ("CAPTURED", "REFUNDED"):
             raise Refusal("failed_precondition", "PAYMENT_NOT_CAPTURED")
         left = int(payment.get("capturedMinor", payment["amount"]["minor"])) - payment.get("refundedMinor", 0)
-        back, card = int(ask.get("minor", 0)) or left, self.card_of[payment["id"]]
+        back, card = left if ask.get("all") else int(ask.get("minor", 0)), self.card_of[payment["id"]]
         if not 0 < back <= left:
             raise Refusal("failed_precondition", "AMOUNT_TOO_LARGE")
         card["posted"] += back
@@ -98,6 +98,10 @@ MUTANTS = [
     wrong("hold-replaces", 'card["held"] += minor', 'card["held"] = minor', says=HELD),
     wrong("negative-amount", '0 < int(money.get("minor", 0))', '0 != int(money.get("minor", 0))', says="is negative"),
     wrong("negative-capture", "0 < minor <= held", "minor <= held", says="is negative"),
+    wrong("zero-captures-all", 'held if ask.get("all") else int(ask.get("minor", 0))', 'int(ask.get("minor", 0)) or held',
+          says="the amount is 0", ci=True),
+    wrong_after([REFUNDS], "zero-refunds-all", 'left if ask.get("all") else int(ask.get("minor", 0))',
+                'int(ask.get("minor", 0)) or left', "the amount is 0"),
     wrong("captures-more", "0 < minor <= held", '0 < minor <= card["held"]', says="only 300 are authorized"),
     wrong("capture-releases-all", 'card["held"] -= held', 'card["held"] = 0', says=HELD),
     wrong("rest-stays-held", 'card["held"] -= held', 'card["held"] -= minor', says=broken("capturing_a_part")),

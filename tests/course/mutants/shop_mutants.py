@@ -10,8 +10,8 @@ LISTING = LOSSY._replace(level="listing")
 AVAILABLE = 'if any(pet["status"] != "AVAILABLE" for pet, _ in pets):'
 SEEN = 'for pet, revision in pets}'
 OPEN = 'if refusal.code != "unavailable":  # then'
-CAPTURE = 'pay("Capture", key + ".take", paymentId=order["paymentId"])'
-REFUND = 'pay("Refund", order["id"] + ".back", paymentId=order["paymentId"])'
+CAPTURE = 'pay("Capture", key + ".take", paymentId=order["paymentId"], all=True)'
+REFUND = 'pay("Refund", order["id"] + ".back", paymentId=order["paymentId"], all=True)'
 KEY = """f"{name} {request['idempotencyKey']}\""""
 
 
@@ -61,7 +61,7 @@ MUTANTS = [
     wrong("first-price-only", 'amount=order["total"]', 'amount=order["items"][0]["price"]', says=PAID),
     wrong("total-ignored", "if agreed and", "if False and", says="the cart costs"),
     wrong("never-refunds", REFUND, "pass", says=REFUNDED),
-    wrong("refunds-first-pet", REFUND, REFUND[:-1] + ', minor=order["items"][0]["price"]["minor"])',
+    wrong("refunds-first-pet", REFUND, REFUND.replace("all=True", 'minor=order["items"][0]["price"]["minor"]'),
           says="the order's whole total"),
     Mutant("frees-first-pet", SHOP, [("shop.py", 'in order["items"] if pets',
                                       'in order["items"][:1 if state == "REFUNDED" else None] if pets')],

@@ -144,7 +144,7 @@ def capture(books: Books, who: str, request: Json) -> Json:
     payment, card = find(books, who, request.get("paymentId", ""))
     require(payment["state"] == "AUTHORIZED", "PAYMENT_" + payment["state"])
     held, currency = amount_of(payment["amount"])
-    minor = int(request.get("minor", 0)) or held
+    minor = held if request.get("all") else int(request.get("minor", 0))
     require(0 < minor <= held, "AMOUNT_TOO_LARGE")
     earned = books.get("merchant/" + who)
     earned[currency] = earned.get(currency, 0) + minor

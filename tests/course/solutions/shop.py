@@ -204,7 +204,7 @@ def checkout(request: Json, headers: Message) -> Json:
             raise
         order = step(order, "CAPTURING", paymentId=paid["id"], cardLast4=paid["cardLast4"])
     if order["state"] == "CAPTURING":
-        pay("Capture", key + ".take", paymentId=order["paymentId"])
+        pay("Capture", key + ".take", paymentId=order["paymentId"], all=True)
         order = step(order, "PAID", "SOLD")
     if order["state"] != "PAID":
         raise Refusal("aborted", "the order was cancelled", "ORDER_CANCELLED")
@@ -223,7 +223,7 @@ def cancel(request: Json, headers: Message) -> Json:
     if order["state"] == "PAID":
         order = step(order, "REFUNDING")
     if order["state"] == "REFUNDING":
-        pay("Refund", order["id"] + ".back", paymentId=order["paymentId"])
+        pay("Refund", order["id"] + ".back", paymentId=order["paymentId"], all=True)
         order = step(order, "REFUNDED", "AVAILABLE", refunded=order["total"])
     return {"order": order}
 
