@@ -386,6 +386,7 @@ const char *
 rule_secret(enum rule_secret secret)
 {
     if (running.server->secrets[secret] == NULL) {
+        rule_report()->lacks_secret = true;
         rule_skip("needs --%s FILE", rule_secret_flags[secret]);
     }
     return running.server->secrets[secret];

@@ -177,8 +177,9 @@ struct rule_report {
     enum rule_result result;
     enum rpcrt_code
         code; /* the call's status, if the server is unreachable or the status was wrong */
-    bool excused; /* the rule was skipped because it doesn't apply, and
+    bool excused;      /* the rule was skipped because it doesn't apply, and
                              costs no points */
+    bool lacks_secret; /* it was skipped for lack of a token or a password */
     bool unsafe; /* a reply broke a SAFETY rule; never set for silence, slowness
                     or a refusal */
     char expected[RULE_TEXT_SIZE];

@@ -157,6 +157,7 @@ struct runner_summary {
     unsigned n_kept;
     unsigned n_broken;
     unsigned n_left_out;
+    unsigned n_without_secret; /* of those, for lack of a token or a password */
     struct runner_score score;
     const char *problem; /* why the server was unreachable or didn't start;
                             otherwise NULL */

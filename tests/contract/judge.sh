@@ -227,3 +227,14 @@ code=0
 rpcrt-contract kv "$addresses" >out 2>err || code=$?
 expect '1 0' "$code $(grep -c '^BROKEN' out || true)"
 grep -q 'no rule could be tried' err
+
+# A run that lacks a token for most rules passes only if its rules were chosen.
+payctl token new merchant red >made 2>/dev/null
+(umask 077 && head -n 1 made >red.token && tail -n 1 made >pay.tokens && payctl secret new first >secrets 2>/dev/null)
+daemon_name=pay daemon_start 1 paymentd --kv "ipc://$dir/other" --tokens pay.tokens --secrets secrets \
+    --insecure-plaintext --listen "ipc://$dir/pay"
+code=0
+rpcrt-contract payment "ipc://$dir/pay" --token-file red.token >out 2>err || code=$?
+expect '1 0' "$code $(grep -c '^BROKEN' out || true)"
+grep -q 'rules lacked a token.* --level all$' err
+rpcrt-contract payment "ipc://$dir/pay" --token-file red.token --level all >out 2>err
