@@ -103,15 +103,15 @@ import(struct front *front, const char *text)
     return front_run(front, "PETCTL", text, words);
 }
 
-/* As a spreadsheet of Germany saves it; umlauts are those of Windows-1252. */
+/* As a spreadsheet of Germany saves it. */
 static const char sheet[] = "Unsere Tiere;;;;;\r\n"
                             ";;;;;\r\n"
                             "id;Species;Name;Price;Currency;Description\r\n"
-                            "a;cat;M\xfcsli ;1.240,50;eur;\"Sleeps;\r\n"
+                            "a;cat;M\u00fcsli ;1.240,50;eur;\"Sleeps;\r\n"
                             "\"\"long\"\".\"\r\n"
                             ";;;;;\r\n"
                             "b;cat;Olive;1.240;;\r\n"
-                            "c;l\xf6we;Leo;240,00 \x80;EUR;\r\n"
+                            "c;l\u00f6we;Leo;240,00 \u20ac;EUR;\r\n"
                             "d;cat;;3;EUR;\r\n";
 
 static void
@@ -120,7 +120,6 @@ expect_sheets(struct front *front)
     EXPECT_EXIT(front, 1, import(front, sheet));
     EXPECT_OUT(front, "2 of 4 pets are in the shop, 2 entries are wrong\n"
                       "2 are new\n");
-    EXPECT_IN(front->result.err, "not UTF-8, read as Windows-1252");
     EXPECT_IN(front->result.err, "row 6, column D: price: '1.240' may be "
                                  "thousands or decimals: write 1240,");
     EXPECT_IN(front->result.err, "row 8, column C: name: is missing");
@@ -135,7 +134,12 @@ expect_sheets(struct front *front)
     EXPECT_IN(front->result.out, "\tdog\tA, \"B\"\t1240.50 EUR\t");
     EXPECT_EXIT(front, 0, import(front, "species\tname\tprice\tcolour\n"));
     EXPECT_IN(front->result.err, "row 1, column D: ignoring 'colour'");
-    /* One byte that went wrong makes no other encoding of a text. */
+    /* No other encoding is guessed, and nothing of such a file is stored. */
+    EXPECT_EXIT(front, 1,
+                import(front, "species,name,price\rcat,A,1\rcat,M\xfcsli,1\r"));
+    EXPECT_IN(front->result.err,
+              "standard input:3: byte 0xfc is not UTF-8; save it as CSV UTF-8");
+    EXPECT_OUT(front, "");
     EXPECT_EXIT(front, 1,
                 import(front, "species,name,price\ncat,M\xc3\xbcsli,1\n"
                               "cat,L\xebo,1\n"));

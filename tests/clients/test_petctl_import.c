@@ -106,9 +106,8 @@ Test(petctl, adds_nothing_twice_when_a_catalogue_comes_again, .timeout = 60)
     cr_assert_eq(i, 20);
 }
 
-/* A price is corrected in a spreadsheet that has no ids: it is another pet. */
-Test(petctl, corrects_prices_by_ids_and_tells_of_pets_that_were_there,
-     .timeout = 60)
+/* A price is corrected in a spreadsheet that has no ids. */
+Test(petctl, corrects_prices_by_ids_and_sells_no_pet_twice, .timeout = 60)
 {
     static const char first[] = "species,name,price\nnewt,Olive,91.99\n";
     static const char again[] = "species,name,price\nnewt,Olive,19.99\n";
@@ -125,9 +124,14 @@ Test(petctl, corrects_prices_by_ids_and_tells_of_pets_that_were_there,
                        "1 is new\n");
     EXPECT_EXIT(&front, 0, PETCTL(&front, "list", "--json"));
     front_member(front.result.out, "id", id, sizeof(id));
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", again, import));
-    EXPECT_IN(front.result.err, "there was a newt 'Olive' already, '");
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", again, import));
+    EXPECT_IN(front.result.err, "the shop has a newt 'Olive' already, '");
     EXPECT_IN(front.result.err, id);
+    EXPECT_IN(front.result.out, "0 are new");
+    /* A namesake that has its own row, as after an interrupted import. */
+    (void)snprintf(text, sizeof(text), "%snewt,Olive,5\n", first);
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, import));
+    EXPECT_IN(front.result.out, "1 is new");
     (void)snprintf(text, sizeof(text), by_id, id);
     EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, import));
     EXPECT_IN(front.result.err, "PET_EXISTS");
@@ -158,7 +162,7 @@ Test(petctl, finds_a_pet_whatever_the_spelling_of_its_species, .timeout = 60)
     }
 }
 
-Test(petctl, warns_of_cells_without_a_heading_and_goes_on, .timeout = 60)
+Test(petctl, refuses_rows_with_cells_without_a_heading, .timeout = 60)
 {
     static const char text[] = "species,name,price,\ncat,Zoe,12,shy\n"
                                "cat,Ida,\"12,50\",,\ncat,Max,1,,250.00\n";
@@ -166,10 +170,10 @@ Test(petctl, warns_of_cells_without_a_heading_and_goes_on, .timeout = 60)
 
     FRONT(front, true);
     front_login_staff(&front);
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", text, import));
-    EXPECT_IN(front.result.out, "3 of 3 pets are in the shop");
-    EXPECT_IN(front.result.err, "row 2, column D: 'shy' has no heading");
-    EXPECT_IN(front.result.err, "row 4, column E: '250.00' has no heading");
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, import));
+    EXPECT_IN(front.result.out, "1 of 3 pets are in the shop");
+    EXPECT_IN(front.result.err, "row 2: column D has no heading");
+    EXPECT_IN(front.result.err, "row 4: column E has no heading");
     cr_expect_null(strstr(front.result.err, "row 3"));
 }
 
@@ -226,9 +230,6 @@ sheets_check(const char *currency)
         }
         if (warning != NULL) {
             EXPECT_IN(front.result.err, warning);
-        } else {
-            EXPECT_NOT_IN(front.result.err, "look like rows");
-            EXPECT_NOT_IN(front.result.err, "is read as");
         }
         expect_newest(&front, one);
     }
@@ -307,13 +308,18 @@ Test(petctl, names_an_emptied_description_that_it_keeps, .timeout = 60)
     EXPECT_IN(front.result.out, "Shy.");
 }
 
-Test(petctl, warns_of_a_point_beside_decimal_commas, .timeout = 60)
+Test(petctl, refuses_a_mark_that_may_stand_for_thousands, .timeout = 60)
 {
     static const struct {
+        const char *price;
         const char *other_price;
-        bool warns;
-    } cases[] = {{"2.399,125", true},  {"12,5", true},  {"80,500", true},
-                 {"2,399.125", false}, {"12.5", false}, {"1,000,000", false}};
+        bool is_refused;
+    } cases[] = {{"1.200", "2.399,125", true}, {"1.200", "12,5", true},
+                 {"1.200", "80,500", true},    {"1.200", "2,399.125", false},
+                 {"1.200", "12.5", false},     {"1.200", "1,000,000", false},
+                 {"1,200", "80,500", true},    {"1,200", "950.500", true},
+                 {"1,200", "12", true},        {"1,200", "12,5", false},
+                 {"1,200", "0,750", false}};
     const char *const import[] = {"import", "-", "--currency", "TND", NULL};
 
     cr_assert_eq(setenv("PETSTORED_CURRENCY", "TND", 1), 0);
@@ -321,15 +327,21 @@ Test(petctl, warns_of_a_point_beside_decimal_commas, .timeout = 60)
     front_login_staff(&front);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char sheet[100];
+        char id[20];
 
-        (void)snprintf(sheet, sizeof(sheet),
-                       "species;name;price\nhorse;Star;1.200\ncat;Ida;%s\n",
-                       cases[i].other_price);
-        EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, import));
+        (void)snprintf(id, sizeof(id), "h%zu", i);
+        (void)snprintf(
+            sheet, sizeof(sheet),
+            "id;species;name;price\n%s;horse;Star;%s\nc%zu;cat;Ida;%s\n", id,
+            cases[i].price, i, cases[i].other_price);
+        EXPECT_EXIT(&front, cases[i].is_refused,
+                    front_run(&front, "PETCTL", sheet, import));
         cr_expect_eq(strstr(front.result.err,
-                            "row 2: warning: a price such as 1.200 is read as "
-                            "1.200 TND, not 1200 TND") != NULL,
-                     cases[i].warns, "%s: %s", sheet, front.result.err);
+                            "200' may be thousands or decimals: write 1200,") !=
+                         NULL,
+                     cases[i].is_refused, "%s: %s", sheet, front.result.err);
+        cr_expect_eq(PETCTL(&front, "show", id) != 0, cases[i].is_refused, "%s",
+                     sheet);
     }
 }
 

@@ -13,7 +13,7 @@ export async function sheetsCheck(page, currency) {
     await page.getByText(pageFault ?? "Save 1 row").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Save \d+ row/ }).isVisible(), !pageFault, text);
     if (pageFault) continue;
-    assert.equal(await page.getByText(warning ?? "look like rows").count(), warning ? 1 : 0, text);
+    if (warning) assert.equal(await page.getByText(warning).count(), 1, text);
     const [request] = await Promise.all([page.waitForRequest("**/AddPet"), page.route("**/AddPet", (route) => route.fulfill({ json: {} }), { times: 1 })
       .then(() => page.getByRole("button", { name: "Save 1 row" }).click())]);
     const { pet } = request.postDataJSON();
@@ -22,7 +22,8 @@ export async function sheetsCheck(page, currency) {
   }
   if (currency !== "JOD") return;
   await field.fill("species;name;price\nhorse;Star;1.200\ncat;Ida;12,5");
-  await page.getByText("If you mean 1200, remove the point.").waitFor();
+  await page.getByText("1.200 may be thousands. Write 1200,").waitFor();
+  await page.getByRole("button", { name: "Save 1 row" }).waitFor();
   await field.fill("species;name;price\nhorse;Star;1.200\ncat;Ida;12.5");
-  await page.getByText("If you mean 1200, remove the point.").waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Save 2 rows" }).waitFor();
 }
