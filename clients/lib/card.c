@@ -44,6 +44,10 @@ card_read(const struct cli *cli, const char *number, const char *expiry,
     if (!cli_text(cli, number, FILE_SIZE_MAX, &bytes)) {
         return CLI_EXIT_FAILED;
     }
+    if (number[0] != '@' && strcmp(number, "-") != 0) {
+        /* Other users can read the arguments in the process list. */
+        memset((char *)(uintptr_t)number, 'x', strlen(number));
+    }
     bytes.data[strcspn((char *)bytes.data, "\r\n")] = '\0';
     text = rpcrt__text_trim((char *)bytes.data);
     length = strlen(text);

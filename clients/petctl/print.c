@@ -116,6 +116,11 @@ petctl_print(const struct cli *cli, const void *thing)
 {
     const ProtobufCMessage *message = thing;
 
+    if (message->descriptor == &petstore__v1__cart__descriptor) {
+        /* If this fails, checkout refuses and says why. */
+        (void)petctl_total_save(cli, PETCTL_SHOWN,
+                                ((const Petstore__V1__Cart *)thing)->total);
+    }
     if (cli->json) {
         output_json_message(message);
         return 0;

@@ -160,6 +160,8 @@ Test(hollow_replies, end_no_petctl, .timeout = 180)
         {"cart", "add", "x"},
         {"cart", "remove", "x"},
         {"checkout", "--card", FRONT_GOOD_CARD, "--expiry", "12/98"},
+        {"checkout", "--card", FRONT_GOOD_CARD, "--expiry", "12/98",
+         "--total=1"},
         {"orders"},
         {"order", "x"},
         {"cancel", "x"},

@@ -168,7 +168,8 @@ Test(unanswered, checkout_is_repeated_as_the_same_purchase, .timeout = 60)
     serve(&front, NULL, &service, &server);
     EXPECT_EXIT(&front, 0,
                 PETCTL(&front, "checkout", "--card", FRONT_GOOD_CARD,
-                       "--expiry", "12/98", "--timeout", "30s"));
+                       "--expiry", "12/98", "--total", "1", "--currency", "EUR",
+                       "--timeout", "30s"));
     EXPECT_IN(front.result.out, "the-order");
     cr_assert_eq(n_calls, 3);
     cr_assert_str_eq(keys[0], keys[1]);
@@ -199,7 +200,8 @@ Test(unanswered, checkout_that_was_cancelled_is_not_repeated, .timeout = 60)
     serve(&front, NULL, &service, &server);
     EXPECT_EXIT(&front, 64 + RPCRT_ABORTED,
                 PETCTL(&front, "checkout", "--card", FRONT_GOOD_CARD,
-                       "--expiry", "12/98"));
+                       "--expiry", "12/98", "--total", "1", "--currency",
+                       "EUR"));
     EXPECT_IN(front.result.err, "refused: ORDER_CANCELLED: too late");
     cr_assert_eq(n_calls, 1);
     unserve(&front, server);

@@ -1,0 +1,85 @@
+/*
+ * The totals that petctl remembers, in a file beside the session file. A line
+ * is "MINOR CURRENCY KEY", and the last one for a key counts. Lines are only
+ * appended, so that commands may run at the same time.
+ */
+#include "lib/outlet.h"
+#include "petctl/petctl.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define LINE_SIZE 128u
+#define NONE "---" /* the currency of a total that is forgotten */
+
+/* Open the file. Returns -1 if that fails, or if the session has no file. */
+static int
+file_open(const struct cli *cli, int flags)
+{
+    char path[PATH_MAX];
+
+    if (cli->token_file == NULL || outlet_is(cli->token_file) ||
+        (size_t)snprintf(path, sizeof(path), "%s.totals", cli->token_file) >=
+            sizeof(path)) {
+        return -1;
+    }
+    return open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+}
+
+bool
+petctl_total_save(const struct cli *cli, const char *key,
+                  const Petstore__V1__Money *total)
+{
+    bool is_known = total != NULL && strlen(total->currency) == 3 &&
+                    strchr(total->currency, '\n') == NULL;
+    int fd = file_open(cli, O_WRONLY | O_APPEND | (is_known ? O_CREAT : 0));
+    char line[LINE_SIZE];
+    bool ok;
+
+    if (fd < 0) {
+        return false;
+    }
+    /* The shop refuses a key that this would cut. */
+    (void)snprintf(line, sizeof(line), "%" PRId64 " %s %.65s\n",
+                   is_known ? total->minor : 0,
+                   is_known ? total->currency : NONE, key);
+    ok = outlet_write(fd, line, strlen(line));
+    return close(fd) == 0 && ok;
+}
+
+bool
+petctl_total_find(const struct cli *cli, const char *key,
+                  Petstore__V1__Money *ret_total)
+{
+    static char currency[sizeof(NONE)];
+    int fd = file_open(cli, O_RDONLY);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    char line[LINE_SIZE];
+    bool found = false;
+
+    if (file == NULL) {
+        if (fd >= 0) {
+            (void)close(fd);
+        }
+        return false;
+    }
+    while (fgets(line, sizeof(line), file) != NULL) {
+        char *rest;
+        int64_t minor = strtoll(line, &rest, 10);
+
+        rest[strcspn(rest, "\n")] = '\0';
+        if (strlen(rest) >= 5 && strcmp(rest + 5, key) == 0) {
+            memcpy(currency, rest + 1, 3);
+            ret_total->minor = minor;
+            ret_total->currency = currency;
+            found = strcmp(currency, NONE) != 0;
+        }
+    }
+    (void)fclose(file);
+    return found;
+}
