@@ -66,6 +66,7 @@ check_access(const struct rpcrt_call *call, enum rpcrt_code code)
         rule_end(RULE_UNREACHABLE);
     }
     if (code == RPCRT_UNAUTHENTICATED && rule_secret_missing() >= 0) {
+        report->lacks_secret = true;
         rule_skip("the server wants a token: --%s FILE",
                   rule_secret_flags[rule_secret_missing()]);
     }

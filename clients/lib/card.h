@@ -18,14 +18,15 @@ struct card {
 
 /* The paragraph of --help for commands that take a card number. */
 #define CARD_HELP                                                              \
-    "Other users of this machine can briefly see a card number on the "        \
-    "command line.\n"                                                          \
-    "Use - to read it from standard input, or @FILE to read "                  \
-    "it from a file."
+    "A card number on the command line can be seen by other users of this "    \
+    "machine\n"                                                                \
+    "for a moment. Use - to read it from standard input, or @FILE from a "     \
+    "file."
 
 /* Parse a card's number and expiry date; the server validates the number.
  * `expiry` is "MM/YY" or "MM/YYYY", or NULL to leave the date in `ret_card`
- * unchanged. If `number` is the number itself, it is overwritten. Returns 0, or an exit code after printing the error. */
+ * unchanged. If `number` is the number itself, it is overwritten. Returns 0,
+ * or an exit code after printing the error. */
 int card_read(const struct cli *cli, const char *number, const char *expiry,
               struct card *ret_card);
 

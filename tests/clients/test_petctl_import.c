@@ -177,7 +177,8 @@ Test(petctl, refuses_rows_with_cells_without_a_heading, .timeout = 60)
     cr_expect_null(strstr(front.result.err, "row 3"));
 }
 
-/* Check that the shop's newest pet has a case's price and description. */
+/* Check that the shop's newest pet has a case's price and description. Then
+ * remove it, so that the next case may use its name. */
 static void
 expect_newest(struct front *front, const json_t *one)
 {
@@ -193,6 +194,9 @@ expect_newest(struct front *front, const json_t *one)
             json_equal(json_object_get(pet, "description"),
                        json_object_get(one, "description")),
         "%s", front->result.out);
+    EXPECT_EXIT(
+        front, 0,
+        PETCTL(front, "remove", json_string_value(json_object_get(pet, "id"))));
     json_decref(pet);
 }
 
