@@ -480,6 +480,17 @@ check_mode(const Kv__V1__Member *member, struct kvctl_findings *findings)
             "it with 'kvctl promote --ack %s'.",
             kvctl_ack_names[wanted], kvctl_ack_names[mode],
             kvctl_ack_names[wanted], kvctl_ack_names[mode]);
+    } else if (mode != KV__V1__ACKNOWLEDGE__ASYNC &&
+               mode <= KV__V1__ACKNOWLEDGE__ALL &&
+               member->n_replicas < member->wanted_replicas) {
+        kvctl_findings_add(
+            findings, "weakened",
+            "Since a failover, only %zu of this group's %u replicas can "
+            "confirm "
+            "changes. Once all servers follow, run 'kvctl promote' with all of "
+            "them, or accept the smaller group with 'kvctl promote --ack %s'.",
+            member->n_replicas, (unsigned)member->wanted_replicas,
+            kvctl_ack_names[mode]);
     }
 }
 
@@ -634,7 +645,8 @@ check_restart(const Kv__V1__InspectReply *reply,
             strcmp(reply->store->engine, "raft") == 0
                 ? "put the folder back, or 'kvctl cluster remove' the member "
                   "and add it as a new one."
-                : "start it with --restore FILE and a new folder.");
+                : "move the folder back, or start the server with --restore "
+                  "FILE and a new folder.");
     }
     if (reply->not_reloaded[0] != '\0') {
         kvctl_findings_add(

@@ -19,7 +19,8 @@ BIN = os.path.abspath(sys.argv.pop(1))
 
 def run(*words, **options):
     options.setdefault("stdout", subprocess.PIPE)
-    return subprocess.run([f"{BIN}/{words[0]}", *words[1:]], stderr=subprocess.PIPE, timeout=300, check=False, **options)
+    options.setdefault("stderr", subprocess.PIPE)
+    return subprocess.run([f"{BIN}/{words[0]}", *words[1:]], timeout=300, check=False, **options)
 
 
 def start(program, *flags, socket_name=None, stderr=None):
@@ -76,6 +77,12 @@ class Snapshot(Case):
             with open("nightly", mode) as file:
                 self.check(run("kvctl", "snapshot", "stdout", stdout=file), 1, b"isn't empty")
             self.assertEqual(pathlib.Path("nightly").read_bytes(), b"y" * 600_000)
+
+    def test_an_error_does_not_overwrite_the_backup(self):
+        self.check(run("kvctl", "snapshot", "nightly"))
+        with open("nightly", "r+b") as file:  # StandardOutput=file: gets standard error too
+            self.assertEqual(run("kvctl", "snapshot", "stdout", stdout=file, stderr=file).returncode, 1)
+        self.check(run("kvctl", "snapshot", "status", "nightly"), 0, b"bytes of text after the snapshot")
 
     def test_survives_what_a_script_prints_afterwards(self):
         text = "|\b\033[32mSicherung geprüft\033[m\017\tok\a\r\n".encode()

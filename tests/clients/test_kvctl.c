@@ -318,6 +318,8 @@ Test(restore, keeps_fencing_tokens_growing, .timeout = 60)
     char file[FRONT_PATH_SIZE];
     const char *const flags[] = {"--restore", file, "--restore-wait-ms=0",
                                  NULL};
+    const char *const bumped[] = {"--restore", file, "--restore-wait-ms=0",
+                                  "--bump-revision=281474976710656", NULL};
     unsigned long long last = 0;
 
     BARE_FRONT(front);
@@ -338,6 +340,13 @@ Test(restore, keeps_fencing_tokens_growing, .timeout = 60)
         EXPECT_EXIT(&front, 0, KVCTL(&front, "range"));
         EXPECT_OUT(&front, "a\t1\t1\t1\n");
     }
+    store_stop(&front);
+    EXPECT_EXIT(&front, 0, script_run(&front, "rm -r data"));
+    store_start(&front, bumped);
+    EXPECT_EXIT(
+        &front, 0,
+        script_run(&front, "$KVCTL lock k -- printenv KVCTL_LOCK_REVISION"));
+    cr_expect_gt(strtoull(front.result.out, NULL, 10), UINT64_C(1) << 48);
 }
 
 Test(restore, waits_and_can_be_repeated_if_it_is_killed, .timeout = 120)
@@ -487,7 +496,7 @@ restore(const struct front *front, const struct bytes *bytes,
         kvs_engine_open(&kvs_memory_engine, &options, ret_error, &engine),
         RPCRT_OK);
     ret_error->text[0] = '\0';
-    code = kvs_restore(engine, path, NULL, NULL, ret_error, NULL);
+    code = kvs_restore(engine, path, 0, NULL, NULL, ret_error, NULL);
     if (code != RPCRT_OK) {
         struct common_error error;
 

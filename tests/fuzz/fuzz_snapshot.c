@@ -55,7 +55,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         RPCRT_OK) {
         abort();
     }
-    code = kvs_restore(engine, path, NULL, NULL, &error, NULL);
+    code = kvs_restore(engine, path, 0, NULL, NULL, &error, NULL);
     if (kvs_engine_status(engine, &error, &status) != RPCRT_OK ||
         (code != RPCRT_OK &&
          (status.header.revision != 0 || strstr(error.text, path) == NULL))) {

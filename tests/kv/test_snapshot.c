@@ -244,7 +244,7 @@ Test(lmdb, takes_few_commits_to_restore_or_copy, .timeout = 60)
     }
     (void)snprintf(path, sizeof(path), "%s/snapshot", from.directory);
     file_write(&from, path);
-    cr_assert_eq(kvs_restore(to.engine, path, NULL, NULL, &error, NULL),
+    cr_assert_eq(kvs_restore(to.engine, path, 0, NULL, NULL, &error, NULL),
                  RPCRT_OK, "%s", error.text);
     cr_expect_eq(unlink(path), 0);
     cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);
@@ -277,7 +277,7 @@ Test(lmdb, has_room_for_the_snapshot_of_one_that_was_full, .timeout = 60)
     cr_assert_eq(store_delete(&from, "00000", key), n / 10);
     (void)snprintf(path, sizeof(path), "%s/snapshot", from.directory);
     file_write(&from, path);
-    cr_assert_eq(kvs_restore(to.engine, path, NULL, NULL, &error, NULL),
+    cr_assert_eq(kvs_restore(to.engine, path, 0, NULL, NULL, &error, NULL),
                  RPCRT_OK, "%s", error.text);
     cr_expect_eq(unlink(path), 0);
     cr_expect_eq(digest_of(&to).sum, digest_of(&from).sum);

@@ -102,6 +102,7 @@ kvs_member_describe(struct kvs_member *member, struct rpcrt_ctx *ctx,
     }
     ret_reply->acknowledge = (Kv__V1__Acknowledge)policy.mode;
     ret_reply->wanted = (Kv__V1__Acknowledge)policy.wanted;
+    ret_reply->wanted_replicas = policy.n_wanted;
     for (size_t i = 0; i < policy.n_replicas; i++) {
         RPCRT_APPEND(b, ret_reply, replicas, policy.replicas[i]);
     }
@@ -169,7 +170,8 @@ policy_read(struct rpcrt_ctx *ctx, const Kv__V1__PromoteRequest *request,
     }
     *ret_policy =
         (struct kvs_ack_policy){.mode = (enum kvs_ack_mode)request->acknowledge,
-                                .wanted = (enum kvs_ack_mode)request->wanted};
+                                .wanted = (enum kvs_ack_mode)request->wanted,
+                                .n_wanted = request->wanted_replicas};
     for (i = 0; i < request->n_replicas; i++) {
         const char *address = request->replicas[i];
 

@@ -41,6 +41,7 @@ struct kvs_ack_policy {
     enum kvs_ack_mode mode;
     enum kvs_ack_mode wanted; /* if stricter than `mode`: the mode that a
                                  promotion had to give up */
+    uint32_t n_wanted;        /* likewise for `n_replicas` */
     size_t n_replicas;
     char replicas[KVS_REPLICAS_MAX][KVS_ADDRESS_SIZE];
 };

@@ -375,6 +375,20 @@ Test(promotions, that_weaken_the_group_fail_the_doctor, .timeout = 120)
     }
 }
 
+Test(promotions, that_leave_out_a_replica_fail_the_doctor, .timeout = 120)
+{
+    struct group_promotion promotion = {.member = 1};
+
+    GROUP(group, 3, "all");
+    group_end(&group, 0, SIGKILL);
+    promote_until_done(&group, &promotion);
+    group_start(&group, 0);
+    group_await(&group, 1);
+    cr_expect_neq(doctor_await(&group, 1, "only 1 of this group's 2"), 0);
+    group_switch(&group, 0);
+    (void)doctor_await(&group, 0, "All is well");
+}
+
 /* All members end at once and start again, in any order. */
 Test(promotions, are_remembered_by_all, .timeout = 120)
 {
