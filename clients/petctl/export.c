@@ -49,6 +49,8 @@ run(struct cli *cli)
     if (cli->json) {
         return cli_usage(cli, "for JSON, use: petctl --json list --all");
     }
+    cli->token_file = NULL; /* listing needs no session */
+    cli->sends_secrets = false;
     if (!cli_connect(cli, &exit_code)) {
         return exit_code;
     }

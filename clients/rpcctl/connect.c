@@ -38,7 +38,9 @@ rpcctl_connect(struct cli *cli, int *ret_exit)
         cli->timeout_ms = rpcctl_common.deadline_ms;
     }
     cli->reply_size_max = rpcctl_common.reply_size_max;
-    cli->sends_secrets = rpcctl_metadata_has("authorization");
+    cli->sends_secrets = cli->sends_secrets ||
+                         rpcctl_metadata_has("authorization") ||
+                         rpcctl_metadata_has("cookie");
     if (!cli_connect(cli, ret_exit)) {
         return false;
     }

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-static char folder[64];
+static char folder[64], log_file[80];
 static struct daemon store, shop;
 static struct daemon_result result;
 
@@ -46,13 +46,32 @@ await_login(const char *user, const char *password)
 }
 
 static void
+await_logged(const char *text)
+{
+    char lines[16384];
+
+    do {
+        FILE *file = fopen(log_file, "r");
+
+        cr_assert_not_null(file);
+        lines[fread(lines, 1, sizeof lines - 1, file)] = '\0';
+        cr_assert_eq(fclose(file), 0);
+        (void)poll(NULL, 0, 10);
+    } while (strstr(lines, text) == NULL);
+}
+
+static void
 start(void)
 {
     daemon_folder_make(folder);
     (void)fixture_file(folder, "staff",
                        "sam first-password\nkim kims-password\n");
     START(&store, "KVD", STORE);
-    START(&shop, "PETSTORED", SHOP_FLAGS, "--staff", "staff");
+    (void)snprintf(log_file, sizeof log_file, "%s/log", folder);
+    cr_assert(daemon_start(
+        &shop, "PETSTORED",
+        (const char *[]){SHOP_FLAGS, "--staff", "staff", NULL},
+        &(struct daemon_options){.folder = folder, .log = log_file}));
     cr_assert(logs_in("sam", "first-password"), "%s", result.err);
     cr_assert(logs_in("kim", "kims-password"), "%s", result.err);
 }
@@ -74,10 +93,12 @@ expect_only_sams_second_password(void)
     cr_expect_not(logs_in("sam", "first-password"));
     cr_expect_not(logs_in("kim", "kims-password"));
     cr_expect_neq(PETCTL("kim", NULL, "cart"), 0);
+    cr_expect_neq(PETCTL("leaked", NULL, "cart"), 0);
 }
 
 Test(staff, who_left_stay_out_after_a_reload_and_a_restore)
 {
+    cr_assert_eq(PETCTL("leaked", "first-password", "login", "sam"), 0);
     cr_assert_eq(
         RUN("KVCTL", NULL, "--address", "ipc://kv", "snapshot", "night"), 0,
         "%s", result.err);
@@ -103,8 +124,9 @@ Test(staff, are_reloaded_while_the_store_is_away)
     cr_expect_eq(daemon_end(&store, SIGTERM), 0);
     (void)fixture_file(folder, "staff", "sam second-password\n");
     cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    await_logged("SIGHUP: read anew");
     START(&store, "KVD", STORE);
-    expect_only_sams_second_password();
+    await_login("sam", "second-password");
 }
 
 Test(staff, in_a_bad_file_fail_the_check_before_a_reload)

@@ -452,6 +452,10 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
     cr_expect_neq(
         RUN("RPCCTL", far, "-H", "Authorization: Bearer secret", "ls"), 0);
     EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("RPCCTL", far, "-H", "cookie: secret", "ls"), 0);
+    EXPECT_SAID(refusal);
+    cr_expect_neq(RUN("RPCCTL", far, "ui"), 0);
+    EXPECT_SAID(refusal);
     cr_expect_neq(
         RUN("PAYCTL", "--address", far, "balance", "4111111111111111"), 0);
     EXPECT_SAID(refusal);
@@ -462,6 +466,8 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
 
     /* These send no secret, or may. */
     (void)RUN("PETCTL", "--address", far, "list");
+    cr_expect_null(strstr(result.err, refusal), "%s", result.err);
+    (void)RUN("PETCTL", "--address", far, "export");
     cr_expect_null(strstr(result.err, refusal), "%s", result.err);
     cr_expect_eq(RUN("RPCCTL", far, "ls"), 0, "%s", result.err);
     cr_expect_eq(RUN("KVCTL", "--address", far, "--token-file", path[2],
