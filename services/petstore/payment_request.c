@@ -45,6 +45,7 @@ shop_payment_request(const Petstore__Record__Order *order,
         payment__v1__capture_request__init(&ret_request->capture);
         ret_request->capture.idempotency_key = ret_request->key;
         ret_request->capture.payment_id = order->payment_id;
+        /* Not `all`: the keys that are already recorded name this amount. */
         ret_request->capture.minor = order->total;
         return true;
     case PETSTORE__V1__ORDER_STATE__CANCELLING:
