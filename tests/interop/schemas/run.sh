@@ -47,7 +47,7 @@ set -- --listen http://127.0.0.1:0 --kv "$addresses" --payment "ipc://$dir/nobod
 daemon_start 1 petstored "$@" --staff staff --mcp all
 shop=$addresses
 daemon_name=routed
-daemon_start 1 petstored "$@" --routes
+daemon_start 1 petstored "$@" --staff staff --routes
 routed=$addresses
 
 curl -sSf "$shop/openapi.json" >shop.json
