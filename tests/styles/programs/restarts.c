@@ -25,24 +25,19 @@ Test(client, resumes_after_a_restart, .timeout = 120)
     rpcrt_channel_free(channel);
 }
 
-static enum rpcrt_code
-refuse_in_vain(void *arg, struct rpcrt_call *call, const char *method)
-{
-    (void)arg, (void)method;
-    (void)rpcrt_call_refuse(call, RPCRT_ABORTED, "no");
-    return RPCRT_OK;
-}
-
 /* The check closes the pipe. Then both the library and the header have a warning. */
 Test(client, goes_on_after_its_stderr_was_checked, .init = cr_redirect_stderr, .timeout = 120)
 {
-    const struct rpcrt_client_interceptor careless = {.begin = refuse_in_vain};
+    const struct rpcrt_channel_options unsupported = {
+        .service_config = "{\"loadBalancingConfig\": [{\"ring_hash\": {}}, {\"round_robin\": {}}]}"};
+    struct rpcrt_channel *channel;
     struct rpcrt_call *call;
 
     fputs("usage\n", stderr);
     cr_assert_stderr_eq_str("usage\n");
     call = serve();
-    RPCRT_ASSERT_OK(NULL, rpcrt_channel_add_interceptor(rpcrt_test_channel(NULL), &careless));
+    RPCRT_ASSERT_OK(NULL, rpcrt_channel_new("inproc://unused", &unsupported, &channel));
+    rpcrt_channel_free(channel);
     cr_assert_eq(add(call, 1, 2), 3);
     RPCRT_ASSERT_SURVIVES(call, &calc_rpc);
 }
