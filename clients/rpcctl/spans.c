@@ -89,9 +89,11 @@ line_end(struct spans *spans)
 
 /* Split text into lines. A zero byte also ends a line, because a crash
  * or logrotate can leave a hole in a log. */
-static void
-text_add(struct spans *spans, const char *text, size_t size)
+void
+spans_log_add(struct spans *spans, const void *bytes, size_t size)
 {
+    const char *text = bytes;
+
     for (size_t i = 0; i < size; i++) {
         if (text[i] != '\n' && text[i] != '\r' && text[i] != '\0') {
             spans->line[spans->length] = text[i];
@@ -116,15 +118,9 @@ spans_log_begin(struct spans *spans, const char *path)
 }
 
 void
-spans_log_add(struct spans *spans, const void *bytes, size_t size)
-{
-    text_add(spans, bytes, size);
-}
-
-void
 spans_log_end(struct spans *spans)
 {
-    text_add(spans, "\n", 1);
+    spans_log_add(spans, "\n", 1);
 }
 
 static int

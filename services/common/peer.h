@@ -68,8 +68,8 @@ common_peer_open(const char *address, const struct rpcrt_tls *tls,
                  const struct rpcrt_channel_options *options,
                  struct common_error *ret_error, struct common_peer *ret_peer);
 
-/* The same for a backend with a flag of its own for plain text: `options` is
- * required, and its `plaintext_here` counts instead of strict.h. */
+/* Like common_peer_open(), but `options->plaintext_here` alone decides whether
+ * plain text is refused, for a link with its own flag. `options` is required. */
 RPCRT_MUST_CHECK enum rpcrt_code common_peer_open_as_given(
     const char *address, const struct rpcrt_tls *tls, const char *token_file,
     const struct rpcrt_channel_options *options, struct common_error *ret_error,

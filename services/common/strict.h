@@ -27,8 +27,8 @@ RPCRT_MUST_CHECK enum rpcrt_code
 common_refuse_insecure(struct common_error *ret_error, const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
-/* The same for secrets in plain text on a network, which --insecure-plaintext
- * permits. */
+/* Like common_refuse_insecure(), for secrets in plain text on a network. Returns
+ * OK with --insecure-plaintext. */
 RPCRT_MUST_CHECK enum rpcrt_code
 common_refuse_plaintext(struct common_error *ret_error, const char *format, ...)
     RPCRT_PRINTF(2, 3);

@@ -107,7 +107,6 @@ rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
 
         if (path == NULL || path[0] == '/' ||
             *strings.at[N_PARTS + i] != NULL ||
-
             getcwd(folder, sizeof folder) == NULL) {
             continue;
         }
