@@ -189,14 +189,10 @@ found(struct cli *cli, const char *argument)
 static int
 add(struct cli *cli, const char *argument)
 {
-    const Kv__V1__ClusterState *state = NULL;
-    int exit_code;
-
     if (argument == NULL) {
         return cli_usage(cli, "add ADDRESS: who is to join?");
     }
-    exit_code = kvctl_join(cli, argument, replace, &state);
-    return exit_code == 0 ? state_show(cli, state) : exit_code;
+    return kvctl_join(cli, argument, replace, state_show);
 }
 
 /* Parse a member id of 16 hexadecimal digits, as `status` prints it. Returns 0
@@ -333,9 +329,9 @@ static const char help[] =
     "(once)\n"
     "       add ADDRESS        add the server with this client address. Its "
     "store\n"
-    "                          is replaced, which needs --replace if it has "
-    "changes\n"
-    "                          of its own. Also updates the address of a "
+    "                          is replaced, which needs --replace unless it "
+    "is\n"
+    "                          empty. Also updates the address of a "
     "member\n"
     "                          that has moved, if the others can't find it. "
     "Waits\n"

@@ -183,8 +183,8 @@ check_member(const Kv__V1__ClusterState *state,
     } else if (!member->member->voter) {
         kvctl_findings_add(
             findings, "member-learns",
-            "Member %.200s still learns, and does not count. If nobody is "
-            "adding it now, 'kvctl cluster add' it again.",
+            "Member %.200s still learns, and does not count. It gets its vote "
+            "once it has caught up. If it doesn't, see its log.",
             address);
     } else if (member->full) {
         kvctl_findings_add(

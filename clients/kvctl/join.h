@@ -7,11 +7,14 @@
 #include "kv/v1/cluster.pb-c.h"
 #include "lib/cli.h"
 
-/* Add the server with the client address `address`, and print its progress to
- * standard error. With `replace`, its own data may be lost. Returns 0 and the
- * cluster's state, which belongs to `cli->call`; or the exit code, after
- * printing the error. */
+/* Print a cluster's state. Returns the exit code. */
+typedef int kvctl_show_fn(const struct cli *cli,
+                          const Kv__V1__ClusterState *state);
+
+/* Add the server with the client address `address`, print its progress to
+ * standard error, and `show` the cluster once it votes. With `replace`, its own
+ * data may be lost. Returns the exit code, after printing any error. */
 int kvctl_join(struct cli *cli, const char *address, bool replace,
-               const Kv__V1__ClusterState **ret_state);
+               kvctl_show_fn *show);
 
 #endif

@@ -8,6 +8,7 @@
 #include "kv/v1/cluster.client.h"
 #include "kv/v1/cluster.server.h"
 
+#include <inttypes.h>
 #include <poll.h>
 #include <rpcrt/dynamic.h>
 #include <stdlib.h>
@@ -250,12 +251,12 @@ fail_unknown(struct rpcrt_ctx *ctx)
                           "and addresses");
 }
 
-/* Fetch the id of the server at `address`, which is to be added. Fails `ctx` if
- * that server is unreachable, votes in another cluster, duplicates a member, or
- * is this server under another address. */
+/* Fetch the id and the revision of the server at `address`, which is to be
+ * added. Fails `ctx` if that server is unreachable, votes in another cluster,
+ * duplicates a member, or is this server under another address. */
 static enum rpcrt_code
 id_fetch(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx,
-         const char *address, uint64_t *ret_id)
+         const char *address, uint64_t *ret_id, uint64_t *ret_revision)
 {
     const Kv__V1__GetPeerRequest request = KV__V1__GET_PEER_REQUEST__INIT;
     const Kv__V1__ClusterMember *member = NULL;
@@ -284,6 +285,7 @@ id_fetch(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx,
                                            : rpcrt_call_message(call));
     } else {
         *ret_id = member->id;
+        *ret_revision = member->revision;
         code = kvs_duplicate_check(cluster, ctx, member);
     }
     if (code == RPCRT_OK && *ret_id == cluster->id &&
@@ -314,6 +316,39 @@ leader_await(const struct kvs_cluster *cluster, struct rpcrt_ctx *ctx)
     return state.core.leader != 0;
 }
 
+/* Return true if member `id` is a voter. */
+static bool
+is_voter(struct kvs_cluster *cluster, uint64_t id)
+{
+    struct kvs_node_state state;
+    const struct kvs_peer *peer;
+
+    kvs_node_get_state(cluster->node, &state);
+    peer = kvs_configuration_find(&state.configuration, id);
+    return peer != NULL && peer->voter;
+}
+
+/* Add server `id` as a learner unless `is_member`, and wait for its vote. It is
+ * added only once, so that a removal meanwhile holds. */
+static enum rpcrt_code
+vote_await(struct kvs_cluster *cluster, struct rpcrt_ctx *ctx, uint64_t id,
+           const char *address, bool is_member)
+{
+    struct common_error error;
+    bool done = false;
+
+    do {
+        if (kvs_node_add_member(cluster->node, id, is_member ? NULL : address,
+                                &error, &done) != RPCRT_OK) {
+            return kvs_message_error(ctx, &error);
+        }
+        is_member = is_member || id_find(cluster, id, "") != 0;
+    } while (!done && step_wait(ctx));
+    return done ? RPCRT_OK
+                : rpcrt_ctx_fail(ctx, RPCRT_DEADLINE_EXCEEDED,
+                                 "%s is still learning", address);
+}
+
 static enum rpcrt_code
 add_member(void *self, struct rpcrt_ctx *ctx,
            const Kv__V1__AddMemberRequest *request, Kv__V1__ClusterState *reply)
@@ -322,40 +357,41 @@ add_member(void *self, struct rpcrt_ctx *ctx,
     struct kvs_cluster *cluster = operators->cluster;
     const struct request relayed = {
         &request->base, KV_CLUSTER_METHOD_ADD_MEMBER, ADD_MS, false};
-    struct common_error error;
     uint64_t id = 0;
-    bool done = false;
+    uint64_t revision = 0;
+    bool is_member;
     enum rpcrt_code code;
 
     if (relay(operators, ctx, &relayed, reply, &code)) {
         return code;
     }
-    code = id_fetch(cluster, ctx, request->address, &id);
-    if (code == RPCRT_OK && id_find(cluster, id, "") == 0 &&
-        rpcrt_ctx_metadata(ctx, KVS_MOVED_METADATA, NULL) != NULL) {
-        return fail_unknown(ctx);
+    code = id_fetch(cluster, ctx, request->address, &id, &revision);
+    if (code != RPCRT_OK) {
+        return code;
     }
-    if (code == RPCRT_OK && id_find(cluster, id, "") != 0) {
-        /* An existing member has moved, and may not know the other members'
-         * addresses. */
+    is_member = id_find(cluster, id, "") != 0;
+    if (is_member) {
+        /* It may have moved, and may not know the other members' addresses. */
         (void)kvs_cluster_link(cluster, id, request->address, 0);
-        if (!leader_await(cluster, ctx)) {
+        if (!leader_await(cluster, ctx) && is_voter(cluster, id)) {
             return reply_with_state(cluster, ctx, reply);
         }
         if (relay(operators, ctx, &relayed, reply, &code)) {
             return code;
         }
+    } else if (rpcrt_ctx_metadata(ctx, KVS_MOVED_METADATA, NULL) != NULL) {
+        return fail_unknown(ctx);
+    } else if (revision != 0 && !request->replace) {
+        /* An equal store id or a lower revision would prove nothing: a replica
+         * or a copy of the store may have gone its own way. */
+        return rpcrt_ctx_fail(
+            ctx, RPCRT_FAILED_PRECONDITION,
+            "%s has a store with %" PRIu64 " revisions, which would be lost. "
+            "To keep it, found the cluster there; to discard it, set 'replace' "
+            "(--replace)",
+            request->address, revision);
     }
-    while (code == RPCRT_OK && !done) {
-        if (kvs_node_add_member(cluster->node, id, request->address, &error,
-                                &done) != RPCRT_OK) {
-            return kvs_message_error(ctx, &error);
-        }
-        if (!done && !step_wait(ctx)) {
-            return rpcrt_ctx_fail(ctx, RPCRT_DEADLINE_EXCEEDED,
-                                  "%s is still learning", request->address);
-        }
-    }
+    code = vote_await(cluster, ctx, id, request->address, is_member);
     return code == RPCRT_OK ? reply_with_state(cluster, ctx, reply) : code;
 }
 

@@ -270,8 +270,10 @@ kvs_node_bootstrap(struct kvs_node *node, struct common_error *ret_error);
  * the new leader. A voter isn't removed unless a majority of the remaining
  * voters is alive.
  *
+ *  address  NULL: only continue with a member, and never add one
  *  Returns  OK; UNAVAILABLE if this member isn't a running leader;
- *           FAILED_PRECONDITION if the change isn't possible;
+ *           FAILED_PRECONDITION if the change isn't possible; ABORTED if
+ *           `address` is NULL and there is no such member;
  *           RESOURCE_EXHAUSTED, or another error of the core.
  */
 RPCRT_MUST_CHECK enum rpcrt_code

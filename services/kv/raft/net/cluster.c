@@ -88,6 +88,26 @@ health_report(const struct kvs_cluster *cluster, enum kvs_node_health health,
     }
 }
 
+/* Give the learners that have caught up their vote. The AddMember call can't be
+ * relied on for that, because it ends when the leader changes. */
+static void
+learners_promote(struct kvs_cluster *cluster,
+                 const struct kvs_configuration *configuration)
+{
+    struct common_error error;
+    bool done;
+
+    for (size_t i = 0; i < configuration->n; i++) {
+        const struct kvs_peer *member = &configuration->members[i];
+
+        if (!member->voter &&
+            kvs_node_add_member(cluster->node, member->id, NULL, &error,
+                                &done) != RPCRT_OK) {
+            return; /* The worker's next run tries again. */
+        }
+    }
+}
+
 static void *
 worker_main(void *arg)
 {
@@ -104,6 +124,9 @@ worker_main(void *arg)
 
         kvs_node_drop_abandoned(cluster->node);
         kvs_node_get_state(cluster->node, &state);
+        if (leader_term != 0) {
+            learners_promote(cluster, &state.configuration);
+        }
         if (health != reported || state.fitness != fitness) {
             reported = health;
             fitness = state.fitness;
