@@ -5,6 +5,7 @@
 #include "tests/outage/fault.h"
 
 #include "common/cache.h"
+#include "common/monitor.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -15,6 +16,7 @@
 #include <rpcrt/ctx.h>
 #include <sched.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -408,6 +410,18 @@ void
 fault_hide_caches(bool hide)
 {
     hides_caches = hide;
+}
+
+/* -- locks ----------------------------------------------------------------- */
+
+/* An error path easily unlocks once too often, which the C library ignores. */
+WRAP(void, common_monitor_unlock, (struct common_monitor * monitor))
+{
+    if (pthread_mutex_trylock(&monitor->lock) == 0) {
+        (void)fputs("a monitor is unlocked that nobody has locked\n", stderr);
+        abort();
+    }
+    __real_common_monitor_unlock(monitor);
 }
 
 /* -- arming ---------------------------------------------------------------- */
