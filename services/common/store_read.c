@@ -235,8 +235,9 @@ common_scan(struct common_work *work, const struct common_span *span,
 bool
 common_store_reachable(struct common_store *store, uint32_t patience_ms)
 {
+    /* Read a range without keys, because etcd counts all keys of a range. */
     static const struct common_span any = {
-        .first = " ", .end = "~", .keys_only = true, .limit = 1};
+        .first = " ", .keys_only = true, .limit = 1};
     struct common_work *work = common_work_new(store, NULL, "look");
     enum rpcrt_code code = RPCRT_OK;
     struct common_page page;

@@ -42,18 +42,20 @@ shop_order_list_key(struct common_work *work,
                               UINT64_MAX - (uint64_t)position, order->id);
 }
 
+const struct common_timeline shop_orders_by_id = {"order/", 12, 0};
+
 int64_t
 shop_order_next_position(struct shop_service *service, struct common_work *work)
 {
     /* The newest position is found in the list of all orders. Without actors,
      * that list is the orders themselves, whose ids begin with their
      * positions. */
-    static const struct common_timeline by_id = {"order/", 12, 0};
     static const struct common_timeline by_actors = {"orders/*/", 16,
                                                      UINT64_MAX};
 
     return common_sequence_next(&service->orders, work,
-                                service->actors == NULL ? &by_id : &by_actors,
+                                service->actors == NULL ? &shop_orders_by_id
+                                                        : &by_actors,
                                 shop_now_ms(service));
 }
 

@@ -26,6 +26,9 @@ const char *shop_order_list_key(struct common_work *work,
                                 const Petstore__Record__Order *order,
                                 int64_t position);
 
+/* The orders as a list. Their ids begin with their positions. */
+extern const struct common_timeline shop_orders_by_id;
+
 /* Return a new order's position in the lists: the current time, raised if
  * necessary above earlier positions (see common/sequence.h). If the store can't
  * be read, `work` is left failed. */

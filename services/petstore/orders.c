@@ -3,6 +3,7 @@
  */
 #include "petstore/handlers.h"
 #include "common/ids.h"
+#include "petstore/clock.h"
 #include "petstore/job.h"
 #include "petstore/money.h"
 #include "petstore/order_record.h"
@@ -273,7 +274,12 @@ page_list(const struct listing *listing, uint32_t size, const char *token,
     if (code != RPCRT_OK) {
         return code;
     }
-    if (common_scan(listing->job->work, &span, NULL, &page) != RPCRT_OK) {
+    code = listing->reverse
+               ? common_timeline_scan(listing->job->work, &shop_orders_by_id,
+                                      &span, shop_now_ms(listing->job->service),
+                                      &page)
+               : common_scan(listing->job->work, &span, NULL, &page);
+    if (code != RPCRT_OK) {
         return common_work_fail(listing->job->work, listing->job->ctx);
     }
     if (page.n_records == 0) {

@@ -33,6 +33,8 @@ struct ground_proxy {
     const char *intrude_key;
     const char *intrude_text;
     char call_id[80];
+    atomic_bool counts_keys;
+    atomic_size_t n_spanned;
 };
 
 /* -- the server behind ----------------------------------------------------- */
@@ -260,6 +262,7 @@ proxy_range(void *self, struct rpcrt_ctx *ctx,
     struct ground_proxy *proxy = self;
     enum ground_fate fate = fate_take(proxy, ctx, true);
     enum rpcrt_code code = fate_before(ctx, fate);
+    Kv__V1__RangeRequest whole = *request;
     const Kv__V1__RangeReply *got = NULL;
     struct rpcrt_call *call = NULL;
 
@@ -269,6 +272,10 @@ proxy_range(void *self, struct rpcrt_ctx *ctx,
     if (rpcrt_call_new(proxy->behind->channel, CALL_TIMEOUT_MS, &call) !=
         RPCRT_OK) {
         return RPCRT_UNAVAILABLE;
+    }
+    whole.limit = 1000;
+    if (proxy->counts_keys && kv_range(call, &whole, &got) == RPCRT_OK) {
+        atomic_fetch_add(&proxy->n_spanned, got->n_entries);
     }
     code = kv_range(call, request, &got);
     code = forwarded(ctx, call, code == RPCRT_OK ? &got->base : NULL,
@@ -382,6 +389,13 @@ ground_await(struct ground *ground, bool reads)
         (void)common_monitor_wait(&proxy->monitor, 1000);
     }
     common_monitor_unlock(&proxy->monitor);
+}
+
+size_t
+ground_keys_spanned(struct ground *ground)
+{
+    atomic_store(&ground->proxy->counts_keys, true);
+    return atomic_exchange(&ground->proxy->n_spanned, 0);
 }
 
 const char *

@@ -60,6 +60,11 @@ void ground_intrude(struct ground *ground, const char *key, const char *text);
 unsigned ground_requests(struct ground *ground, bool reads);
 void ground_await(struct ground *ground, bool reads);
 
+/* The number of keys in the ranges of all scans since the last call, whatever
+ * their limits. That is what the scans would cost etcd. The first call starts
+ * the counting. */
+size_t ground_keys_spanned(struct ground *ground);
+
 /* The call id of the last one. */
 const char *ground_call_id(struct ground *ground);
 
