@@ -27,10 +27,12 @@ struct etcd_cursor {
     uint64_t used;  /* the value of `etcd->uses` at the last use */
     const Etcdserverpb__WatchResponse *message; /* the message being read; NULL:
                                                    none */
-    size_t n_read;   /* the number of events read from `message` */
-    bool split;      /* the last revision in `message` continues in the next
-                        message */
-    unsigned broken; /* the number of consecutive failures of the watch */
+    size_t n_read;     /* the number of events read from `message` */
+    bool split;        /* the last revision in `message` continues in the next
+                          message */
+    unsigned broken;   /* the number of consecutive failures of the watch */
+    uint64_t last_sum; /* the checksum of the last change received; 0: none */
+    bool unproven; /* the watch broke, and hasn't repeated that change yet */
 };
 
 struct kvs_etcd {

@@ -11,6 +11,7 @@
  */
 #include "common/ids.h"
 #include "kv/etcd/inner.h"
+#include "kv/store/hash.h"
 
 /* How long to wait for etcd to deliver changes that are known to exist. */
 #define CHANGE_TIMEOUT_MS 5000
@@ -100,8 +101,10 @@ cursor_close(struct etcd_cursor *cursor)
         rpcrt_call_on_event(cursor->call, NULL, NULL);
         rpcrt_call_free(cursor->call);
     }
-    *cursor = (struct etcd_cursor){
-        .after = cursor->after, .used = cursor->used, .broken = cursor->broken};
+    cursor->call = NULL;
+    cursor->message = NULL;
+    cursor->n_read = 0;
+    cursor->split = false;
 }
 
 /* Open a watch for the changes after `cursor->after`. Returns false if out of
@@ -127,7 +130,9 @@ cursor_open(struct kvs_etcd *etcd, struct etcd_cursor *cursor)
     create.key.data = (uint8_t *)etcd->prefix;
     create.key.len = etcd->prefix_size;
     create.range_end = (ProtobufCBinaryData){etcd->prefix_size + 1, end};
-    create.start_revision = (int64_t)cursor->after + 1;
+    /* Start one revision early. Before etcd 3.4.36 and 3.5.18, a watch that
+     * starts at the compacted revision lacks that revision's deletes. */
+    create.start_revision = cursor->after > 0 ? (int64_t)cursor->after : 1;
     create.fragment = true;
     request.request_union_case =
         ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
@@ -156,8 +161,7 @@ cursor_find(struct kvs_etcd *etcd, uint64_t after)
         }
     }
     cursor_close(oldest);
-    oldest->after = after;
-    oldest->broken = 0;
+    *oldest = (struct etcd_cursor){.after = after};
     return oldest;
 }
 
@@ -176,7 +180,7 @@ canceled(struct kvs_etcd *etcd, struct etcd_cursor *cursor,
         return common_error_set(
             ret_error, RPCRT_OUT_OF_RANGE,
             "the changes of revision %llu are no longer kept by etcd, only "
-            "those from %llu on",
+            "those after %llu",
             (unsigned long long)cursor->after + 1, (unsigned long long)oldest);
     }
     return common_error_set(
@@ -200,7 +204,58 @@ broken(struct etcd_cursor *cursor, struct common_error *ret_error)
                                rpcrt_call_peer(cursor->call));
     }
     cursor_close(cursor);
+    cursor->unproven = cursor->last_sum != 0;
     return can_continue;
+}
+
+static uint64_t
+change_sum(const Etcdserverpb__KeyValue *change)
+{
+    uint8_t seed[KVS_SECRET_SIZE];
+
+    if (change == NULL) {
+        return 0;
+    }
+    kvs_put_u64(seed, (uint64_t)change->mod_revision);
+    kvs_put_u64(seed + 8, (uint64_t)change->version);
+    kvs_put_u64(seed + 8, kvs_hash(seed, (struct kvs_slice){change->key.data,
+                                                            change->key.len}));
+    return kvs_hash(seed,
+                    (struct kvs_slice){change->value.data, change->value.len});
+}
+
+/* Make `message`, which has changes, the one that the cursor reads. A reopened
+ * watch must first repeat the last change. If it doesn't, etcd may have been
+ * restored, and the watchers must hear of the break: caches then drop their
+ * keys. Returns OK or UNAVAILABLE. */
+static enum rpcrt_code
+message_accept(struct etcd_cursor *cursor,
+               const Etcdserverpb__WatchResponse *message,
+               struct common_error *ret_error)
+{
+    const Etcdserverpb__KeyValue *last =
+        message->events[message->n_events - 1]->kv;
+    bool has_news =
+        last == NULL || (uint64_t)last->mod_revision > cursor->after;
+    size_t i;
+
+    for (i = 0; cursor->unproven && i < message->n_events; i++) {
+        cursor->unproven =
+            change_sum(message->events[i]->kv) != cursor->last_sum;
+    }
+    if (!cursor->unproven) {
+        cursor->last_sum = change_sum(last);
+    } else if (has_news || !message->fragment) {
+        return common_error_set(
+            ret_error, RPCRT_UNAVAILABLE,
+            "etcd no longer has revision %llu as this watch saw it. If etcd "
+            "was restored, read the keys again; otherwise resume the watch",
+            (unsigned long long)cursor->after);
+    }
+    cursor->message = message;
+    cursor->n_read = 0;
+    cursor->split = message->fragment && has_news;
+    return RPCRT_OK;
 }
 
 /* Receive the cursor's next message with changes, opening the watch if
@@ -232,10 +287,7 @@ message_next(struct kvs_etcd *etcd, struct etcd_cursor *cursor, int wait_ms,
         }
         cursor->broken = 0;
         if (message->n_events > 0) {
-            cursor->message = message;
-            cursor->n_read = 0;
-            cursor->split = message->fragment;
-            return RPCRT_OK;
+            return message_accept(cursor, message, ret_error);
         }
     }
 }
@@ -252,8 +304,8 @@ is_ours(const struct kvs_etcd *etcd, const Etcdserverpb__KeyValue *message)
 
 /* Get the cursor's next change. If `expected` is set, wait for it, and fail
  * with UNAVAILABLE after CHANGE_TIMEOUT_MS. Otherwise return LATER if no change
- * has arrived. Skip changes from before the watch's start, which a lagging member
- * may send after it has received a snapshot. */
+ * has arrived. Skip the changes up to `cursor->after`: the watch starts with that
+ * revision, or even earlier at a lagging member that has received a snapshot. */
 static enum rpcrt_code
 change_next(struct kvs_etcd *etcd, struct etcd_cursor *cursor, bool expected,
             struct common_error *ret_error, struct kvs_entry *ret_change)
@@ -312,6 +364,8 @@ read_some(struct kvs_etcd *etcd, struct etcd_cursor *cursor,
                            ret_error, &change);
         if (code != RPCRT_OK && code != RPCRT_LATER) {
             cursor_close(cursor);
+            /* A retry would open a new cursor, which needs no proof. */
+            whole = whole && !cursor->unproven;
         }
         if (code != RPCRT_OK && whole && revision > log->after) {
             break; /* keep what was read; the next read retries */

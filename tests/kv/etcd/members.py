@@ -133,6 +133,19 @@ def check_past_reads(ground, near, far, address):
     say("ok    reads of other revisions beside writes")
 
 
+def check_compacted_delete(ground, near, address):
+    """Check that a watch from the compacted revision fails. Older etcd would leave out its delete."""
+    call(near, "Kv/Put", key=KEY, value=encode("a"))
+    deleted = revision_of(call(near, "Kv/DeleteRange", key=KEY))
+    ground.do("etcdctl", "--endpoints", address.removeprefix("grpc://"), "compact", "--physical", str(deleted))
+    later = revision_of(call(near, "Kv/Put", key=KEY, value=encode("later")))
+    watch = ("near", "watch", "key", "--until-revision", str(later), "--revision")
+    gap, whole = (ground.kvctl(*watch, str(it)) for it in (deleted, deleted + 1))
+    assert gap.returncode != 0 and f"only those after {deleted}" in gap.stderr, gap
+    assert whole.returncode == 0 and "later" in whole.stdout, whole
+    say("ok    a watch skips no compacted delete")
+
+
 def check_contract(ground, *words):
     report = ground.do("rpcrt-contract", "--timeout=60s", "kv", *words)
     say(f"ok    {' '.join(words)}: {report.splitlines()[-1]}")
@@ -154,6 +167,7 @@ def main():
             check_past_reads(ground, near, far, addresses[0])
             subprocess.run([tests, "--filter", "etcd_members/*"], env=environment, check=True)
         set_lag(ground, CONTRACT_LAG_MS)
+        check_compacted_delete(ground, near, addresses[0])
         check_contract(ground, "ipc://near", "ipc://far", "--level=together")
         check_contract(ground, "ipc://both", *(["--level=all"] if is_wide else SHORT_CONTRACT))
     fail_if_late()
