@@ -153,7 +153,8 @@ behind_tell(struct behind *behind, const char *key, const char *value,
             uint64_t revision)
 {
     struct kvs_entry change = {.mod_revision = revision, .version = 1};
-    struct kvs_watch_update news = {.header = header_of(revision)};
+    struct kvs_watch_update news = {.header = header_of(revision),
+                                    .run_id = behind->run_id};
     struct kvs_watcher *watcher = behind_watcher(behind);
     char full[64];
 
@@ -188,7 +189,7 @@ behind_open(struct behind *behind, const struct kvs_cache_options *options)
     struct kvs_cache_options all = *options;
     struct common_error error = {.text = ""};
 
-    *behind = (struct behind){.base.ops = &ops, .space = "red"};
+    *behind = (struct behind){.base.ops = &ops, .space = "red", .run_id = 1};
     cr_assert(common_monitor_init(&behind->monitor) &&
               kvs_hub_init(&behind->hub, &hub_ops));
     all.origin = "the origin";

@@ -134,7 +134,8 @@ hub_open(struct kvs_engine *engine, uint64_t backlog_max)
     struct common_error error;
     struct kvs_hub *hub = NULL;
 
-    cr_assert_eq(kvs_hub_open(engine, backlog_max, &error, &hub), RPCRT_OK);
+    cr_assert_eq(kvs_hub_open(engine, backlog_max, true, &error, &hub),
+                 RPCRT_OK);
     return hub;
 }
 

@@ -188,6 +188,85 @@ Test(cached, a_watch_that_breaks_is_taken_up_where_it_was, .timeout = 60)
     cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "new");
 }
 
+/* Read a key that must not be cached, and answer as of `revision`. */
+static void
+expect_miss(struct behind *behind, const char *key, uint32_t max_age_ms,
+            uint64_t revision)
+{
+    struct asked reader;
+
+    asked_begin(&reader, behind, key, max_age_ms);
+    cr_assert(!reader.done, "'%s' was in the cache", key);
+    behind_answer(behind, "fetched", revision, 0);
+    cr_assert_str_eq(asked_text(&reader), "fetched");
+}
+
+/* Break the watch, and wait until the cache has begun it again. */
+static void
+watch_resume(struct behind *behind)
+{
+    behind_break(behind, RPCRT_UNAVAILABLE);
+    behind_await(behind, behind->n_watches + 1);
+}
+
+Test(cached, drops_its_keys_when_a_watch_resumes_without_a_run, .timeout = 60)
+{
+    static const uint64_t runs[][2] = {{0, 0}, {0, 1}, {1, 0}};
+
+    for (size_t i = 0; i < sizeof runs / sizeof runs[0]; i++) {
+        FILLED_BEHIND(behind, &passes);
+        behind.run_id = runs[i][0];
+        cr_assert_eq(behind_tell(&behind, NULL, NULL, 10), RPCRT_OK);
+        watch_resume(&behind);
+        cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
+        behind.run_id = runs[i][1];
+        cr_assert_eq(behind_tell(&behind, NULL, NULL, 20), RPCRT_OK);
+        expect_miss(&behind, "a", ANY_AGE, 20);
+        cr_assert_eq(behind_tell(&behind, "a", "new", 21), RPCRT_OK);
+        cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "new");
+    }
+}
+
+/* An old copy may have the watch's last revision, but not the key's. */
+Test(cached, drops_keys_that_were_ahead_of_a_broken_watch, .timeout = 60)
+{
+    FILLED_BEHIND(behind, &passes);
+    cr_assert_eq(behind_tell(&behind, NULL, NULL, 10), RPCRT_OK);
+    expect_miss(&behind, "b", ANY_AGE, 10);
+    expect_miss(&behind, "c", ANY_AGE, 11);
+    watch_resume(&behind);
+    cr_assert_eq(behind_tell(&behind, NULL, NULL, 20), RPCRT_OK);
+    cr_assert_str_eq(behind_get(&behind, "b", ANY_AGE), "fetched");
+    expect_miss(&behind, "c", ANY_AGE, 20);
+}
+
+Test(cached, takes_no_age_from_a_store_that_may_have_gone_back, .timeout = 60)
+{
+    struct asked reader;
+
+    FILLED_BEHIND(behind, &passes);
+    watch_resume(&behind);
+    pass_ms(200);
+    asked_begin(&reader, &behind, "a", 150);
+    behind_answer(&behind, "restored", 3, 1);
+    cr_assert_str_eq(asked_text(&reader), "restored");
+    expect_miss(&behind, "a", 150, 3);
+}
+
+Test(cached, remembers_its_own_writes_when_it_drops_its_keys, .timeout = 60)
+{
+    struct asked reader;
+
+    FILLED_BEHIND(behind, &passes);
+    watch_resume(&behind);
+    asked_begin(&reader, &behind, "b", ANY_AGE);
+    behind_put(&behind, "b", 7);
+    cr_assert_eq(behind_tell(&behind, NULL, NULL, 5), RPCRT_OK);
+    behind_answer(&behind, "overwritten", 6, 0);
+    cr_assert_str_eq(asked_text(&reader), "overwritten");
+    expect_miss(&behind, "b", ANY_AGE, 7);
+}
+
 Test(cached, forgets_what_it_can_not_follow_any_more, .timeout = 60)
 {
     struct asked reader;

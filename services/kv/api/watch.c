@@ -236,11 +236,14 @@ kvs_watch_serve(struct rpcrt_server *server, struct kvs_service *service)
     uint64_t backlog_max = service->watch_backlog == 0
                                ? KVS_WATCH_BACKLOG_DEFAULT
                                : service->watch_backlog;
+    bool has_runs =
+        service->cluster == NULL && kvs_etcd_of(service->engine) == NULL;
     struct common_error error;
     enum rpcrt_code code =
         service->remote != NULL
             ? kvs_remote_hub_open(service->remote, &error, &service->hub)
-            : kvs_hub_open(service->engine, backlog_max, &error, &service->hub);
+            : kvs_hub_open(service->engine, backlog_max, has_runs, &error,
+                           &service->hub);
 
     (void)server;
     if (code == RPCRT_OK && service->cache.size_max > 0) {

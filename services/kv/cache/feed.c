@@ -4,7 +4,8 @@
  *
  * A broken watch is resumed at its last revision; meanwhile the cached keys
  * stay, and grow older. If the watch can't resume there, the namespace's keys
- * are dropped, and a later fetch starts a new watch.
+ * are dropped, and a later fetch starts a new watch. They are also dropped if it
+ * resumes without a run id (store/runs.h).
  */
 #include "common/ids.h"
 #include "kv/cache/inner.h"
@@ -92,6 +93,25 @@ cache_feed_find(struct cache_engine *engine, struct kvs_slice name,
 
 /* -- watching -------------------------------------------------------------- */
 
+/* Drop the keys that the store may have lost while the watch was broken. `first`
+ * is the resumed watch's first update. [locked] */
+static void
+unverified_drop(struct kvs_cache_space *space,
+                const struct kvs_watch_update *first)
+{
+    struct kvs_cache *table = &space->engine->table;
+
+    RPCRT__HOLDS(&space->engine->monitor.lock);
+    if (space->run_id != 0 && first->run_id != 0) {
+        /* The store has verified its history only up to the position. */
+        kvs_cache_forget_from(table, space, space->position + 1);
+    } else {
+        /* Keep following the store, or the age would stay unknown. */
+        kvs_cache_forget(table, space);
+        kvs_cache_follow(space, first->header.revision);
+    }
+}
+
 static enum rpcrt_code
 take(struct kvs_watcher *watcher, const struct kvs_watch_update *update)
 {
@@ -101,17 +121,11 @@ take(struct kvs_watcher *watcher, const struct kvs_watch_update *update)
     enum rpcrt_code code = RPCRT_OK;
 
     common_monitor_lock(&engine->monitor);
-    if (space->unverifiable) {
-        /* The watch broke before its first reply, so the cached keys can't be
-         * verified. Drop them, but keep following the store, or the age would
-         * stay unknown. */
-        kvs_cache_forget(&engine->table, space);
-        kvs_cache_follow(space, update->header.revision);
-        space->unverifiable = false;
+    if (space->resuming) {
+        unverified_drop(space, update);
     }
     if (kvs_cache_check(&engine->table, &update->header) && space->following) {
         kvs_cache_apply(&engine->table, space, update);
-        space->has_reply = true;
         space->resuming = false;
         space->pause_ms = PAUSE_MS_MIN;
     } else {
@@ -130,7 +144,6 @@ end(struct kvs_watcher *watcher, const struct common_error *why)
 
     common_monitor_lock(&engine->monitor);
     space->watching = false;
-    space->unverifiable = !space->has_reply;
     space->resuming = true;
     space->retry_ms = common_monotonic_ms() + space->pause_ms;
     space->pause_ms =
@@ -184,8 +197,6 @@ cache_feed_admits(struct kvs_cache_space *space,
     }
     kvs_cache_follow(space, header->revision);
     space->resuming = false;
-    space->has_reply = false;
-    space->unverifiable = false;
     feed_watch(space);
     return true;
 }

@@ -60,6 +60,7 @@ struct kvs_cache_space {
     struct kvs_list_node list_node; /* the node in `cache->spaces` */
     struct kvs_list keys;
     bool following;
+    bool resuming;           /* the watch broke, and hasn't replied since */
     uint64_t start_revision; /* the revision at which following began */
     uint64_t position; /* all changes up to this revision have been applied */
     uint64_t run_id;   /* the id of the server process (run) that wrote revision
@@ -81,11 +82,7 @@ struct kvs_cache_space {
                                                   range */
     char store_id[KVS_ID_DIGITS + 1]; /* storage for `watcher.store_id` */
     bool watching;
-    bool resuming;     /* the watch broke, and hasn't replied since */
-    bool has_reply;    /* the watch has replied since following began */
-    bool unverifiable; /* the watch broke before its first reply, so there is no
-                          run id to verify when it resumes */
-    bool closing;      /* being evicted, or the cache is closing */
+    bool closing; /* being evicted, or the cache is closing */
     unsigned n_fetches;
     int64_t read_ms;  /* monotonic time of the last read */
     int64_t retry_ms; /* monotonic time at which to retry the watch */
@@ -128,6 +125,11 @@ struct kvs_cache_space *kvs_cache_space_find(const struct kvs_cache *cache,
 /* Remove a namespace and free its keys, none of which may be held. The caller
  * frees `space`. */
 void kvs_cache_remove(struct kvs_cache *cache, struct kvs_cache_space *space);
+
+/* Discard the data of a namespace's keys that is cached as of `revision` or a
+ * later one. */
+void kvs_cache_forget_from(struct kvs_cache *cache,
+                           struct kvs_cache_space *space, uint64_t revision);
 
 /* Discard the cached data of a namespace's keys, and stop following it. */
 void kvs_cache_forget(struct kvs_cache *cache, struct kvs_cache_space *space);

@@ -184,18 +184,29 @@ kvs_cache_remove(struct kvs_cache *cache, struct kvs_cache_space *space)
 }
 
 void
-kvs_cache_forget(struct kvs_cache *cache, struct kvs_cache_space *space)
+kvs_cache_forget_from(struct kvs_cache *cache, struct kvs_cache_space *space,
+                      uint64_t revision)
 {
     KVS_LIST_EACH(struct kvs_cached, cached, list_node, &space->keys)
     {
+        if (cached->revision < revision) {
+            continue;
+        }
         if (cached->n_held == 0) {
             key_drop(cache, cached);
         } else {
             value_drop(cache, cached);
             cached->revision = 0;
-            cached->floor = 0;
+            /* The running fetch may be older than an acknowledged change. */
+            cached->floor = cache->written;
         }
     }
+}
+
+void
+kvs_cache_forget(struct kvs_cache *cache, struct kvs_cache_space *space)
+{
+    kvs_cache_forget_from(cache, space, 0);
     space->following = false;
     space->position = 0;
     space->floor = 0;
@@ -225,12 +236,12 @@ kvs_cache_check(struct kvs_cache *cache, const struct kvs_header *header)
 void
 kvs_cache_restart(struct kvs_cache *cache, const struct kvs_header *header)
 {
+    cache->history = *header;
+    cache->written = 0;
     KVS_LIST_EACH(struct kvs_cache_space, space, list_node, &cache->spaces)
     {
         kvs_cache_forget(cache, space);
     }
-    cache->history = *header;
-    cache->written = 0;
 }
 
 void
@@ -379,17 +390,18 @@ kvs_cache_fill(struct kvs_cache *cache, struct kvs_cached *cached,
                const struct kvs_cache_fetched *fetched)
 {
     const struct kvs_cache_space *space = cached->space;
-
-    /* Even if the fetched result is discarded below, the newer cached state
-     * reflects every change that the result does. */
-    if (fetched->fresh_ms > cached->fresh_ms) {
-        cached->fresh_ms = fetched->fresh_ms;
-    }
     /* An older result is discarded, because the watcher may have delivered
      * later changes before the key had a slot, or during the fetch. */
-    if (fetched->revision >= fetched->since &&
-        fetched->revision >= space->start_revision &&
-        fetched->revision >= cached->revision) {
+    bool is_kept = fetched->revision >= fetched->since &&
+                   fetched->revision >= space->start_revision &&
+                   fetched->revision >= cached->revision;
+
+    /* The newer cached state reflects every change that a discarded result
+     * does. But after a broken watch, they may belong to different histories. */
+    if ((is_kept || !space->resuming) && fetched->fresh_ms > cached->fresh_ms) {
+        cached->fresh_ms = fetched->fresh_ms;
+    }
+    if (is_kept) {
         key_set(cache, cached, fetched->entry, fetched->revision);
         evict(cache);
     }

@@ -164,8 +164,9 @@ static bool
 update_send(struct kvs_watcher *watcher, const struct kvs_header *header,
             uint64_t upto, const struct kvs_entry *changes)
 {
+    const struct watch_hub *hub = watch_hub_of(watcher);
     const struct kvs_run *run =
-        kvs_runs_find(&watch_hub_of(watcher)->runs, upto);
+        hub->has_runs ? kvs_runs_find(&hub->runs, upto) : NULL;
     struct kvs_watch_update update = {*header, changes,
                                       run != NULL ? run->id : 0};
     struct common_error why = {.text = ""};
@@ -174,7 +175,7 @@ update_send(struct kvs_watcher *watcher, const struct kvs_header *header,
     why.code = watcher->ops->take(watcher, &update);
     if (why.code == RPCRT_LATER) {
         watcher->after = position(watcher);
-        watcher->full_at = watch_hub_of(watcher)->passed;
+        watcher->full_at = hub->passed;
         state_set(watcher, KVS_WATCHER_FULL);
         return false;
     }
@@ -607,7 +608,7 @@ hub_free(struct kvs_hub *base)
 }
 
 enum rpcrt_code
-kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max,
+kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max, bool has_runs,
              struct common_error *ret_error, struct kvs_hub **ret_hub)
 {
     static const struct kvs_hub_ops ops = {.process = process,
@@ -622,6 +623,7 @@ kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max,
     }
     hub->engine = engine;
     hub->backlog_max = backlog_max;
+    hub->has_runs = has_runs;
     kvs_list_init(&hub->behind);
     kvs_list_init(&hub->full);
     hub->pin = kvs_engine_pin(engine, KVS_PIN_IDLE);

@@ -139,14 +139,15 @@ struct kvs_watcher {
  * Start the hub of a local store, before other threads use the engine.
  *
  *  backlog_max  bytes of changes by which a full watcher may fall behind
+ *  has_runs     false if the store can use a revision twice without a new run
+ *               (runs.h); updates then have the run id 0
  *  Returns      OK or RESOURCE_EXHAUSTED.
  *  Owner        the caller, which closes the hub after the last write and
  *               before the engine.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_hub_open(struct kvs_engine *engine,
-                                              uint64_t backlog_max,
-                                              struct common_error *ret_error,
-                                              struct kvs_hub **ret_hub);
+RPCRT_MUST_CHECK enum rpcrt_code
+kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max, bool has_runs,
+             struct common_error *ret_error, struct kvs_hub **ret_hub);
 
 /* End all watches, wait for the hub's thread, and free the hub. Accepts
  * NULL. */

@@ -54,6 +54,7 @@ struct watch_hub {
     struct kvs_hub base;
     struct kvs_engine *engine;
     uint64_t backlog_max;
+    bool has_runs;
     _Atomic uint64_t *pin; /* keeps the revisions after `header` readable */
     atomic_bool armed;     /* the next change must wake the thread */
 

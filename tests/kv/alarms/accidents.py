@@ -26,6 +26,7 @@ from typing import Any
 
 from ground import Cluster, Ground, Program, certificate, fail_if_late, fill, open_ground
 from ground import own_mounts, say, send_signal, wait_for
+from lone_etcd import Etcd
 from sentences import AWAY, DEAD, NEW, REFUSED, SENTENCES, WARNED, WELL, Told
 
 Accident = Callable[[Ground], Iterator[Told]]
@@ -752,6 +753,42 @@ def old_store_under_readers(ground: Ground) -> Iterator[Told]:
     yield Told("store", "", {"store": WELL})
 
 
+def set_back_under_cache(ground: Ground, store: Program, holder: Program) -> Iterator[Told]:
+    """A cache misses that its store, whose data `holder` has, loses a change and then passes it."""
+    put_all(store, "a")
+    copy_of(holder, "old")
+    put_all(store, "paid")
+    cache = ground.kvd("cache", "--cache-of", f"ipc://{ground.folder}/store")
+
+    def cached(key: str) -> str:
+        return ground.kvctl("cache", "get", key, "--max-age", "1h").stdout
+
+    assert cached("paid") == "x" and cached("b") == ""
+    put_all(store, "b")
+    wait_for("the cache follows", lambda: cached("b") == "x")
+    cache.send(signal.SIGSTOP)
+    store.end(signal.SIGKILL)
+    set_back(holder, "old")
+    if holder is not store:
+        store.start()
+    put_all(store, *"cdefghij")
+    cache.send(signal.SIGCONT)
+    wait_for("the cache drops the lost change", lambda: cached("paid") == "" and cached("c") == "x")
+    yield Told("store", "", {"store": WELL})
+
+
+def old_cluster_under_cache(ground: Ground) -> Iterator[Told]:
+    flags = ["--engine", "raft", "--data", "store.data", "--log-size", "16M", "--map-size", "16M"]
+    store = ground.kvd("store", *flags, "--peer-listen", f"ipc://{ground.folder}/store.inside")
+    assert ground.kvctl("store", "cluster", "found").returncode == 0
+    yield from set_back_under_cache(ground, store, store)
+
+
+def old_etcd_under_cache(ground: Ground) -> Iterator[Told]:
+    etcd = Etcd(ground)
+    yield from set_back_under_cache(ground, ground.kvd("store", *etcd.kvd_flags), etcd.server)
+
+
 def cache_without_store(ground: Ground) -> Iterator[Told]:
     """It goes on showing what it has to those who take that."""
     store = ground.kvd("store")
@@ -907,7 +944,7 @@ PARTS: list[list[Accident]] = [
     [follower_killed, leader_deaf, disks_full, clocks_set, replica_killed, follower_frozen,
      majority_lost, messages_lost, folder_deleted, old_copy_restored, majority_forgot,
      cut_off_for_a_minute, lone_disk_still, old_primary_behind, old_primary_level, member_hangs,
-     first_entry_hangs],
+     first_entry_hangs, old_cluster_under_cache, old_etcd_under_cache],
     [leader_killed, follower_deaf, lone_disk_full, certificate_ended, links_late, primary_killed,
      leader_slow, follower_disk_still, tokens_changed, wrong_file_reloaded, primary_frozen,
      member_cloned, leader_cloned, disk_still_for_a_minute, moved_after_power_cut,

@@ -41,8 +41,8 @@ class Etcd:
             command += "--client-cert-auth --trusted-ca-file ca.pem --cert-file etcd.pem --key-file etcd.key".split()
             self.ctl_flags += "--cacert ca.pem --cert root.pem --key root.key".split()
             self.kvd_flags += "--etcd-tls-ca ca.pem --etcd-tls-cert kvd.pem --etcd-tls-key kvd.key".split()
-        server = ground.start("etcd", command)
-        wait_for("etcd is ready", lambda: "ready to serve client" in server.log())
+        self.server = ground.start("etcd", command)
+        wait_for("etcd is ready", lambda: "ready to serve client" in self.server.log())
         for line in USERS * has_users:
             self.ctl(*line.split())
 
