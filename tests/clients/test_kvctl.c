@@ -370,9 +370,15 @@ Test(restore, waits_and_can_be_repeated_if_it_is_killed, .timeout = 120)
                            "until grep -qs 'restore: waiting' log; do kill -0 "
                            "$!; sleep 0.05; done\n"
                            "kill -KILL $!; wait $! || ! grep listening log"));
+    EXPECT_EXIT(
+        &front, 1,
+        script_run(&front, "$KVD --no-auth --listen ipc://own --data data"));
+    EXPECT_IN(front.result.err, "a restore into it did not finish");
     began_ms = common_monotonic_ms();
     store_start(&front, flags);
     cr_expect_geq(common_monotonic_ms() - began_ms, 500);
+    store_stop(&front);
+    store_start(&front, NULL);
     EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a"));
 }
 
@@ -467,6 +473,8 @@ Test(kvd, restores_into_an_empty_store_only, .timeout = 60)
     store_stop(&front);
     EXPECT_EXIT(&front, 1, front_run(&front, "KVD", NULL, words));
     EXPECT_IN(front.result.err, "the store is not empty");
+    store_start(&front, NULL);
+    EXPECT_EXIT(&front, 0, KVCTL(&front, "get", "a"));
 }
 
 /* -- files that are none ----------------------------------------------------

@@ -271,6 +271,43 @@ Test(lmdb, refuses_the_data_of_another_program, .timeout = 60)
                        error.text);
 }
 
+Test(lmdb, makes_no_store_beside_the_files_of_another, .timeout = 60)
+{
+    static const char *const names[] = {"journal", "kvd.member"};
+    struct common_error error;
+    char data[128];
+    char path[128];
+
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    close_store(&store);
+    path_of(&store, "data.mdb", data);
+    for (size_t i = 0; i < 2; i++) {
+        path_of(&store, names[i], path);
+        cr_assert_eq(rename(data, path), 0);
+        cr_assert_eq(open_code(&store, &error), RPCRT_DATA_LOSS);
+        cr_expect_not_null(strstr(error.text, names[i]), "%s", error.text);
+        cr_expect_neq(access(data, F_OK), 0);
+        cr_assert_eq(rename(path, data), 0);
+    }
+    /* A crash during the first start leaves this file. */
+    path_of(&store, "new.mdb", path);
+    cr_assert_eq(rename(data, path), 0);
+    cr_expect_eq(open_code(&store, &error), RPCRT_OK, "%s", error.text);
+}
+
+Test(lmdb, stays_closed_after_a_restore_that_did_not_finish, .timeout = 60)
+{
+    struct common_error error;
+
+    STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
+    store.options.restoring = true;
+    store_reopen(&store);
+    close_store(&store);
+    store.options.restoring = false;
+    cr_assert_eq(open_code(&store, &error), RPCRT_FAILED_PRECONDITION);
+    cr_expect_not_null(strstr(error.text, "--restore"), "%s", error.text);
+}
+
 Test(lmdb, refuses_a_file_that_is_no_database, .timeout = 60)
 {
     struct common_error error;

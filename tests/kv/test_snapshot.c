@@ -72,25 +72,34 @@ digest_of(struct store *store)
 
 /* -- copying --------------------------------------------------------------- */
 
-/* Put all of a store into another one. */
+/* Put all of a store into another one, and return the status. */
+static enum rpcrt_code
+copy_try(struct store *from, struct store *to, struct common_error *ret_error)
+{
+    struct kvs_snapshot snapshot;
+    struct kvs_receiver receiver;
+    enum rpcrt_code code = kvs_receiver_begin(&receiver, to->engine, ret_error);
+
+    cr_assert_eq(code, RPCRT_OK, "%s", ret_error->text);
+    cr_assert_eq(kvs_snapshot_init(&snapshot, from->engine, ret_error),
+                 RPCRT_OK);
+    while (code == RPCRT_OK && !snapshot.part.last) {
+        cr_assert_eq(kvs_snapshot_next(&snapshot, ret_error), RPCRT_OK, "%s",
+                     ret_error->text);
+        code = kvs_receiver_add(&receiver, &snapshot.part, ret_error);
+    }
+    kvs_snapshot_fini(&snapshot);
+    return code == RPCRT_OK
+               ? kvs_receiver_end(&receiver, &receiver.header, ret_error)
+               : code;
+}
+
 static void
 copy(struct store *from, struct store *to)
 {
     struct common_error error = {.text = ""};
-    struct kvs_snapshot snapshot;
-    struct kvs_receiver receiver;
 
-    cr_assert_eq(kvs_snapshot_init(&snapshot, from->engine, &error), RPCRT_OK);
-    cr_assert_eq(kvs_receiver_begin(&receiver, to->engine, &error), RPCRT_OK);
-    do {
-        cr_assert_eq(kvs_snapshot_next(&snapshot, &error), RPCRT_OK, "%s",
-                     error.text);
-        cr_assert_eq(kvs_receiver_add(&receiver, &snapshot.part, &error),
-                     RPCRT_OK, "%s", error.text);
-    } while (!snapshot.part.last);
-    cr_assert_eq(kvs_receiver_end(&receiver, &receiver.header, &error),
-                 RPCRT_OK, "%s", error.text);
-    kvs_snapshot_fini(&snapshot);
+    cr_assert_eq(copy_try(from, to, &error), RPCRT_OK, "%s", error.text);
 }
 
 static void
@@ -571,6 +580,86 @@ ENGINE_TEST_WITH(gives_way_to_deletes_that_use_up_the_reserve, 100000,
         store_pool_reset(store);
     }
     kvs_walk_fini(&walk);
+}
+
+/* Make it look as if the walk had read its last part `ms` earlier. */
+static void
+walk_pause(struct kvs_walk *walk, int64_t ms)
+{
+    struct kvs_engine *engine = walk->engine;
+
+    atomic_fetch_sub(&engine->firm_until_ms[walk->pin - engine->pins], ms);
+}
+
+ENGINE_TEST_WITH(keeps_the_history_only_while_it_moves, 3, TEST_SIZE)
+{
+    struct common_error error;
+    struct kvs_walk walk;
+
+    write_more(store, 10);
+    cr_assert_eq(kvs_walk_init(&walk, store->engine, &error), RPCRT_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        walk_pause(&walk, 70000);
+        write_more(store, 10);
+        cr_assert_eq(walk_touch(&walk), RPCRT_OK);
+    }
+    walk_pause(&walk, 120000);
+    write_more(store, 1);
+    cr_expect_eq(store_status(store).oldest_revision,
+                 store_status(store).header.revision - 3);
+    cr_expect_eq(walk_touch(&walk), RPCRT_ABORTED);
+    kvs_walk_fini(&walk);
+}
+
+/* Expect that a large copy fails with `cause` in its message, each time without
+ * keeping any room, and that a small one then arrives. */
+static void
+expect_no_fit(struct store *to, const char *cause)
+{
+    uint64_t file_size = 0;
+    struct common_error error;
+
+    STORE(from, &kvs_memory_engine, 0, 4 * SMALL_SIZE);
+    for (unsigned i = 0; i < 200; i++) {
+        cr_assert_eq(put_sized(&from, i, 100000), RPCRT_OK);
+    }
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(copy_try(&from, to, &error), RPCRT_RESOURCE_EXHAUSTED);
+        cr_expect(strstr(error.text, cause) != NULL &&
+                      strstr(error.text, "a copy needs room") != NULL,
+                  "%s", error.text);
+        cr_expect_lt(store_status(to).size, SMALL_SIZE / 8);
+        cr_expect(i == 0 || store_status(to).file_size == file_size);
+        file_size = store_status(to).file_size;
+    }
+    cr_expect_str_eq(store_value(to, "old", 0), "1");
+    cr_assert_eq(store_delete(&from, long_key(1), store_open_end), 199);
+    copy(&from, to);
+    cr_expect_eq(digest_of(to).sum, digest_of(&from).sum);
+}
+
+Test(lmdb, frees_a_copy_that_its_map_cannot_hold, .timeout = 60)
+{
+    STORE(to, &kvs_lmdb_engine, 0, SMALL_SIZE);
+    store_put(&to, "old", "1");
+    expect_no_fit(&to, "--map-size");
+}
+
+Test(lmdb, frees_a_copy_that_a_members_disk_cannot_hold, .timeout = 60)
+{
+    struct common_error error;
+
+    STORE(to, &kvs_lmdb_engine, 0, SMALL_SIZE);
+    store_put(&to, "old", "1");
+    to.options.externally_logged = true;
+    to.options.size_max = 16 * SMALL_SIZE;
+    to.options.disk_keep_free = UINT64_MAX; /* the file can't grow */
+    store_reopen(&to);
+    cr_assert_eq(
+        kvs_engine_set_mark(to.engine, kvs_slice_text("mark"), 0, &error),
+        RPCRT_OK, "%s", error.text);
+    expect_no_fit(&to, "room on its disk");
+    cr_expect_leq(store_status(&to).file_size, SMALL_SIZE);
 }
 
 ENGINE_TEST(ends_when_another_store_takes_the_place)

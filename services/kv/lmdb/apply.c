@@ -382,7 +382,7 @@ lmdb_tree_step(const struct lmdb_file *file, MDB_txn *txn,
                                     .pruned = {header->revision + 1, 0},
                                     .tree = 1 - state->tree};
         memcpy(state->store_id, header->store_id, sizeof(state->store_id));
-        break;
+        return lmdb_restore_end(file, txn);
     }
     return 0;
 }

@@ -12,6 +12,9 @@
 #define WRITE_BACK_MAX 1024u
 /* The free bytes that a memtable needs for a new batch to begin. */
 #define WRITE_BACK_MIN 1024u
+/* The bytes to allow for each page that a transaction frees: twice its entry in
+ * LMDB's free list. */
+#define FREED_BYTES 16u
 
 void
 lmdb_set_full(struct lmdb *lmdb, bool full)
@@ -257,7 +260,12 @@ batch_step(struct lmdb *lmdb, struct lmdb_batch *batch,
     if (plan.has_quotas) {
         atomic_store(&lmdb->base.has_quotas, true);
     }
-    if (!has_capacity(lmdb, batch, &plan)) {
+    /* The first step drops a failed snapshot, so it must work in a full store.
+     * The others leave the room that this takes. */
+    plan.bytes += FREED_BYTES * lmdb->capacity.page_next;
+    if (step->kind == KVS_SNAPSHOT_BEGIN) {
+        lmdb->capacity.wanted = 0;
+    } else if (!has_capacity(lmdb, batch, &plan)) {
         return false;
     }
     if (step->kind == KVS_SNAPSHOT_END) {

@@ -357,6 +357,12 @@ disk_wait(struct lmdb_capacity *capacity)
 }
 
 bool
+lmdb_capacity_is_at_margin(const struct lmdb *lmdb)
+{
+    return pages_available(lmdb) < pages_of(&lmdb->file, EXCEED_BYTES);
+}
+
+bool
 lmdb_capacity_exceed(struct lmdb *lmdb, int cause)
 {
     uint64_t page_end = lmdb->capacity.page_end;

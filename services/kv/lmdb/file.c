@@ -21,6 +21,8 @@
 #define JOURNAL_KEY "journal"
 #define STATE_KEY "state"
 #define MARK_KEY "mark"
+/* An empty record that exists from the start of a restore to its last commit. */
+#define RESTORE_KEY "restore"
 #define DATABASES_MAX 5u
 
 /* -- metadata records ------------------------------------------------------ */
@@ -42,6 +44,15 @@ record_put(const struct lmdb_file *file, MDB_txn *txn, const char *name,
     MDB_val value = lmdb_val((struct kvs_slice){bytes, size});
 
     return mdb_put(txn, file->meta, &key, &value, 0);
+}
+
+static int
+record_delete(const struct lmdb_file *file, MDB_txn *txn, const char *name)
+{
+    MDB_val key = lmdb_val(kvs_slice_text(name));
+    int rc = mdb_del(txn, file->meta, &key, NULL);
+
+    return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
 enum rpcrt_code
@@ -118,13 +129,11 @@ int
 lmdb_journal_put(const struct lmdb_file *file, MDB_txn *txn, uint64_t seed)
 {
     uint8_t bytes[8];
-    MDB_val key = lmdb_val(kvs_slice_text(JOURNAL_KEY));
     int rc;
 
     if (seed == 0) {
-        rc = mdb_del(txn, file->meta, &key, NULL);
-        return rc == 0 || rc == MDB_NOTFOUND ? format_put(file, txn, FORMAT)
-                                             : rc;
+        rc = record_delete(file, txn, JOURNAL_KEY);
+        return rc == 0 ? format_put(file, txn, FORMAT) : rc;
     }
     kvs_put_u64(bytes, seed);
     rc = record_put(file, txn, JOURNAL_KEY, bytes, sizeof(bytes));
@@ -193,6 +202,48 @@ lmdb_mark_put(const struct lmdb_file *file, MDB_txn *txn,
     return record_put(file, txn, MARK_KEY, bytes, size);
 }
 
+/* -- unfinished restores --------------------------------------------------- */
+
+static int
+restore_put(const struct lmdb_file *file, MDB_txn *txn)
+{
+    return record_put(file, txn, RESTORE_KEY, (const uint8_t *)"", 0);
+}
+
+enum rpcrt_code
+lmdb_restore_guard(const struct lmdb_file *file, struct common_error *ret_error)
+{
+    MDB_txn *txn = NULL;
+    MDB_val value;
+    int rc = mdb_txn_begin(file->env, NULL, 0, &txn);
+
+    if (rc == 0) {
+        rc = record_get(file, txn, RESTORE_KEY, &value);
+    }
+    if (rc == MDB_NOTFOUND && file->restoring &&
+        (rc = restore_put(file, txn)) == 0) {
+        rc = mdb_txn_commit(txn);
+        txn = NULL;
+    }
+    mdb_txn_abort(txn);
+    if (rc == 0 && !file->restoring) {
+        return common_error_set(
+            ret_error, RPCRT_FAILED_PRECONDITION,
+            "data directory %.100s: a restore into it did not finish: start "
+            "with --restore again, or use a new directory for an empty store",
+            file->directory);
+    }
+    return rc == 0 || rc == MDB_NOTFOUND
+               ? RPCRT_OK
+               : lmdb_error(ret_error, rc, "open the store");
+}
+
+int
+lmdb_restore_end(const struct lmdb_file *file, MDB_txn *txn)
+{
+    return record_delete(file, txn, RESTORE_KEY);
+}
+
 /* -- databases ------------------------------------------------------------- */
 
 static int
@@ -235,6 +286,9 @@ store_create(struct lmdb_file *file, MDB_txn *txn,
     }
     if (rc == 0) {
         rc = lmdb_state_put(file, txn, &state);
+    }
+    if (rc == 0 && file->restoring) {
+        rc = restore_put(file, txn);
     }
     if (rc != 0) {
         return lmdb_error(ret_error, rc, "make the store");
@@ -322,6 +376,31 @@ data_fill(void *arg, MDB_env *env, struct common_error *ret_error)
     return code;
 }
 
+/* Refuse a directory with the files of a store whose data.mdb is missing. They
+ * are created only after data.mdb, so no crash leaves them alone. */
+static enum rpcrt_code
+remains_check(const char *directory, struct common_error *ret_error)
+{
+    static const char *const names[] = {"journal", "kvd.member"};
+    char path[4096];
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", directory, names[i]);
+        if (access(path, F_OK) == 0) {
+            return common_error_set(
+                ret_error, RPCRT_DATA_LOSS,
+                "data.mdb is missing, but its '%s' is there: bring data.mdb "
+                "back, or use a new directory",
+                names[i]);
+        }
+        if (errno != ENOENT) {
+            return common_error_errno(ret_error, RPCRT_INTERNAL, errno,
+                                      "examine %s", names[i]);
+        }
+    }
+    return RPCRT_OK;
+}
+
 /* Check data.mdb for damage if it exists, and create it otherwise. */
 static enum rpcrt_code
 data_prepare(struct lmdb_file *file, uint64_t check_max,
@@ -335,10 +414,13 @@ data_prepare(struct lmdb_file *file, uint64_t check_max,
     if (access(path, F_OK) == 0) {
         return lmdb_check(path, check_max, ret_error, &file->index_differs);
     }
-    return errno == ENOENT
+    if (errno != ENOENT) {
+        return common_error_errno(ret_error, RPCRT_INTERNAL, errno,
+                                  "examine data.mdb");
+    }
+    return remains_check(file->directory, ret_error) == RPCRT_OK
                ? lmdb_env_create(&options, data_fill, file, ret_error)
-               : common_error_errno(ret_error, RPCRT_INTERNAL, errno,
-                                    "examine data.mdb");
+               : ret_error->code;
 }
 
 static enum rpcrt_code
@@ -360,14 +442,15 @@ file_open(struct lmdb_file *file, uint64_t check_max,
 
 enum rpcrt_code
 lmdb_file_open(const char *directory, uint64_t map_size_max, uint64_t check_max,
-               struct common_error *ret_error, struct lmdb_file *ret_file,
-               struct kvs_state *ret_state)
+               bool restoring, struct common_error *ret_error,
+               struct lmdb_file *ret_file, struct kvs_state *ret_state)
 {
     struct common_error error;
 
     *ret_file = (struct lmdb_file){.directory = strdup(directory),
                                    .map_size_max = map_size_max,
-                                   .lock_fd = -1};
+                                   .lock_fd = -1,
+                                   .restoring = restoring};
     if (file_open(ret_file, check_max, &error, ret_state) != RPCRT_OK) {
         lmdb_file_close(ret_file);
         return common_error_set(ret_error, error.code, "data directory %s: %s",

@@ -340,14 +340,26 @@ reject_first(const struct lmdb *lmdb, struct work *work)
 {
     struct kvs_write *rest = work->first->next;
     char why[COMMON_ERROR_SIZE];
+    char cure[96];
 
+    if (lmdb->capacity.page_end < lmdb->capacity.page_end_max) {
+        (void)snprintf(cure, sizeof(cure),
+                       "make room on its disk, which has only %llu MiB free",
+                       (unsigned long long)(lmdb_disk_free(&lmdb->file) >> 20));
+    } else {
+        (void)snprintf(cure, sizeof(cure),
+                       "have it start with more than %llu bytes (--map-size), "
+                       "if its disk has them",
+                       (unsigned long long)lmdb->file.map_size_max);
+    }
+    (void)snprintf(why, sizeof(why), "the store is full: %s%s", cure,
+                   work->first->kind != KVS_WRITE_SNAPSHOT
+                       ? "; or keep all with 'kvctl snapshot', then delete "
+                         "something, in small steps"
+                   : lmdb->state.revision > 0
+                       ? "; a copy needs room beside the store that it replaces"
+                       : "");
     work->first->next = NULL;
-    (void)snprintf(
-        why, sizeof(why),
-        "the store is full: have it start with more than %llu bytes "
-        "(--map-size), if its disk has them; or keep all with 'kvctl "
-        "snapshot', then delete something, in small steps",
-        (unsigned long long)lmdb->file.map_size_max);
     fail_all(work, RPCRT_RESOURCE_EXHAUSTED, why);
     work->first = rest;
 }
@@ -371,6 +383,10 @@ work_full(struct lmdb *lmdb, struct work *work, int cause)
     bool needed = is_committed(write) ||
                   (write->kind == KVS_WRITE_SNAPSHOT && lmdb->mark.size > 0);
     bool applied = write->mark.size > 0 || write->kind == KVS_WRITE_REVISIONS;
+    /* A snapshot may still fail, so it must leave the log's share of the disk. */
+    bool at_margin = write->kind == KVS_WRITE_SNAPSHOT &&
+                     write->step->kind == KVS_SNAPSHOT_ENTRIES &&
+                     lmdb_capacity_is_at_margin(lmdb);
 
     lmdb_set_full(lmdb, true);
     work->was_full = true;
@@ -379,7 +395,7 @@ work_full(struct lmdb *lmdb, struct work *work, int cause)
         return 0;
     }
     /* There are enough pages, but they aren't contiguous. */
-    if ((needed || applied) && lmdb->capacity.wanted == 0 &&
+    if ((needed || applied) && !at_margin && lmdb->capacity.wanted == 0 &&
         lmdb_capacity_exceed(lmdb, cause)) {
         return 0;
     }

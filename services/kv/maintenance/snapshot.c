@@ -63,12 +63,12 @@ kvs_snapshot_next(struct kvs_snapshot *snapshot, struct common_error *ret_error)
  * commit writes several pages for each entry. */
 #define HELD_MAX 8192u
 
+static const struct kvs_snapshot_step begin = {.kind = KVS_SNAPSHOT_BEGIN};
+
 enum rpcrt_code
 kvs_receiver_begin(struct kvs_receiver *receiver, struct kvs_engine *engine,
                    struct common_error *ret_error)
 {
-    static const struct kvs_snapshot_step begin = {.kind = KVS_SNAPSHOT_BEGIN};
-
     *receiver = (struct kvs_receiver){.engine = engine};
     return kvs_engine_replace(engine, &begin, ret_error);
 }
@@ -77,6 +77,21 @@ void
 kvs_receiver_fini(struct kvs_receiver *receiver)
 {
     kvs_changes_reset(&receiver->held);
+}
+
+/* Drop a snapshot that has failed with `code` for lack of room, so that the old
+ * store can use that room. If this fails too, the next snapshot or start drops
+ * it. Returns `code`. */
+static enum rpcrt_code
+room_return(struct kvs_receiver *receiver, enum rpcrt_code code)
+{
+    struct common_error ignored;
+
+    if (code == RPCRT_RESOURCE_EXHAUSTED) {
+        receiver->complete = false;
+        (void)kvs_engine_replace(receiver->engine, &begin, &ignored);
+    }
+    return code;
 }
 
 static enum rpcrt_code
@@ -209,7 +224,7 @@ kvs_receiver_add(struct kvs_receiver *receiver,
     is_due = part->last || held->n_entries >= HELD_MAX ||
              held->size >= KVS_PART_BYTES_MAX;
     if (code == RPCRT_OK && is_due && held->n_entries > 0) {
-        code = held_store(receiver, ret_error);
+        code = room_return(receiver, held_store(receiver, ret_error));
     }
     if (code != RPCRT_OK || is_due) {
         kvs_changes_reset(held);
@@ -233,7 +248,7 @@ kvs_receiver_end(struct kvs_receiver *receiver, const struct kvs_header *header,
         return reject(ret_error, "it is not complete");
     }
     if (kvs_engine_replace(receiver->engine, &end, ret_error) != RPCRT_OK) {
-        return ret_error->code;
+        return room_return(receiver, ret_error->code);
     }
     /* The old store may have had quotas, while the snapshot has none. */
     kvs_engine_detect_quotas(receiver->engine);

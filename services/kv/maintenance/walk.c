@@ -93,8 +93,9 @@ kvs_walk_part(struct kvs_walk *walk, kvs_visit_fn *visit, void *arg,
          strcmp(now.store_id, walk->header.store_id) != 0)) {
         return common_error_set(
             ret_error, RPCRT_ABORTED,
-            "revision %llu is lost: the store needed its room. Try again; if "
-            "that repeats, give it more room or pause the writers",
+            "revision %llu is lost: the store needed its room, or nothing was "
+            "read for two minutes. Try again; if that repeats, give the store "
+            "more room, read faster or pause the writers",
             (unsigned long long)walk->header.revision);
     }
     walk->ended = code == RPCRT_OK && !part.full;

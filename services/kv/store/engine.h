@@ -42,6 +42,9 @@ struct kvs_engine_options {
                                 grows, in bytes. */
     bool records_runs;       /* Record which process wrote which revisions
                                 (runs.h). Only for engines with a disk. */
+    /* A restore follows. Until one has ended, an empty store on a disk then
+     * opens only with this option. */
+    bool restoring;
     /* A callback that logs a warning for operators. It runs on any thread, and
      * may be NULL. */
     void (*warn)(void *arg, const char *line);
@@ -490,8 +493,9 @@ void kvs_engine_repin(_Atomic uint64_t *pin, uint64_t revision);
  * must precede kvs_engine_unpin(). A store that lacks room drops the history
  * before its firm pins first. If it has been full and hasn't recovered, it also
  * rejects writes that grow rather than drop the rest: otherwise the snapshot
- * that an operator takes before deleting keys might never finish. Does nothing
- * if `pin` is NULL. */
+ * that an operator takes before deleting keys might never finish. The pin
+ * protects nothing once two minutes pass without another call. Does nothing if
+ * `pin` is NULL. */
 void kvs_engine_set_firm(struct kvs_engine *engine, const _Atomic uint64_t *pin,
                          bool firm);
 

@@ -8,6 +8,9 @@
 /* How long a hold lasts and a pin stays firm, which is the time that a client
  * has to request the next page or part. */
 #define HOLD_MS 10000
+/* How long a pin that was made firm lasts at all. A client that needs longer for
+ * one part of a snapshot counts as blocked. */
+#define LAPSE_MS 120000
 
 /* Raise `n_pins` to at least `n`. Call this before using slot `n` - 1, so that
  * kvs_engine_oldest() checks that slot. */
@@ -128,6 +131,15 @@ held_oldest(struct kvs_engine *engine, uint64_t revision)
     return revision;
 }
 
+static bool
+has_lapsed(struct kvs_engine *engine, size_t slot)
+{
+    int64_t until_ms = atomic_load(&engine->firm_until_ms[slot]);
+
+    return until_ms != 0 &&
+           common_monotonic_ms() >= until_ms - HOLD_MS + LAPSE_MS;
+}
+
 uint64_t
 kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision)
 {
@@ -137,7 +149,7 @@ kvs_engine_oldest(struct kvs_engine *engine, uint64_t revision)
     for (i = 0; i < n; i++) {
         uint64_t pinned = atomic_load(&engine->pins[i]);
 
-        if (pinned > 0 && pinned - 1 < revision) {
+        if (pinned > 0 && pinned - 1 < revision && !has_lapsed(engine, i)) {
             revision = pinned - 1;
         }
     }
