@@ -620,8 +620,10 @@ expect_no_fit(struct store *to, const char *cause)
     struct common_error error;
 
     STORE(from, &kvs_memory_engine, 0, 4 * SMALL_SIZE);
-    for (unsigned i = 0; i < 200; i++) {
-        cr_assert_eq(put_sized(&from, i, 100000), RPCRT_OK);
+    STORE(small, &kvs_memory_engine, 0, SMALL_SIZE);
+    /* Keys in random order take more pages than the store estimates. */
+    for (unsigned i = 0; i < 40000; i++) {
+        cr_assert_eq(put_sized(&from, i * 7919 % 40000, 8), RPCRT_OK);
     }
     for (unsigned i = 0; i < 2; i++) {
         cr_assert_eq(copy_try(&from, to, &error), RPCRT_RESOURCE_EXHAUSTED);
@@ -633,9 +635,9 @@ expect_no_fit(struct store *to, const char *cause)
         file_size = store_status(to).file_size;
     }
     cr_expect_str_eq(store_value(to, "old", 0), "1");
-    cr_assert_eq(store_delete(&from, long_key(1), store_open_end), 199);
-    copy(&from, to);
-    cr_expect_eq(digest_of(to).sum, digest_of(&from).sum);
+    store_put(&small, "new", "2");
+    copy(&small, to);
+    cr_expect_str_eq(store_value(to, "new", 0), "2");
 }
 
 Test(lmdb, frees_a_copy_that_its_map_cannot_hold, .timeout = 60)
