@@ -154,7 +154,8 @@ behind_tell(struct behind *behind, const char *key, const char *value,
 {
     struct kvs_entry change = {.mod_revision = revision, .version = 1};
     struct kvs_watch_update news = {.header = header_of(revision),
-                                    .run_id = behind->run_id};
+                                    .run_id = behind->run_id,
+                                    .is_resumed = behind->is_resumed};
     struct kvs_watcher *watcher = behind_watcher(behind);
     char full[64];
 

@@ -20,6 +20,7 @@ struct behind {
     struct kvs_engine *cache; /* before it */
     const char *space;        /* of all requests; "red" at first */
     uint64_t run_id;          /* of all updates; 1 at first */
+    bool is_resumed;          /* of all updates */
 
     struct common_monitor monitor; /* guards what follows */
     uint64_t revision; /* the latest, as it answers questions for that */

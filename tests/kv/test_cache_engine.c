@@ -227,6 +227,18 @@ Test(cached, drops_its_keys_when_a_watch_resumes_without_a_run, .timeout = 60)
     }
 }
 
+Test(cached, drops_its_keys_when_a_new_token_reopens_such_a_watch,
+     .timeout = 60)
+{
+    FILLED_BEHIND(behind, &passes);
+    behind.run_id = 0;
+    cr_assert_eq(behind_tell(&behind, NULL, NULL, 10), RPCRT_OK);
+    cr_assert_str_eq(behind_get(&behind, "a", ANY_AGE), "old");
+    behind.is_resumed = true;
+    cr_assert_eq(behind_tell(&behind, NULL, NULL, 20), RPCRT_OK);
+    expect_miss(&behind, "a", ANY_AGE, 20);
+}
+
 /* An old copy may have the watch's last revision, but not the key's. */
 Test(cached, drops_keys_that_were_ahead_of_a_broken_watch, .timeout = 60)
 {

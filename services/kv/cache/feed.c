@@ -121,7 +121,7 @@ take(struct kvs_watcher *watcher, const struct kvs_watch_update *update)
     enum rpcrt_code code = RPCRT_OK;
 
     common_monitor_lock(&engine->monitor);
-    if (space->resuming) {
+    if (space->resuming || update->is_resumed) {
         unverified_drop(space, update);
     }
     if (kvs_cache_check(&engine->table, &update->header) && space->following) {

@@ -164,6 +164,7 @@ stream_end(const struct kvs_watcher *watcher, struct stream *stream,
     enum rpcrt_code code = kv_watch_finish(stream->call);
 
     if (common_stream_end(credentials_of(watcher), &stream->long_lived)) {
+        stream->update.is_resumed = stream->last.revision > 0;
         request_send(watcher, stream);
         return RPCRT_LATER;
     }
@@ -196,6 +197,7 @@ reply_deliver(struct kvs_watcher *watcher, struct common_error *ret_error)
     if (code == RPCRT_LATER) {
         return code;
     }
+    stream->update.is_resumed = false;
     stream->last = stream->update.header;
     stream->last_run_id = stream->update.run_id;
     kvs_pool_reset(&stream->pool);

@@ -81,6 +81,8 @@ struct kvs_watch_update {
     /* The changes in order, with full keys; NULL for a progress update. */
     const struct kvs_entry *changes;
     uint64_t run_id; /* run of `header.revision` (runs.h); 0: unknown */
+    bool
+        is_resumed; /* the first update since the hub reopened a remote watch */
 };
 
 /* A watcher's callbacks. Both run on the hub's thread, and must not block. */
