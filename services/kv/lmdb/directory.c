@@ -19,6 +19,7 @@
 /* The fifth 32-bit word of an LMDB file from a 64-bit machine. */
 #define LMDB_MAGIC 0xbeefc0deu
 
+/* Twice a server's largest default pool, for its I/O threads and streams. */
 #define READERS_MAX 512u
 
 /* The bytes to allocate for LMDB's lock file, which is more than its reader
