@@ -273,7 +273,8 @@ Test(lmdb, refuses_the_data_of_another_program, .timeout = 60)
 
 Test(lmdb, makes_no_store_beside_the_files_of_another, .timeout = 60)
 {
-    static const char *const names[] = {"journal", "kvd.member"};
+    static const char *const names[] = {"journal", "kvd.member",
+                                        "log/data.mdb"};
     struct common_error error;
     char data[128];
     char path[128];
@@ -281,7 +282,9 @@ Test(lmdb, makes_no_store_beside_the_files_of_another, .timeout = 60)
     STORE(store, &kvs_lmdb_engine, TEST_HISTORY, TEST_SIZE);
     close_store(&store);
     path_of(&store, "data.mdb", data);
-    for (size_t i = 0; i < 2; i++) {
+    path_of(&store, "log", path);
+    cr_assert_eq(mkdir(path, 0700), 0);
+    for (size_t i = 0; i < 3; i++) {
         path_of(&store, names[i], path);
         cr_assert_eq(rename(data, path), 0);
         cr_assert_eq(open_code(&store, &error), RPCRT_DATA_LOSS);

@@ -381,7 +381,8 @@ data_fill(void *arg, MDB_env *env, struct common_error *ret_error)
 static enum rpcrt_code
 remains_check(const char *directory, struct common_error *ret_error)
 {
-    static const char *const names[] = {"journal", "kvd.member"};
+    static const char *const names[] = {"journal", "kvd.member",
+                                        "log/data.mdb"};
     char path[4096];
 
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -393,7 +394,7 @@ remains_check(const char *directory, struct common_error *ret_error)
                 "back, or use a new directory",
                 names[i]);
         }
-        if (errno != ENOENT) {
+        if (errno != ENOENT && errno != ENOTDIR) {
             return common_error_errno(ret_error, RPCRT_INTERNAL, errno,
                                       "examine %s", names[i]);
         }

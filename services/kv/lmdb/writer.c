@@ -340,11 +340,12 @@ reject_first(const struct lmdb *lmdb, struct work *work)
 {
     struct kvs_write *rest = work->first->next;
     char why[COMMON_ERROR_SIZE];
-    char cure[96];
+    char cure[112];
 
     if (lmdb->capacity.page_end < lmdb->capacity.page_end_max) {
         (void)snprintf(cure, sizeof(cure),
-                       "make room on its disk, which has only %llu MiB free",
+                       "make room on its disk (%llu MiB free), or raise any "
+                       "quota or limit on file sizes",
                        (unsigned long long)(lmdb_disk_free(&lmdb->file) >> 20));
     } else {
         (void)snprintf(cure, sizeof(cure),
