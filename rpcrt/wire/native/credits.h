@@ -13,6 +13,7 @@
 #define RPCRT_WIRE_NATIVE_CREDITS_H
 
 #include "core/error.h"
+#include "wire/native/rate.h"
 #include "wire/native/rtt.h"
 #include <rpcrt/limits.h>
 #include <stdbool.h>
@@ -58,6 +59,7 @@ bool rpcrt__reorder_drop(struct rpcrt__reorder *reorder,
 
 struct rpcrt__client_credits {
     struct rpcrt__rtt rtt;
+    struct rpcrt__rate rate;
     unsigned contexts; /* K, the number of slots */
     unsigned n_free;
     uint16_t keep; /* credits that the server may keep, 1 to K - 1; sent with
@@ -106,6 +108,7 @@ void rpcrt__client_credits_starved(struct rpcrt__client_credits *credits);
 
 struct rpcrt__server_credits {
     struct rpcrt__rtt rtt;
+    struct rpcrt__rate rate;
     unsigned contexts; /* K, as agreed in the HELLO frames */
     unsigned n_held;
     unsigned oldest; /* index of the oldest credit in `held` */
