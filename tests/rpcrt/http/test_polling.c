@@ -1,13 +1,17 @@
 /*
  * Callers that wait for the only call of a connection, and do its work
- * meanwhile.
+ * meanwhile. Workers do the same for their replies.
  */
 #include "client/call.h"
 #include "rpcrt/http/host.h"
+#include "support/threads.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 
 /* This thread waits for a call. */
 static _Thread_local bool waits;
@@ -94,6 +98,108 @@ Test(http_polling, calls_after_a_waiting_caller_do_not_wait, .timeout = 30)
         n_slow = count_slow(call);
     }
     cr_assert_lt(n_slow, 5, "%u of 10", n_slow);
+}
+
+/* -- workers that send their own replies ----------------------------------- */
+
+/* Return how often the I/O threads have gone to sleep. */
+static unsigned
+count_sleeps(void)
+{
+    static const char key[] = "voluntary_ctxt_switches:";
+    DIR *tasks = opendir("/proc/self/task");
+    const struct dirent *entry;
+    unsigned n = 0;
+
+    cr_assert_not_null(tasks);
+    while ((entry = readdir(tasks)) != NULL) {
+        char line[300];
+        FILE *file;
+
+        (void)snprintf(line, sizeof line, "/proc/self/task/%s/status",
+                       entry->d_name);
+        file = thread_is_named(entry->d_name, "rpcrt:http") ? fopen(line, "r")
+                                                            : NULL;
+        while (file != NULL && fgets(line, sizeof line, file) != NULL) {
+            if (strncmp(line, key, strlen(key)) == 0) {
+                n += (unsigned)strtoul(line + strlen(key), NULL, 10);
+            }
+        }
+        cr_assert(file == NULL || fclose(file) == 0);
+    }
+    (void)closedir(tasks);
+    return n;
+}
+
+Test(http_polling, a_workers_reply_wakes_no_io_thread, .timeout = 60)
+{
+    const struct ground_options options = {.http.threads = 1};
+    Probe__V1__WaitRequest request = PROBE__V1__WAIT_REQUEST__INIT;
+    const Probe__V1__EchoReply *reply;
+    enum { CALLS = 50 };
+    unsigned n_sleeps = UINT_MAX;
+
+    GROUND(ground, &options);
+    GROUND_CHANNEL(channel, &ground, "grpc", NULL);
+    CALL(call, channel);
+    request.ms = 2;
+    /* One sleep follows each request. A busy machine may need another try. */
+    for (unsigned i = 0; i < 10 && n_sleeps >= CALLS * 3 / 2; i++) {
+        n_sleeps = count_sleeps();
+        for (unsigned j = 0; j < CALLS; j++) {
+            expect_ok(call, probe_wait(call, &request, &reply));
+        }
+        n_sleeps = count_sleeps() - n_sleeps;
+    }
+    cr_assert_lt(n_sleeps, CALLS * 3 / 2);
+}
+
+static void
+name_thread(void *arg, struct rpcrt_http_request *request, enum rpcrt_code code,
+            const ProtobufCMessage *reply)
+{
+    char name[16] = "";
+
+    (void)arg, (void)code, (void)reply;
+    (void)prctl(PR_GET_NAME, name);
+    rpcrt_http_answer(request, 200, "text/plain", name, sizeof name);
+}
+
+static void
+call_wait(void *arg, struct rpcrt_http_request *request)
+{
+    Probe__V1__WaitRequest message = PROBE__V1__WAIT_REQUEST__INIT;
+
+    message.ms = 2;
+    rpcrt_http_call(request, &probe_rpc.methods[PROBE_METHOD_WAIT],
+                    &message.base, name_thread, arg);
+}
+
+static void
+add_page(struct rpcrt_server *server)
+{
+    cr_assert_eq(rpcrt_http_add_page(server, "/wait", RPCRT_HTTP_PUBLIC,
+                                     call_wait, NULL),
+                 RPCRT_OK);
+}
+
+Test(http_polling, a_pages_reply_callback_runs_on_an_io_thread, .timeout = 60)
+{
+    static const char *const fields[] = {":method",    "GET",   ":scheme",
+                                         "http",       ":path", "/wait",
+                                         ":authority", "test",  NULL};
+    const struct ground_options options = {.before = add_page};
+    struct answer answer;
+    uint8_t head[256];
+
+    GROUND(ground, &options);
+    H2_VISITOR(visitor, &ground);
+    for (uint32_t stream = 1; stream < 20; stream += 2) {
+        cr_assert(h2_send(&visitor, H2_HEADERS, H2_END_HEADERS | H2_END_STREAM,
+                          stream, head, h2_fields(head, fields)));
+        h2_expect(&visitor, stream, 200, &answer);
+        cr_assert_str_eq(answer.body, "rpcrt:http");
+    }
 }
 
 /* -- a server that others wrote -------------------------------------------- */
