@@ -33,7 +33,9 @@ loan_left(const struct rpcrt__session *session)
 static size_t
 overdraft_left(const struct rpcrt_server *server)
 {
-    return server->overdraft.max - atomic_load(&server->overdraft.used);
+    size_t used = atomic_load(&server->overdraft.used);
+
+    return server->overdraft.max - used;
 }
 
 struct rpcrt__fill

@@ -105,6 +105,26 @@ has_moved(struct rpcrt__session *session)
     return has;
 }
 
+/* Return true if the session's finished replies hold workers that other calls wait
+ * for. The overdraft must then take a reply from each worker, the reserve's too. */
+static bool
+must_free_workers(const struct rpcrt__session *session)
+{
+    struct rpcrt_server *server = session->server;
+    struct rpcrt__executor_stats pool;
+
+    if (!rpcrt__room_holds_worker(&session->room)) {
+        return false;
+    }
+    pool = rpcrt__executor_stats(server->executor);
+    if (pool.n_waiting > 0 && pool.n_busy > server->options.workers_max &&
+        server->has_reserve && server->overdraft.max > 0) {
+        rpcrt__overdraft_set(server,
+                             server->options.workers_max + RPCRT__RESERVE_MAX);
+    }
+    return pool.n_waiting > 0;
+}
+
 /* Rule 5, and the end of unused grants. Returns true if a message has waited too
  * long for bytes. */
 static bool
@@ -112,9 +132,7 @@ age_claims(struct rpcrt__session *session)
 {
     struct rpcrt__lines *lines = session->room.lines;
     enum link age = link_of(session);
-    bool frees_workers =
-        rpcrt__room_holds_worker(&session->room) &&
-        rpcrt__executor_stats(session->server->executor).n_waiting > 0;
+    bool frees_workers = must_free_workers(session);
     bool is_moving = has_moved(session) && age == BUSY;
     bool is_overdue = false;
 

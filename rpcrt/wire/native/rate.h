@@ -9,6 +9,7 @@
 #include "core/clock.h"
 #include "core/defaults.h"
 #include <rpcrt/limits.h>
+#include <stdbool.h>
 
 #define RPCRT__MESSAGE_TIME_NS (2 * RPCRT__MS)
 
