@@ -137,7 +137,7 @@ class Table:
 
 # A client encodes its message anew, so it can't send fields in another order.
 CALLED = [shape for shape in TITLES if shape not in ("page-reversed", "page-shuffled")]
-STREAMED = "small flat page spans blob pieces trees sparse points deltas source".split()
+STREAMED = "small flat page spans blob pieces trees sparse rows points deltas source".split()
 TABLES = {
     "calls": Table("calls", "calls", CALLED),
     "pour": Table("stream to the client", "messages", STREAMED),
