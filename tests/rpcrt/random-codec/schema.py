@@ -20,7 +20,9 @@ EDGES = [15, 16, 63, 64, 127, 2047, 2048, 18990, 20000, 2**18 - 2, 2**21, 2**25 
 FORMS = ('single', 'repeated', 'oneof', 'map')
 # The weights of FORMS in each shape of message. A pair looks like a map's entry, but isn't one.
 SHAPES = {'numbers': (1, 0, 0, 0), 'pair': (1, 0, 0, 0), 'mixed': (4, 2, 1, 1),
-          'lists': (4, 8, 1, 1), 'oneofs': (4, 2, 30, 1)}
+          'lists': (4, 8, 1, 1), 'oneofs': (4, 2, 30, 1), 'row': (20, 1, 2, 1)}
+# The chance that a single field of proto3 is `optional`, if it isn't 0.25.
+OPTIONAL = {'numbers': 0.03, 'row': 0.85}
 
 
 def field_numbers(rng: Random, count: int) -> list[int]:
@@ -70,7 +72,7 @@ class Schema:
             kind = f'map<{rng.choice(KEYS)}, {kind}>'
         elif form == 'single' and self.proto2:
             label = 'required ' if kind in SCALARS and rng.random() < 0.08 else 'optional '
-        elif form == 'single' and rng.random() < (0.03 if shape == 'numbers' else 0.25):
+        elif form == 'single' and rng.random() < OPTIONAL.get(shape, 0.25):
             label = 'optional '
         if self.proto2 and kind in SCALARS and label in ('', 'optional ') and rng.random() < 0.3:
             options.append('default = ' + rng.choice(DEFAULTS.get(kind, ['0', '1', '7'])))
@@ -83,6 +85,8 @@ class Schema:
         rng = self.rng
         shape = rng.choice([*SHAPES, 'numbers', 'mixed', 'mixed'])
         count = rng.choice([0, 1, 2, 3, 5, 8, 9, 12, 20, 40, 70, 150 if name == 'M0' else 4])
+        if shape == 'row':
+            count = rng.choice([12, 20, 64])
         lines: list[str] = []
         oneofs: dict[int, list[str]] = {}
         for index, number in enumerate(field_numbers(rng, 2 if shape == 'pair' else count)):

@@ -8,6 +8,7 @@
  * empty line follows a request's last result.
  */
 #include "google/protobuf/empty.pb-c.h"
+#include "wire/protobuf/plan_memory.h"
 
 #include <dlfcn.h>
 #include <pthread.h>
@@ -214,6 +215,41 @@ edit_field(const ProtobufCFieldDescriptor *field, char *message, unsigned *seed)
     }
 }
 
+/* Require the same bytes for a message alone and in a list, for which the writer has other paths. */
+static void
+check_in_list(const ProtobufCMessage *message)
+{
+    struct list {
+        ProtobufCMessage base;
+        size_t n_values;
+        const ProtobufCMessage **values;
+    };
+    uint64_t plan[(RPCRT__PLAN_TYPE_SLOTS + 1) * RPCRT__PLAN_SLOT_WORDS] = {0};
+    const ProtobufCFieldDescriptor field = {
+        .id = 1,
+        .label = PROTOBUF_C_LABEL_REPEATED,
+        .type = PROTOBUF_C_TYPE_MESSAGE,
+        .quantifier_offset = offsetof(struct list, n_values),
+        .offset = offsetof(struct list, values),
+        .descriptor = message->descriptor};
+    ProtobufCMessageDescriptor type = {.magic =
+                                           PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+                                       .n_fields = 1,
+                                       .fields = &field,
+                                       .reserved2 = &type,
+                                       .reserved3 = plan};
+    const struct list list = {PROTOBUF_C_MESSAGE_INIT(&type), 1, &message};
+    size_t size = rpcrt_packed_size(message);
+    size_t list_size = rpcrt_packed_size(&list.base);
+    uint8_t *bytes = allocate(size + list_size);
+
+    require(rpcrt_pack(message, bytes) == size &&
+                rpcrt_pack(&list.base, bytes + size) == list_size &&
+                memcmp(bytes, bytes + list_size, size) == 0,
+            "a list changes its element");
+    free(bytes);
+}
+
 /* Encode an edited message twice: with its descriptor, and with a copy, which has no plan. */
 static void
 run_edited(const struct rpcrt_method *method, const ProtobufCMessage *message,
@@ -229,6 +265,7 @@ run_edited(const struct rpcrt_method *method, const ProtobufCMessage *message,
     put_echo("edited-call", method, edited);
     put_packed("edited-pack", edited);
     put_json("edited-print", edited, NULL, NULL);
+    check_in_list(edited);
     edited->descriptor = &type;
     put_packed("edited-pack", edited);
     put_json("edited-print", edited, NULL, NULL);
