@@ -13,8 +13,8 @@
 
 #define RPCRT__MESSAGE_TIME_NS (2 * RPCRT__MS)
 
-/* A sample spans 2K large messages. Buffers can hold K of them, so only the
- * first K count: those have arrived by its end. A zeroed struct is ready. */
+/* A sample spans 4K large messages. Buffers can hold K of them, so only the
+ * first 3K count: those have arrived by its end. A zeroed struct is ready. */
 struct rpcrt__rate {
     uint64_t since_ns;
     uint32_t n_messages;
@@ -34,7 +34,7 @@ static inline void
 rpcrt__rate_add(struct rpcrt__rate *rate, size_t size, unsigned contexts,
                 uint64_t now_ns)
 {
-    if (rate->n_messages == 2 * contexts) {
+    if (rate->n_messages == 4 * contexts) {
         rate->size_max =
             (uint32_t)rpcrt__clamp_size(rate->n_bytes * RPCRT__MESSAGE_TIME_NS /
                                             (now_ns - rate->since_ns + 1),
@@ -45,7 +45,7 @@ rpcrt__rate_add(struct rpcrt__rate *rate, size_t size, unsigned contexts,
         rate->since_ns = now_ns;
         rate->n_bytes = 0;
     }
-    if (rate->n_messages++ < contexts) {
+    if (rate->n_messages++ < 3 * contexts) {
         rate->n_bytes += (uint32_t)size;
     }
 }

@@ -167,8 +167,9 @@ update_send(struct kvs_watcher *watcher, const struct kvs_header *header,
     const struct watch_hub *hub = watch_hub_of(watcher);
     const struct kvs_run *run =
         hub->has_runs ? kvs_runs_find(&hub->runs, upto) : NULL;
-    struct kvs_watch_update update = {*header, changes,
-                                      run != NULL ? run->id : 0};
+    struct kvs_watch_update update = {.header = *header,
+                                      .changes = changes,
+                                      .run_id = run != NULL ? run->id : 0};
     struct common_error why = {.text = ""};
 
     update.header.revision = upto;

@@ -35,8 +35,8 @@ send_burst(unsigned n, uint64_t mb_per_s, unsigned contexts, size_t n_calls)
 
 Test(rate, a_fast_link_gets_large_messages)
 {
-    cr_assert_eq(send_burst(32, 2000, 16, 2), SMALL);
-    cr_assert_eq(send_burst(32, 2000, 16, 2), LARGE);
+    cr_assert_eq(send_burst(64, 2000, 16, 2), SMALL);
+    cr_assert_eq(send_burst(64, 2000, 16, 2), LARGE);
     cr_assert_eq(rpcrt__rate_size_max(&rate, 2, 2 * SMALL), 2 * SMALL);
     cr_assert_eq(rpcrt__rate_size_max(&rate, 2, SMALL - 100), SMALL - 100);
 }
@@ -45,7 +45,7 @@ Test(rate, buffers_do_not_make_a_gigabit_look_faster)
 {
     for (unsigned contexts = 2; contexts <= RPCRT_CONTEXTS_MAX; contexts *= 2) {
         rate = (struct rpcrt__rate){0};
-        for (unsigned n = 1; n < 200; n += 7) {
+        for (unsigned n = 1; n < 600; n += 23) {
             cr_assert_eq(send_burst(n, 125, contexts, 1), LARGE);
             cr_assert_eq(send_burst(n, 125, contexts, 2), SMALL);
         }
@@ -55,6 +55,6 @@ Test(rate, buffers_do_not_make_a_gigabit_look_faster)
 Test(rate, a_link_that_slows_down_gets_small_messages_again)
 {
     cr_assert_eq(send_burst(100, 2000, 16, 2), LARGE);
-    (void)send_burst(64, 25, 16, 2);
+    (void)send_burst(128, 25, 16, 2);
     cr_assert_eq(send_burst(100, 25, 16, 2), SMALL);
 }
