@@ -43,6 +43,12 @@ rpcrt__tls_use(const struct rpcrt__tls_engine *engine)
                        rpcrt__tls_missing);
 }
 
+enum rpcrt_code
+rpcrt_tls_use_mbedtls(void)
+{
+    return rpcrt__tls_use(NULL);
+}
+
 void
 rpcrt__tls_identity_renew(void *identity, void *other)
 {

@@ -5,7 +5,7 @@
  *   PROGRAM server SCHEME PORT CLIENTS CERTS
  *   PROGRAM client SCHEME PORT CLIENTS CERTS
  *
- * SCHEME is tcp, grpc, tls+tcp, grpcs, or openssl for tls+tcp:// with that engine.
+ * SCHEME is tcp, grpc, tls+tcp, grpcs, or openssl for tls+tcp:// with that engine instead of mbedTLS.
  * CERTS is a folder from certs.sh. Both print "ready", then read commands from
  * stdin, and exit at its end.
  *

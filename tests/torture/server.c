@@ -102,8 +102,8 @@ main(int argc, char **argv)
     struct rpcrt_server *server = NULL;
     char command;
 
-    if (argc != 2 || (getenv("USE_OPENSSL") != NULL &&
-                      rpcrt_tls_use_openssl() != RPCRT_OK)) {
+    if (argc != 2 || (getenv("USE_OPENSSL") == NULL &&
+                      rpcrt_tls_use_mbedtls() != RPCRT_OK)) {
         return 2;
     }
     setvbuf(stdout, buffer, _IOLBF, sizeof(buffer));

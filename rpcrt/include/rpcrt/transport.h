@@ -29,6 +29,10 @@ RPCRT_API bool rpcrt_transport_add_client(const void *transport,
 typedef const void *rpcrt_http_attach_fn(const void *host, unsigned version);
 RPCRT_API rpcrt_http_attach_fn rpcrt_http_attach;
 
+/** Return OpenSSL as an engine for tls+tcp://. NULL if `host` is from another
+ * version or copy of librpcrt. A build with HTTPS=no lacks this function. */
+RPCRT_API const void *rpcrt_http_tls_engine(const void *host);
+
 RPCRT_END_DECLS
 
 #endif

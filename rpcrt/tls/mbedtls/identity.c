@@ -6,11 +6,14 @@
 
 #include "core/alloc.h"
 #include "core/random.h"
+#include "core/thread.h"
 #include "tls/x509/settings.h"
+#include "transport/host.h"
 
 #include <errno.h>
 #include <mbedtls/pk.h>
 #include <mbedtls/platform_util.h>
+#include <rpcrt/transport.h>
 #include <string.h>
 
 /* -- certificates ---------------------------------------------------------- */
@@ -285,16 +288,43 @@ is_same(const struct rpcrt__tls_certs *a, const struct rpcrt__tls_certs *b)
                            is_same_cas(a->cas, b->cas)));
 }
 
-/* -- identities ------------------------------------------------------------ */
+/* -- the engine ------------------------------------------------------------ */
+
+/* The linker or the loader binds this once, so no later dlopen() changes the default. */
+#pragma weak rpcrt_http_tls_engine
 
 static _Atomic(const struct rpcrt__tls_engine *) chosen_engine;
+static atomic_bool has_chosen;
 
 enum rpcrt_code
 rpcrt__tls_use(const struct rpcrt__tls_engine *engine)
 {
+    /* The engine may have come with a module that its host unloads. */
+    if (engine != NULL) {
+        rpcrt__keep_loaded(engine);
+    }
     atomic_store(&chosen_engine, engine);
+    atomic_store(&has_chosen, true);
     return RPCRT_OK;
 }
+
+enum rpcrt_code
+rpcrt_tls_use_mbedtls(void)
+{
+    return rpcrt__tls_use(NULL);
+}
+
+/* Return the engine for a new identity; NULL means mbedTLS. */
+static const struct rpcrt__tls_engine *
+current_engine(void)
+{
+    if (atomic_load(&has_chosen) || rpcrt_http_tls_engine == NULL) {
+        return atomic_load(&chosen_engine);
+    }
+    return rpcrt_http_tls_engine(rpcrt_transport_host(RPCRT__HOST_VERSION));
+}
+
+/* -- identities ------------------------------------------------------------ */
 
 static enum rpcrt_code
 identity_new(const struct rpcrt__tls_engine *engine,
@@ -345,8 +375,7 @@ rpcrt__tls_identity_new(const struct rpcrt_tls *tls, bool server,
                         struct rpcrt__error *ret_error,
                         struct rpcrt__tls_identity **ret_tls)
 {
-    return identity_new(atomic_load(&chosen_engine), tls, server, ret_error,
-                        ret_tls);
+    return identity_new(current_engine(), tls, server, ret_error, ret_tls);
 }
 
 enum rpcrt_code

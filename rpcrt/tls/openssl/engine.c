@@ -10,6 +10,7 @@
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <rpcrt/http.h>
 #include <rpcrt/transport.h>
 #include <stdio.h>
@@ -68,12 +69,26 @@ adapt(SSL_CTX *context)
     return keep_strong_ciphers(context);
 }
 
+/* Return false if every native server would reject this client's certificate.
+ * A reload must not put such a one in place of a good one. */
+static bool
+suits_a_client(const SSL_CTX *context)
+{
+    X509 *cert = SSL_CTX_get0_certificate(context);
+
+    return cert == NULL || ((X509_get_extended_key_usage(cert) &
+                             (XKU_SSL_CLIENT | XKU_ANYEKU)) != 0 &&
+                            (X509_get_key_usage(cert) &
+                             (KU_DIGITAL_SIGNATURE | KU_KEY_AGREEMENT)) != 0);
+}
+
 static enum rpcrt_code
 context_new(const struct rpcrt_tls *tls, bool server,
             struct rpcrt__error *ret_error, void **ret_context)
 {
     void *made = NULL;
     bool adapted = false;
+    bool suits = false;
     enum rpcrt_code code = server ? http_tls_new(tls, ret_error, &made)
                                   : http_tls_client(tls, ret_error, &made);
 
@@ -82,6 +97,7 @@ context_new(const struct rpcrt_tls *tls, bool server,
     }
     if (http_openssl_enter()) {
         adapted = adapt(http_tls_context(made));
+        suits = server || suits_a_client(http_tls_context(made));
         ERR_clear_error();
         http_openssl_leave();
     }
@@ -89,6 +105,13 @@ context_new(const struct rpcrt_tls *tls, bool server,
         http_tls_free(made);
         return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
                                 "TLS: out of memory");
+    }
+    if (!suits) {
+        http_tls_free(made);
+        return rpcrt__error_set(
+            ret_error, RPCRT_FAILED_PRECONDITION,
+            "certificate file %s: is not made for a client (key usage)",
+            tls->cert_file);
     }
     *ret_context = made;
     return RPCRT_OK;
@@ -185,8 +208,8 @@ conn_serials(void *conn)
 
 /* -- engine selection ------------------------------------------------------ */
 
-enum rpcrt_code
-rpcrt_tls_use_openssl(void)
+const void *
+rpcrt_http_tls_engine(const void *host)
 {
     static const struct rpcrt__tls_engine engine = {
         .context_new = context_new,
@@ -204,16 +227,20 @@ rpcrt_tls_use_openssl(void)
         .peer = conn_peer,
         .serials = conn_serials,
     };
-    const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
 
-    if (host == NULL) {
-        return RPCRT_FAILED_PRECONDITION;
+    /* A module with a private librpcrt finds this function in its host program. */
+    if (host != rpcrt_transport_host(RPCRT__HOST_VERSION)) {
+        return NULL;
     }
     http_host = host;
-    /* librpcrt keeps a pointer to the engine's table, so this library must stay
-     * loaded. The first http_openssl_enter() pins it. */
-    if (http_openssl_enter()) {
-        http_openssl_leave();
-    }
-    return host->tls_use(&engine);
+    return &engine;
+}
+
+enum rpcrt_code
+rpcrt_tls_use_openssl(void)
+{
+    const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
+
+    return host != NULL ? host->tls_use(rpcrt_http_tls_engine(host))
+                        : RPCRT_FAILED_PRECONDITION;
 }

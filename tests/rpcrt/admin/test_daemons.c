@@ -316,7 +316,10 @@ Test(daemons, and_tools_use_the_tls_engine_of_their_flag)
                            daemon.address, "--tls-ca", "own.pem",
                            "status",       NULL};
 
-    cr_assert(daemon_start(&daemon, "KVD", kvd, &options));
+    /* Without the flag, both use OpenSSL. */
+    cr_assert(daemon_start(&daemon, "KVD", kvd + 2, &options));
+    daemon_run_in(folder, "KVCTL", kvctl + 2, NULL, &result);
+    cr_expect_eq(result.exit_code, 0, "%s", result.err);
     daemon_run_in(folder, "KVCTL", kvctl, NULL, &result);
     cr_expect_eq(result.exit_code, 0, "%s", result.err);
     kvctl[1] = kvd[1] = "mbedtls";
@@ -329,6 +332,30 @@ Test(daemons, and_tools_use_the_tls_engine_of_their_flag)
     daemon_run_in(folder, "KVD", kvd, NULL, &result);
     cr_expect_not_null(strstr(result.err, "expected mbedtls or openssl"));
     cr_assert_eq(daemon_end(&daemon, SIGTERM), 0);
+}
+
+/* `flag` may be NULL. The daemon ends at once, since it has no certificate. */
+static void
+expect_engine(const char *program, const char *flag, const char *words)
+{
+    const char *arguments[] = {"--listen", "tls+tcp://127.0.0.1:0",
+                               "--check-files", flag, NULL};
+    struct daemon_result result;
+
+    DAEMON_FOLDER(folder);
+    daemon_run_in(folder, program, arguments, NULL, &result);
+    result.err[strcspn(result.err, "\n")] = '\0';
+    cr_expect_not_null(strstr(result.err, words), "%s: %s", program,
+                       result.err);
+}
+
+Test(daemons, name_their_tls_engine_in_the_first_line)
+{
+    expect_engine("KVD", NULL, "TLS engine openssl");
+    expect_engine("KVD", "--tls-engine=mbedtls", "TLS engine mbedtls");
+    expect_engine("PAYMENTD", NULL, "TLS engine mbedtls");
+    expect_engine("PAYMENTD", "--tls-engine=openssl", "TLS engine openssl");
+    expect_engine("PETSTORED", NULL, "TLS engine mbedtls");
 }
 
 Test(daemons, ask_for_certificates_before_telling_anything)

@@ -8,6 +8,7 @@
 
 #include <criterion/criterion.h>
 #include <pthread.h>
+#include <rpcrt/http.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -146,7 +147,8 @@ Test(tls_identity, certificate_that_makes_no_sense, .timeout = 60)
     ca_refused("test/broken.pem", ": certificate 2 can't be read: ");
 }
 
-Test(tls_identity, certificate_for_the_other_role, .timeout = 60)
+static void
+other_role_refused(void)
 {
     struct rpcrt_tls tls = tls_files("ca", "client");
 
@@ -155,6 +157,13 @@ Test(tls_identity, certificate_for_the_other_role, .timeout = 60)
     tls = tls_files("ca", "server");
     refused(&tls, false, RPCRT_FAILED_PRECONDITION,
             ": is not made for a client (key usage)");
+}
+
+Test(tls_identity, certificate_for_the_other_role, .timeout = 60)
+{
+    other_role_refused();
+    cr_assert_eq(rpcrt_tls_use_openssl(), RPCRT_OK);
+    other_role_refused();
 }
 
 Test(tls_identity, is_for_one_role, .timeout = 60)
