@@ -337,3 +337,34 @@ Test(leader, stays_while_distant_followers_start_again, .timeout = 120)
     cr_expect(after.leads);
     cr_expect_eq(after.term, before.term);
 }
+
+/* Followers connect to each other only for an election. That takes two round
+ * trips, and must work on any link that keepalive accepts. */
+Test(leader, is_replaced_over_a_slow_link, .timeout = 120)
+{
+    struct member_state before;
+    struct member_state now;
+    int64_t until_ms;
+    unsigned leader;
+    unsigned a;
+    unsigned b;
+
+    CLUSTER(group, 3, NULL);
+    leader = members_leader(&group, 0);
+    members_await(&group);
+    a = (leader + 1) % 3;
+    b = (leader + 2) % 3;
+    cr_assert(member_state(&group, leader, &before));
+    group_link(&group, a, b, "latency-ms=1000", "latency-ms=1000");
+    group_link(&group, b, a, "latency-ms=1000", "latency-ms=1000");
+    group_end(&group, leader, SIGKILL);
+    until_ms = common_monotonic_ms() + 60000;
+    /* A term begins only after a pre-vote has been asked for and granted. */
+    while (!member_state(&group, a, &now) || now.term == before.term) {
+        cr_assert_lt(common_monotonic_ms(), until_ms, "no election began");
+        (void)poll(NULL, 0, 50);
+    }
+    group_link(&group, a, b, NULL, NULL);
+    group_link(&group, b, a, NULL, NULL);
+    (void)members_leader(&group, before.term);
+}

@@ -240,9 +240,10 @@ stream_main(void *arg)
 /* -- opening and closing --------------------------------------------------- */
 
 /* Channel options with short timeouts. A silent leader causes an election, so
- * members must detect a lost connection sooner than clients need to. */
+ * members must detect a lost connection sooner than clients need to. Connecting
+ * takes two round trips, so it gets twice the time of a ping. */
 static const struct rpcrt_channel_options channel_options = {
-    .connect_timeout_ms = 2000,
+    .connect_timeout_ms = 6000,
     .backoff_ms_max = 500,
     .keepalive_ms = 2000,
     .keepalive_timeout_ms = 3000};
