@@ -5,8 +5,8 @@
 #include "tls/mbedtls/internal.h"
 
 #include "core/alloc.h"
+#include "core/keep_loaded.h"
 #include "core/random.h"
-#include "core/thread.h"
 #include "tls/x509/settings.h"
 #include "transport/host.h"
 

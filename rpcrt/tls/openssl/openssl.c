@@ -2,13 +2,11 @@
  * Guards calls into OpenSSL against its cleanup at exit(). This file also has
  * all the code that differs between OpenSSL 3 and 4.
  */
-#define _GNU_SOURCE /* dladdr1() */
 #include "tls/openssl/openssl.h"
 
+#include "core/keep_loaded.h"
 #include "tls/x509/name_text.h"
 #include "tls/x509/pem.h"
-#include <dlfcn.h>
-#include <link.h>
 #include <openssl/err.h>
 #include <openssl/rsa.h>
 #include <openssl/ssl.h>
@@ -45,22 +43,6 @@ end_before_openssl(void)
 }
 #endif
 
-/* Like librpcrt's rpcrt__keep_loaded(). Don't open `info.dli_fname`: in a program
- * that is argv[0], which may name any file, even a pipe. */
-static void
-pin_library(void)
-{
-#ifdef __GLIBC__ /* musl never unloads a library */
-    struct link_map *object = NULL;
-    Dl_info info;
-
-    if (dladdr1(&exiting, &info, (void **)&object, RTLD_DL_LINKMAP) != 0 &&
-        object != NULL && object->l_name[0] != '\0') {
-        (void)dlopen(object->l_name, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE);
-    }
-#endif
-}
-
 /* Initialise OpenSSL without its cleanup at exit. That option has no effect if
  * the program has already used OpenSSL, and lock_out_threads() then runs at
  * exit. So pin this library, in case the module that loaded it is unloaded. */
@@ -68,7 +50,7 @@ static void
 init_openssl(void)
 {
     (void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL);
-    pin_library();
+    rpcrt__keep_loaded(&exiting);
 #if OPENSSL_VERSION_MAJOR < 4
     (void)OPENSSL_atexit(lock_out_threads);
 #endif
