@@ -66,11 +66,15 @@ adapt(SSL_CTX *context)
     /* Leave read-ahead to the transport. For each record, OpenSSL would move
      * all its buffered input to the front of its buffer. */
     (void)SSL_CTX_set_read_ahead(context, 0);
+    /* Reject RSA below 2,048 bits and SHA-1, as mbedTLS does. */
+    if (SSL_CTX_get_security_level(context) < 2) {
+        SSL_CTX_set_security_level(context, 2);
+    }
     return keep_strong_ciphers(context);
 }
 
-/* Return false if every native server would reject this client's certificate.
- * A reload must not put such a one in place of a good one. */
+/* Return false if a client's own certificate has the wrong usage, by mbedTLS's
+ * rule. A reload must not put such a certificate in place of a good one. */
 static bool
 suits_a_client(const SSL_CTX *context)
 {
@@ -208,26 +212,26 @@ conn_serials(void *conn)
 
 /* -- engine selection ------------------------------------------------------ */
 
+static const struct rpcrt__tls_engine engine = {
+    .context_new = context_new,
+    .context_free = http_tls_free,
+    .context_renew = http_tls_renew,
+    .context_crl_ends_s = http_tls_crl_ends_s,
+    .context_revokes = http_tls_revokes,
+    .open = conn_open,
+    .free = conn_free,
+    .handshake = conn_handshake,
+    .send = conn_send,
+    .recv = conn_recv,
+    .is_rejected = conn_is_rejected,
+    .close = conn_close,
+    .peer = conn_peer,
+    .serials = conn_serials,
+};
+
 const void *
 rpcrt_http_tls_engine(const void *host)
 {
-    static const struct rpcrt__tls_engine engine = {
-        .context_new = context_new,
-        .context_free = http_tls_free,
-        .context_renew = http_tls_renew,
-        .context_crl_ends_s = http_tls_crl_ends_s,
-        .context_revokes = http_tls_revokes,
-        .open = conn_open,
-        .free = conn_free,
-        .handshake = conn_handshake,
-        .send = conn_send,
-        .recv = conn_recv,
-        .is_rejected = conn_is_rejected,
-        .close = conn_close,
-        .peer = conn_peer,
-        .serials = conn_serials,
-    };
-
     /* A module with a private librpcrt finds this function in its host program. */
     if (host != rpcrt_transport_host(RPCRT__HOST_VERSION)) {
         return NULL;
@@ -241,6 +245,9 @@ rpcrt_tls_use_openssl(void)
 {
     const struct rpcrt__host *host = rpcrt_transport_host(RPCRT__HOST_VERSION);
 
-    return host != NULL ? host->tls_use(rpcrt_http_tls_engine(host))
-                        : RPCRT_FAILED_PRECONDITION;
+    if (host == NULL) {
+        return RPCRT_FAILED_PRECONDITION;
+    }
+    http_host = host;
+    return host->tls_use(&engine);
 }

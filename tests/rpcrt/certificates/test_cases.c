@@ -94,10 +94,11 @@ find_fault(struct pki *pki, const struct outcome *outcome, const char *verdict,
                : "certificate not named";
 }
 
-/* Return the verdict that a row expects of a library, or of the oracle. */
+/* Return the verdict that a row expects of a judge. */
 static const char *
-expected(const struct row *row, const char *library)
+expected(const struct row *row, const struct column *column)
 {
+    const char *library = column->library;
     unsigned major = strcmp(library, "mbedtls") == 0
                          ? mbedtls_version_get_number() >> 24
                          : OPENSSL_version_major();
@@ -106,6 +107,7 @@ expected(const struct row *row, const char *library)
 
     (void)snprintf(versioned, sizeof versioned, "%s%u", library, major);
     verdict = row_get(row, "", versioned);
+    verdict = verdict != NULL ? verdict : row_get(row, "", column->name);
     verdict = verdict != NULL ? verdict : row_get(row, "", library);
     return verdict != NULL ? verdict : row->verdict;
 }
@@ -124,7 +126,7 @@ static void
 check_cell(struct pki *pki, const struct column *column, bool as_client)
 {
     const struct row *row = pki->row;
-    const char *verdict = expected(row, column->library);
+    const char *verdict = expected(row, column);
     const char *resumes = row_get(row, "", "resumes");
     bool is_oracle = column == &oracle;
     struct outcome outcome = is_oracle ? ask_oracle(pki, as_client)

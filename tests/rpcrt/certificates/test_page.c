@@ -38,6 +38,7 @@ has_a_difference(const struct row *row)
         if (setting->owner[0] == '\0' &&
             (strncmp(setting->key, "mbedtls", 7) == 0 ||
              strncmp(setting->key, "openssl", 7) == 0 ||
+             strcmp(setting->key, "https") == 0 ||
              strncmp(setting->key, "oracle", 6) == 0)) {
             return true;
         }
