@@ -1,3 +1,6 @@
+/*
+ * Protects code that threads still run from dlclose().
+ */
 #define _GNU_SOURCE /* for dladdr1() */
 #include "core/keep_loaded.h"
 

@@ -1,3 +1,6 @@
+/*
+ * Protects code that threads still run from dlclose().
+ */
 #ifndef RPCRT_CORE_KEEP_LOADED_H
 #define RPCRT_CORE_KEEP_LOADED_H
 
