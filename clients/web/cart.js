@@ -1,20 +1,28 @@
 // The cart. The browser stores it for visitors, so it outlives a reload. At login it is
 // merged into the cart that the shop keeps for each customer.
+//
+// Pets leave the cart only through settle(), which notes those that the customer has lost.
 import { call, CallError } from "./api.js";
 import { clickLatest, NO_CLICK } from "./clicks.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
 /** @typedef {import("./api.js").Cart} Cart */
+/** The name is stored because the shop forgets a removed pet. @typedef {{id: string, name: string}} Chosen */
+/** `reason` is the shop's, such as "CART_FULL". @typedef {Chosen & {reason?: string}} Lost */
 
 const PLACE = "pet-shop-cart";
 /** The shop's limit on pets in a cart. */
 const PETS_MAX = 16;
 
-/** The ids of the pets in the cart, and of pets removed while logged out. */
-let kept = { pets: /** @type {string[]} */ ([]), dropped: /** @type {string[]} */ ([]) };
+/**
+ * `dropped` has the ids of pets removed while logged out. `merging` is true from a login until the shop has
+ * the browser's changes.
+ * @type {{pets: Chosen[], lost: Lost[], dropped: string[], merging: boolean}}
+ */
+let kept = { pets: [], lost: [], dropped: [], merging: false };
 let shared = false; // true while logged in: the shop stores the cart
-/** Pets that this tab added as a visitor. Another tab that logs in may have missed them. @type {Set<string>} */
-const unsent = new Set();
+/** Pets that this tab has yet to send. Another tab that logs in may have missed them. @type {Map<string, Chosen>} */
+const unsent = new Map();
 /** Notifies other tabs that the customer's cart has changed, so that they read it again. */
 const tabs = new BroadcastChannel(PLACE);
 /** The last queued cart call; the next call waits for it. @type {Promise<unknown>} */
@@ -24,12 +32,19 @@ let left = 0;
 /** @type {() => void} */
 let changed = () => {};
 
-const ids = (/** @type {unknown} */ list) => (Array.isArray(list) ? list.filter((id) => typeof id === "string") : []);
+const listOf = (/** @type {unknown} */ list) => (Array.isArray(list) ? list : []);
+
+/** Return the valid pets of a stored list. Older pages stored only ids. @param {unknown} list @returns {Lost[]} */
+const storedPets = (list) => listOf(list).map((pet) => (typeof pet === "string" ? { id: pet, name: "a pet in your cart" } : pet))
+  .filter((pet) => typeof pet?.id === "string" && typeof pet.name === "string");
+
+/** Return the pets whose id isn't among `others`. @template {Chosen} T @param {T[]} pets @param {Chosen[]} others */
+const without = (pets, others) => pets.filter((pet) => !others.some(({ id }) => id === pet.id));
 
 function load() {
   try {
-    const found = JSON.parse(localStorage.getItem(PLACE) ?? "{}");
-    kept = { pets: ids(found?.pets), dropped: ids(found?.dropped) };
+    const found = JSON.parse(localStorage.getItem(PLACE) ?? "{}"), dropped = listOf(found?.dropped).filter((id) => typeof id === "string");
+    kept = { pets: storedPets(found?.pets), lost: storedPets(found?.lost), dropped, merging: Boolean(found?.merging) };
     for (const id of kept.dropped) unsent.delete(id);
   } catch {
     // The stored cart is invalid, or storage is disabled: keep the cart in memory.
@@ -37,10 +52,13 @@ function load() {
   changed();
 }
 
-/** @param {string[]} pets @param {string[]} [dropped] */
-function keep(pets, dropped = []) {
-  const before = JSON.stringify(kept), now = JSON.stringify({ pets, dropped });
-  kept = { pets, dropped };
+/** @param {Partial<typeof kept>} changes */
+function keep(changes) {
+  const before = JSON.stringify(kept);
+  kept = { ...kept, ...changes };
+  kept.pets = kept.pets.map(({ id, name }) => ({ id, name }));
+  kept.lost = without(kept.lost, kept.pets);
+  const now = JSON.stringify(kept);
   if (now === before) return;
   try {
     localStorage.setItem(PLACE, now);
@@ -50,30 +68,58 @@ function keep(pets, dropped = []) {
   changed();
 }
 
+/** Fetch a pet; undefined if the shop no longer has it. @param {string} petId @param {number} [click] @returns {Promise<Pet | undefined>} */
+const petFind = (petId, click) => call("GetPet", { petId }, click).then(({ pet }) => pet, (error) => {
+  if (error.code !== "not_found" && error.code !== "invalid_argument") throw error;
+});
+
 /**
- * Call a method that returns the cart, then store and return the cart. Calls are queued, so an old reply
- * never replaces a newer one.
+ * Replace the cart's pets with `pets`, and note each one that is missing and was lost. The shop drops a pet
+ * unasked only if staff removed it. Any other went into the customer's order, or was removed on another device.
+ * @param {Chosen[]} pets
+ * @param {Map<string, string>} reasons  why a pet is missing, if known; "" if the customer removed it
+ * @param {Partial<typeof kept>} [more]  other changes to store
+ */
+async function settle(pets, reasons, more) {
+  const mine = left, missing = without([...kept.pets, ...without([...unsent.values()], kept.pets)], pets);
+  const found = await Promise.all(missing.map(async ({ id, name }) =>
+    ({ id, name, reason: reasons.get(id) ?? (await petFind(id, NO_CLICK) ? "" : "PET_UNKNOWN") })));
+  if (mine !== left) return;
+  const lost = found.filter(({ reason }) => reason);
+  for (const id of reasons.keys()) unsent.delete(id);
+  keep({ ...more, pets, lost: [...without(kept.lost, lost), ...lost] });
+}
+
+/**
+ * Send the changes that the shop lacks, then call a method that returns the cart, and store and return the
+ * cart. Calls are queued, so an old reply never replaces a newer one.
  * @param {string} method
  * @param {object} request
  * @param {number} [click]  as for call()
+ * @param {Map<string, string>} [reasons]  as for settle()
  * @returns {Promise<Cart>}
  */
-function take(method, request, click = clickLatest()) {
+function take(method, request, click = clickLatest(), reasons = new Map()) {
   const mine = left, done = last.then(async () => {
+    /** Call the shop, unless the session has ended. @param {string} name @param {object} fields */
+    const send = async (name, fields) => (mine === left ? call(name, fields, click) : {});
+    const added = new Set([...(kept.merging ? kept.pets.map(({ id }) => id) : []), ...unsent.keys()]);
+    for (const petId of kept.merging ? kept.dropped : []) await send("RemoveFromCart", { petId });
+    for (const petId of added) {
+      await send("AddToCart", { petId }).then(() => reasons.set(petId, reasons.get(petId) ?? ""), (error) => {
+        if (!error.reason || error.code === "unauthenticated") throw error;
+        reasons.set(petId, error.reason);
+      });
+    }
     /** @type {Cart} */
-    const cart = mine === left ? (await call(method, request, click)).cart ?? {} : {};
+    const cart = (await send(method, request)).cart ?? {};
+    if (mine === left) await settle(cart.pets ?? [], reasons, { dropped: [], merging: false });
     if (mine !== left) return {}; // the next visitor must not see this cart
-    keep((cart.pets ?? []).map((pet) => pet.id));
-    if (method !== "GetCart") tabs.postMessage("");
+    if (method !== "GetCart" || added.size) tabs.postMessage("");
     return cart;
   });
   last = done.catch(() => {});
   return done;
-}
-
-/** Ignore an error with a reason, such as a sold pet or a full cart. Rethrow others. @param {CallError} error */
-function passOver(error) {
-  if (!error.reason) throw error;
 }
 
 /** @param {() => void} fn called after each change */
@@ -87,29 +133,39 @@ export function cartOpen(fn) {
 export const cartSize = () => kept.pets.length;
 
 /** @param {string} id */
-export const cartHas = (id) => kept.pets.includes(id);
+export const cartHas = (id) => kept.pets.some((pet) => pet.id === id);
 
-/** Add a pet to the cart, or remove it if present. @param {string} id @throws {CallError} */
-export async function cartToggle(id) {
-  const has = cartHas(id);
-  if (shared) {
-    await take(has ? "RemoveFromCart" : "AddToCart", { petId: id });
-  } else if (has) {
-    unsent.delete(id);
-    keep(kept.pets.filter((other) => other !== id), [...kept.dropped, id]);
+/** Return the pets that the customer has lost from the cart, until cartLostForget(). */
+export const cartLost = () => kept.lost;
+
+/** @param {Chosen[]} pets */
+export const cartLostForget = (pets) => keep({ lost: without(kept.lost, pets) });
+
+/** @param {Chosen} pet @param {string} [reason] why the pet is lost; omit it if the customer removes the pet */
+export async function cartRemove(pet, reason = "") {
+  const reasons = new Map([[pet.id, reason]]);
+  if (shared) await take("RemoveFromCart", { petId: pet.id }, clickLatest(), reasons);
+  else await settle(without(kept.pets, [pet]), reasons, { dropped: [...kept.dropped, pet.id] });
+}
+
+/** Add a pet to the cart, or remove it if present. @param {Chosen} pet @throws {CallError} */
+export async function cartToggle(pet) {
+  if (cartHas(pet.id)) {
+    await cartRemove(pet);
+  } else if (shared) {
+    await take("AddToCart", { petId: pet.id });
   } else if (cartSize() >= PETS_MAX) {
     throw new CallError("resource_exhausted", "the cart is full", "CART_FULL");
   } else {
-    unsent.add(id);
-    keep([...kept.pets, id], kept.dropped.filter((other) => other !== id));
+    unsent.set(pet.id, pet);
+    keep({ pets: [...kept.pets, pet], dropped: kept.dropped.filter((id) => id !== pet.id) });
   }
 }
 
-/** Put an order's pets back into the cart, skipping unavailable ones. @param {{id: string}[]} pets */
+/** Put an order's pets back into the cart. @param {Chosen[]} pets */
 export async function cartPutBack(pets) {
-  for (const { id } of pets) {
-    await take("AddToCart", { petId: id }).catch(passOver);
-  }
+  for (const pet of pets) unsent.set(pet.id, pet);
+  await take("GetCart", {});
 }
 
 /**
@@ -119,37 +175,24 @@ export async function cartPutBack(pets) {
 export async function cartRead(click) {
   const stored = shared && await take("GetCart", {}, click);
   if (stored && shared) return stored; // the session may have ended meanwhile
-  const found = await Promise.all(kept.pets.map((petId) => call("GetPet", { petId }, click).catch((error) => {
-    if (error.code === "not_found" || error.code === "invalid_argument") return {};
-    throw error;
-  })));
-  const pets = /** @type {Pet[]} */ (found.flatMap(({ pet }) => pet ?? []));
-  if (pets.length < cartSize()) keep(pets.map((pet) => pet.id), kept.dropped); // drop pets that no longer exist
+  const asked = kept.pets, pets = (await Promise.all(asked.map(({ id }) => petFind(id, click)))).flatMap((pet) => pet ?? []);
+  const gone = without(asked, pets);
+  if (gone.length) await settle(without(kept.pets, gone), new Map(gone.map(({ id }) => [id, "PET_UNKNOWN"])));
   const minor = pets.reduce((all, pet) => all + (pet.status === "AVAILABLE" ? Number(pet.price.minor) : 0), 0);
   return { pets, total: { minor, currency: pets[0]?.price.currency } };
 }
 
-/**
- * Apply additions and removals to the shop's cart, then read it.
- * @param {string[]} pets to add @param {string[]} dropped
- */
-function merge(pets, dropped) {
-  const mine = left, sent = last.then(async () => {
-    for (const petId of dropped) if (mine === left) await call("RemoveFromCart", { petId });
-    for (const petId of pets) if (mine === left) await call("AddToCart", { petId }).catch(passOver);
-    if (pets.length) tabs.postMessage("");
-  });
+/** Switch to the customer's cart, after a reload or another tab's login. */
+export function cartResume() {
   shared = true;
-  unsent.clear();
-  last = sent.catch(() => {});
-  return sent.then(() => cartRead());
+  return cartRead();
 }
 
 /** Merge the browser's cart into the customer's, after a login. */
-export const cartShare = () => merge(kept.pets, kept.dropped);
-
-/** Switch to the customer's cart, after a reload or another tab's login. */
-export const cartResume = () => merge([...unsent], []);
+export function cartShare() {
+  keep({ merging: true });
+  return cartResume();
+}
 
 /** Keep the cart only in the browser from now on, as the session has ended. */
 export function cartUnshare() {
@@ -158,4 +201,7 @@ export function cartUnshare() {
 }
 
 /** Empty the browser's cart at logout, so the next visitor can't see it. */
-export const cartForget = () => keep([]);
+export function cartForget() {
+  unsent.clear();
+  keep({ pets: [], lost: [], dropped: [], merging: false });
+}

@@ -41,9 +41,9 @@ function takes(button, pet, draw) {
   button.addEventListener("click", async () => {
     button.ariaBusy = "true";
     try {
-      await cartToggle(pet.id).catch((error) => {
+      await cartToggle(pet).catch((error) => {
         if (error.code !== "unauthenticated") throw error;
-        return cartToggle(pet.id); // as a visitor
+        return cartToggle(pet); // as a visitor
       });
     } catch (error) {
       const reason = error instanceof CallError ? error.reason : "";

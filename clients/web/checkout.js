@@ -2,12 +2,12 @@
 import { userHadSession, userName } from "./account.js";
 import { call, failureText, isFull, sessionOf } from "./api.js";
 import { cardFields } from "./card.js";
-import { cartHas, cartPutBack, cartRead, cartSize, cartToggle } from "./cart.js";
+import { cartHas, cartLost, cartLostForget, cartPutBack, cartRead, cartRemove, cartSize } from "./cart.js";
 import { endedUnseen, findingOut } from "./finding.js";
 import { againButton, keptFor, petsOf } from "./orders.js";
 import { amount, complain, copy, element, icon, names, one, put, say, sum, write } from "./page.js";
 import { pay } from "./purchase.js";
-import { MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead } from "./recent.js";
+import { isBeingPaid, MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead, recentSeen } from "./recent.js";
 import { address, go, leaving } from "./routes.js";
 import { trouble } from "./waiting.js";
 
@@ -34,7 +34,6 @@ const REFUSALS = {
  * @property {Bought[]} pets
  * @property {Money} [total]
  * @property {Order} [order]  an existing order, whose pets can't be removed
- * @property {string} lost    a notice about pets that became unavailable, or ""
  */
 
 /** Fetch the order `id`, or if `id` is "" the cart's available pets. @param {string} id @returns {Promise<Wish>} */
@@ -42,21 +41,19 @@ async function wanted(id) {
   if (id) {
     /** @type {Order} */
     const order = (await call("GetOrder", { orderId: id })).order;
-    return { order, total: order.total, pets: petsOf(order), lost: "" };
+    return { order, total: order.total, pets: petsOf(order) };
   }
   const cart = await cartRead(), gone = (cart.pets ?? []).filter((pet) => pet.status !== "AVAILABLE");
   if (gone.length || !cart.pets?.length) await recentRead(); // the customer's own order may hold the pets
-  const others = gone.filter((pet) => !recentOrderOf(pet.id));
-  for (const pet of others) if (cartHas(pet.id)) await cartToggle(pet.id);
-  const lost = others.length ? `Sorry, ${names(others)} ${others.length > 1 ? "are" : "is"} no longer available.` : "";
-  return { total: cart.total, pets: (cart.pets ?? []).filter((pet) => pet.status === "AVAILABLE"), lost };
+  for (const pet of gone) if (!recentOrderOf(pet.id) && cartHas(pet.id)) await cartRemove(pet, "PET_NOT_AVAILABLE");
+  return { total: cart.total, pets: (cart.pets ?? []).filter((pet) => pet.status === "AVAILABLE") };
 }
 
 /** Build the button that removes a pet from the cart. @param {Bought} pet */
 function dropButton(pet) {
   const button = element("button", { className: "plain", value: pet.id, ariaLabel: `Remove ${pet.name} from cart` }, icon("cross"));
   button.addEventListener("click", () => {
-    cartToggle(pet.id).catch((error) => say(failureText(error)));
+    cartRemove(pet).catch((error) => say(failureText(error)));
   });
   return button;
 }
@@ -74,14 +71,17 @@ function basketFill(side, ...children) {
   (now.find((button) => button.value === before[at]?.value) ?? now[at] ?? now.at(-1))?.focus();
 }
 
-/** Build the empty cart's screen. It redirects to the order if a purchase has emptied the cart. @param {string} lost */
-function empty(lost) {
-  const root = trouble(lost || "Your cart is empty.",
-    lost ? "You weren’t charged, and your cart is now empty." : "We save your cart between visits, but pets aren’t reserved until you check out.",
+/**
+ * Build the empty cart's screen. It redirects to the order if a purchase has emptied the cart.
+ * @param {Bought[]} [shown]  the pets that the checkout showed until now; without them, any unpaid order counts
+ * @param {string} [notice]
+ */
+function empty(shown, notice) {
+  const root = trouble("Your cart is empty.", notice || "We save your cart between visits, but pets aren’t reserved until you check out.",
     [element("a", { className: "button main", href: "./" }, "Browse pets")]);
-  const gone = leaving(), known = lost ? recentNews().map(({ id }) => id) : [];
+  const gone = leaving();
   const onward = () => {
-    const order = recentNews().find(({ id }) => !known.includes(id));
+    const order = shown ? shown.map(({ id }) => recentOrderOf(id)).find(Boolean) : recentNews().find((news) => news.state === "DECLINED" || isBeingPaid(news));
     if (order && !gone()) go(address("order", { id: order.id }), true);
   };
   recentFollow(root, onward);
@@ -108,19 +108,21 @@ export async function checkoutScreen(query) {
     go(address("order", { id: wish.order.id }), true);
     return element("div");
   }
-  if (!wish.pets.length) return empty(wish.lost);
+  if (!wish.pets.length) return empty();
   const root = copy("checkout"), side = one(root, ".basket", HTMLElement), gone = leaving();
   const form = one(root, "form", HTMLFormElement), card = cardFields(form), fault = one(form, "#pay-error", HTMLElement);
   const button = one(form, ".main", HTMLButtonElement);
   let busy = false, turn = 0;
 
   /** @param {string} [notice] a message about a change */
-  function draw(notice = wish.lost) {
+  function draw(notice = "") {
     const { order, pets, total } = wish, over = order?.state.startsWith("CANCEL");
     write(root, "h1", over ? `Your reservation for ${names(pets)} has ended.` : pets.length > 1 ? `${NUMBERS[pets.length]} pets are ready to go home.` : `${names(pets)} is ready to go home.`);
     basketFill(side, element("p", { className: "notice", role: "alert", hidden: !notice }, notice), sum(pets, total, order ? undefined : dropButton));
-    if (over) side.append(againButton(pets, () => refresh()));
-    else if (order) side.append(keptFor(order));
+    if (order) {
+      side.append(over ? againButton(pets, () => refresh()) : keptFor(order));
+      recentSeen(order);
+    }
     root.dataset.about = pets.map((pet) => pet.id).join(" ");
     recentDraw();
     if (!busy) button.textContent = `Pay ${amount(total)}`;
@@ -134,11 +136,12 @@ export async function checkoutScreen(query) {
   async function refresh(id, notice) {
     const mine = ++turn, now = await wanted(id ?? "");
     if (gone() || mine !== turn) return;
+    const before = wish;
     wish = now;
     history.replaceState(null, "", address("checkout", id ? { order: id } : {}));
     if (wish.order && wish.order.state !== "DECLINED" && !wish.order.state.startsWith("CANCEL")) go(address("order", { id: wish.order.id }), true);
-    else if (wish.pets.length) draw([notice, wish.lost].filter(Boolean).join(" "));
-    else put(empty(wish.lost));
+    else if (wish.pets.length) draw(notice);
+    else put(empty(before.pets, notice));
   }
 
   side.addEventListener("cart", () => { // this or another tab changed the cart
@@ -185,8 +188,8 @@ export async function checkoutScreen(query) {
       go(address("checkout"), true);
       say("Your session has expired, and you weren’t charged. Please log in again.");
     } else if (["PET_NOT_AVAILABLE", "TOTAL_CHANGED", "CART_CHANGED", "CART_EMPTY"].includes(reason)) {
-      const changed = reason === "CART_CHANGED" ? "Your cart has changed. Please check it. You weren’t charged." : "";
-      await refresh("", reason === "TOTAL_CHANGED" ? `A price has changed. You weren’t charged. The total was ${amount(wish.total)}.` : changed);
+      await refresh("", reason === "TOTAL_CHANGED" ? `A price has changed. You weren’t charged. The total was ${amount(wish.total)}.`
+        : "Your cart has changed. You weren’t charged.");
     } else if (wish.order && (reason === "ORDER_NOT_DECLINED" || reason === "ORDER_CANCELLED")) {
       await refresh(wish.order.id, reason === "ORDER_CANCELLED" ? `The order was cancelled. ${MONEY_BACK}` : "This order has expired. You weren’t charged.");
     } else if (isFull(error)) {
@@ -211,6 +214,7 @@ export async function checkoutScreen(query) {
     try {
       const { pets, total, order } = wish, session = sessionOf();
       recentAttempt(pets); // clear the banner's earlier result for these pets
+      cartLostForget(cartLost()); // the customer has agreed to the cart as it is
       const end = await pay({ card: read, total, orderId: order?.id }, pets.map((pet) => pet.id));
       if (!end.order && !end.refusal) {
         if (gone() && session !== sessionOf()) return; // logged out

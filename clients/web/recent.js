@@ -2,9 +2,10 @@
 // read from the shop and shown above every screen, so they outlive reloads, tabs and logins.
 //
 // The banner is in every tab, and shows the outcome of the last order for ten minutes. It also
-// reports a purchase that ended without an order, until it is hidden or reloaded.
+// reports a purchase that ended without an order, until it is hidden or reloaded. Pets that were
+// lost from the cart, and reservations that have ended, stay in it until they are dismissed.
 import { call, sessionOf } from "./api.js";
-import { cartHas, cartRead } from "./cart.js";
+import { cartHas, cartLost, cartLostForget, cartRead } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
 import { element, icon, names, one } from "./page.js";
@@ -23,11 +24,18 @@ export const POLL_MS = 2000;
 const SENT = "pet-shop-paying";
 /** How long the time under SENT counts; longer than a call can take. */
 const SENT_MS = 15000;
+/** The sessionStorage key for `marks`. */
+const MARKS = "pet-shop-orders";
 
 /** The customer's latest orders, newest first. @type {Order[]} */
 let orders = [];
-/** The keys (id and state) of the orders whose result this page has shown. @type {Set<string>} */
-const seen = new Set();
+/** The keys (id and state) of the results and reservations that this tab has shown. @type {Set<string>} */
+let marks = new Set();
+try {
+  marks = new Set(JSON.parse(sessionStorage.getItem(MARKS) ?? "[]"));
+} catch {
+  // The stored value is invalid, or storage is disabled: a reload shows the last result again.
+}
 /**
  * This page's purchases that may have no order: being retried, rejected, or abandoned.
  * @typedef {{pets: {id: string, name: string}[], state: "asking" | "refused" | "unknown"}} Attempt
@@ -42,6 +50,7 @@ let latest;
 
 const keyOf = (/** @type {Order} */ order) => `${order.id} ${order.state}`;
 const isOpen = (/** @type {Order} */ order) => order.state === "DECLINED" || order.state.endsWith("ING");
+const wasReserved = (/** @type {Order} */ order) => marks.has(keyOf({ ...order, state: "DECLINED" }));
 
 /** @param {Order} order */
 export const isBeingPaid = (order) => order.state === "AUTHORIZING" || order.state === "CAPTURING";
@@ -52,16 +61,31 @@ export const recentOrder = (id) => orders.find((order) => order.id === id);
 /** Return the newest recent order for pet `id` that is open or paid, if any. @param {string} id */
 export const recentOrderOf = (id) => orders.find((order) => (isOpen(order) || order.state === "PAID") && order.items.some((item) => item.petId === id));
 
+/** Return the order whose pets are reserved for another card, if any. */
+export const recentDeclined = () => orders.find((order) => order.state === "DECLINED");
+
 /** Return the orders for the banner: declined, being paid, or just finished and not yet seen. */
 export const recentNews = () => orders.filter((order, i) => {
   if (order.state === "DECLINED" || isBeingPaid(order)) return true;
-  if (i > 0 || seen.has(keyOf(order)) || serverNow() - Number(order.createdAtMs) > NEWS_MS) return false;
-  return order.state === "PAID" || (order.state.startsWith("CANCEL") && !order.items.every((item) => cartHas(item.petId)));
+  if (marks.has(keyOf(order))) return false;
+  const isLatest = i === 0 && serverNow() - Number(order.createdAtMs) <= NEWS_MS;
+  if (!order.state.startsWith("CANCEL")) return isLatest && order.state === "PAID";
+  const isRegained = order.items.every(({ petId }) => cartHas(petId) || (recentOrderOf(petId) ?? order) !== order);
+  return (isLatest || wasReserved(order)) && !isRegained;
 });
+
+function marksStore() {
+  try {
+    sessionStorage.setItem(MARKS, JSON.stringify([...marks]));
+  } catch {
+    // Storage is disabled, so the marks last only as long as the page.
+  }
+}
 
 /** Mark an order's current state as seen, so the banner omits the order if it has finished. @param {Order} order */
 export function recentSeen(order) {
-  seen.add(keyOf(order));
+  marks.add(keyOf(order));
+  marksStore();
 }
 
 // -- the banner --------------------------------------------------------------------
@@ -102,6 +126,14 @@ function attemptLine(attempt, pets) {
     hideButton(() => (attempts = attempts.filter((other) => other !== attempt))));
 }
 
+/** Build the line for pets that were lost from the cart. @param {import("./cart.js").Lost[]} pets */
+function lostLine(pets) {
+  const surplus = pets.filter(({ reason }) => reason === "CART_FULL"), gone = pets.filter((pet) => !surplus.includes(pet));
+  const text = [gone.length ? `Sorry, ${names(gone)} ${gone.length > 1 ? "are" : "is"} no longer available.` : "",
+    surplus.length ? `Your cart was full, so we couldn’t add ${names(surplus)}.` : ""].join(" ").trim();
+  return element("p", {}, element("span", { role: "alert" }, text), hideButton(() => cartLostForget(pets)));
+}
+
 /** Build an order's line in the banner: its state, and a link to the next step. @param {Order} order */
 function line(order) {
   const who = `${names(order.items)} ${order.items.length > 1 ? "are" : "is"}`, text = element("span");
@@ -113,7 +145,9 @@ function line(order) {
   }
   text.append(order.state === "PAID" ? `${who} yours.`
     : order.state === "CANCELLING" ? `We’re cancelling your order for ${names(order.items)}. ${MONEY_BACK}`
-      : `Your order for ${names(order.items)} was cancelled. You weren’t charged.`);
+      : wasReserved(order) ? `Your reservation for ${names(order.items)} has ended. You weren’t charged.`
+        : `Your order for ${names(order.items)} was cancelled. You weren’t charged.`);
+  if (order.state !== "PAID" && wasReserved(order) && recentDeclined()) text.append(" We reserve pets only for your latest declined order.");
   if (order.state === "PAID") link.textContent = "View receipt";
   return element("p", { className: order.state.toLowerCase() }, text, link, hideButton(() => recentSeen(order)));
 }
@@ -127,10 +161,12 @@ export function recentDraw() {
     const pets = attempt.pets.filter(({ id }) => !recentOrderOf(id) && !(attempt.state === "asking" && about.includes(id)));
     return pets.length ? [{ attempt, pets }] : [];
   });
-  const now = [...news.map(keyOf), ...own.flatMap(({ attempt, pets }) => [attempt.state, ...pets.map(({ id }) => id)])].join();
+  const lost = cartLost().filter(({ id }) => !recentOrderOf(id));
+  const now = JSON.stringify([lost, news.map(keyOf), own]);
   if (now === drawn) return; // a redraw would lose the focus, and make screen readers speak
   drawn = now;
-  one(document, "#recent", HTMLElement).replaceChildren(...own.map(({ attempt, pets }) => attemptLine(attempt, pets)), ...news.map(line));
+  one(document, "#recent", HTMLElement).replaceChildren(...(lost.length ? [lostLine(lost)] : []),
+    ...own.map(({ attempt, pets }) => attemptLine(attempt, pets)), ...news.map(line));
 }
 
 // -- staying up to date ------------------------------------------------------------
@@ -191,6 +227,8 @@ async function read() {
   if (!found) return undefined;
   if (found[0]?.id !== orders[0]?.id) cartRead(NO_CLICK).catch(() => {}); // a new order may have emptied the cart
   orders = found;
+  for (const order of orders) if (order.state === "DECLINED") recentSeen(order); // so that its end is reported
+  cartLostForget(cartLost().filter(({ id }) => recentOrderOf(id))); // the customer's own order has them
   recentDraw();
   for (const at of document.querySelectorAll("[data-orders]")) at.dispatchEvent(new Event("orders"));
   return found;
@@ -202,7 +240,8 @@ export function recentForget() {
   latest = Promise.resolve([]);
   clearTimeout(next);
   orders = [];
-  seen.clear();
+  marks.clear();
+  marksStore();
   attempts = [];
   recentDraw();
 }
