@@ -1,10 +1,10 @@
 // The checkout screen: pay for the cart, or for an order whose card was declined.
 import { userHadSession, userName } from "./account.js";
 import { call, failureText, isFull, sessionOf } from "./api.js";
-import { cardFields } from "./card.js";
+import { cardFields, DECLINES } from "./card.js";
 import { cartHas, cartLost, cartLostForget, cartPutBack, cartRead, cartRemove, cartSize } from "./cart.js";
 import { endedUnseen, findingOut } from "./finding.js";
-import { againButton, keptFor, petsOf } from "./orders.js";
+import { againButton, cancelledWhy, keptFor, petsOf } from "./orders.js";
 import { amount, complain, copy, element, icon, names, one, put, say, sum, write } from "./page.js";
 import { pay } from "./purchase.js";
 import { isBeingPaid, MONEY_BACK, recentAttempt, recentDraw, recentFollow, recentNews, recentOrder, recentOrderOf, recentRead, recentSeen } from "./recent.js";
@@ -16,17 +16,6 @@ import { trouble } from "./waiting.js";
 /** @typedef {import("./page.js").Bought} Bought */
 
 const NUMBERS = ["No", "One", "Two", "Three", "Four", "Five", "Six", "Seven", "Eight", "Nine", "Ten", "Eleven", "Twelve", "Thirteen", "Fourteen", "Fifteen", "Sixteen"];
-
-/** The form field and message for each reason to reject a card. @type {Record<string, [string, string]>} */
-const REFUSALS = {
-  CARD_NUMBER_INVALID: ["number", "This card number isn’t valid. Please check it."],
-  CARD_UNKNOWN: ["number", "Your card was declined, and you weren’t charged. Choose a test card above."],
-  CURRENCY_WRONG: ["number", "This card doesn’t support our currency. You weren’t charged. Please use another card."],
-  INSUFFICIENT_FUNDS: ["number", "This card has insufficient funds. You weren’t charged. Please use another card."],
-  CARD_EXPIRY_INVALID: ["expiry", "This expiry date isn’t valid."],
-  CARD_EXPIRY_WRONG: ["expiry", "The expiry date doesn’t match your card. You weren’t charged. Please check it."],
-  CARD_EXPIRED: ["expiry", "This card has expired. You weren’t charged. Please use another card."],
-};
 
 /**
  * The purchase that the checkout shows.
@@ -118,7 +107,9 @@ export async function checkoutScreen(query) {
   function draw(notice = "") {
     const { order, pets, total } = wish, over = order?.state.startsWith("CANCEL");
     write(root, "h1", over ? `Your reservation for ${names(pets)} has ended.` : pets.length > 1 ? `${NUMBERS[pets.length]} pets are ready to go home.` : `${names(pets)} is ready to go home.`);
-    basketFill(side, element("p", { className: "notice", role: "alert", hidden: !notice }, notice), sum(pets, total, order ? undefined : dropButton));
+    const text = order && over ? `${cancelledWhy(order) || "This order is no longer open."} ${MONEY_BACK}` : notice;
+    basketFill(side, element("p", { className: "notice", role: "alert", hidden: !text }, text), sum(pets, total, order ? undefined : dropButton));
+    side.ariaLabel = order ? "Your order" : "Your cart";
     if (order) {
       side.append(over ? againButton(pets, () => refresh()) : keptFor(order));
       recentSeen(order);
@@ -138,6 +129,11 @@ export async function checkoutScreen(query) {
     if (gone() || mine !== turn) return;
     const before = wish;
     wish = now;
+    if (before.order && now.order?.state !== "DECLINED") { // the errors were about that order's card
+      card.wrong.number("");
+      card.wrong.expiry("");
+      complain(fault, "");
+    }
     history.replaceState(null, "", address("checkout", id ? { order: id } : {}));
     if (wish.order && wish.order.state !== "DECLINED" && !wish.order.state.startsWith("CANCEL")) go(address("order", { id: wish.order.id }), true);
     else if (wish.pets.length) draw(notice);
@@ -150,7 +146,7 @@ export async function checkoutScreen(query) {
   recentFollow(side, () => { // the order may have expired, or been paid or cancelled elsewhere
     const { order } = wish;
     if (order?.state !== "DECLINED" || busy || (recentOrder(order.id) ?? order).state === "DECLINED") return;
-    void refresh(order.id, `This order is no longer open. ${MONEY_BACK}`).catch(() => {});
+    void refresh(order.id).catch(() => {});
   });
   draw();
   if (!userName()) {
@@ -164,21 +160,12 @@ export async function checkoutScreen(query) {
     fault.scrollIntoView({ block: "nearest" });
   }
 
-  /**
-   * Show that the card was declined. The order stays open for another card.
-   * @param {string} reason @param {string} id
-   */
-  async function declined(reason, id) {
-    const [field, text] = REFUSALS[reason] ?? ["", ""];
-    await refresh(id);
-    if (field === "number" || field === "expiry") {
-      card.wrong[field](text);
-      card.focus(field);
-      button.scrollIntoView({ block: "nearest" }); // the error has pushed it down
-    } else {
-      fail(wish.order?.state === "CANCELLING" ? `The order was cancelled. ${MONEY_BACK}`
-        : "Your card was declined, and you weren’t charged. Please use another card.");
-    }
+  /** Show why the card was declined, and return the field at fault, if any. @param {string} reason */
+  function declineShow(reason) {
+    const [field, text] = DECLINES[reason] ?? ["", "Your card was declined, and you weren’t charged. Please use another card."];
+    if (field === "number" || field === "expiry") card.wrong[field](text);
+    else complain(fault, text);
+    return field;
   }
 
   /** @param {import("./api.js").CallError} error */
@@ -191,16 +178,22 @@ export async function checkoutScreen(query) {
       await refresh("", reason === "TOTAL_CHANGED" ? `A price has changed. You weren’t charged. The total was ${amount(wish.total)}.`
         : "Your cart has changed. You weren’t charged.");
     } else if (wish.order && (reason === "ORDER_NOT_DECLINED" || reason === "ORDER_CANCELLED")) {
-      await refresh(wish.order.id, reason === "ORDER_CANCELLED" ? `The order was cancelled. ${MONEY_BACK}` : "This order has expired. You weren’t charged.");
+      await refresh(wish.order.id, "This order has expired. You weren’t charged.");
     } else if (isFull(error)) {
       fail("We can’t take new orders right now. You weren’t charged.");
     } else if (reason === "PAYMENT_NOT_POSSIBLE" || !metadata.order_id) {
       if (!wish.order) await cartPutBack(wish.pets); // the order had removed them from the cart
       fail("We can’t take card payments right now. You weren’t charged.");
     } else {
-      await declined(reason, metadata.order_id);
+      await refresh(metadata.order_id);
+      if (wish.order?.state !== "DECLINED") return;
+      const field = declineShow(reason);
+      if (field) card.focus(field);
+      (field ? button : fault).scrollIntoView({ block: "nearest" }); // the error has pushed it down
     }
   }
+
+  if (wish.order) declineShow(wish.order.declineReason ?? "");
 
   form.addEventListener("submit", async (event) => {
     event.preventDefault();

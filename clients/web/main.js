@@ -13,7 +13,7 @@
 // - Compare the shop's times with serverNow(), since the browser's clock may be wrong.
 import { accountOpen, loginScreen, logOut, passwordScreen, userIsStaff, userName } from "./account.js";
 import { CallError } from "./api.js";
-import { cartOpen, cartResume, cartSize } from "./cart.js";
+import { cartOpen, cartResume } from "./cart.js";
 import { catalogueScreen, petScreen } from "./catalogue.js";
 import { checkoutScreen } from "./checkout.js";
 import { clicksOpen } from "./clicks.js";
@@ -75,7 +75,6 @@ async function show() {
 
 /** Update the header's count, the banner and all elements that depend on the cart. */
 function cartChanged() {
-  write(document, "#count", String(cartSize()));
   for (const at of document.querySelectorAll("[data-cart]")) at.dispatchEvent(new Event("cart"));
   recentDraw();
 }

@@ -5,10 +5,10 @@
 // reports a purchase that ended without an order, until it is hidden or reloaded. Pets that were
 // lost from the cart, and reservations that have ended, stay in it until they are dismissed.
 import { call, sessionOf } from "./api.js";
-import { cartHas, cartLost, cartLostForget, cartRead } from "./cart.js";
+import { cartHas, cartLost, cartLostForget, cartRead, cartSize } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
-import { element, icon, names, one } from "./page.js";
+import { element, icon, names, one, write } from "./page.js";
 import { address } from "./routes.js";
 
 /** @typedef {import("./api.js").Order} Order */
@@ -62,7 +62,7 @@ export const recentOrder = (id) => orders.find((order) => order.id === id);
 export const recentOrderOf = (id) => orders.find((order) => (isOpen(order) || order.state === "PAID") && order.items.some((item) => item.petId === id));
 
 /** Return the order whose pets are reserved for another card, if any. */
-export const recentDeclined = () => orders.find((order) => order.state === "DECLINED");
+const recentDeclined = () => orders.find((order) => order.state === "DECLINED");
 
 /** Return the orders for the banner: declined, being paid, or just finished and not yet seen. */
 export const recentNews = () => orders.filter((order, i) => {
@@ -152,8 +152,9 @@ function line(order) {
   return element("p", { className: order.state.toLowerCase() }, text, link, hideButton(() => recentSeen(order)));
 }
 
-/** Draw the banner, without the orders and pets that the screen lists in its data-about attribute. */
+/** Draw the cart's count and the banner, which omits the orders and pets that the screen lists in its data-about attribute. */
 export function recentDraw() {
+  write(document, "#count", String(cartSize() || (recentDeclined()?.items.length ?? 0))); // an empty cart leads to that order
   const about = document.querySelector("#main [data-about]")?.getAttribute("data-about")?.split(" ") ?? [];
   const news = recentNews().filter((order) => !about.includes(order.id) && !order.items.some((item) => about.includes(item.petId)));
   attempts = attempts.filter(({ pets, state }) => state === "asking" || !pets.every(({ id }) => recentOrderOf(id)));
