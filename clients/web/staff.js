@@ -19,6 +19,28 @@ export function priceFault(text, currency) {
   return amountFault(text, currency) || (minor > 10 ** 12 ? "The price is too high." : minor ? "" : "The price must be greater than zero.");
 }
 
+/** Return the words of which a species may be the plural. @param {string} species */
+function singulars(species) {
+  const word = species.trim().toLowerCase();
+  return [word.replace(/s$/, ""), word.replace(/es$/, "")].filter((other) => other && other !== word);
+}
+
+/**
+ * Return an error message if a species is the plural of a known one; else "". "Dogs" would be missing under
+ * the filter for dogs.
+ * @param {string} species @param {Set<string>} known  species of the shop's pets
+ */
+export function speciesFault(species, known) {
+  const singular = singulars(species).find((word) => known.has(word) || SPECIES_DRAWN.includes(word));
+  return singular ? `Did you mean “${isolated(singular)}”? Write the species in the singular.` : "";
+}
+
+/** Ask the shop which singulars of a species its pets have. @param {string} typed @returns {Promise<Set<string>>} */
+async function speciesLike(typed) {
+  const replies = await Promise.all(singulars(typed).map((species) => call("ListPets", { species, withUnavailable: true, pageSize: 1 })));
+  return new Set(replies.flatMap(({ pets }) => pets?.[0]?.species ?? []));
+}
+
 /** Return a random pet id. The id also determines the pet's drawing. */
 const newId = () => [...crypto.getRandomValues(new Uint8Array(8))].map((byte) => byte.toString(16).padStart(2, "0")).join("");
 
@@ -119,59 +141,68 @@ export async function staffScreen(query) {
   });
 
   const save = one(form, ".main", HTMLElement), added = one(form, "[data-at=added]", HTMLElement), gone = leaving();
-  /** Reset the form for the next pet, keeping the species. @param {string} last the name of the pet just added */
-  const goOn = (last) => {
+  const fields = [name, species, price, description, file];
+  /**
+   * Reset the form for the next pet. It keeps the species, and whatever was entered during the save.
+   * @param {string} last  the name of the pet just added
+   * @param {{value: string}[]} saved  the fields that are as they were saved
+   */
+  const goOn = (last, saved) => {
     added.replaceChildren(element("a", { href: address("pet", { id }) }, isolated(last)), " has been added. ",
       element("a", { href: address("staff", { id }) }, "Edit"));
-    for (const field of [name, price, description, file]) field.value = "";
+    for (const field of saved) if (field !== species) field.value = "";
     id = newId();
-    photo = undefined;
     roll.hidden = false;
-    draw();
+    if (!photo) draw();
     showPrice();
-    name.focus();
+    if (saved.length === fields.length) name.focus();
   };
   const readFields = () => ({
     name: name.value.trim(), species: species.value, price: { minor: String(minorOf(price.value, currency)), currency },
     description: description.value.replace(/\s+/g, " ").trim(), // a description is one line
   });
   const update = updater(id, readFields());
+  /** Show each field's error, and focus the first. Returns true if there is any. @param {[HTMLInputElement, string][]} faults */
+  const reject = (faults) => {
+    for (const [input, text] of faults) complain(one(form, `#${input.name}-error`, HTMLElement), text, input);
+    const wrong = faults.find(([, text]) => text);
+    wrong?.[0].focus();
+    return Boolean(wrong);
+  };
   form.addEventListener("input", () => complain(fault, ""));
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     if (save.ariaBusy) return;
-    /** @type {[HTMLInputElement, string][]} */
-    const faults = [
+    complain(fault, "");
+    if (reject([
       [name, name.value.trim() ? "" : "Enter a name."],
       [species, species.value.trim() ? "" : "Enter a species."],
       [price, priceFault(price.value, currency)],
-    ];
-    complain(fault, "");
-    for (const [input, text] of faults) complain(one(form, `#${input.name}-error`, HTMLElement), text, input);
-    const wrong = faults.find(([, text]) => text);
-    if (wrong) {
-      wrong[0].focus();
-      return;
-    }
-    const pet = readFields();
-    roll.hidden = !there; // the pet may exist from now on, so its id must not change
+    ])) return;
+    const pet = readFields(), sentPhoto = photo, sent = fields.map(({ value }) => value);
     save.ariaBusy = "true";
     added.replaceChildren();
     try {
+      if (reject([[species, speciesFault(pet.species, await speciesLike(pet.species))]])) return;
+      roll.hidden = !there; // the pet may exist from now on, so its id must not change
       await (there ? update(pet) : call("AddPet", { pet: { id, ...pet } }).catch((error) => {
         if (error.reason !== "PET_EXISTS") throw error;
         return call("UpdatePet", { petId: id, ...pet }); // an earlier attempt added the pet, but its reply or photo was lost
       }));
-      if (photo !== undefined) {
-        await call("SetPicture", { petId: id, data: photo ? photoData(photo) : "" });
+      if (sentPhoto !== undefined) {
+        await call("SetPicture", { petId: id, data: sentPhoto ? photoData(sentPhoto) : "" });
         await petChanged(id);
       }
-      if (!there) goOn(pet.name);
+      if (photo === sentPhoto) photo = undefined;
+      const saved = fields.filter((field, i) => field.value === sent[i]);
+      if (!there) goOn(pet.name, saved);
+      else if (saved.length < fields.length || photo !== undefined) added.append("Saved, except for what you changed meanwhile. Save again to keep that too.");
       else if (!gone()) go(address("pet", { id }), true);
     } catch (error) {
       complain(fault, explain(error));
+    } finally {
+      save.ariaBusy = null;
     }
-    save.ariaBusy = null;
   });
   return root;
 }

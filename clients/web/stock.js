@@ -9,7 +9,7 @@ import { call, CallError, currencyOf } from "./api.js";
 import { amount, complain, copy, element, isolated, kind, minorOf, one, say, sign, write } from "./page.js";
 import { address, leaving } from "./routes.js";
 import { sheetRead, sheetWrite } from "./sheet.js";
-import { explain, priceFault, priceText } from "./staff.js";
+import { explain, priceFault, priceText, speciesFault } from "./staff.js";
 import { answer } from "./waiting.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
@@ -126,7 +126,9 @@ function planUpdate(row, old) {
   if ((species && species.toLowerCase().normalize() !== old.species.toLowerCase().normalize()) || (name && name.normalize() !== old.name.trim().normalize())) {
     reject(outcome, `This id belongs to ${isolated(old.name)}.`);
   } else if (!newPrice && !newText) {
-    outcome.append("Already in the shop", ...kept);
+    outcome.append(old.status === "SOLD" ? "Already sold. To add another like it, give the row a new id." : "Already in the shop", ...kept);
+  } else if (old.status !== "AVAILABLE") {
+    reject(outcome, `${isolated(old.name)} is ${STATES[old.status].toLowerCase()}, and can’t be changed.`);
   } else {
     outcome.append([name ? "" : isolated(old.name), newPrice ? `Price changes from ${amount(old.price)}` : "", newText ? "Description changes" : ""].filter(Boolean).join(". "), ...kept);
     const update = { petId: old.id, price: newPrice ? price : undefined, description: newText ? description : undefined };
@@ -147,7 +149,7 @@ function plan(rows, pets) {
   /** The number of rows that can refer to a pet only by its name. @type {Map<string, number>} */
   const rivals = new Map();
   for (const { pet, hasId } of rows) if (!hasId && !byId.has(pet.id)) rivals.set(nameOf(pet), (rivals.get(nameOf(pet)) ?? 0) + 1);
-  const allSpecies = new Set(pets.map((pet) => pet.species));
+  const allSpecies = new Set(pets.map((pet) => pet.species)), unsold = new Set(pets.filter((pet) => pet.status !== "SOLD").map(nameOf));
   return rows.map((row) => {
     const { pet, hasId, fault } = row, outcome = element("td"), namesakes = hasId ? [] : byName.get(nameOf(pet)) ?? [];
     const old = fault ? undefined : byId.get(pet.id) ?? (namesakes.length === 1 && rivals.get(nameOf(pet)) === 1 ? namesakes[0] : undefined);
@@ -157,12 +159,12 @@ function plan(rows, pets) {
       reject(outcome, fault || (namesakes.length ? several : "No pet has this id, and a new pet needs a species and a name."));
       return { row, outcome };
     }
-    const species = pet.species.toLowerCase(), singular = [species.replace(/s$/, ""), species.replace(/es$/, "")].find((word) => allSpecies.has(word));
-    if (singular && singular !== species) { // "Dogs" would be missing under the filter for dogs
-      reject(outcome, `Did you mean “${isolated(singular)}”? Write the species in the singular.`);
+    const plural = speciesFault(pet.species, allSpecies);
+    if (plural) {
+      reject(outcome, plural);
       return { row, outcome };
     }
-    outcome.append(byName.has(nameOf(pet)) ? `New, but the shop already has ${kind(pet.species.toLowerCase())} with this name` : "New");
+    outcome.append(byName.has(nameOf(pet)) ? `New, but the shop ${unsold.has(nameOf(pet)) ? "already has" : "has sold"} ${kind(pet.species.toLowerCase())} with this name` : "New");
     return { row, outcome, act: () => call("AddPet", { pet }) };
   });
 }
@@ -202,8 +204,8 @@ async function carryOut(steps, progress) {
 /** @param {number} n */
 const count = (n) => `${n} row${n === 1 ? "" : "s"}`;
 
-/** @param {HTMLElement} root @param {string} currency @param {() => void} changed called after rows were saved */
-function pasting(root, currency, changed) {
+/** @param {HTMLElement} root @param {string} currency @param {(save: () => Promise<void>) => Promise<void>} around runs each save of rows */
+function pasting(root, currency, around) {
   const text = one(root, "textarea", HTMLTextAreaElement), fault = one(root, ".error", HTMLElement), table = one(root, "table", HTMLTableElement);
   const button = one(root, "button", HTMLButtonElement), status = one(root, "[role=status]", HTMLElement);
   /** @type {Step[]} */
@@ -240,16 +242,15 @@ function pasting(root, currency, changed) {
       element("td", {}, [isolated(pet.name), isolated(pet.species), fault ? "" : amount(pet.price)].filter(Boolean).join(", ")), outcome)));
     offer("");
   });
-  button.addEventListener("click", async () => {
-    if (text.readOnly) return;
+  const save = async () => {
     text.readOnly = true;
     const saved = await carryOut(steps, (n) => (button.textContent = `Saving: ${count(n)} done`));
     text.readOnly = false;
     pets = undefined;
     offer(`${count(saved)} saved.`);
     if (button.hidden && root.contains(document.activeElement)) text.focus({ preventScroll: true });
-    changed();
-  });
+  };
+  button.addEventListener("click", () => text.readOnly || void around(save));
 }
 
 /** @param {URLSearchParams} query "text" is what to search for */
@@ -293,7 +294,12 @@ export async function stockScreen(query) {
   });
   button.addEventListener("click", () => void show(false));
   one(root, "[data-at=download]", HTMLElement).addEventListener("click", () => void download().catch((error) => say(explain(error))));
-  pasting(one(root, ".sheet", HTMLElement), currency, () => void show(true));
+  pasting(one(root, ".sheet", HTMLElement), currency, async (save) => {
+    body.inert = true; // the table is replaced afterwards, which would wipe a price that is being typed
+    await save();
+    await show(true);
+    body.inert = false;
+  });
   await load(true);
   return root;
 }
