@@ -7,6 +7,7 @@
 # The launcher reads commands from a named pipe: see launcher.h.
 launcher_start() {
     mkfifo launcher
+    : >rund.out # launcher_says may read it before the background job has created it
     rund --listen "http://127.0.0.1:${panel_port:-0}" --drain-ms 500 --model "${MODEL:-calls}" \
         --store-token-file kv-keeper.token \
         --payment-token-file operator.token \
