@@ -132,7 +132,7 @@ export async function checkoutScreen(query) {
     if (before.order && now.order?.state !== "DECLINED") { // the errors were about that order's card
       card.wrong.number("");
       card.wrong.expiry("");
-      complain(fault, "");
+      if (!now.order) complain(fault, "");
     }
     history.replaceState(null, "", address("checkout", id ? { order: id } : {}));
     if (wish.order && wish.order.state !== "DECLINED" && !wish.order.state.startsWith("CANCEL")) go(address("order", { id: wish.order.id }), true);
