@@ -99,9 +99,12 @@ export async function addPet(pet) {
   return (await call("AddPet", { pet: { species: "cat", price: { minor: "1200", currency: "EUR" }, ...pet } }, token)).pet;
 }
 
+/** Staff removes a pet. @param {string} petId */
+export const removePet = async (petId) => call("RemovePet", { petId }, await staffToken());
+
 /** Somebody buys a pet, by a program. @param {string} petId */
 export async function sell(petId) {
-  const user = `buyer-${process.pid}`, password = PASSWORD;
+  const user = `buyer-${process.pid}-${++visitors}`, password = PASSWORD;
   await call("Register", { user, password });
   const { token } = await call("Login", { user, password });
   const { cart } = await call("AddToCart", { petId }, token);

@@ -2,7 +2,7 @@
 // screen or a logout.
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
-import { addPet, browser, call, check, choose, gate, headline, HURRY, logIn, openCart, PASSWORD, pay, SHOP, staffTab, tab, visitor } from "./browser.js";
+import { addPet, browser, call, check, choose, gate, headline, HURRY, logIn, openCart, PASSWORD, pay, register, removePet, sell, SHOP, staffTab, tab, visitor } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -139,6 +139,97 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await page.getByText("Your cart has changed.").waitFor();
     await headline(page, "Savoiardo is ready to go home.");
     assert.deepEqual((await call("ListOrders", {}, token)).orders ?? [], []);
+    await page.context().close();
+  });
+
+  test("a visitor is told of pets that are lost by a reload or during a login", async () => {
+    const [removed, sold, left] = await Promise.all(["Cassata", "Granita", "Crostata"].map((name) => addPet({ name })));
+    const page = await visitor();
+    for (const { name } of [removed, sold, left]) await choose(page, name);
+    await removePet(removed.id);
+    await page.goto(`${SHOP}?screen=checkout`);
+    await banner(page).getByText("Sorry, Cassata is no longer available.").waitFor();
+    await headline(page, "Two pets are ready to go home.");
+    await banner(page).getByRole("button", { name: "Dismiss" }).click();
+    await sell(sold.id);
+    await page.route("**/AddToCart", (route) => route.fulfill({ status: 500, json: { code: "internal" } }), { times: 1 }); // a failed merge loses nothing
+    await register(page);
+    await page.getByRole("button", { name: "Pay €12.00" }).waitFor();
+    await banner(page).getByText("Sorry, Granita is no longer available.").waitFor();
+    await page.reload();
+    await headline(page, "Crostata is ready to go home.");
+    await banner(page).getByText("Sorry, Granita is no longer available.").waitFor();
+    await check(page, "a lost pet");
+    await removePet(left.id);
+    await page.reload();
+    await headline(page, "Your cart is empty.");
+    await banner(page).getByText("Sorry, Granita and Crostata are no longer available.").waitFor();
+    await page.getByRole("button", { name: /^Log out/ }).click();
+    await banner(page).locator("p").waitFor({ state: "detached" });
+    await page.context().close();
+  });
+
+  test("a customer is told of a reservation that a second one ends, and of a pet that can't be added again", async () => {
+    const [{ page, pet }] = await Promise.all([atTheTill("Maritozzo"), addPet({ name: "Sfogliatella" })]);
+    const ended = banner(page).getByText("Your reservation for Maritozzo has ended. You weren’t charged. We reserve pets only for your latest declined order.");
+    await pay(page, "Declined");
+    await page.getByText(/^Reserved for you/).waitFor();
+    await choose(page, "Sfogliatella");
+    await banner(page).getByText("Maritozzo is reserved for you").waitFor();
+    await openCart(page);
+    await pay(page, "Declined");
+    await ended.waitFor();
+    await sell(pet.id);
+    await page.reload();
+    await ended.waitFor();
+    await banner(page).getByRole("link", { name: "View order" }).click();
+    await page.getByRole("button", { name: "Add Maritozzo to cart again" }).click();
+    await banner(page).getByText("Sorry, Maritozzo is no longer available.").waitFor();
+    await page.context().close();
+  });
+
+  test("the checkout shows a decline for as long as it holds, and says why the fifth cancels the order", async () => {
+    const { page } = await atTheTill("Pastiera"), why = page.getByText("This card has insufficient funds.");
+    const decline = async () => {
+      await Promise.all([page.waitForResponse("**/Checkout"), pay(page, "Insufficient funds")]);
+      await page.getByRole("button", { name: "Pay €12.00" }).waitFor();
+    };
+    await decline();
+    await page.setViewportSize({ width: 320, height: 700 });
+    const [label, scheme] = await Promise.all(["Test card number", "Mastercard"].map((text) => page.getByText(text).evaluate((at) => at.getBoundingClientRect())));
+    assert.ok(label.right <= scheme.left, "the card's scheme covers the label");
+    await page.reload();
+    await why.waitFor();
+    await page.getByRole("link", { name: "Cart 1" }).waitFor();
+    for (let i = 0; i < 4; i++) await decline();
+    await page.getByText("We cancel an order after 5 declined payments.").waitFor();
+    await page.getByRole("button", { name: "Add Pastiera to cart again" }).click();
+    await headline(page, "Pastiera is ready to go home.");
+    assert.deepEqual(await page.locator(".error:visible, .notice:visible").allInnerTexts(), []);
+
+    await decline();
+    const other = await tab(page.context(), `?screen=order&id=${new URL(page.url()).searchParams.get("order")}`);
+    await other.getByRole("button", { name: "Cancel order" }).click();
+    await other.getByRole("button", { name: /^Confirm/ }).click();
+    await headline(other, "Your order for Pastiera was cancelled.");
+    await page.getByRole("button", { name: "Add Pastiera to cart again" }).click();
+    await headline(page, "Pastiera is ready to go home.");
+    assert.equal(await why.count(), 0);
+    await page.context().close();
+  });
+
+  test("emptying the cart doesn't lead to an old receipt", async () => {
+    const [{ page }] = await Promise.all([atTheTill("Zuppa"), addPet({ name: "Bonet" })]);
+    await pay(page, "Accepted");
+    await headline(page, "Zuppa is yours.");
+    const other = await tab(page.context(), ""); // it hasn't shown the receipt
+    await banner(other).getByText("Zuppa is yours.").waitFor();
+    await choose(other, "Bonet");
+    await openCart(other);
+    await other.getByRole("button", { name: "Remove Bonet from cart" }).click();
+    await other.getByRole("heading", { name: /^(Your cart is empty|Zuppa is yours)/ }).waitFor();
+    assert.equal(new URL(other.url()).search, "?screen=checkout");
+    assert.doesNotMatch(await banner(other).innerText(), /Sorry/, "a pet that was bought or removed isn't lost");
     await page.context().close();
   });
 
