@@ -69,6 +69,30 @@ describe("the explorer", { concurrency: 2 }, () => {
     await explorer.close();
   });
 
+  test("the link follows the request, and a reply never passes for that of another request", async () => {
+    const explorer = await Explorer.open(new URL("/rpc", SHOP).href), { page } = explorer, title = page.locator("#response-title");
+    const linked = () => page.evaluate(() => decodeURIComponent(location.hash.split("?")[1] ?? ""));
+    await explorer.call("ListPets", { species: "dog" });
+    await explorer.choose("GetPet");
+    await page.goBack();
+    await explorer.replies(1);
+    assert.equal(await title.textContent(), "Response");
+    await page.evaluate(() => location.assign(location.href.replace("dog", "cat")));
+    await page.locator("#code", { hasText: "species=cat" }).waitFor();
+    assert.equal(await page.locator("#facts").innerText(), "Not called yet");
+
+    await explorer.call("ListPets");
+    await explorer.fillIn({ species: "я".repeat(425) });
+    assert.equal(await linked(), JSON.stringify({ species: "я".repeat(425) }));
+    assert.equal(await title.textContent(), "Response before the edit");
+    await explorer.fillIn({ species: "я".repeat(2000) });
+    assert.equal(await linked(), "");
+    assert.match(await page.locator("#note").innerText(), /too long for a link/);
+    await explorer.fillIn({ species: "cat" });
+    assert.deepEqual([await title.textContent(), await page.locator("#note").textContent()], ["Response", ""]);
+    await explorer.close();
+  });
+
   test("a challenge to authenticate is no secret", async () => {
     const explorer = await Explorer.open(new URL("/rpc#petstore.v1.Petstore/GetCart", SHOP).href);
     await explorer.send();
@@ -204,6 +228,10 @@ describe("the explorer", { concurrency: 2 }, () => {
     const { order } = await explorer.call("Checkout", { idempotency_key: user, "card.number": card, "card.expiry_month": "12", "card.expiry_year": "2030" });
     assert.deepEqual([order.state, order.items[0].name], ["PAID", "Ferdinand"]);
     await explorer.checkAccess("a purchase");
+    for (const [writer, variable] of /** @type {const} */ ([["curl", "TOKEN"], ["c", "TOKEN"], ["rpcctl", "TOKEN_FILE"]])) {
+      await explorer.code(writer);
+      assert.match(await page.locator("#same").innerText(), new RegExp(`First set in the environment: ${variable} \\([^)]*\\), RPC_CARD_NUMBER \\(card.number\\)`));
+    }
 
     const link = page.url(), shown = [link, await explorer.code("rpcctl"), await explorer.code("curl"), await explorer.code("c")];
     assert.match(shown[1], /card\.number="\$\{RPC_CARD_NUMBER:\?\}"/);

@@ -8,7 +8,7 @@ import { MethodList, streamKind } from "./methods.js";
 import { Draft, MetadataEditor } from "./request.js";
 import { showCall, showReplyType } from "./response.js";
 import { Schema } from "./schema.js";
-import { curl, curlBase, rpcctl } from "./shell.js";
+import { curl, curlBase, rpcctl, variablesNote } from "./shell.js";
 import { Censor, escapeInvisible, parse, Secret } from "./values.js";
 
 /** @typedef {import("./schema.js").Method} Method */
@@ -16,7 +16,7 @@ import { Censor, escapeInvisible, parse, Secret } from "./values.js";
 /** @typedef {import("./values.js").Metadata} Metadata */
 
 /** The longest request, in URL-encoded characters, that is put in the address bar. */
-const LINK_SIZE_MAX = 2000;
+const LINK_SIZE_MAX = 8000;
 /** @type {Record<string, (plan: import("./shell.js").Plan) => string>} */
 const WRITERS = { rpcctl, curl, c: program };
 
@@ -24,8 +24,15 @@ const WRITERS = { rpcctl, curl, c: program };
 const part = (id) => byId(id, HTMLElement);
 const token = byId("token", HTMLInputElement), deadline = byId("deadline", HTMLInputElement), submit = byId("call", HTMLButtonElement);
 
+/** Encode a request for a link; "" if it is empty. @param {unknown} request without secrets */
+const queryOf = (request) => encodeURIComponent(JSON.stringify(request) ?? "{}").replace(/^%7B%7D$/, "");
+
 class Explorer {
-  /** The draft request and the latest call of each method. @type {Map<Method, {draft: Draft, call?: Call}>} */
+  /**
+   * The draft request and the latest call of each method. `query` is queryOf() the draft, unless that is invalid,
+   * and `called` is queryOf() the call's request.
+   * @type {Map<Method, {draft: Draft, query?: string, call?: Call, called?: string}>}
+   */
   #states = new Map();
   #metadata = new MetadataEditor(part("metadata"), part("add-metadata"));
   #writer = "rpcctl";
@@ -55,7 +62,8 @@ class Explorer {
     const method = this.list.methods.find((one) => one.path === path);
     let note = path && !method ? `This server has no method ${path}.` : "";
     try {
-      if (method && request) this.#states.set(method, { ...this.#states.get(method), draft: new Draft(method, parse(decodeURIComponent(request))) });
+      // Another request replaces the call too, which stays in the history.
+      if (method && request && request !== this.#states.get(method)?.query) this.#states.set(method, { draft: new Draft(method, parse(decodeURIComponent(request))) });
     } catch {
       note = "The request in this link is damaged.";
     }
@@ -66,7 +74,7 @@ class Explorer {
   #openPast(past, call) {
     const method = this.list.methods.find(({ path }) => path === past.path);
     if (!method) return this.#open(this.method, `This server has no method ${past.path}.`);
-    this.#states.set(method, { draft: new Draft(method, past.request), call });
+    this.#states.set(method, { draft: new Draft(method, past.request), call, called: queryOf(past.request) });
     this.#metadata.write(past.metadata);
     deadline.value = past.deadlineMs ? String(past.deadlineMs) : "";
     history.pushState(null, "", `#${method.path}`);
@@ -87,7 +95,7 @@ class Explorer {
     part("editor").replaceChildren(this.#state.draft.root);
     part("input").scrollTop = 0;
     this.#edited();
-    part("note").textContent = note;
+    if (note) part("note").textContent = note;
     if (!this.#state.call) showReplyType(method);
     this.#showCall();
   }
@@ -104,22 +112,45 @@ class Explorer {
     const plan = { server, method, request: censor.message(method.requestName, value), metadata: censor.metadata(metadata), token: hasToken, deadlineMs };
     if (hasToken) metadata.push(["authorization", `Bearer ${bearer}`]);
     if (deadlineMs) metadata.push(["connect-timeout-ms", String(deadlineMs)]);
-    return { text, headers: metadata, plan, hidden: censor.found.map(({ path }) => path), unknown: censor.unknown };
+    return { text, headers: metadata, plan, secrets: censor.found, unknown: censor.unknown };
   }
 
   #edited() {
-    part("note").textContent = part("problem").textContent = "";
+    const state = this.#state;
+    part("problem").textContent = part("variables").textContent = "";
     for (const control of document.querySelectorAll("[aria-invalid]")) control.ariaInvalid = null;
-    press(part("modes"), this.#state.draft.mode);
+    press(part("modes"), state.draft.mode);
     press(part("writers"), this.#writer);
     part("copy").textContent = "Copy";
     try {
-      const { plan } = this.#read(), extras = plan.metadata.length + Number(plan.deadlineMs > 0);
+      state.query = undefined;
+      const { plan, secrets } = this.#read(), extras = plan.metadata.length + Number(plan.deadlineMs > 0);
+      state.query = queryOf(plan.request);
       part("extras").textContent = extras ? `(${extras})` : "";
-      part("code").textContent = WRITERS[this.#writer](plan);
+      const code = part("code").textContent = WRITERS[this.#writer](plan);
+      part("variables").textContent = variablesNote(code, secrets);
     } catch (error) {
       part("code").textContent = `# ${error instanceof InputError ? escapeInvisible(error.message) : "The request doesn't match the .proto."}`;
     }
+    this.#showLink();
+    this.#showTitle();
+  }
+
+  /** Make the address bar link to the draft, or say why it can't. */
+  #showLink() {
+    const { query = "" } = this.#state, fits = query.length <= LINK_SIZE_MAX, hash = `#${this.method.path}${query && fits ? `?${query}` : ""}`;
+    part("note").textContent = fits ? "" : "This request is too long for a link, so the address names only the method.";
+    try {
+      if (hash !== location.hash) history.replaceState(null, "", hash);
+    } catch {
+      // Safari limits the rate of changes. The next edit or call updates the address.
+    }
+  }
+
+  /** Mark a response that belongs to another request than the draft. A client stream has many requests. */
+  #showTitle() {
+    const { call, called, query } = this.#state;
+    part("response-title").textContent = call && called !== query && !this.method.clientStreams ? "Response before the edit" : "Response";
   }
 
   /** Run an action, and display any error that it throws. @param {() => void} action */
@@ -141,16 +172,16 @@ class Explorer {
   #submit(empty = false) {
     const state = this.#state, { method } = this;
     if (state.call?.code === "" && !state.call.sending) return;
-    const { text, headers, plan, hidden, unknown } = this.#read();
+    const { text, headers, plan, secrets, unknown } = this.#read();
     this.#edited();
     // The server would end the whole stream for one misspelt field.
     if (method.clientStreams && !empty && unknown.length > 0) throw new Error(`Not sent: ${method.requestName} has no field ${unknown[0]}.`);
     if (state.call?.sending) return state.call.send(text);
     state.call = new Call(method, empty ? undefined : text, headers, (call) => this.#onChange(call), Boolean(this.server.websocket));
     const metadata = /** @type {Metadata} */ (plan.metadata.filter(([, value]) => !(value instanceof Secret)));
-    const query = encodeURIComponent(JSON.stringify(plan.request) ?? "{}");
-    this.history.add(state.call, { request: plan.request, metadata, deadlineMs: plan.deadlineMs, hidden });
-    history.replaceState(null, "", `#${method.path}${query === "%7B%7D" || query.length > LINK_SIZE_MAX ? "" : `?${query}`}`);
+    state.called = state.query;
+    this.history.add(state.call, { request: plan.request, metadata, deadlineMs: plan.deadlineMs, hidden: secrets.map(({ path }) => path) });
+    this.#showTitle();
     this.#showCall();
     if (!method.clientStreams) part("status").scrollIntoView({ block: "nearest" });
   }

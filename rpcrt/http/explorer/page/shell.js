@@ -27,6 +27,22 @@ const PIECE_LENGTH = 200;
 /** Return shell text that expands a variable, and fails with its name if it is unset or empty. @param {string} name */
 const variable = (name) => `"\${${name}:?}"`;
 
+/** The variables that commands and C programs read besides the request's secrets, and their contents. */
+const VARIABLES = {
+  TOKEN: "the token", TOKEN_FILE: "a file that holds the token", CA_FILE: "the CA's certificate file", CERT_FILE: "your certificate file",
+  KEY_FILE: "your key file", DESCRIPTORS_FILE: "a descriptor set from protoc",
+};
+
+/**
+ * Return a sentence that lists the variables which a command or a C program reads, or "" if there are none.
+ * @param {string} code @param {Secret[]} secrets
+ */
+export function variablesNote(code, secrets) {
+  const used = [...Object.entries(VARIABLES), ...secrets.map((secret) => [secret.variable, secret.path])]
+    .filter(([name]) => code.includes(variable(name)) || code.includes(`secret("${name}")`));
+  return used.length === 0 ? "" : `First set in the environment: ${used.map(([name, content]) => `${name} (${escapeInvisible(content)})`).join(", ")}.`;
+}
+
 /** Quote text for the shell, as an array of short pieces that have only visible characters. @param {string} text */
 const quote = (text) => text.split(new RegExp(`(${INVISIBLE.source})`, "u")).flatMap((run, i) => i % 2 ? `"$(printf '${toOctal(run)}')"`
   : (run.match(new RegExp(`.{1,${PIECE_LENGTH}}`, "gu")) ?? []).map((piece) => /^[\w./:=@,+-]*$/.test(piece) ? piece : `'${piece.replaceAll("'", "'\\''")}'`));
