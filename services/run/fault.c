@@ -94,14 +94,14 @@ payment_silence(struct rund *rund, bool on, struct common_error *error)
 static bool
 replies_are_lost(struct rund *rund)
 {
-    return rund->trap.kind == RUND_TRAP_LOSE;
+    return (rund->trap.kinds & RUND_TRAP_LOSE) != 0;
 }
 
 static enum rpcrt_code
 replies_lose(struct rund *rund, bool on, struct common_error *error)
 {
     (void)error;
-    rund_trap_set(rund, on ? RUND_TRAP_LOSE : RUND_TRAP_NONE);
+    rund_trap_set(rund, RUND_TRAP_LOSE, on);
     return RPCRT_OK;
 }
 
@@ -110,7 +110,7 @@ replies_lose(struct rund *rund, bool on, struct common_error *error)
 static bool
 shop_kill_is_on(struct rund *rund)
 {
-    return rund->trap.kind == RUND_TRAP_KILL ||
+    return (rund->trap.kinds & RUND_TRAP_KILL) != 0 ||
            has_ended(rund_process_find(rund, "petstored"));
 }
 
@@ -118,7 +118,7 @@ static enum rpcrt_code
 shop_kill(struct rund *rund, bool on, struct common_error *error)
 {
     (void)error;
-    rund_trap_set(rund, on ? RUND_TRAP_KILL : RUND_TRAP_NONE);
+    rund_trap_set(rund, RUND_TRAP_KILL, on);
     return on ? RPCRT_OK
               : process_set(rund, rund_process_find(rund, "petstored"), false);
 }
@@ -285,7 +285,7 @@ rund_mend(struct rund *rund, struct common_error *error)
     enum rpcrt_code code = RPCRT_OK;
     size_t i;
 
-    rund_trap_set(rund, RUND_TRAP_NONE);
+    rund_trap_set(rund, RUND_TRAP_LOSE | RUND_TRAP_KILL, false);
     for (i = 0; i < rund->n_links && code == RPCRT_OK; i++) {
         code = rund_link_set_faults(&rund->links[i], &none, &none, error);
     }

@@ -28,18 +28,18 @@ arm(struct rund_trap *trap, struct rund_link *link)
 }
 
 void
-rund_trap_set(struct rund *rund, enum rund_trap_kind kind)
+rund_trap_set(struct rund *rund, unsigned kinds, bool on)
 {
     struct rund_link *link = rund_payment_link(rund);
 
     if (link == NULL) {
         return;
     }
-    rund->trap.kind = kind;
-    if (kind == RUND_TRAP_NONE) {
-        rund_link_hold(link, false);
-    } else {
+    rund->trap.kinds = (rund->trap.kinds & ~kinds) | (on ? kinds : 0);
+    if (on) {
         arm(&rund->trap, link);
+    } else if (rund->trap.kinds == 0) {
+        rund_link_hold(link, false);
     }
 }
 
@@ -50,13 +50,13 @@ spring(struct rund *rund, struct rund_link *link, const char *trace)
 {
     struct rund_trap *trap = &rund->trap;
 
-    if (trap->kind == RUND_TRAP_KILL) {
+    if ((trap->kinds & RUND_TRAP_KILL) != 0) {
         struct rund_process *shop = rund_process_find(rund, "petstored");
 
         if (shop != NULL) {
             (void)rund_process_signal(shop, SIGKILL);
         }
-        trap->kind = RUND_TRAP_NONE;
+        trap->kinds &= ~(unsigned)RUND_TRAP_KILL;
     }
     rund_link_reset(link);
     rund_link_hold(link, false);
@@ -79,7 +79,7 @@ rund_trap_on_event(struct rund *rund, const struct rund_event *event)
     struct rund_trap *trap = &rund->trap;
     struct rund_link *link = rund_payment_link(rund);
 
-    if (trap->kind == RUND_TRAP_NONE || link == NULL || event->is_step ||
+    if (trap->kinds == 0 || link == NULL || event->is_step ||
         !event->call.served) {
         return;
     }
@@ -97,7 +97,7 @@ rund_trap_poll(struct rund *rund)
     struct rund_trap *trap = &rund->trap;
     struct rund_link *link = rund_payment_link(rund);
 
-    if (trap->kind != RUND_TRAP_NONE && link != NULL && trap->sprung &&
+    if (trap->kinds != 0 && link != NULL && trap->sprung &&
         common_monotonic_ms() - trap->sprung_ms > PURCHASE_MS) {
         arm(trap, link);
     }
