@@ -58,7 +58,7 @@ async function follow(state, token) {
       for await (const news of listen("../kv.v1.Cluster/WatchMember", {}, { token })) story.take(self, news, performance.now());
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      story.tell("This server isn’t responding.", "Try this page on another member.");
+      story.disconnect("This server isn’t responding.", "Try this page on another member.");
     }
     await wait(AGAIN_MS);
   }

@@ -7,20 +7,22 @@ import { element, one, say } from "../page.js";
 /** @typedef {[text: string, act: () => Promise<unknown>, possible?: boolean]} Tool */
 
 export class Controls {
-  /** @param {Lab} lab @param {() => Chosen | null} chosen */
-  constructor(lab, chosen) {
+  /** @param {Lab} lab @param {() => Chosen | null} chosen @param {() => void} onPress  called before a button acts */
+  constructor(lab, chosen, onPress) {
     this.lab = lab;
     this.chosen = chosen;
+    this.onPress = onPress;
     this.at = one(document, "#tools", HTMLElement);
     this.shown = "";
     const slow = one(document, "#slow", HTMLSelectElement);
     lab.onPace = (slowdown) => (slow.value = String(slowdown));
-    slow.addEventListener("change", () => void this.#do(() => lab.slow(Number(slow.value))));
+    slow.addEventListener("change", () => void lab.slow(Number(slow.value)));
   }
 
   /** @param {() => Promise<unknown>} act */
   async #do(act) {
     this.lab.story.guided = null; // the action's effects replace the guide's commentary
+    this.onPress();
     try {
       await act();
     } catch (error) {
@@ -65,7 +67,7 @@ export class Controls {
     if (shown === this.shown) return;
     this.shown = shown;
     const focused = [...this.at.children].indexOf(/** @type {Element} */ (document.activeElement));
-    const buttons = [...tools, /** @type {Tool} */ (["Fix everything", () => this.lab.mend()])].map(([text, act, possible = true]) => {
+    const buttons = [...tools, /** @type {Tool} */ (["Fix everything", () => this.lab.fixEverything()])].map(([text, act, possible = true]) => {
       const button = element("button", { className: "button tiny", type: "button", disabled: !possible }, text);
       button.addEventListener("click", () => void this.#do(act));
       return button;

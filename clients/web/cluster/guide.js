@@ -3,8 +3,8 @@
 //
 // If the commentary stays the same for five seconds, the page says what it is waiting for. If a
 // busy machine can't play a case in time, the page tries once more, then says so and makes no
-// claim. The messages that confirm the leader for a read are drawn only in the two cases about
-// reads.
+// claim. Nor does it make one if the user changes the cluster during the case. The messages that
+// confirm the leader for a read are drawn only in the two cases about reads.
 import { CallError } from "../connect.js";
 import { element, icon, one } from "../page.js";
 import { CASES } from "./cases.js";
@@ -28,7 +28,7 @@ const TRIES = 2;
 
 /** Thrown when a step of a case doesn't happen in time. The claim may still be true. */
 class Late extends Error {}
-/** Thrown when the user has pressed "Stop". */
+/** Thrown when the user has pressed "Stop", or the case is interrupted. */
 class Stopped extends Error {}
 
 /** The operations that a case's script uses: captions, waits, reads and writes. */
@@ -38,6 +38,8 @@ export class Scene {
     this.lab = lab;
     this.story = lab.story;
     this.stopped = false;
+    /** True if it was stopped because the cluster is no longer as the script has set it up. */
+    this.interrupted = false;
     this.read = Promise.resolve();
     this.said = 0;
   }
@@ -73,6 +75,7 @@ export class Scene {
    * @returns {NonNullable<T>}
    */
   need(what, found) {
+    if (this.stopped) throw new Stopped();
     if (found === undefined || found === null || found === false) throw new Late(what);
     return found;
   }
@@ -158,10 +161,15 @@ export class Guide {
     }));
   }
 
+  /** End the running case without a verdict, and leave the cluster's faults as they are. */
+  interrupt() {
+    if (this.scene) this.scene.stopped = this.scene.interrupted = true;
+  }
+
   /** @param {Case} chosen @param {HTMLButtonElement} button */
   async run(chosen, button) {
     if (this.scene) return;
-    const { lab } = this, scene = this.scene = new Scene(lab), { slowdown } = lab;
+    const { lab } = this, scene = this.scene = new Scene(lab), slows = READ_MS > 0 && lab.slowdown === 1;
     /** @type {import("./cases.js").Outcome | undefined} */
     let outcome;
     let late = "";
@@ -173,25 +181,26 @@ export class Guide {
     try {
       for (let i = 0; i < TRIES && !outcome; i++) {
         await scene.say(late ? "That took too long. Trying again." : `What happens when ${chosen.when}?`, "We start with a healthy cluster in which all logs match.");
-        [outcome, late] = await this.#play(chosen, scene, slowdown);
+        [outcome, late] = await this.#play(chosen, scene, slows);
       }
     } catch (error) {
       if (!(error instanceof Stopped)) throw error;
       late = "";
     } finally {
-      await lab.mend().catch(() => {});
-      if (lab.slowdown !== slowdown) await lab.slow(slowdown);
-      this.#end(button, outcome, late);
+      const { interrupted } = scene;
+      if (!interrupted) await lab.mend().catch(() => {});
+      if (slows && lab.slowdown === SLOWDOWN) await lab.slow(1);
+      this.#end(button, outcome, late, interrupted);
       this.scene = null;
     }
   }
 
-  /** @param {Case} chosen @param {Scene} scene @param {number} slowdown @returns {Promise<[outcome: import("./cases.js").Outcome | undefined, late: string]>} */
-  async #play(chosen, scene, slowdown) {
+  /** @param {Case} chosen @param {Scene} scene @param {boolean} slows @returns {Promise<[outcome: import("./cases.js").Outcome | undefined, late: string]>} */
+  async #play(chosen, scene, slows) {
     try {
       await this.lab.mend();
       await scene.calm();
-      if (READ_MS && slowdown === 1) await this.lab.slow(SLOWDOWN);
+      if (slows && this.lab.slowdown === 1) await this.lab.slow(SLOWDOWN);
       const outcome = await chosen.play(scene);
       await scene.read;
       return [outcome, ""];
@@ -209,14 +218,22 @@ export class Guide {
     this.stop.hidden = false;
   }
 
-  /** @param {HTMLButtonElement} button @param {import("./cases.js").Outcome | undefined} outcome @param {string} late  the step that timed out, or "" */
-  #end(button, outcome, late) {
+  /**
+   * @param {HTMLButtonElement} button
+   * @param {import("./cases.js").Outcome | undefined} outcome
+   * @param {string} late  the step that timed out, or ""
+   * @param {boolean} interrupted
+   */
+  #end(button, outcome, late, interrupted) {
     for (const one of document.querySelectorAll("#cases button")) one.removeAttribute("disabled");
     button.removeAttribute("aria-current");
     this.stop.hidden = true;
     this.lab.story.guided = null;
     this.lab.story.showsReads = false;
-    if (outcome) {
+    if (!this.lab.story.connected) return;
+    if (interrupted) {
+      this.#claim("The case has stopped, because you changed something.", "Its result would prove nothing. Play it again, or carry on: “Fix everything” ends any faults that are left.");
+    } else if (outcome) {
       const [claim, holds] = outcome, mark = icon(holds ? "tick" : "cross");
       if (!holds) mark.classList.add("false");
       button.append(mark, element("span", { className: "away" }, holds ? "confirmed" : "not confirmed"));

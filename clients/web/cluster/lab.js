@@ -1,6 +1,6 @@
 // The actions on a demonstration cluster: faults injected through the launcher, and calls to the members.
 import { ask, CallError } from "../connect.js";
-import { tell } from "../run/launcher.js";
+import { fixEverything, slowDown, tell } from "../run/launcher.js";
 
 /** @typedef {import("./story.js").Link} Link */
 /** @typedef {import("./story.js").Story} Story */
@@ -14,7 +14,10 @@ export class Lab {
     this.story = story;
     this.processes = processes;
     this.slowdown = 1;
-    this.asked = false;
+    /** The factor that each member last reported; 0 if it hasn't reported since it began to run. */
+    this.paces = processes.map(() => 0);
+    /** False until a member or the user has set `slowdown`. */
+    this.paced = false;
     /** The callback for each change of `slowdown`. @type {(slowdown: number) => void} */
     this.onPace = () => {};
   }
@@ -28,16 +31,25 @@ export class Lab {
   surroundings(processes, links, lives) {
     // An exited process reports no address, but restarts at its old address, so that is kept.
     this.processes = processes.map((process, i) => ({ ...process, address: process.address || this.processes[i].address }));
+    this.paces = this.paces.map((pace, i) => (processes[i].state === "RUNNING" ? pace : 0));
     const number = (/** @type {string} */ name) => processes.findIndex((process) => process.name === name);
     this.story.surroundings(processes.map((process) => lives[process.state]), links
       .map(({ from, to, cut = false, latencyMs = 0 }) => ({ from: number(from), to: number(to), cut, latencyMs }))
       .filter(({ from, to }) => from >= 0 && to >= 0));
   }
 
-  /** Call a member. @param {number} i @param {string} method @param {object} request @param {number} [timeoutMs] */
-  call(i, method, request, timeoutMs) {
-    const { address, token } = this.processes[i];
-    return ask(`${address}/kv.v1.${method}`, request, { token, timeoutMs });
+  /**
+   * Call a member. An error's message has the members' names in place of their ids, which the page never shows.
+   * @param {number} i @param {string} method @param {object} request @param {number} [timeoutMs]
+   */
+  async call(i, method, request, timeoutMs) {
+    const { address, token } = this.processes[i], { story } = this;
+    try {
+      return await ask(`${address}/kv.v1.${method}`, request, { token, timeoutMs });
+    } catch (error) {
+      if (error instanceof CallError) error.message = error.message.replace(/\b[0-9a-f]{16}\b/g, (id) => story.now.members[story.number(String(BigInt(`0x${id}`)))]?.name ?? id);
+      throw error;
+    }
   }
 
   /** @param {number} i @param {"PAUSE" | "RESUME" | "KILL" | "START"} action */
@@ -63,19 +75,36 @@ export class Lab {
     await tell("Mend", {});
   }
 
-  /** Set the slow-motion factor on all reachable members. @param {number} slowdown */
-  async slow(slowdown) {
-    this.slowdown = slowdown;
-    this.onPace(slowdown);
-    await Promise.allSettled([...this.processes.keys()].map((i) => this.call(i, "Cluster/SlowDown", { slowdown })));
+  /** End all faults and the slow motion. */
+  async fixEverything() {
+    this.#setPace(1);
+    await fixEverything(this.processes);
   }
 
-  /** Send the slow-motion factor again if member `i` reports a different one, as after a restart. @param {number} i */
-  keepPace(i) {
-    const { slowdown, term } = this.story.now.members[i];
-    if (!term || slowdown === this.slowdown || this.asked) return;
-    this.asked = true;
-    void this.slow(this.slowdown).finally(() => (this.asked = false));
+  /** @param {number} slowdown */
+  #setPace(slowdown) {
+    this.slowdown = slowdown;
+    this.paced = true;
+    this.onPace(slowdown);
+  }
+
+  /** Set the slow-motion factor on all running members. @param {number} slowdown */
+  async slow(slowdown) {
+    this.#setPace(slowdown);
+    await slowDown(this.processes.filter(({ state }) => state === "RUNNING"), slowdown);
+  }
+
+  /**
+   * Handle the slow-motion factor that member `i` reports. The page follows a change, which another tab may have
+   * made. It corrects only a member that has just restarted or resumed, so that two tabs can't fight.
+   * @param {number} i @param {number} slowdown
+   */
+  keepPace(i, slowdown) {
+    const before = this.paces[i];
+    if (slowdown === before || this.processes[i].state !== "RUNNING") return;
+    this.paces[i] = slowdown;
+    if (before || !this.paced) this.#setPace(slowdown);
+    else if (slowdown !== this.slowdown) void this.slow(this.slowdown);
   }
 
   /** @param {number} i */

@@ -2,7 +2,7 @@
 // buttons that inject faults.
 import { CallError, listen } from "../connect.js";
 import { one } from "../page.js";
-import { linkWithSecret, news } from "../run/launcher.js";
+import { linkWithSecret, membersOf, news, onOtherTabsCommand } from "../run/launcher.js";
 import { Controls } from "./controls.js";
 import { Guide } from "./guide.js";
 import { Lab } from "./lab.js";
@@ -18,18 +18,19 @@ const AGAIN_MS = 300;
 /** @type {Record<Process["state"], import("./story.js").Life>} */
 const LIVES = { STARTING: "starts", RUNNING: "runs", PAUSED: "paused", ENDED: "dead" };
 
-/** @param {System} system */
-const membersOf = (system) => system.processes.filter((process) => process.token && /^kvd-\d+$/.test(process.name));
+/** Aborted when the launcher's stream has ended. */
+const launcher = new AbortController();
 
-/** Feed the events of member `i` into the story for ever, reconnecting as needed. @param {Lab} lab @param {number} i */
+/** Feed the events of member `i` into the story while the launcher runs, reconnecting as needed. @param {Lab} lab @param {number} i */
 async function follow(lab, i) {
-  for (;;) {
+  while (!launcher.signal.aborted) {
     const { address, token, state } = lab.processes[i];
     try {
       if (state === "RUNNING" && address) {
-        for await (const all of listen(`${address}/kv.v1.Cluster/WatchMember`, {}, { token })) {
+        for await (const all of listen(`${address}/kv.v1.Cluster/WatchMember`, {}, { token, signal: launcher.signal })) {
+          if (launcher.signal.aborted) return; // this reply was already buffered
           lab.story.take(i, all, performance.now());
-          lab.keepPace(i);
+          for (const { status } of all.events ?? []) if (status) lab.keepPace(i, status.slowdown ?? 1);
         }
       }
     } catch (error) {
@@ -41,22 +42,23 @@ async function follow(lab, i) {
 
 /** @param {System} system */
 function begin(system) {
-  const processes = membersOf(system);
+  const processes = membersOf(system.processes);
   if (!processes.some((process) => process.address)) {
     excuse("This shop’s store isn’t a Raft cluster.", "Start one with “make run LEVEL=raft”.");
     return null;
   }
   const story = new Story(processes.map((process) => process.name), true), lab = new Lab(story, processes);
-  const controls = new Controls(lab, () => view.chosen), view = new View(story, () => controls.show());
-  void new Guide(lab, view);
+  const controls = new Controls(lab, () => view.chosen, () => guide.interrupt()), view = new View(story, () => controls.show());
+  const guide = new Guide(lab, view);
+  onOtherTabsCommand(() => guide.interrupt());
   for (const i of processes.keys()) void follow(lab, i);
-  return { lab, controls };
+  return { lab, controls, guide };
 }
 
-/** @param {string} what @param {string} why */
+/** Show a message in place of the cluster. @param {string} what @param {string} why */
 function excuse(what, why) {
   const cluster = one(document, "#cluster", HTMLElement);
-  if (cluster.hidden) cluster.classList.add("empty"); // no member has been drawn
+  cluster.classList.add("empty");
   cluster.hidden = false;
   one(document, "#what", HTMLElement).textContent = what;
   one(document, "#why", HTMLElement).textContent = why;
@@ -72,11 +74,17 @@ export async function open() {
       if (!system) continue;
       page ??= begin(system);
       if (!page) return;
-      page.lab.surroundings(membersOf(system), system.links ?? [], LIVES);
+      page.lab.surroundings(membersOf(system.processes), system.links ?? [], LIVES);
       page.controls.show();
     }
   } catch (error) {
-    if (error instanceof CallError && error.code === "unauthenticated") excuse("This address lacks the secret.", "Follow “Watch the Raft cluster” in the control panel. “make run” printed the panel’s full address, including the part after the #.");
-    else excuse("The launcher isn’t responding.", "It has probably exited, and the cluster with it. Start both again with “make run”.");
+    const [what, why] = error instanceof CallError && error.code === "unauthenticated"
+      ? ["This address lacks the secret.", "Follow “Watch the Raft cluster” in the control panel. “make run” printed the panel’s full address, including the part after the #."]
+      : ["The launcher isn’t responding.", "It has probably exited, and the cluster with it. Start both again with “make run”."];
+    if (!page) return excuse(what, why);
+    launcher.abort();
+    page.guide.interrupt();
+    page.lab.story.disconnect(what, why);
+    for (const control of document.querySelectorAll("#cluster [data-launched]")) control.setAttribute("hidden", "");
   }
 }

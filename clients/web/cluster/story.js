@@ -89,6 +89,8 @@ export class Story {
     this.burst = 0;
     /** Whether to keep the messages for reads. The shop reads all the time, which would hide the rest. */
     this.showsReads = false;
+    /** False from disconnect() until a member reports again. */
+    this.connected = true;
     /** True if the view needs a redraw. */
     this.changed = false;
     /**
@@ -140,6 +142,8 @@ export class Story {
   take(i, news, pageMs) {
     const at = Number(news.nowUs);
     this.offset = Math.min(this.offset, pageMs * 1000 - at);
+    if (!this.connected) this.tell(`${this.now.members[i].name} is responding again.`, "");
+    this.connected = true;
     if (news.cluster) this.#cluster(i, news.cluster);
     for (const event of news.events ?? []) this.waiting.push({ at: Number(event.timeUs), member: i, event });
   }
@@ -202,6 +206,19 @@ export class Story {
       this.tell(broken.length === 1 ? `${before.members[from].name} can no longer reach ${before.members[to].name}.` : "Several links are cut.",
         "A member can’t see that a link is cut. It only stops receiving messages or replies.");
     }
+  }
+
+  /**
+   * Record that reports have stopped, so that the last one isn't shown as the present state.
+   * @param {string} what @param {string} why
+   */
+  disconnect(what, why) {
+    if (!this.connected) return;
+    this.connected = false;
+    this.waiting = [];
+    this.guided = null;
+    this.now = { ...this.now, messages: [], members: this.now.members.map((member) => ({ ...member, life: "silent" })) };
+    this.tell(what, why);
   }
 
   /** Return true once every running, streaming member has reported, so the timeline starts with a full state. */

@@ -66,7 +66,7 @@ export class View {
   }
 
   #show() {
-    const { moments, now } = this.story, moment = this.past ?? now, at = this.#at();
+    const { moments, now } = this.story, moment = this.past ?? now, at = this.#at(), state = this.story.connected ? "Live" : "Disconnected";
     this.#move();
     drawLogs(svg("#logs"), moment);
     const { what, why } = this.past ?? this.story.guided ?? now;
@@ -76,10 +76,10 @@ export class View {
     }
     one(document, "#reads", HTMLElement).hidden = !this.story.showsReads && !moment.messages.some((message) => message.what === "read");
     write(document, "#waits", (!this.past && this.story.guided?.waits) || "");
-    write(document, "#past", this.past ? `${((now.at - moment.at) / 1e6).toFixed(2)} s ago` : "Live");
+    write(document, "#past", this.past ? `${((now.at - moment.at) / 1e6).toFixed(2)} s ago` : state);
     this.slider.max = String(moments.length);
     this.slider.value = String(at);
-    this.slider.setAttribute("aria-valuetext", this.past ? moment.what : `Live: ${moment.what}`);
+    this.slider.setAttribute("aria-valuetext", this.past ? moment.what : `${state}: ${moment.what}`);
     one(document, "#live", HTMLButtonElement).disabled = !this.past;
     one(document, "#back", HTMLButtonElement).disabled = !moments.length || at === 0;
     one(document, "#on", HTMLButtonElement).disabled = !this.past;

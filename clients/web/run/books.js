@@ -20,8 +20,8 @@ function amount(minor, currency, signDisplay = "auto") {
     .format(minor / 10 ** digits).replace("-", "−");
 }
 
-/** @param {Books} books */
-export function booksShow({ accounts, sum, currency, old }) {
+/** @param {Books} books @param {import("./launcher.js").System} system */
+export function booksShow({ accounts, sum, currency, old }, { processes }) {
   if (!accounts?.length) return;
   const section = one(document, "#books", HTMLElement);
   const changeOf = (/** @type {Account} */ { posted, postedBefore }) => Number(posted ?? 0) - Number(postedBefore ?? 0);
@@ -37,6 +37,8 @@ export function booksShow({ accounts, sum, currency, old }) {
   section.querySelector("tfoot tr")?.replaceChildren(
     element("td", {}, element("span", { className: `code${total ? " error" : ""}` }, icon(total ? "cross" : "tick"), total ? "Out of balance" : "Balanced")),
     ...cells(total, accounts.reduce((all, account) => all + changeOf(account), 0)));
-  write(section, ".head .small", old ? "Stale: the payment service isn’t replying" : `${currency}, since the last order began`);
+  // The launcher asks for the books only after money has moved, so `old` alone misses an idle service's end.
+  const stale = old || processes.some(({ name, state }) => name === "paymentd" && state !== "RUNNING");
+  write(section, ".head .small", stale ? "Stale: the payment service isn’t replying" : `${currency}, since the last order began`);
   section.hidden = false;
 }

@@ -57,11 +57,33 @@ export function linkWithSecret(link) {
   link.hash = secret;
 }
 
+/** Announces each command to the launcher's other tabs. Its messages are empty. */
+const commands = new BroadcastChannel("run-commands");
+
+/** Call `listener` whenever another tab sends a command. @param {() => void} listener */
+export const onOtherTabsCommand = (listener) => commands.addEventListener("message", listener);
+
 /**
  * Send a command to the launcher.
  * @param {"Control" | "SetLink" | "SetFault" | "Mend"} method @param {object} request
  */
-export const tell = (method, request) => ask(`/run.v1.Run/${method}`, request, { token: secret });
+export function tell(method, request) {
+  commands.postMessage(null);
+  return ask(`/run.v1.Run/${method}`, request, { token: secret });
+}
+
+/** Return the members of the store's Raft cluster. @param {Process[]} processes */
+export const membersOf = (processes) => processes.filter((process) => process.token && /^kvd-\d+$/.test(process.name));
+
+/** Set the slow-motion factor on those of `members` that can be reached. @param {Process[]} members @param {number} slowdown */
+export const slowDown = (members, slowdown) => Promise.allSettled(members.filter(({ address }) => address)
+  .map(({ address, token }) => ask(`${address}/kv.v1.Cluster/SlowDown`, { slowdown }, { token })));
+
+/** Do what "Fix everything" does: end all faults, and the slow motion. @param {Process[]} processes */
+export function fixEverything(processes) {
+  void slowDown(membersOf(processes), 1); // a paused member replies only after Mend
+  return tell("Mend", {});
+}
 
 /**
  * Stream the system's current state, then all events, until the launcher exits.

@@ -3,7 +3,7 @@ import { CallError } from "../connect.js";
 import { icon, one, write } from "../page.js";
 import { booksShow } from "./books.js";
 import { callsClicked, callsTake } from "./calls.js";
-import { linkWithSecret, news, tell } from "./launcher.js";
+import { fixEverything, linkWithSecret, news, tell } from "./launcher.js";
 import { stepsShow } from "./steps.js";
 import { onSystem, Purchases } from "./story.js";
 import { systemForget, systemShow } from "./system.js";
@@ -13,6 +13,8 @@ import { systemForget, systemShow } from "./system.js";
 
 const says = one(document, ".says", HTMLElement), frame = one(document, "iframe", HTMLIFrameElement);
 const purchases = new Purchases();
+/** The launcher's latest reports. @type {{system: System, books?: import("./launcher.js").Books}} */
+const latest = { system: { processes: [] } };
 
 /** Show a commentary, if one is given. @param {import("./story.js").Said | undefined} said */
 function say(said) {
@@ -31,10 +33,10 @@ function excuse(error) {
   });
 }
 
-/** @param {"SetFault" | "Mend"} method @param {object} request */
-async function act(method, request) {
+/** Wait for a command, and explain its failure. @param {Promise<unknown>} command */
+async function act(command) {
   try {
-    await tell(method, request);
+    await command;
   } catch (error) {
     systemForget();
     if (error instanceof CallError && error.code === "failed_precondition") say({ bad: true, title: "That isn’t possible right now.", text: `Reason: ${error.message}.` });
@@ -44,6 +46,7 @@ async function act(method, request) {
 
 /** @param {System} system */
 function show(system) {
+  latest.system = system;
   const shop = system.processes.find((process) => process.name === "petstored");
   // A frame that is loaded while the shop is down would keep the browser's error page.
   if (shop?.address && shop.state === "RUNNING" && !frame.src.startsWith(shop.address)) {
@@ -52,7 +55,7 @@ function show(system) {
     Object.assign(one(document, "#explorer", HTMLAnchorElement), { href: `${shop.address}/rpc`, hidden: false });
   }
   one(document, "#cluster", HTMLElement).hidden = !system.processes.some((process) => /^kvd-\d$/.test(process.name) && process.address);
-  systemShow(system, (name, on) => void act("SetFault", { name, on }));
+  systemShow(system, (name, on) => void act(tell("SetFault", { name, on })));
   say(onSystem(system));
 }
 
@@ -60,18 +63,22 @@ function show(system) {
 function take({ system, calls = [], steps = [], books, replayed }) {
   if (system) show(system);
   stepsShow(steps);
-  if (books) booksShow(books);
+  latest.books = books ?? latest.books;
+  if (latest.books && (books || system)) booksShow(latest.books, latest.system);
   const said = purchases.take(steps, callsTake(calls, replayed));
   if (!replayed) say(said); // an old purchase must not hide the present state
 }
 
 linkWithSecret(one(document, "#cluster", HTMLAnchorElement));
 addEventListener("message", ({ source, data }) => source === frame.contentWindow && typeof data === "number" && callsClicked(data));
-one(document, "#mend", HTMLButtonElement).addEventListener("click", () => void act("Mend", {}));
+one(document, "#mend", HTMLButtonElement).addEventListener("click", () => void act(fixEverything(latest.system.processes)));
 // A page that the browser has kept for Back has lost its stream.
 addEventListener("pageshow", (event) => event.persisted && location.reload());
 try {
   for await (const all of news({ purchases: true })) take(all);
 } catch (error) {
+  // The launcher's processes end with it.
+  take({ system: { ...latest.system, processes: latest.system.processes.map(({ name }) => ({ name, state: "ENDED" })) } });
+  for (const control of document.querySelectorAll("#mend, .switch input")) control.setAttribute("disabled", "");
   excuse(error);
 }

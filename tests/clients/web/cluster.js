@@ -2,14 +2,16 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Story } from "../pages/cluster/story.js";
-import { listen } from "../pages/connect.js";
-import { browser, check, headline } from "./browser.js";
+import { ask, listen } from "../pages/connect.js";
+import { browser, check, gate, headline } from "./browser.js";
 
 const PANEL = new URL(process.env.PANEL ?? "");
 
-/** @param {string | URL} url */
-async function open(url) {
-  const page = await (await browser.newContext({ viewport: { width: 1280, height: 720 } })).newPage();
+/** @typedef {import("playwright-core").Page} Page */
+
+/** @param {string | URL} url @param {Page} [beside]  open a tab in this page's browser */
+async function open(url, beside) {
+  const page = await (beside?.context() ?? await browser.newContext({ viewport: { width: 1280, height: 720 } })).newPage();
   page.setDefaultTimeout(45000);
   page.on("pageerror", (error) => assert.fail(error));
   await page.goto(String(url));
@@ -18,6 +20,15 @@ async function open(url) {
 
 /** The cluster's page of the launcher. */
 const cluster = () => open(new URL(`/cluster/?hurry${PANEL.hash}`, PANEL));
+
+/** @param {Page} page */
+const leaderOn = (page) => page.getByRole("button", { name: /^kvd-\d term \d+, leader$/ });
+
+/** @param {Page} page */
+const fixOn = (page) => page.getByRole("button", { name: "Fix everything" }).click();
+
+/** Break off a page's streams, as the end of their server does. @param {Page} page */
+const breakStreams = (page) => page.evaluate(() => stop());
 
 /** A member of the store, as the launcher tells of it. */
 async function member() {
@@ -61,7 +72,7 @@ test("messages for reads are hidden, unless a case is about them", () => {
 // One after the other: there is one cluster to break.
 describe("the cluster", () => {
   test("the leader is killed, another one is shown to lead, and all can be seen once more", async () => {
-    const page = await cluster(), leader = page.getByRole("button", { name: /^kvd-\d term \d+, leader$/ }), now = page.getByText("Live", { exact: true });
+    const page = await cluster(), leader = leaderOn(page), now = page.getByText("Live", { exact: true });
     const before = await leader.getAttribute("aria-label") ?? "", name = before.slice(0, 5);
     await leader.click();
     assert.equal(await page.evaluate(() => document.documentElement.scrollHeight), 720, "a projector does not show all");
@@ -77,7 +88,7 @@ describe("the cluster", () => {
       await page.keyboard.press("ArrowRight");
     }
     await page.getByRole("button", { name: "Back to live" }).click();
-    await page.getByRole("button", { name: "Fix everything" }).click();
+    await fixOn(page);
     await page.getByRole("button", { name: new RegExp(`^${name} term \\d+, follower$`) }).waitFor();
     await check(page, "cluster");
     await page.context().close();
@@ -94,6 +105,81 @@ describe("the cluster", () => {
     await page.context().close();
   });
 
+  for (const where of ["its page", "the control panel"]) {
+    test(`a case makes no claim after "Fix everything" on ${where}`, async () => {
+      const page = await cluster(), fixer = where === "its page" ? page : await open(PANEL, page), reached = gate(), fixed = gate();
+      // Hold back the write that the last member must refuse, without a deadline.
+      await page.exposeFunction("hold", () => (reached.open(), fixed.opened));
+      await page.evaluate(`{
+        const plain = fetch;
+        fetch = (url, init) => String(init.body).includes(btoa("by one alone")) ? hold().then(() => plain(url, { ...init, signal: null })) : plain(url, init);
+      }`);
+      await page.getByRole("button", { name: "The majority crashes" }).click();
+      await reached.opened;
+      await page.getByRole("button", { name: /^kvd-\d down$/ }).nth(1).waitFor();
+      await fixOn(fixer);
+      await leaderOn(page).waitFor();
+      fixed.open();
+      await headline(page, /onfirmed: |^The case has stopped|^This case/);
+      assert.equal(await page.locator("#what").innerText(), "The case has stopped, because you changed something.");
+      await page.context().close();
+    });
+  }
+
+  test("two tabs agree on the speed, a restarted member gets it, and fixing everything ends it", async () => {
+    const first = await cluster(), second = await cluster();
+    const followers = (/** @type {Page} */ page) => page.getByRole("button", { name: /^kvd-\d term \d+, follower$/ });
+    const shows = (/** @type {Page} */ page, /** @type {number} */ slowdown) => page.locator(`#slow:has([value="${slowdown}"]:checked)`).waitFor();
+    /** Wait until `act` has made `page` send a factor to all members. @param {Page} page @param {number} slowdown @param {() => Promise<unknown>} act */
+    const sends = (page, slowdown, act) => {
+      let n = 0;
+      return Promise.all([page.waitForResponse((one) => one.url().endsWith("/SlowDown") && one.request().postDataJSON().slowdown === slowdown && ++n === 3), act()]);
+    };
+    for (const page of [first, second]) await followers(page).nth(1).waitFor();
+    await sends(first, 20, () => first.getByLabel("Speed").selectOption("20"));
+    await shows(second, 20);
+    await sends(second, 1, () => fixOn(second));
+    await shows(first, 1);
+    await sends(second, 5, () => second.getByLabel("Speed").selectOption("5"));
+    await shows(first, 5);
+    await second.context().close();
+
+    await followers(first).first().click();
+    await first.getByRole("button", { name: "Kill" }).click();
+    await sends(first, 5, () => first.getByRole("button", { name: "Restart" }).click());
+    const panel = await open(PANEL);
+    await panel.getByText("All is well.").waitFor();
+    await sends(panel, 1, () => fixOn(panel));
+    await shows(first, 1);
+    await Promise.all([first, panel].map((page) => page.context().close()));
+  });
+
+  test("an error has a member's name in place of its id", async () => {
+    const page = await cluster(), { address, token } = await member();
+    const { id } = await ask(`${address}/kv.v1.Cluster/GetCluster`, { alone: true }, { token });
+    await page.route("**/TransferLeadership", (route) => route.fulfill({
+      status: 400, json: { code: "failed_precondition", message: `${BigInt(id).toString(16).padStart(16, "0")} is silent` },
+    }));
+    await page.getByRole("button", { name: /^kvd-2 term [1-9]/ }).click();
+    await page.getByRole("button", { name: "Make leader" }).click();
+    assert.equal(await page.locator("#say:not(:empty)").innerText(), "That failed: kvd-2 is silent.");
+    await page.context().close();
+  });
+
+  test("without the launcher, neither page shows its last report as the present", async () => {
+    const page = await cluster(), panel = await open(PANEL);
+    await leaderOn(page).waitFor();
+    await panel.getByText("since the last order began").waitFor();
+    await Promise.all([page, panel].map(breakStreams));
+    await page.getByText("Disconnected", { exact: true }).waitFor();
+    assert.equal(await page.locator("#what").innerText(), "The launcher isn’t responding.");
+    assert.equal(await page.getByRole("button", { name: /, leader$|Fix everything|The vote is split/ }).count(), 0);
+    await panel.getByText("The launcher isn’t responding.").waitFor();
+    assert.equal(await panel.locator(".box:not(.ended), .switch input:enabled").count(), 0);
+    assert.match(await panel.locator("#books .head").innerText(), /Stale/);
+    await Promise.all([page, panel].map((one) => one.context().close()));
+  });
+
   test("a member in service shows the same to operators, without buttons to break it", async () => {
     const { address, token } = await member(), page = await open(`${address}/cluster/`), field = page.getByLabel("Operator token");
     await field.fill("nobody's");
@@ -106,6 +192,14 @@ describe("the cluster", () => {
     await streams;
     await page.getByRole("img", { name: /^kvd-\d term \d+, leader$/ }).waitFor();
     assert.equal(await page.getByRole("button", { name: /Kill|Fix|^kvd/ }).count(), 0);
+
+    await page.route("**/kv.v1.Cluster/*", (route) => route.abort());
+    await breakStreams(page);
+    await headline(page, "This server isn’t responding.");
+    assert.equal(await page.locator("#past").innerText(), "Disconnected");
+    await page.unroute("**/kv.v1.Cluster/*");
+    await page.getByText("Live", { exact: true }).waitFor();
+    assert.notEqual(await page.locator("#what").innerText(), "This server isn’t responding.");
     await page.context().close();
   });
 });
