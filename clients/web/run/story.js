@@ -18,8 +18,8 @@ const FAULTS = {
   "no-store": ["The store is down.", "Nobody can browse or buy until it restarts. No data is lost."],
   "no-leader": ["The store has no leader.", "Its members can’t reach each other, so none can win a majority. The shop has to wait, but no data is lost."],
   "silent-payment": ["The payment service’s replies don’t arrive.", "A customer who buys now may be charged without the shop knowing. The pets stay reserved until the shop learns the outcome."],
-  "lost-answers": ["The next payment reply will be lost.", "Buy a pet: the card is charged, but the reply never reaches the shop."],
   "no-shop": ["The shop will crash during the next purchase.", "Buy a pet: the shop is killed after the card is charged, before it gets the reply."],
+  "lost-answers": ["The next payment reply will be lost.", "Buy a pet: the card is charged, but the reply never reaches the shop."],
   "slow-payment": ["The payment service is slow.", "Buy a pet, then look at the calls below to see where the time goes."],
 };
 
@@ -72,12 +72,14 @@ const UNANSWERED = /^(UNAVAILABLE|DEADLINE_EXCEEDED|CANCELLED|UNKNOWN|INTERNAL)$
 /** Codes that end a purchase only if the error has a reason, which spans don't record. */
 const MAYBE_UNANSWERED = /^(ABORTED|RESOURCE_EXHAUSTED)$/;
 
-const RELEASING = "The pets stay reserved until the payment service has released the hold on the card.";
+const RELEASING = "The pets stay reserved until the payment service has undone any charge or hold.";
+/** An order can be cancelled before or after its card is charged, and its steps don't say which. */
+const UNDONE = "Any charge to the card was reversed";
 
 /** The text for steps that can happen while no customer is waiting. @type {Record<string, [string, string]>} */
 const STEPS = {
   CANCELLING: ["The order is being cancelled.", RELEASING],
-  CANCELLED: ["The order was cancelled.", "The card wasn’t charged, and the pets are back on sale."],
+  CANCELLED: ["The order was cancelled.", `${UNDONE}, and the pets are back on sale.`],
   REFUNDED: ["The order was refunded.", "The pets are back on sale."],
 };
 
@@ -101,7 +103,7 @@ function describeCheckout({ code, lost, unreached }, step, waitedMs) {
   if (step?.state === "CANCELLED") {
     return unreached
       ? { bad: true, title: "The payment service couldn’t be reached.", text: `The shop gave up after ${duration(waitedMs)}. No card was charged, and ${who} ${are} back on sale.` }
-      : { bad: true, title: "The order was cancelled.", text: `The card wasn’t charged, and ${who} ${are} back on sale.` };
+      : { bad: true, title: "The order was cancelled.", text: `${UNDONE}, and ${who} ${are} back on sale.` };
   }
   if (step?.state === "DECLINED") return { title: "The card was declined.", text: `${who} ${are} reserved for a while, so the customer can try another card.` };
   if (!UNANSWERED.test(code)) return undefined;

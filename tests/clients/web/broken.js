@@ -184,6 +184,41 @@ describe("the control panel", () => {
     await page.context().close();
   });
 
+  test("the books are stale while payment is down, though nobody buys", async () => {
+    const { page } = await counter(), fresh = page.getByText("since the last order began");
+    await fresh.waitFor();
+    await flip(page, "Kill payment", true);
+    await page.locator(".payment .box.ended").waitFor();
+    assert.match(await page.locator("#books .head").innerText(), /Stale/);
+    await flip(page, "Kill payment", false);
+    await fresh.waitFor();
+    await page.context().close();
+  });
+
+  test("killing the shop and losing the reply don't switch each other off", async () => {
+    const { page } = await counter();
+    /** Return the switches that are on, according to the launcher. */
+    const switchedOn = async () => {
+      await page.reload();
+      await page.getByRole("switch").first().waitFor();
+      return page.locator(".switch:has(:checked) span").allInnerTexts();
+    };
+    await flip(page, "Lose the payment reply", true);
+    await flip(page, "Kill the shop", true);
+    assert.deepEqual(await switchedOn(), ["Kill the shop", "Lose the payment reply"]);
+    await said(page, "The shop will crash during the next purchase.");
+    await flip(page, "Kill the shop", false);
+    assert.deepEqual(await switchedOn(), ["Lose the payment reply"]);
+    await flip(page, "Lose the payment reply", false);
+    await page.context().close();
+  });
+
+  test("a cancelled order isn't said to have charged nothing, since the books may show a reversal", () => {
+    const steps = ["AUTHORIZING", "CANCELLING", "CANCELLED"].map((state, i) => ({ order: "o", state, timeMs: 10 + i, pets: "Bruno" }));
+    const checkout = { method: "Checkout", code: "FAILED_PRECONDITION", ms: 20, endMs: 20, lost: false, unreached: false };
+    for (const clicks of [[], [checkout]]) assert.match(new Purchases().take(steps, clicks)?.text ?? "", /^Any charge to the card was reversed, /);
+  });
+
   test("the customer's wait counts from the first unanswered Checkout of this purchase", () => {
     const purchases = new Purchases(), step = (/** @type {string} */ state, /** @type {number} */ timeMs) => ({ order: "o", state, timeMs, pets: "Bruno" });
     /** @param {string} code @param {number} fromMs @param {number} endMs */
