@@ -286,7 +286,8 @@ export class Story {
     const timerTo = Number(status.timerUs ?? 0);
     /** @type {Member} */
     const after = {
-      ...before, role: status.role ?? "NEW", term: Number(status.term ?? 0), vote: status.vote ?? "0", leader: status.leader ?? "0",
+      // A member's last events may be applied after the launcher has reported its end.
+      ...before, role: before.life === "dead" ? "OUT" : status.role ?? "NEW", term: Number(status.term ?? 0), vote: status.vote ?? "0", leader: status.leader ?? "0",
       ...(timerTo !== before.timerTo && { timerFrom: this.now.at, timerTo }),
       log: before.log.filter((entry) => entry.index <= last && entry.index >= first), first, last,
       commit: Number(status.committed ?? 0), applied: Number(status.applied ?? 0), slowdown: status.slowdown ?? 1,
@@ -294,7 +295,7 @@ export class Story {
     };
     this.#change(i, after);
     if (after.vote !== "0") this.term(after.term).votes.set(i, after.vote);
-    if (after.role === "LEADER") this.term(after.term).leaders.add(i);
+    if (status.role === "LEADER") this.term(after.term).leaders.add(i);
     this.#narrate(before, after);
     if (!this.moments.length) this.tell(this.now.what, this.now.why);
   }

@@ -56,6 +56,17 @@ test("the past begins when all members that run have told how they are", () => {
   assert.equal(story.moments[0].members[1].role, "LEADER");
 });
 
+test("a killed leader's last report doesn't elect it again", () => {
+  const story = new Story(["n1"], true);
+  const report = (/** @type {number} */ nowUs) => story.take(0, { nowUs, events: [{ timeUs: nowUs, status: { role: "LEADER", term: 4 } }] }, nowUs / 1000);
+  report(5e6);
+  story.advance(6000);
+  report(7e6);
+  story.surroundings(["dead"], []);
+  story.advance(8000);
+  assert.equal(story.now.what, "n1 is down.");
+});
+
 test("messages for reads are hidden, unless a case is about them", () => {
   const story = new Story(["n1", "n2"], true);
   const send = (/** @type {number} */ nowUs) => {
