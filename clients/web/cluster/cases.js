@@ -14,15 +14,22 @@ const fresh = () => `${Date.now()}`;
 
 /** @param {Scene} scene @returns {Promise<Outcome>} */
 async function voteSplit(scene) {
-  const { lab, members: { length: n } } = scene, leader = await scene.leader(), [a, b] = scene.others(leader), { term } = scene.members[leader];
+  const { lab, members: { length: n } } = scene, a = await scene.leader(), [leader, b] = scene.others(a);
   const name = (/** @type {number} */ i) => scene.members[i].name;
+  // Two followers may be connected in one direction only, and then one of them wins by a round trip. A former
+  // leader is connected to its follower in both directions.
+  await lab.lead(leader);
+  await scene.leader(0, [leader]);
+  await scene.calm();
+  const { term } = scene.members[leader];
   await scene.say(`The link between ${name(a)} and ${name(b)} is slow.`, `When the leader, ${name(leader)}, crashes, each may become a candidate before it hears from the other.`);
   const latencyMs = 1000; // above the spread of the election timeouts, below the time to detect a lost connection
   await Promise.all([lab.link(a, b, { latencyMs }), lab.link(b, a, { latencyMs })]);
   await scene.read;
   await lab.control(leader, "KILL");
-  const split = await scene.until("both are candidates in the same term", () => [...scene.story.terms].find(([t, { votes }]) =>
-    t > term && [a, b].every((i) => votes.get(i) === scene.members[i].id))?.[0], { far: () => scene.terms([a, b]) });
+  const [split, { votes }] = await scene.until("both have voted", () => [...scene.story.terms].find(([t, record]) =>
+    t > term && [a, b].every((i) => record.votes.has(i))), { far: () => scene.terms([a, b]) });
+  scene.need("both are candidates in the same term", [a, b].every((i) => votes.get(i) === scene.members[i].id));
   await scene.say(`Both are candidates in term ${split}, and each votes for itself.`, `Each has one vote out of ${n}, and a majority is two. A member votes once per term, so neither can win. Both try again after a randomised election timeout.`);
   await Promise.all([lab.link(a, b, { latencyMs: 0 }), lab.link(b, a, { latencyMs: 0 })]);
   const winner = await scene.leader(split), won = scene.members[winner].term;

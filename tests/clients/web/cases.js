@@ -11,10 +11,17 @@ const free = (process.env.PANEL ?? "").split("\n").map((panel) => new URL(panel)
 /** The page gives up by itself. */
 const PATIENCE_MS = 590000;
 
+/**
+ * This case must succeed at the first try, in each of several rounds. A round restarts a member, so the next one
+ * begins with other connections between the members.
+ */
+const SPLIT = "The vote is split", SPLIT_ROUNDS = 3;
+
 /** @param {import("playwright-core").Page} page @param {URL} panel @param {string} title */
 async function play(page, panel, title) {
   page.setDefaultTimeout(PATIENCE_MS);
   page.on("pageerror", (error) => assert.fail(error));
+  await page.goto("about:blank"); // the next line alone wouldn't load the page again
   await page.goto(String(new URL(`/cluster/${panel.hash}`, panel)));
   const button = page.getByRole("button", { name: title });
   await button.click();
@@ -23,6 +30,10 @@ async function play(page, panel, title) {
     assert.equal(await page.evaluate(() => document.documentElement.scrollHeight), 720, "a projector does not show all");
   }
   const ended = button.filter({ hasText: /confirmed|Try again/ });
+  if (title === SPLIT) {
+    const again = page.getByRole("heading", { name: "That took too long. Trying again." });
+    assert.match(await ended.or(again).innerText(), /confirmed/);
+  }
   await ended.waitFor();
   if (await page.getByText("Try again", { exact: true }).isVisible()) { // as on a busy machine
     await button.click();
@@ -42,7 +53,7 @@ describe("what happens when", { concurrency: free.length }, () => {
       assert(panel);
       const page = await (await browser.newContext({ viewport: { width: 1280, height: 720 } })).newPage();
       try {
-        await play(page, panel, title);
+        for (let round = 0; round < (title === SPLIT ? SPLIT_ROUNDS : 1); round++) await play(page, panel, title);
       } finally {
         await page.context().close();
         free.push(panel);
