@@ -161,7 +161,7 @@ export async function staffScreen(query) {
     name: name.value.trim(), species: species.value, price: { minor: String(minorOf(price.value, currency)), currency },
     description: description.value.replace(/\s+/g, " ").trim(), // a description is one line
   });
-  const update = updater(id, readFields());
+  const shown = readFields(), update = updater(id, shown);
   /** Show each field's error, and focus the first. Returns true if there is any. @param {[HTMLInputElement, string][]} faults */
   const reject = (faults) => {
     for (const [input, text] of faults) complain(one(form, `#${input.name}-error`, HTMLElement), text, input);
@@ -183,7 +183,7 @@ export async function staffScreen(query) {
     save.ariaBusy = "true";
     added.replaceChildren();
     try {
-      if (reject([[species, speciesFault(pet.species, await speciesLike(pet.species))]])) return;
+      if (pet.species !== shown.species && reject([[species, speciesFault(pet.species, await speciesLike(pet.species))]])) return;
       roll.hidden = !there; // the pet may exist from now on, so its id must not change
       await (there ? update(pet) : call("AddPet", { pet: { id, ...pet } }).catch((error) => {
         if (error.reason !== "PET_EXISTS") throw error;
