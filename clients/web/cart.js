@@ -1,14 +1,15 @@
 // The cart. The browser stores it for visitors, so it outlives a reload. At login it is
 // merged into the cart that the shop keeps for each customer.
 //
-// Pets leave the cart only through settle(), which notes those that the customer has lost.
-import { call, CallError } from "./api.js";
+// Pets leave the cart only through settle(), which notes those that the customer has lost. It compares
+// with the browser's copy, so it misses a pet that staff removed while the customer was logged out.
+import { call, CallError, isFull } from "./api.js";
 import { clickLatest, NO_CLICK } from "./clicks.js";
 
 /** @typedef {import("./api.js").Pet} Pet */
 /** @typedef {import("./api.js").Cart} Cart */
 /** The name is stored because the shop forgets a removed pet. @typedef {{id: string, name: string}} Chosen */
-/** `reason` is the shop's, such as "CART_FULL". @typedef {Chosen & {reason?: string}} Lost */
+/** `reason` is the shop's, such as "CART_FULL", or else "STORE_FULL". @typedef {Chosen & {reason?: string}} Lost */
 
 const PLACE = "pet-shop-cart";
 /** The shop's limit on pets in a cart. */
@@ -35,17 +36,20 @@ let changed = () => {};
 const listOf = (/** @type {unknown} */ list) => (Array.isArray(list) ? list : []);
 
 /** Return the valid pets of a stored list. Older pages stored only ids. @param {unknown} list @returns {Lost[]} */
-const storedPets = (list) => listOf(list).map((pet) => (typeof pet === "string" ? { id: pet, name: "a pet in your cart" } : pet))
+const storedPets = (list) => listOf(list).map((pet) => (typeof pet === "string" ? { id: pet, name: "" } : pet))
   .filter((pet) => typeof pet?.id === "string" && typeof pet.name === "string");
 
 /** Return the pets whose id isn't among `others`. @template {Chosen} T @param {T[]} pets @param {Chosen[]} others */
 const without = (pets, others) => pets.filter((pet) => !others.some(({ id }) => id === pet.id));
 
+/** Return the pets of both lists, each once. @template {Chosen} T @param {T[]} pets @param {T[]} others */
+const joined = (pets, others) => [...without(pets, others), ...others];
+
 function load() {
   try {
     const found = JSON.parse(localStorage.getItem(PLACE) ?? "{}"), dropped = listOf(found?.dropped).filter((id) => typeof id === "string");
     kept = { pets: storedPets(found?.pets), lost: storedPets(found?.lost), dropped, merging: Boolean(found?.merging) };
-    for (const id of kept.dropped) unsent.delete(id);
+    for (const id of [...kept.dropped, ...kept.lost.map((pet) => pet.id)]) unsent.delete(id);
   } catch {
     // The stored cart is invalid, or storage is disabled: keep the cart in memory.
   }
@@ -57,7 +61,6 @@ function keep(changes) {
   const before = JSON.stringify(kept);
   kept = { ...kept, ...changes };
   kept.pets = kept.pets.map(({ id, name }) => ({ id, name }));
-  kept.lost = without(kept.lost, kept.pets);
   const now = JSON.stringify(kept);
   if (now === before) return;
   try {
@@ -76,46 +79,50 @@ const petFind = (petId, click) => call("GetPet", { petId }, click).then(({ pet }
 /**
  * Replace the cart's pets with `pets`, and note each one that is missing and was lost. The shop drops a pet
  * unasked only if staff removed it. Any other went into the customer's order, or was removed on another device.
- * @param {Chosen[]} pets
- * @param {Map<string, string>} reasons  why a pet is missing, if known; "" if the customer removed it
+ * @param {(Chosen & {status?: string})[]} pets
+ * @param {Map<string, string>} reasons  why a pet is missing, if known; "" if there is no loss to note
  * @param {Partial<typeof kept>} [more]  other changes to store
+ * @param {Chosen[]} [added]  pets that the shop was asked to add
  */
-async function settle(pets, reasons, more) {
-  const mine = left, missing = without([...kept.pets, ...without([...unsent.values()], kept.pets)], pets);
+async function settle(pets, reasons, more, added = []) {
+  const mine = left, missing = without(joined(kept.pets, added), pets);
   const found = await Promise.all(missing.map(async ({ id, name }) =>
     ({ id, name, reason: reasons.get(id) ?? (await petFind(id, NO_CLICK) ? "" : "PET_UNKNOWN") })));
   if (mine !== left) return;
   const lost = found.filter(({ reason }) => reason);
-  for (const id of reasons.keys()) unsent.delete(id);
-  keep({ ...more, pets, lost: [...without(kept.lost, lost), ...lost] });
+  for (const id of [...reasons.keys(), ...lost.map((pet) => pet.id)]) unsent.delete(id);
+  keep({ ...more, pets, lost: without(joined(kept.lost, lost), pets.filter(({ status }) => status === "AVAILABLE")) });
+}
+
+/** Return why the shop rejected a change. Throw any other error, so that the next call tries again. @param {CallError} error */
+function refusal(error) {
+  if (isFull(error)) return "STORE_FULL";
+  if (!error.reason || error.code === "unauthenticated") throw error;
+  return error.reason;
 }
 
 /**
  * Send the changes that the shop lacks, then call a method that returns the cart, and store and return the
  * cart. Calls are queued, so an old reply never replaces a newer one.
  * @param {string} method
- * @param {object} request
+ * @param {{petId?: string}} request
  * @param {number} [click]  as for call()
- * @param {Map<string, string>} [reasons]  as for settle()
+ * @param {Chosen[]} [back]  pets to add first
  * @returns {Promise<Cart>}
  */
-function take(method, request, click = clickLatest(), reasons = new Map()) {
+function take(method, request, click = clickLatest(), back = []) {
   const mine = left, done = last.then(async () => {
     /** Call the shop, unless the session has ended. @param {string} name @param {object} fields */
     const send = async (name, fields) => (mine === left ? call(name, fields, click) : {});
-    const added = new Set([...(kept.merging ? kept.pets.map(({ id }) => id) : []), ...unsent.keys()]);
-    for (const petId of kept.merging ? kept.dropped : []) await send("RemoveFromCart", { petId });
-    for (const petId of added) {
-      await send("AddToCart", { petId }).then(() => reasons.set(petId, reasons.get(petId) ?? ""), (error) => {
-        if (!error.reason || error.code === "unauthenticated") throw error;
-        reasons.set(petId, error.reason);
-      });
-    }
+    const reasons = new Map(method === "RemoveFromCart" ? [[request.petId ?? "", ""]] : []);
+    const added = [kept.merging ? kept.pets : [], [...unsent.values()], back].reduce(joined).filter(({ id }) => !reasons.has(id));
+    for (const petId of kept.merging ? kept.dropped : []) await send("RemoveFromCart", { petId }).catch(refusal);
+    for (const { id } of added) reasons.set(id, await send("AddToCart", { petId: id }).then(() => "", refusal));
     /** @type {Cart} */
     const cart = (await send(method, request)).cart ?? {};
-    if (mine === left) await settle(cart.pets ?? [], reasons, { dropped: [], merging: false });
+    if (mine === left) await settle(cart.pets ?? [], reasons, { dropped: [], merging: false }, added);
     if (mine !== left) return {}; // the next visitor must not see this cart
-    if (method !== "GetCart" || added.size) tabs.postMessage("");
+    if (method !== "GetCart" || added.length) tabs.postMessage("");
     return cart;
   });
   last = done.catch(() => {});
@@ -141,11 +148,17 @@ export const cartLost = () => kept.lost;
 /** @param {Chosen[]} pets */
 export const cartLostForget = (pets) => keep({ lost: without(kept.lost, pets) });
 
+/** Return true if a pet was lost because it was sold, reserved or removed. @param {Lost} pet */
+export const isGone = (pet) => !pet.reason?.endsWith("_FULL");
+
+/** Forget that a pet was unavailable, because a screen offers it. @param {Chosen} pet */
+export const cartOffered = (pet) => cartLostForget(kept.lost.filter((lost) => lost.id === pet.id && isGone(lost)));
+
 /** @param {Chosen} pet @param {string} [reason] why the pet is lost; omit it if the customer removes the pet */
-export async function cartRemove(pet, reason = "") {
-  const reasons = new Map([[pet.id, reason]]);
-  if (shared) await take("RemoveFromCart", { petId: pet.id }, clickLatest(), reasons);
-  else await settle(without(kept.pets, [pet]), reasons, { dropped: [...kept.dropped, pet.id] });
+export async function cartRemove({ id, name }, reason) {
+  if (reason) keep({ lost: joined(kept.lost, [{ id, name, reason }]) }); // first, as a reload or another tab may precede the reply
+  if (shared) await take("RemoveFromCart", { petId: id });
+  else await settle(kept.pets.filter((pet) => pet.id !== id), new Map([[id, ""]]), { dropped: [...kept.dropped, id] });
 }
 
 /** Add a pet to the cart, or remove it if present. @param {Chosen} pet @throws {CallError} */
@@ -158,15 +171,12 @@ export async function cartToggle(pet) {
     throw new CallError("resource_exhausted", "the cart is full", "CART_FULL");
   } else {
     unsent.set(pet.id, pet);
-    keep({ pets: [...kept.pets, pet], dropped: kept.dropped.filter((id) => id !== pet.id) });
+    keep({ pets: [...kept.pets, pet], lost: without(kept.lost, [pet]), dropped: kept.dropped.filter((id) => id !== pet.id) });
   }
 }
 
 /** Put an order's pets back into the cart. @param {Chosen[]} pets */
-export async function cartPutBack(pets) {
-  for (const pet of pets) unsent.set(pet.id, pet);
-  await take("GetCart", {});
-}
+export const cartPutBack = (pets) => take("GetCart", {}, clickLatest(), pets);
 
 /**
  * Fetch the cart's pets with their current prices and statuses.

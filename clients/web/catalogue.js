@@ -1,7 +1,7 @@
 // The catalogue screen, which lists pets by species, price and search text; and the screen of one pet.
 import { userIsStaff } from "./account.js";
 import { call, CallError, currencyOf, failureText } from "./api.js";
-import { cartHas, cartToggle } from "./cart.js";
+import { cartHas, cartOffered, cartToggle } from "./cart.js";
 import { amount, amountFault, complain, copy, element, icon, isolated, minorOf, one, say, sign, ungrouped, write } from "./page.js";
 import { drawnElement, petElement, several, SPECIES_DRAWN } from "./pets.js";
 import { recentFollow, recentOrderOf } from "./recent.js";
@@ -36,6 +36,7 @@ const STATES = {
  */
 function takes(button, pet, draw) {
   const show = () => draw(cartHas(pet.id));
+  if (pet.status === "AVAILABLE") cartOffered(pet);
   button.dataset.cart = pet.id;
   button.addEventListener("cart", show);
   button.addEventListener("click", async () => {

@@ -61,16 +61,16 @@ function basketFill(side, ...children) {
 }
 
 /**
- * Build the empty cart's screen. It redirects to the order if a purchase has emptied the cart.
- * @param {Bought[]} [shown]  the pets that the checkout showed until now; without them, any unpaid order counts
+ * Build the empty cart's screen. It redirects to the order that has emptied the cart, or else to an unpaid one.
+ * @param {Bought[]} [shown]  the pets that the checkout showed until now
  * @param {string} [notice]
  */
-function empty(shown, notice) {
+function empty(shown = [], notice) {
   const root = trouble("Your cart is empty.", notice || "We save your cart between visits, but pets aren’t reserved until you check out.",
     [element("a", { className: "button main", href: "./" }, "Browse pets")]);
   const gone = leaving();
   const onward = () => {
-    const order = shown ? shown.map(({ id }) => recentOrderOf(id)).find(Boolean) : recentNews().find((news) => news.state === "DECLINED" || isBeingPaid(news));
+    const order = shown.map(({ id }) => recentOrderOf(id)).find(Boolean) ?? recentNews().find((news) => news.state === "DECLINED" || isBeingPaid(news));
     if (order && !gone()) go(address("order", { id: order.id }), true);
   };
   recentFollow(root, onward);

@@ -3,9 +3,10 @@
 //
 // The banner is in every tab, and shows the outcome of the last order for ten minutes. It also
 // reports a purchase that ended without an order, until it is hidden or reloaded. Pets that were
-// lost from the cart, and reservations that have ended, stay in it until they are dismissed.
+// lost from the cart stay in it until they are dismissed or offered again. An ended reservation
+// stays until it is dismissed, but only in the tabs that saw it open.
 import { call, sessionOf } from "./api.js";
-import { cartHas, cartLost, cartLostForget, cartRead, cartSize } from "./cart.js";
+import { cartHas, cartLost, cartLostForget, cartRead, cartSize, isGone } from "./cart.js";
 import { NO_CLICK } from "./clicks.js";
 import { serverNow } from "./connect.js";
 import { element, icon, names, one, write } from "./page.js";
@@ -128,9 +129,12 @@ function attemptLine(attempt, pets) {
 
 /** Build the line for pets that were lost from the cart. @param {import("./cart.js").Lost[]} pets */
 function lostLine(pets) {
-  const surplus = pets.filter(({ reason }) => reason === "CART_FULL"), gone = pets.filter((pet) => !surplus.includes(pet));
-  const text = [gone.length ? `Sorry, ${names(gone)} ${gone.length > 1 ? "are" : "is"} no longer available.` : "",
-    surplus.length ? `Your cart was full, so we couldn’t add ${names(surplus)}.` : ""].join(" ").trim();
+  const gone = pets.filter(isGone), surplus = pets.filter(({ reason }) => reason === "CART_FULL"), unsaved = pets.filter(({ reason }) => reason === "STORE_FULL");
+  /** Older pages stored no names. @param {typeof pets} some */
+  const who = (some) => (some.every(({ name }) => name) ? names(some) : `${some.length} of the pets you chose`);
+  const text = [gone.length && `Sorry, ${who(gone)} ${gone.length > 1 ? "are" : "is"} no longer available.`,
+    surplus.length && `Your cart was full, so we couldn’t add ${who(surplus)}.`,
+    unsaved.length && `We couldn’t save ${who(unsaved)} in your cart. Please try again later.`].filter(Boolean).join(" ");
   return element("p", {}, element("span", { role: "alert" }, text), hideButton(() => cartLostForget(pets)));
 }
 
@@ -147,7 +151,6 @@ function line(order) {
     : order.state === "CANCELLING" ? `We’re cancelling your order for ${names(order.items)}. ${MONEY_BACK}`
       : wasReserved(order) ? `Your reservation for ${names(order.items)} has ended. You weren’t charged.`
         : `Your order for ${names(order.items)} was cancelled. You weren’t charged.`);
-  if (order.state !== "PAID" && wasReserved(order) && recentDeclined()) text.append(" We reserve pets only for your latest declined order.");
   if (order.state === "PAID") link.textContent = "View receipt";
   return element("p", { className: order.state.toLowerCase() }, text, link, hideButton(() => recentSeen(order)));
 }

@@ -169,9 +169,82 @@ describe("a purchase belongs to the customer", { concurrency: 3 }, () => {
     await page.context().close();
   });
 
+  test("the notice of a sold pet outlives a reload during its removal from the cart", async () => {
+    const { page, token, pet } = await atTheTill("Baci"), removed = gate();
+    await call("AddToCart", { petId: (await addPet({ name: "Brutti" })).id }, token);
+    await page.route("**/RemoveFromCart", (route) => route.fetch().then(removed.open), { times: 1 }); // the reply never arrives
+    await sell(pet.id);
+    await page.reload();
+    await removed.opened;
+    await page.reload();
+    await headline(page, "Brutti is ready to go home.");
+    assert.equal(await banner(page).innerText(), "Sorry, Baci is no longer available.");
+    await page.context().close();
+  });
+
+  test("the notice of a lost pet goes when the pet is on sale again", async () => {
+    const [{ page: buyer, token, pet }, page] = await Promise.all([atTheTill("Cuccia"), visitor()]);
+    await choose(page, "Cuccia");
+    await pay(buyer, "Accepted");
+    await headline(buyer, "Cuccia is yours.");
+    await openCart(page);
+    await banner(page).getByText("Sorry, Cuccia is no longer available.").waitFor();
+    await page.goto(`${SHOP}?screen=pet&id=${pet.id}`);
+    await headline(page, "Cuccia");
+    assert.match(await banner(page).innerText(), /^Sorry/, "a sold pet's own screen keeps the notice");
+    await call("CancelOrder", { orderId: new URL(buyer.url()).searchParams.get("id") }, token);
+    await buyer.reload();
+    await buyer.getByText("Returned and refunded").waitFor();
+    await page.goto(`${SHOP}?text=Cuccia`);
+    await page.getByRole("button", { name: "Add Cuccia to cart" }).waitFor();
+    assert.equal(await banner(page).innerText(), "");
+    await Promise.all([page.context().close(), buyer.context().close()]);
+  });
+
+  test("pets that an expired session couldn't put back stay out of the next customer's cart", async () => {
+    const { page, token } = await atTheTill("Frittella"), next = `next-${process.pid}`;
+    await call("Register", { user: next, password: PASSWORD });
+    await pay(page, "Declined");
+    await page.getByText(/^Reserved for you/).waitFor();
+    await call("CancelOrder", { orderId: new URL(page.url()).searchParams.get("order") }, token);
+    await page.route("**/AddToCart", (route) => call("Logout", {}, token).then(() => route.continue()), { times: 1 });
+    await page.getByRole("button", { name: "Add Frittella to cart again" }).click();
+    await logIn(page, next, PASSWORD);
+    await page.getByLabel("Password").waitFor({ state: "detached" }); // the merge has ended
+    const session = await call("Login", { user: next, password: PASSWORD });
+    assert.deepEqual((await call("GetCart", {}, session.token)).cart?.pets ?? [], []);
+    await page.context().close();
+  });
+
+  test("a full store that rejects the merge leaves the saved cart usable", async () => {
+    const [{ page: first, user }, page] = await Promise.all([atTheTill("Meringa"), visitor(), addPet({ name: "Mostacciolo" })]);
+    await first.context().close();
+    await choose(page, "Mostacciolo");
+    await page.route("**/AddToCart", (route) => route.fulfill({ status: 429, json: { code: "resource_exhausted", message: "there is no room for that" } }));
+    await logIn(page, user, PASSWORD);
+    await page.getByLabel("Password").waitFor({ state: "detached" }); // the merge has ended
+    assert.equal(await banner(page).innerText(), "We couldn’t save Mostacciolo in your cart. Please try again later.");
+    await openCart(page);
+    await headline(page, "Meringa is ready to go home.");
+    await page.context().close();
+  });
+
+  test("emptying the cart leads to the declined order that the header counts", async () => {
+    const [{ page }] = await Promise.all([atTheTill("Struffolo"), addPet({ name: "Seada" })]);
+    await pay(page, "Declined");
+    await page.getByText(/^Reserved for you/).waitFor();
+    await choose(page, "Seada");
+    await openCart(page);
+    await page.getByRole("button", { name: "Remove Seada from cart" }).click();
+    await headline(page, /^Your (cart is empty|payment for)/);
+    assert.match(page.url(), /screen=order/);
+    await headline(page, "Your payment for Struffolo was declined.");
+    await page.context().close();
+  });
+
   test("a customer is told of a reservation that a second one ends, and of a pet that can't be added again", async () => {
     const [{ page, pet }] = await Promise.all([atTheTill("Maritozzo"), addPet({ name: "Sfogliatella" })]);
-    const ended = banner(page).getByText("Your reservation for Maritozzo has ended. You weren’t charged. We reserve pets only for your latest declined order.");
+    const ended = banner(page).getByText("Your reservation for Maritozzo has ended. You weren’t charged.");
     await pay(page, "Declined");
     await page.getByText(/^Reserved for you/).waitFor();
     await choose(page, "Sfogliatella");
