@@ -81,15 +81,69 @@ describe("the explorer", { concurrency: 2 }, () => {
     await page.locator("#code", { hasText: "species=cat" }).waitFor();
     assert.equal(await page.locator("#facts").innerText(), "Not called yet");
 
+    /** Fill in the species, and leave the field. @param {string} species */
+    const enter = (species) => explorer.fillIn({ species }).then(() => explorer.field("species").blur());
     await explorer.call("ListPets");
-    await explorer.fillIn({ species: "я".repeat(425) });
+    await enter("я".repeat(425));
     assert.equal(await linked(), JSON.stringify({ species: "я".repeat(425) }));
     assert.equal(await title.textContent(), "Response before the edit");
-    await explorer.fillIn({ species: "я".repeat(2000) });
+    await enter("я".repeat(2000));
     assert.equal(await linked(), "");
     assert.match(await page.locator("#note").innerText(), /too long for a link/);
-    await explorer.fillIn({ species: "cat" });
-    assert.deepEqual([await title.textContent(), await page.locator("#note").textContent()], ["Response", ""]);
+    await enter("cat");
+    assert.equal(await page.locator("#note").textContent(), "");
+    await explorer.close();
+  });
+
+  test("an edit of the request marks the reply, even that of a secret, and nothing else does", async () => {
+    const explorer = await Explorer.open(new URL("/rpc#petstore.v1.Petstore/Login", SHOP).href), { page } = explorer;
+    const title = () => page.locator("#response-title").textContent();
+    await explorer.fillIn({ user: "nobody", password: "wrong wrong" });
+    await explorer.send();
+    await explorer.fillIn({ password: "other other" });
+    assert.equal(await title(), "Response before the edit");
+
+    await explorer.choose("ListPets");
+    await explorer.fillJson('{"page_size": 2, "species": "cat"}');
+    await explorer.send();
+    await explorer.status();
+    await page.locator("#history button").first().click();
+    assert.equal(await title(), "Response");
+    await page.locator("#options summary").click();
+    await page.locator("#deadline").fill("5s");
+    assert.equal(await title(), "Response");
+    await explorer.choose("ListPets");
+    assert.match(page.url(), /cat/);
+    await page.locator("#reset").click();
+    assert.equal(await title(), "Response before the edit");
+    await explorer.close();
+  });
+
+  test("the link gets no half-typed text, but follows a call and a button of the form", async () => {
+    const explorer = await Explorer.open(`${store.address}/rpc#kv.v1.Kv/Txn`), { page } = explorer;
+    const linked = () => page.evaluate(() => decodeURIComponent(location.hash.split("?")[1] ?? ""));
+    await explorer.field("Add to then").click();
+    assert.equal(await linked(), '{"then":[{}]}');
+    await explorer.choose("Kv/Range");
+    await explorer.field("key").pressSequentially("pet");
+    assert.equal(await linked(), "");
+    await page.keyboard.press("Control+Enter");
+    assert.equal(await linked(), JSON.stringify({ key: btoa("pet") }));
+    await explorer.close();
+  });
+
+  test("a link without a request empties the form, and a damaged link stays in the address", async () => {
+    const explorer = await Explorer.open(new URL("/rpc", SHOP).href), { page } = explorer;
+    for (const query of ["", "?%7B%22species"]) {
+      const hash = `#petstore.v1.Petstore/ListPets${query}`;
+      await explorer.call("ListPets", { species: "dog" });
+      await page.evaluate((to) => new Promise((resolve) => {
+        addEventListener("hashchange", () => resolve(null));
+        location.hash = to;
+      }), hash);
+      assert.deepEqual([await explorer.field("species").inputValue(), await page.locator("#facts").innerText(), await page.evaluate(() => location.hash)], ["", "Not called yet", hash]);
+    }
+    assert.equal(await page.locator("#note").innerText(), "The request in this link is damaged.");
     await explorer.close();
   });
 

@@ -37,11 +37,11 @@ function misfit(place) {
 }
 
 /**
- * Fire an input event for a changed request, and move the focus into `focus`.
+ * Fire the events of a finished edit, and move the focus into `focus`.
  * @param {HTMLElement} root @param {Element | null} [focus]
  */
-function changed(root, focus) {
-  root.dispatchEvent(new Event("input", { bubbles: true }));
+export function changed(root, focus) {
+  for (const type of ["input", "change"]) root.dispatchEvent(new Event(type, { bubbles: true }));
   const controls = "input, select, textarea";
   const target = focus?.matches("button") ? focus : focus?.querySelector(controls) ?? focus?.querySelector("button");
   if (target instanceof HTMLElement) target.focus();

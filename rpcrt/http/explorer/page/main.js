@@ -24,14 +24,21 @@ const WRITERS = { rpcctl, curl, c: program };
 const part = (id) => byId(id, HTMLElement);
 const token = byId("token", HTMLInputElement), deadline = byId("deadline", HTMLInputElement), submit = byId("call", HTMLButtonElement);
 
-/** Encode a request for a link; "" if it is empty. @param {unknown} request without secrets */
-const queryOf = (request) => encodeURIComponent(JSON.stringify(request) ?? "{}").replace(/^%7B%7D$/, "");
+/** Encode a draft for a link, without its secrets; "" if it is empty or invalid. @param {Method} method @param {Draft} draft */
+function queryOf(method, draft) {
+  try {
+    const request = new Censor(method.schema).message(method.requestName, draft.read().value);
+    return encodeURIComponent(JSON.stringify(request) ?? "{}").replace(/^%7B%7D$/, "");
+  } catch {
+    return "";
+  }
+}
 
 class Explorer {
   /**
-   * The draft request and the latest call of each method. `query` is queryOf() the draft, unless that is invalid,
-   * and `called` is queryOf() the call's request.
-   * @type {Map<Method, {draft: Draft, query?: string, call?: Call, called?: string}>}
+   * The draft request and the latest call of each method. `query` is the request in the draft's latest link,
+   * and `edited` is true if the draft has changed since the call.
+   * @type {Map<Method, {draft: Draft, query?: string, call?: Call, edited?: boolean}>}
    */
   #states = new Map();
   #metadata = new MetadataEditor(part("metadata"), part("add-metadata"));
@@ -58,23 +65,25 @@ class Explorer {
 
   /** Show the method and request that the page's address names. This never starts a call. */
   #openLink() {
-    const [, path, request] = /^#\/?([^?]*)\??(.*)/.exec(location.hash) ?? [];
+    const [, path, query] = /^#\/?([^?]*)\??(.*)/.exec(location.hash) ?? [];
     const method = this.list.methods.find((one) => one.path === path);
-    let note = path && !method ? `This server has no method ${path}.` : "";
-    try {
-      // Another request replaces the call too, which stays in the history.
-      if (method && request && request !== this.#states.get(method)?.query) this.#states.set(method, { draft: new Draft(method, parse(decodeURIComponent(request))) });
-    } catch {
-      note = "The request in this link is damaged.";
+    let problem = path && !method ? `This server has no method ${path}.` : "";
+    if (method && query !== this.#states.get(method)?.query) {
+      this.#states.delete(method); // its call stays in the history
+      try {
+        this.#states.set(method, { draft: new Draft(method, parse(decodeURIComponent(query) || "{}")) });
+      } catch {
+        problem = "The request in this link is damaged.";
+      }
     }
-    this.#open(method ?? this.method, note);
+    this.#open(method ?? this.method, problem, Boolean(problem));
   }
 
   /** @param {import("./history.js").Past} past @param {Call} [call] */
   #openPast(past, call) {
     const method = this.list.methods.find(({ path }) => path === past.path);
     if (!method) return this.#open(this.method, `This server has no method ${past.path}.`);
-    this.#states.set(method, { draft: new Draft(method, past.request), call, called: queryOf(past.request) });
+    this.#states.set(method, { draft: new Draft(method, past.request), call });
     this.#metadata.write(past.metadata);
     deadline.value = past.deadlineMs ? String(past.deadlineMs) : "";
     history.pushState(null, "", `#${method.path}`);
@@ -82,8 +91,8 @@ class Explorer {
     part("name").focus();
   }
 
-  /** @param {Method} method @param {string} note */
-  #open(method, note) {
+  /** @param {Method} method @param {string} [note] @param {boolean} [keepAddress] so that the user can correct it */
+  #open(method, note = "", keepAddress = false) {
     const [first, ...rest] = paragraphs(method.comment);
     this.method = method;
     this.list.select(method);
@@ -95,6 +104,7 @@ class Explorer {
     part("editor").replaceChildren(this.#state.draft.root);
     part("input").scrollTop = 0;
     this.#edited();
+    if (!keepAddress) this.#showLink();
     if (note) part("note").textContent = note;
     if (!this.#state.call) showReplyType(method);
     this.#showCall();
@@ -123,22 +133,21 @@ class Explorer {
     press(part("writers"), this.#writer);
     part("copy").textContent = "Copy";
     try {
-      state.query = undefined;
       const { plan, secrets } = this.#read(), extras = plan.metadata.length + Number(plan.deadlineMs > 0);
-      state.query = queryOf(plan.request);
       part("extras").textContent = extras ? `(${extras})` : "";
       const code = part("code").textContent = WRITERS[this.#writer](plan);
       part("variables").textContent = variablesNote(code, secrets);
     } catch (error) {
       part("code").textContent = `# ${error instanceof InputError ? escapeInvisible(error.message) : "The request doesn't match the .proto."}`;
     }
-    this.#showLink();
     this.#showTitle();
   }
 
-  /** Make the address bar link to the draft, or say why it can't. */
+  /** Make the address bar link to the draft, or say why it can't. Browsers limit how often, so not at each keystroke. */
   #showLink() {
-    const { query = "" } = this.#state, fits = query.length <= LINK_SIZE_MAX, hash = `#${this.method.path}${query && fits ? `?${query}` : ""}`;
+    const state = this.#state, query = queryOf(this.method, state.draft), fits = query.length <= LINK_SIZE_MAX;
+    state.query = fits ? query : "";
+    const hash = `#${this.method.path}${state.query && `?${state.query}`}`;
     part("note").textContent = fits ? "" : "This request is too long for a link, so the address names only the method.";
     try {
       if (hash !== location.hash) history.replaceState(null, "", hash);
@@ -149,8 +158,8 @@ class Explorer {
 
   /** Mark a response that belongs to another request than the draft. A client stream has many requests. */
   #showTitle() {
-    const { call, called, query } = this.#state;
-    part("response-title").textContent = call && called !== query && !this.method.clientStreams ? "Response before the edit" : "Response";
+    const { call, edited } = this.#state;
+    part("response-title").textContent = call && edited && !this.method.clientStreams ? "Response before the edit" : "Response";
   }
 
   /** Run an action, and display any error that it throws. @param {() => void} action */
@@ -174,12 +183,13 @@ class Explorer {
     if (state.call?.code === "" && !state.call.sending) return;
     const { text, headers, plan, secrets, unknown } = this.#read();
     this.#edited();
+    this.#showLink();
     // The server would end the whole stream for one misspelt field.
     if (method.clientStreams && !empty && unknown.length > 0) throw new Error(`Not sent: ${method.requestName} has no field ${unknown[0]}.`);
     if (state.call?.sending) return state.call.send(text);
     state.call = new Call(method, empty ? undefined : text, headers, (call) => this.#onChange(call), Boolean(this.server.websocket));
     const metadata = /** @type {Metadata} */ (plan.metadata.filter(([, value]) => !(value instanceof Secret)));
-    state.called = state.query;
+    state.edited = false;
     this.history.add(state.call, { request: plan.request, metadata, deadlineMs: plan.deadlineMs, hidden: secrets.map(({ path }) => path) });
     this.#showTitle();
     this.#showCall();
@@ -219,6 +229,8 @@ class Explorer {
     }));
     onChoice("modes", (mode) => this.#state.draft.showAs(mode));
     onChoice("writers", (writer) => this.#writer = writer);
+    part("editor").addEventListener("input", () => this.#state.edited = true);
+    part("editor").addEventListener("change", () => this.#showLink());
     for (const source of [token, part("request")]) source.addEventListener("input", () => this.#edited());
     part("request").addEventListener("submit", (event) => {
       event.preventDefault();
@@ -229,7 +241,8 @@ class Explorer {
     part("cancel").addEventListener("click", () => this.#state.call?.cancel());
     part("reset").addEventListener("click", () => {
       this.#state.draft = new Draft(this.method);
-      this.#open(this.method, "");
+      this.#state.edited = true;
+      this.#open(this.method);
     });
     part("copy").addEventListener("click", () => this.#copy());
     part("menu").addEventListener("click", () => part("menu").ariaExpanded = String(part("menu").ariaExpanded !== "true"));
@@ -238,7 +251,7 @@ class Explorer {
       if (!link || event.ctrlKey || event.metaKey || event.shiftKey) return;
       event.preventDefault();
       history.pushState(null, "", link.hash);
-      this.#openLink();
+      this.#open(this.list.methods.find(({ path }) => link.hash === `#${path}`) ?? this.method);
       part("name").focus();
     });
     addEventListener("hashchange", () => this.#openLink());

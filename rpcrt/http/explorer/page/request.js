@@ -1,6 +1,6 @@
 // The editors for a request: the message, as a form or as JSON, and the metadata.
 import { button, make, messageOf } from "./dom.js";
-import { InputError, messageEditor } from "./form.js";
+import { changed, InputError, messageEditor } from "./form.js";
 import { template } from "./template.js";
 import { formOf, isSecretKey, parse, toBytes } from "./values.js";
 
@@ -22,7 +22,7 @@ export class Draft {
     this.#json.value = JSON.stringify(value, null, 2);
     this.#jsonPane.append(button("Replace with a template", () => {
       this.#json.value = JSON.stringify(template(method.schema, method.requestName), null, 2);
-      this.#json.dispatchEvent(new Event("input", { bubbles: true }));
+      changed(this.#json);
       this.#json.focus();
     }));
     this.root.append(this.#jsonPane);
@@ -83,8 +83,7 @@ export class MetadataEditor {
     const item = make("div", { className: "item" }, key, value, button("✕", () => {
       this.#rows.delete(row);
       item.remove();
-      this.add.focus();
-      this.root.dispatchEvent(new Event("input", { bubbles: true }));
+      changed(this.root, this.add);
     }, "Remove this metadata"));
     key.addEventListener("input", adapt);
     adapt();
