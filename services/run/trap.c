@@ -96,8 +96,12 @@ rund_trap_poll(struct rund *rund)
 {
     struct rund_trap *trap = &rund->trap;
     struct rund_link *link = rund_payment_link(rund);
+    const struct rund_process *shop = rund_process_find(rund, "petstored");
 
-    if (trap->kinds != 0 && link != NULL && trap->sprung &&
+    if (trap->kinds == 0 || link == NULL || !trap->sprung) {
+        return;
+    }
+    if ((shop != NULL && shop->started_ms >= trap->sprung_ms) ||
         common_monotonic_ms() - trap->sprung_ms > PURCHASE_MS) {
         arm(trap, link);
     }

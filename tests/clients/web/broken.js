@@ -1,6 +1,7 @@
 // Journeys through the control panel: breaking the shop while a customer uses it.
 import assert from "node:assert/strict";
 import { after, describe, test } from "node:test";
+import { listen } from "../pages/connect.js";
 import { onSystem, Purchases } from "../pages/run/story.js";
 import { addPet, browser, check, choose, headline, openCart, pay, register, shell } from "./browser.js";
 
@@ -210,6 +211,30 @@ describe("the control panel", () => {
     await flip(page, "Kill the shop", false);
     assert.deepEqual(await switchedOn(), ["Lose the payment reply"]);
     await flip(page, "Lose the payment reply", false);
+    await page.context().close();
+  });
+
+  test("with both traps on, the restarted shop loses its first payment reply", async () => {
+    await addPet({ name: "Tartufo" });
+    const { page, shop } = await counter();
+    await choose(shop, "Tartufo");
+    await openCart(shop);
+    await register(shop);
+    await flip(page, "Lose the payment reply", true);
+    await flip(page, "Kill the shop", true);
+    await pay(shop, "Accepted");
+    await said(page, "The shop is down.");
+    const sinceUs = Date.now() * 1000;
+    await flip(page, "Kill the shop", false);
+    /** @type {import("../pages/run/launcher.js").Call | undefined} */
+    let first;
+    for await (const { calls = [] } of listen(String(new URL("/run.v1.Run/Watch", PANEL)), { purchases: true }, { token: new URL(PANEL).hash.slice(1), signal: AbortSignal.timeout(45000) })) {
+      first = calls.find((/** @type {NonNullable<typeof first>} */ call) => !call.served && Number(call.startUs) > sinceUs && /\/(Charge|Authorize)$/.test(call.method));
+      if (first) break;
+    }
+    await flip(page, "Lose the payment reply", false);
+    await headline(shop, /^(Payment confirmed\. Tartufo is yours|The payment didn’t go through\. .*)\.$/);
+    assert.equal(first?.code, "UNAVAILABLE");
     await page.context().close();
   });
 
