@@ -142,7 +142,7 @@ command_run(struct rund *rund, char *line)
         log_error(rund, words[0], "unknown command; see launcher.h");
         return;
     }
-    rund_changed(rund);
+    rund_commanded(rund);
 }
 
 /* -- logs ------------------------------------------------------------------ */

@@ -46,7 +46,7 @@ control(void *self, struct rpcrt_ctx *ctx,
     process = rund_process_find(rund, request->process);
     if (process != NULL) {
         done = act(process, request->action);
-        rund_changed(rund);
+        rund_commanded(rund);
     }
     common_monitor_unlock(&rund->monitor);
     if (process == NULL) {
@@ -89,7 +89,7 @@ set_link(void *self, struct rpcrt_ctx *ctx,
                                              wanted->back_latency_ms};
 
         code = rund_link_set_faults(link, &forward, &back, &error);
-        rund_changed(rund);
+        rund_commanded(rund);
     }
     common_monitor_unlock(&rund->monitor);
     return code == RPCRT_OK ? RPCRT_OK : fail(ctx, &error);
@@ -111,7 +111,7 @@ set_fault(void *self, struct rpcrt_ctx *ctx,
     code = fault == NULL ? common_error_set(&error, RPCRT_NOT_FOUND,
                                             "no fault '%s'", request->name)
                          : fault->set(rund, request->on, &error);
-    rund_changed(rund);
+    rund_commanded(rund);
     common_monitor_unlock(&rund->monitor);
     return code == RPCRT_OK ? RPCRT_OK : fail(ctx, &error);
 }
@@ -128,7 +128,7 @@ mend(void *self, struct rpcrt_ctx *ctx, const Run__V1__MendRequest *request,
     (void)reply;
     common_monitor_lock(&rund->monitor);
     code = rund_mend(rund, &error);
-    rund_changed(rund);
+    rund_commanded(rund);
     common_monitor_unlock(&rund->monitor);
     return code == RPCRT_OK ? RPCRT_OK : fail(ctx, &error);
 }

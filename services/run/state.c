@@ -41,3 +41,10 @@ rund_changed(struct rund *rund)
     common_monitor_signal(&rund->monitor);
     (void)eventfd_write(rund->wake, 1);
 }
+
+void
+rund_commanded(struct rund *rund)
+{
+    rund->n_commands++;
+    rund_changed(rund);
+}

@@ -86,6 +86,7 @@ system_fill(const struct watcher *watcher, struct rund *rund,
         }
     }
     RPCRT_SET(b, system, model, watcher->service->model);
+    RPCRT_SET(b, system, commands, rund->n_commands);
 }
 
 /* -- purchases ------------------------------------------------------------- */

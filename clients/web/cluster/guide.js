@@ -2,11 +2,12 @@
 // claim held on the real members.
 //
 // If the commentary stays the same for five seconds, the page says what it is waiting for. If a
-// busy machine can't play a case in time, the page tries once more, then says so and makes no
+// step of a case is missed or times out, the page tries once more, then says so and makes no
 // claim. Nor does it make one if the user changes the cluster during the case. The messages that
 // confirm the leader for a read are drawn only in the two cases about reads.
 import { CallError } from "../connect.js";
 import { element, icon, one } from "../page.js";
+import { currentSystem, foreignCommands } from "../run/launcher.js";
 import { CASES } from "./cases.js";
 
 /** @typedef {import("./lab.js").Lab} Lab */
@@ -26,7 +27,7 @@ const CLAIM_MS = 15000;
 /** The maximum number of attempts to play a case. */
 const TRIES = 2;
 
-/** Thrown when a step of a case doesn't happen in time. The claim may still be true. */
+/** Thrown when a step of a case is missed or times out. The claim may still be true. */
 class Late extends Error {}
 /** Thrown when the user has pressed "Stop", or the case is interrupted. */
 class Stopped extends Error {}
@@ -40,6 +41,8 @@ export class Scene {
     this.stopped = false;
     /** True if it was stopped because the cluster is no longer as the script has set it up. */
     this.interrupted = false;
+    /** The result of foreignCommands() when the script began. */
+    this.foreignCommands = Infinity;
     this.read = Promise.resolve();
     this.said = 0;
   }
@@ -166,6 +169,11 @@ export class Guide {
     if (this.scene) this.scene.stopped = this.scene.interrupted = true;
   }
 
+  /** Interrupt the running case if the launcher has had a command from elsewhere. @param {import("../run/launcher.js").System} system */
+  notice(system) {
+    if (this.scene && foreignCommands(system) > this.scene.foreignCommands) this.interrupt();
+  }
+
   /** @param {Case} chosen @param {HTMLButtonElement} button */
   async run(chosen, button) {
     if (this.scene) return;
@@ -173,6 +181,8 @@ export class Guide {
     /** @type {import("./cases.js").Outcome | undefined} */
     let outcome;
     let late = "";
+    const endSlowMotion = () => slows && lab.slowdown === SLOWDOWN && lab.slow(1);
+    addEventListener("pagehide", endSlowMotion); // or the next page would take it for the user's choice
     this.#busy(button);
     lab.story.showsReads = chosen.reads ?? false;
     this.view.wind(Infinity);
@@ -180,7 +190,7 @@ export class Guide {
     one(document, "#ring", SVGElement).scrollIntoView({ block: "center" });
     try {
       for (let i = 0; i < TRIES && !outcome; i++) {
-        await scene.say(late ? "That took too long. Trying again." : `What happens when ${chosen.when}?`, "We start with a healthy cluster in which all logs match.");
+        await scene.say(late ? "That didn’t go as planned. Trying again." : `What happens when ${chosen.when}?`, "We start with a healthy cluster in which all logs match.");
         [outcome, late] = await this.#play(chosen, scene, slows);
       }
     } catch (error) {
@@ -189,7 +199,8 @@ export class Guide {
     } finally {
       const { interrupted } = scene;
       if (!interrupted) await lab.mend().catch(() => {});
-      if (slows && lab.slowdown === SLOWDOWN) await lab.slow(1);
+      await endSlowMotion();
+      removeEventListener("pagehide", endSlowMotion);
       this.#end(button, outcome, late, interrupted);
       this.scene = null;
     }
@@ -198,11 +209,13 @@ export class Guide {
   /** @param {Case} chosen @param {Scene} scene @param {boolean} slows @returns {Promise<[outcome: import("./cases.js").Outcome | undefined, late: string]>} */
   async #play(chosen, scene, slows) {
     try {
+      scene.foreignCommands = foreignCommands(await currentSystem());
       await this.lab.mend();
       await scene.calm();
       if (slows && this.lab.slowdown === 1) await this.lab.slow(SLOWDOWN);
       const outcome = await chosen.play(scene);
       await scene.read;
+      this.notice(await currentSystem()); // a command's effect can arrive before its report
       return [outcome, ""];
     } catch (error) {
       if (error instanceof Late || error instanceof CallError) return [undefined, error.message];
@@ -221,7 +234,7 @@ export class Guide {
   /**
    * @param {HTMLButtonElement} button
    * @param {import("./cases.js").Outcome | undefined} outcome
-   * @param {string} late  the step that timed out, or ""
+   * @param {string} late  the step that failed, or ""
    * @param {boolean} interrupted
    */
   #end(button, outcome, late, interrupted) {
@@ -240,7 +253,7 @@ export class Guide {
       this.#claim(`${holds ? "✓ Confirmed" : "✕ Not confirmed"}: ${claim}`, holds ? "This was checked against the running members. Rewind to see how it happened." : "This shouldn’t happen. Rewind to see what the members did.");
     } else if (late) {
       button.append(element("small", {}, "Try again"));
-      this.#claim("This case didn’t finish in time.", `The machine may be busy, so try again. The step that timed out: ${late}.`);
+      this.#claim("This case didn’t finish.", `The step that failed: ${late}. That can happen by chance or on a busy machine, so try again.`);
     }
   }
 

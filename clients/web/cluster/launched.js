@@ -2,7 +2,7 @@
 // buttons that inject faults.
 import { CallError, listen } from "../connect.js";
 import { one } from "../page.js";
-import { linkWithSecret, membersOf, news, onOtherTabsCommand } from "../run/launcher.js";
+import { linkWithSecret, membersOf, news } from "../run/launcher.js";
 import { Controls } from "./controls.js";
 import { Guide } from "./guide.js";
 import { Lab } from "./lab.js";
@@ -50,7 +50,6 @@ function begin(system) {
   const story = new Story(processes.map((process) => process.name), true), lab = new Lab(story, processes);
   const controls = new Controls(lab, () => view.chosen, () => guide.interrupt()), view = new View(story, () => controls.show());
   const guide = new Guide(lab, view);
-  onOtherTabsCommand(() => guide.interrupt());
   for (const i of processes.keys()) void follow(lab, i);
   return { lab, controls, guide };
 }
@@ -76,6 +75,7 @@ export async function open() {
       if (!page) return;
       page.lab.surroundings(membersOf(system.processes), system.links ?? [], LIVES);
       page.controls.show();
+      page.guide.notice(system);
     }
   } catch (error) {
     const [what, why] = error instanceof CallError && error.code === "unauthenticated"

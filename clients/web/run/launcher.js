@@ -3,12 +3,12 @@
 // The launcher rejects calls without the secret, and calls from pages of other origins. The links
 // between the panel and the cluster's page have the secret after the #, so they work in a new tab.
 // Each tab keeps the secret in its sessionStorage, never in a cookie or in localStorage.
-import { ask, listen } from "../connect.js";
+import { ask, CallError, listen } from "../connect.js";
 
 /** @typedef {{name: string, state: "STARTING" | "RUNNING" | "PAUSED" | "ENDED", address?: string, token?: string, leads?: boolean}} Process */
 /** @typedef {{from: string, to: string, cut?: boolean, latencyMs?: number, backCut?: boolean, backLatencyMs?: number}} Link */
 /** @typedef {{name: string, title: string, text: string, on?: boolean}} Fault */
-/** @typedef {{processes: Process[], links?: Link[], faults?: Fault[], model?: "calls" | "actors"}} System */
+/** @typedef {{processes: Process[], links?: Link[], faults?: Fault[], model?: "calls" | "actors", commands?: number}} System */
 /**
  * @typedef {object} Call
  * @property {string} process
@@ -57,18 +57,15 @@ export function linkWithSecret(link) {
   link.hash = secret;
 }
 
-/** Announces each command to the launcher's other tabs. Its messages are empty. */
-const commands = new BroadcastChannel("run-commands");
-
-/** Call `listener` whenever another tab sends a command. @param {() => void} listener */
-export const onOtherTabsCommand = (listener) => commands.addEventListener("message", listener);
+/** The number of commands that this page has sent. */
+let nSent = 0;
 
 /**
  * Send a command to the launcher.
  * @param {"Control" | "SetLink" | "SetFault" | "Mend"} method @param {object} request
  */
 export function tell(method, request) {
-  commands.postMessage(null);
+  nSent++; // before the launcher can report it
   return ask(`/run.v1.Run/${method}`, request, { token: secret });
 }
 
@@ -77,7 +74,7 @@ export const membersOf = (processes) => processes.filter((process) => process.to
 
 /** Set the slow-motion factor on those of `members` that can be reached. @param {Process[]} members @param {number} slowdown */
 export const slowDown = (members, slowdown) => Promise.allSettled(members.filter(({ address }) => address)
-  .map(({ address, token }) => ask(`${address}/kv.v1.Cluster/SlowDown`, { slowdown }, { token })));
+  .map(({ address, token }) => ask(`${address}/kv.v1.Cluster/SlowDown`, { slowdown }, { token, keepalive: true })));
 
 /** Do what "Fix everything" does: end all faults, and the slow motion. @param {Process[]} processes */
 export function fixEverything(processes) {
@@ -91,3 +88,16 @@ export function fixEverything(processes) {
  * @returns {AsyncGenerator<News, void>}
  */
 export const news = (request) => listen("/run.v1.Run/Watch", request, { token: secret });
+
+/**
+ * Return the number of commands that didn't come from this page. It is too low, never too high, while a command
+ * or its report is on its way.
+ * @param {System} system
+ */
+export const foreignCommands = (system) => (system.commands ?? 0) - nSent;
+
+/** Fetch the system's current state, which an open stream may not have delivered yet. */
+export async function currentSystem() {
+  for await (const { system } of news({})) if (system) return system;
+  throw new CallError("unavailable", "the launcher sent no state");
+}

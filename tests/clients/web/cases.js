@@ -31,7 +31,7 @@ async function play(page, panel, title) {
   }
   const ended = button.filter({ hasText: /confirmed|Try again/ });
   if (title === SPLIT) {
-    const again = page.getByRole("heading", { name: "That took too long. Trying again." });
+    const again = page.getByRole("heading", { name: "That didn’t go as planned. Trying again." });
     assert.match(await ended.or(again).innerText(), /confirmed/);
   }
   await ended.waitFor();

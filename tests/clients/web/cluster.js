@@ -3,15 +3,15 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Story } from "../pages/cluster/story.js";
 import { ask, listen } from "../pages/connect.js";
-import { browser, check, gate, headline } from "./browser.js";
+import { browser, check, gate, headline, shell } from "./browser.js";
 
 const PANEL = new URL(process.env.PANEL ?? "");
 
 /** @typedef {import("playwright-core").Page} Page */
 
-/** @param {string | URL} url @param {Page} [beside]  open a tab in this page's browser */
-async function open(url, beside) {
-  const page = await (beside?.context() ?? await browser.newContext({ viewport: { width: 1280, height: 720 } })).newPage();
+/** Open a page in a browser of its own. @param {string | URL} url */
+async function open(url) {
+  const page = await (await browser.newContext({ viewport: { width: 1280, height: 720 } })).newPage();
   page.setDefaultTimeout(45000);
   page.on("pageerror", (error) => assert.fail(error));
   await page.goto(String(url));
@@ -109,16 +109,16 @@ describe("the cluster", () => {
     const page = await cluster(), chosen = page.getByRole("button", { name: "A read would be stale" });
     await page.route("**/kv.v1.Kv/Put", (route) => route.abort());
     await chosen.click();
-    await headline(page, "This case didn’t finish in time.");
+    await headline(page, "This case didn’t finish.");
     await page.unroute("**/kv.v1.Kv/Put");
     await chosen.filter({ hasText: "Try again" }).click();
     await headline(page, /^✓ Confirmed: kvd-\d never returned the stale value as current\.$/);
     await page.context().close();
   });
 
-  for (const where of ["its page", "the control panel"]) {
-    test(`a case makes no claim after "Fix everything" on ${where}`, async () => {
-      const page = await cluster(), fixer = where === "its page" ? page : await open(PANEL, page), reached = gate(), fixed = gate();
+  for (const where of ["its page", "another browser", "a terminal"]) {
+    test(`a case makes no claim after a repair from ${where}`, async () => {
+      const page = await cluster(), fixer = where === "another browser" ? await open(PANEL) : page, reached = gate(), fixed = gate();
       // Hold back the write that the last member must refuse, without a deadline.
       await page.exposeFunction("hold", () => (reached.open(), fixed.opened));
       await page.evaluate(`{
@@ -128,12 +128,12 @@ describe("the cluster", () => {
       await page.getByRole("button", { name: "The majority crashes" }).click();
       await reached.opened;
       await page.getByRole("button", { name: /^kvd-\d down$/ }).nth(1).waitFor();
-      await fixOn(fixer);
+      await (where === "a terminal" ? shell("for n in 1 2 3; do echo start kvd-$n; done >launcher") : fixOn(fixer));
       await leaderOn(page).waitFor();
       fixed.open();
       await headline(page, /onfirmed: |^The case has stopped|^This case/);
       assert.equal(await page.locator("#what").innerText(), "The case has stopped, because you changed something.");
-      await page.context().close();
+      await Promise.all([page, fixer].map((one) => one.context().close()));
     });
   }
 
