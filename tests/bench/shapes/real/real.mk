@@ -19,7 +19,7 @@ $(REALD)/onnx.proto: /usr/include/onnx/onnx.proto
 REALGEN := $(foreach e,pb-c rpc,$(REALSTEMS:%=$(REALD)/%.$(e).c))
 $(REALGEN) $(REALD)/shapes.binpb &: $(REALSRC) $(PLUGIN)
 	$(call say,GEN,$<)
-	$(Q)$(PROTOC) $(REALPATH) -I$(PROTO) --plugin=protoc-gen-rpcrt=$(PLUGIN) --rpcrt_out=$(REALD) \
+	$(Q)$(PROTOC) $(REALPATH) -I$(PROTO) --plugin=protoc-gen-rpcrt=$(PLUGIN) --rpcrt_out=abi_checksum=false:$(REALD) \
 	    --include_imports -o $(REALD)/shapes.binpb $(REALSTEMS:=.proto)
 REALOBJ := $(REALGEN:$(REALD)/%.c=$(O)/obj/real/%.o)
 # They are not in ALLOBJ, which must build without these packages.
