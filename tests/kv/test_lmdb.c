@@ -292,6 +292,8 @@ Test(lmdb, makes_no_store_beside_the_files_of_another, .timeout = 60)
         cr_expect_neq(access(data, F_OK), 0);
         cr_assert_eq(rename(path, data), 0);
     }
+    path_of(&store, "log", path);
+    cr_assert_eq(rmdir(path), 0);
     /* A crash during the first start leaves this file. */
     path_of(&store, "new.mdb", path);
     cr_assert_eq(rename(data, path), 0);
