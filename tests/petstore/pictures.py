@@ -29,7 +29,9 @@ GET_PICTURE = "/petstore.v1.Petstore/GetPicture"
 PICTURE = "/shop/pictures/big"
 PICTURE_SIZE = 1040000
 RUNNING_MAX = 32
-MEMORY_MAX_MIB = 700
+# Unread pages and replies take 256 MiB each, and a running call up to 5. The rest is for the
+# program and for memory that malloc() keeps, which varies with the machine's load.
+MEMORY_MAX_MIB = 2 * 256 + RUNNING_MAX * 5 + 128
 N_UNREAD = 1900
 NO_SHEDDING = "--queue-ms=0"
 # The path, content type and body of each way to get the picture.
