@@ -7,9 +7,9 @@
 #
 # It gets the compiler, its launcher, the sysroot, CMAKE_C_FLAGS, the linker flags and the build
 # type. It also gets what add_compile_options() and add_link_options() have set so far, except for
-# generator expressions and standards before C11. Without a build type, as in a multi-configuration
-# generator, it builds with -O2 -g.
-cmake_minimum_required(VERSION 3.20)
+# generator expressions and -std. Without a build type, as in a multi-configuration generator,
+# it builds with -O2 -g.
+cmake_minimum_required(VERSION 3.20...4.4)
 project(rpcrt C)
 
 set(rpcrt_static ON)
