@@ -324,7 +324,7 @@ static const struct row {
                    .sees = "\ncache-control: no-store\n"},
                   {OTHERS, "HTTP/* 200 *<end>|!no-store", TWICE,
                    "the header cache-control is not sent",
-                   "gRPC, gRPC-Web and Connect drop the names"}}},
+                   "gRPC, gRPC-Web and Connect drop the reserved names"}}},
     {"ctx_set_trailer", set_trailer,
      .outcomes = {{UNARY(CONNECT) | UNARY(JSON) | UNARY(ROUTE),
                    .sees = "\ntrailer-bird: owl\n*hello"},
