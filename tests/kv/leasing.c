@@ -139,7 +139,7 @@ void
 leasing_write(struct store *store, unsigned n_leases, uint64_t ttl_ms)
 {
     const char *space = store->space;
-    uint8_t value[12] = "........test";
+    uint8_t value[12] = {[8] = 't', 'e', 's', 't'};
     struct kvs_op ops[KVS_OPS_MAX];
     uint8_t keys[KVS_OPS_MAX][8];
     unsigned n = 0;

@@ -229,8 +229,8 @@ steps_from(struct paying *c, const struct transitions *transitions)
     for (step = 0; step < 4; step++) {
         struct test_card card;
 
-        (void)snprintf(c->prefix, sizeof(c->prefix), "%.14s%d%d", prefix,
-                       (int)transitions->state, step);
+        (void)snprintf(c->prefix, sizeof(c->prefix), "%.14s%c%c", prefix,
+                       '0' + (int)transitions->state, '0' + step);
         card = paying_card(c, 1000, "EUR");
         id = lead_to(c, &card, transitions->state);
         if (step == 0) {

@@ -384,9 +384,10 @@ static const struct rpcrt_file *
 load_schema(const char *path)
 {
     void *library = dlopen(path, RTLD_NOW);
-    const struct rpcrt_file *const *file =
-        library != NULL ? dlsym(library, "schema") : NULL;
+    const struct rpcrt_file *const *file;
 
+    require(library != NULL, dlerror());
+    file = dlsym(library, "schema");
     require(file != NULL, dlerror());
     return *file;
 }

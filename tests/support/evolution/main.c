@@ -252,9 +252,10 @@ static const struct rpcrt_service *
 load_generated(const char *path)
 {
     void *library = dlopen(path, RTLD_NOW);
-    const struct rpcrt_service *const *service =
-        library != NULL ? dlsym(library, "service") : NULL;
+    const struct rpcrt_service *const *service;
 
+    require(library != NULL, dlerror());
+    service = dlsym(library, "service");
     require(service != NULL, dlerror());
     return *service;
 }
