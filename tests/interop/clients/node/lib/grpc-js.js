@@ -1,6 +1,8 @@
 // @ts-check
 // What all checks with grpc-js share.
 
+import { isIP } from 'node:net';
+import { checkServerIdentity } from 'node:tls';
 import assert from 'node:assert/strict';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import * as grpc from '@grpc/grpc-js';
@@ -12,7 +14,7 @@ import * as grpc from '@grpc/grpc-js';
  * @param {grpc.ClientOptions} options
  * @returns {any}
  */
-export function makeClient(service, { host, protocol }, options = {}) {
+export function makeClient(service, { host, hostname, protocol }, options = {}) {
   /** @type {Record<string, grpc.MethodDefinition<any, any>>} */
   const definition = {};
   for (const method of service.methods) {
@@ -27,10 +29,21 @@ export function makeClient(service, { host, protocol }, options = {}) {
       responseDeserialize: (bytes) => fromBinary(method.output, bytes),
     };
   }
+  // grpc-js sends even an IP address as TLS's server name, which Node.js refuses. So it gets a name
+  // to send, and the certificate must still carry the address.
+  const address = hostname.replace(/^\[|\]$/g, '');
   const credentials =
-    protocol === 'https:' ? grpc.credentials.createSsl() : grpc.credentials.createInsecure();
+    protocol === 'https:'
+      ? grpc.credentials.createSsl(null, null, null, {
+          checkServerIdentity: (_, certificate) => checkServerIdentity(address, certificate),
+        })
+      : grpc.credentials.createInsecure();
   const Client = grpc.makeGenericClientConstructor(definition, service.typeName);
-  return new Client(host, credentials, { 'grpc.use_local_subchannel_pool': 1, ...options });
+  return new Client(host, credentials, {
+    'grpc.use_local_subchannel_pool': 1,
+    ...(protocol === 'https:' && isIP(address) && { 'grpc.ssl_target_name_override': 'localhost' }),
+    ...options,
+  });
 }
 
 /**
