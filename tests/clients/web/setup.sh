@@ -12,10 +12,10 @@ fail() {
     exit 2
 }
 if ! command -v npm >/dev/null || ! command -v node >/dev/null ||
-    [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
+    [ "$(node -p 'parseInt(process.versions.node)')" -lt 26 ]; then
     # It is none of Debian 12's packages: a machine without it goes on, CI does not.
-    [ "${CI-}" != true ] || fail 'no Node.js 20 on the PATH'
-    echo 'web: left out: no Node.js 20 on the PATH' >&2
+    [ "${CI-}" != true ] || fail 'no Node.js 26 on the PATH'
+    echo 'web: left out: no Node.js 26 on the PATH' >&2
     exit 0
 fi
 exec 9>"$out/.lock"

@@ -33,8 +33,8 @@ protoc -I tests/idl -I idl -I "${PROTO:-/usr/include}" --include_imports \
 mv "$out/schema.new" "$out/schema.binpb"
 [ -n "${1-}" ] || exit 0
 
-if ! command -v node >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt 20 ]; then
-    skip 'no Node.js 20 or later'
+if ! command -v node >/dev/null || [ "$(node -p 'parseInt(process.versions.node)')" -lt 26 ]; then
+    skip 'no Node.js 26 or later'
 fi
 
 # install SOURCES FOLDER LINK: the packages that sources name, into a folder. Node looks for them

@@ -4,8 +4,7 @@
 #   sh tests/interop/schemas/run.sh PROGRAMS
 # Redocly lints /openapi.json. A misspelled field must not compile in the generated TypeScript
 # client. Another client uses all six routes of a shop with --routes. The official MCP clients find
-# a pet and put it into a cart. MCP's conformance tests need Node.js 22, or micromamba to install
-# it, and are skipped otherwise.
+# a pet and put it into a cart. MCP's conformance tests run too.
 set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../../runner/evidence.sh"
@@ -66,11 +65,4 @@ for api in shop routes; do
 done
 # What the sources say must not compile does not, either.
 "$out/node_modules/.bin/tsc" -p "$out/tests/tsconfig.json"
-# The conformance tests of MCP need Node.js 22: conda-forge has it, where micromamba is there.
-node=$BUILD/interop/node22
-if [ "$(node -p 'parseInt(process.versions.node)')" -lt 22 ] && command -v micromamba >/dev/null; then
-    [ -x "$node/bin/node" ] || micromamba create -y -q -p "$node" -c conda-forge nodejs=22 >&2 ||
-        rm -rf "$node"
-    PATH=$node/bin:$PATH
-fi
 node --preserve-symlinks --preserve-symlinks-main "$out/tests/main.js" "$shop" "$dir/shop.json" "$routed"

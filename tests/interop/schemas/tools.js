@@ -21,7 +21,7 @@ const CLIENTS = [
     latest.StreamableHTTPClientTransport,
   ],
 ];
-// What others ask of a server that has tools alone. Their program needs Node.js 22.
+// What others ask of a server that has tools alone.
 const SCENARIOS = ['server-initialize', 'ping', 'tools-list', 'dns-rebinding-protection'];
 
 /** @param {import('./shop.js').Shop} shop */
@@ -79,10 +79,6 @@ export function toolChecks({ url, staff }) {
     );
   }
 
-  if (parseInt(process.versions.node) < 22) {
-    console.log('left out: the conformance tests of MCP need Node.js 22');
-    return;
-  }
   const program = new URL(
     '../node_modules/@modelcontextprotocol/conformance/dist/index.js',
     import.meta.url,
