@@ -79,10 +79,11 @@ own('a reply arrives whole', async () => {
 
 own('each error arrives with its status and reason', async () => {
   for (let code = 1; code <= 16; code++) {
-    await assert.rejects(client.getSecret({ name }, sending({ 'x-fail': String(code) })), (error) => {
-      // With this credential, the client passes on the error's JSON as its message.
-      const { status, details } = JSON.parse(/** @type {Error} */ (error).message).error;
-      return status === gax.Status[code] && details[0].reason === 'AS_ASKED';
+    await assert.rejects(client.getSecret({ name }, sending({ 'x-fail': String(code) })), {
+      code,
+      message: 'as asked',
+      reason: 'AS_ASKED',
+      domain: 'test.example',
     });
   }
 });

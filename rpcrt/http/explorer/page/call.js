@@ -60,7 +60,7 @@ export class Call {
   #abort = new AbortController();
   /** @type {WebSocket | undefined} */
   #socket;
-  /** Data queued until the WebSocket opens. @type {(string | Uint8Array)[]} */
+  /** Data queued until the WebSocket opens. @type {(string | Uint8Array<ArrayBuffer>)[]} */
   #queue = [];
   /** Bytes of incomplete envelopes. @type {Uint8Array[]} */
   #chunks = [];
@@ -193,7 +193,7 @@ export class Call {
     }
   }
 
-  /** @param {string | Uint8Array} data */
+  /** @param {string | Uint8Array<ArrayBuffer>} data */
   #write(data) {
     if (this.#socket?.readyState === WebSocket.OPEN) this.#socket.send(data);
     else this.#queue.push(data);

@@ -84,7 +84,7 @@ async function exchange2(url, method, headers, parts, session) {
       let trailers = {};
       stream.on('response', (got) => (head = got));
       stream.on('trailers', (got) => (trailers = got));
-      stream.on('data', (chunk) => chunks.push(chunk));
+      stream.on('data', (/** @type {Buffer} */ chunk) => chunks.push(chunk));
       stream.on('error', reject);
       stream.on('close', () => {
         const { ':status': status, ...headers } = head;
