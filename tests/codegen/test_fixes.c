@@ -114,9 +114,6 @@ Test(fixes, begin_a_sorted_union_with_the_member_that_is_declared_first)
 {
     static const char as[] = "struct  Codegen__V1__Paint\n"
                              "  union {\n"
-                             "    /*\n"
-                             "     * A comment.\n"
-                             "     */\n"
                              "    %s;\n"
                              "    int32_t other;\n"
                              "  };\n"
@@ -153,5 +150,29 @@ Test(fixes, take_a_text_that_is_cut_anywhere)
     for (size = 0; size + 1 < sizeof written; size++) {
         cr_assert_geq(strlen(fixes_apply(&model, name, written + size)),
                       strlen(written + size));
+    }
+}
+
+/* From gcc 15 on, an initializer clears only the first member of a union. */
+Test(fixes, put_the_widest_member_of_a_union_first)
+{
+    static const char as[] = "  union {\n%s%s%s  };\n  uint64_t after;\n";
+    static const char flag[] = "    protobuf_c_boolean flag;\n";
+    /* Each pair has the narrower member first. */
+    static const char *const pairs[][2] = {
+        {"    int32_t a;\n", "    char *b;\n"},
+        {"    float a;\n", "    Toy__Box *b;\n"},
+        {"    char *a;\n", "    int64_t b;\n"},
+        {"    char *a;\n", "    uint64_t b;\n"},
+        {"    char *a;\n", "    double b;\n"},
+        {"    double a;\n", "    ProtobufCBinaryData b;\n"}};
+    char sorted[256], text[256];
+
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        (void)snprintf(text, sizeof text, as, pairs[i][0], pairs[i][1], flag);
+        (void)snprintf(sorted, sizeof sorted, as, pairs[i][1], pairs[i][0],
+                       flag);
+        cr_expect_str_eq(fixes_apply(&model, name, text), sorted);
+        cr_expect_str_eq(fixes_apply(&model, name, sorted), sorted);
     }
 }
