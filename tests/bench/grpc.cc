@@ -58,7 +58,7 @@ take_replies(Client *client)
 }
 
 void
-call_once(void *arg)
+make_call(void *arg)
 {
     Client *client = static_cast<Client *>(arg);
     Call &call = client->calls[0];
@@ -78,7 +78,7 @@ measure(const struct subject_args *args)
     client.load = load_new(args->depth);
     client.calls = std::vector<Call>(args->depth);
     if (args->depth == 1 && std::string(args->name) == "grpc") {
-        load_run_blocking(client.load, args->seconds, call_once, &client);
+        load_run_blocking(client.load, args->seconds, make_call, &client);
     } else {
         std::thread taker(take_replies, &client);
 

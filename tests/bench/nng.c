@@ -138,7 +138,7 @@ call_step(void *arg)
 }
 
 static void
-call_once(void *arg)
+make_call(void *arg)
 {
     struct client *client = arg;
     nng_msg *msg = request_new();
@@ -187,7 +187,7 @@ measure(const struct subject_args *args)
 
     client_open(&client, args->port);
     if (args->depth == 1 && strcmp(args->name, "nng") == 0) {
-        load_run_blocking(client.load, args->seconds, call_once, &client);
+        load_run_blocking(client.load, args->seconds, make_call, &client);
     } else {
         calls_open(&client, args->depth);
         load_run(client.load, args->seconds, call_start, &client);

@@ -186,7 +186,7 @@ serve(const struct subject_args *args)
 /* -- client ---------------------------------------------------------------- */
 
 static void
-call_once(void *arg)
+make_call(void *arg)
 {
     static char bytes[MESSAGE_SIZE];
 
@@ -206,7 +206,7 @@ measure(const struct subject_args *args)
          "connect");
     send_at_once(args, end.fd);
     end.tls = shake_hands(args, end.fd, false);
-    load_run_blocking(load, args->seconds, call_once, &end);
+    load_run_blocking(load, args->seconds, make_call, &end);
     load_print(load);
     load_free(load);
 }

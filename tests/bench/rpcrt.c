@@ -124,7 +124,7 @@ queue_start(void *arg, unsigned number)
 }
 
 static void
-call_once(void *arg)
+make_call(void *arg)
 {
     struct client *client = arg;
     struct rpcrt_call *call = client->slots[0].call;
@@ -186,7 +186,7 @@ measure(const struct subject_args *args)
         load_run(client.load, args->seconds, queue_start, &client);
         (void)pthread_join(client.taker, NULL);
     } else if (args->depth == 1 && strstr(args->name, "-async") == NULL) {
-        load_run_blocking(client.load, args->seconds, call_once, &client);
+        load_run_blocking(client.load, args->seconds, make_call, &client);
     } else {
         load_run(client.load, args->seconds, call_start, &client);
     }

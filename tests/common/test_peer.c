@@ -14,7 +14,7 @@
 
 /* One call through a peer; returns how it ended. */
 static enum rpcrt_code
-call_once(const char *address, const struct rpcrt_tls *tls)
+make_call(const char *address, const struct rpcrt_tls *tls)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__CountReply *reply;
@@ -46,10 +46,10 @@ Test(peer, sends_nothing_in_the_clear_to_a_name_if_it_has_certificates,
     BED(bed, "tcp", NULL, NULL);
     (void)snprintf(name, sizeof(name), "dns:///localhost%s",
                    strrchr(bed.address, ':'));
-    cr_expect_eq(call_once(name, &client), RPCRT_UNAVAILABLE);
+    cr_expect_eq(make_call(name, &client), RPCRT_UNAVAILABLE);
     cr_expect_eq(atomic_load(&bed.probe.n_counted), 0u);
-    cr_expect_eq(call_once(name, &none), RPCRT_OK);
-    cr_expect_eq(call_once(bed.address, &client), RPCRT_OK);
+    cr_expect_eq(make_call(name, &none), RPCRT_OK);
+    cr_expect_eq(make_call(bed.address, &client), RPCRT_OK);
     cr_expect_eq(common_peer_open("tls+tcp://127.0.0.1:1", &none, NULL, NULL,
                                   &error, &peer),
                  RPCRT_INVALID_ARGUMENT);

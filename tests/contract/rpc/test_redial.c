@@ -45,7 +45,7 @@ expect_one_connection_per_round(const struct counted *counted)
 }
 
 static void
-call_once(struct rpcrt_channel *channel)
+make_call(struct rpcrt_channel *channel)
 {
     CALL(call, channel);
     bed_echo(call, 1);
@@ -75,7 +75,7 @@ Test(redial, never_follows_the_end_of_a_channel, .timeout = 120)
         struct rpcrt_channel *channel =
             bed_channel(proxy_address(counted.proxy), NULL);
 
-        call_once(channel);
+        make_call(channel);
         rpcrt_channel_free(channel);
     }
     expect_one_connection_per_round(&counted);
@@ -89,7 +89,7 @@ Test(redial, never_follows_a_lost_connection, .timeout = 120)
         struct rpcrt_channel *channel =
             bed_channel(proxy_address(counted.proxy), NULL);
 
-        call_once(channel);
+        make_call(channel);
         (void)proxy_reset(counted.proxy, true);
         await_disconnect(channel);
         rpcrt_channel_free(channel);

@@ -139,7 +139,7 @@ dial(enum end end, const char *authority)
 }
 
 static enum rpcrt_code
-call_once(struct rpcrt_channel *channel)
+make_call(struct rpcrt_channel *channel)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
@@ -154,7 +154,7 @@ static bool
 is_trusted(enum end end, const char *authority)
 {
     CHANNEL_OF(channel, dial(end, authority));
-    enum rpcrt_code code = call_once(channel);
+    enum rpcrt_code code = make_call(channel);
 
     return code == RPCRT_OK;
 }
@@ -174,7 +174,7 @@ call_on(void *arg)
     struct caller *caller = arg;
 
     while (!atomic_load(&caller->stop)) {
-        if (call_once(caller->channel) != RPCRT_OK) {
+        if (make_call(caller->channel) != RPCRT_OK) {
             atomic_fetch_add(&caller->n_failed, 1);
         }
         atomic_fetch_add(&caller->n_calls, 1);
@@ -188,7 +188,7 @@ Test(reload, changes_certificates_and_loses_no_call, .timeout = 60)
 
     for (enum end end = NATIVE; end < N_ENDS; end++) {
         callers[end].channel = dial(end, "ca.pem");
-        cr_assert_eq(call_once(callers[end].channel), RPCRT_OK);
+        cr_assert_eq(make_call(callers[end].channel), RPCRT_OK);
         cr_assert_eq(
             pthread_create(&callers[end].thread, NULL, call_on, &callers[end]),
             0);
@@ -239,15 +239,15 @@ Test(reload, has_a_channel_show_its_new_certificate, .timeout = 60)
     for (enum end end = NATIVE; end < N_ENDS; end++) {
         put_pair(ground.shown, "test/expired-client");
         CHANNEL_OF(channel, dial_with(end, &tls));
-        cr_expect_eq(call_once(channel), RPCRT_UNAVAILABLE);
+        cr_expect_eq(make_call(channel), RPCRT_UNAVAILABLE);
         put_pair(ground.shown, "client");
         cr_assert_eq(rpcrt_channel_reload_tls(channel), RPCRT_OK, "%s",
                      rpcrt_last_error());
-        cr_expect_eq(call_once(channel), RPCRT_OK, "%s", schemes[end]);
+        cr_expect_eq(make_call(channel), RPCRT_OK, "%s", schemes[end]);
 
         put_pair(ground.shown, "test/expired-client");
         cr_assert_eq(rpcrt_channel_reload_tls(channel), RPCRT_OK);
-        cr_expect_eq(call_once(channel), RPCRT_OK, "the connection stays");
+        cr_expect_eq(make_call(channel), RPCRT_OK, "the connection stays");
     }
 }
 
@@ -268,6 +268,6 @@ Test(reload, leaves_a_channel_as_it_was_when_a_file_is_wrong, .timeout = 60)
                      RPCRT_FAILED_PRECONDITION);
         cr_expect_not_null(strstr(rpcrt_last_error(), ground.shown[1]), "%s",
                            rpcrt_last_error());
-        cr_expect_eq(call_once(channel), RPCRT_OK, "%s", schemes[end]);
+        cr_expect_eq(make_call(channel), RPCRT_OK, "%s", schemes[end]);
     }
 }

@@ -56,7 +56,7 @@ first_endpoint(struct fleet *fleet)
 }
 
 static void
-call_once(struct fleet *fleet)
+make_call(struct fleet *fleet)
 {
     cr_assert_eq(fleet_count(fleet, 1), 1u, "%s",
                  rpcrt_call_message(fleet->call));
@@ -80,7 +80,7 @@ Test(idle, timeout_closes_the_connection_and_the_next_call_reconnects)
         add_server(&fleet, port_keep(addresses[i]));
         fleet_dial(&fleet, fleet.list, &options);
         for (unsigned n = 1; n <= 3; n++) {
-            call_once(&fleet);
+            make_call(&fleet);
             AWAIT(server_stats(&fleet, 0).sessions == 0);
             cr_assert_eq(first_endpoint(&fleet).state, RPCRT_ENDPOINT_IDLE);
             cr_assert_eq(first_endpoint(&fleet).connects, n);
@@ -147,7 +147,7 @@ Test(idle, lookups_stop_and_the_next_call_finds_a_server_that_has_moved)
     atomic_store(&names_shop, 1u << 1);
     (void)snprintf(text, sizeof text, "dns:///shop.test:%s", port);
     fleet_dial(&fleet, text, &options);
-    call_once(&fleet);
+    make_call(&fleet);
     AWAIT(server_stats(&fleet, 0).sessions == 0);
     n_lookups = atomic_load(&names_shop_lookups);
     bed_sleep_ms(5 * IDLE_MS);
@@ -192,9 +192,9 @@ Test(suspend, first_call_after_a_long_sleep_uses_a_new_connection)
         cr_assert(fleet_chat(stream));
 
         suspend_for_s(900);
-        call_once(&fleet);
+        make_call(&fleet);
         cr_assert_eq(first_endpoint(&fleet).connects, 2u);
-        call_once(&fleet);
+        make_call(&fleet);
         cr_assert_eq(first_endpoint(&fleet).connects, 2u);
 
         /* The old connection has survived, so its stream goes on. */
@@ -211,7 +211,7 @@ Test(suspend, short_sleeps_between_calls_keep_the_connection)
     FLEET(fleet, 1, NULL);
     fleet_dial(&fleet, fleet.list, NULL);
     for (unsigned i = 0; i < 10; i++) {
-        call_once(&fleet);
+        make_call(&fleet);
         suspend_for_s(3);
     }
     cr_assert_eq(first_endpoint(&fleet).connects, 1u);

@@ -6,7 +6,7 @@
 #include "support/stream.h"
 
 static enum rpcrt_code
-call_once(struct crowd *crowd, struct rpcrt_call *call)
+make_call(struct crowd *crowd, struct rpcrt_call *call)
 {
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
     const Probe__V1__EchoReply *reply;
@@ -123,7 +123,7 @@ run_peer(void *arg)
     struct crowd *crowd = arg;
     CALL_OF(call, bed_call(crowd->channel, 5 * BED_TIMEOUT_MS));
     enum rpcrt_code code =
-        crowd->job <= STORE_TOGETHER ? call_once(crowd, call)
+        crowd->job <= STORE_TOGETHER ? make_call(crowd, call)
         : crowd->job == DOWNLOAD || crowd->job == DOWNLOAD_BY_EVENTS
             ? download(crowd, call)
             : upload(crowd, call);

@@ -148,7 +148,7 @@ drop_span(void)
 
 /* Make a call, so that there are metadata and metrics. */
 static void
-call_once(void)
+make_call(void)
 {
     struct rpcrt_client_interceptor recorder;
 
@@ -167,7 +167,7 @@ direct_reach(void)
 {
     choose_server();
     actions_prepare();
-    call_once();
+    make_call();
     arm();
     switch (trial.place->hook) {
     case ON_HEADER:

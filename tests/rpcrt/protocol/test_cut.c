@@ -216,7 +216,7 @@ serve_one_call(struct host *host, int fd)
 
 /* One call to a server that leaves behind n bytes. */
 static enum rpcrt_code
-call_once(const char *address, bool *ret_may_have_run)
+make_call(const char *address, bool *ret_may_have_run)
 {
     static const struct rpcrt_channel_options options = {.contexts = 4};
     Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
@@ -247,7 +247,7 @@ Test(cut, by_the_server_at_every_byte_ends_the_call, .timeout = 60)
 
         atomic_store(&script.left, n);
         atomic_store(&script.size, 0);
-        code = call_once(host.address, &may_have_run);
+        code = make_call(host.address, &may_have_run);
         if (code == RPCRT_OK) {
             cr_assert_eq(n, atomic_load(&script.size));
         } else {
