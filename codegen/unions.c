@@ -46,8 +46,14 @@ move_widest(struct edits *edits, const char *first)
     }
     if (widest != first) {
         size_t size = strcspn(widest, "\n") + 1;
+        char *moved = pool_copy(edits->pool, widest, size);
+        char *deprecated = strstr(moved, " PROTOBUF_C__DEPRECATED;");
 
-        edits_add(edits, first, 0, pool_copy(edits->pool, widest, size));
+        /* clang would warn of a deprecated first member at each X__INIT. */
+        if (deprecated != NULL) {
+            memcpy(deprecated, ";\n", sizeof ";\n");
+        }
+        edits_add(edits, first, 0, moved);
         edits_add(edits, widest, size, "");
     }
 }

@@ -156,7 +156,7 @@ Test(fixes, take_a_text_that_is_cut_anywhere)
 /* From gcc 15 on, an initializer clears only the first member of a union. */
 Test(fixes, put_the_widest_member_of_a_union_first)
 {
-    static const char as[] = "  union {\n%s%s%s  };\n  uint64_t after;\n";
+    static const char as[] = "{\n  union {\n%s%s%s  };\n  uint64_t after;\n";
     static const char flag[] = "    protobuf_c_boolean flag;\n";
     /* Each pair has the narrower member first. */
     static const char *const pairs[][2] = {
@@ -175,4 +175,13 @@ Test(fixes, put_the_widest_member_of_a_union_first)
         cr_expect_str_eq(fixes_apply(&model, name, text), sorted);
         cr_expect_str_eq(fixes_apply(&model, name, sorted), sorted);
     }
+}
+
+/* clang would warn at each X__INIT, also in programs that never use the field. */
+Test(fixes, move_no_deprecation_to_the_front_of_a_union)
+{
+    cr_expect_str_eq(fixes_apply(&model, name,
+                                 "{\n  union {\n    int32_t a;\n"
+                                 "    char *b PROTOBUF_C__DEPRECATED;\n  };\n"),
+                     "{\n  union {\n    char *b;\n    int32_t a;\n  };\n");
 }
