@@ -9,7 +9,7 @@ dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT
 
 # musl-gcc searches none of this machine's folders, so link the headers that aren't glibc's.
-machine=/usr/include/$(gcc -dumpmachine)
+machine=/usr/include/$(gcc -print-multiarch)
 mkdir "$dir/include" "$dir/machine"
 ln -s "$machine/asm" "$machine/openssl" "$dir/machine"
 for name in linux asm-generic protobuf-c mbedtls psa nghttp2 openssl sodium sodium.h jansson.h jansson_config.h \

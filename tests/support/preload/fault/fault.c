@@ -207,6 +207,11 @@ fault_next(const char *name)
     bool was_inside = inside;
     void *function;
 
+    /* Look up free() first: after a failed dlsym(), the next one calls it.
+     * start() is too late, because libstdc++'s constructor allocates. */
+    if (strcmp(name, "free") != 0) {
+        free(NULL);
+    }
     inside = true;
     function = dlsym(RTLD_NEXT, name);
     inside = was_inside;
@@ -244,9 +249,7 @@ start(void)
     const char *path = getenv("FAULT_CONTROL");
     int fd;
 
-    /* Look up free() now: after a failed dlsym(), the next one calls it. Then
-     * allocate, which makes a preloaded LeakSanitizer initialise itself. */
-    free(NULL);
+    /* Make a preloaded LeakSanitizer initialise itself. */
     free(malloc(1));
     fd = path != NULL ? open(path, O_RDWR) : -1;
     if (fd >= 0) {
