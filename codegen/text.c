@@ -165,3 +165,9 @@ text_emit(struct text *text, const struct text_var *vars,
     }
     add_names(text, vars, from, from + strlen(from));
 }
+
+bool
+text_begins_with(const char *string, const char *beginning)
+{
+    return strncmp(string, beginning, strlen(beginning)) == 0;
+}

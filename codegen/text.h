@@ -57,4 +57,6 @@ bool text_has_markup(struct pool *pool, const char *comment);
  * `comment` from the .proto. Appends nothing if both are empty. */
 void text_section(struct text *text, const char *heading, const char *comment);
 
+bool text_begins_with(const char *string, const char *beginning);
+
 #endif

@@ -1,8 +1,8 @@
 #include "unions.h"
 
 #include "edits.h"
+#include "text.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #define INDENT "    "
@@ -10,35 +10,31 @@
 /* This order holds with pointers of 32 and of 64 bits. */
 enum width { WIDTH_32, WIDTH_POINTER, WIDTH_64, WIDTH_BYTES };
 
-static bool
-begins_with(const char *text, const char *beginning)
-{
-    return strncmp(text, beginning, strlen(beginning)) == 0;
-}
-
 /* Rank a line such as "    char *name;". */
 static enum width
 width_of(const char *line)
 {
-    if (begins_with(line, INDENT "ProtobufCBinaryData ")) {
+    if (text_begins_with(line, INDENT "ProtobufCBinaryData ")) {
         return WIDTH_BYTES;
     }
-    if (begins_with(line, INDENT "int64_t ") ||
-        begins_with(line, INDENT "uint64_t ") ||
-        begins_with(line, INDENT "double ")) {
+    if (text_begins_with(line, INDENT "int64_t ") ||
+        text_begins_with(line, INDENT "uint64_t ") ||
+        text_begins_with(line, INDENT "double ")) {
         return WIDTH_64;
     }
     return line[strcspn(line, "*\n")] == '*' ? WIDTH_POINTER : WIDTH_32;
 }
 
-/* protoc-gen-c gets no comments, so each line from `first` on is a member. */
+/* protoc-gen-c gets no comments, so each line from `first` on is a member. Stop at
+ * one anyway, because its asterisks would rank as pointers. */
 static void
 move_widest(struct edits *edits, const char *first)
 {
     const char *widest = first, *end;
 
     for (const char *line = first;
-         begins_with(line, INDENT) && (end = strchr(line, '\n')) != NULL;
+         text_begins_with(line, INDENT) && line[strlen(INDENT)] != '/' &&
+         (end = strchr(line, '\n')) != NULL;
          line = end + 1) {
         if (width_of(line) > width_of(widest)) {
             widest = line;
@@ -65,7 +61,7 @@ unions_put_widest_first(struct pool *pool, const char *header)
     struct edits edits = {.pool = pool, .source = header};
 
     for (const char *at = header; (at = strchr(at, '\n')) != NULL; at++) {
-        if (begins_with(at, start)) {
+        if (text_begins_with(at, start)) {
             move_widest(&edits, at + strlen(start));
         }
     }

@@ -114,6 +114,9 @@ Test(fixes, begin_a_sorted_union_with_the_member_that_is_declared_first)
 {
     static const char as[] = "struct  Codegen__V1__Paint\n"
                              "  union {\n"
+                             "    /*\n"
+                             "     * A comment.\n"
+                             "     */\n"
                              "    %s;\n"
                              "    int32_t other;\n"
                              "  };\n"
