@@ -28,6 +28,7 @@ bool http_is_reserved(const char *name);
 struct http_parts {
     struct http_buffer entries; /* the value of RPCRT__PARTS_KEY */
     bool failed;                /* memory ran out */
+    bool has_unasked;           /* for http_metadata_read_unasked() */
 };
 
 /*
@@ -54,6 +55,13 @@ int http_metadata_read_cookies(const struct http_fields *fields,
 int http_metadata_read_header(const struct http_fields *fields,
                               const char *name, struct http_buffer *out,
                               struct http_parts *parts, int n, size_t size_max);
+
+/* Do the same for the headers that browsers and proxies add on their own, which
+ * http_metadata_read() leaves out. Call this last, so that they displace nothing. */
+int http_metadata_read_unasked(const struct http_fields *fields,
+                               struct http_buffer *out,
+                               struct http_parts *parts, int n,
+                               size_t size_max);
 
 /* Append `parts` to the `n` entries in `out` if a key was repeated, and free it.
  * Returns the new number of entries, or -1 if `n` is -1 or memory ran out. */
