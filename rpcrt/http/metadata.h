@@ -13,6 +13,9 @@
 #define HTTP_BY_RUNTIME "rpcrt-by-runtime"
 #define HTTP_NOT_EXECUTED "rpcrt-not-executed"
 
+/* The metadata of /readyz's health check: see admin/health.c. */
+#define HTTP_OR_OVERALL "rpcrt-or-overall"
+
 /* The part of a channel's user agent between the protocol and the version. */
 #define HTTP_AGENT_MARK "-c-rpcrt/"
 

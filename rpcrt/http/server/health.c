@@ -14,7 +14,6 @@
 #define CHECK "/grpc.health.v1.Health/Check"
 #define READINESS "readiness"
 #define SERVING 1
-#define OR_OVERALL "rpcrt-or-overall" /* see admin/health.c */
 
 static bool
 respond(struct http_exchange *exchange, bool ok, const char *text)
@@ -28,9 +27,10 @@ respond(struct http_exchange *exchange, bool ok, const char *text)
 static bool
 allow_fallback(struct http_exchange *exchange)
 {
-    uint8_t entry[RPCRT__ENTRY_HEADER_SIZE + sizeof OR_OVERALL - 1];
+    uint8_t entry[RPCRT__ENTRY_HEADER_SIZE + sizeof HTTP_OR_OVERALL - 1];
 
-    (void)rpcrt__entry_put_key(entry, OR_OVERALL, sizeof OR_OVERALL - 1, 0);
+    (void)rpcrt__entry_put_key(entry, HTTP_OR_OVERALL,
+                               sizeof HTTP_OR_OVERALL - 1, 0);
     exchange->n_metadata = 1;
     return http_buffer_add(&exchange->metadata, entry, sizeof entry);
 }

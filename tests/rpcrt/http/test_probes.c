@@ -164,3 +164,39 @@ Test(probes, may_share_a_unix_socket)
     visitor_expect(&visitor, 200, &answer);
     visitor_leave(&visitor);
 }
+
+static void
+expect_sendable(void *arg, const char *key, const char *value, size_t size)
+{
+    (void)arg, (void)value, (void)size;
+    cr_expect_not(rpcrt_http_drops_metadata(key), "%s", key);
+}
+
+static enum rpcrt_code
+check_metadata(void *arg, struct rpcrt_ctx *ctx)
+{
+    rpcrt_ctx_each_metadata(ctx, expect_sendable, arg);
+    n_calls++;
+    return RPCRT_OK;
+}
+
+static void
+add_gateway(struct rpcrt_server *server)
+{
+    static const struct rpcrt_server_interceptor gateway = {.begin =
+                                                                check_metadata};
+
+    add_pages(server);
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &gateway), RPCRT_OK);
+}
+
+/* A gateway's health service may ask its backend, with all of the metadata. */
+Test(probes, have_only_metadata_that_a_gateway_can_pass_on)
+{
+    {
+        GROUND(ground, &(struct ground_options){.before = add_gateway});
+        expect_page(&ground, "/readyz", 200);
+        cr_expect_eq(n_calls, 1);
+    }
+    rpcrt_health_free(health);
+}
