@@ -12,8 +12,10 @@ cli_env_prefix(const struct cli *cli)
 bool
 cli_has_variable(const struct cli *cli, const struct rpcrt__flag *flag)
 {
-    return flag->kind == RPCRT__FLAG_TEXT ? flag->name[1] != '\0'
-                                          : cli->only != NULL;
+    if (flag->kind == RPCRT__FLAG_TEXT) {
+        return flag->name[1] != '\0';
+    }
+    return cli->only != NULL || flag->target == &cli->insecure_plaintext;
 }
 
 #define TEXT_COLUMN 23 /* the column where a flag's description begins */

@@ -473,6 +473,10 @@ Test(strict, secrets_that_a_tool_would_send_in_plain_text)
     cr_expect_eq(RUN("KVCTL", "--address", far, "--token-file", path[2],
                      "--insecure-plaintext", "put", "a", "1"),
                  0, "%s", result.err);
+    cr_assert_eq(setenv("KVCTL_INSECURE_PLAINTEXT", "true", 1), 0);
+    cr_expect_eq(RUN("KVCTL", "--address", far, "--token-file", path[2], "put",
+                     "a", "1"),
+                 0, "%s", result.err);
     cr_expect_eq(daemon_end(&kvd, SIGTERM), 0);
 }
 
