@@ -113,11 +113,16 @@ common_flags_misspelt(const struct common_program *program, size_t *at,
     rpcrt__flag_variable(program->name, &none, prefix);
     while (environ[*at] != NULL) {
         const char *variable = environ[(*at)++];
+        size_t size = strcspn(variable, "=");
+        /* Kubernetes adds a suffix to a service's name of up to 63 bytes. */
+        char name[2 * RPCRT__FLAG_VARIABLE_SIZE];
 
-        (void)snprintf(ret_name, RPCRT__FLAG_VARIABLE_SIZE, "%.*s",
-                       (int)strcspn(variable, "="), variable);
-        if (strncmp(ret_name, prefix, strlen(prefix)) == 0 &&
-            !is_flag(program, ret_name) && !is_kubernetes_variable(ret_name)) {
+        (void)snprintf(name, sizeof(name), "%.*s", (int)size, variable);
+        if (strncmp(name, prefix, strlen(prefix)) == 0 &&
+            strlen(variable) > size + 1 && !is_flag(program, name) &&
+            !is_kubernetes_variable(name)) {
+            (void)snprintf(ret_name, RPCRT__FLAG_VARIABLE_SIZE, "%.*s",
+                           (int)size, variable);
             return ret_name;
         }
     }

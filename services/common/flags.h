@@ -61,7 +61,8 @@ common_flags_read(const struct common_program *program, int argc, char **argv,
 /*
  * Find the next environment variable that has the program's prefix but matches
  * no flag, and so is probably misspelt. Variables that Kubernetes creates for a
- * service with the program's name are skipped.
+ * service with the program's name are skipped. So are empty ones, which count as
+ * unset, as they do for flags.
  *
  * Set `*at` to 0 before the first call. Returns `ret_name`, or NULL if there
  * are no more.
