@@ -407,6 +407,46 @@ Test(strict, a_misspelt_variable)
     EXPECT_SAID("KVD_STRICT=false");
 }
 
+Test(strict, variables_that_are_empty_or_from_kubernetes)
+{
+    struct daemon_result result;
+
+    cr_assert_eq(setenv("KVD_VERSION", "", 1), 0);
+    cr_assert_eq(setenv("KVD_PRODUCTION_EU_CENTRAL_1_SHOP_STORE_READ_REPLICAS_"
+                        "INTERNAL_SERVICE_HOST",
+                        "127.0.0.1", 1),
+                 0);
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine",
+                     "memory", "--no-auth", "--check-files"),
+                 0, "%s", result.err);
+}
+
+/* They read it only when they call each other, and would run on without each other. */
+Test(strict, a_token_for_replication_that_all_can_read)
+{
+    static const char *const roles[][3] = {
+        {"replica", "--of=ipc://nobody", NULL},
+        {"primary", "--replica=ipc://nobody", "--ack=async"}};
+
+    daemon_file_write(path[2], "secret\n");
+    cr_assert_eq(chmod(path[2], 0644), 0);
+    for (size_t i = 0; i < 2; i++) {
+        const char *const arguments[] = {
+            "--listen",  "tcp://127.0.0.1:0", "--data",    path[3],
+            "--no-auth", "--peer-token-file", path[2],     "--role",
+            roles[i][0], roles[i][1],         roles[i][2], NULL};
+        struct daemon kvd;
+
+        if (daemon_start(&kvd, "KVD", arguments,
+                         &(struct daemon_options){.log = path[0]})) {
+            cr_expect_fail("a %s has started", roles[i][0]);
+            (void)daemon_end(&kvd, SIGTERM);
+        }
+        expect_logged("KVD_STRICT=false permits it");
+        cr_assert_eq(unlink(path[0]), 0);
+    }
+}
+
 Test(strict, open_ports_for_peers)
 {
     struct daemon_result result;
