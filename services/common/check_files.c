@@ -5,6 +5,15 @@
 #include <rpcrt/http.h>
 #include <string.h>
 
+static bool
+has_named_pipe(const struct rpcrt_tls *tls)
+{
+    return common_is_named_pipe(tls->ca_file) ||
+           common_is_named_pipe(tls->cert_file) ||
+           common_is_named_pipe(tls->key_file) ||
+           common_is_named_pipe(tls->crl_file);
+}
+
 /* Only a listener loads certificates as a reload does, and the two schemes may have
  * different TLS libraries. The server has no methods, and never runs. */
 bool
@@ -15,7 +24,8 @@ common_check_listener(const char *address, const struct rpcrt_tls *tls,
     enum rpcrt_code code;
     bool is_http;
 
-    if (address == NULL || !common_address_is_secure(address)) {
+    if (address == NULL || !common_address_is_secure(address) ||
+        has_named_pipe(tls)) {
         return true;
     }
     is_http = strncmp(address, "https", 5) == 0;
@@ -68,7 +78,8 @@ common_check_link(const struct common_link *link, const char *address,
                   struct common_error *ret_error)
 {
     struct common_peer peer = {.channel = NULL};
-    bool ok = common_peer_open(address != NULL ? address : "inproc://nobody",
+    bool skips_tls = address == NULL || has_named_pipe(&link->tls);
+    bool ok = common_peer_open(skips_tls ? "inproc://nobody" : address,
                                &link->tls, link->token_file, NULL, ret_error,
                                &peer) == RPCRT_OK &&
               common_error_last(

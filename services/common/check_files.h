@@ -2,6 +2,9 @@
  * --check-files: reads the files that SIGHUP would reload, and exits. A signal has
  * no result, so the systemd units run this first. It calls no other server, and
  * opens neither the store nor the daemon's addresses.
+ *
+ * The running server keeps the text of a TLS file that is a named pipe, whose writer is
+ * gone by now. So the check leaves out that file, and the TLS files that go with it.
  */
 #ifndef SERVICES_COMMON_CHECK_FILES_H
 #define SERVICES_COMMON_CHECK_FILES_H

@@ -3,18 +3,78 @@
 #include "common/flags.h"
 #include "text/suggest.h"
 
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+/* -- named pipes ----------------------------------------------------------- */
+
+/* realpath() fails for the pipe of a shell's <(...), which has a writer. */
+bool
+common_is_named_pipe(const char *path)
+{
+    char real[PATH_MAX];
+    struct stat info;
+
+    return path != NULL && stat(path, &info) == 0 && S_ISFIFO(info.st_mode) &&
+           realpath(path, real) != NULL;
+}
+
+static bool
+has_check_files(int argc, char **argv)
+{
+    for (int i = 1; i < argc; i++) {
+        if (strcmp(argv[i], "--check-files") == 0 ||
+            strcmp(argv[i], "--check-files=true") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* If `value` is a named pipe, set the flag to it without reading it, and return
+ * true. Only a server's start finds a writer there: see check_files.h. */
+static bool
+pipe_skip(const struct rpcrt__flag *flag, const char *value)
+{
+    if (flag->kind != RPCRT__FLAG_TEXT || !common_is_named_pipe(value)) {
+        return false;
+    }
+    *(const char **)flag->target = value;
+    return true;
+}
+
+/* -- reading flags --------------------------------------------------------- */
+
+static enum rpcrt_code
+variable_read(const struct common_program *program,
+              const struct rpcrt__flag *flag, bool skips_pipes,
+              struct common_error *ret_error)
+{
+    char problem[RPCRT__FLAG_PROBLEM_SIZE];
+    char name[RPCRT__FLAG_VARIABLE_SIZE];
+
+    rpcrt__flag_variable(program->name, flag, name);
+    return (skips_pipes && pipe_skip(flag, getenv(name))) ||
+                   rpcrt__flag_inherit(flag, program->name, problem)
+               ? RPCRT_OK
+               : common_error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s",
+                                  problem);
+}
 
 static enum rpcrt_code
 argument_read(const struct common_program *program, int argc, char **argv,
-              int *i, struct common_error *ret_error)
+              int *i, bool skips_pipes, struct common_error *ret_error)
 {
     const char *argument = argv[*i];
     const struct rpcrt__flag *flag =
         strncmp(argument, "--", 2) == 0
             ? rpcrt__flag_find(program->flags, program->n_flags, argument + 2)
             : NULL;
+    const char *equals = strchr(argument, '=');
+    const char *next = *i + 1 < argc ? argv[*i + 1] : NULL;
     char problem[RPCRT__FLAG_PROBLEM_SIZE];
 
     if (flag == NULL) {
@@ -32,6 +92,10 @@ argument_read(const struct common_program *program, int argc, char **argv,
                                 size < 64 ? (int)size : 64, argument,
                                 rpcrt__suggestion_hint(&near, "--"));
     }
+    if (skips_pipes && pipe_skip(flag, equals != NULL ? equals + 1 : next)) {
+        *i += equals == NULL ? 1 : 0;
+        return RPCRT_OK;
+    }
     return rpcrt__flag_take(flag, argc, argv, i, problem)
                ? RPCRT_OK
                : common_error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s",
@@ -43,7 +107,7 @@ common_flags_read(const struct common_program *program, int argc, char **argv,
                   struct common_error *ret_error,
                   enum common_flags_action *ret_action)
 {
-    char problem[RPCRT__FLAG_PROBLEM_SIZE];
+    bool skips_pipes = has_check_files(argc, argv);
     size_t n;
     int i;
 
@@ -57,13 +121,14 @@ common_flags_read(const struct common_program *program, int argc, char **argv,
         }
     }
     for (n = 0; n < program->n_flags; n++) {
-        if (!rpcrt__flag_inherit(&program->flags[n], program->name, problem)) {
-            return common_error_set(ret_error, RPCRT_INVALID_ARGUMENT, "%s",
-                                    problem);
+        if (variable_read(program, &program->flags[n], skips_pipes,
+                          ret_error) != RPCRT_OK) {
+            return ret_error->code;
         }
     }
     for (i = 1; i < argc; i++) {
-        if (argument_read(program, argc, argv, &i, ret_error) != RPCRT_OK) {
+        if (argument_read(program, argc, argv, &i, skips_pipes, ret_error) !=
+            RPCRT_OK) {
             return ret_error->code;
         }
     }

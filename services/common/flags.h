@@ -58,6 +58,9 @@ common_flags_read(const struct common_program *program, int argc, char **argv,
                   struct common_error *ret_error,
                   enum common_flags_action *ret_action);
 
+/* Return true if `path`, which may be NULL, is a pipe in the file system. */
+bool common_is_named_pipe(const char *path);
+
 /*
  * Find the next environment variable that has the program's prefix but matches
  * no flag, and so is probably misspelt. Variables that Kubernetes creates for a

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE /* for strptime() */
 #include "common/tokens.h"
 
+#include "common/flags.h"
 #include "common/revocation.h"
 #include "common/strict.h"
 #include "text/lines.h"
@@ -8,6 +9,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <sodium.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -257,6 +259,25 @@ open_failed(const char *what, const char *path, struct common_error *ret_error)
         path);
 }
 
+static atomic_bool refuses_pipes;
+
+void
+common_tokens_refuse_pipes(void)
+{
+    atomic_store(&refuses_pipes, true);
+}
+
+static enum rpcrt_code
+pipe_check(const char *path, struct common_error *ret_error)
+{
+    return atomic_load(&refuses_pipes) && common_is_named_pipe(path)
+               ? common_error_set(ret_error, RPCRT_FAILED_PRECONDITION,
+                                  "%s is a pipe; to reload tokens, keep them "
+                                  "in a file",
+                                  path)
+               : RPCRT_OK;
+}
+
 enum rpcrt_code
 common_tokens_load(const char *path, common_token_line_fn *line_fn,
                    size_t access_size, struct common_error *ret_error,
@@ -268,6 +289,10 @@ common_tokens_load(const char *path, common_token_line_fn *line_fn,
 
     if (tokens == NULL) {
         return common_error_no_memory(ret_error);
+    }
+    if (pipe_check(path, ret_error) != RPCRT_OK) {
+        common_tokens_free(tokens);
+        return ret_error->code;
     }
     file = fopen(path, "re");
     if (file == NULL) {
@@ -431,11 +456,15 @@ enum rpcrt_code
 common_token_read(const char *path, char *ret_token, size_t size,
                   struct common_error *ret_error)
 {
-    struct rpcrt__lines lines = {.file = fopen(path, "re")};
+    struct rpcrt__lines lines = {.file = NULL};
     char line[TOKEN_LINE_SIZE];
     const char *token = line;
-    enum rpcrt_code code = RPCRT_OK;
+    enum rpcrt_code code = pipe_check(path, ret_error);
 
+    if (code != RPCRT_OK) {
+        return code;
+    }
+    lines.file = fopen(path, "re");
     if (lines.file == NULL) {
         return open_failed("token file", path, ret_error);
     }

@@ -53,6 +53,10 @@ common_tokens_load(const char *path, common_token_line_fn *line_read,
                    struct common_tokens **ret_tokens);
 void common_tokens_free(struct common_tokens *tokens);
 
+/* From now on, fail to read tokens from a named pipe. After the start it has no
+ * writer, and opening it would wait for ever. */
+void common_tokens_refuse_pipes(void);
+
 /* Load the file of `tokens` again into a new set, for common_tokens_replace().
  * Returns the result of common_tokens_load(). */
 RPCRT_MUST_CHECK enum rpcrt_code

@@ -566,6 +566,53 @@ Test(strict, files_that_would_fail_a_reload)
     EXPECT_SAID(path[1]);
 }
 
+/* The server has read the pipe at its start, and the writer is gone. */
+Test(strict, a_check_waits_for_no_named_pipe)
+{
+    struct daemon_result result;
+
+    tokens_write(0600);
+    cr_assert_eq(mkfifo(path[2], 0600), 0);
+    cr_assert_eq(setenv("KVD_TLS_KEY", path[2], 1), 0);
+    cr_expect_eq(RUN("KVD", "--listen", "tls+tcp://127.0.0.1:0", "--engine",
+                     "memory", "--tokens", path[1], "--tls-cert",
+                     bed_cert("server.pem"), "--peer-tls-ca", path[2],
+                     "--check-files"),
+                 0, "%s", result.err);
+    cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine",
+                     "memory", "--tokens", path[2], "--check-files"),
+                 1);
+    EXPECT_SAID("is a pipe");
+    cr_expect_eq(files_check("server.key", &result), 1);
+    EXPECT_SAID("is a pipe");
+}
+
+/* A reload that waited for a writer would also keep the server from ending. */
+Test(strict, a_reload_waits_for_no_named_pipe)
+{
+    const char *const arguments[] = {
+        "--listen",     "tcp://127.0.0.1:0",  "--tokens", path[1], "--cache-of",
+        "ipc://nobody", "--cache-token-file", path[2],    NULL};
+
+    for (size_t i = 1; i <= 2; i++) {
+        struct daemon kvd;
+
+        tokens_write(0600);
+        daemon_file_write(path[2], "secret\n");
+        cr_assert(daemon_start(&kvd, "KVD", arguments,
+                               &(struct daemon_options){.log = path[0]}));
+        cr_assert_eq(unlink(path[i]), 0);
+        cr_assert_eq(mkfifo(path[i], 0600), 0);
+        cr_assert_eq(kill(kvd.pid, SIGHUP), 0);
+        while (!is_logged("is a pipe")) {
+            (void)usleep(10000);
+        }
+        cr_expect_eq(daemon_end(&kvd, SIGTERM), 0);
+        cr_assert_eq(unlink(path[i]), 0);
+        cr_assert_eq(unlink(path[0]), 0);
+    }
+}
+
 /* And take it away. */
 static void
 folder_empty(const char *data)
