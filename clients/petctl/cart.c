@@ -19,6 +19,7 @@ run(struct cli *cli)
     int exit_code = 0;
     int i;
 
+    petctl_total_lock(cli);
     if (strcmp(what, "show") == 0 && cli->argc <= 1) {
         return petctl_call(cli, PETCTL_METHOD(GET_CART), &get.base);
     }

@@ -6,15 +6,18 @@
 #include "lib/outlet.h"
 #include "petctl/petctl.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define LINE_SIZE 128u
+#define LOCK_POLL_MS 5u
 #define NONE "---" /* the currency of a total that is forgotten */
 
 /* Open the file. Returns -1 if that fails, or if the session has no file. */
@@ -29,6 +32,21 @@ file_open(const struct cli *cli, int flags)
         return -1;
     }
     return open(path, flags | O_NOFOLLOW | O_CLOEXEC, 0600);
+}
+
+/* The lock is on the session file, because the totals' file may not exist yet. */
+void
+petctl_total_lock(const struct cli *cli)
+{
+    uint64_t end_ms = cli_now_ms() + cli->timeout_ms;
+    int fd = cli->token_file == NULL || outlet_is(cli->token_file)
+                 ? -1
+                 : open(cli->token_file, O_RDONLY | O_CLOEXEC);
+
+    while (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 &&
+           errno == EWOULDBLOCK && cli_now_ms() < end_ms) {
+        cli_sleep_ms(LOCK_POLL_MS);
+    }
 }
 
 bool
