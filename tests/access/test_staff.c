@@ -10,6 +10,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 static char folder[64], log_file[80];
 static struct daemon store, shop;
@@ -127,6 +128,19 @@ Test(staff, are_reloaded_while_the_store_is_away)
     await_logged("SIGHUP: read anew");
     START(&store, "KVD", STORE);
     await_login("sam", "second-password");
+}
+
+Test(staff, from_a_pipe_stay_and_the_log_says_so)
+{
+    char path[96];
+
+    (void)snprintf(path, sizeof path, "%s/staff", folder);
+    cr_assert_eq(remove(path), 0);
+    cr_assert_eq(mkfifo(path, 0600), 0);
+    cr_assert_eq(kill(shop.pid, SIGHUP), 0);
+    await_logged("SIGHUP: read anew");
+    cr_expect_eq(daemon_lines_count(log_file, "doesn't change the staff"), 1);
+    cr_expect(logs_in("kim", "kims-password"), "%s", result.err);
 }
 
 Test(staff, in_a_bad_file_fail_the_check_before_a_reload)
