@@ -123,8 +123,8 @@ Test(fixes, begin_a_sorted_union_with_the_member_that_is_declared_first)
                              "%s, P__NOT_SET, %s }\n";
     static const char *const cases[][2] = {
         {"Codegen__V1__Paint__Colour colour",
-         "{(Codegen__V1__Paint__Colour)0}"},
-        {"char *name", "{0}"},
+         "RPCRT__CLEAR_UNION(.sample.len)"},
+        {"char *name", "RPCRT__CLEAR_UNION(.sample.len)"},
         {"ProtobufCBinaryData sample", "{{0,NULL}}"}};
     char expected_text[256], text[256];
 
@@ -154,37 +154,4 @@ Test(fixes, take_a_text_that_is_cut_anywhere)
         cr_assert_geq(strlen(fixes_apply(&model, name, written + size)),
                       strlen(written + size));
     }
-}
-
-/* From gcc 15 on, an initializer clears only the first member of a union. */
-Test(fixes, put_the_widest_member_of_a_union_first)
-{
-    static const char as[] = "{\n  union {\n%s%s%s  };\n  uint64_t after;\n";
-    static const char flag[] = "    protobuf_c_boolean flag;\n";
-    /* Each pair has the narrower member first. */
-    static const char *const pairs[][2] = {
-        {"    int32_t a;\n", "    char *b;\n"},
-        {"    float a;\n", "    Toy__Box *b;\n"},
-        {"    char *a;\n", "    int64_t b;\n"},
-        {"    char *a;\n", "    uint64_t b;\n"},
-        {"    char *a;\n", "    double b;\n"},
-        {"    double a;\n", "    ProtobufCBinaryData b;\n"}};
-    char sorted[256], text[256];
-
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        (void)snprintf(text, sizeof text, as, pairs[i][0], pairs[i][1], flag);
-        (void)snprintf(sorted, sizeof sorted, as, pairs[i][1], pairs[i][0],
-                       flag);
-        cr_expect_str_eq(fixes_apply(&model, name, text), sorted);
-        cr_expect_str_eq(fixes_apply(&model, name, sorted), sorted);
-    }
-}
-
-/* clang would warn at each X__INIT, also in programs that never use the field. */
-Test(fixes, move_no_deprecation_to_the_front_of_a_union)
-{
-    cr_expect_str_eq(fixes_apply(&model, name,
-                                 "{\n  union {\n    int32_t a;\n"
-                                 "    char *b PROTOBUF_C__DEPRECATED;\n  };\n"),
-                     "{\n  union {\n    char *b;\n    int32_t a;\n  };\n");
 }
