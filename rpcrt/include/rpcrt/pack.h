@@ -2,7 +2,7 @@
  * Serialize a message of any type. These functions work like protobuf-c's
  * protobuf_c_message_pack() and its relatives, but they also send a value that you
  * assigned without its setter to an `optional` field of proto3, or to a field of an
- * editions file. The generated x__pack() calls them for files with such fields.
+ * editions file. They also send -0.0, and a oneof's string that points to its default.
  *
  *   uint8_t *bytes = malloc(rpcrt_packed_size(message) + 1);
  *
@@ -37,6 +37,24 @@ RPCRT_API size_t rpcrt_pack(const ProtobufCMessage *message, uint8_t *bytes);
 RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
                                       ProtobufCBuffer *buffer);
 
+/**
+ * For generated code: x__pack() and its relatives, in a file with optional fields. Behind
+ * that file's header, protobuf_c_message_pack() and its relatives mean these too.
+ *
+ * They call the functions above if the message has a value that was only assigned, or is
+ * from an editions file. Otherwise they call protobuf-c's, so that the sizes agree with
+ * those that other source files compute.
+ */
+RPCRT_API size_t rpcrt_gen_packed_size(const ProtobufCMessage *message);
+
+/** For generated code: see rpcrt_gen_packed_size(). */
+RPCRT_API size_t rpcrt_gen_pack(const ProtobufCMessage *message,
+                                uint8_t *bytes);
+
+/** For generated code: see rpcrt_gen_packed_size(). */
+RPCRT_API size_t rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
+                                          ProtobufCBuffer *buffer);
+
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is present if
  * its value is not the default, even if its case is not set. */
 #define RPCRT_FIELD_SET_BY_VALUE (1u << 16)
@@ -48,6 +66,10 @@ RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is bytes in C,
  * but a string in its .proto, in JSON and in printed text. */
 #define RPCRT_FIELD_STRING_BYTES (1u << 18)
+
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field is in an editions
+ * file with explicit presence, whose x__pack() always uses rpcrt_pack(). */
+#define RPCRT_FIELD_OF_EDITIONS (1u << 19)
 
 RPCRT_END_DECLS
 

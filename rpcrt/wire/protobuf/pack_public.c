@@ -3,6 +3,7 @@
  */
 #include "core/alloc.h"
 #include "core/error.h"
+#include "core/member.h"
 #include "wire/protobuf/pack.h"
 #include <rpcrt/pack.h>
 
@@ -70,4 +71,65 @@ rpcrt_pack_to_buffer(const ProtobufCMessage *message, ProtobufCBuffer *buffer)
     buffer->append(buffer, to.size, to.bytes);
     rpcrt__free(to.bytes);
     return to.size;
+}
+
+/* -- generated code -------------------------------------------------------- */
+
+static bool
+is_only_assigned(const ProtobufCFieldDescriptor *field,
+                 const ProtobufCMessage *message)
+{
+    const void *which = (const char *)message + field->quantifier_offset;
+
+    return (field->flags & RPCRT_FIELD_SET_BY_VALUE) != 0 &&
+           *(const uint32_t *)which != field->id &&
+           rpcrt__member_count(field, message) > 0;
+}
+
+static bool
+needs_rpcrt(const ProtobufCMessage *message)
+{
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        size_t n = field->type == PROTOBUF_C_TYPE_MESSAGE
+                       ? rpcrt__member_count(field, message)
+                       : 0;
+
+        if ((field->flags & RPCRT_FIELD_OF_EDITIONS) != 0 ||
+            is_only_assigned(field, message)) {
+            return true;
+        }
+        for (size_t j = 0; j < n; j++) {
+            const ProtobufCMessage *const *inner =
+                rpcrt__member_at(field, message, j);
+
+            if (*inner != NULL && needs_rpcrt(*inner)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+size_t
+rpcrt_gen_packed_size(const ProtobufCMessage *message)
+{
+    return needs_rpcrt(message) ? rpcrt_packed_size(message)
+                                : protobuf_c_message_get_packed_size(message);
+}
+
+size_t
+rpcrt_gen_pack(const ProtobufCMessage *message, uint8_t *bytes)
+{
+    return needs_rpcrt(message) ? rpcrt_pack(message, bytes)
+                                : protobuf_c_message_pack(message, bytes);
+}
+
+size_t
+rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
+                         ProtobufCBuffer *buffer)
+{
+    return needs_rpcrt(message)
+               ? rpcrt_pack_to_buffer(message, buffer)
+               : protobuf_c_message_pack_to_buffer(message, buffer);
 }

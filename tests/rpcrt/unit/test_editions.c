@@ -249,8 +249,19 @@ Test(editions, generated_pack_functions_send_assigned_values)
     cr_expect_arr_eq(bytes, expected, 11);
     cr_expect_eq(user__order__pack_to_buffer(&order, &buffer.base), 11);
     cr_expect_arr_eq(buffer.data, expected, 11);
-    /* The limit that codegen/README.md states. */
+    /* In rpcrt's own build, the header doesn't redirect this function. */
     cr_expect_eq(protobuf_c_message_pack(&item.base, bytes), 0);
+}
+
+/* protobuf-c would leave out a string that points to its default. */
+Test(editions, generated_pack_functions_use_rpcrt_without_assigned_values_too)
+{
+    Shapes__Mixed mixed = SHAPES__MIXED__INIT;
+
+    mixed.choice_case = SHAPES__MIXED__CHOICE_WORD;
+    mixed.word = mixed.implicit_text;
+    cr_expect_eq(shapes__mixed__get_packed_size(&mixed), 4);
+    cr_expect_eq(protobuf_c_message_get_packed_size(&mixed.base), 2);
 }
 
 Test(editions, features_decide_the_encoding)

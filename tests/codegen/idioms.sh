@@ -1,0 +1,161 @@
+#!/bin/sh
+# Generated code works with protobuf-c's own idioms, with each compiler: initializers without
+# names, and its functions for any message beside those for one type.
+#   sh tests/codegen/idioms.sh OUTPUT       OUTPUT: build/release, with the plugin and librpcrt
+set -eu
+output=$(realpath "$1")
+top=$(cd "$(dirname "$0")/../.." && pwd)
+dir=$(mktemp -d)
+trap 'rm -rf "$dir"' EXIT
+cd "$dir"
+
+cat >m.proto <<'END'
+syntax = "proto3";
+message Real { oneof of { float narrow = 1; double wide = 2; } }
+message Name { oneof of { bool none = 1; string linux = 2; } }
+message Blob { oneof of { string text = 1; int64 n = 2; bytes data = 3 [deprecated = true]; } }
+message Row {
+  optional int32 n = 1;
+  double real = 2;
+  string text = 3;
+  oneof who { string name = 4; Row boss = 5; }
+  repeated Row rows = 6;
+}
+END
+protoc --plugin=protoc-gen-rpcrt="$output/bin/protoc-gen-rpcrt" --rpcrt_out=. m.proto
+
+cat >expect.h <<'END'
+#include <stdio.h>
+#include <string.h>
+static int failed;
+#define EXPECT(x) (void)((x) || (failed = printf("line %d: %s\n", __LINE__, #x)))
+END
+
+cat >unions.c <<'END'
+#include "expect.h"
+#include "m.pb-c.h"
+#define OUT_OF_LINE static __attribute__((noinline))
+OUT_OF_LINE void soil(void)
+{
+    volatile char stack[1024];
+
+    for (size_t i = 0; i < sizeof stack; i++) {
+        stack[i] = 0x55;
+    }
+}
+OUT_OF_LINE void expect_clear(const void *first, const void *end)
+{
+    for (const volatile char *at = (const char *)first; at != end; at++) {
+        EXPECT(*at == 0);
+    }
+}
+OUT_OF_LINE void initialize(void)
+{
+    Real real = REAL__INIT;
+    Name name = NAME__INIT;
+    Blob blob = BLOB__INIT;
+
+    expect_clear(&real.wide, &real.wide + 1);
+    expect_clear(&name.linux_, &name.linux_ + 1);
+    expect_clear(&blob.text, &blob.text + 2);
+    memset((void *)&blob, 0x55, sizeof blob);
+    blob__init(&blob);
+    expect_clear(&blob.text, &blob.text + 2);
+}
+int main(void)
+{
+    soil();
+    initialize();
+/* From 1.5.1 on, protoc-gen-c itself sorts the members. */
+#if PROTOBUF_C_VERSION_NUMBER < 1005001
+    Real real = {PROTOBUF_C_MESSAGE_INIT(&real__descriptor), REAL__OF_NARROW, {1.5}};
+
+    EXPECT(real.narrow == 1.5);
+#endif
+    return failed != 0;
+}
+END
+
+# A file that knows no type.
+cat >any.c <<'END'
+#include <protobuf-c/protobuf-c.h>
+size_t pack_any(const ProtobufCMessage *message, uint8_t *bytes)
+{
+    return protobuf_c_message_pack(message, bytes);
+}
+END
+
+cat >sizes.c <<'END'
+#include "expect.h"
+#include <protobuf-c/protobuf-c.h>
+static inline size_t size_of(const ProtobufCMessage *message)
+{
+    return protobuf_c_message_get_packed_size(message);
+}
+#include "m.rpc.h"
+#ifdef __cplusplus
+extern "C"
+#endif
+size_t pack_any(const ProtobufCMessage *message, uint8_t *bytes);
+static uint8_t bytes[64], other[64];
+static size_t n_appended;
+static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
+{
+    (void)buffer, (void)data;
+    n_appended += size;
+}
+/* Pack into `bytes`, and expect all functions to agree. */
+static size_t pack(const Row *row)
+{
+    ProtobufCBuffer buffer = {append};
+    size_t size = row__pack(row, bytes);
+
+    EXPECT(row__get_packed_size(row) == size);
+    EXPECT(size_of(&row->base) == size);
+    EXPECT(protobuf_c_message_pack(&row->base, other) == size && memcmp(bytes, other, size) == 0);
+    n_appended = 0;
+    EXPECT(row__pack_to_buffer(row, &buffer) == size);
+    EXPECT(protobuf_c_message_pack_to_buffer(&row->base, &buffer) == size && n_appended == 2 * size);
+    return size;
+}
+int main(void)
+{
+    Row row = ROW__INIT, inner = ROW__INIT, empty = ROW__INIT, *rows[] = {&empty, &inner};
+    size_t size;
+
+    /* rpcrt_pack() sends these two values, but protobuf-c may not. */
+    row.real = -0.0;
+    row.who_case = ROW__WHO_NAME;
+    row.name = inner.text;
+    row__set_n(&row, 7);
+    size = pack(&row);
+    EXPECT(pack_any(&row.base, other) == size && memcmp(bytes, other, size) == 0);
+
+    inner.n = 7;
+    EXPECT(pack(&inner) == 2);
+    row__init(&row);
+    row.n_rows = 2;
+    row.rows = rows;
+    EXPECT(pack(&row) == 6);
+    row.n_rows = 0;
+    row.who_case = ROW__WHO_BOSS;
+    row.boss = &inner;
+    EXPECT(pack(&row) == 4);
+    return failed != 0;
+}
+END
+
+flags="-O2 -I. -I$top/rpcrt/include -Wall -Wextra -Wpedantic -Werror"
+status=0
+# shellcheck disable=SC2086 # a flag a word
+{
+    gcc $flags -DPROTOBUF_C__NO_DEPRECATED -c m.pb-c.c any.c
+    for compiler in 'gcc -std=c11' 'clang -std=c11' 'g++ -std=c++11 -x c++'; do
+        for program in unions sizes; do
+            $compiler $flags -o $program $program.c -x none m.pb-c.o any.o \
+                -L"$output/lib" -Wl,-rpath,"$output/lib" -lrpcrt -lprotobuf-c
+            ./$program || { status=1 && echo "idioms: $program.c fails with $compiler"; }
+        done
+    done
+}
+exit $status
