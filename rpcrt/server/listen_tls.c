@@ -84,7 +84,8 @@ rpcrt__listener_load_tls(struct rpcrt__listener *listener,
         RPCRT_OK) {
         return ret_error->code;
     }
-    return rpcrt__tls_settings_anchor(&listener->tls, ret_error);
+    return rpcrt__tls_sources_init(&listener->tls, ret_error,
+                                   &listener->sources);
 }
 
 /* Warn if the list has expired and a warning is due: on this thread if `is_here`. */
@@ -167,6 +168,34 @@ settings_swap(struct rpcrt__listener *listener, struct rpcrt_tls *settings)
     note_demand(listener);
 }
 
+static struct rpcrt_tls
+to_read(const struct rpcrt__listener *listener, const struct reload *reload)
+{
+    return reload->is_unasked
+               ? rpcrt__tls_last_read(&listener->sources, &listener->tls)
+               : rpcrt__tls_to_reload(&listener->sources, &listener->tls);
+}
+
+/* Load a listener's next identity. `*ret_fresh` may be set on failure too. */
+static enum rpcrt_code
+read_one(const struct rpcrt__listener *listener, const struct reload *reload,
+         const struct rpcrt_tls *tls, struct rpcrt__error *ret_error,
+         void **ret_fresh)
+{
+    const struct rpcrt__server_transport *transport = listener->port->transport;
+    enum rpcrt_code code =
+        transport->identity_reread != NULL
+            ? transport->identity_reread(listener->identity, tls, ret_error,
+                                         ret_fresh)
+            : transport->identity_new(tls, ret_error, ret_fresh);
+
+    return code == RPCRT_OK
+               ? check_optional_cas(listener->port, tls,
+                                    reload->tls != NULL || reload->is_unasked,
+                                    ret_error)
+               : code;
+}
+
 /* Reload `listener` and all later listeners. The new identities are installed
  * only if all of them have loaded; otherwise they are freed. */
 static enum rpcrt_code
@@ -175,8 +204,9 @@ read_from(struct rpcrt__listener *listener, const struct reload *reload,
 {
     const struct rpcrt__server_transport *transport;
     struct rpcrt_tls settings = {.ca_file = NULL};
-    const struct rpcrt_tls *tls = &settings;
+    struct rpcrt__tls_sources sources = {0};
     struct rpcrt__tls_watch watch;
+    struct rpcrt_tls tls;
     void *fresh = NULL;
     enum rpcrt_code code;
 
@@ -186,30 +216,22 @@ read_from(struct rpcrt__listener *listener, const struct reload *reload,
     if (listener == NULL) {
         return RPCRT_OK;
     }
-    if (reload->tls == NULL) {
-        tls = &listener->tls;
-    } else if (settings_copy(reload->tls, ret_error, &settings) != RPCRT_OK) {
+    if (reload->tls != NULL &&
+        settings_copy(reload->tls, ret_error, &settings) != RPCRT_OK) {
         return ret_error->code;
     }
-    if (tls->ca_file == NULL && listener->tls.ca_file != NULL) {
+    tls = reload->tls != NULL ? settings : to_read(listener, reload);
+    if (tls.ca_file == NULL && listener->tls.ca_file != NULL) {
         rpcrt__tls_settings_fini(&settings);
         return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                 "%s: " RPCRT__TLS_CA_DROPPED,
                                 listener->address);
     }
     transport = listener->port->transport;
-    rpcrt__tls_watch_init(&watch, tls);
-    code = transport->identity_reread != NULL
-               ? transport->identity_reread(listener->identity, tls, ret_error,
-                                            &fresh)
-               : transport->identity_new(tls, ret_error, &fresh);
+    rpcrt__tls_watch_init(&watch, &tls);
+    code = read_one(listener, reload, &tls, ret_error, &fresh);
     if (code == RPCRT_OK) {
-        code = check_optional_cas(listener->port, tls,
-                                  reload->tls != NULL || reload->is_unasked,
-                                  ret_error);
-    }
-    if (code == RPCRT_OK) {
-        code = rpcrt__tls_settings_anchor(&settings, ret_error);
+        code = rpcrt__tls_sources_init(&tls, ret_error, &sources);
     }
     if (code == RPCRT_OK) {
         code = read_from(listener->next, reload, ret_error);
@@ -217,8 +239,11 @@ read_from(struct rpcrt__listener *listener, const struct reload *reload,
     if (code == RPCRT_OK && reload->installs) {
         transport->identity_renew(listener->identity, fresh);
         listener->watch = watch;
+        rpcrt__tls_sources_fini(&listener->sources);
+        listener->sources = sources;
     } else if (fresh != NULL) {
         transport->identity_free(fresh);
+        rpcrt__tls_sources_fini(&sources);
     }
     if (code == RPCRT_OK && reload->tls != NULL) {
         settings_swap(listener, &settings);
@@ -295,7 +320,7 @@ follow_files(struct rpcrt__listener *listener, struct rpcrt__error *last)
     struct rpcrt_server *server = listener->port->server;
     struct rpcrt__error error;
 
-    if (rpcrt__tls_check_renewal(&listener->tls, &error) == RPCRT_OK &&
+    if (rpcrt__tls_check_renewal(&listener->sources, &error) == RPCRT_OK &&
         read_from(listener, &reload, &error) == RPCRT_OK) {
         rpcrt__server_log(server, RPCRT_LOG_INFO,
                           "%s uses its changed TLS files", listener->address);
@@ -322,8 +347,11 @@ rpcrt__server_follow_files(struct rpcrt_server *server)
     last.text[0] = '\0';
     for (struct rpcrt__listener *listener = server->listeners; listener != NULL;
          listener = listener->next) {
+        const struct rpcrt_tls tls =
+            rpcrt__tls_last_read(&listener->sources, &listener->tls);
+
         if (listener->identity != NULL &&
-            rpcrt__tls_watch_is_due(&listener->watch, &listener->tls)) {
+            rpcrt__tls_watch_is_due(&listener->watch, &tls)) {
             has_reloaded |= follow_files(listener, &last);
         }
     }

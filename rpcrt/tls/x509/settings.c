@@ -2,12 +2,8 @@
 
 #include "core/alloc.h"
 #include "text/secret_path.h"
-#include <limits.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define N_PARTS 4u
 #define N_STRINGS (2 * N_PARTS + 2)
@@ -92,39 +88,13 @@ rpcrt__tls_settings_label(struct rpcrt_tls *copy)
     }
 }
 
-enum rpcrt_code
-rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
-                           struct rpcrt__error *ret_error)
+bool
+rpcrt__path_is_descriptor(const char *path)
 {
-    const struct strings strings = strings_of(copy);
-    char folder[PATH_MAX];
-    struct stat file;
-
-    for (unsigned i = 0; i < N_PARTS; i++) {
-        char *path = (char *)(uintptr_t)*strings.at[i];
-        char *whole;
-        size_t size;
-
-        if (path == NULL || path[0] == '/' ||
-            *strings.at[N_PARTS + i] != NULL ||
-            getcwd(folder, sizeof folder) == NULL) {
-            continue;
-        }
-        size = strlen(folder) + strlen(path) + 2;
-        whole = rpcrt__alloc(size);
-        if (whole == NULL) {
-            return rpcrt__error_set(ret_error, RPCRT_RESOURCE_EXHAUSTED,
-                                    "TLS: out of memory");
-        }
-        (void)snprintf(whole, size, "%s/%s", folder, path);
-        if (stat(whole, &file) == 0) {
-            *strings.at[i] = whole;
-            rpcrt__free(path);
-        } else {
-            rpcrt__free(whole); /* this user may not search a folder above */
-        }
-    }
-    return RPCRT_OK;
+    return strcmp(path, "/dev/stdin") == 0 ||
+           strncmp(path, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
+           (strncmp(path, "/proc/", strlen("/proc/")) == 0 &&
+            strstr(path, "/fd/") != NULL);
 }
 
 enum rpcrt_code

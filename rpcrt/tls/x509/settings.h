@@ -29,12 +29,9 @@ rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
  * engines tell by the names what is given. */
 void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
 
-/* Make a copy's relative paths absolute, so that a reload after chdir() reads the same
- * files. Links stay links, because a renewal may swap them. Returns OK or
- * RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__tls_settings_anchor(struct rpcrt_tls *copy,
-                           struct rpcrt__error *ret_error);
+/* Return true for a path such as /dev/fd/3. It isn't watched, because the program may
+ * close the descriptor, and get its number again for another key. */
+bool rpcrt__path_is_descriptor(const char *path);
 
 /* Check that labelled settings have the files that a server or a client needs. Each engine
  * calls this before it reads any. Returns OK or INVALID_ARGUMENT. */

@@ -8,6 +8,7 @@
 #include "tls/file_watch.h"
 
 #include <criterion/redirect.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdio.h>
@@ -220,6 +221,108 @@ Test(renewal, reaches_a_channel_with_mbedtls)
 Test(renewal, reaches_a_channel_with_openssl)
 {
     expect_channel_follows(true);
+}
+
+/* Like a program that enters the folder of each release, or calls chroot("."). */
+Test(renewal, on_request_reads_relative_paths_from_the_current_folder)
+{
+    const struct rpcrt_tls tls = {.cert_file = "own.pem",
+                                  .key_file = "own.key"};
+    static struct probe probe;
+    const char *address;
+
+    swap("server.pem", "server.key", "ca.pem");
+    cr_assert_eq(chdir("data"), 0);
+    SERVER_OF(server, bed_serve(&probe, "tls+tcp://127.0.0.1:0", &tls, NULL));
+    address = rpcrt_server_address(server, 0);
+    CHANNEL(channel, address,
+            &(struct rpcrt_channel_options){
+                .tls = &(struct rpcrt_tls){.ca_file = "ca.pem"}});
+    swap("test/other-server.pem", "test/other-server.key", "test/other-ca.pem");
+    cr_assert_eq(chdir("../data"), 0);
+    /* The second round finds no such files, and so takes the previous folder's. */
+    for (int i = 0; i < 2; i++) {
+        cr_expect_eq(rpcrt_server_reload_tls(server), RPCRT_OK);
+        cr_expect(is_signed_by(address, "test/other-ca.pem"));
+        cr_expect_eq(rpcrt_channel_reload_tls(channel), RPCRT_OK);
+        cr_expect(answers(channel));
+        cr_assert_eq(chdir("/"), 0);
+    }
+}
+
+/* Serve with files that will change, and return the address. */
+static const char *
+listen_with(struct rpcrt_server *server, const char *cert, const char *key)
+{
+    const struct rpcrt_tls tls = {.cert_file = cert, .key_file = key};
+
+    cr_assert_eq(rpcrt_server_listen(server, "tls+tcp://127.0.0.1:0", &tls),
+                 RPCRT_OK, "%s", rpcrt_last_error());
+    return rpcrt_server_address(server, 1);
+}
+
+static void
+expect_warning(const char *address, const char *why)
+{
+    while (n_warnings == 0) {
+        cr_assert(is_signed_by(address, "ca.pem"));
+        bed_sleep_ms(200);
+    }
+    cr_expect_not_null(strstr(warning, why), "%s", warning);
+}
+
+/* Replace the folder "files" with one of that user's. */
+static void
+plant(const char *cert, const char *key, uid_t user)
+{
+    char old[] = "old-XXXXXX", version[PATH_MAX];
+
+    swap(cert, key, "ca.pem");
+    cr_assert(mkdtemp(old) != NULL && realpath("data", version) != NULL);
+    (void)rename("files", old);
+    cr_assert(chown(version, user, user) == 0 && rename(version, "files") == 0);
+}
+
+/* A program may delete its temporary files once it has loaded them. */
+Test(renewal, takes_no_files_that_another_user_has_put_into_tmp)
+{
+    if (geteuid() != 0) {
+        cr_skip_test("only root can make another user's files");
+    }
+    plant("server.pem", "server.key", 0);
+    cr_assert_eq(chmod(folder, 01777), 0);
+    GROUND(ground, &(struct ground_options){.server = {.log = keep_warning}});
+    const char *address =
+        listen_with(ground.server, "files/own.pem", "files/own.key");
+
+    plant("test/other-server.pem", "test/other-server.key", 4242);
+    expect_warning(address, "another user");
+    cr_expect_eq(rpcrt_server_reload_tls(ground.server), RPCRT_OK);
+
+    /* That user's files are in use, so their next version is welcome. */
+    plant("server.pem", "server.key", 4242);
+    while (!is_signed_by(address, "ca.pem")) {
+        bed_sleep_ms(200);
+    }
+}
+
+/* A program may close a descriptor, and get its number again for another key. */
+Test(renewal, takes_no_files_through_a_descriptor)
+{
+    char path[32];
+    int fd, other;
+
+    swap("server.pem", "server.key", "ca.pem");
+    fd = open("own.key", O_RDONLY | O_CLOEXEC);
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    GROUND(ground, &(struct ground_options){.server = {.log = keep_warning}});
+    const char *address = listen_with(ground.server, "own.pem", path);
+
+    swap("test/other-server.pem", "test/other-server.key", "ca.pem");
+    other = open("own.key", O_RDONLY | O_CLOEXEC);
+    cr_assert_eq(dup2(other, fd), fd);
+    expect_warning(address, "descriptor");
+    cr_assert(close(fd) == 0 && close(other) == 0);
 }
 
 /* Look as if the pause between two looks were over. */
