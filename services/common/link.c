@@ -9,9 +9,6 @@ common_link_check(const struct common_link *link, const char *address,
 {
     char server[RPCRT_ADDRESS_SIZE];
 
-    if (common_secret_check_early(link->token_file, ret_error) != RPCRT_OK) {
-        return ret_error->code;
-    }
     if (address == NULL || link->token_file == NULL ||
         !common_find_plaintext_server(address, link->tls.ca_file != NULL, false,
                                       server)) {

@@ -45,9 +45,4 @@ RPCRT_MUST_CHECK enum rpcrt_code
 common_file_check(int fd, const char *path, enum common_file_use use,
                   struct common_error *ret_error);
 
-/* Fail now if common_file_check() would refuse the secret in `path`, which may be
- * NULL, when it is read later. Warnings and other errors are left until then. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_secret_check_early(const char *path, struct common_error *ret_error);
-
 #endif
