@@ -37,6 +37,7 @@ for daemon in kvd paymentd petstored; do
     for unit in "$TOP/services/systemd/$daemon".*; do
         [ ! -e "$unit" ] || cp "$unit" debian/
     done
+    [ ! -e "debian/$daemon.socket" ] || cp debian/socket.prerm "debian/$daemon.prerm"
     # Each package creates all the users, because a daemon may belong to another daemon's group.
     users=$TOP/services/systemd/rpcrt.sysusers
     [ ! -e "$users" ] || cp "$users" "debian/$daemon.sysusers"
