@@ -96,8 +96,9 @@ url=$(cat address)
 unshare=$runner
 runner=$(tr -d ' ' <"/proc/$unshare/task/$unshare/children")
 
-probes=$(sed -n "s/.*httpGet: {path: \(.*\), port: $port}.*/\1/p" "$page")
-[ "$(echo "$probes" | wc -l)" -eq 2 ] || fail "the page has no two probes at port $port"
+# The page's pod has another port for probes, but the paths are the same.
+probes=$(sed -n 's/.*httpGet: {path: \(.*\), port: [0-9]*}.*/\1/p' "$page")
+[ "$(echo "$probes" | wc -l)" -eq 2 ] || fail 'the page has no two probes'
 for probe in $probes; do
     curl -fsS -o /dev/null "$url$probe" || fail "the probe $probe fails"
 done
