@@ -73,6 +73,13 @@ give petstored ca.pem payment-ca.pem
 give petstored server.pem payment-client.pem
 give petstored server.key payment-client.key
 
+echo KVD_MISSPELT=1 >/etc/default/kvd
+! systemctl start kvd || fail 'kvd starts with an unknown variable'
+systemctl stop kvd
+journalctl --sync
+journalctl -p warning -u kvd | grep KVD_MISSPELT || fail 'a usage error has no priority'
+rm /etc/default/kvd
+
 systemctl enable --now kvd
 ! systemctl start paymentd || fail 'paymentd starts without secrets'
 systemctl stop paymentd
