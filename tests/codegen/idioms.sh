@@ -76,27 +76,9 @@ int main(void)
 }
 END
 
-# A file that knows no type.
-cat >any.c <<'END'
-#include <protobuf-c/protobuf-c.h>
-size_t pack_any(const ProtobufCMessage *message, uint8_t *bytes)
-{
-    return protobuf_c_message_pack(message, bytes);
-}
-END
-
 cat >sizes.c <<'END'
 #include "expect.h"
-#include <protobuf-c/protobuf-c.h>
-static inline size_t size_of(const ProtobufCMessage *message)
-{
-    return protobuf_c_message_get_packed_size(message);
-}
 #include "m.rpc.h"
-#ifdef __cplusplus
-extern "C"
-#endif
-size_t pack_any(const ProtobufCMessage *message, uint8_t *bytes);
 static uint8_t bytes[64], other[64];
 static size_t n_appended;
 static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
@@ -104,18 +86,15 @@ static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
     (void)buffer, (void)data;
     n_appended += size;
 }
-/* Pack into `bytes`, and expect all functions to agree. */
+/* Pack into `bytes`, and expect the generated functions to agree. */
 static size_t pack(const Row *row)
 {
     ProtobufCBuffer buffer = {append};
     size_t size = row__pack(row, bytes);
 
     EXPECT(row__get_packed_size(row) == size);
-    EXPECT(size_of(&row->base) == size);
-    EXPECT(protobuf_c_message_pack(&row->base, other) == size && memcmp(bytes, other, size) == 0);
     n_appended = 0;
-    EXPECT(row__pack_to_buffer(row, &buffer) == size);
-    EXPECT(protobuf_c_message_pack_to_buffer(&row->base, &buffer) == size && n_appended == 2 * size);
+    EXPECT(row__pack_to_buffer(row, &buffer) == size && n_appended == size);
     return size;
 }
 int main(void)
@@ -129,9 +108,12 @@ int main(void)
     row.name = inner.text;
     row__set_n(&row, 7);
     size = pack(&row);
-    EXPECT(pack_any(&row.base, other) == size && memcmp(bytes, other, size) == 0);
+    EXPECT(protobuf_c_message_get_packed_size(&row.base) == size);
+    EXPECT(protobuf_c_message_pack(&row.base, other) == size && memcmp(bytes, other, size) == 0);
 
+    /* An assigned value is packed at any depth. protobuf-c's own functions agree with each other. */
     inner.n = 7;
+    EXPECT(protobuf_c_message_pack(&inner.base, other) == protobuf_c_message_get_packed_size(&inner.base));
     EXPECT(pack(&inner) == 2);
     row__init(&row);
     row.n_rows = 2;
@@ -149,10 +131,10 @@ flags="-O2 -I. -I$top/rpcrt/include -Wall -Wextra -Wpedantic -Werror"
 status=0
 # shellcheck disable=SC2086 # a flag a word
 {
-    gcc $flags -DPROTOBUF_C__NO_DEPRECATED -c m.pb-c.c any.c
+    gcc $flags -DPROTOBUF_C__NO_DEPRECATED -c m.pb-c.c
     for compiler in 'gcc -std=c11' 'clang -std=c11' 'g++ -std=c++11 -x c++'; do
         for program in unions sizes; do
-            $compiler $flags -o $program $program.c -x none m.pb-c.o any.o \
+            $compiler $flags -o $program $program.c -x none m.pb-c.o \
                 -L"$output/lib" -Wl,-rpath,"$output/lib" -lrpcrt -lprotobuf-c
             ./$program || { status=1 && echo "idioms: $program.c fails with $compiler"; }
         done

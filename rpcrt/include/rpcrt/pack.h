@@ -38,12 +38,10 @@ RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
                                       ProtobufCBuffer *buffer);
 
 /**
- * For generated code: x__pack() and its relatives, in a file with optional fields. Behind
- * that file's header, protobuf_c_message_pack() and its relatives mean these too.
+ * For generated code: x__pack() and its relatives, for proto3's optional fields.
  *
- * They call the functions above if the message has a value that was only assigned, or is
- * from an editions file. Otherwise they call protobuf-c's, so that the sizes agree with
- * those that other source files compute.
+ * They call the functions above if the message has a value that was only assigned.
+ * Otherwise they call protobuf-c's, so that a buffer of protobuf-c's size is large enough.
  */
 RPCRT_API size_t rpcrt_gen_packed_size(const ProtobufCMessage *message);
 
@@ -66,10 +64,6 @@ RPCRT_API size_t rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is bytes in C,
  * but a string in its .proto, in JSON and in printed text. */
 #define RPCRT_FIELD_STRING_BYTES (1u << 18)
-
-/** For generated code, in ProtobufCFieldDescriptor.flags: the field is in an editions
- * file with explicit presence, whose x__pack() always uses rpcrt_pack(). */
-#define RPCRT_FIELD_OF_EDITIONS (1u << 19)
 
 RPCRT_END_DECLS
 

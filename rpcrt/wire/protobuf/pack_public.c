@@ -95,8 +95,7 @@ needs_rpcrt(const ProtobufCMessage *message)
                        ? rpcrt__member_count(field, message)
                        : 0;
 
-        if ((field->flags & RPCRT_FIELD_OF_EDITIONS) != 0 ||
-            is_only_assigned(field, message)) {
+        if (is_only_assigned(field, message)) {
             return true;
         }
         for (size_t j = 0; j < n; j++) {

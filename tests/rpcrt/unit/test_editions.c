@@ -249,7 +249,7 @@ Test(editions, generated_pack_functions_send_assigned_values)
     cr_expect_arr_eq(bytes, expected, 11);
     cr_expect_eq(user__order__pack_to_buffer(&order, &buffer.base), 11);
     cr_expect_arr_eq(buffer.data, expected, 11);
-    /* In rpcrt's own build, the header doesn't redirect this function. */
+    /* The limit that codegen/README.md states. */
     cr_expect_eq(protobuf_c_message_pack(&item.base, bytes), 0);
 }
 
