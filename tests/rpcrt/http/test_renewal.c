@@ -307,7 +307,7 @@ Test(renewal, takes_no_files_that_another_user_has_put_into_tmp)
 }
 
 /* A program may close a descriptor, and get its number again for another key. */
-Test(renewal, takes_no_files_through_a_descriptor)
+Test(renewal, takes_no_other_file_through_a_descriptor)
 {
     char path[32];
     int fd, other;
@@ -323,6 +323,38 @@ Test(renewal, takes_no_files_through_a_descriptor)
     cr_assert_eq(dup2(other, fd), fd);
     expect_warning(address, "descriptor");
     cr_assert(close(fd) == 0 && close(other) == 0);
+}
+
+/* The daemons keep a key from a pipe behind a descriptor, beside files that change. */
+Test(renewal, goes_on_beside_an_unchanged_descriptor)
+{
+    char key[32], client_cert[2 * PATH_MAX], client_key[2 * PATH_MAX],
+        ca[2 * PATH_MAX];
+    const struct rpcrt_tls server = {
+        .ca_file = "ca.pem", .cert_file = "own.pem", .key_file = key};
+    const struct rpcrt_tls client = {
+        .ca_file = join(ca, certs, "ca.pem"),
+        .cert_file = join(client_cert, certs, "client.pem"),
+        .key_file = join(client_key, certs, "client.key")};
+    int fd;
+
+    swap("server.pem", "server.key", "test/other-ca.pem");
+    fd = open("own.key", O_RDONLY | O_CLOEXEC);
+    (void)snprintf(key, sizeof key, "/proc/self/fd/%d", fd);
+    GROUND(ground, &(struct ground_options){.server = {.log = keep_warning}});
+    cr_assert_eq(
+        rpcrt_server_listen(ground.server, "tls+tcp://127.0.0.1:0", &server),
+        RPCRT_OK);
+    CHANNEL(channel, rpcrt_server_address(ground.server, 1),
+            &(struct rpcrt_channel_options){.tls = &client});
+    cr_assert_not(answers(channel));
+
+    swap("server.pem", "server.key", "ca.pem");
+    while (!answers(channel)) {
+        cr_assert_eq(n_warnings, 0, "%s", warning);
+        bed_sleep_ms(200);
+    }
+    cr_assert_eq(close(fd), 0);
 }
 
 /* Look as if the pause between two looks were over. */
