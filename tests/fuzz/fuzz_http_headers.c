@@ -78,6 +78,7 @@ read_metadata(const struct http_fields *fields, struct http_buffer *out)
     const char *name = NULL;
     int n = http_metadata_read(fields, out, &parts, &name);
 
+    n = http_metadata_read_unasked(fields, out, &parts, n, SIZE_MAX);
     return http_metadata_finish(out, &parts, n);
 }
 
