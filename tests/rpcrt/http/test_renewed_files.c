@@ -1,0 +1,152 @@
+/*
+ * A server follows its revocation list, and takes no renewed file that is incomplete or
+ * out of its time. test_renewal.c has certificates and keys.
+ */
+#include "rpcrt/http/ground.h"
+#include "support/daemon.h"
+#include "tls/x509/renewal.h"
+
+#include <openssl/pem.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static char folder[64];
+static char path[96];
+static atomic_uint n_expired;
+
+static void
+begin(void)
+{
+    daemon_folder_make(folder);
+    (void)snprintf(path, sizeof path, "%s/file.pem", folder);
+}
+
+static void
+end(void)
+{
+    daemon_folder_remove(folder);
+}
+
+TestSuite(renewed_files, .init = begin, .fini = end, .timeout = 120);
+
+/* Write a file of certs.sh to `path`, followed by `tail`. */
+static void
+install(const char *name, const char *tail)
+{
+    FILE *from = fopen(bed_cert(name), "r");
+    char text[8192];
+    size_t size;
+
+    cr_assert_not_null(from);
+    size = fread(text, 1, sizeof text / 2, from);
+    (void)fclose(from);
+    (void)snprintf(text + size, sizeof text - size, "%s", tail);
+    daemon_file_write(path, text);
+}
+
+static void
+expect_fault(struct rpcrt_tls tls, const char *why)
+{
+    struct rpcrt__error error = {.text = ""};
+
+    cr_expect_neq(rpcrt__tls_check_renewal(&tls, &error), RPCRT_OK);
+    cr_expect_not_null(strstr(error.text, why), "%s", error.text);
+}
+
+Test(renewed_files, are_not_taken_while_missing_or_cut)
+{
+    expect_fault((struct rpcrt_tls){.ca_file = path}, "file.pem");
+    install("ca.pem", "-----BEGIN CERTIFICATE-----\nMIIB");
+    expect_fault((struct rpcrt_tls){.ca_file = path}, "in the middle");
+}
+
+/* From 2050 on, a certificate's dates have another format. */
+Test(renewed_files, are_not_taken_before_a_date_after_2049)
+{
+    EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    X509 *certificate = X509_new();
+    FILE *file = fopen(path, "w");
+
+    cr_assert(key != NULL && certificate != NULL && file != NULL);
+    cr_assert(ASN1_TIME_set_string(X509_getm_notBefore(certificate),
+                                   "20900101000000Z") &&
+              ASN1_TIME_set_string(X509_getm_notAfter(certificate),
+                                   "20910101000000Z") &&
+              X509_set_pubkey(certificate, key) &&
+              X509_sign(certificate, key, EVP_sha256()) &&
+              PEM_write_X509(file, certificate));
+    cr_assert_eq(fclose(file), 0);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+    expect_fault((struct rpcrt_tls){.cert_file = path}, "is not valid yet");
+}
+
+/* -- revocation lists ------------------------------------------------------ */
+
+static void
+count_expired(void *arg, enum rpcrt_log_level level, const char *line)
+{
+    (void)arg;
+    n_expired += level == RPCRT_LOG_WARNING && strstr(line, "expired") != NULL;
+}
+
+static struct rpcrt_server *
+serve(struct probe *probe)
+{
+    struct rpcrt_tls server, client;
+
+    install("test/crl-empty.pem", "");
+    bed_tls(&server, &client);
+    server.crl_file = path;
+    return bed_serve(probe, "tls+tcp://127.0.0.1:0", &server,
+                     &(struct rpcrt_server_options){.log = count_expired});
+}
+
+/* Make a handshake, at which the server looks at its files. */
+static void
+knock(const struct rpcrt_server *server)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct rpcrt_tls own, client;
+
+    bed_tls(&own, &client);
+    CHANNEL(channel, rpcrt_server_address(server, 0),
+            &(struct rpcrt_channel_options){.tls = &client});
+    CALL(call, channel);
+    expect_ok(call, probe_echo(call, &request, NULL));
+}
+
+Test(renewed_files, disconnect_a_client_that_they_revoke)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct rpcrt_tls own, device;
+    static struct probe probe;
+
+    SERVER_OF(server, serve(&probe));
+    bed_tls(&own, &device);
+    device.cert_file = bed_cert("test/device.pem");
+    device.key_file = bed_cert("test/device.key");
+    CHANNEL(channel, rpcrt_server_address(server, 0),
+            &(struct rpcrt_channel_options){.tls = &device});
+    CALL_OF(call, bed_call(channel, 0));
+    probe_hang_start(call, &request, NULL, NULL);
+    bed_await(&probe.n_hanging, 1);
+    install("test/crl.pem", "");
+    while (rpcrt_call_wait(call, 300) != RPCRT_OK) {
+        knock(server);
+    }
+    cr_expect_neq(rpcrt_call_code(call), RPCRT_OK);
+}
+
+Test(renewed_files, are_reported_if_the_list_has_expired)
+{
+    static struct probe probe;
+
+    SERVER_OF(server, serve(&probe));
+    install("test/crl-expired.pem", "");
+    while (n_expired == 0) {
+        knock(server);
+        bed_sleep_ms(300);
+    }
+}
