@@ -169,3 +169,41 @@ Test(staff_reload, warns_once_that_old_passwords_still_work)
     cr_expect_eq(n_warnings, 1);
     (void)fclose(file);
 }
+
+static enum rpcrt_code
+exceed_quota(struct scene *, struct rpcrt_call *call)
+{
+    return rpcrt_call_refuse(call, RPCRT_RESOURCE_EXHAUSTED, "over the quota");
+}
+
+Test(staff_reload, goes_on_after_a_line_that_a_quota_refuses)
+{
+    bool is_first_line = false;
+
+    for (unsigned at = 1; !is_first_line; at++) {
+        struct common_error error = {.text = ""};
+
+        OPEN(scene, scene,
+             "newcomer " NEW_PASSWORD "\n" TOWN_STAFF " " NEW_PASSWORD "\n");
+        scene.event = exceed_quota;
+        scene.event_at = at;
+        is_first_line =
+            shop_staff_apply(&scene.shop.service, &error) != RPCRT_OK &&
+            strstr(error.text, "reading the staff user") != NULL;
+        cr_assert_geq(scene.n_requests, at);
+        cr_expect(!is_first_line || logs_in(&scene, NEW_PASSWORD));
+    }
+}
+
+Test(staff_reload, takes_no_failed_read_for_a_restored_store)
+{
+    struct common_error error;
+
+    OPEN(scene, scene, TOWN_STAFF " " NEW_PASSWORD "\n");
+    cr_assert_eq(shop_staff_apply(&scene.shop.service, &error), RPCRT_OK);
+    scene.event = fail_request;
+    scene.is_lasting = true;
+    cr_assert_neq(shop_staff_apply(&scene.shop.service, &error), RPCRT_OK);
+    cr_expect_not_null(strstr(error.text, "reading the shop's record"), "%s",
+                       error.text);
+}

@@ -109,3 +109,29 @@ Test(learners, are_not_heard_if_their_first_message_is_damaged)
         cr_expect_eq(kv_peers_exchange_finish(call, &reply), RPCRT_DATA_LOSS);
     }
 }
+
+/* A voter's new address is taken without a leader. Success would promise a vote here. */
+Test(learners, are_not_reported_as_added_without_a_leader, .timeout = 120)
+{
+    Kv__V1__AddMemberRequest request = KV__V1__ADD_MEMBER_REQUEST__INIT;
+    const Kv__V1__ClusterState *reply;
+    struct member_state state;
+
+    FOUNDED_CLUSTER(group, 3, NULL);
+    members_do(&group, 0, "add", group.members[1].client_address);
+    group_link(&group, 2, 0, "blackhole=1", NULL);
+    group_link(&group, 2, 1, "blackhole=1", NULL);
+    request.address = "ipc://m2.socket";
+    while (count_members(&group) < 3) {
+        DIAL(first, group.members[0].client_address, NULL, 1000);
+        cr_assert_neq(kv_cluster_add_member(first, &request, &reply), RPCRT_OK);
+        (void)poll(NULL, 0, 20);
+    }
+    group_end(&group, 1, SIGKILL);
+    while (!member_state(&group, 0, &state) || state.leader != 0) {
+        (void)poll(NULL, 0, 50);
+    }
+    DIAL(call, group.members[0].client_address, NULL, 60000);
+    cr_expect_eq(kv_cluster_add_member(call, &request, &reply),
+                 RPCRT_UNAVAILABLE, "%s", rpcrt_call_message(call));
+}
