@@ -201,3 +201,10 @@ Test(add_member, is_called_again_for_a_learner_with_a_store)
     n_additions = 1;
     EXPECT_EXIT(&front, 0, add());
 }
+
+Test(add_member, reports_its_own_error_if_the_leader_then_tells_nothing)
+{
+    is_refusing = true;
+    EXPECT_EXIT(&front, 64 + RPCRT_UNAVAILABLE, add());
+    EXPECT_IN(front.result.err, "the leader has changed");
+}
