@@ -1,8 +1,10 @@
 /*
- * Extensions don't answer at the address for probes. test_probes.c has pages and calls.
+ * Extensions do not answer at the address for probes, and its connections delay no drain.
+ * test_probes.c has pages and calls.
  */
 #include "rpcrt/http/ground.h"
 
+#include "server/server.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,4 +42,21 @@ Test(probe_address, lists_no_tools, .timeout = 60)
     ground.port = (uint16_t)atoi(
         strrchr(rpcrt_server_address(ground.server, 1), ':') + 1);
     expect_tools(&ground, 404);
+}
+
+/* It accepts during a drain, so a drain that waited for its connections would be late. */
+Test(probe_address, has_no_arrivals_that_a_drain_waits_for, .timeout = 60)
+{
+    static const char address[] = "http://127.0.0.1:0";
+
+    GROUND(ground, NULL);
+    cr_assert_eq(rpcrt_http_allow_local_pages(ground.server, address),
+                 RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(ground.server, address, NULL), RPCRT_OK);
+    ground.port = (uint16_t)atoi(
+        strrchr(rpcrt_server_address(ground.server, 1), ':') + 1);
+    VISITOR(silent, &ground);
+    /* This answer shows that the earlier connection was accepted. */
+    expect_tools(&ground, 404);
+    cr_expect_eq(atomic_load(&ground.server->n_arriving), 0);
 }

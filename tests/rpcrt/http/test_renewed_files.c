@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static char folder[64];
 static char path[96];
@@ -149,4 +150,42 @@ Test(renewed_files, are_reported_if_the_list_has_expired)
         knock(server);
         bed_sleep_ms(300);
     }
+}
+
+/* -- channels -------------------------------------------------------------- */
+
+Test(renewed_files, cause_no_warning_if_a_channel_takes_them)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    struct rpcrt_tls own, client;
+    static struct probe probe;
+    char log[96], line[1024];
+    char *ca;
+    FILE *file;
+
+    bed_tls(&own, &client);
+    SERVER_OF(server, bed_serve(&probe, "tls+tcp://127.0.0.1:0", &own, NULL));
+    (void)snprintf(log, sizeof log, "%s/stderr", folder);
+    cr_assert_not_null(freopen(log, "w", stderr));
+    install("test/other-ca.pem", "");
+    client.ca_file = path;
+    CHANNEL(channel, rpcrt_server_address(server, 0),
+            &(struct rpcrt_channel_options){.tls = &client});
+    CALL(call, channel);
+    cr_assert_neq(probe_echo(call, &request, NULL), RPCRT_OK);
+    /* A rename, so that the channel never sees half a file. */
+    (void)snprintf(line, sizeof line, "%s/link", folder);
+    ca = realpath(bed_cert("ca.pem"), NULL);
+    cr_assert(ca != NULL && symlink(ca, line) == 0 && rename(line, path) == 0);
+    free(ca);
+    while (probe_echo(call, &request, NULL) != RPCRT_OK) {
+        bed_sleep_ms(200);
+    }
+    (void)fflush(stderr);
+    file = fopen(log, "r");
+    cr_assert_not_null(file);
+    while (fgets(line, sizeof line, file) != NULL) {
+        cr_expect_null(strstr(line, "keeps its old TLS"), "%s", line);
+    }
+    (void)fclose(file);
 }
