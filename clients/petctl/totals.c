@@ -1,7 +1,8 @@
 /*
  * The totals that petctl remembers, in a file beside the session file. A line
- * is "MINOR CURRENCY KEY", and the last one for a key counts. Lines are only
- * appended, so that commands may run at the same time.
+ * is "MINOR CURRENCY KEY", and the last one for a key counts. A line
+ * "login USER ADDRESS" says whose totals follow, because each user of each shop has
+ * their own keys. Lines are only appended, so that commands may run at the same time.
  */
 #include "lib/outlet.h"
 #include "petctl/petctl.h"
@@ -16,9 +17,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#define LINE_SIZE 128u
+#define LINE_SIZE 8192u /* holds a list of addresses */
 #define LOCK_POLL_MS 5u
 #define NONE "---" /* the currency of a total that is forgotten */
+#define LOGIN "login "
 
 /* Open the file. Returns -1 if that fails, or if the session has no file. */
 static int
@@ -49,6 +51,18 @@ petctl_total_lock(const struct cli *cli)
     }
 }
 
+void
+petctl_total_login(const struct cli *cli, const char *user)
+{
+    int fd = file_open(cli, O_WRONLY | O_APPEND | O_CREAT);
+
+    if (fd >= 0) {
+        (void)dprintf(fd, LOGIN "%s %s\n", user, cli->address);
+        (void)close(fd);
+    }
+    (void)petctl_total_save(cli, PETCTL_SHOWN, NULL);
+}
+
 bool
 petctl_total_save(const struct cli *cli, const char *key,
                   const Petstore__V1__Money *total)
@@ -70,6 +84,27 @@ petctl_total_save(const struct cli *cli, const char *key,
     return close(fd) == 0 && ok;
 }
 
+static bool
+is_login(const char *line)
+{
+    return strncmp(line, LOGIN, strlen(LOGIN)) == 0;
+}
+
+/* Copy the file's last login line, or "" if it has none, and rewind the file. */
+static void
+login_find(FILE *file, char ret_login[LINE_SIZE])
+{
+    char line[LINE_SIZE];
+
+    ret_login[0] = '\0';
+    while (fgets(line, sizeof(line), file) != NULL) {
+        if (is_login(line)) {
+            memcpy(ret_login, line, strlen(line) + 1);
+        }
+    }
+    rewind(file);
+}
+
 bool
 petctl_total_find(const struct cli *cli, const char *key,
                   Petstore__V1__Money *ret_total)
@@ -78,7 +113,9 @@ petctl_total_find(const struct cli *cli, const char *key,
     int fd = file_open(cli, O_RDONLY);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
     char line[LINE_SIZE];
+    char login[LINE_SIZE];
     bool found = false;
+    bool is_own;
 
     if (file == NULL) {
         if (fd >= 0) {
@@ -86,12 +123,18 @@ petctl_total_find(const struct cli *cli, const char *key,
         }
         return false;
     }
+    login_find(file, login);
+    is_own = login[0] == '\0';
     while (fgets(line, sizeof(line), file) != NULL) {
         char *rest;
         int64_t minor = strtoll(line, &rest, 10);
 
+        if (is_login(line)) {
+            is_own = strcmp(line, login) == 0;
+            continue;
+        }
         rest[strcspn(rest, "\n")] = '\0';
-        if (strlen(rest) >= 5 && strcmp(rest + 5, key) == 0) {
+        if (is_own && strlen(rest) >= 5 && strcmp(rest + 5, key) == 0) {
             memcpy(currency, rest + 1, 3);
             ret_total->minor = minor;
             ret_total->currency = currency;
