@@ -22,16 +22,24 @@ common_is_named_pipe(const char *path)
            realpath(path, real) != NULL;
 }
 
+/* Read --check-files before the other flags. Errors are reported with theirs. */
 static bool
-has_check_files(int argc, char **argv)
+has_check_files(const struct common_program *program, int argc, char **argv)
 {
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--check-files") == 0 ||
-            strcmp(argv[i], "--check-files=true") == 0) {
-            return true;
+    bool is_set = false;
+    const struct rpcrt__flag flag = {
+        .name = "check-files", .kind = RPCRT__FLAG_SWITCH, .target = &is_set};
+    char problem[RPCRT__FLAG_PROBLEM_SIZE];
+    bool ok = rpcrt__flag_inherit(&flag, program->name, problem);
+
+    for (int i = 1; ok && i < argc; i++) {
+        if (strncmp(argv[i], "--", 2) == 0 &&
+            rpcrt__flag_find(&flag, 1, argv[i] + 2) != NULL) {
+            ok = rpcrt__flag_take(&flag, argc, argv, &i, problem);
         }
     }
-    return false;
+    /* After an error nothing starts, so no pipe is worth waiting for. */
+    return is_set || !ok;
 }
 
 /* If `value` is a named pipe, set the flag to it without reading it, and return
@@ -107,7 +115,7 @@ common_flags_read(const struct common_program *program, int argc, char **argv,
                   struct common_error *ret_error,
                   enum common_flags_action *ret_action)
 {
-    bool skips_pipes = has_check_files(argc, argv);
+    bool skips_pipes = has_check_files(program, argc, argv);
     size_t n;
     int i;
 

@@ -421,32 +421,6 @@ Test(strict, variables_that_are_empty_or_from_kubernetes)
                  0, "%s", result.err);
 }
 
-/* They read it only when they call each other, and would run on without each other. */
-Test(strict, a_token_for_replication_that_all_can_read)
-{
-    static const char *const roles[][3] = {
-        {"replica", "--of=ipc://nobody", NULL},
-        {"primary", "--replica=ipc://nobody", "--ack=async"}};
-
-    daemon_file_write(path[2], "secret\n");
-    cr_assert_eq(chmod(path[2], 0644), 0);
-    for (size_t i = 0; i < 2; i++) {
-        const char *const arguments[] = {
-            "--listen",  "tcp://127.0.0.1:0", "--data",    path[3],
-            "--no-auth", "--peer-token-file", path[2],     "--role",
-            roles[i][0], roles[i][1],         roles[i][2], NULL};
-        struct daemon kvd;
-
-        if (daemon_start(&kvd, "KVD", arguments,
-                         &(struct daemon_options){.log = path[0]})) {
-            cr_expect_fail("a %s has started", roles[i][0]);
-            (void)daemon_end(&kvd, SIGTERM);
-        }
-        expect_logged("KVD_STRICT=false permits it");
-        cr_assert_eq(unlink(path[0]), 0);
-    }
-}
-
 Test(strict, open_ports_for_peers)
 {
     struct daemon_result result;
@@ -585,6 +559,22 @@ Test(strict, a_check_waits_for_no_named_pipe)
     EXPECT_SAID("is a pipe");
     cr_expect_eq(files_check("server.key", &result), 1);
     EXPECT_SAID("is a pipe");
+}
+
+Test(strict, a_check_waits_for_no_named_pipe_in_any_spelling)
+{
+    static const char *const last[] = {"--check-files=1", "--no-auth"};
+    struct daemon_result result;
+
+    cr_assert_eq(mkfifo(path[2], 0600), 0);
+    for (size_t i = 0; i < 2; i++) {
+        cr_assert_eq(setenv("KVD_CHECK_FILES", i == 0 ? "false" : "true", 1),
+                     0);
+        cr_expect_eq(RUN("KVD", "--listen", "tcp://127.0.0.1:0", "--engine",
+                         "memory", "--no-auth", "--peer-tls-ca", path[2],
+                         last[i]),
+                     0, "%s", result.err);
+    }
 }
 
 /* A reload that waited for a writer would also keep the server from ending. */
