@@ -12,55 +12,109 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-/* `role` has four arguments, the last of which may be NULL. */
-static bool
-starts(const char *const role[], mode_t token_mode, const char *ca_file)
+#define PRIMARY "--role=primary", "--ack=async"
+#define REPLICA "--role=replica"
+#define TOKEN "--no-auth", "--peer-token-file=token"
+
+/* Expect kvd to start with these flags, or else to refuse with `refusal`. */
+#define EXPECT_START(token_mode, refusal, ...)                                 \
+    expect_start(token_mode, refusal,                                          \
+                 (const char *const[]){"--data=store",                         \
+                                       "--listen=ipc://own.socket",            \
+                                       __VA_ARGS__, NULL})
+
+static void
+expect_start(mode_t token_mode, const char *refusal,
+             const char *const arguments[])
 {
-    const char *const arguments[] = {"--no-auth",
-                                     "--data=store",
-                                     "--listen=ipc://own.socket",
-                                     "--peer-token-file=token",
-                                     "--peer-tls-ca",
-                                     ca_file,
-                                     role[0],
-                                     role[1],
-                                     role[2],
-                                     role[3],
-                                     NULL};
     struct daemon daemon;
-    char token[96];
+    char path[96];
+    char log[96];
+    bool has_started;
 
     DAEMON_FOLDER(folder);
-    (void)snprintf(token, sizeof token, "%s/token", folder);
-    daemon_file_write(token, "secret\n");
-    cr_assert_eq(chmod(token, token_mode), 0);
-    if (!daemon_start(&daemon, "KVD", arguments,
-                      &(struct daemon_options){.folder = folder})) {
-        return false;
+    (void)snprintf(path, sizeof path, "%s/tokens", folder);
+    daemon_file_write(
+        path,
+        "shop 0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef "
+        "operator\n");
+    (void)snprintf(path, sizeof path, "%s/token", folder);
+    if (S_ISFIFO(token_mode)) {
+        cr_assert_eq(mkfifo(path, 0600), 0);
+    } else {
+        daemon_file_write(path, "secret\n");
+        cr_assert_eq(chmod(path, token_mode), 0);
     }
-    cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
-    return true;
+    (void)snprintf(log, sizeof log, "%s/log", folder);
+    has_started =
+        daemon_start(&daemon, "KVD", arguments,
+                     &(struct daemon_options){.folder = folder, .log = log});
+    cr_expect_eq(has_started, refusal == NULL, "%s %s", arguments[2],
+                 arguments[3]);
+    if (has_started) {
+        cr_expect_eq(daemon_end(&daemon, SIGTERM), 0);
+    } else if (refusal != NULL) {
+        cr_expect_eq(daemon_lines_count(log, refusal), 1, "%s", refusal);
+    }
 }
 
-Test(peer_files, are_checked_before_a_primary_or_replica_starts, .timeout = 120)
+TestSuite(peer_files, .timeout = 120);
+
+Test(peer_files, a_token_that_all_can_read)
 {
+    static const char refusal[] = "KVD_STRICT=false permits it";
+
+    EXPECT_START(0644, refusal, PRIMARY, "--replica=ipc://other", TOKEN);
+    EXPECT_START(0644, refusal, REPLICA, "--of=ipc://other", TOKEN);
+}
+
+Test(peer_files, a_token_in_a_pipe)
+{
+    static const char refusal[] = "--peer-token-file token is a pipe";
+
+    EXPECT_START(S_IFIFO, refusal, PRIMARY, "--replica=ipc://other", TOKEN);
+    EXPECT_START(S_IFIFO, refusal, REPLICA, "--of=ipc://other", TOKEN);
+    EXPECT_START(S_IFIFO, refusal, "--engine=raft",
+                 "--peer-listen=ipc://peer.socket", TOKEN);
+}
+
+Test(peer_files, a_primary_without_a_token)
+{
+    EXPECT_START(0600, "--peer-token-file FILE is required", PRIMARY,
+                 "--replica=ipc://other", "--tokens=tokens");
+    EXPECT_START(0600, NULL, PRIMARY, "--replica=ipc://other",
+                 "--tokens=tokens", "--peer-token-file=token");
+}
+
+Test(peer_files, certificates_for_each_address)
+{
+    static const char refusal[] = "-tls-ca FILE is missing";
     char port[64] = "tcp://127.0.0.1:0";
     char other[72];
-    const char *const roles[][4] = {
-        {"--role=primary", "--ack=async", "--replica", other},
-        {"--role=replica", "--of", other}};
+    char both[96];
     char *ca_file = realpath(bed_cert("ca.pem"), NULL);
     int held = port_hold(port, sizeof port);
 
     cr_assert_geq(held, 0);
     (void)snprintf(other, sizeof other, "tls+%s", port);
-    for (size_t i = 0; i < 2; i++) {
-        const char *const *role = roles[i];
-
-        cr_expect(starts(role, 0600, ca_file), "%s", role[0]);
-        cr_expect_not(starts(role, 0644, ca_file), "%s", role[0]);
-        cr_expect_not(starts(role, 0600, "missing.pem"), "%s", role[0]);
-    }
+    (void)snprintf(both, sizeof both, "ipc://other,%s", other);
+    EXPECT_START(0600, NULL, PRIMARY, "--replica", other, TOKEN,
+                 "--peer-tls-ca", ca_file);
+    EXPECT_START(0600, NULL, REPLICA, "--of", both, TOKEN, "--peer-tls-ca",
+                 ca_file);
+    EXPECT_START(0600, "missing.pem", PRIMARY, "--replica", other, TOKEN,
+                 "--peer-tls-ca=missing.pem");
+    EXPECT_START(0600, "missing.pem", REPLICA, "--of", other, TOKEN,
+                 "--peer-tls-ca=missing.pem");
+    EXPECT_START(0600, refusal, PRIMARY, "--replica=ipc://other", "--replica",
+                 other, TOKEN);
+    EXPECT_START(0600, refusal, REPLICA, "--of", both, TOKEN);
     port_release(held);
     free(ca_file);
+}
+
+Test(peer_files, a_list_with_an_empty_address)
+{
+    EXPECT_START(0600, NULL, REPLICA, "--of=ipc://other,", TOKEN);
+    EXPECT_START(0600, NULL, REPLICA, "--of=ipc://other,,ipc://third", TOKEN);
 }
