@@ -5,6 +5,7 @@
 import dns from "node:dns";
 import { readFileSync, writeSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import tls from "node:tls";
 
 /** @typedef {(path: string, request: Buffer, timeoutMs: number) => Promise<Uint8Array>} Call */
 
@@ -19,6 +20,14 @@ const lookup = (_name, options, done) => {
   setImmediate(() => (options.all ? done(null, all) : done(null, hosts[0], 4)));
 };
 Object.assign(dns, { lookup });
+
+// `fetch` is the table's HTTP/1.1 client. With TLS it would choose HTTP/2, and lose calls at any server's GOAWAY.
+if (process.argv[2] === "fetch") {
+  const { connect } = tls;
+  Object.assign(tls, {
+    connect: (/** @type {tls.ConnectionOptions} */ options) => connect({ ...options, ALPNProtocols: ["http/1.1"] }),
+  });
+}
 
 /** @type {Record<string, () => Promise<Call>>} */
 const clients = {
