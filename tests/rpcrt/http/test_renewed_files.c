@@ -50,9 +50,12 @@ static void
 expect_fault(struct rpcrt_tls tls, const char *why)
 {
     struct rpcrt__error error = {.text = ""};
+    struct rpcrt__tls_sources sources;
 
-    cr_expect_neq(rpcrt__tls_check_renewal(&tls, &error), RPCRT_OK);
+    cr_assert_eq(rpcrt__tls_sources_init(&tls, &error, &sources), RPCRT_OK);
+    cr_expect_neq(rpcrt__tls_check_renewal(&sources, &error), RPCRT_OK);
     cr_expect_not_null(strstr(error.text, why), "%s", error.text);
+    rpcrt__tls_sources_fini(&sources);
 }
 
 Test(renewed_files, are_not_taken_while_missing_or_cut)
