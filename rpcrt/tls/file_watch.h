@@ -7,7 +7,6 @@
 #include <rpcrt/tls.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/stat.h>
 
 /* Only one thread may use a watch at a time. A version is a hash of the files'
  * identities, sizes and change times. */
@@ -31,9 +30,5 @@ bool rpcrt__tls_watch_is_due(struct rpcrt__tls_watch *watch,
 /* Record that the files couldn't be used. They are due again when they change, or
  * after a minute. Returns true at the first failure of this version. */
 bool rpcrt__tls_watch_failed(struct rpcrt__tls_watch *watch);
-
-/* Return true if two results of stat() describe the same version of a file. */
-bool rpcrt__file_is_unchanged(const struct stat *before,
-                              const struct stat *now);
 
 #endif

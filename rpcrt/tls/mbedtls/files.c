@@ -9,7 +9,7 @@
 
 #include "core/alloc.h"
 #include "core/fork.h"
-#include "tls/file_watch.h"
+#include "tls/x509/settings.h"
 
 #include <errno.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #include "tls/openssl/cert_file.h"
 
 #include "tls/openssl/openssl.h"
-#include "tls/file_watch.h"
 #include "tls/x509/pem.h"
+#include "tls/x509/settings.h"
 
 #include <errno.h>
 #include <openssl/err.h>

@@ -97,6 +97,17 @@ rpcrt__path_is_descriptor(const char *path)
             strstr(path, "/fd/") != NULL);
 }
 
+/* Compare st_ctim, because a copy can preserve the modification time but not
+ * the change time. */
+bool
+rpcrt__file_is_unchanged(const struct stat *before, const struct stat *now)
+{
+    return before->st_dev == now->st_dev && before->st_ino == now->st_ino &&
+           before->st_size == now->st_size &&
+           before->st_ctim.tv_sec == now->st_ctim.tv_sec &&
+           before->st_ctim.tv_nsec == now->st_ctim.tv_nsec;
+}
+
 enum rpcrt_code
 rpcrt__tls_settings_check(const struct rpcrt_tls *tls, bool server,
                           struct rpcrt__error *ret_error)

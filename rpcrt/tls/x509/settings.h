@@ -7,6 +7,7 @@
 
 #include "core/error.h"
 #include <rpcrt/tls.h>
+#include <sys/stat.h>
 
 /* The error for new settings that would trust more peers by an oversight. */
 #define RPCRT__TLS_CA_DROPPED                                                  \
@@ -32,6 +33,10 @@ void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
 /* Return true for a path such as /dev/fd/3. It isn't watched, because the program may
  * close the descriptor, and get its number again for another key. */
 bool rpcrt__path_is_descriptor(const char *path);
+
+/* Return true if two results of stat() describe the same version of a file. */
+bool rpcrt__file_is_unchanged(const struct stat *before,
+                              const struct stat *now);
 
 /* Check that labelled settings have the files that a server or a client needs. Each engine
  * calls this before it reads any. Returns OK or INVALID_ARGUMENT. */
