@@ -119,7 +119,9 @@ def check(top: Path, system: str) -> list[str]:
     if system == 'make':  # It has given the new library another soname.
         start('sharer')
     else:
-        expect(f'{system}: an old program stops', 'undefined symbol: bill__' in start('sharer', fails=True), True)
+        # The linker's order decides which of the library's symbols the loader misses first.
+        missed = re.search(r'undefined symbol: (rpcrt_schema_)?bill__', start('sharer', fails=True))
+        expect(f'{system}: an old program stops', missed is not None, True)
     after = versions(top, 'bill')
     expect(f'{system}: the versions that stay', set(before) & set(after), set())
     return before + after
