@@ -84,7 +84,7 @@ class Build:
             return {"Makefile": f"{head}LIBRARY_VERSION := 1.{self.version}.0\n{INCLUDE}",
                     "user/Makefile": f"{programs}RPCRT_PACKAGES := api rpcrt-http\n{INCLUDE}"}
         rule = (f"client: client.o libapi.{'a' if self.form == 'static' else 'so'}\n"
-                "\t$(CC) -o $@ $(filter-out libshared.a,$^) -Wl,-rpath,$(CURDIR) $$(pkg-config --libs rpcrt-http)\n")
+                "\t$(CC) $(LDFLAGS) -o $@ $(filter-out libshared.a,$^) -Wl,-rpath,$(CURDIR) $$(pkg-config --libs rpcrt-http)\n")
         return {"Makefile": head + programs + INCLUDE + rule * (self.form != "program")}
 
     def cmake(self, protos: str) -> dict[str, str]:

@@ -117,6 +117,8 @@ class Project:
             "PKG_CONFIG_PATH": f"{PREFIX}/lib/pkgconfig:{self.root}/to/lib/pkgconfig", "LC_ALL": "C",
             "CC": "ccache cc" if shutil.which("ccache") else "cc", "CCACHE_BASEDIR": str(self.root), "CCACHE_DEPEND": "1",
             "CCACHE_SLOPPINESS": "include_file_mtime,include_file_ctime",
+            # Some linkers write DT_RPATH by default, which would beat the LD_LIBRARY_PATH that chooses a release.
+            "LDFLAGS": "-Wl,--enable-new-dtags",
             "CFLAGS": "-O0 -Werror=implicit-function-declaration -Wno-deprecated-declarations"}
         done = subprocess.run(self.build.command(install), shell=True, cwd=self.root, env=env, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
