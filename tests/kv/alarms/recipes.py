@@ -244,6 +244,7 @@ def reclaim_replicas(store, shop):
         server.start()
         store.await_caught_up(name)
         assert store.megabytes_used(name) < before - 50
+    store.do("promote")
 
 
 # -- restores ----------------------------------------------------------------------
