@@ -321,6 +321,8 @@ def primary_full(store, shop):
     store.do("promote", at="kv2")
     await_sales(shop)
     filler.unlink()
+    store.await_caught_up("kv1")
+    store.do("promote")
 
 
 @recipe("replicas", "Replica failures")
