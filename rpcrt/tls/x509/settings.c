@@ -5,13 +5,12 @@
 #include <stdint.h>
 #include <string.h>
 
-#define N_PARTS 4u
-#define N_STRINGS (2 * N_PARTS + 2)
+#define N_STRINGS (2 * RPCRT__TLS_FILES + 2)
 
 /* The members' names, in the order of strings_of(). */
-static const char *const stems[N_PARTS] = {"ca", "cert", "key", "crl"};
-static const char *const labels[N_PARTS] = {"(ca_pem)", "(cert_pem)",
-                                            "(key_pem)", "(crl_pem)"};
+static const char *const stems[RPCRT__TLS_FILES] = {"ca", "cert", "key", "crl"};
+static const char *const labels[RPCRT__TLS_FILES] = {"(ca_pem)", "(cert_pem)",
+                                                     "(key_pem)", "(crl_pem)"};
 
 struct strings {
     const char **at[N_STRINGS]; /* the files, their texts, and the rest */
@@ -29,10 +28,10 @@ strings_of(struct rpcrt_tls *tls)
 static enum rpcrt_code
 check(const struct strings *strings, struct rpcrt__error *ret_error)
 {
-    for (unsigned i = 0; i < N_PARTS; i++) {
+    for (unsigned i = 0; i < RPCRT__TLS_FILES; i++) {
         const char *file = *strings->at[i];
 
-        if (file != NULL && *strings->at[N_PARTS + i] != NULL) {
+        if (file != NULL && *strings->at[RPCRT__TLS_FILES + i] != NULL) {
             return rpcrt__error_set(ret_error, RPCRT_INVALID_ARGUMENT,
                                     "TLS: set %s_file or %s_pem, not both",
                                     stems[i], stems[i]);
@@ -81,11 +80,20 @@ rpcrt__tls_settings_label(struct rpcrt_tls *copy)
 {
     const struct strings strings = strings_of(copy);
 
-    for (unsigned i = 0; i < N_PARTS; i++) {
-        if (*strings.at[N_PARTS + i] != NULL) {
+    for (unsigned i = 0; i < RPCRT__TLS_FILES; i++) {
+        if (*strings.at[RPCRT__TLS_FILES + i] != NULL) {
             *strings.at[i] = labels[i];
         }
     }
+}
+
+const char *
+rpcrt__tls_path(const struct rpcrt_tls *tls, unsigned i)
+{
+    struct rpcrt_tls given = *tls;
+    const struct strings strings = strings_of(&given);
+
+    return *strings.at[RPCRT__TLS_FILES + i] == NULL ? *strings.at[i] : NULL;
 }
 
 bool
@@ -138,7 +146,7 @@ rpcrt__tls_settings_fini(struct rpcrt_tls *copy)
     for (unsigned i = 0; i < N_STRINGS; i++) {
         char *text = (char *)(uintptr_t)*strings.at[i];
 
-        if (text != NULL && (i >= N_PARTS || text != labels[i])) {
+        if (text != NULL && (i >= RPCRT__TLS_FILES || text != labels[i])) {
             explicit_bzero(text, strlen(text));
             rpcrt__free(text);
         }

@@ -9,6 +9,8 @@
 #include <rpcrt/tls.h>
 #include <sys/stat.h>
 
+#define RPCRT__TLS_FILES 4u /* ca_file, cert_file, key_file and crl_file */
+
 /* The error for new settings that would trust more peers by an oversight. */
 #define RPCRT__TLS_CA_DROPPED                                                  \
     "the new TLS settings lack ca_file or ca_pem. Pass all settings, also "    \
@@ -29,6 +31,9 @@ rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
 /* Give each text of a copy a file name for messages, such as "(key_pem)". The TLS
  * engines tell by the names what is given. */
 void rpcrt__tls_settings_label(struct rpcrt_tls *copy);
+
+/* Return the path of file number `i`, or NULL if there is none, or a text instead. */
+const char *rpcrt__tls_path(const struct rpcrt_tls *tls, unsigned i);
 
 /* Return true for a path such as /dev/fd/3. It isn't watched, because the program may
  * close the descriptor, and get its number again for another key. */
