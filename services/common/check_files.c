@@ -38,9 +38,6 @@ common_check_listener(const char *address, const struct rpcrt_tls *tls,
             server, is_http ? "https://127.0.0.1:0" : "tls+tcp://127.0.0.1:0",
             tls);
     }
-    if (code == RPCRT_OK) {
-        code = rpcrt_server_check_tls(server);
-    }
     code = common_error_last(ret_error, code);
     rpcrt_server_free(server);
     return code == RPCRT_OK;
