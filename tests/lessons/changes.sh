@@ -47,7 +47,7 @@ change() {
     fi
 }
 
-change 1 01-call/shop.c 's/^    return code;/    return RPCRT_OK;/'
+change 1 01-call/shop.c 's/.*rpcrt_call_message(.*/code = RPCRT_OK;/'
 change 2 02-http/bank.py 's/return 200, {"cents"/return 200, {"cent"/'
 wait='need(rpcrt_call_wait(calls\[i\], -1));'
 change 4 04-futures/futures.c "/$wait/d; s/.*bank_balance_start.*/& $wait/"
