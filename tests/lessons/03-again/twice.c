@@ -13,20 +13,22 @@ static const char policy[] =
     "    \"initialBackoff\": \"0.01s\", \"maxBackoff\": \"0.01s\","
     "    \"retryableStatusCodes\": [ \"UNAVAILABLE\" ] } } ] }";
 
-/* A method, and what is left of 1000 when it was done with 100, once. */
+/* A method, its outcome, and what is left of 1000 when it was done with 100, once. */
 struct method {
     const char *name;
     enum rpcrt_code (*call)(struct rpcrt_call *call,
                             const Lessons__Money *money,
                             const Lessons__Money **ret_left);
+    enum rpcrt_code outcome;
     int64_t left;
 };
 
-static const struct method methods[] = {{"Set", bank_set, 100},
-                                        {"Pay", bank_pay, 900},
-                                        {"PayOnce", bank_pay_once, 900}};
+static const struct method methods[] = {
+    {"Set", bank_set, RPCRT_OK, 100},
+    {"Pay", bank_pay, RPCRT_UNAVAILABLE, 900},
+    {"PayOnce", bank_pay_once, RPCRT_OK, 900}};
 
-/* True: it was done once, and not twice. */
+/* Return true if the method had its outcome, and was done exactly once. */
 static bool
 method_try(const struct method *method, struct rpcrt_call *call)
 {
@@ -47,7 +49,7 @@ method_try(const struct method *method, struct rpcrt_call *call)
     need_answer(call, bank_balance(call, &nothing, &reply));
     printf("%-8s %5u  %-12s %7lld\n", method->name, attempts,
            rpcrt_code_name(code), (long long)reply->cents);
-    return reply->cents == method->left;
+    return code == method->outcome && reply->cents == method->left;
 }
 
 int
