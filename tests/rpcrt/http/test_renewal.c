@@ -6,6 +6,7 @@
 #include "core/clock.h"
 #include "support/daemon.h"
 #include "tls/file_watch.h"
+#include "tls/x509/settings.h"
 
 #include <criterion/redirect.h>
 #include <fcntl.h>
@@ -146,7 +147,8 @@ expect_server_follows(const char *listen, bool openssl)
     cr_assert_eq(rpcrt_server_listen(ground.server, listen, &tls), RPCRT_OK,
                  "%s", rpcrt_last_error());
     address = rpcrt_server_address(ground.server, 1);
-    cr_assert_eq(chdir("/"), 0);
+    /* The same relative paths lead to other files there. */
+    cr_assert_eq(chdir("data"), 0);
     expect_kept(address, "test/other-server.pem", "server.key",
                 "is not the key");
     expect_kept(address, "client.pem", "client.key",
@@ -386,6 +388,23 @@ Test(renewal, waits_for_a_file_that_is_being_written)
     watch.retry_ns = 1;
     cr_assert(is_due(&watch, &tls));
     cr_expect_not(rpcrt__tls_watch_failed(&watch), "it warns once");
+}
+
+Test(renewal, watches_no_descriptor)
+{
+    char path[32];
+    const struct rpcrt_tls tls = {.key_file = path};
+    int fd = open("key", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    struct rpcrt__tls_watch watch;
+
+    (void)snprintf(path, sizeof path, "/dev/fd/%d", fd);
+    rpcrt__tls_watch_init(&watch, &tls);
+    cr_assert_eq(write(fd, "new", 3), 3);
+    cr_expect_not(is_due(&watch, &tls) || is_due(&watch, &tls));
+    cr_assert_eq(close(fd), 0);
+    cr_expect(rpcrt__path_is_descriptor("/dev/stdin"));
+    cr_expect_not(rpcrt__path_is_descriptor("/srv/fd/key"));
+    cr_expect_not(rpcrt__path_is_descriptor("/proc/self/root/key"));
 }
 
 /* Save a file of certs.sh as Windows PowerShell does. */

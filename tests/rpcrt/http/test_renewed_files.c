@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static char folder[64];
@@ -65,6 +66,13 @@ Test(renewed_files, are_not_taken_while_missing_or_cut)
     expect_fault((struct rpcrt_tls){.ca_file = path}, "in the middle");
 }
 
+Test(renewed_files, are_not_taken_without_their_key)
+{
+    expect_fault((struct rpcrt_tls){.key_file = path}, "no such file");
+    cr_assert_eq(symlink("nowhere", path), 0);
+    expect_fault((struct rpcrt_tls){.key_file = path}, "no such file");
+}
+
 /* From 2050 on, a certificate's dates have another format. */
 Test(renewed_files, are_not_taken_before_a_date_after_2049)
 {
@@ -84,6 +92,119 @@ Test(renewed_files, are_not_taken_before_a_date_after_2049)
     X509_free(certificate);
     EVP_PKEY_free(key);
     expect_fault((struct rpcrt_tls){.cert_file = path}, "is not valid yet");
+}
+
+/* -- paths ----------------------------------------------------------------- */
+
+enum { ROOT = 0, ANN = 4242, BOB = 4243 };
+
+static void
+note(struct rpcrt_tls tls, struct rpcrt__tls_sources *ret_sources)
+{
+    struct rpcrt__error error;
+
+    cr_assert_eq(rpcrt__tls_sources_init(&tls, &error, ret_sources), RPCRT_OK);
+}
+
+/* Return true if the noted files would be taken, and forget them. */
+static bool
+are_taken(struct rpcrt__tls_sources *sources)
+{
+    struct rpcrt__error error;
+    enum rpcrt_code code = rpcrt__tls_check_renewal(sources, &error);
+
+    rpcrt__tls_sources_fini(sources);
+    return code == RPCRT_OK;
+}
+
+Test(renewed_files, are_taken_beside_a_key_in_memory)
+{
+    struct rpcrt_tls tls = {.cert_file = path, .key_pem = "a key"};
+    struct rpcrt__tls_sources sources;
+
+    install("server.pem", "");
+    rpcrt__tls_settings_label(&tls);
+    note(tls, &sources);
+    cr_expect(are_taken(&sources));
+}
+
+/* Otherwise an error would name another path than the program has. */
+Test(renewed_files, keep_their_names_in_the_root_folder)
+{
+    const struct rpcrt_tls tls = {.ca_file = path + 1, .key_file = path};
+    struct rpcrt__tls_sources sources;
+    char missing[96];
+
+    install("ca.pem", "");
+    cr_assert_eq(chdir("/"), 0);
+    note(tls, &sources);
+    cr_expect_str_eq(rpcrt__tls_last_read(&sources, &tls).ca_file, path);
+    /* A missing absolute path is no sign that the program has left its folder. */
+    (void)snprintf(missing, sizeof missing, "%s/missing", folder);
+    cr_expect_str_eq(
+        rpcrt__tls_to_reload(&sources, &(struct rpcrt_tls){.ca_file = path + 1,
+                                                           .key_file = missing})
+            .ca_file,
+        path + 1);
+    rpcrt__tls_sources_fini(&sources);
+}
+
+/* Make the file keys/key. */
+static void
+begin_as_root(void)
+{
+    if (geteuid() != ROOT) {
+        cr_skip_test("only root can make another user's files");
+    }
+    cr_assert(chdir(folder) == 0 && mkdir("keys", 0700) == 0);
+    cr_assert_eq(chmod("keys", 0755), 0);
+    daemon_file_write("keys/key", "");
+}
+
+Test(renewed_files, are_found_below_a_folder_that_the_user_may_not_search)
+{
+    struct rpcrt__tls_sources sources;
+
+    begin_as_root();
+    (void)snprintf(path, sizeof path, "%s/keys/key", folder);
+    cr_assert(chdir("keys") == 0 && seteuid(ANN) == 0);
+    note((struct rpcrt_tls){.key_file = "key"}, &sources);
+    cr_expect(are_taken(&sources));
+    expect_fault((struct rpcrt_tls){.key_file = path}, "permission denied");
+    cr_assert_eq(seteuid(ROOT), 0);
+}
+
+Test(renewed_files, may_change_their_owner_unless_anybody_could_make_them)
+{
+    static const struct {
+        mode_t above, mode; /* of the test's folder, and of keys/ */
+        uid_t keeper;       /* of keys/ */
+        uid_t program, before, after;
+        bool is_taken;
+    } rows[] = {{0755, 01777, ROOT, ROOT, ROOT, ANN, false},
+                {0755, 0755, ROOT, ROOT, ROOT, ANN, true},
+                {0755, 01777, ANN, ROOT, ROOT, ANN, true},
+                {0755, 01777, ROOT, ANN, ROOT, ANN, true},
+                {0755, 01777, ROOT, ROOT, ANN, ROOT, true},
+                {0755, 01777, BOB, ANN, ANN, ROOT, true},
+                {01777, 01777, BOB, ROOT, ROOT, BOB, true},
+                {01777, 01777, BOB, ROOT, ANN, ANN, true},
+                {01777, 01777, BOB, ROOT, ROOT, ANN, false}};
+
+    begin_as_root();
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct rpcrt__tls_sources sources;
+
+        cr_assert(chmod(".", rows[i].above) == 0 &&
+                  chmod("keys", rows[i].mode) == 0 &&
+                  chown("keys", rows[i].keeper, ROOT) == 0 &&
+                  chown("keys/key", rows[i].before, ROOT) == 0);
+        note((struct rpcrt_tls){.key_file = "keys/key"}, &sources);
+        cr_assert(chown("keys/key", rows[i].after, ROOT) == 0 &&
+                  seteuid(rows[i].program) == 0);
+        cr_expect_eq(are_taken(&sources), rows[i].is_taken, "row %zu", i);
+        cr_assert_eq(seteuid(ROOT), 0);
+    }
 }
 
 /* -- revocation lists ------------------------------------------------------ */
