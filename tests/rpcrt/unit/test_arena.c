@@ -2,6 +2,7 @@
  * The memory of a call: what it hands out, when it says no, what it keeps.
  */
 #include "core/arena.h"
+#include "core/alloc.h"
 #include "support/faulty_alloc.h"
 #include "support/scope.h"
 
@@ -269,6 +270,30 @@ Test(arena, rewinding_forgets_what_was_allocated_since)
             cr_assert_eq(rpcrt__arena_alloc(&arena, 16), next);
         }
     }
+}
+
+static void
+add_size(void *sum, const void *start, size_t size)
+{
+    (void)start;
+    *(size_t *)sum += size;
+}
+
+Test(arena, has_used_all_of_an_adopted_block_and_part_of_its_own)
+{
+    void *adopted;
+    size_t own = 0;
+    size_t all = 0;
+
+    ARENA(arena, MIB);
+    cr_assert_not_null(rpcrt__arena_alloc(&arena, 16));
+    rpcrt__arena_each_used(&arena, add_size, &own);
+    cr_expect(own >= 16 && own <= 128, "%zu", own);
+    adopted = rpcrt__alloc_large(1000 + RPCRT__ARENA_HEADER_MAX);
+    cr_assert_not_null(adopted);
+    rpcrt__arena_adopt(&arena, adopted, 1000 + RPCRT__ARENA_HEADER_MAX);
+    rpcrt__arena_each_used(&arena, add_size, &all);
+    cr_expect_eq(all, own + 1000);
 }
 
 Test(arena, fini_leaves_an_empty_one)
