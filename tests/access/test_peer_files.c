@@ -66,6 +66,7 @@ Test(peer_files, a_token_that_all_can_read)
 
     EXPECT_START(0644, refusal, PRIMARY, "--replica=ipc://other", TOKEN);
     EXPECT_START(0644, refusal, REPLICA, "--of=ipc://other", TOKEN);
+    EXPECT_START(0644, refusal, PRIMARY, TOKEN);
 }
 
 Test(peer_files, a_token_in_a_pipe)
@@ -76,6 +77,8 @@ Test(peer_files, a_token_in_a_pipe)
     EXPECT_START(S_IFIFO, refusal, REPLICA, "--of=ipc://other", TOKEN);
     EXPECT_START(S_IFIFO, refusal, "--engine=raft",
                  "--peer-listen=ipc://peer.socket", TOKEN);
+    /* A single server never reads it. */
+    EXPECT_START(S_IFIFO, NULL, TOKEN);
 }
 
 Test(peer_files, a_primary_without_a_token)
@@ -84,6 +87,8 @@ Test(peer_files, a_primary_without_a_token)
                  "--replica=ipc://other", "--tokens=tokens");
     EXPECT_START(0600, NULL, PRIMARY, "--replica=ipc://other",
                  "--tokens=tokens", "--peer-token-file=token");
+    EXPECT_START(0600, NULL, PRIMARY, "--replica=ipc://other", "--no-auth");
+    EXPECT_START(0600, NULL, PRIMARY, "--tokens=tokens");
 }
 
 Test(peer_files, certificates_for_each_address)
@@ -109,6 +114,10 @@ Test(peer_files, certificates_for_each_address)
     EXPECT_START(0600, refusal, PRIMARY, "--replica=ipc://other", "--replica",
                  other, TOKEN);
     EXPECT_START(0600, refusal, REPLICA, "--of", both, TOKEN);
+    EXPECT_START(0600, refusal, PRIMARY, "--replica", other,
+                 "--replica=ipc://other", TOKEN);
+    (void)snprintf(both, sizeof both, "%s,ipc://other", other);
+    EXPECT_START(0600, refusal, REPLICA, "--of", both, TOKEN);
     port_release(held);
     free(ca_file);
 }
@@ -117,4 +126,12 @@ Test(peer_files, a_list_with_an_empty_address)
 {
     EXPECT_START(0600, NULL, REPLICA, "--of=ipc://other,", TOKEN);
     EXPECT_START(0600, NULL, REPLICA, "--of=ipc://other,,ipc://third", TOKEN);
+}
+
+Test(peer_files, fail_the_check_before_a_reload_too)
+{
+    EXPECT_START(S_IFIFO, "is read for each connection", REPLICA,
+                 "--of=ipc://other", TOKEN, "--check-files");
+    EXPECT_START(0644, "KVD_STRICT=false permits it", REPLICA,
+                 "--of=ipc://other", TOKEN, "--check-files");
 }

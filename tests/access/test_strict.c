@@ -6,6 +6,7 @@
 #include "common/tokens.h"
 #include "petstore/staff.h"
 #include "tests/support/daemon.h"
+#include "tests/support/port.h"
 #include "tests/support/probe.h"
 #include "tests/support/tokens.h"
 
@@ -407,6 +408,24 @@ Test(strict, a_misspelt_variable)
     EXPECT_SAID("KVD_STRICT=false");
 }
 
+/* The journal files a line without a priority under "info". */
+Test(strict, a_usage_error_has_its_priority_in_the_journal)
+{
+    struct daemon kvd;
+    struct stat log;
+    char stream[64];
+
+    daemon_file_write(path[0], "");
+    cr_assert_eq(stat(path[0], &log), 0);
+    (void)snprintf(stream, sizeof stream, "%ju:%ju", (uintmax_t)log.st_dev,
+                   (uintmax_t)log.st_ino);
+    cr_assert_eq(setenv("JOURNAL_STREAM", stream, 1), 0);
+    cr_assert_not(daemon_start(&kvd, "KVD",
+                               (const char *[]){"--misspelt", NULL},
+                               &(struct daemon_options){.log = path[0]}));
+    expect_logged("<3>kvd: unknown argument");
+}
+
 Test(strict, variables_that_are_empty_or_from_kubernetes)
 {
     struct daemon_result result;
@@ -575,6 +594,77 @@ Test(strict, a_check_waits_for_no_named_pipe_in_any_spelling)
                          last[i]),
                      0, "%s", result.err);
     }
+}
+
+#define CHECK(...)                                                             \
+    RUN("KVD", "--listen", "tls+tcp://127.0.0.1:0", "--no-auth", "--tls-cert", \
+        bed_cert("server.pem"), "--tls-key", bed_cert("server.key"),           \
+        __VA_ARGS__, "--check-files")
+
+Test(strict, a_check_leaves_out_each_tls_file_in_a_named_pipe)
+{
+    static const char *const flags[] = {"ca", "cert", "key", "crl"};
+    struct daemon_result result;
+    char origin[64] = "tcp://127.0.0.1:0";
+    int held = port_hold(origin, sizeof origin);
+    char flag[128];
+
+    cr_assert_geq(held, 0);
+    cr_assert_eq(mkfifo(path[2], 0600), 0);
+    for (size_t i = 0; i < 4; i++) {
+        (void)snprintf(flag, sizeof flag, "--tls-%s=%s", flags[i], path[2]);
+        cr_expect_eq(CHECK(flag, "--engine", "memory"), 0, "%s: %s", flag,
+                     result.err);
+    }
+    (void)snprintf(flag, sizeof flag, "--cache-of=tls+%s", origin);
+    cr_expect_eq(CHECK(flag, "--cache-tls-ca", path[2]), 0, "%s", result.err);
+    port_release(held);
+}
+
+/* As from a shell's <(...), which runs again for the check. */
+Test(strict, a_check_reads_a_pipe_without_a_name)
+{
+    struct daemon_result result;
+    char name[32];
+    int ends[2];
+
+    cr_assert_eq(pipe(ends), 0);
+    cr_assert(write(ends[1], "no CA", 5) == 5 && close(ends[1]) == 0);
+    (void)snprintf(name, sizeof name, "/dev/fd/%d", ends[0]);
+    cr_expect_eq(CHECK("--engine", "memory", "--tls-ca", name), 1, "%s",
+                 result.err);
+    cr_assert_eq(close(ends[0]), 0);
+}
+
+Test(strict, a_check_reports_wrong_flags_beside_a_named_pipe)
+{
+    struct daemon_result result;
+
+    cr_assert_eq(mkfifo(path[2], 0600), 0);
+    cr_expect_eq(RUN("KVD", "--tls-ca", path[2], "--check-files=perhaps"), 2);
+    EXPECT_SAID("--check-files");
+    cr_expect_eq(RUN("KVD", "--check-files", "--no-auth", path[2]), 2);
+    EXPECT_SAID("unknown argument");
+}
+
+Test(strict, a_start_reads_named_pipes)
+{
+    char tokens[128];
+    const char *const arguments[] = {"--listen",   "tls+tcp://127.0.0.1:0",
+                                     "--engine",   "memory",
+                                     "--tokens",   tokens,
+                                     "--tls-cert", path[2],
+                                     NULL};
+    struct daemon kvd;
+
+    tokens_write(0600);
+    (void)snprintf(tokens, sizeof tokens, "%s.pipe", path[1]);
+    daemon_pipe_fill(tokens, path[1]);
+    daemon_pipe_fill(path[2], bed_cert("server.pem"));
+    daemon_pipe_fill(path[3], bed_cert("server.key"));
+    cr_assert_eq(setenv("KVD_TLS_KEY", path[3], 1), 0);
+    cr_assert(daemon_start(&kvd, "KVD", arguments, NULL));
+    cr_expect_eq(daemon_end(&kvd, SIGTERM), 0);
 }
 
 /* A reload that waited for a writer would also keep the server from ending. */

@@ -10,12 +10,14 @@
 #include <criterion/criterion.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -210,6 +212,38 @@ daemon_file_write(const char *path, const char *text)
     cr_assert_not_null(file, "%s", path);
     cr_assert_geq(fputs(text, file), 0);
     cr_assert_eq(fclose(file), 0);
+}
+
+struct filling {
+    char path[PATH_MAX];
+    char text[8192];
+};
+
+static void *
+pipe_write(void *arg)
+{
+    const struct filling filling = *(struct filling *)arg;
+    int fd;
+
+    free(arg);
+    fd = open(filling.path, O_WRONLY | O_CLOEXEC);
+    (void)dprintf(fd, "%s", filling.text);
+    (void)close(fd);
+    return NULL;
+}
+
+void
+daemon_pipe_fill(const char *path, const char *from)
+{
+    struct filling *filling = malloc(sizeof *filling);
+    FILE *file = fopen(from, "r");
+    pthread_t thread;
+
+    cr_assert(filling != NULL && file != NULL && mkfifo(path, 0600) == 0);
+    (void)snprintf(filling->path, sizeof filling->path, "%s", path);
+    file_take(file, filling->text, sizeof filling->text);
+    cr_assert_eq(pthread_create(&thread, NULL, pipe_write, filling), 0);
+    cr_assert_eq(pthread_detach(thread), 0);
 }
 
 void

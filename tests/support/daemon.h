@@ -86,6 +86,9 @@ scope_remove_folder(char (*folder)[64])
 /* Make a file of a text. */
 void daemon_file_write(const char *path, const char *text);
 
+/* Make a named pipe, whose first reader gets the text of the file `from`. */
+void daemon_pipe_fill(const char *path, const char *from);
+
 /* Return the number of lines of the file that contain `part`. */
 unsigned daemon_lines_count(const char *path, const char *part);
 
