@@ -177,6 +177,22 @@ Test(petctl, refuses_rows_with_cells_without_a_heading, .timeout = 60)
     cr_expect_null(strstr(front.result.err, "row 3"));
 }
 
+/* Column D has no text, and the text in column G is refused. */
+Test(petctl, names_only_an_ignored_column_and_only_once, .timeout = 60)
+{
+    static const char text[] =
+        ",species,name,,price,description,,currency\n"
+        "0,cat,Ida,,1,shy,,EUR\n1,cat,Max,,2,big,shy,EUR\n";
+    const char *const import[] = {"import", "-", NULL};
+
+    FRONT(front, true);
+    front_login_staff(&front);
+    EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", text, import));
+    EXPECT_IN(front.result.err, "row 2, column A: ignoring");
+    EXPECT_NOT_IN(strstr(front.result.err, "ignoring") + 1, "ignoring");
+    EXPECT_IN(front.result.err, "row 3: column G has no heading");
+}
+
 /* Check that the shop's newest pet has a case's price and description. Then
  * remove it, so that the next case may use its name. */
 static void
