@@ -106,6 +106,7 @@ int main(void)
     row.real = -0.0;
     row.who_case = ROW__WHO_NAME;
     row.name = inner.text;
+    EXPECT(protobuf_c_message_get_packed_size(&row.base) == pack(&row));
     row__set_n(&row, 7);
     size = pack(&row);
     EXPECT(protobuf_c_message_get_packed_size(&row.base) == size);
@@ -118,6 +119,8 @@ int main(void)
     row__init(&row);
     row.n_rows = 2;
     row.rows = rows;
+    EXPECT(pack(&row) == 6);
+    rows[0] = NULL;
     EXPECT(pack(&row) == 6);
     row.n_rows = 0;
     row.who_case = ROW__WHO_BOSS;

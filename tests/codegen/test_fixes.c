@@ -155,3 +155,18 @@ Test(fixes, take_a_text_that_is_cut_anywhere)
                       strlen(written + size));
     }
 }
+
+/* clang would warn at each X__INIT, which names the widest member. */
+Test(fixes, take_the_deprecation_only_from_the_widest_member_of_a_union)
+{
+    static const char text[] =
+        "struct  Codegen__V1__Paint\n"
+        "  union {\n"
+        "    char *name PROTOBUF_C__DEPRECATED;\n"
+        "    ProtobufCBinaryData sample PROTOBUF_C__DEPRECATED;\n";
+    const char *fixed = fixes_apply(&model, name, text);
+
+    cr_expect_not_null(strstr(fixed, "name PROTOBUF_C__DEPRECATED;"), "%s",
+                       fixed);
+    cr_expect_not_null(strstr(fixed, " sample;"), "%s", fixed);
+}
