@@ -181,7 +181,7 @@ play(struct fake *fake, struct rpcrt_ctx *ctx, const char *text)
                        text[1]);
         entries[i].key = (ProtobufCBinaryData){sizeof(FAKE_PREFIX SPACE) + 1,
                                                (uint8_t *)keys[i]};
-        events[i].kv = &entries[i];
+        events[i].kv = text[1] == '?' ? NULL : &entries[i];
         pointers[i] = &events[i];
         message.n_events++;
         text++;

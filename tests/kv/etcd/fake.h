@@ -22,7 +22,8 @@ struct fake_stream {
     const char *const *messages; /* "5a 5b": keys of the space "red" that were
                                     written, each behind its revision of one
                                     digit; "+" behind: it goes on in the next
-                                    one; "<9": compacted up to 9; NULL ends */
+                                    one; "<9": compacted up to 9; "5?": an
+                                    event without its key; NULL ends */
     bool breaks;                 /* behind them; else it stays open */
 };
 
