@@ -8,7 +8,9 @@ to bottom. A command that is shown must be in TRIED.
 Run by root, this installs with the real sudo, into a /usr/local that only its own processes see.
 Otherwise it installs into the home folder.
 """
+import contextlib
 import ctypes
+import glob
 import os
 import pwd
 import re
@@ -316,6 +318,15 @@ def reuse_objects(folder):
             os.utime(os.path.join(parent, name), ns=(now, now))
 
 
+def remove_stale_sockets() -> None:
+    """A killed Criterion leaves its socket. Another user's run that gets the same pid can't bind it."""
+    for path in glob.glob('/tmp/criterion_*.sock'):
+        pid = path.removeprefix('/tmp/criterion_').removesuffix('.sock')
+        if not os.path.exists(f'/proc/{pid}'):
+            with contextlib.suppress(FileNotFoundError):
+                os.remove(path)
+
+
 def open_terminal(home):
     """In a clone in somebody's home: nobody's, if root runs this."""
     folder = os.path.join(home, 'rpcrt')
@@ -323,6 +334,7 @@ def open_terminal(home):
     reuse_objects(folder)
     user = pwd.getpwnam('nobody' if os.getuid() == 0 else pwd.getpwuid(os.getuid()).pw_name)
     if os.getuid() == 0:
+        remove_stale_sockets()
         subprocess.run(['chown', '-R', f'{user.pw_uid}:{user.pw_gid}', home], check=True)
     environment = {'HOME': home, 'USER': user.pw_name, 'LOGNAME': user.pw_name, 'SHELL': '/bin/bash',
                    'PATH': '/usr/local/bin:/usr/bin:/bin', 'LANG': 'C.UTF-8',
