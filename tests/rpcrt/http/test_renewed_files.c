@@ -7,6 +7,7 @@
 #include "tls/x509/renewal.h"
 
 #include <openssl/pem.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -174,7 +175,7 @@ Test(renewed_files, are_found_below_a_folder_that_the_user_may_not_search)
     cr_assert_eq(seteuid(ROOT), 0);
 }
 
-Test(renewed_files, may_change_their_owner_unless_anybody_could_make_them)
+Test(renewed_files, may_change_their_owner_except_in_a_sticky_folder)
 {
     static const struct {
         mode_t above, mode; /* of the test's folder, and of keys/ */
@@ -188,7 +189,7 @@ Test(renewed_files, may_change_their_owner_unless_anybody_could_make_them)
                 {0755, 01777, ROOT, ROOT, ANN, ROOT, true},
                 {0755, 01777, BOB, ANN, ANN, ROOT, true},
                 {01777, 01777, BOB, ROOT, ROOT, BOB, true},
-                {01777, 01777, BOB, ROOT, ANN, ANN, true},
+                {01777, 01777, BOB, ROOT, ANN, ANN, false},
                 {01777, 01777, BOB, ROOT, ROOT, ANN, false}};
 
     begin_as_root();
@@ -205,6 +206,64 @@ Test(renewed_files, may_change_their_owner_unless_anybody_could_make_them)
         cr_expect_eq(are_taken(&sources), rows[i].is_taken, "row %zu", i);
         cr_assert_eq(seteuid(ROOT), 0);
     }
+}
+
+/* Each path ends at the same file, but only some pass through the sticky folder. */
+Test(renewed_files, are_not_taken_through_a_link_to_a_strangers_name)
+{
+    static const struct {
+        const char *path;
+        bool is_taken;
+    } rows[] = {{"etc/relative", false}, {"etc/absolute", false},
+                {"etc/chain", false},    {"etc/folder/key", false},
+                {"etc/direct", true},    {"etc/home/key", true}};
+
+    begin_as_root();
+    (void)snprintf(path, sizeof path, "%s/sticky/key", folder);
+    cr_assert(mkdir("etc", 0755) == 0 && mkdir("sticky", 0700) == 0 &&
+              chmod("sticky", 01777) == 0);
+    cr_assert(symlink("../keys/key", "sticky/key") == 0 &&
+              symlink("../sticky/key", "etc/relative") == 0 &&
+              symlink(path, "etc/absolute") == 0 &&
+              symlink("relative", "etc/chain") == 0 &&
+              symlink("../sticky", "etc/folder") == 0 &&
+              symlink("../keys/key", "etc/direct") == 0 &&
+              symlink("../keys/", "etc/home") == 0);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct rpcrt__tls_sources sources;
+
+        cr_assert_eq(lchown("sticky/key", ROOT, ROOT), 0);
+        note((struct rpcrt_tls){.key_file = rows[i].path}, &sources);
+        cr_expect_eq(
+            rpcrt__tls_check_renewal(&sources, &(struct rpcrt__error){0}),
+            RPCRT_OK, "%s", rows[i].path);
+        cr_assert_eq(lchown("sticky/key", ANN, ROOT), 0);
+        cr_expect_eq(are_taken(&sources), rows[i].is_taken, "%s", rows[i].path);
+    }
+}
+
+/* The path stays relative if the user may not search the folders above. */
+Test(renewed_files, are_not_taken_from_a_stranger_in_the_current_folder)
+{
+    struct rpcrt__tls_sources sources;
+
+    begin_as_root();
+    cr_assert(chdir("keys") == 0 && chmod(".", 01777) == 0 &&
+              seteuid(ANN) == 0);
+    note((struct rpcrt_tls){.key_file = "key"}, &sources);
+    cr_assert(seteuid(ROOT) == 0 && chown("key", BOB, ROOT) == 0);
+    cr_expect_not(are_taken(&sources));
+}
+
+Test(renewed_files, are_not_taken_through_links_without_an_end)
+{
+    char target[PATH_MAX] = "";
+
+    cr_assert(chdir(folder) == 0 && symlink("loop", "loop") == 0);
+    expect_fault((struct rpcrt_tls){.key_file = "loop"}, "no such file");
+    memset(target, 'x', sizeof target - 1);
+    cr_assert_eq(symlink(target, "long"), 0);
+    expect_fault((struct rpcrt_tls){.key_file = "long/key"}, "no such file");
 }
 
 /* -- revocation lists ------------------------------------------------------ */
