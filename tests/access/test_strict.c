@@ -633,6 +633,8 @@ Test(strict, a_check_reads_a_pipe_without_a_name)
     (void)snprintf(name, sizeof name, "/dev/fd/%d", ends[0]);
     cr_expect_eq(CHECK("--engine", "memory", "--tls-ca", name), 1, "%s",
                  result.err);
+    cr_expect_not_null(strstr(result.err, "not in PEM format"), "%s",
+                       result.err);
     cr_assert_eq(close(ends[0]), 0);
 }
 

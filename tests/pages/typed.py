@@ -10,12 +10,14 @@ Otherwise it installs into the home folder.
 """
 import contextlib
 import ctypes
+import errno
 import glob
 import os
 import pwd
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -322,8 +324,9 @@ def remove_stale_sockets() -> None:
     """A killed Criterion leaves its socket. Another user's run that gets the same pid can't bind it."""
     for path in glob.glob('/tmp/criterion_*.sock'):
         pid = path.removeprefix('/tmp/criterion_').removesuffix('.sock')
-        if not os.path.exists(f'/proc/{pid}'):
-            with contextlib.suppress(FileNotFoundError):
+        # The pid may be that of another namespace, so ask the socket too.
+        with contextlib.suppress(FileNotFoundError), socket.socket(socket.AF_UNIX) as probe:
+            if not os.path.exists(f'/proc/{pid}') and probe.connect_ex(path) == errno.ECONNREFUSED:
                 os.remove(path)
 
 
