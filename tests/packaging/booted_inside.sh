@@ -125,6 +125,12 @@ apt-get -q -y remove kvd paymentd petstored >removal 2>&1
 ! grep 'can still be activated' removal || fail 'a client can start a daemon that is being removed'
 expect ActiveState inactive kvd paymentd petstored kvd.socket petstored.socket
 install_packages
+# apt may set up a service before the store. Its first start then fails, and systemd repeats it.
+for daemon in paymentd petstored; do
+    while [ "$(systemctl show -P ActiveState "$daemon")" = activating ]; do
+        sleep 0.2
+    done
+done
 expect ActiveState active kvd paymentd petstored kvd.socket petstored.socket
 serves
 
