@@ -7,6 +7,7 @@
 #include "tls/x509/renewal.h"
 
 #include <openssl/pem.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -253,6 +254,22 @@ Test(renewed_files, are_not_taken_from_a_stranger_in_the_current_folder)
     note((struct rpcrt_tls){.key_file = "key"}, &sources);
     cr_assert(seteuid(ROOT) == 0 && chown("key", BOB, ROOT) == 0);
     cr_expect_not(are_taken(&sources));
+}
+
+/* The link in /proc says "file.pem (deleted)", which names no file. */
+Test(renewed_files, are_found_through_a_link_in_proc)
+{
+    struct rpcrt__tls_sources sources;
+    char target[32];
+    int fd;
+
+    daemon_file_write(path, "");
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    (void)snprintf(target, sizeof target, "/proc/self/fd/%d", fd);
+    cr_assert(fd >= 0 && unlink(path) == 0 && symlink(target, path) == 0);
+    note((struct rpcrt_tls){.key_file = path}, &sources);
+    cr_expect(are_taken(&sources));
+    cr_assert_eq(close(fd), 0);
 }
 
 Test(renewed_files, are_not_taken_through_links_without_an_end)
