@@ -127,7 +127,8 @@ expect ActiveState inactive kvd paymentd petstored kvd.socket petstored.socket
 install_packages
 # apt may set up a service before the store. Its first start then fails, and systemd repeats it.
 for daemon in paymentd petstored; do
-    while [ "$(systemctl show -P ActiveState "$daemon")" = activating ]; do
+    for _ in $(seq 600); do
+        [ "$(systemctl show -P ActiveState "$daemon")" = activating ] || break
         sleep 0.2
     done
 done
