@@ -34,6 +34,10 @@ END
 cat >unions.c <<'END'
 #include "expect.h"
 #include "m.pb-c.h"
+/* From 1.5.1 on, protoc-gen-c puts `data` first, and clang warns of it at BLOB__INIT. */
+#if PROTOBUF_C_VERSION_NUMBER >= 1005001
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+#endif
 #define OUT_OF_LINE static __attribute__((noinline))
 OUT_OF_LINE void soil(void)
 {
