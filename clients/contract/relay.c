@@ -37,7 +37,7 @@ static struct shared {
     atomic_uint traffic;
     atomic_uint n_exempt; /* how many more requests take no ticket */
     struct gate gates[RELAY_GATES];
-} * shared;
+} *shared;
 
 static struct addrinfo *store_addresses;
 

@@ -44,7 +44,7 @@ enum rule_flags {
 /* A rule flag for the lowest level, from 1 to 4, that includes the rule. For kv
  * and payment, levels 1 to 3 make up the basic rules. Level 5 includes the
  * rules without this flag too, except those that run only with a named level. */
-#define LEVEL(number) ((number)*4096u)
+#define LEVEL(number) ((number) * 4096u)
 
 struct rule {
     const char *name;

@@ -21,22 +21,16 @@ extern const struct cli_command command_issue, command_balance,
 /* -- arguments and flags of several commands (arguments.c) ----------------- */
 
 #define PAYCTL_KEY_FLAG(key)                                                   \
-    {                                                                          \
-        "key", "KEY", "Use this idempotency key (default: a new one).",        \
-            RPCRT__FLAG_TEXT, .target = &(key)                                 \
-    }
+    {"key", "KEY", "Use this idempotency key (default: a new one).",           \
+     RPCRT__FLAG_TEXT, .target = &(key)}
 
 #define PAYCTL_EXPIRY_FLAG(expiry)                                             \
-    {                                                                          \
-        "expiry", "MM/YY", "The card's expiry date.", RPCRT__FLAG_TEXT,        \
-            .target = &(expiry)                                                \
-    }
+    {"expiry", "MM/YY", "The card's expiry date.", RPCRT__FLAG_TEXT,           \
+     .target = &(expiry)}
 
 #define PAYCTL_CURRENCY_FLAG(currency)                                         \
-    {                                                                          \
-        "currency", "CODE", "ISO 4217 currency code, such as EUR.",            \
-            RPCRT__FLAG_TEXT, .target = &(currency)                            \
-    }
+    {"currency", "CODE", "ISO 4217 currency code, such as EUR.",               \
+     RPCRT__FLAG_TEXT, .target = &(currency)}
 
 /* A card and an amount: first the values of the flags, then their parsed forms
  * for a request. */

@@ -32,10 +32,10 @@ proxy_error_set(struct proxy_error *error, enum rpcrt_code code,
 /* -- fault names ----------------------------------------------------------- */
 
 #define NAMED(text, member, most, words)                                       \
-    {                                                                          \
-        .name = (text), .help = (words),                                       \
-        .offset = offsetof(Proxy__V1__WayFaults, member), .max = (most)        \
-    }
+    {.name = (text),                                                           \
+     .help = (words),                                                          \
+     .offset = offsetof(Proxy__V1__WayFaults, member),                         \
+     .max = (most)}
 
 const struct proxy_fault_name proxy_fault_names[] = {
     NAMED("latency-ms", latency_ms, HOUR_MS, "delay all data by NUMBER ms"),

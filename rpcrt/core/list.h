@@ -16,7 +16,7 @@ struct rpcrt__list {
 /* Return the struct of `type` whose field `member` is at `node`
  * (container_of). */
 #define RPCRT__ELEMENT(node, type, member)                                     \
-    ((type *)(void *)((char *)(node)-offsetof(type, member)))
+    ((type *)(void *)((char *)(node) - offsetof(type, member)))
 
 /* Iterate over the elements of a list. The loop may remove the current
  * element. */

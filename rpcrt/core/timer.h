@@ -39,10 +39,7 @@ rpcrt__timer_init(struct rpcrt__timer *timer, rpcrt__timer_fn *fn, void *arg);
  * rpcrt__timer_fini(). It only runs while other timers keep the thread alive.
  * When the thread ends, it is called once more, with RPCRT__NEVER as the
  * time. */
-#define RPCRT__TIMER_STATIC(function)                                          \
-    {                                                                          \
-        .fn = (function), .due_ns = RPCRT__NEVER                               \
-    }
+#define RPCRT__TIMER_STATIC(function) {.fn = (function), .due_ns = RPCRT__NEVER}
 
 /* Make a timer due at `due_ns`, unless it is already due earlier. Any thread
  * may call this, under any lock. Returns false if there is no timer thread to

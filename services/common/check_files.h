@@ -13,12 +13,10 @@
 #include "common/link.h"
 
 #define COMMON_CHECK_FILES_FLAG(daemon)                                        \
-    {                                                                          \
-        "check-files", NULL,                                                   \
-            "Only check the files that SIGHUP reloads. Exit with 0 if\n"       \
-            "they can be used.",                                               \
-            RPCRT__FLAG_SWITCH, .target = &(daemon)->check_files               \
-    }
+    {"check-files", NULL,                                                      \
+     "Only check the files that SIGHUP reloads. Exit with 0 if\n"              \
+     "they can be used.",                                                      \
+     RPCRT__FLAG_SWITCH, .target = &(daemon)->check_files}
 
 /* These return false, with `ret_error` set, if a file can't be used. */
 

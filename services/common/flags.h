@@ -12,23 +12,22 @@
 
 /* A flag table entry for a flag with a string value. */
 #define COMMON_TEXT_FLAG(flag, placeholder, text, variable)                    \
-    {                                                                          \
-        (flag), (placeholder), (text), RPCRT__FLAG_TEXT, .target = (variable)  \
-    }
+    {(flag), (placeholder), (text), RPCRT__FLAG_TEXT, .target = (variable)}
 
 /* A flag table entry for a number from `least` to `most`. */
 #define COMMON_NUMBER_FLAG(flag, text, variable, least, most)                  \
-    {                                                                          \
-        (flag), "N", (text), RPCRT__FLAG_NUMBER, (variable), (least), (most)   \
-    }
+    {(flag), "N", (text), RPCRT__FLAG_NUMBER, (variable), (least), (most)}
 
 /* A flag table entry for a number from `least` to `most`, with a chosen flag
  * kind (`of`) and a `placeholder` for the value in --help. */
 #define COMMON_RANGE_FLAG(flag, placeholder, text, of, variable, least, most)  \
-    {                                                                          \
-        .name = (flag), .value = (placeholder), .help = (text), .kind = (of),  \
-        .target = (variable), .min = (least), .max = (most)                    \
-    }
+    {.name = (flag),                                                           \
+     .value = (placeholder),                                                   \
+     .help = (text),                                                           \
+     .kind = (of),                                                             \
+     .target = (variable),                                                     \
+     .min = (least),                                                           \
+     .max = (most)}
 
 /* A program, as --help shows it. */
 struct common_program {

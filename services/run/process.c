@@ -66,7 +66,7 @@ put_file(const char *path, int flags, int fd)
 static void
 exec_script(const struct paths *paths, int out, pid_t parent)
 {
-    char *const arguments[] = {(char *)(uintptr_t) "sh",
+    char *const arguments[] = {(char *)(uintptr_t)"sh",
                                (char *)(uintptr_t)paths->script, NULL};
     sigset_t none;
 

@@ -20,8 +20,7 @@ struct process {
 #if defined(__GNUC__)
 __attribute__((format(printf, 1, 2), noreturn))
 #endif
-void
-bench_fail(const char *format, ...);
+void bench_fail(const char *format, ...);
 
 /**
  * Start a program. It is killed when the benchmark dies.

@@ -44,8 +44,7 @@ void subject_serve(unsigned port);
 #if defined(__GNUC__)
 __attribute__((format(printf, 1, 2), noreturn))
 #endif
-void
-subject_fail(const char *format, ...);
+void subject_fail(const char *format, ...);
 
 #ifdef __cplusplus
 }

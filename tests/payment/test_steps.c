@@ -84,13 +84,9 @@ struct outcome {
 };
 
 #define OK(state)                                                              \
-    {                                                                          \
-        PAYMENT__V1__REASON__REASON_UNSPECIFIED, PAYMENT__V1__STATE__##state   \
-    }
+    {PAYMENT__V1__REASON__REASON_UNSPECIFIED, PAYMENT__V1__STATE__##state}
 #define NO(reason, state)                                                      \
-    {                                                                          \
-        PAYMENT__V1__REASON__##reason, PAYMENT__V1__STATE__##state             \
-    }
+    {PAYMENT__V1__REASON__##reason, PAYMENT__V1__STATE__##state}
 
 /* At a time when an authorization lives, but for EXPIRE. */
 static const struct outcome table[N_STATES][N_STEPS] = {

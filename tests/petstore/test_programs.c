@@ -48,11 +48,11 @@ bench_close(struct bench *bench)
 #define BENCH(...) OPEN(bench, __VA_ARGS__)
 
 #define ARGUMENTS(bench, ...)                                                  \
-    {                                                                          \
-        "--listen", port_keep("tcp://127.0.0.1:0"), "--kv",                    \
-            (bench)->kv.address, "--payment", port_refusing(),                 \
-            "--hash-memory", "8K", __VA_ARGS__, NULL                           \
-    }
+    {"--listen",      port_keep("tcp://127.0.0.1:0"),                          \
+     "--kv",          (bench)->kv.address,                                     \
+     "--payment",     port_refusing(),                                         \
+     "--hash-memory", "8K",                                                    \
+     __VA_ARGS__,     NULL}
 
 /* Run it with words; it must end by itself. */
 #define RUN(bench, ...)                                                        \

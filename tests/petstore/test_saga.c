@@ -100,22 +100,10 @@ struct outcome {
     Petstore__V1__OrderState then; /* the same: nothing is decided */
 };
 
-#define REFUSE(code, reason)                                                   \
-    {                                                                          \
-        FAKE_REFUSE, RPCRT_##code, reason                                      \
-    }
-#define YES                                                                    \
-    {                                                                          \
-        FAKE_DO, RPCRT_OK, ""                                                  \
-    }
-#define LOST_CALL                                                              \
-    {                                                                          \
-        FAKE_LOSE_CALL, RPCRT_OK, ""                                           \
-    }
-#define LOST_ANSWER                                                            \
-    {                                                                          \
-        FAKE_LOSE_ANSWER, RPCRT_OK, ""                                         \
-    }
+#define REFUSE(code, reason) {FAKE_REFUSE, RPCRT_##code, reason}
+#define YES {FAKE_DO, RPCRT_OK, ""}
+#define LOST_CALL {FAKE_LOSE_CALL, RPCRT_OK, ""}
+#define LOST_ANSWER {FAKE_LOSE_ANSWER, RPCRT_OK, ""}
 
 static const struct outcome outcomes[] = {
     {ORDER_STATE(AUTHORIZING), YES, ORDER_STATE(CAPTURING)},

@@ -42,8 +42,7 @@ struct writers {
 /* -- one write ------------------------------------------------------------- */
 
 /* "If there is no such number, write it and the mark of this try." */
-struct
-try {
+struct try {
     Kv__V1__TxnRequest txn;
     Kv__V1__Compare compare;
     Kv__V1__Compare *compares[1];

@@ -182,9 +182,9 @@ copy_plain(uint8_t *to, const uint8_t *from, size_t size, bool is_valid)
 }
 
 /* The second byte of each two-byte escape. */
-static const char letters['\\' + 1] = {
-    ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
-    ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+static const char letters['\\' + 1] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n',
+                                       ['\f'] = 'f', ['\r'] = 'r', ['"'] = '"',
+                                       ['\\'] = '\\'};
 
 static inline bool
 has_letter(unsigned code)

@@ -77,8 +77,8 @@ is_overdue(struct kvs_prober *prober, bool queue_waits)
         common_log_text(&prober->readiness->daemon->log,
                         overdue ? RPCRT_LOG_WARNING : RPCRT_LOG_INFO,
                         !overdue ? "this server has no overdue requests now"
-                        : probe  ? "this server's probe of its store has gone "
-                                   "unanswered for five seconds"
+                        : probe ? "this server's probe of its store has gone "
+                                  "unanswered for five seconds"
                                 : "this server's requests have gone unanswered "
                                   "for five seconds");
     }

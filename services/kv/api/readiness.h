@@ -31,9 +31,7 @@ struct kvs_readiness {
 };
 
 #define KVS_READINESS_INIT(daemon_)                                            \
-    {                                                                          \
-        .daemon = (daemon_), .lock = PTHREAD_MUTEX_INITIALIZER                 \
-    }
+    {.daemon = (daemon_), .lock = PTHREAD_MUTEX_INITIALIZER}
 
 /* Record whether the node calls itself ready. Any thread may call this. */
 void kvs_readiness_set_healthy(struct kvs_readiness *readiness, bool healthy);

@@ -21,7 +21,7 @@ struct kvs_list {
 
 /* Return the item of type `type` that embeds `node` as `member`. */
 #define KVS_LIST_ITEM(node, type, member)                                      \
-    ((type *)(void *)((char *)(node)-offsetof(type, member)))
+    ((type *)(void *)((char *)(node) - offsetof(type, member)))
 
 /* Loop over the items of a list. The body may remove the current item. */
 #define KVS_LIST_EACH(type, item, member, list)                                \

@@ -224,7 +224,7 @@ Test(rpcctl_trace, draws_orphans_and_loops, .timeout = 60)
 #define QUOTED                                                                 \
     "span=\\\"/a.B/C\\\"" REST " msg=\\\"no \\\\\\\"\\u00e9\\\\\\\"\\\""
 #define MEMBERS                                                                \
-    "\"code\": \"NOT_FOUND\", \"msg\": \"no \\\"é\\\"\", \"side\": "          \
+    "\"code\": \"NOT_FOUND\", \"msg\": \"no \\\"é\\\"\", \"side\": "           \
     "\"server\", \"span\": \"/a.B/C\", \"start_us\": \"1000\", \"trace\": "    \
     "\"" PARENT "\", \"us\": 142"
 

@@ -106,11 +106,10 @@ refuse_if_leaving(void *arg, struct rpcrt_ctx *ctx)
 
 static const struct rpcrt_method methods[FLAKY_METHODS] = {
 #define METHOD(name, its_flags)                                                \
-    {                                                                          \
-        .path = "/flaky.v1.Flaky/" name,                                       \
-        .request = &probe__v1__echo_request__descriptor,                       \
-        .reply = &probe__v1__count_reply__descriptor, .flags = its_flags       \
-    }
+    {.path = "/flaky.v1.Flaky/" name,                                          \
+     .request = &probe__v1__echo_request__descriptor,                          \
+     .reply = &probe__v1__count_reply__descriptor,                             \
+     .flags = its_flags}
     [FLAKY_PLAIN] = METHOD("Plain", 0),
     [FLAKY_READ] = METHOD("Read", RPCRT_METHOD_NO_SIDE_EFFECTS),
     [FLAKY_ONCE] = METHOD("Once", RPCRT_METHOD_ONCE),

@@ -87,8 +87,8 @@ Test(message, is_made_and_copied_for_a_reply_and_kept, .timeout = 30)
 
     BED_WITH(bed, "inproc", serve, NULL);
     CALL(call, bed.channel);
-    inner.label = (char *)(uintptr_t) "inner";
-    request.label = (char *)(uintptr_t) "outer";
+    inner.label = (char *)(uintptr_t)"inner";
+    request.label = (char *)(uintptr_t)"outer";
     request.children = children;
     request.n_children = 2;
     reply = call_with(call, &request);

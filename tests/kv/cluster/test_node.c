@@ -7,7 +7,7 @@
 
 #define INDEX 5u
 #define BEAT_MS 100u
-#define SECONDS(n) ((n)*1000u / BEAT_MS)
+#define SECONDS(n) ((n) * 1000u / BEAT_MS)
 
 /* Play a leader for some heartbeats. Returns the verdict of the last probe. */
 static bool

@@ -103,10 +103,7 @@ Test(prefix, keeps_what_was_seen_once)
     expect_illegal({READ(5, 6, 5)}, {READ(6, 0, 0)});
 }
 
-#define UNANSWERED_DELETE                                                      \
-    {                                                                          \
-        .kind = HISTORY_DELETE, .outcome = HISTORY_UNKNOWN                     \
-    }
+#define UNANSWERED_DELETE {.kind = HISTORY_DELETE, .outcome = HISTORY_UNKNOWN}
 
 Test(prefix, lets_a_deletion_without_an_answer_happen_once)
 {

@@ -109,8 +109,7 @@ Test(promotions, survive_the_death_of_who_is_promoted, .timeout = 120)
 
 /* -- two at once ----------------------------------------------------------- */
 
-struct operator
-{
+struct operator {
     const struct group *group;
     struct group_promotion promotion;
     pthread_t thread;
@@ -120,12 +119,12 @@ struct operator
 static void *
 operator_main(void *arg)
 {
-    struct operator* operator= arg;
+    struct operator *operator = arg;
     unsigned i;
 
     for (i = 0; i < 10; i++) {
-        operator->promotion.member =(operator->promotion.operator_number + i) %
-            3;
+        operator->promotion.member =
+            (operator->promotion.operator_number + i) % 3;
         operator->n_done +=
             group_promote(operator->group, &operator->promotion);
     }

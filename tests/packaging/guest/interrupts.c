@@ -179,7 +179,7 @@ static ucontext_t scheduler;
 static struct coroutine {
     ucontext_t context;
     void *stack;
-} * running;
+} *running;
 
 static void
 yield(void)

@@ -67,7 +67,7 @@ count_services(struct rpcrt_channel *channel, enum rpcrt_code *ret_code)
     grpc__reflection__v1__server_reflection_request__init(&question);
     question.message_request_case =
         GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_LIST_SERVICES;
-    question.list_services = (char *)(uintptr_t) "";
+    question.list_services = (char *)(uintptr_t)"";
     grpc_reflection_v1_server_reflection_server_reflection_info_open(call);
     if (grpc_reflection_v1_server_reflection_server_reflection_info_send(
             call, &question) &&

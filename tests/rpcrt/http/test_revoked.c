@@ -501,8 +501,8 @@ greet(SSL *ssl, bool server)
 static void
 say_first_message(SSL *ssl)
 {
-    uint8_t bytes[12 + RPCRT__HEADER_SIZE] = {
-        [7] = 4 + RPCRT__HEADER_SIZE, [8] = 0x80};
+    uint8_t bytes[12 + RPCRT__HEADER_SIZE] = {[7] = 4 + RPCRT__HEADER_SIZE,
+                                              [8] = 0x80};
 
     (void)rpcrt__put_header(bytes + 12, &(struct rpcrt__header){.session = 1});
     cr_assert_eq(SSL_write(ssl, bytes, sizeof bytes), sizeof bytes);

@@ -189,22 +189,11 @@ allow_many(struct visitor *client)
     cr_assert(h2_send(client, H2_SETTINGS, 0, 0, "\0\3\0\0\0\144", 6));
 }
 
-#define GRPC                                                                   \
-    {                                                                          \
-        "content-type", "application/grpc"                                     \
-    }
+#define GRPC {"content-type", "application/grpc"}
 #define GRPC_WITH(code)                                                        \
-    {                                                                          \
-        "content-type", "application/grpc", "grpc-status", code                \
-    }
-#define PAGE                                                                   \
-    {                                                                          \
-        "content-type", "text/html"                                            \
-    }
-#define ENDS(code)                                                             \
-    {                                                                          \
-        "grpc-status", code                                                    \
-    }
+    {"content-type", "application/grpc", "grpc-status", code}
+#define PAGE {"content-type", "text/html"}
+#define ENDS(code) {"grpc-status", code}
 
 Test(http_wrong_answers, one_of_grpc_ends_one_call, .timeout = 60)
 {

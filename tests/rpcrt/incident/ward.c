@@ -7,11 +7,10 @@
 #include <rpcrt/metrics.h>
 
 #define METHOD(name, ...)                                                      \
-    {                                                                          \
-        .path = "/test.Ward/" name,                                            \
-        .request = &probe__v1__echo_request__descriptor,                       \
-        .reply = &probe__v1__echo_reply__descriptor, .flags = __VA_ARGS__      \
-    }
+    {.path = "/test.Ward/" name,                                               \
+     .request = &probe__v1__echo_request__descriptor,                          \
+     .reply = &probe__v1__echo_reply__descriptor,                              \
+     .flags = __VA_ARGS__}
 
 const struct rpcrt_method ward_methods[] = {
     METHOD("Hang", 0),

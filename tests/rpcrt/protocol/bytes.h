@@ -108,9 +108,7 @@ enum { TYPE_0 = 256 };
 
 /* One of `frames`; the payload is a literal. */
 #define FRAME(type, flags, aux, call, payload)                                 \
-    {                                                                          \
-        type, flags, aux, call, payload, sizeof(payload) - 1                   \
-    }
+    {type, flags, aux, call, payload, sizeof(payload) - 1}
 
 /* Drafts: of HEAD(IN_KEEP, 0), of frames, and of one frame. */
 #define HEAD(...)                                                              \

@@ -70,7 +70,8 @@ range_close(struct range *range)
 #define RANGE(...) OPEN(range, __VA_ARGS__)
 
 /* Send a request, of up to some megabytes. */
-static void throw(struct range * range, const struct bytes *bomb)
+static void
+throw(struct range *range, const struct bytes *bomb)
 {
     size_t now = bomb->size < 60000 ? bomb->size : 60000;
     struct bytes message = peer_message(&range->peer, 1);

@@ -60,7 +60,7 @@ Test(packable, what_was_begun_is_taken)
     Sample__V1__Everything__ByNameEntry entry;
     Sample__V1__Everything__ByNameEntry *entries[] = {&entry};
     int32_t numbers[] = {1, 2};
-    char *names[] = {(char *)(uintptr_t) "", (char *)(uintptr_t) "a"};
+    char *names[] = {(char *)(uintptr_t)"", (char *)(uintptr_t)"a"};
     ProtobufCBinaryData blobs[] = {{0, NULL}, {1, (uint8_t *)names[1]}};
 
     sample__v1__everything__by_name_entry__init(&entry);
@@ -175,7 +175,7 @@ Test(packable, types_without_names_are_refused_too)
 Test(packable, lists_and_bytes_have_what_their_size_says)
 {
     Everything message = SAMPLE__V1__EVERYTHING__INIT;
-    char *names[] = {(char *)(uintptr_t) "a", NULL};
+    char *names[] = {(char *)(uintptr_t)"a", NULL};
     ProtobufCBinaryData blobs[] = {{1, NULL}};
 
     message.n_numbers = 2;

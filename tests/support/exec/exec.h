@@ -19,7 +19,7 @@ struct kvs_core_ops;
 
 /* The id of a member that programs know as "m2", or as "m2-1" if it has replaced that one. */
 #define EXEC_ID(number, replaced)                                              \
-    (UINT64_C(0x6d000000) + (uint64_t)(replaced)*16 + (number))
+    (UINT64_C(0x6d000000) + (uint64_t)(replaced) * 16 + (number))
 
 bool exec_is_program(const struct kvs_core_ops *core);
 

@@ -39,7 +39,7 @@ struct exec_answer {
     struct exec_entry {
         uint64_t index;
         uint64_t term;
-    } * entries; /* for free() */
+    } *entries; /* for free() */
     size_t n_messages;
     struct kvs_core_message messages[EXEC_MESSAGES_MAX];
 };

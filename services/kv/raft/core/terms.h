@@ -21,7 +21,7 @@ struct kvs_terms {
     struct kvs_terms_run {
         uint64_t first;
         uint64_t term;
-    } * runs;
+    } *runs;
     size_t n_runs;
     size_t n_runs_max;
 };
