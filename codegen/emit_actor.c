@@ -184,7 +184,7 @@ actor_declarations(struct text *text, const struct service *service)
         "after the\n"
         " *            start; RESOURCE_EXHAUSTED without memory.\n"
         " */\n"
-        "RPCRT_STUB RPCRT_MUST_CHECK enum rpcrt_code\n" HOST ";\n");
+        "RPCRT_STUB enum rpcrt_code\n" HOST ";\n");
 }
 
 static const char about[] =

@@ -42,9 +42,9 @@ struct proxy;
  * Returns OK, INVALID_ARGUMENT for an invalid address or plan, UNAVAILABLE if a
  * name can't be resolved or listening fails, or RESOURCE_EXHAUSTED.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-proxy_start(const struct proxy_options *options, struct proxy_error *ret_error,
-            struct proxy **ret_proxy);
+enum rpcrt_code proxy_start(const struct proxy_options *options,
+                            struct proxy_error *ret_error,
+                            struct proxy **ret_proxy);
 
 /* Stop the thread, reset all connections and free the proxy. NULL is
  * ignored. */
@@ -56,9 +56,9 @@ const char *proxy_address(const struct proxy *proxy);
 
 /* Replace the plan, also for open connections. If the plan is invalid, returns
  * INVALID_ARGUMENT and changes nothing. */
-RPCRT_MUST_CHECK enum rpcrt_code proxy_set_plan(struct proxy *proxy,
-                                                const struct proxy_plan *plan,
-                                                struct proxy_error *ret_error);
+enum rpcrt_code proxy_set_plan(struct proxy *proxy,
+                               const struct proxy_plan *plan,
+                               struct proxy_error *ret_error);
 void proxy_get_plan(struct proxy *proxy, struct proxy_plan *ret_plan);
 void proxy_get_stats(struct proxy *proxy, struct proxy_stats *ret_stats);
 

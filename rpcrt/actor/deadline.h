@@ -37,9 +37,9 @@ struct rpcrt__deadlines {
 
 /* Initialise `deadlines`. `arg` is passed to `unlock` and to every deadline's
  * callback. Returns RESOURCE_EXHAUSTED if the timer can't be created. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__deadlines_init(struct rpcrt__deadlines *deadlines, pthread_mutex_t *lock,
-                      void (*unlock)(void *arg), void *arg);
+enum rpcrt_code rpcrt__deadlines_init(struct rpcrt__deadlines *deadlines,
+                                      pthread_mutex_t *lock,
+                                      void (*unlock)(void *arg), void *arg);
 
 /* Stop the timer. Call this without the lock. No callback runs after it
  * returns. */

@@ -10,11 +10,9 @@
 #include "actor/system.h"
 
 /* Register an actor type's methods with the server. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__ingress_serve(struct rpcrt__actor_host *host);
+enum rpcrt_code rpcrt__ingress_serve(struct rpcrt__actor_host *host);
 /* Register the service through which other processes deliver messages. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__ingress_serve_node(struct rpcrt_actors *actors);
+enum rpcrt_code rpcrt__ingress_serve_node(struct rpcrt_actors *actors);
 
 /* [locked] Set a client's outcome, and queue the reply for
  * rpcrt__actors_unlock_and_reply() to send. `outcome` is copied; NULL reports a

@@ -56,8 +56,7 @@ struct rpcrt__membership {
 /* Join the system, take a share of the shards, and start the membership thread.
  * Without a store, takes all shards. Retries for a while if the store is
  * unavailable, and sets the last error on failure. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__membership_start(struct rpcrt_actors *actors);
+enum rpcrt_code rpcrt__membership_start(struct rpcrt_actors *actors);
 
 /* Stop the membership thread, and release all shards at once by revoking the
  * lease. A second call does nothing. */

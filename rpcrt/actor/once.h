@@ -25,9 +25,9 @@ void rpcrt__once_caller(const struct rpcrt_actors *actors,
 /* Set a client call's identity and the store keys for its outcome. `key` is the
  * actor's key. Does nothing without an idempotency key or a store. Returns OK,
  * or the code with which the call must be rejected. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__once_begin(const struct rpcrt__actor_host *host,
-                  struct rpcrt__actor_call *client, const char *key);
+enum rpcrt_code rpcrt__once_begin(const struct rpcrt__actor_host *host,
+                                  struct rpcrt__actor_call *client,
+                                  const char *key);
 
 /* Match a call against an outcome that was `found` under one of its store keys.
  * Returns `found` if the call is a repeat, `rejection` (filled in) if the call

@@ -59,9 +59,9 @@ struct rpcrt__config {
 
 /* Parse a service config. Returns OK, INVALID_ARGUMENT with the line, column
  * and field in the message, or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__config_new(const char *json, struct rpcrt__error *ret_error,
-                  struct rpcrt__config **ret_config);
+enum rpcrt_code rpcrt__config_new(const char *json,
+                                  struct rpcrt__error *ret_error,
+                                  struct rpcrt__config **ret_config);
 
 void rpcrt__config_free(struct rpcrt__config *config);
 

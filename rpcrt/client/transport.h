@@ -12,13 +12,13 @@
 
 /* List the transports that may need certificates for a channel's address.
  * `ret_list` must be all NULL. Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code rpcrt__transports_secure(
+enum rpcrt_code rpcrt__transports_secure(
     const char *address, struct rpcrt__error *ret_error,
     const struct rpcrt__client_transport *ret_list[RPCRT__TRANSPORTS]);
 
 /* Find the transport for an address by its scheme. Returns INVALID_ARGUMENT if
  * that transport's library isn't installed, or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
+enum rpcrt_code
 rpcrt__transport_find(const char *address, struct rpcrt__error *ret_error,
                       const struct rpcrt__client_transport **ret_transport);
 

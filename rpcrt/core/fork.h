@@ -20,7 +20,7 @@ extern const char *rpcrt__fork_text; /* the error message for such a process */
 
 /* Return FAILED_PRECONDITION, and set the last error, if `rpcrt__forked` is
  * set. Otherwise return OK. */
-RPCRT_MUST_CHECK enum rpcrt_code rpcrt__fork_check(void);
+enum rpcrt_code rpcrt__fork_check(void);
 
 /* Install the fork() handlers, unless they are installed. */
 void rpcrt__fork_watch(void);

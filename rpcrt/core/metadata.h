@@ -50,17 +50,17 @@ void rpcrt__metadata_fini(struct rpcrt__metadata *metadata);
  * position. Returns INVALID_ARGUMENT for an invalid key or value (see
  * rpcrt_call_set_metadata()), and RESOURCE_EXHAUSTED above a limit or if out of
  * memory. The set is unchanged on failure. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__metadata_set(struct rpcrt__metadata *metadata, const char *key,
-                    const void *value, size_t size, size_t size_max,
-                    struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__metadata_set(struct rpcrt__metadata *metadata,
+                                    const char *key, const void *value,
+                                    size_t size, size_t size_max,
+                                    struct rpcrt__error *ret_error);
 
 /* Add a value after those that the key has. Fails as rpcrt__metadata_set() does,
  * and with INVALID_ARGUMENT for a key that can only have one. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__metadata_add(struct rpcrt__metadata *metadata, const char *key,
-                    const void *value, size_t size, size_t size_max,
-                    struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__metadata_add(struct rpcrt__metadata *metadata,
+                                    const char *key, const void *value,
+                                    size_t size, size_t size_max,
+                                    struct rpcrt__error *ret_error);
 
 /* Remove the entry for `key`, if there is one. */
 void rpcrt__metadata_remove(struct rpcrt__metadata *metadata, const char *key);
@@ -91,9 +91,9 @@ void rpcrt__metadata_encode(const struct rpcrt__metadata *metadata,
  * duplicate key, and RESOURCE_EXHAUSTED above a limit or if out of memory. The
  * set stays empty on failure. RPCRT__PARTS_KEY counts towards no limit, because
  * an HTTP peer didn't send it. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__metadata_decode(struct rpcrt__metadata *metadata, const uint8_t *bytes,
-                       size_t size, size_t n_entries, size_t size_max,
-                       struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__metadata_decode(struct rpcrt__metadata *metadata,
+                                       const uint8_t *bytes, size_t size,
+                                       size_t n_entries, size_t size_max,
+                                       struct rpcrt__error *ret_error);
 
 #endif

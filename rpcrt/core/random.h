@@ -34,12 +34,12 @@ enum rpcrt_code rpcrt__random_error(struct rpcrt__error *ret_error, int number,
 
 /* Return OK if the generator is seeded, which it then stays. Otherwise fail like
  * rpcrt__random_error(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__random_check(const char *what, struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__random_check(const char *what,
+                                    struct rpcrt__error *ret_error);
 
 /* Do the same, but wait for the seed however long that takes. This is for a
  * program's own thread while it sets something up. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__random_wait(const char *what, struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__random_wait(const char *what,
+                                   struct rpcrt__error *ret_error);
 
 #endif

@@ -32,8 +32,8 @@ struct rpcrt__timer {
 
 /* Register a timer that is not yet due. Returns RESOURCE_EXHAUSTED if the timer
  * thread can't be started. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__timer_init(struct rpcrt__timer *timer, rpcrt__timer_fn *fn, void *arg);
+enum rpcrt_code rpcrt__timer_init(struct rpcrt__timer *timer,
+                                  rpcrt__timer_fn *fn, void *arg);
 
 /* The initialiser for a static timer, which needs no rpcrt__timer_init() or
  * rpcrt__timer_fini(). It only runs while other timers keep the thread alive.

@@ -25,9 +25,9 @@ struct rpcrt__http_proxy {
 
 /* Read the option `proxy`: a URL, "env" or NULL. `*ret_proxy` is NULL if there is no
  * proxy. Returns OK, INVALID_ARGUMENT or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__http_proxy_new(const char *option, struct rpcrt__error *ret_error,
-                      struct rpcrt__http_proxy **ret_proxy);
+enum rpcrt_code rpcrt__http_proxy_new(const char *option,
+                                      struct rpcrt__error *ret_error,
+                                      struct rpcrt__http_proxy **ret_proxy);
 
 /* Wipe and free a proxy. NULL does nothing. */
 void rpcrt__http_proxy_free(struct rpcrt__http_proxy *proxy);
@@ -39,9 +39,9 @@ bool rpcrt__http_proxy_applies(const struct rpcrt__http_proxy *proxy,
 /* Ask for a tunnel on `fd`, a non-blocking socket to the proxy, and read no byte
  * beyond the response. Blocks until there is a result, or `stop` is readable.
  * Returns OK or UNAVAILABLE. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__http_proxy_tunnel(const struct rpcrt__http_proxy *proxy, int fd,
-                         const char *host, const char *port, int stop,
-                         struct rpcrt__error *ret_why);
+enum rpcrt_code rpcrt__http_proxy_tunnel(const struct rpcrt__http_proxy *proxy,
+                                         int fd, const char *host,
+                                         const char *port, int stop,
+                                         struct rpcrt__error *ret_why);
 
 #endif

@@ -15,8 +15,8 @@
  * lives as long as the records that `work` has read. Returns OK, the error that
  * `work` has failed with, or ABORTED if `work` used cached records, in which
  * case common_work_try() runs again with fresh ones. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_change_take(struct common_work *work, Kv__V1__TxnRequest *ret_change);
+enum rpcrt_code common_change_take(struct common_work *work,
+                                   Kv__V1__TxnRequest *ret_change);
 
 /* Add a copy of `change` to the commit of the actor's turn. The turn fails if
  * `change` has a kind of comparison or operation that common_change_take()

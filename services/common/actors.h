@@ -69,10 +69,9 @@ struct common_actors_options {
 /* Start hosting this process's share of the actors. Returns OK, or an error
  * such as INVALID_ARGUMENT, FAILED_PRECONDITION, UNAVAILABLE or
  * RESOURCE_EXHAUSTED, with a message in `ret_error`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_actors_start(const struct common_actors_options *options,
-                    struct common_error *ret_error,
-                    struct common_actors **ret_actors);
+enum rpcrt_code common_actors_start(const struct common_actors_options *options,
+                                    struct common_error *ret_error,
+                                    struct common_actors **ret_actors);
 
 /* Hand the actors over to the other processes, and free `actors`, which may be
  * NULL. Call this after freeing every call from common_actors_call(), and
@@ -85,10 +84,10 @@ bool common_actors_store_replaced(const struct common_actors *actors);
 /* Create a call to the actor named `key`, as a child of `ctx`, which may be
  * NULL. Returns OK, RESOURCE_EXHAUSTED, or INVALID_ARGUMENT if `key` isn't
  * valid as metadata. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_actors_call(const struct common_actors *actors, struct rpcrt_ctx *ctx,
-                   const char *key, uint32_t timeout_ms,
-                   struct rpcrt_call **ret_call);
+enum rpcrt_code common_actors_call(const struct common_actors *actors,
+                                   struct rpcrt_ctx *ctx, const char *key,
+                                   uint32_t timeout_ms,
+                                   struct rpcrt_call **ret_call);
 
 /* Fail `ctx` with the error of a call to an actor. For UNAVAILABLE, `text` may
  * reveal the store's address, so only the log gets it. Returns `code`. */

@@ -18,9 +18,8 @@
 /* Set the trusted proxies for the whole process. Each is an address,
  * "127.0.0.1", or a network, "10.0.0.0/8". Returns INVALID_ARGUMENT, naming the
  * entry, if one is malformed or there are too many. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_proxies_set(const struct rpcrt__flag_list *proxies,
-                   struct common_error *ret_error);
+enum rpcrt_code common_proxies_set(const struct rpcrt__flag_list *proxies,
+                                   struct common_error *ret_error);
 
 /*
  * Write the address of the call's client, such as "10.0.0.7". For IPv6 this is
@@ -44,8 +43,8 @@ void common_client_forwarded(const struct rpcrt_ctx *ctx,
 /* Add an interceptor that warns once if a proxy forwards calls but isn't
  * trusted, because all its clients then share one address. Returns the result
  * of rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_proxies_watch(struct common_log *log, struct rpcrt_server *server);
+enum rpcrt_code common_proxies_watch(struct common_log *log,
+                                     struct rpcrt_server *server);
 
 /* -- the steps of common_client_address() ---------------------------------- */
 

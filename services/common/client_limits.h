@@ -16,13 +16,12 @@
 /* Add an interceptor that enforces COMMON_ANONYMOUS_STREAMS_THRESHOLD. Call
  * this after adding rpcrt_auth_server(). Returns the result of
  * rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_limit_anonymous_streams(struct rpcrt_server *server);
+enum rpcrt_code common_limit_anonymous_streams(struct rpcrt_server *server);
 
 /* Add an interceptor that limits each address to `max` concurrent calls, with
  * or without a token, counted over all servers of the process. Returns the
  * result of rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_limit_client_calls(struct rpcrt_server *server, uint64_t max);
+enum rpcrt_code common_limit_client_calls(struct rpcrt_server *server,
+                                          uint64_t max);
 
 #endif

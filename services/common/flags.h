@@ -52,10 +52,10 @@ enum common_flags_action {
  * Returns OK, or INVALID_ARGUMENT with a message that names the flag or
  * variable.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_flags_read(const struct common_program *program, int argc, char **argv,
-                  struct common_error *ret_error,
-                  enum common_flags_action *ret_action);
+enum rpcrt_code common_flags_read(const struct common_program *program,
+                                  int argc, char **argv,
+                                  struct common_error *ret_error,
+                                  enum common_flags_action *ret_action);
 
 /* Return true if `path`, which may be NULL, is a pipe in the file system. */
 bool common_is_named_pipe(const char *path);

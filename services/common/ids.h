@@ -39,8 +39,8 @@ bool common_page_token_read(const char *scope, const char *token,
 
 /* Make a page token in the memory of `ctx`, for use in the reply. Returns OK,
  * or an error whose message is set on `ctx`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_page_token_for_reply(struct rpcrt_ctx *ctx, const char *scope,
-                            const char *text, const char **ret_token);
+enum rpcrt_code common_page_token_for_reply(struct rpcrt_ctx *ctx,
+                                            const char *scope, const char *text,
+                                            const char **ret_token);
 
 #endif

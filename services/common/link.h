@@ -19,9 +19,9 @@ struct common_link {
 /* Fail (see strict.h) if the link's token would cross the network to `address` in
  * plain text. `flag` names the flag that gave the address, without "--". Returns
  * OK if `address` is NULL or the link has no token. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_link_check(const struct common_link *link, const char *address,
-                  const char *flag, struct common_error *ret_error);
+enum rpcrt_code common_link_check(const struct common_link *link,
+                                  const char *address, const char *flag,
+                                  struct common_error *ret_error);
 
 /* The flags of a backend, for a daemon's flag table. The string literal
  * `service` starts the flag names ("kv" gives --kv, --kv-token-file and so on),

@@ -55,9 +55,9 @@ void common_log_span(void *arg, const struct rpcrt_span *span);
  * that a trusted proxy reports. Add it before other interceptors, so that calls
  * which they reject are logged too. `log` must not move afterwards. Returns the
  * result of rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code common_log_calls(struct common_log *log,
-                                                  struct rpcrt_server *server,
-                                                  bool failures_only);
+enum rpcrt_code common_log_calls(struct common_log *log,
+                                 struct rpcrt_server *server,
+                                 bool failures_only);
 
 /* Look up the level named "error", "warning", "info" or "debug". Returns false
  * for any other name. */

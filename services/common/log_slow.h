@@ -18,8 +18,8 @@ struct common_slow {
 /* Add an interceptor that logs the server's slow calls. Set `slow->ms` first.
  * Neither `slow` nor `log` may move afterwards. Returns OK, or the error from
  * rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code common_slow_log(struct common_slow *slow,
-                                                 struct common_log *log,
-                                                 struct rpcrt_server *server);
+enum rpcrt_code common_slow_log(struct common_slow *slow,
+                                struct common_log *log,
+                                struct rpcrt_server *server);
 
 #endif

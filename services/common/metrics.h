@@ -41,7 +41,6 @@ void common_metric_value(struct common_metrics *page, const char *name,
 
 /* Add the /metrics page. Call this before the server listens. Returns the
  * result of rpcrt_http_add_page(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_metrics_serve(struct common_daemon *daemon);
+enum rpcrt_code common_metrics_serve(struct common_daemon *daemon);
 
 #endif

@@ -28,8 +28,8 @@ void common_store_probe(struct common_store *store, const char *address,
  * (the message names both) or to the other model (the message names the flag),
  * or the store's error.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_store_claim(struct common_store *store, const char *service,
-                   bool by_actors, struct common_error *ret_error);
+enum rpcrt_code common_store_claim(struct common_store *store,
+                                   const char *service, bool by_actors,
+                                   struct common_error *ret_error);
 
 #endif

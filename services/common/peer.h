@@ -62,15 +62,16 @@ struct common_peer {
  * Returns OK, or an error such as INVALID_ARGUMENT, FAILED_PRECONDITION or
  * RESOURCE_EXHAUSTED, with a message in `ret_error`.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_peer_open(const char *address, const struct rpcrt_tls *tls,
-                 const char *token_file,
-                 const struct rpcrt_channel_options *options,
-                 struct common_error *ret_error, struct common_peer *ret_peer);
+enum rpcrt_code common_peer_open(const char *address,
+                                 const struct rpcrt_tls *tls,
+                                 const char *token_file,
+                                 const struct rpcrt_channel_options *options,
+                                 struct common_error *ret_error,
+                                 struct common_peer *ret_peer);
 
 /* Like common_peer_open(), but `options->plaintext_here` alone decides whether
  * plain text is refused, for a link with its own flag. `options` is required. */
-RPCRT_MUST_CHECK enum rpcrt_code common_peer_open_as_given(
+enum rpcrt_code common_peer_open_as_given(
     const char *address, const struct rpcrt_tls *tls, const char *token_file,
     const struct rpcrt_channel_options *options, struct common_error *ret_error,
     struct common_peer *ret_peer);
@@ -80,9 +81,9 @@ void common_peer_close(struct common_peer *peer);
 
 /* Create a call on the peer's channel. Returns RESOURCE_EXHAUSTED if out of
  * memory. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_peer_call(const struct common_peer *peer, uint32_t timeout_ms,
-                 struct rpcrt_call **ret_call);
+enum rpcrt_code common_peer_call(const struct common_peer *peer,
+                                 uint32_t timeout_ms,
+                                 struct rpcrt_call **ret_call);
 
 /* A pool of idle calls. Each keeps its metadata and the memory of its last
  * reply. */

@@ -47,12 +47,10 @@ bool common_reloadables_have(enum common_reloadable_kind kind);
 
 /* Run each entry's `check` callback. Stops at the first failure, and returns
  * its error. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_reloadables_check(struct common_error *ret_error);
+enum rpcrt_code common_reloadables_check(struct common_error *ret_error);
 
 /* Run every entry's `use` callback, even after a failure. Returns OK or the
  * last error. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_reloadables_apply(struct common_error *ret_error);
+enum rpcrt_code common_reloadables_apply(struct common_error *ret_error);
 
 #endif

@@ -28,9 +28,8 @@ struct common_auth_streams {
 /* Add an interceptor that tracks the server's authenticated streams. Call this
  * after adding rpcrt_auth_server(). `tokens` must outlive the server. Returns
  * the result of rpcrt_server_add_interceptor(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_revocation_watch(struct common_tokens *tokens,
-                        struct rpcrt_server *server);
+enum rpcrt_code common_revocation_watch(struct common_tokens *tokens,
+                                        struct rpcrt_server *server);
 
 /* End with UNAUTHENTICATED each stream whose token no longer grants the same
  * access at `now_s`, in seconds since 1970. Returns the number of streams
@@ -40,8 +39,8 @@ unsigned common_revocation_check(struct common_tokens *tokens, int64_t now_s);
 /* Check that a call from a client that isn't an operator doesn't use capacity
  * reserved for operators. Returns OK, or RESOURCE_EXHAUSTED with the message
  * set on `ctx`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_admit_non_operator(struct common_tokens *tokens, struct rpcrt_ctx *ctx);
+enum rpcrt_code common_admit_non_operator(struct common_tokens *tokens,
+                                          struct rpcrt_ctx *ctx);
 
 /* Register `fn` to be called when the stream's token is revoked, or at once if
  * it already was. This is for handlers that return RPCRT_LATER. `fn` may run on

@@ -39,11 +39,11 @@ struct common_timeline {
  * newest entry first, and positions are times in ms. Old entries are read only
  * if the recent ones don't fill the page, because etcd loads all of a reverse
  * range. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_timeline_scan(struct common_work *work,
-                     const struct common_timeline *list,
-                     const struct common_span *span, int64_t now_ms,
-                     struct common_page *ret_page);
+enum rpcrt_code common_timeline_scan(struct common_work *work,
+                                     const struct common_timeline *list,
+                                     const struct common_span *span,
+                                     int64_t now_ms,
+                                     struct common_page *ret_page);
 
 /* Return the position for a new entry. If the store can't be read, the error is
  * set in `work`. */

@@ -54,10 +54,9 @@ struct common_store;
 /* Create a client for the store. It connects on first use, and any thread may
  * use it. Returns OK, RESOURCE_EXHAUSTED, or INVALID_ARGUMENT or
  * FAILED_PRECONDITION with a message that names the address or file. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_store_open(const struct common_store_options *options,
-                  struct common_error *ret_error,
-                  struct common_store **ret_store);
+enum rpcrt_code common_store_open(const struct common_store_options *options,
+                                  struct common_error *ret_error,
+                                  struct common_store **ret_store);
 
 /* Return the store's channel, so that interceptors can be added before its
  * first use. */
@@ -178,7 +177,7 @@ void common_read_new(struct common_work *work, const char *key,
 /* Read all queued keys at one revision, in one round trip, unless the first
  * attempt of common_work_try() takes them from the cache. Returns the work's
  * error code. */
-RPCRT_MUST_CHECK enum rpcrt_code common_read_now(struct common_work *work);
+enum rpcrt_code common_read_now(struct common_work *work);
 
 /* A range of keys for common_scan(). */
 struct common_span {
@@ -202,10 +201,10 @@ struct common_page {
 
 /* Read one page of the records in `span`. Returns the work's error code, which
  * is OUT_OF_RANGE if the store no longer has `span->revision`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_scan(struct common_work *work, const struct common_span *span,
-            const ProtobufCMessageDescriptor *type,
-            struct common_page *ret_page);
+enum rpcrt_code common_scan(struct common_work *work,
+                            const struct common_span *span,
+                            const ProtobufCMessageDescriptor *type,
+                            struct common_page *ret_page);
 
 /* common_work_store_id() returns the id of the store that was read, or ""
  * before the first reply, for use in data that outlives the work, such as page
@@ -255,7 +254,7 @@ void common_delete(struct common_work *work, const char *key);
  * Returns UNAVAILABLE, DEADLINE_EXCEEDED or CANCELLED if no reply came in time.
  * The commit may then have been applied, or may be applied later, or never.
  */
-RPCRT_MUST_CHECK enum rpcrt_code common_commit(struct common_work *work);
+enum rpcrt_code common_commit(struct common_work *work);
 
 /* Return the revision of the last successful commit, which is also the revision
  * of every record that it put. */
@@ -290,10 +289,9 @@ typedef enum rpcrt_code common_update_fn(struct common_work *work, void *arg,
  *
  * Returns the last result of `fn`, or RESOURCE_EXHAUSTED if out of memory.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_store_update(struct common_store *store, const char *call_id,
-                    common_update_fn *fn, void *arg,
-                    struct common_error *ret_error);
+enum rpcrt_code common_store_update(struct common_store *store,
+                                    const char *call_id, common_update_fn *fn,
+                                    void *arg, struct common_error *ret_error);
 
 /* Clear the error that an attempt has set on `ctx`, which may be NULL, so that
  * it doesn't outlast the next attempt. common_retry() and common_work_try() do
@@ -316,8 +314,8 @@ typedef enum rpcrt_code common_try_fn(void *arg);
  * last result of `fn`. After too many retries, that is ABORTED, which is also
  * set on the work's `ctx`.
  */
-RPCRT_MUST_CHECK enum rpcrt_code common_work_try(struct common_work *work,
-                                                 common_try_fn *fn, void *arg);
+enum rpcrt_code common_work_try(struct common_work *work, common_try_fn *fn,
+                                void *arg);
 
 /* Cache the records that `work` reads and writes, for later use by
  * common_work_try(). Does nothing if `work` is NULL. */

@@ -23,14 +23,14 @@ bool common_plaintext_is_refused(void);
 /* Return FAILED_PRECONDITION for an insecure setting, with the message in
  * `ret_error`. With --strict=false, log a warning and return OK instead. The
  * message should name the remedy. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_refuse_insecure(struct common_error *ret_error, const char *format, ...)
+enum rpcrt_code common_refuse_insecure(struct common_error *ret_error,
+                                       const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
 /* Like common_refuse_insecure(), for secrets in plain text on a network. Returns
  * OK with --insecure-plaintext. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_refuse_plaintext(struct common_error *ret_error, const char *format, ...)
+enum rpcrt_code common_refuse_plaintext(struct common_error *ret_error,
+                                        const char *format, ...)
     RPCRT_PRINTF(2, 3);
 
 enum common_file_use {
@@ -41,8 +41,8 @@ enum common_file_use {
 /* Check the permissions of the open file `fd`, if it is a regular file. Calls
  * common_refuse_insecure() and returns its result if all users have access to a
  * secret, or can write a file of rules. Otherwise returns OK. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_file_check(int fd, const char *path, enum common_file_use use,
-                  struct common_error *ret_error);
+enum rpcrt_code common_file_check(int fd, const char *path,
+                                  enum common_file_use use,
+                                  struct common_error *ret_error);
 
 #endif

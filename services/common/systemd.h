@@ -22,10 +22,9 @@ struct common_watchdog;
 /* Start sending watchdog notifications for a server that listens and serves
  * health checks. Sets `*ret_watchdog` to NULL if systemd expects none. Returns
  * OK, or an error if the watchdog can't start. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_watchdog_start(struct rpcrt_server *server,
-                      struct common_error *ret_error,
-                      struct common_watchdog **ret_watchdog);
+enum rpcrt_code common_watchdog_start(struct rpcrt_server *server,
+                                      struct common_error *ret_error,
+                                      struct common_watchdog **ret_watchdog);
 
 /* Stop and free `watchdog`, which may be NULL. Call this before freeing the
  * server. */
@@ -52,10 +51,9 @@ uint32_t common_systemd_watchdog_ms(void);
  * Returns OK, NOT_FOUND if no socket has the name, or RESOURCE_EXHAUSTED if a
  * socket doesn't fit in the list.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_systemd_sockets(struct rpcrt__flag_list *list,
-                       const struct common_log *log,
-                       struct common_error *ret_error);
+enum rpcrt_code common_systemd_sockets(struct rpcrt__flag_list *list,
+                                       const struct common_log *log,
+                                       struct common_error *ret_error);
 
 /* Return true if `fd` is connected to the systemd journal. */
 bool common_systemd_is_journal(int fd);

@@ -17,10 +17,9 @@ typedef bool common_tick_fn(void *arg);
 
 /* Start a ticker. `fn` runs at once, and then `every_ms` after each run ends.
  * Returns RESOURCE_EXHAUSTED if memory or a thread can't be allocated. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_ticker_start(uint32_t every_ms, common_tick_fn *fn, void *arg,
-                    struct common_error *ret_error,
-                    struct common_ticker **ret_ticker);
+enum rpcrt_code common_ticker_start(uint32_t every_ms, common_tick_fn *fn,
+                                    void *arg, struct common_error *ret_error,
+                                    struct common_ticker **ret_ticker);
 
 /* Wait for the current run to end, then stop and free `ticker`, which may be
  * NULL. */

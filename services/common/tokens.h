@@ -47,10 +47,11 @@ typedef const char *common_token_line_fn(const struct common_token_line *line,
  * invalid, a token appears twice, or the file has no tokens or too many. Unless
  * memory ran out, the message names the file and any offending line.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_tokens_load(const char *path, common_token_line_fn *line_read,
-                   size_t access_size, struct common_error *ret_error,
-                   struct common_tokens **ret_tokens);
+enum rpcrt_code common_tokens_load(const char *path,
+                                   common_token_line_fn *line_read,
+                                   size_t access_size,
+                                   struct common_error *ret_error,
+                                   struct common_tokens **ret_tokens);
 void common_tokens_free(struct common_tokens *tokens);
 
 /* From now on, fail to read tokens from a named pipe. After the start it has no
@@ -59,10 +60,9 @@ void common_tokens_refuse_pipes(void);
 
 /* Load the file of `tokens` again into a new set, for common_tokens_replace().
  * Returns the result of common_tokens_load(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_tokens_load_again(const struct common_tokens *tokens,
-                         struct common_error *ret_error,
-                         struct common_tokens **ret_fresh);
+enum rpcrt_code common_tokens_load_again(const struct common_tokens *tokens,
+                                         struct common_error *ret_error,
+                                         struct common_tokens **ret_fresh);
 
 /* Replace the contents of `tokens` with those of `fresh`, and free `fresh`.
  * Other threads may call common_tokens_find() meanwhile. */
@@ -102,8 +102,7 @@ extern const char *const common_open_methods[];
  * OK, FAILED_PRECONDITION if the file can't be read or --strict rejects its
  * permissions, or INVALID_ARGUMENT if the line isn't a token that fits in
  * `size` bytes. */
-RPCRT_MUST_CHECK enum rpcrt_code
-common_token_read(const char *path, char *ret_token, size_t size,
-                  struct common_error *ret_error);
+enum rpcrt_code common_token_read(const char *path, char *ret_token,
+                                  size_t size, struct common_error *ret_error);
 
 #endif

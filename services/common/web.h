@@ -41,8 +41,8 @@ const char *common_web_framed_by(const struct rpcrt__flag_list *origins,
 /* Serve the files of `web` on the server's HTTP addresses. Call this before the
  * server listens; `web` must outlive the server. Returns OK, or the error from
  * rpcrt_http_add_page(). */
-RPCRT_MUST_CHECK enum rpcrt_code common_web_serve(const struct common_web *web,
-                                                  struct rpcrt_server *server);
+enum rpcrt_code common_web_serve(const struct common_web *web,
+                                 struct rpcrt_server *server);
 
 /* Respond with a body generated for this request, such as a drawing. An SVG
  * body is compressed with gzip if the browser accepts that and the result is

@@ -20,9 +20,9 @@ struct pay_access {
 
 /* Load the token file, with the results of common_tokens_load(). Free
  * `*ret_access` with common_tokens_free(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_access_load(const char *path, struct common_error *ret_error,
-                struct common_tokens **ret_access);
+enum rpcrt_code pay_access_load(const char *path,
+                                struct common_error *ret_error,
+                                struct common_tokens **ret_access);
 
 /* Return true if `name` has 1 to 63 letters, digits, '-', '_' or '.'. */
 bool pay_name_ok(const char *name);
@@ -30,8 +30,7 @@ bool pay_name_ok(const char *name);
 /* Get the identity of a caller that rpcrt_auth has authenticated. Returns OK,
  * or fails `ctx` with PERMISSION_DENIED if the caller's role is not in the mask
  * `roles`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_access_find(struct rpcrt_ctx *ctx, unsigned roles,
-                const struct pay_access **ret_access);
+enum rpcrt_code pay_access_find(struct rpcrt_ctx *ctx, unsigned roles,
+                                const struct pay_access **ret_access);
 
 #endif

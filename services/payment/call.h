@@ -46,15 +46,14 @@ struct pay_ledger;
 
 /* Initialise `ret_ledger` and read payment `id` into it, or fail the call. To a
  * merchant, another merchant's payment is NOT_FOUND. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_call_read_payment(struct pay_call *call, const char *id,
-                      struct pay_ledger *ret_ledger);
+enum rpcrt_code pay_call_read_payment(struct pay_call *call, const char *id,
+                                      struct pay_ledger *ret_ledger);
 
 /* End the ledger's authorization if it is due, as pay_ledger_expire() does. If
  * only a doubtful wall clock makes it due, sets `call->now_ms` back instead, so
  * that the call's next step also finds the authorization valid. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_call_expire(struct pay_call *call,
-                                                 struct pay_ledger *ledger);
+enum rpcrt_code pay_call_expire(struct pay_call *call,
+                                struct pay_ledger *ledger);
 
 /* Convert a payment record for the reply. Returns OK, or RESOURCE_EXHAUSTED if
  * out of memory. */
@@ -66,9 +65,8 @@ enum rpcrt_code pay_call_reply(struct pay_call *call,
  * calls, "" is replaced with its own name. `what`, such as "balance", is for
  * the error message. Returns OK, or fails the call with PERMISSION_DENIED or
  * INVALID_ARGUMENT. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_call_check_merchant(struct pay_call *call,
-                                                         const char *what,
-                                                         const char **name);
+enum rpcrt_code pay_call_check_merchant(struct pay_call *call, const char *what,
+                                        const char **name);
 
 /* -- cards ----------------------------------------------------------------- */
 
@@ -86,8 +84,8 @@ void pay_cards_read(struct pay_call *call, struct pay_cards *cards,
 
 /* Check that the lookup can't have missed a card. Returns OK, or fails the call
  * with UNAVAILABLE if the store uses a secret that this process lacks. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_cards_check(struct pay_call *call,
-                                                 const struct pay_cards *cards);
+enum rpcrt_code pay_cards_check(struct pay_call *call,
+                                const struct pay_cards *cards);
 
 /* Return the card's record among those read, or NULL if none was found. */
 const struct common_record *pay_cards_find(const struct pay_call *call,
@@ -116,8 +114,7 @@ struct pay_once {
 
 /* Validate the format of an idempotency key. Returns OK, or fails the call with
  * INVALID_ARGUMENT. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_key_check(struct pay_call *call,
-                                               const char *key);
+enum rpcrt_code pay_key_check(struct pay_call *call, const char *key);
 
 /* Queue a read of the idempotency key's record for the next
  * common_read_now(). */
@@ -135,9 +132,9 @@ void pay_once_read(struct pay_call *call, struct pay_once *once);
  * another method or other parameters, or with UNAVAILABLE if this process lacks
  * the secret needed to compare them.
  */
-RPCRT_MUST_CHECK enum rpcrt_code pay_once_check(struct pay_call *call,
-                                                const struct pay_once *once,
-                                                const char **ret_id);
+enum rpcrt_code pay_once_check(struct pay_call *call,
+                               const struct pay_once *once,
+                               const char **ret_id);
 
 /* Add the idempotency key's record to the next commit, on condition that the
  * key is still unused. `id` is the resulting payment id or card key. */

@@ -15,8 +15,8 @@
  * Call this after pay_secrets_register() and before the server listens.
  * `service` and everything it points to must outlive the server. Returns OK, or
  * the first registration error. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_service_serve(struct rpcrt_server *server,
-                                                   struct pay_service *service);
+enum rpcrt_code pay_service_serve(struct rpcrt_server *server,
+                                  struct pay_service *service);
 
 #define HANDLER(name, method)                                                  \
     enum rpcrt_code name(void *self, struct rpcrt_ctx *ctx,                    \

@@ -42,15 +42,15 @@ struct pay_ledger {
 /* Read payment `id`, along with any other queued reads. `ledger` must have its
  * `work` set and its records zeroed. Returns OK, the work's error, or
  * NOT_FOUND, which doesn't fail the work. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_ledger_read_payment(struct pay_ledger *ledger, const char *id);
+enum rpcrt_code pay_ledger_read_payment(struct pay_ledger *ledger,
+                                        const char *id);
 
 /* Read the payment's card and, if `merchant` is set, the merchant's account.
  * Returns OK or the work's error. Also returns, without failing the work,
  * ABORTED if the payment has changed since it was read, or DATA_LOSS if the
  * card is missing. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_ledger_read_accounts(struct pay_ledger *ledger, bool merchant);
+enum rpcrt_code pay_ledger_read_accounts(struct pay_ledger *ledger,
+                                         bool merchant);
 
 /* Copy a card record that the caller has already read into the ledger. */
 void pay_ledger_take_card(struct pay_ledger *ledger,
@@ -81,7 +81,6 @@ void pay_ledger_delete_due(struct pay_ledger *ledger);
  * Returns OK if it has expired or was not due, DATA_LOSS if the records are
  * inconsistent, ABORTED if a record has changed, or an error from the store or
  * actor. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_ledger_expire(struct pay_ledger *ledger,
-                                                   int64_t now_ms);
+enum rpcrt_code pay_ledger_expire(struct pay_ledger *ledger, int64_t now_ms);
 
 #endif

@@ -30,9 +30,9 @@ struct pay_secrets;
  * FAILED_PRECONDITION if the file can't be read or --strict rejects its
  * permissions; INTERNAL if libsodium can't be initialised; or
  * RESOURCE_EXHAUSTED if out of memory. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_secrets_load(const char *path, struct common_error *ret_error,
-                 struct pay_secrets **ret_secrets);
+enum rpcrt_code pay_secrets_load(const char *path,
+                                 struct common_error *ret_error,
+                                 struct pay_secrets **ret_secrets);
 
 /* Erase and free `secrets`, which may be NULL. */
 void pay_secrets_free(struct pay_secrets *secrets);
@@ -60,10 +60,9 @@ bool pay_secrets_find(const struct pay_secrets *secrets, const char *id,
  * Returns OK; FAILED_PRECONDITION, naming the id, if a secret in the record is
  * missing from the file or differs; or the store's error.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_secrets_register(const struct pay_secrets *secrets,
-                     struct common_store *store,
-                     struct common_error *ret_error);
+enum rpcrt_code pay_secrets_register(const struct pay_secrets *secrets,
+                                     struct common_store *store,
+                                     struct common_error *ret_error);
 
 /* Queue a read of the store's secrets record for the next common_read_now(). */
 void pay_secrets_read(struct common_work *work,
@@ -72,10 +71,9 @@ void pay_secrets_read(struct common_work *work,
 /* Check that `secrets` has every secret in the store's `record`. Returns OK, or
  * FAILED_PRECONDITION with a message that names the missing or different
  * secret. */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_secrets_check(const struct pay_secrets *secrets,
-                  const struct common_record *record,
-                  struct common_error *ret_error);
+enum rpcrt_code pay_secrets_check(const struct pay_secrets *secrets,
+                                  const struct common_record *record,
+                                  struct common_error *ret_error);
 
 /* -- incremental HMAC ------------------------------------------------------ */
 

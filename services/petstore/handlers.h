@@ -14,8 +14,8 @@
 /* Register the handlers with `server`. Call this after shop_start(), and before
  * the server listens. `service` and everything it points to must outlive the
  * server. Returns the result of petstore_serve(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_service_serve(struct rpcrt_server *server, struct shop_service *service);
+enum rpcrt_code shop_service_serve(struct rpcrt_server *server,
+                                   struct shop_service *service);
 
 #define HANDLER(name, request_name, reply_name)                                \
     enum rpcrt_code name(void *self, struct rpcrt_ctx *ctx,                    \

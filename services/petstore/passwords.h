@@ -20,10 +20,9 @@ struct shop_passwords;
 /* Create a password hasher, which any thread may use. Returns OK,
  * INVALID_ARGUMENT for options that libsodium rejects, INTERNAL if libsodium
  * can't be initialised, or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_passwords_open(const struct shop_options *options,
-                    struct common_error *ret_error,
-                    struct shop_passwords **ret_passwords);
+enum rpcrt_code shop_passwords_open(const struct shop_options *options,
+                                    struct common_error *ret_error,
+                                    struct shop_passwords **ret_passwords);
 void shop_passwords_close(struct shop_passwords *passwords);
 
 /* The call and the user for which a password is hashed. */
@@ -41,11 +40,11 @@ struct shop_hasher {
  * waiting: in total, for this name or from this address. Returns
  * DEADLINE_EXCEEDED or CANCELLED if the call ends while it waits.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_password_hash(struct shop_passwords *passwords,
-                   const struct shop_hasher *hasher, const char *password,
-                   struct common_error *ret_error,
-                   char ret_hash[SHOP_PASSWORD_HASH_SIZE]);
+enum rpcrt_code shop_password_hash(struct shop_passwords *passwords,
+                                   const struct shop_hasher *hasher,
+                                   const char *password,
+                                   struct common_error *ret_error,
+                                   char ret_hash[SHOP_PASSWORD_HASH_SIZE]);
 
 /*
  * Check `password` against `hash`. Pass NULL as `hash` for an unknown user,
@@ -55,11 +54,11 @@ shop_password_hash(struct shop_passwords *passwords,
  * be rehashed with the current parameters. Returns the same codes as
  * shop_password_hash(), or DATA_LOSS if `hash` is too long.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_password_check(struct shop_passwords *passwords,
-                    const struct shop_hasher *hasher, const char *hash,
-                    const char *password, struct common_error *ret_error,
-                    bool *ret_right, bool *ret_stale);
+enum rpcrt_code shop_password_check(struct shop_passwords *passwords,
+                                    const struct shop_hasher *hasher,
+                                    const char *hash, const char *password,
+                                    struct common_error *ret_error,
+                                    bool *ret_right, bool *ret_stale);
 
 /* Delay a login attempt if many passwords for this name from this address were
  * wrong. Returns 0 when the attempt may proceed. If too many attempts are

@@ -39,10 +39,9 @@ struct rpcrt_channel_options shop_payment_channel_options(const char *address,
 /* Create the client, which any thread may use. It connects on first use.
  * Returns OK, RESOURCE_EXHAUSTED, or INVALID_ARGUMENT or FAILED_PRECONDITION
  * with a message that names the address or the file. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_payment_open(const struct shop_payment_options *options,
-                  struct common_error *ret_error,
-                  struct shop_payment **ret_payment);
+enum rpcrt_code shop_payment_open(const struct shop_payment_options *options,
+                                  struct common_error *ret_error,
+                                  struct shop_payment **ret_payment);
 
 /* Return the client's channel. Add any interceptors before the first call. */
 struct rpcrt_channel *shop_payment_channel(const struct shop_payment *payment);

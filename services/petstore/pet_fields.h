@@ -11,9 +11,9 @@
 
 /* Validate the pet of an AddPet request, and build its record. Returns OK, or
  * an error that is set on the job's call. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_pet_make(const struct shop_job *job,
-                                               const Petstore__V1__Pet *request,
-                                               Petstore__Record__Pet *ret_pet);
+enum rpcrt_code shop_pet_make(const struct shop_job *job,
+                              const Petstore__V1__Pet *request,
+                              Petstore__Record__Pet *ret_pet);
 
 /* Return true if `added`, a record from shop_pet_make(), only repeats the
  * AddPet that created `stored`. */
@@ -22,10 +22,10 @@ bool shop_pet_same(const Petstore__Record__Pet *stored,
 
 /* Apply an UpdatePet request to a copy of `before`, and validate the result.
  * Returns OK, or an error that is set on the job's call. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_pet_update(const struct shop_job *job, const Petstore__Record__Pet *before,
-                const Petstore__V1__UpdatePetRequest *request,
-                Petstore__Record__Pet *ret_after);
+enum rpcrt_code shop_pet_update(const struct shop_job *job,
+                                const Petstore__Record__Pet *before,
+                                const Petstore__V1__UpdatePetRequest *request,
+                                Petstore__Record__Pet *ret_after);
 
 /* Convert a stored pet to a reply message, allocated from `ctx`. The message
  * borrows the strings of `record`. Returns NULL if out of memory. */

@@ -28,15 +28,13 @@ void shop_pet_read(struct common_work *work, const char *id,
 /* Read a pet that must exist, together with any other reads queued in `work`.
  * Returns OK, NOT_FOUND (PET_UNKNOWN), or the store's error. Errors are set on
  * `ctx`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_pet_find(struct common_work *work, struct rpcrt_ctx *ctx, const char *id,
-              struct common_record *ret_record);
+enum rpcrt_code shop_pet_find(struct common_work *work, struct rpcrt_ctx *ctx,
+                              const char *id, struct common_record *ret_record);
 
 /* Return OK if `pet` is AVAILABLE, and so may be changed. Otherwise fail `ctx`
  * with FAILED_PRECONDITION (PET_NOT_AVAILABLE). */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_pet_check_available(struct rpcrt_ctx *ctx,
-                         const Petstore__Record__Pet *pet);
+enum rpcrt_code shop_pet_check_available(struct rpcrt_ctx *ctx,
+                                         const Petstore__Record__Pet *pet);
 
 /* Return the pet in a record that has been read, or NULL if it doesn't
  * exist. */

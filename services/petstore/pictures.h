@@ -17,7 +17,6 @@
 
 /* Add the picture pages to the server's HTTP addresses, before it listens.
  * Returns the result of rpcrt_http_add_page(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_pictures_add_pages(struct rpcrt_server *server);
+enum rpcrt_code shop_pictures_add_pages(struct rpcrt_server *server);
 
 #endif

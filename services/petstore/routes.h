@@ -9,6 +9,6 @@
 
 /* Add the routes before the server listens. Returns OK, or the first error of
  * rpcrt_http_add_route(). */
-RPCRT_MUST_CHECK enum rpcrt_code shop_routes_add(struct rpcrt_server *server);
+enum rpcrt_code shop_routes_add(struct rpcrt_server *server);
 
 #endif

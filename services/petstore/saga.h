@@ -57,8 +57,7 @@ Petstore__V1__OrderState shop_saga_state(const struct shop_saga *saga);
 /* Read the order, and the idempotency record if `once_key` is set, in one round
  * trip. Returns OK, NOT_FOUND if there is no such order, or the store's
  * error. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_saga_load(struct shop_saga *saga,
-                                                const char *order_id);
+enum rpcrt_code shop_saga_load(struct shop_saga *saga, const char *order_id);
 
 /*
  * Commit `next` as the new version of the order, with its pets' new status and
@@ -70,14 +69,14 @@ RPCRT_MUST_CHECK enum rpcrt_code shop_saga_load(struct shop_saga *saga,
  * then be reloaded. After any other error, the commit may or may not have
  * happened.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_saga_write(struct shop_saga *saga, const Petstore__Record__Order *next);
+enum rpcrt_code shop_saga_write(struct shop_saga *saga,
+                                const Petstore__Record__Order *next);
 
 /* Repeat the payment call for the order's state until the result gives an
  * event. Returns OK with `ret_event` set, or DEADLINE_EXCEEDED, CANCELLED or
  * UNAVAILABLE if it gives up first. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_saga_call_payment(struct shop_saga *saga, enum shop_event *ret_event);
+enum rpcrt_code shop_saga_call_payment(struct shop_saga *saga,
+                                       enum shop_event *ret_event);
 
 /* Return true if this driver has nothing left to do: the order is PAID,
  * DECLINED, CANCELLED or REFUNDED, or this is a Checkout and the order has
@@ -92,23 +91,22 @@ bool shop_saga_settled(const struct shop_saga *saga);
  * returns the error of shop_saga_call_payment(), the store's error, or
  * RESOURCE_EXHAUSTED if out of memory.
  */
-RPCRT_MUST_CHECK enum rpcrt_code shop_saga_step(struct shop_saga *saga);
+enum rpcrt_code shop_saga_step(struct shop_saga *saga);
 
 /* Commit the decision to cancel or refund the order. Returns
  * FAILED_PRECONDITION if its state doesn't allow that, RESOURCE_EXHAUSTED if
  * out of memory, or else the result of shop_saga_write(). */
-RPCRT_MUST_CHECK enum rpcrt_code shop_saga_give_up(struct shop_saga *saga);
+enum rpcrt_code shop_saga_give_up(struct shop_saga *saga);
 
 /* Back off after ABORTED, and reload the order. `*tries` starts at 0. Returns
  * ABORTED after too many retries, and otherwise the result of
  * shop_saga_load(). */
-RPCRT_MUST_CHECK enum rpcrt_code shop_saga_retry(struct shop_saga *saga,
-                                                 unsigned *tries);
+enum rpcrt_code shop_saga_retry(struct shop_saga *saga, unsigned *tries);
 
 /* Take steps until the order is settled. Returns OK, ABORTED after too many
  * conflicts with other drivers, or the error of a step or of reloading the
  * order. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_saga_run(struct shop_saga *saga);
+enum rpcrt_code shop_saga_run(struct shop_saga *saga);
 
 /* Report the saga's failure `code` to the client, and return the code that the
  * client gets. If the payment service rejects the shop's token, also log an

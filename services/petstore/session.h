@@ -34,18 +34,18 @@ struct shop_user {
  * PERMISSION_DENIED (STAFF_ONLY), RESOURCE_EXHAUSTED, or the store's error.
  * Errors are set on `ctx`.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_session_check(const struct shop_service *service, struct rpcrt_ctx *ctx,
-                   struct common_work *work, bool staff_needed,
-                   struct shop_user *ret_user);
+enum rpcrt_code shop_session_check(const struct shop_service *service,
+                                   struct rpcrt_ctx *ctx,
+                                   struct common_work *work, bool staff_needed,
+                                   struct shop_user *ret_user);
 
 /* Authenticate like shop_session_check(), but accept a call without a token,
  * and then set the user's `name` to NULL. An unknown or expired token is still
  * rejected. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_session_check_if_any(const struct shop_service *service,
-                          struct rpcrt_ctx *ctx, struct common_work *work,
-                          struct shop_user *ret_user);
+enum rpcrt_code shop_session_check_if_any(const struct shop_service *service,
+                                          struct rpcrt_ctx *ctx,
+                                          struct common_work *work,
+                                          struct shop_user *ret_user);
 
 /* The buffer size for a session token: 32 random bytes in base64url, and a
  * NUL. */
@@ -69,16 +69,15 @@ void shop_session_close(struct common_work *work, const struct shop_user *user);
 
 /* Find the key of any session of `user`, or "" if there is none. Returns OK,
  * RESOURCE_EXHAUSTED if out of memory, or the store's error. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_session_find(const struct shop_service *service, const char *user,
-                  char ret_key[SHOP_SESSION_KEY_SIZE]);
+enum rpcrt_code shop_session_find(const struct shop_service *service,
+                                  const char *user,
+                                  char ret_key[SHOP_SESSION_KEY_SIZE]);
 
 /* Free space in a full store for the session that the next commit of `work`
  * opens. Deletes the session under `key`, or, if `key` is "", the user's
  * placeholder from shop_session_reserve(). Returns OK, or the work's error. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_session_replace(struct common_work *work,
-                                                      const char *user,
-                                                      const char *key);
+enum rpcrt_code shop_session_replace(struct common_work *work, const char *user,
+                                     const char *key);
 
 /* Reserve space in the store, so that the staff user `user` can log in once the
  * store is full. A failure is ignored. */
@@ -89,9 +88,8 @@ void shop_session_reserve(const struct shop_service *service, const char *user);
  * This scans every session, because sessions aren't indexed by user.
  * Returns OK, or RESOURCE_EXHAUSTED or the store's error, after which some
  * sessions may remain. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_sessions_end(const struct shop_service *service, const char *user,
-                  const char *but_key);
+enum rpcrt_code shop_sessions_end(const struct shop_service *service,
+                                  const char *user, const char *but_key);
 
 /* Pass the session that expires last to shop_clock_check(). Call this at
  * startup, after shop_clock_poll(). A failure is ignored. */

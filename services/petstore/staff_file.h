@@ -31,9 +31,9 @@ struct shop_staff {
  * that begin with #. Returns OK, INVALID_ARGUMENT for invalid contents or a
  * read error, FAILED_PRECONDITION if the file can't be opened,
  * RESOURCE_EXHAUSTED, or the error of common_file_check() in strict mode. */
-RPCRT_MUST_CHECK enum rpcrt_code shop_staff_open(const char *path,
-                                                 struct common_error *ret_error,
-                                                 struct shop_staff **ret_staff);
+enum rpcrt_code shop_staff_open(const char *path,
+                                struct common_error *ret_error,
+                                struct shop_staff **ret_staff);
 /* Warn about each password that seems to include a comment: it has a # with a
  * blank before or after it. The password stays as it is, because it may be in
  * use, and isn't logged. */

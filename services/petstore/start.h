@@ -16,8 +16,7 @@
  * if the shop has another currency. Also passes on the errors of
  * shop_staff_open(), the store and password hashing.
  */
-RPCRT_MUST_CHECK enum rpcrt_code shop_start(struct shop_service *service,
-                                            const char *staff_file,
-                                            struct common_error *ret_error);
+enum rpcrt_code shop_start(struct shop_service *service, const char *staff_file,
+                           struct common_error *ret_error);
 
 #endif

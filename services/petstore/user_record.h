@@ -23,9 +23,8 @@ void shop_user_read(struct common_work *work, const char *name,
 
 /* Read a user at once. An invalid name gives an empty record. Returns OK, or
  * the work's error. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_user_find(struct common_work *work, const char *name,
-               struct common_record *ret_record);
+enum rpcrt_code shop_user_find(struct common_work *work, const char *name,
+                               struct common_record *ret_record);
 
 /* Return the user in a record that has been read, or NULL if it doesn't
  * exist. */

@@ -51,8 +51,8 @@ bool rund_name_ok(const char *name);
  * Returns OK, FAILED_PRECONDITION if it is already running, or
  * RESOURCE_EXHAUSTED.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-rund_process_start(struct rund_process *process, struct common_error *error);
+enum rpcrt_code rund_process_start(struct rund_process *process,
+                                   struct common_error *error);
 
 /* Update the process's state and addresses without blocking. Returns true if
  * its state changed, or output was found while it had no address. */

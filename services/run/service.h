@@ -22,7 +22,7 @@ enum rpcrt_code rund_watch(void *self, struct rpcrt_ctx *ctx,
 
 /* Add the service to `server`. `service` and its struct rund must outlive the
  * server. Returns the result of run_serve(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-rund_service_offer(struct rpcrt_server *server, struct rund_service *service);
+enum rpcrt_code rund_service_offer(struct rpcrt_server *server,
+                                   struct rund_service *service);
 
 #endif

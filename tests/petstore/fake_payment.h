@@ -65,12 +65,12 @@ struct fake_payment {
 };
 
 void fake_init(struct fake_payment *fake);
-RPCRT_MUST_CHECK enum rpcrt_code fake_serve(struct rpcrt_server *server,
-                                            struct fake_payment *fake);
+enum rpcrt_code fake_serve(struct rpcrt_server *server,
+                           struct fake_payment *fake);
 
 /* Serve payments in one step, too. */
-RPCRT_MUST_CHECK enum rpcrt_code fake_serve_direct(struct rpcrt_server *server,
-                                                   struct fake_payment *fake);
+enum rpcrt_code fake_serve_direct(struct rpcrt_server *server,
+                                  struct fake_payment *fake);
 
 /* What the next calls of a method do, one after the other; then FAKE_DO. */
 void fake_then(struct fake_payment *fake, enum fake_method method,

@@ -63,9 +63,10 @@ RPCRT_MUST_CHECK bool http_connect_headers(const struct http_connect *connect,
 /* Encode a request message and append it to `out`. This may take over the
  * memory of `message`, leaving it empty. Fails if the conversion to JSON does,
  * or if out of memory. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_connect_add(struct http_connect *connect, struct http_buffer *message,
-                 struct http_buffer *out, struct rpcrt__error *ret_error);
+enum rpcrt_code http_connect_add(struct http_connect *connect,
+                                 struct http_buffer *message,
+                                 struct http_buffer *out,
+                                 struct rpcrt__error *ret_error);
 
 /* -- responses: connect_response.c ----------------------------------------- */
 

@@ -26,8 +26,8 @@ struct http_mcp {
 
 /* Copy the program's options into `mcp->offer`. Sets the last error on
  * failure. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_tools_offer(struct http_mcp *mcp, const struct rpcrt_http_tools *options);
+enum rpcrt_code http_tools_offer(struct http_mcp *mcp,
+                                 const struct rpcrt_http_tools *options);
 
 /* The functions of struct http_extension. Opening fails with INVALID_ARGUMENT
  * if two tools have the same name. */

@@ -61,11 +61,11 @@ struct http_settings;
  * is set, from the descriptors. Fails with INVALID_ARGUMENT for a route that
  * can't be served, or with RESOURCE_EXHAUSTED. Free the table even after a
  * failure. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_routes_build(struct http_routes *routes,
-                  const struct http_declared_route *declared,
-                  const struct http_settings *settings,
-                  struct rpcrt__schema *schema, struct rpcrt__error *ret_error);
+enum rpcrt_code http_routes_build(struct http_routes *routes,
+                                  const struct http_declared_route *declared,
+                                  const struct http_settings *settings,
+                                  struct rpcrt__schema *schema,
+                                  struct rpcrt__error *ret_error);
 void http_routes_free(struct http_routes *routes);
 
 /* Log a warning for each route that a page makes unreachable. */

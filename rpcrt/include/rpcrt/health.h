@@ -36,8 +36,7 @@ enum rpcrt_health_status {
  * Owner    the caller, who must free it after the server.
  * Threads  any thread may call the functions below.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_health_new(struct rpcrt_health **ret_health);
+RPCRT_API enum rpcrt_code rpcrt_health_new(struct rpcrt_health **ret_health);
 
 /** Free a health table. Free its server first. NULL does nothing. */
 RPCRT_API void rpcrt_health_free(struct rpcrt_health *health);
@@ -52,8 +51,8 @@ RPCRT_API void rpcrt_health_free(struct rpcrt_health *health);
  *          FAILED_PRECONDITION once the server is listening;
  *          RESOURCE_EXHAUSTED.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_health_serve(struct rpcrt_server *server, struct rpcrt_health *health);
+RPCRT_API enum rpcrt_code rpcrt_health_serve(struct rpcrt_server *server,
+                                             struct rpcrt_health *health);
 
 /**
  * Set the status of a service and notify its watchers. This does not wait for
@@ -64,9 +63,9 @@ rpcrt_health_serve(struct rpcrt_server *server, struct rpcrt_health *health);
  * Returns  OK; RESOURCE_EXHAUSTED if out of memory; INVALID_ARGUMENT for an
  *          invalid status.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_health_set(struct rpcrt_health *health, const char *service,
-                 enum rpcrt_health_status status);
+RPCRT_API enum rpcrt_code rpcrt_health_set(struct rpcrt_health *health,
+                                           const char *service,
+                                           enum rpcrt_health_status status);
 
 /** Set every status to NOT_SERVING, permanently. rpcrt_server_drain() does this
  * automatically. To give load balancers time to notice, set the server's
@@ -81,7 +80,7 @@ RPCRT_API void rpcrt_health_shutdown(struct rpcrt_health *health);
  *          UNIMPLEMENTED if it doesn't serve health checks.
  * Threads  as for any other call.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+RPCRT_API enum rpcrt_code
 rpcrt_health_check(struct rpcrt_call *call, const char *service,
                    enum rpcrt_health_status *ret_status);
 

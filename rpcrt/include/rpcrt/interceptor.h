@@ -76,7 +76,7 @@ struct rpcrt_server_interceptor {
  * Returns      OK; FAILED_PRECONDITION once the server is listening;
  *              RESOURCE_EXHAUSTED above RPCRT_INTERCEPTORS_MAX.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_server_add_interceptor(
+RPCRT_API enum rpcrt_code rpcrt_server_add_interceptor(
     struct rpcrt_server *server,
     const struct rpcrt_server_interceptor *interceptor);
 
@@ -101,9 +101,9 @@ typedef enum rpcrt_code rpcrt_status_fn(void *arg, struct rpcrt_ctx *ctx,
  *
  * Returns  the same as rpcrt_server_add_interceptor().
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_server_on_status(struct rpcrt_server *server, rpcrt_status_fn *fn,
-                       void *arg);
+RPCRT_API enum rpcrt_code rpcrt_server_on_status(struct rpcrt_server *server,
+                                                 rpcrt_status_fn *fn,
+                                                 void *arg);
 
 struct rpcrt_file;
 
@@ -133,9 +133,9 @@ typedef enum rpcrt_code rpcrt_server_message_fn(void *arg,
  *
  * Returns  the same as rpcrt_server_add_interceptor().
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_server_on_message(struct rpcrt_server *server,
-                        rpcrt_server_message_fn *fn, void *arg);
+RPCRT_API enum rpcrt_code rpcrt_server_on_message(struct rpcrt_server *server,
+                                                  rpcrt_server_message_fn *fn,
+                                                  void *arg);
 
 /**
  * Get per-call storage for an interceptor. Use it to pass data from begin to
@@ -181,7 +181,7 @@ struct rpcrt_client_interceptor {
  * Returns      OK; FAILED_PRECONDITION if calls are running or the channel is
  *              connected; RESOURCE_EXHAUSTED above RPCRT_INTERCEPTORS_MAX.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code rpcrt_channel_add_interceptor(
+RPCRT_API enum rpcrt_code rpcrt_channel_add_interceptor(
     struct rpcrt_channel *channel,
     const struct rpcrt_client_interceptor *interceptor);
 
@@ -204,7 +204,7 @@ typedef void rpcrt_client_message_fn(void *arg, struct rpcrt_call *call,
  *
  * Returns  the same as rpcrt_channel_add_interceptor().
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
+RPCRT_API enum rpcrt_code
 rpcrt_channel_on_message(struct rpcrt_channel *channel,
                          rpcrt_client_message_fn *fn, void *arg);
 

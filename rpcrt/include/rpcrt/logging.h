@@ -66,9 +66,9 @@ typedef void rpcrt_call_logger_fn(void *arg, struct rpcrt_ctx *ctx,
 
 /** Add a logger of your own to a server's chain of interceptors. Returns the same
  * as rpcrt_server_add_interceptor(). */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_server_add_logger(struct rpcrt_server *server, rpcrt_call_logger_fn *fn,
-                        void *arg);
+RPCRT_API enum rpcrt_code rpcrt_server_add_logger(struct rpcrt_server *server,
+                                                  rpcrt_call_logger_fn *fn,
+                                                  void *arg);
 
 /**
  * Log a span as one line of logfmt, at level info. Use this as the fn of a

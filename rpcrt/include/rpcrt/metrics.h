@@ -14,8 +14,7 @@ struct rpcrt_metrics;
 
 /** Create a set of metrics. Any number of servers and channels may share it.
  * Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_metrics_new(struct rpcrt_metrics **ret_metrics);
+RPCRT_API enum rpcrt_code rpcrt_metrics_new(struct rpcrt_metrics **ret_metrics);
 
 /** Free a set of metrics. Free the servers and channels that use it first. NULL
  * does nothing. */

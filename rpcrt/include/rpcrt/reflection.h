@@ -25,8 +25,7 @@ RPCRT_BEGIN_DECLS
  *          FAILED_PRECONDITION once the server is listening;
  *          RESOURCE_EXHAUSTED.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_reflection_serve(struct rpcrt_server *server);
+RPCRT_API enum rpcrt_code rpcrt_reflection_serve(struct rpcrt_server *server);
 
 RPCRT_END_DECLS
 

@@ -55,14 +55,14 @@ RPCRT_API bool rpcrt_ctx_trace(const struct rpcrt_ctx *ctx,
 /** Give a call that is being served its own span, in an interceptor. Calls that
  * are made on its behalf become children of that span. The trace is copied.
  * Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_ctx_set_trace(struct rpcrt_ctx *ctx, const struct rpcrt_trace *trace);
+RPCRT_API enum rpcrt_code rpcrt_ctx_set_trace(struct rpcrt_ctx *ctx,
+                                              const struct rpcrt_trace *trace);
 
 /** Make the next calls children of a span. This overrides the span of their
  * parent call. The trace is copied; NULL undoes the setting. Returns OK, or
  * RESOURCE_EXHAUSTED if out of memory. */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_call_set_trace(struct rpcrt_call *call, const struct rpcrt_trace *trace);
+RPCRT_API enum rpcrt_code rpcrt_call_set_trace(struct rpcrt_call *call,
+                                               const struct rpcrt_trace *trace);
 
 /** Get the parent span of a call. That is the span from rpcrt_call_set_trace(),
  * or otherwise the span of the parent call, until that has replied. Returns

@@ -49,8 +49,7 @@ struct rpcrt_method;
  * Owner    the caller.
  * Threads  one at a time until it is linked; then any number.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_types_new(struct rpcrt_types **ret_types);
+RPCRT_API enum rpcrt_code rpcrt_types_new(struct rpcrt_types **ret_types);
 
 /** Free a set of types. This includes all descriptors, files, services and
  * names that came from it. NULL does nothing. */
@@ -89,13 +88,13 @@ RPCRT_API void rpcrt_types_use_string_bytes(struct rpcrt_types *types);
  *             out of memory; FAILED_PRECONDITION once the set is linked.
  *             rpcrt_last_error() has the message, which names the file.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_types_add(struct rpcrt_types *types, const void *descriptor, size_t size);
+RPCRT_API enum rpcrt_code rpcrt_types_add(struct rpcrt_types *types,
+                                          const void *descriptor, size_t size);
 
 /** Add all files of a serialized google.protobuf.FileDescriptorSet. See
  * rpcrt_types_add(). */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_types_add_set(struct rpcrt_types *types, const void *set, size_t size);
+RPCRT_API enum rpcrt_code rpcrt_types_add_set(struct rpcrt_types *types,
+                                              const void *set, size_t size);
 
 /**
  * Return the name of the next imported file that has not been added. This is
@@ -114,8 +113,7 @@ RPCRT_API const char *rpcrt_types_missing(struct rpcrt_types *types);
  *          rpcrt_last_error() has the message, which names the file and the
  *          symbol. After a failure, you can only free the set.
  */
-RPCRT_API RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt_types_link(struct rpcrt_types *types);
+RPCRT_API enum rpcrt_code rpcrt_types_link(struct rpcrt_types *types);
 
 /* -- lookups after linking; results live as long as the types -------------- */
 

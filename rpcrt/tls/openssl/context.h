@@ -20,14 +20,14 @@ extern const char *const http_tls_missing;
 /* Create a server's TLS identity from its files. Fails with INVALID_ARGUMENT if
  * a required file isn't specified, or with FAILED_PRECONDITION or
  * RESOURCE_EXHAUSTED. The message names the file at fault. */
-RPCRT_MUST_CHECK enum rpcrt_code http_tls_new(const struct rpcrt_tls *tls,
-                                              struct rpcrt__error *ret_error,
-                                              void **ret_identity);
+enum rpcrt_code http_tls_new(const struct rpcrt_tls *tls,
+                             struct rpcrt__error *ret_error,
+                             void **ret_identity);
 
 /* Create a client's TLS identity from its files. Fails like http_tls_new(). */
-RPCRT_MUST_CHECK enum rpcrt_code http_tls_client(const struct rpcrt_tls *tls,
-                                                 struct rpcrt__error *ret_error,
-                                                 void **ret_identity);
+enum rpcrt_code http_tls_client(const struct rpcrt_tls *tls,
+                                struct rpcrt__error *ret_error,
+                                void **ret_identity);
 void http_tls_free(void *identity);
 
 /* Make future connections of `identity` use the certificates of `other`, and

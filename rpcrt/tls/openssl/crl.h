@@ -26,9 +26,9 @@ struct http_crls {
  * `crls`. Call http_crls_fini() even after a failure. Fails with
  * FAILED_PRECONDITION or RESOURCE_EXHAUSTED, and a message that names the
  * file. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_crls_read(struct http_crls *crls, const char *path, const char *given,
-               X509_STORE *store, struct rpcrt__error *ret_error);
+enum rpcrt_code http_crls_read(struct http_crls *crls, const char *path,
+                               const char *given, X509_STORE *store,
+                               struct rpcrt__error *ret_error);
 void http_crls_fini(struct http_crls *crls);
 
 bool http_crls_are_same(const struct http_crls *a, const struct http_crls *b);

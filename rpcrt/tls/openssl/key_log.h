@@ -11,8 +11,7 @@
 /* Open the file for as long as the context lives. Fails with RESOURCE_EXHAUSTED, or
  * with FAILED_PRECONDITION, also if others have access to the file. Call this between
  * http_openssl_enter() and http_openssl_leave(). */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_key_log_open(SSL_CTX *context, const char *path,
-                  struct rpcrt__error *ret_error);
+enum rpcrt_code http_key_log_open(SSL_CTX *context, const char *path,
+                                  struct rpcrt__error *ret_error);
 
 #endif

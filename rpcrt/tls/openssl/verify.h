@@ -12,9 +12,8 @@
 /* Read ca_file and crl_file, and have a context verify its peers with them.
  * Fails with FAILED_PRECONDITION or RESOURCE_EXHAUSTED, and a message that
  * names any file at fault. */
-RPCRT_MUST_CHECK enum rpcrt_code
-http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
-                 struct rpcrt__error *ret_error);
+enum rpcrt_code http_verify_init(SSL_CTX *context, const struct rpcrt_tls *tls,
+                                 struct rpcrt__error *ret_error);
 
 /* Return a context's revocation lists, which are zeroed if it has no crl_file. */
 const struct http_crls *http_verify_crls(const SSL_CTX *context);

@@ -33,8 +33,8 @@ struct rpcrt__violation {
 
 /* Check a verified chain of `length` certificates, including its anchor. Returns OK,
  * PERMISSION_DENIED with a violation, or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__ancestors_check(const struct rpcrt__ancestor_ops *ops, void *arg,
-                       unsigned length, struct rpcrt__violation *ret_violation);
+enum rpcrt_code rpcrt__ancestors_check(const struct rpcrt__ancestor_ops *ops,
+                                       void *arg, unsigned length,
+                                       struct rpcrt__violation *ret_violation);
 
 #endif

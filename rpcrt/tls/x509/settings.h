@@ -23,10 +23,9 @@
 /* Check and copy settings, with all their strings. Returns OK, INVALID_ARGUMENT
  * if a file and its text are both given, FAILED_PRECONDITION if a file's name is a
  * secret, or RESOURCE_EXHAUSTED. On failure, `ret_copy` is zero. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
-                         struct rpcrt__error *ret_error,
-                         struct rpcrt_tls *ret_copy);
+enum rpcrt_code rpcrt__tls_settings_copy(const struct rpcrt_tls *tls,
+                                         struct rpcrt__error *ret_error,
+                                         struct rpcrt_tls *ret_copy);
 
 /* Give each text of a copy a file name for messages, such as "(key_pem)". The TLS
  * engines tell by the names what is given. */
@@ -45,9 +44,9 @@ bool rpcrt__file_is_unchanged(const struct stat *before,
 
 /* Check that labelled settings have the files that a server or a client needs. Each engine
  * calls this before it reads any. Returns OK or INVALID_ARGUMENT. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__tls_settings_check(const struct rpcrt_tls *tls, bool server,
-                          struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__tls_settings_check(const struct rpcrt_tls *tls,
+                                          bool server,
+                                          struct rpcrt__error *ret_error);
 
 /* Wipe and free the strings of a copy, and zero it. */
 void rpcrt__tls_settings_fini(struct rpcrt_tls *copy);

@@ -11,8 +11,9 @@
 /* Deep-copy a message with `allocator`, or with malloc() if that is NULL.
  * Returns OK, INVALID_ARGUMENT if the message can't be packed or lacks a
  * required field, or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code rpcrt__message_copy(
-    const ProtobufCMessage *message, ProtobufCAllocator *allocator,
-    struct rpcrt__error *ret_error, ProtobufCMessage **ret_copy);
+enum rpcrt_code rpcrt__message_copy(const ProtobufCMessage *message,
+                                    ProtobufCAllocator *allocator,
+                                    struct rpcrt__error *ret_error,
+                                    ProtobufCMessage **ret_copy);
 
 #endif

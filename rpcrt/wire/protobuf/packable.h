@@ -23,10 +23,10 @@
  *
  *  "request.items[2].price was not begun with SHOP__V1__PRICE__INIT"
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__packable_check(const ProtobufCMessageDescriptor *type,
-                      const ProtobufCMessage *message, const char *name,
-                      struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__packable_check(const ProtobufCMessageDescriptor *type,
+                                      const ProtobufCMessage *message,
+                                      const char *name,
+                                      struct rpcrt__error *ret_error);
 
 /* A callback for a field that can be packed, but that the peer will reject:
  * a string with invalid UTF-8. `text` is a warning that
@@ -38,10 +38,12 @@ typedef void rpcrt__field_warning_fn(void *arg,
 /* Check a message like rpcrt__packable_check(), and report suspicious fields to
  * `warn`, which may be NULL. Also rejects pointers into `dead_stack`, the stack
  * range of a handler that has returned. */
-RPCRT_MUST_CHECK enum rpcrt_code rpcrt__plain_check(
-    const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
-    const char *name, const struct rpcrt__dead_stack *dead_stack,
-    rpcrt__field_warning_fn *warn, void *arg, struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__plain_check(const ProtobufCMessageDescriptor *type,
+                                   const ProtobufCMessage *message,
+                                   const char *name,
+                                   const struct rpcrt__dead_stack *dead_stack,
+                                   rpcrt__field_warning_fn *warn, void *arg,
+                                   struct rpcrt__error *ret_error);
 
 /* Return what is wrong with a pointer, as the end of a sentence that begins with its
  * field. Returns NULL if it may be followed. */
@@ -49,19 +51,21 @@ typedef const char *rpcrt__stale_fn(void *arg, const void *pointer);
 
 /* Check a message like rpcrt__plain_check(), and ask `why_stale` before following
  * each of its pointers. */
-RPCRT_MUST_CHECK enum rpcrt_code rpcrt__stale_check(
-    const ProtobufCMessageDescriptor *type, const ProtobufCMessage *message,
-    const char *name, const struct rpcrt__dead_stack *dead_stack,
-    rpcrt__stale_fn *why_stale, void *arg, struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__stale_check(const ProtobufCMessageDescriptor *type,
+                                   const ProtobufCMessage *message,
+                                   const char *name,
+                                   const struct rpcrt__dead_stack *dead_stack,
+                                   rpcrt__stale_fn *why_stale, void *arg,
+                                   struct rpcrt__error *ret_error);
 
 /* Check a message that an actor stores or sends. This rejects what would crash the
  * packer, a pointer into `dead_stack` and, except in a state, a oneof whose set member
  * is NULL. It accepts any depth, NULL in a list, and a message of another type. */
-RPCRT_MUST_CHECK enum rpcrt_code
-rpcrt__lenient_check(const ProtobufCMessageDescriptor *type,
-                     const ProtobufCMessage *message, const char *name,
-                     bool is_state, const struct rpcrt__dead_stack *dead_stack,
-                     struct rpcrt__error *ret_error);
+enum rpcrt_code rpcrt__lenient_check(const ProtobufCMessageDescriptor *type,
+                                     const ProtobufCMessage *message,
+                                     const char *name, bool is_state,
+                                     const struct rpcrt__dead_stack *dead_stack,
+                                     struct rpcrt__error *ret_error);
 
 /* Return true if a message fails rpcrt__packable_check(). */
 bool rpcrt__is_unpackable(const ProtobufCMessage *message);

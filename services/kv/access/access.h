@@ -27,9 +27,9 @@ struct kvs_access {
 };
 
 /* Load a token file. Returns as common_tokens_load() does. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_tokens_load(const char *path, struct common_error *ret_error,
-                struct common_tokens **ret_tokens);
+enum rpcrt_code kvs_tokens_load(const char *path,
+                                struct common_error *ret_error,
+                                struct common_tokens **ret_tokens);
 
 /* Look up the rights of a token. Returns false if it is unknown or has expired.
  * All unknown tokens of equal length take the same time. */
@@ -45,8 +45,8 @@ bool kvs_tokens_find(struct common_tokens *tokens, struct kvs_slice token,
 
 /* Select the namespace of an outgoing call; an empty `space` leaves the token's
  * own. On failure, frees the call and returns the error. */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_call_set_namespace(struct rpcrt_call *call,
-                                                        struct kvs_slice space);
+enum rpcrt_code kvs_call_set_namespace(struct rpcrt_call *call,
+                                       struct kvs_slice space);
 
 enum kvs_right { KVS_MAY_READ, KVS_MAY_CHANGE };
 
@@ -64,9 +64,9 @@ struct kvs_auth {
  *  tokens   NULL makes every caller an operator
  *  Returns  OK, or the error from installing an interceptor.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_auth_install(struct kvs_auth *auth,
-                                                  struct common_tokens *tokens,
-                                                  struct rpcrt_server *server);
+enum rpcrt_code kvs_auth_install(struct kvs_auth *auth,
+                                 struct common_tokens *tokens,
+                                 struct rpcrt_server *server);
 
 /* Return true if error messages for `caller` may name other servers. That holds
  * for operators, for any caller of a server without tokens, and for NULL, which
@@ -80,9 +80,8 @@ bool kvs_may_see_addresses(struct rpcrt_ctx *caller);
  *  Returns    OK; or PERMISSION_DENIED or INVALID_ARGUMENT, after setting the
  *             call's error message.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_auth_check(const struct kvs_auth *auth,
-                                                struct rpcrt_ctx *ctx,
-                                                enum kvs_right right,
-                                                struct kvs_slice *ret_space);
+enum rpcrt_code kvs_auth_check(const struct kvs_auth *auth,
+                               struct rpcrt_ctx *ctx, enum kvs_right right,
+                               struct kvs_slice *ret_space);
 
 #endif

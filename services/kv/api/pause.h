@@ -23,8 +23,8 @@ struct kvs_held {
 };
 
 /* Start the guard's thread. Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_pause_start(struct common_error *ret_error,
-                                                 struct kvs_pause **ret_pause);
+enum rpcrt_code kvs_pause_start(struct common_error *ret_error,
+                                struct kvs_pause **ret_pause);
 
 /* Stop and free the guard, which may be NULL. All calls must have finished. */
 void kvs_pause_stop(struct kvs_pause *pause);

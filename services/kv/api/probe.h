@@ -34,10 +34,11 @@ struct kvs_prober {
 };
 
 /* Start probing, once the server listens. Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_prober_start(struct kvs_prober *prober, struct kvs_service *service,
-                 struct kvs_readiness *readiness, struct rpcrt_server *server,
-                 struct common_error *ret_error);
+enum rpcrt_code kvs_prober_start(struct kvs_prober *prober,
+                                 struct kvs_service *service,
+                                 struct kvs_readiness *readiness,
+                                 struct rpcrt_server *server,
+                                 struct common_error *ret_error);
 
 /* Stop probing, before the server is freed. Waits for a running probe. */
 void kvs_prober_stop(struct kvs_prober *prober);

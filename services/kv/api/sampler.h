@@ -13,10 +13,10 @@ struct kvs_sampler;
 /* Read the status of `engine`, and start the thread that reads it four times a
  * second. It warns in `log` when the store's files are deleted or moved.
  * Returns OK or RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_sampler_start(struct kvs_engine *engine, const struct common_log *log,
-                  struct common_error *ret_error,
-                  struct kvs_sampler **ret_sampler);
+enum rpcrt_code kvs_sampler_start(struct kvs_engine *engine,
+                                  const struct common_log *log,
+                                  struct common_error *ret_error,
+                                  struct kvs_sampler **ret_sampler);
 
 /* Stop and free a sampler, before closing its engine. Accepts NULL. */
 void kvs_sampler_stop(struct kvs_sampler *sampler);

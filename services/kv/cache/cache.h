@@ -40,10 +40,10 @@ struct kvs_cache_options {
  *
  * Returns OK, or RESOURCE_EXHAUSTED if out of memory or threads.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_cache_open(struct kvs_engine *inner, struct kvs_hub *hub,
-               const struct kvs_cache_options *options,
-               struct common_error *ret_error, struct kvs_engine **ret_engine);
+enum rpcrt_code kvs_cache_open(struct kvs_engine *inner, struct kvs_hub *hub,
+                               const struct kvs_cache_options *options,
+                               struct common_error *ret_error,
+                               struct kvs_engine **ret_engine);
 
 /* Stop serving data of the namespace `space` that is older than `header`. Call
  * this after a change that bypassed the caching engine has been

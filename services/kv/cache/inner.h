@@ -261,8 +261,8 @@ bool cache_feed_admits(struct kvs_cache_space *space,
 void cache_feed_settle(struct kvs_cache_space *space);
 
 /* Start the ticker thread, which sends probes and restarts broken watches. */
-RPCRT_MUST_CHECK enum rpcrt_code
-cache_feeds_start(struct cache_engine *engine, struct common_error *ret_error);
+enum rpcrt_code cache_feeds_start(struct cache_engine *engine,
+                                  struct common_error *ret_error);
 
 /* Stop the ticker and all watches, and wait until no fetch, probe or watcher is
  * active. */

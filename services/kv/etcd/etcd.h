@@ -77,9 +77,9 @@ const char *kvs_etcd_flags_check(const struct kvs_etcd_flags *flags);
  * restore is incomplete; or another error, such as UNAVAILABLE, which names the
  * member, if etcd doesn't reply.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_etcd_open(const struct kvs_etcd_flags *flags,
-              struct common_error *ret_error, struct kvs_engine **ret_engine);
+enum rpcrt_code kvs_etcd_open(const struct kvs_etcd_flags *flags,
+                              struct common_error *ret_error,
+                              struct kvs_engine **ret_engine);
 
 /* Return the etcd engine that `engine` is or wraps, or NULL if there is
  * none. */

@@ -44,15 +44,15 @@ bool kvs_lease_record_read(const struct kvs_entry *entry,
 
 /* Visit the entries of all leases, in all namespaces. Returns as
  * kvs_engine_scan() does. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_lease_keys_each(struct kvs_engine *engine, kvs_visit_fn *visit, void *arg,
-                    struct common_error *ret_error);
+enum rpcrt_code kvs_lease_keys_each(struct kvs_engine *engine,
+                                    kvs_visit_fn *visit, void *arg,
+                                    struct common_error *ret_error);
 
 /* Count the keys attached to a lease. Many keys are counted in several scans,
  * so concurrent changes may be missed. Returns as kvs_engine_scan() does. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_lease_keys_count(struct kvs_engine *engine, uint64_t id,
-                     struct common_error *ret_error,
-                     struct kvs_header *ret_header, uint64_t *ret_n_keys);
+enum rpcrt_code kvs_lease_keys_count(struct kvs_engine *engine, uint64_t id,
+                                     struct common_error *ret_error,
+                                     struct kvs_header *ret_header,
+                                     uint64_t *ret_n_keys);
 
 #endif

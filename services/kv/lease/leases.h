@@ -46,10 +46,9 @@ struct kvs_lease_request {
  *           leases. With another clock, only kvs_leases_work() ends them.
  *  Returns  OK, or RESOURCE_EXHAUSTED if out of memory or threads.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_leases_new(struct kvs_engine *engine,
-                                                kvs_clock_fn *clock,
-                                                struct common_error *ret_error,
-                                                struct kvs_leases **ret_leases);
+enum rpcrt_code kvs_leases_new(struct kvs_engine *engine, kvs_clock_fn *clock,
+                               struct common_error *ret_error,
+                               struct kvs_leases **ret_leases);
 
 /* Free the timers, after the last request has completed and before the engine
  * is closed. Accepts NULL. */
@@ -94,17 +93,18 @@ struct kvs_lease_keeper {
 /* Register a keeper, whose `stopped` kvs_leases_stop() will call. Returns OK;
  * UNAVAILABLE if the timers are stopped; or the error that keeps them from
  * starting. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_leases_join(struct kvs_leases *leases, struct kvs_lease_keeper *keeper,
-                struct common_error *ret_error);
+enum rpcrt_code kvs_leases_join(struct kvs_leases *leases,
+                                struct kvs_lease_keeper *keeper,
+                                struct common_error *ret_error);
 void kvs_leases_leave(struct kvs_leases *leases,
                       struct kvs_lease_keeper *keeper);
 
 /* Renew a lease, and set `*ret_ttl_ms` to its TTL, or to 0 if it has ended or
  * is in another namespace. Fails only if the timers aren't running. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_leases_renew(struct kvs_leases *leases, struct kvs_slice space, uint64_t id,
-                 struct common_error *ret_error, uint32_t *ret_ttl_ms);
+enum rpcrt_code kvs_leases_renew(struct kvs_leases *leases,
+                                 struct kvs_slice space, uint64_t id,
+                                 struct common_error *ret_error,
+                                 uint32_t *ret_ttl_ms);
 
 struct kvs_lease_state {
     struct kvs_header header;
@@ -115,10 +115,10 @@ struct kvs_lease_state {
 
 /* Get a lease's TTL, remaining time and number of keys. Returns NOT_FOUND if it
  * has ended or is in another namespace. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_leases_get(struct kvs_leases *leases, struct kvs_slice space, uint64_t id,
-               struct common_error *ret_error,
-               struct kvs_lease_state *ret_state);
+enum rpcrt_code kvs_leases_get(struct kvs_leases *leases,
+                               struct kvs_slice space, uint64_t id,
+                               struct common_error *ret_error,
+                               struct kvs_lease_state *ret_state);
 
 /* Return the number of leases that are alive or waiting to be deleted. */
 uint64_t kvs_leases_count(struct kvs_leases *leases);

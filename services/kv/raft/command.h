@@ -48,14 +48,17 @@ uint8_t *kvs_command_write_encode(const struct kvs_write *write,
  *  Returns  OK; DATA_LOSS if the bytes are malformed, or the write exceeds the
  *           limits of model.h; RESOURCE_EXHAUSTED if out of memory.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_command_write_decode(
-    struct kvs_slice *bytes, const struct kvs_memory *memory,
-    struct common_error *ret_error, struct kvs_write *ret_write);
+enum rpcrt_code kvs_command_write_decode(struct kvs_slice *bytes,
+                                         const struct kvs_memory *memory,
+                                         struct common_error *ret_error,
+                                         struct kvs_write *ret_write);
 
 /* Decode `n_writes` consecutive writes into an array allocated from `memory`.
  * Returns the errors of kvs_command_write_decode(). */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_command_writes_decode(
-    struct kvs_slice bytes, size_t n_writes, const struct kvs_memory *memory,
-    struct common_error *ret_error, struct kvs_write **ret_writes);
+enum rpcrt_code kvs_command_writes_decode(struct kvs_slice bytes,
+                                          size_t n_writes,
+                                          const struct kvs_memory *memory,
+                                          struct common_error *ret_error,
+                                          struct kvs_write **ret_writes);
 
 #endif

@@ -86,10 +86,10 @@ struct kvs_node;
  *           UNAVAILABLE if the node stops while it starts, as when an entry
  *           can't be applied; or another error, such as the disk's.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_open(const struct kvs_node_options *options,
-              const struct kvs_node_world *world,
-              struct common_error *ret_error, struct kvs_node **ret_node);
+enum rpcrt_code kvs_node_open(const struct kvs_node_options *options,
+                              const struct kvs_node_world *world,
+                              struct common_error *ret_error,
+                              struct kvs_node **ret_node);
 
 /* Shut the node down: finish the entry being applied, and fail other waiting
  * and future reads and changes with UNAVAILABLE, except reads whose
@@ -260,8 +260,8 @@ size_t kvs_node_observe(struct kvs_node *node, uint64_t *next,
  * Returns OK; FAILED_PRECONDITION if the node already belongs to a cluster;
  * UNAVAILABLE if it has stopped or has no address yet; or another error, such
  * as the disk's, which stops the node. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_bootstrap(struct kvs_node *node, struct common_error *ret_error);
+enum rpcrt_code kvs_node_bootstrap(struct kvs_node *node,
+                                   struct common_error *ret_error);
 
 /*
  * Take the next step in adding a voter, or in removing a member. Call again
@@ -276,18 +276,18 @@ kvs_node_bootstrap(struct kvs_node *node, struct common_error *ret_error);
  *           `address` is NULL and there is no such member;
  *           RESOURCE_EXHAUSTED, or another error of the core.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_add_member(struct kvs_node *node, uint64_t id, const char *address,
-                    struct common_error *ret_error, bool *ret_done);
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_remove_member(struct kvs_node *node, uint64_t id,
-                       struct common_error *ret_error, bool *ret_done);
+enum rpcrt_code kvs_node_add_member(struct kvs_node *node, uint64_t id,
+                                    const char *address,
+                                    struct common_error *ret_error,
+                                    bool *ret_done);
+enum rpcrt_code kvs_node_remove_member(struct kvs_node *node, uint64_t id,
+                                       struct common_error *ret_error,
+                                       bool *ret_done);
 
 /* Start transferring leadership to voter `id`, or to the most up-to-date live
  * voter if `id` is 0. The transfer may still fail after OK is returned. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_transfer(struct kvs_node *node, uint64_t id,
-                  struct common_error *ret_error);
+enum rpcrt_code kvs_node_transfer(struct kvs_node *node, uint64_t id,
+                                  struct common_error *ret_error);
 
 /* -- snapshots ------------------------------------------------------------- */
 
@@ -306,10 +306,9 @@ void kvs_node_snapshot_sent(struct kvs_node *node, uint64_t number);
 
 /* Write the next part of the snapshot being fetched to the store. Blocks on the
  * disk. After an error, don't pass the remaining parts. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_node_receive_part(struct kvs_node *node, uint64_t number,
-                      const Kv__V1__SnapshotPart *part,
-                      struct common_error *ret_error);
+enum rpcrt_code kvs_node_receive_part(struct kvs_node *node, uint64_t number,
+                                      const Kv__V1__SnapshotPart *part,
+                                      struct common_error *ret_error);
 
 /* Report that snapshot `number` couldn't be fetched completely. If the node is
  * still waiting for that snapshot, it reopens its core. */

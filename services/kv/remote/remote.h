@@ -26,17 +26,17 @@ struct kvs_remote;
  *
  * Returns OK, RESOURCE_EXHAUSTED, or an error from common_peer_open().
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_remote_open(const struct common_link *link, struct common_error *ret_error,
-                struct kvs_remote **ret_remote);
+enum rpcrt_code kvs_remote_open(const struct common_link *link,
+                                struct common_error *ret_error,
+                                struct kvs_remote **ret_remote);
 
 struct kvs_engine *kvs_remote_engine(struct kvs_remote *remote);
 
 /* Create a hub that serves watches from the remote server, as kvs_hub_open()
  * does for a local store. `remote` must outlive the hub. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_remote_hub_open(struct kvs_remote *remote, struct common_error *ret_error,
-                    struct kvs_hub **ret_hub);
+enum rpcrt_code kvs_remote_hub_open(struct kvs_remote *remote,
+                                    struct common_error *ret_error,
+                                    struct kvs_hub **ret_hub);
 
 /* -- other calls ----------------------------------------------------------- */
 
@@ -48,9 +48,9 @@ void kvs_remote_correct(const struct rpcrt_call *call,
 
 /* Create a call to the remote server in the namespace `space`. The caller frees
  * it. Returns OK, or RESOURCE_EXHAUSTED if out of memory. */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_remote_call(const struct kvs_remote *remote, struct kvs_slice space,
-                uint32_t timeout_ms, struct rpcrt_call **ret_call);
+enum rpcrt_code kvs_remote_call(const struct kvs_remote *remote,
+                                struct kvs_slice space, uint32_t timeout_ms,
+                                struct rpcrt_call **ret_call);
 
 /* Return the connection to the remote server, to instrument its channel before
  * the first call, or to get the credentials for long-lived streams. */

@@ -107,9 +107,8 @@ void kvs_acks_close(struct kvs_acks *acks);
 /* Return OK if a write may start, or UNAVAILABLE once a grace period has passed
  * with too few replicas connected. A write that can't be confirmed would only
  * fill the log. */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_acks_check(struct kvs_acks *acks,
-                                                int64_t now_ms,
-                                                struct common_error *ret_error);
+enum rpcrt_code kvs_acks_check(struct kvs_acks *acks, int64_t now_ms,
+                               struct common_error *ret_error);
 
 /*
  * Hold a reply until it is confirmed, or until `until_ms`.

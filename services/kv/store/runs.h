@@ -39,9 +39,9 @@ bool kvs_is_runs_key(struct kvs_slice key);
 
 /* Read a store's latest list of runs, which has at least one item. Fails as
  * kvs_engine_scan() does. */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_runs_load(struct kvs_engine *engine,
-                                               struct common_error *ret_error,
-                                               struct kvs_runs *ret_runs);
+enum rpcrt_code kvs_runs_load(struct kvs_engine *engine,
+                              struct common_error *ret_error,
+                              struct kvs_runs *ret_runs);
 
 /* Return the run that a revision belongs to, or NULL if the list doesn't reach
  * back that far. */

@@ -147,9 +147,9 @@ struct kvs_watcher {
  *  Owner        the caller, which closes the hub after the last write and
  *               before the engine.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max, bool has_runs,
-             struct common_error *ret_error, struct kvs_hub **ret_hub);
+enum rpcrt_code kvs_hub_open(struct kvs_engine *engine, uint64_t backlog_max,
+                             bool has_runs, struct common_error *ret_error,
+                             struct kvs_hub **ret_hub);
 
 /* End all watches, wait for the hub's thread, and free the hub. Accepts
  * NULL. */
@@ -190,8 +190,8 @@ RPCRT_MUST_CHECK bool kvs_hub_init(struct kvs_hub *hub,
 
 /* Start the thread of a fully initialised hub. On failure, frees the hub and
  * returns RESOURCE_EXHAUSTED. */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_hub_start(struct kvs_hub *hub,
-                                               struct common_error *ret_error);
+enum rpcrt_code kvs_hub_start(struct kvs_hub *hub,
+                              struct common_error *ret_error);
 
 /* Wake the hub's thread, so that it checks for work. */
 void kvs_hub_wake(struct kvs_hub *hub);

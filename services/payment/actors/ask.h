@@ -30,14 +30,13 @@ typedef enum rpcrt_code pay_ask_fn(struct rpcrt_call *call,
  * Returns OK; ABORTED if a record has changed and must be read again; or
  * another error, with which `ledger->ctx` has been failed unless it is NULL.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-pay_ask_card(struct pay_ledger *ledger, const char *card_key, pay_ask_fn *fn,
-             Payment__Actors__Step *step, Payment__V1__Reason *ret_reason);
+enum rpcrt_code pay_ask_card(struct pay_ledger *ledger, const char *card_key,
+                             pay_ask_fn *fn, Payment__Actors__Step *step,
+                             Payment__V1__Reason *ret_reason);
 
 /* Like pay_ask_card(), but ask the actor of the payment's merchant account. */
-RPCRT_MUST_CHECK enum rpcrt_code pay_ask_till(struct pay_ledger *ledger,
-                                              pay_ask_fn *fn,
-                                              Payment__Actors__Step *step,
-                                              Payment__V1__Reason *ret_reason);
+enum rpcrt_code pay_ask_till(struct pay_ledger *ledger, pay_ask_fn *fn,
+                             Payment__Actors__Step *step,
+                             Payment__V1__Reason *ret_reason);
 
 #endif

@@ -28,9 +28,9 @@ struct shop_actor {
 
 /* Prepare a call to the actor with `key`. If this returns OK, the caller must
  * call shop_actor_end(). Otherwise the error is set on `ctx`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_actor_begin(struct shop_actor *actor, const struct shop_service *service,
-                 struct rpcrt_ctx *ctx, const char *key);
+enum rpcrt_code shop_actor_begin(struct shop_actor *actor,
+                                 const struct shop_service *service,
+                                 struct rpcrt_ctx *ctx, const char *key);
 void shop_actor_end(struct shop_actor *actor);
 
 /* Return true, after a pause, if a call that ended with `code` should be
@@ -52,12 +52,13 @@ enum rpcrt_code shop_actor_fail(const struct shop_actor *actor);
  * Returns OK, or ABORTED if the actor's state is no longer `before` and must be
  * read again. Any other error is set on `ctx`.
  */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_actor_change_pet(const struct shop_service *service, struct rpcrt_ctx *ctx,
-                      const Petstore__Record__Pet *before,
-                      const Petstore__Record__Pet *after);
-RPCRT_MUST_CHECK enum rpcrt_code shop_actor_change_cart(
-    const struct shop_service *service, struct rpcrt_ctx *ctx, const char *user,
-    const Petstore__Record__Cart *before, const Petstore__Record__Cart *after);
+enum rpcrt_code shop_actor_change_pet(const struct shop_service *service,
+                                      struct rpcrt_ctx *ctx,
+                                      const Petstore__Record__Pet *before,
+                                      const Petstore__Record__Pet *after);
+enum rpcrt_code shop_actor_change_cart(const struct shop_service *service,
+                                       struct rpcrt_ctx *ctx, const char *user,
+                                       const Petstore__Record__Cart *before,
+                                       const Petstore__Record__Cart *after);
 
 #endif

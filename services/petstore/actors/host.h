@@ -30,9 +30,8 @@ struct shop_actors_options {
 /* Start hosting actors. Call this after shop_start(). On failure, returns a
  * code such as FAILED_PRECONDITION or INVALID_ARGUMENT, or the store's error,
  * with a message in `ret_error`. */
-RPCRT_MUST_CHECK enum rpcrt_code
-shop_actors_start(const struct shop_actors_options *options,
-                  struct common_error *ret_error);
+enum rpcrt_code shop_actors_start(const struct shop_actors_options *options,
+                                  struct common_error *ret_error);
 
 /* Add to the list of all orders those that are only in their users' lists. This
  * is a ticker's task, and `arg` is the service; shop_actors_start() also runs

@@ -102,9 +102,8 @@ struct kvs_raft_log_ops {
  *            RESOURCE_EXHAUSTED or INTERNAL if the files can't be used. Errors
  *            about the files name the directory.
  */
-RPCRT_MUST_CHECK enum rpcrt_code kvs_log_open(const char *directory,
-                                              uint64_t size_max,
-                                              struct common_error *ret_error,
-                                              struct kvs_raft_log **ret_log);
+enum rpcrt_code kvs_log_open(const char *directory, uint64_t size_max,
+                             struct common_error *ret_error,
+                             struct kvs_raft_log **ret_log);
 
 #endif
