@@ -134,15 +134,15 @@ END
 typos='RPCRT_SET(b,m,klass,1) RPCRT_APPEND(b,m,tag,"a") RPCRT_PUT(b,m,count,"a",1) RPCRT_ADD(b,m,item)
 RPCRT_MUTABLE(b,m,two) RPCRT_PUT_NEW(b,m,name,"a") RPCRT_GET(m,one->two) RPCRT_HAS(m,two)'
 failed=0
-for cc in 'gcc -std=c11' 'clang -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++' \
-    'clang++ -std=c++17 -x c++ -ferror-limit=0'; do
+for cc in 'gcc -std=c11' 'clang-22 -std=c11 -ferror-limit=0' 'g++ -std=c++11 -x c++' \
+    'clang++-22 -std=c++17 -x c++ -ferror-limit=0'; do
     $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -o right right.c \
         -x none ./*.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
     LD_LIBRARY_PATH=$lib ./right 2>said || { echo "$cc: wrong result"; failed=1; }
     grep -qx "rpcrt: can't read small->n: its .proto has CODE_SIZE" said ||
         { echo "$cc: doesn't report a path without names"; failed=1; }
     # An installed header is a system header, whose warnings compilers hide.
-    case $cc in 'clang '*) how=-I ;; *) how=-isystem ;; esac # see RPCRT__STRICT_ENUMS
+    case $cc in 'clang-22 '*) how=-I ;; *) how=-isystem ;; esac # see RPCRT__STRICT_ENUMS
     LC_ALL=C $cc -I. "$how" "$include" -fsyntax-only wrong.c 2>errors || true
     grep -v 'warning:' errors | grep -o '^wrong\.c:[0-9]*:[0-9]' | cut -d: -f2 >lines
     for line in $(seq 4 "$(wc -l <wrong.c)"); do

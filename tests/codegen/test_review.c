@@ -36,9 +36,9 @@ write_file(const char *name, const void *data, size_t size)
  * far more than the 4,095 characters that C promises for a string, or C++'s 65,536. */
 Test(review, the_literal_has_exactly_the_descriptors_bytes)
 {
-    static const char *const compilers[] = {"gcc -std=c99", "clang -std=c11",
+    static const char *const compilers[] = {"gcc -std=c99", "clang-22 -std=c11",
                                             "g++ -x c++ -std=c++11",
-                                            "clang -x c++ -std=c++11"};
+                                            "clang-22 -x c++ -std=c++11"};
     static const char *const starts[] = {"\12\3?\?/\12\200\200\10",
                                          "\122\200\200\10", "\17"};
     struct pool *pool = pool_new();
@@ -81,7 +81,7 @@ Test(review, sources_without_code_include_nothing_large)
     write_file("calls.proto", calls, strlen(calls));
     protoc(out, "types.proto calls.proto");
     expect_silence();
-    run("cd '%s' && rm *.h && for cc in gcc clang; do $cc "
+    run("cd '%s' && rm *.h && for cc in gcc clang-22; do $cc "
         "-std=c99 " STRICT_FLAGS
         " -c types.client.c types.server.c types.actor.c calls.pb-c.c "
         "calls.actor.c 2>&1; done",
@@ -141,7 +141,7 @@ Test(review, no_comment_makes_a_compiler_warn)
 {
     static const char *const compilers[] = {
         "gcc -std=c11",
-        "clang -std=c11 -Wdocumentation -Wdocumentation-pedantic"};
+        "clang-22 -std=c11 -Wdocumentation -Wdocumentation-pedantic"};
 
     generate_hostile("with", "");
     for (size_t i = 0; i < sizeof compilers / sizeof compilers[0]; i++) {

@@ -29,7 +29,7 @@ helps() {
 }
 
 needs c++ g++ g++ --version
-needs clang clang clang --version
+needs clang clang-22 clang-22 --version
 needs curl curl curl --version
 needs grpcio python3-grpcio /usr/bin/python3 -c 'import grpc'
 needs grpcio python3-protobuf /usr/bin/python3 -c 'import google.protobuf'

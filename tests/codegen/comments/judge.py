@@ -31,7 +31,7 @@ def read_with_clang(folder: Path) -> list[tuple[str, str]]:
 
     (folder / 'all.c').write_text(''.join(f'#include "shop.{kind}.h"\n' for kind in ('client', 'server', 'actor')))
     walk(json.loads(subprocess.check_output(
-        ['clang', '-std=c11', '-fsyntax-only', '-Xclang', '-ast-dump=json', f'-I{TOP}/rpcrt/include', 'all.c'],
+        ['clang-22', '-std=c11', '-fsyntax-only', '-Xclang', '-ast-dump=json', f'-I{TOP}/rpcrt/include', 'all.c'],
         cwd=folder)))
     # protoc-gen-c's tag for an enum is its typedef's name after an underscore.
     # Newer clangs repeat the last value's comment on protobuf-c's sentinel, which no program names.
