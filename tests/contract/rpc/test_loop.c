@@ -251,7 +251,7 @@ run_all_kinds(bool http, bool draining)
     }
     if (draining) {
         loop_await_arrivals(&loop, 4);
-        rpcrt_server_drain_start(loop.server, UINT32_MAX);
+        (void)rpcrt_server_drain_start(loop.server, UINT32_MAX);
         cr_expect_eq(loop_await_drain(&loop), RPCRT_OK);
     }
     LOOP_UNTIL(&loop, rpcrt_queue_size(loop.queue) == 0);
@@ -362,7 +362,7 @@ EACH_PROTOCOL(loop, is_not_held_by_an_open_reflection_stream)
         GRPC__REFLECTION__V1__SERVER_REFLECTION_REQUEST__MESSAGE_REQUEST_FILE_CONTAINING_SYMBOL;
     request.file_containing_symbol = name;
     REFLECTION(open)(call);
-    rpcrt_queue_add_stream(loop.queue, call);
+    (void)rpcrt_queue_add_stream(loop.queue, call);
     for (unsigned i = 0; i < N_MESSAGES; i++) {
         cr_assert(REFLECTION(send)(call, &request));
     }
@@ -373,7 +373,7 @@ EACH_PROTOCOL(loop, is_not_held_by_an_open_reflection_stream)
             response->message_response_case,
             GRPC__REFLECTION__V1__SERVER_REFLECTION_RESPONSE__MESSAGE_RESPONSE_FILE_DESCRIPTOR_RESPONSE);
     }
-    rpcrt_server_drain_start(loop.server, BED_TIMEOUT_MS);
+    (void)rpcrt_server_drain_start(loop.server, BED_TIMEOUT_MS);
     cr_expect_eq(loop_await_drain(&loop), RPCRT_OK);
     expect_code(call, RPCRT_UNAVAILABLE, REFLECTION(finish)(call));
 }

@@ -105,8 +105,8 @@ get(void *self, struct rpcrt_ctx *ctx, const lent_item *request,
                    : rpcrt_ctx_set_trailer(ctx, "token", part, strlen(part));
     }
     if (strcmp(request->order, "fail") == 0) {
-        rpcrt_ctx_fail(ctx, RPCRT_NOT_FOUND, "%s",
-                       text_of(size < 400 ? size : 400));
+        (void)rpcrt_ctx_fail(ctx, RPCRT_NOT_FOUND, "%s",
+                             text_of(size < 400 ? size : 400));
         code = rpcrt_ctx_add_detail(ctx, &ITEM(.text = part)->base);
         return code != RPCRT_OK ? code : RPCRT_NOT_FOUND;
     }

@@ -290,16 +290,17 @@ fail_with_all(void *self, struct rpcrt_ctx *ctx, const lent_item *request,
 
     (void)self, (void)reply;
     if (strcmp(request->order, "refuse") == 0) {
-        rpcrt_ctx_refuse(ctx, RPCRT_ABORTED, brief("shop"), brief("SOLD"), "%s",
-                         brief("no"));
+        (void)rpcrt_ctx_refuse(ctx, RPCRT_ABORTED, brief("shop"), brief("SOLD"),
+                               "%s", brief("no"));
         rpcrt_ctx_refuse_with(ctx, brief("pet"), brief("cat"));
         rpcrt_ctx_add_violation(ctx, brief("size"), "%s", brief("odd"));
         ok = ok && rpcrt_ctx_add_detail(
                        ctx, &BRIEF(ITEM(.text = brief("own")))->base) == 0;
     } else if (strcmp(request->order, "retry") == 0) {
-        rpcrt_ctx_refuse_retry_after(ctx, RPCRT_ABORTED, 5, "%s", brief("no"));
+        (void)rpcrt_ctx_refuse_retry_after(ctx, RPCRT_ABORTED, 5, "%s",
+                                           brief("no"));
     } else {
-        rpcrt_ctx_fail(ctx, RPCRT_ABORTED, "%s", brief("no"));
+        (void)rpcrt_ctx_fail(ctx, RPCRT_ABORTED, "%s", brief("no"));
         ok = ok && rpcrt_ctx_set_details(ctx, brief("\x08\x0a"), 2) == 0;
     }
     rpcrt_ctx_set_log_text(ctx, brief("for the log"));

@@ -51,7 +51,7 @@ static enum rpcrt_code
 fail_in_vain(void *arg, struct rpcrt_ctx *ctx)
 {
     (void)arg;
-    rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "a wrong token");
+    (void)rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "a wrong token");
     return RPCRT_OK;
 }
 
@@ -160,7 +160,7 @@ static enum rpcrt_code
 refuse_in_vain(void *arg, struct rpcrt_call *call, const char *method)
 {
     (void)arg, (void)method;
-    rpcrt_call_refuse(call, RPCRT_PERMISSION_DENIED, "not today");
+    (void)rpcrt_call_refuse(call, RPCRT_PERMISSION_DENIED, "not today");
     return RPCRT_OK;
 }
 

@@ -53,8 +53,8 @@ on_run(struct rpcrt_actor *actor, note *state, const note *reply)
     note ignored;
 
     (void)reply;
-    add(actor, state, NOTE(.text = rpcrt_actor_from(actor)), &ignored);
-    add(actor, state, NOTE(.text = rpcrt_actor_reason(actor)), &ignored);
+    (void)add(actor, state, NOTE(.text = rpcrt_actor_from(actor)), &ignored);
+    (void)add(actor, state, NOTE(.text = rpcrt_actor_reason(actor)), &ignored);
     return add(actor, state, NOTE(.text = rpcrt_actor_message(actor)),
                &ignored);
 }
@@ -272,7 +272,7 @@ name_briefly(struct rpcrt_actor *actor, note *state, const note *request,
         code = rpcrt_actor_refuse(actor, RPCRT_NOT_FOUND, brief("SOLD"), "%s",
                                   brief("no"));
     } else if (strcmp(order, "later") == 0) {
-        add(actor, state, request, reply);
+        (void)add(actor, state, request, reply);
         code = rpcrt_actor_later(actor, brief("order 1"));
     } else if (strcmp(order, "answer") == 0) {
         rpcrt_actor_answer(actor, &keeper_rpc, KEEPER_METHOD_RUN,
@@ -459,7 +459,7 @@ store_oddly(struct rpcrt_actor *actor, note *state, const note *request,
          inner = inner->inner) {
         reply->text = inner->text;
     }
-    add(actor, state, NOTE(.text = NULL), NOTE(.text = ""));
+    (void)add(actor, state, NOTE(.text = NULL), NOTE(.text = ""));
     for (int depth = 0; depth < 150; depth++) {
         state = state->inner = rpcrt_actor_alloc(actor, sizeof *state);
         *state = *NOTE(.text = depth == 149 ? "the bottom" : "\xff");
