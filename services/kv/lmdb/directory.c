@@ -87,7 +87,7 @@ owner_write(int fd)
     int n = snprintf(owner, sizeof(owner), "pid %ld\n", (long)getpid());
 
     if (ftruncate(fd, 0) == 0 && pwrite(fd, owner, (size_t)n, 0) != n) {
-        (void)ftruncate(fd, 0);
+        [[maybe_unused]] int ignored = ftruncate(fd, 0);
     }
 }
 
