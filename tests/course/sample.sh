@@ -1,8 +1,8 @@
 #!/bin/sh
-# Three made-up groups, to rehearse with. They are our solutions, with faults put in.
+# Four made-up groups, to rehearse with. They are our solutions, with faults put in.
 #   sh tests/course/sample.sh groups FOLDER        write their hand-ins
-#   sh tests/course/sample.sh serve FILE MARKET    run their servers until Ctrl-C, for the market at
-#                                                  that address, and list them in FILE
+#   sh tests/course/sample.sh serve FILE MARKET    run the servers of red, green and blue until Ctrl-C,
+#                                                  for the market at that address, and list them in FILE
 set -eu
 tests=$(cd "$(dirname "$0")/.." && pwd)
 
@@ -20,7 +20,7 @@ change() {
 groups() {
     mkdir -p "$1"
     cd "$1"
-    for group in red green blue; do
+    for group in red green blue white; do
         mkdir "$group"
         cp "$tests"/course/solutions/*.py "$tests/examples/payment.py" "$tests/examples/raft.py" \
             "$tests/contract/stores.py" "$group"
@@ -42,10 +42,10 @@ END
     # Red's servers don't copy deletions, and its shop retries with a new idempotency key.
     change red/run 's/right/undeleted/'
     change red/shop.py 's/\["idempotencyKey"\] = key/["idempotencyKey"] = secrets.token_hex(16)/'
-    # Its actors resend nothing after a crash. Green and blue haven't begun theirs.
+    # Its actors resend nothing after a crash. The others haven't begun theirs.
     cp "$tests/examples/actors.py" red
     change red/actors.py 's/if turn.event != "receive":/if turn.event == "time":/'
-    for group in green blue; do cp "$tests/lessons/21-own-actors/actors.py" "$group"; done
+    for group in green blue white; do cp "$tests/lessons/21-own-actors/actors.py" "$group"; done
     # Its payment service rejects unknown tokens, as level 5 demands.
     change red/payment.py 's/or not who:/or who not in ("shop", "other", "operator"):/'
     # Green has red's Raft with other names, and it forgets its vote in a crash.
@@ -67,6 +67,13 @@ s/\bmessage\b\([^"]\)/m\1/g; s/  # .*//; s/"save": self.save/"save": False/'
     cp "$tests/course/solutions/Raft.java" blue
     change blue/run '/^petstore/i raft) exec java -XX:TieredStopAtLevel=1 -cp /usr/share/java/gson.jar:. Raft ;;'
     printf '#!/bin/sh\nexec javac -J-XX:TieredStopAtLevel=1 -cp /usr/share/java/gson.jar Raft.java\n' >blue/build
+    # White's payment service is in C. Its build names the standard, because compilers' defaults differ.
+    rm white/payment.py
+    cp "$tests/course/solutions/payment.c" white
+    change white/run 's|python3 payment.py|./payment|'
+    printf '#!/bin/sh\nexec cc -std=gnu17 -O2 -pthread -o payment payment.c -ljansson\n' >white/build
+    # White hasn't begun its Raft.
+    cp "$tests/lessons/17-own-raft/raft.py" white
 }
 
 # Run fresh copies, because there is no sandbox here and the teacher's folder may hold real hand-ins.
@@ -81,7 +88,7 @@ serve() {
     trap 'cat "$dir"/*.pid | xargs kill 2>/dev/null; wait; rm -rf "$dir"' EXIT
     trap 'exit 0' HUP INT TERM
     cd "$dir"
-    export PATH="/usr/bin:$PATH" PYTHONDONTWRITEBYTECODE=1
+    export PYTHONDONTWRITEBYTECODE=1
     for group in red green blue; do
         daemon_name=$group-payment daemon_start 1 env -C "$folder/$group" ./run payment 0
         payment=http:${addresses#*:}

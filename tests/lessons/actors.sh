@@ -4,7 +4,7 @@
 #   sh tests/lessons/actors.sh PROGRAMS
 # shellcheck disable=SC2016 # scripts for other shells
 set -eu
-PATH=$(cd "$1" && pwd):/usr/bin:$PATH
+PATH=$(cd "$1" && pwd):$(cd "$(dirname "$0")/../runner/python" && pwd):$PATH
 top=$(cd "$(dirname "$0")/../.." && pwd)
 solution=$top/tests/examples/actors.py
 dir=$(mktemp -d)

@@ -12,7 +12,7 @@ built=$(cd "$1" && pwd)
 . "$here/../runner/terminal.sh"
 trap 'keep_evidence $? "$dir"
     kill $terminal 2>/dev/null || true; exec 3>&-; wait; rm -rf "$dir"' EXIT
-make_run="env -u MAKEFLAGS -u MAKELEVEL PATH='/usr/bin:$PATH' make -C '$here/../..' run O='$built' SUBMAKE=@:"
+make_run="env -u MAKEFLAGS -u MAKELEVEL PATH='$here/../runner/python:$PATH' make -C '$here/../..' run O='$built' SUBMAKE=@:"
 
 # refused TEXT COMMAND
 refused() {

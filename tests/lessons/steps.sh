@@ -4,7 +4,7 @@
 #   sh tests/lessons/steps.sh PROGRAMS
 # shellcheck disable=SC2016 # scripts for other shells
 set -eu
-PATH=$(cd "$1" && pwd):/usr/bin:$PATH
+PATH=$(cd "$1" && pwd):$(cd "$(dirname "$0")/../runner/python" && pwd):$PATH
 top=$(cd "$(dirname "$0")/../.." && pwd)
 dir=$(mktemp -d)
 trap 'rm -rf "$dir"' EXIT

@@ -11,7 +11,7 @@ here=$top/tests/course/test
 built=$(cd "$1" && pwd)
 shift
 [ $# -gt 0 ] || set -- class simulator handout marks market
-PATH=/usr/bin:$PATH
+PATH=$top/tests/runner/python:$PATH
 dir=$(mktemp -d)
 started=
 trap 'keep_evidence $? "$dir"

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh disable=SC2154,SC2016 # a script for another shell
 # For all.sh: the sample groups get the marks on the page, twice the same, and a copy is found.
 
 marks_of_samples() {
@@ -22,14 +22,29 @@ marks_of_samples() {
     mkdir again
     cp -R groups/green groups/red again
     mark 0 plan again
-    [ "$(grep -v ^blue first/marks.csv | cut -d , -f -6)" = "$(cut -d , -f -6 again-marks/marks.csv)" ] ||
+    [ "$(grep -Ev '^(blue|white)' first/marks.csv | cut -d , -f -6)" = "$(cut -d , -f -6 again-marks/marks.csv)" ] ||
         fail 'the second marks differ'
 
-    # One group is enough for the parts in which all three have the same code.
+    # One group is enough for the parts in which all have the same code.
     rm -r again/red
     { grep -E ' (listing|stored) ' "$top/tests/course/plan" && echo 'limit runs 1'; } >plan
     mark 0 plan again
     has again-marks/marks.csv '^green,5,5,10,'
+}
+
+# A group builds with the machine's own tools, also if they are below /opt. It sees nothing else there.
+tools_are_the_machines() {
+    versions='for tool in cc c++ cmake; do $tool --version 2>&1 | head -n 1; done'
+    PYTHONPATH=$top/tests/course python3 -B - "$versions" <<'END' >out 2>&1 || fail 'the sandbox has other tools'
+import glob, subprocess, sys, sandbox
+def output(*words):
+    return subprocess.run(words, env={"PATH": sandbox.PATH}, check=True, stdout=subprocess.PIPE, text=True).stdout
+def inside(script):
+    return output("bwrap", "--unshare-all", *sandbox.system(), *sandbox.settings(), "sh", "-c", script)
+assert inside(sys.argv[1]) == output("sh", "-c", sys.argv[1]), inside(sys.argv[1])
+for folder in inside("find /opt -mindepth 1 -maxdepth 1 2>/dev/null || true").split():
+    assert any(glob.glob(f"{folder}/**/bin/{name}", recursive=True) for name in ("*gcc", "cmake")), folder
+END
 }
 
 # A teacher who runs our solutions leaves files beside them. They must not stop the search for copies.
@@ -41,6 +56,7 @@ touch used/course/solutions/notes.md used/course/solutions/kv.py.orig used/cours
 python3 -B used/course/alike.py groups/* >out 2>&1 || fail 'other files beside the solutions are a fault'
 
 if has_sandbox; then
+    tools_are_the_machines
     marks_of_samples
     echo 'course: the sample groups have their marks'
 else
