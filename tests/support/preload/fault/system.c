@@ -73,6 +73,10 @@ CALL(unlink, (text p), (p), NAME)
 CALL(unlinkat, (int d, text p, int f), (d, p, f), NAME)
 WRAP(int, poll, (struct pollfd * v, nfds_t n, int ms), (v, n, ms),
      ms != 0 && fault_strikes(WAIT), -1)
+/* _FORTIFY_SOURCE calls this function if it knows the array's size. */
+int __poll_chk(struct pollfd *v, nfds_t n, int ms, size_t size);
+WRAP(int, __poll_chk, (struct pollfd * v, nfds_t n, int ms, size_t size),
+     (v, n, ms, size), ms != 0 && fault_strikes(WAIT), -1)
 WRAP(int, epoll_wait, (int e, struct epoll_event *v, int n, int ms),
      (e, v, n, ms), ms != 0 && fault_strikes(WAIT), -1)
 
