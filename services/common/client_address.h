@@ -18,7 +18,7 @@
 /* Set the trusted proxies for the whole process. Each is an address,
  * "127.0.0.1", or a network, "10.0.0.0/8". Returns INVALID_ARGUMENT, naming the
  * entry, if one is malformed or there are too many. */
-enum rpcrt_code common_proxies_set(const struct rpcrt__flag_list *proxies,
+enum rpcrt_code common_proxies_set(const struct rpcrt__flag_list *list,
                                    struct common_error *ret_error);
 
 /*

@@ -40,7 +40,7 @@ typedef const char *common_token_line_fn(const struct common_token_line *line,
                                          void *access);
 
 /*
- * Load a token file. `line_read` fills `access_size` bytes for each token.
+ * Load a token file. `line_fn` fills `access_size` bytes for each token.
  *
  * Returns OK, FAILED_PRECONDITION if the file can't be read or --strict rejects
  * its permissions, RESOURCE_EXHAUSTED, or INVALID_ARGUMENT if a line is
@@ -48,7 +48,7 @@ typedef const char *common_token_line_fn(const struct common_token_line *line,
  * memory ran out, the message names the file and any offending line.
  */
 enum rpcrt_code common_tokens_load(const char *path,
-                                   common_token_line_fn *line_read,
+                                   common_token_line_fn *line_fn,
                                    size_t access_size,
                                    struct common_error *ret_error,
                                    struct common_tokens **ret_tokens);

@@ -78,8 +78,8 @@ Test(memory, is_another_store_after_a_restart, .timeout = 60)
     before = store_status(&store);
     store_put(&store, "a", "1");
     store_reopen(&store);
-    cr_expect_str_neq(store_status(&store).header.store_id,
-                      before.header.store_id);
+    auto after = store_status(&store);
+    cr_expect_str_neq(after.header.store_id, before.header.store_id);
     cr_expect_eq(store_status(&store).header.revision, 0);
 }
 
@@ -568,8 +568,9 @@ Test(lmdb, takes_a_full_disk_as_a_full_store, .timeout = 60)
         store_pool_reset(&store);
     }
     cr_expect_gt(n, 300);
-    cr_expect_str_eq(store_status(&store).stopped, "");
-    cr_expect(store_status(&store).full);
+    auto status = store_status(&store);
+    cr_expect_str_eq(status.stopped, "");
+    cr_expect(status.full);
     store_reopen(&store);
     for (i = 0; i < n; i++) {
         (void)snprintf(key, sizeof(key), "%05u", i);
@@ -584,5 +585,6 @@ Test(lmdb, takes_a_full_disk_as_a_full_store, .timeout = 60)
     cr_expect_eq(store_put_bytes(&store, kvs_slice_text("new"),
                                  (struct kvs_slice){value, sizeof(value)}),
                  RPCRT_OK);
-    cr_expect_str_eq(store_status(&store).stopped, "");
+    status = store_status(&store);
+    cr_expect_str_eq(status.stopped, "");
 }

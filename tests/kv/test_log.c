@@ -321,7 +321,8 @@ ENGINE_TEST(takes_the_place_of_another_store_by_a_snapshot)
     entry = store_get(store, "a", 0);
     cr_expect_eq(entry->version, 2);
     cr_expect_eq(entry->mod_revision, 3);
-    cr_expect_str_eq(store_status(store).header.store_id, header.store_id);
+    auto status = store_status(store);
+    cr_expect_str_eq(status.header.store_id, header.store_id);
     cr_expect_eq(store_status(store).header.revision, 5);
     cr_expect_str_eq(log_of(store, 4, 1, &upto), "OUT_OF_RANGE");
     cr_expect_eq(store_put(store, "a", "6"), 6);

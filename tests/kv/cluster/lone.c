@@ -163,7 +163,9 @@ void
 lone_lead(struct lone *lone)
 {
     while (kvs_node_leads(lone->node) == 0) {
-        cr_assert_str_empty(lone_state(lone).stopped);
+        auto state = lone_state(lone);
+
+        cr_assert_str_empty(state.stopped);
         (void)lone_work(lone, 1);
         (void)poll(NULL, 0, 1);
     }

@@ -42,6 +42,7 @@ silent_open(struct silent *silent, unsigned number, uint16_t port)
             cr_assert_eq(bind(fd, at, size), 0);
             cr_assert_eq(listen(fd, 0), 0);
         } else {
+            /* NOLINTNEXTLINE(bugprone-unused-return-value): it stays in progress */
             (void)connect(fd, at, size);
         }
         silent->fds[i] = fd;

@@ -215,7 +215,6 @@ struct runner_options {
 };
 
 /* Run the chosen cases, and return whether all have passed. */
-bool runner_run(const struct cases *cases,
-                const struct runner_options *options);
+bool runner_run(const struct cases *cases, const struct runner_options *given);
 
 #endif
