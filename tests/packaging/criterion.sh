@@ -16,7 +16,7 @@ if [ "$(id -u)" -ne 0 ] || ! unshare --mount --pid --fork true 2>/dev/null; then
     exit 77
 fi
 
-packages='clang g++ libclang-rt-dev libcriterion-dev libprotobuf-c-dev libprotobuf-dev make patchelf
+packages='clang-22 g++ libclang-rt-22-dev libcriterion-dev libprotobuf-c-dev libprotobuf-dev make patchelf
     pkgconf protobuf-c-compiler protobuf-compiler valgrind'
 
 # Run a command in the tree. Its /proc and the processes that it starts end with it.
@@ -73,7 +73,7 @@ for suite; do
     # shellcheck disable=SC2086 # several words
     apt_get install $packages
     copy_in
-    versions="criterion $version, gcc $(inside gcc -dumpfullversion), clang $(inside clang -dumpversion)"
+    versions="criterion $version, gcc $(inside gcc -dumpfullversion), clang $(inside clang-22 -dumpversion)"
     for script in packaging/verdicts.sh styles/programs.sh; do
         echo "criterion: $suite: $script, with $versions"
         inside sh "/srv/tests/$script" "$prefix" || {

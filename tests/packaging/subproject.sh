@@ -18,6 +18,8 @@ packages='gcc_impl_linux-64=16 binutils_impl_linux-64=2 sysroot_linux-64=2.28
     libprotobuf=6 protobuf-c=1 mbedtls=4 openssl=4 zlib=1'
 # This package asks for OpenSSL 3, but only for its programs, which we don't run.
 nghttp2=libnghttp2=1
+# CMake runs with OpenSSL 3, so it gets an environment of its own.
+cmake=cmake=4.4
 
 # Skip the suite on a developer's machine, but not in CI, where nobody would notice.
 leave_out() {
@@ -50,15 +52,17 @@ fail() {
 
 make_environment() {
     echo "subproject: installing conda-forge's packages"
-    set -- -y -q -p "$env" --override-channels -c conda-forge
+    set -- -y -q --override-channels -c conda-forge
     # shellcheck disable=SC2086 # several packages
-    if ! micromamba create "$@" $packages >"$log" 2>&1 ||
-        ! micromamba install "$@" --no-deps "$nghttp2" >"$log" 2>&1; then
+    if ! micromamba create "$@" -p "$env" $packages >"$log" 2>&1 ||
+        ! micromamba install "$@" -p "$env" --no-deps "$nghttp2" >"$log" 2>&1 ||
+        ! micromamba create "$@" -p "$dir/cmake" "$cmake" >"$log" 2>&1; then
         tail -n 20 "$log" >&2
         leave_out "micromamba can't install the packages"
     fi
-    # These stand-ins record any attempt to install or download.
     mkdir "$dir/bin"
+    ln -s "$dir/cmake/bin/cmake" "$dir/bin"
+    # These stand-ins record any attempt to install or download.
     for program in apt-get sudo; do
         printf '#!/bin/sh\necho "%s $*" >>"%s"\nexit 1\n' "$program" "$dir/forbidden" >"$dir/bin/$program"
         chmod +x "$dir/bin/$program"

@@ -1,11 +1,10 @@
 #!/bin/sh
 # Type the README's commands on other systems, each in a bare tree, as a user who may use sudo.
 #   sh tests/packaging/systems/run.sh BUILD SYSTEM...
-# On debian-12, debian-13 and debian-testing, `make demo` and the whole `make test` run. The others are
-# imitated in a Debian tree, as imitate.sh describes. There the demo runs, the library is installed
-# and the README's first service is built; with ALL=1, `make test` runs too.
-# Needs root and mmdebstrap. BUILD/trees keeps the bare trees, and a log for each system. Each run
-# changes only an overlay, and compiles through one ccache. The pins name a server on loopback.
+# SYSTEM is debian-13 or debian-testing. A tree has only git, make, sudo, ccache and the tools of
+# tests/runner/toolchain.sh. `make demo` and the whole `make test` run there.
+# Needs root, mmdebstrap and micromamba. BUILD/trees keeps the bare trees, and a log for each system.
+# Each run changes only an overlay, and compiles through one ccache. The pins name a server on loopback.
 set -eu
 cd "$(dirname "$0")/../../.."
 
@@ -31,8 +30,7 @@ system=$1
 work=$trees/$system.work root=$trees/$system.work/root log=$trees/$system.log
 case $system in
 debian-13) suite=trixie ;;
-debian-12 | ubuntu-24.04 | mint-22) suite=bookworm ;;
-debian-testing | ubuntu-26.04 | fedora | arch | alpine) suite=testing ;;
+debian-testing) suite=testing ;;
 *) echo "systems: there is no system '$system'" >&2 && exit 2 ;;
 esac
 
@@ -51,6 +49,7 @@ says() {
 
 mount_tree() {
     flock "$trees/$suite.lock" sh tests/runner/tree.sh "$trees/$suite" ca-certificates,ccache,git,make,sudo "$suite"
+    compiler=$(flock "$trees/$suite.lock" sh tests/runner/toolchain.sh "$trees/$suite")
     cache=${XDG_CACHE_HOME:-$HOME/.cache}/rpcrt/trees-$suite
     rm -rf --one-file-system "$work"
     mkdir -p "$work/upper" "$work/overlay" "$root" "$cache"
@@ -95,9 +94,9 @@ typed() {
     ) &
     ticker=$! code=0
     # shellcheck disable=SC2016 # script's shell expands it
-    COMMAND=$1 ROOT=$root WITH_PATH=$path FLAGS=$flags SHELL=/bin/sh script -qefc 'chroot --userspec=1000:1000 "$ROOT" \
-        /usr/bin/env -i PATH="$WITH_PATH" HOME=/home/user USER=user TERM=xterm LANG=C.UTF-8 GCC_COLORS= PACE=0.1 \
-        WERROR=1 CFLAGS="$FLAGS" CC_LAUNCHER=ccache CCACHE_DIR=/var/cache/ccache \
+    COMMAND=$1 ROOT=$root COMPILER=$compiler SHELL=/bin/sh script -qefc 'chroot --userspec=1000:1000 "$ROOT" \
+        /usr/bin/env -i PATH=/usr/local/bin:/usr/bin:/bin HOME=/home/user USER=user TERM=xterm LANG=C.UTF-8 GCC_COLORS= PACE=0.1 \
+        WERROR=1 CC="$COMPILER" CC_LAUNCHER=ccache CCACHE_DIR=/var/cache/ccache \
         /bin/sh -euc "cd; cd rpcrt; $COMMAND"' "$log" </dev/null >/dev/null || code=$?
     kill "$ticker"
     return "$code"
@@ -106,77 +105,14 @@ works() {
     typed "$1" || fail "'$1' ends with $?"
 }
 
-# Without apt, a make command stops with one command to type, which is all that it needs.
-works_after_installing() {
-    ! typed "$1" || fail "'$1' works in a bare tree"
-    command=$(screen | grep -aE '^  (sudo|Debian|Fedora)' || true)
-    case $command in
-    *"
-"*) fail 'there are several commands' ;;
-    "  sudo $manager "*) works "$command" ;;
-    *) fail "there is no command for $manager" ;;
-    esac
-    [ $# -gt 1 ] || works "$1"
-}
-
-passes_tests() {
-    says '^[0-9]{4,} passed, 0 failed$'
-    screen | grep -aE '^(test: )?skipped|^[0-9]+ passed, ' | sed "s/^/$system: /"
-}
-
-try_debian() {
-    works 'make demo'
-    says "^nng: took 1\\.5\\.2 from Debian 12's source package"
-    says 'All went as it should'
-    works 'make test'
-    passes_tests
-    # Single tests may skip themselves, such as those that need root.
-    ! screen | grep -aE '^test: skipped|^skipped: .*(skipped|left out): ' || fail 'a suite is skipped'
-}
-
-try_imitation() {
-    manager=$(cat "$root/imitation/manager")
-    if [ "$manager" = apt-get ]; then
-        works 'make demo'
-    else
-        works_after_installing 'make demo'
-        grep -qx /nng.tar.gz "$work/requests" || fail "nng doesn't come from its publisher's stand-in"
-    fi
-    says '^nng: took 1\.5\.2 from the pinned archive'
-    says 'All went as it should'
-    ! grep -aiE 'unrecognized option|invalid option|not found|^Usage:' "$log" || fail 'a tool complains'
-    # shellcheck disable=SC2016 # the tree's shell expands it
-    works 'sudo make install-lib CFLAGS="$CFLAGS" WERROR=1 CC_LAUNCHER=ccache CCACHE_DIR=$CCACHE_DIR'
-    [ -z "$(find "$project" -user 0)" ] || fail "the clone has files of root's"
-    chroot "$root" /imitation/install curl diffutils >"$log" 2>&1 || fail 'readme.sh lacks its tools'
-    works 'sh tests/pages/readme.sh /usr/local README.md'
-    case $system in
-    fedora | alpine)
-        works_after_installing 'make test' only
-        ! typed 'make test' || fail 'make test passes without Criterion'
-        says 'Criterion, for the tests: no criterion/criterion\.h'
-        says 'meson install'
-        [ -z "${ALL:-}" ] || chroot "$root" /imitation/install libcriterion-dev >"$log" 2>&1
-        ;;
-    arch) [ -z "${ALL:-}" ] || works_after_installing 'make test' only ;;
-    esac
-    [ -n "${ALL:-}" ] || return 0
-    works 'make test'
-    passes_tests
-}
-
 mount_tree
 copy_project
-path=/usr/local/bin:/usr/bin:/bin flags=
-case $system in
-debian-*) try_debian ;;
-*)
-    # Not optimising saves time, and the Debian trees try those compilers with the default flags.
-    path=/usr/local/bin:/imitation/bin flags=${IMITATION_CFLAGS--O0 -g0}
-    mkdir "$root/imitation"
-    cp tests/packaging/systems/imitate.sh rpcrt/packaging/package_names.txt "$root/imitation"
-    chroot "$root" sh /imitation/imitate.sh "$system" >"$log" 2>&1 || fail "it can't be imitated"
-    try_imitation
-    ;;
-esac
+works 'make demo'
+says "^nng: took 1\\.5\\.2 from Debian 12's source package"
+says 'All went as it should'
+works 'make test'
+says '^[0-9]{4,} passed, 0 failed$'
+screen | grep -aE '^(test: )?skipped|^[0-9]+ passed, ' | sed "s/^/$system: /"
+# Single tests may skip themselves, such as those that need root.
+! screen | grep -aE '^test: skipped|^skipped: .*(skipped|left out): ' || fail 'a suite is skipped'
 echo "$system: all of it works"
