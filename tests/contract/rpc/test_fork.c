@@ -23,19 +23,6 @@
 #define CAN_FORK true
 #endif
 
-/* gcc 12's ASan forks without taking its allocator's locks, so a child hangs if
- * another thread holds one. Let the other threads fall asleep first. */
-static pid_t
-fork_safely(void)
-{
-#if defined(__SANITIZE_ADDRESS__)
-    for (unsigned ms = 0; ms < 2000 && threads_awake() > 1; ms++) {
-        bed_sleep_ms(1);
-    }
-#endif
-    return fork();
-}
-
 /* The suite stock-nng sets this. */
 #define IS_STOCK (getenv("BED_STOCK_NNG") != NULL)
 
@@ -79,7 +66,7 @@ serve(const char *scheme, const char *prefix)
     (void)snprintf(wanted, sizeof wanted, "%s://127.0.0.1:0", scheme);
     held = port_keep(wanted);
     cr_assert_eq(pipe(ready), 0);
-    server_pid = fork_safely();
+    server_pid = fork();
     cr_assert_geq(server_pid, 0);
     if (server_pid == 0) {
         static struct probe probe;
@@ -145,7 +132,7 @@ use(const char *address)
 static pid_t
 start_child(enum result (*run)(const char *address), const char *address)
 {
-    pid_t pid = fork_safely();
+    pid_t pid = fork();
 
     if (pid == 0) {
         (void)alarm(60);
@@ -341,7 +328,7 @@ read_order(struct rpcrt_channel *channel, char ret_order[N_SHUFFLED])
     pid_t pid;
 
     cr_assert_eq(pipe(ends), 0);
-    pid = fork_safely();
+    pid = fork();
     if (pid == 0) {
         struct rpcrt_endpoint_stats endpoints[N_SHUFFLED];
         struct rpcrt_channel_stats stats;
