@@ -7,7 +7,7 @@ set -eu
 # shellcheck source=tests/runner/evidence.sh
 . "$(dirname "$0")/../runner/evidence.sh"
 
-PATH=$(cd "$1" && pwd):/usr/bin:$PATH
+PATH=$(cd "$1" && pwd):$PATH
 all=${2-}
 solutions=$(cd "$(dirname "$0")/../course/solutions" && pwd)
 dir=$(mktemp -d)
@@ -48,7 +48,7 @@ says() {
 
 # Choose three free ports below the range of outgoing connections, which could otherwise take
 # the port of a killed server.
-ports=$(python3 -c '
+ports=$(/usr/bin/python3 -c '
 import contextlib, random, socket
 held = []
 while len(held) < 3:
@@ -89,7 +89,7 @@ fi
 # none of these rules. The timeout is short, since each rule waits in vain.
 cat >forwards <<END
 set -- $ports
-[ "\$SERVER" != 1 ] || exec python3 "$solutions/member.py" 1 "\$1"
+[ "\$SERVER" != 1 ] || exec /usr/bin/python3 "$solutions/member.py" 1 "\$1"
 target=\$1
 shift \$((SERVER - 1))
 exec rpcproxy --listen "tcp://127.0.0.1:\$1" --target "tcp://127.0.0.1:\$target"
@@ -132,7 +132,7 @@ web.serve(int(ports[int(number) - 1]), "kv.v1.Kv", {name: method(name) for name 
 END
 for how in silent ${all:+reading}; do
     judge 1 $servers --level faults --timeout 2s --rule '*is_killed' --rule 'a_txn_runs_once*' \
-        --start "exec python3 stuck.py $how \$SERVER $ports"
+        --start "exec /usr/bin/python3 stuck.py $how \$SERVER $ports"
     says '^BROKEN +the_others_go_on'
     says '^ok +a_txn_runs_once'
 done
@@ -142,7 +142,7 @@ found() {
     sed "$3" "$solutions/member.py" >wrong.py
     ! cmp -s wrong.py "$solutions/member.py" || { echo "faults.sh: member.py lacks '$3'" && exit 1; }
     rm -f member-*.json
-    judge 1 $servers --level faults --rule "$1" --start "exec python3 wrong.py \$SERVER $ports"
+    judge 1 $servers --level faults --rule "$1" --start "exec /usr/bin/python3 wrong.py \$SERVER $ports"
     says "^ *came .*$2"
 }
 own_copy='s/^        call, seen = .*/&\n        if method is kv.METHODS["Range"]:\
@@ -155,14 +155,14 @@ if [ -n "$all" ]; then
     found '*is_killed' 'wait for all' 's/^MAJORITY = .*/MAJORITY = len(PORTS)/'
     found '*is_paused' 'wait for all' 's/args=\[port\]).start()/args=[port]).run()/; s/timeout=5/timeout=60/'
     rm -f member-*.json
-    judge 0 $servers --level elections --start "exec python3 $solutions/member.py \$SERVER $ports"
+    judge 0 $servers --level elections --start "exec /usr/bin/python3 $solutions/member.py \$SERVER $ports"
 fi
 
 # The report has each server's output during the broken rule, and the path of all of it.
 sed 's/^        call, seen = .*/&; print("at", NUMBER, "\\33[2J"); method is kv.METHODS["Put"] and request["typo"]/' \
     "$solutions/member.py" >wrong.py
 TMPDIR=$dir judge 1 $servers --level faults --timeout 1s --rule '*is_killed' \
-    --start "echo early; exec python3 wrong.py \$SERVER $ports"
+    --start "echo early; exec /usr/bin/python3 wrong.py \$SERVER $ports"
 says "^ +KeyError: 'typo'\$"
 says '^ +at 1 \?\[2J$'
 ! grep -q early out || { echo 'faults.sh: the report has output from before the rule' && exit 1; }

@@ -330,6 +330,13 @@ def remove_stale_sockets() -> None:
                 os.remove(path)
 
 
+def users_path():
+    """The usual folders, behind those in which we find the compiler, CMake and Node.js."""
+    ours = {os.path.dirname(shutil.which(tool) or '') for tool in ('gcc', 'cmake', 'node')}
+    usual = ['/usr/local/bin', '/usr/bin', '/bin']
+    return ':'.join([folder for folder in os.get_exec_path() if folder in ours - {*usual}] + usual)
+
+
 def open_terminal(home):
     """In a clone in somebody's home: nobody's, if root runs this."""
     folder = os.path.join(home, 'rpcrt')
@@ -340,7 +347,7 @@ def open_terminal(home):
         remove_stale_sockets()
         subprocess.run(['chown', '-R', f'{user.pw_uid}:{user.pw_gid}', home], check=True)
     environment = {'HOME': home, 'USER': user.pw_name, 'LOGNAME': user.pw_name, 'SHELL': '/bin/bash',
-                   'PATH': '/usr/local/bin:/usr/bin:/bin', 'LANG': 'C.UTF-8',
+                   'PATH': users_path(), 'LANG': 'C.UTF-8',
                    # Save time with short pauses and larger packages.
                    'PACE': '1', 'DPKG_DEB_COMPRESSOR_LEVEL': '1',
                    # Don't crowd out the suites that run beside this one.
