@@ -20,7 +20,7 @@ from typing import NamedTuple, Optional
 
 TOP = Path(__file__).resolve().parents[2]
 SYSTEMS = ['make', 'cmake', 'cmake-ninja', 'meson']
-CMAKE_HEAD = 'cmake_minimum_required(VERSION 3.10)\nproject(test C)\n'
+CMAKE_HEAD = 'cmake_minimum_required(VERSION 4.4)\nproject(test C)\n'
 
 MAIN = r'''#include "job.rpc.h"
 #include <stdio.h>
@@ -178,12 +178,11 @@ def check_steps(parent: Path, projects: list[Project]) -> None:
 
 def check_move(project: Project) -> None:
     """A file that moves to another CMake target leaves no headers behind that hide its current ones."""
-    if tuple(map(int, re.findall(r'\d+', run(project.folder, 'cmake --version'))[:2])) >= (3, 19):
-        project.library.add('level')
-        project.edit({'level': enum('Level', 4)})
-        project.build()
-        expect(f'{project.system}: the default after a move', project.result()[0].split()[0], '4')
-        expect(f'{project.system}: copies of a moved header', len(list(project.out.rglob('level.pb-c.h'))), 1)
+    project.library.add('level')
+    project.edit({'level': enum('Level', 4)})
+    project.build()
+    expect(f'{project.system}: the default after a move', project.result()[0].split()[0], '4')
+    expect(f'{project.system}: copies of a moved header', len(list(project.out.rglob('level.pb-c.h'))), 1)
 
 
 def check_names(parent: Path, system: str) -> None:

@@ -186,7 +186,7 @@ class CMakeProject(Project):
 
     def describe(self, version: int) -> None:
         (self.folder / 'CMakeLists.txt').write_text(
-            'cmake_minimum_required(VERSION 3.16)\nproject(api C)\nfind_package(rpcrt REQUIRED)\n'
+            'cmake_minimum_required(VERSION 4.4)\nproject(api C)\nfind_package(rpcrt REQUIRED)\n'
             f'add_library(api SHARED)\nset_target_properties(api PROPERTIES SOVERSION {version})\n'
             'rpcrt_generate(TARGET api FOLLOW_IMPORTS INSTALL_HEADERS include/api\n'
             f'  PROTOS {" ".join(self.protos)})\ninstall(TARGETS api DESTINATION lib)\n')

@@ -20,7 +20,7 @@ makefile() { write "$@" 'include $(shell pkg-config --print-errors --variable=ma
 cmakelists() (
     file=$1/CMakeLists.txt
     shift
-    write "$file" 'cmake_minimum_required(VERSION 3.16)' 'project(p C)' 'find_package(rpcrt REQUIRED)' "$@"
+    write "$file" 'cmake_minimum_required(VERSION 4.4)' 'project(p C)' 'find_package(rpcrt REQUIRED)' "$@"
 )
 
 # program FILE CONDITION HEADER...: write a program that succeeds if the condition is true.

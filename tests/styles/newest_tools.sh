@@ -3,7 +3,7 @@
 # with 77 if that fails.
 set -eu
 newest=$(cd "${BUILD:-build}" && pwd)/interop/build-tools
-[ -x "$newest/bin/cmake" ] || micromamba create -y -q -p "$newest" -c conda-forge 'make>=4.4' 'cmake>=3.28' >&2 || {
+[ -x "$newest/bin/cmake" ] || micromamba create -y -q -p "$newest" -c conda-forge 'make>=4.4' 'cmake>=4.4' >&2 || {
     rm -rf "$newest"
     echo "skipped: micromamba can't install make and CMake" >&2
     exit 77

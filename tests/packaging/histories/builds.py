@@ -88,7 +88,7 @@ class Build:
         return {"Makefile": head + programs + INCLUDE + rule * (self.form != "program")}
 
     def cmake(self, protos: str) -> dict[str, str]:
-        head = "cmake_minimum_required(VERSION 3.16)\nproject(p C)\nfind_package(rpcrt REQUIRED)\n"
+        head = "cmake_minimum_required(VERSION 4.4)\nproject(p C)\nfind_package(rpcrt REQUIRED)\n"
         what = f"PROTOS {protos} IMPORT_DIRS idl FOLLOW_IMPORTS OPTIONS {' '.join(self.options)}"
         linked = "api" * (self.form != "program")
         programs = "".join(f"add_executable({p} {p}.c)\ntarget_link_libraries({p} {linked} rpcrt::http)\n"

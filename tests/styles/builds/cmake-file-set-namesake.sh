@@ -7,7 +7,7 @@ write empty.c 'typedef int nothing;'
 write broken.c '#error "This library is for another system"'
 write deploy/libz.a '!<arch>'
 write ports/CMakeLists.txt 'add_library(mac STATIC ../broken.c)' 'add_library(ports::mac ALIAS mac)'
-write CMakeLists.txt 'cmake_minimum_required(VERSION 3.23)' 'project(p C)' 'find_package(rpcrt REQUIRED)' \
+write CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(p C)' 'find_package(rpcrt REQUIRED)' \
     'add_custom_target(deploy COMMAND touch deployed)' \
     'add_custom_target(coverage COMMAND touch covered)' \
     'add_library(z STATIC EXCLUDE_FROM_ALL broken.c)' \

@@ -7,7 +7,7 @@ proto tax.txt 'package shop; message Tax {}'
 write shop/own.h '/* The library has a header of its own. */'
 write empty.c 'typedef int nothing;'
 program main.c 'shop__item__descriptor.n_fields == 2' shop.client.h own.h
-write CMakeLists.txt 'cmake_minimum_required(VERSION 3.23...3.28)' 'project(p C)' 'find_package(rpcrt REQUIRED)' \
+write CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(p C)' 'find_package(rpcrt REQUIRED)' \
     'add_subdirectory(shop)' \
     'add_custom_command(OUTPUT tax.proto COMMAND cp ${CMAKE_SOURCE_DIR}/tax.txt tax.proto)' \
     'add_library(tax STATIC)' 'rpcrt_generate(TARGET tax PROTOS ${CMAKE_BINARY_DIR}/tax.proto IMPORT_DIRS ${CMAKE_BINARY_DIR})' \

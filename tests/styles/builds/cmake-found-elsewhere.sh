@@ -1,7 +1,7 @@
 # rpcrt_generate() works wherever the targets are visible, although find_package() ran in a function.
 proto a.proto 'import "rpcrt/v1/options.proto"; import "google/api/annotations.proto"; message M {}'
 program main.c 'm__descriptor.n_fields == 0' a.pb-c.h
-write CMakeLists.txt 'cmake_minimum_required(VERSION 3.16)' 'project(p C)' \
+write CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(p C)' \
     'function(find_dependencies)' 'find_package(rpcrt REQUIRED)' 'endfunction()' 'find_dependencies()' \
     'add_executable(main main.c)' 'rpcrt_generate(TARGET main PROTOS a.proto)'
 quietly cmake -GNinja -B build
@@ -18,6 +18,6 @@ sed -i 's|unset(rpcrt_PLUGIN)|set(rpcrt_PLUGIN /missing)|' CMakeLists.txt
 fails /missing cmake --build build
 
 # An alias can't have properties.
-write CMakeLists.txt 'cmake_minimum_required(VERSION 3.16)' 'project(p C)' 'add_library(own INTERFACE)' \
+write CMakeLists.txt 'cmake_minimum_required(VERSION 4.4)' 'project(p C)' 'add_library(own INTERFACE)' \
     'add_library(rpcrt::rpcrt ALIAS own)' 'find_package(rpcrt REQUIRED)'
 cmake -B build
