@@ -22,6 +22,8 @@ static const struct row {
     {MEMBER | FUNCTION, "defined(__cplusplus) || __STDC_VERSION__ <= 201710L",
      " typeof_unqual "},
     {MEMBER, "!defined(__cplusplus)", " __cplusplus "},
+    /* Only clang has <stddefer.h>. */
+    {MEMBER, NULL, " defer "},
 #include "system_names.inc"
 };
 
