@@ -13,14 +13,15 @@ main(void)
 {
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_queue *queue = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_queue *queue = nullptr;
     struct rpcrt_call *call;
     struct pollfd loop = {.events = POLLIN};
     int i, greeted = 0;
 
     request.name = "everybody";
-    if (rpcrt_channel_new("ipc://hello.socket", NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_channel_new("ipc://hello.socket", nullptr, &channel) !=
+            RPCRT_OK ||
         rpcrt_queue_new(&queue) != RPCRT_OK ||
         rpcrt_queue_fd(queue, &loop.fd) != RPCRT_OK) {
         fprintf(stderr, "async_calls: %s\n", rpcrt_last_error());
@@ -32,7 +33,7 @@ main(void)
     }
     while (rpcrt_queue_size(queue) > 0) {
         poll(&loop, 1, -1); /* and whatever else your loop waits for */
-        while ((call = rpcrt_queue_next(queue)) != NULL) {
+        while ((call = rpcrt_queue_next(queue)) != nullptr) {
             if (hello_greet_take(call, &reply) == RPCRT_OK) {
                 greeted++;
             }

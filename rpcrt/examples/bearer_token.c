@@ -38,7 +38,7 @@ static enum rpcrt_code
 require_token(struct rpcrt_server *server, char *secret)
 {
     static const char *const open[] = {"/grpc.reflection.v1.ServerReflection/",
-                                       NULL};
+                                       nullptr};
     static struct rpcrt_auth auth = {.fn = check_token, .open = open};
     struct rpcrt_server_interceptor interceptor;
 
@@ -48,14 +48,13 @@ require_token(struct rpcrt_server *server, char *secret)
 }
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
     const char *name = rpcrt_ctx_identity(ctx);
 
-    (void)self, (void)request;
     reply->text = rpcrt_ctx_format(ctx, "Welcome, %s!", name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 int
@@ -63,18 +62,18 @@ main(void)
 {
     static const struct hello_service service = {.greet = greet};
     char *secret = getenv("TOKEN");
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (secret == NULL || secret[0] == '\0') {
+    if (secret == nullptr || secret[0] == '\0') {
         fputs("usage: TOKEN=SECRET bearer_token\n", stderr);
         return 2;
     }
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         require_token(server, secret) != RPCRT_OK ||
-        rpcrt_server_listen(server, "tcp://127.0.0.1:0", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "tcp://127.0.0.1:0", nullptr) != RPCRT_OK) {
         fprintf(stderr, "bearer_token: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

@@ -31,15 +31,15 @@ check_server(struct rpcrt_call *call)
 int
 main(int argc, char **argv)
 {
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
     if (argc != 2) {
         fprintf(stderr, "usage: check_server ADDRESS\n");
         return 2;
     }
-    if (rpcrt_channel_new(argv[1], NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_channel_new(argv[1], nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "check_server: %s\n", rpcrt_last_error());
     } else if (check_server(call)) {

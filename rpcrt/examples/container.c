@@ -1,7 +1,7 @@
 /*
  * A server for a container: it takes its address from the command line, reports its
  * health, limits its memory, and exits before the container is killed.
- * See rpcrt/docs/running.md.
+ * See rpcrt/docs/running.md. This file is C11, because the image's gcc compiles it.
  */
 #include "hello.server.h"
 #include <rpcrt/health.h>

@@ -14,7 +14,7 @@ find_cookie(const char *cookies, const char *name, size_t *ret_size)
 {
     size_t name_size = strlen(name);
 
-    while (cookies != NULL && *cookies != '\0') {
+    while (cookies != nullptr && *cookies != '\0') {
         size_t size = strcspn(cookies, ";");
 
         if (strncmp(cookies, name, name_size) == 0 &&
@@ -24,7 +24,7 @@ find_cookie(const char *cookies, const char *name, size_t *ret_size)
         }
         cookies += size + strspn(cookies + size, "; ");
     }
-    return NULL;
+    return nullptr;
 }
 
 /* Compare in constant time, so that timing doesn't reveal the secret. */
@@ -45,21 +45,20 @@ is_secret(const char *secret, const char *guess, size_t size)
 static enum rpcrt_code
 check_session(void *secret, struct rpcrt_ctx *ctx)
 {
-    const char *cookies = rpcrt_ctx_metadata(ctx, "cookie", NULL);
+    const char *cookies = rpcrt_ctx_metadata(ctx, "cookie", nullptr);
     size_t size = 0;
     const char *session = find_cookie(cookies, "session", &size);
 
-    if (session == NULL || !is_secret(secret, session, size)) {
+    if (session == nullptr || !is_secret(secret, session, size)) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "log in first");
     }
     return rpcrt_ctx_set_caller(ctx, "Ada"); /* or the session's user */
 }
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
-    (void)self, (void)ctx, (void)request;
     reply->text = "Welcome back!";
     return RPCRT_OK;
 }
@@ -72,18 +71,19 @@ main(void)
     const struct rpcrt_http_options options = {.pass_cookies = true};
     const struct rpcrt_server_interceptor guard = {.begin = check_session,
                                                    .arg = secret};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (secret == NULL || *secret == '\0') {
+    if (secret == nullptr || *secret == '\0') {
         fputs("usage: SESSION=SECRET cookies\n", stderr);
         return 2;
     }
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         rpcrt_server_add_interceptor(server, &guard) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_http_enable(server, &options) != RPCRT_OK ||
-        rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "http://127.0.0.1:0", nullptr) !=
+            RPCRT_OK) {
         fprintf(stderr, "cookies: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

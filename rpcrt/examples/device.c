@@ -6,12 +6,11 @@
 #include <stdio.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static enum rpcrt_code
@@ -33,12 +32,13 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
     if (new_small_server(&server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://hello.socket", NULL) != RPCRT_OK) {
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "ipc://hello.socket", nullptr) !=
+            RPCRT_OK) {
         fprintf(stderr, "device: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);

@@ -9,13 +9,12 @@
 #include <string.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    const char *language = rpcrt_ctx_metadata(ctx, "language", NULL);
+    const char *language = rpcrt_ctx_metadata(ctx, "language", nullptr);
     enum rpcrt_code code;
 
-    (void)self;
     if (rpcrt_ctx_set_header(ctx, "bird", "parrot", 6) != RPCRT_OK ||
         rpcrt_ctx_set_trailer(ctx, "feather-bin", "\1\2\3", 3) != RPCRT_OK) {
         return rpcrt_ctx_no_memory(ctx);
@@ -25,7 +24,7 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
         rpcrt_ctx_add_violation(ctx, "name", "is empty");
         return code;
     }
-    if (language == NULL || strcmp(language, "fr") != 0) {
+    if (language == nullptr || strcmp(language, "fr") != 0) {
         code = rpcrt_ctx_refuse(ctx, RPCRT_FAILED_PRECONDITION, "hello",
                                 "LANGUAGE", "this parrot speaks French only");
         rpcrt_ctx_add_retry_info(ctx, 86400000);
@@ -49,7 +48,7 @@ ask(struct rpcrt_call *call, char *name)
     if (hello_greet(call, &request, &reply) == RPCRT_OK) {
         (void)rpcrt_call_trailer(call, "feather-bin", &size);
         printf("%s (a %s, %zu bytes of feather)\n", reply->text,
-               rpcrt_call_header(call, "bird", NULL), size);
+               rpcrt_call_header(call, "bird", nullptr), size);
         return;
     }
     printf("%s: %s\n", rpcrt_code_name(rpcrt_call_code(call)),
@@ -68,16 +67,16 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://error_details", NULL) !=
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://error_details", nullptr) !=
             RPCRT_OK ||
-        rpcrt_channel_new("inproc://error_details", NULL, &channel) !=
+        rpcrt_channel_new("inproc://error_details", nullptr, &channel) !=
             RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "error_details: %s\n", rpcrt_last_error());

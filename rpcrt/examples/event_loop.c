@@ -11,15 +11,14 @@
 #include <sys/signalfd.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
     static unsigned count; /* needs no lock, as all handlers share one thread */
 
-    (void)self;
     reply->text =
         rpcrt_ctx_format(ctx, "%s is number %u", request->name, ++count);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 /* Return a descriptor that becomes readable at SIGTERM or SIGINT, or -1. */
@@ -31,7 +30,7 @@ open_signals(void)
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
-    sigprocmask(SIG_BLOCK, &signals, NULL);
+    sigprocmask(SIG_BLOCK, &signals, nullptr);
     return signalfd(-1, &signals, SFD_CLOEXEC);
 }
 
@@ -58,7 +57,7 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int signal_fd = open_signals();
     int failed = 1;
     int server_fd;
@@ -67,11 +66,11 @@ main(void)
         perror("event_loop: signalfd");
         return 1;
     }
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
         rpcrt_server_fd(server, &server_fd) != RPCRT_OK ||
-        rpcrt_server_listen(server, "tcp://127.0.0.1:0", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "tcp://127.0.0.1:0", nullptr) != RPCRT_OK) {
         fprintf(stderr, "event_loop: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

@@ -8,12 +8,11 @@
 #include <stdio.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 int
@@ -22,11 +21,12 @@ main(void)
     static const struct hello_service service = {.greet = greet};
     struct rpcrt_server *server;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK || /* for rpcctl */
-        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
+        rpcrt_http_enable(server, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "http://127.0.0.1:0", nullptr) !=
+            RPCRT_OK) {
         fprintf(stderr, "http: %s\n", rpcrt_last_error());
         return 1;
     }

@@ -5,19 +5,17 @@
 #include "hello.server.h"
 #include <rpcrt/reflection.h>
 #include <rpcrt/rpcrt.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
     const char *user = rpcrt_ctx_identity(ctx); /* found by check() */
 
-    (void)self;
     reply->text = rpcrt_ctx_alloc(ctx, 300);
-    if (reply->text == NULL) {
+    if (reply->text == nullptr) {
         return rpcrt_ctx_no_memory(ctx);
     }
     snprintf(reply->text, 300, "%s brings %s", user, request->name);
@@ -25,10 +23,9 @@ greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
 }
 
 static enum rpcrt_code
-check(void *arg, struct rpcrt_ctx *ctx, const char *token, size_t size,
+check(void *, struct rpcrt_ctx *ctx, const char *token, size_t size,
       const void **ret_identity)
 {
-    (void)arg;
     if (size != 6 || memcmp(token, "sesame", 6) != 0) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "unknown token");
     }
@@ -38,11 +35,10 @@ check(void *arg, struct rpcrt_ctx *ctx, const char *token, size_t size,
 
 /* An interceptor of our own. */
 static enum rpcrt_code
-not_in_a_hurry(void *arg, struct rpcrt_ctx *ctx)
+not_in_a_hurry(void *, struct rpcrt_ctx *ctx)
 {
     int64_t left_ms = rpcrt_ctx_time_left_ms(ctx);
 
-    (void)arg;
     if (left_ms >= 0 && left_ms < 10) {
         return rpcrt_ctx_fail(ctx, RPCRT_DEADLINE_EXCEEDED,
                               "that is too hasty");
@@ -51,45 +47,40 @@ not_in_a_hurry(void *arg, struct rpcrt_ctx *ctx)
 }
 
 static void
-log_line(void *arg, enum rpcrt_log_level level, const char *line)
+log_line(void *, enum rpcrt_log_level, const char *line)
 {
-    (void)arg, (void)level;
     fprintf(stderr, "%s\n", line);
 }
 
 static void
-span_done(void *arg, const struct rpcrt_span *span)
+span_done(void *, const struct rpcrt_span *span)
 {
     char id[RPCRT_TRACEPARENT_SIZE];
 
-    (void)arg;
     rpcrt_trace_format(&span->trace, id);
     fprintf(stderr, "%s %s %d us\n", id, span->method, (int)span->duration_us);
 }
 
 static void
-text_print(void *arg, const char *text, size_t size)
+text_print(void *, const char *text, size_t size)
 {
-    (void)arg;
     fwrite(text, 1, size, stderr);
 }
 
 static enum rpcrt_code
-hide_internals(void *arg, struct rpcrt_ctx *ctx, enum rpcrt_code code,
-               const char *message)
+hide_internals(void *, struct rpcrt_ctx *ctx, enum rpcrt_code code,
+               const char *)
 {
-    (void)arg, (void)message;
     return code == RPCRT_INTERNAL ? rpcrt_ctx_fail(ctx, code, "try again later")
                                   : code;
 }
 
 static enum rpcrt_code
-log_message(void *arg, struct rpcrt_ctx *ctx, const ProtobufCMessage *message,
+log_message(void *, struct rpcrt_ctx *, const ProtobufCMessage *message,
             const struct rpcrt_file *file, bool is_reply)
 {
     char text[200];
 
-    (void)arg, (void)ctx;
     rpcrt_print(message, file, text, sizeof text); /* hides sensitive fields */
     fprintf(stderr, "%s %s\n", is_reply ? "reply" : "request", text);
     return RPCRT_OK;
@@ -99,7 +90,7 @@ static bool
 chain_add(struct rpcrt_server *server, struct rpcrt_metrics *metrics)
 {
     static const char *const all[] = {"/grpc.reflection.v1.ServerReflection/",
-                                      NULL};
+                                      nullptr};
     static struct rpcrt_logger logger = {.fn = log_line,
                                          .level = RPCRT_LOG_INFO};
     static struct rpcrt_tracer tracer = {.fn = span_done, .sample_one_in = 100};
@@ -137,23 +128,23 @@ main(void)
         .queue_calls_max = 1000, /* calls that wait for their turn */
         .queue_target_ms = 20,   /* waiting that is fine */
     };
-    struct rpcrt_metrics *metrics = NULL;
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_metrics *metrics = nullptr;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
     if (rpcrt_metrics_new(&metrics) != RPCRT_OK ||
         rpcrt_server_new(&options, &server) != RPCRT_OK ||
-        rpcrt_server_on_status(server, hide_internals, NULL) != RPCRT_OK ||
-        rpcrt_server_on_message(server, log_message, NULL) != RPCRT_OK ||
+        rpcrt_server_on_status(server, hide_internals, nullptr) != RPCRT_OK ||
+        rpcrt_server_on_message(server, log_message, nullptr) != RPCRT_OK ||
         !chain_add(server, metrics) ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         limit_greetings(server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://door.socket", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "ipc://door.socket", nullptr) != RPCRT_OK) {
         fprintf(stderr, "interceptors: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);
-        rpcrt_metrics_print(metrics, text_print, NULL);
+        rpcrt_metrics_print(metrics, text_print, nullptr);
     }
     rpcrt_server_free(server);
     rpcrt_metrics_free(metrics);

@@ -49,12 +49,12 @@ static Jobs__Job *
 find(const char *id)
 {
     for (size_t i = 0; i < n_jobs; i++) {
-        if (id != NULL ? strcmp(jobs[i]->id, id) == 0
-                       : jobs[i]->state == JOBS__STATE__WAITING) {
+        if (id != nullptr ? strcmp(jobs[i]->id, id) == 0
+                          : jobs[i]->state == JOBS__STATE__WAITING) {
             return jobs[i];
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 static Jobs__Job *
@@ -67,8 +67,8 @@ add(const Jobs__SubmitRequest *request)
     job.id = request->id;
     job.spec = request->spec;
     job.changed = &now;
-    kept = n_jobs < JOBS_MAX ? rpcrt_copy_message(&job.base) : NULL;
-    if (kept != NULL) {
+    kept = n_jobs < JOBS_MAX ? rpcrt_copy_message(&job.base) : nullptr;
+    if (kept != nullptr) {
         jobs[n_jobs++] = kept;
         set_state(kept, JOBS__STATE__WAITING);
     }
@@ -76,25 +76,25 @@ add(const Jobs__SubmitRequest *request)
 }
 
 static enum rpcrt_code
-submit(void *self, struct rpcrt_ctx *ctx, const Jobs__SubmitRequest *request,
+submit(void *, struct rpcrt_ctx *ctx, const Jobs__SubmitRequest *request,
        Jobs__Job *reply)
 {
     const Jobs__Job *copy;
     Jobs__Job *job;
     bool same;
 
-    (void)self;
-    if (request->id[0] == '\0' || request->spec == NULL) {
+    if (request->id[0] == '\0' || request->spec == nullptr) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT,
                               "a job needs an id and a spec");
     }
     pthread_mutex_lock(&lock);
     job = find(request->id);
-    job = job != NULL ? job : add(request);
-    same = job == NULL || rpcrt_equal(&job->spec->base, &request->spec->base);
-    copy = job != NULL ? rpcrt_ctx_copy_message(ctx, &job->base) : NULL;
+    job = job != nullptr ? job : add(request);
+    same =
+        job == nullptr || rpcrt_equal(&job->spec->base, &request->spec->base);
+    copy = job != nullptr ? rpcrt_ctx_copy_message(ctx, &job->base) : nullptr;
     pthread_mutex_unlock(&lock);
-    if (!same || copy == NULL) {
+    if (!same || copy == nullptr) {
         return same ? rpcrt_ctx_fail(ctx, RPCRT_RESOURCE_EXHAUSTED,
                                      "no room for more jobs")
                     : rpcrt_ctx_fail(ctx, RPCRT_ALREADY_EXISTS,
@@ -105,16 +105,15 @@ submit(void *self, struct rpcrt_ctx *ctx, const Jobs__SubmitRequest *request,
 }
 
 static enum rpcrt_code
-watch(void *self, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
+watch(void *, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
 {
     enum rpcrt_code code = RPCRT_OK;
     int known = -1; /* the state that the client knows */
     Jobs__Job *job;
 
-    (void)self;
     pthread_mutex_lock(&lock);
     job = find(request->id);
-    if (job == NULL) {
+    if (job == nullptr) {
         code = rpcrt_ctx_fail(ctx, RPCRT_NOT_FOUND, "no job %s", request->id);
     }
     while (code == RPCRT_OK && known < JOBS__STATE__DONE) {
@@ -126,8 +125,8 @@ watch(void *self, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
             known = (int)job->state;
             /* Unlock, so that a slow client delays no other. */
             pthread_mutex_unlock(&lock);
-            code = copy != NULL ? jobs_watch_reply(ctx, copy)
-                                : rpcrt_ctx_no_memory(ctx);
+            code = copy != nullptr ? jobs_watch_reply(ctx, copy)
+                                   : rpcrt_ctx_no_memory(ctx);
             pthread_mutex_lock(&lock);
         }
     }
@@ -136,43 +135,42 @@ watch(void *self, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
 }
 
 static enum rpcrt_code
-work(void *self, struct rpcrt_ctx *ctx)
+work(void *, struct rpcrt_ctx *ctx)
 {
     const Jobs__Result *result;
-    Jobs__Job *job = NULL; /* the job that this worker runs */
+    Jobs__Job *job = nullptr; /* the job that this worker runs */
     enum rpcrt_code code;
 
-    (void)self;
     while ((code = jobs_work_receive(ctx, &result)) == RPCRT_OK &&
-           result != NULL) {
-        const Jobs__Job *copy = NULL;
+           result != nullptr) {
+        const Jobs__Job *copy = nullptr;
 
         pthread_mutex_lock(&lock);
-        if (job != NULL) {
+        if (job != nullptr) {
             job->output = strdup(result->output);
             set_state(job,
                       result->failed ? JOBS__STATE__FAILED : JOBS__STATE__DONE);
-            job = NULL;
+            job = nullptr;
         }
         while (code == RPCRT_OK && result->ready &&
-               (job = find(NULL)) == NULL) {
+               (job = find(nullptr)) == nullptr) {
             code = rpcrt_ctx_wait(ctx, &changed, &lock);
         }
-        if (job != NULL) {
+        if (job != nullptr) {
             set_state(job, JOBS__STATE__RUNNING);
             copy = rpcrt_ctx_reply_copy(ctx, &job->base);
         }
         pthread_mutex_unlock(&lock);
-        if (job != NULL) {
-            code = copy != NULL ? jobs_work_reply(ctx, copy)
-                                : rpcrt_ctx_no_memory(ctx);
+        if (job != nullptr) {
+            code = copy != nullptr ? jobs_work_reply(ctx, copy)
+                                   : rpcrt_ctx_no_memory(ctx);
         }
         if (code != RPCRT_OK) {
             break;
         }
     }
     /* Requeue the job of a worker that has left. */
-    if (job != NULL) {
+    if (job != nullptr) {
         pthread_mutex_lock(&lock);
         set_state(job, JOBS__STATE__WAITING);
         pthread_mutex_unlock(&lock);
@@ -202,26 +200,26 @@ main(void)
 {
     static const struct jobs_service service = {
         .submit = submit, .watch = watch, .work = work};
-    static const char *const open[] = {"/grpc.health.v1.Health/", NULL};
+    static const char *const open[] = {"/grpc.health.v1.Health/", nullptr};
     struct rpcrt_auth auth = {
         .fn = check_token, .arg = getenv("JOBS_TOKEN"), .open = open};
     struct rpcrt_server_interceptor tokens = rpcrt_auth_server(&auth);
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_health *health = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_health *health = nullptr;
     int failed = 1;
 
-    if (auth.arg == NULL) {
+    if (auth.arg == nullptr) {
         fprintf(stderr, "job_queue: set JOBS_TOKEN\n");
-    } else if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    } else if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
                rpcrt_server_add_interceptor(server, &tokens) != RPCRT_OK ||
-               jobs_serve(server, &service, NULL) != RPCRT_OK ||
+               jobs_serve(server, &service, nullptr) != RPCRT_OK ||
                rpcrt_health_new(&health) != RPCRT_OK ||
                rpcrt_health_serve(server, health) != RPCRT_OK ||
                rpcrt_reflection_serve(server) != RPCRT_OK ||
-               rpcrt_http_enable(server, NULL) != RPCRT_OK ||
-               rpcrt_server_listen(server, "ipc://jobs.socket", NULL) !=
+               rpcrt_http_enable(server, nullptr) != RPCRT_OK ||
+               rpcrt_server_listen(server, "ipc://jobs.socket", nullptr) !=
                    RPCRT_OK ||
-               rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) !=
+               rpcrt_server_listen(server, "http://127.0.0.1:0", nullptr) !=
                    RPCRT_OK) {
         fprintf(stderr, "job_queue: %s\n", rpcrt_last_error());
     } else {

@@ -59,8 +59,8 @@ work(struct rpcrt_call *call, int n)
 int
 main(int argc, char **argv)
 {
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     struct rpcrt_client_interceptor token =
         rpcrt_auth_client(getenv("JOBS_TOKEN"));
     int failed = 1;
@@ -69,7 +69,7 @@ main(int argc, char **argv)
         fprintf(stderr,
                 "usage: job_queue_client ID KIND [ARG...]  submit a job\n"
                 "       job_queue_client COUNT             work\n");
-    } else if (rpcrt_channel_new("ipc://jobs.socket", NULL, &channel) !=
+    } else if (rpcrt_channel_new("ipc://jobs.socket", nullptr, &channel) !=
                    RPCRT_OK ||
                rpcrt_channel_add_interceptor(channel, &token) != RPCRT_OK ||
                rpcrt_call_new(channel, 1000, &call) != RPCRT_OK) {

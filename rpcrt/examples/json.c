@@ -18,16 +18,16 @@ main(int argc, char **argv)
     char *text;
 
     if (rpcrt_json_parse(given, strlen(given),
-                         &hello__greet_request__descriptor, &hello_proto, NULL,
-                         &message, &error) != RPCRT_OK) {
+                         &hello__greet_request__descriptor, &hello_proto,
+                         nullptr, &message, &error) != RPCRT_OK) {
         fprintf(stderr, "json: %s\n", error.text);
         return 1;
     }
-    if (rpcrt_json_print(message, &hello_proto, NULL, &text, NULL, &error) ==
-        RPCRT_OK) {
+    if (rpcrt_json_print(message, &hello_proto, nullptr, &text, nullptr,
+                         &error) == RPCRT_OK) {
         puts(text);
         free(text);
     }
-    protobuf_c_message_free_unpacked(message, NULL);
+    protobuf_c_message_free_unpacked(message, nullptr);
     return 0;
 }

@@ -10,12 +10,11 @@
 #include <unistd.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 /* Return a connected socket, or -1. */
@@ -55,7 +54,7 @@ main(int argc, char **argv)
 {
     static const struct hello_service service = {.greet = greet};
     const struct rpcrt_server_options options = {.adopted_may_wait = true};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int fd = argc == 3 ? dial(argv[1], argv[2]) : -1;
     int failed = 0;
 
@@ -64,8 +63,8 @@ main(int argc, char **argv)
         return 2;
     }
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "adopt://centre", NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "adopt://centre", nullptr) != RPCRT_OK ||
         serve_centre(server, fd) != RPCRT_OK) {
         fprintf(stderr, "kiosk: %s\n", rpcrt_last_error());
         failed = 1;

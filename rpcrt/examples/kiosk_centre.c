@@ -27,14 +27,14 @@ listen_for_kiosk(void)
 }
 
 static int
-accept_kiosk(void *listener, const char *host, const char *port, int stop_fd)
+accept_kiosk(void *listener, const char *, const char *, int stop_fd)
 {
     struct pollfd fds[] = {{.fd = *(int *)listener, .events = POLLIN},
                            {.fd = stop_fd, .events = POLLIN}};
 
-    (void)host, (void)port;
     poll(fds, 2, -1);
-    return accept(fds[0].fd, NULL, NULL); /* The listener is non-blocking. */
+    /* The listener is non-blocking. */
+    return accept(fds[0].fd, nullptr, nullptr);
 }
 
 static enum rpcrt_code
@@ -52,8 +52,8 @@ greet_next(int listener)
 {
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     bool opened = open_channel(&listener, &channel) == RPCRT_OK &&
                   rpcrt_call_new(channel, 60000, &call) == RPCRT_OK;
 

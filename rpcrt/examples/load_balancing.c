@@ -22,8 +22,8 @@ main(void)
     const Hello__GreetReply *reply;
     struct rpcrt_endpoint_stats servers[2];
     struct rpcrt_channel_stats stats;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     size_t i, n;
     int failed;
 

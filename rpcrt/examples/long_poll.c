@@ -12,15 +12,14 @@ static atomic_bool stop;
 
 /* This server has no work, so each poll lasts until its deadline. */
 static enum rpcrt_code
-await_work(void *self, struct rpcrt_ctx *ctx,
-           const Hello__GreetRequest *request, Hello__GreetReply *reply)
+await_work(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
+           Hello__GreetReply *)
 {
     enum rpcrt_code code = RPCRT_OK;
     int left_ms = 600000;
 
-    (void)self, (void)request, (void)reply;
     while (code == RPCRT_OK && left_ms > 0) {
-        code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &left_ms);
+        code = rpcrt_ctx_wait_ms(ctx, nullptr, nullptr, &left_ms);
     }
     return code;
 }
@@ -32,7 +31,7 @@ work(void *call)
     const Hello__GreetReply *reply;
 
     while (!stop) {
-        hello_greet_start(call, &request, NULL, NULL);
+        hello_greet_start(call, &request, nullptr, nullptr);
         if (stop) { /* the other thread's cancel may have come too early */
             rpcrt_call_cancel(call);
         }
@@ -40,29 +39,29 @@ work(void *call)
             puts(reply->text);
         }
     }
-    return NULL;
+    return nullptr;
 }
 
 int
 main(void)
 {
     static const struct hello_service service = {.greet = await_work};
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     pthread_t worker;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://work", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://work", NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://work", nullptr) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://work", nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 600000, &call) != RPCRT_OK) {
         fprintf(stderr, "long_poll: %s\n", rpcrt_last_error());
-    } else if (pthread_create(&worker, NULL, work, call) == 0) {
+    } else if (pthread_create(&worker, nullptr, work, call) == 0) {
         stop = true;
         rpcrt_call_cancel(call);
-        pthread_join(worker, NULL);
+        pthread_join(worker, nullptr);
         failed = puts("stopped") < 0;
     }
     rpcrt_call_free(call);

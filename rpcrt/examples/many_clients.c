@@ -31,7 +31,8 @@ add(const Telemetry__Reading *reading)
     copy.value = reading->value;
     pthread_mutex_lock(&lock);
     kept[n_readings++ % KEPT] = copy;
-    for (struct dashboard *each = dashboards; each != NULL; each = each->next) {
+    for (struct dashboard *each = dashboards; each != nullptr;
+         each = each->next) {
         if (each->idle) {
             each->idle = false;
             rpcrt_ctx_wake(each->ctx);
@@ -48,7 +49,7 @@ on_report(struct rpcrt_ctx *ctx, void *arg)
     enum rpcrt_code code;
 
     while ((code = telemetry_report_take(ctx, &reading)) == RPCRT_OK &&
-           reading != NULL) {
+           reading != nullptr) {
         add(reading);
         summary->readings++;
     }
@@ -58,9 +59,8 @@ on_report(struct rpcrt_ctx *ctx, void *arg)
 }
 
 static enum rpcrt_code
-report(void *self, struct rpcrt_ctx *ctx, Telemetry__Summary *summary)
+report(void *, struct rpcrt_ctx *ctx, Telemetry__Summary *summary)
 {
-    (void)self;
     rpcrt_ctx_end_at_drain(ctx);
     return rpcrt_ctx_on_event(ctx, on_report, summary);
 }
@@ -113,14 +113,11 @@ on_follow(struct rpcrt_ctx *ctx, void *arg)
 }
 
 static enum rpcrt_code
-follow(void *self, struct rpcrt_ctx *ctx,
-       const Telemetry__FollowRequest *request)
+follow(void *, struct rpcrt_ctx *ctx, const Telemetry__FollowRequest *)
 {
     struct dashboard *dashboard = rpcrt_ctx_alloc(ctx, sizeof *dashboard);
 
-    (void)self;
-    (void)request;
-    if (dashboard == NULL) {
+    if (dashboard == nullptr) {
         return rpcrt_ctx_no_memory(ctx);
     }
     rpcrt_ctx_end_at_drain(ctx);
@@ -138,12 +135,12 @@ main(void)
     static const struct telemetry_service service = {.report = report,
                                                      .follow = follow};
     struct rpcrt_server_options options = {.clients_max = 10000};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
     if (rpcrt_server_new(&options, &server) != RPCRT_OK ||
-        telemetry_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://many_clients.socket", NULL) !=
+        telemetry_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "ipc://many_clients.socket", nullptr) !=
             RPCRT_OK) {
         fprintf(stderr, "many_clients: %s\n", rpcrt_last_error());
     } else {

@@ -10,10 +10,10 @@ main(void)
 {
     Telemetry__FollowRequest request = TELEMETRY__FOLLOW_REQUEST__INIT;
     const Telemetry__Reading *reading;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
 
-    if (rpcrt_channel_new("ipc://many_clients.socket", NULL, &channel) !=
+    if (rpcrt_channel_new("ipc://many_clients.socket", nullptr, &channel) !=
             RPCRT_OK ||
         rpcrt_call_new(channel, RPCRT_NO_DEADLINE, &call) != RPCRT_OK) {
         fprintf(stderr, "many_clients_dashboard: %s\n", rpcrt_last_error());

@@ -17,7 +17,7 @@ main(void)
     Telemetry__Reading reading = TELEMETRY__READING__INIT;
 
     for (unsigned i = 0; i < DEVICES; i++) {
-        if (rpcrt_channel_new("ipc://many_clients.socket", NULL,
+        if (rpcrt_channel_new("ipc://many_clients.socket", nullptr,
                               &channels[i]) != RPCRT_OK ||
             rpcrt_call_new(channels[i], RPCRT_NO_DEADLINE, &calls[i]) !=
                 RPCRT_OK) {

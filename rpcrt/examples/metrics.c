@@ -10,12 +10,11 @@
 #include <stdlib.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static struct rpcrt_metrics *metrics;
@@ -29,11 +28,11 @@ text_write(void *file, const char *text, size_t size)
 static void
 metrics_page(void *server, struct rpcrt_http_request *request)
 {
-    char *text = NULL;
+    char *text = nullptr;
     size_t size = 0;
     FILE *file = open_memstream(&text, &size);
 
-    if (file != NULL) {
+    if (file != nullptr) {
         rpcrt_metrics_print(metrics, text_write, file);
         rpcrt_metrics_print_workers(server, text_write, file);
         if (fclose(file) == 0) {
@@ -61,19 +60,20 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
     if (rpcrt_metrics_new(&metrics) != RPCRT_OK) {
         fprintf(stderr, "metrics: no memory\n");
         return 1;
     }
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
+        rpcrt_http_enable(server, nullptr) != RPCRT_OK ||
         add_metrics(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "http://127.0.0.1:0", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "http://127.0.0.1:0", nullptr) !=
+            RPCRT_OK) {
         fprintf(stderr, "metrics: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

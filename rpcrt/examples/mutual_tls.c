@@ -9,17 +9,16 @@
 #include <string.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
     const char *name = rpcrt_ctx_peer_name(ctx);
 
-    (void)self, (void)request;
-    if (name == NULL || strcmp(name, "billing") != 0) {
+    if (name == nullptr || strcmp(name, "billing") != 0) {
         return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED, "billing only");
     }
     reply->text = rpcrt_ctx_format(ctx, "Welcome, %s!", name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static enum rpcrt_code
@@ -36,12 +35,12 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         listen_tls(server) != RPCRT_OK) {
         fprintf(stderr, "mutual_tls: %s\n", rpcrt_last_error());
     } else {

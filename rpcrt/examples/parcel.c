@@ -11,17 +11,16 @@
 
 /* Read each kind of field, and reply from the memory of the call. */
 static enum rpcrt_code
-take(void *self, struct rpcrt_ctx *ctx, const Post__Parcel *parcel,
+take(void *, struct rpcrt_ctx *ctx, const Post__Parcel *parcel,
      Post__Receipt *receipt)
 {
     struct rpcrt_builder *b = rpcrt_ctx_builder(ctx);
     struct timespec now;
-    RPCRT_AUTO blue = post__parcel__find_stamps(parcel, "blue");
+    auto blue = post__parcel__find_stamps(parcel, "blue");
     const char *from = RPCRT_HAS(parcel, company)
                            ? RPCRT_GET(parcel, company)
                            : RPCRT_GET(parcel, person->name);
 
-    (void)self;
     if (!RPCRT_HAS(parcel, to)) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "to: is missing");
     }
@@ -48,7 +47,7 @@ static Post__Parcel *
 build_parcel(struct rpcrt_builder *b)
 {
     const uint8_t photo[] = {0xff, 0xd8, 0xff};
-    RPCRT_AUTO parcel = RPCRT_NEW(b, post__parcel);
+    auto parcel = RPCRT_NEW(b, post__parcel);
 
     RPCRT_SET(b, parcel, to->name, "Ada"); /* creates the Address */
     RPCRT_SET(b, parcel, to->city, "London");
@@ -70,16 +69,16 @@ main(void)
     struct rpcrt_builder *b = rpcrt_builder_new();
     const Post__Parcel *parcel = build_parcel(b);
     const Post__Receipt *receipt;
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
     if (rpcrt_builder_check(b) != RPCRT_OK ||
-        rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        post_post_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://post", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://post", NULL, &channel) != RPCRT_OK ||
+        rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        post_post_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://post", nullptr) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://post", nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 1000, &call) != RPCRT_OK) {
         fprintf(stderr, "parcel: %s\n", rpcrt_last_error());
     } else if (post_post_send(call, parcel, &receipt) != RPCRT_OK) {
@@ -88,7 +87,7 @@ main(void)
         for (size_t i = 0; i < receipt->n_lines; i++) {
             puts(receipt->lines[i]);
         }
-        failed = receipt->sent == NULL;
+        failed = receipt->sent == nullptr;
     }
     rpcrt_call_free(call);
     rpcrt_channel_free(channel);

@@ -13,23 +13,21 @@ static int n_cancelled;               /* likewise */
 
 /* This server never replies, so the call still runs at the reload. */
 static enum rpcrt_code
-wait_forever(void *self, struct rpcrt_ctx *ctx,
-             const Hello__GreetRequest *request, Hello__GreetReply *reply)
+wait_forever(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
+             Hello__GreetReply *)
 {
     enum rpcrt_code code = RPCRT_OK;
     int left_ms = 600000;
 
-    (void)self, (void)request, (void)reply;
     while (code == RPCRT_OK && left_ms > 0) {
-        code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &left_ms);
+        code = rpcrt_ctx_wait_ms(ctx, nullptr, nullptr, &left_ms);
     }
     return code;
 }
 
 static void
-on_done(struct rpcrt_call *call, void *arg)
+on_done(struct rpcrt_call *call, void *)
 {
-    (void)arg;
     pthread_mutex_lock(&lock);
     n_cancelled += rpcrt_call_code(call) == RPCRT_CANCELLED;
     pthread_mutex_unlock(&lock);
@@ -45,7 +43,7 @@ greet(void)
 
     pthread_mutex_lock(&lock);
     if (rpcrt_call_new(channel, 600000, &call) == RPCRT_OK) {
-        hello_greet_start(call, &request, on_done, NULL);
+        hello_greet_start(call, &request, on_done, nullptr);
     }
     pthread_mutex_unlock(&lock);
 }
@@ -54,7 +52,7 @@ static enum rpcrt_code
 reload(const char *address)
 {
     struct rpcrt_channel *fresh, *old;
-    enum rpcrt_code code = rpcrt_channel_new(address, NULL, &fresh);
+    enum rpcrt_code code = rpcrt_channel_new(address, nullptr, &fresh);
 
     if (code == RPCRT_OK) {
         pthread_mutex_lock(&lock);
@@ -70,12 +68,12 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = wait_forever};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) == RPCRT_OK &&
-        hello_serve(server, &service, NULL) == RPCRT_OK &&
-        rpcrt_server_listen(server, "inproc://old", NULL) == RPCRT_OK &&
+    if (rpcrt_server_new(nullptr, &server) == RPCRT_OK &&
+        hello_serve(server, &service, nullptr) == RPCRT_OK &&
+        rpcrt_server_listen(server, "inproc://old", nullptr) == RPCRT_OK &&
         reload("inproc://old") == RPCRT_OK) {
         greet();
         failed = reload("inproc://new") != RPCRT_OK;

@@ -4,7 +4,6 @@
  */
 #include "hello.client.h"
 #include <rpcrt/rpcrt.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,7 +13,8 @@ get_bearer(bool renew)
     static char bearer[1024];
     const char *token = getenv(renew ? "NEW_TOKEN" : "TOKEN");
 
-    snprintf(bearer, sizeof(bearer), "Bearer %s", token != NULL ? token : "");
+    snprintf(bearer, sizeof(bearer), "Bearer %s",
+             token != nullptr ? token : "");
     return bearer;
 }
 
@@ -40,15 +40,15 @@ main(int argc, char **argv)
 {
     const Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
     if (argc != 2) {
         fputs("usage: TOKEN=OLD NEW_TOKEN=NEW renew_token ADDRESS\n", stderr);
         return 2;
     }
-    if (rpcrt_channel_new(argv[1], NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_channel_new(argv[1], nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "renew_token: %s\n", rpcrt_last_error());
     } else if (greet_with_token(call, &request, &reply) != RPCRT_OK) {

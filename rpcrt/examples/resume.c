@@ -15,16 +15,15 @@
 
 /* Send three events. The first attempt breaks off, and the second is rejected. */
 static enum rpcrt_code
-send_events(void *self, struct rpcrt_ctx *ctx, const Feed__Position *position)
+send_events(void *, struct rpcrt_ctx *ctx, const Feed__Position *position)
 {
     static atomic_uint n_attempts;
     unsigned attempt = ++n_attempts;
-    unsigned long last = strtoul(position->token, NULL, 10);
+    unsigned long last = strtoul(position->token, nullptr, 10);
     Feed__Event event = FEED__EVENT__INIT;
     enum rpcrt_code code = RPCRT_OK;
     char text[32], token[32];
 
-    (void)self;
     if (attempt == 2) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "the feed isn't ready");
     }
@@ -48,7 +47,7 @@ sleep_about(int ms)
     struct timespec now = {0};
 
     timespec_get(&now, TIME_UTC);
-    poll(NULL, 0, ms / 2 + (int)(now.tv_nsec / 1000 % ms));
+    poll(nullptr, 0, ms / 2 + (int)(now.tv_nsec / 1000 % ms));
 }
 
 static enum rpcrt_code
@@ -80,15 +79,15 @@ int
 main(void)
 {
     static const struct feed_service service = {.follow = send_events};
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        feed_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://feed", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://feed", NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        feed_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://feed", nullptr) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://feed", nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, RPCRT_NO_DEADLINE, &call) != RPCRT_OK) {
         fprintf(stderr, "resume: %s\n", rpcrt_last_error());
     } else if (follow(call) != RPCRT_OK) {

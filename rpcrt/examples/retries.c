@@ -22,13 +22,13 @@ static const char config[] =
 
 /* Tired twice; the third attempt of a call goes well. */
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
-    const char *before = rpcrt_ctx_metadata(ctx, RPCRT_PREVIOUS_ATTEMPTS, NULL);
+    const char *before =
+        rpcrt_ctx_metadata(ctx, RPCRT_PREVIOUS_ATTEMPTS, nullptr);
 
-    (void)self, (void)request;
-    if (before == NULL || before[0] < '2') {
+    if (before == nullptr || before[0] < '2') {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "tired");
     }
     reply->text = "Hello at last!";
@@ -42,7 +42,7 @@ admit(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
     int *guests = self; /* calls of this program come one after the other */
 
     reply->text = rpcrt_ctx_alloc(ctx, 300);
-    if (reply->text == NULL) {
+    if (reply->text == nullptr) {
         return rpcrt_ctx_no_memory(ctx);
     }
     (*guests)++;
@@ -52,15 +52,14 @@ admit(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
 
 /* An interceptor that knows users by their API key. */
 static enum rpcrt_code
-know_user(void *arg, struct rpcrt_ctx *ctx)
+know_user(void *, struct rpcrt_ctx *ctx)
 {
-    const char *key = rpcrt_ctx_metadata(ctx, "x-api-key", NULL);
-    const char *user = NULL; /* then the call is refused */
+    const char *key = rpcrt_ctx_metadata(ctx, "x-api-key", nullptr);
+    const char *user = nullptr; /* then the call is refused */
 
-    (void)arg;
-    if (key != NULL && strcmp(key, "7f3a") == 0) {
+    if (key != nullptr && strcmp(key, "7f3a") == 0) {
         user = "Ada";
-    } else if (key != NULL && strcmp(key, "b05d") == 0) {
+    } else if (key != nullptr && strcmp(key, "b05d") == 0) {
         user = "Ben";
     }
     return rpcrt_ctx_set_caller(ctx, user);
@@ -102,16 +101,16 @@ main(void)
     struct rpcrt_channel_options options = {.service_config = config};
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int guests = 0, failed = 1;
 
     request.name = "Ada";
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         hello_serve(server, &service, &guests) != RPCRT_OK ||
         rpcrt_server_add_interceptor(server, &users) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://retries", NULL) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://retries", nullptr) != RPCRT_OK ||
         rpcrt_channel_new("inproc://retries", &options, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK ||
         rpcrt_call_set_metadata_text(call, "x-api-key", "7f3a") != RPCRT_OK) {

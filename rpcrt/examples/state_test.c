@@ -10,10 +10,9 @@
 static atomic_int n_guests;
 
 static enum rpcrt_code
-admit(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
-      Hello__GreetReply *reply)
+admit(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+      Hello__GreetReply *)
 {
-    (void)self, (void)reply;
     if (request->name[0] == '\0') {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "who are you?");
     }
@@ -22,39 +21,37 @@ admit(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
 }
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
-    (void)self, (void)request;
     reply->text =
         rpcrt_ctx_format(ctx, "Hello to all %d!", atomic_load(&n_guests));
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 Test(guests, a_refusal_changes_nothing)
 {
     static const struct hello_service door = {.admit = admit, .greet = greet};
-    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &door, NULL);
+    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &door, nullptr);
     Hello__GreetRequest nobody = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *before, *after;
     struct rpcrt_call *first = rpcrt_test_call();
 
     RPCRT_ASSERT_OK(first, hello_greet(first, &nobody, &before));
-    RPCRT_ASSERT_CODE(call, hello_admit(call, &nobody, NULL),
+    RPCRT_ASSERT_CODE(call, hello_admit(call, &nobody, nullptr),
                       RPCRT_INVALID_ARGUMENT);
     RPCRT_ASSERT_OK(call, hello_greet(call, &nobody, &after));
     RPCRT_ASSERT_EQUAL(after, before);
 }
 
 static enum rpcrt_code
-hang(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
-     Hello__GreetReply *reply)
+hang(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
+     Hello__GreetReply *)
 {
     enum rpcrt_code code;
 
-    (void)self, (void)request, (void)reply;
     do {
-        code = rpcrt_ctx_wait_ms(ctx, NULL, NULL, &(int){1000});
+        code = rpcrt_ctx_wait_ms(ctx, nullptr, nullptr, &(int){1000});
     } while (code == RPCRT_OK);
     return code;
 }
@@ -66,13 +63,13 @@ is_anybody_home(struct rpcrt_call *call)
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
 
     rpcrt_call_set_timeout(call, 100);
-    return hello_greet(call, &request, NULL) == RPCRT_OK;
+    return hello_greet(call, &request, nullptr) == RPCRT_OK;
 }
 
 Test(client, gives_up_in_time, .timeout = 30)
 {
     static const struct hello_service fake = {.greet = hang};
-    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &fake, NULL);
+    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &fake, nullptr);
 
     cr_assert_not(is_anybody_home(call));
     cr_assert_eq(rpcrt_call_code(call), RPCRT_DEADLINE_EXCEEDED);

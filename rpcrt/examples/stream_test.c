@@ -7,16 +7,15 @@
 #include <rpcrt/test.h>
 
 static enum rpcrt_code
-cheer(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request)
+cheer(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request)
 {
     Hello__GreetReply reply = HELLO__GREET_REPLY__INIT;
     enum rpcrt_code code = RPCRT_OK;
 
-    (void)self;
     for (int i = 1; i <= 2 && code == RPCRT_OK; i++) {
         reply.text = rpcrt_ctx_format(ctx, "Cheer %d%s!", i, request->name);
-        code = reply.text != NULL ? hello_cheer_reply(ctx, &reply)
-                                  : rpcrt_ctx_no_memory(ctx);
+        code = reply.text != nullptr ? hello_cheer_reply(ctx, &reply)
+                                     : rpcrt_ctx_no_memory(ctx);
     }
     return code;
 }
@@ -31,7 +30,7 @@ set_up(void)
 
 Test(cheers, come_in_order, .init = set_up)
 {
-    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &service, NULL);
+    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &service, nullptr);
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
 

@@ -9,14 +9,13 @@
 #include <stdio.h>
 
 static enum rpcrt_code
-cheer(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request)
+cheer(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request)
 {
     Hello__GreetReply reply = HELLO__GREET_REPLY__INIT;
     enum rpcrt_code code = RPCRT_OK;
     char text[300];
     int i;
 
-    (void)self;
     reply.text = text;
     for (i = 1; i <= 3 && code == RPCRT_OK; i++) {
         snprintf(text, sizeof(text), "Cheer %d for %s!", i, request->name);
@@ -26,18 +25,18 @@ cheer(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request)
 }
 
 static enum rpcrt_code
-greet_all(void *self, struct rpcrt_ctx *ctx, Hello__GreetReply *reply)
+greet_all(void *, struct rpcrt_ctx *ctx, Hello__GreetReply *reply)
 {
     const Hello__GreetRequest *guest;
     enum rpcrt_code code;
     int guests = 0;
 
-    (void)self;
     while ((code = hello_greet_all_receive(ctx, &guest)) == RPCRT_OK &&
-           guest != NULL) {
+           guest != nullptr) {
         guests++;
     }
-    if (code == RPCRT_OK && (reply->text = rpcrt_ctx_alloc(ctx, 40)) == NULL) {
+    if (code == RPCRT_OK &&
+        (reply->text = rpcrt_ctx_alloc(ctx, 40)) == nullptr) {
         code = rpcrt_ctx_no_memory(ctx);
     }
     if (code == RPCRT_OK) {
@@ -47,17 +46,16 @@ greet_all(void *self, struct rpcrt_ctx *ctx, Hello__GreetReply *reply)
 }
 
 static enum rpcrt_code
-greet_each(void *self, struct rpcrt_ctx *ctx)
+greet_each(void *, struct rpcrt_ctx *ctx)
 {
     Hello__GreetReply reply = HELLO__GREET_REPLY__INIT;
     const Hello__GreetRequest *guest;
     enum rpcrt_code code;
     char text[300];
 
-    (void)self;
     reply.text = text;
     while ((code = hello_greet_each_receive(ctx, &guest)) == RPCRT_OK &&
-           guest != NULL) {
+           guest != nullptr) {
         snprintf(text, sizeof(text), "Hello, %s!", guest->name);
         code = hello_greet_each_reply(ctx, &reply);
         if (code != RPCRT_OK) {
@@ -72,16 +70,16 @@ main(void)
 {
     static const struct hello_service service = {
         .cheer = cheer, .greet_all = greet_all, .greet_each = greet_each};
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_health *health = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_health *health = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_health_new(&health) != RPCRT_OK ||
         rpcrt_health_serve(server, health) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://streaming.socket", NULL) !=
+        rpcrt_server_listen(server, "ipc://streaming.socket", nullptr) !=
             RPCRT_OK) {
         fprintf(stderr, "streaming: %s\n", rpcrt_last_error());
     } else {

@@ -67,11 +67,11 @@ greet_each(struct rpcrt_call *call)
 int
 main(void)
 {
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
-    if (rpcrt_channel_new("ipc://streaming.socket", NULL, &channel) !=
+    if (rpcrt_channel_new("ipc://streaming.socket", nullptr, &channel) !=
             RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {
         fprintf(stderr, "streaming_client: %s\n", rpcrt_last_error());

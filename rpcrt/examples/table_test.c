@@ -6,19 +6,18 @@
 #include <rpcrt/test.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(
         ctx, "Hello, %s!", request->name[0] != '\0' ? request->name : "you");
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 Test(greetings, fit_each_name)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &service, NULL);
+    struct rpcrt_call *call = RPCRT_TEST_SERVE(hello_serve, &service, nullptr);
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
 

@@ -6,23 +6,23 @@
 #include <rpcrt/test.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
     const char *name = rpcrt_ctx_peer_name(ctx);
 
-    (void)self, (void)request;
-    if (name == NULL) {
+    if (name == nullptr) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAUTHENTICATED, "no certificate");
     }
     reply->text = rpcrt_ctx_format(ctx, "Welcome, %s!", name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 Test(tenants, are_kept_apart)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_call *nobody = RPCRT_TEST_SERVE(hello_serve, &service, NULL);
+    struct rpcrt_call *nobody =
+        RPCRT_TEST_SERVE(hello_serve, &service, nullptr);
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
     struct rpcrt_call *shop = rpcrt_test_call_as("shop");

@@ -8,13 +8,12 @@
 #include <stdio.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text =
         rpcrt_ctx_format(ctx, "%s, this is for you alone", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static enum rpcrt_code
@@ -41,14 +40,14 @@ main(void)
     static const struct hello_service service = {.greet = greet};
     Hello__GreetRequest request = HELLO__GREET_REQUEST__INIT;
     const Hello__GreetReply *reply;
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
     request.name = "Ada";
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         listen_tls(server) != RPCRT_OK ||
         open_channel(rpcrt_server_address(server, 0), &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 5000, &call) != RPCRT_OK) {

@@ -10,18 +10,16 @@
 #include <stdio.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
-    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static void
-log_line(void *arg, enum rpcrt_log_level level, const char *line)
+log_line(void *, enum rpcrt_log_level, const char *line)
 {
-    (void)arg, (void)level;
     fprintf(stderr, "%s\n", line);
 }
 
@@ -30,14 +28,15 @@ serve(struct rpcrt_tracer *tracer)
 {
     static const struct hello_service service = {.greet = greet};
     struct rpcrt_server_interceptor tracing = rpcrt_tracer_server(tracer);
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         rpcrt_server_add_interceptor(server, &tracing) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        rpcrt_server_listen(server, "ipc://tracing.socket", NULL) != RPCRT_OK) {
+        rpcrt_server_listen(server, "ipc://tracing.socket", nullptr) !=
+            RPCRT_OK) {
         fprintf(stderr, "tracing: %s\n", rpcrt_last_error());
     } else {
         failed = rpcrt_server_run(server);

@@ -8,12 +8,11 @@
 #include <unistd.h>
 
 static enum rpcrt_code
-greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
       Hello__GreetReply *reply)
 {
     struct rpcrt_peer_process peer;
 
-    (void)self, (void)request;
     if (!rpcrt_ctx_peer_process(ctx, &peer) || peer.uid != getuid()) {
         return rpcrt_ctx_fail(ctx, RPCRT_PERMISSION_DENIED, "owner only");
     }
@@ -25,14 +24,14 @@ int
 main(void)
 {
     static const struct hello_service service = {.greet = greet};
-    struct rpcrt_server *server = NULL;
+    struct rpcrt_server *server = nullptr;
     int failed = 1;
 
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
         rpcrt_reflection_serve(server) != RPCRT_OK ||
-        hello_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen_ipc(server, "ipc://unix_user.socket", 0660, NULL,
-                                NULL) != RPCRT_OK) {
+        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen_ipc(server, "ipc://unix_user.socket", 0660, nullptr,
+                                nullptr) != RPCRT_OK) {
         fprintf(stderr, "unix_user: %s\n", rpcrt_last_error());
     } else {
         puts(rpcrt_server_address(server, 0));

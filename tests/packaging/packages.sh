@@ -41,7 +41,9 @@ inside() {
     chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
         DEBIAN_FRONTEND=noninteractive sh -euc "$1" >>"$tree.log" 2>&1
 }
-inside 'apt-get -q -y install --no-install-recommends /srv/*.deb curl'
+inside 'apt-get -q -y install --no-install-recommends /srv/*.deb curl clang-22'
+# The quick start is C23, which Debian 12's gcc lacks.
+inside 'update-alternatives --install /usr/bin/cc cc /usr/bin/clang-22 100'
 inside 'sh /srv/tests/pages/readme.sh /usr README.md'
 inside 'paymentd --version; petstored --version
     kvd --engine memory --no-auth --listen ipc:///srv/kv.socket &

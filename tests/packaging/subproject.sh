@@ -78,6 +78,8 @@ copy_inputs() {
     take_files "$top/README.md" 'Quick start'
     take_files "$top/rpcrt/docs/fetching.md" "$section"
     [ "$system" != cmake ] || use_local_archives
+    # In Meson, the -std of exec_as_user() overrides the project's, but server.c needs C23.
+    [ "$system" != meson ] || sed -i "s/^executable(.*,\$/& c_args: '-std=gnu23',/" "$dir/project/meson.build"
     become=
     if [ "$(id -u)" -eq 0 ]; then
         become='setpriv --reuid=65534 --regid=65534 --clear-groups'

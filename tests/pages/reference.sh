@@ -21,7 +21,7 @@ for header in "$prefix"/include/rpcrt/*.h*; do
     case ${header##*/} in
     rpcrt.h) continue ;; # rpcrt(7) shows the server of README.md, which readme.sh runs
     rpcrt.hpp) source=hpp.cpp compiler='c++ -std=c++17' ;;
-    *) source=$(basename "$header" .h).c compiler='cc -std=c11' ;;
+    *) source=$(basename "$header" .h).c compiler='cc -std=c23' ;;
     esac
     groff -man -Tascii -P-cbou "$prefix/share/man/man3/rpcrt_${source%.*}.3" >page
     sed -n '/^EXAMPLES/,/^DECLARATIONS/s/^ \{9\}//p' page >"$source"

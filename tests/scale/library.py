@@ -209,7 +209,7 @@ class MesonProject(CMakeProject):
     headers = 'out/api.stamp.p'
 
     def describe(self, version: int) -> None:
-        generator = block('generator(').split('hello = ')[0].replace(", 'cpp', default_options: 'cpp_std=c++17'", '')
+        generator = block('generator(').split('hello = ')[0].replace(" 'cpp',", '').replace(", 'cpp_std=c++17'", '')
         library = block('custom_target(').replace('soversion: 1', f'soversion: {version}')
         (self.folder / 'meson.build').write_text(
             f"{generator}protos = {self.protos}\n{library}executable('main', 'main.c', dependencies: api)\n")

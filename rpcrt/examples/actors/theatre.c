@@ -11,9 +11,8 @@
 
 static enum rpcrt_code
 take(struct rpcrt_actor *actor, Theatre__SeatState *seat,
-     const Theatre__Nothing *request, Theatre__SeatState *reply)
+     const Theatre__Nothing *, Theatre__SeatState *reply)
 {
-    (void)request;
     if (seat->guest[0] != '\0') {
         return rpcrt_actor_refuse(actor, RPCRT_FAILED_PRECONDITION, "TAKEN",
                                   "seat %s is taken", rpcrt_actor_key(actor));
@@ -25,9 +24,8 @@ take(struct rpcrt_actor *actor, Theatre__SeatState *seat,
 
 static enum rpcrt_code
 leave(struct rpcrt_actor *actor, Theatre__SeatState *seat,
-      const Theatre__Nothing *request, Theatre__SeatState *reply)
+      const Theatre__Nothing *, Theatre__SeatState *)
 {
-    (void)request, (void)reply;
     if (strcmp(seat->guest, rpcrt_actor_from(actor)) == 0) {
         seat->guest = "";
     }
@@ -37,11 +35,10 @@ leave(struct rpcrt_actor *actor, Theatre__SeatState *seat,
 /* Ask for all seats at once; the last answer decides. */
 static enum rpcrt_code
 book(struct rpcrt_actor *actor, Theatre__GuestState *guest,
-     const Theatre__BookRequest *request, Theatre__GuestState *reply)
+     const Theatre__BookRequest *request, Theatre__GuestState *)
 {
     Theatre__Nothing nothing = THEATRE__NOTHING__INIT;
 
-    (void)reply;
     if (guest->n_seats > 0 || request->n_seats == 0) {
         return rpcrt_actor_refuse(actor, RPCRT_FAILED_PRECONDITION, "BOOKED",
                                   "you have seats, or want none");
@@ -61,7 +58,7 @@ taken(struct rpcrt_actor *actor, Theatre__GuestState *guest,
 {
     Theatre__Nothing nothing = THEATRE__NOTHING__INIT;
 
-    if (seat == NULL) { /* refused */
+    if (seat == nullptr) { /* refused */
         guest->refusal = rpcrt_actor_message(actor);
     }
     if (--guest->awaited > 0) {
@@ -86,8 +83,8 @@ host(struct rpcrt_actors *actors)
                                               .on_seat_take = taken};
     static const struct rpcrt_actor_options durable = {.durable = true};
 
-    return seat_host(actors, &seats, &durable, NULL) == RPCRT_OK &&
-           guest_host(actors, &guests, &durable, NULL) == RPCRT_OK;
+    return seat_host(actors, &seats, &durable, nullptr) == RPCRT_OK &&
+           guest_host(actors, &guests, &durable, nullptr) == RPCRT_OK;
 }
 
 /* Compare in constant time, so that a guess reveals nothing. */
@@ -125,7 +122,7 @@ int
 main(int argc, char **argv)
 {
     struct rpcrt_actors_options options = {.name = "theatre"};
-    struct rpcrt_actors *actors = NULL;
+    struct rpcrt_actors *actors = nullptr;
     char *token = getenv("THEATRE_TOKEN");
     int failed = 1;
 
@@ -133,12 +130,13 @@ main(int argc, char **argv)
         fputs("usage: theatre ADDRESS STORE\n", stderr);
         return 2;
     }
-    if (rpcrt_channel_new(argv[2], NULL, &options.store) != RPCRT_OK ||
-        rpcrt_server_new(NULL, &options.server) != RPCRT_OK ||
-        (token != NULL && require_token(options.server, token) != RPCRT_OK) ||
+    if (rpcrt_channel_new(argv[2], nullptr, &options.store) != RPCRT_OK ||
+        rpcrt_server_new(nullptr, &options.server) != RPCRT_OK ||
+        (token != nullptr &&
+         require_token(options.server, token) != RPCRT_OK) ||
         rpcrt_actors_new(&options, &actors) != RPCRT_OK || !host(actors) ||
         rpcrt_reflection_serve(options.server) != RPCRT_OK ||
-        rpcrt_server_listen(options.server, argv[1], NULL) != RPCRT_OK ||
+        rpcrt_server_listen(options.server, argv[1], nullptr) != RPCRT_OK ||
         rpcrt_actors_start(actors, rpcrt_server_address(options.server, 0)) !=
             RPCRT_OK) {
         fprintf(stderr, "theatre: %s\n", rpcrt_last_error());

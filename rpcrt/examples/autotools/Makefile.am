@@ -5,6 +5,7 @@ EXTRA_DIST = idl/echo.proto $(srcdir)/echo.stamp
 MAINTAINERCLEANFILES = $(BUILT_SOURCES) $(srcdir)/echo.stamp
 AM_DISTCHECK_CONFIGURE_FLAGS = PROTOC=false
 AM_CPPFLAGS = $(RPCRT_CFLAGS)
+AM_CFLAGS = -std=gnu23
 ACLOCAL_AMFLAGS = -I m4
 
 lib_LTLIBRARIES = libecho.la

@@ -6,11 +6,8 @@
 #include <string.h>
 
 static enum rpcrt_code
-repeat(void *self, struct rpcrt_ctx *ctx, const Echo__Line *request,
-       Echo__Line *reply)
+repeat(void *, struct rpcrt_ctx *, const Echo__Line *request, Echo__Line *reply)
 {
-    (void)self;
-    (void)ctx;
     reply->text = request->text;
     return RPCRT_OK;
 }
@@ -21,16 +18,16 @@ main(void)
     static const struct echo_service service = {.repeat = repeat};
     Echo__Line request = ECHO__LINE__INIT;
     const Echo__Line *reply;
-    struct rpcrt_server *server = NULL;
-    struct rpcrt_channel *channel = NULL;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_server *server = nullptr;
+    struct rpcrt_channel *channel = nullptr;
+    struct rpcrt_call *call = nullptr;
     int failed = 1;
 
     request.text = "hello";
-    if (rpcrt_server_new(NULL, &server) != RPCRT_OK ||
-        echo_serve(server, &service, NULL) != RPCRT_OK ||
-        rpcrt_server_listen(server, "inproc://echo", NULL) != RPCRT_OK ||
-        rpcrt_channel_new("inproc://echo", NULL, &channel) != RPCRT_OK ||
+    if (rpcrt_server_new(nullptr, &server) != RPCRT_OK ||
+        echo_serve(server, &service, nullptr) != RPCRT_OK ||
+        rpcrt_server_listen(server, "inproc://echo", nullptr) != RPCRT_OK ||
+        rpcrt_channel_new("inproc://echo", nullptr, &channel) != RPCRT_OK ||
         rpcrt_call_new(channel, 30000, &call) != RPCRT_OK) {
         fprintf(stderr, "echo_test: %s\n", rpcrt_last_error());
     } else if (echo_repeat(call, &request, &reply) != RPCRT_OK) {

@@ -8,32 +8,28 @@
 #include <uv.h>
 
 static void
-close_handle(uv_handle_t *handle, void *arg)
+close_handle(uv_handle_t *handle, void *)
 {
-    (void)arg;
-    uv_close(handle, NULL);
+    uv_close(handle, nullptr);
 }
 
 static void
-on_server(uv_poll_t *handle, int status, int events)
+on_server(uv_poll_t *handle, int, int)
 {
     struct motd *motd = handle->loop->data;
 
-    (void)status;
-    (void)events;
     rpcrt_server_dispatch_for(motd->server, DISPATCH_MS);
     if (rpcrt_server_drain_result(motd->server) != RPCRT_LATER) {
-        uv_walk(handle->loop, close_handle, NULL); /* uv_run() then returns */
+        /* uv_run() then returns. */
+        uv_walk(handle->loop, close_handle, nullptr);
     }
 }
 
 static void
-on_queue(uv_poll_t *handle, int status, int events)
+on_queue(uv_poll_t *handle, int, int)
 {
     struct motd *motd = handle->loop->data;
 
-    (void)status;
-    (void)events;
     rpcrt_queue_dispatch_for(motd->queue, DISPATCH_MS);
 }
 
@@ -44,11 +40,10 @@ on_timer(uv_timer_t *handle)
 }
 
 static void
-on_signal(uv_signal_t *handle, int number)
+on_signal(uv_signal_t *handle, int)
 {
     struct motd *motd = handle->loop->data;
 
-    (void)number;
     rpcrt_server_drain_start(motd->server, DRAIN_MS);
 }
 

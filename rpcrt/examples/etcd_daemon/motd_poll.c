@@ -18,7 +18,8 @@ open_timer(void)
     const struct itimerspec each_second = {{.tv_sec = 1}, {.tv_sec = 1}};
     int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
 
-    return fd >= 0 && timerfd_settime(fd, 0, &each_second, NULL) == 0 ? fd : -1;
+    return fd >= 0 && timerfd_settime(fd, 0, &each_second, nullptr) == 0 ? fd
+                                                                         : -1;
 }
 
 static int
@@ -29,7 +30,7 @@ open_signals(void)
     sigemptyset(&signals);
     sigaddset(&signals, SIGTERM);
     sigaddset(&signals, SIGINT);
-    sigprocmask(SIG_BLOCK, &signals, NULL);
+    sigprocmask(SIG_BLOCK, &signals, nullptr);
     return signalfd(-1, &signals, SFD_CLOEXEC);
 }
 

@@ -26,9 +26,9 @@ ledger_cents(struct rpcrt_channel *channel, const char *account,
              int64_t *ret_cents, char ret_why[RPCRT_TEXT_SIZE])
 {
     struct rpcrt_builder *b = rpcrt_builder_new();
-    RPCRT_AUTO request = RPCRT_NEW(b, ledger__get_balance__request);
+    auto request = RPCRT_NEW(b, ledger__get_balance__request);
     const Acme__Type__Money *reply;
-    struct rpcrt_call *call = NULL;
+    struct rpcrt_call *call = nullptr;
     enum rpcrt_code code;
 
     RPCRT_SET(b, request, account, account);
@@ -42,7 +42,7 @@ ledger_cents(struct rpcrt_channel *channel, const char *account,
     *ret_cents = code == RPCRT_OK ? reply->cents : 0;
     /* The message is the call's, so copy it first. */
     snprintf(ret_why, RPCRT_TEXT_SIZE, "%s",
-             call != NULL ? rpcrt_call_message(call) : rpcrt_last_error());
+             call != nullptr ? rpcrt_call_message(call) : rpcrt_last_error());
     rpcrt_call_free(call);
     rpcrt_builder_free(b);
     return code;

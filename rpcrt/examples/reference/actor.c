@@ -21,5 +21,5 @@ host_views(struct rpcrt_actors *actors)
     static const struct views_actor views = {.add = add};
     static const struct rpcrt_actor_options options = {.durable = true};
 
-    return views_host(actors, &views, &options, NULL);
+    return views_host(actors, &views, &options, nullptr);
 }

@@ -12,9 +12,8 @@ allocate(void *counter, size_t size)
 }
 
 static void
-release(void *counter, void *block)
+release(void *, void *block)
 {
-    (void)counter;
     free(block);
 }
 

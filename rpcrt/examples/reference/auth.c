@@ -24,7 +24,7 @@ check_token(void *arg, struct rpcrt_ctx *ctx, const char *token, size_t size,
 enum rpcrt_code
 require_token(struct rpcrt_server *server, char *secret)
 {
-    static const char *const open[] = {"/grpc.health.v1.Health/", NULL};
+    static const char *const open[] = {"/grpc.health.v1.Health/", nullptr};
     static struct rpcrt_auth auth = {.fn = check_token, .open = open};
     struct rpcrt_server_interceptor interceptor;
 

@@ -3,11 +3,10 @@
 #include <rpcrt/build.h>
 
 enum rpcrt_code
-get_note(void *self, struct rpcrt_ctx *ctx, const Query *request, Note *reply)
+get_note(void *, struct rpcrt_ctx *ctx, const Query *request, Note *reply)
 {
     struct rpcrt_builder *b = rpcrt_ctx_builder(ctx);
 
-    (void)self;
     RPCRT_SET(b, reply, title, request->title);
     RPCRT_SET(b, reply, author->name, "Ada");
     RPCRT_APPEND(b, reply, tags, "draft");

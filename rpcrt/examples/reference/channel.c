@@ -13,7 +13,7 @@ open_replicas(const char *addresses)
 
     if (rpcrt_channel_new(addresses, &options, &channel) != RPCRT_OK) {
         fprintf(stderr, "%s\n", rpcrt_last_error());
-        return NULL;
+        return nullptr;
     }
     return channel;
 }

@@ -12,11 +12,11 @@ call_with_json(struct rpcrt_call *call, const struct rpcrt_method *method,
     ProtobufCMessage *request;
     enum rpcrt_code code;
 
-    code = rpcrt_json_parse(json, strlen(json), method->request, file, NULL,
-                            &request, NULL);
+    code = rpcrt_json_parse(json, strlen(json), method->request, file, nullptr,
+                            &request, nullptr);
     if (code == RPCRT_OK) {
         code = rpcrt_call_unary(call, method, request, ret_reply);
-        protobuf_c_message_free_unpacked(request, NULL);
+        protobuf_c_message_free_unpacked(request, nullptr);
     }
     return code;
 }

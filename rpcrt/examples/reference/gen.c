@@ -5,7 +5,7 @@
 enum rpcrt_code
 serve_placeholder(struct rpcrt_server *server)
 {
-    static const struct notes_service service = {.get = NULL};
+    static const struct notes_service service = {.get = nullptr};
 
-    return notes_serve(server, &service, NULL);
+    return notes_serve(server, &service, nullptr);
 }

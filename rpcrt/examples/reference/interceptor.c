@@ -3,10 +3,9 @@
 #include <stdio.h>
 
 static void
-report_slow(void *file, struct rpcrt_ctx *ctx,
+report_slow(void *file, struct rpcrt_ctx *,
             const struct rpcrt_call_record *record)
 {
-    (void)ctx;
     if (record->duration_us > 1000000) {
         fprintf(file, "slow: %s from %s\n", record->method, record->peer);
     }

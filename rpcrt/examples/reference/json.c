@@ -10,17 +10,17 @@ reformat(const char *json)
 {
     const struct rpcrt_json_options options = {.pretty = true};
     struct rpcrt_json_error error = {0};
-    ProtobufCMessage *note = NULL;
-    char *text = NULL;
+    ProtobufCMessage *note = nullptr;
+    char *text = nullptr;
 
     if (rpcrt_json_parse(json, strlen(json), &note__descriptor, &notes_proto,
-                         NULL, &note, &error) != RPCRT_OK ||
-        rpcrt_json_print(note, &notes_proto, &options, &text, NULL, &error) !=
-            RPCRT_OK) {
+                         nullptr, &note, &error) != RPCRT_OK ||
+        rpcrt_json_print(note, &notes_proto, &options, &text, nullptr,
+                         &error) != RPCRT_OK) {
         fprintf(stderr, "%s\n", error.text);
     } else {
         puts(text);
     }
     free(text);
-    protobuf_c_message_free_unpacked(note, NULL);
+    protobuf_c_message_free_unpacked(note, nullptr);
 }

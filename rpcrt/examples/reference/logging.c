@@ -3,9 +3,8 @@
 #include <stdio.h>
 
 static void
-write_line(void *arg, enum rpcrt_log_level level, const char *line)
+write_line(void *, enum rpcrt_log_level, const char *line)
 {
-    (void)arg, (void)level;
     fprintf(stderr, "%s\n", line);
 }
 

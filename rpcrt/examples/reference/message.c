@@ -12,7 +12,7 @@ reply_with_copy(struct rpcrt_ctx *ctx, pthread_mutex_t *lock,
     pthread_mutex_lock(lock);
     copy = rpcrt_ctx_copy_message(ctx, &shared->base);
     pthread_mutex_unlock(lock);
-    if (copy == NULL) {
+    if (copy == nullptr) {
         return rpcrt_ctx_no_memory(ctx);
     }
     *reply = *copy;

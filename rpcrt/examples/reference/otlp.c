@@ -11,13 +11,13 @@ export_spans(struct rpcrt_server *server)
     struct rpcrt_otlp *otlp;
 
     if (rpcrt_otlp_new("env", &options, &otlp) != RPCRT_OK) {
-        return NULL;
+        return nullptr;
     }
     tracer = rpcrt_otlp_tracer(otlp);
     interceptor = rpcrt_tracer_server(&tracer);
     if (rpcrt_server_add_interceptor(server, &interceptor) != RPCRT_OK) {
         rpcrt_otlp_free(otlp);
-        return NULL;
+        return nullptr;
     }
     return otlp;
 }

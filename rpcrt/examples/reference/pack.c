@@ -1,6 +1,5 @@
 /* Write a message to a file. rpcrt_unpack_message() parses the bytes again. */
 #include <rpcrt/pack.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -11,7 +10,7 @@ write_message(const ProtobufCMessage *message, FILE *file)
     uint8_t *bytes = malloc(size + 1); /* an empty message has size 0 */
     bool written;
 
-    if (bytes == NULL) {
+    if (bytes == nullptr) {
         return false;
     }
     rpcrt_pack(message, bytes);

@@ -9,5 +9,5 @@ listen_with_reflection(struct rpcrt_server *server, const char *address)
     if (code != RPCRT_OK) {
         return code;
     }
-    return rpcrt_server_listen(server, address, NULL);
+    return rpcrt_server_listen(server, address, nullptr);
 }

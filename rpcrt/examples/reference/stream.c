@@ -4,14 +4,13 @@
 #include <stdio.h>
 
 enum rpcrt_code
-list_notes(void *self, struct rpcrt_ctx *ctx, const Query *request)
+list_notes(void *, struct rpcrt_ctx *ctx, const Query *)
 {
-    static const char *const titles[] = {"plan", "budget", NULL};
+    static const char *const titles[] = {"plan", "budget", nullptr};
     Note note = NOTE__INIT;
     enum rpcrt_code code = RPCRT_OK;
 
-    (void)self, (void)request;
-    for (size_t i = 0; code == RPCRT_OK && titles[i] != NULL; i++) {
+    for (size_t i = 0; code == RPCRT_OK && titles[i] != nullptr; i++) {
         note.title = titles[i];
         code = notes_list_reply(ctx, &note); /* waits for a slow client */
     }

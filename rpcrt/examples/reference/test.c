@@ -4,9 +4,8 @@
 #include <rpcrt/test.h>
 
 static enum rpcrt_code
-get_note(void *self, struct rpcrt_ctx *ctx, const Query *request, Note *reply)
+get_note(void *, struct rpcrt_ctx *, const Query *request, Note *reply)
 {
-    (void)self, (void)ctx;
     reply->title = request->title;
     return RPCRT_OK;
 }
@@ -14,7 +13,7 @@ get_note(void *self, struct rpcrt_ctx *ctx, const Query *request, Note *reply)
 Test(notes, gets_a_note_by_title)
 {
     static const struct notes_service service = {.get = get_note};
-    struct rpcrt_call *call = RPCRT_TEST_SERVE(notes_serve, &service, NULL);
+    struct rpcrt_call *call = RPCRT_TEST_SERVE(notes_serve, &service, nullptr);
     Query request = QUERY__INIT;
     const Note *reply;
 

@@ -3,11 +3,10 @@
 #include <stdio.h>
 
 static void
-print_span(void *arg, const struct rpcrt_span *span)
+print_span(void *, const struct rpcrt_span *span)
 {
     char id[RPCRT_TRACEPARENT_SIZE];
 
-    (void)arg;
     rpcrt_trace_format(&span->trace, id);
     printf("%s %s %s\n", id, span->method, rpcrt_code_name(span->code));
 }

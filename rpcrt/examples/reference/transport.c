@@ -5,5 +5,5 @@
 enum rpcrt_code
 open_grpc(struct rpcrt_channel **ret_channel)
 {
-    return rpcrt_channel_new("grpc://localhost:50051", NULL, ret_channel);
+    return rpcrt_channel_new("grpc://localhost:50051", nullptr, ret_channel);
 }

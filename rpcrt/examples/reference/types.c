@@ -6,7 +6,7 @@
 void
 list_methods(const void *set, size_t size)
 {
-    struct rpcrt_types *types = NULL;
+    struct rpcrt_types *types = nullptr;
     const struct rpcrt_service *service;
 
     if (rpcrt_types_new(&types) != RPCRT_OK ||

@@ -11,7 +11,7 @@ apply_change(struct rpcrt_ctx *ctx, const Change *change, struct timespec now,
     struct rpcrt_builder *b = rpcrt_ctx_builder(ctx);
     enum rpcrt_code code;
 
-    if (change->note == NULL) {
+    if (change->note == nullptr) {
         return rpcrt_ctx_fail(ctx, RPCRT_INVALID_ARGUMENT, "no note");
     }
     code = rpcrt_mask_apply(b, change->update_mask, &change->note->base,

@@ -6,7 +6,7 @@
  *
  *   uint8_t *bytes = malloc(rpcrt_packed_size(message) + 1);
  *
- *   if (bytes != NULL)
+ *   if (bytes != nullptr)
  *       size = rpcrt_pack(message, bytes);
  *
  * Like protobuf-c's functions, they don't check the message: it must be initialized

@@ -13,7 +13,7 @@
  *   rpcrt_types_add_set(types, bytes, size);   (protoc --descriptor_set_out)
  *   rpcrt_types_link(types);
  *   method = rpcrt_types_method(types, "kv.v1.Kv", "Put", &file);
- *   rpcrt_json_parse(text, size, method->request, file, NULL, &request,
+ *   rpcrt_json_parse(text, size, method->request, file, nullptr, &request,
  *                    &error);
  *   rpcrt_call_unary(call, method, request, &reply);
  *

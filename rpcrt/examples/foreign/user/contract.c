@@ -6,13 +6,11 @@
 
 /* A fake server, which fails twice. */
 static enum rpcrt_code
-get_balance(void *self, struct rpcrt_ctx *ctx,
-            const Ledger__GetBalance__Request *request,
+get_balance(void *, struct rpcrt_ctx *ctx, const Ledger__GetBalance__Request *,
             Acme__Type__Money *reply)
 {
     static atomic_int n_calls;
 
-    (void)self, (void)request;
     reply->cents = 250;
     return ++n_calls <= 2 ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "starting")
                           : RPCRT_OK;
@@ -26,9 +24,9 @@ Test(ledger, is_asked_again)
     char why[RPCRT_TEXT_SIZE];
     int64_t cents;
 
-    (void)RPCRT_TEST_SERVE(ledger_serve, &fake, NULL);
-    address = rpcrt_channel_address(rpcrt_test_channel(NULL));
-    RPCRT_ASSERT_OK(NULL, ledger_connect(address, &channel));
+    (void)RPCRT_TEST_SERVE(ledger_serve, &fake, nullptr);
+    address = rpcrt_channel_address(rpcrt_test_channel(nullptr));
+    RPCRT_ASSERT_OK(nullptr, ledger_connect(address, &channel));
     cr_expect_eq(ledger_cents(channel, "ada", &cents, why), RPCRT_OK, "%s",
                  why);
     cr_expect_eq(cents, 250);
