@@ -354,7 +354,7 @@ rpcctl_forward(struct cli *cli, struct rpcrt_server *server,
 {
     size_t n = service->n_methods;
     struct rpcctl_forwarded *added =
-        calloc(1, sizeof *added + (n + 1) * sizeof added->methods[0]);
+        calloc(1, sizeof *added + n * sizeof added->methods[0]);
 
     if (added != NULL) {
         added->next = *list;
@@ -365,11 +365,8 @@ rpcctl_forward(struct cli *cli, struct rpcrt_server *server,
         (void)cli_fail(cli, "out of memory");
         return false;
     }
-    /* Also copy the entry that terminates the table: see
-     * RPCRT_METHOD_IN_FILE. */
-    memcpy(added->methods, service->methods,
-           (n + 1) * sizeof added->methods[0]);
     for (size_t i = 0; i < n; i++) {
+        added->methods[i] = service->methods[i];
         method_serve(added, i);
     }
     added->real = service;

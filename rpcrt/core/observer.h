@@ -2,10 +2,6 @@
  * Observers: the library's own server interceptors for metrics, logs and spans.
  * A program's interceptor sees what the handler returned. An observer sees each
  * call's outcome as the client saw it, also if no handler ran.
- *
- * A server recognizes an observer by its functions, because a new member of struct
- * rpcrt_server_interceptor needs a new RPCRT_ABI. Each is declared at run time, so
- * that a static program links only those that it uses.
  */
 #ifndef RPCRT_CORE_OBSERVER_H
 #define RPCRT_CORE_OBSERVER_H
@@ -32,7 +28,7 @@ struct rpcrt__outcome {
 
 /* Any function but `end` may be NULL. */
 struct rpcrt__observer {
-    /* These two identify the observer. A server calls `end` only with `logs`. */
+    /* The interceptor's functions. A server calls `end` only with `logs`. */
     enum rpcrt_code (*begin)(void *arg, struct rpcrt_ctx *ctx);
     void (*end)(void *arg, struct rpcrt_ctx *ctx,
                 const struct rpcrt_call_record *record);
@@ -53,12 +49,14 @@ rpcrt__ended_by_shutdown(const struct rpcrt_call_record *record)
            strcmp(record->message, RPCRT__SHUTTING_DOWN) == 0;
 }
 
-/* Make a static observer known to servers, and return it as an interceptor. */
-struct rpcrt_server_interceptor
-rpcrt__observer_declare(const struct rpcrt__observer *observer, void *arg);
-
-/* Return the observer that has the functions of `interceptor`, or NULL. */
-const struct rpcrt__observer *
-rpcrt__observer_find(const struct rpcrt_server_interceptor *interceptor);
+/* Return a static observer as an interceptor. */
+static inline struct rpcrt_server_interceptor
+rpcrt__observer_interceptor(const struct rpcrt__observer *observer, void *arg)
+{
+    return (struct rpcrt_server_interceptor){.begin = observer->begin,
+                                             .end = observer->end,
+                                             .arg = arg,
+                                             .observer = observer};
+}
 
 #endif

@@ -90,7 +90,7 @@ http_loop_add(struct http_loops *loops, struct http_conn *conn)
 
     pthread_mutex_lock(&loops->lock);
     peer = PEER_MARK | ++loops->last_peer;
-    conn->loop = http_conn_is_tied(conn) ? loops->each[0] : next_loop(loops);
+    conn->loop = conn->is_pinned ? loops->each[0] : next_loop(loops);
     conn->shard = shard_of(loops, peer);
     pthread_mutex_lock(&conn->shard->lock);
     rpcrt__idmap_add(&conn->shard->by_peer, &conn->by_peer, peer);

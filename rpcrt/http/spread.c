@@ -9,8 +9,6 @@
 #define SATURATED 75u
 #define ROOMY 60u
 #define IDLE 30u
-/* The saturated periods in a row after which tied connections are reported. */
-#define REPORT_PERIODS 10u
 
 /* -- measuring ------------------------------------------------------------- */
 
@@ -90,18 +88,18 @@ find_helper(const struct http_loop *loop, uint64_t now_ns)
 }
 
 /* Count the connections that ran in this period, and those of them that are
- * tied. */
+ * pinned. */
 static unsigned
-count_active(struct http_loop *loop, unsigned *ret_n_tied)
+count_active(struct http_loop *loop, unsigned *ret_n_pinned)
 {
     unsigned n = 0;
 
-    *ret_n_tied = 0;
+    *ret_n_pinned = 0;
     RPCRT__EACH(struct http_conn, conn, node, &loop->conns)
     {
         if (conn->period == loop->load.period) {
             n++;
-            *ret_n_tied += http_conn_is_tied(conn);
+            *ret_n_pinned += conn->is_pinned;
         }
     }
     return n;
@@ -127,7 +125,7 @@ share(struct http_loop *loop, unsigned percent, unsigned n_active,
     RPCRT__EACH(struct http_conn, conn, node, &loop->conns)
     {
         if (n_left > 0 && conn->period == loop->load.period &&
-            !http_conn_is_tied(conn)) {
+            !conn->is_pinned) {
             n_left--;
             http_loop_move(conn, to);
         }
@@ -138,20 +136,15 @@ static void
 relieve(struct http_loop *loop, unsigned percent, uint64_t now_ns)
 {
     struct http_loops *loops = loop->group;
-    unsigned n_tied;
-    unsigned n_active = count_active(loop, &n_tied);
+    unsigned n_pinned;
+    unsigned n_active = count_active(loop, &n_pinned);
 
-    if (n_active > 1 && n_active > n_tied) {
+    if (n_active > 1 && n_active > n_pinned) {
         pthread_mutex_lock(&loops->lock);
         if (!loops->stopping) {
             share(loop, percent, n_active, now_ns);
         }
         pthread_mutex_unlock(&loops->lock);
-    }
-    loop->load.n_saturated = n_tied > 1 ? loop->load.n_saturated + 1 : 0;
-    if (loop->load.n_saturated == REPORT_PERIODS &&
-        loops->on_saturated != NULL) {
-        loops->on_saturated();
     }
 }
 
@@ -216,7 +209,6 @@ http_spread(struct http_loop *loop, uint64_t now_ns)
     } else if (atomic_load(&load->updated_ns) > load->start_ns) {
         load->needed_ns = now_ns; /* it has only just got more work */
     } else {
-        load->n_saturated = 0;
         publish(load, percent, now_ns);
         if (loop->number >= loop->group->n_kept &&
             retire(loop, percent, now_ns)) {

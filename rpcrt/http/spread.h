@@ -9,7 +9,7 @@
  *    If none is nearly idle, it starts one.
  *  - An added loop ends if an earlier one has had room for its load for 3 s.
  *
- * Between the two thresholds nothing moves. Tied connections (conn.h) stay on the
+ * Between the two thresholds nothing moves. Pinned connections (conn.h) stay on the
  * first loop.
  */
 #ifndef RPCRT_HTTP_SPREAD_H
@@ -27,13 +27,11 @@ struct http_loop;
 /* A loop's load. The holder of `run` writes it, and other loops use the atomic
  * members. */
 struct http_load {
-    unsigned period;      /* the number of the current period */
-    uint64_t start_ns;    /* when that began */
-    uint64_t busy_ns;     /* the time for which `run` was held in it */
-    bool has_run;         /* a connection has run in it */
-    unsigned n_saturated; /* periods in a row in which tied connections were
-                             too much for the loop */
-    uint64_t needed_ns;   /* when no earlier loop last had room for this load */
+    unsigned period;    /* the number of the current period */
+    uint64_t start_ns;  /* when that began */
+    uint64_t busy_ns;   /* the time for which `run` was held in it */
+    bool has_run;       /* a connection has run in it */
+    uint64_t needed_ns; /* when no earlier loop last had room for this load */
     atomic_ullong taken_ns; /* when `run` was taken; 0 while it is free */
     /* The last period's load, plus what other loops have passed on since then,
      * and when that figure last changed. */

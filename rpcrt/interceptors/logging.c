@@ -140,7 +140,7 @@ rpcrt_logger_server(struct rpcrt_logger *logger)
     static const struct rpcrt__observer plain = {.end = end_served,
                                                  .logs = true};
 
-    return rpcrt__observer_declare(&plain, logger);
+    return rpcrt__observer_interceptor(&plain, logger);
 }
 
 /* -- logfmt ---------------------------------------------------------------- */
@@ -184,7 +184,7 @@ rpcrt_logger_server_logfmt(struct rpcrt_logger *logger, bool failures_only)
     static const struct rpcrt__observer failed = {.end = end_failed,
                                                   .logs = true};
 
-    return rpcrt__observer_declare(failures_only ? &failed : &all, logger);
+    return rpcrt__observer_interceptor(failures_only ? &failed : &all, logger);
 }
 
 /* -- clients --------------------------------------------------------------- */

@@ -267,7 +267,7 @@ rpcrt_metrics_server(struct rpcrt_metrics *metrics)
                                                         count_message,
                                                     .returned = count_returned};
 
-    return rpcrt__observer_declare(&observer, metrics);
+    return rpcrt__observer_interceptor(&observer, metrics);
 }
 
 struct rpcrt_client_interceptor

@@ -108,7 +108,7 @@ rpcrt_tracer_server(struct rpcrt_tracer *tracer)
     static const struct rpcrt__observer observer = {
         .begin = begin_served, .end = end_served, .trace = trace_served};
 
-    return rpcrt__observer_declare(&observer, tracer);
+    return rpcrt__observer_interceptor(&observer, tracer);
 }
 
 /* -- clients --------------------------------------------------------------- */
@@ -129,18 +129,18 @@ static void
 end_called(void *arg, struct rpcrt_call *call, const char *method)
 {
     const struct rpcrt_tracer *tracer = arg;
-    struct rpcrt_span span = {.method = method,
-                              .duration_us = rpcrt_call_duration_us(call),
-                              .code = rpcrt_call_code(call),
-                              .message = rpcrt_call_message(call)};
+    struct rpcrt_trace trace;
 
-    if (rpcrt_call_span(call, &span.trace) &&
-        is_reported(tracer, &span.trace)) {
-        struct rpcrt__span_peer peer;
+    if (rpcrt_call_span(call, &trace) && is_reported(tracer, &trace)) {
+        struct rpcrt_span span = {.method = method,
+                                  .trace = trace,
+                                  .duration_us = rpcrt_call_duration_us(call),
+                                  .code = rpcrt_call_code(call),
+                                  .message = rpcrt_call_message(call)};
 
         span.start_us = now_us() - (int64_t)span.duration_us;
-        rpcrt__span_peer_get(call, &peer);
-        rpcrt__span_report(tracer, &span, &peer);
+        rpcrt__span_set_peer(&span, call);
+        tracer->fn(tracer->arg, &span);
     }
 }
 

@@ -6,7 +6,6 @@
 #define RPCRT_OTLP_EXPORTER_H
 
 #include "core/error.h"
-#include "core/span_peer.h"
 #include "http/buffer.h"
 #include <rpcrt/otlp.h>
 
@@ -111,9 +110,8 @@ RPCRT_MUST_CHECK bool otlp_encode_prefix(const struct otlp_pairs *resource,
                                          size_t spans_size,
                                          struct http_buffer *out);
 
-/* Encode a span, and return its size. `peer` may be NULL. */
+/* Encode a span, and return its size. */
 size_t otlp_encode_span(const struct rpcrt_span *span,
-                        const struct rpcrt__span_peer *peer,
                         uint8_t ret_bytes[OTLP_ENCODED_SIZE]);
 
 /* -- responses: response.c ------------------------------------------------- */

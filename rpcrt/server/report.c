@@ -126,8 +126,10 @@ void
 rpcrt__report_count(struct rpcrt__report *report,
                     const struct rpcrt__chain_item *item)
 {
-    if (item->observer != NULL && item->observer->count != NULL) {
-        item->observer->count(item->interceptor.arg, outcome_for(report, item));
+    if (item->interceptor.observer != NULL &&
+        item->interceptor.observer->count != NULL) {
+        item->interceptor.observer->count(item->interceptor.arg,
+                                          outcome_for(report, item));
     }
 }
 
@@ -135,9 +137,12 @@ void
 rpcrt__report_tell(struct rpcrt__report *report,
                    const struct rpcrt__chain_item *item)
 {
-    if (item->observer != NULL && item->observer->trace != NULL) {
-        item->observer->trace(item->interceptor.arg, outcome_for(report, item));
-    } else if (item->observer != NULL && item->observer->logs && report->logs) {
+    if (item->interceptor.observer != NULL &&
+        item->interceptor.observer->trace != NULL) {
+        item->interceptor.observer->trace(item->interceptor.arg,
+                                          outcome_for(report, item));
+    } else if (item->interceptor.observer != NULL &&
+               item->interceptor.observer->logs && report->logs) {
         item->interceptor.end(item->interceptor.arg, report->outcome.ctx,
                               &report->outcome.record);
     }
@@ -151,8 +156,10 @@ rpcrt__report_message(struct rpcrt_ctx *ctx, bool is_reply)
     for (unsigned i = 0; i < chain->n_items; i++) {
         const struct rpcrt__chain_item *item = &chain->items[i];
 
-        if (item->observer != NULL && item->observer->count_message != NULL) {
-            item->observer->count_message(item->interceptor.arg, ctx, is_reply);
+        if (item->interceptor.observer != NULL &&
+            item->interceptor.observer->count_message != NULL) {
+            item->interceptor.observer->count_message(item->interceptor.arg,
+                                                      ctx, is_reply);
         }
     }
 }
@@ -208,8 +215,9 @@ note_late_return(struct rpcrt_ctx *ctx, unsigned bits)
     for (unsigned i = 0; i < chain->n_items; i++) {
         const struct rpcrt__chain_item *item = &chain->items[i];
 
-        if ((bits >> i & 1u) != 0 && item->observer->returned != NULL) {
-            item->observer->returned(item->interceptor.arg, ctx);
+        if ((bits >> i & 1u) != 0 &&
+            item->interceptor.observer->returned != NULL) {
+            item->interceptor.observer->returned(item->interceptor.arg, ctx);
         }
     }
 }

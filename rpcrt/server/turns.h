@@ -13,7 +13,7 @@
  *                           withdrawn, or unparked
  *
  * A call that waits too long is shed: rejected as not executed. overload.h has
- * the algorithms. No function here runs the program's code, but for the log
+ * the algorithm. No function here runs the program's code, but for the log
  * callback in rpcrt__turns_tick(). So the caller may hold any other lock.
  */
 #ifndef RPCRT_SERVER_TURNS_H
@@ -31,6 +31,7 @@ struct rpcrt__served;
 /* The part that belongs to the server. */
 struct rpcrt__turns {
     bool has_permits; /* overload control is on */
+    unsigned limit;   /* of permits */
     atomic_uint n_waiting;
     pthread_mutex_t lock;     /* guards the rest, and the two structs below */
     struct rpcrt__list lanes; /* the methods with waiting calls */
@@ -40,7 +41,6 @@ struct rpcrt__turns {
     uint64_t
         full_ns;   /* since when calls have been waiting for a permit, or 0 */
     bool reported; /* the timer has reported a full pool */
-    struct rpcrt__limiter limiter; /* has the limit, even if that is fixed */
     struct rpcrt__codel codel;
 };
 

@@ -104,14 +104,10 @@ Test(generated, fields_keep_their_name_where_their_member_has_another)
     cr_expect_eq(taken.export_, 7);
 }
 
-/* What its .proto says; its table can be found from each. */
 static unsigned
 flags_of(enum optional_method method)
 {
-    unsigned flags = optional_rpc.methods[method].flags;
-
-    cr_expect((flags & RPCRT_METHOD_IN_FILE) != 0);
-    return flags & ~(unsigned)RPCRT_METHOD_IN_FILE;
+    return optional_rpc.methods[method].flags;
 }
 
 Test(generated, methods_have_paths_types_and_flags)
@@ -135,9 +131,9 @@ Test(generated, methods_have_paths_types_and_flags)
                  RPCRT_METHOD_IDEMPOTENT | RPCRT_METHOD_SERVER_STREAMING);
     cr_expect_eq(flags_of(OPTIONAL_METHOD_TALK),
                  RPCRT_METHOD_CLIENT_STREAMING | RPCRT_METHOD_SERVER_STREAMING);
-    cr_expect_null(methods[optional_rpc.n_methods].path);
-    cr_expect_eq((const void *)methods[optional_rpc.n_methods].request,
-                 &codegen_optional_proto);
+    for (size_t i = 0; i < optional_rpc.n_methods; i++) {
+        cr_expect_eq(methods[i].file, &codegen_optional_proto);
+    }
 }
 
 Test(generated, methods_have_the_retry_policy_of_their_file)

@@ -97,15 +97,15 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct otlp_config *config = calloc(1, sizeof *config);
     char *text = fuzz_text(data, size);
     struct rpcrt_span span = {.method = text, .code = RPCRT_INTERNAL};
-    struct rpcrt__span_peer peer = {.address = text};
     uint8_t bytes[OTLP_ENCODED_SIZE];
 
-    (void)snprintf(peer.name, sizeof peer.name, "%s", text);
+    (void)snprintf(span.peer, sizeof span.peer, "%s", text);
+    (void)snprintf(span.peer_name, sizeof span.peer_name, "%s", text);
     expect(config != NULL);
     expect(http_retry_after_ms(text, "", 1700000000,
                                RPCRT_OTLP_RETRY_AFTER_MS_MAX) <=
            RPCRT_OTLP_RETRY_AFTER_MS_MAX);
-    expect(otlp_encode_span(&span, &peer, bytes) <= sizeof bytes);
+    expect(otlp_encode_span(&span, bytes) <= sizeof bytes);
     check_config(config, text);
     check_responses(config, data, size);
     free(text);

@@ -140,7 +140,6 @@ fails call ipc://hello.socket call Greet @large.json
 fails curl -s --fail-with-body -H "authorization: Bearer $(head -c 9000 /dev/zero | tr '\0' a)" \
     --json '{}' "$(cat address)/hello.Hello/Greet"
 fails call "$(cat address)" call Greet -H 'date: today' name=Ada
-next_heading # a saturated thread takes seconds of load, which the suite `cores` has
 fails call ipc://hello.socket call Cheer name=Ada
 
 # A server that forks after it has listened.

@@ -11,7 +11,7 @@
 static char logged[512];
 
 static void
-note(void *arg, const struct rpcrt_call_record *record)
+note(void *arg, struct rpcrt_ctx *, const struct rpcrt_call_record *record)
 {
     (void)arg;
     (void)snprintf(logged, sizeof(logged), "%s", record->message);
@@ -21,7 +21,7 @@ note(void *arg, const struct rpcrt_call_record *record)
 static struct rpcrt_server *
 serve_without_store(struct world *w)
 {
-    const struct rpcrt_server_options logs = {.call_log = note};
+    const struct rpcrt_server_interceptor logs = {.end = note};
     const struct common_store_options options = {
         .address = AWAY, .try_ms = 100, .patience_ms = 200};
     struct common_error error = {.text = ""};
@@ -30,7 +30,8 @@ serve_without_store(struct world *w)
     common_store_close(w->shop.store);
     cr_assert_eq(common_store_open(&options, &error, &w->shop.store), RPCRT_OK,
                  "%s", error.text);
-    cr_assert_eq(rpcrt_server_new(&logs, &server), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_add_interceptor(server, &logs), RPCRT_OK);
     cr_assert_eq(shop_service_serve(server, &w->shop), RPCRT_OK);
     cr_assert_eq(rpcrt_server_listen(server, "inproc://strangers/shop", NULL),
                  RPCRT_OK);

@@ -108,9 +108,9 @@ on_begin(void *arg, struct rpcrt_ctx *ctx)
 }
 
 static void
-on_logged(void *arg, const struct rpcrt_call_record *record)
+on_end(void *arg, struct rpcrt_ctx *ctx, const struct rpcrt_call_record *record)
 {
-    (void)arg, (void)record;
+    (void)arg, (void)ctx, (void)record;
     (void)puts("ended");
 }
 
@@ -134,14 +134,16 @@ serve(const char *address)
         .methods = &method,
         .n_methods = 1,
         .file = &google_protobuf_wrappers_proto};
-    const struct rpcrt_server_options options = {
-        .once_count_max = 1, .keepalive_ms = TIMEOUT_MS, .call_log = on_logged};
+    const struct rpcrt_server_options options = {.once_count_max = 1,
+                                                 .keepalive_ms = TIMEOUT_MS};
+    const struct rpcrt_server_interceptor watch = {.end = on_end};
     const struct rpcrt_server_interceptor door = {.begin = on_begin};
     struct rpcrt_server *server;
     int status;
 
     must(rpcrt_server_new(&options, &server));
     must(rpcrt_server_add(server, &service, glue, &method, NULL));
+    must(rpcrt_server_add_interceptor(server, &watch));
     must(rpcrt_server_add_interceptor(server, &door));
     must(rpcrt_http_enable(server, NULL));
     while (fork() > 0) {
@@ -167,7 +169,7 @@ on_paid(struct rpcrt_call *call, void *arg)
                  rpcrt_call_may_have_run(call));
 }
 
-static int
+static _Noreturn void
 call_at(const char *address, const char *amount)
 {
     /* Keep every timer beyond the clock's jump, which would look like a freeze. */
@@ -203,6 +205,8 @@ main(int argc, char **argv)
     if (argc != 3) {
         return 2;
     }
-    return strcmp(argv[1], "serve") == 0 ? serve(argv[2])
-                                         : call_at(argv[1], argv[2]);
+    if (strcmp(argv[1], "serve") == 0) {
+        return serve(argv[2]);
+    }
+    call_at(argv[1], argv[2]);
 }

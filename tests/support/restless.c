@@ -60,7 +60,7 @@ stir(struct http_loop *loop)
     }
     RPCRT__EACH(struct http_conn, conn, node, &loop->conns)
     {
-        if (conn->period == loop->load.period && !http_conn_is_tied(conn) &&
+        if (conn->period == loop->load.period && !conn->is_pinned &&
             (to = pick_other(loop)) != NULL) {
             http_loop_move(conn, to);
         }

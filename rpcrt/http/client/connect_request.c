@@ -92,9 +92,8 @@ add_json(const struct http_connect *connect, const struct http_buffer *message,
         return rpcrt__error_set(ret_error, RPCRT_CANCELLED,
                                 "the call has ended");
     }
-    code =
-        http_json_add(method->request, http_json_file(method), link->json_hooks,
-                      link->arena_size_max, message, out, ret_error);
+    code = http_json_add(method->request, method->file, link->json_hooks,
+                         link->arena_size_max, message, out, ret_error);
     link->events.unpin_method(link->arg);
     return code;
 }

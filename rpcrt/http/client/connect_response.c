@@ -190,10 +190,9 @@ pack_json(const struct http_connect *connect, const uint8_t *text, size_t size,
         return rpcrt__error_set(ret_error, RPCRT_CANCELLED,
                                 "the call has ended");
     }
-    code =
-        http_json_pack(method->reply, http_json_file(method), link->json_hooks,
-                       link->arena_size_max, link->replace_zeros, text, size,
-                       link->reply_size_max, out, ret_error);
+    code = http_json_pack(method->reply, method->file, link->json_hooks,
+                          link->arena_size_max, link->replace_zeros, text, size,
+                          link->reply_size_max, out, ret_error);
     link->events.unpin_method(link->arg);
     return code;
 }

@@ -44,8 +44,10 @@ RPCRT_BEGIN_DECLS
 
 /* -- servers --------------------------------------------------------------- */
 
+struct rpcrt__observer;
+
 /** A server interceptor. Either function may be NULL. Both may run on any
- * thread, and on several at once. */
+ * thread, and on several at once. Members that you don't set must be zero. */
 struct rpcrt_server_interceptor {
     /**
      * Called before the handler, on its thread. It must not block if the
@@ -67,6 +69,9 @@ struct rpcrt_server_interceptor {
     void (*end)(void *arg, struct rpcrt_ctx *ctx,
                 const struct rpcrt_call_record *record);
     void *arg;
+    /* Private: marks the interceptors for logs, metrics and traces. A copy whose
+     * begin or end you replace counts as your own. */
+    const struct rpcrt__observer *observer;
 };
 
 /**

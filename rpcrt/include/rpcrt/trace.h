@@ -10,6 +10,7 @@
 #define RPCRT_TRACE_H
 
 #include <rpcrt/interceptor.h>
+#include <rpcrt/limits.h>
 
 RPCRT_BEGIN_DECLS
 
@@ -91,6 +92,10 @@ struct rpcrt_span {
     uint64_t duration_us;
     enum rpcrt_code code;
     const char *message;
+    /* In a client's span: the server, as rpcrt_call_peer() returns it, and the DNS
+     * name that resolved to it. Each is "" if there is none. */
+    char peer[RPCRT_ADDRESS_SIZE];
+    char peer_name[RPCRT_ADDRESS_SIZE];
 };
 
 /** A callback that receives each finished span of a sampled trace. It must not

@@ -388,7 +388,7 @@ add_member(void *self, struct rpcrt_ctx *ctx,
             ctx, RPCRT_FAILED_PRECONDITION,
             "%s has a store with %" PRIu64 " revisions, which would be lost. "
             "To keep it, found the cluster there; to discard it, set 'replace' "
-            "(--replace, with a current kvctl)",
+            "(--replace, with kvctl)",
             request->address, revision);
     }
     code = vote_await(cluster, ctx, id, request->address, is_member);

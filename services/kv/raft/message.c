@@ -128,7 +128,6 @@ kvs_raft_message_to_proto(const struct kvs_raft_message *message,
     ret_proto->quiet = core->quiet;
     ret_proto->regain = core->regain;
     ret_proto->pre_votes = message->pre_votes;
-    ret_proto->quotas = message->from;
     ret_proto->applied = message->stats.applied;
     ret_proto->sync_p50_us = message->stats.sync_p50_us;
     ret_proto->sync_p99_us = message->stats.sync_p99_us;

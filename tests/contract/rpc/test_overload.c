@@ -232,25 +232,6 @@ Test(overload, sheds_what_cannot_be_done_in_time, .timeout = 60)
     close_bed();
 }
 
-Test(overload, finds_a_limit_itself, .timeout = 60)
-{
-    open_bed((struct rpcrt_server_options){.running_calls_adapt = true});
-    cr_assert_eq(stats().calls_limit, 4);
-    for (unsigned i = 0; i < 10 && stats().calls_limit < 6; i++) {
-        crowd.n_calls = 0;
-        atomic_store(&crowd.n_done, 0);
-        take_time(100, 5, BED_TIMEOUT_MS);
-        bed_await(&crowd.n_done, 100);
-        for (size_t k = 0; k < 100; k++) {
-            rpcrt_call_free(crowd.calls[k]);
-        }
-    }
-    crowd.n_calls = 0;
-    /* They wait, so that more are better. */
-    cr_assert_geq(stats().calls_limit, 6);
-    close_bed();
-}
-
 Test(overload, lets_those_finish_that_wait_when_it_drains, .timeout = 60)
 {
     open_bed((struct rpcrt_server_options){.running_calls_max = 1});

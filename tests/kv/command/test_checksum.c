@@ -61,6 +61,21 @@ Test(checksum, covers_all_fields_that_any_version_has)
     kv__v1__cluster_message__free_unpacked(received, NULL);
 }
 
+/* Version 0.4.0 sends `quotas` in every message. An unknown field would move to the end. */
+Test(checksum, covers_an_unused_field_in_its_place)
+{
+    /* quotas = 7, lagging = true */
+    static const uint8_t bytes[] = "\xc1\1\7\0\0\0\0\0\0\0\xe0\1\1";
+    const struct kvs_slice sent = {bytes, sizeof bytes - 1};
+    Kv__V1__ClusterMessage *received =
+        kv__v1__cluster_message__unpack(NULL, sent.size, bytes);
+
+    cr_assert(received != NULL && received->lagging);
+    received->checksum = kvs_log_checksum(sent);
+    cr_expect(kvs_raft_message_is_whole(received));
+    kv__v1__cluster_message__free_unpacked(received, NULL);
+}
+
 /* A member that skipped such an entry would apply another log than the others. */
 Test(message, with_an_entry_of_an_unknown_kind_is_dropped)
 {

@@ -44,7 +44,6 @@ const struct place places[] = {
     {"status",          server_reach, ON_STATUS,       CALM | BIT(KILLED), SERVED, NONBLOCKING, 0},
     {"server-end",      server_reach, ON_END,          EARLY | LOST, SERVED, NONBLOCKING, 0},
     {"server-span",     server_reach, ON_SPAN,         CALM | BIT(KILLED), SERVED, NONBLOCKING, 0},
-    {"call-log",        server_reach, ON_CALL_LOG,     CALM | BIT(KILLED), SERVED, NONBLOCKING, 0},
     {"logger",          server_reach, ON_LOGGER,       CALM | LOST, SERVED, 0, 0},
     {"server-log-line", server_reach, ON_LOG_LINE,     CALM | BIT(KILLED), ANY, NONBLOCKING, 0},
     {"log",             server_reach, ON_LOG,          EARLY, ANY, NONBLOCKING, 0},

@@ -62,7 +62,6 @@ enum hook {
     ON_ALLOC,
     ON_BEGIN,
     ON_BUFFER,
-    ON_CALL_LOG,
     ON_CANCEL,
     ON_CERTIFICATE,
     ON_CHILD_DONE,

@@ -50,13 +50,11 @@ prepare(struct rpcrt_server *server)
 static void
 connect_caller(struct rig *rig, struct caller *caller)
 {
-    const struct rpcrt_channel_options options = {
-        .parallel_callbacks = rig->plan.parallel_callbacks};
     const struct rpcrt_client_interceptor worker = {.end = work_in_client,
                                                     .arg = &rig->work};
 
     caller->rig = rig;
-    caller->channel = bed_channel(rig->address, &options);
+    caller->channel = bed_channel(rig->address, NULL);
     if (rig->plan.client_works) {
         cr_assert_eq(rpcrt_channel_add_interceptor(caller->channel, &worker),
                      RPCRT_OK);

@@ -29,7 +29,6 @@ struct rig_plan {
     uint32_t threads;   /* the server's HTTP option */
     bool server_works;  /* in the non-blocking method Echo */
     bool client_works;  /* in an interceptor's end */
-    bool parallel_callbacks;
 };
 
 struct caller {

@@ -1,33 +1,21 @@
 /*
- * The callbacks of HTTP channels share one thread, unless an option allows more.
+ * The callbacks of HTTP channels run on any I/O thread.
  */
-#include "core/thread.h"
 #include "rpcrt/cores/rig.h"
 
 #include <semaphore.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 static const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
 
 static struct work callbacks;
-static atomic_uint n_on_first;
-static atomic_uint n_on_added;
+static atomic_uint n_events;
 
 TestSuite(callbacks, .timeout = 180);
-
-static void
-count_thread(void)
-{
-    n_on_first += rpcrt__http_thread == RPCRT__HTTP_FIRST;
-    n_on_added += rpcrt__http_thread == RPCRT__HTTP_ADDED;
-}
 
 static void
 on_done(struct rpcrt_call *call, void *done)
 {
     (void)call;
-    count_thread();
     work_do(&callbacks);
     (void)sem_post(done);
 }
@@ -51,57 +39,12 @@ call_with_callback(void *arg)
     return NULL;
 }
 
-/* Send stderr to a file, and return that. */
-static FILE *
-capture_stderr(void)
+Test(callbacks, use_all_cores)
 {
-    FILE *file = tmpfile();
-
-    cr_assert(file != NULL && dup2(fileno(file), STDERR_FILENO) >= 0);
-    return file;
-}
-
-static unsigned
-count_warnings(FILE *errors)
-{
-    char text[4096] = "";
-    unsigned n = 0;
-
-    cr_assert_geq(pread(fileno(errors), text, sizeof text - 1, 0), 0);
-    for (char *at = text; (at = strstr(at, "set parallel_callbacks")) != NULL;
-         at++) {
-        n++;
-    }
-    return n;
-}
-
-Test(callbacks, share_a_thread_and_a_warning_names_the_option)
-{
-    FILE *errors = capture_stderr();
-
     machine_set_cores(8);
     RIG(rig, "grpc", 16);
     rig_start(&rig, call_with_callback);
-    AWAIT(count_warnings(errors) > 0);
-    bed_sleep_ms(1500);
-    rig_stop(&rig);
-    cr_assert_eq(count_warnings(errors), 1);
-    cr_assert_eq(callbacks.peak, 1);
-    cr_assert_eq(n_on_added, 0);
-    (void)fclose(errors);
-}
-
-Test(callbacks, use_all_cores_with_the_option)
-{
-    FILE *errors = capture_stderr();
-
-    machine_set_cores(8);
-    RIG(rig, "grpc", 16, .parallel_callbacks = true);
-    rig_start(&rig, call_with_callback);
     AWAIT(callbacks.peak == 8);
-    bed_sleep_ms(1500);
-    cr_assert_eq(count_warnings(errors), 0);
-    (void)fclose(errors);
 }
 
 /* Let blocking calls move the channels to added loops. */
@@ -114,34 +57,11 @@ spread(struct rig *rig)
 }
 
 static void
-expect_return_to_first_thread(const char *scheme)
-{
-    machine_set_cores(8);
-    RIG(rig, scheme, 16, .client_works = true);
-    spread(&rig);
-    rig_start(&rig, call_with_callback);
-    AWAIT(n_on_first >= 100);
-    rig_stop(&rig);
-    cr_assert_eq(n_on_added, 0);
-    cr_assert_eq(callbacks.peak, 1);
-}
-
-Test(callbacks, bring_a_channel_back_to_the_first_thread_http2)
-{
-    expect_return_to_first_thread("grpc");
-}
-
-Test(callbacks, bring_a_channel_back_to_the_first_thread_http1)
-{
-    expect_return_to_first_thread("connect");
-}
-
-static void
 on_event(struct rpcrt_call *call, void *arg)
 {
     (void)call;
     (void)arg;
-    count_thread();
+    n_events++;
 }
 
 /* Set a stream's callback while its messages arrive. */
@@ -170,15 +90,14 @@ watch_running_stream(void *arg)
     return NULL;
 }
 
-Test(callbacks, of_running_streams_keep_off_added_threads)
+Test(callbacks, can_be_set_on_streams_that_run_on_added_threads)
 {
     machine_set_cores(8);
     RIG(rig, "grpc", 16, .client_works = true);
     spread(&rig);
     rig_start(&rig, watch_running_stream);
     rig_stop(&rig);
-    cr_assert_gt(n_on_first, 0);
-    cr_assert_eq(n_on_added, 0);
+    cr_assert_gt(n_events, 0);
 }
 
 static atomic_uint n_refused;
@@ -189,7 +108,6 @@ call_another_channel(struct rpcrt_call *call, void *other)
     const Probe__V1__EchoReply *reply;
 
     (void)call;
-    count_thread();
     n_refused +=
         probe_echo(other, &request, &reply) == RPCRT_FAILED_PRECONDITION;
 }
@@ -198,7 +116,7 @@ call_another_channel(struct rpcrt_call *call, void *other)
 Test(callbacks, cannot_wait_for_http_on_any_thread)
 {
     machine_set_cores(8);
-    RIG(rig, "grpc", 16, .client_works = true, .parallel_callbacks = true);
+    RIG(rig, "grpc", 16, .client_works = true);
     spread(&rig);
     for (unsigned i = 1; i < rig.plan.n_callers; i++) {
         struct rpcrt_call *call = rig.callers[i].call;

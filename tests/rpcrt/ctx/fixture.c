@@ -96,7 +96,7 @@ on_log(void *arg, enum rpcrt_log_level level, const char *line)
 }
 
 static void
-on_call(void *arg, const struct rpcrt_call_record *record)
+on_call(void *arg, struct rpcrt_ctx *, const struct rpcrt_call_record *record)
 {
     on_log(arg, RPCRT_LOG_WARNING, record->message);
 }
@@ -180,8 +180,7 @@ fixture_open(struct fixture *fixture, const struct fixture_options *options)
         server.log = on_log;
         server.log_arg = fixture;
     }
-    server.call_log = on_call;
-    server.call_log_arg = fixture;
+    bed_watch_calls(on_call, fixture);
     fixture->server = bed_server(&server);
     cr_assert_eq(scripted_serve(fixture->server, &service, fixture), RPCRT_OK);
     cr_assert_eq(

@@ -43,7 +43,7 @@ struct fixture {
     atomic_uint n_ended;
     atomic_uint go;       /* set to 1 to wake a script that awaits it */
     pthread_mutex_t lock; /* guards `log` */
-    char log[TEXT_SIZE];  /* warnings, and the messages of the call log */
+    char log[TEXT_SIZE];  /* warnings, and the messages of calls' records */
 };
 
 /* Start a server. Each method has the route /v1/NAME. */

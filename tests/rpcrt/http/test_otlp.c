@@ -610,17 +610,16 @@ Test(otlp, follows_the_systems_cas, .timeout = 60)
 }
 
 static void
-report_copy_and_original(void *otlp, const struct rpcrt_span *span)
+report_copy(void *otlp, const struct rpcrt_span *span)
 {
     struct rpcrt_span copy = *span;
 
     rpcrt_otlp_span(otlp, &copy);
-    rpcrt_otlp_span(otlp, span);
 }
 
 Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
 {
-    struct rpcrt_tracer tracer = {.fn = report_copy_and_original};
+    struct rpcrt_tracer tracer = {.fn = report_copy};
     struct rpcrt_client_interceptor tracing = rpcrt_tracer_client(&tracer);
     struct collector collector;
     char port[32], named[64];
@@ -647,7 +646,7 @@ Test(otlp, names_the_server_in_a_clients_span, .timeout = 60)
     request_take(&collector);
     respond(&collector, ACCEPTED);
     (void)pthread_join(closer, NULL);
-    cr_assert_eq(count(&collector, "rpc.method"), 4);
+    cr_assert_eq(count(&collector, "rpc.method"), 2);
     cr_assert_eq(count(&collector, "server.address\22\13\n\11localhost"), 1);
     cr_assert_eq(count(&collector, "network.peer.address\22\13\n\11"
                                    "127.0.0.1"),

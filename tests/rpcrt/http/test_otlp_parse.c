@@ -430,17 +430,16 @@ Test(otlp_peer, splits_every_kind_of_address)
 
 Test(otlp_peer, the_largest_span_fits_its_buffer)
 {
-    static char name[600], address[600];
+    static char name[600];
     struct rpcrt_span span = {.method = name,
                               .trace.parent_id = {1},
                               .code = RPCRT_FAILED_PRECONDITION};
-    struct rpcrt__span_peer peer = {.address = address};
     uint8_t bytes[OTLP_ENCODED_SIZE];
 
     memset(name, 'x', sizeof name - 1);
-    memset(peer.name, 'y', sizeof peer.name - 1);
-    (void)snprintf(address, sizeof address, "tcp://%.249s:65535", name);
-    cr_assert_leq(otlp_encode_span(&span, &peer, bytes), sizeof bytes);
-    (void)snprintf(address, sizeof address, "ipc://%.500s", name);
-    cr_assert_leq(otlp_encode_span(&span, &peer, bytes), sizeof bytes);
+    memset(span.peer_name, 'y', sizeof span.peer_name - 1);
+    (void)snprintf(span.peer, sizeof span.peer, "tcp://%.243s:65535", name);
+    cr_assert_leq(otlp_encode_span(&span, bytes), sizeof bytes);
+    (void)snprintf(span.peer, sizeof span.peer, "ipc://%.249s", name);
+    cr_assert_leq(otlp_encode_span(&span, bytes), sizeof bytes);
 }

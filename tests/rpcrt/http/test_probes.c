@@ -24,7 +24,7 @@ page(void *arg, struct rpcrt_http_request *request)
 }
 
 static void
-count(void *arg, const struct rpcrt_call_record *record)
+count(void *arg, struct rpcrt_ctx *, const struct rpcrt_call_record *record)
 {
     (void)arg;
     n_failed += record->code != RPCRT_OK;
@@ -90,8 +90,8 @@ expect_call(const char *address, const struct rpcrt_tls *tls,
 Test(probes, have_an_address_with_nothing_but_health_and_metrics)
 {
     {
-        GROUND(ground, &(struct ground_options){.before = add_pages,
-                                                .server = {.call_log = count}});
+        bed_watch_calls(count, NULL);
+        GROUND(ground, &(struct ground_options){.before = add_pages});
         const char *address =
             listen_marked(&ground, "http://127.0.0.1:0", NULL);
 

@@ -11,7 +11,7 @@
 static char logged[512];
 
 static void
-note(void *arg, const struct rpcrt_call_record *record)
+note(void *arg, struct rpcrt_ctx *, const struct rpcrt_call_record *record)
 {
     (void)arg;
     (void)snprintf(logged, sizeof logged, "%s", record->message);
@@ -44,9 +44,9 @@ say_wrong(const struct ground *ground, const char *method, const char *json,
 
 Test(http_secret_names, are_told_to_the_client_alone, .timeout = 30)
 {
-    const struct ground_options options = {.server.call_log = note,
-                                           .before = add_shop};
+    const struct ground_options options = {.before = add_shop};
 
+    bed_watch_calls(note, NULL);
     GROUND(ground, &options);
     say_wrong(&ground, "Login", "{\n \"be or\": \"\"}", "be or");
     cr_expect_null(strstr(logged, "be or"), "%s", logged);

@@ -58,7 +58,8 @@ static atomic_uint n_ending;
 static atomic_bool may_end;
 
 static void
-log_slowly(void *arg, const struct rpcrt_call_record *record)
+log_slowly(void *arg, struct rpcrt_ctx *,
+           const struct rpcrt_call_record *record)
 {
     (void)arg;
     n_ending += record->code == RPCRT_RESOURCE_EXHAUSTED;
@@ -75,7 +76,7 @@ count_enders(struct ward_plan *plan, unsigned n_workers)
 
     plan->options.workers_max = n_workers;
     plan->options.queue_target_ms = 20;
-    plan->options.call_log = log_slowly;
+    plan->on_end = log_slowly;
     ward_open(plan);
     start_many(HANG, n_workers);
     AWAIT(ward.n_blocked == n_workers);

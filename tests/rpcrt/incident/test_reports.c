@@ -250,3 +250,51 @@ EACH_PROTOCOL(status_hook, is_named_once_if_an_end_tries_the_same)
                  1);
     ward_close();
 }
+
+static atomic_uint n_own_ends, n_own_lines;
+
+static void
+count_end(void *, struct rpcrt_ctx *, const struct rpcrt_call_record *)
+{
+    n_own_ends++;
+}
+
+static enum rpcrt_code
+admit(void *, struct rpcrt_ctx *)
+{
+    return RPCRT_OK;
+}
+
+static void
+count_line(void *, enum rpcrt_log_level, const char *)
+{
+    n_own_lines++;
+}
+
+static void
+add_changed_copies(struct rpcrt_server *server)
+{
+    static struct rpcrt_tracer tracer;
+    static struct rpcrt_logger logger = {.fn = count_line,
+                                         .level = RPCRT_LOG_DEBUG};
+    struct rpcrt_server_interceptor chain[] = {rpcrt_tracer_server(&tracer),
+                                               rpcrt_logger_server(&logger)};
+
+    chain[0].end = count_end;
+    chain[1].begin = admit;
+    for (unsigned i = 0; i < 2; i++) {
+        cr_assert_eq(rpcrt_server_add_interceptor(server, &chain[i]), RPCRT_OK);
+    }
+}
+
+/* So they see the ward's first call, but no refusal. */
+Test(reports, treat_changed_copies_as_the_programs_own, .timeout = 120)
+{
+    ward_open(&(struct ward_plan){.scheme = "tcp",
+                                  .before_listening = add_changed_copies});
+    cr_assert_eq(RUN(.method = MISSING), RPCRT_UNIMPLEMENTED);
+    AWAIT(ward_lines("call:", "Missing", "") == 1);
+    ward_close();
+    cr_expect_eq(n_own_ends, 1);
+    cr_expect_eq(n_own_lines, 1);
+}

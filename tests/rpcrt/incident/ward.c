@@ -123,7 +123,8 @@ add_line(void *start, enum rpcrt_log_level level, const char *line)
 }
 
 static void
-log_call(void *start, const struct rpcrt_call_record *record)
+log_call(void *start, struct rpcrt_ctx *,
+         const struct rpcrt_call_record *record)
 {
     char line[256];
 
@@ -164,8 +165,7 @@ open_server(const struct ward_plan *plan)
 
     options.log = add_line;
     options.log_arg = log;
-    options.call_log = options.call_log != NULL ? options.call_log : log_call;
-    options.call_log_arg = own;
+    bed_watch_calls(plan->on_end != NULL ? plan->on_end : log_call, own);
     ward.server = bed_server(&options);
     cr_assert_eq(rpcrt_server_add(ward.server, &service, glue, NULL, NULL),
                  RPCRT_OK);

@@ -48,7 +48,8 @@ extern const struct rpcrt_method ward_methods[MISSING + 1];
 struct ward_plan {
     const char *scheme; /* "tcp", "grpc" or "connect" */
     struct rpcrt_server_options options;
-    uint32_t hang_max; /* the limit of HANG, PAY and POLL */
+    uint32_t hang_max;            /* the limit of HANG, PAY and POLL */
+    rpcrt_call_logger_fn *on_end; /* NULL: it writes the lines "own:" */
     void (*before_health)(struct rpcrt_server *server);    /* or NULL */
     void (*before_listening)(struct rpcrt_server *server); /* or NULL */
 };
@@ -101,7 +102,8 @@ unsigned ward_metric(const char *name, const char *labels);
 unsigned ward_counted(enum ward_method method, enum rpcrt_code code);
 
 /* Return how many lines have all three texts. A line begins with "call:" for the
- * logger, "span:" for the tracer, "own:" for `call_log`, or "log:". */
+ * logger, "span:" for the tracer, "own:" for the program's interceptor,
+ * or "log:". */
 unsigned ward_lines(const char *start, const char *one, const char *other);
 
 /* Return the HTTP status of a GET. */

@@ -321,7 +321,8 @@ expect_failure(struct rpcrt_call *call, const char *order)
 }
 
 static void
-count_log_text(void *arg, const struct rpcrt_call_record *record)
+count_log_text(void *arg, struct rpcrt_ctx *,
+               const struct rpcrt_call_record *record)
 {
     if (strcmp(record->message, "for the log") == 0) {
         atomic_fetch_add((atomic_uint *)arg, 1);
@@ -336,9 +337,8 @@ BOTH_WAYS(context, copies_the_status)
     struct rpcrt_error_info info;
     atomic_uint n_logged = 0;
 
-    RIG(rig, scheme, .service = &service,
-        .server = &(struct rpcrt_server_options){.call_log = count_log_text,
-                                                 .call_log_arg = &n_logged});
+    bed_watch_calls(count_log_text, &n_logged);
+    RIG(rig, scheme, .service = &service);
     CALL(call, rig.channel);
     expect_failure(call, "refuse");
     cr_assert(rpcrt_call_detail(call, &detail.base));

@@ -86,6 +86,8 @@ put_hello(struct bytes *bytes, uint32_t contexts, uint32_t message_size_max)
     bytes_put_number(&payload, message_size_max, 4);
     bytes_put_number(&payload, 0, 8);
     bytes_put_number(&payload, STREAM_WINDOW, 4);
+    bytes_put_number(&payload, 0, 4);
+    bytes_put_number(&payload, 0, 8);
     put_frame(bytes, HELLO, 0, 0, 0, payload.data, payload.size);
 }
 
@@ -100,6 +102,7 @@ put_hello_with(struct bytes *bytes, uint32_t contexts, uint32_t features)
     bytes_put_number(&payload, STREAM_WINDOW, 4);
     bytes_put_number(&payload, 0, 4);
     bytes_put_number(&payload, features, 4);
+    bytes_put_number(&payload, 0, 4);
     put_frame(bytes, HELLO, 0, 0, 0, payload.data, payload.size);
 }
 

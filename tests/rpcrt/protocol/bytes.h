@@ -60,7 +60,7 @@ void put_frame(struct bytes *bytes, uint8_t type, uint8_t flags, uint16_t aux,
 
 void put_hello(struct bytes *bytes, uint32_t contexts,
                uint32_t message_size_max);
-/* A HELLO that also has the fields of later versions. */
+/* A HELLO that offers features. */
 void put_hello_with(struct bytes *bytes, uint32_t contexts, uint32_t features);
 void put_method(struct bytes *bytes, uint16_t number, const char *path);
 /* A call with the whole of its request, `size` bytes. */
@@ -123,7 +123,8 @@ enum { TYPE_0 = 256 };
 
 /* Parts of payloads, and a whole HELLO; numbers are four bytes. */
 #define ZEROS "\0\0\0\0"
-#define CONTEXTS(number) number "\xe8\3\0\0" ZEROS ZEROS "\0\0\1\0"
+#define CONTEXTS(number)                                                       \
+    number "\xe8\3\0\0" ZEROS ZEROS "\0\0\1\0" ZEROS ZEROS ZEROS
 
 /* Add a draft to a message that has its header and maybe more. The number
  * `call` is added to those of calls. */

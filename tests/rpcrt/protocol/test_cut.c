@@ -236,7 +236,7 @@ make_call(const char *address, bool *ret_may_have_run)
 
 Test(cut, by_the_server_at_every_byte_ends_the_call, .timeout = 60)
 {
-    const size_t hello_end = 8 + 12 + HEADER_SIZE + FRAME_SIZE + 20;
+    const size_t hello_end = 8 + 12 + HEADER_SIZE + FRAME_SIZE + 32;
     struct script script = {.left = 0};
     enum rpcrt_code code = RPCRT_UNKNOWN;
     struct host host;

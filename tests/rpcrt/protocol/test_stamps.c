@@ -23,10 +23,10 @@ count_run(const void *table, void *self, struct rpcrt_ctx *ctx,
 
 static const struct rpcrt_method methods[] = {
     [PAY] = {"/Bank/Pay", &probe__v1__echo_request__descriptor,
-             &probe__v1__echo_reply__descriptor, RPCRT_METHOD_ONCE, NULL},
+             &probe__v1__echo_reply__descriptor, RPCRT_METHOD_ONCE, NULL, NULL},
     [SAVE] = {"/Bank/Save", &probe__v1__echo_request__descriptor,
               &probe__v1__echo_reply__descriptor,
-              RPCRT_METHOD_ONCE | RPCRT_METHOD_IDEMPOTENT, NULL}};
+              RPCRT_METHOD_ONCE | RPCRT_METHOD_IDEMPOTENT, NULL, NULL}};
 
 static void
 add_bank(struct rpcrt_server *server)

@@ -193,8 +193,7 @@ is_explained(const struct plan *plan, const struct record *record)
             return setup.has_default_limit && history.may_be_full;
         }
         /* Overload control sheds a call whose turn comes too late. */
-        return has_deadline && (setup.server.running_calls_max > 0 ||
-                                setup.server.running_calls_adapt);
+        return has_deadline && setup.server.running_calls_max > 0;
     case RPCRT_UNAVAILABLE:
         /* HTTP/1.1 dials for each stream, which may have sent more by then than a
          * second attempt can repeat. */

@@ -46,14 +46,6 @@ servers_check_line(void *arg, enum rpcrt_log_level level, const char *line)
     REQUIRE(arg == setup.server.log_arg && strlen(line) > 0);
 }
 
-void
-servers_check_record(void *arg, const struct rpcrt_call_record *record)
-{
-    REQUIRE(arg == setup.server.call_log_arg && record->method[0] == '/');
-    /* A server in an event loop logs no call on one of the library's threads. */
-    REQUIRE(is_test_thread || !setup.event_loop);
-}
-
 static enum rpcrt_code
 count_begin(void *arg, struct rpcrt_ctx *ctx)
 {
@@ -71,7 +63,9 @@ count_end(void *arg, struct rpcrt_ctx *ctx,
 {
     (void)arg;
     (void)ctx;
-    (void)record;
+    REQUIRE(record->method[0] == '/');
+    /* A server in an event loop ends no call on one of the library's threads. */
+    REQUIRE(is_test_thread || !setup.event_loop);
     ADD(history.n_intercepted, -1);
 }
 

@@ -26,7 +26,6 @@ const char *servers_address(unsigned number);
 void servers_stop(void);
 
 rpcrt_log_fn servers_check_line;
-rpcrt_call_log_fn servers_check_record;
 
 /* -- handler.c ------------------------------------------------------------- */
 

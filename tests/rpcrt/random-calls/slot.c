@@ -29,8 +29,7 @@ slot_next_id(bool only_unary)
 static void
 create_call(struct slot *slot, struct rpcrt_channel *channel)
 {
-    /* Include the entry that ends the table; see RPCRT_METHOD_IN_FILE. */
-    size_t size = (N_KINDS + 1) * sizeof *slot->methods;
+    size_t size = N_KINDS * sizeof *slot->methods;
 
     slot->methods = memcpy(sim_alloc(size), planned_rpc.methods, size);
     REQUIRE_OK(rpcrt_call_new(channel, RPCRT_NO_DEADLINE, &slot->call));

@@ -200,9 +200,9 @@ Test(survive, handlers)
         const ProtobufCMessage *reply;
 
         /* Connect first, with an unknown method, so that only the hang is timed. */
-        struct rpcrt_method unknown = {"/awkward.Device/Unknown",
-                                       &awkward__path__descriptor,
-                                       &awkward__path__descriptor, 0, NULL};
+        struct rpcrt_method unknown = {.path = "/awkward.Device/Unknown",
+                                       .request = &awkward__path__descriptor,
+                                       .reply = &awkward__path__descriptor};
         Awkward__Path path = AWKWARD__PATH__INIT;
 
         RPCRT_ASSERT_CODE(call,

@@ -38,7 +38,8 @@ collect(const struct rpcrt_file *file, const ProtobufCMessageDescriptor *type,
         const char *json)
 {
     static rpcrt_glue_fn *const glue[] = {note};
-    const struct rpcrt_method method = {"/t.T/M", type, type, 0, NULL};
+    const struct rpcrt_method method = {
+        .path = "/t.T/M", .request = type, .reply = type};
     const struct rpcrt_service service = {"t.T", &method, 1, file};
     ProtobufCMessage *sample = NULL;
 

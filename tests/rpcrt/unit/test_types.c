@@ -209,6 +209,7 @@ Test(types, services_have_the_paths_and_flags_of_generated_ones)
         cr_assert_eq(made->methods[i].flags,
                      method->flags & ~(unsigned)RPCRT_METHOD_NONBLOCKING);
         cr_assert_str_eq(file->name, kv_v1_kv_proto.name);
+        cr_assert_eq(made->methods[i].file, file);
     }
 }
 
