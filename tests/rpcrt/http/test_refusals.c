@@ -74,9 +74,12 @@ static const struct rpcrt_retry_policy thrice = {.attempts_max = 3,
 static struct rpcrt_method
 echo_with(uint32_t flags, const struct rpcrt_retry_policy *policy)
 {
-    return (struct rpcrt_method){
-        "/probe.v1.Probe/Echo", &probe__v1__echo_request__descriptor,
-        &probe__v1__echo_reply__descriptor, flags, policy, NULL};
+    return (struct rpcrt_method){"/probe.v1.Probe/Echo",
+                                 &probe__v1__echo_request__descriptor,
+                                 &probe__v1__echo_reply__descriptor,
+                                 flags,
+                                 policy,
+                                 NULL};
 }
 
 static void

@@ -90,7 +90,7 @@ reader_host(struct rpcrt_actors *actors, const struct reader_actor *functions,
 {
     return rpcrt_actor_host(actors, &reader_type, functions, options, self);
 }
-RPCRT__PLAIN_NAME(reader_host, 2154168772);
+RPCRT__PLAIN_NAME(reader_host, 3807404073);
 
 void
 reader_borrow_tell(struct rpcrt_actor *actor, const char *key,
@@ -99,7 +99,7 @@ reader_borrow_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &reader_rpc, READER_METHOD_BORROW, key,
                      (const void *)request);
 }
-RPCRT__PLAIN_NAME(reader_borrow_tell, 2154168772);
+RPCRT__PLAIN_NAME(reader_borrow_tell, 3807404073);
 
 void
 reader_borrow_ask(struct rpcrt_actor *actor, const char *key,
@@ -108,7 +108,7 @@ reader_borrow_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &reader_rpc, READER_METHOD_BORROW, key,
                     (const void *)request, timeout_ms);
 }
-RPCRT__PLAIN_NAME(reader_borrow_ask, 2154168772);
+RPCRT__PLAIN_NAME(reader_borrow_ask, 3807404073);
 
 void
 reader_borrow_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -117,7 +117,7 @@ reader_borrow_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &reader_rpc, READER_METHOD_BORROW, delay_ms,
                       (const void *)request);
 }
-RPCRT__PLAIN_NAME(reader_borrow_after, 2154168772);
+RPCRT__PLAIN_NAME(reader_borrow_after, 3807404073);
 
 void
 reader_borrow_answer(struct rpcrt_actor *actor, const char *name,
@@ -126,7 +126,7 @@ reader_borrow_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &reader_rpc, READER_METHOD_BORROW, name,
                        (const void *)reply);
 }
-RPCRT__PLAIN_NAME(reader_borrow_answer, 2154168772);
+RPCRT__PLAIN_NAME(reader_borrow_answer, 3807404073);
 
 void
 reader_pass_tell(struct rpcrt_actor *actor, const char *key,
@@ -135,7 +135,7 @@ reader_pass_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &reader_rpc, READER_METHOD_PASS, key,
                      (const void *)request);
 }
-RPCRT__PLAIN_NAME(reader_pass_tell, 2154168772);
+RPCRT__PLAIN_NAME(reader_pass_tell, 3807404073);
 
 void
 reader_pass_ask(struct rpcrt_actor *actor, const char *key,
@@ -144,7 +144,7 @@ reader_pass_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &reader_rpc, READER_METHOD_PASS, key,
                     (const void *)request, timeout_ms);
 }
-RPCRT__PLAIN_NAME(reader_pass_ask, 2154168772);
+RPCRT__PLAIN_NAME(reader_pass_ask, 3807404073);
 
 void
 reader_pass_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -153,7 +153,7 @@ reader_pass_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &reader_rpc, READER_METHOD_PASS, delay_ms,
                       (const void *)request);
 }
-RPCRT__PLAIN_NAME(reader_pass_after, 2154168772);
+RPCRT__PLAIN_NAME(reader_pass_after, 3807404073);
 
 void
 reader_pass_answer(struct rpcrt_actor *actor, const char *name,
@@ -162,7 +162,7 @@ reader_pass_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &reader_rpc, READER_METHOD_PASS, name,
                        (const void *)reply);
 }
-RPCRT__PLAIN_NAME(reader_pass_answer, 2154168772);
+RPCRT__PLAIN_NAME(reader_pass_answer, 3807404073);
 
 static enum rpcrt_code
 library_v1_book_turn(const void *functions, uint32_t turn,
@@ -208,7 +208,7 @@ library_v1_book_host(struct rpcrt_actors *actors,
     return rpcrt_actor_host(actors, &library_v1_book_type, functions, options,
                             self);
 }
-RPCRT__PLAIN_NAME(library_v1_book_host, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_book_host, 3807404073);
 
 void
 library_v1_book_lend_tell(struct rpcrt_actor *actor, const char *key,
@@ -217,7 +217,7 @@ library_v1_book_lend_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                      key, (const void *)request);
 }
-RPCRT__PLAIN_NAME(library_v1_book_lend_tell, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_book_lend_tell, 3807404073);
 
 void
 library_v1_book_lend_ask(struct rpcrt_actor *actor, const char *key,
@@ -227,7 +227,7 @@ library_v1_book_lend_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                     key, (const void *)request, timeout_ms);
 }
-RPCRT__PLAIN_NAME(library_v1_book_lend_ask, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_book_lend_ask, 3807404073);
 
 void
 library_v1_book_lend_after(struct rpcrt_actor *actor, uint32_t delay_ms,
@@ -236,7 +236,7 @@ library_v1_book_lend_after(struct rpcrt_actor *actor, uint32_t delay_ms,
     rpcrt_actor_after(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                       delay_ms, (const void *)request);
 }
-RPCRT__PLAIN_NAME(library_v1_book_lend_after, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_book_lend_after, 3807404073);
 
 void
 library_v1_book_lend_answer(struct rpcrt_actor *actor, const char *name,
@@ -245,7 +245,7 @@ library_v1_book_lend_answer(struct rpcrt_actor *actor, const char *name,
     rpcrt_actor_answer(actor, &library_v1_book_rpc, LIBRARY_V1_BOOK_METHOD_LEND,
                        name, (const void *)reply);
 }
-RPCRT__PLAIN_NAME(library_v1_book_lend_answer, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_book_lend_answer, 3807404073);
 
 void
 library_v1_post_remind_tell(struct rpcrt_actor *actor, const char *key,
@@ -254,7 +254,7 @@ library_v1_post_remind_tell(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_tell(actor, &library_v1_post_rpc, LIBRARY_V1_POST_METHOD_REMIND,
                      key, (const void *)request);
 }
-RPCRT__PLAIN_NAME(library_v1_post_remind_tell, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_post_remind_tell, 3807404073);
 
 void
 library_v1_post_remind_ask(struct rpcrt_actor *actor, const char *key,
@@ -264,4 +264,4 @@ library_v1_post_remind_ask(struct rpcrt_actor *actor, const char *key,
     rpcrt_actor_ask(actor, &library_v1_post_rpc, LIBRARY_V1_POST_METHOD_REMIND,
                     key, (const void *)request, timeout_ms);
 }
-RPCRT__PLAIN_NAME(library_v1_post_remind_ask, 2154168772);
+RPCRT__PLAIN_NAME(library_v1_post_remind_ask, 3807404073);

@@ -40,9 +40,8 @@ static const struct rpcrt_method empty_v1_something_methods[] = {
             .path = "/empty.v1.Something/Do",
             .request = &empty__v1__m__descriptor,
             .reply = &empty__v1__m__descriptor,
-            .flags = RPCRT_METHOD_IN_FILE,
+            .file = &in_proto,
         },
-    {.request = (const void *)&in_proto},
 };
 
 const struct rpcrt_service empty_v1_something_rpc = {

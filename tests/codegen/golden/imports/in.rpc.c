@@ -54,16 +54,15 @@ static const struct rpcrt_method importer_fetch_methods[] = {
             .path = "/importer.Fetch/Get",
             .request = &other__near__descriptor,
             .reply = &other__far__descriptor,
-            .flags = RPCRT_METHOD_IN_FILE,
+            .file = &in_proto,
         },
     [IMPORTER_FETCH_METHOD_PING] =
         {
             .path = "/importer.Fetch/Ping",
             .request = &google__protobuf__empty__descriptor,
             .reply = &google__protobuf__empty__descriptor,
-            .flags = RPCRT_METHOD_IN_FILE,
+            .file = &in_proto,
         },
-    {.request = (const void *)&in_proto},
 };
 
 const struct rpcrt_service importer_fetch_rpc = {

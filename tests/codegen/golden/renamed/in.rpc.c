@@ -53,9 +53,8 @@ static const struct rpcrt_method org_example_renamed_v1_service_methods[] = {
             .path = "/org.example.renamed.v1.Service/Do",
             .request = &ren__request__descriptor,
             .reply = &ren__reply__descriptor,
-            .flags = RPCRT_METHOD_IN_FILE,
+            .file = &in_proto,
         },
-    {.request = (const void *)&in_proto},
 };
 
 const struct rpcrt_service org_example_renamed_v1_service_rpc = {

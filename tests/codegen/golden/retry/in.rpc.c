@@ -49,28 +49,27 @@ static const struct rpcrt_method bank_methods[] = {
             .path = "/bank.v1.Bank/Plain",
             .request = &bank__v1__m__descriptor,
             .reply = &bank__v1__m__descriptor,
-            .flags = RPCRT_METHOD_ONCE |
-                     RPCRT_METHOD_IN_FILE,
+            .flags = RPCRT_METHOD_ONCE,
+            .file = &in_proto,
         },
     [BANK_METHOD_DEFAULT] =
         {
             .path = "/bank.v1.Bank/Default",
             .request = &bank__v1__m__descriptor,
             .reply = &bank__v1__m__descriptor,
-            .flags = RPCRT_METHOD_IDEMPOTENT |
-                     RPCRT_METHOD_IN_FILE,
+            .flags = RPCRT_METHOD_IDEMPOTENT,
             .retry =
                 &(const struct rpcrt_retry_policy){
                     .attempts_max = 0,
                 },
+            .file = &in_proto,
         },
     [BANK_METHOD_BACKOFF] =
         {
             .path = "/bank.v1.Bank/Backoff",
             .request = &bank__v1__m__descriptor,
             .reply = &bank__v1__m__descriptor,
-            .flags = RPCRT_METHOD_ONCE |
-                     RPCRT_METHOD_IN_FILE,
+            .flags = RPCRT_METHOD_ONCE,
             .retry =
                 &(const struct rpcrt_retry_policy){
                     .attempts_max = 5,
@@ -78,6 +77,7 @@ static const struct rpcrt_method bank_methods[] = {
                     .backoff_ms_max = 4294967295,
                     .backoff_factor = 1.6,
                 },
+            .file = &in_proto,
         },
     [BANK_METHOD_HEDGED] =
         {
@@ -86,8 +86,7 @@ static const struct rpcrt_method bank_methods[] = {
             .reply = &bank__v1__m__descriptor,
             .flags = RPCRT_METHOD_NONBLOCKING |
                      RPCRT_METHOD_NO_SIDE_EFFECTS |
-                     RPCRT_METHOD_IDEMPOTENT |
-                     RPCRT_METHOD_IN_FILE,
+                     RPCRT_METHOD_IDEMPOTENT,
             .retry =
                 &(const struct rpcrt_retry_policy){
                     .attempts_max = 2,
@@ -95,14 +94,14 @@ static const struct rpcrt_method bank_methods[] = {
                              1u << RPCRT_UNAVAILABLE,
                     .hedging_ms = 20,
                 },
+            .file = &in_proto,
         },
     [BANK_METHOD_ALL_CODES] =
         {
             .path = "/bank.v1.Bank/AllCodes",
             .request = &bank__v1__m__descriptor,
             .reply = &bank__v1__m__descriptor,
-            .flags = RPCRT_METHOD_IDEMPOTENT |
-                     RPCRT_METHOD_IN_FILE,
+            .flags = RPCRT_METHOD_IDEMPOTENT,
             .retry =
                 &(const struct rpcrt_retry_policy){
                     .attempts_max = 0,
@@ -123,8 +122,8 @@ static const struct rpcrt_method bank_methods[] = {
                              1u << RPCRT_DATA_LOSS |
                              1u << RPCRT_UNAUTHENTICATED,
                 },
+            .file = &in_proto,
         },
-    {.request = (const void *)&in_proto},
 };
 
 const struct rpcrt_service bank_rpc = {

@@ -18,7 +18,7 @@ news_read(struct rpcrt_call *call, const News__V1__Topic *request,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_read, 3235382531);
+RPCRT__PLAIN_NAME(news_read, 3334276183);
 
 void
 news_read_start(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -27,7 +27,7 @@ news_read_start(struct rpcrt_call *call, const News__V1__Topic *request,
     rpcrt_call_start(call, &news_rpc.methods[NEWS_METHOD_READ],
                      (const void *)request, done, arg);
 }
-RPCRT__PLAIN_NAME(news_read_start, 3235382531);
+RPCRT__PLAIN_NAME(news_read_start, 3334276183);
 
 enum rpcrt_code
 news_read_take(struct rpcrt_call *call, const News__V1__Story **ret_reply)
@@ -44,7 +44,7 @@ news_read_take(struct rpcrt_call *call, const News__V1__Story **ret_reply)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_read_take, 3235382531);
+RPCRT__PLAIN_NAME(news_read_take, 3334276183);
 
 void
 news_watch_open(struct rpcrt_call *call, const News__V1__Topic *request)
@@ -52,7 +52,7 @@ news_watch_open(struct rpcrt_call *call, const News__V1__Topic *request)
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_WATCH],
                     (const void *)request);
 }
-RPCRT__PLAIN_NAME(news_watch_open, 3235382531);
+RPCRT__PLAIN_NAME(news_watch_open, 3334276183);
 
 bool
 news_watch_next(struct rpcrt_call *call, const News__V1__Story **ret_message)
@@ -70,7 +70,7 @@ news_watch_next(struct rpcrt_call *call, const News__V1__Story **ret_message)
     }
     return true;
 }
-RPCRT__PLAIN_NAME(news_watch_next, 3235382531);
+RPCRT__PLAIN_NAME(news_watch_next, 3334276183);
 
 enum rpcrt_code
 news_watch_finish(struct rpcrt_call *call)
@@ -80,28 +80,28 @@ news_watch_finish(struct rpcrt_call *call)
     }
     return rpcrt_call_finish(call, NULL);
 }
-RPCRT__PLAIN_NAME(news_watch_finish, 3235382531);
+RPCRT__PLAIN_NAME(news_watch_finish, 3334276183);
 
 void
 news_publish_open(struct rpcrt_call *call)
 {
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_PUBLISH], NULL);
 }
-RPCRT__PLAIN_NAME(news_publish_open, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_open, 3334276183);
 
 bool
 news_publish_send(struct rpcrt_call *call, const News__V1__Story *message)
 {
     return rpcrt_call_send(call, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_publish_send, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_send, 3334276183);
 
 void
 news_publish_close_send(struct rpcrt_call *call)
 {
     rpcrt_call_close_send(call);
 }
-RPCRT__PLAIN_NAME(news_publish_close_send, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_close_send, 3334276183);
 
 enum rpcrt_code
 news_publish_finish(struct rpcrt_call *call,
@@ -119,28 +119,28 @@ news_publish_finish(struct rpcrt_call *call,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_publish_finish, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_finish, 3334276183);
 
 void
 news_delete_open(struct rpcrt_call *call)
 {
     rpcrt_call_open(call, &news_rpc.methods[NEWS_METHOD_DELETE], NULL);
 }
-RPCRT__PLAIN_NAME(news_delete_open, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_open, 3334276183);
 
 bool
 news_delete_send(struct rpcrt_call *call, const News__V1__Topic *message)
 {
     return rpcrt_call_send(call, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_delete_send, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_send, 3334276183);
 
 void
 news_delete_close_send(struct rpcrt_call *call)
 {
     rpcrt_call_close_send(call);
 }
-RPCRT__PLAIN_NAME(news_delete_close_send, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_close_send, 3334276183);
 
 bool
 news_delete_next(struct rpcrt_call *call, const News__V1__Summary **ret_message)
@@ -158,7 +158,7 @@ news_delete_next(struct rpcrt_call *call, const News__V1__Summary **ret_message)
     }
     return true;
 }
-RPCRT__PLAIN_NAME(news_delete_next, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_next, 3334276183);
 
 enum rpcrt_code
 news_delete_finish(struct rpcrt_call *call)
@@ -168,7 +168,7 @@ news_delete_finish(struct rpcrt_call *call)
     }
     return rpcrt_call_finish(call, NULL);
 }
-RPCRT__PLAIN_NAME(news_delete_finish, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_finish, 3334276183);
 
 enum rpcrt_code
 news_delete_take(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -184,7 +184,7 @@ news_delete_take(struct rpcrt_call *call, const News__V1__Topic *request,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_delete_take, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_take, 3334276183);
 
 void
 news_delete_take_start(struct rpcrt_call *call, const News__V1__Topic *request,
@@ -193,7 +193,7 @@ news_delete_take_start(struct rpcrt_call *call, const News__V1__Topic *request,
     rpcrt_call_start(call, &news_rpc.methods[NEWS_METHOD_DELETE_TAKE],
                      (const void *)request, done, arg);
 }
-RPCRT__PLAIN_NAME(news_delete_take_start, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_take_start, 3334276183);
 
 enum rpcrt_code
 news_delete_take_take(struct rpcrt_call *call,
@@ -211,7 +211,7 @@ news_delete_take_take(struct rpcrt_call *call,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_delete_take_take, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_take_take, 3334276183);
 
 void
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open(
@@ -222,7 +222,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open(
         &news_v1_feed_rpc.methods[NEWS_V1_FEED_METHOD_WATCH_WHATEVER_HAPPENS_ANYWHERE_IN_THE_WORLD],
         NULL);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_open, 3334276183);
 
 bool
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send(
@@ -230,7 +230,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send(
 {
     return rpcrt_call_send(call, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_send, 3334276183);
 
 void
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send(
@@ -238,7 +238,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send(
 {
     rpcrt_call_close_send(call);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_close_send, 3334276183);
 
 bool
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next(
@@ -257,7 +257,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next(
     }
     return true;
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_next, 3334276183);
 
 enum rpcrt_code
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish(
@@ -268,4 +268,4 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish(
     }
     return rpcrt_call_finish(call, NULL);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_finish, 3334276183);

@@ -74,7 +74,7 @@ news_watch_reply(struct rpcrt_ctx *ctx, const News__V1__Story *message)
 {
     return rpcrt_ctx_reply(ctx, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_watch_reply, 3235382531);
+RPCRT__PLAIN_NAME(news_watch_reply, 3334276183);
 
 enum rpcrt_code
 news_publish_receive(struct rpcrt_ctx *ctx, const News__V1__Story **ret_message)
@@ -88,7 +88,7 @@ news_publish_receive(struct rpcrt_ctx *ctx, const News__V1__Story **ret_message)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_publish_receive, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_receive, 3334276183);
 
 enum rpcrt_code
 news_publish_take(struct rpcrt_ctx *ctx, const News__V1__Story **ret_message)
@@ -102,7 +102,7 @@ news_publish_take(struct rpcrt_ctx *ctx, const News__V1__Story **ret_message)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_publish_take, 3235382531);
+RPCRT__PLAIN_NAME(news_publish_take, 3334276183);
 
 enum rpcrt_code
 news_delete_receive(struct rpcrt_ctx *ctx, const News__V1__Topic **ret_message)
@@ -116,14 +116,14 @@ news_delete_receive(struct rpcrt_ctx *ctx, const News__V1__Topic **ret_message)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_delete_receive, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_receive, 3334276183);
 
 enum rpcrt_code
 news_delete_reply(struct rpcrt_ctx *ctx, const News__V1__Summary *message)
 {
     return rpcrt_ctx_reply(ctx, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_delete_reply, 3235382531);
+RPCRT__PLAIN_NAME(news_delete_reply, 3334276183);
 
 static rpcrt_glue_fn *const news_table[] = {
     [NEWS_METHOD_READ] = news_read_glue,
@@ -139,7 +139,7 @@ news_serve(struct rpcrt_server *server, const struct news_service *service,
 {
     return rpcrt_server_add(server, &news_rpc, news_table, service, self);
 }
-RPCRT__PLAIN_NAME(news_serve, 3235382531);
+RPCRT__PLAIN_NAME(news_serve, 3334276183);
 
 static enum rpcrt_code
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_glue(
@@ -169,7 +169,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_receive(
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_receive, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_receive, 3334276183);
 
 enum rpcrt_code
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_take(
@@ -184,7 +184,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_take(
     }
     return code;
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_take, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_take, 3334276183);
 
 enum rpcrt_code
 news_v1_feed_watch_whatever_happens_anywhere_in_the_world_reply(
@@ -192,7 +192,7 @@ news_v1_feed_watch_whatever_happens_anywhere_in_the_world_reply(
 {
     return rpcrt_ctx_reply(ctx, (const void *)message);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_reply, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_watch_whatever_happens_anywhere_in_the_world_reply, 3334276183);
 
 static rpcrt_glue_fn *const news_v1_feed_table[] = {
     [NEWS_V1_FEED_METHOD_WATCH_WHATEVER_HAPPENS_ANYWHERE_IN_THE_WORLD] = news_v1_feed_watch_whatever_happens_anywhere_in_the_world_glue,
@@ -205,4 +205,4 @@ news_v1_feed_serve(struct rpcrt_server *server,
     return rpcrt_server_add(server, &news_v1_feed_rpc, news_v1_feed_table,
                             service, self);
 }
-RPCRT__PLAIN_NAME(news_v1_feed_serve, 3235382531);
+RPCRT__PLAIN_NAME(news_v1_feed_serve, 3334276183);

@@ -18,7 +18,7 @@ shop_look(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_look, 3825992471);
+RPCRT__PLAIN_NAME(shop_look, 2550171502);
 
 void
 shop_look_start(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
@@ -27,7 +27,7 @@ shop_look_start(struct rpcrt_call *call, const Shop__V1__LookRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_LOOK],
                      (const void *)request, done, arg);
 }
-RPCRT__PLAIN_NAME(shop_look_start, 3825992471);
+RPCRT__PLAIN_NAME(shop_look_start, 2550171502);
 
 enum rpcrt_code
 shop_look_take(struct rpcrt_call *call, const Shop__V1__LookReply **ret_reply)
@@ -44,7 +44,7 @@ shop_look_take(struct rpcrt_call *call, const Shop__V1__LookReply **ret_reply)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_look_take, 3825992471);
+RPCRT__PLAIN_NAME(shop_look_take, 2550171502);
 
 enum rpcrt_code
 shop_buy(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -60,7 +60,7 @@ shop_buy(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_buy, 3825992471);
+RPCRT__PLAIN_NAME(shop_buy, 2550171502);
 
 void
 shop_buy_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -69,7 +69,7 @@ shop_buy_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_BUY],
                      (const void *)request, done, arg);
 }
-RPCRT__PLAIN_NAME(shop_buy_start, 3825992471);
+RPCRT__PLAIN_NAME(shop_buy_start, 2550171502);
 
 enum rpcrt_code
 shop_buy_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
@@ -86,7 +86,7 @@ shop_buy_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_buy_take, 3825992471);
+RPCRT__PLAIN_NAME(shop_buy_take, 2550171502);
 
 enum rpcrt_code
 shop_return(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -102,7 +102,7 @@ shop_return(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_return, 3825992471);
+RPCRT__PLAIN_NAME(shop_return, 2550171502);
 
 void
 shop_return_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
@@ -111,7 +111,7 @@ shop_return_start(struct rpcrt_call *call, const Shop__V1__BuyRequest *request,
     rpcrt_call_start(call, &shop_rpc.methods[SHOP_METHOD_RETURN],
                      (const void *)request, done, arg);
 }
-RPCRT__PLAIN_NAME(shop_return_start, 3825992471);
+RPCRT__PLAIN_NAME(shop_return_start, 2550171502);
 
 enum rpcrt_code
 shop_return_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
@@ -128,4 +128,4 @@ shop_return_take(struct rpcrt_call *call, const Shop__V1__BuyReply **ret_reply)
     }
     return code;
 }
-RPCRT__PLAIN_NAME(shop_return_take, 3825992471);
+RPCRT__PLAIN_NAME(shop_return_take, 2550171502);

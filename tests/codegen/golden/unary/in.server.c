@@ -52,4 +52,4 @@ shop_serve(struct rpcrt_server *server, const struct shop_service *service,
 {
     return rpcrt_server_add(server, &shop_rpc, shop_table, service, self);
 }
-RPCRT__PLAIN_NAME(shop_serve, 3825992471);
+RPCRT__PLAIN_NAME(shop_serve, 2550171502);
