@@ -30,7 +30,8 @@ fails '^0$' grep -c gnu23 line
 
 # This compiler knows C23 only as gnu2x.
 # shellcheck disable=SC2016 # the script expands it
-write old-cc '#!/bin/sh' 'case $* in *-std=*23*) echo "unrecognized option"; exit 1 ;; esac' 'exec cc -std=gnu17 "$@"'
+write old-cc '#!/bin/sh' 'case $* in *-std=gnu23* | *-std=c23*) echo "unrecognized option"; exit 1 ;; esac' \
+    'exec cc -std=gnu17 "$@"'
 chmod +x old-cc
 fails 'unrecognized option' make wide CC=./old-cc
 chooses CC=./old-cc CFLAGS=-std=c11
