@@ -1,6 +1,7 @@
 /*
  * A server for a Kubernetes pod: mutual TLS with files that renew themselves, a plain
  * address for probes and metrics, and a limit on memory. See rpcrt/docs/tls.md.
+ * This file is C11, because an image's gcc compiles it.
  */
 #include "hello.server.h"
 #include <rpcrt/health.h>
@@ -11,11 +12,12 @@
 #include <stdlib.h>
 
 static enum rpcrt_code
-greet(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
+greet(void *self, struct rpcrt_ctx *ctx, const Hello__GreetRequest *request,
       Hello__GreetReply *reply)
 {
+    (void)self;
     reply->text = rpcrt_ctx_format(ctx, "Hello, %s!", request->name);
-    return reply->text != nullptr ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
+    return reply->text != NULL ? RPCRT_OK : rpcrt_ctx_no_memory(ctx);
 }
 
 static void
@@ -27,11 +29,11 @@ text_write(void *file, const char *text, size_t size)
 static void
 metrics_page(void *metrics, struct rpcrt_http_request *request)
 {
-    char *text = nullptr;
+    char *text = NULL;
     size_t size = 0;
     FILE *file = open_memstream(&text, &size);
 
-    if (file != nullptr) {
+    if (file != NULL) {
         rpcrt_metrics_print(metrics, text_write, file);
         if (fclose(file) == 0) {
             rpcrt_http_answer(request, 200, "text/plain; version=0.0.4", text,
@@ -61,7 +63,7 @@ listen_twice(struct rpcrt_server *server, const char *clients,
 
     return rpcrt_server_listen(server, clients, &tls) == RPCRT_OK &&
            rpcrt_http_allow_local_pages(server, probes) == RPCRT_OK &&
-           rpcrt_server_listen(server, probes, nullptr) == RPCRT_OK;
+           rpcrt_server_listen(server, probes, NULL) == RPCRT_OK;
 }
 
 int
@@ -72,9 +74,9 @@ main(int argc, char **argv)
         .drain_delay_ms = 3000,      /* for the cluster to notice */
         .memory_bytes_max = 64 << 20 /* beyond it, clients are told to retry */
     };
-    struct rpcrt_metrics *metrics = nullptr;
-    struct rpcrt_health *health = nullptr;
-    struct rpcrt_server *server = nullptr;
+    struct rpcrt_metrics *metrics = NULL;
+    struct rpcrt_health *health = NULL;
+    struct rpcrt_server *server = NULL;
     int failed = 1;
 
     if (argc != 3) {
@@ -83,10 +85,10 @@ main(int argc, char **argv)
     }
     if (rpcrt_metrics_new(&metrics) != RPCRT_OK ||
         rpcrt_server_new(&options, &server) != RPCRT_OK ||
-        hello_serve(server, &service, nullptr) != RPCRT_OK ||
+        hello_serve(server, &service, NULL) != RPCRT_OK ||
         rpcrt_health_new(&health) != RPCRT_OK ||
         rpcrt_health_serve(server, health) != RPCRT_OK ||
-        rpcrt_http_enable(server, nullptr) != RPCRT_OK ||
+        rpcrt_http_enable(server, NULL) != RPCRT_OK ||
         !add_metrics(server, metrics) ||
         !listen_twice(server, argv[1], argv[2])) {
         fprintf(stderr, "pod: %s\n", rpcrt_last_error());
