@@ -48,7 +48,7 @@ run(struct rpcrt_server *server, int server_fd, int signal_fd)
         }
         if (fds[1].revents != 0) {
             fds[1].fd = -1; /* one signal is enough */
-            rpcrt_server_drain_start(server, 10000);
+            (void)rpcrt_server_drain_start(server, 10000);
         }
     }
 }

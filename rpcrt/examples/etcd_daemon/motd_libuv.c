@@ -44,7 +44,7 @@ on_signal(uv_signal_t *handle, int)
 {
     struct motd *motd = handle->loop->data;
 
-    rpcrt_server_drain_start(motd->server, DRAIN_MS);
+    (void)rpcrt_server_drain_start(motd->server, DRAIN_MS);
 }
 
 static void

@@ -69,7 +69,7 @@ run(struct motd *motd)
             motd_tick(motd);
         }
         if (has_fired(&fds[SIGNALS])) {
-            rpcrt_server_drain_start(motd->server, DRAIN_MS);
+            (void)rpcrt_server_drain_start(motd->server, DRAIN_MS);
         }
     }
     return rpcrt_server_drain_result(motd->server) == RPCRT_OK;
