@@ -48,6 +48,7 @@ struct sim_load {
     uint64_t seed;
     enum sim_family family;
     unsigned n_workers;
+    bool grows;          /* the pool has a reserve, of seven times as many */
     unsigned handler_ms; /* the mean in a full pool */
     enum sim_backend backend;
     enum sim_spread spread;

@@ -176,3 +176,54 @@ Test(lane_loads, misses_recover_at_any_place_of_a_batch)
         }
     }
 }
+
+/* -- a pool that grows ----------------------------------------------------- */
+
+/* More workers help if handlers sleep, and seldom harm a backend that has a queue. */
+Test(lane_loads, a_reserve_helps_far_more_often_than_it_harms)
+{
+    unsigned n_loads = setting("WIDE") != 0 ? 1600 : 200;
+    unsigned n_gains = 0, n_losses = 0;
+
+    for (unsigned i = 0; i < n_loads; i++) {
+        auto load = lane_sim_draw(setting("TEST_SEED") * n_loads + i);
+        auto fixed = lane_sim_run(&load, false);
+
+        load.grows = true;
+        auto grown = lane_sim_run(&load, false);
+        n_gains += is_better(&grown, &fixed);
+        n_losses += is_better(&fixed, &grown);
+    }
+    cr_expect(100 * n_gains >= 12 * n_loads && 100 * n_losses <= 5 * n_loads,
+              "a class gains in %u loads, and loses in %u", n_gains, n_losses);
+}
+
+/* Return the calls that fail if handlers need `handler_ms` on average, and half as many
+ * workers again as the pool begins with. `n_hanging` more calls a second time out. */
+static unsigned
+try_growth(unsigned handler_ms, enum sim_spread spread, unsigned n_hanging)
+{
+    const struct sim_load load = {.seed = setting("TEST_SEED"),
+                                  .n_workers = 31,
+                                  .grows = true,
+                                  .handler_ms = handler_ms,
+                                  .spread = spread,
+                                  .groups = {{.per_ks = 46000000 / handler_ms,
+                                              .timeout_ms = SIM_TIMEOUT_MS,
+                                              .n_clients = 1,
+                                              .until_ms = SIM_END_MS},
+                                             {.per_ks = 1000 * n_hanging,
+                                              .timeout_ms = SIM_TIMEOUT_MS,
+                                              .n_clients = 1,
+                                              .until_ms = SIM_END_MS,
+                                              .work = SIM_HANGS}}};
+
+    return lane_sim_run(&load, false).all[0].failed;
+}
+
+Test(lane_loads, a_pool_grows_beside_a_few_slow_or_hung_calls)
+{
+    cr_expect_eq(try_growth(80, SIM_BIMODAL, 0), 0);
+    cr_expect_eq(try_growth(160, SIM_NARROW, 50), 0);
+    cr_expect_gt(try_growth(400, SIM_NARROW, 0), 0, "all calls are slow");
+}
