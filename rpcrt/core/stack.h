@@ -1,6 +1,6 @@
 /*
- * Detects dangling pointers to the locals of functions that have returned. Such
- * stack memory is still readable, so a mistake would otherwise go unnoticed.
+ * The unused part of a thread's stack. It is still readable, so a dangling pointer to
+ * the locals of a function that has returned would go unnoticed. It also keeps its pages.
  */
 #ifndef RPCRT_CORE_STACK_H
 #define RPCRT_CORE_STACK_H
@@ -24,6 +24,9 @@ extern const struct rpcrt__dead_stack rpcrt__no_dead_stack;
  * __builtin_frame_address(0). The range is empty if the stack's bounds are
  * unknown, or `frame` is outside them, as on a coroutine's stack. */
 struct rpcrt__dead_stack rpcrt__stack_below(const void *frame);
+
+/* Return the pages of that range, below the caller's frame, to the system. */
+void rpcrt__stack_trim(void);
 
 static inline bool
 rpcrt__in_dead_stack(const struct rpcrt__dead_stack *dead_stack,
