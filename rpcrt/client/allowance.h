@@ -28,8 +28,9 @@ struct rpcrt__allowance {
     uint64_t begun; /* the total cost of all messages so far */
     uint64_t limit; /* for `begun`; UINT64_MAX with a server that has no ASK */
     struct rpcrt__own_allowance singles;
-    struct rpcrt__list waiting; /* single requests in state SENDING, linked by
-                                   call->queue */
+    /* Single requests in state SENDING, and unsent calls whose deadline has passed.
+     * They are linked by call->queue. */
+    struct rpcrt__list waiting;
 };
 
 static inline bool

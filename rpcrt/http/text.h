@@ -27,9 +27,9 @@ enum rpcrt_code http_name_code(const char *name);
 const char *http_status_reason(unsigned status);
 
 /* Parse a grpc-timeout such as "250m": up to 8 digits and a unit. The result is
- * rounded up to milliseconds, and capped at UINT32_MAX. Returns false if the
- * text is malformed. */
-bool http_timeout_grpc(const char *text, uint32_t *ret_ms);
+ * capped at UINT32_MAX milliseconds. It isn't rounded, because some clients send
+ * "1n" for a deadline that has passed. Returns false if the text is malformed. */
+bool http_timeout_grpc(const char *text, uint64_t *ret_ns);
 
 /* Parse a connect-timeout-ms such as "250": up to 10 digits, capped at
  * UINT32_MAX. Returns false if the text is malformed. */
