@@ -45,7 +45,8 @@ is_interrupted(void)
 static bool
 retry(struct cli *cli, struct attempts *attempts)
 {
-    uint64_t spent_ms = cli_now_ms() + PAUSE_MS - attempts->began_ms;
+    uint64_t pause_ms = cli_failure_pause_ms(cli->call, PAUSE_MS);
+    uint64_t spent_ms = cli_now_ms() + pause_ms - attempts->began_ms;
 
     if (rpcrt_call_code(cli->call) != RPCRT_UNAVAILABLE || is_interrupted() ||
         (!attempts->retried && !rpcrt_call_may_have_run(cli->call)) ||
@@ -54,7 +55,7 @@ retry(struct cli *cli, struct attempts *attempts)
         return false;
     }
     attempts->retried = true;
-    cli_sleep_ms(PAUSE_MS);
+    cli_sleep_ms(pause_ms);
     server_switch(cli);
     if (cli->timeout_ms > ATTEMPT_MS_MIN) {
         uint32_t left_ms = (uint32_t)(cli->timeout_ms - spent_ms);

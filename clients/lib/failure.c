@@ -168,6 +168,20 @@ cli_failure_is_transient(const struct rpcrt_call *call)
     }
 }
 
+/* The longest pause that a RetryInfo can cause. */
+#define PAUSE_MS_MAX 60000u
+
+uint64_t
+cli_failure_pause_ms(const struct rpcrt_call *call, uint64_t backoff_ms)
+{
+    uint64_t least_ms;
+
+    if (!rpcrt_call_retry_info(call, &least_ms) || least_ms <= backoff_ms) {
+        return backoff_ms;
+    }
+    return least_ms < PAUSE_MS_MAX ? least_ms : PAUSE_MS_MAX;
+}
+
 int
 cli_call_failed_key(const struct cli *cli, const char *key)
 {

@@ -1,9 +1,13 @@
 #include "actor/txn.h"
 
+#include "core/busy.h"
+#include <rpcrt/details.h>
 #include <string.h>
 
 /* The initial capacity of a list, which then doubles. */
 #define LIST_MIN 8u
+/* The longest pause that a RetryInfo can cause. */
+#define PAUSE_MS_MAX 60000u
 
 /* -- building -------------------------------------------------------------- */
 
@@ -229,4 +233,16 @@ rpcrt__txn_should_retry(const struct rpcrt_call *call, bool changes,
         *uncertain = true;
     }
     return transient || *uncertain;
+}
+
+uint32_t
+rpcrt__txn_pause_ms(const struct rpcrt_call *call, uint32_t backoff_ms)
+{
+    uint64_t least_ms;
+
+    if (!rpcrt_call_retry_info(call, &least_ms) || least_ms == RPCRT__BUSY_MS ||
+        least_ms <= backoff_ms) {
+        return backoff_ms;
+    }
+    return least_ms < PAUSE_MS_MAX ? (uint32_t)least_ms : PAUSE_MS_MAX;
 }

@@ -80,4 +80,9 @@ bool rpcrt__txn_reply_is_complete(const struct rpcrt__txn *txn,
 bool rpcrt__txn_should_retry(const struct rpcrt_call *call, bool changes,
                              bool *uncertain);
 
+/* Return the pause before that repeat: `backoff_ms`, or longer if the store's
+ * RetryInfo asks for it, up to a minute. */
+uint32_t rpcrt__txn_pause_ms(const struct rpcrt_call *call,
+                             uint32_t backoff_ms);
+
 #endif

@@ -135,16 +135,19 @@ fail(struct common_work *work, const struct common_request *request)
 
 /* -- the retry loop -------------------------------------------------------- */
 
-/* Back off before retry `n`, counted from 1, but not beyond `give_up_ms`.
- * Returns early on cancellation or shutdown. */
+/* Back off after a failed attempt, but not beyond `give_up_ms`. Returns early on
+ * cancellation or shutdown. */
 static void
-pause_before(struct common_work *work, unsigned n, int64_t give_up_ms)
+pause_before(struct common_work *work, const struct common_request *request,
+             int64_t give_up_ms)
 {
+    unsigned n = request->n_failed;
     uint32_t max_ms = n < 7 ? PAUSE_MS_MIN << (n - 1) : PAUSE_MS_MAX;
     uint32_t pause_ms = (max_ms < PAUSE_MS_MAX ? max_ms : PAUSE_MS_MAX) / 2 + 1;
     int64_t until_ms;
 
     pause_ms += randombytes_uniform(pause_ms);
+    pause_ms = rpcrt__txn_pause_ms(request->pooled->call, pause_ms);
     until_ms = common_monotonic_ms() + (int64_t)pause_ms;
     until_ms = until_ms < give_up_ms ? until_ms : give_up_ms;
     while (!is_over(work)) {
@@ -176,7 +179,7 @@ common_request_send(struct common_work *work, struct common_request *request)
     }
     do {
         if (request->n_failed > 0) {
-            pause_before(work, request->n_failed, give_up_ms);
+            pause_before(work, request, give_up_ms);
             left_ms = give_up_ms - common_monotonic_ms();
         }
         if (left_ms <= 0 || (request->n_failed > 0 && is_over(work))) {

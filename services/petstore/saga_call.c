@@ -174,6 +174,7 @@ shop_saga_call_payment(struct shop_saga *saga, enum shop_event *ret_event)
         saga->payer.ctx != NULL && rpcrt_ctx_time_left_ms(saga->payer.ctx) >= 0;
     int64_t rejected_ms = 0;
     int64_t pause_ms;
+    int64_t least_ms;
     int64_t now_ms;
     uint32_t wait_ms = BACKOFF_MS_MIN;
 
@@ -199,7 +200,8 @@ shop_saga_call_payment(struct shop_saga *saga, enum shop_event *ret_event)
             end_ms = rejected_ms < end_ms ? rejected_ms : end_ms;
         }
         now_ms = common_monotonic_ms();
-        if (end_ms - now_ms < BACKOFF_MS_MIN) {
+        least_ms = (int64_t)saga->result.retry_ms;
+        if (end_ms - now_ms < BACKOFF_MS_MIN || end_ms - now_ms <= least_ms) {
             return fail_undecided(saga, has_deadline && rejected_ms == 0);
         }
         /* A pause takes at most half of the remaining time, so that there is
@@ -209,6 +211,7 @@ shop_saga_call_payment(struct shop_saga *saga, enum shop_event *ret_event)
         if (is_unreached(saga)) {
             pause_ms = pause_within(pause_ms, reached_ms - now_ms);
         }
+        pause_ms = pause_ms > least_ms ? pause_ms : least_ms;
         if (!shop_payment_wait(saga->service->payment, saga->payer.ctx,
                                (uint32_t)pause_ms)) {
             return fail_undecided(saga, false);
