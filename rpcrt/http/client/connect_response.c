@@ -7,6 +7,7 @@
 #include "http/connect.rpc.h"
 #include "http/client/json.h"
 #include "http/client/http_link.h"
+#include "http/content_type.h"
 #include "http/text.h"
 #include "wire/native/flow.h"
 #include <stdio.h>
@@ -411,12 +412,19 @@ check_type(struct http_connect *connect)
     const char *expected = http_connect_type(connect);
     size_t family =
         strcspn(expected, http_connect_is_stream(connect) ? "+" : "/");
-    size_t size = type == NULL ? 0 : strcspn(type, "; \t");
     char text[RPCRT_TEXT_SIZE];
 
-    if (type == NULL || (size == strlen(expected) &&
-                         rpcrt__ascii_same_n(type, expected, size))) {
+    if (type == NULL) {
         return true;
+    }
+    if (http_content_type_is(type, expected)) {
+        if (!connect->json || http_content_type_is_utf8(type)) {
+            return true;
+        }
+        (void)snprintf(text, sizeof text,
+                       "the reply's " HTTP_NOT_UTF8 ": %.100s", type);
+        http_connect_abort(connect, RPCRT_INTERNAL, false, text);
+        return false;
     }
     (void)snprintf(text, sizeof text,
                    "the server does not speak Connect here: HTTP status 200, "
