@@ -26,6 +26,13 @@
  * and so isn't metadata. */
 bool http_is_reserved(const char *name);
 
+/* Return why a handler can't set the header or trailer `name`, or NULL if it can. */
+const char *http_response_refuses(const char *name, bool is_route_header);
+
+/* Return true for content-encoding, content-length and content-type. A handler may
+ * set them for its route's body, but an RPC protocol has its own. */
+bool http_describes_body(const char *name);
+
 /* Where the values of repeated keys end. Start with a zeroed struct, pass it to
  * the functions that read headers, and then to http_metadata_finish(). */
 struct http_parts {
@@ -65,6 +72,13 @@ int http_metadata_read_unasked(const struct http_fields *fields,
                                struct http_buffer *out,
                                struct http_parts *parts, int n,
                                size_t size_max);
+
+/* Do the same for a response's reserved headers that a handler can send, such as
+ * cache-control. Proxies add these too. */
+int http_metadata_read_reserved(const struct http_fields *fields,
+                                struct http_buffer *out,
+                                struct http_parts *parts, int n,
+                                size_t size_max);
 
 /* Append `parts` to the `n` entries in `out` if a key was repeated, and free it.
  * Returns the new number of entries, or -1 if `n` is -1 or memory ran out. */

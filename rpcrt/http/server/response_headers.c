@@ -74,46 +74,44 @@ drop(const struct http_exchange *exchange, const char *kind, const char *name,
 
 /* -- the handler's metadata ------------------------------------------------ */
 
+/* Return false for a name that rpcrt_ctx_set_header() refuses over HTTP. A reply that
+ * was stored for a native call's idempotency key can still have one. */
 static bool
-starts_with(const char *name, const char *prefix)
+may_send(const struct http_exchange *exchange, const char *kind,
+         const char *name, bool is_route_header)
 {
-    return strncmp(name, prefix, strlen(prefix)) == 0;
-}
+    const char *reason = http_response_refuses(name, is_route_header);
 
-static bool
-transport_owns(const char *name)
-{
-    static const char *const names[] = {
-        "connection", "content-length",    "date",
-        "keep-alive", "proxy-connection",  "te",
-        "trailer",    "transfer-encoding", "upgrade"};
-
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return starts_with(name, "connect-") || starts_with(name, "grpc-") ||
-           starts_with(name, "rpcrt-");
+    return reason == NULL || drop(exchange, kind, name, reason);
 }
 
 static bool
 keeps_header(const void *arg, const char *name, bool reserved)
 {
     const struct http_exchange *exchange = arg;
+    enum http_dialect dialect = exchange->parsed.dialect;
+    bool is_route = exchange->parsed.route != 0;
 
-    if (reserved && transport_owns(name)) {
-        return (http_exchange_is_download(exchange) &&
-                strcmp(name, "content-length") == 0) ||
-               drop(exchange, "header", name, "the transport owns it");
+    if (!may_send(exchange, "header", name, is_route)) {
+        return false;
     }
-    if (exchange->parsed.route == 0) {
-        return !reserved || drop(exchange, "header", name,
-                                 "over HTTP, only a REST route can send it");
+    if (!reserved) {
+        return true;
     }
-    return !starts_with(name, "access-control-") ||
+    if (dialect == DIALECT_HEALTH || dialect == DIALECT_PAGE ||
+        dialect == DIALECT_EXTENSION) {
+        return drop(exchange, "header", name,
+                    "the response is not the handler's");
+    }
+    if (strcmp(name, "content-length") == 0) {
+        return http_exchange_is_download(exchange) ||
+               drop(exchange, "header", name,
+                    "the response is not a route's stream of "
+                    "google.api.HttpBody");
+    }
+    return is_route || !http_describes_body(name) ||
            drop(exchange, "header", name,
-                "CORS owns it; use the option origins");
+                "it describes the body of a REST route");
 }
 
 bool
@@ -134,8 +132,11 @@ keeps_trailer(const void *arg, const char *name, bool reserved)
 {
     const struct http_exchange *exchange = arg;
 
-    if (reserved) {
-        return drop(exchange, "trailer", name, "HTTP reserves this name");
+    if (reserved && http_describes_body(name)) {
+        return drop(exchange, "trailer", name, "it can only be a header");
+    }
+    if (!may_send(exchange, "trailer", name, false)) {
+        return false;
     }
     return exchange->parsed.dialect != DIALECT_CONNECT ||
            !exchange->head_ready ||
@@ -212,7 +213,7 @@ fits_range(const struct http_exchange *exchange, uint64_t length)
     char *dash;
     uint64_t first;
 
-    if (range == NULL || !starts_with(range, "bytes ")) {
+    if (range == NULL || strncmp(range, "bytes ", 6) != 0) {
         return true;
     }
     first = strtoull(range + 6, &dash, 10);
