@@ -87,10 +87,11 @@ expect_refusals(const char *scheme)
     cr_expect_eq(ward_counted(QUICK, RPCRT_RESOURCE_EXHAUSTED), 1);
     cr_expect_eq(ward_counted(MISSING, RPCRT_UNIMPLEMENTED), 1);
     cr_expect_eq(ward_stats().calls_refused, 2);
+    /* Several threads log refusals, so the lines come in any order. */
     AWAIT(ward_lines("call:", "Missing", "call_id=order-7") == 1);
-    cr_expect_eq(ward_lines("call:", "Quick", "_max)"), 1);
-    cr_expect_eq(ward_lines("span:", TRACE, "parent=" PARENT), 1);
-    cr_expect_eq(ward_lines("span:", "other", "UNIMPLEMENTED"), 1);
+    AWAIT(ward_lines("call:", "Quick", "_max)") == 1);
+    AWAIT(ward_lines("span:", TRACE, "parent=" PARENT) == 1);
+    AWAIT(ward_lines("span:", "other", "UNIMPLEMENTED") == 1);
     cr_expect_eq(ward_lines("own:", "", ""), 1); /* the ward's first call */
     ward_close();
 }
