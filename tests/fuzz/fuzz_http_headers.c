@@ -3,6 +3,7 @@
  * Metadata comes back as it was, and small forms are read as they are written.
  * The first byte chooses the method.
  */
+#include "http/content_type.h"
 #include "http/server/parsed_request.h"
 #include "http/text.h"
 
@@ -53,6 +54,42 @@ check_forms(const uint8_t *data, size_t size)
     }
     http_buffer_free(&text);
     http_buffer_free(&back);
+}
+
+/* Parse the input as a content type. Check that it names no charset once it is
+ * quoted, and can't hide one that precedes it. */
+static void
+check_content_type(const uint8_t *data, size_t size)
+{
+    static const char quoted[] = "a/b; c=\"";
+    static const char latin[] = "a/b; charset=latin1;";
+    char *text = strndup((const char *)data, size);
+    char *value = malloc(sizeof latin + 2 * size);
+    char *at;
+
+    if (text == NULL || value == NULL) {
+        abort();
+    }
+    (void)http_content_type_is(text, "application/json");
+    (void)http_content_type_is_utf8(text);
+    at = stpcpy(value, quoted);
+    for (const char *c = text; *c != '\0'; c++) {
+        if (*c == '"' || *c == '\\') {
+            *at++ = '\\';
+        }
+        *at++ = *c;
+    }
+    (void)stpcpy(at, "\"");
+    if (!http_content_type_is(value, "a/b") ||
+        !http_content_type_is_utf8(value)) {
+        abort();
+    }
+    (void)stpcpy(stpcpy(value, latin), text);
+    if (http_content_type_is_utf8(value)) {
+        abort();
+    }
+    free(text);
+    free(value);
 }
 
 /* -- headers --------------------------------------------------------------- */
@@ -136,6 +173,21 @@ check_metadata(const struct http_fields *request)
     http_fields_free(&answer);
 }
 
+/* Check that a response's reserved headers stay within the limit, and never fail. */
+static void
+check_reserved(const struct http_fields *fields)
+{
+    struct http_buffer out = {.bytes = NULL};
+    struct http_parts parts = {.failed = false};
+    int n = http_metadata_read_reserved(fields, &out, &parts, 0, 100);
+
+    if (http_buffer_size(&out) > 100 ||
+        http_metadata_finish(&out, &parts, n) < 0) {
+        abort();
+    }
+    http_buffer_free(&out);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -151,6 +203,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     }
     check_forms(data, size);
+    check_content_type(data, size);
     method.flags = data[0] % 8u;
     while (well && at < end) {
         const char *line_end = memchr(at, '\n', (size_t)(end - at));
@@ -174,6 +227,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
         }
         check_metadata(&request);
+        check_reserved(&request);
     }
     http_fields_free(&request);
     return 0;

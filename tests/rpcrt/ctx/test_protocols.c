@@ -90,6 +90,21 @@ set_http_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
 }
 
 static enum rpcrt_code
+set_transport_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    append(fixture->reply, "<%s>",
+           rpcrt_code_name(rpcrt_ctx_set_header(ctx, "upgrade", "zz", 2)));
+    return RPCRT_OK;
+}
+
+static enum rpcrt_code
+set_body_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    (void)fixture;
+    return rpcrt_ctx_set_header(ctx, "content-length", "99", 2);
+}
+
+static enum rpcrt_code
 set_trailer(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
     append(fixture->reply, "hello");
@@ -320,11 +335,17 @@ static const struct row {
      .outcomes = {{BOTH(NATIVE), .sees = "\nbird: owl\negg-bin: a\r\n\n\n"},
                   {OTHERS, .sees = "\nbird: owl\negg-bin: YQ0K*\n\n"}}},
     {"ctx_set_header", set_http_header,
-     .outcomes = {{BOTH(NATIVE) | BOTH(ROUTE),
-                   .sees = "\ncache-control: no-store\n"},
-                  {OTHERS, "HTTP/* 200 *<end>|!no-store", TWICE,
-                   "the header cache-control is not sent",
-                   "gRPC, gRPC-Web and Connect drop the reserved names"}}},
+     .outcomes = {{OTHERS, .sees = "\ncache-control: no-store\n|"
+                                   "!cache-control*cache-control"}}},
+    {"ctx_set_header", set_transport_header,
+     .outcomes = {{BOTH(NATIVE), .sees = "\nupgrade: zz\n"},
+                  {OTHERS, "<INVALID_ARGUMENT>|!zz",
+                   .exception = "the transport owns gives INVALID_ARGUMENT"}}},
+    {"ctx_set_header", set_body_header,
+     .outcomes = {{BOTH(NATIVE), .sees = "\ncontent-length: 99\n"},
+                  {OTHERS, "HTTP/* 200 *<end>|!length: 99", TWICE,
+                   "the header content-length is not sent",
+                   "describe a body apply only to a REST route"}}},
     {"ctx_set_trailer", set_trailer,
      .outcomes = {{UNARY(CONNECT) | UNARY(JSON) | UNARY(ROUTE),
                    .sees = "\ntrailer-bird: owl\n*hello"},
@@ -333,10 +354,7 @@ static const struct row {
                    "drop it if their headers have been sent"},
                   {OTHERS, .sees = "hello|\n\n*bird*owl"}}},
     {"ctx_set_trailer", set_http_trailer,
-     .outcomes = {{BOTH(NATIVE), .sees = "content-digest: sum"},
-                  {OTHERS, "HTTP/* 200 *<end>|!digest", TWICE,
-                   "the trailer content-digest is not sent",
-                   "over HTTP drop the names"}}},
+     .outcomes = {{OTHERS, .sees = "content-digest*sum"}}},
     /* With credentials, a GET's cache-control is joined, but nothing else. */
     {"ctx_add_header", add_headers, .sends = "authorization: Bearer t\n",
      .outcomes = {{BOTH(NATIVE), .sees = "\nset-cookie: a=1, b=2\n\n"},

@@ -399,6 +399,22 @@ Test(otlp_response, counts_what_was_accepted_and_keeps_the_message)
     }
 }
 
+Test(otlp_response, is_retried_only_with_the_statuses_of_the_specification)
+{
+    configure(URL, OPTIONS(0), ENV(OTLP "HEADERS=a=b"));
+    for (unsigned status = 300; status < 600; status++) {
+        const struct otlp_response response = {.status = status,
+                                               .body = (const uint8_t *)""};
+        struct otlp_batch_status outcome;
+
+        otlp_response_interpret(&config, &response, 0, &outcome);
+        cr_expect_eq(outcome.result == OTLP_TRY_AGAIN,
+                     status == 408 || status == 429 || status == 502 ||
+                         status == 503 || status == 504,
+                     "%u", status);
+    }
+}
+
 /* -- addresses ------------------------------------------------------------- */
 
 Test(otlp_peer, splits_every_kind_of_address)

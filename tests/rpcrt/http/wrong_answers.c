@@ -44,6 +44,11 @@ Test(http_wrong_answers, a_page_is_no_reply, .timeout = 60)
         {OF_TYPE("application/jsonp") "{}", RPCRT_INTERNAL, "jsonp"},
         {OF_TYPE("application/proto"), RPCRT_INTERNAL, "application/proto"},
         {OF_TYPE("Application/JSON;charset=UTF-8") "{}", RPCRT_OK, NULL},
+        {OF_TYPE("application/json; charset=latin1") "{}", RPCRT_INTERNAL,
+         "charset UTF-8"},
+        {"HTTP/1.1 503 x\r\ncontent-type: application/json; charset=latin1"
+         "\r\n\r\n{}",
+         RPCRT_UNAVAILABLE, NULL},
         {"HTTP/1.1 200 OK\r\n\r\n{}", RPCRT_OK, NULL},
         {"HTTP/1.1 200 OK\r\ncontent-encoding: br\r\n\r\n{}", RPCRT_INTERNAL,
          "not asked for: br"},
@@ -58,6 +63,26 @@ Test(http_wrong_answers, a_page_is_no_reply, .timeout = 60)
     }
     expect_answer("connect+proto", OF_TYPE("image/jpeg"), RPCRT_UNKNOWN,
                   "content type image/jpeg");
+    expect_answer("connect+proto", OF_TYPE("application/proto; charset=latin1"),
+                  RPCRT_OK, NULL);
+}
+
+Test(http_wrong_answers, a_proxys_headers_fail_no_call, .timeout = 60)
+{
+    static char answer[10000];
+    struct rpcrt_call *call;
+    struct visitor client;
+
+    (void)snprintf(answer, sizeof answer,
+                   "HTTP/1.1 200 OK\r\nsec-a-bin: !\r\nvia: %09000d\r\n\r\n{}",
+                   0);
+    HOST_AS(host, "connect", NULL);
+    call = host_ask(&host);
+    host_accept(&host, &client);
+    cr_assert(hear_request(&client, "\r\n\r\n"));
+    cr_assert(visitor_send(&client, answer, strlen(answer)));
+    visitor_leave(&client);
+    host_expect(call, RPCRT_OK, NULL);
 }
 
 Test(http_wrong_answers, too_many_headers_are_named, .timeout = 60)

@@ -120,6 +120,8 @@ CASES: list[Case] = [
     ("PATCH /v1/pets/7", JSON, '{\n "nmae": 1}', 400, "line 2, column 2: pet: unknown field"),
     ("PATCH /v1/pets/7", JSON, '{}, "updateMask": "name"', 400, "line 1, column 3"),
     ("PUT /v1/pets/7", {"content-type": "application/x-www-form-urlencoded"}, "name=x", 415, "must be JSON"),
+    ("PUT /v1/pets/7", {"content-type": "application/json; charset=latin1"}, "{}", 415, "charset UTF-8"),
+    ("POST /v1/photos/7", {"content-type": "application/json; charset=latin1"}, "{}", 200, ""),
     ("PUT /v1/pets/7", JSON, json.dumps({"name": BIG * 15}), 413, "RESOURCE_EXHAUSTED"),
     ("POST /v1/photos/7", {}, [BIG.encode()] * 15, 413, "message_size_max"),
     ("POST /v1/photos/7", {"content-encoding": "gzip"}, gzip.compress(BIG.encode() * 15), 413, "message_size_max"),

@@ -112,3 +112,23 @@ Test(http_text, a_get_by_connect_may_have_unknown_fields)
         http_fields_free(&request);
     }
 }
+
+Test(http_text, a_timeout_is_exact_up_to_its_limit)
+{
+    static const struct {
+        const char *text;
+        uint64_t ns;
+    } cases[] = {{"0S", 0},
+                 {"1n", 1},
+                 {"7u", 7000},
+                 {"1193H", UINT64_C(4294800000000000)},
+                 {"1194H", UINT32_MAX * UINT64_C(1000000)},
+                 {"99999999H", UINT32_MAX * UINT64_C(1000000)}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint64_t ns;
+
+        cr_assert(http_timeout_grpc(cases[i].text, &ns));
+        cr_expect_eq(ns, cases[i].ns, "%s", cases[i].text);
+    }
+}

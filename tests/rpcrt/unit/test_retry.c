@@ -16,18 +16,24 @@ Test(retry, heeds_what_the_server_says)
         uint64_t retry_info_ms; /* UINT64_MAX: none */
         enum rpcrt__pushback pushback;
         uint32_t ms;
+        uint32_t retry_after_ms;
     } cases[] = {
-        {NULL, UINT64_MAX, RPCRT__PUSHBACK_NONE, 7},
-        {NULL, 0, RPCRT__PUSHBACK_AFTER, 0},
-        {NULL, 1500, RPCRT__PUSHBACK_AFTER, 1500},
-        {"20", 1500, RPCRT__PUSHBACK_AFTER, 20},
-        {"-1", 1500, RPCRT__PUSHBACK_NEVER, 7},
-        {"soon", 1500, RPCRT__PUSHBACK_NEVER, 7},
+        {NULL, UINT64_MAX, RPCRT__PUSHBACK_NONE, 7, 0},
+        {NULL, 0, RPCRT__PUSHBACK_NONE, 7, 0},
+        {NULL, 1500, RPCRT__PUSHBACK_AT_LEAST, 1500, 0},
+        {"20", 1500, RPCRT__PUSHBACK_AFTER, 20, 0},
+        {"-1", 1500, RPCRT__PUSHBACK_NEVER, 7, 0},
+        {"soon", 1500, RPCRT__PUSHBACK_NEVER, 7, 0},
+        /* With Retry-After, the longer minimum holds. */
+        {NULL, UINT64_MAX, RPCRT__PUSHBACK_AT_LEAST, 2000, 2000},
+        {NULL, 1500, RPCRT__PUSHBACK_AT_LEAST, 2000, 2000},
+        {NULL, 1500, RPCRT__PUSHBACK_AT_LEAST, 1500, 1000},
+        {"20", 1500, RPCRT__PUSHBACK_AFTER, 20, 2000},
         /* 24 days, 30 days, and 10,000 years */
-        {NULL, UINT64_C(2073600000), RPCRT__PUSHBACK_AFTER, 2073600000},
-        {NULL, UINT64_C(2592000000), RPCRT__PUSHBACK_NEVER, 7},
-        {NULL, UINT64_C(315576000000000), RPCRT__PUSHBACK_NEVER, 7},
-        {"2592000000", UINT64_MAX, RPCRT__PUSHBACK_NEVER, 7},
+        {NULL, UINT64_C(2073600000), RPCRT__PUSHBACK_AT_LEAST, 2073600000, 0},
+        {NULL, UINT64_C(2592000000), RPCRT__PUSHBACK_NEVER, 7, 0},
+        {NULL, UINT64_C(315576000000000), RPCRT__PUSHBACK_NEVER, 7, 0},
+        {"2592000000", UINT64_MAX, RPCRT__PUSHBACK_NEVER, 7, 0},
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -45,6 +51,8 @@ Test(retry, heeds_what_the_server_says)
                                     RPCRT_METADATA_BYTES_MAX, &error),
                 RPCRT_OK);
         }
+        call.deadline_ns = RPCRT__NEVER;
+        call.attempt.retry_after_ms = cases[i].retry_after_ms;
         call.details = NULL;
         if (cases[i].retry_info_ms != UINT64_MAX) {
             call.details = details;
@@ -70,11 +78,19 @@ Test(retry, begins_with_the_shortest_backoff_after_a_time_of_the_server)
         uint64_t expected_ms; /* a fifth more or less, unless it is the
                                  server's */
     } steps[] = {
-        {RPCRT__PUSHBACK_NONE, 0, 100},  {RPCRT__PUSHBACK_NONE, 0, 500},
-        {RPCRT__PUSHBACK_NONE, 0, 2000}, {RPCRT__PUSHBACK_AFTER, 30, 30},
-        {RPCRT__PUSHBACK_NONE, 0, 100},  {RPCRT__PUSHBACK_NONE, 0, 500},
-        {RPCRT__PUSHBACK_AFTER, 0, 0},   {RPCRT__PUSHBACK_AFTER, 9000, 9000},
         {RPCRT__PUSHBACK_NONE, 0, 100},
+        {RPCRT__PUSHBACK_NONE, 0, 500},
+        {RPCRT__PUSHBACK_NONE, 0, 2000},
+        {RPCRT__PUSHBACK_AFTER, 30, 30},
+        {RPCRT__PUSHBACK_NONE, 0, 100},
+        {RPCRT__PUSHBACK_NONE, 0, 500},
+        {RPCRT__PUSHBACK_AFTER, 0, 0},
+        {RPCRT__PUSHBACK_AFTER, 9000, 9000},
+        {RPCRT__PUSHBACK_NONE, 0, 100},
+        /* A minimum neither shortens the backoff nor starts it again. */
+        {RPCRT__PUSHBACK_AT_LEAST, 30, 500},
+        {RPCRT__PUSHBACK_AT_LEAST, 9000, 9000},
+        {RPCRT__PUSHBACK_NONE, 0, 2000},
     };
     struct rpcrt__attempts attempts = {.n_backoffs = 7};
 
@@ -83,7 +99,7 @@ Test(retry, begins_with_the_shortest_backoff_after_a_time_of_the_server)
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
         uint64_t expected_ns = steps[i].expected_ms * RPCRT__MS;
         uint64_t spread_ns =
-            steps[i].pushback == RPCRT__PUSHBACK_AFTER ? 0 : expected_ns / 5;
+            steps[i].ms == steps[i].expected_ms ? 0 : expected_ns / 5;
         uint64_t ns =
             rpcrt__attempts_pause_ns(&attempts, steps[i].pushback, steps[i].ms);
 
