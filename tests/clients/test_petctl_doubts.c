@@ -3,6 +3,7 @@
  */
 #include "clients/front.h"
 
+#include "common/ids.h"
 #include "petstore/v1/petstore.server.h"
 
 #include <rpcrt/rpcrt.h>
@@ -109,5 +110,47 @@ Test(petctl_doubts, nothing_is_imported_without_the_shops_pets)
     EXPECT_EXIT(&front, 64 + RPCRT_DATA_LOSS,
                 import_bytes(&front, SHEET, sizeof SHEET - 1));
     EXPECT_IN(front.result.err, "no list today");
+    rpcrt_server_free(server);
+}
+
+static enum rpcrt_code
+list_nothing(void *, struct rpcrt_ctx *, const Petstore__V1__ListPetsRequest *,
+             Petstore__V1__ListPetsReply *)
+{
+    return RPCRT_OK;
+}
+
+/* Ask for a pause of a second, and tell the retry whether it has waited. */
+static enum rpcrt_code
+add_later(void *, struct rpcrt_ctx *ctx, const Petstore__V1__AddPetRequest *,
+          Petstore__V1__AddPetReply *)
+{
+    static _Atomic int64_t first_ms;
+    int64_t now_ms = common_monotonic_ms();
+
+    if (first_ms == 0) {
+        first_ms = now_ms;
+        return rpcrt_ctx_refuse_retry_after(ctx, RPCRT_INTERNAL, 1000, "later");
+    }
+    return rpcrt_ctx_fail(ctx, RPCRT_DATA_LOSS, "%s",
+                          now_ms - first_ms >= 1000 ? "in time" : "too early");
+}
+
+Test(petctl_doubts, an_import_waits_for_a_retry_info)
+{
+    static const struct petstore_service service = {.list_pets = list_nothing,
+                                                    .add_pet = add_later};
+    char address[FRONT_PATH_SIZE];
+    struct rpcrt_server *server;
+
+    BARE_FRONT(front);
+    front_write(&front, "session", "a token\n");
+    (void)snprintf(address, sizeof address, "ipc://%s/shop", front.folder);
+    cr_assert_eq(rpcrt_server_new(NULL, &server), RPCRT_OK);
+    cr_assert_eq(petstore_serve(server, &service, NULL), RPCRT_OK);
+    cr_assert_eq(rpcrt_server_listen(server, address, NULL), RPCRT_OK);
+    cr_assert_eq(setenv("PETCTL_ADDRESS", address, 1), 0);
+    cr_expect_neq(import_bytes(&front, SHEET, sizeof SHEET - 1), 0);
+    EXPECT_IN(front.result.err, "in time");
     rpcrt_server_free(server);
 }

@@ -137,6 +137,9 @@ fate_before(struct rpcrt_ctx *ctx, enum ground_fate fate)
     switch (fate) {
     case GROUND_REFUSE:
         return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "come again");
+    case GROUND_DEFER:
+        return rpcrt_ctx_refuse_retry_after(ctx, RPCRT_UNAVAILABLE, 300,
+                                            "later");
     case GROUND_ABORT:
         return rpcrt_ctx_fail(ctx, RPCRT_ABORTED, "others were faster");
     case GROUND_SAY_FULL:

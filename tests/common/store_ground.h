@@ -25,6 +25,7 @@ enum ground_fate {
     GROUND_DAWDLE,      /* done, and answered after 1.1 s */
     GROUND_EMPTY,       /* done, and the answer has nothing of it */
     GROUND_REFUSE,      /* UNAVAILABLE, and not done */
+    GROUND_DEFER,       /* the same, with a RetryInfo of 300 ms */
     GROUND_ABORT,       /* ABORTED, and not done */
     GROUND_SAY_FULL,    /* RESOURCE_EXHAUSTED, and not done */
     GROUND_SAY_STRANGER /* UNAUTHENTICATED, and not done */

@@ -179,6 +179,17 @@ Test(store_lost, a_read_is_asked_again)
     cr_expect_eq(ground_requests(&ground, true), 5);
 }
 
+Test(store_lost, a_retry_waits_for_the_retry_info)
+{
+    enum ground_fate fates[] = {GROUND_DEFER};
+    int64_t start_ms;
+
+    ground_fates(&ground, true, fates, 1);
+    start_ms = common_monotonic_ms();
+    cr_expect_str_eq(read_text(&ground, "a"), "-");
+    cr_expect_geq(common_monotonic_ms() - start_ms, 300);
+}
+
 Test(store_lost, a_full_store_is_not_asked_again)
 {
     enum ground_fate fates[] = {GROUND_SAY_FULL};

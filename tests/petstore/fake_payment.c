@@ -334,6 +334,10 @@ call(struct fake_payment *fake, struct rpcrt_ctx *ctx, enum fake_method method,
     if (script.act == FAKE_HANG) {
         hang(ctx);
     }
+    if (script.act == FAKE_DEFER) {
+        return rpcrt_ctx_refuse_retry_after(ctx, RPCRT_UNAVAILABLE, 300,
+                                            "later");
+    }
     if (verdict.code == RPCRT_UNAVAILABLE || script.act == FAKE_LOSE_ANSWER) {
         return rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE, "no answer");
     }

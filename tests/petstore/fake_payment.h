@@ -30,6 +30,7 @@ enum fake_act {
     FAKE_REFUSE,      /* say no, do nothing */
     FAKE_LOSE_CALL,   /* do nothing, and give no answer */
     FAKE_LOSE_ANSWER, /* do it, and give no answer */
+    FAKE_DEFER,       /* do nothing, and send a RetryInfo of 300 ms */
     FAKE_OTHER,       /* do nothing, and answer with another payment */
     FAKE_HANG         /* do nothing until the caller has left */
 };

@@ -4,6 +4,8 @@
  */
 #include "tests/petstore/customer.h"
 
+#include "common/ids.h"
+
 #include <stdio.h>
 
 static const struct fake_script lost_answer = {FAKE_LOSE_ANSWER, RPCRT_OK, ""};
@@ -43,6 +45,20 @@ Test(charge, is_asked_for_until_there_is_an_answer, .timeout = 60)
                     customer_checkout(&c, "k1", FAKE_CARD, NULL));
     cr_expect_eq(fake_calls(&w.fake, FAKE_CHARGE), 2);
     world_audit(&w, true);
+}
+
+Test(charge, is_not_repeated_within_a_retry_info, .timeout = 60)
+{
+    int64_t start_ms;
+
+    SCENE(w, c);
+    fake_then(&w.fake, FAKE_CHARGE,
+              (struct fake_script){FAKE_DEFER, RPCRT_OK, ""});
+    start_ms = common_monotonic_ms();
+    expect_checkout(&c, RPCRT_OK, "",
+                    customer_checkout(&c, "k1", FAKE_CARD, NULL));
+    cr_expect_geq(common_monotonic_ms() - start_ms, 300);
+    cr_expect_eq(fake_calls(&w.fake, FAKE_CHARGE), 2);
 }
 
 Test(charge, comes_back_when_nobody_knows_of_it, .timeout = 60)
