@@ -1,6 +1,5 @@
 #include "actor/txn.h"
 
-#include "core/busy.h"
 #include <rpcrt/details.h>
 #include <string.h>
 
@@ -240,8 +239,8 @@ rpcrt__txn_pause_ms(const struct rpcrt_call *call, uint32_t backoff_ms)
 {
     uint64_t least_ms;
 
-    if (!rpcrt_call_retry_info(call, &least_ms) || least_ms == RPCRT__BUSY_MS ||
-        least_ms <= backoff_ms) {
+    if (!rpcrt_call_retry_info(call, &least_ms) ||
+        least_ms == RPCRT__TXN_BUSY_MS || least_ms <= backoff_ms) {
         return backoff_ms;
     }
     return least_ms < PAUSE_MS_MAX ? (uint32_t)least_ms : PAUSE_MS_MAX;

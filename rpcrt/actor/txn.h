@@ -80,6 +80,10 @@ bool rpcrt__txn_reply_is_complete(const struct rpcrt__txn *txn,
 bool rpcrt__txn_should_retry(const struct rpcrt_call *call, bool changes,
                              bool *uncertain);
 
+/* The RetryInfo of a store that is merely full, which is no estimate. This repeats
+ * core/busy.h, because this file may use only the public headers. */
+#define RPCRT__TXN_BUSY_MS 997u
+
 /* Return the pause before that repeat: `backoff_ms`, or longer if the store's
  * RetryInfo asks for it, up to a minute. */
 uint32_t rpcrt__txn_pause_ms(const struct rpcrt_call *call,
