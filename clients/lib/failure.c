@@ -170,13 +170,17 @@ cli_failure_is_transient(const struct rpcrt_call *call)
 
 /* The longest pause that a RetryInfo can cause. */
 #define PAUSE_MS_MAX 60000u
+/* The RetryInfo of an rpcrt server that is merely full, which is no estimate: see
+ * rpcrt/core/busy.h. */
+#define BUSY_MS 997u
 
 uint64_t
 cli_failure_pause_ms(const struct rpcrt_call *call, uint64_t backoff_ms)
 {
     uint64_t least_ms;
 
-    if (!rpcrt_call_retry_info(call, &least_ms) || least_ms <= backoff_ms) {
+    if (!rpcrt_call_retry_info(call, &least_ms) || least_ms == BUSY_MS ||
+        least_ms <= backoff_ms) {
         return backoff_ms;
     }
     return least_ms < PAUSE_MS_MAX ? least_ms : PAUSE_MS_MAX;

@@ -88,14 +88,10 @@ static void
 key_copy_joined(void *arg, const char *key, const char *joined, size_t size)
 {
     const struct copy *copy = arg;
-    enum rpcrt_code code =
-        value_put(copy->relay, copy->section, key, 0, joined, size);
-    /* A native server may send a name that HTTP's transport owns, such as "date". */
-    bool is_left_out =
-        copy->section != REQUEST && code == RPCRT_INVALID_ARGUMENT;
 
-    if (copy->relay->copied == RPCRT_OK && !is_left_out) {
-        copy->relay->copied = code;
+    if (copy->relay->copied == RPCRT_OK) {
+        copy->relay->copied =
+            value_put(copy->relay, copy->section, key, 0, joined, size);
     }
 }
 

@@ -84,7 +84,7 @@ bool rpcrt__txn_should_retry(const struct rpcrt_call *call, bool changes,
  * core/busy.h, because this file may use only the public headers. */
 #define RPCRT__TXN_BUSY_MS 997u
 
-/* Return the pause before that repeat: `backoff_ms`, or longer if the store's
+/* Return the pause before that repeat: `backoff_ms`, or longer if the failure's
  * RetryInfo asks for it, up to a minute. */
 uint32_t rpcrt__txn_pause_ms(const struct rpcrt_call *call,
                              uint32_t backoff_ms);

@@ -26,12 +26,12 @@
  * and so isn't metadata. */
 bool http_is_reserved(const char *name);
 
-/* Return why a handler can't set the header or trailer `name`, or NULL if it can. */
-const char *http_response_refuses(const char *name, bool is_route_header);
+/* Return true if only the transport may put the header `name` into a response. */
+bool http_transport_owns(const char *name);
 
-/* Return true for content-encoding, content-length and content-type. A handler may
- * set them for its route's body, but an RPC protocol has its own. */
-bool http_describes_body(const char *name);
+/* Return true for a header about a body's bytes, such as content-type. A handler may
+ * set it for its route, but an RPC protocol has another body. */
+bool http_is_for_routes(const char *name);
 
 /* Where the values of repeated keys end. Start with a zeroed struct, pass it to
  * the functions that read headers, and then to http_metadata_finish(). */

@@ -87,7 +87,7 @@ struct shop_result {
     int64_t refunded;  /* the amount refunded so far, in minor units */
     bool may_have_run; /* false if the call certainly didn't reach the
                           service */
-    uint64_t retry_ms; /* the least pause before a retry, from a RetryInfo */
+    uint32_t retry_ms; /* the least pause before a retry, from a RetryInfo */
 };
 
 /* Classify a call's status. A failure counts as a rejection only if it has one

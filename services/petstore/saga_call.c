@@ -200,7 +200,7 @@ shop_saga_call_payment(struct shop_saga *saga, enum shop_event *ret_event)
             end_ms = rejected_ms < end_ms ? rejected_ms : end_ms;
         }
         now_ms = common_monotonic_ms();
-        least_ms = (int64_t)saga->result.retry_ms;
+        least_ms = saga->result.retry_ms;
         if (end_ms - now_ms < BACKOFF_MS_MIN || end_ms - now_ms <= least_ms) {
             return fail_undecided(saga, has_deadline && rejected_ms == 0);
         }

@@ -74,15 +74,10 @@ drop(const struct http_exchange *exchange, const char *kind, const char *name,
 
 /* -- the handler's metadata ------------------------------------------------ */
 
-/* Return false for a name that rpcrt_ctx_set_header() refuses over HTTP. A reply that
- * was stored for a native call's idempotency key can still have one. */
 static bool
-may_send(const struct http_exchange *exchange, const char *kind,
-         const char *name, bool is_route_header)
+starts_with(const char *name, const char *prefix)
 {
-    const char *reason = http_response_refuses(name, is_route_header);
-
-    return reason == NULL || drop(exchange, kind, name, reason);
+    return strncmp(name, prefix, strlen(prefix)) == 0;
 }
 
 static bool
@@ -92,11 +87,13 @@ keeps_header(const void *arg, const char *name, bool reserved)
     enum http_dialect dialect = exchange->parsed.dialect;
     bool is_route = exchange->parsed.route != 0;
 
-    if (!may_send(exchange, "header", name, is_route)) {
-        return false;
-    }
     if (!reserved) {
-        return true;
+        return !is_route || !starts_with(name, "access-control-") ||
+               drop(exchange, "header", name,
+                    "CORS owns it; use the option origins");
+    }
+    if (http_transport_owns(name)) {
+        return drop(exchange, "header", name, "the transport owns it");
     }
     if (dialect == DIALECT_HEALTH || dialect == DIALECT_PAGE ||
         dialect == DIALECT_EXTENSION) {
@@ -109,9 +106,9 @@ keeps_header(const void *arg, const char *name, bool reserved)
                     "the response is not a route's stream of "
                     "google.api.HttpBody");
     }
-    return is_route || !http_describes_body(name) ||
+    return is_route || !http_is_for_routes(name) ||
            drop(exchange, "header", name,
-                "it describes the body of a REST route");
+                "over HTTP, only a REST route can send it");
 }
 
 bool
@@ -132,11 +129,8 @@ keeps_trailer(const void *arg, const char *name, bool reserved)
 {
     const struct http_exchange *exchange = arg;
 
-    if (reserved && http_describes_body(name)) {
-        return drop(exchange, "trailer", name, "it can only be a header");
-    }
-    if (!may_send(exchange, "trailer", name, false)) {
-        return false;
+    if (reserved && (http_transport_owns(name) || http_is_for_routes(name))) {
+        return drop(exchange, "trailer", name, "HTTP reserves this name");
     }
     return exchange->parsed.dialect != DIALECT_CONNECT ||
            !exchange->head_ready ||
@@ -213,7 +207,7 @@ fits_range(const struct http_exchange *exchange, uint64_t length)
     char *dash;
     uint64_t first;
 
-    if (range == NULL || strncmp(range, "bytes ", 6) != 0) {
+    if (range == NULL || !starts_with(range, "bytes ")) {
         return true;
     }
     first = strtoull(range + 6, &dash, 10);

@@ -303,9 +303,8 @@ Test(ui, answers_no_other_host_or_origin, .timeout = 60)
     finish(&ui);
 }
 
-/* A careless server: it echoes the token, and sets a cookie and a header that HTTP
- * owns. It also says whose token it got, without quoting it, and rejects a call that
- * has a cookie. */
+/* A careless server: it echoes the token, and sets a cookie. It also says whose
+ * token it got, without quoting it, and rejects a call that has a cookie. */
 static enum rpcrt_code
 echo_token(void *arg, struct rpcrt_ctx *ctx)
 {
@@ -319,7 +318,6 @@ echo_token(void *arg, struct rpcrt_ctx *ctx)
                    rpcrt_ctx_set_header(ctx, "authorization", token, size) ||
                    rpcrt_ctx_set_trailer(ctx, "authorization", token, size) ||
                    rpcrt_ctx_set_header(ctx, "set-cookie", "a=b", 3) ||
-                   rpcrt_ctx_set_header(ctx, "date", "today", 5) ||
                    rpcrt_ctx_set_header(ctx, "whose", whose, 4)
                ? RPCRT_UNAUTHENTICATED
                : RPCRT_OK;

@@ -92,9 +92,8 @@ set_http_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
 static enum rpcrt_code
 set_transport_header(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
-    append(fixture->reply, "<%s>",
-           rpcrt_code_name(rpcrt_ctx_set_header(ctx, "upgrade", "zz", 2)));
-    return RPCRT_OK;
+    (void)fixture;
+    return rpcrt_ctx_set_header(ctx, "upgrade", "zz", 2);
 }
 
 static enum rpcrt_code
@@ -339,13 +338,14 @@ static const struct row {
                                    "!cache-control*cache-control"}}},
     {"ctx_set_header", set_transport_header,
      .outcomes = {{BOTH(NATIVE), .sees = "\nupgrade: zz\n"},
-                  {OTHERS, "<INVALID_ARGUMENT>|!zz",
-                   .exception = "the transport owns gives INVALID_ARGUMENT"}}},
+                  {OTHERS, "HTTP/* 200 *<end>|!zz", TWICE,
+                   "the header upgrade is not sent",
+                   "HTTP drops the names that the transport owns"}}},
     {"ctx_set_header", set_body_header,
      .outcomes = {{BOTH(NATIVE), .sees = "\ncontent-length: 99\n"},
                   {OTHERS, "HTTP/* 200 *<end>|!length: 99", TWICE,
                    "the header content-length is not sent",
-                   "describe a body apply only to a REST route"}}},
+                   "only a REST route sends those that describe a body"}}},
     {"ctx_set_trailer", set_trailer,
      .outcomes = {{UNARY(CONNECT) | UNARY(JSON) | UNARY(ROUTE),
                    .sees = "\ntrailer-bird: owl\n*hello"},
@@ -354,7 +354,10 @@ static const struct row {
                    "drop it if their headers have been sent"},
                   {OTHERS, .sees = "hello|\n\n*bird*owl"}}},
     {"ctx_set_trailer", set_http_trailer,
-     .outcomes = {{OTHERS, .sees = "content-digest*sum"}}},
+     .outcomes = {{BOTH(NATIVE), .sees = "content-digest: sum"},
+                  {OTHERS, "HTTP/* 200 *<end>|!digest", TWICE,
+                   "the trailer content-digest is not sent",
+                   "or that describe a body are dropped"}}},
     /* With credentials, a GET's cache-control is joined, but nothing else. */
     {"ctx_add_header", add_headers, .sends = "authorization: Bearer t\n",
      .outcomes = {{BOTH(NATIVE), .sees = "\nset-cookie: a=1, b=2\n\n"},

@@ -118,13 +118,14 @@ Test(response, has_the_handlers_headers_except_the_transports)
     static const struct example examples[] = {
         {ALL, .sets = download, .sees = download},
         {UNARY, .sets = download, .code = RPCRT_NOT_FOUND, .sees = download},
-        {RAW, .sets = "date: zz\n", .sees = "the HTTP transport owns it|!zz"},
-        {RAW, .sets = "access-control-allow-origin: zz\n",
-         .sees = "CORS owns it|!zz"},
-        {RAW, .sets = "content-length: zz\n", .sees = "\n\nhello<end>|!zz",
-         .n_dropped = 1,
-         .logs =
-             "/scripted.Scripted/Raw: the header content-length is not sent"},
+        {RAW,
+         .sets = "connection: zz\ncontent-length: zz\ndate: zz\n"
+                 "keep-alive: zz\nproxy-connection: zz\nte: zz\n"
+                 "trailer: zz\ntransfer-encoding: zz\nupgrade: zz\n"
+                 "connect-a: zz\ngrpc-status: zz\nrpcrt-a: zz\n"
+                 "access-control-allow-origin: zz\n",
+         .sees = "\n\nhello<end>|!zz", .n_dropped = 13,
+         .logs = "/scripted.Scripted/Raw: the header date is not sent"},
         {RAW, .sets = "x-content-type-options: zz\n",
          .sees = "x-content-type-options: nosniff|!zz", .n_dropped = 1},
         {RAW, .sets = "location: /a\rb: c\n",
@@ -406,18 +407,17 @@ Test(response, takes_no_status_late_or_from_an_earlier_call)
     expect_response(&fixture, NULL, " 200 *<FAILED_PRECONDITION>");
 }
 
-/* Set trailers that are dropped, because the headers have been sent. */
 static enum rpcrt_code
 invent_names(struct fixture *fixture, struct rpcrt_ctx *ctx)
 {
-    enum rpcrt_code code = rpcrt_ctx_set_http_status(ctx, 200);
+    enum rpcrt_code code = RPCRT_OK;
 
-    code = code == RPCRT_OK ? rpcrt_ctx_send_headers(ctx) : code;
     for (unsigned i = 0; code == RPCRT_OK && i < RPCRT_METADATA_ENTRIES_MAX;
          i++) {
-        code = rpcrt_ctx_set_trailer(
+        code = rpcrt_ctx_set_header(
             ctx,
-            rpcrt_ctx_format(ctx, "t-%u-%u", atomic_load(&fixture->n_begun), i),
+            rpcrt_ctx_format(ctx, "grpc-%u-%u", atomic_load(&fixture->n_begun),
+                             i),
             "", 0);
     }
     return code;
@@ -428,7 +428,7 @@ count_warning(void *counter, enum rpcrt_log_level level, const char *line)
 {
     atomic_fetch_add((atomic_uint *)counter,
                      level == RPCRT_LOG_WARNING &&
-                         strstr(line, "trailer") != NULL);
+                         strstr(line, "header") != NULL);
 }
 
 /* One last warning says that the log is incomplete. */

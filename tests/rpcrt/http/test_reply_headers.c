@@ -1,7 +1,8 @@
 /*
  * The headers of a handler that HTTP reserves in requests, such as cache-control.
  */
-#include "rpcrt/http/ground.h"
+#include "rpcrt/http/hear.h"
+#include "rpcrt/http/host.h"
 
 #include <rpcrt/interceptor.h>
 #include <string.h>
@@ -41,14 +42,24 @@ call_with(struct rpcrt_call *call, const char *name)
 static void
 check_scheme(const char *scheme)
 {
-    static const char *const sent[] = {
-        "cache-control", "content-digest", "content-disposition",
-        "cookie",        "sec-a",          "via"};
-    static const char *const owned[] = {
-        "connection",        "date",    "keep-alive",
-        "proxy-connection",  "te",      "trailer",
-        "transfer-encoding", "upgrade", "connect-a",
-        "grpc-status",       "rpcrt-a"};
+    static const char *const sent[] = {"cache-control", "content-disposition",
+                                       "cookie", "sec-a", "via"};
+    static const char *const dropped[] = {"accept-encoding",
+                                          "content-digest",
+                                          "content-encoding",
+                                          "content-length",
+                                          "content-type",
+                                          "connection",
+                                          "date",
+                                          "keep-alive",
+                                          "proxy-connection",
+                                          "te",
+                                          "trailer",
+                                          "transfer-encoding",
+                                          "upgrade",
+                                          "connect-a",
+                                          "grpc-status",
+                                          "rpcrt-a"};
 
     GROUND(ground, &options);
     GROUND_CHANNEL(channel, &ground, scheme, NULL);
@@ -59,17 +70,15 @@ check_scheme(const char *scheme)
         cr_expect_str_eq(rpcrt_call_trailer(call, sent[i], NULL), "late");
         cr_expect_null(rpcrt_call_header(call, "date", NULL));
     }
-    for (size_t i = 0; i < sizeof owned / sizeof owned[0]; i++) {
-        expect_code(call, RPCRT_INVALID_ARGUMENT, call_with(call, owned[i]));
+    /* A handler that sets these for its route serves gRPC too. */
+    for (size_t i = 0; i < sizeof dropped / sizeof dropped[0]; i++) {
+        expect_ok(call, call_with(call, dropped[i]));
+        cr_expect_null(rpcrt_call_header(call, dropped[i], NULL));
+        cr_expect_null(rpcrt_call_trailer(call, dropped[i], NULL));
     }
-    /* A download's handler sets these for its route, and serves gRPC too. */
-    expect_ok(call, call_with(call, "content-length"));
-    expect_ok(call, call_with(call, "content-encoding"));
-    expect_ok(call, call_with(call, "content-type"));
-    cr_expect_null(rpcrt_call_header(call, "content-type", NULL));
 }
 
-Test(http_reply_headers, arrive_or_cannot_be_set, .timeout = 60)
+Test(http_reply_headers, arrive_unless_the_protocol_has_its_own, .timeout = 60)
 {
     check_scheme("grpc");
     check_scheme("connect");
@@ -95,4 +104,23 @@ Test(http_reply_headers, let_a_cache_keep_a_get_safely, .timeout = 60)
         cr_expect_null(strstr(strstr(answer.head, "no-store") + 1, "no-store"));
         cr_expect_str_eq(answer_field(&answer, "vary"), "origin");
     }
+}
+
+/* A gateway that copies all headers would pass them on with another body. */
+Test(http_reply_headers, about_the_body_stay_in_the_channel, .timeout = 60)
+{
+    struct rpcrt_call *call;
+
+    HOST_AS(host, "connect", NULL);
+    call = host_ask(&host);
+    ACCEPTED_CLIENT(client, &host);
+    cr_assert(hear_request(&client, "\r\n\r\n"));
+    visitor_say(&client,
+                "HTTP/1.1 200 OK\r\ncontent-length: 2\r\nvia: a\r\n"
+                "content-digest: b\r\naccept-encoding: gzip\r\n\r\n{}");
+    expect_ok(call, rpcrt_call_wait(call, BED_TIMEOUT_MS));
+    cr_expect_not_null(rpcrt_call_header(call, "via", NULL));
+    cr_expect_null(rpcrt_call_header(call, "content-digest", NULL));
+    cr_expect_null(rpcrt_call_header(call, "accept-encoding", NULL));
+    rpcrt_call_free(call);
 }
