@@ -93,6 +93,25 @@ http_openssl_has_signed(X509 *ca, X509 *cert)
     return has;
 }
 
+int
+http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca)
+{
+    unsigned *n_signatures = X509_STORE_CTX_get_app_data(check);
+    int fit = X509_check_issued(ca, cert);
+
+    /* OpenSSL checks the CA's key usage later, and then reports it as the cause. */
+    if (fit != X509_V_OK && fit != X509_V_ERR_KEYUSAGE_NO_CERTSIGN) {
+        return 0;
+    }
+    if (X509_cmp(ca, cert) == 0 || (X509_get0_authority_key_id(cert) != NULL &&
+                                    X509_get0_subject_key_id(ca) != NULL)) {
+        return 1;
+    }
+    return (n_signatures != NULL &&
+            ++*n_signatures > HTTP_OPENSSL_ISSUER_CHECKS_MAX) ||
+           http_openssl_has_signed(ca, cert);
+}
+
 bool
 http_openssl_is_within_dates(const X509 *cert)
 {

@@ -93,7 +93,8 @@ leave_out(STACK_OF(X509) * certs, const X509 *cert)
 }
 
 /* Repeat the verification `first` with other untrusted (`sent`) and trusted
- * certificates. Returns the verified chain, or NULL. */
+ * certificates. The store only supplies its test for issuers. Returns the verified
+ * chain, or NULL. */
 static STACK_OF(X509) * verify_with(X509_STORE_CTX *first,
                                     STACK_OF(X509) * sent,
                                     STACK_OF(X509) * trusted)
@@ -102,8 +103,10 @@ static STACK_OF(X509) * verify_with(X509_STORE_CTX *first,
     STACK_OF(X509) *chain = NULL;
 
     if (check != NULL &&
-        X509_STORE_CTX_init(check, NULL, X509_STORE_CTX_get0_cert(first),
-                            sent) == 1 &&
+        X509_STORE_CTX_init(check, X509_STORE_CTX_get0_store(first),
+                            X509_STORE_CTX_get0_cert(first), sent) == 1 &&
+        X509_STORE_CTX_set_app_data(check,
+                                    X509_STORE_CTX_get_app_data(first)) == 1 &&
         X509_VERIFY_PARAM_set1(X509_STORE_CTX_get0_param(check),
                                X509_STORE_CTX_get0_param(first)) == 1) {
         X509_STORE_CTX_set0_trusted_stack(check, trusted);
@@ -195,11 +198,9 @@ check_chain(const struct trust *trust, X509_STORE_CTX *check, X509 **ret_cert)
                                   ret_cert);
 }
 
-/* Verify the peer's chain in a full handshake. Returns 1 to accept it, or 0. */
 static int
-verify_peer(X509_STORE_CTX *check, void *arg)
+judge(const struct trust *trust, X509_STORE_CTX *check)
 {
-    const struct trust *trust = arg;
     SSL *ssl =
         X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
     X509 *at_fault;
@@ -220,6 +221,22 @@ verify_peer(X509_STORE_CTX *check, void *arg)
         return 0;
     }
     return 1;
+}
+
+/* Verify the peer's chain in a full handshake. Returns 1 to accept it, or 0. */
+static int
+verify_peer(X509_STORE_CTX *check, void *trust)
+{
+    unsigned n_signatures = 0; /* for http_openssl_is_issuer() */
+    int verdict;
+
+    if (X509_STORE_CTX_set_app_data(check, &n_signatures) != 1) {
+        X509_STORE_CTX_set_error(check, X509_V_ERR_OUT_OF_MEM);
+        return 0;
+    }
+    verdict = judge(trust, check);
+    (void)X509_STORE_CTX_set_app_data(check, NULL);
+    return verdict;
 }
 
 /* Ignore a session ticket whose chain has expired or is revoked. The full

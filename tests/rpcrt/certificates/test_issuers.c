@@ -79,6 +79,31 @@ Test(issuers, a_lack_of_memory_skips_no_constraints)
                  RPCRT_RESOURCE_EXHAUSTED);
 }
 
+/* A peer could send hundreds of issuers of one name. */
+Test(issuers, the_signatures_that_choose_one_are_counted)
+{
+    unsigned n_signatures = HTTP_OPENSSL_ISSUER_CHECKS_MAX - 1;
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    X509 *roots[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        EVP_PKEY *key = EVP_PKEY_Q_keygen(NULL, NULL, "ED25519");
+
+        roots[i] = X509_new();
+        cr_assert(X509_set_pubkey(roots[i], key) == 1 &&
+                  X509_gmtime_adj(X509_getm_notBefore(roots[i]), 0) != NULL &&
+                  X509_gmtime_adj(X509_getm_notAfter(roots[i]), 0) != NULL &&
+                  X509_sign(roots[i], key, NULL) > 0);
+        EVP_PKEY_free(key);
+    }
+    cr_assert(X509_STORE_CTX_set_app_data(check, &n_signatures));
+    cr_expect_not(http_openssl_is_issuer(check, roots[0], roots[1]));
+    cr_expect(http_openssl_is_issuer(check, roots[0], roots[1]));
+    X509_STORE_CTX_free(check);
+    X509_free(roots[0]);
+    X509_free(roots[1]);
+}
+
 /* By default OpenSSL can't sign with MD4 either, so relabel a signature. */
 Test(issuers, a_version_1_root_may_have_an_unknown_hash)
 {
