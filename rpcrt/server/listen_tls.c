@@ -238,7 +238,7 @@ read_from(struct rpcrt__listener *listener, const struct reload *reload,
     }
     if (code == RPCRT_OK && reload->installs) {
         transport->identity_renew(listener->identity, fresh);
-        listener->watch = watch;
+        rpcrt__tls_watch_reloaded(&listener->watch, &watch, &tls);
         rpcrt__tls_sources_fini(&listener->sources);
         listener->sources = sources;
     } else if (fresh != NULL) {

@@ -1,10 +1,11 @@
 /*
  * A peer's Certificate message. Each certificate is checked against the name constraints of the
- * next one, and its fields are read. Clearing the "critical" flags must leave none set.
+ * next one, and its fields and names are read. Clearing the "critical" flags must leave none set.
  */
 #include "server/certificate.h"
 #include "tls/mbedtls/chain_message.h"
 #include "tls/x509/constraints.h"
+#include "tls/x509/leaf.h"
 #include "tls/x509/name_text.h"
 
 #include <rpcrt/ctx.h>
@@ -59,26 +60,32 @@ check_chain(const uint8_t *message, size_t size)
 {
     struct rpcrt__chain_reader reader = rpcrt__chain_reader_new(message, size);
     struct rpcrt__x509 below = {0};
-    uint8_t *below_der = NULL;
+    struct rpcrt__leaf last = {};
 
     while (rpcrt__chain_reader_next(&reader)) {
         uint8_t *der = copy_of(reader.der, reader.der_size);
+        const struct rpcrt__leaf leaf = {der, reader.der_size};
         struct rpcrt__x509 x509;
         char text[64];
 
         rpcrt__x509_read(der, reader.der_size, &x509);
         check_pair(&below, &x509);
         check_message(der, reader.der_size);
+        if (rpcrt__leaf_names_another(&leaf, &leaf) ||
+            rpcrt__leaf_names_another(&leaf, &last) !=
+                rpcrt__leaf_names_another(&last, &leaf)) {
+            abort();
+        }
         for (int field = 0; field <= RPCRT_CERT_IP; field++) {
             (void)rpcrt__certificate_field(der, reader.der_size,
                                            (enum rpcrt_cert_field)field, 1,
                                            text, sizeof text);
         }
-        free(below_der);
-        below_der = der;
+        free(last.der);
+        last = leaf;
         below = x509;
     }
-    free(below_der);
+    free(last.der);
 }
 
 static void

@@ -609,6 +609,41 @@ Test(otlp, follows_the_systems_cas, .timeout = 60)
     export_over_tls(&collector, true);
 }
 
+/* A relative path keeps its meaning after chdir(). */
+Test(otlp, follows_the_ca_file_of_the_environment, .timeout = 60)
+{
+    char path[80], relative[PATH_MAX + 80], *to = relative;
+    struct collector collector;
+    char here[PATH_MAX];
+
+    DAEMON_FOLDER(folder);
+    (void)snprintf(path, sizeof path, "%s/ca.pem", folder);
+    cr_assert_not_null(getcwd(here, sizeof here));
+    for (const char *at = here; (at = strchr(at, '/')) != NULL; at++) {
+        to = stpcpy(to, "../");
+    }
+    (void)stpcpy(to, path + 1);
+    link_certificate("test/other-ca.pem", path);
+    start_over_tls(&collector, relative);
+    link_certificate("ca.pem", path);
+    cr_assert_eq(chdir("rpcrt"), 0);
+    export_over_tls(&collector, true);
+}
+
+Test(otlp, keeps_its_cas_if_their_file_goes, .timeout = 60)
+{
+    struct collector collector;
+    char path[80];
+
+    DAEMON_FOLDER(folder);
+    (void)snprintf(path, sizeof path, "%s/ca.pem", folder);
+    link_certificate("ca.pem", path);
+    start_over_tls(&collector, path);
+    cr_assert_eq(unlink(path), 0);
+    export_over_tls(&collector, true);
+    EXPECT_LOG(collector, "keeps its old TLS files");
+}
+
 static void
 report_copy(void *otlp, const struct rpcrt_span *span)
 {

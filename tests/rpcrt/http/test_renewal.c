@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -195,7 +196,7 @@ expect_channel_follows(bool openssl)
 
     cr_redirect_stderr();
     errors.fd = fileno(cr_get_redirected_stderr());
-    swap("test/other-client.pem", "test/other-client.key", "ca.pem");
+    swap("test/expired-client.pem", "test/expired-client.key", "ca.pem");
     bed_use_openssl(openssl);
     SERVER_OF(server,
               bed_serve(&probe, "tls+tcp://127.0.0.1:0", &server_tls, NULL));
@@ -223,6 +224,104 @@ Test(renewal, reaches_a_channel_with_mbedtls)
 Test(renewal, reaches_a_channel_with_openssl)
 {
     expect_channel_follows(true);
+}
+
+/* Return the name that the server sees, in a static buffer; "" if the call fails. */
+static const char *
+name_of(struct rpcrt_channel *channel)
+{
+    const Probe__V1__EchoRequest request = PROBE__V1__ECHO_REQUEST__INIT;
+    const Probe__V1__DescribeReply *reply;
+    static char name[64];
+
+    CALL(call, channel);
+    (void)snprintf(name, sizeof name, "%s",
+                   probe_describe(call, &request, &reply) == RPCRT_OK
+                       ? reply->peer_name
+                       : "");
+    return name;
+}
+
+/* On a busy machine, a call may outlast its connection. */
+static void
+expect_name(struct rpcrt_channel *channel, const char *name)
+{
+    const char *seen;
+
+    while (*(seen = name_of(channel)) == '\0') {
+        bed_sleep_ms(100);
+    }
+    cr_expect_str_eq(seen, name);
+}
+
+/* Call until the channel has warned, and return the warning. It must keep its name. */
+static const char *
+await_warning(struct rpcrt_channel *channel, const char *name)
+{
+    struct pollfd errors = {.fd = fileno(cr_get_redirected_stderr()),
+                            .events = POLLIN};
+
+    do {
+        const char *seen = name_of(channel);
+
+        cr_assert(seen[0] == '\0' || strcmp(seen, name) == 0, "%s", seen);
+    } while (poll(&errors, 1, 200) == 0);
+    cr_assert(fgets(warning, sizeof warning, cr_get_redirected_stderr()));
+    return warning;
+}
+
+/* A program writes each tenant's files to one path, and creates that tenant's channel. */
+static void
+expect_tenants_stay_apart(const char *listen, bool openssl)
+{
+    const struct rpcrt_tls tls = {
+        .cert_file = "own.pem", .key_file = "own.key", .ca_file = "ca.pem"};
+    const struct rpcrt_channel_options options = {.tls = &tls};
+    char paths[3][2 * PATH_MAX];
+    const struct rpcrt_tls server_tls = {
+        .cert_file = join(paths[0], certs, "server.pem"),
+        .key_file = join(paths[1], certs, "server.key"),
+        .ca_file = join(paths[2], certs, "ca.pem")};
+
+    cr_redirect_stderr();
+    bed_use_openssl(openssl);
+    GROUND(ground,
+           &(struct ground_options){.server = {.connection_age_ms = 300}});
+    cr_assert_eq(rpcrt_server_listen(ground.server, listen, &server_tls),
+                 RPCRT_OK);
+    swap("client.pem", "client.key", "ca.pem");
+    CHANNEL(ann, rpcrt_server_address(ground.server, 1), &options);
+    swap("member.pem", "member.key", "ca.pem");
+    CHANNEL(bob, rpcrt_server_address(ground.server, 1), &options);
+    cr_expect_eq(rpcrt_channel_check_tls(ann), RPCRT_OK);
+    cr_expect(strstr(await_warning(ann, "dev-client"), "names another client"),
+              "%s", warning);
+    expect_name(ann, "dev-client");
+    expect_name(bob, "kvd");
+
+    /* A reload takes the other name, which then is the one to keep. */
+    cr_assert_eq(rpcrt_channel_reload_tls(ann), RPCRT_OK);
+    while (strcmp(name_of(ann), "kvd") != 0) {
+        bed_sleep_ms(100);
+    }
+    swap("client.pem", "client.key", "ca.pem");
+    cr_expect(strstr(await_warning(ann, "kvd"), "names another client"), "%s",
+              warning);
+}
+
+Test(renewal, is_not_another_clients_certificate_with_mbedtls)
+{
+    expect_tenants_stay_apart("tls+tcp://127.0.0.1:0", false);
+}
+
+Test(renewal, is_not_another_clients_certificate_with_openssl)
+{
+    expect_tenants_stay_apart("tls+tcp://127.0.0.1:0", true);
+}
+
+Test(renewal, is_not_another_clients_certificate_at_https)
+{
+    expect_tenants_stay_apart("https://127.0.0.1:0", false);
 }
 
 /* Like a program that enters the folder of each release, or calls chroot("."). */
@@ -388,6 +487,79 @@ Test(renewal, waits_for_a_file_that_is_being_written)
     watch.retry_ns = 1;
     cr_assert(is_due(&watch, &tls));
     cr_expect_not(rpcrt__tls_watch_failed(&watch), "it warns once");
+}
+
+/* Rename a fresh copy over the bundle. Its spare name keeps the inode from being reused. */
+static void
+copy_bundle(const char *text)
+{
+    char spare[] = "copy-XXXXXX";
+
+    cr_assert_eq(close(mkstemp(spare)), 0);
+    daemon_file_write(spare, text);
+    cr_assert(link(spare, "next") == 0 && rename("next", "bundle.pem") == 0);
+}
+
+/* Return true if the bundle is due after one or two copies, of which none has settled. */
+static bool
+is_due_beside_copier(struct rpcrt__tls_watch *watch,
+                     const struct rpcrt_tls *tls, const char *text)
+{
+    copy_bundle(text);
+    if (is_due(watch, tls)) {
+        return true;
+    }
+    copy_bundle(text);
+    return is_due(watch, tls);
+}
+
+Test(renewal, happens_once_while_files_are_copied_again_and_again)
+{
+    const struct rpcrt_tls tls = {.ca_file = "bundle.pem"};
+    struct rpcrt__tls_watch watch, started;
+
+    copy_bundle("old");
+    rpcrt__tls_watch_init(&watch, &tls);
+    cr_assert(is_due_beside_copier(&watch, &tls, "new"));
+    rpcrt__tls_watch_init(&started, &tls);
+    rpcrt__tls_watch_reloaded(&watch, &started, &tls);
+    cr_expect_not(is_due_beside_copier(&watch, &tls, "new"));
+
+    /* After a copy during the reload, the contents that were read are unknown. */
+    cr_assert(is_due_beside_copier(&watch, &tls, "newer"));
+    rpcrt__tls_watch_init(&started, &tls);
+    copy_bundle("a part");
+    rpcrt__tls_watch_reloaded(&watch, &started, &tls);
+    cr_expect(is_due_beside_copier(&watch, &tls, "newer"));
+}
+
+Test(renewal, tries_again_after_a_chmod)
+{
+    const struct rpcrt_tls tls = {.ca_file = "bundle.pem"};
+    struct rpcrt__tls_watch watch;
+
+    rpcrt__tls_watch_init(&watch, &tls);
+    cr_assert(is_due_beside_copier(&watch, &tls, "new"));
+    cr_expect(rpcrt__tls_watch_failed(&watch));
+    cr_expect_not(is_due_beside_copier(&watch, &tls, "new"));
+    copy_bundle("new");
+    cr_assert_eq(chmod("bundle.pem", 0400), 0);
+    cr_expect(is_due(&watch, &tls) || is_due(&watch, &tls));
+}
+
+/* A server may have dropped the right to read its key. */
+Test(renewal, opens_no_unchanged_file)
+{
+    const struct rpcrt_tls tls = {.key_file = "bundle.pem"};
+    struct pollfd opens = {inotify_init1(IN_CLOEXEC), POLLIN, 0};
+    struct rpcrt__tls_watch watch;
+
+    copy_bundle("key");
+    cr_assert_geq(inotify_add_watch(opens.fd, "bundle.pem", IN_OPEN), 0);
+    rpcrt__tls_watch_init(&watch, &tls);
+    cr_expect_not(is_due(&watch, &tls) || is_due(&watch, &tls));
+    cr_expect_eq(poll(&opens, 1, 0), 0);
+    cr_assert_eq(close(opens.fd), 0);
 }
 
 Test(renewal, watches_no_descriptor)
