@@ -38,11 +38,14 @@ openssl req -x509 -newkey ed25519 -nodes -subj /CN=own -keyout own.key -out own.
 for libraries in '-Wl,--as-needed -lrpcrt-http -lrpcrt' "$static"; do
     link http.o $libraries
     expect 'openssl mbedtls openssl' listen mbedtls listen openssl listen
-    # The linker leaves out a library that isn't called.
+    # Without the other flags of the package rpcrt-http, the linker leaves out a library that isn't called.
     link plain.o $libraries
     expect 'mbedtls mbedtls mbedtls' listen load listen mbedtls listen
     expect mbedtls load listen
 done
+
+link plain.o -Wl,--as-needed,-u,rpcrt_http_keep -lrpcrt-http-keep -lrpcrt-http -lrpcrt
+expect 'openssl mbedtls' listen mbedtls listen
 
 link plain.o -Wl,--no-as-needed -lrpcrt -lrpcrt-http
 expect openssl listen

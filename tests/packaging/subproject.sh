@@ -174,6 +174,9 @@ rpcrt_generate(TARGET greet PROTOS hello.proto)
 target_link_libraries(greet rpcrt::admin rpcrt::actor rpcrt::http)
 add_library(echo STATIC)
 rpcrt_generate(TARGET echo PROTOS bench/echo.proto)
+add_executable(named call.c)
+target_link_libraries(named echo rpcrt::http -pthread)
+target_link_options(named PRIVATE -Wl,--as-needed)
 foreach(program call handshakes)
   add_executable(${program} ${program}.c)
   target_link_libraries(${program} echo -pthread)
@@ -183,6 +186,7 @@ END
 executable('greet', 'greet.c', hello, dependencies:
   [dependency('rpcrt-admin'), dependency('rpcrt-actor'), dependency('rpcrt-http')])
 echo = rpcrt_generate.process('bench/echo.proto', preserve_path_from: meson.current_source_dir())
+executable('named', 'call.c', echo, dependencies: dependency('rpcrt-http'))
 foreach program : ['call', 'handshakes']
   executable(program, program + '.c', echo, dependencies: dependency('rpcrt'))
 endforeach
@@ -252,6 +256,8 @@ check_programs() {
     check_calls http grpc
     check_calls https grpcs own.pem own.pem own.key
     [ "$(as_user build/call inproc://call)" = hello ] || fail 'call.c fails'
+    { readelf -d build/named && nm --defined-only build/named; } | grep -E 'NEEDED.*librpcrt-http|rpcrt_http_tls_engine' >/dev/null ||
+        fail "a program that names rpcrt-http without calling it doesn't get OpenSSL"
 }
 
 # check_kind static|shared

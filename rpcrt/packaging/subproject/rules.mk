@@ -6,7 +6,7 @@ ifdef SUBPROJECT
 .PHONY: subproject subproject-configure
 
 SUB_STEMS     := $(notdir $(RUNTIME_A:.a=))
-SUB_LIBRARIES := $(notdir $(WKT)) \
+SUB_LIBRARIES := $(notdir $(WKT) $(KEEP_HTTP)) \
                  $(if $(WITH_SHARED),$(SUB_STEMS:=.so) $(SUB_STEMS:=.so.$(MAJOR)),$(SUB_STEMS:=.a))
 SUB_HEADERS   := $(foreach e,pb-c rpc,$(WKTSTEMS:$(GEN)/%=include/%.$(e).h)) include/rpcrt/v1/options.proto
 SUB_LINK_DIRS := $(patsubst -L%,%,$(call unique,$(filter -L%,$(LIBS) $(HTTP_LIBS))))
