@@ -313,7 +313,8 @@ rpcrt_server_replace_tls(struct rpcrt_server *server, const char *address,
 /* Reload one listener's changed files. `last` has the previous listener's failure, which
  * isn't logged twice. Returns true if the listener uses the new files. [reloading] */
 static bool
-follow_files(struct rpcrt__listener *listener, struct rpcrt__error *last)
+follow_files(struct rpcrt__listener *listener, const struct rpcrt_tls *tls,
+             struct rpcrt__error *last)
 {
     const struct reload reload = {
         .installs = true, .address = listener->address, .is_unasked = true};
@@ -326,7 +327,7 @@ follow_files(struct rpcrt__listener *listener, struct rpcrt__error *last)
                           "%s uses its changed TLS files", listener->address);
         return true;
     }
-    if (rpcrt__tls_watch_failed(&listener->watch) &&
+    if (rpcrt__tls_watch_failed(&listener->watch, tls) &&
         strcmp(error.text, last->text) != 0) {
         RPCRT__SERVER_WARN(server, "%s " RPCRT__TLS_FILES_KEPT,
                            listener->address, error.text);
@@ -352,7 +353,7 @@ rpcrt__server_follow_files(struct rpcrt_server *server)
 
         if (listener->identity != NULL &&
             rpcrt__tls_watch_is_due(&listener->watch, &tls)) {
-            has_reloaded |= follow_files(listener, &last);
+            has_reloaded |= follow_files(listener, &tls, &last);
         }
     }
     if (has_reloaded) {

@@ -38,6 +38,7 @@ void rpcrt__tls_watch_reloaded(struct rpcrt__tls_watch *watch,
 
 /* Record that the files couldn't be used. They are due again when they change, or
  * after a minute. Returns true at the first failure of this version. */
-bool rpcrt__tls_watch_failed(struct rpcrt__tls_watch *watch);
+bool rpcrt__tls_watch_failed(struct rpcrt__tls_watch *watch,
+                             const struct rpcrt_tls *tls);
 
 #endif

@@ -68,7 +68,7 @@ END
     quietly make LDFLAGS=-Wl,--as-needed
     expect openssl ./engines rpcrt.mk
     expect_needed no libclient.so
-    # A library without a version gets rpcrt-http only if it calls it, even if that is named.
+    # A library gets rpcrt-http only if it calls it, even if that is named.
     quietly make LDFLAGS=-Wl,--no-as-needed RPCRT_PACKAGES=rpcrt-http
     expect_needed no libclient.so
     quietly make LDFLAGS=-Wl,-S RPCRT_STATIC=yes RPCRT_PACKAGES=rpcrt-http
@@ -77,9 +77,10 @@ END
         echo 'libclient.so has a copy of librpcrt-http'
         failed=1
     fi
-    quietly make LDFLAGS=-Wl,--no-as-needed LIBRARY_VERSION=1 libclient.so
+    quietly make LDFLAGS=-Wl,--no-as-needed LIBRARY_VERSION=1 RPCRT_PACKAGES=rpcrt-http libclient.so
     expect_needed no libclient.so
-    quietly make LDFLAGS=-Wl,--as-needed LIBRARY_VERSION=1 RPCRT_PACKAGES=rpcrt-http libclient.so
+    printf '%s\n' '#include <rpcrt/http.h>' 'int enable(void) { return rpcrt_http_enable_clients(); }' >caller.c
+    quietly make LIBRARY_VERSION=1 RPCRT_PACKAGES=rpcrt-http LIBRARY_SOURCES=caller.c libclient.so
     expect_needed yes libclient.so
 }
 

@@ -93,10 +93,31 @@ http_openssl_has_signed(X509 *ca, X509 *cert)
     return has;
 }
 
+/* Count a check of a signature by `ca`. Returns false if none is left. */
+static bool
+take_check(X509_STORE_CTX *check, const X509 *ca)
+{
+    struct http_issuer_checks *checks = X509_STORE_CTX_get_app_data(check);
+    const STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(check);
+    unsigned *n_left;
+
+    if (checks == NULL) {
+        return true; /* OpenSSL is completing our own chain. */
+    }
+    n_left = &checks->n_trusted;
+    for (int i = 0; i < sk_X509_num(sent); i++) {
+        n_left = sk_X509_value(sent, i) == ca ? &checks->n_sent : n_left;
+    }
+    if (*n_left == 0) {
+        return false;
+    }
+    --*n_left;
+    return true;
+}
+
 int
 http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca)
 {
-    unsigned *n_signatures = X509_STORE_CTX_get_app_data(check);
     int fit = X509_check_issued(ca, cert);
 
     /* OpenSSL checks the CA's key usage later, and then reports it as the cause. */
@@ -107,9 +128,7 @@ http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca)
                                     X509_get0_subject_key_id(ca) != NULL)) {
         return 1;
     }
-    return (n_signatures != NULL &&
-            ++*n_signatures > HTTP_OPENSSL_ISSUER_CHECKS_MAX) ||
-           http_openssl_has_signed(ca, cert);
+    return !take_check(check, ca) || http_openssl_has_signed(ca, cert);
 }
 
 bool

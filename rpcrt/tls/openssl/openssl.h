@@ -26,14 +26,18 @@ bool http_openssl_is_root(X509 *certificate);
 /* Return true if the key of `ca` has signed `cert`. Names aren't compared. */
 bool http_openssl_has_signed(X509 *ca, X509 *cert);
 
-/* The most signatures checked to choose the issuers of one peer, so that it can't keep
- * us busy with many issuers of one name. */
-#define HTTP_OPENSSL_ISSUER_CHECKS_MAX 64u
+/* The signatures that may still be checked to choose one peer's issuers, so that it can't
+ * keep us busy. The CAs that it has sent get fewer, because it chooses their keys. */
+struct http_issuer_checks {
+    unsigned n_trusted;
+    unsigned n_sent;
+};
+#define HTTP_ISSUER_CHECKS {.n_trusted = 16, .n_sent = 4}
 
 /* A store's test whether `ca` may have issued `cert`. OpenSSL takes the first CA that passes,
  * and tries no other after a bad signature. So without key identifiers, this checks the
- * signature. For a peer's chain, the app data of `check` points to an unsigned count of
- * those checks. Beyond the limit, a fitting name is enough. */
+ * signature. For a peer's chain, the app data of `check` is a struct http_issuer_checks.
+ * Once those are used up, a fitting name is enough. */
 int http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca);
 
 bool http_openssl_is_within_dates(const X509 *cert);

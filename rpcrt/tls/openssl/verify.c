@@ -227,10 +227,10 @@ judge(const struct trust *trust, X509_STORE_CTX *check)
 static int
 verify_peer(X509_STORE_CTX *check, void *trust)
 {
-    unsigned n_signatures = 0; /* for http_openssl_is_issuer() */
+    struct http_issuer_checks checks = HTTP_ISSUER_CHECKS;
     int verdict;
 
-    if (X509_STORE_CTX_set_app_data(check, &n_signatures) != 1) {
+    if (X509_STORE_CTX_set_app_data(check, &checks) != 1) {
         X509_STORE_CTX_set_error(check, X509_V_ERR_OUT_OF_MEM);
         return 0;
     }

@@ -82,7 +82,8 @@ Test(issuers, a_lack_of_memory_skips_no_constraints)
 /* A peer could send hundreds of issuers of one name. */
 Test(issuers, the_signatures_that_choose_one_are_counted)
 {
-    unsigned n_signatures = HTTP_OPENSSL_ISSUER_CHECKS_MAX - 1;
+    struct http_issuer_checks checks = {.n_trusted = 1, .n_sent = 1};
+    STACK_OF(X509) *sent = sk_X509_new_null();
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     X509 *roots[2];
 
@@ -96,9 +97,15 @@ Test(issuers, the_signatures_that_choose_one_are_counted)
                   X509_sign(roots[i], key, NULL) > 0);
         EVP_PKEY_free(key);
     }
-    cr_assert(X509_STORE_CTX_set_app_data(check, &n_signatures));
-    cr_expect_not(http_openssl_is_issuer(check, roots[0], roots[1]));
-    cr_expect(http_openssl_is_issuer(check, roots[0], roots[1]));
+    cr_assert(sk_X509_push(sent, roots[0]) > 0 &&
+              X509_STORE_CTX_set_app_data(check, &checks));
+    X509_STORE_CTX_set0_untrusted(check, sent);
+    for (size_t i = 0; i < 2; i++) { /* a sent CA, and then a trusted one */
+        cr_expect_not(http_openssl_is_issuer(check, roots[1 - i], roots[i]));
+        cr_expect(http_openssl_is_issuer(check, roots[1 - i], roots[i]));
+        cr_expect(checks.n_sent == 0 && checks.n_trusted == 1 - i);
+    }
+    sk_X509_free(sent);
     X509_STORE_CTX_free(check);
     X509_free(roots[0]);
     X509_free(roots[1]);

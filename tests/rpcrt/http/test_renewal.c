@@ -482,11 +482,11 @@ Test(renewal, waits_for_a_file_that_is_being_written)
     } while (rpcrt__now_ns() > written_ns + 500 * RPCRT__MS);
     cr_assert_not(was_due);
     cr_assert(is_due(&watch, &tls));
-    cr_expect(rpcrt__tls_watch_failed(&watch));
+    cr_expect(rpcrt__tls_watch_failed(&watch, &tls));
     cr_expect_not(is_due(&watch, &tls));
     watch.retry_ns = 1;
     cr_assert(is_due(&watch, &tls));
-    cr_expect_not(rpcrt__tls_watch_failed(&watch), "it warns once");
+    cr_expect_not(rpcrt__tls_watch_failed(&watch, &tls), "it warns once");
 }
 
 /* Rename a fresh copy over the bundle. Its spare name keeps the inode from being reused. */
@@ -533,6 +533,18 @@ Test(renewal, happens_once_while_files_are_copied_again_and_again)
     cr_expect(is_due_beside_copier(&watch, &tls, "newer"));
 }
 
+Test(renewal, tries_again_if_it_failed_during_a_copy)
+{
+    const struct rpcrt_tls tls = {.ca_file = "bundle.pem"};
+    struct rpcrt__tls_watch watch;
+
+    rpcrt__tls_watch_init(&watch, &tls);
+    cr_assert(is_due_beside_copier(&watch, &tls, "new"));
+    copy_bundle("");
+    (void)rpcrt__tls_watch_failed(&watch, &tls);
+    cr_expect(is_due_beside_copier(&watch, &tls, "new"));
+}
+
 Test(renewal, tries_again_after_a_chmod)
 {
     const struct rpcrt_tls tls = {.ca_file = "bundle.pem"};
@@ -540,7 +552,7 @@ Test(renewal, tries_again_after_a_chmod)
 
     rpcrt__tls_watch_init(&watch, &tls);
     cr_assert(is_due_beside_copier(&watch, &tls, "new"));
-    cr_expect(rpcrt__tls_watch_failed(&watch));
+    cr_expect(rpcrt__tls_watch_failed(&watch, &tls));
     cr_expect_not(is_due_beside_copier(&watch, &tls, "new"));
     copy_bundle("new");
     cr_assert_eq(chmod("bundle.pem", 0400), 0);
