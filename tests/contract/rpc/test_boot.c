@@ -4,12 +4,15 @@
  */
 #include "flaky.h"
 
+#include "support/daemon.h"
 #include "support/kernel.h"
 
+#include <limits.h>
 #include <rpcrt/actor.h>
 #include <rpcrt/http.h>
 #include <rpcrt/retry.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -319,6 +322,41 @@ Test(boot, a_call_reports_a_tls_file_that_was_read_after_the_seed)
     expect_code(call, RPCRT_UNAVAILABLE,
                 flaky_call(call, &device.plain, &count));
     expect_text(rpcrt_call_message(call), tls.ca_file);
+}
+
+static void
+link_file(const char *name, const char *path)
+{
+    char whole[PATH_MAX];
+
+    cr_assert_not_null(realpath(bed_cert(name), whole));
+    (void)unlink(path);
+    cr_assert_eq(symlink(whole, path), 0);
+}
+
+Test(boot, a_channel_takes_no_other_clients_certificate_after_the_seed)
+{
+    char cert[80], key[80];
+    uint64_t count;
+
+    DEVICE(device, "https", "grpcs");
+    DAEMON_FOLDER(folder);
+    (void)snprintf(cert, sizeof cert, "%s/own.pem", folder);
+    (void)snprintf(key, sizeof key, "%s/own.key", folder);
+    device.client_tls.cert_file = cert;
+    device.client_tls.key_file = key;
+    link_file("client.pem", cert);
+    link_file("client.key", key);
+    kernel_boot();
+    CHANNEL(channel, device.address,
+            &(struct rpcrt_channel_options){.tls = &device.client_tls});
+    CALL(call, channel);
+    link_file("member.pem", cert);
+    link_file("member.key", key);
+    kernel_seed();
+    expect_code(call, RPCRT_UNAVAILABLE,
+                flaky_call(call, &device.plain, &count));
+    expect_text(rpcrt_call_message(call), "names another client");
 }
 
 Test(boot, a_tls_server_listens_after_the_seed)
