@@ -40,6 +40,8 @@ struct rpcrt__budget {
     atomic_size_t streaming_bytes; /* and of all other calls */
     atomic_size_t transport_bytes; /* native messages that are being sent, and
                                       HTTP bodies that have no call yet */
+    atomic_size_t first_bytes;     /* the part of `streaming_bytes` that is in
+                                  uploads' first messages */
     struct rpcrt__rejections rejections; /* [pool_lock] */
     uint64_t scan_ns; /* when the timer last looked for slow clients */
     uint64_t log_ns;  /* the earliest time of the timer's next warning */

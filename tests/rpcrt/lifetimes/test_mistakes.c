@@ -251,7 +251,7 @@ keep_text(void *self, struct rpcrt_ctx *ctx, lent_item *reply)
     return code;
 }
 
-Test(mistakes, include_a_reply_from_an_uploads_earlier_message)
+Test(mistakes, include_a_reply_from_an_uploads_second_message)
 {
     if (rpcrt__heap_is_checked && !rpcrt__asan_is_active()) {
         cr_skip_test("valgrind reports the freed message");
@@ -259,6 +259,7 @@ Test(mistakes, include_a_reply_from_an_uploads_earlier_message)
     RIG(rig, "tcp", .service = &(struct lent_service){.upload = keep_text});
     CALL(call, rig.channel);
     lent_upload_open(call);
+    cr_assert(lent_upload_send(call, ITEM(.text = "Ann")));
     cr_assert(lent_upload_send(call, ITEM(.text = "Bob")));
     expect_code(call, RPCRT_INTERNAL, lent_upload_finish(call, NULL));
     cr_expect_not_null(
