@@ -4,9 +4,11 @@
  * See rpcrt/docs/tutorial.md.
  *
  *   - All handlers share one mutex and one condition variable. rpcrt_ctx_wait()
- *     also returns when the client has left, the deadline has passed or the
- *     server is shutting down. The handler then returns that code. For a time
- *     limit of your own, use rpcrt_ctx_wait_ms().
+ *     also returns when the client has left or the deadline has passed. The
+ *     handler then returns that code. For a time limit of your own, use
+ *     rpcrt_ctx_wait_ms().
+ *   - A shutdown lets running jobs finish. It ends idle workers, and the
+ *     watchers of jobs that haven't started: see rpcrt_ctx_draining().
  *   - A stream can last for days, and memory from rpcrt_ctx_alloc() lasts until
  *     the call ends. Streams therefore use rpcrt_ctx_reply_copy(), whose copy
  *     is freed once the reply has been sent.
@@ -104,6 +106,17 @@ submit(void *, struct rpcrt_ctx *ctx, const Jobs__SubmitRequest *request,
     return RPCRT_OK;
 }
 
+/* Wait for a change, unless the server is shutting down. A drain wakes the
+ * wait once, so the caller's loop comes here again. */
+static enum rpcrt_code
+wait_while_serving(struct rpcrt_ctx *ctx)
+{
+    return rpcrt_ctx_draining(ctx)
+               ? rpcrt_ctx_fail(ctx, RPCRT_UNAVAILABLE,
+                                "the server is shutting down")
+               : rpcrt_ctx_wait(ctx, &changed, &lock);
+}
+
 static enum rpcrt_code
 watch(void *, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
 {
@@ -118,7 +131,9 @@ watch(void *, struct rpcrt_ctx *ctx, const Jobs__WatchRequest *request)
     }
     while (code == RPCRT_OK && known < JOBS__STATE__DONE) {
         if ((int)job->state == known) {
-            code = rpcrt_ctx_wait(ctx, &changed, &lock);
+            code = job->state == JOBS__STATE__RUNNING
+                       ? rpcrt_ctx_wait(ctx, &changed, &lock)
+                       : wait_while_serving(ctx);
         } else {
             const Jobs__Job *copy = rpcrt_ctx_reply_copy(ctx, &job->base);
 
@@ -153,8 +168,8 @@ work(void *, struct rpcrt_ctx *ctx)
             job = nullptr;
         }
         while (code == RPCRT_OK && result->ready &&
-               (job = find(nullptr)) == nullptr) {
-            code = rpcrt_ctx_wait(ctx, &changed, &lock);
+               (rpcrt_ctx_draining(ctx) || (job = find(nullptr)) == nullptr)) {
+            code = wait_while_serving(ctx);
         }
         if (job != nullptr) {
             set_state(job, JOBS__STATE__RUNNING);

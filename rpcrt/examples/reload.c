@@ -19,6 +19,7 @@ wait_forever(void *, struct rpcrt_ctx *ctx, const Hello__GreetRequest *,
     enum rpcrt_code code = RPCRT_OK;
     int left_ms = 600000;
 
+    rpcrt_ctx_end_at_drain(ctx); /* or this wait would delay a shutdown */
     while (code == RPCRT_OK && left_ms > 0) {
         code = rpcrt_ctx_wait_ms(ctx, nullptr, nullptr, &left_ms);
     }

@@ -49,6 +49,7 @@ const struct place places[] = {
     {"log",             server_reach, ON_LOG,          EARLY, ANY, NONBLOCKING, 0},
     {"cancel",          server_reach, ON_CANCEL,       LOST, SERVED, 0, 0},
     {"polled-cancel",   server_reach, ON_CANCEL,       BIT(KILLED) | BIT(SHUTDOWN), SERVED, POLLED, 0},
+    {"ctx-drain",       server_reach, ON_CTX_DRAIN,    BIT(SHUTDOWN), SERVED, 0, 0},
     {"gateway-done",    server_reach, ON_CHILD_DONE,   CALM | LOST, SERVED & ~FREES_CALLS, NONBLOCKING, 0},
     {"ctx-event",       server_reach, ON_EVENT,        EARLY | LOST, SERVED, STREAM, 0},
     {"fast-ctx-event",  server_reach, ON_EVENT,        EARLY | LOST, SERVED, STREAM | NONBLOCKING, 0},

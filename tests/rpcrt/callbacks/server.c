@@ -219,6 +219,8 @@ shut_down(void)
 
     if (hook == ON_NOT_SERVING || hook == ON_SHUTDOWN || hook == ON_DRAIN) {
         (void)rpcrt_server_drain(own.server, 20);
+    } else if (hook == ON_CTX_DRAIN) {
+        (void)rpcrt_server_drain(own.server, UINT32_MAX);
     } else if (has(POLLED)) {
         loop_ends = true;
     } else {

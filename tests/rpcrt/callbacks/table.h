@@ -66,6 +66,7 @@ enum hook {
     ON_CERTIFICATE,
     ON_CHILD_DONE,
     ON_CONNECT,
+    ON_CTX_DRAIN,
     ON_DONE,
     ON_DRAIN,
     ON_END,

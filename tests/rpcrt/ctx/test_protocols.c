@@ -281,6 +281,30 @@ await_cancel(struct fixture *fixture, struct rpcrt_ctx *ctx)
     return code;
 }
 
+/* A drain waits for the handler, and so needs a thread of its own. */
+static pthread_t drainer;
+
+static void *
+drain(void *server)
+{
+    cr_expect_eq(rpcrt_server_drain(server, BED_TIMEOUT_MS), RPCRT_OK);
+    return NULL;
+}
+
+static enum rpcrt_code
+end_with_drain(struct fixture *fixture, struct rpcrt_ctx *ctx)
+{
+    bool was_draining = rpcrt_ctx_draining(ctx);
+    atomic_uint n_callbacks = 0;
+
+    rpcrt_ctx_on_drain(ctx, count, &n_callbacks);
+    cr_assert_eq(pthread_create(&drainer, NULL, drain, fixture->server), 0);
+    bed_await(&n_callbacks, 1);
+    rpcrt_ctx_end_at_drain(ctx);
+    return !was_draining && rpcrt_ctx_draining(ctx) ? rpcrt_ctx_check(ctx)
+                                                    : RPCRT_INTERNAL;
+}
+
 /* -- the table ------------------------------------------------------------- */
 
 /* Sets of cells. */
@@ -294,6 +318,7 @@ enum flow {
     PLAIN,
     TWICE,   /* the peer calls twice, to show that the log doesn't repeat */
     EARLY,   /* the script waits until the peer has the headers */
+    DRAINS,  /* the handler starts a drain */
     CANCELS, /* the peer leaves, so `sees` applies to the unsent reply */
     CROWDED  /* another call holds the only regular connection */
 };
@@ -415,6 +440,8 @@ static const struct row {
     {"ctx_cancelled ctx_on_cancel ctx_check ctx_wait ctx_wait_ms", await_cancel,
      .outcomes = {{OTHERS, "<0,OK><1,CANCELLED,CANCELLED,CANCELLED>",
                    .flow = CANCELS}}},
+    {"ctx_end_at_drain ctx_draining ctx_on_drain", end_with_drain,
+     .outcomes = {{OTHERS, "shutting", .flow = DRAINS}}},
 };
 
 /* -- the cells ------------------------------------------------------------- */
@@ -450,6 +477,8 @@ run_flow(struct fixture *fixture, const struct peer_options *options,
     call(fixture, options, flow, seen);
     if (flow == TWICE) {
         call(fixture, options, flow, seen);
+    } else if (flow == DRAINS) {
+        cr_assert_eq(pthread_join(drainer, NULL), 0);
     } else if (flow == CANCELS) {
         bed_await(&fixture->n_ended, 1);
         append(seen, "%s", fixture->reply);
