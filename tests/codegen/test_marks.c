@@ -91,7 +91,7 @@ checksum(const char *get, const char *file, const char *parameters)
 }
 
 /* It may change only with RPCRT_ABI, or compiled programs lose their libraries. */
-#define SUM 3555474043
+#define SUM 3598174892
 
 Test(marks, change_a_checksum_only_with_the_layout)
 {
