@@ -64,9 +64,9 @@ on_stopped(void *arg)
 }
 
 enum rpcrt_code
-kvs_lease_renew(const struct kvs_service *service, struct kvs_slice space,
-                uint64_t id, struct common_error *ret_error,
-                uint32_t *ret_ttl_ms)
+kvs_lease_renew(const struct kvs_service *service, struct rpcrt_ctx *ctx,
+                struct kvs_slice space, uint64_t id,
+                struct common_error *ret_error, uint32_t *ret_ttl_ms)
 {
     enum rpcrt_code code =
         kvs_leases_renew(service->leases, space, id, ret_error, ret_ttl_ms);
@@ -75,7 +75,7 @@ kvs_lease_renew(const struct kvs_service *service, struct kvs_slice space,
      * renewal. Confirming that no takeover has happened yet guarantees the time
      * to live in the reply. */
     return code == RPCRT_OK && !service->engine->ops->immediate
-               ? kvs_engine_confirm(service->engine, space, ret_error)
+               ? kvs_engine_confirm(service->engine, ctx, space, ret_error)
                : code;
 }
 
@@ -109,6 +109,7 @@ kvs_lease_renew_each(const struct kvs_service *service, struct rpcrt_ctx *ctx,
 /* The state of a client's KeepAlive stream. */
 struct keep_alive_stream {
     const struct kvs_service *service;
+    struct rpcrt_ctx *ctx;
     struct kvs_slice space;
 };
 
@@ -118,14 +119,14 @@ renew(void *arg, uint64_t id, struct common_error *ret_error,
 {
     const struct keep_alive_stream *keep_alive_stream = arg;
 
-    return kvs_lease_renew(keep_alive_stream->service, keep_alive_stream->space,
-                           id, ret_error, ret_ttl_ms);
+    return kvs_lease_renew(keep_alive_stream->service, keep_alive_stream->ctx,
+                           keep_alive_stream->space, id, ret_error, ret_ttl_ms);
 }
 
 static enum rpcrt_code
 keep_alive(void *self, struct rpcrt_ctx *ctx)
 {
-    struct keep_alive_stream keep_alive_stream = {.service = self};
+    struct keep_alive_stream keep_alive_stream = {.service = self, .ctx = ctx};
     struct kvs_leases *leases = keep_alive_stream.service->leases;
     struct kvs_lease_keeper keeper = {.stopped = on_stopped, .arg = ctx};
     struct common_error error;

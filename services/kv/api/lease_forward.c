@@ -242,7 +242,8 @@ renew_once(struct relay *relay, uint64_t id, struct common_error *ret_error,
         return relay_renew(relay, id, ret_error, ret_ttl_ms);
     }
     relay_close(relay);
-    code = kvs_lease_renew(service, relay->space, id, ret_error, ret_ttl_ms);
+    code = kvs_lease_renew(service, relay->ctx, relay->space, id, ret_error,
+                           ret_ttl_ms);
     return code != RPCRT_OK || kvs_node_leads(service->cluster->node) == term
                ? code
                : common_error_set(ret_error, RPCRT_UNAVAILABLE,

@@ -38,7 +38,7 @@ store_answers(const struct kvs_prober *prober)
     if (service->member != NULL && atomic_load(&service->member->epoch) == 0) {
         return true;
     }
-    return kvs_engine_confirm(service->engine, kvs_slice_text("default"),
+    return kvs_engine_confirm(service->engine, NULL, kvs_slice_text("default"),
                               &error) == RPCRT_OK;
 }
 

@@ -57,8 +57,8 @@ cluster_check(struct kvs_node *node, struct staleness *staleness)
     struct common_error error;
     struct kvs_node_state state;
 
-    if (kvs_engine_confirm(kvs_node_engine(node), kvs_slice_text(""), &error) ==
-        RPCRT_OK) {
+    if (kvs_engine_confirm(kvs_node_engine(node), NULL, kvs_slice_text(""),
+                           &error) == RPCRT_OK) {
         return;
     }
     kvs_node_get_state(node, &state);

@@ -132,7 +132,7 @@ await_seen(const struct kvs_service *service, struct rpcrt_ctx *ctx,
     }
     code = kvs_engine_latest(service->engine, &error, &latest);
     if (code == RPCRT_OK && revision > latest.revision + 1) {
-        code = kvs_engine_confirm(service->engine, space, &error);
+        code = kvs_engine_confirm(service->engine, ctx, space, &error);
     }
     return code == RPCRT_OK ? code
                             : rpcrt_ctx_fail(ctx, code, "%s", error.text);

@@ -327,11 +327,12 @@ kvs_engine_read_wait(struct kvs_engine *engine, struct kvs_read *read)
 }
 
 enum rpcrt_code
-kvs_engine_confirm(struct kvs_engine *engine, struct kvs_slice space,
-                   struct common_error *ret_error)
+kvs_engine_confirm(struct kvs_engine *engine, struct rpcrt_ctx *caller,
+                   struct kvs_slice space, struct common_error *ret_error)
 {
     struct kvs_pool pool = {.blocks = NULL};
     struct kvs_read read = {
+        .caller = caller,
         .space = space,
         .range = {.span.first = kvs_slice_text("0"), .keys_only = true},
         .memory = kvs_pool_memory(&pool)};

@@ -186,3 +186,21 @@ Test(leases, are_found_by_kvctl_during_an_election, .timeout = 180)
     group_end(&group, leader, SIGKILL);
     lease_do(&group, (leader + 1) % 3, "revoke", id, &result);
 }
+
+/* The renewal would otherwise wait ten seconds for a majority, and outlast the drain. */
+Test(leases, stop_waiting_for_a_majority_when_their_client_does, .timeout = 120)
+{
+    static const char *const flags[] = {"--drain-ms", "5000", NULL};
+
+    CLUSTER(group, 3, flags);
+    ROAMER(roamer, &group, 0);
+    uint64_t lease = lease_grant(&roamer);
+    unsigned leader = roamer.member = members_leader(&group, 0);
+
+    group_pause(&group, (leader + 1) % 3);
+    group_pause(&group, (leader + 2) % 3);
+    cr_assert_not(lease_keep(&roamer, lease));
+    group_end(&group, leader, SIGTERM);
+    group_resume(&group, (leader + 1) % 3);
+    group_resume(&group, (leader + 2) % 3);
+}
