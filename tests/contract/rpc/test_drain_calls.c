@@ -31,7 +31,8 @@ static void
 keep_line(void *, enum rpcrt_log_level level, const char *line)
 {
     if ((level == RPCRT_LOG_WARNING || level == RPCRT_LOG_ERROR) &&
-        strstr(line, "session cut") == nullptr) {
+        strstr(line, "session cut") == nullptr &&
+        strstr(line, "with its own transports") == nullptr) {
         (void)snprintf(last_line, sizeof last_line, "%s", line);
         n_lines++;
     }

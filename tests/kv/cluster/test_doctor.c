@@ -95,7 +95,7 @@ Test(doctor, knows_what_ails_a_cluster, .timeout = 120)
                  result.err);
     restore(&group, 2, snapshot);
     cr_expect_eq(RUN(AT(&group, 0), &result, "cluster", "add", AT(&group, 2)),
-                 1);
+                 64 + RPCRT_FAILED_PRECONDITION);
     cr_expect_not_null(strstr(result.err, "--replace"), "%s", result.err);
     cr_expect_eq(RUN(AT(&group, 2), &result, "status"), 0);
     cr_expect_null(strstr(result.out, "\nrevision\t0\n"), "%s", result.out);

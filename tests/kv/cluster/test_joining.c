@@ -52,7 +52,8 @@ Test(joining, erases_a_newer_store_only_with_replace, .timeout = 60)
     members_do(&group, 0, "found", NULL);
 
     members_run(&group, 0, "add", group.members[1].client_address, &result);
-    cr_assert_eq(result.exit_code, 1, "%s", result.err);
+    cr_assert_eq(result.exit_code, 64 + RPCRT_FAILED_PRECONDITION, "%s",
+                 result.err);
     cr_expect_not_null(strstr(result.err, "--replace"), "%s", result.err);
     DIAL(call, group.members[0].client_address, NULL, 30000);
     request.address = "ipc://m1.socket";
