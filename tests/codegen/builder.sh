@@ -76,6 +76,7 @@ static int has_auto_nullptr_and_u8(struct rpcrt_builder *b) {
     auto item = RPCRT_ADD(b, RPCRT_MUTABLE(b, m, one), items);
     auto named = RPCRT_PUT_NEW(b, RPCRT_PUT_NEW(b, m, named, 1), named, RPCRT_GET(m, class_));
     auto word = RPCRT_PUT_NEW(b, m, words, u8"k");
+    RPCRT_SET(b, item, onetext, rpcrt_builder_format(b, "%d", 1));
     RPCRT_SET(b, item, onetext, CAFE);
     RPCRT_SET_REF(b, named, onetext, u8"ref");
     RPCRT_SET(b, word, big, INT64_MAX);
@@ -178,7 +179,7 @@ RPCRT_MUTABLE(b,m,two) RPCRT_PUT_NEW(b,m,name,"a") RPCRT_GET(m,one->two) RPCRT_H
 failed=0
 for cc in 'gcc -std=c11' 'gcc -std=c23 -O2' 'clang-22 -std=c11 -ferror-limit=0' 'clang-22 -std=c23 -ferror-limit=0' \
     'g++ -std=c++11 -x c++' 'g++ -std=c++23 -x c++' 'clang++-22 -std=c++23 -x c++ -ferror-limit=0'; do
-    $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror -o right right.c \
+    $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wformat=2 -Werror -o right right.c \
         -x none ./*.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
     LD_LIBRARY_PATH=$lib ./right 2>said || { echo "$cc: wrong result"; failed=1; }
     grep -qx "rpcrt: can't read small->n: its .proto has CODE_SIZE" said ||
