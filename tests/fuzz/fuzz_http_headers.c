@@ -63,13 +63,14 @@ check_content_type(const uint8_t *data, size_t size)
 {
     static const char quoted[] = "a/b; c=\"";
     static const char latin[] = "a/b; charset=latin1;";
-    char *text = strndup((const char *)data, size);
+    char *text = calloc(1, size + 1);
     char *value = malloc(sizeof latin + 2 * size);
     char *at;
 
     if (text == NULL || value == NULL) {
         abort();
     }
+    memcpy(text, data, size);
     (void)http_content_type_is(text, "application/json");
     (void)http_content_type_is_utf8(text);
     at = stpcpy(value, quoted);
