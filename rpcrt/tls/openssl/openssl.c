@@ -83,7 +83,7 @@ http_openssl_is_root(X509 *certificate)
 }
 
 bool
-http_openssl_has_signed(X509 *ca, X509 *cert)
+http_openssl_has_signed(HTTP_X509 *ca, HTTP_X509 *cert)
 {
     bool has;
 
@@ -116,7 +116,7 @@ take_check(X509_STORE_CTX *check, const X509 *ca)
 }
 
 int
-http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca)
+http_openssl_is_issuer(X509_STORE_CTX *check, HTTP_X509 *cert, HTTP_X509 *ca)
 {
     int fit = X509_check_issued(ca, cert);
 

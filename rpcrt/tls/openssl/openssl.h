@@ -23,8 +23,15 @@ void http_openssl_leave(void);
  * checked. */
 bool http_openssl_is_root(X509 *certificate);
 
+/* OpenSSL 4 passes const certificates to a callback. OpenSSL 3 doesn't, nor does it take them. */
+#if OPENSSL_VERSION_MAJOR >= 4
+#define HTTP_X509 const X509
+#else
+#define HTTP_X509 X509
+#endif
+
 /* Return true if the key of `ca` has signed `cert`. Names aren't compared. */
-bool http_openssl_has_signed(X509 *ca, X509 *cert);
+bool http_openssl_has_signed(HTTP_X509 *ca, HTTP_X509 *cert);
 
 /* The signatures that may still be checked to choose one peer's issuers, so that it can't
  * keep us busy. The CAs that it has sent get fewer, because it chooses their keys. */
@@ -38,7 +45,8 @@ struct http_issuer_checks {
  * and tries no other after a bad signature. So without key identifiers, this checks the
  * signature. For a peer's chain, the app data of `check` is a struct http_issuer_checks.
  * Once those are used up, a fitting name is enough. */
-int http_openssl_is_issuer(X509_STORE_CTX *check, X509 *cert, X509 *ca);
+int http_openssl_is_issuer(X509_STORE_CTX *check, HTTP_X509 *cert,
+                           HTTP_X509 *ca);
 
 bool http_openssl_is_within_dates(const X509 *cert);
 
