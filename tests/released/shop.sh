@@ -183,8 +183,9 @@ same() {
 }
 
 check() {
-    # Today's petctl repeats a key of the release's, which had no total.
+    # Today's petctl repeats a key of the release's, with the total that the release has saved.
     cp ann.session bob.session
+    cp ann.session.totals bob.session.totals
     await as bob cart >/dev/null
     read -r order pet <ann.paid
     same 'a repeated purchase' "$order" "$(checkout bob "$pet")"
