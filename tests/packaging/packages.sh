@@ -38,12 +38,12 @@ tar -C "$top" -cf - README.md rpcrt/docs/files.awk tests/pages/readme.sh tests/r
     tests/runner/evidence.sh | tar -C "$tree/srv" -xf -
 
 inside() {
-    chroot "$tree" /usr/bin/env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
+    chroot "$tree" /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 \
         DEBIAN_FRONTEND=noninteractive sh -euc "$1" >>"$tree.log" 2>&1
 }
 inside 'apt-get -q -y install --no-install-recommends /srv/*.deb clang-22 curl'
 # The README's service is C23, which the image's gcc lacks.
-inside 'ln -s /usr/bin/clang-22 /usr/local/bin/cc'
+inside 'update-alternatives --install /usr/bin/cc cc /usr/bin/clang-22 100'
 inside 'sh /srv/tests/pages/readme.sh /usr README.md'
 inside 'paymentd --version; petstored --version
     kvd --engine memory --no-auth --listen ipc:///srv/kv.socket &
