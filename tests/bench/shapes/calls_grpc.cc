@@ -1,9 +1,10 @@
 /*
  * Whole calls with gRPC C++, tuned as bench/tuned_grpc.h describes. The subjects "grpc" and
- * "grpc-tls" serve Echo. "grpc-streams" serves Pour and Sink with the synchronous API, which is the
+ * "grpc-tls" serve Echo, and "grpc-building" builds its reply. "grpc-streams" serves Pour and Sink with the synchronous API, which is the
  * fastest for a single stream.
  */
 #include "bench/shapes/calls.h"
+#include "bench/shapes/rebuild_cpp.h"
 #include "bench/tuned_grpc.h"
 
 #include "shapes.grpc.pb.h"
@@ -50,7 +51,7 @@ struct Client {
         call->await(stub->AsyncEcho(call->prepare(timeout_ms),
                                     order.get()->box(), &queue));
     }
-} * client;
+} *client;
 
 void
 save(const Box &message, const char *path)
@@ -88,6 +89,15 @@ calls_serve(const struct subject_args *args)
 
     if (strstr(args->name, "-streams") != nullptr) {
         tuned::serve<Streams>(args);
+    } else if (strstr(args->name, "-building") != nullptr) {
+        tuned::serve_unary<Service, Box, Box>(
+            args, &Service::RequestEcho, [](auto *call) -> const Box & {
+                Box *request = call->request.get();
+                Box *reply = request->New(request->GetArena());
+
+                rebuild(reply, *request);
+                return *reply;
+            });
     } else {
         tuned::serve_unary<Service, Box, Box>(
             args, &Service::RequestEcho,

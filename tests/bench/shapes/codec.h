@@ -17,7 +17,9 @@ enum codec_operation {
     CODEC_ENCODE,
     CODEC_STREAM, /* encode for a stream; only rpcrt does that differently */
     CODEC_PARSE,  /* JSON */
-    CODEC_PRINT
+    CODEC_PRINT,
+    CODEC_COPY,
+    CODEC_BUILD /* field by field; not with upb, or other schemas */
 };
 
 /* One shapes.Box in both formats. */
@@ -29,7 +31,7 @@ struct codec_input {
 /** Return the library's name and version. */
 const char *codec_name(void);
 
-/** Decode the message that later operations encode and print. */
+/** Decode the message that later operations encode, print, copy and build again. */
 bool codec_load(const struct codec_input *input);
 
 /**

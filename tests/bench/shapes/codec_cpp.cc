@@ -5,6 +5,9 @@
 #include "bench/shapes/codec.h"
 
 #include "shapes.pb.h"
+#ifndef OTHER_SCHEMA
+#include "bench/shapes/rebuild_cpp.h"
+#endif
 
 #include <google/protobuf/util/json_util.h>
 #include <optional>
@@ -32,6 +35,22 @@ read(enum codec_operation operation, const struct codec_input *input,
                         .ok();
 
     return ok && (!wants_result || box->SerializeToString(&output));
+}
+
+bool
+fill(enum codec_operation operation, bool wants_result)
+{
+    protobuf::Arena arena(block, sizeof block);
+    shapes::Box *box = loaded->New(&arena);
+
+    if (operation == CODEC_COPY) {
+        box->CopyFrom(*loaded);
+    } else {
+#ifndef OTHER_SCHEMA
+        rebuild(box, *loaded);
+#endif
+    }
+    return !wants_result || box->SerializeToString(&output);
 }
 
 } // namespace
@@ -63,6 +82,8 @@ codec_run(enum codec_operation operation, const struct codec_input *input,
 
     if (operation == CODEC_DECODE || operation == CODEC_PARSE) {
         ok = read(operation, input, result_path != nullptr);
+    } else if (operation == CODEC_COPY || operation == CODEC_BUILD) {
+        ok = fill(operation, result_path != nullptr);
     } else if (operation == CODEC_PRINT) {
         output.clear();
         ok = protobuf::util::MessageToJsonString(*loaded, &output).ok();

@@ -19,6 +19,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 import report
+from codec import BUILT_SHAPES
 from inputs import TITLES, Input, Inputs, scratch_inputs
 from program import Program
 
@@ -140,6 +141,8 @@ CALLED = [shape for shape in TITLES if shape not in ("page-reversed", "page-shuf
 STREAMED = "small flat page spans blob pieces trees sparse rows points deltas source".split()
 TABLES = {
     "calls": Table("calls", "calls", CALLED),
+    "building": Table("calls whose handler builds its reply", "calls", BUILT_SHAPES),
+    "traced": Table("traced calls", "calls", ("small", "page")),
     "pour": Table("stream to the client", "messages", STREAMED),
     "sink": Table("stream to the server", "messages", STREAMED),
     "tls": Table("calls by TLS", "calls", ("small", "page", "blob")),
@@ -158,6 +161,13 @@ def own_column(table: str, scheme: str, rpcrt: str) -> OwnClient:
 def start_columns(table: str, rpcrt: str) -> list[Column]:
     if table == "json":
         return [OverHttp1("binary", rpcrt, False)]
+    if table == "traced":
+        return [OwnClient("`tcp://`", "echo", rpcrt, ("tcp", "tcp"))]
+    if table == "building":
+        return [
+            OwnClient(f"`{client}://`", "echo", rpcrt, (f"{server}-building", client))
+            for client, server in SCHEMES.items()
+        ]
     if table == "tls":
         return [
             OwnClient("mbedTLS", "echo", rpcrt, ("tls+tcp", "tls+tcp")),
@@ -171,8 +181,11 @@ def start_rivals(table: str, rpcrt: str, grpcs: Sequence[str]) -> list[Column]:
     """Start a table's last columns. A ratio compares the fastest of them with another column."""
     if table == "json":
         return [OverHttp1("JSON", rpcrt, True)]
+    if table == "traced":
+        return [OwnClient("traced", "echo", rpcrt, ("tcp-traced", "tcp-traced"))]
     command = COMMANDS.get(table, "echo")
-    subject = {"calls": "grpc", "tls": "grpc-tls"}.get(table, "grpc-streams")
+    unary = {"calls": "grpc", "building": "grpc-building", "tls": "grpc-tls"}
+    subject = unary.get(table, "grpc-streams")
     return [OwnClient(version(grpc), command, grpc, (subject, subject)) for grpc in grpcs]
 
 

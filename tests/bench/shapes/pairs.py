@@ -4,6 +4,7 @@ Each pair of turns has new processes, because a process's addresses change its s
 """
 
 import os
+import subprocess
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, closing
 from itertools import product
@@ -25,6 +26,15 @@ def order(pair: int) -> tuple[int, int]:
     return (1, 0) if pair % 2 else (0, 1)
 
 
+def knows(program: Path, operation: str, folder: Path, shape: str) -> bool:
+    """Tell whether a codec program has an operation. An older commit's may lack it."""
+    commands = f"load {shape}\ntime {operation}\n"
+    result = subprocess.run(
+        [program.resolve()], input=commands, cwd=folder, capture_output=True, text=True
+    )
+    return "unknown operation" not in result.stderr
+
+
 def codec_turns(folders: Sequence[Path], pairs: int, wants: Filter) -> Iterator[Turn]:
     shapes = [
         shape
@@ -34,6 +44,11 @@ def codec_turns(folders: Sequence[Path], pairs: int, wants: Filter) -> Iterator[
     with scratch_inputs(folders[-1] / "shapes.binpb") as inputs:
         for shape in shapes:
             inputs.write(shape, with_json=True)
+        operations = [
+            operation
+            for operation in (codec.OPERATIONS if shapes else ())
+            if all(knows(f / "codec_rpcrt", operation, inputs.folder, shapes[0]) for f in folders)
+        ]
         for pair, shape in product(range(pairs), shapes):
             with ExitStack() as stack:
                 sides = [codec.Codec(folder / "codec_rpcrt", inputs.folder) for folder in folders]
@@ -41,7 +56,7 @@ def codec_turns(folders: Sequence[Path], pairs: int, wants: Filter) -> Iterator[
                     stack.enter_context(closing(side))
                     os.sched_setaffinity(side.process.pid, {max(os.sched_getaffinity(0))})
                     side.ask("load", shape)
-                for operation, i in product(codec.OPERATIONS, order(pair)):
+                for operation, i in product(operations, order(pair)):
                     if codec.applies(operation, shape) and wants(f"{operation} {shape}"):
                         pid = sides[i].process.pid
                         reset_peak(pid)

@@ -38,7 +38,7 @@ $(REALCXX) &: $(REALSRC) $(PEERD)/root
 	$(Q)mkdir -p $(PEERD)/real
 	$(Q)$(PEER_PROTOC) $(REALPATH) --cpp_out=$(PEERD)/real $(REALCXX:$(PEERD)/real/%.pb.cc=%.proto)
 $(PEERD)/real/codec_cpp.o: $(addprefix $(SHAPESRC)/,codec_cpp.cc codec.h files.h) $(REALCXX)
-	$(call PEER_COMPILE,-Wall -Wextra)
+	$(call PEER_COMPILE,-Wall -Wextra -DOTHER_SCHEMA)
 $(PEERD)/real/codec_cpp: $(PEERD)/real/codec_cpp.o $(REALCXX:.cc=.o) $(CODEC_MAIN)
 	$(call PEER_PROGRAM,$(PEER_LIBS))
 
