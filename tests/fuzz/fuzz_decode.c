@@ -131,25 +131,26 @@ check_round_trip(const ProtobufCMessage *message, struct rpcrt__arena *arena)
     }
 }
 
-/* Apply a message's `names` as a mask, first to an empty message. */
+/* Apply a message's `names`, if any, as a mask, first to an empty message. */
 static void
 check_mask(const Sample__V1__Everything *message, struct rpcrt__arena *arena)
 {
     const Sample__V1__Everything empty = SAMPLE__V1__EVERYTHING__INIT;
-    const Google__Protobuf__FieldMask mask = {.n_paths = message->n_names,
-                                              .paths = message->names};
-    enum rpcrt_code expected = rpcrt_mask_check(&mask, empty.base.descriptor);
+    const Google__Protobuf__FieldMask names = {.n_paths = message->n_names,
+                                               .paths = message->names};
+    const Google__Protobuf__FieldMask *mask = names.n_paths > 0 ? &names : NULL;
+    enum rpcrt_code expected = rpcrt_mask_check(mask, empty.base.descriptor);
     struct rpcrt_builder *b = rpcrt_builder_new();
     Sample__V1__Everything to = empty;
     ProtobufCBinaryData once;
 
-    if (rpcrt_mask_apply(b, &mask, &message->base, &to.base) != expected) {
+    if (rpcrt_mask_apply(b, mask, &message->base, &to.base) != expected) {
         abort();
     }
     once = pack(&to.base, arena);
     /* Clearing the masked fields and copying them again must change nothing. */
-    if (rpcrt_mask_apply(b, &mask, &empty.base, &to.base) != expected ||
-        rpcrt_mask_apply(b, &mask, &message->base, &to.base) != expected ||
+    if (rpcrt_mask_apply(b, mask, &empty.base, &to.base) != expected ||
+        rpcrt_mask_apply(b, mask, &message->base, &to.base) != expected ||
         (expected != RPCRT_OK && once.len > 0)) {
         abort();
     }

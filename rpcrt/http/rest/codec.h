@@ -21,8 +21,8 @@ enum http_item {
     HTTP_ITEM_PATH = 'p',
     HTTP_ITEM_QUERY = 'q',
     /* The last item may name an update mask to derive from a JSON body. Its
-     * value names the field that the mask applies to, or is empty to only
-     * check that the request has a mask. */
+     * value names the field that the mask applies to, is "*" for a flat request,
+     * or is empty to only check that the request has a mask. */
     HTTP_ITEM_MASK = 'm'
 };
 

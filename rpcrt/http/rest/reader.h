@@ -37,6 +37,8 @@ struct reader {
     struct rpcrt__json_writer text; /* the current value as JSON, or the current
                                        path of a mask */
     struct node root;
+    const ProtobufCFieldDescriptor
+        *flat_mask; /* NULL unless the request is flat */
     bool is_merge_patch;
 };
 
@@ -131,8 +133,8 @@ const char *http_rest_find_lost(struct reader *reader, char kind);
 
 /* -- update_mask.c --------------------------------------------------------- */
 
-/* Unless the output has the mask of an HTTP_ITEM_MASK, append it or set
- * `parse->is_lossy`. The body must have been parsed without an error.
+/* Unless the output has paths in the mask of an HTTP_ITEM_MASK, append the body's
+ * or set `parse->is_lossy`. The body must have been parsed without an error.
  * Returns NULL, or why a merge patch is rejected. `text.out` then has the path
  * of the member, which may be empty. */
 const char *http_rest_derive_mask(struct reader *reader,

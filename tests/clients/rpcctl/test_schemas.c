@@ -149,8 +149,12 @@ Test(schemas, template_handles_well_known_types, .timeout = 60)
         "message All { google.protobuf.FieldMask mask = 1;"
         "  map<int32, google.protobuf.FieldMask> masks = 2; repeated google.protobuf.Any any = 3;"
         "  google.protobuf.ListValue list = 4; repeated google.protobuf.NullValue nulls = 5; }");
-    expect_template(&desk, "{\"mask\":\"\",\"masks\":{\"0\":\"\"},\"any\":[{}],"
+    expect_template(&desk, "{\"masks\":{\"0\":\"\"},\"any\":[{}],"
                            "\"list\":[null],\"nulls\":[null]}");
+    compile(&desk, PROTO2 IMPORT("field_mask") ECHO("Box", "Box") "message Box {"
+        "  optional google.protobuf.FieldMask a = 1; required google.protobuf.FieldMask b = 2;"
+        "  repeated google.protobuf.FieldMask c = 3; }");
+    expect_template(&desk, "{\"b\":\"\",\"c\":[\"\"]}");
 }
 
 Test(schemas, template_keeps_required_fields_of_recursive_types, .timeout = 60)
@@ -170,10 +174,10 @@ Test(schemas, template_keeps_required_fields_of_recursive_types, .timeout = 60)
 Test(schemas, template_drops_levels_of_a_huge_request, .timeout = 60)
 {
     DESK(desk, NULL);
-    compile_chain(&desk, PROTO3 IMPORT("field_mask") ECHO("Box", "Box")
-        "message Box { M0 tree = 1; google.protobuf.FieldMask mask = 2; }", 12, 200, "");
+    compile_chain(&desk, PROTO3 IMPORT("duration") ECHO("Box", "Box")
+        "message Box { M0 tree = 1; google.protobuf.Duration age = 2; }", 12, 200, "");
     EXPECT_EXIT(&desk, 0, RPCCTL(&desk, "template", "Echo", "--json"));
-    EXPECT_OUT(&desk, "{\"tree\":{},\"mask\":\"\"}\n");
+    EXPECT_OUT(&desk, "{\"tree\":{},\"age\":\"0s\"}\n");
     EXPECT_IN(desk.result.err, "warning: the template is cut at depth 1");
 }
 

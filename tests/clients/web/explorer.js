@@ -192,6 +192,10 @@ describe("the explorer", { concurrency: 2 }, () => {
     await page.locator("#code", { hasText: "AP8K" }).waitFor();
     assert.match(await explorer.code("rpcctl"), /update_mask=dueTime,state/);
     assert.match(await explorer.code("c"), /number = INT64_MIN;/);
+    await explorer.fillJson("{}");
+    await page.getByText("Replace with a template").click();
+    const keys = Object.keys(JSON.parse(await page.locator("#editor textarea").inputValue()));
+    assert.deepEqual([keys.includes("book"), keys.includes("update_mask")], [true, false]);
 
     await explorer.choose("AddBooks");
     await explorer.fillJson('{"sequel": {"titel": "x"}}');

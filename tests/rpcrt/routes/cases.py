@@ -77,6 +77,7 @@ CASES: list[Case] = [
     ("PATCH /v1/pets/7?updateMask=name,parent.id", JSON, '{"id": 5, "parent": {"id": 1}}', "Update",
      {"pet": {"id": "7", "parent": {"id": "1"}}, "updateMask": "name,parent.id"}),
     ("PATCH /v1/pets/7", JSON, "", "Update", {"pet": {"id": "7"}, "updateMask": ""}),
+    ("PATCH /v1/pets/7?updateMask=", JSON, '{"name": "Tom"}', "Update", {"pet": {"id": "7", "name": "Tom"}, "updateMask": ""}),
     ("PATCH /v1/pets/7", JSON, "null", 400, "pet"),
     ("POST /v1/pets/7/tags", JSON, '["a", "b"]', "Tag", {"id": "7", "tags": ["a", "b"]}),
     ("POST /v1/pets/7/tags", CAT, None, 200, '"Tom"'),

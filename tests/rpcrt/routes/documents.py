@@ -42,6 +42,7 @@ def check_fields(port: int) -> None:
     ask(port, f"PATCH {DOC}", 200, {"labels": {"b": "2"}, "size": 7}, if_match=head["etag"])
     ask(port, f"PATCH {DOC}", 412, {"draft": True}, if_match=head["etag"])
     ask(port, f"PATCH {DOC}?updateMask=colour", 400, {})
+    assert b"leave the mask out" in ask(port, f"PATCH {DOC}?updateMask=", 400, {"draft": True})[1]
     _, body = ask(port, f"GET {DOC}", 200, if_none_match=head["etag"])
     assert json.loads(body) == {"name": "a.bin", "labels": {"a": "1", "b": "2"}}, body
 

@@ -106,8 +106,6 @@ LAX = [
     Case("DELETE /ids/7", '{"extra": {"a": [' + "0," * 2000000 + "0]}}", "id: 7"),
     Case("GET /find?x=1&owner.x=1&ts.x=1&y[]=1&id=1", None, "id: 1"),
     Case("PUT /tasks/1", '{"kind": "cat", "done": true}', 'task {id: "1" done: true}'),
-    Case("PATCH /tasks/1", '{"owner": {"x": 1}}', 'task {id: "1"} update_mask {}'),
-    Case("PATCH /tasks", '{"readMask": "a", "task": {"owner": {"x": 1}}}', 'task {} read_mask {paths: "a"} update_mask {}'),
     Case("PATCH /tasks/1", b"\x20\x01", 'task {id: "1" done: true}', PROTO),
     Case("PATCH /flat", '{"owner": {"name": "a"}}', 'owner {name: "a"}'),
     Case("PATCH /tasks/1", '{"x": null, "kind": "cat", "done": null}', 'task {id: "1"} update_mask {paths: "done"}', MERGE),
@@ -123,19 +121,38 @@ MASKS = [
     ("/tasks/1", '{"x": {"id": 1}, "kind": "cat", "kinds": {"a": "cat", "b": "CAT"}}', "kinds.b"),
     ("/tasks/1", "{}", ""),
     ("/tasks/1", "", ""),
-    ("/owners/Bob", "{}", "owner.name"),
+    ("/owners/Bob", "{}", ""),
+    ("/tasks/1", '{"owner": {"x": 1}}', ""),
+    ("/tasks/1", '{"price": {"units": 5}}', "price"),
     ("/tasks/1?updateMask=code", '{"done": true}', "code"),
     ("/tasks/1?update_mask.paths=code", '{"done": true}', "code"),
-    ("/tasks/1?updateMask=&readMask=code", '{"done": true}', "done"),
+    ("/tasks/1?updateMask=&readMask=code", '{"done": true}', ""),
     ("/tasks", '{"readMask": "code", "task": {"done": false}}', "done"),
     ("/tasks", '{"task": {"done": false}, "updateMask": "code"}', "code"),
     ("/tasks", "", ""),
+    ("/cards/1", '{"readMask": "id", "updateMask": null, "done": false, "back": {"readMask": ""}}', "done back.read_mask"),
+    ("/cards/1", '{"done": false, "updateMask": "title"}', "title"),
+    ("/switches", '{"done": false}', "done"),
+    ("/entries/1", '{"done": false, "owner": {"name": ""}}', "done owner.name"),
+    *((path, '{"owner": {"name": "a"}}', "") for path in ("/starts", "/wrappers/1")),
+    ("/batches", '{"tasks": [{"done": true}]}', ""),
 ]
 STORED = {"id": "1", "longTitle": "t", "done": True, "owner": {"name": "n", "email": "e"},
           "labels": {"env": "x", "a_b": "y", "aB": "z", "": "w"}, "helpers": {"7": {"name": "n", "email": "e"}},
           "kinds": {"a": "CAT"}, "parts": [{"id": "2"}, {"id": "3"}], "note": {"a": 1},
           "extra": {"a": {"b": "c", "d": [1]}, "e": "f", "g": None}, "person": {"name": "p"},
-          "deputy": {"name": "d"}}
+          "deputy": {"name": "d"}, "price": {"currencyCode": "EUR", "units": "3", "nanos": 500000000}}
+# An update without a mask, and the fields of STORED that it changes.
+UPDATES: list[tuple[dict[str, Any], dict[str, Any]]] = [
+    ({}, {}),
+    ({"done": True, "owner": {"name": "n"}, "labels": {"env": "x"}, "price": STORED["price"]}, {}),
+    ({"owner": {"name": "Bob"}}, {"owner": {"name": "Bob", "email": "e"}}),
+    ({"labels": {"env": "", "new": "v"}}, {"labels": {"env": "", "new": "v", "a_b": "y", "aB": "z", "": "w"}}),
+    ({"helpers": {"7": {"name": "Bob"}, "8": {}}}, {"helpers": {"7": {"name": "Bob", "email": "e"}, "8": {}}}),
+    *((whole, whole) for whole in (
+        {"price": {"currencyCode": "EUR", "units": "5"}}, {"parts": [{"id": "4"}]}, {"extra": {"e": "g"}}, {"plain": {}})),
+]
+CARD = {"id": "1", "done": True, "count": 5, "title": "t", "owner": {"name": "n", "email": "e"}}
 # Each must change STORED as RFC 7396 says.
 MERGE_PATCHES: list[dict[str, Any]] = [
     {}, {"owner": {}}, {"labels": {}}, {"extra": {}}, {"owner": {}, "helpers": {}, "code": "c"}, {"plain": {}},
@@ -147,7 +164,7 @@ MERGE_PATCHES: list[dict[str, Any]] = [
     {"parts": [{"code": "c", "extra": {"a": None}}]}, {"person": {"email": "f"}}, {"person": None, "team": "t"},
     {"extra": {"a": {"b": None, "x.y": {"z": None}}, "g": None}}, {"extra": {"a": [None], "e": {"h": 1}}},
     {"extra": {"a": "b", "e": None}}, {"note": {"b": 2}}, {"note": "text"}, {"note": {"a": None}},
-    {"deputy": {}, "code": "c"},
+    {"deputy": {}, "code": "c"}, {"price": {"units": "5"}},
 ]
 BAD_MERGE_PATCHES = [Case("PATCH /tasks/1" + query, body, Rejected(text), MERGE) for query, body, text in [
     ("", '{"helpers": {"8": {}}}', "in the merge patch: helpers.8: an empty object can't be merged"),
@@ -162,7 +179,7 @@ BAD_MERGE_PATCHES = [Case("PATCH /tasks/1" + query, body, Rejected(text), MERGE)
     ("", '{"done": null} x', "something follows"),
     ("", '{"extra":' + '{"a":' * 100000, "nested deeper"),
     *(("", body, "not an object") for body in ("null", "[]")),
-    ("?updateMask=done", '{"done": true}', "has an update mask too"),
+    *((query, '{"done": true}', "has an update mask too") for query in ("?updateMask=done", "?updateMask=")),
 ]]
 
 
@@ -208,13 +225,56 @@ def merged(target: Any, patch: Any) -> Any:
     return result
 
 
+def pack(pool: Any, name: str, value: dict[str, Any]) -> bytes:
+    kind = message_class(pool.FindMessageTypeByName("tasks." + name))
+    return bytes(json_format.ParseDict(value, kind()).SerializeToString())
+
+
+def updated(port: int, pool: Any, stored: dict[str, Any], line: str, body: Any, headers: dict[str, str] = JSON) -> Any:
+    """Return `stored` after the handler has applied the request, or None if it rejects an empty mask."""
+    name, field = ("Card", "*") if "/cards/" in line else ("Task", "task")
+    headers = {**headers, "accept": "application/json", "x-apply": field,
+               "x-reply-bin": base64.b64encode(pack(pool, name, stored)).decode()}
+    status, _, reply = ask_http1(port, line, headers, json.dumps(body) if isinstance(body, dict) else body)
+    if status == 400 and b"name them, or leave the mask out" in reply:
+        return None
+    assert status == 200, (line, body, status, reply)
+    return json.loads(reply)
+
+
+def check_updates(port: int, pool: Any) -> None:
+    """Check that every protocol gives the same result, without a mask and with an empty one."""
+    for update, changes in UPDATES:
+        for query, mask in ("", {}), ("?updateMask=", {"updateMask": ""}):
+            wanted = None if mask and changes else {**STORED, **changes}
+            change = {"task": update, **mask}
+            for way in (("PATCH /tasks/1" + query, update, JSON), ("PATCH /tasks/1" + query, pack(pool, "Task", update), PROTO),
+                        ("PATCH /tasks", change, JSON), ("POST /tasks.Tasks/Update", change, JSON)):
+                assert updated(port, pool, STORED, *way) == wanted, way
+    # Only the route sees these values, and an empty mask must not drop them.
+    for body in '{"done": false}', '{"owner": null}', '{"parts": []}', '{"helpers": {"7": {"name": ""}}}':
+        assert updated(port, pool, STORED, "PATCH /tasks/1?updateMask=", body) is None, body
+    same = {"code": "", "plain": None, "labels": {"x" * 200: "v"}}
+    assert updated(port, pool, {"labels": same["labels"]}, "PATCH /tasks/1?updateMask=", same) is not None
+    # A store needn't keep the URL's fields in its messages, or may know them by another name.
+    for stored in dict[str, Any](), {"id": "2", "owner": {"name": "Robert"}}:
+        for line, body, headers in (("PATCH /tasks/1", "{}", JSON), ("PATCH /tasks/1", "", JSON), ("PATCH /owners/Bob", "{}", JSON),
+                                    ("PATCH /tasks/1", '{"deputy": {}}', MERGE), ("PATCH /cards/1", "{}", JSON)):
+            assert updated(port, pool, stored, line, body, headers) == stored, (stored, line, body)
+
+
+def check_flat_updates(port: int, pool: Any) -> None:
+    line, zeros = "PATCH /cards/1", {"done": False, "count": 0, "title": "", "owner": {"name": ""}}
+    assert updated(port, pool, CARD, line, zeros) == {"id": "1", "owner": {"email": "e"}}
+    assert updated(port, pool, CARD, line, {**zeros, "updateMask": ""}) is None
+    same = {"done": True, "updateMask": ""}
+    assert updated(port, pool, CARD, line, same) == updated(port, pool, CARD, line, pack(pool, "Card", same), PROTO) == CARD
+
+
 def check_merge_patches(port: int, pool: Any) -> None:
-    task = message_class(pool.FindMessageTypeByName("tasks.Task"))
-    stored = base64.b64encode(json_format.ParseDict(STORED, task()).SerializeToString()).decode()
     for patch in MERGE_PATCHES:
         for text in (json.dumps(patch, separators=(",", ":")), json.dumps(patch, indent=1, separators=(" , ", " : "))):
-            status, _, body = ask_http1(port, "PATCH /tasks/1", {**MERGE, "x-reply-bin": stored, "x-apply": "task"}, text)
-            assert status == 200 and json.loads(body) == merged(STORED, patch), (patch, body)
+            assert updated(port, pool, STORED, "PATCH /tasks/1", text, MERGE) == merged(STORED, patch), patch
     check_cases(port, pool, [
         *BAD_MERGE_PATCHES, Case("PATCH /tasks/1", '{"labels": {"a": null}}', Rejected("null is not allowed"))])
 
@@ -334,6 +394,8 @@ def main() -> None:
             check_etags(port)
             check_accept(port)
             check_openapi(port)
+            check_updates(port, pool)
+            check_flat_updates(port, pool)
             check_merge_patches(port, pool)
             check_merge_routes(port, ["PATCH /tasks/{task.id}", "PATCH /owners/{task.owner.name}"])
         with serve(*lax) as port:
@@ -353,6 +415,8 @@ def main() -> None:
             Case("DELETE /ids/7", b'{"x": "\xe9", "filter": "a"}', IGNORED + "DELETE /ids/{id} of")])
         check_warnings(lax, [
             Case("PATCH /tasks/1", '{"done": false}', ""),
+            Case("PATCH /cards/1", '{"done": false}', ""),
+            Case("PATCH /wrappers/1", '{"done": false}', "can't be derived"),
             Case("PATCH /flat", '{"fields": "id"}', ""),
             Case("PATCH /flat", '{"id": 0, "fields": ""}', "can't be derived"),
             Case("DELETE /ids/7", '{"id": 7, "x": 1}', ""),

@@ -174,7 +174,7 @@ Test(editions, a_mask_copies_presence_and_restores_defaults)
     RPCRT_SET(b, &from, count, 7); /* the default */
     from.flag = false;             /* present without its case */
     RPCRT_SET(b, &to, text, "old");
-    cr_assert_eq(rpcrt_mask_apply(b, mask, &from.base, &to.base), RPCRT_OK);
+    cr_assert_eq(rpcrt_mask_apply(b, NULL, &from.base, &to.base), RPCRT_OK);
     cr_expect_str_eq(to.text, "old");
     RPCRT_APPEND(b, mask, paths, "text");
     cr_assert_eq(rpcrt_mask_apply(b, mask, &from.base, &to.base), RPCRT_OK);

@@ -84,17 +84,22 @@ get_message(const ProtobufCMessage *message, const char *name)
                                                 field->offset);
 }
 
-/* Update the reply from the request's field that x-apply names, if any. */
+/* Update the reply from the request's field that x-apply names, or for "*" from the request. */
 static enum rpcrt_code
 apply_as_asked(struct rpcrt_ctx *ctx, const ProtobufCMessage *request,
                ProtobufCMessage *reply)
 {
     const char *name = rpcrt_ctx_metadata(ctx, "x-apply", NULL);
+    enum rpcrt_code code =
+        name == NULL
+            ? RPCRT_OK
+            : rpcrt_mask_apply(
+                  rpcrt_ctx_builder(ctx), get_message(request, "update_mask"),
+                  *name == '*' ? request : get_message(request, name), reply);
 
-    return name == NULL ? RPCRT_OK
-                        : rpcrt_mask_apply(rpcrt_ctx_builder(ctx),
-                                           get_message(request, "update_mask"),
-                                           get_message(request, name), reply);
+    return code == RPCRT_OK
+               ? code
+               : rpcrt_ctx_fail(ctx, code, "%s", rpcrt_last_error());
 }
 
 static enum rpcrt_code

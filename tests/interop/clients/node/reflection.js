@@ -103,7 +103,7 @@ test('the template of each method can be sent', async () => {
   assert.equal(methods.length, 4);
   for (const method of methods) await rpcctl('call', method, await quietly('template', method));
   const { bed, updateMask } = await json('template', 'UpdateBed');
-  assert.deepEqual([bed.watering.interval, bed.plants[''].count, updateMask], ['0s', '0', '']);
+  assert.deepEqual([bed.watering.interval, bed.plants[''].count, updateMask], ['0s', '0', undefined]);
 });
 
 test('masks, maps, enums and well-known types arrive', async () => {
