@@ -151,7 +151,8 @@ Test(schemas, template_handles_well_known_types, .timeout = 60)
         "  google.protobuf.ListValue list = 4; repeated google.protobuf.NullValue nulls = 5; }");
     expect_template(&desk, "{\"masks\":{\"0\":\"\"},\"any\":[{}],"
                            "\"list\":[null],\"nulls\":[null]}");
-    compile(&desk, PROTO2 IMPORT("field_mask") ECHO("Box", "Box") "message Box {"
+    compile(&desk, PROTO2 IMPORT("field_mask") ECHO("Box", "Box")
+        "message Box { optional All all = 1; } message All {"
         "  optional google.protobuf.FieldMask a = 1; required google.protobuf.FieldMask b = 2;"
         "  repeated google.protobuf.FieldMask c = 3; }");
     expect_template(&desk, "{\"b\":\"\",\"c\":[\"\"]}");

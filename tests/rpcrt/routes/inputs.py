@@ -149,8 +149,9 @@ UPDATES: list[tuple[dict[str, Any], dict[str, Any]]] = [
     ({"owner": {"name": "Bob"}}, {"owner": {"name": "Bob", "email": "e"}}),
     ({"labels": {"env": "", "new": "v"}}, {"labels": {"env": "", "new": "v", "a_b": "y", "aB": "z", "": "w"}}),
     ({"helpers": {"7": {"name": "Bob"}, "8": {}}}, {"helpers": {"7": {"name": "Bob", "email": "e"}, "8": {}}}),
-    *((whole, whole) for whole in (
-        {"price": {"currencyCode": "EUR", "units": "5"}}, {"parts": [{"id": "4"}]}, {"extra": {"e": "g"}}, {"plain": {}})),
+    ({"price": {"currencyCode": "EUR", "units": "5"}}, {"price": {"currencyCode": "EUR", "units": "5"}}),
+    ({"parts": [{"id": "4"}], "extra": {"e": "g"}}, {"parts": [{"id": "4"}], "extra": {"e": "g"}}),
+    ({"plain": {}}, {"plain": {}}),
 ]
 CARD = {"id": "1", "done": True, "count": 5, "title": "t", "owner": {"name": "n", "email": "e"}}
 # Each must change STORED as RFC 7396 says.
@@ -245,9 +246,8 @@ def updated(port: int, pool: Any, stored: dict[str, Any], line: str, body: Any, 
 def check_updates(port: int, pool: Any) -> None:
     """Check that every protocol gives the same result, without a mask and with an empty one."""
     for update, changes in UPDATES:
-        for query, mask in ("", {}), ("?updateMask=", {"updateMask": ""}):
-            wanted = None if mask and changes else {**STORED, **changes}
-            change = {"task": update, **mask}
+        for query, change in ("", {"task": update}), ("?updateMask=", {"task": update, "updateMask": ""}):
+            wanted = None if query and changes else {**STORED, **changes}
             for way in (("PATCH /tasks/1" + query, update, JSON), ("PATCH /tasks/1" + query, pack(pool, "Task", update), PROTO),
                         ("PATCH /tasks", change, JSON), ("POST /tasks.Tasks/Update", change, JSON)):
                 assert updated(port, pool, STORED, *way) == wanted, way
