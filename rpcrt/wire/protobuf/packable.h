@@ -12,6 +12,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /*
  * Check that a message can be packed. `type` is the expected type, or NULL for
@@ -66,6 +67,19 @@ enum rpcrt_code rpcrt__lenient_check(const ProtobufCMessageDescriptor *type,
                                      const char *name, bool is_state,
                                      const struct rpcrt__dead_stack *dead_stack,
                                      struct rpcrt__error *ret_error);
+
+/* Return true if `at` points to a message descriptor. An uninitialised message
+ * holds stack garbage there, so values that can't be addresses are ruled out
+ * before the pointer is followed. */
+static inline bool
+rpcrt__is_descriptor(const ProtobufCMessageDescriptor *at)
+{
+    uint64_t address = (uintptr_t)at;
+
+    return address >= 0x10000 && address >> 48 == 0 &&
+           address % sizeof(void *) == 0 &&
+           at->magic == PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC;
+}
 
 /* Return true if a message fails rpcrt__packable_check(). */
 bool rpcrt__is_unpackable(const ProtobufCMessage *message);
