@@ -25,6 +25,8 @@
 #include <stdlib.h>
 
 #define INLINE __attribute__((always_inline)) static inline
+/* Start a function on a cache line, or its speed varies with its address. */
+#define HOT_LOOP __attribute__((noinline, aligned(64)))
 #define UNLIKELY(condition) __builtin_expect(condition, 0)
 
 /* A member of 4 bytes takes at most 15 on the wire, so this much memory packs into less than
@@ -34,7 +36,7 @@
 struct copier {
     ProtobufCAllocator *allocator; /* NULL: malloc() */
     size_t size_left;              /* of COPY_SIZE_MAX */
-    unsigned depth;
+    unsigned depth;                /* the number of unfinished outer messages */
     bool out_of_memory;
 };
 
@@ -82,13 +84,8 @@ duplicate(struct copier *copier, const void *data, size_t size)
 INLINE bool
 copy_string(struct copier *copier, const char *text, char **to)
 {
-    char *copy =
-        text != NULL ? duplicate(copier, text, strlen(text) + 1) : NULL;
-
-    if (copy != NULL) {
-        *to = copy;
-    }
-    return copy != NULL;
+    *to = text != NULL ? duplicate(copier, text, strlen(text) + 1) : NULL;
+    return *to != NULL;
 }
 
 INLINE bool
@@ -103,6 +100,9 @@ copy_bytes(struct copier *copier, const ProtobufCBinaryData *from,
     return data != NULL || from->len == 0;
 }
 
+static bool copy_message(struct copier *copier,
+                         const ProtobufCMessageDescriptor *type,
+                         const ProtobufCMessage *from, ProtobufCMessage **to);
 static size_t copy_messages(struct copier *copier,
                             const ProtobufCMessageDescriptor *type,
                             const ProtobufCMessage *const *from, size_t n,
@@ -118,7 +118,8 @@ copy_value(struct copier *copier, ProtobufCType type,
     case PROTOBUF_C_TYPE_BYTES:
         return copy_bytes(copier, from, to);
     case PROTOBUF_C_TYPE_MESSAGE:
-        return copy_messages(copier, field->descriptor, from, 1, to) == 1;
+        return copy_message(copier, field->descriptor,
+                            *(const void *const *)from, to);
     case PROTOBUF_C_TYPE_BOOL:
         *(protobuf_c_boolean *)to = *(const protobuf_c_boolean *)from != 0;
         return true;
@@ -241,14 +242,15 @@ copy_field(struct copier *copier, const ProtobufCFieldDescriptor *field,
     return copy_singular(copier, field->type, field, from, to);
 }
 
-/* Copy a field that rpcrt__plan_next() has found. */
+/* Copy a field that a probe has found. A number or list must be present. */
 INLINE bool
 copy_step(struct copier *copier, const struct rpcrt__step *step,
           const ProtobufCMessage *from, char *to)
 {
     const ProtobufCFieldDescriptor *field = step->field;
-    const char *const *pointer =
-        (const void *)((const char *)from + step->offset);
+    const void *member = (const char *)from + step->offset;
+    const char *const *pointer = member;
+    const ProtobufCBinaryData *bytes = member;
 
     switch (step->op) {
     case RPCRT__OP_INT32:
@@ -263,7 +265,10 @@ copy_step(struct copier *copier, const struct rpcrt__step *step,
     case RPCRT__OP_BOOL:
         return copy_singular(copier, PROTOBUF_C_TYPE_BOOL, field, from, to);
     case RPCRT__OP_BYTES:
-        return copy_singular(copier, PROTOBUF_C_TYPE_BYTES, field, from, to);
+        return bytes->len > 0 && field->default_value == NULL
+                   ? copy_singular(copier, PROTOBUF_C_TYPE_BYTES, field, from,
+                                   to)
+                   : copy_field(copier, field, from, to);
     case RPCRT__OP_STRING:
         return *pointer != NULL && *pointer != field->default_value &&
                        **pointer != '\0'
@@ -329,7 +334,7 @@ copy_fields(struct copier *copier, const struct rpcrt__plan *plan,
             const ProtobufCMessage *from, ProtobufCMessage *to)
 {
     const ProtobufCMessageDescriptor *type = from->descriptor;
-    bool good = from->n_unknown_fields == 0 || copy_unknown(copier, from, to);
+    bool good = true;
 
     if (plan != NULL) {
         const struct rpcrt__step *cursor = plan->steps;
@@ -346,37 +351,190 @@ copy_fields(struct copier *copier, const struct rpcrt__plan *plan,
     return good;
 }
 
-/* Copy the `n` messages of a list, or a single one. Returns the number of finished copies. */
-__attribute__((noinline, aligned(64))) static size_t
+/* Make an empty message with the unknown fields of `from`. After a failure, discard() it. */
+INLINE bool
+begin_copy(struct copier *copier, const ProtobufCMessageDescriptor *type,
+           const ProtobufCMessage *from, ProtobufCMessage **to)
+{
+    ProtobufCMessage *copy = from != NULL && from->descriptor == type
+                                 ? allocate(copier, type->sizeof_message)
+                                 : NULL;
+
+    *to = copy;
+    if (UNLIKELY(copy == NULL)) {
+        return false;
+    }
+    if (UNLIKELY(type->message_init == NULL)) {
+        rpcrt__member_init_all(type, copy);
+    } else {
+        type->message_init(copy);
+    }
+    return !UNLIKELY(from->n_unknown_fields > 0) ||
+           copy_unknown(copier, from, copy);
+}
+
+static void
+discard(const struct copier *copier, ProtobufCMessage **copies, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        protobuf_c_message_free_unpacked(copies[i], copier->allocator);
+        copies[i] = NULL;
+    }
+}
+
+/* Stores NULL after a failure. */
+HOT_LOOP static bool
+copy_message(struct copier *copier, const ProtobufCMessageDescriptor *type,
+             const ProtobufCMessage *from, ProtobufCMessage **to)
+{
+    bool good = copier->depth++ <= RPCRT_MESSAGE_DEPTH_MAX;
+
+    *to = NULL;
+    good = good && begin_copy(copier, type, from, to) &&
+           copy_fields(copier, rpcrt__plan_of(type), from, *to);
+    copier->depth--;
+    if (UNLIKELY(!good)) {
+        discard(copier, to, 1);
+    }
+    return good;
+}
+
+/* -- lists of messages ----------------------------------------------------- */
+
+/* A long list is copied like a table: one field of a batch of rows, and then the next field. So a
+ * field costs one jump on its type for each batch, and its presence needs no branch. */
+#define BATCH_ROWS 16u
+/* Wider types have more absent fields, which rpcrt__plan_next() passes faster. */
+#define COLUMNS_MAX 32u
+
+/* Copy a number without a `has_` flag. If it is absent it has its default, so it needs no test. */
+INLINE void
+copy_numbers(ProtobufCType type, struct rpcrt__step step,
+             const ProtobufCMessage *const *from, ProtobufCMessage *const *to)
+{
+    size_t case_offset = step.field->quantifier_offset;
+
+#pragma GCC unroll 4
+    for (size_t i = 0; i < BATCH_ROWS; i++) {
+        const ProtobufCMessage *row = from[i];
+        char *copy = (char *)to[i];
+        uint32_t id;
+
+        (void)copy_value(NULL, type, NULL, (const char *)row + step.offset,
+                         copy + step.offset);
+        if (step.kind == RPCRT__STEP_VALUE) {
+            memcpy(&id, (const char *)row + case_offset, sizeof id);
+            id = step.id & (0u - (unsigned)((id == step.id) |
+                                            !rpcrt__step_is_blank(&step, row)));
+            memcpy(copy + case_offset, &id, sizeof id);
+        }
+    }
+}
+
+INLINE bool
+copy_cases(struct copier *copier, const struct rpcrt__step *step,
+           const ProtobufCMessage *const *from, ProtobufCMessage *const *to)
+{
+    for (size_t i = 0; i < BATCH_ROWS; i++) {
+        const uint32_t *id = rpcrt__step_probed(step, from[i], sizeof *id);
+        const struct rpcrt__step *chosen =
+            rpcrt__find_case(step, step->n_steps, *id);
+
+        if (chosen != NULL &&
+            !copy_step(copier, chosen, from[i], (char *)to[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Copy the field or oneof whose steps run from `step` to before `end`. */
+INLINE bool
+copy_column(struct copier *copier, const struct rpcrt__step *step,
+            const struct rpcrt__step *end, const ProtobufCMessage *const *from,
+            ProtobufCMessage *const *to)
+{
+    unsigned found = 0; /* a bit for each row */
+
+    if (step->kind == RPCRT__STEP_CASE) {
+        return copy_cases(copier, step, from, to);
+    }
+    if (rpcrt__is_number_op(step->op) &&
+        (step->kind == RPCRT__STEP_VALUE ||
+         step->field->quantifier_offset == 0)) {
+        if (step->op == RPCRT__OP_BOOL) {
+            copy_numbers(PROTOBUF_C_TYPE_BOOL, *step, from, to);
+        } else if (rpcrt__element_size(step->field->type) == sizeof(uint64_t)) {
+            copy_numbers(PROTOBUF_C_TYPE_FIXED64, *step, from, to);
+        } else {
+            copy_numbers(PROTOBUF_C_TYPE_FIXED32, *step, from, to);
+        }
+        return true;
+    }
+    for (const struct rpcrt__step *probe = step; probe != end; probe++) {
+#pragma GCC unroll 16
+        for (unsigned i = 0; i < BATCH_ROWS; i++) {
+            found |= (unsigned)!rpcrt__step_is_blank(probe, from[i]) << i;
+        }
+    }
+    for (; found != 0; found &= found - 1) {
+        int i = __builtin_ctz(found);
+
+        if (!copy_step(copier, step, from[i], (char *)to[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Copy BATCH_ROWS messages, or none. */
+HOT_LOOP static bool
+copy_batch(struct copier *copier, const ProtobufCMessageDescriptor *type,
+           const struct rpcrt__plan *plan, const ProtobufCMessage *const *from,
+           ProtobufCMessage **to)
+{
+    const struct rpcrt__step *step = plan->steps + 1;
+    bool good = copier->depth++ <= RPCRT_MESSAGE_DEPTH_MAX;
+    size_t n_begun = 0;
+
+    for (; good && n_begun < BATCH_ROWS; n_begun++) {
+        good = begin_copy(copier, type, from[n_begun], to + n_begun);
+    }
+    while (good && step != plan->end) {
+        const struct rpcrt__step *end =
+            step + (step->kind == RPCRT__STEP_CASE ? step->n_steps : 1);
+
+        while (end->field == step->field) {
+            end++;
+        }
+        good = copy_column(copier, step, end, from, to);
+        step = end;
+    }
+    copier->depth--;
+    if (UNLIKELY(!good)) {
+        discard(copier, to, n_begun);
+    }
+    return good;
+}
+
+/* Return the number of finished copies. */
+static size_t
 copy_messages(struct copier *copier, const ProtobufCMessageDescriptor *type,
               const ProtobufCMessage *const *from, size_t n,
               ProtobufCMessage **to)
 {
-    const struct rpcrt__plan *plan = rpcrt__plan_of(type);
+    const struct rpcrt__plan *plan =
+        type->n_fields <= COLUMNS_MAX ? rpcrt__plan_of(type) : NULL;
     size_t i = 0;
 
-    if (UNLIKELY(copier->depth > RPCRT_MESSAGE_DEPTH_MAX)) {
-        return 0;
+    for (; n - i >= BATCH_ROWS && plan != NULL; i += BATCH_ROWS) {
+        if (!copy_batch(copier, type, plan, from + i, to + i)) {
+            return i;
+        }
     }
-    copier->depth++;
-    for (; i < n && from[i] != NULL && from[i]->descriptor == type; i++) {
-        ProtobufCMessage *copy = allocate(copier, type->sizeof_message);
-
-        if (UNLIKELY(copy == NULL)) {
-            break;
-        }
-        if (type->message_init != NULL) {
-            type->message_init(copy);
-        } else {
-            rpcrt__member_init_all(type, copy);
-        }
-        if (UNLIKELY(!copy_fields(copier, plan, from[i], copy))) {
-            protobuf_c_message_free_unpacked(copy, copier->allocator);
-            break;
-        }
-        to[i] = copy;
+    while (i < n && copy_message(copier, type, from[i], to + i)) {
+        i++;
     }
-    copier->depth--;
     return i;
 }
 
@@ -397,7 +555,7 @@ rpcrt__copy_structs(const ProtobufCMessage *message,
     if (arena != NULL) {
         mark = rpcrt__arena_mark(arena);
     }
-    if (copy_messages(&copier, message->descriptor, &message, 1, &copy) == 0 &&
+    if (!copy_message(&copier, message->descriptor, message, &copy) &&
         arena != NULL) {
         mark.exhausted = arena->exhausted;
         rpcrt__arena_rewind(arena, &mark);

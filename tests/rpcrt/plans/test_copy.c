@@ -340,7 +340,6 @@ next_message(const ProtobufCMessageDescriptor *type)
 {
     ProtobufCMessage *message = NULL;
 
-    rpcrt__arena_reset(&originals);
     (choose(4) == 0 ? random_message_next_rich : random_message_next)(&source,
                                                                       type);
     (void)rpcrt__decode_own(type, source.bytes, source.size,
@@ -348,17 +347,59 @@ next_message(const ProtobufCMessageDescriptor *type)
     return message;
 }
 
+struct table {
+    ProtobufCMessage base;
+    size_t n_rows;
+    ProtobufCMessage **rows;
+};
+
+/* Return a list of random messages that is long enough to be copied by columns. Its type is valid
+ * until the next call. */
+static ProtobufCMessage *
+next_table(const ProtobufCMessageDescriptor *row_type, size_t n_rows)
+{
+    static const ProtobufCIntRange ranges[] = {{1, 0}, {0, 1}};
+    static ProtobufCFieldDescriptor field = {
+        .name = "rows",
+        .id = 1,
+        .label = PROTOBUF_C_LABEL_REPEATED,
+        .type = PROTOBUF_C_TYPE_MESSAGE,
+        .quantifier_offset = offsetof(struct table, n_rows),
+        .offset = offsetof(struct table, rows)};
+    static const ProtobufCMessageDescriptor type = {
+        .magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+        .name = "Table",
+        .sizeof_message = sizeof(struct table),
+        .n_fields = 1,
+        .fields = &field,
+        .n_field_ranges = 1,
+        .field_ranges = ranges};
+    struct table *table = rpcrt__arena_alloc(&originals, sizeof *table);
+
+    field.descriptor = row_type;
+    *table =
+        (struct table){PROTOBUF_C_MESSAGE_INIT(&type), 0,
+                       rpcrt__arena_alloc(&originals, n_rows * sizeof(void *))};
+    while (table->n_rows < n_rows) {
+        table->rows[table->n_rows] = next_message(row_type);
+        table->n_rows += table->rows[table->n_rows] != NULL;
+    }
+    return &table->base;
+}
+
 static void
 check_type(const ProtobufCMessageDescriptor *type, unsigned counts[N_OUTCOMES])
 {
     for (unsigned i = 0; i < 100; i++) {
-        ProtobufCMessage *message = next_message(type);
+        ProtobufCMessage *message =
+            i % 4 == 0 ? next_table(type, 16 + choose(20)) : next_message(type);
 
         if (message != NULL) {
             REQUIRE(check(message) == COPIED, type->name);
             edit(message, 2u << choose(7));
             counts[check(message)]++;
         }
+        rpcrt__arena_reset(&originals);
     }
 }
 
@@ -453,6 +494,8 @@ Test(copy, leaks_nothing_after_a_failed_allocation)
             fail_each_allocation(message);
         }
     }
+    fail_each_allocation(next_table(&sample__v1__inner__descriptor, 35));
+    fail_each_allocation(next_table(&shapes__mixed__descriptor, 17));
 }
 
 /* -- single cases ---------------------------------------------------------- */
@@ -476,6 +519,7 @@ Test(copy, at_an_arenas_limit_says_so_and_returns_the_memory)
 Test(copy, stops_below_100_levels_and_at_a_cycle)
 {
     Sample__V1__Node nodes[RPCRT_MESSAGE_DEPTH_MAX + 2];
+    Sample__V1__Node leaf = SAMPLE__V1__NODE__INIT, *leaves[16];
 
     for (size_t i = 0; i < RPCRT_MESSAGE_DEPTH_MAX + 2; i++) {
         sample__v1__node__init(&nodes[i]);
@@ -483,6 +527,13 @@ Test(copy, stops_below_100_levels_and_at_a_cycle)
     }
     cr_assert_eq(check(&nodes[RPCRT_MESSAGE_DEPTH_MAX].base), COPIED);
     cr_assert_eq(check(&nodes[RPCRT_MESSAGE_DEPTH_MAX + 1].base), REFUSED);
+    for (size_t i = 0; i < 16; i++) {
+        leaves[i] = &leaf;
+    }
+    nodes[0].children = leaves;
+    nodes[0].n_children = 16;
+    cr_assert_eq(check(&nodes[RPCRT_MESSAGE_DEPTH_MAX - 1].base), COPIED);
+    cr_assert_eq(check(&nodes[RPCRT_MESSAGE_DEPTH_MAX].base), REFUSED);
     nodes[0].left = &nodes[1];
     cr_assert_eq(check(&nodes[0].base), REFUSED);
     cr_assert_eq(error.code, RPCRT_RESOURCE_EXHAUSTED);
