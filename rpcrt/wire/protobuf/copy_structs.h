@@ -7,8 +7,9 @@
 #include <protobuf-c/protobuf-c.h>
 
 /*
- * Return what packing and decoding a message would give. Returns NULL if out of memory, and gives
- * up with NULL on an invalid or unusual message. Nothing then stays allocated.
+ * Return what packing and decoding a message would give. A map keeps all its entries, even if their
+ * keys are equal. Returns NULL if out of memory, and gives up with NULL on an invalid or unusual
+ * message. Nothing then stays allocated.
  *
  * allocator          NULL: malloc()
  * ret_out_of_memory  tells the two failures apart

@@ -12,7 +12,6 @@
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
-#include <stdint.h>
 
 /*
  * Check that a message can be packed. `type` is the expected type, or NULL for

@@ -13,6 +13,7 @@
 #include "wire/protobuf/copy.h"
 #include "wire/protobuf/copy_structs.h"
 #include "wire/protobuf/decode.h"
+#include "wire/protobuf/maps.h"
 #include "wire/protobuf/packable.h"
 
 #include <criterion/criterion.h>
@@ -313,20 +314,23 @@ edit_field(const ProtobufCFieldDescriptor *field, ProtobufCMessage *message)
     }
 }
 
-/* Edit one field in `rarity`, at any depth. */
+/* Edit one field in `rarity`, at any depth, from the field `first` on. A map's keys stay distinct,
+ * because a receiver needs only one entry for each. */
 static void
-edit(ProtobufCMessage *message, unsigned rarity)
+edit(ProtobufCMessage *message, unsigned rarity, unsigned first)
 {
     const ProtobufCMessageDescriptor *type = message->descriptor;
 
-    for (unsigned i = 0; i < type->n_fields; i++) {
+    for (unsigned i = first; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
         size_t n = field->type == PROTOBUF_C_TYPE_MESSAGE
                        ? rpcrt__member_count(field, message)
                        : 0;
+        bool keeps_keys = n > 1 && rpcrt__is_map(type, field);
 
         while (n > 0) {
-            edit(*(void *const *)rpcrt__member_at(field, message, --n), rarity);
+            edit(*(void *const *)rpcrt__member_at(field, message, --n), rarity,
+                 keeps_keys);
         }
         if (choose(rarity) == 0 && !is_overlaid(field, message)) {
             edit_field(field, message);
@@ -396,7 +400,7 @@ check_type(const ProtobufCMessageDescriptor *type, unsigned counts[N_OUTCOMES])
 
         if (message != NULL) {
             REQUIRE(check(message) == COPIED, type->name);
-            edit(message, 2u << choose(7));
+            edit(message, 2u << choose(7), 0);
             counts[check(message)]++;
         }
         rpcrt__arena_reset(&originals);
@@ -543,7 +547,7 @@ Test(copy, converts_a_second_descriptor_and_refuses_another_type)
 {
     struct rpcrt_types *types = load(&support_sample2_proto);
     Sample__V2__Gearbox box = SAMPLE__V2__GEARBOX__INIT;
-    Sample__V2__Gearbox blank = {};
+    ProtobufCMessage blank = {};
     Sample__V2__Point point = SAMPLE__V2__POINT__INIT;
     ProtobufCMessage *loaded = NULL;
 
@@ -554,12 +558,24 @@ Test(copy, converts_a_second_descriptor_and_refuses_another_type)
     cr_assert_eq(check(&box.base), DECODED);
     box.spare = (void *)&point;
     cr_assert_eq(check(&box.base), REFUSED);
-    box.spare = &blank;
+    box.spare = (void *)&blank;
     cr_assert_eq(check(&box.base), REFUSED);
-    cr_assert_eq(check(&blank.base), REFUSED);
+    cr_assert_eq(check(&blank), REFUSED);
     cr_assert_eq(check(NULL), REFUSED);
     rpcrt_types_free(types);
 }
+
+#ifdef RPCRT__ASAN
+Test(copy, names_a_field_that_points_to_freed_memory)
+{
+    Sample__V1__Node node = SAMPLE__V1__NODE__INIT;
+
+    node.label = new_text("gone");
+    rpcrt__arena_reset(&originals);
+    cr_assert_eq(check(&node.base), REFUSED);
+    cr_assert_not_null(strstr(error.text, "message.label points to freed"));
+}
+#endif
 
 Test(copy, reads_unknown_fields_as_a_receiver_does)
 {
