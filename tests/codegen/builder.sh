@@ -1,7 +1,7 @@
 #!/bin/sh
 # The macros of <rpcrt/build.h> with gcc and clang, in C and C++, on protoc-gen-c's own output:
 # right uses compile without a warning and work, and wrong ones don't compile.
-# With gcc, a wrong name gives few errors.
+# With gcc, a wrong name gives few errors. rpcrt's plugin adds what protoc-gen-c can't give.
 #   sh tests/codegen/builder.sh LIBRARY_FOLDER
 set -eu
 lib=$(cd "$1" && pwd)
@@ -13,6 +13,7 @@ cat >t.proto <<'END'
 syntax = "proto2";
 import "small.proto";
 import "nameless.proto";
+import "protobuf-c/protobuf-c.proto";
 enum Size { S = 0; L = 1; }
 enum Colour { RED = 0; }
 message M {
@@ -29,6 +30,19 @@ message M {
   map<string, string> labels = 13;
   map<string, M> words = 14;
   oneof o { string oneText = 9; M one = 10; }
+  optional bool on = 15;
+  repeated bool bits = 16;
+  map<bool, bool> truths = 17;
+  map<bool, Headed> sides = 18;
+  optional Headed headed = 19;
+}
+message Headed {
+  option (pb_c_msg).base_field_name = "head";
+  optional int32 base = 1;
+  optional Headed next = 2;
+  repeated Headed items = 3;
+  map<int32, int32> pairs = 4;
+  oneof o { int32 class = 5; }
 }
 END
 cat >small.proto <<'END'
@@ -68,6 +82,71 @@ static int reads(const M *m) {
            RPCRT_HAS(m->small, n) && RPCRT_GET(m->small, has_n) && /* these need no names */
            !RPCRT_HAS(m, small->n);
 }
+static int renames_base(struct rpcrt_builder *b) {
+    RPCRT_AUTO m = RPCRT_NEW(b, m);
+    RPCRT_AUTO headed = RPCRT_MUTABLE(b, m, headed);
+    RPCRT_SET(b, headed, base, 1);
+    RPCRT_SET(b, RPCRT_ADD(b, headed, items), next->class_, 2);
+    RPCRT_PUT(b, RPCRT_MUTABLE(b, headed, next), pairs, 3, 4);
+    return RPCRT_GET(m, headed->base) == 1 && RPCRT_HAS(headed, base) &&
+           RPCRT_GET(headed->items[0], next->class_) == 2 && headed->next->pairs[0]->value == 4;
+}
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wsign-conversion"
+static int takes_wide_bools(struct rpcrt_builder *b, uint64_t mask, int64_t number) {
+    struct { uint64_t bits : 40; } narrowed;
+    int ok = 1;
+    narrowed.bits = mask;
+    for (int round = 0; round < 2; round++) { /* the second one has the caches */
+        RPCRT_AUTO m = RPCRT_NEW(b, m);
+        int before = n;
+        RPCRT_SET(b, m, on, ONCE(mask));
+        RPCRT_SET(b, m, one->on, narrowed.bits);
+        RPCRT_SET(b, m, class_, number);
+        RPCRT_PUT(b, m, truths, ONCE(mask), ONCE(mask));
+        RPCRT_PUT(b, m, counts, "a", number);
+        RPCRT_SET(b, RPCRT_PUT_NEW(b, m, sides, ONCE(mask)), base, mask);
+        RPCRT_APPEND(b, m, bits, mask - mask);
+        RPCRT_APPEND(b, m, bits, mask);
+#ifdef __SIZEOF_INT128__
+        __uint128_t huge = mask;
+        huge <<= 64;
+        RPCRT_SET(b, m, one->one->on, huge);
+        ok = ok && m->one->one->on == 1;
+#endif
+        ok = ok && n == before + 4 && m->on == 1 && m->one->on == 1 && m->class_ == -5 &&
+             m->truths[0]->key == 1 && m->truths[0]->value == 1 && m->counts[0]->value == -5 &&
+             m->sides[0]->key == 1 && m->sides[0]->value->base == 0 && m->bits[0] == 0 && m->bits[1] == 1;
+    }
+    return ok;
+}
+#pragma GCC diagnostic pop
+#ifdef __cplusplus
+/* One use serves two types, whose fields have different marks. */
+template <class Message> void set_class(rpcrt_builder *b, Message *m) { RPCRT_SET(b, m, class_, 0); }
+struct Derived : M { Derived() { m__init(this); } };
+static int has_templates(rpcrt_builder *b) {
+#if __cplusplus >= 201402L
+    auto get_class = [](auto *m) { return RPCRT_HAS(m, class_); };
+#else
+#define get_class(m) RPCRT_HAS(m, class_)
+#endif
+    int ok = 1;
+    for (int round = 0; round < 2; round++) {
+        auto m = RPCRT_NEW(b, m);
+        auto headed = RPCRT_NEW(b, headed);
+        Derived derived;
+        set_class(b, m);
+        set_class(b, headed);
+        set_class(b, &derived);
+        ok = ok && get_class(m) && get_class(headed) && derived.has_class_ && headed->o_case == HEADED__O_CLASS;
+    }
+    return ok;
+}
+#else
+#define has_templates(b) 1
+#endif
 #if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
 #define CAFE u8"caf\u00e9"
 static int has_auto_nullptr_and_u8(struct rpcrt_builder *b) {
@@ -129,6 +208,8 @@ int main(void) {
     RPCRT_MUTABLE(b, m, nameless)->value_case = NAMELESS__VALUE_NUMBER;
     m->nameless->number = 7;
     ok = ok && *RPCRT_GET(m, nameless->text) == 0 && has_auto_nullptr_and_u8(b);
+    rpcrt_builder_reset(b);
+    ok = ok && renames_base(b) && takes_wide_bools(b, UINT64_C(1) << 39, -5) && has_templates(b);
     rpcrt_builder_free(b);
     return !ok;
 }
@@ -172,6 +253,19 @@ TRY(u8_for_message) { RPCRT_SET(b, m, one, u8"a"); }
 TRY(nullptr_for_int) { RPCRT_SET(b, m, class_, nullptr); }
 TRY(nullptr_for_bytes) { RPCRT_SET(b, m, data, nullptr); }
 TRY(constant) { RPCRT_SET(b, fixed, class_, 1); }
+TRY(add_to_constant) { RPCRT_ADD(b, fixed, items); }
+TRY(put_into_constant) { RPCRT_PUT(b, fixed, counts, "a", 1); }
+TRY(set_no_message) { struct { int size; } s = {0}; RPCRT_SET(b, &s, size, 1); }
+TRY(get_no_message) { (void)RPCRT_GET(&m->data, len); }
+TRY(mutable_no_message) { struct { M *one; } s = {m}; RPCRT_MUTABLE(b, &s, one); }
+TRY(put_new_number) { RPCRT_PUT_NEW(b, m, counts, "a"); }
+END
+# An int32 shares its C type with a bool, but still gets the warnings of a conversion.
+cat >cut.c <<'END'
+#include "t.pb-c.h"
+#include <rpcrt/build.h>
+void constant(struct rpcrt_builder *b, M *m) { RPCRT_SET(b, m, class_, 5000000000); }
+void variable(struct rpcrt_builder *b, M *m, int64_t i) { RPCRT_SET(b, m, class_, i); }
 END
 # One wrong name in each macro.
 typos='RPCRT_SET(b,m,klass,1) RPCRT_APPEND(b,m,tag,"a") RPCRT_PUT(b,m,count,"a",1) RPCRT_ADD(b,m,item)
@@ -179,7 +273,8 @@ RPCRT_MUTABLE(b,m,two) RPCRT_PUT_NEW(b,m,name,"a") RPCRT_GET(m,one->two) RPCRT_H
 failed=0
 for cc in 'gcc -std=c11' 'gcc -std=c23 -O2' 'clang-22 -std=c11 -ferror-limit=0' 'clang-22 -std=c23 -ferror-limit=0' \
     'g++ -std=c++11 -x c++' 'g++ -std=c++23 -x c++' 'clang++-22 -std=c++23 -x c++ -ferror-limit=0'; do
-    $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wformat=2 -Werror -o right right.c \
+    case $cc in *++*) more=-Wold-style-cast ;; *) more=-Wbad-function-cast ;; esac
+    $cc -I. -I"$include" -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wformat=2 "$more" -Werror -o right right.c \
         -x none ./*.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
     LD_LIBRARY_PATH=$lib ./right 2>said || { echo "$cc: wrong result"; failed=1; }
     grep -qx "rpcrt: can't read small->n: its .proto has CODE_SIZE" said ||
@@ -191,6 +286,10 @@ for cc in 'gcc -std=c11' 'gcc -std=c23 -O2' 'clang-22 -std=c11 -ferror-limit=0' 
     for line in $(seq 4 "$(wc -l <wrong.c)"); do
         grep -qx "$line" lines || { echo "$cc accepts $(sed -n "${line}p" wrong.c)"; failed=1; }
     done
+    LC_ALL=C $cc -I. -I"$include" -Wconversion -fsyntax-only cut.c 2>said
+    for line in 3 4; do
+        grep -q "^cut\.c:$line:" said || { echo "$cc doesn't warn of $(sed -n "${line}p" cut.c)"; failed=1; }
+    done
     for typo in $typos; do
         { head -n 3 wrong.c && echo "TRY(typo) { $typo; }"; } >typo.c
         n=$(LC_ALL=C $cc -I. -I"$include" -fsyntax-only typo.c 2>&1 | grep -c 'error:') || true
@@ -201,4 +300,74 @@ for cc in 'gcc -std=c11' 'gcc -std=c23 -O2' 'clang-22 -std=c11 -ferror-limit=0' 
         failed=1
     fi
 done
+
+# Two C++ plugins have the same inline function, but different versions of a message. Each must
+# use its own fields, and be unloaded.
+cat >plugin.cc <<'END'
+#include "v.pb-c.h"
+#include <rpcrt/build.h>
+inline int set_and_get() {
+    rpcrt_builder *b = rpcrt_builder_new();
+    auto v = RPCRT_NEW(b, v);
+    RPCRT_SET(b, v, code, 7);
+    int code = v->pick_case == V__PICK_CODE ? RPCRT_GET(v, code) : -1;
+    rpcrt_builder_free(b);
+    return code;
+}
+static int (*volatile not_inlined)() = set_and_get;
+extern "C" int run() { return not_inlined(); }
+END
+cat >host.c <<'END'
+#include <dlfcn.h>
+int main(int argc, char **argv) {
+    for (int i = 1; i < argc; i++) {
+        void *plugin = dlopen(argv[i], RTLD_NOW);
+        int (*run)(void) = (int (*)(void))dlsym(plugin, "run");
+        if (run() != 7 || run() != 7 || dlclose(plugin) != 0 || dlopen(argv[i], RTLD_NOW | RTLD_NOLOAD))
+            return 1;
+    }
+}
+END
+n=0
+for fields in '' 'string a = 1; int64 b = 2;'; do
+    n=$((n + 1))
+    echo "syntax = 'proto3'; message V { $fields oneof pick { int32 code = 5; string text = 9; } }" >v.proto
+    protoc --c_out=. v.proto
+    cc -fPIC -c v.pb-c.c
+    g++ -O2 -shared -fPIC -I"$include" -o "$n.so" plugin.cc v.pb-c.o -L"$lib" -lrpcrt -lprotobuf-c
+done
+cc -o host host.c
+LD_LIBRARY_PATH=$lib ./host ./1.so ./2.so || { echo "a reloaded plugin is wrong, or stays loaded"; failed=1; }
+
+# rpcrt's plugin keeps the names that use_oneof_field_name drops, and its setters take a real bool.
+mkdir own
+cat >own/named.proto <<'END'
+syntax = "proto3";
+import "protobuf-c/protobuf-c.proto";
+option (pb_c_file).use_oneof_field_name = true;
+message Named { oneof value { string text = 1; int64 linux = 2; int32 class = 3; Named inner = 4; } }
+END
+echo 'syntax = "proto3"; message Switch { optional bool on = 1; }' >own/switch.proto
+cat >own/main.c <<'END'
+#include "named.pb-c.h"
+#include "switch.rpc.h"
+#include <rpcrt/build.h>
+int main(void) {
+    struct rpcrt_builder *b = rpcrt_builder_new();
+    auto named = RPCRT_NEW(b, named);
+    Switch lamp = SWITCH__INIT;
+    int ok;
+    RPCRT_SET(b, named, class_, 7);
+    ok = RPCRT_GET(named, class_) == 7 && !RPCRT_HAS(named, text) && named->value_case == NAMED__VALUE_CLASS;
+    RPCRT_SET(b, named, inner->linux_, 8);
+    ok = ok && RPCRT_GET(named, inner->linux_) == 8 && RPCRT_GET(named, class_) == 0;
+    switch__set_on(&lamp, UINT64_C(1) << 39);
+    ok = ok && lamp.on == 1 && rpcrt_builder_check(b) == RPCRT_OK && strcmp(named__descriptor.fields[0].name, "value") == 0;
+    rpcrt_builder_free(b);
+    return !ok;
+}
+END
+protoc -Iown -I/usr/include --plugin="$lib/../bin/protoc-gen-rpcrt" --rpcrt_out=own named.proto switch.proto
+cc -std=c23 -I. -I"$include" -Wall -Wextra -Wcast-qual -Werror -o own/main own/main.c own/*.pb-c.c -L"$lib" -lrpcrt -lprotobuf-c
+LD_LIBRARY_PATH=$lib own/main || { echo "wrong result with rpcrt's plugin"; failed=1; }
 exit "$failed"
