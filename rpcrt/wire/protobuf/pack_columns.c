@@ -5,12 +5,13 @@
  * mispredicted branches. A column needs one jump on its type, and finds the rows that have a value
  * without any branch. Each row grows in its own slot on the stack, and is then copied to the output.
  *
- * A batch that has a large or unusual row changes nothing in the output. Its rows are then written
- * one by one, which also finds any mistake in them.
+ * Rows that are alike are faster one by one, so each batch decides how the next rows are written.
+ * A batch with a large or unusual row changes nothing in the output. Its rows are then written one
+ * by one, which also finds any mistake in them.
  */
 #include "wire/protobuf/pack_planned.h"
 
-/* Batches start with one this small, which shows whether columns pay. */
+/* The rows of a first, small batch, which shows whether columns pay. */
 #define SAMPLE_ROWS 4u
 #define SLOT_SIZE 256u
 /* A slot's first bytes stay free, because writing a value overwrites up to 7 bytes before it. */
@@ -34,8 +35,8 @@ struct batch {
     struct rpcrt__writer writer; /* for the slots */
     size_t n_rows;
     struct row rows[RPCRT__BATCH_ROWS];
-    struct row
-        *found[RPCRT__BATCH_ROWS]; /* the rows with a value in this column */
+    /* The rows that have a value in the current column. */
+    struct row *found[RPCRT__BATCH_ROWS];
     /* A value is written before its size is checked. One that is too large can spoil earlier slots,
      * but never passes the margin. */
     uint8_t slots[RPCRT__WRITER_MARGIN + RPCRT__BATCH_ROWS * SLOT_SIZE];
@@ -57,9 +58,9 @@ collect_rows(struct batch *batch, const struct rpcrt__step *first,
 
 #pragma GCC unroll 4
     for (size_t n = batch->n_rows; n > 0; n--, row++) {
-        bool is_found = has_case && *(const uint32_t *)rpcrt__step_probed(
-                                        &chosen, row->message,
-                                        sizeof chosen.id) == chosen.id;
+        const uint32_t *id =
+            rpcrt__step_probed(&chosen, row->message, sizeof *id);
+        bool is_found = has_case && *id == chosen.id;
 
         for (unsigned i = 0; i < n_probes; i++) {
             is_found |= !rpcrt__step_is_blank(&probes[i], row->message);
@@ -161,7 +162,6 @@ write_others(struct batch *batch, const struct rpcrt__step *step, size_t n,
             return false;
         }
     }
-    batch->writer.limit = batch->rows[0].limit;
     return true;
 }
 
@@ -196,6 +196,7 @@ write_column(struct batch *batch, const struct rpcrt__step *step, size_t n,
 
 /* -- one batch ------------------------------------------------------------- */
 
+/* A slot can't grow, so both callbacks of its writer give up. */
 static uint8_t *
 refuse_to_grow(struct rpcrt__writer *, uint8_t *)
 {
@@ -280,8 +281,9 @@ write_batch(struct rpcrt__writer *writer, const struct rpcrt__step *list,
     const ProtobufCMessageDescriptor *type = list->field->descriptor;
     const struct rpcrt__step *first = list->nested_end;
     struct batch batch;
-    size_t n_odd =
-        0; /* cells that are set where most of their column isn't, or the reverse */
+    /* The cells that are set where most of their column isn't, or the reverse. */
+    size_t n_odd = 0;
+    /* The rows of the next batch that remain to be prefetched. */
     size_t next = n - count;
     size_t next_start = next > RPCRT__BATCH_ROWS ? next - RPCRT__BATCH_ROWS : 0;
 
@@ -309,7 +311,7 @@ write_batch(struct rpcrt__writer *writer, const struct rpcrt__step *list,
 
 /* -- the list -------------------------------------------------------------- */
 
-/* Write the last of `n` rows in batches, as long as that pays, and update `*at`. Returns the number
+/* Write batches from the end of `n` rows as long as that pays, and update `*at`. Returns the number
  * of rows that are left. */
 static size_t
 write_batches(struct rpcrt__writer *writer, const struct rpcrt__step *list,
