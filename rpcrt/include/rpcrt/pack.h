@@ -65,6 +65,10 @@ RPCRT_API size_t rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
  * but a string in its .proto, in JSON and in printed text. */
 #define RPCRT_FIELD_STRING_BYTES (1u << 18)
 
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field is a string or a
+ * message with proto2's label, but it is an `optional` field of proto3 or editions. */
+#define RPCRT_FIELD_OPTIONAL_POINTER (1u << 19)
+
 RPCRT_END_DECLS
 
 #endif

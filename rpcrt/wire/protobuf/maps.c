@@ -6,14 +6,15 @@
 #include <rpcrt/pack.h>
 #include <string.h>
 
-/* Return true if `field` is singular, outside a oneof, and has this number and
- * name, like a map entry's key or value. */
+/* Return true if `field` is singular, outside a oneof, not declared `optional` in
+ * proto3, and has this number and name, like a map entry's key or value. */
 static bool
 is_part(const ProtobufCFieldDescriptor *field, uint32_t number,
         const char *name)
 {
     return field->id == number && field->label != PROTOBUF_C_LABEL_REPEATED &&
-           (field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 &&
+           (field->flags & (PROTOBUF_C_FIELD_FLAG_ONEOF |
+                            RPCRT_FIELD_OPTIONAL_POINTER)) == 0 &&
            field->name != NULL && strcmp(field->name, name) == 0;
 }
 
