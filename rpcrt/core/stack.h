@@ -28,6 +28,12 @@ struct rpcrt__dead_stack rpcrt__stack_below(const void *frame);
 /* Return the pages of that range, below the caller's frame, to the system. */
 void rpcrt__stack_trim(void);
 
+#define RPCRT__STACK_UNKNOWN SIZE_MAX
+
+/* Return the number of bytes by which the caller's stack can still grow, or
+ * RPCRT__STACK_UNKNOWN, as on a coroutine's stack. */
+size_t rpcrt__stack_room(void);
+
 static inline bool
 rpcrt__in_dead_stack(const struct rpcrt__dead_stack *dead_stack,
                      const void *pointer)

@@ -1,8 +1,9 @@
 /*
  * Serialize a message of any type. These functions work like protobuf-c's
  * protobuf_c_message_pack() and its relatives, but they also send a value that you
- * assigned without its setter to an `optional` field of proto3, or to a field of an
- * editions file. They also send -0.0, and a oneof's string that points to its default.
+ * assigned without its setter to an `optional` number or bytes field of proto3, or to a
+ * field of an editions file. They also send -0.0, and a oneof's string that points to its
+ * default.
  *
  *   uint8_t *bytes = malloc(rpcrt_packed_size(message) + 1);
  *
@@ -38,7 +39,8 @@ RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
                                       ProtobufCBuffer *buffer);
 
 /**
- * For generated code: x__pack() and its relatives, for proto3's optional fields.
+ * For generated code: x__pack() and its relatives, for proto3's optional fields. A header
+ * with optional fields also defines protobuf-c's generic names as these.
  *
  * They call the functions above if the message has a value that was only assigned.
  * Otherwise they call protobuf-c's, so that a buffer of protobuf-c's size is large enough.
@@ -52,6 +54,17 @@ RPCRT_API size_t rpcrt_gen_pack(const ProtobufCMessage *message,
 /** For generated code: see rpcrt_gen_packed_size(). */
 RPCRT_API size_t rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
                                           ProtobufCBuffer *buffer);
+
+/** For generated code: x__unpack(). <rpcrt/message.h> has its rules. */
+RPCRT_API ProtobufCMessage *
+rpcrt_gen_unpack(const ProtobufCMessageDescriptor *type,
+                 ProtobufCAllocator *allocator, size_t size,
+                 const uint8_t *bytes);
+
+/** For generated code: x__free_unpacked(). Unlike protobuf-c's function, it also frees
+ * a value that was only assigned, and it needs no stack for nested messages. */
+RPCRT_API void rpcrt_gen_free_unpacked(ProtobufCMessage *message,
+                                       ProtobufCAllocator *allocator);
 
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is present if
  * its value is not the default, even if its case is not set. */

@@ -189,8 +189,8 @@ take_content(struct decoder *decoder, const ProtobufCFieldDescriptor *field,
         copy = block_alloc(decoder, size + 1);
         copy[size] = '\0';
         *(char **)member = (char *)copy;
-        if (!copy_bytes(copy, length.next, size) && !decoder->trusted &&
-            rpcrt__utf8_valid_size(length.next, size) != size) {
+        if (!copy_bytes(copy, length.next, size) &&
+            rpcrt__decoder_valid_size(decoder, length.next, size) != size) {
             return NULL;
         }
     } else if (field->type == PROTOBUF_C_TYPE_BYTES && size > 0 &&

@@ -1,6 +1,7 @@
 #include "wire/protobuf/decoder.h"
 
 #include "core/alloc.h"
+#include "core/stack.h"
 #include "core/utf8.h"
 #include "wire/protobuf/decode.h"
 
@@ -64,6 +65,22 @@ rpcrt__decoder_grow_stack(struct decoder *decoder)
     return true;
 }
 
+bool
+rpcrt__decoder_ask_stack(struct decoder *decoder, unsigned depth)
+{
+    /* For one more message, and then an allocator, an error message or a signal handler. */
+    const size_t margin = 16 << 10;
+
+    if (decoder->asks_stack) {
+        size_t room = rpcrt__stack_room();
+
+        decoder->asks_stack = room != RPCRT__STACK_UNKNOWN
+                                  ? room >= margin
+                                  : depth < RPCRT_MESSAGE_DEPTH_MAX;
+    }
+    return decoder->asks_stack;
+}
+
 /* -- errors ---------------------------------------------------------------- */
 
 /* Set the error "TYPE.FIELD: WHAT at byte OFFSET" and append `suffix`. `field` may be NULL. */
@@ -95,7 +112,11 @@ void
 rpcrt__reject_depth(struct decoder *decoder, const struct frame *frame,
                     const ProtobufCFieldDescriptor *field, const uint8_t *at)
 {
-    set_error(decoder, RPCRT_RESOURCE_EXHAUSTED, frame, field, RPCRT__TOO_DEEP,
+    const char *what = decoder->trusted && field != NULL
+                           ? "messages nested too deeply for the stack"
+                           : RPCRT__TOO_DEEP;
+
+    set_error(decoder, RPCRT_RESOURCE_EXHAUSTED, frame, field, what,
               at - decoder->start, "");
 }
 

@@ -62,12 +62,9 @@ read_tag(struct reader *reader, struct rpcrt__wire_field *field)
     return true;
 }
 
-static bool skip_group(struct reader *reader, uint64_t number, unsigned depth);
-
-/* Read the value after a tag. `depth` counts the enclosing groups. */
+/* Read the value after a tag that doesn't start a group. */
 static inline bool
-read_value(struct reader *reader, struct rpcrt__wire_field *field,
-           unsigned depth)
+read_plain(struct reader *reader, struct rpcrt__wire_field *field)
 {
     struct rpcrt__fields *fields = reader->fields;
     const uint8_t *start = fields->at;
@@ -88,8 +85,6 @@ read_value(struct reader *reader, struct rpcrt__wire_field *field,
         }
         field->bytes = (struct rpcrt__fields){fields->at - size, fields->at};
         return true;
-    case RPCRT__WIRE_GROUP:
-        return skip_group(reader, field->number, depth + 1);
     case RPCRT__WIRE_GROUP_END:
         return fail(reader, "end of a group that isn't open", start);
     default:
@@ -97,29 +92,50 @@ read_value(struct reader *reader, struct rpcrt__wire_field *field,
     }
 }
 
-/* Skip what follows a group's start tag, including its end tag. */
-static bool
-skip_group(struct reader *reader, uint64_t number, unsigned depth)
+/* Skip what follows a group's start tag, including its end tag. This doesn't recurse,
+ * because the decoder may call it with little stack left. */
+__attribute__((noinline)) static bool
+skip_group(struct reader *reader, uint64_t number)
 {
-    const uint8_t *start = reader->fields->at;
+    struct {
+        const uint8_t *start;
+        uint64_t number;
+    } open[RPCRT_MESSAGE_DEPTH_MAX];
+    struct rpcrt__fields *fields = reader->fields;
     struct rpcrt__wire_field inner;
+    unsigned depth = 0;
 
-    if (depth > RPCRT_MESSAGE_DEPTH_MAX) {
-        reader->fault = (struct rpcrt__wire_fault){NULL, start, true};
-        return false;
-    }
-    while (reader->fields->at < reader->fields->end) {
+    open[depth++] = (typeof(*open)){fields->at, number};
+    while (depth > 0) {
+        if (fields->at >= fields->end) {
+            return fail(reader, "group without an end", open[depth - 1].start);
+        }
         if (!read_tag(reader, &inner)) {
             return false;
         }
-        if (inner.type == RPCRT__WIRE_GROUP_END && inner.number == number) {
-            return true;
-        }
-        if (!read_value(reader, &inner, depth)) {
+        if (inner.type == RPCRT__WIRE_GROUP_END &&
+            inner.number == open[depth - 1].number) {
+            depth--;
+        } else if (inner.type != RPCRT__WIRE_GROUP) {
+            if (!read_plain(reader, &inner)) {
+                return false;
+            }
+        } else if (depth < RPCRT_MESSAGE_DEPTH_MAX) {
+            open[depth++] = (typeof(*open)){fields->at, inner.number};
+        } else {
+            reader->fault = (struct rpcrt__wire_fault){NULL, fields->at, true};
             return false;
         }
     }
-    return fail(reader, "group without an end", start);
+    return true;
+}
+
+/* Read the value after a tag. */
+static inline bool
+read_value(struct reader *reader, struct rpcrt__wire_field *field)
+{
+    return field->type == RPCRT__WIRE_GROUP ? skip_group(reader, field->number)
+                                            : read_plain(reader, field);
 }
 
 bool
@@ -129,7 +145,7 @@ rpcrt__fields_next(struct rpcrt__fields *fields,
     struct reader reader = {.fields = fields,
                             .prefix_size_max = RPCRT__VARINT_SIZE_MAX};
 
-    return read_tag(&reader, field) && read_value(&reader, field, 0);
+    return read_tag(&reader, field) && read_value(&reader, field);
 }
 
 const uint8_t *
@@ -142,7 +158,7 @@ rpcrt__skip_value(uint32_t tag, const uint8_t *at, const uint8_t *end,
     struct rpcrt__wire_field field = {.number = tag >> 3,
                                       .type = (enum rpcrt__wire_type)(tag & 7)};
 
-    if (!read_value(&reader, &field, 0)) {
+    if (!read_value(&reader, &field)) {
         *ret_fault = reader.fault;
         return NULL;
     }
