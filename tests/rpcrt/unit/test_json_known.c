@@ -217,8 +217,9 @@ Test(json_known, what_json_has_no_form_for_is_not_printed)
 Test(json_known, a_map_value_that_is_missing_is_an_empty_one)
 {
     static const uint8_t bytes[] = "\x3a\x03\x0a\x01t\x42\x03\x0a\x01v";
-    Sample__Json__Maps *maps =
-        sample__json__maps__unpack(NULL, sizeof bytes - 1, bytes);
+    /* Unlike ours, protobuf-c's decoder leaves the values NULL. */
+    Sample__Json__Maps *maps = (void *)protobuf_c_message_unpack(
+        &sample__json__maps__descriptor, NULL, sizeof bytes - 1, bytes);
 
     cr_assert_not_null(maps);
     cr_assert_str_eq(print(maps, NULL),
@@ -258,8 +259,9 @@ Test(json_known, a_map_has_each_key_once)
 #undef MAPS
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        Sample__Json__Maps *maps = sample__json__maps__unpack(
-            NULL, cases[i].size, (const uint8_t *)cases[i].bytes);
+        Sample__Json__Maps *maps = (void *)protobuf_c_message_unpack(
+            &sample__json__maps__descriptor, NULL, cases[i].size,
+            (const uint8_t *)cases[i].bytes);
 
         cr_assert_not_null(maps, "%zu", i);
         cr_expect_str_eq(print(maps, NULL), cases[i].json);
