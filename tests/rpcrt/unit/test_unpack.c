@@ -6,7 +6,8 @@
 #include "editions/shapes.rpc.h"
 #include "support/sample.pb-c.h"
 #include "core/arena.h"
-#include <rpcrt/message.h>
+#include <rpcrt/channel.h>
+#include <rpcrt/limits.h>
 #include <rpcrt/pack.h>
 
 #include <criterion/criterion.h>
