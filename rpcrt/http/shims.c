@@ -4,6 +4,7 @@
  * Programs that link librpcrt's objects directly leave this file out.
  */
 #include "core/alloc.h"
+#include "core/stack.h"
 #include "core/thread.h"
 #include "http/library.h"
 
@@ -60,4 +61,12 @@ enum rpcrt_code
 rpcrt__last_error_set(const struct rpcrt__error *error)
 {
     return http_host->last_error_set(error);
+}
+
+/* core/stack.c has thread-local variables, which this library can't have. So its decoder
+ * keeps to RPCRT_MESSAGE_DEPTH_MAX, as the messages of calls do anyway. */
+size_t
+rpcrt__stack_room(void)
+{
+    return RPCRT__STACK_UNKNOWN;
 }
