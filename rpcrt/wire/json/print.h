@@ -14,9 +14,11 @@
 #define RPCRT_WIRE_JSON_PRINT_H
 
 #include "core/error.h"
+#include "core/member.h"
 #include "wire/json/buffer.h"
 #include "wire/json/resolver.h"
 #include "wire/json/write.h"
+#include "wire/protobuf/packable.h"
 
 #include <rpcrt/json.h>
 #include <string.h>
@@ -45,6 +47,16 @@ rpcrt__json_string_of(const ProtobufCFieldDescriptor *field, const void *member)
     string = *(const char *const *)member;
     string = string != NULL ? string : "";
     return (struct rpcrt__json_slice){string, strlen(string)};
+}
+
+/* Return true if a field is set, or if its oneof says so. Printing the value of a
+ * half-set field fails, whereas skipping it would hide the mistake. */
+static inline bool
+rpcrt__is_set_or_half_set(const ProtobufCFieldDescriptor *field,
+                          const ProtobufCMessage *message)
+{
+    return rpcrt__member_count(field, message) > 0 ||
+           rpcrt__is_half_set(field, message);
 }
 
 /* -- print.c ---------------------------------------------------------- */

@@ -87,7 +87,7 @@ print_dynamic_value(struct rpcrt__json_printer *printer,
         const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
         const void *member;
 
-        if (rpcrt__member_count(field, message) == 0) {
+        if (!rpcrt__is_set_or_half_set(field, message)) {
             continue;
         }
         member = rpcrt__member_at(field, message, 0);

@@ -11,7 +11,27 @@
 #include "core/stack.h"
 
 #include <protobuf-c/protobuf-c.h>
+#include <rpcrt/pack.h>
 #include <stdbool.h>
+
+#define RPCRT__HALF_SET "is NULL, though its oneof says that it is set"
+
+/* Return true if a oneof's case selects a string or message field that is
+ * NULL. An `optional` field that is NULL is unset, whatever its case. */
+static inline bool
+rpcrt__is_half_set(const ProtobufCFieldDescriptor *field, const void *message)
+{
+    const void *which = (const char *)message + field->quantifier_offset;
+    const void *value = (const char *)message + field->offset;
+
+    return (field->flags &
+            (PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE)) ==
+               PROTOBUF_C_FIELD_FLAG_ONEOF &&
+           (field->type == PROTOBUF_C_TYPE_STRING ||
+            field->type == PROTOBUF_C_TYPE_MESSAGE) &&
+           *(const uint32_t *)which == field->id &&
+           *(const void *const *)value == NULL;
+}
 
 /*
  * Check that a message can be packed. `type` is the expected type, or NULL for

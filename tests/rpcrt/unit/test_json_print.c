@@ -6,8 +6,10 @@
 
 #include "support/json.rpc.h"
 #include "wire/json/write.h"
+#include "wire/schema/transcoder.h"
 
 #include <criterion/criterion.h>
+#include <rpcrt/gen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -166,4 +168,98 @@ Test(json_print, the_last_of_equal_keys_wins_in_a_map_of_any_size)
         check_map(n, n / 2);
         check_map(n, n - 1);
     }
+}
+
+/* -- half-set oneofs ------------------------------------------------------- */
+
+/* Expect `text` as the JSON or the error, both from the plan and with
+ * emit_defaults, which walks the descriptor. */
+static void
+expect_printed(const void *message, const ProtobufCFieldDescriptor *field,
+               enum rpcrt_code code, const char *text)
+{
+    for (int all = 0; all < 2; all++) {
+        const struct rpcrt_json_options options = {.emit_defaults = all};
+        struct rpcrt_json_error error = {.text = ""};
+        char *json = NULL;
+
+        cr_expect_eq(rpcrt__json_print_part(message, &support_json_proto,
+                                            &options, &json, NULL, &error,
+                                            field),
+                     code, "%s", text);
+        cr_expect_not_null(strstr(json != NULL ? json : error.text, text),
+                           "%s lacks %s", json != NULL ? json : error.text,
+                           text);
+        free(json);
+    }
+}
+
+#define IS_NULL " is NULL, though its oneof says that it is set"
+
+Test(json_print, a_half_set_oneof_fails)
+{
+    const ProtobufCMessageDescriptor *type =
+        &sample__json__presence__descriptor;
+    Sample__Json__All all = SAMPLE__JSON__ALL__INIT;
+    Sample__Json__Presence presence = SAMPLE__JSON__PRESENCE__INIT;
+    Google__Protobuf__Value value = GOOGLE__PROTOBUF__VALUE__INIT;
+
+    all.presence = &presence;
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_WORD;
+    presence.word = NULL;
+    expect_printed(&all, NULL, RPCRT_INVALID_ARGUMENT,
+                   "sample.json.Presence: word" IS_NULL);
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_VALUE;
+    expect_printed(&all, NULL, RPCRT_INVALID_ARGUMENT,
+                   "sample.json.Presence: value" IS_NULL);
+    expect_printed(
+        &presence,
+        protobuf_c_message_descriptor_get_field_by_name(type, "value"),
+        RPCRT_INVALID_ARGUMENT, "value" IS_NULL);
+    presence.value = &value;
+    value.kind_case = GOOGLE__PROTOBUF__VALUE__KIND_STRING_VALUE;
+    value.string_value = NULL;
+    expect_printed(&all, NULL, RPCRT_INVALID_ARGUMENT,
+                   "google.protobuf.Value: string_value" IS_NULL);
+    value.kind_case = GOOGLE__PROTOBUF__VALUE__KIND_LIST_VALUE;
+    expect_printed(&all, NULL, RPCRT_INVALID_ARGUMENT,
+                   "google.protobuf.Value: list_value" IS_NULL);
+}
+
+Test(json_print, redacting_hides_no_half_set_oneof)
+{
+    static const struct rpcrt_sensitive_field word = {
+        &sample__json__presence__descriptor, 12};
+    struct rpcrt_file file = support_json_proto;
+    const struct rpcrt_json_options options = {.redact = true};
+    Sample__Json__Presence presence = SAMPLE__JSON__PRESENCE__INIT;
+    char *json;
+
+    file.sensitive = &word;
+    file.n_sensitive = 1;
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_WORD;
+    presence.word = (char *)(uintptr_t)"a";
+    cr_assert_eq(
+        rpcrt_json_print(&presence.base, &file, &options, &json, NULL, NULL),
+        RPCRT_OK);
+    cr_expect_str_eq(json, "{\"word\":\"[redacted]\"}");
+    free(json);
+    presence.word = NULL;
+    cr_assert_eq(
+        rpcrt_json_print(&presence.base, &file, &options, &json, NULL, NULL),
+        RPCRT_INVALID_ARGUMENT);
+}
+
+Test(json_print, an_empty_case_or_a_null_optional_is_not_half_set)
+{
+    Sample__Json__Presence presence = SAMPLE__JSON__PRESENCE__INIT;
+
+    sample__json__presence__set_text(&presence, (char *)(uintptr_t)"a");
+    presence.text = NULL;
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_WORD;
+    presence.word = (char *)(uintptr_t)"";
+    expect_printed(&presence, NULL, RPCRT_OK, "\"word\":\"\"}");
+    presence.word = NULL;
+    presence.either_case = SAMPLE__JSON__PRESENCE__EITHER_NUMBER;
+    expect_printed(&presence, NULL, RPCRT_OK, "\"number\":0}");
 }

@@ -209,11 +209,21 @@ Test(print, the_oneof_that_is_set_even_to_its_default)
     message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_NUMBER_CHOICE;
     cr_assert_str_eq(print(&message), "number_choice: 0");
     message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_NAME_CHOICE;
-    message.name_choice = NULL;
+    message.name_choice = (char *)(uintptr_t)"";
     cr_assert_str_eq(print(&message), "name_choice: \"\"");
+}
+
+Test(print, marks_a_half_set_oneof)
+{
+    Sample__V1__Everything message;
+
+    sample__v1__everything__init(&message);
+    message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_NAME_CHOICE;
+    message.name_choice = NULL;
+    cr_assert_str_eq(print(&message), "name_choice: [NULL]");
     message.choice_case = SAMPLE__V1__EVERYTHING__CHOICE_INNER_CHOICE;
     message.inner_choice = NULL;
-    cr_assert_str_empty(print(&message));
+    cr_assert_str_eq(print(&message), "inner_choice: [NULL]");
 }
 
 Test(print, presence_of_proto2)
