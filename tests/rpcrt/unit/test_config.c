@@ -267,6 +267,65 @@ Test(config, that_breaks_a_rule_is_refused_with_its_field)
     }
 }
 
+static const char *
+config_for(const char *service, const char *method)
+{
+    static char json[512];
+
+    (void)snprintf(json, sizeof json,
+                   "{\"methodConfig\": [{\"name\": [{\"service\": \"%s\",\n"
+                   "\"method\":  \"%s\"}], \"timeout\": \"2s\"}]}",
+                   service, method);
+    return json;
+}
+
+Test(config, refuses_and_quotes_an_impossible_name)
+{
+    static const char *const services[] = {" a.B", "a.B ", "/a.B", "a.B/C",
+                                           "*",    "a.*",  ".a.B", "a.B.",
+                                           "a..B", "."};
+    static const char *const methods[] = {" Get ", "Get()", "B.Get",
+                                          "/Get",  "*",     "Get,Put"};
+    char expected[256];
+
+    for (size_t i = 0; i < sizeof services / sizeof services[0]; i++) {
+        (void)snprintf(expected, sizeof expected,
+                       "1, column 41: methodConfig[0].name[0].service: "
+                       "expected a name like \"kv.v1.Kv\", not \"%s\"",
+                       services[i]);
+        cr_expect_str_eq(refusal(config_for(services[i], "")), expected);
+    }
+    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+        (void)snprintf(expected, sizeof expected,
+                       "2, column 12: methodConfig[0].name[0].method: "
+                       "expected a name like \"Put\", not \"%s\"",
+                       methods[i]);
+        cr_expect_str_eq(refusal(config_for("a.B", methods[i])), expected);
+    }
+    /* A space without width, and a line break. */
+    cr_expect_not_null(
+        strstr(refusal(config_for("a.B", "Get\\u200b\\n")), "not \"Get????\""));
+}
+
+Test(config, takes_each_possible_name)
+{
+    static const char *const names[][3] = {
+        {"", "", "/x.Y/Z"},
+        {"Kv", "", "/Kv/Put"},
+        {"_a.v1_beta.B2", "get_2", "/_a.v1_beta.B2/get_2"},
+        {"a\\u002eB", "\\u0047et", "/a.B/Get"},
+        {"no-proto.echo", "say-hello", "/no-proto.echo/say-hello"}};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        CONFIG(config, config_for(names[i][0], names[i][1]));
+
+        cr_expect_eq(rpcrt__config_find(config, names[i][2])->timeout_ms, 2000);
+    }
+    /* The health service takes any text as a name. */
+    CONFIG(health, "{\"healthCheckConfig\": {\"serviceName\": \"a b/*\"}}");
+    cr_expect_str_eq(health->health_service, "a b/*");
+}
+
 Test(config, comes_through_each_allocation_failing)
 {
     /* A name with an escape is decoded into a buffer. */
