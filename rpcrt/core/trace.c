@@ -6,7 +6,7 @@
 #include "core/trace.h"
 
 #include "core/clock.h"
-#include "core/random.h"
+#include "core/ids.h"
 #include "text/hex.h"
 
 #include <rpcrt/trace.h>
@@ -97,7 +97,7 @@ fill_random(uint8_t *bytes, size_t n)
 {
     do {
         for (size_t i = 0; i < n; i += sizeof(uint64_t)) {
-            uint64_t bits = rpcrt__random();
+            uint64_t bits = rpcrt__random_id();
 
             memcpy(bytes + i, &bits, sizeof bits);
         }
