@@ -176,6 +176,25 @@ Test(credits, client_gives_as_many_as_it_allows_while_the_server_has_more)
     cr_assert_not(rpcrt__client_credits_must_send(&credits, 9));
 }
 
+Test(credits, a_reply_is_due_beyond_the_keep_that_the_server_knows)
+{
+    struct rpcrt__client_credits credits;
+    unsigned slot = 0;
+    uint64_t seq;
+
+    rpcrt__client_credits_init(&credits, 16);
+    for (unsigned i = 0; i < 5; i++) {
+        cr_assert_not(rpcrt__client_credits_reply_is_due(&credits));
+        slot = rpcrt__client_credits_send(&credits, &seq);
+    }
+    cr_assert(rpcrt__client_credits_reply_is_due(&credits));
+    rpcrt__client_credits_starved(&credits);
+    cr_assert_eq(credits.keep, 3);
+    rpcrt__client_credits_reply(&credits, slot, false);
+    cr_assert_not(rpcrt__client_credits_reply_is_due(&credits),
+                  "the server still keeps 4");
+}
+
 Test(credits, server_keeps_what_the_client_allows_while_calls_are_open)
 {
     struct rpcrt__server_credits credits;
