@@ -7,7 +7,6 @@
 
 #include "core/clock.h"
 #include "core/ids.h"
-#include "text/hex.h"
 
 #include <rpcrt/trace.h>
 #include <string.h>
@@ -21,21 +20,42 @@
 
 static const char digits[] = "0123456789abcdef";
 
-/* Decode `n` bytes. Returns false for upper-case digits too, which Trace
- * Context forbids. */
-static bool
-hex_read(const char *text, uint8_t *ret_bytes, size_t n)
+/* Return the value of one of `digits`. An id's digits are random, so a branch
+ * would often be mispredicted. */
+static unsigned
+digit_value(char c)
 {
-    return strspn(text, digits) >= 2 * n &&
-           rpcrt__hex_decode(text, ret_bytes, n);
+    return (unsigned)((c & 15) + 9 * (c >> 6));
 }
 
-static void
-hex_write(const uint8_t *bytes, size_t n, char *ret_text)
+/* Decode `n` bytes. Returns false for upper-case digits too, which Trace
+ * Context forbids. */
+static inline bool
+hex_read(const char *restrict text, uint8_t *restrict ret_bytes, size_t n)
+{
+    if (strspn(text, digits) < 2 * n) {
+        return false;
+    }
+    for (size_t i = 0; i < n; i++) {
+        ret_bytes[i] = (uint8_t)(digit_value(text[2 * i]) << 4 |
+                                 digit_value(text[2 * i + 1]));
+    }
+    return true;
+}
+
+/* Compute the digit, because a compiler can't vectorize a lookup. */
+static char
+digit_of(uint8_t value)
+{
+    return (char)(value + (value < 10 ? '0' : 'a' - 10));
+}
+
+static inline void
+hex_write(const uint8_t *restrict bytes, size_t n, char *restrict ret_text)
 {
     for (size_t i = 0; i < n; i++) {
-        ret_text[2 * i] = digits[bytes[i] >> 4];
-        ret_text[2 * i + 1] = digits[bytes[i] & 15];
+        ret_text[2 * i] = digit_of(bytes[i] >> 4);
+        ret_text[2 * i + 1] = digit_of(bytes[i] & 15);
     }
 }
 

@@ -5,6 +5,7 @@
 #include "support/faulty_alloc.h"
 
 #include <criterion/criterion.h>
+#include <stdio.h>
 #include <string.h>
 
 static struct rpcrt__metadata metadata;
@@ -133,6 +134,24 @@ Test(metadata, refuses_values_that_are_not_printable)
     cr_assert_eq(set("key-bin", "\n"), RPCRT_OK);
     cr_assert_eq(set("bin", "\n"), RPCRT_INVALID_ARGUMENT);
     cr_assert_eq(set("key", " ~"), RPCRT_OK);
+    finish();
+}
+
+Test(metadata, names_the_first_unprintable_byte_at_any_position)
+{
+    char value[51] = "", expected[32];
+
+    start();
+    memset(value, '~', 50);
+    cr_assert_eq(set("key", value), RPCRT_OK);
+    for (size_t i = 50; i-- > 0;) {
+        value[i] = "\x1f\x7f\x80"[i % 3];
+        (void)snprintf(expected, sizeof expected, "byte %zu of", i);
+        cr_assert_eq(set("key", value), RPCRT_INVALID_ARGUMENT);
+        cr_assert_not_null(strstr(error.text, expected), "%s", error.text);
+        value[i] = ' ';
+    }
+    cr_assert_eq(set("key", value), RPCRT_OK);
     finish();
 }
 

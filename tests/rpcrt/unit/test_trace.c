@@ -28,6 +28,23 @@ Test(trace, is_read_and_written, .timeout = 10)
     cr_assert_str_eq(text, "00-" TRACE "-" SPAN "-01");
 }
 
+Test(trace, keeps_each_byte_of_an_id)
+{
+    for (unsigned byte = 1; byte < 256; byte++) {
+        char text[RPCRT_TRACEPARENT_SIZE], expected[3];
+        struct rpcrt_trace read;
+
+        memset(trace.trace_id, (int)byte, sizeof trace.trace_id);
+        memset(trace.span_id, (int)byte, sizeof trace.span_id);
+        rpcrt_trace_format(&trace, text);
+        (void)snprintf(expected, sizeof expected, "%02x", byte);
+        cr_assert_arr_eq(text + 3, expected, 2);
+        cr_assert(rpcrt_trace_parse(text, &read));
+        cr_assert_arr_eq(read.trace_id, trace.trace_id, sizeof read.trace_id);
+        cr_assert_arr_eq(read.span_id, trace.span_id, sizeof read.span_id);
+    }
+}
+
 Test(trace, of_a_later_version_is_read_as_far_as_it_is_known)
 {
     char text[RPCRT_TRACEPARENT_SIZE];
