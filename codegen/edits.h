@@ -8,6 +8,8 @@
 
 #include "memory.h"
 
+#include <string.h>
+
 /* Set `pool` and `source`, and leave the rest zero. */
 struct edits {
     struct pool *pool;
@@ -24,6 +26,13 @@ void edits_add(struct edits *edits, const char *at, size_t size,
 
 /* Return the edited source. Without edits, that is the source itself. */
 const char *edits_apply(struct edits *edits);
+
+/* Search like strstr(), but pass on the NULL of an earlier search. */
+static inline const char *
+edits_search(const char *text, const char *wanted)
+{
+    return text == NULL ? NULL : strstr(text, wanted);
+}
 
 /* The places in a source that follow one keyword, sorted by the rest of their lines. */
 struct edits_index {

@@ -53,6 +53,10 @@ RPCRT_API size_t rpcrt_gen_pack(const ProtobufCMessage *message,
 RPCRT_API size_t rpcrt_gen_pack_to_buffer(const ProtobufCMessage *message,
                                           ProtobufCBuffer *buffer);
 
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field is declared as a
+ * map, and not as a list of messages that only look like its entries. */
+#define RPCRT_FIELD_MAP (1u << 15)
+
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is present if
  * its value is not the default, even if its case is not set. */
 #define RPCRT_FIELD_SET_BY_VALUE (1u << 16)

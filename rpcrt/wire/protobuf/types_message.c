@@ -334,7 +334,7 @@ is_packed(const struct rpcrt__types_field *field,
 
 /* Find a field's message or enum. Sets the field's type if the descriptor gives
  * only the type name. */
-static const void *
+static const struct rpcrt__types_symbol *
 reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
           struct rpcrt__types_field *field)
 {
@@ -354,7 +354,7 @@ reference(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     if ((found->kind == RPCRT__TYPES_ENUM) != (field->type == TYPE_ENUM)) {
         (void)reject(types, symbol, field, "an enum for a message, or so");
     }
-    return &found->made;
+    return found;
 }
 
 /* Return true for Any and FieldMask, whose strings the JSON code reads as C
@@ -373,7 +373,13 @@ field_make(struct rpcrt_types *types, const struct rpcrt__types_symbol *symbol,
     *made = (ProtobufCFieldDescriptor){.name = field->name};
     if (field->type == 0 || field->type == TYPE_MESSAGE ||
         field->type == TYPE_ENUM) {
-        made->descriptor = reference(types, symbol, field);
+        const struct rpcrt__types_symbol *found =
+            reference(types, symbol, field);
+
+        if (found != NULL) {
+            made->descriptor = &found->made;
+            made->flags = found->is_map_entry ? RPCRT_FIELD_MAP : 0;
+        }
     }
     made->id = (uint32_t)field->number;
     made->label = label_of(field);
