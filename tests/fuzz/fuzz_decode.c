@@ -6,6 +6,8 @@
  *   - If an allocation fails, everything else is freed.
  *   - As a field mask, the `names` of an Everything are rejected or applied correctly.
  *
+ * fuzz_plain.c compares the fast decoder with the general one.
+ *
  * The first byte chooses the message type, and the allocation that fails.
  */
 #include "core/arena.h"

@@ -5,6 +5,7 @@
 
 #include "core/member.h"
 #include "wire/protobuf/decode.h"
+#include "wire/protobuf/decode_planned.h"
 #include "wire/native/flow.h"
 #include "wire/protobuf/in_place.h"
 #include "wire/protobuf/pack.h"
@@ -122,9 +123,123 @@ is_same(const ProtobufCMessage *a, const ProtobufCMessage *b)
     return same;
 }
 
+/* -- the two decoders ------------------------------------------------------ */
+
+/* An allocator whose allocation number `fail_at` fails. They are counted from 1. */
+struct heap {
+    size_t fail_at;
+    size_t n_calls;
+    size_t n_live;
+};
+
+static void *
+heap_alloc(void *arg, size_t size)
+{
+    struct heap *heap = arg;
+    void *block = ++heap->n_calls != heap->fail_at ? malloc(size) : NULL;
+
+    heap->n_live += block != NULL;
+    /* Freeing a member that the decoder hasn't set then crashes. */
+    return block != NULL ? memset(block, 0xa5, size) : NULL;
+}
+
+static void
+heap_free(void *arg, void *block)
+{
+    ((struct heap *)arg)->n_live--;
+    free(block);
+}
+
+ProtobufCMessage *
+plain_decode_fast([[maybe_unused]] const ProtobufCMessageDescriptor *type,
+                  [[maybe_unused]] const uint8_t *bytes,
+                  [[maybe_unused]] size_t size,
+                  [[maybe_unused]] ProtobufCAllocator *allocator)
+{
+#if RPCRT__HAS_TAIL_CALLS
+    struct decoder decoder = {
+        .start = bytes, .end = bytes + size, .allocator = allocator};
+
+    rpcrt__decoder_find_cursor(&decoder);
+    return rpcrt__decode_planned(&decoder, type, rpcrt__arena_of(allocator));
+#else
+    return NULL;
+#endif
+}
+
+static bool
+packs_alike(const ProtobufCMessage *a, const ProtobufCMessage *b)
+{
+    size_t size = rpcrt_packed_size(a);
+    uint8_t *bytes = malloc(2 * size + 1);
+    bool same = bytes == NULL ||
+                (rpcrt_packed_size(b) == size && rpcrt_pack(a, bytes) == size &&
+                 rpcrt_pack(b, bytes + size) == size &&
+                 memcmp(bytes, bytes + size, size) == 0);
+
+    free(bytes);
+    return same;
+}
+
+/* A program's own allocator gets the general decoder. `expected` and `expected_error` are those of
+ * an arena. */
+static const char *
+compare_with_general(const ProtobufCMessageDescriptor *type,
+                     const uint8_t *bytes, size_t size,
+                     const ProtobufCMessage *expected,
+                     const struct rpcrt__error *expected_error)
+{
+    struct heap heap = {};
+    ProtobufCAllocator allocator = {heap_alloc, heap_free, &heap};
+    ProtobufCMessage *message = NULL;
+    struct rpcrt__error error;
+    bool same;
+
+    if (rpcrt__decode_message(type, bytes, size, &allocator, &message,
+                              &error) != RPCRT_OK) {
+        same = expected == NULL && error.code == expected_error->code &&
+               strcmp(error.text, expected_error->text) == 0;
+    } else {
+        same = message == NULL ||
+               (expected != NULL && is_same(message, expected) &&
+                packs_alike(message, expected));
+    }
+    protobuf_c_message_free_unpacked(message, &allocator);
+    if (heap.n_live != 0) {
+        return "the general decoder leaks nothing";
+    }
+    return same ? NULL : "both decoders give the same message or error";
+}
+
+/* Run the fast decoder on a heap, and then again with some allocations failing: all of the first
+ * ones, and ever fewer after those. */
+static const char *
+find_fast_leak(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
+               size_t size)
+{
+    for (size_t fail_at = 0, n_calls = 0; fail_at <= n_calls;
+         fail_at += 1 + fail_at / 16 * (1 + size % 16)) {
+        struct heap heap = {.fail_at = fail_at};
+        ProtobufCAllocator allocator = {heap_alloc, heap_free, &heap};
+        ProtobufCMessage *message =
+            plain_decode_fast(type, bytes, size, &allocator);
+
+        protobuf_c_message_free_unpacked(message, &allocator);
+        if (heap.n_live != 0) {
+            return "the fast decoder leaks nothing";
+        }
+        if (fail_at == 0) {
+            n_calls = heap.n_calls;
+        } else if (message != NULL) {
+            return "the fast decoder notices a failed allocation";
+        }
+    }
+    return NULL;
+}
+
 /* -- unpacking ------------------------------------------------------------- */
 
-/* Decode with malloc(), where no string or list is decoded during the scan. `expected` is NULL if
+/* Decode with malloc(). `expected` is NULL if
  * the bytes are invalid, and then `expected_error` says why. */
 static const char *
 compare_on_heap(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
@@ -471,7 +586,13 @@ unpack_every_way(const ProtobufCMessageDescriptor *type, const uint8_t *bytes,
         *ret_message == NULL) {
         return NULL;
     }
-    difference = compare_on_heap(type, bytes, size, *ret_message, &error);
+    difference = compare_with_general(type, bytes, size, *ret_message, &error);
+    if (difference == NULL) {
+        difference = compare_on_heap(type, bytes, size, *ret_message, &error);
+    }
+    if (difference == NULL) {
+        difference = find_fast_leak(type, bytes, size);
+    }
     return difference != NULL
                ? difference
                : compare_unpacked(type, bytes, size, *ret_message);

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 /*
- * Unpack bytes with several allocators, and pack the message in every way. Then pack it again with
+ * Unpack bytes with both decoders and several allocators, and pack the message in every way. Then pack it again with
  * one member bent to what a careless program may leave there.
  *
  * bend     chooses the member, and what becomes of it
@@ -22,5 +22,10 @@ const char *plain_difference(const ProtobufCMessageDescriptor *type,
 /* Do only the unpacking of plain_difference(). */
 const char *plain_unpack_difference(const ProtobufCMessageDescriptor *type,
                                     const uint8_t *bytes, size_t size);
+
+/* Run the fast decoder alone. Returns NULL if it gives up, or if this machine has none. */
+ProtobufCMessage *plain_decode_fast(const ProtobufCMessageDescriptor *type,
+                                    const uint8_t *bytes, size_t size,
+                                    ProtobufCAllocator *allocator);
 
 #endif

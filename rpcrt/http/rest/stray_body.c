@@ -174,7 +174,7 @@ compare_keys(const void *left, const void *right)
                                  rpcrt__member_at(key, b, 0));
 }
 
-/* Return true if each entry that the merge has appended to a map is one of the
+/* Return true if each entry of a merged map is one of the
  * URL's, of which there must be some. Sorts those. */
 static bool
 is_same_map(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *seen,
@@ -185,7 +185,7 @@ is_same_map(const ProtobufCFieldDescriptor *field, const ProtobufCMessage *seen,
 
     memcpy(&entries, (const char *)seen + field->offset, sizeof entries);
     qsort(entries, n, sizeof *entries, compare_keys);
-    for (size_t i = n; i < rpcrt__member_count(field, merged); i++) {
+    for (size_t i = 0; i < rpcrt__member_count(field, merged); i++) {
         const void *entry = rpcrt__member_at(field, merged, i);
         const void *found =
             bsearch(entry, entries, n, sizeof *entries, compare_keys);
@@ -207,7 +207,7 @@ is_same_list(const ProtobufCFieldDescriptor *field,
     size_t n_merged = rpcrt__member_count(field, merged);
     bool same = n_merged == n || n_merged == 2 * n;
 
-    if (n > 0 && n_merged > n && rpcrt__is_map(seen->descriptor, field)) {
+    if (n > 0 && rpcrt__is_declared_map(field)) {
         return is_same_map(field, seen, merged);
     }
     for (size_t i = 0; same && n > 0 && i < n_merged; i++) {

@@ -1,7 +1,7 @@
 /*
- * The decoder's loops for many numbers that each have a tag: lists that aren't packed, which is
- * proto2's default, and flat messages, which have only numbers. They set no errors, and leave
- * anything unusual to decode.c.
+ * The general decoder's loops for many numbers that each have a tag: lists that aren't packed,
+ * which is proto2's default, and flat messages, which have only numbers. They set no errors, and
+ * leave anything unusual to decode.c. Machines without tail calls have no faster way.
  */
 #ifndef RPCRT_WIRE_PROTOBUF_DECODE_NUMBERS_H
 #define RPCRT_WIRE_PROTOBUF_DECODE_NUMBERS_H

@@ -6,6 +6,8 @@
  * so decodes numbers and strings at once. If it gives up, scan_fully() scans
  * that one message again. Neither scan enters nested messages, so the time
  * stays linear in the input.
+ *
+ * Types without plans, and machines without tail calls, owe their speed to scan_quickly().
  */
 #ifndef RPCRT_WIRE_PROTOBUF_DECODE_SCAN_H
 #define RPCRT_WIRE_PROTOBUF_DECODE_SCAN_H

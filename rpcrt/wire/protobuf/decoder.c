@@ -23,19 +23,24 @@ rpcrt__decoder_allocate(struct decoder *decoder, size_t size)
 }
 
 void
-rpcrt__decoder_free_stack(struct decoder *decoder)
+rpcrt__decoder_free(struct decoder *decoder, void *memory)
 {
     ProtobufCAllocator *allocator = decoder->allocator;
 
-    if (decoder->capacity <= STACK_INLINE) {
-        return;
+    if (allocator == NULL) {
+        free(memory);
+    } else if (memory != NULL) {
+        allocator->free(allocator->allocator_data, memory);
     }
-    if (decoder->capacity <= STACK_HEAP_MAX) {
+}
+
+void
+rpcrt__decoder_free_stack(struct decoder *decoder)
+{
+    if (decoder->capacity > STACK_HEAP_MAX) {
+        rpcrt__decoder_free(decoder, decoder->stack);
+    } else if (decoder->capacity > STACK_INLINE) {
         rpcrt__free(decoder->stack);
-    } else if (allocator != NULL) {
-        allocator->free(allocator->allocator_data, decoder->stack);
-    } else {
-        free(decoder->stack);
     }
 }
 

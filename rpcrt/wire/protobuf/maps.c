@@ -60,6 +60,19 @@ rpcrt__is_map(const ProtobufCMessageDescriptor *type,
     return strcmp(name, "Entry") == 0;
 }
 
+/* A descriptor that was loaded at run time can declare any message as an entry. */
+bool
+rpcrt__is_declared_map(const ProtobufCFieldDescriptor *field)
+{
+    const ProtobufCMessageDescriptor *entry = field->descriptor;
+
+    return (field->flags & RPCRT_FIELD_MAP) != 0 &&
+           field->label == PROTOBUF_C_LABEL_REPEATED && entry->n_fields == 2 &&
+           entry->fields[0].label != PROTOBUF_C_LABEL_REPEATED &&
+           (entry->fields[0].flags & PROTOBUF_C_FIELD_FLAG_ONEOF) == 0 &&
+           can_be_key(&entry->fields[0]);
+}
+
 bool
 rpcrt__map_is_gap(const ProtobufCFieldDescriptor *part,
                   const ProtobufCMessage *entry)

@@ -17,6 +17,10 @@
 bool rpcrt__is_map(const ProtobufCMessageDescriptor *type,
                    const ProtobufCFieldDescriptor *field);
 
+/* Return true if the .proto declares `field` as a map, so that its keys must differ. Unlike
+ * rpcrt__is_map(), this never takes a list for a map, but misses the maps of protoc-gen-c alone. */
+bool rpcrt__is_declared_map(const ProtobufCFieldDescriptor *field);
+
 /* Return true if `part`, the key or the value of a map entry, is absent and
  * needs its default. proto3's numbers and strings never do, because they are
  * initialised to their defaults. */

@@ -232,12 +232,12 @@ check_in_list(const ProtobufCMessage *message)
         .quantifier_offset = offsetof(struct list, n_values),
         .offset = offsetof(struct list, values),
         .descriptor = message->descriptor};
-    ProtobufCMessageDescriptor type = {.magic =
-                                           PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
-                                       .n_fields = 1,
-                                       .fields = &field,
-                                       .reserved2 = &type,
-                                       .reserved3 = plan};
+    ProtobufCMessageDescriptor type = {
+        .magic = PROTOBUF_C__MESSAGE_DESCRIPTOR_MAGIC,
+        .n_fields = 1,
+        .fields = &field,
+        .reserved2 = (char *)&type + RPCRT__PLAN_MARK,
+        .reserved3 = plan};
     const struct list list = {PROTOBUF_C_MESSAGE_INIT(&type), 1, &message};
     size_t size = rpcrt_packed_size(message);
     size_t list_size = rpcrt_packed_size(&list.base);
