@@ -231,6 +231,38 @@ Test(mask_merge, an_empty_mask_of_a_route_compares_the_paths_of_the_body)
     }
 }
 
+/* Without the body's paths, a `false` in it would look like no change. */
+Test(mask_merge, an_empty_mask_fails_without_memory_for_the_paths_of_the_body)
+{
+    enum { N_PATHS = 1000, SIZE = N_PATHS * (sizeof "\n\5names" - 1) };
+    static uint8_t data[2 + SIZE] = {(SIZE & 0x7f) | 0x80, SIZE >> 7};
+    ProtobufCMessageUnknownField field = {RPCRT__MASK_BODY_PATHS,
+                                          PROTOBUF_C_WIRE_TYPE_LENGTH_PREFIXED,
+                                          sizeof data, data};
+    Google__Protobuf__FieldMask mask = empty;
+    Sample__Json__All *from = parse("{}"), *to = parse("{'names':{}}");
+    bool has_failed = true;
+
+    for (size_t i = 2; i < sizeof data; i += SIZE / N_PATHS) {
+        memcpy(data + i, "\n\5names", SIZE / N_PATHS);
+    }
+    mask.base.n_unknown_fields = 1;
+    mask.base.unknown_fields = &field;
+    for (unsigned n = 0; has_failed; n++) {
+        struct rpcrt_builder *own = rpcrt_builder_new();
+        enum rpcrt_code code;
+
+        faulty_alloc_fail_at(n);
+        code = rpcrt_mask_apply(own, &mask, &from->base, &to->base);
+        has_failed = faulty_alloc_failed();
+        faulty_alloc_fail_at(FAULTY_ALLOC_NEVER);
+        cr_expect(code == RPCRT_INVALID_ARGUMENT ||
+                      (has_failed && code == RPCRT_RESOURCE_EXHAUSTED),
+                  "%u: %d", n, code);
+        rpcrt_builder_free(own);
+    }
+}
+
 Test(mask_merge, survives_each_failed_allocation)
 {
     Sample__Json__All *all = parse("{}");
