@@ -46,13 +46,9 @@ redirect_calls(struct pool *pool, const struct file *file, const char *source)
     redirect(&edits, "unpack", "rpcrt_gen_unpack");
     redirect(&edits, "free_unpacked", "rpcrt_gen_free_unpacked");
     if (file->packs_with_rpcrt) {
-        const char *prefix = file->has_editions ? "rpcrt_" : "rpcrt_gen_";
-
-        redirect(&edits, "get_packed_size",
-                 pool_join(pool, prefix, "packed_size"));
-        redirect(&edits, "pack", pool_join(pool, prefix, "pack"));
-        redirect(&edits, "pack_to_buffer",
-                 pool_join(pool, prefix, "pack_to_buffer"));
+        redirect(&edits, "get_packed_size", "rpcrt_gen_packed_size");
+        redirect(&edits, "pack", "rpcrt_gen_pack");
+        redirect(&edits, "pack_to_buffer", "rpcrt_gen_pack_to_buffer");
     }
     return edits_apply(&edits);
 }

@@ -39,11 +39,12 @@ RPCRT_API size_t rpcrt_pack_to_buffer(const ProtobufCMessage *message,
                                       ProtobufCBuffer *buffer);
 
 /**
- * For generated code: x__pack() and its relatives, for proto3's optional fields. A header
- * with optional fields also defines protobuf-c's generic names as these.
+ * For generated code: x__pack() and its relatives, for optional and editions fields. A
+ * header with such fields also defines protobuf-c's generic names as these.
  *
- * They call the functions above if the message has a value that was only assigned.
- * Otherwise they call protobuf-c's, so that a buffer of protobuf-c's size is large enough.
+ * They call the functions above if the message has a value that was only assigned, or
+ * RPCRT_FIELD_NEEDS_RPCRT. Otherwise they call protobuf-c's, so that a buffer of
+ * protobuf-c's size is large enough.
  */
 RPCRT_API size_t rpcrt_gen_packed_size(const ProtobufCMessage *message);
 
@@ -81,6 +82,10 @@ RPCRT_API void rpcrt_gen_free_unpacked(ProtobufCMessage *message,
 /** For generated code, in ProtobufCFieldDescriptor.flags: the field is a string or a
  * message with proto2's label, but it is an `optional` field of proto3 or editions. */
 #define RPCRT_FIELD_OPTIONAL_POINTER (1u << 19)
+
+/** For generated code, in ProtobufCFieldDescriptor.flags: the field's file has or uses
+ * editions fields with presence, so protobuf-c never packs its message. */
+#define RPCRT_FIELD_NEEDS_RPCRT (1u << 20)
 
 RPCRT_END_DECLS
 

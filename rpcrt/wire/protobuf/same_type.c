@@ -5,6 +5,7 @@
 #include "core/alloc.h"
 #include "core/error.h"
 #include <rpcrt/message.h>
+#include <rpcrt/pack.h>
 
 #include <string.h>
 
@@ -57,11 +58,14 @@ static bool
 is_same_field(const ProtobufCFieldDescriptor *a,
               const ProtobufCFieldDescriptor *b)
 {
-    const uint32_t harmless =
-        PROTOBUF_C_FIELD_FLAG_PACKED | PROTOBUF_C_FIELD_FLAG_DEPRECATED;
+    /* The other flags don't change what a member means. */
+    const uint32_t compared =
+        PROTOBUF_C_FIELD_FLAG_ONEOF | RPCRT_FIELD_SET_BY_VALUE |
+        RPCRT_FIELD_BESIDE_REQUIRED | RPCRT_FIELD_STRING_BYTES |
+        RPCRT_FIELD_OPTIONAL_POINTER;
 
     return a->id == b->id && a->type == b->type && a->label == b->label &&
-           (a->flags | harmless) == (b->flags | harmless) &&
+           (a->flags & compared) == (b->flags & compared) &&
            a->offset == b->offset &&
            a->quantifier_offset == b->quantifier_offset;
 }

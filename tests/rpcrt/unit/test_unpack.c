@@ -296,3 +296,16 @@ Test(unpack, the_generic_size_covers_an_editions_string_set_to_its_default)
     cr_expect_eq(shapes__defaults__get_packed_size(&defaults), 7);
     cr_expect_eq(rpcrt_gen_packed_size(&defaults.base), 7);
 }
+
+/* In an editions file x__pack() sends this string too, although nothing was assigned. */
+Test(unpack, the_generic_packers_agree_with_an_editions_file)
+{
+    Shapes__Mixed mixed = SHAPES__MIXED__INIT;
+    uint8_t bytes[8];
+
+    mixed.choice_case = SHAPES__MIXED__CHOICE_WORD;
+    mixed.word = mixed.implicit_text; /* protobuf-c's static "" */
+    cr_expect_eq(shapes__mixed__pack(&mixed, bytes), 4);
+    cr_expect_eq(rpcrt_gen_packed_size(&mixed.base), 4);
+    cr_expect_eq(rpcrt_gen_pack(&mixed.base, bytes), 4);
+}
