@@ -6,6 +6,7 @@
 
 #include "core/alloc.h"
 
+#include <rpcrt/pack.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -209,7 +210,7 @@ rpcrt__drop_replaced_entries(ProtobufCMessage **entries, size_t *n,
             if (wins[i]) {
                 entries[n_kept++] = entries[i];
             } else {
-                protobuf_c_message_free_unpacked(entries[i], allocator);
+                rpcrt_gen_free_unpacked(entries[i], allocator);
             }
         }
         *n = n_kept;

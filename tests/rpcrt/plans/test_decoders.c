@@ -12,6 +12,7 @@
 #include "wire/protobuf/threaded.h"
 
 #include <criterion/criterion.h>
+#include <pthread.h>
 #include <rpcrt/alloc.h>
 #include <rpcrt/pack.h>
 #include <stdlib.h>
@@ -298,6 +299,64 @@ Test(decoders, a_large_map_keeps_the_last_entry_with_a_key)
             cr_assert_eq(tables->counts[i]->value, (int32_t)(n / n_keys - 1));
         }
     }
+}
+
+/* Put a tag and a length of three bytes before `at`, and return the tag's position. */
+static uint8_t *
+wrap(uint8_t tag, uint8_t *at, const uint8_t *end)
+{
+    size_t size = (size_t)(end - at);
+
+    return memcpy(at - 4,
+                  (uint8_t[]){tag, (uint8_t)(size | 0x80),
+                              (uint8_t)(size >> 7 | 0x80),
+                              (uint8_t)(size >> 14)},
+                  4);
+}
+
+/* Unpack nested {1: {inner {inner {...}}}} nested {1: {}}, ever deeper, until that is refused. */
+static void *
+replace_deep_values(void *ret_depth)
+{
+    static const uint8_t last[] = {0x1a, 4, 0x08, 2, 0x12, 0};
+    static uint8_t bytes[1 << 18];
+    uint8_t *end =
+        memcpy(bytes + sizeof bytes - sizeof last, last, sizeof last);
+
+    for (size_t depth = 20; depth < sizeof bytes / 5; depth += depth / 20) {
+        Decoders__Tables *tables;
+        uint8_t *at = end;
+
+        for (size_t i = 0; i < depth; i++) {
+            at = wrap(0x32, at, end);
+        }
+        at = memcpy(wrap(0x12, at, end) - 2, "\x08\x02", 2);
+        at = wrap(0x1a, at, end);
+        tables = decoders__tables__unpack(NULL,
+                                          (size_t)(end - at) + sizeof last, at);
+        if (tables == NULL) {
+            break;
+        }
+        *(size_t *)ret_depth = tables->n_nested == 1 ? depth : 0;
+        decoders__tables__free_unpacked(tables, NULL);
+    }
+    return NULL;
+}
+
+/* The fast decoder needs less stack for a level than protobuf-c needs to free it. */
+Test(decoders, a_replaced_value_of_any_depth_is_freed)
+{
+    pthread_attr_t attr;
+    pthread_t thread;
+    size_t depth = 0;
+
+    cr_assert_eq(pthread_attr_init(&attr), 0);
+    cr_assert_eq(pthread_attr_setstacksize(&attr, 1 << 20), 0);
+    cr_assert_eq(pthread_create(&thread, &attr, replace_deep_values, &depth),
+                 0);
+    cr_assert_eq(pthread_join(thread, NULL), 0);
+    pthread_attr_destroy(&attr);
+    cr_assert_gt(depth, RPCRT_MESSAGE_DEPTH_MAX);
 }
 
 static void *
