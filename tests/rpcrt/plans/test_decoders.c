@@ -240,6 +240,21 @@ Test(decoders, interleaved_lists_take_linear_memory)
     cr_assert_lt(arena.size, n * 200);
 }
 
+Test(decoders, a_large_request_leaves_the_rest_of_the_arena)
+{
+    static const uint8_t unit[] = {0xf0, 0x01, 0x01}; /* loose: 1 */
+    const size_t n = 5 * 1024 + 1; /* the list has just doubled */
+    const Sample__V1__Everything *message;
+
+    for (size_t i = 0; i < n; i++) {
+        memcpy(input + i * sizeof unit, unit, sizeof unit);
+    }
+    arena.size_max = 7 * n * sizeof(int32_t);
+    message = decode(EVERYTHING, input, n * sizeof unit);
+    cr_assert_eq(message->n_loose, n);
+    cr_assert_not_null(rpcrt__arena_alloc(&arena, 5 * n * sizeof(int32_t)));
+}
+
 /* -- maps ------------------------------------------------------------------ */
 
 #define COUNT(key, value) "\x0a\x04\x08" key "\x10" value
