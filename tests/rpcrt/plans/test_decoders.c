@@ -316,6 +316,21 @@ Test(decoders, a_large_map_keeps_the_last_entry_with_a_key)
     }
 }
 
+static void *
+on_small_stack(void *(*function)(void *), void *arg)
+{
+    pthread_attr_t attr;
+    pthread_t thread;
+    void *result;
+
+    cr_assert_eq(pthread_attr_init(&attr), 0);
+    cr_assert_eq(pthread_attr_setstacksize(&attr, 1 << 20), 0);
+    cr_assert_eq(pthread_create(&thread, &attr, function, arg), 0);
+    cr_assert_eq(pthread_join(thread, &result), 0);
+    pthread_attr_destroy(&attr);
+    return result;
+}
+
 /* Put a tag and a length of three bytes before `at`, and return the tag's position. */
 static uint8_t *
 wrap(uint8_t tag, uint8_t *at, const uint8_t *end)
@@ -361,17 +376,38 @@ replace_deep_values(void *ret_depth)
 /* The fast decoder needs less stack for a level than protobuf-c needs to free it. */
 Test(decoders, a_replaced_value_of_any_depth_is_freed)
 {
-    pthread_attr_t attr;
-    pthread_t thread;
     size_t depth = 0;
 
-    cr_assert_eq(pthread_attr_init(&attr), 0);
-    cr_assert_eq(pthread_attr_setstacksize(&attr, 1 << 20), 0);
-    cr_assert_eq(pthread_create(&thread, &attr, replace_deep_values, &depth),
-                 0);
-    cr_assert_eq(pthread_join(thread, NULL), 0);
-    pthread_attr_destroy(&attr);
+    (void)on_small_stack(replace_deep_values, &depth);
     cr_assert_gt(depth, RPCRT_MESSAGE_DEPTH_MAX);
+}
+
+/* Unpack a node whose `left` is 20 levels deep, and whose oneof is too deep but is then replaced. */
+static void *
+unpack_after_a_refusal(void *)
+{
+    static uint8_t bytes[1 << 18];
+    uint8_t *leaf = memcpy(bytes + sizeof bytes - 2, "\x28\x07", 2);
+    uint8_t *at = leaf;
+    uint8_t *other;
+
+    for (size_t i = 0; i < 60'000; i++) {
+        at = wrap(0x22, at, leaf);
+    }
+    other = at;
+    for (size_t i = 0; i < 20; i++) {
+        at = wrap(0x12, at, other);
+    }
+    return sample__v1__node__unpack(NULL, (size_t)(leaf + 2 - at), at);
+}
+
+Test(decoders, the_general_decoder_measures_the_stack_itself)
+{
+    Sample__V1__Node *node = on_small_stack(unpack_after_a_refusal, NULL);
+
+    cr_assert_not_null(node);
+    cr_expect_eq(node->leaf, 7);
+    sample__v1__node__free_unpacked(node, NULL);
 }
 
 static void *
