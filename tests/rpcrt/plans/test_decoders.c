@@ -12,6 +12,7 @@
 #include "wire/protobuf/threaded.h"
 
 #include <criterion/criterion.h>
+#include <pthread.h>
 #include <rpcrt/alloc.h>
 #include <rpcrt/pack.h>
 #include <stdlib.h>
@@ -239,6 +240,21 @@ Test(decoders, interleaved_lists_take_linear_memory)
     cr_assert_lt(arena.size, n * 200);
 }
 
+Test(decoders, a_large_request_leaves_the_rest_of_the_arena)
+{
+    static const uint8_t unit[] = {0xf0, 0x01, 0x01}; /* loose: 1 */
+    const size_t n = 5 * 1024 + 1; /* the list has just doubled */
+    const Sample__V1__Everything *message;
+
+    for (size_t i = 0; i < n; i++) {
+        memcpy(input + i * sizeof unit, unit, sizeof unit);
+    }
+    arena.size_max = 7 * n * sizeof(int32_t);
+    message = decode(EVERYTHING, input, n * sizeof unit);
+    cr_assert_eq(message->n_loose, n);
+    cr_assert_not_null(rpcrt__arena_alloc(&arena, 5 * n * sizeof(int32_t)));
+}
+
 /* -- maps ------------------------------------------------------------------ */
 
 #define COUNT(key, value) "\x0a\x04\x08" key "\x10" value
@@ -298,6 +314,100 @@ Test(decoders, a_large_map_keeps_the_last_entry_with_a_key)
             cr_assert_eq(tables->counts[i]->value, (int32_t)(n / n_keys - 1));
         }
     }
+}
+
+static void *
+on_small_stack(void *(*function)(void *), void *arg)
+{
+    pthread_attr_t attr;
+    pthread_t thread;
+    void *result;
+
+    cr_assert_eq(pthread_attr_init(&attr), 0);
+    cr_assert_eq(pthread_attr_setstacksize(&attr, 1 << 20), 0);
+    cr_assert_eq(pthread_create(&thread, &attr, function, arg), 0);
+    cr_assert_eq(pthread_join(thread, &result), 0);
+    pthread_attr_destroy(&attr);
+    return result;
+}
+
+/* Put a tag and a length of three bytes before `at`, and return the tag's position. */
+static uint8_t *
+wrap(uint8_t tag, uint8_t *at, const uint8_t *end)
+{
+    size_t size = (size_t)(end - at);
+
+    return memcpy(at - 4,
+                  (uint8_t[]){tag, (uint8_t)(size | 0x80),
+                              (uint8_t)(size >> 7 | 0x80),
+                              (uint8_t)(size >> 14)},
+                  4);
+}
+
+/* Unpack nested {1: {inner {inner {...}}}} nested {1: {}}, ever deeper, until that is refused. */
+static void *
+replace_deep_values(void *ret_depth)
+{
+    static const uint8_t last[] = {0x1a, 4, 0x08, 2, 0x12, 0};
+    static uint8_t bytes[1 << 18];
+    uint8_t *end =
+        memcpy(bytes + sizeof bytes - sizeof last, last, sizeof last);
+
+    for (size_t depth = 20; depth < sizeof bytes / 5; depth += depth / 20) {
+        Decoders__Tables *tables;
+        uint8_t *at = end;
+
+        for (size_t i = 0; i < depth; i++) {
+            at = wrap(0x32, at, end);
+        }
+        at = memcpy(wrap(0x12, at, end) - 2, "\x08\x02", 2);
+        at = wrap(0x1a, at, end);
+        tables = decoders__tables__unpack(NULL,
+                                          (size_t)(end - at) + sizeof last, at);
+        if (tables == NULL) {
+            break;
+        }
+        *(size_t *)ret_depth = tables->n_nested == 1 ? depth : 0;
+        decoders__tables__free_unpacked(tables, NULL);
+    }
+    return NULL;
+}
+
+/* The fast decoder needs less stack for a level than protobuf-c needs to free it. */
+Test(decoders, a_replaced_value_of_any_depth_is_freed)
+{
+    size_t depth = 0;
+
+    (void)on_small_stack(replace_deep_values, &depth);
+    cr_assert_gt(depth, RPCRT_MESSAGE_DEPTH_MAX);
+}
+
+/* Unpack a node whose `left` is 20 levels deep, and whose oneof is too deep but is then replaced. */
+static void *
+unpack_after_a_refusal(void *)
+{
+    static uint8_t bytes[1 << 18];
+    uint8_t *leaf = memcpy(bytes + sizeof bytes - 2, "\x28\x07", 2);
+    uint8_t *at = leaf;
+    uint8_t *other;
+
+    for (size_t i = 0; i < 60'000; i++) {
+        at = wrap(0x22, at, leaf);
+    }
+    other = at;
+    for (size_t i = 0; i < 20; i++) {
+        at = wrap(0x12, at, other);
+    }
+    return sample__v1__node__unpack(NULL, (size_t)(leaf + 2 - at), at);
+}
+
+Test(decoders, the_general_decoder_measures_the_stack_itself)
+{
+    Sample__V1__Node *node = on_small_stack(unpack_after_a_refusal, NULL);
+
+    cr_assert_not_null(node);
+    cr_expect_eq(node->leaf, 7);
+    sample__v1__node__free_unpacked(node, NULL);
 }
 
 static void *
