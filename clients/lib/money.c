@@ -96,7 +96,7 @@ money_read(const char *text, const char *currency, int64_t *ret_minor)
     return true;
 }
 
-/* -- spreadsheet formats --------------------------------------------------- */
+/* -- amounts as people write them ------------------------------------------ */
 
 #define DIGITS "0123456789"
 #define GROUPS_MAX 8u
@@ -200,11 +200,13 @@ are_thousands(const struct groups *groups, size_t n)
             return false;
         }
     }
-    return n == 1 || groups->items[0].n_digits <= 3;
+    return n == 1 || (groups->items[0].n_digits <= 3 &&
+                      groups->items[0].digits[0] != '0');
 }
 
 /* Parse an amount in scientific notation, "1.25050E+03" or "1,2505e3". Returns
- * false unless it is a whole number of minor units, up to MINOR_MAX. */
+ * false unless it is a whole number of minor units, up to MINOR_MAX. It needs a
+ * decimal mark or a sign, because "13e05" is also a way to type 13.05 euros. */
 static bool
 scientific_read(const char *text, const char *currency, int64_t *ret_minor)
 {
@@ -221,7 +223,7 @@ scientific_read(const char *text, const char *currency, int64_t *ret_minor)
         return false;
     }
     power = mark + (mark[1] == '+' || mark[1] == '-' ? 2 : 1);
-    if (*power == '\0' || strlen(power) > 3 ||
+    if (power == text + n_whole + 1 || *power == '\0' || strlen(power) > 3 ||
         power[strspn(power, DIGITS)] != '\0') {
         return false;
     }
@@ -268,8 +270,13 @@ separators_remove(const char *text, unsigned exponent,
         /* A single separator before three digits may mark thousands or
          * decimals. Some currencies, such as the Kuwaiti dinar, have three
          * decimal places. */
-        n_whole = exponent == 3 || groups.items[0].digits[0] == '0' ? 1 : 2;
-        form = n_whole == 1 ? MONEY_FORM_KNOWN : MONEY_FORM_AMBIGUOUS;
+        if (exponent == 3) {
+            n_whole = 1;
+            form = groups.items[1].separator == ',' ? MONEY_FORM_COMMA
+                                                    : MONEY_FORM_KNOWN;
+        } else {
+            form = MONEY_FORM_AMBIGUOUS;
+        }
     }
     /* The result fits, because it is no longer than `text`: the decimal point
      * replaces a separator. */

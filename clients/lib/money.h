@@ -30,12 +30,15 @@ enum money_form {
     MONEY_FORM_KNOWN,
     MONEY_FORM_AMBIGUOUS, /* as in "1.234" EUR; the larger reading, 1234, is
                              written */
+    MONEY_FORM_COMMA,     /* as in "1,234" KWD; 1.234 is written, which is right
+                             only if other prices prove the decimal comma */
     MONEY_FORM_NONE       /* the text isn't an amount */
 };
 
-/* Convert an amount from a spreadsheet's format, such as "1.234,50 EUR",
+/* Convert an amount as people and spreadsheets write it, such as "1.234,50 EUR",
  * "$1,234.50" or "1.2345E+03", to the format of money_read(): "1234.50". Returns
- * whether the text was valid, ambiguous or invalid. */
+ * whether the text was valid, ambiguous or invalid. minorOf() in
+ * clients/web/page.js has the same rule. */
 #define MONEY_PLAIN_SIZE 48u
 enum money_form money_plain(const char *text, const char *currency,
                             char ret_plain[MONEY_PLAIN_SIZE]);

@@ -69,8 +69,11 @@ petctl_currency_advise(struct cli *cli)
 bool
 petctl_is_amount(const char *text)
 {
-    return money_read(text, "KWD",
-                      &(int64_t){0}); /* it has the most decimals */
+    char plain[MONEY_PLAIN_SIZE];
+
+    /* KWD has the most decimals. */
+    return money_plain(text, "KWD", plain) != MONEY_FORM_NONE &&
+           money_read(plain, "KWD", &(int64_t){0});
 }
 
 const char *
@@ -85,14 +88,17 @@ petctl_price_read(const struct cli *cli, const char *flag, const char *text,
 {
     const char *currency = petctl_currency();
     char plain[MONEY_PLAIN_SIZE];
-    int64_t minor;
+    enum money_form form = money_plain(text, currency, plain);
 
-    if (money_read(text, currency, ret_minor)) {
+    if (form == MONEY_FORM_KNOWN && money_read(plain, currency, ret_minor)) {
         return 0;
     }
-    if (money_plain(text, currency, plain) == MONEY_FORM_KNOWN &&
-        money_read(plain, currency, &minor)) {
-        return cli_usage(cli, "--%s %s: write %s", flag, text, plain);
+    if (form == MONEY_FORM_AMBIGUOUS || form == MONEY_FORM_COMMA) {
+        return cli_usage(
+            cli,
+            "--%s %s: may be thousands or decimals; write thousands without a "
+            "separator, or a point and %u decimals",
+            flag, text, money_exponent(currency));
     }
     return cli_usage(
         cli, "--%s %s: expected an amount in %s with at most %u decimals", flag,

@@ -185,8 +185,8 @@ expect_bounds(struct front *front)
     EXPECT_EXIT(front, 0,
                 PETCTL(front, "list", "--max", "240", "--currency", "eur"));
     EXPECT_IN(front->result.out, "Leo");
-    EXPECT_EXIT(front, 2, PETCTL(front, "list", "--max", "1.950,00"));
-    EXPECT_IN(front->result.err, "--max 1.950,00: write 1950.00");
+    EXPECT_EXIT(front, 2, PETCTL(front, "list", "--max", "1.950"));
+    EXPECT_IN(front->result.err, "--max 1.950: may be thousands or decimals");
 }
 
 /* A mark that nobody sees is no part of a password; and where it was made one,

@@ -106,7 +106,7 @@ Test(money, of_a_spreadsheet_is_read_or_its_fix_is_told)
         {"$1,234.50", "USD", MONEY_FORM_KNOWN, "1234.50"},
         {"eur 5", "EUR", MONEY_FORM_KNOWN, "5"},
         {"1,234", "JPY", MONEY_FORM_KNOWN, "1234"},
-        {"1,234", "KWD", MONEY_FORM_KNOWN, "1.234"},
+        {"1,234", "KWD", MONEY_FORM_COMMA, "1.234"},
         {"0,500", "EUR", MONEY_FORM_KNOWN, "0.500"},
         {"1.234", "EUR", MONEY_FORM_AMBIGUOUS, "1234"},
         {"123,456", "EUR", MONEY_FORM_AMBIGUOUS, "123456"},

@@ -151,12 +151,15 @@ Test(petctl, finds_a_pet_whatever_the_spelling_of_its_species, .timeout = 60)
         "species,name,price\n\u00c9cureuil,Zo\u00e9,2\n",
         "species,name,price\nE\u0301cureuil,Zoe\u0301,3\n",
         "id,species,name,price\nz,\u00c9CUREUIL,Zoe\u0301,4\n"};
+    const char *const import[] = {"import", "-", NULL};
     const char *const update[] = {"import", "-", "--update", NULL};
 
     FRONT(front, true);
     front_login_staff(&front);
     for (size_t i = 0; i < sizeof(sheets) / sizeof(sheets[0]); i++) {
-        EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheets[i], update));
+        EXPECT_EXIT(
+            &front, 0,
+            front_run(&front, "PETCTL", sheets[i], i == 0 ? import : update));
         EXPECT_IN(front.result.out,
                   i == 0 ? "1 is new" : "0 are new\n1 have another price");
     }
@@ -271,17 +274,18 @@ Test(petctl, updates_only_the_pet_that_a_row_means, .timeout = 60)
         "c\"\nb,dog,Rex,30,\nc,dog,Bo,5,\nd,dog,Bo,6,\n";
     static const char changes[] =
         "id,species,name,price\nb,hamster,Nib,3\n007,,,21\n,dog,Bo,7\nx,,,1\n";
+    const char *const import[] = {"import", "-", NULL};
     const char *const update[] = {"import", "-", "--update", NULL};
     char text[512];
 
     FRONT(front, true);
     front_login_staff(&front);
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", stock, update));
+    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", stock, import));
     EXPECT_EXIT(&front, 1, front_run(&front, "PETCTL", changes, update));
     EXPECT_IN(front.result.err, "'b' is the dog 'Rex', not the hamster");
     EXPECT_IN(front.result.err, "cost 20.00 EUR, and now costs 21.00 EUR");
     EXPECT_IN(front.result.err, "more than one dog 'Bo'");
-    EXPECT_IN(front.result.err, "no pet has this id");
+    EXPECT_IN(front.result.err, "the shop has no pet 'x'");
     EXPECT_EXIT(&front, 1,
                 front_run(&front, "PETCTL",
                           "species,name,price\ndog,Rex,9\ndog,Rex,30\n",
@@ -313,13 +317,15 @@ Test(petctl, names_an_emptied_description_that_it_keeps, .timeout = 60)
          "\"description\":\"\"}",
          true},
         {"id,price\na,7\n", false}};
+    const char *const import[] = {"import", "-", NULL};
     const char *const update[] = {"import", "-", "--update", NULL};
 
     FRONT(front, true);
     front_login_staff(&front);
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         EXPECT_EXIT(&front, 0,
-                    front_run(&front, "PETCTL", cases[i].file, update));
+                    front_run(&front, "PETCTL", cases[i].file,
+                              i == 0 ? import : update));
         cr_expect_eq(
             strstr(front.result.err, "Ida (a) keeps its description") != NULL,
             cases[i].is_named, "%s: %s", cases[i].file, front.result.err);
@@ -363,26 +369,6 @@ Test(petctl, refuses_a_mark_that_may_stand_for_thousands, .timeout = 60)
         cr_expect_eq(PETCTL(&front, "show", id) != 0, cases[i].is_refused, "%s",
                      sheet);
     }
-}
-
-/* A sheet that was exported before a pet was removed puts it back on sale. */
-Test(petctl, names_each_pet_that_an_update_puts_on_sale, .timeout = 60)
-{
-    static const char sheet[] =
-        "id,species,name,price\na,cat,Ida,10\nb,cat,Zoe,12\n";
-    const char *const update[] = {"import", "-", "--update", "--json", NULL};
-
-    FRONT(front, true);
-    front_login_staff(&front);
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, update));
-    EXPECT_EXIT(&front, 0, PETCTL(&front, "remove", "b"));
-    EXPECT_EXIT(&front, 0, front_run(&front, "PETCTL", sheet, update));
-    EXPECT_IN(front.result.err, "row 3: the cat 'Zoe' (b) wasn't in the shop, "
-                                "and is now on sale for 12.00 EUR\n");
-    EXPECT_NOT_IN(front.result.err, "Ida");
-    EXPECT_OUT(
-        &front,
-        "{\"entries\":2,\"taken\":2,\"wrong\":0,\"new\":1,\"updated\":0}\n");
 }
 
 /* The shop sells in EUR, so it rejects the row once the heading is accepted. */
