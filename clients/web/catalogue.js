@@ -2,7 +2,7 @@
 import { userIsStaff } from "./account.js";
 import { call, CallError, currencyOf, failureText } from "./api.js";
 import { cartHas, cartOffered, cartToggle } from "./cart.js";
-import { amount, amountFault, complain, copy, element, icon, isolated, minorOf, one, say, sign, ungrouped, write } from "./page.js";
+import { amount, amountFault, complain, copy, element, icon, isolated, minorOf, one, say, sign, write } from "./page.js";
 import { drawnElement, petElement, several, SPECIES_DRAWN } from "./pets.js";
 import { recentFollow, recentOrderOf } from "./recent.js";
 import { address, leaving } from "./routes.js";
@@ -105,8 +105,7 @@ let currency = "EUR", isCurrencyKnown = false;
 /** Validate the price filter, and return [min, max] in minor units. 0 means no bound. @param {HTMLFormElement} form */
 function prices(form) {
   const inputs = ["min", "max"].map((name) => one(form, `[name=${name}]`, HTMLInputElement));
-  // A misread filter is harmless, so the ambiguous "1,000" is taken as 1000.
-  const texts = inputs.map(({ value }) => (Number.isNaN(minorOf(value, currency)) ? ungrouped(value) : value));
+  const texts = inputs.map(({ value }) => value);
   const faults = texts.map((value) => (value.trim() ? amountFault(value, currency) : ""));
   complain(one(form, "#price-error", HTMLElement), faults.find(Boolean) ?? "");
   inputs.forEach((input, i) => input.setAttribute("aria-invalid", String(Boolean(faults[i]))));

@@ -99,6 +99,13 @@ export async function addPet(pet) {
   return (await call("AddPet", { pet: { species: "cat", price: { minor: "1200", currency: "EUR" }, ...pet } }, token)).pet;
 }
 
+/** Staff changes a pet's price. @param {string} petId @param {string} minor */
+export const updatePet = async (petId, minor) => call("UpdatePet", { petId, price: { minor, currency: "EUR" } }, await staffToken());
+
+/** Names and prices of a species, as the shop has them. @param {string} species */
+export const pricesOf = async (species) => ((await call("ListPets", { species, sort: "NAME", pageSize: 100 })).pets ?? [])
+  .map((/** @type {any} */ pet) => `${pet.name} ${pet.price.minor}`);
+
 /** Staff removes a pet. @param {string} petId */
 export const removePet = async (petId) => call("RemovePet", { petId }, await staffToken());
 

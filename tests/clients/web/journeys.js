@@ -279,11 +279,9 @@ describe("the shop", { concurrency: 3 }, () => {
     await staff.getByText("This file isn’t a supported image").waitFor();
     await staff.getByLabel("Choose a photo").setInputFiles({ name: "photo", mimeType: "image/jpeg", buffer: await photo(staff, 1800, 2400) });
     await staff.locator("canvas").waitFor();
-    await staff.route("**/SetPicture", (route) => route.abort());
+    await staff.route("**/AddPet", (route) => route.fetch().then(() => route.abort()), { times: 1 });
     await staff.getByRole("button", { name: "Add pet" }).click();
     await staff.getByText("this won’t create a duplicate.").waitFor();
-    await staff.unroute("**/SetPicture");
-    await price.fill("900"); // another one than the shop has by now
     await staff.getByRole("button", { name: "Add pet" }).click();
     await staff.getByRole("link", { name: "Toffee" }).click();
     /** @param {Page} page */
@@ -508,7 +506,7 @@ describe("the shop", { concurrency: 3 }, () => {
 });
 
 // The gate walks through each kind of page, and leaves the longer journeys to the wide tier.
-const inGate = ["explorer", "purchases", "cluster"];
-for (const name of ["explorer", "purchases", "stock", "days", "newcomer", "broken", "cluster", "proxy", "ui"]) {
+const inGate = ["explorer", "purchases", "edits", "cluster"];
+for (const name of ["explorer", "purchases", "edits", "stock", "days", "newcomer", "broken", "cluster", "proxy", "ui"]) {
   if (process.env.WIDE || inGate.includes(name)) await import(`./${name}.js`);
 }

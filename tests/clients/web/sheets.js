@@ -10,6 +10,7 @@ export async function sheetsCheck(page, currency) {
     if (own !== currency) continue;
     await field.fill(""); // or the previous message could pass for this one
     await field.fill(text);
+    if (!pageFault && text.startsWith("id,")) await page.getByLabel("Add as a new pet").check();
     await page.getByText(pageFault ?? "Save 1 row").waitFor();
     assert.equal(await page.getByRole("button", { name: /^Save \d+ row/ }).isVisible(), !pageFault, text);
     if (pageFault) continue;
