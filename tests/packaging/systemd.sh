@@ -61,10 +61,13 @@ for unit in "$units"/*.service "$units"/default/*; do
     done
 done
 
-# systemd gives up a service that is started more than five times in ten seconds.
+# By default, systemd gives up on a service that is started more than five times in ten seconds.
+# Without that limit, only the pause keeps a failing server from spinning.
 for unit in "$units"/*.service; do
     pause=$(sed -n 's/^RestartSec=\([0-9]*\)s$/\1/p' "$unit")
-    [ "${pause:-0}" -ge 2 ] || fail "${unit##*/} gives up when its address comes late"
+    [ "${pause:-0}" -ge 1 ] || fail "${unit##*/} restarts without a pause"
+    sed '/^\[Service\]/q' "$unit" | grep -qx 'StartLimitIntervalSec=0' ||
+        fail "${unit##*/} gives up when its address comes late"
 done
 
 # A missing file must fail the start, and the group of the store's socket must not reach its secrets.
