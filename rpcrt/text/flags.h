@@ -58,7 +58,8 @@ const struct rpcrt__flag *rpcrt__flag_find(const struct rpcrt__flag *flags,
 
 /* Set a flag from argv[*i]. If its value is the next argument, `*i` advances to
  * that. Returns false, with a message in `ret_problem` that names the flag, if
- * the value is missing or invalid. */
+ * the value is missing or invalid. Only a flag whose placeholder is "TEXT" may
+ * have an empty value. */
 #define RPCRT__FLAG_PROBLEM_SIZE 256u
 bool rpcrt__flag_take(const struct rpcrt__flag *flag, int argc, char **argv,
                       int *i, char ret_problem[RPCRT__FLAG_PROBLEM_SIZE]);

@@ -67,7 +67,7 @@ Test(del, takes_all_keys_only_with_all, .timeout = 60)
         {{"del", "--prefix", ""}, 2, "use --all", "deleted 2\n"},
         {{"del", "--from", ""}, 2, "use --all", "deleted 2\n"},
         {{"del", "", "--to", "b"}, 2, "use --all", "deleted 2\n"},
-        {{"del", "a", "--to", ""}, 2, "END is empty", "deleted 2\n"},
+        {{"del", "a", "--to", ""}, 2, "--to is empty", "deleted 2\n"},
         {{"del", "a", "--to", "b"}, 0, NULL, "deleted 1\n"},
         {{"del", "a", "--to=b", "--from"}, 2, "exclude", "deleted 2\n"},
         {{"del", "a", "b"}, 2, "KEY --to END", "deleted 2\n"},

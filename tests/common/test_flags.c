@@ -140,6 +140,26 @@ Test(flags, have_twins_in_the_environment)
     cr_expect_not_null(strstr(error.text, "PROG_NUMBER"), "%s", error.text);
 }
 
+Test(flags, can_be_empty_only_if_they_are_free_text)
+{
+    struct values values = {.name = "before", .number = 7};
+    struct common_error error;
+    enum common_flags_action go_on;
+
+    cr_expect_eq(code_of("--listen-at=", "--listen-at is empty"),
+                 RPCRT_INVALID_ARGUMENT);
+    cr_expect_eq(code_of("--quiet=", "--quiet is empty"),
+                 RPCRT_INVALID_ARGUMENT);
+    /* An empty variable is an unset one. */
+    setenv("PROG_LISTEN_AT", "", 1);
+    setenv("PROG_NUMBER", "", 1);
+    cr_assert_eq(read_flags(&values, "--name=", &error, &go_on), RPCRT_OK, "%s",
+                 error.text);
+    cr_expect_str_eq(values.name, "");
+    cr_expect_eq(values.listen.n_items, 0);
+    cr_expect_eq(values.number, 7);
+}
+
 Test(flags, are_refused_by_name)
 {
     enum rpcrt_code refused = RPCRT_INVALID_ARGUMENT;

@@ -52,8 +52,8 @@ struct kvs_etcd_flags {
                      "grpc://HOST:2379 or grpcs://HOST:2379.",                 \
                      &(flags)->address),                                       \
         COMMON_TEXT_FLAG(                                                      \
-            "etcd-prefix", "TEXT",                                             \
-            "Prefix the store's keys in etcd with TEXT (" KVS_ETCD_PREFIX      \
+            "etcd-prefix", "PREFIX",                                           \
+            "Keep the store's keys in etcd under PREFIX (" KVS_ETCD_PREFIX     \
             ").",                                                              \
             &(flags)->prefix),                                                 \
         COMMON_TEXT_FLAG("etcd-tls-ca", "FILE",                                \
